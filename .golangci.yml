@@ -1,7 +1,7 @@
 # Checks code that is newer than the first release, which commit 08e4caf is. Run it with `make lint`.
 version: "2"
 run:
-  build-tags: [corpus, sweep, upgrade, large]
+  build-tags: [corpus, sweep, upgrade, large, faults]
   timeout: 15m
 issues:
   new-from-rev: 08e4caf61ff19766db4e130a17df8f1ebd076ce4
@@ -32,5 +32,5 @@ linters:
     rules:
       - path: _test\.go # an ignored error shows in what the test compares
         linters: [errcheck]
-      - source: '^\s+wrapped\(' # prints like fmt.Fprintln, whose errors do not count either
+      - source: '^\s+report\.Wrap\(' # prints like fmt.Fprintln, whose errors do not count either
         linters: [errcheck]

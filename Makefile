@@ -18,8 +18,13 @@ FAMILY   ?=
 
 .PHONY: help build cross needs test race fuzz lint corpus mutate sweep bench microbench peers e2e torture demo clean
 
+SOURCES := $(filter-out bin/ dist/ tmp/,$(wildcard */))
 NEEDS := race cab archives debuggers clients smb mail curl node net lb monitoring browser truth
 LONG  := ./e2e ./node ./internal/cab ./symhttp ./raftfsm # begin first, so that no processor waits for one of them in the end
+# One more package at a time than there are processors, because many tests wait.
+ATONCE = $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
+# By default the race detector sleeps a second at exit, and remaps its shadow memory for each buffer above 64 KiB.
+RACE  := CGO_ENABLED=1 GORACE='atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressions="$(CURDIR)/node/testdata/races.txt"'
 
 help: ## list the targets
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -38,7 +43,7 @@ needs: ## install what the tests run
 	@scripts/need.sh $(NEEDS)
 
 test: build needs ## all tests, race detector on, real debuggers and servers
-	CGO_ENABLED=1 SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -race -vet=off -parallel 4 -timeout 25m $(LONG) ./...
+	$(RACE) SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -race -vet=off -p $(ATONCE) -parallel 4 -timeout 25m $(LONG) ./...
 	cd e2e/kubernetes && nice go test -vet=off -count 1 ./...
 
 race: test ## the same: every test run has the race detector on
@@ -47,7 +52,7 @@ fuzz: ## run every fuzz target for FUZZTIME each: make fuzz FUZZTIME=5m TARGETS=
 	@scripts/fuzz.sh $(FUZZTIME) $(TARGETS)
 
 lint: ## formatting, vet, and golangci-lint on code that is newer than the first release
-	@test -z "$$(gofmt -l $$(git ls-files "*.go"))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files "*.go"); exit 1; }
+	@files=$$(gofmt -l $(SOURCES)) && test -z "$$files" || { echo "gofmt would change:"; echo "$$files"; exit 1; }
 	CGO_ENABLED=0 go vet -trimpath ./...
 	@scripts/lint.sh
 
@@ -80,7 +85,7 @@ peers: build ## measure symkeep beside other tools on the same files, checks and
 	  go test -tags corpus -count 1 -timeout 1h -v -run TestPeers ./e2e
 
 e2e: build needs ## the end-to-end tests alone
-	CGO_ENABLED=1 SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -race -count 1 -timeout 25m -v ./e2e/
+	$(RACE) SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -race -count 1 -timeout 25m -v ./e2e/
 
 torture: build ## faults of every kind under load, as root: make torture SEED=1 DURATION=60m
 	@scripts/need.sh mail net

@@ -9,5 +9,5 @@
 // files and members of archives are in temporary files while they are needed.
 //
 // The rules of the command line, the result object and the exit codes stand in
-// README.md.
+// docs/agent.md.
 package agent

@@ -287,10 +287,10 @@ func TestPushDeadServers(t *testing.T) {
 	if err != nil || r.Verdict != catalog.Good {
 		t.Errorf("Push with one dead server = %+v, %v, want good", r, err)
 	}
-	begun := time.Now()
+	// TestGivesUp checks how soon this error comes.
 	_, err = agent.Push(t.Context(), config(dir), dial(t, dead.URL), &events{})
-	if took := time.Since(begun); !errors.Is(err, catalog.ErrUnavailable) || took > 5*time.Second {
-		t.Errorf("Push with dead servers only = %v after %s, want ErrUnavailable within 5 s", err, took)
+	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "no server accepts connections") {
+		t.Errorf("Push with dead servers only = %v, want ErrUnavailable because no server accepts connections", err)
 	}
 }
 

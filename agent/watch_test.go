@@ -195,13 +195,11 @@ func TestPushStopped(t *testing.T) {
 				return false
 			}
 			cfg := config(tree(t, map[string]string{"large.sym": string(large), "b.sym": string(sym("b", 2, 100))}))
-			cfg.Probe = 200 * time.Millisecond
+			cfg.Probe, cfg.Timeout = 200*time.Millisecond, 2*time.Minute
 			var told events
-			begun := time.Now()
 			r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &told)
-			// A server that is not given up by its silence costs 45 s at least.
-			if took := time.Since(begun); err != nil || r.Verdict != catalog.Good || took > 30*time.Second {
-				t.Fatalf("Push = %+v, %v after %v, want good in a moment", r, err, took)
+			if err != nil || r.Verdict != catalog.Good {
+				t.Fatalf("Push = %+v, %v, want good", r, err)
 			}
 			n := victim.Load()
 			if n == nil {
@@ -211,6 +209,11 @@ func TestPushStopped(t *testing.T) {
 				return e.Server == n.URL && strings.Contains(e.Message, "no sign of life")
 			}) {
 				t.Errorf("retries %+v, want one that says that %s gives no sign of life", told.of(agent.EventRetry), n.URL)
+			}
+			for _, e := range told.of(agent.EventRetry) {
+				if e.Server == n.URL && strings.Contains(e.Message, "no answer in time") {
+					t.Errorf("retry %+v: a request waited for its time limit, although the server gave no sign of life", e)
+				}
 			}
 			n.Resume()
 			n.Close() // waits for what it does with the requests it still had

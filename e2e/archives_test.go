@@ -173,7 +173,7 @@ func (p *packing) curl(t *testing.T, to, from *node) {
 
 // hostile archives fail a push with a reason, and nothing of them is served.
 func (p *packing) hostile(t *testing.T, n *node) {
-	dir := p.layout(t, map[string][]byte{"a.sym": make([]byte, 300<<20)})
+	dir := p.layout(t, map[string][]byte{"a.sym": make([]byte, 100<<20)})
 	p.tool(t, dir, "bsdtar", "-a", "-cf", "bomb.zip", "a.sym")
 	whole, err := os.ReadFile(filepath.Join(p.out, "win.cab"))
 	if err != nil {

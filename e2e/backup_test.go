@@ -146,6 +146,7 @@ func TestRecoverLostQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	first := mustPush(t, urls(c.nodes...), "first", makePackage(t, c.dir, "first"))
+	c.waitHealthy(3, 60*time.Second) // a push waits for two copies only, and the survivor needs its own
 	survivor, back, gone := c.nodes[0], c.nodes[1], c.nodes[2]
 	mustRun(t, 4, "in use", "cluster", "recover", "--data-dir", survivor.dir)
 	survivor.kill()
@@ -155,7 +156,7 @@ func TestRecoverLostQuorum(t *testing.T) {
 	if err := os.RemoveAll(gone.dir); err != nil {
 		t.Fatal(err)
 	}
-	mustRun(t, 2, "out of the vote: n2 (", "cluster", "recover", "--data-dir", survivor.dir)
+	mustRun(t, 2, "have no vote then: n2 (", "cluster", "recover", "--data-dir", survivor.dir)
 	var p api.RecoverPlan
 	runJSON(t, 0, &p, "cluster", "recover", "--data-dir", survivor.dir, "--yes")
 	if !p.Done || p.Name != "n1" || len(p.Voters) != 3 || p.GoesOn <= p.LastIndex {

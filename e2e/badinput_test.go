@@ -75,8 +75,8 @@ func TestUnreachable(t *testing.T) {
 	file := makeSym(t, t.TempDir(), "lonely", 0)
 	begun := time.Now()
 	r := symkeep(t, "push", "--server", "http://"+freeAddr(t)+",http://"+freeAddr(t), "--product", "p", "--version", "1", file.path)
-	if took := time.Since(begun); r.code != 4 || took > 5*time.Second || !strings.Contains(r.stderr, "refused") {
-		t.Errorf("push to nobody: exit status %d after %v, want 4 within 5 s and why: %s", r.code, took, r.stderr)
+	if took := time.Since(begun); r.code != 4 || took > busy*5*time.Second || !strings.Contains(r.stderr, "refused") {
+		t.Errorf("push to nobody: exit status %d after %v, want 4 within %d s and why: %s", r.code, took, busy*5, r.stderr)
 	}
 	for _, args := range [][]string{{"cluster", "status"}, {"package", "list"}, {"find", unknownKey[1:]}} {
 		begun := time.Now()
@@ -107,7 +107,11 @@ func TestUnreadable(t *testing.T) {
 		}
 		os.Chmod(path, mode)
 	}
-	if err := os.WriteFile(prog, b, 0o755); err != nil {
+	// If another test forks now, its child inherits the open file, and prog cannot start: "text file busy".
+	syscall.ForkLock.RLock()
+	err = os.WriteFile(prog, b, 0o755)
+	syscall.ForkLock.RUnlock()
+	if err != nil {
 		t.Fatal(err)
 	}
 	makeSym(t, build, "open", 0)

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,7 +20,7 @@ const maxRSS = 300 << 20
 
 func TestBigFile(t *testing.T) {
 	t.Parallel()
-	size := int64(5) << 29 // 2.5 GiB: above the limit of a cabinet
+	size := int64(2<<30 + 64<<20) // above the limit of a cabinet, and of a signed offset of 32 bits
 	if os.Getenv("SYMKEEP_E2E_HUGE") != "" {
 		size = 6 << 30
 	}
@@ -30,12 +32,12 @@ func TestBigFile(t *testing.T) {
 		return d
 	}
 	file := makeHugeELF(t, filepath.Join(c.dir, "huge.debug"), size)
-	info, err := os.Stat(file.path)
+	info, err := os.Stat(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	made := lap()
-	p := startPush(t, c.nodes[0].url(), "huge", file.path)
+	p := startPush(t, c.nodes[0].url(), "huge", file)
 	rss := watchMemory(t, func() map[string]int {
 		roots := map[string]int{"agent": p.cmd.Process.Pid}
 		for _, n := range c.nodes {
@@ -51,8 +53,8 @@ func TestBigFile(t *testing.T) {
 	keys := keysOf(t, good(t, r))
 	for path := range keys {
 		if strings.HasSuffix(path, "/debuginfo") {
-			download(t, c.nodes[2], path, file.sha256, info.Size())
-			checkRange(t, c.nodes[1], path, file.path, info.Size()/2+12345)
+			download(t, c.nodes[2], path, file, info.Size())
+			checkRange(t, c.nodes[1], path, file, size-2<<20+12345)
 		}
 	}
 	downloaded := lap()
@@ -66,8 +68,8 @@ func TestBigFile(t *testing.T) {
 	}
 }
 
-// download fetches a path whole and compares it with its SHA-256.
-func download(t testing.TB, n *node, path, sha256 string, size int64) {
+// download fetches a path whole and compares it with the file.
+func download(t testing.TB, n *node, path, file string, size int64) {
 	t.Helper()
 	resp, err := once(n, path)
 	if err != nil {
@@ -77,8 +79,21 @@ func download(t testing.TB, n *node, path, sha256 string, size int64) {
 	if resp.StatusCode != http.StatusOK || resp.ContentLength != size {
 		t.Fatalf("%s: GET %s: status %d, length %d, want 200 and %d", n.name, path, resp.StatusCode, resp.ContentLength, size)
 	}
-	if got := hashOf(t, resp.Body); got != sha256 {
-		t.Errorf("%s: GET %s: bytes hash to %s, want %s", n.name, path, got, sha256)
+	f, err := os.Open(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	const chunk = 1 << 20
+	got, want := make([]byte, chunk), make([]byte, chunk)
+	for at := int64(0); at < size; at += chunk {
+		length := min(chunk, size-at)
+		if _, err := io.ReadFull(f, want[:length]); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadFull(resp.Body, got[:length]); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("%s: GET %s: the %d bytes at offset %d differ from the file: %v", n.name, path, length, at, err)
+		}
 	}
 }
 
@@ -119,7 +134,7 @@ func watchMemory(t testing.TB, roots func() map[string]int) (peaks func() map[st
 	stop, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		tick := time.NewTicker(20 * time.Millisecond)
+		tick := time.NewTicker(250 * time.Millisecond) // the kernel remembers the peaks, and a validator runs for seconds
 		defer tick.Stop()
 		for {
 			for who, pid := range pids {

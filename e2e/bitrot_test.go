@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -39,7 +40,8 @@ func flipBit(t testing.TB, path string) {
 	if _, err := f.WriteAt(b[:], off); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chtimes(path, time.Time{}, info.ModTime()); err != nil {
+	// A running node may already have moved the damaged file to its quarantine.
+	if err := os.Chtimes(path, time.Time{}, info.ModTime()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}
 }

@@ -12,9 +12,9 @@ import (
 // browse starts headless Chromium, which reaches nothing but this machine, and returns a tab. It ends after the limit.
 func browse(t testing.TB, limit time.Duration) tab {
 	t.Helper()
+	// chromedp creates and removes the profile directory, because children of Chromium may still write there when it has ended.
 	flags := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(need(t, "chromium", "chromium-browser", "google-chrome")),
-		chromedp.UserDataDir(t.TempDir()),
 		chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),

@@ -111,7 +111,7 @@ func TestDebuggersWithToken(t *testing.T) {
 // expires.
 func testEndOfToken(t *testing.T, n *node, path string) {
 	t.Run("end of a token", func(t *testing.T) {
-		for end, flags := range map[string][]string{"revoked": nil, "expired": {"--expires", "3s"}} {
+		for end, flags := range map[string][]string{"revoked": nil, "expired": {"--expires", "10s"}} {
 			t.Run(end, func(t *testing.T) {
 				t.Parallel()
 				r := symkeep(t, append([]string{"token", "create", "--data-dir", n.dir, "--debugger", end}, flags...)...)

@@ -28,7 +28,7 @@ func TestDefectivePackages(t *testing.T) {
 	var keys []string
 	for _, tt := range []struct{ dir, code, file, reason string }{
 		{"truncated", "PDB-TRUNC", "app.pdb", "the file is cut off: "},
-		{"mismatch", "PE-PDB-MISMATCH", "app.exe", "they are from different builds"},
+		{"mismatch", "PE-PDB-MISMATCH", "app.exe", "from another build"},
 		{"html", "GEN-HTML", "app.pdb", `a web page or XML text titled "502 Bad Gateway"`},
 	} {
 		r := symkeep(t, "push", "--server", c.nodes[0].url(), "--product", tt.dir, "--version", "1.0", f.path(tt.dir))

@@ -29,7 +29,7 @@ func (f *fleet) blobsFull() {
 	victim := f.follower()
 	rest := f.Others(victim)
 	f.must(victim.Fill(rig.Data, 2<<20))
-	f.sees(rest[0], 20*time.Second, "node "+victim.Name, "takes no pushes", "full")
+	f.sees(rest[0], 20*time.Second, "node "+victim.Name, "refuses pushes", "full")
 	f.alarm(rest[0], victim, 20*time.Second, catalog.AlarmDiskFull)
 	product, dir := f.files()
 	r := symkeep(f.t, "push", "--json", "--timeout", "5s", "--server", victim.URL(), "--product", product, "--version", "1", dir)

@@ -80,19 +80,17 @@ func TestKillValidator(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	file := makeHugeELF(t, filepath.Join(c.dir, "large.debug"), 192<<20)
-	p := startPush(t, urls(c.nodes...), "large", file.path)
-	client := func(n *node) (api.PackagesPage, error) {
-		a, err := api.NewClient(n.url())
-		if err != nil {
-			return api.PackagesPage{}, err
-		}
-		defer a.Close()
-		return a.Packages(t.Context(), api.PackagesQuery{})
+	p := startPush(t, urls(c.nodes...), "large", file)
+	client, err := api.NewClient(c.nodes[0].url())
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer client.Close()
 	var pkg catalog.PackageID
 	var victim *node
 	for deadline := time.Now().Add(2 * time.Minute); victim == nil; {
-		page, err := client(c.nodes[0])
+		time.Sleep(10 * time.Millisecond) // much shorter than the validation
+		page, err := client.Packages(t.Context(), api.PackagesQuery{})
 		if err != nil || time.Now().After(deadline) {
 			t.Fatalf("no claim seen: %v", err)
 		}
@@ -105,8 +103,15 @@ func TestKillValidator(t *testing.T) {
 	victim.kill()
 	killed := time.Now()
 	other := c.running()[0]
-	if st, err := other.packageStatus(t, pkg); err != nil || st.State != catalog.StateCommitted {
-		t.Fatalf("package is %q right after its validator %s was killed, want committed: %v", st.State, victim.name, err)
+	var st api.PackageStatus
+	eventually(t, 10*time.Second, other.name+" has applied the commit", func() (err error) {
+		if st, err = other.packageStatus(t, pkg); err == nil && st.State == catalog.StateOpen {
+			err = fmt.Errorf("package is %s", st.State)
+		}
+		return err
+	})
+	if st.State != catalog.StateCommitted {
+		t.Fatalf("package is %q right after its validator %s was killed, want committed", st.State, victim.name)
 	}
 	r := p.wait(t, 120*time.Second)
 	if r.code != 0 {
@@ -131,9 +136,9 @@ func TestWipedFollower(t *testing.T) {
 		name := fmt.Sprintf("wipe%d", i)
 		results = append(results, mustPush(t, urls(c.nodes[i%3]), name, makePackage(t, c.dir, name)))
 	}
-	large := int64(128 << 20)
+	large, limit := int64(128<<20), 30*time.Second
 	if long() {
-		large = 2 << 30
+		large, limit = 2<<30, 5*time.Minute
 	}
 	dir, _ := makeIncompressible(t, c.dir, "wipe-large", large)
 	results = append(results, mustPush(t, urls(c.nodes...), "wipe-large", dir))
@@ -146,33 +151,21 @@ func TestWipedFollower(t *testing.T) {
 	if err := os.RemoveAll(victim.dir); err != nil {
 		t.Fatal(err)
 	}
-	syscall.Sync()
+	if long() {
+		syscall.Sync() // so that earlier writes do not slow down the repair
+	}
 	wiped := time.Now()
 	victim.flags = []string{"--join", rest[0].gossip + "," + rest[1].gossip}
 	victim.start()
-	steps := watchMissing(t, rest[0], victim, 5*time.Minute)
+	steps := watchMissing(t, rest[0], victim, limit)
 	took := time.Since(wiped)
 	c.waitHealthy(3, 30*time.Second)
-	var made []madeCopy
-	for name, size := range victim.copies(t) {
-		made = append(made, madeCopy{rest[0], name, size})
-	}
-	syscall.Sync()
-	copying := timeCopies(t, c, rest[:1], made)
-	t.Logf("%s whole again %v after the wipe; verified copies of its %d files took %v; bytes missing on the way: %v",
-		victim.name, took.Round(10*time.Millisecond), len(made), copying.Round(10*time.Millisecond), steps)
+	t.Logf("%s whole again %v after the wipe; bytes missing on the way: %v", victim.name, took.Round(10*time.Millisecond), steps)
 	if len(steps) == 0 {
 		t.Errorf("cluster status never told what %s misses", victim.name)
 	}
-	// The cluster waits until gossip has found the old process dead. Half the speed of
-	// plain copies is what a repair has to reach. Other tests run at the same time,
-	// except in the measuring run.
-	limit := 10 * time.Second
-	if !long() {
-		limit *= 3
-	}
-	if took > limit+2*copying {
-		t.Errorf("%s whole again after %v, want at most %v and twice %v of copying", victim.name, took, limit, copying)
+	if long() {
+		checkRefillSpeed(t, c, victim, rest[0], took)
 	}
 	for _, n := range rest {
 		n.kill()
@@ -193,6 +186,22 @@ func TestWipedFollower(t *testing.T) {
 		checkMiss(t, n)
 	}
 	t.Logf("%d keys identical from %s alone", len(keys), victim.name)
+}
+
+// checkRefillSpeed expects that a wiped node got its files back at least half as fast as plain verified copies from source.
+// The cluster first waits up to ten seconds, until gossip has found the old process dead.
+func checkRefillSpeed(t *testing.T, c *cluster, wiped, source *node, took time.Duration) {
+	t.Helper()
+	var made []madeCopy
+	for name, size := range wiped.copies(t) {
+		made = append(made, madeCopy{source, name, size})
+	}
+	syscall.Sync()
+	copying := timeCopies(t, c, []*node{source}, made)
+	t.Logf("verified copies of the %d files took %v", len(made), copying.Round(10*time.Millisecond))
+	if limit := 10*time.Second + 2*copying; took > limit {
+		t.Errorf("%s was refilled after %v, want at most %v", wiped.name, took, limit)
+	}
 }
 
 // watchMissing waits until a node that came back empty holds everything and the

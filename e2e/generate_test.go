@@ -62,10 +62,10 @@ func makeELF(t testing.TB, dir, seed string, textSize int) made {
 	return made{path, hashFile(t, path)}
 }
 
-// makeHugeELF writes a debug file of at least size bytes. Its .debug_info is a
+// makeHugeELF writes a debug file of at least size bytes and returns its path. Its .debug_info is a
 // chain of units whose one entry holds a block of bytes; every MiB of it begins with
 // bytes of its own, the rest is a hole in the file.
-func makeHugeELF(t testing.TB, path string, size int64) made {
+func makeHugeELF(t testing.TB, path string, size int64) string {
 	t.Helper()
 	const unit = 64 << 20
 	img := elfImage{units: int((size + unit - 1) / unit), unitSize: unit, seed: filepath.Base(path)}
@@ -84,7 +84,7 @@ func makeHugeELF(t testing.TB, path string, size int64) made {
 			t.Fatal(err)
 		}
 	}
-	return made{path, hashFile(t, path)}
+	return path
 }
 
 // An elfImage is the layout of a made ELF file: header, build-id note, .text,

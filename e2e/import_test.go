@@ -32,6 +32,13 @@ func TestImport(t *testing.T) {
 	served(f.ids["PDB_KEY"])
 	s.add(t, 2, f.ids["PE_KEY"], "good/windows/app.exe")
 	served(f.ids["PE_KEY"])
+	// The node serves a file before the importer gets the verdict and counts the package.
+	eventually(t, time.Minute, "the importer reports both packages", func() error {
+		if said := following.stdout.String(); strings.Count(said, " as package ") < 2 {
+			return fmt.Errorf("it printed %q", said)
+		}
+		return nil
+	})
 	if err := following.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

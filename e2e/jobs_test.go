@@ -28,7 +28,7 @@ func TestJobs(t *testing.T) {
 
 	dir := symFile(t, "a.sym", "0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0", "FUNC 1000 10 0 main\n")
 	pushAs := func(product string, vars ...string) run {
-		args := append(vars, bin, "push", "--server", urls(c.nodes...), "--timeout", "2s", "--product", product, "--version", "1.0", dir)
+		args := append(vars, bin, "push", "--server", urls(c.nodes...), "--product", product, "--version", "1.0", dir)
 		return command(t, time.Minute, "env", args...)
 	}
 	github := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -72,7 +72,9 @@ func TestJobs(t *testing.T) {
 		t.Errorf("trust list = exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	stranger.Close()
-	if r := pushAs("app", "SYMKEEP_ID_TOKEN="+stranger.Token(nil)); r.code != 4 || !strings.Contains(r.stderr, "issuer "+stranger.URL) {
+	r := command(t, time.Minute, "env", "SYMKEEP_ID_TOKEN="+stranger.Token(nil),
+		bin, "push", "--server", urls(c.nodes...), "--timeout", "2s", "--product", "app", "--version", "1.0", dir)
+	if r.code != 4 || !strings.Contains(r.stderr, "issuer "+stranger.URL) {
 		t.Errorf("push while the issuer is down = exit %d, want 4\n%s%s", r.code, r.stdout, r.stderr)
 	}
 }

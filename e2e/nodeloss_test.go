@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"hash"
 	"io"
@@ -41,6 +42,9 @@ func (n *node) copies(t testing.TB) map[string]int64 {
 			return err
 		}
 		info, err := d.Info()
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // the node deleted the file after the directory was read
+		}
 		if err == nil {
 			files[d.Name()] = info.Size()
 		}

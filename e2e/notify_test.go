@@ -70,8 +70,20 @@ func TestNotifications(t *testing.T) {
 	leader.kill()
 	next := c.leader()
 	github.stop(false)
+	// The leader may send waiting notices in any order, so GitHub gets each status before the next push.
+	awaitGitHub := func(want int) {
+		t.Helper()
+		eventually(t, 60*time.Second, fmt.Sprint("status ", want, " on GitHub"), func() error {
+			if got := github.accepted(); len(got) < want {
+				return fmt.Errorf("requests %q", got)
+			}
+			return nil
+		})
+	}
+	awaitGitHub(1)
 	fixed := pushed(0, "good", 2)
 	leader.start()
+	awaitGitHub(2)
 	good := pushed(0, "good/linux", 3)
 	eventually(t, 60*time.Second, "nobody waits", func() error {
 		q, err := next.notifyQueue(t)

@@ -58,7 +58,15 @@ type look struct {
 	well, dead, lost int
 }
 
-func (l look) json() []string { return append(slices.Clone(l.args), "--json") }
+// run runs the command with more flags and checks its exit status. A wait has a short timeout only if it has to time out.
+func (l look) run(t testing.TB, code int, server string, flags ...string) run {
+	t.Helper()
+	args := slices.Concat(l.args, flags)
+	if args[0] == "wait" && code != 0 {
+		args = append(args, "--timeout", "1s")
+	}
+	return operator(t, code, server, args...)
+}
 
 var looks = []look{
 	{[]string{"status"}, "healthy: tolerates 1 failure", 0, 1, 1},
@@ -70,8 +78,8 @@ var looks = []look{
 	{[]string{"layout", "plan", "--add", "n9:rack-z:50"}, "none -> 50", 0, 0, 0},
 	{[]string{"repl", "status"}, "repair is on", 0, 0, 0},
 	{[]string{"feature"}, "level 7 is in use", 0, 0, 0},
-	{[]string{"wait", "--healthy", "--nodes", "3", "--timeout", "1s"}, "healthy: ", 0, 4, 4},
-	{[]string{"wait", "--leader", "--timeout", "1s"}, "", 0, 0, 4},
+	{[]string{"wait", "--healthy", "--nodes", "3"}, "healthy: ", 0, 4, 4},
+	{[]string{"wait", "--leader"}, "", 0, 0, 4},
 }
 
 // changes need a leader.
@@ -105,10 +113,10 @@ func TestOperate(t *testing.T) {
 	operator(t, 0, all, "wait", "--timeout", "30s")
 
 	for _, l := range looks {
-		if r := operator(t, l.well, all, l.args...); !strings.Contains(r.stdout, l.says) {
+		if r := l.run(t, l.well, all); !strings.Contains(r.stdout, l.says) {
 			t.Errorf("cluster %q of a healthy cluster does not say %q:\n%s%s", l.args, l.says, r.stdout, r.stderr)
 		}
-		operator(t, l.well, all, l.json()...)
+		l.run(t, l.well, all, "--json")
 	}
 	testHandOver(t, c)
 	testLayout(t, c)
@@ -214,7 +222,7 @@ func testBroken(t *testing.T, c *cluster) {
 		}
 		return err
 	})
-	each(looks, func(l look) { operator(t, l.dead, all, l.args...) })
+	each(looks, func(l look) { l.run(t, l.dead, all) })
 	if r := operator(t, 1, all, "status"); !strings.Contains(r.stdout, "\nnot healthy: node "+gone.name+" is dead") || !strings.HasSuffix(r.stdout, "tolerates 0 failures\n") {
 		t.Errorf("status with %s dead ends with %q", gone.name, tail([]byte(r.stdout), 200))
 	}
@@ -236,7 +244,7 @@ func testBroken(t *testing.T, c *cluster) {
 	asked := make(chan struct{})
 	go func() {
 		defer close(asked)
-		each(looks, func(l look) { operator(t, l.lost, all, l.json()...) })
+		each(looks, func(l look) { l.run(t, l.lost, all, "--json") })
 	}()
 	each(changes, func(args []string) {
 		if r := operator(t, 4, last.url(), append(slices.Clone(args), "--json")...); r.stdout != "" || r.stderr == "" {

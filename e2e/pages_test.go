@@ -162,13 +162,15 @@ func testKeyboard(t *testing.T, tab tab, n *node) {
 	if got := focused(); got != "product" {
 		t.Errorf("the next Tab leads to %q, want the first filter", got)
 	}
-	tab.do("filter", chromedp.KeyEvent("hello"), chromedp.KeyEvent(kb.Enter), chromedp.WaitVisible(`//table//td[contains(., "hello")]`))
+	// The unfiltered page lists hello too. Only the filtered page has the attribute, because typing does not set it.
+	tab.do("filter", chromedp.KeyEvent("hello"), chromedp.KeyEvent(kb.Enter),
+		chromedp.WaitVisible(`//input[@name="product"][@value="hello"]/following::table//td[contains(., "hello")]`))
 	if text := tab.text("main table"); strings.Contains(text, hostileName) {
 		t.Errorf("packages of the product hello:\n%s", text)
 	}
 }
 
-// testKilledNode watches the cluster page while nodes die, in the end the one that serves the page.
+// testKilledNode opens the cluster page and kills another node, then the node that serves the page.
 func testKilledNode(t *testing.T, tab tab, serving, other *node) {
 	tab.TB = t
 	tab.do("open the cluster", chromedp.Navigate(serving.url()+"/ui/cluster"), chromedp.WaitVisible("#nodes table"))

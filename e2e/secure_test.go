@@ -55,14 +55,16 @@ func TestClusterSecure(t *testing.T) {
 	if err := os.Link(filepath.Join(leader.dir, "security", "ca.crt"), authority); err != nil {
 		t.Fatal(err)
 	}
-	rotated := make(chan run, 1)
-	go func() {
-		rotated <- symkeep(t, "cluster", "key", "rotate", "--server", strings.ReplaceAll(all, "http:", "https:"), "--ca", authority)
-	}()
-	time.Sleep(3 * time.Second) // the command waits meanwhile
+	rotation := startSymkeep(t, "cluster", "key", "rotate", "--server", strings.ReplaceAll(all, "http:", "https:"), "--ca", authority)
+	eventually(t, time.Minute, "cluster key rotate names the member that is away", func() error {
+		if said := rotation.stderr.String(); !strings.Contains(said, "waiting: "+away.name+" does not answer") {
+			return fmt.Errorf("it printed %q", said)
+		}
+		return nil
+	})
 	away.start()
-	if r := <-rotated; r.code != 0 || !strings.Contains(r.stderr, "waiting: "+away.name+" does not answer") {
-		t.Errorf("cluster key rotate: exit status %d, want 0 and the name of the member that is away\n%s", r.code, r.stderr)
+	if r := rotation.wait(t, 3*time.Minute); r.code != 0 {
+		t.Errorf("cluster key rotate: exit status %d, want 0\n%s", r.code, r.stderr)
 	}
 	for _, n := range c.nodes {
 		if now := key(n); now == old || now != key(leader) {

@@ -21,9 +21,30 @@ import (
 // A pushing is a push, or another command, under way.
 type pushing struct {
 	cmd            *exec.Cmd
-	stdout, stderr bytes.Buffer
+	stdout, stderr transcript
 	ended          chan struct{}
 }
+
+// A transcript collects what a command prints. A test may read it while the command runs.
+type transcript struct {
+	mu   sync.Mutex
+	text []byte
+}
+
+func (o *transcript) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.text = append(o.text, p...)
+	return len(p), nil
+}
+
+func (o *transcript) Bytes() []byte {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return bytes.Clone(o.text)
+}
+
+func (o *transcript) String() string { return string(o.Bytes()) }
 
 // startPush starts a push without waiting for it. It is killed with the test.
 func startPush(t testing.TB, server, product string, args ...string) *pushing {

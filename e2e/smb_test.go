@@ -92,10 +92,13 @@ func TestShareAfterKill(t *testing.T) {
 		}
 		running = append(running, startPush(t, urls(c.nodes[0], c.nodes[2]), "share", dir))
 		switch i {
-		case 2, 4:
+		case 2:
 			keeper.node.kill()
 		case 3:
 			keeper.node.start()
+		case 4:
+			keeper.awaitTree(t, bytesOf[0].ids["PDB_KEY"]) // litter needs a cabinet
+			keeper.node.kill()
 		}
 	}
 	want := map[string][]byte{}

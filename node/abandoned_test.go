@@ -13,8 +13,8 @@ import (
 	"symkeep/raftfsm"
 )
 
-// TestAbandonedPush: when the lease of a package ends, its files are deleted, also one that could not be copied to another
-// member. Files that other packages have, too, stay.
+// TestAbandonedPush expects that the files of a package are deleted after its lease has expired, including a file that could
+// not be copied to another member. Files that other packages have, too, stay.
 func TestAbandonedPush(t *testing.T) {
 	t.Parallel()
 	n := startCluster(t, 1)[0]
@@ -24,7 +24,7 @@ func TestAbandonedPush(t *testing.T) {
 	if err := n.upload(id, whole); err != nil {
 		t.Fatal(err)
 	}
-	away := httptest.NewServer(http.NotFoundHandler()) // is no node
+	away := httptest.NewServer(http.NotFoundHandler()) // answers every request with 404, so it cannot store copies
 	defer away.Close()
 	addr := away.Listener.Addr().String()
 	if _, err := n.leader.Propose(t.Context(), raftfsm.PutMember{Member: catalog.Member{

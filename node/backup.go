@@ -7,7 +7,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
-	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
 	"symkeep/symhttp"
 )
 
@@ -17,18 +17,13 @@ func (n *Node) OpenBackup(ctx context.Context) (symhttp.Backup, error) {
 	if err := n.leader.ConfirmApplied(ctx); err != nil {
 		return nil, err
 	}
-	b, err := n.fsm.Backup(fault.Now())
+	b, err := backup.New(n.fsm, fault.Now())
 	if err != nil {
 		return nil, err
 	}
-	n.log.Info("backup begins", "node", n.name, "index", b.Info().AppliedIndex, "bytes", b.Info().Size())
-	return catalogBackup{b}, nil
+	n.log.Info("backup begins", "node", n.name, "index", b.Info().AppliedIndex, "bytes", b.Size())
+	return b, nil
 }
-
-type catalogBackup struct{ *raftfsm.Backup }
-
-// Size implements symhttp.Backup.
-func (b catalogBackup) Size() int64 { return b.Info().Size() }
 
 // BlobStates says where the cluster has blobs. Retired ones and those it knows
 // nothing of have a zero state.

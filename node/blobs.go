@@ -11,21 +11,21 @@ import (
 	"symkeep/symhttp"
 )
 
-// This file gives the HTTP servers the blobs of this node and of the cluster.
+// The HTTP servers read and copy blobs through the methods in this file.
 
-// OpenBlob opens the packed bytes of a blob, on this node or another one.
+// OpenBlob opens the packed bytes of a blob, from this node or from another member.
 func (n *Node) OpenBlob(ctx context.Context, d catalog.Digest) (symhttp.Blob, error) {
 	b, err := n.repl.Open(ctx, d)
 	if errors.Is(err, catalog.ErrNotFound) {
-		n.rows.missing.Add(1) // the caller usually has the digest from the catalog
+		n.rows.missing.Add(1) // the digest usually comes from the catalog, which may have lost the row of the blob
 	}
 	return b, err
 }
 
-// Suspect has a copy verified that did not decode.
+// Suspect is called if a copy could not be decoded. This node verifies its own copy before it uses the copy again.
 func (n *Node) Suspect(d catalog.Digest, err error) { n.repl.Suspect(d, err) }
 
-// OpenCopy opens this node's own copy.
+// OpenCopy opens this node's own copy of a blob.
 func (n *Node) OpenCopy(_ context.Context, d catalog.Digest) (symhttp.Blob, error) {
 	f, e, err := n.blobs.OpenBlob(d)
 	if err != nil {
@@ -34,7 +34,7 @@ func (n *Node) OpenCopy(_ context.Context, d catalog.Digest) (symhttp.Blob, erro
 	return ownCopy{f, e.Packed.Size}, nil
 }
 
-// An ownCopy is a local packed file.
+// An ownCopy is an open packed file on this node's disk.
 type ownCopy struct {
 	f    *os.File
 	size int64
@@ -45,12 +45,12 @@ func (c ownCopy) Close() error                            { return c.f.Close() }
 func (c ownCopy) Size() int64                             { return c.size }
 func (c ownCopy) File() *os.File                          { return c.f }
 
-// HaveCopies says which blobs this node holds.
+// HaveCopies returns the packed form of each blob that this node stores, and nil for the other blobs.
 func (n *Node) HaveCopies(_ context.Context, ds []catalog.Digest) ([]*catalog.Packed, error) {
 	return n.repl.Have(ds)
 }
 
-// FetchCopy pulls a blob from a member.
+// FetchCopy copies a blob from another member to this node's disk.
 func (n *Node) FetchCopy(ctx context.Context, d catalog.Digest, r api.FetchRequest) error {
 	_, err := n.repl.Accept(ctx, replication.Order{Digest: d, FetchRequest: r})
 	return err

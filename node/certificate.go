@@ -3,26 +3,26 @@ package node
 import (
 	"context"
 
-	"symkeep/symhttp"
+	"symkeep/symhttp/conns"
 )
 
 // openCertificate reads the certificate of the public server, if the configuration names one.
 func (n *Node) openCertificate() (err error) {
 	if n.cfg.TLSCert != "" {
-		n.certificate, err = symhttp.OpenCertificate(n.cfg.TLSCert, n.cfg.TLSKey, n.log)
+		n.certificate, err = conns.OpenCertificate(n.cfg.TLSCert, n.cfg.TLSKey, n.log)
 	}
 	return err
 }
 
-// ReloadCertificate has the files of Config.TLSCert and Config.TLSKey read now. The node also
-// notices by itself when they change.
+// ReloadCertificate makes the node read the files of Config.TLSCert and Config.TLSKey now. The node also reads them by
+// itself when they change.
 func (n *Node) ReloadCertificate() {
 	if n.certificate != nil {
 		n.certificate.Reload()
 	}
 }
 
-// runCertificate follows changes of the files.
+// runCertificate reads the certificate again each time its files change, until ctx ends.
 func (n *Node) runCertificate(ctx context.Context) error {
 	if n.certificate == nil {
 		return nil

@@ -185,7 +185,7 @@ func (n *testNode) confirmed() (st api.ClusterStatus) {
 	n.t.Helper()
 	eventually(n.t, 10*time.Second, func() bool {
 		st, _ = n.ClusterStatus(n.t.Context())
-		return !strings.Contains(fmt.Sprint(st.Reasons), "may not know the latest")
+		return !strings.Contains(fmt.Sprint(st.Reasons), "which sent this status, may be out of date")
 	}, func() string { return fmt.Sprint("no leader confirms the status: ", st.Reasons) })
 	return st
 }

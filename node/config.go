@@ -135,13 +135,13 @@ func (c *Config) Validate() error {
 		case err != nil:
 			bad("%s %q: wanted host:port", a.flag, a.addr)
 		case members.IsWildcard(host) && c.Advertise == "":
-			bad("%s %q listens on every address: name with --advertise the host others reach this node at", a.flag, a.addr)
+			bad("%s %q listens on every address: set --advertise to the host name or address at which others reach this node", a.flag, a.addr)
 		}
 	}
 	if a, err := members.ParseAdvertisement(c.Advertise); err != nil {
 		bad("%v", err)
 	} else if a.IsLoopback() && c.keyConfig().Reachable() {
-		bad("advertise %q is a loopback address: other hosts would reach themselves there. Name this host as they know it, or let --peer-addr and --gossip-addr listen on 127.0.0.1 only", c.Advertise)
+		bad("advertise %q is a loopback address: other hosts would reach themselves there. Use a host name or address that other hosts can reach, or let --peer-addr and --gossip-addr listen only on 127.0.0.1", c.Advertise)
 	}
 	if (c.TLSCert == "") != (c.TLSKey == "") {
 		bad("tls-cert %q and tls-key %q: wanted both or neither", c.TLSCert, c.TLSKey)

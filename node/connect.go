@@ -25,7 +25,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// The parts of a node that answer requests. Their exported methods are methods of Node.
+// These parts of a node answer requests. They are embedded, so Node has their exported methods.
 type (
 	explainer      = explain.Explainer
 	fileReader     = filekeys.Reader
@@ -41,10 +41,10 @@ type (
 	retainer       = retention.Service
 )
 
-// connectParts gives the parts what they need. The stores and the clients of the node are open.
+// connectParts creates the parts that answer requests. The stores and the clients of the node must be open.
 func (n *Node) connectParts(c cluster.Client) {
 	upToDate := func(ctx context.Context) error { return n.vouch(ctx, c) }
-	n.locator = lookup.New(n.fsm, lookup.Vouches{UpToDate: upToDate, Compared: n.unconfirmedError}, n.members, n.peers, n.started)
+	n.locator = lookup.New(n.fsm, lookup.MissConditions{UpToDate: upToDate, Compared: n.unconfirmedError}, n.members, n.peers, n.started)
 	n.explainer = explain.New(n.id.Node, n.fsm, c, n.peers)
 	n.missingSymbols = missing.New(missing.Config{
 		DataDir: n.cfg.DataDir, Catalog: n.fsm, Cluster: c, Members: n.members, Peers: n.peers, Explainer: n.explainer, Logger: n.log,
@@ -66,14 +66,14 @@ func (n *Node) connectParts(c cluster.Client) {
 	})
 }
 
-// connectReports creates what operators see of this node.
+// connectReports creates the part that reports on this node and the cluster to operators.
 func (n *Node) connectReports() {
 	cfg := report.Config{
 		Self: n.id.Node, Name: n.name, Version: n.cfg.Version, PeerAddr: n.peerAdvertised, Catalog: n.fsm, Members: n.members, Leader: n.leader,
 		Membership: n.memberChanges, Gossip: n.gossip, Peers: n.peers, Keys: n.keys, Replicator: n.repl, Blobs: n.blobs, Cache: n.cache,
 		Disk: n.disk, Alarms: n.alarms, Audit: n.auditLog, Logger: n.log,
 		ClusterID: n.ClusterID, RowDigests: n.rowDigests, Checked: n.validator.Checked, Uploads: n.Sessions,
-		Unconfirmed: n.unconfirmedError, LeftOut: n.leftOut, Stopping: n.stopError, Unfit: n.unfit, Current: n.UpToDate,
+		Unconfirmed: n.unconfirmedError, Excluded: n.leftOut, Stopping: n.stopError, Unfit: n.unfit, Current: n.UpToDate,
 	}
 	if n.certificate != nil {
 		cfg.CertificateExpires = n.certificate.Expires
@@ -81,23 +81,24 @@ func (n *Node) connectReports() {
 	n.reporter = report.New(cfg)
 }
 
-// ValidateChild is validation.ValidateChild.
+// ValidateChild is the main function of the child process that validates packages, see validation.ValidateChild.
 func ValidateChild(ctx context.Context, in io.Reader, out io.Writer) error {
 	return validation.ValidateChild(ctx, in, out)
 }
 
-// connectLeader creates what finds the members and the leader. The catalog, gossip and the peer client are open.
+// connectLeader creates the parts that find and change the members and the leader. The catalog, gossip and the client for
+// peers must be open.
 func (n *Node) connectLeader() {
 	n.members = members.New(n.id.Node, n.peerAdvertised, n.fsm, n.gossip, n.peers, n.started)
 	n.leader = leader.New(leader.Config{
 		Self: n.id.Node, Name: n.name, Started: n.started, FSM: n.fsm, Members: n.members, Peers: n.peers,
-		Removed: n.leftOut, Stopping: n.end.failed, Refuses: n.refusesCommand, Incomplete: n.incomplete,
+		Excluded: n.leftOut, Stopping: n.end.failed, Refuses: n.refusesCommand, Incomplete: n.incomplete,
 	})
 	n.leaderServer = leader.NewServer(n.leader)
 	n.memberChanges = membership.New(membership.Config{
 		Self: catalog.Member{ID: n.id.Node, Name: n.name, PeerAddr: n.peerAdvertised, HTTPAddr: n.httpAdvertised, Zone: n.cfg.Zone, Version: n.cfg.Version},
 		Join: n.cfg.Join, Catalog: n.fsm, Members: n.members, Leader: n.leader, Gossip: n.gossip, Peers: n.peers, Keys: n.keys, Logger: n.log,
-		LeaseTime: lookup.VisibleTime, ClusterID: n.ClusterID, Enter: n.enter, Unconfirmed: n.undecidedError, Fail: n.fail, Finish: n.finish,
+		LeaseTime: lookup.VisibleTime, ClusterID: n.ClusterID, EnterCluster: n.enter, Unconfirmed: n.undecidedError, Fail: n.fail, Finish: n.finish,
 	})
 }
 
@@ -105,11 +106,11 @@ func (n *Node) connectLeader() {
 func (n *Node) connectAlarms() {
 	n.alarms = report.NewAlarms(report.AlarmConfig{
 		Self: n.id.Node, Name: n.name, DataDir: n.cfg.DataDir, Catalog: n.fsm, Cluster: n.leader, Logger: n.log,
-		Entered: n.entered, Fail: n.fail, Complete: func(ctx context.Context) bool { return n.CopiesComplete(ctx) },
+		RaftStarted: n.entered, Fail: n.fail, Complete: func(ctx context.Context) bool { return n.CopiesComplete(ctx) },
 	})
 }
 
-// refusesCommand returns why this node cannot accept a command now although it leads.
+// refusesCommand returns why this node refuses a command now although it leads, or nil.
 func (n *Node) refusesCommand(cmd raftfsm.Command) error {
 	if needsConfirmedRows(cmd) {
 		if err := n.undecidedError(); err != nil {

@@ -21,8 +21,7 @@ func flipped(b []byte, bit int) []byte {
 	return b
 }
 
-// TestDamagedLog: a node with a damaged entry in its log ends when it is started; the
-// others go on.
+// TestDamagedLog expects that a node with a damaged log entry stops when it is started, and that the other nodes continue.
 func TestDamagedLog(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3)
@@ -36,20 +35,21 @@ func TestDamagedLog(t *testing.T) {
 		"no entry":  func(e []byte) []byte { return flipped(e, 7) },
 		"cut short": func(e []byte) []byte { return e[:20] },
 	} {
-		mend := rotLog(t, victim, []byte("the-key"), rot)
+		repair := damageLog(t, victim, []byte("the-key"), rot)
 		victim.start()
 		err := victim.ends(20 * time.Second)
 		if !errors.Is(err, raftstore.ErrDamaged) || !strings.Contains(err.Error(), "join as a new node") {
 			t.Fatalf("%s: Run of a node with a damaged entry = %v, want raftstore.ErrDamaged and what to do", name, err)
 		}
-		mend()
+		repair()
 	}
 	if got := nodes[0].open("the-key", breakpad(91, 100)); got != opened {
 		t.Errorf("opened with the same key afterwards: %s, want %s", got, opened)
 	}
 }
 
-// TestDamagedLogAlone: nobody else has the log of a node that is alone; it goes on.
+// TestDamagedLogAlone expects that the only node of a cluster continues with a damaged log entry, because no other node has
+// the log.
 func TestDamagedLogAlone(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "n1")
@@ -58,7 +58,7 @@ func TestDamagedLogAlone(t *testing.T) {
 	opened := n.open("the-key", breakpad(92, 100))
 	n.stay()
 	n.halt()
-	rotLog(t, n, []byte("the-key"), func(e []byte) []byte { return flipped(e, 8*bytes.Index(e, []byte("the-key"))) })
+	damageLog(t, n, []byte("the-key"), func(e []byte) []byte { return flipped(e, 8*bytes.Index(e, []byte("the-key"))) })
 	n.start()
 	leaderOf(t, n)
 	var as []catalog.Alarm
@@ -71,9 +71,8 @@ func TestDamagedLogAlone(t *testing.T) {
 	}
 }
 
-// rotLog damages the first entry of a halted node's log that has a text. What it returns
-// mends it.
-func rotLog(t *testing.T, n *testNode, text []byte, rot func(entry []byte) []byte) (mend func()) {
+// damageLog damages the first entry that contains text in the log of a stopped node. The returned function repairs the entry.
+func damageLog(t *testing.T, n *testNode, text []byte, rot func(entry []byte) []byte) (repair func()) {
 	t.Helper()
 	var key, entry []byte
 	put := func(value func() []byte) {

@@ -18,7 +18,7 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// described sends requests to a node and compares them and the answers with its API description.
+// A described sends requests to a node, and compares the requests and the answers with the API description of the node.
 type described struct {
 	*testNode
 	doc  *openapi3.T
@@ -59,7 +59,7 @@ func testDescription(t *testing.T, n *testNode) {
 	d.call("POST", "/api/v1/packages/{id}/delete", "", nil, 200)
 }
 
-// call sends a request for a path of the description. Without a body it has none.
+// call sends a request for a path of the description. If body is nil, the request has no body.
 func (d described) call(method, path, query string, body any, status int) {
 	d.t.Helper()
 	var sent []byte

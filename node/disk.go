@@ -65,7 +65,7 @@ func (n *Node) runDiskDuties(ctx context.Context) error {
 			n.cache.Shrink(sp.Excess(blobstore.ForCache)) // the cache can be filled again
 		}
 		n.alarms.Set(catalog.AlarmDiskFull, n.disk.CheckSpace())
-		if cause := n.disk.Healthy(); cause != nil && n.leader.Leads() && len(n.members.All()) > 1 && time.Since(handedOver) > handOverEvery {
+		if cause := n.disk.HealthError(); cause != nil && n.leader.Leads() && len(n.members.All()) > 1 && time.Since(handedOver) > handOverEvery {
 			handedOver = time.Now()
 			n.HandOverToFit(ctx, cause)
 		}
@@ -88,13 +88,13 @@ func (n *Node) openCatalog(path string) (*raftfsm.FSM, error) {
 }
 
 // refusesFiles returns why this node takes no new files now.
-func (n *Node) refusesFiles() error { return cmp.Or(n.mistaken(), n.disk.RoomToGrow()) }
+func (n *Node) refusesFiles() error { return cmp.Or(n.mistaken(), n.disk.FullError()) }
 
 // roomFor returns an error that wraps catalog.ErrFull if a command makes the catalog larger, and the disk is nearly full.
 func (n *Node) roomFor(cmd raftfsm.Command) error {
 	switch cmd.(type) {
 	case raftfsm.OpenPackage, raftfsm.AddFiles:
-		return n.disk.RoomToGrow()
+		return n.disk.FullError()
 	}
 	return nil
 }
@@ -113,5 +113,5 @@ func (n *Node) unfit() error {
 	if err := n.unconfirmedError(); err != nil {
 		return err
 	}
-	return n.disk.Healthy()
+	return n.disk.HealthError()
 }

@@ -12,7 +12,8 @@ import (
 	"symkeep/internal/symid"
 )
 
-// testFileKeys sends a dump, one that kills its reader, a file without keys, and a part of a file. None stays on the disk.
+// testFileKeys sends a dump, a file that crashes the child process, a file without keys, and an incomplete file. It expects
+// that none of them stays on the disk.
 func testFileKeys(t *testing.T, n *testNode) {
 	id := symid.BuildID("a build id of 20 byt")
 	dump := symfiletest.Minidump{Platform: symfiletest.PlatformLinux, Modules: []symfiletest.MinidumpModule{{Name: "/bin/app", Record: symfiletest.BuildIDRecord(id)}}}.Bytes()
@@ -22,10 +23,10 @@ func testFileKeys(t *testing.T, n *testNode) {
 	}
 	_, err = n.c.FindFile(t.Context(), "a.txt", -1, bytes.NewReader([]byte("no key")))
 	wantError(t, "FindFile of a text", err, catalog.ErrInvalid)
-	for _, mood := range []string{"exit", "silent", "chatter"} {
-		n.setMood(mood)
+	for _, behaviour := range []string{"exit", "silent", "chatter"} {
+		n.setMood(behaviour)
 		_, err := n.c.FindFile(t.Context(), "a.dmp", int64(len(dump)), bytes.NewReader(dump))
-		wantError(t, "FindFile when the child does "+mood, err, catalog.ErrInvalid)
+		wantError(t, "FindFile when the child does "+behaviour, err, catalog.ErrInvalid)
 	}
 	n.setMood("")
 	if left := n.spooled(); len(left) > 0 {

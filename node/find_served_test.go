@@ -25,7 +25,7 @@ import (
 	"symkeep/symhttp"
 )
 
-// A servingShelf serves its files by HTTP.
+// A servingShelf is a catalog that serves its files by HTTP.
 type servingShelf struct {
 	*ledger
 	*Node
@@ -38,7 +38,7 @@ type memoryBlob struct{ *bytes.Reader }
 func (memoryBlob) Close() error   { return nil }
 func (memoryBlob) File() *os.File { return nil }
 
-// OpenBlob replaces that of the node, which has no disk.
+// OpenBlob replaces Node.OpenBlob, because this node has no disk.
 func (s *servingShelf) OpenBlob(_ context.Context, d catalog.Digest) (symhttp.Blob, error) {
 	return memoryBlob{bytes.NewReader(s.blobs[d])}, nil
 }
@@ -62,7 +62,7 @@ func newServingShelf(t *testing.T) *servingShelf {
 	return s
 }
 
-// push takes a file through a package of its own, with the keys that the validator finds.
+// push adds a good package with one file, and the keys that the validator finds in the file.
 func (s *servingShelf) push(name string, content []byte) {
 	s.t.Helper()
 	id, err := validate.Identify(bytes.NewReader(content), int64(len(content)), name)
@@ -94,7 +94,7 @@ func (s *servingShelf) push(name string, content []byte) {
 	s.apply(raftfsm.RecordVerdict{Package: pkg, Token: token, Files: 1})
 }
 
-// get returns the status of a request and its body.
+// get returns the status and the body of an answer.
 func (s *servingShelf) get(path string) (int, []byte) {
 	s.t.Helper()
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
@@ -110,7 +110,7 @@ func (s *servingShelf) get(path string) (int, []byte) {
 	return resp.StatusCode, body
 }
 
-// elfFile is a program with a build id.
+// elfFile returns a program with a build id.
 func elfFile(id string) []byte {
 	le := binary.LittleEndian
 	longs := func(b []byte, vs ...uint64) []byte {
@@ -135,11 +135,11 @@ func elfFile(id string) []byte {
 	}
 	section(1, 7, 2, at, uint64(len(note)))
 	section(20, 3, 0, uint64(at+len(note)), uint64(len(names)))
-	section(30, 1, 6, at, 4) // any bytes will do for code
+	section(30, 1, 6, at, 4) // the code can be any bytes
 	return b
 }
 
-// machOFile is a program of nothing but a UUID.
+// machOFile returns a program that only has a UUID.
 func machOFile(uuid symid.GUID) []byte {
 	var b []byte
 	for _, v := range []uint32{0xfeedfacf, 0x0100000c, 0, 2, 1, 24, 0, 0, 0x1b, 24} {
@@ -148,7 +148,7 @@ func machOFile(uuid symid.GUID) []byte {
 	return append(b, uuid[:]...)
 }
 
-// TestFindAgrees asks for each path as a debugger does, and asks `find` about it: both say the same.
+// TestFindAgrees requests each path as a debugger does, and asks `find` about it. It expects that both agree.
 func TestFindAgrees(t *testing.T) {
 	s := newServingShelf(t)
 	g := func(n byte) symid.GUID { return symid.GUID{n, 1, 2, 3, 15: 4} }

@@ -9,10 +9,10 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Access says which requests need a token. A node that joins learns that from the log, where it
-// stands before the node's own row: until then it lets nobody in.
+// Access returns which requests need a token. A node that joins reads this from the Raft log. The log has this setting
+// before the row of the new member, so the node refuses all requests until its catalog has this row.
 func (n *Node) Access() (catalog.Access, error) {
-	if n.enrolled.Load() || n.consensus() == nil { // without a cluster there is nothing to protect
+	if n.enrolled.Load() || n.consensus() == nil { // a node in no cluster has nothing to protect
 		return n.fsm.Access(), nil
 	}
 	if _, err := n.fsm.Member(n.id.Node); err != nil {
@@ -28,7 +28,8 @@ func (n *Node) Product(ctx context.Context, id catalog.PackageID) (string, error
 	return p.Product, err
 }
 
-// warnOfOpenPort tells the owner of a single node that others can reach it. A node that others join says so already.
+// warnOfOpenPort warns the owner of a single node if other hosts can use it without a token. For nodes with a peer address
+// that other hosts can reach, package clusterkey logs a warning.
 func (n *Node) warnOfOpenPort() {
 	host, _, err := net.SplitHostPort(n.cfg.HTTPAddr)
 	if err != nil || catalog.IsLoopback(host) || n.Secure() || n.cfg.InsecureCluster || n.settings().Access.API {

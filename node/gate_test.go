@@ -23,7 +23,8 @@ func (n *testNode) addToken(kind access.Kind, g catalog.Grant) (string, catalog.
 	return secret, row
 }
 
-// testGate: what the gate asks of a node, and that an idempotency key tells nothing of another product.
+// testGate expects that the node returns the data that the gate needs, and that an idempotency key reveals nothing about
+// another product.
 func testGate(t *testing.T, n *testNode) {
 	f := breakpad(41, 100)
 	id := n.push("gate", f)

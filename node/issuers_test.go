@@ -12,7 +12,7 @@ import (
 	"symkeep/internal/oidc/oidctest"
 )
 
-// testJobs adds a rule for CI jobs on one node, and lets a job in on another.
+// testJobs adds a rule for CI jobs on one node, and lets a job log in on another node.
 func testJobs(t *testing.T, nodes []*testNode) {
 	a, b, ctx := nodes[0], nodes[1], t.Context()
 	issuer, stranger := oidctest.New(t), oidctest.New(t)

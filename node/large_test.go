@@ -17,13 +17,15 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
 	"symkeep/raftfsm/sample"
 )
 
 // pageTime is how long a page may take with 100,000 packages.
 const pageTime = 200 * time.Millisecond
 
-// TestLargeCatalog measures requests and pages with 100,000 packages, and debugger requests beside them. It needs an idle machine.
+// TestLargeCatalog measures requests and pages with 100,000 packages while debuggers send requests, too. It needs an idle
+// machine.
 func TestLargeCatalog(t *testing.T) {
 	n := startLarge(t, 100_000)
 	page, err := n.c.Packages(t.Context(), api.PackagesQuery{State: catalog.StateGood, Limit: 1})
@@ -67,7 +69,8 @@ func TestLargeCatalog(t *testing.T) {
 	}
 }
 
-// TestLargeRetention measures requests of debuggers while rules delete most of 20,000 packages. It needs an idle machine.
+// TestLargeRetention measures the requests of debuggers while retention rules delete most of 20,000 packages. It needs an
+// idle machine.
 func TestLargeRetention(t *testing.T) {
 	n := startLarge(t, 20_000)
 	rules := api.RetentionRequest{Rules: &[]string{"last=20"}}
@@ -91,7 +94,7 @@ func TestLargeRetention(t *testing.T) {
 	}
 }
 
-// startLarge starts a node with the catalog of many packages, without their files.
+// startLarge starts a node whose catalog has many packages, but whose disk does not have their files.
 func startLarge(t *testing.T, packages int) *testNode {
 	t.Helper()
 	dir := t.TempDir()
@@ -103,17 +106,17 @@ func startLarge(t *testing.T, packages int) *testNode {
 	if err := sample.Fill(fsm, packages, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	backup, err := fsm.Backup(time.Now())
+	b, err := backup.New(fsm, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer backup.Close()
+	defer b.Close()
 	file, err := os.Create(filepath.Join(dir, "symkeep.bak"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	if _, err := backup.WriteTo(file); err != nil {
+	if _, err := b.WriteTo(file); err != nil {
 		t.Fatal(err)
 	}
 	n := newTestNode(t, "large")
@@ -122,7 +125,7 @@ func startLarge(t *testing.T, packages int) *testNode {
 	}
 	n.start()
 	awaitHealthyBut(t, n)
-	if _, err := n.ClusterStatus(t.Context()); err != nil { // the first one counts all the missing files
+	if _, err := n.ClusterStatus(t.Context()); err != nil { // the first call counts all missing files
 		t.Fatal(err)
 	}
 	eventually(t, 5*time.Minute, func() bool {
@@ -132,7 +135,7 @@ func startLarge(t *testing.T, packages int) *testNode {
 	return n
 }
 
-// measure sends a request some times and returns how long the answers took, the shortest first.
+// measure repeats a request, and returns how long the answers took, the shortest time first.
 func (n *testNode) measure(path string, times int) (took []time.Duration) {
 	for range times {
 		began := time.Now()

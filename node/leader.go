@@ -68,7 +68,7 @@ func (n *Node) startDuties(ctx context.Context, c *consensus) (end func()) {
 func (n *Node) lead(ctx context.Context, c *consensus) {
 	term := c.raft.CurrentTerm()
 	for ctx.Err() == nil {
-		err := n.takeOffice(ctx, c, term)
+		err := n.takeOffice(ctx, term)
 		if err == nil {
 			n.log.Info("leading", "node", n.name, "term", term)
 			err = n.runDuties(ctx, c)
@@ -96,8 +96,8 @@ func (n *Node) runDuties(ctx context.Context, c *consensus) error {
 // takeOffice makes sure that everything committed by earlier leaders is applied
 // here, and that the newest entry is one the catalog sees, so that a commit index
 // can be waited for. A new cluster is created, with its founder as first member.
-func (n *Node) takeOffice(ctx context.Context, c *consensus, term uint64) error {
-	if err := c.raft.Barrier(barrierTimeout).Error(); err != nil {
+func (n *Node) takeOffice(ctx context.Context, term uint64) error {
+	if err := n.leader.Barrier(barrierTimeout); err != nil {
 		return fmt.Errorf("barrier: %w", err)
 	}
 	if n.fsm.ClusterID() == "" {
@@ -110,7 +110,7 @@ func (n *Node) takeOffice(ctx context.Context, c *consensus, term uint64) error 
 		if err := n.raiseNew(ctx); err != nil {
 			return err
 		}
-		if err := n.closeNew(); err != nil {
+		if err := n.requireTokens(); err != nil {
 			return err
 		}
 		if _, err := n.leader.Propose(ctx, raftfsm.PutMember{Member: n.Self()}); err != nil {

@@ -8,8 +8,8 @@ import (
 	"symkeep/symhttp"
 )
 
-// runLocal answers the owner of the data directory on a socket there. A file system that has no sockets costs only
-// that: tokens can be created on another node.
+// runLocal answers commands with --data-dir on a socket in the data directory. If the file system does not support sockets,
+// the node runs without it, and tokens can be created on another node.
 func (n *Node) runLocal(ctx context.Context) error {
 	ln, err := api.ListenLocal(n.cfg.DataDir)
 	if err != nil {

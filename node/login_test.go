@@ -15,7 +15,7 @@ import (
 	"symkeep/internal/oidc/oidctest"
 )
 
-// A person logs in to the web interface at an OpenID Connect provider, and may do what a rule allows.
+// TestLogin expects that a person who logs in with an OpenID Connect provider gets the role that a rule allows.
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	issuer := oidctest.New(t)
@@ -69,7 +69,7 @@ func TestLogin(t *testing.T) {
 	if status, path, _ := open("GET", root+"/ui/login/provider?next=/ui/find%3Ffile="+strings.Repeat("a", 7000)); status != 200 || path != "/ui/" {
 		t.Errorf("login for an address that no cookie has room for = %d, leads to %.100s, want the first page", status, path)
 	}
-	if status, _, body := open("POST", root+"/ui/cluster/alarms/clear"); status != 403 || !strings.Contains(body, "this takes a operator") {
+	if status, _, body := open("POST", root+"/ui/cluster/alarms/clear"); status != 403 || !strings.Contains(body, "this request needs the role operator") {
 		t.Errorf("a reader clears alarms: %d, want 403:\n%s", status, body)
 	}
 	if _, path, _ := open("GET", root+"/ui/login/callback?state=x&code=y"); !strings.HasPrefix(path, "/ui/login/callback") {

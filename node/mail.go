@@ -45,7 +45,7 @@ func (n *Node) SetMail(ctx context.Context, r api.MailRequest) (api.ClusterMail,
 		return api.ClusterMail{}, err
 	}
 	if err := n.leader.ConfirmApplied(ctx); err != nil {
-		return api.ClusterMail{}, fmt.Errorf("mail is set, and not shown: %w", err)
+		return api.ClusterMail{}, fmt.Errorf("the mail settings are changed, but cannot be shown: %w", err)
 	}
 	return n.ShowMail(ctx)
 }
@@ -56,7 +56,7 @@ func checkAddresses(list []string) error {
 	var bad []error
 	for _, a := range list {
 		if _, err := mail.ParseAddress(a); err != nil && a != "" {
-			bad = append(bad, fmt.Errorf("%q is no mail address: %v: %w", a, err, catalog.ErrInvalid))
+			bad = append(bad, fmt.Errorf("%q is not a mail address: %v: %w", a, err, catalog.ErrInvalid))
 		}
 	}
 	return errors.Join(bad...)

@@ -27,7 +27,7 @@ there are those of the Go runtime and of the process (` + "`go_*`, `process_*`" 
 | --- | --- | --- |
 `
 
-// description is how prometheus prints a Desc, which shows its parts in no other way.
+// description matches the text of a Desc, because prometheus gives no other access to its parts.
 var description = regexp.MustCompile(`^Desc\{fqName: "(symkeep_\w+)", help: "([^"]*)".*, constLabels: \{\}, variableLabels: \{(.*)\}\}$`)
 
 func TestMetricsPage(t *testing.T) {

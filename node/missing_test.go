@@ -8,8 +8,8 @@ import (
 	"symkeep/internal/api"
 )
 
-// TestMissing: a list adds what debuggers asked each node for, a symbol leaves it when it arrives, and a restart loses
-// no counts.
+// TestMissing expects that a list adds the requests to all nodes, and omits symbols that were pushed since. A restart must
+// not lose any counts.
 func TestMissing(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3)

@@ -22,8 +22,8 @@ var (
 	scrapeLabels = []string{"job", "instance"} // Prometheus adds them to every metric
 )
 
-// checkMonitoring reports metrics and labels in the alerts and the dashboard that no node has. labels has the labels of
-// each metric.
+// checkMonitoring reports metrics and labels in the alerts and the dashboard that the nodes do not have. labels has the
+// labels of each metric.
 func checkMonitoring(t *testing.T, labels map[string][]string) {
 	for _, file := range []string{alertsFile, dashboardFile} {
 		b, err := os.ReadFile(file)
@@ -57,7 +57,7 @@ func checkMonitoring(t *testing.T, labels map[string][]string) {
 	}
 }
 
-// TestDashboard checks that Grafana can import the dashboard with any data source.
+// TestDashboard expects that Grafana can import the dashboard with any data source.
 func TestDashboard(t *testing.T) {
 	type source struct{ UID string }
 	var board struct {

@@ -12,8 +12,8 @@ import (
 	"symkeep/internal/validate"
 )
 
-// TestNeededFiles expects that a file may need one of another package, as long as that package is good. This also applies to
-// files that were validated before.
+// TestNeededFiles expects that a file may need a file of another package, as long as that package is good. This also applies
+// to files that were validated before.
 func TestNeededFiles(t *testing.T) {
 	t.Parallel()
 	n := startCluster(t, 1)[0]
@@ -58,8 +58,8 @@ func TestNeededFiles(t *testing.T) {
 	judge("needs, deleted", "error", "error", "warning")
 }
 
-// TestRequireLines: a stripped program is good where another package has its line information, and
-// nowhere else. The field of the request gives the same policy.
+// TestRequireLines expects that a stripped program is good only if another package has its line information. The field of
+// the request has the same effect as the policy.
 func TestRequireLines(t *testing.T) {
 	t.Parallel()
 	n := startCluster(t, 1)[0]

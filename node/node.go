@@ -44,7 +44,7 @@ import (
 	"symkeep/node/validation"
 	"symkeep/raftfsm"
 	"symkeep/replication"
-	"symkeep/symhttp"
+	"symkeep/symhttp/conns"
 )
 
 // A Node is one running server.
@@ -100,7 +100,7 @@ type Node struct {
 	enrolled atomic.Bool // this node has been a member since its start
 	stopping atomic.Bool
 
-	certificate *symhttp.CertificateFiles // nil: no files were named
+	certificate *conns.CertificateFiles // nil: no files were named
 	auditLog    *audit.Log
 
 	foreign foreignCalls
@@ -143,7 +143,7 @@ func New(cfg Config) (n *Node, err error) {
 		return n, err
 	}
 	if c := n.fsm.ClusterID(); c != "" && c != n.id.Cluster {
-		return n, fmt.Errorf("data directory %s: cluster-id says %q, the catalog is of cluster %s: restore the file: %w", cfg.DataDir, n.id.Cluster, c, catalog.ErrConflict)
+		return n, fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the file cluster-id: %w", cfg.DataDir, n.id.Cluster, c, catalog.ErrConflict)
 	}
 	owner := clusterkey.Node{ID: n.id.Node, Cluster: n.ClusterID, Member: len(n.fsm.Members()) > 0}
 	if n.keys, err = clusterkey.Open(cfg.keyConfig(), owner, n.log); err != nil {
@@ -158,7 +158,7 @@ func New(cfg Config) (n *Node, err error) {
 	n.disk = diskwatch.New(diskwatch.Config{Settings: cfg.Disk, Node: n.name, DataDir: cfg.DataDir, RaftDir: n.raftDir(), Blobs: n.blobs, Logger: n.log})
 	n.guard = raftstore.NewGuard(raftstore.Actions{
 		FreeSpace: n.disk.FreeSpace, Disconnect: n.fence, Stop: n.fail,
-		UseDamaged: n.neededDespite, CheckSnapshot: n.snapshotError, Restored: n.restoredAgain,
+		UseDamaged: n.mustUseDamaged, CheckSnapshot: n.snapshotError, Restored: n.restoredAgain,
 	})
 	if n.auditLog, err = audit.Open(cmp.Or(cfg.AuditLog, filepath.Join(cfg.DataDir, "audit.log")), n.name, n.log); err != nil {
 		return n, err
@@ -266,7 +266,7 @@ func (n *Node) gossipConfig() gossip.Config {
 // knows no leader then, although they may have one.
 func (n *Node) leftOut() error {
 	if err := n.Refused(); err != nil {
-		return fmt.Errorf("node %s is left out: %v: %w", n.name, err, api.ErrWrongServer)
+		return fmt.Errorf("node %s is excluded from its cluster: %v: %w", n.name, err, api.ErrWrongServer)
 	}
 	return nil
 }
@@ -420,7 +420,7 @@ func (n *Node) foundedOver(foreign error) {
 	if !n.foreign.heard(time.Now()) || !n.foundedAnew() || n.end.failed() != nil {
 		return
 	}
-	err := n.id.MarkDiverged(fmt.Sprintf("%v: it takes this node for a member, and here is a new cluster without packages: is the disk mounted?", foreign))
+	err := n.id.MarkDiverged(fmt.Sprintf("%v: that cluster lists this node as a member, but the data directory has a new cluster without packages: check that the disk is mounted", foreign))
 	n.fail(cmp.Or(err, datadir.CheckDiverged(n.cfg.DataDir)))
 }
 
@@ -438,9 +438,9 @@ func (n *Node) mistaken() error {
 	case !called && time.Since(n.started) >= foreignFirst, !n.foundedAnew():
 		return nil
 	case called:
-		return fmt.Errorf("members of another cluster take node %s for one of theirs: %w", n.name, catalog.ErrUnavailable)
+		return fmt.Errorf("members of another cluster list node %s as a member: %w", n.name, catalog.ErrUnavailable)
 	}
-	return fmt.Errorf("node %s waits some seconds after it founded a cluster, in case it is a member of another one: %w", n.name, catalog.ErrUnavailable)
+	return fmt.Errorf("node %s has just founded a cluster, and checks for some seconds whether it is a member of another cluster: %w", n.name, catalog.ErrUnavailable)
 }
 
 // incomplete returns why rows may be missing in this node's catalog although it is up to date.

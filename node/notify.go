@@ -15,9 +15,9 @@ import (
 	"symkeep/raftfsm"
 )
 
-const maxQueued = 100 // notices that wait, and that were given up, in one answer
+const maxQueued = 100 // notifications of each state in one answer
 
-// ShowNotifyRules returns who is told of packages.
+// ShowNotifyRules returns the rules that say who receives notifications about packages.
 func (n *Node) ShowNotifyRules(context.Context) (api.NotifyRules, error) {
 	if n.consensus() == nil {
 		return api.NotifyRules{}, leader.ErrNoCluster
@@ -30,10 +30,10 @@ func (n *Node) ShowNotifyRules(context.Context) (api.NotifyRules, error) {
 	return out, nil
 }
 
-// SetNotifyRule adds a rule, or replaces the one of its name. Notifications that wait follow it too.
+// SetNotifyRule adds a rule, or replaces the rule with the same name. It also applies to notifications that were not sent yet.
 func (n *Node) SetNotifyRule(ctx context.Context, r catalog.NotifyRule) (api.NotifyRules, error) {
 	if err := completeRule(&r); err != nil {
-		return api.NotifyRules{}, fmt.Errorf("rule %.64q for notifications: %w", r.Name, err)
+		return api.NotifyRules{}, fmt.Errorf("notification rule %.64q: %w", r.Name, err)
 	}
 	return n.changeNotifyRules(ctx, func(rules []catalog.NotifyRule) ([]catalog.NotifyRule, error) {
 		if i := slices.IndexFunc(rules, func(o catalog.NotifyRule) bool { return o.Name == r.Name }); i >= 0 {
@@ -44,12 +44,12 @@ func (n *Node) SetNotifyRule(ctx context.Context, r catalog.NotifyRule) (api.Not
 	})
 }
 
-// RemoveNotifyRule removes a rule.
+// RemoveNotifyRule removes the rule with a name.
 func (n *Node) RemoveNotifyRule(ctx context.Context, r api.RemoveNotifyRuleRequest) (api.NotifyRules, error) {
 	return n.changeNotifyRules(ctx, func(rules []catalog.NotifyRule) ([]catalog.NotifyRule, error) {
 		rest := slices.DeleteFunc(slices.Clone(rules), func(o catalog.NotifyRule) bool { return o.Name == r.Name })
 		if len(rest) == len(rules) {
-			return nil, fmt.Errorf("rule %.64q for notifications: no such rule: %w", r.Name, catalog.ErrNotFound)
+			return nil, fmt.Errorf("notification rule %.64q: no such rule: %w", r.Name, catalog.ErrNotFound)
 		}
 		return rest, nil
 	})
@@ -70,12 +70,12 @@ func (n *Node) changeNotifyRules(ctx context.Context, change func([]catalog.Noti
 		return api.NotifyRules{}, err
 	}
 	if err := n.leader.ConfirmApplied(ctx); err != nil {
-		return api.NotifyRules{}, fmt.Errorf("rules are set, and not shown: %w", err)
+		return api.NotifyRules{}, fmt.Errorf("the rules are changed, but cannot be shown: %w", err)
 	}
 	return n.ShowNotifyRules(ctx)
 }
 
-// completeRule gives a rule its defaults, and refuses addresses and URLs that nothing can be sent to.
+// completeRule adds the defaults to a rule. It returns an error if a target is not a valid address or URL.
 func completeRule(r *catalog.NotifyRule) error {
 	if len(r.To) == 0 {
 		return fmt.Errorf("no target: wanted mail addresses, author, pusher, webhook URL, github or gitlab: %w", catalog.ErrInvalid)
@@ -97,7 +97,7 @@ func completeRule(r *catalog.NotifyRule) error {
 			return err
 		}
 		if strings.Contains(hook, notify.SecretInURL) && r.Secret == "" {
-			return fmt.Errorf("webhook: its URL has %s, and the rule names no secret: %w", notify.SecretInURL, catalog.ErrInvalid)
+			return fmt.Errorf("webhook: its URL contains %s, but the rule names no secret: %w", notify.SecretInURL, catalog.ErrInvalid)
 		}
 	}
 	if r.API != "" {
@@ -111,19 +111,20 @@ func completeRule(r *catalog.NotifyRule) error {
 	return checkAddresses(slices.DeleteFunc(slices.Clone(r.To), func(to string) bool { return to == catalog.TargetAuthor || to == catalog.TargetPusher }))
 }
 
-// checkTarget wants a URL to which requests can be sent, and TLS if they carry a secret that others could use.
+// checkTarget returns an error if requests cannot be sent to the URL, or if they would send a secret to another host without
+// TLS.
 func checkTarget(what, rawURL string, secret bool) error {
 	u, err := url.Parse(rawURL)
 	if err != nil || u.Host == "" || u.User != nil || u.Fragment != "" || u.Scheme != "https" && u.Scheme != "http" {
 		return fmt.Errorf("%s: wanted a URL such as https://chat.example.org/hook, without user and password: %w", what, catalog.ErrInvalid)
 	}
 	if secret && u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()) {
-		return fmt.Errorf("%s at %s: requests carry a secret, so its URL has to begin with https: %w", what, u.Host, catalog.ErrInvalid)
+		return fmt.Errorf("%s at %s: requests contain a secret, so the URL has to begin with https: %w", what, u.Host, catalog.ErrInvalid)
 	}
 	return nil
 }
 
-// NotifyQueue lists the notifications that somebody did not get.
+// NotifyQueue lists the notifications that are not sent yet, or that the leader has given up.
 func (n *Node) NotifyQueue(context.Context) (api.NotifyQueue, error) {
 	out := api.NotifyQueue{Notices: []api.QueuedNotice{}}
 	if n.consensus() == nil {
@@ -135,13 +136,13 @@ func (n *Node) NotifyQueue(context.Context) (api.NotifyQueue, error) {
 			return out, err
 		}
 		for _, x := range list {
-			out.Notices = append(out.Notices, n.queued(x))
+			out.Notices = append(out.Notices, n.describeNotice(x))
 		}
 	}
 	return out, nil
 }
 
-func (n *Node) queued(x catalog.Notice) api.QueuedNotice {
+func (n *Node) describeNotice(x catalog.Notice) api.QueuedNotice {
 	q := api.QueuedNotice{ID: x.Seq, State: x.State, About: "package", Package: x.Package, At: x.At, Attempts: x.Attempts, Error: x.Error}
 	for _, target := range x.Told {
 		if given, up := strings.CutPrefix(target, catalog.GivenUp); up {
@@ -158,7 +159,7 @@ func (n *Node) queued(x catalog.Notice) api.QueuedNotice {
 	return q
 }
 
-// RetryNotices has the leader send notifications now.
+// RetryNotices makes the leader send notifications now: those with the given ids, or all that NotifyQueue lists.
 func (n *Node) RetryNotices(ctx context.Context, r api.NotifyRetryRequest) (api.NotifyRetryResponse, error) {
 	var out api.NotifyRetryResponse
 	if len(r.IDs) == 0 {
@@ -180,7 +181,7 @@ func (n *Node) RetryNotices(ctx context.Context, r api.NotifyRetryRequest) (api.
 	return out, nil
 }
 
-// TestNotify sends a test from this node.
+// TestNotify sends a test notification from this node.
 func (n *Node) TestNotify(ctx context.Context, r api.NotifyTestRequest) (api.NotifyTestResponse, error) {
 	out := api.NotifyTestResponse{Node: n.name, Results: []api.NotifyTestResult{}}
 	if n.consensus() == nil {
@@ -194,7 +195,7 @@ func (n *Node) TestNotify(ctx context.Context, r api.NotifyTestRequest) (api.Not
 		}
 		about = &p
 	}
-	trials, err := n.notifier.Try(ctx, n.name, r.Rule, about)
+	trials, err := n.notifier.SendTest(ctx, n.name, r.Rule, about)
 	if err != nil {
 		return out, err
 	}

@@ -7,22 +7,22 @@ import (
 	"symkeep/node/offline"
 )
 
-// Configurations of commands on a data directory.
+// Configurations of the commands for the data directory of a stopped node.
 type (
 	FsckConfig    = offline.FsckConfig
 	RecoverConfig = offline.RecoverConfig
 	RestoreConfig = offline.RestoreConfig
 )
 
-// Fsck is offline.Fsck.
+// Fsck checks and repairs a data directory, see offline.Fsck.
 func Fsck(ctx context.Context, cfg FsckConfig) (api.FsckReport, error) { return offline.Fsck(ctx, cfg) }
 
-// Recover is offline.Recover.
+// Recover makes the node of a data directory the only voter of its cluster, see offline.Recover.
 func Recover(ctx context.Context, cfg RecoverConfig) (api.RecoverPlan, error) {
 	return offline.Recover(ctx, cfg)
 }
 
-// Restore is offline.Restore.
+// Restore creates a data directory from a backup, see offline.Restore.
 func Restore(ctx context.Context, cfg RestoreConfig) (api.RestoreResult, error) {
 	return offline.Restore(ctx, cfg)
 }

@@ -363,7 +363,7 @@ func testStuck(t *testing.T, n *testNode) {
 	id := n.open("stuck", f)
 	n.commit(id, f)
 	st := n.await(id)
-	if st.State != catalog.StateStuck || st.Attempts != 3 || !strings.Contains(st.Reason, "the last one on member "+n.cfg.Name+": look") {
+	if st.State != catalog.StateStuck || st.Attempts != 3 || !strings.Contains(st.Reason, "the last one on member "+n.cfg.Name+": check its log") {
 		t.Fatalf("package is %s after %d attempts (%s), want stuck after 3, and on which node", st.State, st.Attempts, st.Reason)
 	}
 	if status, _ := n.get(f.lookup()); status != http.StatusNotFound {

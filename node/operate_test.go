@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/node/leader"
 	"symkeep/raftfsm"
 )
 
@@ -74,7 +75,7 @@ func testCheckHealthy(t *testing.T, nodes []*testNode) {
 		if c.Level != api.CheckOK && c.Check != "fsync" && c.Check != "disk" { // as the machine is
 			t.Errorf("check of a healthy cluster: %+v", c)
 		}
-		if c.Check == "ports" && c.Found != "every member that answers reaches every other one, 18 ways tried" {
+		if c.Check == "ports" && c.Found != "every member that answers reaches all others, 18 connections checked" {
 			t.Errorf("check of ports = %+v, want three ways from each of three nodes to two others", c)
 		}
 	}
@@ -105,16 +106,16 @@ func testTransfer(t *testing.T, nodes []*testNode) {
 	awaitHealthy(t, nodes...)
 }
 
-// hopelessAtStepDown has a leader, as if it had led for an hour, asked whether it is
+// hopelessAtStepDown asks a leader that has run for longer than leader.Patience whether it is
 // leaderless in the moment in which raft makes it a follower: no new leader is known then.
 // What it returns says, afterwards, whether it was.
-func hopelessAtStepDown(t *testing.T, leader *testNode) func() bool {
-	leader.started = leader.started.Add(-time.Hour)
-	c, said := leader.consensus(), make(chan bool, 1)
+func hopelessAtStepDown(t *testing.T, n *testNode) func() bool {
+	time.Sleep(time.Until(n.started.Add(leader.Patience)))
+	c, said := n.consensus(), make(chan bool, 1)
 	o := raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if o.Data == raft.Follower {
 			select {
-			case said <- leader.leader.LeaderMissing() != nil:
+			case said <- n.leader.LeaderMissing() != nil:
 			default: // it stepped down before
 			}
 		}
@@ -206,13 +207,16 @@ func testRepl(t *testing.T, nodes []*testNode) {
 	n, ctx := nodes[2], t.Context()
 	yes, no, rate, delay := true, false, int64(1<<20), int64(60_000)
 	r, err := n.c.SetRepl(ctx, api.ReplRequest{Paused: &yes, RepairRate: &rate, ScrubRate: &rate, Delay: &delay, Scrub: true, Nodes: []string{"n1", "n3"}})
-	if err != nil || !r.Paused || r.RepairRate != rate || r.ScrubRate != rate || r.Delay != delay || len(r.Nodes) != 3 || !r.Nodes[0].Paused || r.Nodes[0].Name != "n1" {
+	if err != nil || !r.Paused || r.RepairRate != rate || r.ScrubRate != rate || r.Delay != delay || len(r.Nodes) != 3 || r.Nodes[0].Name != "n1" {
 		t.Errorf("repl = %+v, %v, want what was set", r, err)
 	}
 	eventually(t, 10*time.Second, func() bool {
 		r, err := n.c.Repl(ctx)
-		return err == nil && r.Nodes[0].Scrub.FinishedMS > 0 && r.Nodes[2].Scrub.FinishedMS > 0
-	}, func() string { r, err := n.c.Repl(ctx); return fmt.Sprintf("scrubs do not end: %+v, %v", r, err) })
+		return err == nil && r.Nodes[0].Paused && r.Nodes[0].Scrub.FinishedMS > 0 && r.Nodes[2].Scrub.FinishedMS > 0
+	}, func() string {
+		r, err := n.c.Repl(ctx)
+		return fmt.Sprintf("n1 does not pause, or scrubs do not end: %+v, %v", r, err)
+	})
 	zero := int64(0)
 	if r, err := n.c.SetRepl(ctx, api.ReplRequest{Paused: &no, RepairRate: &zero, ScrubRate: &zero, Delay: &zero}); err != nil || r.Paused || r.Delay != catalog.DefaultRepairDelay.Milliseconds() {
 		t.Errorf("repl = %+v, %v, want the defaults", r, err)
@@ -291,6 +295,13 @@ func testAlarms(t *testing.T, nodes []*testNode) {
 		t.Helper()
 		eventually(t, 10*time.Second, func() bool { return slices.Equal(codes(), want) }, func() string { return fmt.Sprintf("alarms are %q, want %q", codes(), want) })
 	}
+	// Earlier steps briefly set receivers and a rule that the nodes cannot serve. If a node has noticed that, its alarm stands
+	// until its next check of the setup.
+	var earlier []catalog.Alarm
+	eventually(t, 2*notifySetupPoll, func() bool {
+		earlier = nodes[0].confirmed().Alarms
+		return len(earlier) == 0
+	}, func() string { return fmt.Sprintf("alarms of earlier steps are %+v, want none", earlier) })
 	n.alarms.Damaged(catalog.Digest{}, "flipped\nbits")
 	await("bit-rot")
 	if st := nodes[0].confirmed(); !st.Healthy {
@@ -414,7 +425,7 @@ func testDeadMember(t *testing.T, nodes []*testNode) {
 	}
 	awaitHealthy(t, leader, n)
 	r, err = n.c.Check(ctx)
-	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "3 copies are wanted of each blob, 2 members keep any") {
+	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "each blob should have 3 copies, but only 2 members store copies") {
 		t.Errorf("check of two nodes = %s, %v, want the even voters and the copies", got, err)
 	}
 }

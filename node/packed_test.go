@@ -163,7 +163,7 @@ func testPackedRefused(t *testing.T, n *testNode) {
 			i := info
 			i.PackedSize = int64(len(q))
 			return i, q
-		}, "take at most"},
+		}, "need at most"},
 	} {
 		i, q := tt.make()
 		_, err := n.c.Send(t.Context(), sending(id, f, i), 0, bytes.NewReader(q))

@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/durable"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
 )
 
 // saveBackup takes a backup file from a running node.
@@ -140,7 +141,7 @@ func otherBackup(t *testing.T, dir string) []byte {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	b, err := f.Backup(time.Unix(0, 0))
+	b, err := backup.New(f, time.Unix(0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -235,7 +236,7 @@ func TestRecover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(fsm.GoOn(chosen, 50, 0), fsm.Close()); err != nil {
+	if err := errors.Join(fsm.AdvanceIndex(chosen, 50, 0), fsm.Close()); err != nil {
 		t.Fatal(err)
 	}
 	n.start()

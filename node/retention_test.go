@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -13,7 +14,7 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Packages that no rule keeps leave the disk after their time in the trash.
+// TestRetentionFreesDisk expects that the files of packages that no rule keeps are deleted after their time in the trash.
 func TestRetentionFreesDisk(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "n1")
@@ -48,7 +49,7 @@ func TestRetentionFreesDisk(t *testing.T) {
 	n.serves(files[pushed-1])
 }
 
-// pass lets cluster time pass.
+// pass advances cluster time.
 func (n *testNode) pass(d time.Duration) {
 	n.t.Helper()
 	for left := d.Milliseconds(); left > 0; left -= raftfsm.MaxTick {
@@ -66,6 +67,9 @@ func (n *testNode) blobBytes() (sum int64) {
 			return err
 		}
 		fi, err := e.Info()
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // the node deleted the file after the directory was read
+		}
 		if err == nil {
 			sum += fi.Size()
 		}

@@ -30,11 +30,11 @@ import (
 const (
 	rowPoll        = 5 * time.Second
 	rowPollStart   = time.Second      // while the rows are unconfirmed
-	digestEvery    = time.Hour        // the leader requests one
+	digestEvery    = time.Hour        // how often the leader requests a digest
 	digestRetry    = 20 * time.Second // between two requests of one node; doubled each time, because members skip a request while they compute
-	handOverAfter  = 3 * time.Second  // a leader with unconfirmed rows looks for another one
+	handOverAfter  = 3 * time.Second  // then a leader with unconfirmed rows hands over leadership
 	handOverRetry  = 10 * time.Second
-	undecidedLimit = 2 * time.Minute // members differ, and no majority decides: after that operators are told
+	undecidedLimit = 2 * time.Minute // if members have different rows for this long and no majority agrees, the node raises an alarm
 	unconfirmedFor = 2 * time.Minute // after that a node decides without a comparison
 )
 
@@ -42,24 +42,24 @@ const (
 type rowCheck struct {
 	confirmed atomic.Bool
 	missing   atomic.Uint64             // times that this node noticed a missing row
-	led       atomic.Pointer[time.Time] // when this process first led; nil: never
+	ledSince  atomic.Pointer[time.Time] // when this process first led; nil: never
 
-	// The others are used by runRowCheck only.
-	requested time.Time     // when this node last requested a digest
-	retry     time.Duration // until it may do so again
-	handled   uint64        // missing or unreadable rows before that
-	settled   uint64        // newest log index at which all members had the same rows
-	undecided time.Time     // since when members differ without a majority; zero: they do not
+	// Only runRowCheck uses the fields below.
+	requested      time.Time     // when this node last requested a digest
+	retry          time.Duration // pause before the next request
+	handled        uint64        // missing or unreadable rows that were noticed before that request
+	unanimousAt    uint64        // newest log index at which all members had the same rows
+	undecidedSince time.Time     // since when the rows of members differ and no majority agrees; zero: there is no such difference
 }
 
-// runRowCheck compares the rows of this node with those of the others until ctx ends.
+// runRowCheck regularly compares the rows of this node with the rows of the other members until ctx ends.
 func (n *Node) runRowCheck(ctx context.Context) error {
 	c, err := n.awaitConsensus(ctx)
 	if err != nil {
 		return nil
 	}
 	for poll := rowPollStart; sleep.For(ctx, poll) && n.end.failed() == nil; {
-		if err := n.fsm.Damage(); err != nil && !n.neededDespite(err) {
+		if err := n.fsm.Damage(); err != nil && !n.mustUseDamaged(err) {
 			n.stopDiverged(ctx, err.Error())
 			return nil
 		}
@@ -81,7 +81,7 @@ func (n *Node) digestDue() bool {
 		return false
 	case !n.rows.confirmed.Load(), n.rows.missing.Load()+n.fsm.Doubts() > n.rows.handled:
 		return true
-	case n.rows.requested.IsZero() && n.leader.Leads(): // one after each start, because disks lose bytes of stopped nodes, too
+	case n.rows.requested.IsZero() && n.leader.Leads(): // once after each start, because a disk can also lose bytes while the node is stopped
 		return true
 	}
 	age := time.Duration(n.fsm.ClusterTime()-n.fsm.ContentsChecked()) * time.Millisecond
@@ -89,7 +89,7 @@ func (n *Node) digestDue() bool {
 }
 
 func (n *Node) requestDigest(ctx context.Context) {
-	if n.leader.ConfirmApplied(ctx) != nil { // a node that is behind would request one after the other
+	if n.leader.ConfirmApplied(ctx) != nil { // a node that is behind does not see its earlier requests, and would repeat them
 		return
 	}
 	handled := n.rows.missing.Load() + n.fsm.Doubts()
@@ -102,30 +102,30 @@ func (n *Node) requestDigest(ctx context.Context) {
 	}
 }
 
-// compareRows compares the newest digest of this node with those of the other members.
+// compareRows compares the newest digest of this node with the digests of the other members.
 func (n *Node) compareRows(ctx context.Context, c *consensus) {
 	digests := n.rowDigests()
-	if len(digests) == 0 || digests[0].Index <= n.rows.settled {
+	if len(digests) == 0 || digests[0].Index <= n.rows.unanimousAt {
 		return
 	}
-	servers := c.raft.GetConfiguration().Configuration().Servers // not the member table, which may have lost rows, too
-	v := judgeDigests(digests, n.id.Node, servers, n.askServers(ctx, servers))
+	servers := c.raft.GetConfiguration().Configuration().Servers // the member table may have lost rows, too
+	v := compareDigests(digests, n.id.Node, servers, n.askServers(ctx, servers))
 	if v.confirmed {
 		n.rows.confirmed.Store(true)
 		n.rows.retry = digestRetry
 	}
 	if v.unanimous {
-		n.rows.settled = digests[0].Index
+		n.rows.unanimousAt = digests[0].Index
 	}
 	switch {
 	case v.diverged:
 		n.stopDiverged(ctx, v.differs)
 	case v.differs == "" || v.confirmed:
-		n.rows.undecided = time.Time{}
-	case n.rows.undecided.IsZero():
-		n.rows.undecided = time.Now()
-	case time.Since(n.rows.undecided) >= undecidedLimit:
-		n.alarms.Set(catalog.AlarmDiverged, v.differs+"; no majority says which is right: keep the data of all, and restore from a backup")
+		n.rows.undecidedSince = time.Time{}
+	case n.rows.undecidedSince.IsZero():
+		n.rows.undecidedSince = time.Now()
+	case time.Since(n.rows.undecidedSince) >= undecidedLimit:
+		n.alarms.Set(catalog.AlarmDiverged, v.differs+"; no majority agrees on the correct catalog: save the data of all members, and restore from a backup")
 	}
 }
 
@@ -157,23 +157,23 @@ func (n *Node) rowDigests() (digests []api.CatalogHash) {
 // A rowVerdict is the result of a comparison.
 type rowVerdict struct {
 	confirmed bool   // a majority of the voters has the same rows as this node
-	unanimous bool   // all members have them
-	diverged  bool   // a majority of the members has other rows, which are the same on all of them
-	differs   string // says which members have other rows; empty: none is known to
+	unanimous bool   // all members have the same rows
+	diverged  bool   // a majority of the members has the same rows, and this node has others
+	differs   string // text that names members with other rows; empty if no difference was found
 }
 
-// judgeDigests compares the newest digest of this node. An older one confirms the rows, too, if no member contradicts the
-// newest: members that were busy have skipped that one.
-func judgeDigests(digests []api.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]api.PeerStatus) rowVerdict {
-	v := judgeRows(digests[0], self, servers, answers)
+// compareDigests compares the newest digest of this node with the digests of the other servers. If no member contradicts it,
+// an older digest can confirm the rows, too, because busy members skip requests for a digest.
+func compareDigests(digests []api.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]api.PeerStatus) rowVerdict {
+	v := compareDigest(digests[0], self, servers, answers)
 	v.confirmed = v.confirmed || v.differs == "" && slices.ContainsFunc(digests[1:], func(older api.CatalogHash) bool {
-		return judgeRows(older, self, servers, answers).confirmed
+		return compareDigest(older, self, servers, answers).confirmed
 	})
 	return v
 }
 
-// judgeRows compares a digest of this node with those that the other servers computed at the same log index.
-func judgeRows(own api.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]api.PeerStatus) (v rowVerdict) {
+// compareDigest compares a digest of this node with the digests that the other servers computed at the same log index.
+func compareDigest(own api.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]api.PeerStatus) (v rowVerdict) {
 	voters, sameVoters, same := 0, 0, 0
 	others := map[string][]string{} // names by digest
 	for _, s := range servers {
@@ -198,7 +198,7 @@ func judgeRows(own api.CatalogHash, self catalog.NodeID, servers []raft.Server, 
 	for _, names := range others {
 		if !v.diverged {
 			v.diverged = len(names) > len(servers)/2
-			v.differs = fmt.Sprintf("after log index %d the rows in this node's catalog file are not those of %s (%d of %d members)",
+			v.differs = fmt.Sprintf("after log index %d the rows in this node's catalog file differ from the rows of %s (%d of %d members)",
 				own.Index, strings.Join(names, ", "), len(names), len(servers))
 		}
 	}
@@ -207,7 +207,7 @@ func judgeRows(own api.CatalogHash, self catalog.NodeID, servers []raft.Server, 
 
 // undecidedError is unconfirmedError until this node has led for unconfirmedFor. Then it returns nil.
 func (n *Node) undecidedError() error {
-	if led := n.rows.led.Load(); led != nil && time.Since(*led) >= unconfirmedFor {
+	if led := n.rows.ledSince.Load(); led != nil && time.Since(*led) >= unconfirmedFor {
 		return nil
 	}
 	return n.unconfirmedError()
@@ -226,11 +226,11 @@ func (n *Node) unconfirmedError() error {
 	if n.rows.confirmed.Load() {
 		return nil
 	}
-	return fmt.Errorf("node %s has not compared its catalog with those of the others since its start: try again in some seconds: %w", n.name, catalog.ErrUnavailable)
+	return fmt.Errorf("node %s has not compared its catalog with the other members since its start: try again in some seconds: %w", n.name, catalog.ErrUnavailable)
 }
 
-// needsConfirmedRows reports whether a client relies on the result of a command. The others keep the time and the claims of
-// validators, or report and compare.
+// needsConfirmedRows reports whether a client relies on the result of a command. The other commands advance the time, renew
+// and release the claims of validators, change alarms, or request a comparison.
 func needsConfirmedRows(cmd raftfsm.Command) bool {
 	switch cmd.(type) {
 	case raftfsm.Tick, raftfsm.CheckContents, raftfsm.RaiseAlarm, raftfsm.ClearAlarm, raftfsm.RenewClaim, raftfsm.ReleaseClaim:
@@ -239,11 +239,11 @@ func needsConfirmedRows(cmd raftfsm.Command) bool {
 	return true
 }
 
-// awaitConfirmedRows delays the duties of a leader while undecidedError returns an error, and reports whether ctx still goes
-// on. If another voter is fit to lead, that one becomes the leader.
+// awaitConfirmedRows delays the duties of a leader while undecidedError returns an error. Meanwhile it tries to hand over
+// leadership to a voter that is fit to lead. It returns false if ctx ends.
 func (n *Node) awaitConfirmedRows(ctx context.Context) bool {
 	now := time.Now()
-	n.rows.led.CompareAndSwap(nil, &now)
+	n.rows.ledSince.CompareAndSwap(nil, &now)
 	for handOver := now.Add(handOverAfter); n.undecidedError() != nil; {
 		if time.Now().After(handOver) {
 			n.HandOverToFit(ctx, n.unconfirmedError())
@@ -258,7 +258,7 @@ func (n *Node) awaitConfirmedRows(ctx context.Context) bool {
 
 // stopDiverged raises the alarm and stops this node for good, because its catalog is wrong.
 func (n *Node) stopDiverged(ctx context.Context, why string) {
-	text := why + ": this node stops. Keep a copy of its data directory, then empty that and start the node with --join"
+	text := why + ": this node stops. Save a copy of its data directory, then empty the directory and start the node with --join"
 	if err := n.id.MarkDiverged(text); err != nil {
 		n.log.Error("divergence not noted in the data directory", "node", n.name, "err", err)
 	}
@@ -267,8 +267,8 @@ func (n *Node) stopDiverged(ctx context.Context, why string) {
 	n.fail(fmt.Errorf("catalog diverged: %s: %w", text, catalog.ErrConflict))
 }
 
-// tooFewToCompare reports whether the cluster has fewer than three members, so that no majority could tell which of two
-// different catalogs is right. It may be called before raft runs.
+// tooFewToCompare reports whether the cluster has fewer than three members. If the catalogs of two members differ, no
+// majority can show which one is right. It may be called before Raft runs.
 func (n *Node) tooFewToCompare() bool {
 	servers := 0
 	if conf, _, err := n.fsm.Configuration(); err == nil {
@@ -277,12 +277,12 @@ func (n *Node) tooFewToCompare() bool {
 	return max(servers, n.fsm.MemberCount()) < 3
 }
 
-// neededDespite reports whether a node with a damaged catalog or log has to go on, because fewer than two other members
-// could replace it. Operators are told in that case. It may be called before raft runs.
-func (n *Node) neededDespite(damage error) bool {
+// mustUseDamaged reports whether a node with a damaged catalog or log has to continue, because fewer than two other members
+// could replace it. In this case it raises an alarm. It may be called before Raft runs.
+func (n *Node) mustUseDamaged(damage error) bool {
 	if !n.tooFewToCompare() {
 		return false
 	}
-	n.alarms.Set(catalog.AlarmDiverged, fmt.Sprintf("%v; too few members are left to go on without this node: keep a copy of its data directory, and restore from a backup", damage))
+	n.alarms.Set(catalog.AlarmDiverged, fmt.Sprintf("%v; too few members are left to continue without this node: save a copy of its data directory, and restore from a backup", damage))
 	return true
 }

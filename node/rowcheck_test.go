@@ -19,8 +19,9 @@ import (
 	"symkeep/raftfsm"
 )
 
-// TestRowCheck: members that have the same rows report the same digest. One whose disk changed a row that no command will
-// read stops soon after its start. Until then it reports no key as missing that the others have.
+// TestRowCheck expects that members with the same rows report the same digest. If the disk of a member has changed a row
+// that no command reads, the member stops soon after its start. Until then it does not report a key as missing that the
+// other members have.
 func TestRowCheck(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3)
@@ -70,13 +71,13 @@ func TestRowCheck(t *testing.T) {
 	}
 }
 
-// TestUnconfirmedLeader: a node that lost a row while it was down accepts no client command, although it leads and no
-// majority contradicts it yet. Once one does, the node stops, and the others answer as before.
+// TestUnconfirmedLeader expects that a node that lost a row while it was stopped accepts no client command, even if it leads
+// and no majority has shown the difference yet. When a majority has, the node stops, and the other members answer as before.
 func TestUnconfirmedLeader(t *testing.T) {
 	t.Parallel()
 	for bucket, key := range map[string]func(n *testNode) string{
 		"idempotency": func(*testNode) string { return "the-key" },
-		"members":     func(n *testNode) string { return string(n.id.Node) }, // how many there are is not asked of the file alone
+		"members":     func(n *testNode) string { return string(n.id.Node) }, // the node still counts three members, because Raft's configuration lists them, too
 	} {
 		t.Run(bucket, func(t *testing.T) {
 			t.Parallel()
@@ -91,7 +92,7 @@ func TestUnconfirmedLeader(t *testing.T) {
 			loseRow(t, victim, bucket, []byte(key(third)))
 			one.start()
 			victim.start()
-			refuse(t, victim, one, api.OpenRequest{IdempotencyKey: "the-key", Product: "app", Version: "1"})
+			testRefusesCommands(t, victim, one, api.OpenRequest{IdempotencyKey: "the-key", Product: "app", Version: "1"})
 			third.start()
 			if err := victim.ends(60 * time.Second); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "2 of 3 members") {
 				t.Errorf("Run of a node that has lost a row = %v, want it contradicted by 2 of 3 members", err)
@@ -103,13 +104,13 @@ func TestUnconfirmedLeader(t *testing.T) {
 	}
 }
 
-// refuse makes a node with unconfirmed rows lead. Client commands and changes of the membership must be refused, and time
-// must go on.
-func refuse(t *testing.T, victim, other *testNode, r api.OpenRequest) {
+// testRefusesCommands makes a node with unconfirmed rows the leader. It expects that the node refuses client commands and changes of the
+// membership, and that cluster time advances.
+func testRefusesCommands(t *testing.T, victim, other *testNode, r api.OpenRequest) {
 	t.Helper()
 	eventually(t, 30*time.Second, func() bool {
 		leader, _ := leaderOf(t, victim, other)
-		return leader == victim || leader.cede(victim) == nil // HandOver refuses a node with unconfirmed rows
+		return leader == victim || leader.transferTo(victim) == nil // HandOver refuses a node with unconfirmed rows
 	}, func() string { return "leadership does not move to the node that has lost a row" })
 	leaderOf(t, victim)
 	before, refused := victim.fsm.ClusterTime(), map[string]bool{}
@@ -134,9 +135,10 @@ func refuse(t *testing.T, victim, other *testNode, r api.OpenRequest) {
 			t.Errorf("%s of a leader with unconfirmed rows never says why it is refused", what)
 		}
 	}
-	if after := victim.fsm.ClusterTime(); after <= before {
-		t.Errorf("time stands still at %d under a leader with unconfirmed rows", after)
-	}
+	eventually(t, 5*time.Second, func() bool { return victim.fsm.ClusterTime() > before },
+		func() string {
+			return fmt.Sprintf("time stands still at %d under a leader with unconfirmed rows", before)
+		})
 }
 
 // TestUnconfirmedLeaderHandsOver: a leader with unconfirmed rows makes a node with confirmed rows the leader, which accepts
@@ -152,10 +154,10 @@ func TestUnconfirmedLeaderHandsOver(t *testing.T) {
 		n.stay()
 		n.halt()
 	}
-	loseRow(t, again, "idempotency", []byte("the-key")) // two members cannot decide who is right
+	loseRow(t, again, "idempotency", []byte("the-key")) // with only two members, no majority can show which rows are right
 	again.start()
 	eventually(t, 30*time.Second, func() bool {
-		return again.consensus() != nil && sure.leader.Leads() && sure.cede(again) == nil
+		return again.consensus() != nil && sure.leader.Leads() && sure.transferTo(again) == nil
 	}, func() string { return "leadership does not move to the node that was started again" })
 	eventually(t, 15*time.Second, sure.leader.Leads, func() string { return "the node that was started again still leads" })
 	for i := range 10 {
@@ -166,8 +168,9 @@ func TestUnconfirmedLeaderHandsOver(t *testing.T) {
 	}
 }
 
-// TestJudgeDigests: an older digest confirms the rows if the other member skipped the newest one. It hides no difference.
-func TestJudgeDigests(t *testing.T) {
+// TestCompareDigests expects that an older digest confirms the rows if the other member has skipped the newest one, but not
+// if the newest digests differ.
+func TestCompareDigests(t *testing.T) {
 	digest := func(index uint64, hash string) api.CatalogHash {
 		return api.CatalogHash{Index: index, Hash: hash, Content: true}
 	}
@@ -185,14 +188,15 @@ func TestJudgeDigests(t *testing.T) {
 		{"both are skipped", nil, false, false},
 	} {
 		answers := map[catalog.NodeID]api.PeerStatus{"other": {Name: "other", Contents: tt.others}}
-		v := judgeDigests(own, "self", servers, answers)
+		v := compareDigests(own, "self", servers, answers)
 		if v.confirmed != tt.confirmed || (v.differs != "") != tt.differs || v.unanimous != (tt.name == "the newest is the same") {
 			t.Errorf("%s: %+v, want confirmed %t, a difference %t", tt.name, v, tt.confirmed, tt.differs)
 		}
 	}
 }
 
-// TestUndecidedForLimitedTime: a leader accepts commands after some minutes even if nobody could confirm its rows.
+// TestUndecidedForLimitedTime expects that a leader accepts commands after some minutes, even if no other member could
+// confirm its rows.
 func TestUndecidedForLimitedTime(t *testing.T) {
 	n := &Node{name: "n1", started: time.Now().Add(-time.Hour)}
 	if err := n.undecidedError(); !errors.Is(err, catalog.ErrUnavailable) {
@@ -200,7 +204,7 @@ func TestUndecidedForLimitedTime(t *testing.T) {
 	}
 	for led, want := range map[time.Duration]bool{time.Second: true, unconfirmedFor: false} {
 		since := time.Now().Add(-led)
-		n.rows.led.Store(&since)
+		n.rows.ledSince.Store(&since)
 		if err := n.undecidedError(); (err != nil) != want {
 			t.Errorf("undecidedError of a node that led %s ago = %v, want an error: %t", led, err, want)
 		}
@@ -210,7 +214,8 @@ func TestUndecidedForLimitedTime(t *testing.T) {
 	}
 }
 
-// TestTwoMembers: neither of two members could tell whose rows are right, so both go on after a restart.
+// TestTwoMembers expects that both of two members continue after a restart without a comparison, because it could not show
+// whose rows are right.
 func TestTwoMembers(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 2)
@@ -225,12 +230,12 @@ func TestTwoMembers(t *testing.T) {
 	awaitHealthy(t, nodes...)
 }
 
-// cede has raft make another node the leader, whether that is fit to lead or not.
-func (n *testNode) cede(to *testNode) error {
+// transferTo makes Raft transfer leadership to another node, even if that node is not fit to lead.
+func (n *testNode) transferTo(to *testNode) error {
 	return n.consensus().raft.LeadershipTransferToServer(raft.ServerID(to.id.Node), raft.ServerAddress(to.peerAdvertised)).Error()
 }
 
-// flipVisible flips a bit of the row that makes a package visible, of a halted node.
+// flipVisible changes a bit in the catalog of a stopped node, in the row that makes a package visible.
 func flipVisible(t *testing.T, n *testNode) {
 	t.Helper()
 	changeBucket(t, n.catalogFile(), "visible", func(b *bolt.Bucket) error {
@@ -244,7 +249,7 @@ func flipVisible(t *testing.T, n *testNode) {
 	})
 }
 
-// loseRow takes a row out of a halted node's catalog.
+// loseRow deletes a row from the catalog of a stopped node.
 func loseRow(t *testing.T, n *testNode, bucket string, key []byte) {
 	t.Helper()
 	changeBucket(t, n.catalogFile(), bucket, func(b *bolt.Bucket) error {
@@ -257,7 +262,7 @@ func loseRow(t *testing.T, n *testNode, bucket string, key []byte) {
 
 func (n *testNode) catalogFile() string { return filepath.Join(n.cfg.DataDir, "fsm.db") }
 
-// changeBucket changes a bucket of a bbolt file that nobody has open.
+// changeBucket changes a bucket in a bbolt file that no process has open.
 func changeBucket(t *testing.T, path, bucket string, change func(*bolt.Bucket) error) {
 	t.Helper()
 	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second})
@@ -270,8 +275,8 @@ func changeBucket(t *testing.T, path, bucket string, change func(*bolt.Bucket) e
 	}
 }
 
-// TestJudgeRows: digests count only at the same log index, and only those of the rows.
-func TestJudgeRows(t *testing.T) {
+// TestCompareDigest expects that only digests of rows at the same log index are compared.
+func TestCompareDigest(t *testing.T) {
 	digest := func(index uint64, hash string) api.CatalogHash {
 		return api.CatalogHash{Index: index, Hash: hash, Content: true}
 	}
@@ -282,18 +287,18 @@ func TestJudgeRows(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		self    raft.ServerSuffrage
-		votes   []raft.ServerSuffrage // of the others: a, b, c, d
-		digests []api.CatalogHash     // theirs
-		want    rowVerdict            // differs: a part of it
+		votes   []raft.ServerSuffrage // whether the other members a, b, c and d have a vote
+		digests []api.CatalogHash     // digests of the other members
+		want    rowVerdict            // differs has a part of the expected text
 	}{
 		{"alone", voter, nil, nil, rowVerdict{confirmed: true, unanimous: true}},
 		{"all agree", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{own, own}, rowVerdict{confirmed: true, unanimous: true}},
 		{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{own, {}}, rowVerdict{confirmed: true}},
 		{"both are behind", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{older, older}, rowVerdict{}},
 		{"rolling hashes", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{rolling, rolling}, rowVerdict{}},
-		{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "not those of b (1 of 3 members)"}},
-		{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{other, {}}, rowVerdict{differs: "not those of a (1 of 3 members)"}},
-		{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "after log index 2000 the rows in this node's catalog file are not those of a, b (2 of 3 members)"}},
+		{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differ from the rows of b (1 of 3 members)"}},
+		{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{other, {}}, rowVerdict{differs: "differ from the rows of a (1 of 3 members)"}},
+		{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "after log index 2000 the rows in this node's catalog file differ from the rows of a, b (2 of 3 members)"}},
 		{"two of five differ", voter, []raft.ServerSuffrage{voter, voter, voter, voter}, []api.CatalogHash{other, other, {}, {}}, rowVerdict{differs: "(2 of 5 members)"}},
 		{"a majority of the voters agrees", voter, []raft.ServerSuffrage{voter, voter, nonvoter, nonvoter}, []api.CatalogHash{own, {}, {}, {}}, rowVerdict{confirmed: true}},
 		{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []api.CatalogHash{own}, rowVerdict{confirmed: true, unanimous: true}},
@@ -306,12 +311,12 @@ func TestJudgeRows(t *testing.T) {
 			servers = append(servers, raft.Server{ID: raft.ServerID(name), Suffrage: vote})
 			answers[catalog.NodeID(name)] = api.PeerStatus{Name: name, Contents: []api.CatalogHash{tt.digests[i]}}
 		}
-		got := judgeRows(own, "self", servers, answers)
+		got := compareDigest(own, "self", servers, answers)
 		if !strings.Contains(got.differs, tt.want.differs) || (got.differs == "") != (tt.want.differs == "") {
 			t.Errorf("%s: differs = %q, want %q", tt.name, got.differs, tt.want.differs)
 		}
 		if got.differs = tt.want.differs; got != tt.want {
-			t.Errorf("%s: judgeRows = %+v, want %+v", tt.name, got, tt.want)
+			t.Errorf("%s: compareDigest = %+v, want %+v", tt.name, got, tt.want)
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"symkeep/internal/validate"
 )
 
-// TestAlteredAfterLink expects that a package may have a program which another package has too, but changed after the link. The
-// first one is still served. Other code with the same id fails.
+// TestAlteredAfterLink expects that a package may have a program that another package has, too, but that was changed after
+// the link. The first program is still served. A program with other code and the same id fails.
 func TestAlteredAfterLink(t *testing.T) {
 	t.Parallel()
 	n := startCluster(t, 1)[0]
@@ -62,7 +62,7 @@ func TestAlteredAfterLink(t *testing.T) {
 			t.Errorf("%s: served from %s, want %s", key, got.Package, first)
 		}
 	}
-	for i, more := range []int{7, 7, 9} { // two variants in one package, the same again, one of them changed anew
+	for i, more := range []int{7, 7, 9} { // two variants in one package, then the same variants again, then one variant with another change
 		pair := []content{{"a/tiny.so", variant(more, 0).bytes}, {"b/tiny.so", variant(0, 0).bytes}}
 		id := n.open(fmt.Sprint("pair ", i), pair...)
 		n.commit(id, pair...)
@@ -95,7 +95,7 @@ func TestAlteredAfterLink(t *testing.T) {
 		if err != nil || st.State != catalog.StateGood {
 			t.Errorf("build %d: %s, %+v, %v, want good", i, st.State, files, err)
 		}
-		if len(files[0].Keys) == 0 { // it is served when the others are deleted
+		if len(files[0].Keys) == 0 { // the file needs a key, so that it can be served when the other packages are deleted
 			t.Errorf("build %d has no key", i)
 		}
 		if lowered := slices.ContainsFunc(files[0].Findings, func(f catalog.Finding) bool { return strings.Contains(f.Message, "/cli.exe also has timestamp 0") }); lowered != (i > 0) {
@@ -104,7 +104,8 @@ func TestAlteredAfterLink(t *testing.T) {
 	}
 }
 
-// TestAlteredAtOnce expects that packages with variants of one program are good if several nodes validate them at the same time.
+// TestAlteredAtOnce expects that packages with variants of one program are good, even if several nodes validate them at the
+// same time.
 func TestAlteredAtOnce(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3)

@@ -13,8 +13,8 @@ import (
 	"symkeep/symhttp"
 )
 
-// TestNoStorage: with a leader, and a single member that can store copies, everybody who asks hears that nothing
-// can be pushed, and why.
+// TestNoStorage expects that all reports say that packages cannot be pushed, and why, if there is a leader but only one
+// member can store copies.
 func TestNoStorage(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 2)
@@ -24,7 +24,7 @@ func TestNoStorage(t *testing.T) {
 		t.Fatalf("readiness of two nodes = %s", got)
 	}
 	others[0].halt()
-	why := "only " + leader.cfg.Name + " can store any, because " + others[0].cfg.Name + " is "
+	why := "only " + leader.cfg.Name + " can store copies, because " + others[0].cfg.Name + " is "
 	st, err := leader.ClusterStatus(t.Context())
 	if got := strings.Join(st.Reasons, "\n"); err != nil || st.Leader == "" || !strings.Contains(got, why) {
 		t.Errorf("status = %v, %s, want %q", err, got, why)
@@ -42,7 +42,7 @@ func TestNoStorage(t *testing.T) {
 	}
 }
 
-// TestLostDeleted: a lost blob that nobody can push again is no reason to worry once its packages are deleted.
+// TestLostDeleted expects that a lost blob no longer makes the cluster unhealthy when the packages that need it are deleted.
 func TestLostDeleted(t *testing.T) {
 	t.Parallel()
 	n := startCluster(t, 1)[0]

@@ -50,7 +50,7 @@ func testTokens(t *testing.T, nodes []*testNode) {
 	if list, err := owner.Tokens(ctx); err != nil || len(list.Tokens) != 3 {
 		t.Errorf("tokens by the socket in the data directory = %+v, %v, want 3", list, err)
 	}
-	_, err = owner.ExchangeToken(ctx, api.ExchangeRequest{IDToken: "a.b.c"}) // no CI job comes that way
+	_, err = owner.ExchangeToken(ctx, api.ExchangeRequest{IDToken: "a.b.c"}) // CI jobs do not send requests through this socket
 	wantError(t, "exchange by the socket", err, api.ErrRefused)
 	list, err := b.ListTokens(ctx)
 	if err != nil || len(list.Tokens) != 3 || list.Tokens[0].ID != admin.ID {

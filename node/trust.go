@@ -13,29 +13,29 @@ import (
 	"symkeep/raftfsm"
 )
 
-// Secure reports whether this node authenticates others. A cluster that such a node founds also wants to know who
-// uses it.
+// Secure reports whether this node has a cluster key, with which nodes authenticate each other. If such a node founds a
+// cluster, clients of the cluster need tokens.
 func (n *Node) Secure() bool { return n.keys.Ring().Secure() }
 
-// ownCertificate returns the certificate that this node shows to HTTPS clients if no other was configured. Those that
-// trust security/ca.crt trust it. A node without a cluster key has none.
+// ownCertificate returns the certificate for HTTPS clients if no other one was configured. Clients trust it if they trust
+// security/ca.crt. A node without a cluster key has none.
 func (n *Node) ownCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	host, _, _ := net.SplitHostPort(n.httpAdvertised)
 	return n.keys.Certificate(hello, host)
 }
 
-// closeNew makes clients of a new cluster show tokens if its founder has a cluster key. One that was restored from
-// a backup keeps its settings.
-func (n *Node) closeNew() error {
+// requireTokens makes clients of a new cluster need tokens if its founder has a cluster key. A cluster that was restored from a
+// backup keeps its settings.
+func (n *Node) requireTokens() error {
 	if !n.Secure() || n.fsm.FeatureLevel() < raftfsm.FeatureAccess || len(n.fsm.Counts().Packages) > 0 {
 		return nil
 	}
-	return n.leader.ProposeHere(raftfsm.ChangeSettings{Access: &catalog.Access{API: true}}) // this leader is not ready yet
+	return n.leader.ProposeHere(raftfsm.ChangeSettings{Access: &catalog.Access{API: true}}) // Propose would wait until this leader is ready
 }
 
-// wasRemoved reports whether a node that calls itself a member is none any more. A node that this one does not know
-// may also have joined a moment ago, so a leader has to confirm that this one is up to date. Without
-// a leader the key is enough: the caller may be the next one.
+// wasRemoved reports whether a node that presents itself as a member was removed from the cluster. If this node does not
+// know the caller, the caller may have joined a moment ago. So a leader has to confirm that this node is up to date. Without
+// a leader the cluster key is enough, because the caller may become the next leader.
 func (n *Node) wasRemoved(ctx context.Context, id catalog.NodeID) bool {
 	unknown := func() bool {
 		_, err := n.fsm.Member(id)
@@ -53,8 +53,9 @@ func (n *Node) wasRemoved(ctx context.Context, id catalog.NodeID) bool {
 	return n.leader.ConfirmApplied(ctx) == nil && unknown()
 }
 
-// dismissRemoved closes the connections of nodes that are no longer in the member table, and returns those that are.
-func (n *Node) dismissRemoved(before []catalog.Member) []catalog.Member {
+// disconnectRemoved closes the connections of nodes that were removed from the member table since before. It returns the
+// present table.
+func (n *Node) disconnectRemoved(before []catalog.Member) []catalog.Member {
 	table := n.members.All()
 	in := func(ms []catalog.Member, id catalog.NodeID) bool {
 		return slices.ContainsFunc(ms, func(m catalog.Member) bool { return m.ID == id })

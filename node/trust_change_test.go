@@ -13,8 +13,8 @@ import (
 	"symkeep/internal/trust"
 )
 
-// TestSecureRunningCluster: a cluster gets a key, goes back, gets one for good and then another one, while packages are
-// pushed and read. No push fails, and no file is called unknown.
+// TestSecureRunningCluster gives a running cluster a key, removes the key, adds a key for good, and replaces it. Meanwhile
+// packages are pushed and requested. It expects that no push fails, and that no existing file is reported as missing.
 func TestSecureRunningCluster(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3)
@@ -23,8 +23,8 @@ func TestSecureRunningCluster(t *testing.T) {
 	stop, load := make(chan struct{}), sync.WaitGroup{}
 	end := sync.OnceFunc(func() { close(stop); load.Wait() })
 	t.Cleanup(end)
-	for i, n := range nodes[1:] { // the first one stops now and then
-		n := *n // steps change the test of the others
+	for i, n := range nodes[1:] { // the steps stop the first node from time to time
+		n := *n // a copy, because the steps change the field t of the nodes
 		load.Go(func() {
 			for k := uint64(0); ; k++ {
 				select {
@@ -52,7 +52,7 @@ func TestSecureRunningCluster(t *testing.T) {
 	testPlainRefused(t, nodes)
 }
 
-// changeKeys repeats a request until the goal is reached, through one node after the other.
+// changeKeys repeats a request through one node after the other until the goal is reached.
 func changeKeys(t *testing.T, nodes []*testNode, goal string) {
 	t.Helper()
 	var out api.KeysProgress
@@ -72,7 +72,7 @@ func changeKeys(t *testing.T, nodes []*testNode, goal string) {
 	}
 }
 
-// testUndoSecure: what has begun can be taken back until a member refuses plain connections.
+// testUndoSecure expects that a change to a cluster key can be undone while all members still accept plain connections.
 func testUndoSecure(t *testing.T, nodes []*testNode) {
 	eventually(t, 20*time.Second, func() bool {
 		out, err := nodes[1].ChangeKeys(t.Context(), api.KeysRequest{Goal: api.KeysSecure})
@@ -86,8 +86,8 @@ func testUndoSecure(t *testing.T, nodes []*testNode) {
 	}
 }
 
-// testSecureWaits: a change waits for a member that is away, and names it. It goes on with the member and ends, also
-// when the leader changes on the way.
+// testSecureWaits expects that a change waits for a member that is down, and names it. The change continues when the member
+// is back, even if the leader changes meanwhile.
 func testSecureWaits(t *testing.T, nodes []*testNode) {
 	away := nodes[0]
 	away.stay()
@@ -120,8 +120,8 @@ func testSecureWaits(t *testing.T, nodes []*testNode) {
 	wantError(t, "undo of a secure cluster", err, catalog.ErrConflict)
 }
 
-// halfStep has the leader change its own keys, and lose its office before another member gets them.
-func halfStep(t *testing.T, nodes []*testNode, goal trust.Goal) {
+// interruptStep makes the leader change its own keys, and lose leadership before it has sent them to another member.
+func interruptStep(t *testing.T, nodes []*testNode, goal trust.Goal) {
 	t.Helper()
 	leader, others := leaderOf(t, nodes...)
 	var states []trust.State
@@ -141,30 +141,31 @@ func halfStep(t *testing.T, nodes []*testNode, goal trust.Goal) {
 	}
 }
 
-// testRotate: all members have another key afterwards, one that joins on the way with the old key too. In each step the
-// leader ends half way.
+// testRotate expects that all members have a new key afterwards, including a node that joins meanwhile with a copy of the
+// key file of a member. In each step the leader changes before the step is complete.
 func testRotate(t *testing.T, nodes []*testNode) {
 	old := nodes[1].keys.InUse()
-	halfStep(t, nodes, trust.Rotate)
-	joiner := newTestNode(t, "joiner")
-	joiner.cfg.Join, joiner.cfg.ClusterKey = []string{nodes[1].gossip.Addr()}, nodes[1].keys.Ring().Secret()
+	interruptStep(t, nodes, trust.Rotate)
 	eventually(t, 20*time.Second, func() bool {
-		begun := !slices.ContainsFunc(nodes, func(n *testNode) bool { return len(n.keys.Ring().State().Keys) != 2 })
-		if !begun { // another step would shut out whoever has the old key alone
+		state := nodes[0].keys.Ring().State()
+		begun := len(state.Keys) == 2 && !slices.ContainsFunc(nodes, func(n *testNode) bool { return !n.keys.Ring().State().Equal(state) })
+		if !begun {
 			_, _ = nodes[1].ChangeKeys(t.Context(), api.KeysRequest{Goal: api.KeysRotate})
 		}
 		return begun
 	}, func() string { return "no rotation begins" })
+	joiner := newTestNode(t, "joiner")
+	joiner.cfg.Join, joiner.cfg.ClusterKey = []string{nodes[1].gossip.Addr()}, nodes[1].keys.Ring().Secret()
 	joiner.start()
 	eventually(t, 30*time.Second, func() bool { return joiner.ClusterID() != "" }, func() string { return "nobody can join during a rotation" })
 	all := append(nodes[:len(nodes):len(nodes)], joiner)
 	awaitHealthy(t, all...)
-	halfStep(t, all, trust.Finish)
+	interruptStep(t, all, trust.Finish)
 	eventually(t, 20*time.Second, func() bool {
 		out, err := nodes[1].ChangeKeys(t.Context(), api.KeysRequest{Goal: api.KeysFinish})
 		return err == nil && len(out.Missing) == 0
 	}, func() string { return "the next leader does not go on" })
-	halfStep(t, all, trust.Finish)
+	interruptStep(t, all, trust.Finish)
 	changeKeys(t, all, api.KeysFinish)
 	for _, n := range all {
 		if got := n.keys.Ring().State(); len(got.Keys) != 1 || got.Keys[0] == old || got.Keys[0] != nodes[1].keys.InUse() {

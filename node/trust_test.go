@@ -20,7 +20,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// startSecure runs k nodes whose cluster has a key.
+// startSecure starts k nodes of a cluster with a key.
 func startSecure(t *testing.T, k int) []*testNode {
 	t.Helper()
 	var nodes []*testNode
@@ -37,14 +37,14 @@ func startSecure(t *testing.T, k int) []*testNode {
 	if !nodes[0].settings().Access.API {
 		t.Error("a new cluster with a key does not ask clients for tokens")
 	}
-	if _, err := nodes[0].SetAccess(t.Context(), api.AccessRequest{API: api.AccessOpen}); err != nil { // the tests have none
+	if _, err := nodes[0].SetAccess(t.Context(), api.AccessRequest{API: api.AccessOpen}); err != nil { // the tests do not send tokens
 		t.Fatal(err)
 	}
 	return nodes
 }
 
-// TestSecureCluster: nodes with the key form a cluster. Without it nobody reaches raft or /peer/v1, and nodes are told
-// what they lack.
+// TestSecureCluster expects that nodes with the key form a cluster. Other nodes cannot use Raft or /peer/v1, and get an
+// error that says what they need.
 func TestSecureCluster(t *testing.T) {
 	t.Parallel()
 	nodes := startSecure(t, 3)
@@ -61,7 +61,8 @@ func TestSecureCluster(t *testing.T) {
 	})
 }
 
-// testWrongKeys: a joiner with another key or none says within seconds what is wrong, and so does a member.
+// testWrongKeys expects that a node that joins with another key or without one reports the problem within seconds, and that
+// a member does so, too.
 func testWrongKeys(t *testing.T, nodes []*testNode) {
 	other := filepath.Join(t.TempDir(), "other.key")
 	if err := os.WriteFile(other, []byte(trust.Single(trust.NewKey()).Secret()), 0o600); err != nil {
@@ -84,7 +85,7 @@ func testWrongKeys(t *testing.T, nodes []*testNode) {
 		if file == "" {
 			continue
 		}
-		n.cfg.ClusterKeyFile = nodes[0].keys.Path() // what the operator does then
+		n.cfg.ClusterKeyFile = nodes[0].keys.Path() // the operator corrects the configuration
 		n.start()
 		eventually(t, 20*time.Second, func() bool { return n.ClusterID() != "" }, func() string { return "with the right key the node does not join:\n" + n.log.String() })
 		err := nodes[0].RemoveMember(t.Context(), api.NodeRequest{Node: "stranger"})
@@ -99,7 +100,7 @@ func testWrongKeys(t *testing.T, nodes []*testNode) {
 	awaitHealthy(t, nodes...)
 }
 
-// testPlainRefused: a preamble without a key reaches neither raft nor /peer/v1.
+// testPlainRefused expects that connections without a key cannot use Raft or /peer/v1.
 func testPlainRefused(t *testing.T, nodes []*testNode) {
 	n := nodes[0]
 	for _, cluster := range []catalog.ClusterID{n.ClusterID(), ""} {
@@ -118,7 +119,7 @@ func testPlainRefused(t *testing.T, nodes []*testNode) {
 	wantClosed(t, "a raft connection without a key", conn)
 }
 
-// testOwnCertificate: clients that trust the authority of the cluster reach each node by HTTPS.
+// testOwnCertificate expects that clients that trust the certificate authority of the cluster can use HTTPS with each node.
 func testOwnCertificate(t *testing.T, nodes []*testNode) {
 	pem, err := os.ReadFile(filepath.Join(filepath.Dir(nodes[0].keys.Path()), trust.AuthorityFile))
 	if err != nil {
@@ -137,7 +138,7 @@ func testOwnCertificate(t *testing.T, nodes []*testNode) {
 	}
 }
 
-// testOtherNode: a member that answers at the address of another one is not taken for it.
+// testOtherNode expects an error if another member answers at the address of a member.
 func testOtherNode(t *testing.T, nodes []*testNode) {
 	_, err := nodes[0].peers.Status(t.Context(), api.AddrOf(nodes[1].id.Node, nodes[2].peerAdvertised))
 	if err == nil || !strings.Contains(err.Error(), string(nodes[2].id.Node)+" answers") {
@@ -148,7 +149,8 @@ func testOtherNode(t *testing.T, nodes []*testNode) {
 	}
 }
 
-// testNoSecrets: the key is in its own file and nowhere else, not in the catalog and so in no backup, and nobody else on the machine can read that.
+// testNoSecrets expects that only the key file has the cluster key, and that other users of the machine cannot read this
+// file. So backups of the catalog do not have the key either.
 func testNoSecrets(t *testing.T, nodes []*testNode) {
 	secret := strings.TrimSpace(nodes[0].keys.Ring().Secret())[:30]
 	for _, n := range nodes {
@@ -157,7 +159,7 @@ func testNoSecrets(t *testing.T, nodes []*testNode) {
 		}
 		err := filepath.WalkDir(n.cfg.DataDir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || !d.Type().IsRegular() || path == n.keys.Path() {
-				return nil // files come and go
+				return nil // files may be deleted meanwhile
 			}
 			if b, err := os.ReadFile(path); err == nil && strings.Contains(string(b), secret) {
 				t.Errorf("%s has the key", path)
@@ -175,8 +177,8 @@ func testNoSecrets(t *testing.T, nodes []*testNode) {
 	}
 }
 
-// testRemovedRefused: a node that was removed still has the key, and gets no further than to the answer that it is
-// no member. Its open connections end.
+// testRemovedRefused expects that a removed node, which still has the key, only gets the answer that it is not a member, and
+// that its open connections are closed.
 func testRemovedRefused(t *testing.T, nodes []*testNode) {
 	leader, others := leaderOf(t, nodes...)
 	gone := others[0]
@@ -211,14 +213,14 @@ func testRemovedRefused(t *testing.T, nodes []*testNode) {
 	wantClosed(t, "a raft connection of a removed member", conn)
 }
 
-// testKeyLost: a member without its key is told to copy it, not to do without.
+// testKeyLost expects that a member without its key gets the advice to copy the key, and not to run without one.
 func testKeyLost(t *testing.T, nodes []*testNode) {
 	n := nodes[0]
 	n.halt()
 	if err := os.Remove(n.keys.Path()); err != nil {
 		t.Fatal(err)
 	}
-	n.cfg.PeerAddr, n.cfg.Advertise = "0.0.0.0:0", "192.0.2.1" // nobody is called
+	n.cfg.PeerAddr, n.cfg.Advertise = "0.0.0.0:0", "192.0.2.1" // the node does not start, so it does not connect to other hosts
 	_, err := New(n.cfg)
 	wantError(t, "start without the key", err, catalog.ErrInvalid)
 	if !strings.Contains(errText(err), "copy it to "+n.keys.Path()) {
@@ -233,8 +235,9 @@ func errText(err error) string {
 	return err.Error()
 }
 
-// TestFoundedOverSecure: members of another cluster are heard although their key is another one, see TestFoundedOver.
-func TestFoundedOverSecure(t *testing.T) {
+// TestStopIfDataLostSecure expects that calls from members of another cluster count although they have another key, see
+// TestStopIfDataLost.
+func TestStopIfDataLostSecure(t *testing.T) {
 	t.Parallel()
 	n := newTestNode(t, "n1")
 	n.cfg.NewCluster, n.cfg.Secure = Yes, true
@@ -257,8 +260,8 @@ func TestFoundedOverSecure(t *testing.T) {
 	})
 }
 
-// TestSilentCallers: who connects and says nothing holds no connection for longer than a handshake may take, and does
-// not keep members out.
+// TestSilentCallers expects that connections on which nothing is sent are closed after the time for a handshake, and do not
+// prevent members from connecting.
 func TestSilentCallers(t *testing.T) {
 	t.Parallel()
 	n := startSecure(t, 1)[0]

@@ -71,6 +71,15 @@ func testDrain(t *testing.T, nodes []*testNode) {
 	}
 	n.push("drain", files...)
 	awaitHealthy(t, nodes...)
+	// The node that received the push drops its surplus copies in the background, which changes the counts below.
+	for _, o := range nodes {
+		for _, f := range files {
+			eventually(t, 20*time.Second, func() bool {
+				row, err := o.fsm.Blob(f.digest())
+				return err == nil && slices.Equal(slices.Sorted(slices.Values(row.Holders)), slices.Sorted(slices.Values(o.repl.Owners(f.digest()))))
+			}, func() string { return o.cfg.Name + " lists other holders of " + f.path + " than its owners" })
+		}
+	}
 	leader, others := leaderOf(t, nodes...)
 	// Nothing moves while repair is paused: the drain cannot be finished.
 	yes, no := true, false
@@ -194,7 +203,7 @@ func testRemovedAlive(t *testing.T, nodes []*testNode) {
 	eventually(t, 20*time.Second, func() bool {
 		return slices.ContainsFunc(goes.Ready(ctx, symhttp.ForServe), func(c symhttp.Check) bool { return c.Name == "member" && errors.Is(c.Err, catalog.ErrConflict) })
 	}, func() string { return fmt.Sprint("the removed node is ready: ", goes.Ready(ctx, symhttp.ForServe)) })
-	if st, err := goes.c.Cluster(ctx); err != nil || st.Healthy || !strings.Contains(st.Reasons[0], "no member any more") {
+	if st, err := goes.c.Cluster(ctx); err != nil || st.Healthy || !strings.Contains(st.Reasons[0], "no longer a member") {
 		t.Errorf("status of the removed node = %q, %v, want first that it is no member", st.Reasons, err)
 	}
 	_, err := goes.c.Check(ctx)

@@ -17,12 +17,12 @@ const (
 	snapshotLoop  = 3 // snapshots in a row that lead nowhere
 )
 
-// runTransferWatch ends a leader that is stuck in a hand-over. Its own ticks are
-// commands enough to notice.
+// runTransferWatch ends a leader that is stuck in a hand-over. The leader sends a tick or a
+// barrier each second, so an idle cluster notices that, too.
 func (n *Node) runTransferWatch(ctx context.Context) error {
 	for sleep.For(ctx, tickEvery) {
 		if stuck := n.leader.HandOverStuck(); stuck > transferStuck {
-			err := fmt.Errorf("a hand-over of leadership has not ended for %s, and this leader takes no commands: start the node again", stuck.Round(time.Second))
+			err := fmt.Errorf("this leader has tried to hand over leadership for %s, and accepts no commands meanwhile: start the node again", stuck.Round(time.Second))
 			n.alarms.FailWith(catalog.AlarmStuck, err)
 			return nil
 		}
@@ -47,6 +47,6 @@ func (n *Node) restoredAgain(restores int, index uint64) {
 		n.log.Warn("this node falls behind the log again and again: look at its disk and network", "node", n.name, "times", restores, "index", index)
 		return
 	}
-	err := fmt.Errorf("%d snapshots in a row were installed and nothing after log index %d was applied: start the node again; if that does not help, empty its data directory and start it with --join", restores, index)
+	err := fmt.Errorf("the node installed %d snapshots in a row, but applied nothing after log index %d: start the node again; if that does not help, empty its data directory and start it with --join", restores, index)
 	n.alarms.FailWith(catalog.AlarmSnapshotLoop, err)
 }

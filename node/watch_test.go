@@ -87,7 +87,7 @@ func testSnapshotLoop(t *testing.T, nodes []*testNode) {
 
 	follower.start()
 	err := follower.ends(30 * time.Second)
-	if err == nil || !strings.Contains(err.Error(), "snapshots in a row were installed") {
+	if err == nil || !strings.Contains(err.Error(), "snapshots in a row, but applied nothing") {
 		t.Fatalf("Run of a follower in a snapshot loop = %v, want that said", err)
 	}
 	follower.start()
@@ -139,38 +139,35 @@ func standing(asked, about *testNode, code catalog.AlarmCode) string {
 	return ""
 }
 
-// stuckIn puts a leader into that state and waits until its watch has seen it, or
-// reports true because it leads no more.
-func stuckIn(leader *testNode) (deposed bool) {
-	leader.stay()
-	r := leader.consensus().raft
-	state := reflect.ValueOf(r).Elem().FieldByName("leaderState")
-	flag := (*int32)(unsafe.Pointer(state.FieldByName("leadershipTransferInProgress").UnsafeAddr()))
-	atomic.StoreInt32(flag, 1)
-	for begun := time.Now(); time.Since(begun) < transferStuck; time.Sleep(50 * time.Millisecond) {
-		if r.State() == raft.Follower {
-			return true
-		}
-	}
-	return false
-}
-
-// testTransferStuck puts a leader's raft into the state in which a hand-over that met
-// a step-down leaves it: every command is refused, for good.
+// testTransferStuck sets the flag that Raft leaves set if a hand-over meets a step-down. Raft then refuses every command
+// while the node leads. The node must end with that reason, whether it leads already or is elected later.
 func testTransferStuck(t *testing.T, nodes []*testNode) {
-	leader, _ := leaderOf(t, nodes...)
-	for stuckIn(leader) {
-		leader, _ = leaderOf(t, nodes...) // a busy machine elected another one, which is not stuck
+	for _, leads := range []bool{true, false} {
+		victim, others := leaderOf(t, nodes...)
+		if !leads {
+			victim = others[0]
+		}
+		victim.stay()
+		state := reflect.ValueOf(victim.consensus().raft).Elem().FieldByName("leaderState")
+		atomic.StoreInt32((*int32)(unsafe.Pointer(state.FieldByName("leadershipTransferInProgress").UnsafeAddr())), 1)
+		eventually(t, 2*transferStuck, func() bool {
+			for _, n := range nodes {
+				if n != victim && n.leader.Leads() && victim.end.failed() == nil {
+					r := n.consensus().raft
+					_ = r.LeadershipTransferToServer(raft.ServerID(victim.id.Node), raft.ServerAddress(victim.addr())).Error() // the next round retries
+				}
+			}
+			return victim.end.failed() != nil
+		}, func() string { return fmt.Sprintf("a stuck leader keeps running (it led before: %t)", leads) })
+		if err := victim.ends(15 * time.Second); err == nil || !strings.Contains(err.Error(), "has tried to hand over leadership") {
+			t.Fatalf("Run of a leader stuck in a hand-over = %v, want that said", err)
+		}
+		victim.start()
+		eventually(t, 20*time.Second, func() bool { return standing(nodes[0], victim, catalog.AlarmStuck) != "" },
+			func() string { return "the cluster knows nothing of the hand-over" })
+		clearAlarms(t, victim)
+		awaitHealthy(t, nodes...)
 	}
-	err := leader.ends(15 * time.Second)
-	if err == nil || !strings.Contains(err.Error(), "hand-over of leadership has not ended") {
-		t.Fatalf("Run of a leader stuck in a hand-over = %v, want that said", err)
-	}
-	leader.start()
-	eventually(t, 20*time.Second, func() bool { return standing(nodes[0], leader, catalog.AlarmStuck) != "" },
-		func() string { return "the cluster knows nothing of the hand-over" })
-	clearAlarms(t, leader)
-	awaitHealthy(t, nodes...)
 }
 
 // clearAlarms ends every alarm, as an operator does.

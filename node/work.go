@@ -101,7 +101,7 @@ func (n *Node) runChanges(ctx context.Context) error {
 		events, overflow := sub.Take()
 		n.shares.Changed(events, overflow)
 		if overflow { // events may be missing
-			members = n.dismissRemoved(members)
+			members = n.disconnectRemoved(members)
 			n.repl.Rescan()
 		}
 		for _, e := range events {
@@ -109,7 +109,7 @@ func (n *Node) runChanges(ctx context.Context) error {
 			case raftfsm.BlobHolders, raftfsm.BlobIdle, raftfsm.BlobRetired:
 				n.repl.Notify(e.Digest)
 			case raftfsm.MembersChanged, raftfsm.SettingsChanged, raftfsm.LayoutChanged:
-				members = n.dismissRemoved(members)
+				members = n.disconnectRemoved(members)
 				// Most of these move nothing, and a look at everything is dear.
 				if v := n.fsm.Layout().Version; v == 0 || v != layout {
 					layout = v

@@ -26,27 +26,27 @@ func withoutReason(f func(*api.Client, context.Context, catalog.PackageID) error
 }
 
 func packageDelete(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangeDelete, "stop serving packages; undelete brings them back while their files are kept",
+	return changeCommand(env, api.ChangeDelete, "stop serving packages; undelete can restore them for 14 days",
 		[2]string{"--reason 'wrong branch'", "--branch 'feature/*' --older-than 90d"}, (*api.Client).Delete)
 }
 
 func packagePurge(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangePurge, "delete packages and their files from all nodes now; nobody can bring them back",
+	return changeCommand(env, api.ChangePurge, "delete packages and their files from all nodes now; this cannot be undone",
 		[2]string{"--reason 'contains a password'", "--product app --version '1.2.*'"}, (*api.Client).Purge)
 }
 
 func packagePin(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangePin, "keep packages from being deleted",
+	return changeCommand(env, api.ChangePin, "protect packages from deletion",
 		[2]string{"--reason 'shipped to customers'", "--product app --label channel=stable"}, (*api.Client).Pin)
 }
 
 func packageUnpin(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangeUnpin, "let pinned packages be deleted again",
+	return changeCommand(env, api.ChangeUnpin, "remove the protection of pinned packages",
 		[2]string{"", "--product app --version '1.*'"}, withoutReason((*api.Client).Unpin))
 }
 
 func packageUndelete(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangeUndelete, "bring deleted packages back while their files are kept",
+	return changeCommand(env, api.ChangeUndelete, "restore packages that were deleted in the last 14 days",
 		[2]string{"", "--product app --since 7d"}, withoutReason((*api.Client).Undelete))
 }
 
@@ -83,7 +83,7 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 				return err
 			}
 			if what.Deletes() && !yes {
-				return needYes()
+				return ErrNeedsYes
 			}
 			return b.selected(cmd.Context(), plan.Packages)
 		},
@@ -91,12 +91,12 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 	b.flags(c.Flags())
 	s.changeFlags(c.Flags())
 	if what == api.ChangeDelete || what == api.ChangePurge || what == api.ChangePin {
-		c.Flags().StringVar(&b.reason.Reason, "reason", "", "why, for the record")
+		c.Flags().StringVar(&b.reason.Reason, "reason", "", "reason to record with the package")
 	}
 	if what.Deletes() {
-		c.Flags().BoolVar(&yes, "yes", false, "delete what the filters select; without it, only the plan is printed")
+		c.Flags().BoolVar(&yes, "yes", false, "delete the packages that the filters select; without it, the command only prints the plan")
 	} else {
-		acceptYes(c)
+		AcceptYes(c.Flags())
 	}
 	return c
 }
@@ -104,11 +104,11 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 // printPlan tells on standard error which packages a change affects.
 func printPlan(env Env, what api.Change, p api.PackagesPlan) error {
 	lines := report.ChangePlan(what, p)
-	plan(env, lines[0])
+	env.PrintPlan(lines[0])
 	if len(p.Listed) > 0 {
 		rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "BRANCH", "SIZE", "OPENED"}}
 		for _, pkg := range p.Listed {
-			rows = append(rows, []string{string(pkg.ID), string(pkg.State), pkg.Product, pkg.Version, pkg.Labels["branch"], agent.Size(pkg.Bytes), report.Stamp(pkg.OpenedAt)})
+			rows = append(rows, []string{string(pkg.ID), string(pkg.State), pkg.Product, pkg.Version, pkg.Labels[catalog.LabelBranch], agent.Size(pkg.Bytes), report.Stamp(pkg.OpenedAt)})
 		}
 		if more := len(p.Packages) - len(p.Listed); more > 0 {
 			rows = append(rows, []string{"and " + report.Number(more) + " more"})
@@ -122,7 +122,7 @@ func printPlan(env Env, what api.Change, p api.PackagesPlan) error {
 		}
 	}
 	for _, line := range lines[1:] {
-		wrapped(env.Stderr, "      ", line)
+		report.Wrap(env.Stderr, "      ", line)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
 			changed++
 		case errors.Is(err, catalog.ErrConflict), errors.Is(err, catalog.ErrNotFound):
 			failed++
-			wrapped(b.env.Stderr, "", catalog.Text(err))
+			report.Wrap(b.env.Stderr, "", catalog.Text(err))
 		default:
 			return err
 		}
@@ -179,7 +179,7 @@ func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
 
 func (b *batch) one(ctx context.Context, id catalog.PackageID) error {
 	var st api.PackageStatus
-	err := b.do(ctx, func(ctx context.Context, c *api.Client) (err error) {
+	err := b.Do(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		if err = b.change(c, ctx, id, b.reason); err == nil {
 			st, err = c.Package(ctx, id, 0)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"symkeep/agent"
 )
@@ -26,7 +27,6 @@ func Commands(env Env) []*cobra.Command {
 	return []*cobra.Command{
 		packageCommand(env),
 		findingsCommand(env),
-		clusterCommand(env),
 		tokenCommand(env),
 		missingCommand(env),
 		notifyCommand(env),
@@ -47,8 +47,8 @@ func Group(use, short string, subs ...*cobra.Command) *cobra.Command {
 	return c
 }
 
-// groupOr makes a command that does something by itself and has others below it.
-func groupOr(alone *cobra.Command, subs ...*cobra.Command) *cobra.Command {
+// GroupOr makes a command that does something by itself and has others below it.
+func GroupOr(alone *cobra.Command, subs ...*cobra.Command) *cobra.Command {
 	run := alone.RunE
 	alone.Args = cobra.ArbitraryArgs
 	alone.RunE = func(cmd *cobra.Command, args []string) error {
@@ -83,6 +83,11 @@ func Args(min, max int, names string) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// JSONFlag adds --json.
+func JSONFlag(f *pflag.FlagSet, json *bool) {
+	f.BoolVar(json, "json", false, "print JSON, one object per line")
 }
 
 // A Printer writes answers as JSON lines or for people.

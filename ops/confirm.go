@@ -1,41 +1,32 @@
 package ops
 
 import (
-	"iter"
-	"maps"
-	"slices"
-	"time"
+	"github.com/spf13/pflag"
 
-	"github.com/spf13/cobra"
+	"symkeep/internal/report"
 )
 
-func yesFlag(c *cobra.Command, yes *bool) {
-	c.Flags().BoolVar(yes, "yes", false, "do it; without it, only the plan is printed")
+// YesFlag adds --yes to a command that otherwise only prints its plan.
+func YesFlag(f *pflag.FlagSet, yes *bool) {
+	f.BoolVar(yes, "yes", false, "carry out the plan; without it, the command only prints the plan")
 }
 
-// acceptYes takes --yes where it is not needed, because nothing is lost: scripts
-// may say it everywhere.
-func acceptYes(c *cobra.Command) {
-	c.Flags().Bool("yes", false, "accepted, not needed")
-	c.Flags().MarkHidden("yes")
+// AcceptYes adds a --yes that changes nothing, for a command that loses no data, so that scripts may pass it to every command.
+func AcceptYes(f *pflag.FlagSet) {
+	f.Bool("yes", false, "accepted, not needed")
+	f.Lookup("yes").Hidden = true
 }
 
-// needYes ends a command that printed its plan.
-func needYes() error { return Usage("nothing was changed: repeat with --yes to do it") }
+// ErrNeedsYes is the usage error of a command that printed its plan and changed nothing, because --yes was missing.
+var ErrNeedsYes = Usage("nothing was changed: repeat with --yes to do it")
 
-func sorted(m map[string]string) iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
-		for _, k := range slices.Sorted(maps.Keys(m)) {
-			if !yield(k, m[k]) {
-				return
-			}
+// PrintPlan writes to standard error what a command is about to do, with or without --yes.
+func (e Env) PrintPlan(lines ...string) {
+	for i, line := range lines {
+		head := "      "
+		if i == 0 {
+			head = "plan: "
 		}
+		report.Wrap(e.Stderr, head, line)
 	}
-}
-
-func rfc3339(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.UTC().Format(time.RFC3339)
 }

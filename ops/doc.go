@@ -1,11 +1,11 @@
-// Package ops holds the commands by which people look at and change a cluster:
-// package, find, findings, cluster, backup and fsck. Each is a cobra command that prints a
-// table, or with --json one JSON object per line. Those about a running cluster ask
-// the servers they are given in turn, over /api/v1; those about the data directory
-// of a node that does not run are handed what they need in Env.
+// Package ops holds the commands by which operators look at and change packages, tokens, notifications and retention rules,
+// and the parts that all commands share. The commands cluster, backup, find, import and symstore have packages of their own
+// below it.
 //
-// What destroys or moves data prints its plan first; what destroys does it only with
-// --yes. Commands that wait take servers that are down for a reason to go on
-// waiting, until their patience ends. The package also owns the exit statuses of the
-// whole program, see ExitCode.
+// A command prints a table, or with --json one JSON object per line. Most commands ask the servers of --server in turn, over
+// /api/v1. Commands for the data directory of a stopped node call Env.Offline.
+//
+// A command that moves or deletes data prints its plan first, and one that deletes data needs --yes. A command that waits
+// keeps trying while servers are down, until its Timeout. The package also owns the exit statuses of the whole program:
+// ExitCode.
 package ops

@@ -15,10 +15,10 @@ func findingsCommand(env Env) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "findings [CODE]",
-		Short: "list what can be found in a package, or explain one code",
-		Long: "Lists the codes of findings with their severity and what each means, or explains one:\n" +
-			"what to do about it, and whether a policy may allow it. It is the table that this\n" +
-			"program judges by; no server is asked.",
+		Short: "list the codes of findings, or explain one of them",
+		Long: "Lists the codes of findings with severity and meaning. With a CODE, the command explains what to\n" +
+			"do about the finding, and whether a policy may allow it. The list is part of this program, so no\n" +
+			"server is needed.",
 		Example: "  symkeep findings\n  symkeep findings PDB-FASTLINK\n  symkeep findings --json | jq -r .code",
 		Args:    Args(0, 1, "one CODE or none"),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -34,7 +34,7 @@ func findingsCommand(env Env) *cobra.Command {
 			return Usage("%q is no code of a finding, `symkeep findings` lists them", args[0])
 		},
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON, one object per line")
+	JSONFlag(c.Flags(), &asJSON)
 	return c
 }
 
@@ -60,7 +60,7 @@ func explain(w io.Writer, c catalog.Check) error {
 	case c.Fixed != "":
 		policy = "cannot be allowed: " + c.Fixed
 	case validate.CheckPolicy(catalog.Policy{Deny: []string{c.Code}}) != nil:
-		policy = "none: it is no check"
+		policy = "cannot be allowed or denied, because it is not a check"
 	}
 	rows := [][]string{{"code", c.Code}, {"severity", string(c.Severity)}, {"format", c.Format}, {"found", c.Summary}}
 	if c.Advice != "" {

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
+	"symkeep/internal/report"
 )
 
 func fsckCommand(env Env) *cobra.Command {
@@ -15,16 +16,16 @@ func fsckCommand(env Env) *cobra.Command {
 	var repair, json bool
 	c := &cobra.Command{
 		Use:   "fsck",
-		Short: "check the data directory of a node that does not run",
-		Long: "Reads everything that a node keeps: who it is, its catalog, its log, and every blob with\n" +
-			"all of its bytes. With --repair, damaged blobs are set aside in quarantine/ and the local\n" +
-			"index is built anew from the others; catalog and log are never changed. The exit status\n" +
-			"is 0 when no problem is left, 1 when there are some, and 4 while the node runs.",
+		Short: "check the data directory of a stopped node",
+		Long: "Reads all data of a node: its ids, its catalog, its log, and every byte of every blob. With\n" +
+			"--repair, the command moves damaged blobs to quarantine/ and rebuilds the local index from the\n" +
+			"other blobs. It never changes the catalog or the log.\n\n" +
+			"The exit status is 0 if no problem is left, 1 if there are problems, and 4 if the node runs.",
 		Example: "  symkeep fsck --data-dir /var/lib/symkeep\n" +
 			"  symkeep fsck --data-dir /var/lib/symkeep --repair --json",
 		Args: Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := needDataDir(dir); err != nil {
+			if err := NeedDataDir(dir); err != nil {
 				return err
 			}
 			check := env.Offline.Fsck
@@ -42,9 +43,9 @@ func fsckCommand(env Env) *cobra.Command {
 			return err
 		},
 	}
-	dataDirFlag(c, &dir)
-	jsonFlag(c, &json)
-	c.Flags().BoolVar(&repair, "repair", false, "set damaged blobs aside and build the local index anew")
+	DataDirFlag(c.Flags(), &dir)
+	JSONFlag(c.Flags(), &json)
+	c.Flags().BoolVar(&repair, "repair", false, "move damaged blobs to quarantine/ and rebuild the local index")
 	return c
 }
 
@@ -63,14 +64,14 @@ func writeFsck(w io.Writer, r api.FsckReport) error {
 		}
 	}
 	if r.More > 0 {
-		fmt.Fprintf(w, "and %s more\n", plural(int64(r.More), "problem"))
+		fmt.Fprintf(w, "and %s more\n", report.Count(int64(r.More), "problem"))
 	}
 	state := "clean"
 	if !r.OK {
 		state = "PROBLEMS, see above"
 	}
-	_, err := fmt.Fprintf(w, "node %s of cluster %s: catalog at index %d, log to %d; %s read, %s: %s damaged, %s missing, %s unknown to the catalog\n%s\n",
-		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), plural(r.Blobs, "blob"), agent.Size(r.Bytes),
+	_, err := fmt.Fprintf(w, "node %s of cluster %s: catalog at index %d, log up to %d; %s (%s) read, %s damaged, %s missing, %s unknown to the catalog\n%s\n",
+		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), report.Count(r.Blobs, "blob"), agent.Size(r.Bytes),
 		count(r.Damaged), count(r.Missing), count(r.Orphans), state)
 	return err
 }

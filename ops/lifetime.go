@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"symkeep/internal/report"
 )
 
 // A lifetime is the value of a flag such as 90d. Zero means without end.
@@ -44,7 +46,7 @@ func (l *lifetime) String() string {
 	if l.Duration == 0 {
 		return ""
 	}
-	return span(l.Duration)
+	return report.Duration(l.Duration)
 }
 
 // Type implements pflag.Value.

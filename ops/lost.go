@@ -20,13 +20,14 @@ const (
 )
 
 // away returns the members that do not run.
-func (v view) away() (ids []catalog.NodeID) {
-	for _, n := range v.Nodes {
+func (r *remote) away(ctx context.Context) (ids []catalog.NodeID, err error) {
+	st, _, err := r.ClusterState(ctx, HasLeader)
+	for _, n := range st.Nodes {
 		if n.State == "dead" || n.State == "left" {
 			ids = append(ids, n.ID)
 		}
 	}
-	return ids
+	return ids, err
 }
 
 // isLost reports whether a stored blob is on none but nodes that are away.
@@ -36,14 +37,13 @@ func isLost(b api.BlobState, away []catalog.NodeID) bool {
 
 // lostPackages is packages for those with lost files.
 func (r *remote) lostPackages(ctx context.Context, q api.PackagesQuery, limit int, f func(catalog.Package)) error {
-	v, err := r.cluster(ctx)
+	away, err := r.away(ctx)
 	if err != nil {
 		return err
 	}
-	away := v.away()
 	q.Limit = pageSize
 	for found := 0; ; {
-		page, err := r.page(ctx, q)
+		page, err := Send(ctx, &r.Servers, (*api.Client).Packages, q)
 		if err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func (r *remote) lostPackages(ctx context.Context, q api.PackagesQuery, limit in
 
 // hasLost reports whether a package has lost files.
 func (r *remote) hasLost(ctx context.Context, id catalog.PackageID, away []catalog.NodeID) (lost bool, err error) {
-	err = r.do(ctx, func(ctx context.Context, c *api.Client) error {
+	err = r.Do(ctx, func(ctx context.Context, c *api.Client) error {
 		for after := -1; ; {
 			page, err := c.Files(ctx, id, after)
 			if err != nil || len(page.Files) == 0 {
@@ -103,17 +103,16 @@ func (r *remote) hasLost(ctx context.Context, id catalog.PackageID, away []catal
 
 // markLost marks the lost ones of some files. Without an answer, as for somebody who may only read, none is marked.
 func (r *remote) markLost(ctx context.Context, files []api.ResultFile) {
-	v, err := r.cluster(ctx)
+	away, err := r.away(ctx)
 	if err != nil {
 		return
 	}
-	away := v.away()
 	for some := range slices.Chunk(files, api.MaxHave) {
 		digests := make([]catalog.Digest, len(some))
 		for i, f := range some {
 			digests[i] = f.SHA256
 		}
-		states, err := send(ctx, r, (*api.Client).BlobStates, digests)
+		states, err := Send(ctx, &r.Servers, (*api.Client).BlobStates, digests)
 		if err != nil {
 			return
 		}
@@ -135,10 +134,10 @@ func lostRows(files []api.ResultFile) (rows [][]string) {
 		}
 	}
 	if lost > lostNamed {
-		rows = append(rows, []string{"lost file", fmt.Sprintf("and %d more, which --json marks", lost-lostNamed)})
+		rows = append(rows, []string{"lost file", fmt.Sprintf("and %d more, which --json lists", lost-lostNamed)})
 	}
 	if lost > 0 {
-		rows = append(rows, []string{"to do", "no running node has a copy of the lost files: start the nodes that hold them, or push the files again"})
+		rows = append(rows, []string{"to do", "no running node has a copy of the lost files: start the nodes that have one, or push the files again"})
 	}
 	return rows
 }

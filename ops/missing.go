@@ -21,12 +21,13 @@ func missingCommand(env Env) *cobra.Command {
 	since, until := day{now: env.Now, at: &q.Since}, day{now: env.Now, at: &q.Until}
 	c := &cobra.Command{
 		Use:   "missing",
-		Short: "list symbols that debuggers asked for and nobody has",
-		Long: "Lists the keys that all nodes answered with 404 in the last 31 days, those of own products\n" +
-			"first: files of which the cluster has other builds. COUNT is how many requests there were,\n" +
-			"once per client and hour. A key leaves the list when the symbol arrives.\n\n" +
-			"WHY is an answer of `symkeep find`, or the nearest miss. For the whole answer and what to do,\n" +
-			"pass the name and id to `symkeep find`, as in find app.pdb/ID/app.pdb.",
+		Short: "list symbols that debuggers requested and the cluster does not have",
+		Long: "Lists the keys for which the nodes sent a 404 in the last 31 days. Files of which the cluster\n" +
+			"has other builds come first, because they belong to your own products. COUNT is the number of\n" +
+			"requests. Requests from one client within an hour count once. A key disappears from the list\n" +
+			"when somebody pushes the symbol.\n\n" +
+			"WHY is an answer of `symkeep find`, or the most similar file. For the whole answer and what to\n" +
+			"do, pass the name and id to `symkeep find`, as in find app.pdb/ID/app.pdb.",
 		Example: "  symkeep missing --server https://symbols:8480\n" +
 			"  symkeep missing --module 'app*.pdb' --since 7d --server https://symbols:8480\n" +
 			"  symkeep missing --json --server https://symbols:8480 | jq -r '.missing[].key'",
@@ -35,7 +36,7 @@ func missingCommand(env Env) *cobra.Command {
 				return Usage("--limit %d: wanted 0 to %d", q.Limit, api.MaxMissing)
 			}
 			q.Limit = cmp.Or(q.Limit, api.MaxMissing)
-			m, err := send(cmd.Context(), &r, (*api.Client).Missing, q)
+			m, err := Send(cmd.Context(), &r.Servers, (*api.Client).Missing, q)
 			if err != nil {
 				return err
 			}
@@ -45,11 +46,11 @@ func missingCommand(env Env) *cobra.Command {
 	r.flags(c.Flags())
 	f := c.Flags()
 	f.StringVar(&q.Name, "module", "", "part of a file name, or a `PATTERN` such as app*.pdb")
-	f.Var(&since, "since", "first `DAY` whose requests count, such as 2026-12-31, or 7d for the last seven (default 31d)")
-	f.Var(&until, "until", "last `DAY` whose requests count (default today)")
-	f.IntVar(&q.Limit, "limit", api.DefaultMissing, "how many at most; 0 for 1000")
+	f.Var(&since, "since", "first `DAY` of the requests to list, such as 2026-12-31, or 7d for the last seven days (default 31d)")
+	f.Var(&until, "until", "last `DAY` of the requests to list (default today)")
+	f.IntVar(&q.Limit, "limit", api.DefaultMissing, "maximum number of symbols; 0 for 1000")
 	f.BoolVar(&q.Ignored, "ignored", false, "also list symbols with ignored names")
-	return groupOr(c, missingIgnore(env))
+	return GroupOr(c, missingIgnore(env))
 }
 
 // A day is the value of a flag: a date in UTC, or a number of days before today such as 7d.
@@ -83,10 +84,10 @@ func (d *day) Type() string { return "day" }
 
 func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 	if len(m.Silent) > 0 {
-		fmt.Fprintf(p.Env.Stderr, "without the requests to %s: no answer\n", report.CleanLine(strings.Join(m.Silent, ", ")))
+		fmt.Fprintf(p.Env.Stderr, "these nodes did not answer, so requests to them are missing: %s\n", report.CleanLine(strings.Join(m.Silent, ", ")))
 	}
 	if m.Behind != "" {
-		fmt.Fprintf(p.Env.Stderr, "this may be behind: %s\n", report.CleanLine(m.Behind))
+		fmt.Fprintf(p.Env.Stderr, "this answer may be outdated: %s\n", report.CleanLine(m.Behind))
 	}
 	return p.Print(m, func(w io.Writer) error {
 		if len(m.Missing) == 0 {
@@ -100,7 +101,7 @@ func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 			return err
 		}
 		if rest := m.Total - len(m.Missing); rest > 0 {
-			_, err := fmt.Fprintf(w, "and %s more: set --limit or --module\n", report.Number(rest))
+			_, err := fmt.Fprintf(w, "and %s more: use a higher --limit, or --module\n", report.Number(rest))
 			return err
 		}
 		return nil
@@ -125,7 +126,7 @@ func writeMissing(w io.Writer, title string, all []api.MissingSymbol, own bool) 
 	rows := [][]string{{title, "FILE", "ID", "COUNT", "LAST", "WHY"}}
 	for _, m := range all {
 		if m.Own == own {
-			rows = append(rows, []string{short(orDash(m.Module), 40), string(m.Role), m.ID, report.Number(m.Count), m.Last.UTC().Format(time.DateOnly), whyMissing(m)})
+			rows = append(rows, []string{report.Short(report.OrDash(m.Module), 40), string(m.Role), m.ID, report.Number(m.Count), m.Last.UTC().Format(time.DateOnly), whyMissing(m)})
 		}
 	}
 	if len(rows) == 1 {
@@ -140,7 +141,7 @@ func whyMissing(m api.MissingSymbol) string {
 		return string(m.Answer)
 	}
 	n := m.Near[0]
-	return fmt.Sprintf("%s in %s %s", n.Relation, short(n.Product, 20), short(n.Version, 20))
+	return fmt.Sprintf("%s in %s %s", n.Relation, report.Short(n.Product, 20), report.Short(n.Version, 20))
 }
 
 func missingIgnore(env Env) *cobra.Command {
@@ -148,10 +149,10 @@ func missingIgnore(env Env) *cobra.Command {
 	var remove bool
 	c := &cobra.Command{
 		Use:   "ignore [PATTERN...]",
-		Short: "leave file names out of the missing symbols, or list the names that are left out",
-		Long: "Leaves files out of `symkeep missing` on all nodes, such as those of drivers that will never\n" +
-			"have symbols. * stands for any text, and case does not count. If a request had no\n" +
-			"name, the id counts as the name.",
+		Short: "ignore file names in the list of missing symbols, or list the ignored names",
+		Long: "Hides files from `symkeep missing` on all nodes, such as drivers that will never have symbols.\n" +
+			"In a PATTERN, * stands for any text, and case does not count. If a request had no name, its id\n" +
+			"counts as the name.",
 		Example: "  symkeep missing ignore 'nvidia*.pdb' ntdll.pdb --server https://symbols:8480\n" +
 			"  symkeep missing ignore --remove ntdll.pdb --server https://symbols:8480\n" +
 			"  symkeep missing ignore --server https://symbols:8480",
@@ -162,24 +163,24 @@ func missingIgnore(env Env) *cobra.Command {
 				req = api.IgnoreRequest{Remove: patterns}
 			}
 			if len(patterns) == 0 && remove {
-				return Usage("nothing to remove: name a PATTERN")
+				return Usage("nothing to remove: pass a PATTERN")
 			}
 			return r.ignoreModules(cmd.Context(), env, req)
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().BoolVar(&remove, "remove", false, "list these names again")
-	acceptYes(c)
+	c.Flags().BoolVar(&remove, "remove", false, "do not ignore these names any more")
+	AcceptYes(c.Flags())
 	return c
 }
 
 func (r *remote) ignoreModules(ctx context.Context, env Env, req api.IgnoreRequest) (err error) {
 	var out api.IgnoredModules
 	if len(req.Add)+len(req.Remove) > 0 {
-		out, err = send(ctx, r, (*api.Client).IgnoreModules, req)
+		out, err = Send(ctx, &r.Servers, (*api.Client).IgnoreModules, req)
 	} else { // a reader may see them
 		var m api.MissingSymbols
-		m, err = send(ctx, r, (*api.Client).Missing, api.MissingQuery{Limit: 1})
+		m, err = Send(ctx, &r.Servers, (*api.Client).Missing, api.MissingQuery{Limit: 1})
 		out.Ignored = m.Ignored
 	}
 	switch {

@@ -28,13 +28,13 @@ func TestMissing(t *testing.T) {
 		"app?.pdb  debug  AB1  1,234  2026-12-23  other-id in app 1.2\n" +
 		"OTHER MODULE  FILE   ID  COUNT  LAST        WHY\n" +
 		"-             image  cd  1      2026-12-23  never-seen\n" +
-		"and 10 more: set --limit or --module\n"
+		"and 10 more: use a higher --limit, or --module\n"
 	for _, tt := range []struct {
 		args, asked  string
 		answer       api.MissingSymbols
 		want, stderr string
 	}{
-		{"", "limit=100", answer, table, "without the requests to n2: no answer\n"},
+		{"", "limit=100", answer, table, "these nodes did not answer, so requests to them are missing: n2\n"},
 		{"--module app* --since 7d --until 2026-12-22 --limit 0 --ignored", "ignored=true&limit=1000&name=app%2A&since=2026-12-17&until=2026-12-22", nothing, "no missing symbol has a name like app*\n", ""},
 		{"", "limit=100", nothing, "nothing is missing: the cluster has all symbols that debuggers asked for since 2026-11-23\n", ""},
 		{"--json", "limit=100", nothing, `{"missing":null,"total":0,"days":[{"day":"2026-11-23","count":0}],"ignored":null}` + "\n", ""},

@@ -16,10 +16,11 @@ import (
 )
 
 func notifyCommand(env Env) *cobra.Command {
-	c := Group("notify", "say who is told of packages, and see who was not",
+	c := Group("notify", "set who is notified about packages, and list notifications that did not arrive",
 		notifyRules(env), notifySet(env), notifyRemove(env), notifyTest(env), notifyQueue(env), notifyRetry(env))
-	c.Long = "People are told if a package fails, and of the first good one after it. Without a rule the\n" +
-		"mail goes to the author of the commit and to the addresses of `symkeep cluster mail`."
+	c.Long = "The cluster notifies people if a package fails, and when the next package is good again. Without\n" +
+		"a rule, the mail goes to the author of the commit and to the addresses of\n" +
+		"`symkeep cluster mail`."
 	return c
 }
 
@@ -27,11 +28,11 @@ func notifyRules(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "rules",
-		Short:   "list who is told of which packages",
+		Short:   "list the rules: who is notified about which packages",
 		Example: "  symkeep notify rules --server https://symbols:8480",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			rules, err := ask(cmd.Context(), &r, (*api.Client).NotifyRules)
+			rules, err := Ask(cmd.Context(), &r.Servers, (*api.Client).NotifyRules)
 			return r.printNotifyRules(env, rules, err)
 		},
 	}
@@ -54,13 +55,13 @@ func (r *remote) printNotifyRules(env Env, rules api.NotifyRules, err error) err
 			if x.API != "" {
 				to += " at " + x.API
 			}
-			rows = append(rows, []string{x.Name, orAll(x.Product), orAll(x.Branch), strings.Join(on, ", "), to, orDash(strings.Join(x.Repos, ", ")), orDash(x.Secret)})
+			rows = append(rows, []string{x.Name, orAll(x.Product), orAll(x.Branch), strings.Join(on, ", "), to, report.OrDash(strings.Join(x.Repos, ", ")), report.OrDash(x.Secret)})
 		}
 		if len(rules.Default) > 0 {
 			rows = append(rows, []string{"(no rule)", "others", "others", "failed, fixed, stuck", strings.Join(rules.Default, ", "), "-", "-"})
 		}
 		if len(rows) == 1 {
-			_, err := fmt.Fprintln(w, "nobody is told of packages")
+			_, err := fmt.Fprintln(w, "nobody is notified about packages")
 			return err
 		}
 		return report.Table(w, rows)
@@ -81,11 +82,13 @@ func notifySet(env Env) *cobra.Command {
 	var webhook, github, gitlab string
 	c := &cobra.Command{
 		Use:   "set NAME {--to ADDRESS | --webhook URL | --github REPO | --gitlab REPO}",
-		Short: "add a rule, or replace the one of that name",
-		Long: "A rule is about the packages of a product and branch; * stands for any text. --to replaces the\n" +
-			"addresses of `symkeep cluster mail` for them: author is the author of the commit, or else the\n" +
-			"person who pushed, and pusher is only that person.\n\n" +
-			"Secrets stay on the nodes. --secret names one in the file that each node has from --notify-secrets.",
+		Short: "add a rule, or replace the rule with that name",
+		Long: "A rule applies to the packages of a product and branch. * stands for any text. For these\n" +
+			"packages, --to replaces the addresses of `symkeep cluster mail`. It also accepts two names:\n" +
+			"author is the author of the commit, or else the person who pushed, and pusher is always the\n" +
+			"person who pushed.\n\n" +
+			"Secrets are stored only on the nodes. --secret is the name of a secret in the file that each\n" +
+			"node reads with --notify-secrets.",
 		Example: "  symkeep notify set app --product app --to author,app@example.org --server https://symbols:8480\n" +
 			"  symkeep notify set chat --webhook https://chat.example.org/hook --secret chat --server https://symbols:8480\n" +
 			"  symkeep notify set github --github 'example/*' --secret github --server https://symbols:8480\n" +
@@ -108,7 +111,7 @@ func notifySet(env Env) *cobra.Command {
 			if repos := github + gitlab; repos != "" {
 				rule.Repos = strings.Split(repos, ",")
 			}
-			rules, err := send(cmd.Context(), &r, (*api.Client).SetNotifyRule, rule)
+			rules, err := Send(cmd.Context(), &r.Servers, (*api.Client).SetNotifyRule, rule)
 			return r.printNotifyRules(env, rules, err)
 		},
 	}
@@ -116,15 +119,15 @@ func notifySet(env Env) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&rule.Product, "product", "", "`PRODUCT`, such as app* (default all)")
 	f.StringVar(&rule.Branch, "branch", "", "`BRANCH`, such as release/* (default all)")
-	f.StringSliceVar(&on, "on", nil, "`VERDICT[,VERDICT]` of failed, fixed, good and stuck (default failed,fixed,stuck; for --github and --gitlab failed,good,stuck)")
-	f.StringSliceVar(&rule.To, "to", nil, "`ADDRESS[,ADDRESS]` that get mail, also author and pusher")
-	f.StringSliceVar(&rule.Domains, "domain", nil, "`DOMAIN[,DOMAIN]` at which author and pusher get mail, such as *.example.org (default those of the cluster's addresses)")
-	f.StringVar(&webhook, "webhook", "", "`URL` that gets a JSON description; {secret} in it stands for the secret")
+	f.StringSliceVar(&on, "on", nil, "`VERDICT[,VERDICT]` to notify about: failed, fixed, good or stuck (default failed,fixed,stuck; for --github and --gitlab failed,good,stuck)")
+	f.StringSliceVar(&rule.To, "to", nil, "`ADDRESS[,ADDRESS]` of people who get mail; can also be author or pusher")
+	f.StringSliceVar(&rule.Domains, "domain", nil, "`DOMAIN[,DOMAIN]` at which author and pusher get mail, such as *.example.org (default the domains of the cluster's addresses)")
+	f.StringVar(&webhook, "webhook", "", "`URL` that receives a JSON description; the secret replaces {secret} in it")
 	f.StringVar(&github, "github", "", "`REPO[,REPO]` on GitHub whose commits get a status, such as example/*")
 	f.StringVar(&gitlab, "gitlab", "", "`REPO[,REPO]` on GitLab whose commits get a status")
 	f.StringVar(&rule.API, "api", "", "`URL` of the API, if you run GitHub or GitLab yourself")
 	f.StringVar(&rule.Secret, "secret", "", "`NAME` of the secret that signs webhooks, or of the token for GitHub or GitLab")
-	acceptYes(c)
+	AcceptYes(c.Flags())
 	return c
 }
 
@@ -136,12 +139,12 @@ func notifyRemove(env Env) *cobra.Command {
 		Example: "  symkeep notify remove chat --server https://symbols:8480",
 		Args:    Args(1, 1, "one NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			rules, err := send(cmd.Context(), &r, (*api.Client).RemoveNotifyRule, api.RemoveNotifyRuleRequest{Name: args[0]})
+			rules, err := Send(cmd.Context(), &r.Servers, (*api.Client).RemoveNotifyRule, api.RemoveNotifyRuleRequest{Name: args[0]})
 			return r.printNotifyRules(env, rules, err)
 		},
 	}
 	r.flags(c.Flags())
-	acceptYes(c)
+	AcceptYes(c.Flags())
 	return c
 }
 
@@ -151,9 +154,8 @@ func notifyTest(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test [RULE]",
 		Short: "send a test to one rule or to all",
-		Long: "The node that you name by --server sends the test itself. The leader sends notifications, and\n" +
-			"every node may become the leader, so test each of them. The exit status is 1 if a test was\n" +
-			"not accepted.",
+		Long: "The node at --server sends the test itself. Other notifications come from the leader. Every node\n" +
+			"may become the leader, so test each of them. The exit status is 1 if a test was not accepted.",
 		Example: "  symkeep notify test --server https://n2:8480\n" +
 			"  symkeep notify test github --package 01JD3Z0000000000000000ABCD --server https://n2:8480",
 		Args: Args(0, 1, "at most one RULE"),
@@ -165,7 +167,7 @@ func notifyTest(env Env) *cobra.Command {
 					return Usage("--package: %w", err)
 				}
 			}
-			answer, err := send(cmd.Context(), &r, (*api.Client).TestNotify, req)
+			answer, err := Send(cmd.Context(), &r.Servers, (*api.Client).TestNotify, req)
 			if err != nil {
 				return err
 			}
@@ -180,7 +182,7 @@ func notifyTest(env Env) *cobra.Command {
 func (r *remote) printTest(env Env, answer api.NotifyTestResponse) error {
 	err := Printer{env, r.json}.Print(answer, func(w io.Writer) error {
 		if len(answer.Results) == 0 {
-			_, err := fmt.Fprintln(w, "there is nobody to tell: symkeep notify set adds a rule")
+			_, err := fmt.Fprintln(w, "there are no recipients: `symkeep notify set` adds a rule")
 			return err
 		}
 		for _, x := range answer.Results {
@@ -204,13 +206,13 @@ func notifyQueue(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "queue",
-		Short: "list notifications that wait or were given up",
-		Long: "Lists notifications that somebody did not get, with the reason. If a mail relay or server is\n" +
-			"down, the first one has the reason, and the others wait for it.",
+		Short: "list notifications that wait or have failed for good",
+		Long: "Lists notifications that did not reach all recipients, with the reason. If a mail relay or\n" +
+			"server is down, only the first notification has a reason, and the others wait for it.",
 		Example: "  symkeep notify queue --server https://symbols:8480",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			queue, err := ask(cmd.Context(), &r, (*api.Client).NotifyQueue)
+			queue, err := Ask(cmd.Context(), &r.Servers, (*api.Client).NotifyQueue)
 			if err != nil {
 				return err
 			}
@@ -224,16 +226,16 @@ func notifyQueue(env Env) *cobra.Command {
 func (r *remote) printQueue(env Env, queue api.NotifyQueue) error {
 	return Printer{env, r.json}.Print(queue, func(w io.Writer) error {
 		if len(queue.Notices) == 0 {
-			_, err := fmt.Fprintln(w, "everybody was told")
+			_, err := fmt.Fprintln(w, "no notifications are waiting")
 			return err
 		}
-		rows := [][]string{{"ID", "ABOUT", "SINCE", "STATE", "TOLD", "REASON"}}
+		rows := [][]string{{"ID", "ABOUT", "SINCE", "STATE", "SENT TO", "REASON"}}
 		for _, x := range queue.Notices {
 			state := "waits"
 			if x.State == catalog.NoticeDropped {
-				state = "given up"
+				state = "failed"
 			}
-			rows = append(rows, []string{strconv.FormatUint(x.ID, 10), x.About, report.Stamp(x.At), state, orDash(strings.Join(x.Told, ", ")), orDash(x.Error)})
+			rows = append(rows, []string{strconv.FormatUint(x.ID, 10), x.About, report.Stamp(x.At), state, report.OrDash(strings.Join(x.Told, ", ")), report.OrDash(x.Error)})
 		}
 		return report.Table(w, rows)
 	})
@@ -244,8 +246,9 @@ func notifyRetry(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "retry [ID...]",
 		Short: "send notifications now",
-		Long: "Sends what `symkeep notify queue` lists, or the named ones, also those given up. Who has a\n" +
-			"notification does not get it again.",
+		Long: "Sends all notifications that `symkeep notify queue` lists, or only those with the given IDs,\n" +
+			"even if they have failed for good. Recipients who already have a notification do not get it\n" +
+			"again.",
 		Example: "  symkeep notify retry --server https://symbols:8480",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -257,14 +260,14 @@ func notifyRetry(env Env) *cobra.Command {
 				}
 				req.IDs = append(req.IDs, id)
 			}
-			answer, err := send(cmd.Context(), &r, (*api.Client).RetryNotices, req)
+			answer, err := Send(cmd.Context(), &r.Servers, (*api.Client).RetryNotices, req)
 			if err != nil {
 				return err
 			}
-			return Printer{env, r.json}.Line(answer, "%s sent now: symkeep notify queue says what does not arrive", plural(answer.Retried, "notification"))
+			return Printer{env, r.json}.Line(answer, "%s sent now: `symkeep notify queue` lists what does not arrive", report.Count(answer.Retried, "notification"))
 		},
 	}
 	r.flags(c.Flags())
-	acceptYes(c)
+	AcceptYes(c.Flags())
 	return c
 }

@@ -3,7 +3,7 @@ package ops
 import (
 	"context"
 
-	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
 )
@@ -22,17 +22,15 @@ type Offline interface {
 	Repair(ctx context.Context, dataDir string) (api.FsckReport, error)
 }
 
-func dataDirFlag(c *cobra.Command, dir *string) {
-	c.Flags().StringVar(dir, "data-dir", "", "`DIR` of the node, which must not run (required)")
+// DataDirFlag adds --data-dir for a node that does not run. NeedDataDir checks its value.
+func DataDirFlag(f *pflag.FlagSet, dir *string) {
+	f.StringVar(dir, "data-dir", "", "data directory `DIR` of the stopped node (required)")
 }
 
-func needDataDir(dir string) error {
+// NeedDataDir returns a usage error if no data directory is given.
+func NeedDataDir(dir string) error {
 	if dir == "" {
 		return Usage("no data directory given: set --data-dir")
 	}
 	return nil
-}
-
-func jsonFlag(c *cobra.Command, json *bool) {
-	c.Flags().BoolVar(json, "json", false, "print JSON, one object per line")
 }

@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -52,7 +55,7 @@ func packageList(env Env) *cobra.Command {
 	r.flags(c.Flags())
 	s.flags(c.Flags())
 	c.Flags().StringVar(&before, "before", "", "only packages older than this package `ID`")
-	c.Flags().IntVar(&limit, "limit", limit, "how many at most; 0 for all")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of packages; 0 for all")
 	return c
 }
 
@@ -147,7 +150,7 @@ type shown struct {
 
 func (r *remote) shown(ctx context.Context, id catalog.PackageID) (shown, error) {
 	var d shown
-	err := r.do(ctx, func(ctx context.Context, c *api.Client) error {
+	err := r.Do(ctx, func(ctx context.Context, c *api.Client) error {
 		st, err := c.Package(ctx, id, 0)
 		if err != nil {
 			return err
@@ -182,19 +185,26 @@ func newShown(st api.PackageStatus) shown {
 	return d
 }
 
+func rfc3339(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
 // writeHead prints what a report does not.
 func (d shown) writeHead(w io.Writer) error {
 	rows := [][]string{
 		{"package", string(d.Package)}, {"product", d.Product}, {"version", d.Version}, {"state", string(d.State)},
 		{"opened", d.OpenedAt}, {"committed", d.CommittedAt}, {"verdict", d.VerdictAt},
 		{"comment", d.Comment}, {"reason", d.Reason},
-		{"asked for", catalog.PolicyOf(d.Policy).String()}, {"judged under", catalog.PolicyOf(d.Judged).String()},
+		{"policy of push", catalog.PolicyOf(d.Policy).String()}, {"policy applied", catalog.PolicyOf(d.Judged).String()},
 	}
 	if d.Origin != nil {
 		rows = append(rows, []string{"pushed by", d.Origin.Pusher()}, []string{"CI job", d.Origin.Job})
 	}
-	for k, v := range sorted(d.Labels) {
-		rows = append(rows, []string{"label", k + "=" + v})
+	for _, k := range slices.Sorted(maps.Keys(d.Labels)) {
+		rows = append(rows, []string{"label", k + "=" + d.Labels[k]})
 	}
 	rows = append(rows, lostRows(d.Files)...)
 	var filled [][]string

@@ -7,15 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 )
 
-// answerTimeout bounds one request; a leader may have to be elected first.
-const answerTimeout = 30 * time.Second
+// AnswerTimeout bounds one request; a leader may have to be elected first.
+const AnswerTimeout = 30 * time.Second
 
 // viewTimeout bounds a request for the state of the cluster, for which no leader
 // is needed: a server that hangs must not keep the next one from being asked.
@@ -29,21 +28,13 @@ type remote struct {
 
 func (r *remote) flags(f *pflag.FlagSet) {
 	r.Servers.Add(f)
-	f.BoolVar(&r.json, "json", false, "print JSON, one object per line")
+	JSONFlag(f, &r.json)
 }
 
 // localFlags is flags for commands that the owner of a node's data directory may use without a token.
-func (r *remote) localFlags(c *cobra.Command) {
-	r.flags(c.Flags())
-	r.local = true
-	c.Flags().StringVar(&r.dataDir, "data-dir", "", "`DIR` of a node that runs on this machine, instead of --server and a token")
-	c.Flags().SetAnnotation("data-dir", InsteadOf, []string{"server"})
-	c.Flags().SetAnnotation("server", InsteadOf, []string{"data-dir"})
-}
-
-// ServerFlag adds --server.
-func ServerFlag(f *pflag.FlagSet, servers *[]string) {
-	f.StringSliceVar(servers, "server", nil, "`URL` of a node, such as https://symbols:8480; several are tried in turn (required)")
+func (r *remote) localFlags(f *pflag.FlagSet) {
+	r.flags(f)
+	r.AddDataDir(f)
 }
 
 // Dial returns a client per URL of --server. A host and port alone means http.
@@ -72,23 +63,23 @@ func Dial(servers []string) ([]*api.Client, error) {
 	return clients, nil
 }
 
-// do asks one server after the other until one answers.
-func (r *remote) do(ctx context.Context, f func(context.Context, *api.Client) error) error {
-	return r.Try(ctx, answerTimeout, func(ctx context.Context, c *api.Client) (bool, error) { return true, f(ctx, c) })
+// Do asks one server after the other until one answers.
+func (s *Servers) Do(ctx context.Context, f func(context.Context, *api.Client) error) error {
+	return s.Try(ctx, AnswerTimeout, func(ctx context.Context, c *api.Client) (bool, error) { return true, f(ctx, c) })
 }
 
-// ask returns what the first server answers that can.
-func ask[A any](ctx context.Context, r *remote, f func(*api.Client, context.Context) (A, error)) (answer A, err error) {
-	err = r.do(ctx, func(ctx context.Context, c *api.Client) (err error) {
+// Ask returns the answer of the first server that can give one. It calls a method of api.Client.
+func Ask[A any](ctx context.Context, s *Servers, f func(*api.Client, context.Context) (A, error)) (answer A, err error) {
+	err = s.Do(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		answer, err = f(c, ctx)
 		return err
 	})
 	return answer, err
 }
 
-// send is ask for a call that takes a request.
-func send[Q, A any](ctx context.Context, r *remote, f func(*api.Client, context.Context, Q) (A, error), q Q) (A, error) {
-	return ask(ctx, r, func(c *api.Client, ctx context.Context) (A, error) { return f(c, ctx, q) })
+// Send is Ask for a method that takes a request.
+func Send[Q, A any](ctx context.Context, s *Servers, f func(*api.Client, context.Context, Q) (A, error), q Q) (A, error) {
+	return Ask(ctx, s, func(c *api.Client, ctx context.Context) (A, error) { return f(c, ctx, q) })
 }
 
 // Try asks one server after the other until f says that an answer is enough. It skips a
@@ -132,53 +123,25 @@ func once(ctx context.Context, limit time.Duration, c *api.Client, f func(contex
 	return enough, err
 }
 
-// A view is the cluster as one server sees it.
-type view struct {
-	api.ClusterStatus
-	from string // URL of the server
-}
-
-// cluster asks for the state of the cluster. The first server that knows a leader
-// is believed, else the first that answers: one that is cut off knows least.
-func (r *remote) cluster(ctx context.Context) (view, error) {
-	var best view
-	err := r.Try(ctx, viewTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
-		st, err := c.Cluster(ctx)
-		if err == nil && (best.from == "" || st.Leader != "") {
-			best = view{st, c.Base()}
+// ClusterState returns the first state of the cluster that f accepts, and the URL of the server that sent it. If f accepts
+// none, it returns the first answer.
+func (s *Servers) ClusterState(ctx context.Context, f func(api.ClusterStatus) bool) (st api.ClusterStatus, from string, err error) {
+	err = s.Try(ctx, viewTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
+		answer, err := c.Cluster(ctx)
+		if err != nil {
+			return false, err
 		}
-		return st.Leader != "", err
+		accepted := f(answer)
+		if from == "" || accepted {
+			st, from = answer, c.Base()
+		}
+		return accepted, nil
 	})
-	if best.from != "" && ctx.Err() == nil {
-		return best, nil
+	if from != "" && ctx.Err() == nil {
+		err = nil
 	}
-	return best, err
+	return st, from, err
 }
 
-// node returns the member with a name or id.
-func (v view) node(name string) (api.NodeStatus, error) {
-	for _, n := range v.Nodes {
-		if n.Name == name || string(n.ID) == name {
-			return n, nil
-		}
-	}
-	return api.NodeStatus{}, fmt.Errorf("node %q: not a member of cluster %s: see `symkeep cluster members`", name, v.ClusterID)
-}
-
-// name returns the name of a member, or its id when it is not one any more.
-func (v view) name(id catalog.NodeID) string {
-	for _, n := range v.Nodes {
-		if n.ID == id {
-			return n.Name
-		}
-	}
-	return string(id)
-}
-
-// one refuses several servers where the answering node itself is meant.
-func (r *remote) one(what string) error {
-	if len(r.urls) > 1 {
-		return Usage("%d servers given, wanted one: it is the node that %s", len(r.urls), what)
-	}
-	return nil
-}
+// HasLeader accepts a state for ClusterState. A server that is cut off from the cluster knows no leader and little else.
+func HasLeader(st api.ClusterStatus) bool { return st.Leader != "" }

@@ -14,23 +14,25 @@ import (
 	"symkeep/internal/report"
 )
 
-const retentionHelp = "A rule is text such as \"product=app branch=main last=50 days=90 used=30\". For each package the\n" +
-	"first rule whose product and branch fit decides; * stands for any text. The package is kept if it is\n" +
-	"one of the LAST newest of its product and branch, or younger than DAYS, or if a debugger has USED it\n" +
-	"within so many days. \"product=app forever\" keeps everything. Packages without a rule, pinned ones\n" +
-	"and those of a Git tag of --pin-tags are always kept."
+const retentionHelp = "A rule is text such as \"product=app branch=main last=50 days=90 used=30\". The first rule that\n" +
+	"matches the product and branch of a package applies. * stands for any text. This rule keeps a\n" +
+	"package if it is one of the 50 newest of its product and branch, if its verdict is younger than\n" +
+	"90 days, or if a debugger has used it in the last 30 days. \"product=app forever\" keeps\n" +
+	"everything.\n\n" +
+	"Pinned packages, packages with a Git tag that --pin-tags matches, and packages to which no rule\n" +
+	"applies are always kept."
 
 func retentionCommand(env Env) *cobra.Command {
-	return Group("retention", "say how long packages are kept", retentionShow(env), retentionSet(env), retentionPreview(env))
+	return Group("retention", "set how long packages are kept", retentionShow(env), retentionSet(env), retentionPreview(env))
 }
 
 func retentionShow(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
-		Use: "show", Short: "show the rules", Args: Args(0, 0, ""),
+		Use: "show", Short: "show the retention rules", Args: Args(0, 0, ""),
 		Example: "  symkeep retention show --server https://symbols:8480",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			v, err := ask(cmd.Context(), &r, (*api.Client).Retention)
+			v, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Retention)
 			if err != nil {
 				return err
 			}
@@ -52,7 +54,7 @@ func printRetention(env Env, json bool, v api.Retention) error {
 	for i, rule := range v.Rules {
 		fmt.Fprintf(env.Stdout, "%d. %s\n", i+1, rule)
 	}
-	_, err := fmt.Fprintf(env.Stdout, "packages of these Git tags are pinned: %q\n", v.PinTags)
+	_, err := fmt.Fprintf(env.Stdout, "packages with these Git tags are always kept: %q\n", v.PinTags)
 	return err
 }
 
@@ -63,7 +65,7 @@ type retentionFlags struct {
 }
 
 func (f *retentionFlags) add(c *cobra.Command) {
-	c.Flags().StringSliceVar(&f.pinTags, "pin-tags", nil, "keep packages whose Git tag fits one of `PATTERNS`; \"\" for none (default v*)")
+	c.Flags().StringSliceVar(&f.pinTags, "pin-tags", nil, "keep packages whose Git tag matches one of `PATTERNS`; \"\" for none (default v*)")
 }
 
 func (f *retentionFlags) request(cmd *cobra.Command, rules []string) (api.RetentionRequest, error) {
@@ -98,7 +100,7 @@ func retentionSet(env Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v, err := send(cmd.Context(), &r, (*api.Client).SetRetention, req)
+			v, err := Send(cmd.Context(), &r.Servers, (*api.Client).SetRetention, req)
 			if err != nil {
 				return err
 			}
@@ -107,7 +109,7 @@ func retentionSet(env Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	f.add(c)
-	c.Flags().BoolVar(&f.none, "none", false, "remove all rules: every package is kept")
+	c.Flags().BoolVar(&f.none, "none", false, "remove all rules, so that every package is kept")
 	return c
 }
 
@@ -116,7 +118,7 @@ func retentionPreview(env Env) *cobra.Command {
 	var f retentionFlags
 	limit := 50
 	c := &cobra.Command{
-		Use: "preview [RULE...]", Short: "say what the rules, or others, would delete now, and why", Long: retentionHelp,
+		Use: "preview [RULE...]", Short: "show what the current or the given rules would delete now, and why", Long: retentionHelp,
 		Example: "  symkeep retention preview --server https://symbols:8480\n" +
 			"  symkeep retention preview \"days=30\" --limit 1000 --server https://symbols:8480",
 		Args: cobra.ArbitraryArgs,
@@ -129,7 +131,7 @@ func retentionPreview(env Env) *cobra.Command {
 				return err
 			}
 			req.Limit = limit
-			v, err := send(cmd.Context(), &r, (*api.Client).PreviewRetention, req)
+			v, err := Send(cmd.Context(), &r.Servers, (*api.Client).PreviewRetention, req)
 			if err != nil {
 				return err
 			}
@@ -141,7 +143,7 @@ func retentionPreview(env Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	f.add(c)
-	c.Flags().IntVar(&limit, "limit", limit, "how many packages to list")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of packages to list")
 	return c
 }
 

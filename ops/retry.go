@@ -26,16 +26,17 @@ func packageRetry(env Env) *cobra.Command {
 	b := batch{env: env, what: api.ChangeRetry, change: withoutReason((*api.Client).Retry)}
 	var s selection
 	var failed bool
-	var p patience
+	var timeout Timeout
 	c := &cobra.Command{
 		Use:   "retry [ID...]",
-		Short: "send stuck or failed packages to validation again",
-		Long: "Sends packages to validation again: those named, or all failed and stuck ones that the filters\n" +
-			"select; --failed alone selects all failed ones. Use it after an upgrade or a change of the\n" +
-			"policy, for packages that were rejected by older rules. With filters it waits for the\n" +
-			"verdicts and prints them; each is also mailed. The files of a failed package are stored\n" +
-			"for 14 days: after that the build has to be pushed again. Exit status 4 means that a\n" +
-			"package has no verdict yet.",
+		Short: "validate stuck or failed packages again",
+		Long: "Validates the given packages again, or all failed and stuck packages that the filters select.\n" +
+			"--failed alone selects all failed packages. Use this command after an upgrade or a change of the\n" +
+			"policy, because packages that older rules rejected may be good now.\n\n" +
+			"With filters, the command waits for the verdicts and prints them. The cluster sends\n" +
+			"notifications as after a push. Exit status 4 means that a package has no verdict yet.\n\n" +
+			"The files of a failed package are stored for 14 days. After that you have to push the build\n" +
+			"again.",
 		Example: "  symkeep package retry 01JD3Z8QGQ4T6V2W8XN5RAYE7B --server https://symbols:8480\n" +
 			"  symkeep package retry --failed --product app --label branch=main --server https://symbols:8480",
 		Args: cobra.ArbitraryArgs,
@@ -51,7 +52,7 @@ func packageRetry(env Env) *cobra.Command {
 				return Usage("%s and %s: wanted package IDs or filters", filter, args[0])
 			case filter != "":
 				q, err := s.query()
-				if err := errors.Join(err, p.check()); err != nil {
+				if err := errors.Join(err, timeout.Check()); err != nil {
 					return err
 				}
 				if failed {
@@ -60,7 +61,7 @@ func packageRetry(env Env) *cobra.Command {
 				if !s.lost && !q.Narrows() {
 					return Usage("%s selects every package, wanted a filter such as --failed", filter)
 				}
-				return (&retrial{remote: &b.remote, list: s.each(&b.remote), patience: p, out: Printer{env, b.json}}).run(cmd.Context(), q)
+				return (&retrial{remote: &b.remote, list: s.each(&b.remote), timeout: timeout, out: Printer{env, b.json}}).run(cmd.Context(), q)
 			case len(args) == 0:
 				return Usage("no package named, wanted package IDs, or filters such as --failed")
 			}
@@ -70,16 +71,16 @@ func packageRetry(env Env) *cobra.Command {
 	b.flags(c.Flags())
 	c.Flags().BoolVar(&failed, "failed", false, "retry all failed packages whose files are still stored, and wait for the verdicts")
 	s.changeFlags(c.Flags())
-	p.flag(c.Flags(), 30*time.Minute)
+	timeout.Add(c.Flags(), 30*time.Minute)
 	return c
 }
 
 // A retrial validates packages again.
 type retrial struct {
 	*remote
-	list     eachPackage
-	patience patience
-	out      Printer
+	list    eachPackage
+	timeout Timeout
+	out     Printer
 
 	mu      sync.Mutex
 	results map[outcome]int
@@ -106,7 +107,7 @@ func (t *retrial) run(ctx context.Context, q api.PackagesQuery) error {
 	if err != nil {
 		return err
 	}
-	plan(t.out.Env, report.RetryPlan(kept, old)...)
+	t.out.Env.PrintPlan(report.RetryPlan(kept, old)...)
 	t.results = map[outcome]int{gone: old}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(retryLanes)
@@ -141,7 +142,7 @@ func (t *retrial) candidates(ctx context.Context, q api.PackagesQuery) (kept []c
 
 // retry validates one package again and prints the verdict. Its error ends the others.
 func (t *retrial) retry(ctx context.Context, old catalog.Package) error {
-	err := t.do(ctx, func(ctx context.Context, c *api.Client) error { return c.Retry(ctx, old.ID) })
+	err := t.Do(ctx, func(ctx context.Context, c *api.Client) error { return c.Retry(ctx, old.ID) })
 	if errors.Is(err, catalog.ErrConflict) || errors.Is(err, catalog.ErrNotFound) {
 		return t.tell(gone, retried{old, catalog.Text(err)})
 	}
@@ -149,9 +150,9 @@ func (t *retrial) retry(ctx context.Context, old catalog.Package) error {
 		return err
 	}
 	st := api.PackageStatus{Package: old}
-	err = t.patience.wait(ctx, func(ctx context.Context) (bool, string, error) {
-		err := t.do(ctx, func(ctx context.Context, c *api.Client) (err error) {
-			st, err = c.Package(ctx, old.ID, answerTimeout/2)
+	err = t.timeout.Wait(ctx, func(ctx context.Context) (bool, string, error) {
+		err := t.Do(ctx, func(ctx context.Context, c *api.Client) (err error) {
+			st, err = c.Package(ctx, old.ID, AnswerTimeout/2)
 			return err
 		})
 		judged := st.State != catalog.StateCommitted && st.VerdictIndex != old.VerdictIndex // a server may be behind
@@ -178,7 +179,7 @@ func (t *retrial) tell(o outcome, p retried) error {
 	return t.out.Print(p, func(w io.Writer) error {
 		line := fmt.Sprintf("%-8s package %s, %s %s", p.State, p.ID, p.Product, p.Version)
 		if o == rejected {
-			line += ": " + plural(p.Errors, "error") + ", see `symkeep package show " + string(p.ID) + "`"
+			line += ": " + report.Count(p.Errors, "error") + ", see `symkeep package show " + string(p.ID) + "`"
 		}
 		if p.Problem != "" {
 			line += ": " + p.Problem

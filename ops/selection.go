@@ -1,7 +1,9 @@
 package ops
 
 import (
+	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -21,14 +23,14 @@ type selection struct {
 	labels                   []string
 	state, by                string
 	since, until, olderThan  string
-	largerThan               sizeFlag
+	largerThan               SizeFlag
 	lost                     bool
 }
 
 func (s *selection) flags(f *pflag.FlagSet) {
-	f.StringVar(&s.product, "product", "", "only this product; * stands for any text, here and in the next flags")
+	f.StringVar(&s.product, "product", "", "only this product; * stands for any text, also in --version, --branch, --label and --by")
 	f.StringVar(&s.version, "version", "", "only this version, such as 1.2.*")
-	f.StringVar(&s.branch, "branch", "", "only this branch: short for --label branch=`NAME`")
+	f.StringVar(&s.branch, "branch", "", "only this branch, like --label branch=`NAME`")
 	f.StringArrayVar(&s.labels, "label", nil, "only with this label, `KEY=VALUE`; may be repeated")
 	f.StringVar(&s.state, "state", "", "only this state: open, committed, good, failed, stuck, trashed, purged or expired")
 	f.StringVar(&s.by, "by", "", "only pushed by this token, user, user@host or address")
@@ -36,7 +38,7 @@ func (s *selection) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.until, "until", "", "only pushed until this `TIME`; a day counts to its end, in UTC")
 	f.StringVar(&s.olderThan, "older-than", "", "only pushed longer ago than this `AGE`, such as 90d, or before this day")
 	f.Var(&s.largerThan, "larger-than", "only packages whose files have more than this `SIZE`, such as 500MiB")
-	f.BoolVar(&s.lost, "lost", false, "only packages with files of which no running node has a copy; reads all of them")
+	f.BoolVar(&s.lost, "lost", false, "only packages with files that no running node has; slow, because it checks the files of every package")
 }
 
 // OnlyTyped annotates a flag that neither the environment nor a config file sets.
@@ -72,7 +74,7 @@ func (s *selection) query() (api.PackagesQuery, error) {
 	q := api.PackagesQuery{Product: s.product, Version: s.version, By: s.by}
 	flags := s.labels
 	if s.branch != "" {
-		flags = append(slices.Clone(flags), "branch="+s.branch)
+		flags = append(slices.Clone(flags), catalog.LabelBranch+"="+s.branch)
 	}
 	var err error
 	if q.Labels, err = Labels(flags); err != nil {
@@ -83,8 +85,8 @@ func (s *selection) query() (api.PackagesQuery, error) {
 			return q, Usage("%w", err)
 		}
 	}
-	if s.largerThan.n != nil {
-		q.LargerThan = *s.largerThan.n
+	if s.largerThan.Bytes != nil {
+		q.LargerThan = *s.largerThan.Bytes
 	}
 	return q, s.period(&q, time.Now())
 }
@@ -157,31 +159,45 @@ func (s *selection) plan(ctx context.Context, r *remote, change api.Change) (api
 	if err := req.Validate(); err != nil {
 		return api.PackagesPlan{}, Usage("%w", err)
 	}
-	return send(ctx, r, (*api.Client).PlanPackages, req)
+	return Send(ctx, &r.Servers, (*api.Client).PlanPackages, req)
 }
 
 // packages is an eachPackage.
 func (r *remote) packages(ctx context.Context, q api.PackagesQuery, limit int, f func(catalog.Package)) error {
-	for left := limit; ; {
-		q.Limit = pageSize
-		if limit > 0 {
-			q.Limit = min(left, pageSize)
-		}
-		page, err := r.page(ctx, q)
+	q.Limit = min(limit, pageSize)
+	found := 0
+	for p, err := range r.EachPackage(ctx, q) {
 		if err != nil {
 			return err
 		}
-		for _, pkg := range page.Packages {
-			f(pkg)
-		}
-		left -= len(page.Packages)
-		if page.Next == "" || limit > 0 && left <= 0 {
+		f(p)
+		if found++; found == limit {
 			return nil
 		}
-		q.Before = catalog.PackageID(page.Next)
 	}
+	return nil
 }
 
-func (r *remote) page(ctx context.Context, q api.PackagesQuery) (page api.PackagesPage, err error) {
-	return send(ctx, r, (*api.Client).Packages, q)
+// EachPackage returns the packages that a query selects, the newest first. Its limit is how many one request asks for. An error
+// is the last element.
+func (s *Servers) EachPackage(ctx context.Context, q api.PackagesQuery) iter.Seq2[catalog.Package, error] {
+	q.Limit = cmp.Or(q.Limit, pageSize)
+	return func(yield func(catalog.Package, error) bool) {
+		for { // a page may be empty and not the last one
+			page, err := Send(ctx, s, (*api.Client).Packages, q)
+			if err != nil {
+				yield(catalog.Package{}, err)
+				return
+			}
+			for _, p := range page.Packages {
+				if !yield(p, nil) {
+					return
+				}
+			}
+			if page.Next == "" {
+				return
+			}
+			q.Before = catalog.PackageID(page.Next)
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/symfile"
 )
@@ -33,13 +34,21 @@ const InsteadOf = "symkeep_instead_of"
 // Add adds --server, --token-file and --ca.
 func (s *Servers) Add(f *pflag.FlagSet) {
 	s.first = &atomic.Pointer[answering]{}
-	ServerFlag(f, &s.urls)
-	f.Var(&s.token, "token-file", "`FILE` with the token that lets you in; SYMKEEP_TOKEN may hold the token itself")
-	f.StringVar(&s.ca, "ca", "", "`FILE` with the certificate of an authority to trust beside those of the system; for nodes it is security/ca.crt in their data directory")
+	f.StringSliceVar(&s.urls, "server", nil, "`URL` of a node, such as https://symbols:8480; if you pass several, the command tries one after the other (required)")
+	f.Var(&s.token, "token-file", "`FILE` with your access token; SYMKEEP_TOKEN may contain the token itself")
+	f.StringVar(&s.ca, "ca", "", "`FILE` with a CA certificate to trust in addition to the system's; the data directory of a node has it in security/ca.crt")
 }
 
-// Given reports whether --server names any.
-func (s *Servers) Given() bool { return len(s.urls) > 0 }
+// AddDataDir adds --data-dir, for the owner of a running node's data directory, who needs no token. Add comes first.
+func (s *Servers) AddDataDir(f *pflag.FlagSet) {
+	s.local = true
+	f.StringVar(&s.dataDir, "data-dir", "", "data directory `DIR` of a node that runs on this machine, instead of --server and a token")
+	f.SetAnnotation("data-dir", InsteadOf, []string{"server"})
+	f.SetAnnotation("server", InsteadOf, []string{"data-dir"})
+}
+
+// Given returns how many URLs --server names.
+func (s *Servers) Given() int { return len(s.urls) }
 
 // Dial is Clients, beginning with a server that answers within a second.
 func (s *Servers) Dial() ([]*api.Client, error) {
@@ -87,6 +96,15 @@ func (s *Servers) Clients() ([]*api.Client, error) {
 		}
 	}
 	return clients, nil
+}
+
+// PushServers returns the servers for agent.Push, which chooses one that answers.
+func (s *Servers) PushServers() (list []agent.Server, err error) {
+	clients, err := s.Clients()
+	for _, c := range clients {
+		list = append(list, c)
+	}
+	return list, err
 }
 
 // answeredFor is how long a server that has answered is not asked again whether it does.

@@ -36,26 +36,26 @@ func ParseSize(s string) (int64, error) {
 	return int64(v * factor), nil
 }
 
-// A sizeFlag is a flag with a size; it is nil until it is set.
-type sizeFlag struct{ n *int64 }
+// A SizeFlag is the value of a flag with a size. Bytes is nil until the flag is set.
+type SizeFlag struct{ Bytes *int64 }
 
-// String, Set and Type implement pflag.Value.
-func (f *sizeFlag) String() string {
-	if f.n == nil {
+// String implements pflag.Value.
+func (f *SizeFlag) String() string {
+	if f.Bytes == nil {
 		return ""
 	}
-	return agent.Size(*f.n)
+	return agent.Size(*f.Bytes)
 }
 
-// Set reads the value.
-func (f *sizeFlag) Set(s string) error {
+// Set implements pflag.Value.
+func (f *SizeFlag) Set(s string) error {
 	n, err := ParseSize(s)
 	if err != nil {
 		return err
 	}
-	f.n = &n
+	f.Bytes = &n
 	return nil
 }
 
-// Type names the value in the help.
-func (f *sizeFlag) Type() string { return "size" }
+// Type implements pflag.Value.
+func (f *SizeFlag) Type() string { return "size" }

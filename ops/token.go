@@ -19,9 +19,10 @@ import (
 
 func tokenCommand(env Env) *cobra.Command {
 	c := Group("token", "create, list and revoke tokens", tokenCreate(env), tokenList(env), tokenRevoke(env))
-	c.Long = "Tokens let people, builds and debuggers in where `symkeep cluster access` closes a cluster.\n" +
-		"On a node --data-dir takes the place of --server: the owner of the data directory and root\n" +
-		"need no token, and so make the first one or replace one that was lost."
+	c.Long = "People, builds and debuggers need a token if `symkeep cluster access` says so.\n\n" +
+		"On the machine of a node, you can use --data-dir instead of --server. Then root and the owner of\n" +
+		"the data directory need no token. In this way they can create the first token, or replace a lost\n" +
+		"one."
 	return c
 }
 
@@ -33,11 +34,12 @@ func tokenCreate(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create --role reader|pusher|operator LABEL",
 		Short: "create a token, and print its secret",
-		Long: "Prints the secret of a new token on standard output, alone and this once. LABEL says who\n" +
-			"uses it. A reader sees packages and the state of the cluster, a pusher also changes\n" +
-			"packages, of all products or those named, and an operator may do everything. A token for\n" +
-			"debuggers reads symbols and nothing else.\n\n" +
-			"A token is valid until it is revoked, or for the time that --expires names.",
+		Long: "Creates a token and prints its secret to standard output. The secret cannot be shown again\n" +
+			"later. LABEL says who uses the token.\n\n" +
+			"A reader can see packages and the state of the cluster. A pusher can also change packages, and\n" +
+			"--product limits this to some products. An operator can do everything. A token for debuggers can\n" +
+			"only read symbols.\n\n" +
+			"A token is valid until you revoke it, or until the time of --expires is over.",
 		Example: "  symkeep token create --data-dir /var/lib/symkeep --role operator admin\n" +
 			"  symkeep token create --role pusher --product app --expires 90d nightly --server https://symbols:8480\n" +
 			"  symkeep token create --debugger developers --server https://symbols:8480 > token",
@@ -54,21 +56,21 @@ func tokenCreate(env Env) *cobra.Command {
 			return r.createToken(cmd.Context(), env, req)
 		},
 	}
-	r.localFlags(c)
+	r.localFlags(c.Flags())
 	f := c.Flags()
 	f.StringVar(&role, "role", "", "`ROLE` reader, pusher or operator")
 	f.StringArrayVar(&req.Products, "product", nil, "`PRODUCT` that a pusher may change; may be repeated (default all)")
-	f.BoolVar(&req.Debugger, "debugger", false, "for debuggers, which read symbols and nothing else")
-	f.Var(&expires, "expires", "`TIME` after which it is not valid any more, such as 90d, 12w or 36h (default never)")
+	f.BoolVar(&req.Debugger, "debugger", false, "create a token for debuggers, which can only read symbols")
+	f.Var(&expires, "expires", "`TIME` after which the token expires, such as 90d, 12w or 36h (default never)")
 	return c
 }
 
 func (r *remote) createToken(ctx context.Context, env Env, req api.TokenRequest) error {
-	t, err := send(ctx, r, (*api.Client).CreateToken, req)
+	t, err := Send(ctx, &r.Servers, (*api.Client).CreateToken, req)
 	if err != nil {
 		return err
 	}
-	wrapped(env.Stderr, "", fmt.Sprintf("token %s (%s): %s, %s; keep the secret, nobody can show it again", t.ID, t.Label, grantText(t.Token), expiryText(t.Token)))
+	report.Wrap(env.Stderr, "", fmt.Sprintf("token %s (%s): %s, %s; store the secret now, because it cannot be shown again", t.ID, t.Label, grantText(t.Token), expiryText(t.Token)))
 	return Printer{env, r.json}.Line(t, "%s", t.Secret)
 }
 
@@ -97,20 +99,21 @@ func tokenList(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "list the tokens, without their secrets",
-		Long: "Lists the tokens. USED is when a node saw the token last, to the hour or so. An expired\n" +
-			"token is listed for 30 days; one of a CI job only while it is valid.",
+		Long: "Lists the tokens. USED is the time at which a node last saw the token, exact to about an hour.\n" +
+			"Expired tokens stay in the list for 30 days. Tokens of CI jobs are listed only while they are\n" +
+			"valid.",
 		Example: "  symkeep token list --server https://symbols:8480\n" +
 			"  symkeep token list --server https://symbols:8480 --json | jq -r 'select(.used_at == null).id'",
 		Args: Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := ask(cmd.Context(), &r, (*api.Client).Tokens)
+			list, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Tokens)
 			if err != nil {
 				return err
 			}
 			return r.writeTokens(env, list.Tokens)
 		},
 	}
-	r.localFlags(c)
+	r.localFlags(c.Flags())
 	return c
 }
 
@@ -127,7 +130,7 @@ func (r *remote) writeTokens(env Env, tokens []api.Token) error {
 		if !t.Expires.IsZero() {
 			expires = strings.TrimPrefix(expiryText(t), "valid until ")
 		}
-		rows = append(rows, []string{t.ID, t.Label, grantText(t), report.Stamp(t.Created), report.Stamp(t.Used), expires, orDash(t.Creator)})
+		rows = append(rows, []string{t.ID, t.Label, grantText(t), report.Stamp(t.Created), report.Stamp(t.Used), expires, report.OrDash(t.Creator)})
 	}
 	switch {
 	case r.json:
@@ -143,10 +146,9 @@ func tokenRevoke(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "revoke ID|LABEL|SECRET...",
-		Short: "end tokens at once",
-		Long: "Revokes tokens by id or label. If several valid tokens have a label, as while a build\n" +
-			"changes over to a new one, the id is needed. The secret of a token works too, for one that\n" +
-			"somebody found in a log.",
+		Short: "revoke tokens immediately",
+		Long: "Revokes tokens by id, label or secret. If several valid tokens have the same label, use the id.\n" +
+			"The secret is useful if somebody found the token in a log.",
 		Example: "  symkeep token revoke nightly --server https://symbols:8480\n" +
 			"  symkeep token revoke 3fa90c11d2e4 --data-dir /var/lib/symkeep",
 		Args: Args(1, -1, "one or more IDs or LABELs"),
@@ -155,15 +157,15 @@ func tokenRevoke(env Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			out, err := send(cmd.Context(), &r, (*api.Client).RevokeTokens, api.RevokeRequest{Tokens: names})
+			out, err := Send(cmd.Context(), &r.Servers, (*api.Client).RevokeTokens, api.RevokeRequest{Tokens: names})
 			if err != nil {
 				return err
 			}
 			return Printer{env, r.json}.Print(out, func(w io.Writer) error { return writeRevoked(w, out) })
 		},
 	}
-	r.localFlags(c)
-	acceptYes(c)
+	r.localFlags(c.Flags())
+	AcceptYes(c.Flags())
 	return c
 }
 
@@ -186,12 +188,12 @@ func writeRevoked(w io.Writer, out api.RevokeResponse) error {
 	operator := false
 	for _, t := range out.Revoked {
 		operator = operator || t.Role == catalog.RoleOperator
-		if err := wrapped(w, "", fmt.Sprintf("revoked token %s (%s)", t.ID, t.Label)); err != nil {
+		if err := report.Wrap(w, "", fmt.Sprintf("revoked token %s (%s)", t.ID, t.Label)); err != nil {
 			return err
 		}
 	}
 	if operator && out.Operators == 0 {
-		return wrapped(w, "", "no operator has a token any more: on a node, `symkeep token create --data-dir DIR --role operator LABEL` makes one")
+		return report.Wrap(w, "", "no operator has a token any more: to create one, run `symkeep token create --data-dir DIR --role operator LABEL` on a node")
 	}
 	return nil
 }

@@ -18,11 +18,12 @@ func usageCommand(env Env) *cobra.Command {
 	by, limit := "product", 20
 	c := &cobra.Command{
 		Use:   "usage",
-		Short: "show what takes space on the disks, and when they will be full",
-		Long: "Shows what packages take, by product, branch, or the month in which they were pushed, and what\n" +
-			"it saves to store equal files once and packed. A file that several packages have counts for\n" +
-			"each of them in equal parts. The forecast is based on the growth of up to four weeks, and\n" +
-			"missing until a node has run for a week.",
+		Short: "show which packages use the space on the disks, and when the disks will be full",
+		Long: "Shows how much space packages need by product, by branch, or by the month in which they were\n" +
+			"pushed. It also shows how much space is saved, because equal files are stored only once, and\n" +
+			"compressed. If several packages have the same file, each of them counts an equal part of it.\n\n" +
+			"The forecast is based on the growth in up to four weeks. It is missing until a node has run for\n" +
+			"a week.",
 		Example: "  symkeep usage --server https://symbols:8480\n" +
 			"  symkeep usage --per branch --limit 100 --server https://symbols:8480",
 		Args: Args(0, 0, ""),
@@ -33,7 +34,7 @@ func usageCommand(env Env) *cobra.Command {
 			if limit < 1 {
 				return Usage("--limit %d: wanted at least 1", limit)
 			}
-			u, err := ask(cmd.Context(), &r, (*api.Client).Usage)
+			u, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Usage)
 			if err != nil {
 				return err
 			}
@@ -44,7 +45,7 @@ func usageCommand(env Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	c.Flags().StringVar(&by, "per", by, "list each `PART`: product, branch or month")
-	c.Flags().IntVar(&limit, "limit", limit, "how many to list at most")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of lines")
 	return c
 }
 
@@ -66,10 +67,10 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	}
 	rows := [][]string{append(head, "PACKAGES", "STORED", "AS PUSHED")}
 	for _, p := range parts[:min(limit, len(parts))] {
-		row := []string{short(orDash(p.Product), 40)}
+		row := []string{report.Short(report.OrDash(p.Product), 40)}
 		switch by {
 		case "branch":
-			row = append(row, short(orDash(p.Branch), 40))
+			row = append(row, report.Short(report.OrDash(p.Branch), 40))
 		case "month":
 			row = []string{p.Month}
 		}
@@ -79,13 +80,13 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 		return err
 	}
 	if rest := len(parts) - limit; rest > 0 {
-		fmt.Fprintf(w, "and %s more: set --limit\n", report.Number(rest))
+		fmt.Fprintf(w, "and %s more: use a higher --limit\n", report.Number(rest))
 	}
-	fmt.Fprintf(w, "\npushed %s; equal files are stored once, which saves %s, and packed, which saves %s\n",
+	fmt.Fprintf(w, "\npushed %s; storing equal files only once saves %s, and compression saves %s\n",
 		report.Size(u.Pushed), report.Size(u.Pushed-u.Unique), report.Size(max(u.Unique-u.Stored, 0)))
-	_, err := fmt.Fprintf(w, "stored %s, and with all copies %s\n", report.Size(u.Stored), report.Size(u.Copies))
+	_, err := fmt.Fprintf(w, "stored %s, or %s with all copies\n", report.Size(u.Stored), report.Size(u.Copies))
 	if u.Deleted > 0 {
-		_, err = fmt.Fprintf(w, "deleted packages take %s of it until they have been in the trash for 14 days\n", report.Size(u.Deleted))
+		_, err = fmt.Fprintf(w, "deleted packages use %s of this, until 14 days after their deletion\n", report.Size(u.Deleted))
 	}
 	if age := time.Since(u.At); age > time.Minute {
 		_, err = fmt.Fprintf(w, "counted %s ago\n", report.Count(int(age.Minutes()), "minute"))
@@ -109,11 +110,11 @@ func forecast(g *api.DiskGrowth, now time.Time) string {
 	case g == nil:
 		return ""
 	case g.PerDay <= 0:
-		return fmt.Sprintf("; it has not grown in the last %d days", g.Days)
+		return fmt.Sprintf("; no growth in the last %d days", g.Days)
 	}
-	text := fmt.Sprintf("; it grew by %s a day in the last %d days", report.Size(g.PerDay), g.Days)
+	text := fmt.Sprintf("; growth of %s a day in the last %d days", report.Size(g.PerDay), g.Days)
 	if !g.FullAt.IsZero() {
-		text += ", and at that rate takes no more pushes from " + g.FullAt.Format(time.DateOnly)
+		text += ", so the node will refuse pushes from " + g.FullAt.Format(time.DateOnly)
 		if days := int(g.FullAt.Sub(now).Hours() / 24); days > 0 {
 			text += ", in " + report.Count(days, "day")
 		}

@@ -28,16 +28,16 @@ func TestUsageText(t *testing.T) {
 		Silent: []string{"n4"},
 	}
 	const rest = `
-pushed 10 GiB; equal files are stored once, which saves 6.0 GiB, and packed, which saves 3.0 GiB
-stored 1.0 GiB, and with all copies 3.0 GiB
-deleted packages take 1.0 MiB of it until they have been in the trash for 14 days
-disk of n1: 50 % used, 1.0 GiB free; it grew by 1.0 MiB a day in the last 21 days, and at that rate takes no more pushes from 2027-02-01, in 39 days
-disk of n2: 25 % used, 3.0 GiB free; it has not grown in the last 7 days
+pushed 10 GiB; storing equal files only once saves 6.0 GiB, and compression saves 3.0 GiB
+stored 1.0 GiB, or 3.0 GiB with all copies
+deleted packages use 1.0 MiB of this, until 14 days after their deletion
+disk of n1: 50 % used, 1.0 GiB free; growth of 1.0 MiB a day in the last 21 days, so the node will refuse pushes from 2027-02-01, in 39 days
+disk of n2: 25 % used, 3.0 GiB free; no growth in the last 7 days
 disk of n3: 25 % used, 3.0 GiB free
 no answer from n4
 `
 	for _, tt := range []struct{ args, want string }{
-		{"--limit 1", "PRODUCT  PACKAGES  STORED   AS PUSHED\napp?     1,200     1.0 GiB  9.0 GiB\nand 1 more: set --limit\n" + rest},
+		{"--limit 1", "PRODUCT  PACKAGES  STORED   AS PUSHED\napp?     1,200     1.0 GiB  9.0 GiB\nand 1 more: use a higher --limit\n" + rest},
 		{"--per branch", "PRODUCT  BRANCH  PACKAGES  STORED   AS PUSHED\napp      main    7         1.0 GiB  8.0 GiB\n" + rest},
 		{"--per month", "MONTH    PACKAGES  STORED   AS PUSHED\n2026-12  3         1.0 MiB  1.0 GiB\n" + rest},
 		{"--per year", ""},

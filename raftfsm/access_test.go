@@ -21,7 +21,7 @@ func TestTokens(t *testing.T) {
 	}
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureAccess})
 	w.ok(raftfsm.PutToken{Token: token(1)})
-	w.ok(raftfsm.PutToken{Token: token(1)}) // again, as after a lost answer
+	w.ok(raftfsm.PutToken{Token: token(1)}) // repeated, because the answer was lost
 	w.ok(raftfsm.PutToken{Token: token(2)})
 
 	stronger := token(1)
@@ -87,7 +87,7 @@ func TestJobRules(t *testing.T) {
 	w.check()
 }
 
-// TestOrigin keeps who pushed a package, and the settings say for what a token is needed.
+// TestOrigin checks that the catalog stores the origin of packages, and which requests need a token.
 func TestOrigin(t *testing.T) {
 	w := newCluster(t)
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureAccess})
@@ -105,7 +105,7 @@ func TestOrigin(t *testing.T) {
 	w.check()
 }
 
-// TestNoticeTold keeps which recipients have a mail that others still wait for.
+// TestNoticeTold checks that a notice stores which recipients already have the mail.
 func TestNoticeTold(t *testing.T) {
 	w := newCluster(t)
 	w.good(1, 1, 5, key("a.pdb", 1))
@@ -123,7 +123,8 @@ func TestNoticeTold(t *testing.T) {
 	w.check()
 }
 
-// TestURL keeps the address of the cluster, and refuses what would do harm in a command for a shell.
+// TestURL checks that the catalog stores the address of the cluster, and refuses addresses that are dangerous
+// in a shell command.
 func TestURL(t *testing.T) {
 	w := newCluster(t)
 	set := func(url string) raftfsm.Command { return raftfsm.ChangeSettings{URL: &url} }

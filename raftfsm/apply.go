@@ -62,7 +62,7 @@ func (f *FSM) applyTx(logs []*raft.Log) []any {
 	defer damagedPages(debug.SetPanicOnFault(true)) // a page may be said to lie behind the end
 	patience := time.AfterFunc(checkYields, f.contents.yield)
 	defer patience.Stop()
-	f.sights.beginWrite()
+	f.lookups.BeginWrite()
 	err := f.db.Update(func(tx *bolt.Tx) error {
 		s := &state{tx: tx, head: h}
 		for _, l := range logs {
@@ -71,7 +71,7 @@ func (f *FSM) applyTx(logs []*raft.Log) []any {
 		events, check = s.events, s.check
 		return saveHead(tx, h)
 	})
-	f.sights.endWrite()
+	f.lookups.EndWrite()
 	if err != nil {
 		panic(fmt.Errorf("raftfsm: log index %d: %w", logs[len(logs)-1].Index, err))
 	}

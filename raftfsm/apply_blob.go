@@ -28,7 +28,7 @@ func (s *state) putReceipt(c catalog.Receipt) ReceiptOutcome {
 	if out.Refused = s.judge(old, c, numbers); out.Refused == "" {
 		r := *old
 		r.RawSize, r.Packed = c.RawSize, c.Packed
-		r.Holders = s.prune(append(numbers, old.Holders...))
+		r.Holders = s.withoutDeparted(append(numbers, old.Holders...))
 		slices.Sort(r.Holders)
 		r.Holders = slices.Compact(r.Holders)
 		if !slices.Equal(r.Holders, old.Holders) || r.Packed != old.Packed {
@@ -45,7 +45,7 @@ func (s *state) putReceipt(c catalog.Receipt) ReceiptOutcome {
 // holds a copy the packed form and size are settled; without one there is nothing
 // left to agree with, and the next copy settles them again.
 func (s *state) judge(old *schema.BlobRow, c catalog.Receipt, numbers []uint32) string {
-	settled := old.IsPacked() && s.head.Live(old) > 0
+	settled := old.IsPacked() && s.head.LiveHolders(old) > 0
 	switch {
 	case c.Packed.SHA256.IsZero() || c.Packed.Size < 1 || c.RawSize < 0 || !slices.Contains(schema.Containers, c.Packed.Container):
 		return RefusedInvalid

@@ -57,7 +57,7 @@ func (c RaiseFeature) apply(s *state) (any, error) {
 	if s.head.Feature >= FeatureAccess {
 		s.createBuckets(bucketsAccess)
 	}
-	s.relayout()
+	s.updateLayout()
 	return nil, nil
 }
 
@@ -85,7 +85,7 @@ func (c PutMember) apply(s *state) (any, error) {
 	m.Name, m.Zone, m.Version = c.Member.Name, c.Member.Zone, c.Member.Version
 	m.PeerAddr, m.HTTPAddr, m.GossipAddr = c.Member.PeerAddr, c.Member.HTTPAddr, c.Member.GossipAddr
 	s.putMember(m)
-	s.relayout()
+	s.updateLayout()
 	return m.Member, nil
 }
 
@@ -138,7 +138,7 @@ func (c RemoveMember) apply(s *state) (any, error) {
 		return nil, fmt.Errorf("member %s: the last one cannot be removed: %w", c.ID, catalog.ErrConflict)
 	}
 	s.removeMember(m)
-	s.relayout()
+	s.updateLayout()
 	return nil, nil
 }
 
@@ -159,7 +159,7 @@ func (c SetDraining) apply(s *state) (any, error) {
 	}
 	m.Draining = c.Draining
 	s.putMember(m)
-	s.relayout()
+	s.updateLayout()
 	return nil, nil
 }
 

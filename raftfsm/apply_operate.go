@@ -93,7 +93,7 @@ func set[T any](field *T, value *T) {
 func (s *state) putSettings(next catalog.Settings) {
 	s.head.Settings = next
 	s.emit(Event{Type: SettingsChanged})
-	s.relayout()
+	s.updateLayout()
 }
 
 func (c ApplyLayout) apply(s *state) (any, error) {
@@ -149,7 +149,7 @@ func (c MarkLayoutSynced) apply(s *state) (any, error) {
 	m.LayoutSynced = c.Version
 	s.storeMember(m)
 	s.emit(Event{Type: LayoutChanged})
-	s.forgetLayouts()
+	s.dropLayouts()
 	return nil, nil
 }
 

@@ -147,7 +147,7 @@ func (c AddFiles) apply(s *state) (any, error) {
 		} else {
 			s.putFile(c.Package, no, &schema.FileRow{Digest: f.SHA256, Size: f.Size, FileFacts: schema.FileFacts{Path: f.Path, Source: f.Source}})
 			s.put(schema.BucketRefs, schema.RefKey(f.SHA256, c.Package, no), nil)
-			lacking = s.reference(f.SHA256, f.Size)
+			lacking = s.addReference(f.SHA256, f.Size)
 			r.Bytes += f.Size
 		}
 		if lacking && !seen[f.SHA256] {
@@ -245,7 +245,7 @@ func (s *state) short(r *schema.PackageRow, quorum int) ([]catalog.Digest, error
 			return nil, fmt.Errorf("package %s: file %d: listed with %d bytes, the blob %s has %d: %w",
 				r.ID, schema.FileNo(k), size, d, b.RawSize, catalog.ErrInvalid)
 		}
-		if s.head.Live(b) < quorum && !seen[d] {
+		if s.head.LiveHolders(b) < quorum && !seen[d] {
 			seen[d] = true
 			if len(short) < MaxShort {
 				short = append(short, d)

@@ -84,7 +84,7 @@ func (s *state) releaseFile(r *schema.PackageRow, no int, left *int) {
 	if !f.Released {
 		*left -= s.dropKeys(r.ID, no, f)
 		s.delete(schema.BucketRefs, schema.RefKey(f.Digest, r.ID, no))
-		s.unreference(f.Digest, r.AtOnce)
+		s.removeReference(f.Digest, r.AtOnce)
 		f.Released = true
 	}
 	found, _ := s.tx.Bucket(schema.BucketFindings).Cursor().Seek(schema.FindingPrefix(r.ID, r.Token, no))
@@ -155,7 +155,7 @@ func (s *state) sweepDeparted(left *int) {
 func (s *state) pruneBlob(d catalog.Digest) {
 	old := schema.BlobByDigest(s.tx, d)
 	r := *old
-	if r.Holders = s.prune(old.Holders); len(r.Holders) == len(old.Holders) {
+	if r.Holders = s.withoutDeparted(old.Holders); len(r.Holders) == len(old.Holders) {
 		return
 	}
 	s.putBlob(d, old, &r)

@@ -64,7 +64,7 @@ func TestBuilds(t *testing.T) {
 	}
 }
 
-// TestBuildsWithoutNames leaves out files that share a build id and have another name.
+// TestBuildsWithoutNames omits files that have the same build id, but another name.
 func TestBuildsWithoutNames(t *testing.T) {
 	w := newCluster(t)
 	id := symid.BuildIDKey(symid.BuildID("\x0a\x0b"), symid.Executable, "")

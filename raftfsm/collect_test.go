@@ -13,8 +13,9 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// TestCollect draws histories and collects blobs in between, as the leader does. No blob of a package that is kept is
-// collected, and in the end every blob of no package is. Only time that the cluster has run makes a difference.
+// TestCollect runs random commands and retires blobs in between, as the leader does. Blobs of existing
+// packages must stay, and all other blobs must be retired in the end. Only the time in which the cluster runs
+// counts.
 func TestCollect(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -32,7 +33,7 @@ func TestCollect(t *testing.T) {
 			}
 		}
 		c.apply(raftfsm.FreezeRetiring{})
-		c.collect() // packages whose time has come give their blobs free
+		c.collect() // releases the blobs of packages that are due
 		c.pass(day + 1)
 		c.collect()
 		kept := c.kept()

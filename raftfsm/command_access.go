@@ -8,13 +8,14 @@ import (
 
 // The commands of this file are of feature level 6.
 
-// PutToken stores a new token. The same hash again is success if the rows are equal, else ErrConflict. At
-// MaxTokens it is refused with ErrConflict.
+// PutToken stores a new token. If the catalog has a token with the same hash, the command succeeds if both
+// are equal; otherwise it is refused with ErrConflict. It is also refused with ErrConflict if the catalog has
+// MaxTokens tokens.
 type PutToken struct {
 	Token catalog.Token `json:"token"`
 }
 
-// MaxTokens bounds the tokens of a cluster, those that have expired and are not removed yet included.
+// MaxTokens bounds the tokens of a cluster, including expired tokens that are not deleted yet.
 const MaxTokens = 20_000
 
 // RevokeTokens removes tokens. Tokens that do not exist are skipped.
@@ -27,14 +28,14 @@ type MarkTokensUsed struct {
 	Used map[catalog.Digest]time.Time `json:"used"`
 }
 
-// PutJobRule stores a rule for CI jobs under an id that the caller derives from it, or replaces the rule of
-// that id. At catalog.MaxJobRules it is refused with ErrConflict.
+// PutJobRule stores a rule for CI jobs under an id that the caller derives from the rule, or replaces the
+// rule with this id. A new rule is refused with ErrConflict if the catalog has catalog.MaxJobRules.
 type PutJobRule struct {
 	ID   string          `json:"id"` // 1 to 32 bytes
 	Rule catalog.JobRule `json:"rule"`
 }
 
-// RemoveJobRule removes a rule. ErrNotFound if there is none.
+// RemoveJobRule removes a rule. It is refused with ErrNotFound if there is none.
 type RemoveJobRule struct {
 	ID string `json:"id"`
 }

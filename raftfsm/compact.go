@@ -15,20 +15,21 @@ import (
 )
 
 const (
-	compactFrom = 64 << 20 // bytes of a file that is worth it
-	compactTx   = 16 << 20 // bytes that one transaction writes
+	compactMinBytes = 64 << 20 // bytes; smaller files are not compacted
+	compactTx       = 16 << 20 // bytes that one transaction writes
 )
 
-// Compact makes the catalog file at path smaller if more than half of it is free, because bbolt never does. Call it before
-// Open. avail is how many bytes the disk has room for. The new file takes the place of the old one when it is whole and
-// synced, so a crash leaves one of them. After an error the catalog is as it was.
+// Compact makes the catalog file at path smaller if more than half of it is free, because bbolt never shrinks
+// a file. Call it before Open. avail is the free space on the disk, in bytes. The new file replaces the old
+// one when it is complete and synced, so after a crash one of them is left. An error does not change the
+// content of the catalog.
 func Compact(path string, avail int64, log *slog.Logger) error {
-	return compact(path, compactFrom, avail, log)
+	return compact(path, compactMinBytes, avail, log)
 }
 
-func compact(path string, least, avail int64, log *slog.Logger) error {
+func compact(path string, minBytes, avail int64, log *slog.Logger) error {
 	st, err := os.Stat(path)
-	if errors.Is(err, os.ErrNotExist) || err == nil && st.Size() < least {
+	if errors.Is(err, os.ErrNotExist) || err == nil && st.Size() < minBytes {
 		return nil
 	}
 	if err != nil {
@@ -50,12 +51,12 @@ func compact(path string, least, avail int64, log *slog.Logger) error {
 	return nil
 }
 
-// copyUsed copies a catalog to a new file without free pages, and returns the size of that. It returns 0 if it is not worth it, or
-// if there is no room.
+// copyUsed copies a catalog to a new file without free pages, and returns the size of the new file. It
+// returns 0 if the file has too few free pages, or if the disk has no room for a second file.
 func copyUsed(fresh, path string, avail int64, log *slog.Logger) (after int64, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() { // runs last, when both files are closed
-		if r := recover(); r != nil { // bbolt panics over damaged pages; Open says what to do
+		if r := recover(); r != nil { // bbolt panics if a page is damaged; the error of Open has advice
 			after, err = 0, fmt.Errorf("catalog %s: %v", path, r)
 		}
 	}()
@@ -90,7 +91,7 @@ func copyUsed(fresh, path string, avail int64, log *slog.Logger) (after int64, e
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, small.Close()) }()
-	small.NoSync, small.AllocSize = true, 1<<20 // by which the file grows
+	small.NoSync, small.AllocSize = true, 1<<20 // the file grows in steps of 1 MiB
 	if err := errors.Join(bolt.Compact(small, old, compactTx), small.Sync()); err != nil {
 		return 0, err
 	}

@@ -10,7 +10,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// TestCompact: after packages were deleted, the file shrinks and has the same rows.
+// TestCompact checks that the file shrinks after packages were deleted, and that it has the same rows.
 func TestCompact(t *testing.T) {
 	w := newCluster(t)
 	for n := 1; n <= 400; n++ {
@@ -70,7 +70,7 @@ func TestCompact(t *testing.T) {
 	w.check()
 }
 
-// TestCompactDamaged: a file that cannot be read stays as it is, for Open to report.
+// TestCompactDamaged checks that a file that cannot be read does not change, so that Open can report it.
 func TestCompactDamaged(t *testing.T) {
 	path := t.TempDir() + "/fsm.db"
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))

@@ -12,7 +12,8 @@
 // FORMAT.md specifies schema version 1: buckets, rows, commands, snapshots.
 //
 // Data flows one way. Commands (command_*.go) are applied (apply_*.go) and change rows
-// (write_*.go), whose encoding is in package schema. Package view reads them.
+// (write_*.go), whose encoding is in package schema. Package view reads them, and package backup copies
+// them to a file.
 //
 // Raft calls Apply, ApplyBatch, Snapshot and Restore from one goroutine. All views
 // are safe for concurrent use, run in short read transactions and return copies.

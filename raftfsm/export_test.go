@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
-	"io"
 	"maps"
 	"runtime/debug"
 	"slices"
@@ -142,7 +141,7 @@ func (c *checker) packages() {
 	c.each(schema.BucketPackages, func(k, v []byte) {
 		r := schema.DecodePackage(v)
 		states[r.State]++
-		for _, e := range r.Derived() {
+		for _, e := range r.IndexEntries() {
 			want[string(e.Bucket)+"\x00"+string(e.Key)] = string(e.Value)
 		}
 		c.counts(r)
@@ -333,7 +332,7 @@ func (c *checker) notices() {
 // member table they follow from.
 func (c *checker) operate() {
 	stored := &schema.Head{}
-	if err := stored.LoadOperate(c.tx); err != nil {
+	if err := stored.LoadLayoutsAndAlarms(c.tx); err != nil {
 		c.fail("%v", err)
 	}
 	h := c.head
@@ -346,8 +345,8 @@ func (c *checker) operate() {
 	if h.Layout.Version == 0 && len(h.Members) == 0 {
 		return
 	}
-	if h.Layout.Version == 0 || !h.Layout.Equal(h.Derived()) {
-		c.fail("layout is %+v, the members ask for %+v", h.Layout, h.Derived())
+	if h.Layout.Version == 0 || !h.Layout.Equal(h.WantedLayout()) {
+		c.fail("layout is %+v, the members ask for %+v", h.Layout, h.WantedLayout())
 	}
 	if len(h.Kept) > maxKept {
 		c.fail("%d former layouts are kept", len(h.Kept))
@@ -392,15 +391,10 @@ func ForceFeature(f *FSM, level int) []byte {
 		panic(err)
 	}
 	defer tx.Rollback()
-	if err := writeSnapshotOf(&b, tx, h); err != nil {
+	if err := WriteSnapshot(&b, tx, infoOf(h)); err != nil {
 		panic(err)
 	}
 	return b.Bytes()
-}
-
-// WriteSnapshot writes a snapshot of the catalog as it is now.
-func WriteSnapshot(f *FSM, w io.Writer) error {
-	return f.view(func(tx *bolt.Tx) error { return writeSnapshot(w, tx) })
 }
 
 // NoSync lets a test do without fsync: it never loses power.

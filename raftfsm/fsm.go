@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 	bolt "go.etcd.io/bbolt"
 
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
@@ -33,7 +35,7 @@ type FSM struct {
 	retired sync.WaitGroup
 
 	head     atomic.Pointer[schema.Head] // immutable; published after each commit
-	sights   sights
+	lookups  view.Sharer
 	feed     feed
 	contents contents
 	retries  atomic.Uint64 // see NoticeRetries
@@ -101,7 +103,7 @@ func (f *FSM) Close() error {
 	f.swap.Lock()
 	db := f.db
 	f.db = nil
-	f.sights.close()
+	f.lookups.Close()
 	f.swap.Unlock()
 	if db == nil {
 		return nil
@@ -117,8 +119,8 @@ func (f *FSM) Close() error {
 // the last entries of the log this stays below raft's own applied index.
 func (f *FSM) AppliedIndex() uint64 { return f.head.Load().AppliedIndex }
 
-// NoticeRetries counts the commands RetryNotices that this process has applied. Who remembers when to send which notice
-// forgets that when it changes.
+// NoticeRetries counts the commands RetryNotices that this process has applied. When the number changes, the leader plans
+// again when to send each notice.
 func (f *FSM) NoticeRetries() uint64 { return f.retries.Load() }
 
 // WaitApplied returns nil once AppliedIndex is at or past index, else ctx's error.
@@ -157,4 +159,23 @@ func (f *FSM) view(fn func(tx *bolt.Tx) error) (err error) {
 	}
 	defer f.contents.doubt(debug.SetPanicOnFault(true), &err)
 	return f.db.View(fn)
+}
+
+// Find returns the file to serve for a request. It tries keys in their order, and returns the first result of Lookup for the first
+// key that has a file. A symbol_index.json may assign the same path to one file that another file has because of its own id. Then
+// Find returns the other file, even if its key is not in keys. If no key has a file, Find allocates no memory.
+func (f *FSM) Find(keys []symid.Key) (c catalog.Candidate, found bool, err error) {
+	f.swap.RLock()
+	defer f.swap.RUnlock()
+	if f.db == nil {
+		return c, false, ErrClosed
+	}
+	tx, err := f.lookups.Begin(f.db)
+	if err != nil {
+		return c, false, err
+	}
+	defer tx.Release()
+	defer f.contents.doubt(debug.SetPanicOnFault(true), &err)
+	c, found = tx.Find(keys)
+	return c, found, nil
 }

@@ -12,10 +12,6 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// schemaVersion is the version of the buckets and rows that this build reads and
-// writes.
-const schemaVersion = 1
-
 // ErrVersion is wrapped by errors about a catalog or a backup that another version wrote, and
 // that is not damaged for all this build can tell.
 var ErrVersion = errors.New("not for this version")
@@ -26,7 +22,7 @@ func prepare(db *bolt.DB) (*schema.Head, error) {
 	var h *schema.Head
 	err := db.Update(func(tx *bolt.Tx) error {
 		if tx.Bucket(schema.BucketMeta) == nil {
-			h = &schema.Head{Schema: schemaVersion, Clock: 1, Settings: catalog.DefaultSettings(), NextMember: 1, States: map[catalog.State]int{}}
+			h = &schema.Head{Schema: schema.Version, Clock: 1, Settings: catalog.DefaultSettings(), NextMember: 1, States: map[catalog.State]int{}}
 		} else {
 			var err error
 			if h, err = loadHead(tx); err != nil || h.Feature >= MinFeature {
@@ -53,8 +49,8 @@ func loadHead(tx *bolt.Tx) (*schema.Head, error) {
 	if err := json.Unmarshal(meta.Get(schema.KeyHead), h); err != nil {
 		return nil, fmt.Errorf("head row: %w", err)
 	}
-	if h.Schema != schemaVersion {
-		return nil, fmt.Errorf("schema %d, this build reads %d; run the version that wrote it: %w", h.Schema, schemaVersion, ErrVersion)
+	if h.Schema != schema.Version {
+		return nil, fmt.Errorf("schema %d, this build reads %d; run the version that wrote it: %w", h.Schema, schema.Version, ErrVersion)
 	}
 	begun := h.NextMember > 1
 	switch {
@@ -81,7 +77,7 @@ func loadHead(tx *bolt.Tx) (*schema.Head, error) {
 	if h.States == nil {
 		h.States = map[catalog.State]int{}
 	}
-	return h, errors.Join(err, h.LoadOperate(tx))
+	return h, errors.Join(err, h.LoadLayoutsAndAlarms(tx))
 }
 
 // readHead is loadHead in a transaction of its own.

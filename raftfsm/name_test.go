@@ -121,6 +121,23 @@ func TestWithID(t *testing.T) {
 	}
 }
 
+// TestWithIDOfHighDigest expects each key once, even if its rank is 0 and the digest of the file begins with 0xff.
+func TestWithIDOfHighDigest(t *testing.T) {
+	const blob = 166
+	if first := dig(blob)[0]; first != 0xff {
+		t.Fatalf("the digest begins with %#x, want 0xff", first)
+	}
+	w := newCluster(t)
+	w.good(1, blob, 0, key("a.pdb", 1))
+	guid := symid.GUID{1, 2, 3, 4}
+	if keys, err := w.fsm.WithID(symid.KindPDB, string(guid[:]), 9); err != nil || len(keys) != 1 {
+		t.Errorf("WithID = %q, %v, want one key", keys, err)
+	}
+	if keys, err := w.fsm.Keys([]symid.Kind{symid.KindPDB}, "", 9); err != nil || len(keys) != 1 {
+		t.Errorf("Keys = %q, %v, want one key", keys, err)
+	}
+}
+
 // TestWaiting finds files by name in packages that have no verdict.
 func TestWaiting(t *testing.T) {
 	w := newCluster(t)

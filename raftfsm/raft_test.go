@@ -2,6 +2,7 @@ package raftfsm_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -37,40 +38,23 @@ func newPeer(t *testing.T, n int) *peer {
 	return p
 }
 
-// start runs raft over what the peer's disk holds and returns how it began.
-func (p *peer) start(t *testing.T) raftfsm.Start {
+// start runs raft over what the peer's disk holds. Raft replays its log, because the catalog is never behind the newest snapshot.
+func (p *peer) start(t *testing.T) {
 	t.Helper()
 	fsm, err := raftfsm.Open(p.path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	raftfsm.NoSync(fsm)
-	list, err := p.snaps.List()
-	if err != nil {
-		t.Fatal(err)
-	}
-	newest := uint64(0)
-	if len(list) > 0 {
-		newest = list[0].Index
-	}
-	last, err := p.logs.LastIndex()
-	if err != nil {
-		t.Fatal(err)
-	}
-	how, err := raftfsm.StartDecision(fsm.AppliedIndex(), newest, last)
-	if err != nil {
-		t.Fatal(err)
-	}
 	conf := raft.DefaultConfig()
 	conf.LocalID, conf.LogOutput = p.id, io.Discard
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = 100*time.Millisecond, 100*time.Millisecond, 50*time.Millisecond
-	conf.TrailingLogs, conf.NoSnapshotRestoreOnStart = 5, how == raftfsm.StartReplay
+	conf.TrailingLogs, conf.NoSnapshotRestoreOnStart = 5, true
 	r, err := raft.NewRaft(conf, fsm, p.logs, p.logs, p.snaps, p.trans)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.fsm, p.raft = fsm, r
-	return how
 }
 
 func (p *peer) stop(t *testing.T) {
@@ -157,11 +141,29 @@ func TestUnderRaft(t *testing.T) {
 	b.stop(t)
 	a.stop(t)
 	_, a.trans = raft.NewInmemTransport("n1")
-	if how := a.start(t); how != raftfsm.StartReplay {
-		t.Errorf("restart = %s, want replay", how)
-	}
+	a.start(t)
 	if got := fingerprint(a.fsm); got != before {
 		t.Errorf("after a restart = %s, want %s", got, before)
 	}
 	a.stop(t)
+}
+
+func TestWaitApplied(t *testing.T) {
+	w := newCluster(t)
+	now := w.fsm.AppliedIndex()
+	if err := w.fsm.WaitApplied(context.Background(), now); err != nil {
+		t.Errorf("WaitApplied for the present = %v", err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err := w.fsm.WaitApplied(ctx, now+1); !errors.Is(err, context.Canceled) {
+		t.Errorf("WaitApplied for the future = %v, want context.Canceled", err)
+	}
+	done := make(chan error, 1)
+	go func() { done <- w.fsm.WaitApplied(context.Background(), now+2) }()
+	w.ok(raftfsm.Tick{Millis: 1})
+	w.ok(raftfsm.Tick{Millis: 1})
+	if err := <-done; err != nil {
+		t.Errorf("WaitApplied = %v", err)
+	}
 }

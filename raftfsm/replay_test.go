@@ -2,6 +2,7 @@ package raftfsm_test
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -243,8 +244,9 @@ func (c *chance) apply(cmd raftfsm.Command) raftfsm.Result {
 }
 
 // A quarter of rapid's usual number of histories takes 12 seconds with the race detector. More: -rapid.checks=1000.
+// Each run draws the same histories. Others: -rapid.seed=0.
 func init() {
-	if err := flag.Set("rapid.checks", "25"); err != nil {
+	if err := errors.Join(flag.Set("rapid.checks", "25"), flag.Set("rapid.seed", "1")); err != nil {
 		panic(err)
 	}
 }
@@ -293,7 +295,7 @@ func TestReplay(t *testing.T) {
 				sums[at.Index] = at.Digest
 			}
 		}
-		if _, err := batched.fsm.BeginAnew("another", day); err != nil {
+		if _, err := batched.fsm.ResetForNewCluster("another", day); err != nil {
 			rt.Fatal(err)
 		}
 		for _, broken := range raftfsm.CheckInvariants(batched.fsm) {
@@ -323,8 +325,13 @@ func fingerprint(f *raftfsm.FSM) string {
 
 func snapshotOf(t testing.TB, f *raftfsm.FSM) io.ReadCloser {
 	t.Helper()
+	tx, state, err := f.Begin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tx.Rollback()
 	var b bytes.Buffer
-	if err := raftfsm.WriteSnapshot(f, &b); err != nil {
+	if err := raftfsm.WriteSnapshot(&b, tx, state); err != nil {
 		t.Fatal(err)
 	}
 	return io.NopCloser(&b)

@@ -17,7 +17,8 @@ type Result struct {
 	Value json.RawMessage `json:"value,omitempty"` // what the command's doc names
 }
 
-// codes gives each refusal its stable name. A slice, so that the order is fixed.
+// codes gives each refusal its stable name. A slice, so that the order is fixed. The codes of internal/api are spelled differently,
+// and cannot replace these, because these are part of the rolling hash that nodes of the first release compare.
 var codes = []struct {
 	code string
 	err  error

@@ -10,7 +10,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// TestRulesMakeNotices sets rules for notifications. A verdict makes a notice if there are rules, also without MailTo.
+// TestRulesMakeNotices checks that a verdict creates a notice if there are rules, even without MailTo.
 func TestRulesMakeNotices(t *testing.T) {
 	w := newCluster(t)
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
@@ -40,7 +40,8 @@ func TestRulesMakeNotices(t *testing.T) {
 	w.check()
 }
 
-// TestRetryNotices makes a dropped notice pending again. It goes to the target that was given up, and not to the others.
+// TestRetryNotices makes a dropped notice pending again. It is sent only to the targets that have not
+// received it.
 func TestRetryNotices(t *testing.T) {
 	w := newCluster(t)
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
@@ -70,7 +71,7 @@ func TestRetryNotices(t *testing.T) {
 	w.check()
 }
 
-// TestFailedBefore follows two builds that take turns on a branch.
+// TestFailedBefore checks two builds that alternate on a branch.
 func TestFailedBefore(t *testing.T) {
 	w := newCluster(t)
 	push := func(n int, branch, os string, findings []catalog.Finding) {
@@ -92,7 +93,7 @@ func TestFailedBefore(t *testing.T) {
 		want       bool // FailedBefore
 	}{
 		{"main", "linux", true, false},
-		{"main", "windows", false, true}, // the first of its kind: the other build counts
+		{"main", "windows", false, true}, // the first build for Windows, so the other build counts
 		{"dev", "linux", false, false},
 		{"main", "linux", false, true},
 		{"main", "windows", false, false},

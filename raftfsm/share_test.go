@@ -7,7 +7,8 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// TestShare: a blob counts for each package that has it in equal parts, until the package is released.
+// TestShare checks that an equal part of a shared blob counts for each package, until the package is
+// released.
 func TestShare(t *testing.T) {
 	w := newCluster(t)
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})

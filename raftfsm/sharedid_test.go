@@ -9,8 +9,8 @@ import (
 	"symkeep/raftfsm"
 )
 
-// TestSharedIDs: from feature level 5 on a package stays good if one of its files shares an id with
-// another good package as catalog.MayShareKey allows. The first file is still served.
+// TestSharedIDs checks that from feature level 5 on a package stays good if one of its files shares an id
+// with another good package as catalog.MayShareKey allows. The first file is still served.
 func TestSharedIDs(t *testing.T) {
 	image := symid.PEKey("a.exe", symid.CodeID{Timestamp: 7, ImageSize: 0x4000})
 	program := symid.BuildIDKey("0123456789abcdef0123", symid.Executable, "a")
@@ -48,7 +48,7 @@ func TestSharedIDs(t *testing.T) {
 			if err != nil || len(files[0].Findings) != 1 || files[0].Findings[0].Code != tt.want || !strings.Contains(files[0].Findings[0].Message, string(pkg(1))) {
 				t.Errorf("Files = %+v, %v, want %s that names package %s", files, err, tt.want, pkg(1))
 			}
-			if v.Verdict == catalog.Good { // and a deleted package can come back
+			if v.Verdict == catalog.Good { // a deleted package can be restored, too
 				w.ok(raftfsm.DeletePackage{Package: pkg(1)})
 				w.ok(raftfsm.UndeletePackage{Package: pkg(1)})
 			}
@@ -57,7 +57,8 @@ func TestSharedIDs(t *testing.T) {
 	}
 }
 
-// TestSharedIDAndConflict: a file with a warning for one key can still fail for another key.
+// TestSharedIDAndConflict checks that a file with a warning for one key can still fail because of another
+// key.
 func TestSharedIDAndConflict(t *testing.T) {
 	image := symid.PEKey("a.exe", symid.CodeID{Timestamp: 7, ImageSize: 0x4000})
 	pdb := key("a.pdb", 1)
@@ -74,8 +75,8 @@ func TestSharedIDAndConflict(t *testing.T) {
 	w.check()
 }
 
-// TestStoredPath: below feature level 5 a finding names a compressed PDB as members of a former version
-// do, because all members have to store the same text.
+// TestStoredPath checks that below feature level 5 a finding has the path of a compressed PDB in the form of
+// earlier versions, because all members have to store the same text.
 func TestStoredPath(t *testing.T) {
 	k := symid.MSFZKey("a.pdb", symid.DebugID{Age: 1})
 	id := strings.Repeat("0", 32) + "1"

@@ -27,8 +27,10 @@ import (
 const (
 	snapshotMagic   = "SYMKSNAP"
 	snapshotVersion = 1
-	snapshotHeadLen = 8 + 4 + 4 + 8 + 8 + 8 + 32 + 64
 	restoreSuffix   = ".new"
+
+	// SnapshotHeadLen is the length of the header in bytes.
+	SnapshotHeadLen = 8 + 4 + 4 + 8 + 8 + 8 + 32 + 64
 )
 
 // ErrSnapshot is wrapped by every error about the bytes of a snapshot.
@@ -50,7 +52,7 @@ func (s SnapshotInfo) Same(i Info) bool {
 }
 
 func (s SnapshotInfo) encode() []byte {
-	b := append(make([]byte, 0, snapshotHeadLen), snapshotMagic...)
+	b := append(make([]byte, 0, SnapshotHeadLen), snapshotMagic...)
 	b = binary.BigEndian.AppendUint32(b, snapshotVersion)
 	b = binary.BigEndian.AppendUint32(b, uint32(s.Schema))
 	b = binary.BigEndian.AppendUint64(b, uint64(s.Size))
@@ -65,7 +67,7 @@ func (s SnapshotInfo) encode() []byte {
 // ReadSnapshotInfo reads the header at the start of a snapshot. Errors wrap
 // ErrSnapshot.
 func ReadSnapshotInfo(r io.Reader) (SnapshotInfo, error) {
-	b := make([]byte, snapshotHeadLen)
+	b := make([]byte, SnapshotHeadLen)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return SnapshotInfo{}, fmt.Errorf("snapshot header: %w: %w", err, ErrSnapshot)
 	}
@@ -76,8 +78,8 @@ func ReadSnapshotInfo(r io.Reader) (SnapshotInfo, error) {
 	}
 	s := SnapshotInfo{Schema: int(u32(b[12:])), Size: int64(u64(b[16:])), AppliedIndex: u64(b[24:]), AppliedTerm: u64(b[32:]),
 		Hash: catalog.Digest(b[40:72]), ClusterID: catalog.ClusterID(bytes.TrimRight(b[72:136], "\x00"))}
-	if s.Schema != schemaVersion || s.Size < 1 || s.Size > math.MaxInt64/2 {
-		return SnapshotInfo{}, fmt.Errorf("snapshot of schema %d, %d bytes; this build reads schema %d: %w", s.Schema, s.Size, schemaVersion, ErrSnapshot)
+	if s.Schema != schema.Version || s.Size < 1 || s.Size > math.MaxInt64/2 {
+		return SnapshotInfo{}, fmt.Errorf("snapshot of schema %d, %d bytes; this build reads schema %d: %w", s.Schema, s.Size, schema.Version, ErrSnapshot)
 	}
 	return s, nil
 }
@@ -85,6 +87,28 @@ func ReadSnapshotInfo(r io.Reader) (SnapshotInfo, error) {
 // Snapshot implements raft.FSM: it opens a read transaction, Persist writes what
 // that sees while Apply goes on.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
+	tx, err := f.begin()
+	if err != nil {
+		return nil, err
+	}
+	return &snapshot{tx}, nil
+}
+
+// Begin returns a read transaction of the catalog as it is now, and what that catalog says of itself. The caller ends it with
+// Rollback. Until then Close waits, and the file cannot reuse pages.
+func (f *FSM) Begin() (*bolt.Tx, Info, error) {
+	tx, err := f.begin()
+	if err != nil {
+		return nil, Info{}, err
+	}
+	h, err := loadHead(tx)
+	if err != nil {
+		return nil, Info{}, errors.Join(err, tx.Rollback())
+	}
+	return tx, infoOf(h), nil
+}
+
+func (f *FSM) begin() (*bolt.Tx, error) {
 	f.swap.RLock()
 	defer f.swap.RUnlock()
 	if f.db == nil {
@@ -94,14 +118,18 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("catalog %s: %w", f.path, err)
 	}
-	return &snapshot{tx}, nil
+	return tx, nil
 }
 
 type snapshot struct{ tx *bolt.Tx }
 
 // Persist implements raft.FSMSnapshot.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	if err := writeSnapshot(sink, s.tx); err != nil {
+	h, err := loadHead(s.tx)
+	if err == nil {
+		err = WriteSnapshot(sink, s.tx, infoOf(h))
+	}
+	if err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
@@ -114,19 +142,12 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (s *snapshot) Release() { _ = s.tx.Rollback() } // the only error is a second Release
 
-func writeSnapshot(w io.Writer, tx *bolt.Tx) error {
-	h, err := loadHead(tx)
-	if err != nil {
-		return err
-	}
-	return writeSnapshotOf(w, tx, h)
-}
-
-func writeSnapshotOf(w io.Writer, tx *bolt.Tx, h *schema.Head) error {
+// WriteSnapshot writes the snapshot of what a read transaction sees. state is what that catalog says of itself.
+func WriteSnapshot(w io.Writer, tx *bolt.Tx, state Info) error {
 	sum := sha256.New()
 	out := io.MultiWriter(w, sum)
-	info := SnapshotInfo{Schema: h.Schema, Size: tx.Size(), AppliedIndex: h.AppliedIndex, AppliedTerm: h.AppliedTerm,
-		Hash: h.Hash, ClusterID: h.ClusterID}
+	info := SnapshotInfo{Schema: state.Schema, Size: tx.Size(), AppliedIndex: state.AppliedIndex, AppliedTerm: state.AppliedTerm,
+		Hash: state.Hash, ClusterID: state.ClusterID}
 	if _, err := out.Write(info.encode()); err != nil {
 		return fmt.Errorf("snapshot: %w", err)
 	}
@@ -255,7 +276,7 @@ func (f *FSM) replace(db *bolt.DB, h *schema.Head, fresh string) error {
 	}
 	old := f.db
 	f.db = db
-	f.sights.close()
+	f.lookups.Close()
 	f.contents.reset()
 	f.publish(h)
 	f.retired.Go(func() { _ = old.Close() }) // waits for a snapshot under way; nothing was left to write

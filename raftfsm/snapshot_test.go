@@ -340,12 +340,11 @@ func TestReopen(t *testing.T) {
 // TestRestoreDamagedPages: a snapshot whose hash fits, because it was made of a damaged
 // file, is refused or restored, and never ends the process.
 func TestRestoreDamagedPages(t *testing.T) {
-	var buf bytes.Buffer
-	if err := raftfsm.WriteSnapshot(filled(t).fsm, &buf); err != nil {
+	whole, err := io.ReadAll(snapshotOf(t, filled(t).fsm))
+	if err != nil {
 		t.Fatal(err)
 	}
 	const head, page = 136, 4096
-	whole := buf.Bytes()
 	whole = whole[:len(whole)-sha256.Size]
 	refused := 0
 	for no := 2; head+(no+1)*page <= len(whole); no++ { // the first two have checksums

@@ -7,8 +7,8 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// RetireCandidates lists blobs without a reference for at least graceMillis of
-// cluster time, the longest first, after those of purged and expired packages, which go at once.
+// RetireCandidates lists blobs that have had no reference for at least graceMillis of cluster time, longest
+// first. Blobs of purged and expired packages come before them, because they need no grace period.
 func (f *FSM) RetireCandidates(graceMillis int64, limit int) ([]Retiree, error) {
 	list := []Retiree{}
 	err := f.view(func(tx *bolt.Tx) error {

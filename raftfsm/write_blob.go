@@ -8,11 +8,11 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// putBlob replaces old, the stored row or nil, by r; nil removes the row. The
-// histogram and the list of idle blobs follow.
+// putBlob replaces old, the stored row of a blob or nil, by r. If r is nil, it deletes the row. It also
+// updates the histogram of holders and the list of idle blobs.
 func (s *state) putBlob(d catalog.Digest, old, r *schema.BlobRow) {
-	s.tally(old, -1)
-	s.tally(r, 1)
+	s.countHolders(old, -1)
+	s.countHolders(r, 1)
 	if old.Idle() && !(r.Idle() && r.IdleAt == old.IdleAt) {
 		s.delete(schema.BucketIdle, schema.TimeKey(old.IdleAt, d[:]))
 	}
@@ -26,8 +26,8 @@ func (s *state) putBlob(d catalog.Digest, old, r *schema.BlobRow) {
 	s.put(schema.BucketBlobs, d[:], r.Encode())
 }
 
-// tally counts a referenced, packed blob in or out of the histogram.
-func (s *state) tally(r *schema.BlobRow, by int) {
+// countHolders adds by to the histogram of holders for a blob that has references and a packed form.
+func (s *state) countHolders(r *schema.BlobRow, by int) {
 	if r == nil || r.Refs == 0 || !r.IsPacked() {
 		return
 	}
@@ -38,17 +38,17 @@ func (s *state) tally(r *schema.BlobRow, by int) {
 	s.head.Histogram[n] += by
 }
 
-// prune drops the holders that are not members any more.
-func (s *state) prune(holders []uint32) []uint32 {
+// withoutDeparted returns the holders that are still members.
+func (s *state) withoutDeparted(holders []uint32) []uint32 {
 	return slices.DeleteFunc(slices.Clone(holders), func(no uint32) bool {
 		_, ok := s.head.ByNumber(no)
 		return !ok
 	})
 }
 
-// reference takes one reference on a digest and reports whether no member holds
-// a copy. A retired blob begins a new generation.
-func (s *state) reference(d catalog.Digest, size int64) (lacking bool) {
+// addReference adds a reference to a blob, and reports whether no member has a copy. A retired blob begins a
+// new generation.
+func (s *state) addReference(d catalog.Digest, size int64) (lacking bool) {
 	old := schema.BlobByDigest(s.tx, d)
 	r := &schema.BlobRow{Gen: 1, RawSize: size, Refs: 1}
 	switch {
@@ -61,12 +61,12 @@ func (s *state) reference(d catalog.Digest, size int64) (lacking bool) {
 		r.IdleAt = 0
 	}
 	s.putBlob(d, old, r)
-	return s.head.Live(r) == 0
+	return s.head.LiveHolders(r) == 0
 }
 
-// unreference gives one reference back. A blob nobody ever stored is forgotten,
-// or returns to the retirement it came from. atOnce says that an idle blob may be retired without a grace period.
-func (s *state) unreference(d catalog.Digest, atOnce bool) {
+// removeReference removes a reference to a blob. If no member has ever stored the blob, its row is deleted,
+// or the blob is retired again. If atOnce is true, an idle blob may be retired without a grace period.
+func (s *state) removeReference(d catalog.Digest, atOnce bool) {
 	old := schema.BlobByDigest(s.tx, d)
 	if old == nil || old.Refs == 0 {
 		panic(fmt.Sprintf("raftfsm: log index %d: blob %s: reference given back twice", s.index, d))

@@ -10,10 +10,9 @@ import (
 // maxKept bounds the former layouts that are kept.
 const maxKept = 8
 
-// relayout makes a new version of the layout if the member table or the settings
-// ask for another one.
-func (s *state) relayout() {
-	next, old := s.head.Derived(), s.head.Layout
+// updateLayout creates a new version of the layout if the members or the settings require another one.
+func (s *state) updateLayout() {
+	next, old := s.head.WantedLayout(), s.head.Layout
 	if old.Version > 0 && old.Equal(next) {
 		return
 	}
@@ -24,12 +23,12 @@ func (s *state) relayout() {
 	}
 	s.head.Layout = next
 	s.putLayouts()
-	s.forgetLayouts()
+	s.dropLayouts()
 }
 
-// forgetLayouts drops the former layouts that every member of the present one has
-// left behind: it holds all that a later version gives it.
-func (s *state) forgetLayouts() {
+// dropLayouts deletes the former layouts that are not needed any more, because every member of the current
+// layout has all blobs that a later version assigns to it.
+func (s *state) dropLayouts() {
 	reached := s.head.Layout.Version
 	for _, n := range s.head.Layout.Nodes {
 		m, _ := s.head.Member(n.ID)

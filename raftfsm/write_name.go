@@ -7,10 +7,10 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// putCandidate writes a candidate row that is not there yet.
+// putCandidate adds a candidate row, which must not exist yet.
 func (s *state) putCandidate(k, v []byte) {
 	s.put(schema.BucketCandidates, k, v)
-	if !schema.OfSource(k) { // nobody looks for a source file without the build id of its program
+	if !schema.OfSource(k) { // debuggers request a source file only with the build id of its program
 		s.countName(schema.NameOf(k, v), 1)
 	}
 }

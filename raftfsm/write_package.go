@@ -17,16 +17,16 @@ func (s *state) row(id catalog.PackageID) (*schema.PackageRow, error) {
 	return schema.PackageByID(s.tx, id)
 }
 
-// putPackage writes a row over the stored one and brings the index entries along.
+// putPackage replaces the row of a package, and updates its index entries.
 func (s *state) putPackage(r *schema.PackageRow) {
 	key := []byte(r.ID)
 	var before []schema.IndexEntry
 	if v := s.get(schema.BucketPackages, key); v != nil {
 		old := schema.DecodePackage(v)
-		before = old.Derived()
+		before = old.IndexEntries()
 		s.count(old.State, -1)
 	}
-	after := r.Derived()
+	after := r.IndexEntries()
 	for _, e := range before {
 		if !slices.ContainsFunc(after, e.SameKey) {
 			s.delete(e.Bucket, e.Key)
@@ -39,9 +39,9 @@ func (s *state) putPackage(r *schema.PackageRow) {
 	s.put(schema.BucketPackages, key, schema.MustJSON(r))
 }
 
-// dropPackage removes a row and its index entries.
+// dropPackage deletes the row of a package, and its index entries.
 func (s *state) dropPackage(r *schema.PackageRow) {
-	for _, e := range r.Derived() {
+	for _, e := range r.IndexEntries() {
 		s.delete(e.Bucket, e.Key)
 	}
 	s.count(r.State, -1)
@@ -54,7 +54,7 @@ func (s *state) count(state catalog.State, by int) {
 	}
 }
 
-// checkPackageID refuses what is not 26 characters of Crockford base 32.
+// checkPackageID refuses an id that is not 26 characters of Crockford base 32.
 func checkPackageID(id catalog.PackageID) error {
 	if p, err := catalog.ParsePackageID(string(id)); err != nil || p != id {
 		return fmt.Errorf("package id %.64q: wanted 26 characters of Crockford base 32, upper case: %w", id, catalog.ErrInvalid)

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sleep"
 )
 
 const (
@@ -168,13 +169,7 @@ func (r *Replicator) restAfter(ctx context.Context, size int64, took time.Durati
 		if rest <= 0 {
 			return ctx.Err()
 		}
-		timer := time.NewTimer(min(rest, restPoll))
-		select {
-		case <-ctx.Done():
-		case <-timer.C:
-		}
-		timer.Stop()
-		if ctx.Err() != nil {
+		if !sleep.For(ctx, min(rest, restPoll)) {
 			return ctx.Err()
 		}
 	}

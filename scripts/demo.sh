@@ -154,7 +154,7 @@ show $bin cluster status --server "$secure"
 
 cat <<END
 
-${bold}The nodes go on running.${plain}
+${bold}The nodes keep running.${plain}
 
   symbol path of WinDbg and Visual Studio   srv*C:\\symbols*$one
   gdb, lldb, elfutils                       export DEBUGINFOD_URLS=$one

@@ -13,7 +13,7 @@
 #   net        nftables, iproute2, e2fsprogs, util-linux, fuse3, procps: what breaks networks and disks
 #   lb         haproxy
 #   monitoring promtool and prometheus
-#   browser    chromium
+#   browser    chromium, and axe-core in tmp/npm; wants node
 #   truth      dump_syms, minidump_stackwalk, their dumps and sentry-cli, in tmp/npm; wants node
 #   sweep      detached debug files of C and C++ programs, and libraries in tmp/npm; wants node
 #   bench      nginx, debuginfod and wrk: what make bench compares with, and the load

@@ -296,7 +296,7 @@ func TestCallErrors(t *testing.T) {
 		status                   int
 		contain                  string
 	}{
-		{"not JSON", "POST", "/api/v1/packages", "{", 400, "not the JSON"},
+		{"not JSON", "POST", "/api/v1/packages", "{", 400, "not the expected JSON"},
 		{"wrong type", "POST", "/api/v1/packages", `{"product":7}`, 400, "product"},
 		{"empty", "POST", "/api/v1/packages", "", 400, "empty"},
 		{"method", "DELETE", "/api/v1/packages", "", 405, "POST or GET"},

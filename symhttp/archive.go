@@ -24,7 +24,7 @@ func (a *agents) addArchive(rc *fasthttp.RequestCtx, args []string) (api.Archive
 		return api.ArchiveResponse{}, err
 	}
 	return receive(a, rc, fmt.Sprintf("archive %q", ar.Name), ar.Size, func(body io.Reader) (api.ArchiveResponse, error) {
-		return a.node.AddArchive(asked(a.base, rc), ar, body)
+		return a.node.AddArchive(withCaller(a.base, rc), ar, body)
 	})
 }
 

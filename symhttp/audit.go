@@ -17,16 +17,16 @@ import (
 
 const openPackageAction = "POST /api/v1/packages"
 
-// unaudited are routes that change something and have no line in the audit log: the steps of a push, whose first
-// request has one.
+// unaudited lists routes that change something, but have no line in the audit log. They are later steps of a
+// push, whose first request has a line.
 var unaudited = []string{
 	"POST /api/v1/packages/*/files", "PUT /api/v1/packages/*/blobs/*", "PUT " + archiveRoute,
 	"POST /api/v1/packages/*/commit", "POST /api/v1/packages/*/lease", "POST /api/v1/blobs",
 }
 
-// described are routes whose body the audit log shows. It holds no secret. A route that is not in the list has a
-// line without it.
-var described = []string{
+// loggedBodies lists the routes whose request body is part of the line in the audit log. These bodies contain
+// no secrets. The lines of other routes omit the body.
+var loggedBodies = []string{
 	"POST /api/v1/packages/*/delete", "POST /api/v1/packages/*/purge", "POST /api/v1/packages/*/pin", "POST /api/v1/cluster/retention", "POST /api/v1/tokens", "POST /api/v1/tokens/revoke",
 	"POST /api/v1/cluster/join", "POST /api/v1/cluster/remove", "POST /api/v1/cluster/drain", "POST /api/v1/cluster/maintenance",
 	"POST /api/v1/cluster/transfer-leader", "POST /api/v1/cluster/alarms/clear", "POST /api/v1/cluster/layout/apply",
@@ -36,13 +36,13 @@ var described = []string{
 	"POST /api/v1/missing/ignore",
 }
 
-// Bounds of texts in the audit log.
+// Limits for texts in the audit log, in bytes.
 const (
 	maxDetails   = 4 << 10
 	maxRequestID = 128
 )
 
-// audit writes the line of a request that was answered, if it has one.
+// audit writes a line about an answered request, if its route needs one or the request was refused.
 func (s *Server) audit(rc *fasthttp.RequestCtx, r *tableRoute, args []string) {
 	status := rc.Response.StatusCode()
 	e := audit.Entry{Time: time.Now().UTC(), Action: r.method + " " + r.path, Status: status, Outcome: audit.Done}
@@ -56,7 +56,7 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *tableRoute, args []string) {
 	case status >= http.StatusBadRequest: // nothing was changed
 		return
 	}
-	e.Origin = access.CallerOf(asked(s.base, rc)).Origin
+	e.Origin = access.CallerOf(withCaller(s.base, rc)).Origin
 	e.Request = requestID(rc)
 	e.Details = details(rc, e.Action)
 	if len(args) > 0 {
@@ -76,8 +76,8 @@ func (r *tableRoute) audited() bool {
 	return r.role != reader && r.role != member && !slices.Contains(unaudited, r.method+" "+r.path)
 }
 
-// describeAnswer adds the error, or the id of what was created. It reads no other field: an answer may hold a
-// new secret.
+// describeAnswer adds the error in the answer, or the id of a new object. It reads no other field, because an
+// answer may contain a new secret.
 func describeAnswer(rc *fasthttp.RequestCtx, e *audit.Entry) {
 	if rc.Response.IsBodyStream() {
 		return
@@ -100,7 +100,7 @@ func describeAnswer(rc *fasthttp.RequestCtx, e *audit.Entry) {
 
 type bodyKey struct{}
 
-// details returns what the body of a request says, where the audit log shows that.
+// details returns the request body for the audit log, or nil if the log must not contain it.
 func details(rc *fasthttp.RequestCtx, action string) json.RawMessage {
 	body, _ := rc.UserValue(bodyKey{}).([]byte)
 	if action == openPackageAction && body != nil {
@@ -112,17 +112,17 @@ func details(rc *fasthttp.RequestCtx, action string) json.RawMessage {
 			return nil
 		}
 		body, _ = json.Marshal(r)
-	} else if !slices.Contains(described, action) {
+	} else if !slices.Contains(loggedBodies, action) {
 		return nil
 	}
-	secret := func(k access.Kind) bool { return bytes.Contains(body, []byte(k)) } // typed into the wrong place
+	secret := func(k access.Kind) bool { return bytes.Contains(body, []byte(k)) } // a person may have typed it into the wrong field
 	if len(body) > maxDetails || secret(access.API) || secret(access.Debugger) {
 		return nil
 	}
 	return body
 }
 
-// requestID returns the id that a client or a proxy gave the request.
+// requestID returns the id that the client or a proxy assigned to the request.
 func requestID(rc *fasthttp.RequestCtx) string {
 	id := rc.Request.Header.Peek("X-Request-Id")
 	return string(bytes.ToValidUTF8(id[:min(len(id), maxRequestID)], nil))

@@ -17,7 +17,7 @@ import (
 	"symkeep/symhttp"
 )
 
-// audited runs a server with an audit log. lines ends the log and returns what it has.
+// audited runs a server with an audit log. lines closes the log and returns its lines.
 func audited(t *testing.T, w *world) (addr string, lines func() []string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "audit.log")
@@ -58,7 +58,7 @@ func TestAuditChanges(t *testing.T) {
 		{"POST", pkg + "/delete", `{"reason":"wrong branch"}`},
 		{"POST", pkg + "/delete", `no JSON`}, // changes nothing
 		{"POST", "/api/v1/tokens", `{"label":"nightly","role":"reader"}`},
-		{"POST", "/api/v1/cluster/mail", `{"to":["` + secret + `"]}`}, // typed into the wrong place
+		{"POST", "/api/v1/cluster/mail", `{"to":["` + secret + `"]}`}, // a token in the wrong field
 	} {
 		req, err := http.NewRequest(r.method, "http://"+addr+r.path, strings.NewReader(r.body))
 		if err != nil {
@@ -104,7 +104,7 @@ func TestAuditChanges(t *testing.T) {
 func TestAuditRefusals(t *testing.T) {
 	routes := append(symhttp.Routes(newWorld(t)), [3]string{"GET", "/metrics", "reader"})
 	routes = slices.DeleteFunc(routes, func(r [3]string) bool { return r[2] == "anybody" })
-	for some := range slices.Chunk(routes, 50) { // the log takes 60 refusals in a minute
+	for some := range slices.Chunk(routes, 50) { // the log accepts only 60 refusals per minute
 		auditRefusals(t, some)
 	}
 }

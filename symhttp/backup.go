@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
 	"symkeep/internal/deliver"
+	"symkeep/symhttp/openapi"
 )
 
 // Backups gives what has to be kept elsewhere for the day everything is lost.
@@ -36,9 +37,9 @@ const backupRoute = "/api/v1/backup"
 
 func (a *agents) backupRoutes() []route {
 	return []route{
-		{"GET", backupRoute, operator, handler{handle: a.backup, answer: content}, "download the catalog as a backup file"},
-		{"GET", "/api/v1/blobs/*", operator, handler{handle: a.packedBlob, answer: content}, "download the packed bytes of a blob"},
-		{"POST", "/api/v1/blobs", operator, change(a.Server, a.blobStates), "show packed hash and holders of blobs"},
+		{"GET", backupRoute, operator, handler{handle: a.backup, Call: openapi.Call{Answer: openapi.Content}}, "download the catalog as a backup file"},
+		{"GET", "/api/v1/blobs/*", operator, handler{handle: a.packedBlob, Call: openapi.Call{Answer: openapi.Content}}, "download the packed bytes of a blob"},
+		{"POST", "/api/v1/blobs", operator, change(a.Server, a.blobStates), "show the packed hash of blobs, and which members store them"},
 	}
 }
 
@@ -113,7 +114,7 @@ func (a *agents) soundBlob(rc *fasthttp.RequestCtx, d catalog.Digest) (Blob, err
 		b.Close()
 		a.node.Suspect(d, err)
 	}
-	return nil, fmt.Errorf("blob %s: the copy of this node is damaged, another one is on its way: %w", d, catalog.ErrUnavailable)
+	return nil, fmt.Errorf("blob %s: the copy of this node is damaged, and the node fetches another copy: %w", d, catalog.ErrUnavailable)
 }
 
 func (a *agents) blobStates(ctx context.Context, r api.BlobsRequest) (api.BlobsResponse, error) {

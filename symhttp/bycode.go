@@ -16,10 +16,10 @@ import (
 // id comes from the text or, for text that names no image, from the image.
 // Rust-minidump does so for a module of which a dump has no CodeView record, and takes the
 // file and the id out of the redirect (breakpad-symbols/src/http.rs).
-func (d *debuggers) byCode(rc *fasthttp.RequestCtx, l symid.Lookup, until time.Time) (string, error) {
+func (d *debuggers) byCode(rc *fasthttp.RequestCtx, l symid.Lookup, until time.Time) (lookupResult, error) {
 	text, err := d.textByCode(l, until)
 	if err != nil {
-		return "", err
+		return 0, err
 	}
 	empty(rc, http.StatusFound)
 	rc.Response.Header.Set("Location", location(rc, text))

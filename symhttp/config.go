@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/deliver"
 	"symkeep/internal/misses"
 	"symkeep/internal/recent"
+	"symkeep/symhttp/conns"
 )
 
 const (
@@ -61,16 +62,18 @@ type Config struct {
 	// come back. Default 64.
 	MaxUploads int
 
-	// ReadTimeout is for a whole request other than an upload. Default 30 s.
+	// ReadTimeout limits how long the server waits for the first byte of a client, for the head of a request, and for a body that is
+	// no upload. Default 30 s.
 	ReadTimeout time.Duration
-	// ChunkTimeout is how long an upload or a download may stand still. Default 30 s. A download from a file on
-	// this node gets its size divided by MinRate on top.
+	// ChunkTimeout limits how long a client may take for 64 KiB of an upload, and how long a download may stand still. A download from
+	// a file on this node may stand still for longer, by its size divided by MinRate. Default 30 s.
 	ChunkTimeout time.Duration
 	// IdleTimeout is how long a connection may wait for its next request, unless
 	// MaxConns are open. It is longer than clients keep an idle one, so that they are
 	// not cut while they begin the next. Default 2 min.
 	IdleTimeout time.Duration
-	// WriteTimeout is for an answer without a file. Default 30 s.
+	// WriteTimeout limits how long a client may take to receive an answer without a file. For answers over 64 KiB, the time that
+	// they take at MinRate is added. Default 30 s.
 	WriteTimeout time.Duration
 	// MinRate is the slowest download served to its end, in bytes per second.
 	// Default 64 KiB/s.
@@ -95,7 +98,7 @@ type Config struct {
 func DefaultConfig(node string) Config {
 	return Config{
 		Node:         node,
-		MaxConns:     connsWithin(openFiles()),
+		MaxConns:     conns.DefaultMaxOpen(),
 		JSONBytes:    1 << 20,
 		CommandBytes: 512 << 10,
 		MaxUploads:   64,
@@ -121,7 +124,7 @@ func (c Config) Validate() error {
 		name         string
 		got, min, mx int64
 	}{
-		{"connections", int64(c.MaxConns), fewestConns, 65536},
+		{"connections", int64(c.MaxConns), conns.MinOpen, 65536},
 		{"json bytes", c.JSONBytes, 64 << 10, 64 << 20},
 		{"command bytes", c.CommandBytes, 64 << 10, 64 << 20},
 		{"uploads", int64(c.MaxUploads), 1, 4096},

@@ -17,8 +17,8 @@ import (
 	"symkeep/symhttp"
 )
 
-// A filed is a server with a large answer, the cabinet of a file, that is sent from the
-// disk, and a small one that is sent from memory.
+// A filed server has a large answer from the disk, which is the cabinet of a file, and a small answer from
+// memory.
 type filed struct {
 	w       *world
 	addr    string
@@ -74,8 +74,7 @@ func narrow(t *testing.T) (net.Listener, func(addr string) *conn) {
 	}
 }
 
-// TestPipeline: a client that sends many requests before it reads an answer gets all
-// answers, in order.
+// TestPipeline checks that a client that sends many requests before it reads gets all answers in order.
 func TestPipeline(t *testing.T) {
 	ln, dial := narrow(t)
 	f := newFiled(t, testConfig(), ln)
@@ -104,8 +103,7 @@ func TestPipeline(t *testing.T) {
 	}
 }
 
-// TestRepeatSeesChanges: equal requests on one connection are answered by the present
-// state of the catalog.
+// TestRepeatSeesChanges checks that equal requests on one connection get answers from the present catalog.
 func TestRepeatSeesChanges(t *testing.T) {
 	w := newWorld(t)
 	content, other := noise(16<<10, 1), noise(5000, 7)
@@ -131,7 +129,7 @@ func TestRepeatSeesChanges(t *testing.T) {
 	w.add(t, "foo.pdb", content, pdbKey)
 	w.set(func() { w.version++ })
 	get(pdbPath, 200, content)
-	w.set(func() { w.slow = true }) // no miss may be stated without asking others
+	w.set(func() { w.slow = true }) // a miss now needs an answer of other nodes
 	get(exePath, 200, other)
 	w.set(func() { w.locateErr = catalog.ErrUnavailable; w.version++ })
 	c.send(t, request("GET", exePath))
@@ -183,8 +181,7 @@ func TestManyConnections(t *testing.T) {
 	}
 }
 
-// stalled returns a server and a connection that has asked for a path and reads nothing
-// after the first byte.
+// stalled returns a server, and a connection that has requested a path and reads only the first byte.
 func stalled(t *testing.T, cfg symhttp.Config, path string) (*filed, *conn) {
 	t.Helper()
 	ln, dial := narrow(t)
@@ -197,7 +194,7 @@ func stalled(t *testing.T, cfg symhttp.Config, path string) (*filed, *conn) {
 	return f, c
 }
 
-// wantCut wants a part of an answer and a RST, so that no client takes the part for the whole.
+// wantCut expects a part of an answer and a RST, so that clients do not treat the part as the whole file.
 func wantCut(t *testing.T, c *conn, whole []byte) {
 	t.Helper()
 	if a, err := c.receive("GET"); !errors.Is(err, syscall.ECONNRESET) || len(a.body) == 0 || len(a.body) == len(whole) {
@@ -205,7 +202,7 @@ func wantCut(t *testing.T, c *conn, whole []byte) {
 	}
 }
 
-// TestSlowReaderInStop: a stop waits for an answer that is being read.
+// TestSlowReaderInStop checks that a stopping server waits for an answer that a client is reading.
 func TestSlowReaderInStop(t *testing.T) {
 	cfg := testConfig()
 	cfg.DrainTimeout = 30 * time.Second
@@ -221,7 +218,7 @@ func TestSlowReaderInStop(t *testing.T) {
 	}
 }
 
-// TestGoneReader: a client that reads nothing for too long is cut off with a RST.
+// TestGoneReader checks that a client that reads nothing for too long is disconnected with a RST.
 func TestGoneReader(t *testing.T) {
 	cfg := testConfig()
 	cfg.ChunkTimeout = 500 * time.Millisecond
@@ -240,7 +237,7 @@ func TestGoneReaderOfMemory(t *testing.T) {
 	wantCut(t, c, f.small)
 }
 
-// TestFileCut: a copy that ends while it is sent is reported at once.
+// TestFileCut checks that a copy is reported at once if its file ends too early.
 func TestFileCut(t *testing.T) {
 	f, c := stalled(t, testConfig(), pdbCab)
 	if err := os.Truncate(f.w.path(f.c.Digest), 1000); err != nil {
@@ -250,7 +247,7 @@ func TestFileCut(t *testing.T) {
 	eventually(t, "the copy is a suspect", func() bool { return slices.Contains(f.w.suspected(), f.c.Digest) })
 }
 
-// TestFileChanged: nothing is sent of a file that is not the one that was checked.
+// TestFileChanged checks that the server sends no byte of a file that has changed since it was verified.
 func TestFileChanged(t *testing.T) {
 	f := newFiled(t, testConfig(), listen(t))
 	other := t.TempDir() + "/good"

@@ -5,13 +5,11 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api"
 )
-
-// ConnsWithin is connsWithin.
-var ConnsWithin = connsWithin
 
 // CallTimeout is that of most calls.
 const CallTimeout = callTimeout
@@ -37,9 +35,6 @@ func FindAll(ctx context.Context, cfg Config, p Public, r api.FindRequest) (api.
 	return h.agents.findAll(ctx, r)
 }
 
-// Refresh looks at the files once, as Run does every two seconds.
-func (f *CertificateFiles) Refresh() { f.refresh() }
-
 // Routes returns the routes of /api/v1, each as method, path and role.
 func Routes(n Node) [][3]string {
 	return listed((&agents{Server: &Server{}, node: n, gate: &gate{}}).routes())
@@ -60,6 +55,15 @@ func Login() func(from string, now time.Time) (waits bool, addresses int) {
 	var f failures
 	return func(from string, now time.Time) (bool, int) {
 		waits := f.add(netip.MustParseAddr(from), now)
-		return waits, len(f.of)
+		return waits, len(f.counts)
 	}
+}
+
+// LookupCounts returns the metrics for requests of debuggers that took so long, half of them hits and half of them misses.
+func LookupCounts(took ...time.Duration) prometheus.Collector {
+	c := &lookupCounts{}
+	for i, d := range took {
+		c.add(routeStore, lookupResult(i%2), time.Now().Add(-d))
+	}
+	return c
 }

@@ -14,15 +14,16 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/symhttp/openapi"
 )
 
 // maxQuery bounds the text of one query, in bytes.
 const maxQuery = 4096
 
-var findParams = []param{
-	needed(queried[string]("q", "a key: a lookup path, URL or id")),
-	queried[string]("name", "name of the file, for keys that have none"),
-	queried[bool]("behind", "answer also if this node may not be up to date"),
+var findParams = []openapi.Param{
+	required(queryParam[string]("q", "a key: a lookup path, URL or id")),
+	queryParam[string]("name", "name of the file, for keys without a name"),
+	queryParam[bool]("behind", "answer even if this node may be out of date"),
 }
 
 func (a *agents) find(ctx context.Context, rc *fasthttp.RequestCtx) (api.FindResponse, error) {
@@ -104,7 +105,7 @@ func (d *debuggers) checkSection(ctx context.Context, f *api.FindResponse) {
 	}
 	f.Answer = api.AnswerPartial
 	f.Text = fmt.Sprintf("not served: the files of this build id have no section %s", q.Lookup.Section)
-	f.Next = "push the unstripped file or its .debug as well, if that has the section"
+	f.Next = "push the unstripped file or its .debug as well, if it has this section"
 }
 
 // reachUntil returns when to give up on the file of one query of a call. All queries share the time of the call.

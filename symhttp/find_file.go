@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -16,35 +15,37 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/subject"
 	"symkeep/internal/symid"
+	"symkeep/symhttp/openapi"
 )
 
-// findFileRoute takes the bytes of a file as its body, streamed.
+// findFileRoute is the route whose request body is the file to search.
 const findFileRoute = "/api/v1/find/file"
 
-// maxFileKeys limits how many keys of one file are looked up. A large process has about 3,000.
+// maxFileKeys bounds the keys of one file that the server looks up. A large process has about 3,000.
 const maxFileKeys = 20_000
 
-// A FileReader finds out which keys a debugger would ask for in a file.
+// A FileReader finds the keys in a file that a debugger would request.
 type FileReader interface {
 	// FileKeys receives a file, and deletes it before it returns. The error wraps catalog.ErrInvalid if the file has no keys.
 	FileKeys(ctx context.Context, f UploadedFile, body io.Reader) (subject.Subject, error)
 }
 
-// An UploadedFile is one request to read the keys of a file.
+// An UploadedFile describes a file whose keys a client wants to know.
 type UploadedFile struct {
-	Name string // as people know the file
-	Size int64  // bytes of the body; -1: unknown
+	Name string // shown to people
+	Size int64  // bytes of the body; -1 if unknown
 }
 
-var findFileParams = []param{queried[string]("name", "name of the file, such as crash.dmp")}
+var findFileParams = []openapi.Param{queryParam[string]("name", "name of the file, such as crash.dmp")}
 
-// findFile says who serves what a file asks for: a dump, crash report, log, symbol file or program.
+// findFile reports which keys in a file are served, or why not. The file is a dump, crash report, log, symbol
+// file or program.
 func (a *agents) findFile(rc *fasthttp.RequestCtx, _ []string) (api.FileReport, error) {
-	f, err := fileOf(rc)
+	f, err := parseFile(rc)
 	if err != nil {
 		return api.FileReport{}, err
 	}
-	ctx := asked(a.base, rc)
+	ctx := withCaller(a.base, rc)
 	s, err := receiveWaiting(a, rc, f.Size, func(body io.Reader) (subject.Subject, error) {
 		return a.node.FileKeys(ctx, f, body)
 	})
@@ -54,8 +55,8 @@ func (a *agents) findFile(rc *fasthttp.RequestCtx, _ []string) (api.FileReport, 
 	return a.reportFile(ctx, f.Name, s)
 }
 
-// fileOf reads what a request announces.
-func fileOf(rc *fasthttp.RequestCtx) (UploadedFile, error) {
+// parseFile reads the query and the header of a request with a file.
+func parseFile(rc *fasthttp.RequestCtx) (UploadedFile, error) {
 	name := strings.ReplaceAll(string(rc.QueryArgs().Peek("name")), `\`, "/")
 	f := UploadedFile{Name: path.Base(name), Size: max(-1, int64(rc.Request.Header.ContentLength()))}
 	if name == "" {
@@ -67,28 +68,22 @@ func fileOf(rc *fasthttp.RequestCtx) (UploadedFile, error) {
 	case f.Size == 0:
 		return f, refuse(http.StatusBadRequest, "body is empty, wanted the bytes of a file")
 	case f.Size > api.MaxFindFile:
-		return f, refuse(http.StatusRequestEntityTooLarge, "file of %d bytes, at most %d are accepted: `symkeep find FILE` reads it on your machine", f.Size, api.MaxFindFile)
+		return f, refuse(http.StatusRequestEntityTooLarge, "file of %d bytes, but the server accepts at most %d: `symkeep find FILE` reads it on your machine", f.Size, api.MaxFindFile)
 	}
 	return f, nil
 }
 
-// reportFile looks up the keys of a file, a part of them in each call.
+// reportFile looks up the keys of a file in several calls, each with a part of the keys.
 func (a *agents) reportFile(ctx context.Context, name string, s subject.Subject) (api.FileReport, error) {
 	if n := len(s.Queries); n > maxFileKeys {
-		return api.FileReport{}, fmt.Errorf("%s: %d keys, at most %d are looked up: `symkeep find FILE` takes more: %w", name, n, maxFileKeys, catalog.ErrInvalid)
+		return api.FileReport{}, fmt.Errorf("%s: %d keys, but the server looks up at most %d: `symkeep find FILE` accepts more: %w", name, n, maxFileKeys, catalog.ErrInvalid)
 	}
-	var answers []api.FindResponse
-	for part := range slices.Chunk(s.Queries, api.MaxFindQueries) {
+	return s.Report(func(part []api.FindQuery) ([]api.FindResponse, error) {
 		for i := range part {
-			part[i].Q = access.Redact(part[i].Q) // logs have the URLs of debuggers
+			part[i].Q = access.Redact(part[i].Q) // logs contain URLs of debuggers, which may contain a token
 		}
 		call, cancel := context.WithTimeout(ctx, callTimeout)
-		some, err := a.findKeys(call, api.FindRequest{Queries: part, Behind: true})
-		cancel()
-		if err != nil {
-			return api.FileReport{}, err
-		}
-		answers = append(answers, some...)
-	}
-	return s.Report(answers), nil
+		defer cancel()
+		return a.findKeys(call, api.FindRequest{Queries: part, Behind: true})
+	})
 }

@@ -6,8 +6,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// TestClientForms has the requests of clients that write an id in another form than the file
-// has it.
+// TestClientForms has requests of clients that write an id in another form than the file.
 func TestClientForms(t *testing.T) {
 	buildID := func(s string) symid.BuildID { return must(symid.ParseBuildID(s)) }
 	debugIDOf := func(s string) symid.DebugID { return must(symid.ParseDebugID(s)) }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestSilentClients: one address cannot take every connection without sending a request, whether
-// it sends nothing, a part of a request or a part of a handshake.
+// TestSilentClients checks that one address cannot use up all connections without a complete request or
+// handshake.
 func TestSilentClients(t *testing.T) {
 	cfg := withCertificate(t, testConfig())
 	cfg.MaxConns = 16

@@ -17,15 +17,15 @@ import (
 	"symkeep/internal/symid"
 )
 
-// Debuggers that cannot send a header or a password have their secret in the path, as in
-// /t/skd_.../app.pdb/ID/app.pdb. A secret for the API is not accepted there: paths get into logs.
+// Debuggers that cannot send a header or a password send their secret in the path, as in /t/skd_.../app.pdb/ID/app.pdb.
+// The server does not accept secrets for the API there, because paths appear in logs.
 var (
 	secretPath      = []byte("t/sk")
-	errSecretInPath = unauthorized("a token in the path is for debuggers: set SYMKEEP_TOKEN, or send the header Authorization: Bearer TOKEN")
+	errSecretInPath = unauthorized("only debuggers may send a token in the path: set SYMKEEP_TOKEN, or send the header Authorization: Bearer TOKEN")
 )
 
-// cutSecret takes the secret out of the path of a request, before anybody looks at that: caches,
-// logs and metrics. It returns "" if there is none.
+// cutSecret removes the secret from the path of a request, and returns it. It must run first, because caches,
+// logs and metrics use the path. It returns an empty text if there is no secret.
 func cutSecret(rc *fasthttp.RequestCtx) string {
 	uri := rc.Request.Header.RequestURI()
 	start := 0
@@ -53,29 +53,30 @@ func cutSecret(rc *fasthttp.RequestCtx) string {
 }
 
 type (
-	cutKey   struct{} // the path had a secret
-	guestKey struct{} // the request has a valid token
+	cutKey   struct{} // user value of a request whose path had a secret
+	tokenKey struct{} // user value of a request with a valid token
 )
 
-// admit lets a debugger in, or answers that it may not enter. The secret is that of the path.
-func (h *public) admit(rc *fasthttp.RequestCtx, secret string) bool {
-	err := h.gate.debugger(rc, secret)
+// authorizeDebugger checks whether a debugger may read symbols, and otherwise answers the request. secret
+// comes from the path, and may be empty.
+func (h *public) authorizeDebugger(rc *fasthttp.RequestCtx, secret string) bool {
+	err := h.gate.authorizeDebugger(rc, secret)
 	if err == nil {
 		return true
 	}
-	h.metrics.lookup("none", "refused", time.Now())
+	h.metrics.lookups.add(routeNone, resultRefused, time.Now())
 	if !errors.Is(err, api.ErrRefused) {
 		h.debuggers.quiet.Warn("lookup not answered", "err", err)
 		reset(rc)
 		return false
 	}
-	turnAway(rc)
+	refuseDebugger(rc)
 	h.cfg.Origins.allow(rc)
 	return false
 }
 
-// debugger returns an error that wraps api.ErrRefused if a request to read symbols is not let in.
-func (g *gate) debugger(rc *fasthttp.RequestCtx, secret string) error {
+// authorizeDebugger returns an error that wraps api.ErrRefused if a request to read symbols is not allowed.
+func (g *gate) authorizeDebugger(rc *fasthttp.RequestCtx, secret string) error {
 	if strings.HasPrefix(secret, string(access.API)) {
 		return errSecretInPath
 	}
@@ -84,7 +85,7 @@ func (g *gate) debugger(rc *fasthttp.RequestCtx, secret string) error {
 		return err
 	}
 	if t != nil {
-		rc.SetUserValue(guestKey{}, t)
+		rc.SetUserValue(tokenKey{}, t)
 		return nil
 	}
 	a, err := g.access()
@@ -94,9 +95,9 @@ func (g *gate) debugger(rc *fasthttp.RequestCtx, secret string) error {
 	return err
 }
 
-// turnAway answers a debugger without a valid token. Elfutils takes a 401 for a miss and asks nobody
-// for ten minutes. It does not remember a 406, which it knows since 0.186, nor a reset.
-func turnAway(rc *fasthttp.RequestCtx) {
+// refuseDebugger answers a debugger without a valid token. Elfutils would remember a 401 as a miss for ten
+// minutes. It does not remember a reset, or a 406, which it supports since version 0.186.
+func refuseDebugger(rc *fasthttp.RequestCtx) {
 	switch version, ok := elfutils(string(rc.Request.Header.UserAgent())); {
 	case !ok:
 		empty(rc, http.StatusUnauthorized)
@@ -108,7 +109,8 @@ func turnAway(rc *fasthttp.RequestCtx) {
 	}
 }
 
-// elfutils returns the version of a client such as elfutils/0.188,Linux/x86_64,debian/12 in thousandths.
+// elfutils returns the version of elfutils in a header such as elfutils/0.188,Linux/x86_64,debian/12, in
+// thousandths.
 func elfutils(agent string) (version int, ok bool) {
 	_, text, ok := strings.Cut(agent, "elfutils/")
 	if !ok {
@@ -121,16 +123,17 @@ func elfutils(agent string) (version int, ok bool) {
 	return 1000*m + n, true
 }
 
-// cacheControl says who may keep a file: only the client itself if it needed a token.
+// cacheControl returns the Cache-Control header of a file. If the request needed a token, only the client
+// itself may cache the file.
 func cacheControl(rc *fasthttp.RequestCtx) string {
-	if rc.UserValue(guestKey{}) != nil {
+	if rc.UserValue(tokenKey{}) != nil {
 		return "private, max-age=86400"
 	}
 	return "public, max-age=86400"
 }
 
-// location is the value of the header that leads to the file of a key. It is relative if the path had a
-// secret, which is then still in front.
+// location returns the Location header for the file of a key. If the path had a secret, the location is
+// relative, so that the redirected path has the secret, too.
 func location(rc *fasthttp.RequestCtx, k symid.Key) string {
 	path := (&url.URL{Path: "/" + k.Paths()[0]}).EscapedPath()
 	if rc.UserValue(cutKey{}) == nil {

@@ -20,13 +20,13 @@ import (
 	"symkeep/symhttp"
 )
 
-// elfutils is the header line of debuginfod clients of a version.
+// elfutils returns the User-Agent header of a version of elfutils.
 func elfutils(version string) string {
 	return "User-Agent: elfutils/" + version + ",Linux/x86_64,debian/12"
 }
 
-// TestClosedToDebuggers: every form of a request to read symbols needs a token, and each client is refused in the way
-// that it does not remember.
+// TestClosedToDebuggers checks that every form of a request to read symbols needs a token, and that each
+// client gets an answer that it does not remember.
 func TestClosedToDebuggers(t *testing.T) {
 	w := newWorld(t)
 	content := noise(50_000, 1)
@@ -73,7 +73,7 @@ func TestClosedToDebuggers(t *testing.T) {
 	}
 	ask(t, addr, "GET", "/t/"+secret).want(t, 200, []byte("symkeep test\n"), nil)
 	ask(t, addr, "GET", "/t/"+secret+"/none.pdb/1/none.pdb").want(t, 404, nil, nil)
-	ask(t, addr, "GET", "/t/"+api+pdbPath).want(t, 401, nil, nil) // paths get into logs
+	ask(t, addr, "GET", "/t/"+api+pdbPath).want(t, 401, nil, nil) // refused, because paths appear in logs
 	for _, secret := range []string{secret, api} {
 		for _, path := range []string{"/api/v1/cluster", "/metrics"} {
 			if a := ask(t, addr, "GET", "/t/"+secret+path); a.StatusCode != 401 || !strings.Contains(string(a.body), "Authorization: Bearer") {
@@ -83,7 +83,8 @@ func TestClosedToDebuggers(t *testing.T) {
 	}
 }
 
-// TestClosedToDebuggersFirstPage: a person who opens the address of the cluster gets to the login.
+// TestClosedToDebuggersFirstPage checks that a person who opens the address of the cluster gets the login
+// page.
 func TestClosedToDebuggersFirstPage(t *testing.T) {
 	w := newWorld(t)
 	w.access.Debuggers = true
@@ -95,7 +96,8 @@ func TestClosedToDebuggersFirstPage(t *testing.T) {
 	}
 }
 
-// TestOpenToDebuggers: clients can be configured before access is closed, and see whether their token is valid.
+// TestOpenToDebuggers checks that clients can already send tokens while access is open, and get an error if
+// the token is not valid.
 func TestOpenToDebuggers(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", []byte("symbols"), pdbKey)
@@ -103,7 +105,7 @@ func TestOpenToDebuggers(t *testing.T) {
 	addr := start(t, testConfig(), w.public(t))
 	for range 3 {
 		ask(t, addr, "GET", pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "public, max-age=86400"})
-		ask(t, addr, "GET", pdbPath, basic("me", "password")).want(t, 200, []byte("symbols"), nil) // of a proxy
+		ask(t, addr, "GET", pdbPath, basic("me", "password")).want(t, 200, []byte("symbols"), nil) // a password for a proxy
 		ask(t, addr, "GET", "/t/"+secret+pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "private, max-age=86400"})
 		ask(t, addr, "GET", "/t/"+access.NewSecret(access.Debugger)+pdbPath).want(t, 401, nil, nil)
 	}
@@ -113,7 +115,8 @@ func TestOpenToDebuggers(t *testing.T) {
 	wantReset(t, start(t, cfg, w.public(t)), "GET", pdbPath)
 }
 
-// TestEndOfToken: requests on one connection are refused as soon as their token is revoked or expires.
+// TestEndOfToken checks that requests on an open connection are refused as soon as their token is revoked or
+// expires.
 func TestEndOfToken(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", []byte("symbols"), pdbKey)
@@ -145,7 +148,8 @@ func TestEndOfToken(t *testing.T) {
 	}
 }
 
-// TestRedirectKeepsSecret: a client that is led to another file still has its token, and the answer does not repeat it.
+// TestRedirectKeepsSecret checks that a redirected client still sends its token, and that the answer does not
+// contain it.
 func TestRedirectKeepsSecret(t *testing.T) {
 	w := newWorld(t)
 	baz := symid.BreakpadKey("baz.pdb", debugID)
@@ -172,7 +176,7 @@ func TestRedirectKeepsSecret(t *testing.T) {
 	}
 }
 
-// TestNoSecretTold: secrets get neither into the log nor into metrics and answers.
+// TestNoSecretTold checks that secrets are not in logs, metrics and answers.
 func TestNoSecretTold(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", []byte("symbols"), pdbKey)

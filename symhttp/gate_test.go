@@ -16,7 +16,7 @@ import (
 	"symkeep/symhttp"
 )
 
-// routeRoles has every route of /api/v1 and the least role that may use it.
+// routeRoles has every route of /api/v1, and the lowest role that may use it.
 const routeRoles = `
 GET  /api/v1/openapi.json                   reader
 POST /api/v1/packages                       pusher
@@ -111,7 +111,7 @@ func TestRouteRoles(t *testing.T) {
 	}
 }
 
-// bearer is the header line that shows a secret.
+// bearer returns the header line with a secret.
 func bearer(secret string) string { return "Authorization: Bearer " + secret }
 
 func basic(user, password string) string {
@@ -149,7 +149,7 @@ func TestRolesOfRequests(t *testing.T) {
 			if role.Includes(catalog.Role(r[2])) {
 				break
 			}
-			if a := send(bearer(secrets[role])); a.StatusCode != 403 || !strings.Contains(string(a.body), "this takes a "+r[2]) {
+			if a := send(bearer(secrets[role])); a.StatusCode != 403 || !strings.Contains(string(a.body), "this request needs the role "+r[2]) {
 				t.Errorf("%s %s of a %s = %d %s, want 403 with the role %s", r[0], path, role, a.StatusCode, a.body, r[2])
 			}
 		}
@@ -167,7 +167,7 @@ func TestRolesOfRequests(t *testing.T) {
 	}
 }
 
-// TestCredentials: where a secret may stand, and what is done about one that is not valid.
+// TestCredentials checks where a request may have a secret, and the answer to a secret that is not valid.
 func TestCredentials(t *testing.T) {
 	w := newWorld(t)
 	good := w.grant(access.API, catalog.RoleReader)
@@ -198,7 +198,7 @@ func TestCredentials(t *testing.T) {
 		{"revoked", []string{bearer(revoked)}, 401, 401, "revoked"},
 		{"revoked, as a password", []string{basic("me", revoked)}, 401, 401, "revoked"},
 		{"expired", []string{bearer(old)}, 401, 401, "expired"},
-		{"cut off", []string{bearer(good[:30])}, 401, 401, "cut off"},
+		{"cut off", []string{bearer(good[:30])}, 401, 401, "incomplete"},
 		{"misspelt", []string{"X-Symkeep-Token: x" + good}, 401, 401, "misspelt"},
 	} {
 		for closed, status := range map[bool]int{false: tt.open, true: tt.closed} {
@@ -214,7 +214,8 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// TestUnknownAccess: a node that has just joined lets nobody in before it knows whom.
+// TestUnknownAccess checks that a node that has just joined refuses all requests until it has the settings
+// for access.
 func TestUnknownAccess(t *testing.T) {
 	w := newWorld(t)
 	w.accessErr = fmt.Errorf("no catalog yet: %w", catalog.ErrUnavailable)
@@ -226,7 +227,7 @@ func TestUnknownAccess(t *testing.T) {
 	}
 }
 
-// TestForeignProduct: a pusher of one product changes no package of another one.
+// TestForeignProduct checks that a token for one product cannot change packages of other products.
 func TestForeignProduct(t *testing.T) {
 	w := newWorld(t)
 	w.access.API = true
@@ -266,7 +267,7 @@ func TestForeignProduct(t *testing.T) {
 			t.Errorf("a pusher sees packages of %s: %d, want 200", product, a.StatusCode)
 		}
 	}
-	// a body that waits for permission is not even sent
+	// a client that waits for permission does not send the body
 	w.set(func() { w.product = "other" })
 	a := ask(t, addr, "PUT", blobPath(), bearer(secret), "Expect: 100-continue", "Content-Length: 5")
 	if a.StatusCode != 403 {
@@ -274,7 +275,7 @@ func TestForeignProduct(t *testing.T) {
 	}
 }
 
-// callers notes who is behind each call.
+// callers records the caller of each call.
 type callers struct {
 	*world
 	seen map[string]access.Caller
@@ -321,7 +322,7 @@ func (c callers) LeaveCluster(ctx context.Context) error {
 	return c.world.LeaveCluster(ctx)
 }
 
-// TestCaller: calls into the node name who sent the request, also where no token is needed.
+// TestCaller checks that calls into the node contain the caller, even if the request needs no token.
 func TestCaller(t *testing.T) {
 	w := newWorld(t)
 	secret := w.grant(access.API, catalog.RoleOperator)
@@ -359,7 +360,7 @@ func TestCaller(t *testing.T) {
 	}
 }
 
-// TestPlainHTTP: a token that others could read on its way is refused.
+// TestPlainHTTP checks that a token is refused if others could read it on its way.
 func TestPlainHTTP(t *testing.T) {
 	w := newWorld(t)
 	secret := w.grant(access.API, catalog.RoleReader)
@@ -374,7 +375,7 @@ func TestPlainHTTP(t *testing.T) {
 		{[]string{"X-Forwarded-For: 192.0.2.7"}, 401},
 		{[]string{"X-Forwarded-For: 192.0.2.7", "X-Forwarded-Proto: http"}, 401},
 		{[]string{"X-Forwarded-For: 192.0.2.7", "X-Forwarded-Proto: https"}, 200},
-		{[]string{"X-Forwarded-For: 127.0.0.1, 192.0.2.7"}, 401},                            // the first element is the client's own word
+		{[]string{"X-Forwarded-For: 127.0.0.1, 192.0.2.7"}, 401},                            // the client itself may have written the first element
 		{[]string{"X-Forwarded-For: 192.0.2.7, 10.0.0.9"}, 401},                             // a chain of proxies
 		{[]string{"X-Forwarded-For: [2001:db8::1]:443", "X-Forwarded-Proto: https"}, 200},   // with a port
 		{[]string{"X-Forwarded-For: 192.0.2.7:5000, 10.0.0.9", "X-Forwarded-Proto: "}, 401}, // likewise

@@ -11,8 +11,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// NewLocal returns the server for the owner of the node's data directory, who operates the cluster without a token:
-// he makes the first one, and replaces one that was lost.
+// NewLocal returns the server for the owner of the node's data directory. The owner needs no token to operate
+// the cluster, and so can create the first token or replace a lost one.
 func NewLocal(cfg Config, log *slog.Logger, node Node) (*Server, error) {
 	s, err := newServer(cfg, log, node)
 	if err != nil {

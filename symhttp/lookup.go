@@ -35,20 +35,20 @@ var errNobody = errors.New("nobody can tell")
 // lookup serves one debugger request. A path that is not a key is a miss: debuggers
 // probe for file.ptr and index2.txt, and some stop asking a server that answers a
 // miss with anything but 404.
-func (d *debuggers) lookup(rc *fasthttp.RequestCtx, path string) {
-	start := time.Now()
+func (d *debuggers) lookup(rc *fasthttp.RequestCtx, path string, start time.Time) *resolution {
 	l, err := symid.ParseLookup(path)
-	r := &resolution{route: routeOf(l, err), lookup: l}
+	r := &resolution{route: routeOf(l, err), lookup: l, symbol: d.cfg.Misses.Symbol(l)}
 	switch {
 	case err != nil:
 		r.missing = true
-	case d.compressed(rc, l):
+	case d.redirectToMSFZ(rc, l):
 		d.answered(rc, r.route, statusOf(http.StatusFound), start)
-		return
+		return r
 	default:
 		d.resolve(rc, r)
 	}
 	d.answer(rc, r, start)
+	return r
 }
 
 // answer serves the file that a path leads to.
@@ -56,9 +56,9 @@ func (d *debuggers) answer(rc *fasthttp.RequestCtx, r *resolution, start time.Ti
 	d.answered(rc, r.route, d.serveFile(rc, r, start.Add(d.cfg.ReachTimeout)), start)
 }
 
-func (d *debuggers) answered(rc *fasthttp.RequestCtx, route, result string, start time.Time) {
+func (d *debuggers) answered(rc *fasthttp.RequestCtx, route lookupRoute, result lookupResult, start time.Time) {
 	d.cfg.Origins.allow(rc)
-	d.metrics.lookup(route, result, start)
+	d.metrics.lookups.add(route, result, start)
 }
 
 // metadata tells debuginfod clients which build ids and files there are. It is a miss for
@@ -74,18 +74,18 @@ func (d *debuggers) metadata(rc *fasthttp.RequestCtx) {
 			d.Server.log.Warn("metadata not answered", "err", err)
 		}
 		miss(rc)
-		d.metrics.lookup("metadata", "miss", start)
+		d.metrics.lookups.add(routeMetadata, resultMiss, start)
 		return
 	}
 	d.Server.reply(rc, http.StatusOK, m)
-	d.metrics.lookup("metadata", "hit", start)
+	d.metrics.lookups.add(routeMetadata, resultHit, start)
 }
 
 // serveFile answers a request and returns the result for metrics. If the bytes cannot be reached, it
 // retries until the time given, beginning with the search for the file.
-func (d *debuggers) serveFile(rc *fasthttp.RequestCtx, r *resolution, until time.Time) string {
+func (d *debuggers) serveFile(rc *fasthttp.RequestCtx, r *resolution, until time.Time) lookupResult {
 	if r.missing {
-		return d.missed(rc, r.lookup, until)
+		return missed(rc)
 	}
 	var pause time.Duration // the first retry comes at once: the file of an answer may have been replaced
 	for {
@@ -94,36 +94,35 @@ func (d *debuggers) serveFile(rc *fasthttp.RequestCtx, r *resolution, until time
 		case err == nil:
 			return result
 		case isMiss(err):
-			return d.missed(rc, r.lookup, until)
+			return missed(rc)
 		case errors.Is(err, errNobody):
 			d.quiet.Warn("lookup not answered", "err", err)
 			reset(rc)
-			return "unanswered"
+			return resultUnanswered
 		case errors.Is(err, api.ErrLost):
 			d.quiet.Warn("blob lost", "err", err)
 			reset(rc)
-			return "unreached"
+			return resultUnreached
 		}
 		if !sleep.For(d.base, min(pause/2+rand.N(pause/2+1), time.Until(until))) || !time.Now().Before(until) {
 			d.quiet.Warn("blob not reached", "err", err)
 			reset(rc)
-			return "unreached"
+			return resultUnreached
 		}
 		pause = min(max(2*pause, 50*time.Millisecond), time.Second)
 		r = &resolution{route: r.route, lookup: r.lookup}
 	}
 }
 
-// missed answers 404 to a lookup of which this node knows that the cluster has no such file. A path that is no key has a
-// lookup without keys. No other function answers misses of lookups.
-func (d *debuggers) missed(rc *fasthttp.RequestCtx, l symid.Lookup, until time.Time) string {
+// missed answers 404 to a lookup, because this node knows that the cluster has no such file. No other function answers misses of
+// lookups.
+func missed(rc *fasthttp.RequestCtx) lookupResult {
 	miss(rc)
-	d.countMiss(rc, l, until.Add(-d.cfg.ReachTimeout))
-	return "miss"
+	return resultMiss
 }
 
 // try answers a request once. An error that is neither a miss nor errNobody may be temporary.
-func (d *debuggers) try(rc *fasthttp.RequestCtx, r *resolution, until time.Time) (string, error) {
+func (d *debuggers) try(rc *fasthttp.RequestCtx, r *resolution, until time.Time) (lookupResult, error) {
 	switch {
 	case r.lookup.Section != "":
 		return d.section(rc, r.lookup, until)
@@ -134,12 +133,12 @@ func (d *debuggers) try(rc *fasthttp.RequestCtx, r *resolution, until time.Time)
 	if !r.found {
 		var err error
 		if c, err = d.locate(r.lookup.Keys, until); err != nil {
-			return "", err
+			return 0, err
 		}
 	}
 	a, err := d.store.Open(wanted(rc, r.lookup, c), until)
 	if err != nil {
-		return "", err
+		return 0, err
 	}
 	defer a.Close()
 	return d.respond(rc, r.lookup, representation{a, c}, until)
@@ -147,10 +146,10 @@ func (d *debuggers) try(rc *fasthttp.RequestCtx, r *resolution, until time.Time)
 
 // section serves one ELF section as it is stored: that of the debug file or, if
 // it has none, that of the executable, as elfutils looks for it.
-func (d *debuggers) section(rc *fasthttp.RequestCtx, l symid.Lookup, until time.Time) (string, error) {
+func (d *debuggers) section(rc *fasthttp.RequestCtx, l symid.Lookup, until time.Time) (lookupResult, error) {
 	r, err := d.openSection(l, until)
 	if err != nil {
-		return "", err
+		return 0, err
 	}
 	defer r.Close()
 	return d.respond(rc, l, r, until)
@@ -174,8 +173,8 @@ func (d *debuggers) openSection(l symid.Lookup, until time.Time) (r representati
 }
 
 // wanted names the answer that a request asks for.
-func wanted(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog.Candidate) deliver.Want {
-	w := deliver.Want{Digest: c.Digest}
+func wanted(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog.Candidate) deliver.Variant {
+	w := deliver.Variant{Digest: c.Digest}
 	switch ranged := rc.IsGet() && len(rc.Request.Header.Peek("Range")) > 0; {
 	case l.Packed:
 		w.Form, w.Member = deliver.Cabinet, memberName(l, c)
@@ -216,25 +215,25 @@ func memberName(l symid.Lookup, c catalog.Candidate) string {
 	return c.Name
 }
 
-// routeOf names the route for metrics; the set is small and fixed.
-func routeOf(l symid.Lookup, err error) string {
+// routeOf returns the route for metrics.
+func routeOf(l symid.Lookup, err error) lookupRoute {
 	switch {
 	case err != nil:
-		return "none"
+		return routeNone
 	case l.Source != "":
-		return "source"
+		return routeSource
 	case l.Section != "":
-		return "section"
+		return routeSection
 	case l.Leaf == "" && l.Keys[0].Artifact == symid.Debuginfo:
-		return "debuginfo"
+		return routeDebuginfo
 	case l.Leaf == "":
-		return "executable"
+		return routeExecutable
 	case l.ByCode || l.Keys[0].Kind == symid.KindBreakpad:
-		return "breakpad"
+		return routeBreakpad
 	case l.Packed:
-		return "packed"
+		return routePacked
 	}
-	return "store"
+	return routeStore
 }
 
 // fromDebuginfod reports whether the route is one of debuginfod's.
@@ -246,15 +245,15 @@ func tooLarge(rc *fasthttp.RequestCtx, size int64) bool {
 	return ok && limit > 0 && size > limit
 }
 
-// statusOf names an answer for metrics.
-func statusOf(status int) string {
+// statusOf returns the result for metrics.
+func statusOf(status int) lookupResult {
 	switch status {
 	case http.StatusNotModified:
-		return "not_modified"
+		return resultNotModified
 	case http.StatusPartialContent:
-		return "partial"
+		return resultPartial
 	case http.StatusNotAcceptable, http.StatusPreconditionFailed, http.StatusRequestedRangeNotSatisfiable:
-		return "not_acceptable"
+		return resultNotAcceptable
 	}
-	return "hit"
+	return resultHit
 }

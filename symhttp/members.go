@@ -20,23 +20,23 @@ func (a *agents) joinCluster(ctx context.Context, r api.ClusterJoinRequest) erro
 	return a.node.JoinCluster(ctx, r)
 }
 
-var leaveParam = needed(queried[string]("node", "name of the asked node"))
+var leaveParam = required(queryParam[string]("node", "name of the node that gets the request, as a safeguard"))
 
 // leaveCluster has this node leave, if the request names it.
 func (a *agents) leaveCluster(ctx context.Context, rc *fasthttp.RequestCtx) (done, error) {
-	name := string(rc.QueryArgs().Peek(leaveParam.name))
+	name := string(rc.QueryArgs().Peek(leaveParam.Name))
 	if name == "" {
-		return done{}, refuse(http.StatusBadRequest, "no node named: wanted ?node=%s, the name of this one", a.cfg.Node)
+		return done{}, refuse(http.StatusBadRequest, "no node named: wanted ?node=%s, the name of this node", a.cfg.Node)
 	}
 	if name != a.cfg.Node {
-		return done{}, fmt.Errorf("node %s was reached, and %s is to leave: name the address of that one itself: %w", a.cfg.Node, clip(name), api.ErrWrongServer)
+		return done{}, fmt.Errorf("this is node %s, but the request says that node %s is to leave: send it to the address of that node: %w", a.cfg.Node, clip(name), api.ErrWrongServer)
 	}
 	return done{}, a.node.LeaveCluster(ctx)
 }
 
 // onMember wants to be told which member is meant.
 func (a *agents) onMember(f func(context.Context, api.NodeRequest) error) handler {
-	return change(a.Server, silent(func(ctx context.Context, r api.NodeRequest) error {
+	return change(a.Server, withoutResult(func(ctx context.Context, r api.NodeRequest) error {
 		if r.Node == "" {
 			return refuse(http.StatusBadRequest, "no node named: wanted the id or the name of a member")
 		}

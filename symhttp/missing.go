@@ -8,38 +8,44 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api"
-	"symkeep/internal/symid"
+	"symkeep/symhttp/openapi"
 )
 
-// Missing lists what debuggers asked for and nobody has.
+// Missing lists the symbols that debuggers requested and no package has.
 type Missing interface {
 	ListMissing(ctx context.Context, q api.MissingQuery) (api.MissingSymbols, error)
-	// IgnoreModules changes which names the list leaves out.
+	// IgnoreModules changes which names the list omits.
 	IgnoreModules(ctx context.Context, r api.IgnoreRequest) (api.IgnoredModules, error)
 }
 
-// countMiss counts a request that came at a time and is answered with 404, unless its path is no key.
-func (d *debuggers) countMiss(rc *fasthttp.RequestCtx, l symid.Lookup, at time.Time) {
-	if len(l.Keys) > 0 {
-		from, _ := d.cfg.Proxies.client(rc)
-		d.cfg.Misses.Add(l, from, at)
+// finishMiss counts a request of a debugger that came at a time and was answered with 404. If a person opened the address in a
+// browser, the request does not count, and the answer explains why the symbol is not served. A path that is not a key has a lookup
+// without keys.
+func (h *public) finishMiss(rc *fasthttp.RequestCtx, r *resolution, at time.Time) {
+	switch {
+	case rc.Response.StatusCode() != http.StatusNotFound || len(r.lookup.Keys) == 0:
+	case !fromBrowser(rc):
+		from, _ := h.cfg.Proxies.client(rc)
+		h.cfg.Misses.Add(&r.symbol, from, at)
+	case h.pages != nil:
+		h.explainMiss(rc)
 	}
 }
 
 // missingRoutes are the routes of /api/v1/missing.
 func (a *agents) missingRoutes() []route {
 	return []route{
-		{"GET", "/api/v1/missing", reader, query(a.Server, a.listMissing, missingParams...), "list symbols that debuggers asked for and nobody has"},
-		{"POST", "/api/v1/missing/ignore", operator, change(a.Server, a.node.IgnoreModules), "change which names that list leaves out"},
+		{"GET", "/api/v1/missing", reader, query(a.Server, a.listMissing, missingParams...), "list symbols that debuggers requested and no package has"},
+		{"POST", "/api/v1/missing/ignore", operator, change(a.Server, a.node.IgnoreModules), "change which names the list of missing symbols ignores"},
 	}
 }
 
-var missingParams = []param{
-	queried[string]("name", "part of a file name, or a pattern such as `app*.pdb`"),
-	queried[string]("since", "first day whose requests count, such as 2026-12-31; 30 days ago by default"),
-	queried[string]("until", "last day whose requests count; today by default"),
-	queried[int]("limit", "1 to 1000 symbols, 100 by default"),
-	queried[bool]("ignored", "also list symbols with ignored names"),
+var missingParams = []openapi.Param{
+	queryParam[string]("name", "part of a file name, or a pattern such as `app*.pdb`"),
+	queryParam[string]("since", "first day whose requests count, such as 2026-12-31; 30 days ago by default"),
+	queryParam[string]("until", "last day whose requests count; today by default"),
+	queryParam[int]("limit", "1 to 1000 symbols, 100 by default"),
+	queryParam[bool]("ignored", "also list symbols with ignored names"),
 }
 
 func (a *agents) listMissing(ctx context.Context, rc *fasthttp.RequestCtx) (api.MissingSymbols, error) {

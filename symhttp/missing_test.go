@@ -2,6 +2,7 @@ package symhttp_test
 
 import (
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 )
 
 // asker returns a function that sends requests to the handler of a server, and returns the status of the answer.
-func asker(t testing.TB, w *world, m *misses.Counter) func(path string) int {
+func asker(t testing.TB, w *world, m *misses.Counter) func(path string, accept ...string) int {
 	cfg := testConfig()
 	cfg.Misses = m
 	s, err := symhttp.NewPublic(cfg, w.public(t))
@@ -22,15 +23,16 @@ func asker(t testing.TB, w *world, m *misses.Counter) func(path string) int {
 	var rc fasthttp.RequestCtx
 	var req fasthttp.Request
 	rc.Init(&req, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, nil)
-	return func(path string) int {
+	return func(path string, accept ...string) int {
 		rc.Request.SetRequestURI(path)
+		rc.Request.Header.Set("Accept", strings.Join(accept, ","))
 		rc.Response.Reset()
 		s.Handler()(&rc)
 		return rc.Response.StatusCode()
 	}
 }
 
-// TestCountMisses: only 404 for a key counts.
+// TestCountMisses checks that only requests of debuggers are counted whose path is a key and that get 404.
 func TestCountMisses(t *testing.T) {
 	w, m := newWorld(t), misses.New()
 	w.add(t, "foo.pdb", noise(16<<10, 1), pdbKey)
@@ -42,13 +44,16 @@ func TestCountMisses(t *testing.T) {
 			}
 		}
 	}
+	if got := ask("/bar.exe/542D574213000/bar.exe", "text/html", "application/xhtml+xml", "*/*;q=0.8"); got != 404 {
+		t.Errorf("the browser gets %d, want 404", got)
+	}
 	all := m.All(time.Now())
 	if len(all) != 1 || "/"+all[0].Key.Paths()[0] != exePath || len(all[0].Counts) != 1 || all[0].Counts[0] != 1 {
 		t.Errorf("misses = %+v, want 1 of %s", all, exePath)
 	}
 }
 
-// BenchmarkMiss shows what it costs to count a miss.
+// BenchmarkMiss measures the time to count a miss.
 func BenchmarkMiss(b *testing.B) {
 	for name, m := range map[string]*misses.Counter{"counted": misses.New(), "ignored": nil} {
 		b.Run(name, func(b *testing.B) {

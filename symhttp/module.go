@@ -10,24 +10,25 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/symhttp/openapi"
 )
 
 // moduleRoutes are the routes for statistics and disk use, and for files by name.
 func (a *agents) moduleRoutes() []route {
 	return []route{
 		{"GET", "/api/v1/statistics", reader, show(a.Server, a.node.Statistics), "count packages by day and product"},
-		{"GET", "/api/v1/usage", reader, show(a.Server, a.node.Usage), "show what takes space on the disks, and when they will be full"},
+		{"GET", "/api/v1/usage", reader, show(a.Server, a.node.Usage), "show what uses disk space, and when the disks will be full"},
 		{"GET", "/api/v1/modules", reader, query(a.Server, a.listModules, modulesParams...), "list names of files"},
-		{"GET", "/api/v1/modules/*", reader, handler{handle: a.showModule, answer: reflect.TypeFor[api.ModulePage](), params: moduleParams}, "list the builds of a file name, the newest first"},
+		{"GET", "/api/v1/modules/*", reader, handler{handle: a.showModule, Call: openapi.Call{Answer: reflect.TypeFor[api.ModulePage](), Params: moduleParams}}, "list the builds of a file name, the newest first"},
 	}
 }
 
-// maxNames bounds a list of names.
+// maxNames bounds the names in one answer.
 const maxNames = 500
 
-var modulesParams = []param{
-	queried[string]("prefix", "what the names begin with"),
-	queried[int]("limit", "1 to 500 names, 20 by default"),
+var modulesParams = []openapi.Param{
+	queryParam[string]("prefix", "beginning of the names"),
+	queryParam[int]("limit", "1 to 500 names, 20 by default"),
 }
 
 func (a *agents) listModules(ctx context.Context, rc *fasthttp.RequestCtx) (api.ModuleNames, error) {
@@ -38,9 +39,9 @@ func (a *agents) listModules(ctx context.Context, rc *fasthttp.RequestCtx) (api.
 	return a.node.ListModules(ctx, string(rc.QueryArgs().Peek("prefix")), limit)
 }
 
-var moduleParams = []param{
-	queried[catalog.PackageID]("before", "`next` of the previous page"),
-	queried[int]("limit", "1 to 500 builds, 50 by default"),
+var moduleParams = []openapi.Param{
+	queryParam[catalog.PackageID]("before", "`next` of the previous page"),
+	queryParam[int]("limit", "1 to 500 builds, 50 by default"),
 }
 
 func (a *agents) showModule(rc *fasthttp.RequestCtx, args []string) {

@@ -10,12 +10,11 @@ import (
 	"symkeep/internal/symid"
 )
 
-// msfzType is what clients that read compressed PDBs add to Accept, and what symbol servers
-// say of a redirect to one.
-// Source: microsoft/perfview, SymbolReader.cs.
+// msfzType is in the Accept header of clients that can read compressed PDBs, and in the header of a redirect
+// to a compressed PDB. Source: microsoft/perfview, SymbolReader.cs.
 var msfzType = []byte("application/msfz0")
 
-// acceptsMSFZ reports whether the client reads compressed PDBs.
+// acceptsMSFZ reports whether the client can read compressed PDBs.
 func acceptsMSFZ(h *fasthttp.RequestHeader) bool {
 	for _, line := range h.PeekAll("Accept") {
 		if bytes.Contains(bytes.ToLower(line), msfzType) {
@@ -25,7 +24,7 @@ func acceptsMSFZ(h *fasthttp.RequestHeader) bool {
 	return false
 }
 
-// msfzKey returns the key of the compressed form of the PDB that a client asks for. ok is false for other files.
+// msfzKey returns the key of the compressed form of the requested PDB. ok is false for other files.
 func msfzKey(l symid.Lookup) (k symid.Key, ok bool) {
 	if l.Packed || len(l.Keys) == 0 {
 		return k, false
@@ -33,16 +32,16 @@ func msfzKey(l symid.Lookup) (k symid.Key, ok bool) {
 	return l.Keys[0].Compressed()
 }
 
-// compressed redirects a client that reads compressed PDBs to that form of the PDB, if it is
-// stored. The others are told of a miss where there is no plain form: LLVM, Breakpad and older
-// debuggers take a compressed PDB for a damaged one.
-func (d *debuggers) compressed(rc *fasthttp.RequestCtx, l symid.Lookup) bool {
+// redirectToMSFZ redirects a client to the compressed form of a PDB, if the client can read it and the
+// cluster has it. Other clients get a miss if only the compressed form exists, because LLVM, Breakpad and
+// older debuggers would treat it as a damaged PDB.
+func (d *debuggers) redirectToMSFZ(rc *fasthttp.RequestCtx, l symid.Lookup) bool {
 	k, ok := msfzKey(l)
 	if !ok || !acceptsMSFZ(&rc.Request.Header) {
 		return false
 	}
 	if _, err := d.locate([]symid.Key{k}, time.Now().Add(d.cfg.ReachTimeout)); err != nil {
-		return false // the plain form, or the reason why there is none
+		return false // the caller sends the other form, or the reason why there is none
 	}
 	empty(rc, http.StatusFound)
 	rc.Response.Header.Set("Location", location(rc, k))

@@ -6,8 +6,8 @@ import (
 	"symkeep/internal/symid"
 )
 
-// TestCompressedPDB: only clients that say so are given a PDB in an MSFZ container under the path
-// of the plain one, whatever others asked for before them.
+// TestCompressedPDB checks that only clients that support it are redirected to a PDB in an MSFZ container,
+// whatever other clients have requested before.
 func TestCompressedPDB(t *testing.T) {
 	w := newWorld(t)
 	id := must(symid.ParseDebugID("497B72F6390A44FC878E5A2D63B6CC4B1"))

@@ -8,7 +8,7 @@ import (
 	"symkeep/symhttp"
 )
 
-// TestDescription: the API description is valid, and each route has a summary in it.
+// TestDescription checks that the API description is valid and has a summary for each route.
 func TestDescription(t *testing.T) {
 	w := newWorld(t)
 	a := ask(t, start(t, testConfig(), w.public(t)), "GET", "/api/v1/openapi.json")

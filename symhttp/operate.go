@@ -19,44 +19,44 @@ func (a *agents) operatorRoutes() []route {
 	s := a.Server
 	return []route{
 		{"POST", "/api/v1/cluster/maintenance", operator, a.onMember(a.node.MaintainMember), "announce that a member will be away"},
-		{"POST", "/api/v1/cluster/transfer-leader", operator, change(s, silent(a.node.TransferLeader)), "have another voter lead"},
-		{"GET", "/api/v1/cluster/check", reader, show(s, a.node.CheckCluster), "check the cluster for what needs attention"},
-		{"POST", "/api/v1/cluster/alarms/clear", operator, change(s, silent(a.node.ClearAlarms)), "end alarms"},
+		{"POST", "/api/v1/cluster/transfer-leader", operator, change(s, withoutResult(a.node.TransferLeader)), "transfer leadership to another voter"},
+		{"GET", "/api/v1/cluster/check", reader, show(s, a.node.CheckCluster), "check the cluster for problems"},
+		{"POST", "/api/v1/cluster/alarms/clear", operator, change(s, withoutResult(a.node.ClearAlarms)), "clear alarms"},
 		{"GET", "/api/v1/cluster/audit", operator, query(s, a.auditLog, auditParam), "list the latest changes and refused requests"},
-		{"GET", "/api/v1/cluster/layout", reader, show(s, a.showLayout), "show where copies belong"},
-		{"POST", "/api/v1/cluster/layout/plan", reader, change(s, a.node.PlanLayout), "compute what a change of the layout would move"},
+		{"GET", "/api/v1/cluster/layout", reader, show(s, a.showLayout), "show the layout, which assigns copies to members"},
+		{"POST", "/api/v1/cluster/layout/plan", reader, change(s, a.node.PlanLayout), "compute which copies a change of the layout would move"},
 		{"POST", "/api/v1/cluster/layout/apply", operator, change(s, a.node.ApplyLayout), "change the layout"},
-		{"GET", "/api/v1/cluster/repl", reader, show(s, a.node.ReplStatus), "show repair and scrub of each node"},
-		{"POST", "/api/v1/cluster/repl", operator, change(s, a.node.SetRepl), "change repair and scrub"},
-		{"GET", "/api/v1/cluster/policy", reader, show(s, a.node.ShowPolicy), "show the policy for every package"},
-		{"POST", "/api/v1/cluster/policy", operator, change(s, a.node.SetPolicy), "change the policy for every package"},
+		{"GET", "/api/v1/cluster/repl", reader, show(s, a.node.ReplStatus), "show the progress of repair and scrub on each node"},
+		{"POST", "/api/v1/cluster/repl", operator, change(s, a.node.SetRepl), "change the settings of repair and scrub, or start a scrub"},
+		{"GET", "/api/v1/cluster/policy", reader, show(s, a.node.ShowPolicy), "show the validation policy of the cluster"},
+		{"POST", "/api/v1/cluster/policy", operator, change(s, a.node.SetPolicy), "change the validation policy of the cluster"},
 		{"GET", "/api/v1/cluster/retention", reader, show(s, a.node.ShowRetention), "show how long packages are kept"},
 		{"POST", "/api/v1/cluster/retention", operator, change(s, a.node.SetRetention), "change how long packages are kept"},
-		{"POST", "/api/v1/cluster/retention/preview", reader, a.oneByOne(change(s, a.node.PreviewRetention)), "say what retention rules would delete"},
+		{"POST", "/api/v1/cluster/retention/preview", reader, a.oneByOne(change(s, a.node.PreviewRetention)), "show which packages retention rules would delete"},
 		{"GET", "/api/v1/cluster/mail", reader, show(s, a.node.ShowMail), "show who gets mail"},
 		{"POST", "/api/v1/cluster/mail", operator, change(s, a.node.SetMail), "change who gets mail"},
-		{"GET", "/api/v1/cluster/notify", operator, show(s, a.node.ShowNotifyRules), "show who is told of packages"},
+		{"GET", "/api/v1/cluster/notify", operator, show(s, a.node.ShowNotifyRules), "list rules for notifications"},
 		{"POST", "/api/v1/cluster/notify", operator, change(s, a.node.SetNotifyRule), "add or replace a rule for notifications"},
 		{"POST", "/api/v1/cluster/notify/remove", operator, change(s, a.node.RemoveNotifyRule), "remove a rule for notifications"},
-		{"GET", "/api/v1/cluster/notify/queue", reader, show(s, a.node.NotifyQueue), "list notifications that wait or were given up"},
-		{"POST", "/api/v1/cluster/notify/retry", operator, change(s, a.node.RetryNotices), "send notifications now"},
-		{"POST", "/api/v1/cluster/notify/test", operator, change(s, a.node.TestNotify), "have this node send a test"},
+		{"GET", "/api/v1/cluster/notify/queue", reader, show(s, a.node.NotifyQueue), "list notifications that wait or failed for good"},
+		{"POST", "/api/v1/cluster/notify/retry", operator, change(s, a.node.RetryNotices), "retry notifications now"},
+		{"POST", "/api/v1/cluster/notify/test", operator, change(s, a.node.TestNotify), "send a test notification from this node"},
 		{"GET", "/api/v1/cluster/access", reader, show(s, a.node.ShowAccess), "show which requests need a token"},
 		{"POST", "/api/v1/cluster/access", operator, change(s, a.node.SetAccess), "change which requests need a token"},
 		{"GET", "/api/v1/tokens", operator, show(s, a.node.ListTokens), "list tokens without their secrets"},
 		{"POST", "/api/v1/tokens", operator, change(s, a.node.CreateToken), "create a token"},
-		{"POST", "/api/v1/tokens/revoke", operator, change(s, a.node.RevokeTokens), "end tokens"},
+		{"POST", "/api/v1/tokens/revoke", operator, change(s, a.node.RevokeTokens), "revoke tokens"},
 		{"GET", "/api/v1/cluster/trust", operator, show(s, a.node.ListJobRules), "list rules for CI jobs"},
 		{"POST", "/api/v1/cluster/trust", operator, change(s, a.node.AddJobRule), "add a rule for CI jobs"},
 		{"POST", "/api/v1/cluster/trust/remove", operator, change(s, a.node.RemoveJobRule), "remove a rule for CI jobs"},
 		{"POST", "/api/v1/token/exchange", anybody, a.exchangeToken(), "exchange the OIDC token of a CI job for a token of the cluster"},
 		{"GET", "/api/v1/cluster/feature", reader, show(s, a.node.FeatureStatus), "show the feature level in use"},
 		{"POST", "/api/v1/cluster/feature", operator, change(s, a.node.RaiseFeature), "raise the feature level"},
-		{"POST", "/api/v1/cluster/keys", operator, change(s, a.node.ChangeKeys), "do the next step of a change of the cluster key"},
+		{"POST", "/api/v1/cluster/keys", operator, change(s, a.node.ChangeKeys), "run the next step of a change of the cluster key"},
 	}
 }
 
-var auditParam = queried[int]("limit", "1 to 1000 entries, 100 by default")
+var auditParam = queryParam[int]("limit", "1 to 1000 entries, 100 by default")
 
 func (a *agents) auditLog(ctx context.Context, rc *fasthttp.RequestCtx) (api.AuditPage, error) {
 	limit, err := number(rc, "limit", 100, 1, api.MaxAudit)
@@ -81,7 +81,7 @@ func (a *agents) showLayout(ctx context.Context) (api.LayoutPlan, error) {
 func (h *peers) checkNode(rc *fasthttp.RequestCtx, _ []string) {
 	texts := rc.QueryArgs().PeekMulti("ask")
 	if len(texts) > maxAsked {
-		h.fail(rc, refuse(http.StatusBadRequest, "%d members to look for, at most %d are accepted", len(texts), maxAsked))
+		h.fail(rc, refuse(http.StatusBadRequest, "%d members to check, but at most %d are accepted", len(texts), maxAsked))
 		return
 	}
 	ask := make([]catalog.NodeID, len(texts))

@@ -12,15 +12,15 @@ import (
 	"symkeep/internal/symid"
 )
 
-// Origins lists whose pages a browser lets read the answers to debuggers, such as
-// https://profiler.firefox.com, or "*" for those of everybody. Empty: no pages but the server's own.
-// The protocol is that of the Fetch standard, section "CORS protocol".
+// Origins lists the websites whose pages may read the answers to debuggers, such as
+// https://profiler.firefox.com. "*" allows all websites. If the list is empty, browsers only allow pages of
+// the server itself. The protocol is the CORS protocol of the Fetch standard.
 type Origins []string
 
-// anyOrigin stands for every origin.
+// anyOrigin allows every origin.
 const anyOrigin = "*"
 
-// Validate reports what is no origin.
+// Validate returns an error for the first text that is not an origin.
 func (o Origins) Validate() error {
 	for _, origin := range o {
 		u, err := url.Parse(origin)
@@ -31,7 +31,8 @@ func (o Origins) Validate() error {
 	return nil
 }
 
-// allow adds what lets a browser give the answer to the page that asks.
+// allow adds the headers with which a browser lets the page read the answer. It reports whether the page is
+// allowed.
 func (o Origins) allow(rc *fasthttp.RequestCtx) bool {
 	if len(o) == 0 {
 		return false
@@ -61,10 +62,10 @@ func (o Origins) preflight(rc *fasthttp.RequestCtx) {
 	h.Set("Access-Control-Max-Age", "86400")
 }
 
-// readMethods are those of every path outside /api/.
+// readMethods are the methods of every path outside /api/.
 const readMethods = "GET, HEAD"
 
-// otherMethod answers a request outside /api/ that does not read.
+// otherMethod answers a request outside /api/ whose method is neither GET nor HEAD.
 func (h *public) otherMethod(rc *fasthttp.RequestCtx, path string) {
 	_, err := symid.ParseLookup(path)
 	own := path == "/livez" || path == "/readyz" || path == "/metrics"

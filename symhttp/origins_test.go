@@ -6,7 +6,7 @@ import (
 	"symkeep/symhttp"
 )
 
-// TestOtherMethods: nothing outside /api/ is written.
+// TestOtherMethods checks that no path outside /api/ accepts changes.
 func TestOtherMethods(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(100, 1), pdbKey)
@@ -15,7 +15,7 @@ func TestOtherMethods(t *testing.T) {
 	for _, method := range []string{"POST", "PUT", "DELETE", "PATCH", "OPTIONS"} {
 		for _, path := range []string{pdbPath, pdbCab, exePath, "/", "/metadata?key=glob", "/livez"} {
 			status := 405
-			if method == "OPTIONS" && path == "/" { // haproxy takes a server for dead otherwise
+			if method == "OPTIONS" && path == "/" { // health check of haproxy
 				status = 200
 			}
 			ask(t, addr, method, path, "Content-Length: 0").want(t, status, nil, want)
@@ -23,8 +23,8 @@ func TestOtherMethods(t *testing.T) {
 	}
 }
 
-// TestOrigins reads symbols as a browser does for a page of another site, often enough that answers
-// are repeated from memory as well.
+// TestOrigins reads symbols as a browser does for a page of another site. It repeats requests, so that some
+// answers come from memory.
 func TestOrigins(t *testing.T) {
 	const page, other = "https://profiler.firefox.com", "https://example.org"
 	for _, tt := range []struct {

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/validate"
+	"symkeep/symhttp/openapi"
 )
 
 // maxPage bounds a page of packages.
@@ -36,46 +37,46 @@ type agents struct {
 
 func (a *agents) routes() table {
 	s := a.Server
-	describe := sync.OnceValues(func() (json.RawMessage, error) { return describeAPI(s.cfg.Version, a.table.routes) })
+	describe := sync.OnceValues(func() (json.RawMessage, error) { return openapi.Describe(s.cfg.Version, a.table.described()) })
 	routes := []route{
-		{"GET", "/api/v1/openapi.json", reader, show(s, func(context.Context) (json.RawMessage, error) { return describe() }), "describe these requests"},
+		{"GET", "/api/v1/openapi.json", reader, show(s, func(context.Context) (json.RawMessage, error) { return describe() }), "return this description of the API"},
 		{"POST", "/api/v1/packages", pusher, change(s, a.openPackage), "open a package"},
 		{"GET", "/api/v1/packages", reader, query(s, a.listPackages, packagesParams...), "list packages, the newest first"},
 		{"GET", "/api/v1/packages/*", reader, onPackage(a, a.packageStatus, waitParam), "show state, verdict and findings of a package"},
-		{"POST", "/api/v1/packages/*/files", pusher, changePackage(a, a.addFiles), "announce files of a package"},
+		{"POST", "/api/v1/packages/*/files", pusher, changePackage(a, a.addFiles), "add files to a package, and return which blobs to upload"},
 		{"GET", "/api/v1/packages/*/files", reader, onPackage(a, a.listFiles, filesParams...), "list the files of a package with their keys"},
-		{"PUT", "/api/v1/packages/*/blobs/*", pusher, takeContent(s, a.upload, uploadParams...), "upload the bytes of a file"},
-		{"GET", "/api/v1/packages/*/blobs/*", pusher, handler{handle: a.uploadState, params: uploadParams[:1]}, "say where an interrupted upload continues"},
-		{"PUT", archiveRoute, pusher, takeContent(s, a.addArchive), "add the files in an archive to a package"},
-		{"POST", "/api/v1/packages/*/commit", pusher, changePackage(a, a.commitPackage), "end a push"},
-		{"POST", "/api/v1/packages/*/lease", pusher, onPackage(a, plain(a.node.RenewLease)), "keep an open package from expiring"},
-		{"POST", "/api/v1/packages/plan", reader, a.oneByOne(change(s, a.node.PlanPackages)), "say which packages a change would affect, and what it frees"},
+		{"PUT", "/api/v1/packages/*/blobs/*", pusher, receiveContent(s, a.upload, uploadParams...), "upload the bytes of a file"},
+		{"GET", "/api/v1/packages/*/blobs/*", pusher, handler{handle: a.uploadState, Call: openapi.Call{Params: uploadParams[:1]}}, "return the offset at which an interrupted upload continues"},
+		{"PUT", archiveRoute, pusher, receiveContent(s, a.addArchive), "add the files in an archive to a package"},
+		{"POST", "/api/v1/packages/*/commit", pusher, changePackage(a, a.commitPackage), "commit a package after its files are uploaded"},
+		{"POST", "/api/v1/packages/*/lease", pusher, onPackage(a, plain(a.node.RenewLease)), "renew the lease of an open package, so that it does not expire"},
+		{"POST", "/api/v1/packages/plan", reader, a.oneByOne(change(s, a.node.PlanPackages)), "show which packages a change would affect, and how much space it would free"},
 		{"POST", "/api/v1/packages/*/delete", pusher, withReason(a, a.node.DeletePackage), "delete a package"},
 		{"POST", "/api/v1/packages/*/purge", pusher, withReason(a, a.node.PurgePackage), "delete a package and its files for good"},
-		{"POST", "/api/v1/packages/*/pin", pusher, withReason(a, a.node.PinPackage), "keep a package from being deleted"},
-		{"POST", "/api/v1/packages/*/unpin", pusher, onPackage(a, plain(a.node.UnpinPackage)), "let a package be deleted again"},
+		{"POST", "/api/v1/packages/*/pin", pusher, withReason(a, a.node.PinPackage), "pin a package, so that it cannot be deleted"},
+		{"POST", "/api/v1/packages/*/unpin", pusher, onPackage(a, plain(a.node.UnpinPackage)), "unpin a package, so that it can be deleted"},
 		{"POST", "/api/v1/packages/*/undelete", pusher, onPackage(a, plain(a.node.UndeletePackage)), "bring a deleted package back"},
 		{"POST", "/api/v1/packages/*/retry", pusher, onPackage(a, plain(a.node.RetryPackage)), "validate a failed or stuck package again"},
-		{"GET", "/api/v1/find", reader, query(s, a.find, findParams...), "say who serves a key, or why nobody does"},
-		{"POST", "/api/v1/find", reader, change(s, a.findAll), "say it for many keys"},
-		{"POST", findFileRoute, reader, takeContent(s, a.findFile, findFileParams...), "say it for the keys in a dump, crash report, log, symbol file or program"},
+		{"GET", "/api/v1/find", reader, query(s, a.find, findParams...), "show which nodes serve a key, or why it is not served"},
+		{"POST", "/api/v1/find", reader, change(s, a.findAll), "show this for many keys"},
+		{"POST", findFileRoute, reader, receiveContent(s, a.findFile, findFileParams...), "show which keys of a dump, crash report, log, symbol file or program are served, or why not"},
 		{"GET", "/api/v1/debugger-requests", reader, query(s, a.debuggerRequests), "list the latest requests of debuggers from the address of the client"},
 		{"GET", "/api/v1/findings", reader, show(s, listFindings), "list the codes of findings"},
-		{"GET", "/api/v1/whoami", reader, show(s, whoami), "say what the sender may do"},
+		{"GET", "/api/v1/whoami", reader, show(s, whoami), "show the role and the label of the token in the request"},
 		{"GET", "/api/v1/cluster", reader, show(s, a.node.ClusterStatus), "show members, disks, copies and alarms"},
-		{"POST", "/api/v1/cluster/join", operator, change(s, silent(a.joinCluster)), "have a fresh node join a cluster"},
-		{"POST", "/api/v1/cluster/leave", operator, query(s, a.leaveCluster, leaveParam), "have this node leave its cluster"},
+		{"POST", "/api/v1/cluster/join", operator, change(s, withoutResult(a.joinCluster)), "let a new node join a cluster"},
+		{"POST", "/api/v1/cluster/leave", operator, query(s, a.leaveCluster, leaveParam), "let this node leave its cluster"},
 		{"POST", "/api/v1/cluster/remove", operator, a.onMember(a.node.RemoveMember), "remove a member"},
-		{"POST", "/api/v1/cluster/drain", operator, a.onMember(a.node.DrainMember), "move the copies of a member elsewhere"},
+		{"POST", "/api/v1/cluster/drain", operator, a.onMember(a.node.DrainMember), "move the copies of a member to other members"},
 	}
 	t := newTable(slices.Concat(routes, a.operatorRoutes(), a.backupRoutes(), a.missingRoutes(), a.moduleRoutes())...)
-	t.enter = a.enter
+	t.enter = a.authorize
 	return t
 }
 
 // onPackage reads the package id of the path and answers with what f returns.
-func onPackage[T any](a *agents, f func(context.Context, *fasthttp.RequestCtx, catalog.PackageID) (T, error), params ...param) handler {
-	return handler{answer: reflect.TypeFor[T](), params: params, handle: func(rc *fasthttp.RequestCtx, args []string) {
+func onPackage[T any](a *agents, f func(context.Context, *fasthttp.RequestCtx, catalog.PackageID) (T, error), params ...openapi.Param) handler {
+	return handler{Call: openapi.Call{Answer: reflect.TypeFor[T](), Params: params}, handle: func(rc *fasthttp.RequestCtx, args []string) {
 		id, err := catalog.ParsePackageID(args[0])
 		if err != nil {
 			a.fail(rc, err)
@@ -97,7 +98,7 @@ func changePackage[R, T any](a *agents, f func(context.Context, catalog.PackageI
 		}
 		return answer, err
 	})
-	h.request = reflect.TypeFor[R]()
+	h.Request = reflect.TypeFor[R]()
 	return h
 }
 
@@ -135,12 +136,12 @@ func withReason(a *agents, f func(context.Context, catalog.PackageID, api.Delete
 	}))
 }
 
-var waitParam = queried[string]("wait", "wait for the verdict up to this duration, such as 30s")
+var waitParam = queryParam[string]("wait", "wait for the verdict up to this duration, such as 30s")
 
 // packageStatus waits on the server's drain as well: whoever waits for news can
 // ask another node.
 func (a *agents) packageStatus(ctx context.Context, rc *fasthttp.RequestCtx, id catalog.PackageID) (api.PackageStatus, error) {
-	text := string(rc.QueryArgs().Peek(waitParam.name))
+	text := string(rc.QueryArgs().Peek(waitParam.Name))
 	if text == "" {
 		return a.node.PackageStatus(ctx, id, 0)
 	}
@@ -149,14 +150,14 @@ func (a *agents) packageStatus(ctx context.Context, rc *fasthttp.RequestCtx, id 
 		return api.PackageStatus{}, refuse(http.StatusBadRequest, "wait %q: wanted a duration such as 30s", clip(text))
 	}
 	wait = min(wait, waitMost)
-	ctx, cancel := context.WithTimeout(asked(a.waits, rc), wait+callTimeout)
+	ctx, cancel := context.WithTimeout(withCaller(a.waits, rc), wait+callTimeout)
 	defer cancel()
 	return a.node.PackageStatus(ctx, id, wait)
 }
 
-var filesParams = []param{
-	queried[int]("after", "`next` of the previous page"),
-	queried[int]("limit", "1 to 500 files, 500 by default"),
+var filesParams = []openapi.Param{
+	queryParam[int]("after", "`next` of the previous page"),
+	queryParam[int]("limit", "1 to 500 files, 500 by default"),
 }
 
 func (a *agents) listFiles(ctx context.Context, rc *fasthttp.RequestCtx, id catalog.PackageID) (api.FilesPage, error) {
@@ -179,17 +180,17 @@ func (a *agents) listPackages(ctx context.Context, rc *fasthttp.RequestCtx) (api
 	return a.node.ListPackages(ctx, q)
 }
 
-var packagesParams = []param{
-	queried[string]("product", "packages of this product; * stands for any text, here and in `version`, `label` and `by`"),
-	queried[string]("version", "packages of this version"),
-	queried[catalog.State]("state", "packages in this state: open, committed, good, failed, stuck, trashed, purged or expired"),
-	queried[[]string]("label", "KEY=VALUE of a label that the packages have, such as branch=main"),
-	queried[string]("by", "packages that this token, user, user@host or address pushed"),
-	queried[string]("since", "packages pushed since this day, time, or age such as 7d"),
-	queried[string]("until", "packages pushed until then; a day counts to its end, in UTC"),
-	queried[int64]("larger_than", "packages whose files have more than this number of bytes"),
-	queried[catalog.PackageID]("before", "`next` of the previous page"),
-	queried[int]("limit", "1 to 500 packages, 50 by default"),
+var packagesParams = []openapi.Param{
+	queryParam[string]("product", "packages of this product; * stands for any text, here and in `version`, `label` and `by`"),
+	queryParam[string]("version", "packages of this version"),
+	queryParam[catalog.State]("state", "packages in this state: open, committed, good, failed, stuck, trashed, purged or expired"),
+	queryParam[[]string]("label", "packages with this label, as KEY=VALUE, such as branch=main"),
+	queryParam[string]("by", "packages that this token, user, user@host or address pushed"),
+	queryParam[string]("since", "packages pushed since this day, time, or age such as 7d"),
+	queryParam[string]("until", "packages pushed until this day, time or age; a day includes all its hours in UTC"),
+	queryParam[int64]("larger_than", "packages whose files have more than this number of bytes"),
+	queryParam[catalog.PackageID]("before", "`next` of the previous page"),
+	queryParam[int]("limit", "1 to 500 packages, 50 by default"),
 }
 
 func packagesQuery(rc *fasthttp.RequestCtx) (api.PackagesQuery, error) {

@@ -57,8 +57,8 @@ func (h *peers) routes() table {
 		internal("GET", "/peer/v1/debugger-requests", query(s, h.debuggerRequests)),
 		internal("POST", "/peer/v1/scrub", show(s, h.scrubNow)),
 		internal("POST", "/peer/v1/transfer-leader", handler{handle: h.handOver}),
-		internal("POST", "/peer/v1/feature", change(s, silent(h.raiseLevel))),
-		internal("POST", "/peer/v1/keys", change(s, silent(h.node.TakeKeys))),
+		internal("POST", "/peer/v1/feature", change(s, withoutResult(h.raiseLevel))),
+		internal("POST", "/peer/v1/keys", change(s, withoutResult(h.node.TakeKeys))),
 		internal("POST", "/peer/v1/keys/step", change(s, h.node.StepKeys)),
 		s.joinRoute(h.node),
 	)
@@ -169,7 +169,7 @@ func (h *peers) fetch(rc *fasthttp.RequestCtx, args []string) {
 		h.fail(rc, err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(h.base, callTimeout+h.cfg.pace().Sending(r.Packed.Size))
+	ctx, cancel := context.WithTimeout(h.base, callTimeout+h.cfg.pace().SendTime(r.Packed.Size))
 	defer cancel()
 	h.result(rc, done{}, h.node.FetchCopy(ctx, d, r))
 }

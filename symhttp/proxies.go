@@ -2,19 +2,20 @@ package symhttp
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"symkeep/symhttp/conns"
 )
 
-// Proxies are the addresses of proxies whose word about the client of a request counts: the
-// headers X-Forwarded-For and X-Forwarded-Proto.
+// Proxies lists the addresses of proxies. The server trusts their headers X-Forwarded-For and
+// X-Forwarded-Proto.
 type Proxies []netip.Prefix
 
-// ParseProxies reads networks such as 10.1.0.0/16, and single addresses.
+// ParseProxies parses networks such as 10.1.0.0/16, and single addresses.
 func ParseProxies(texts []string) (Proxies, error) {
 	var ps Proxies
 	for _, text := range texts {
@@ -37,15 +38,13 @@ func (ps Proxies) trust(a netip.Addr) bool {
 	return slices.ContainsFunc(ps, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// client returns the address that a request comes from, and whether nobody on the way could read
-// it: it came over TLS or from this machine.
+// client returns the address of the client. private reports whether nobody else could read the request on its
+// way, because it came over TLS or from this machine.
 func (ps Proxies) client(rc *fasthttp.RequestCtx) (from netip.Addr, private bool) {
 	if v := visitOf(rc); v != nil {
 		return v.from, v.private
 	}
-	if tcp, ok := rc.RemoteAddr().(*net.TCPAddr); ok {
-		from = tcp.AddrPort().Addr().Unmap().WithZone("")
-	}
+	from = conns.ClientAddr(rc.Conn())
 	private = encrypted(rc)
 	if !ps.trust(from) {
 		return from, private || from.IsLoopback()
@@ -54,7 +53,7 @@ func (ps Proxies) client(rc *fasthttp.RequestCtx) (from netip.Addr, private bool
 		private = strings.EqualFold(proto, "https")
 	}
 	hops := strings.Split(header(rc, "X-Forwarded-For"), ",")
-	for _, hop := range slices.Backward(hops) { // each proxy adds whom it heard
+	for _, hop := range slices.Backward(hops) { // each proxy appends the address from which it got the request
 		a, ok := parseHop(hop)
 		if !ok {
 			break
@@ -68,17 +67,22 @@ func (ps Proxies) client(rc *fasthttp.RequestCtx) (from netip.Addr, private bool
 
 // usesHTTPS reports whether the client sent the request over HTTPS.
 func (ps Proxies) usesHTTPS(rc *fasthttp.RequestCtx) bool {
-	tcp, ok := rc.RemoteAddr().(*net.TCPAddr)
-	if proto := lastOf(header(rc, "X-Forwarded-Proto")); ok && proto != "" && ps.trust(tcp.AddrPort().Addr().Unmap().WithZone("")) {
+	if proto := lastOf(header(rc, "X-Forwarded-Proto")); proto != "" && ps.trust(conns.ClientAddr(rc.Conn())) {
 		return strings.EqualFold(proto, "https")
 	}
 	return encrypted(rc)
 }
 
+// encrypted reports whether a request came over TLS.
+func encrypted(rc *fasthttp.RequestCtx) bool {
+	c, ok := rc.Conn().(*conns.Conn)
+	return ok && c.Encrypted()
+}
+
 // lastOf returns the last element of a list.
 func lastOf(list string) string { return strings.TrimSpace(list[strings.LastIndex(list, ",")+1:]) }
 
-// parseHop reads an address with or without a port, as some proxies write it.
+// parseHop parses an address. Some proxies add a port.
 func parseHop(s string) (netip.Addr, bool) {
 	s = strings.TrimSpace(s)
 	if ap, err := netip.ParseAddrPort(s); err == nil {

@@ -78,9 +78,8 @@ func newPublic(cfg Config, p Public) (*public, error) {
 	if p.Pages != nil {
 		h.pages = p.Pages(api.NewInsideClient(insideTransport{a}))
 	}
-	s.handle(h.routeAndRemember)
-	s.conns.tls = serverTLS(cfg.Certificate)
-	s.conns.fresh = newFreshConns(cfg.MaxConns/2, quiet)
+	s.handle(h.routeAndRecord)
+	s.conns.Public(cfg.Certificate, quiet)
 	s.http.ExpectHandler = a.expect
 	return h, nil
 }
@@ -92,9 +91,10 @@ func (h *public) route(rc *fasthttp.RequestCtx) {
 	secret := cutSecret(rc)
 	read := rc.IsGet() || rc.IsHead()
 	if r := h.debuggers.known(rc); read && r != nil {
-		if h.admit(rc, secret) {
-			h.debuggers.answer(rc, r, time.Now())
-			h.explainMiss(rc)
+		if h.authorizeDebugger(rc, secret) {
+			start := time.Now()
+			h.debuggers.answer(rc, r, start)
+			h.finishMiss(rc, r, start)
 		}
 		return
 	}
@@ -125,14 +125,14 @@ func (h *public) route(rc *fasthttp.RequestCtx) {
 	case h.pages != nil && path == "/" && fromBrowser(rc): // the pages ask for a login themselves
 		rc.Response.Header.Set("Location", uiRoot)
 		empty(rc, http.StatusSeeOther)
-	case !h.admit(rc, secret): // all that follows is for debuggers
+	case !h.authorizeDebugger(rc, secret): // all that follows is for debuggers
 	case path == "/metadata":
 		h.debuggers.metadata(rc)
 	case isRoot(path):
 		text(rc, http.StatusOK, "symkeep "+h.cfg.Version+"\n")
 	default:
-		h.debuggers.lookup(rc, path)
-		h.explainMiss(rc)
+		start := time.Now()
+		h.finishMiss(rc, h.debuggers.lookup(rc, path, start), start)
 	}
 }
 
@@ -157,7 +157,7 @@ func sameOrigin(rc *fasthttp.RequestCtx) error {
 		r.Header.Set(name, string(rc.Request.Header.Peek(name)))
 	}
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
-		return fmt.Errorf("%s for a page of %q, wanted one of %q: %w", r.Method, r.Header.Get("Origin"), r.Host, api.ErrRefused)
+		return fmt.Errorf("%s request from a page of %q, wanted a page of %q: %w", r.Method, r.Header.Get("Origin"), r.Host, api.ErrRefused)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func callMethod(rc *fasthttp.RequestCtx) string {
 func (h *public) showMetrics(rc *fasthttp.RequestCtx, secret string) {
 	err := errSecretInPath
 	if secret == "" {
-		err = h.gate.enter(rc, reader)
+		err = h.gate.authorize(rc, reader)
 	}
 	if err != nil {
 		h.refuse(rc, err, &tableRoute{route: route{method: "GET", path: "/metrics", role: reader}}, nil)

@@ -30,7 +30,7 @@ func (r representation) modified(l symid.Lookup) time.Time {
 
 // respond sends a representation: conditions, then a range, then the header, once
 // the first bytes are known to be good. It returns the outcome for metrics.
-func (d *debuggers) respond(rc *fasthttp.RequestCtx, l symid.Lookup, r representation, until time.Time) (string, error) {
+func (d *debuggers) respond(rc *fasthttp.RequestCtx, l symid.Lookup, r representation, until time.Time) (lookupResult, error) {
 	if fromDebuginfod(l) && tooLarge(rc, r.RawSize) {
 		empty(rc, http.StatusNotAcceptable)
 		return statusOf(http.StatusNotAcceptable), nil
@@ -42,7 +42,7 @@ func (d *debuggers) respond(rc *fasthttp.RequestCtx, l symid.Lookup, r represent
 	if send && r.Data == nil {
 		var err error
 		if b, err = r.Body(until, part, rc.Conn()); err != nil {
-			return "", err
+			return 0, err
 		}
 	}
 	d.head(rc, l, r, part, status, modified)

@@ -12,14 +12,15 @@ import (
 	"symkeep/internal/api"
 )
 
-// A Watcher shows people whether their debugger reaches the cluster.
+// A Watcher shows people whether the requests of their debugger reach the cluster.
 type Watcher interface {
-	// WatchRequests returns the latest requests of debuggers from an address to any member, the latest one first. All members
-	// remember further ones for a while.
+	// WatchRequests returns the latest requests that debuggers sent from an address to any member, latest
+	// first. All members store further requests from this address for a while.
 	WatchRequests(ctx context.Context, from netip.Addr) (api.DebuggerRequests, error)
 }
 
-// debuggerRequests answers for the address of the client: people behind the same address see each other's requests.
+// debuggerRequests returns the requests from the address of the client. People who share an address see each
+// other's requests.
 func (a *agents) debuggerRequests(ctx context.Context, rc *fasthttp.RequestCtx) (api.DebuggerRequests, error) {
 	from, _ := a.cfg.Proxies.client(rc)
 	return a.node.WatchRequests(ctx, from)
@@ -34,21 +35,21 @@ func (h *peers) debuggerRequests(_ context.Context, rc *fasthttp.RequestCtx) ([]
 	return h.node.OwnRequests(from), nil
 }
 
-// routeAndRemember answers a request, and remembers it if it is one of a debugger and somebody watches.
-func (h *public) routeAndRemember(rc *fasthttp.RequestCtx) {
+// routeAndRecord answers a request. It records requests of debuggers while somebody watches them.
+func (h *public) routeAndRecord(rc *fasthttp.RequestCtx) {
 	h.route(rc)
 	if h.cfg.Requests.Watching() {
-		h.remember(rc)
+		h.record(rc)
 	}
 }
 
-func (h *public) remember(rc *fasthttp.RequestCtx) {
+func (h *public) record(rc *fasthttp.RequestCtx) {
 	path := rawPath(rc)
 	if strings.HasPrefix(path, "/api/") || isPage(path) || path == "/livez" || path == "/readyz" || path == "/metrics" {
 		return
 	}
 	q := api.DebuggerRequest{Time: time.Now().UTC(), Node: h.cfg.Node, Client: clip(string(rc.UserAgent())), Method: callMethod(rc), Path: path[:min(len(path), maxQuery)]}
-	if !rc.Hijacked() { // see reset
+	if !rc.Hijacked() { // otherwise the connection was reset, and there is no status
 		q.Status = rc.Response.StatusCode()
 	}
 	from, _ := h.cfg.Proxies.client(rc)

@@ -22,7 +22,7 @@ func (w *world) OwnRequests(from netip.Addr) []api.DebuggerRequest {
 	return []api.DebuggerRequest{{Node: "n1", Path: "/" + from.String()}}
 }
 
-// TestRememberRequests remembers what debuggers ask for and get, and nothing else.
+// TestRememberRequests checks that only the requests of debuggers are recorded, with their status.
 func TestRememberRequests(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(500, 1), pdbKey)

@@ -1,70 +1,88 @@
 package symhttp
 
 import (
-	"sync"
+	"hash/maphash"
+	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/misses"
 	"symkeep/internal/symid"
 )
 
 const (
-	resolvedMost = 8192 // paths; then all are forgotten
-	resolvedPath = 512  // bytes of the longest
+	resolvedMost = 8192 // paths
+	resolvedPath = 512  // bytes of the longest path
 )
 
 // A resolution is what a path means, and the file that one state of the catalog has for it.
 type resolution struct {
-	route  string
-	lookup symid.Lookup
+	path    string // empty if it is not in the cache
+	version uint64 // of the catalog
+	missing bool
+	found   bool // candidate is set; if missing is not set either, Locate has to be asked
+	msfz    bool // clients that read compressed PDBs may be redirected to one
+	symbol  misses.Symbol
 
-	version   uint64 // of the catalog
-	missing   bool
-	found     bool // candidate is set; if missing is not set either, Locate has to be asked
+	route     lookupRoute
+	lookup    symid.Lookup
 	candidate catalog.Candidate
-	msfz      bool // clients that read compressed PDBs may be redirected to one
 }
 
-// resolved remembers what paths came to. That is true for as long as the catalog does
-// not change, so it saves the parsing and the look, and needs no other care.
+// resolved caches what paths came to. An entry is valid until the catalog changes. A hash gives each path a set of four entries, which
+// fits into one line of the processor's cache and needs no lock.
 type resolved struct {
-	mu    sync.RWMutex
-	paths map[string]*resolution
+	seed maphash.Seed
+	sets [resolvedMost / 4]resolvedSet
 }
 
-func newResolved() *resolved { return &resolved{paths: map[string]*resolution{}} }
+type resolvedSet [4]atomic.Pointer[resolution]
 
-// get returns what a path came to in that state, or nil.
-func (r *resolved) get(path []byte, version uint64) *resolution {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	if s := r.paths[string(path)]; s != nil && s.version == version {
-		return s
+func newResolved() *resolved { return &resolved{seed: maphash.MakeSeed()} }
+
+func (r *resolved) set(path []byte) *resolvedSet {
+	return &r.sets[maphash.Bytes(r.seed, path)%uint64(len(r.sets))]
+}
+
+// get returns what a path came to in a state of the catalog that may be past, or nil.
+func (r *resolved) get(path []byte) *resolution {
+	set := r.set(path)
+	for i := range set {
+		if s := set[i].Load(); s != nil && s.path == string(path) {
+			return s
+		}
 	}
 	return nil
 }
 
-// put remembers a resolution, which nobody changes any more.
-func (r *resolved) put(path string, s *resolution) {
+// put caches a resolution, which must not change any more. It replaces an entry for the same path, an empty or outdated one, or else
+// the last one of the set.
+func (r *resolved) put(path []byte, s *resolution) {
 	if len(path) > resolvedPath {
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.paths) >= resolvedMost {
-		clear(r.paths)
+	s.path = string(path)
+	set, i := r.set(path), 0
+	for i < len(set)-1 {
+		if old := set[i].Load(); old == nil || old.version != s.version || old.path == s.path {
+			break
+		}
+		i++
 	}
-	r.paths[path] = s
+	set[i].Store(s)
 }
 
 // known returns what the path of a request came to in the present state, or nil.
 func (d *debuggers) known(rc *fasthttp.RequestCtx) *resolution {
-	s := d.resolved.get(rc.Request.Header.RequestURI(), d.locator.Version())
-	if s == nil || s.msfz && acceptsMSFZ(&rc.Request.Header) || s.missing && !d.locator.StillMissing(s.version) {
+	s := d.resolved.get(rc.Request.Header.RequestURI())
+	switch {
+	case s == nil, s.msfz && acceptsMSFZ(&rc.Request.Header):
 		return nil
+	case s.missing && d.locator.StillMissing(s.version), !s.missing && d.locator.Version() == s.version:
+		return s
 	}
-	return s
+	return nil
 }
 
 // resolve finds the file of a lookup, or the miss, if this node knows that without asking others.
@@ -79,5 +97,5 @@ func (d *debuggers) resolve(rc *fasthttp.RequestCtx, r *resolution) {
 	}
 	r.candidate, r.found, r.missing = c, err == nil, err != nil
 	_, r.msfz = msfzKey(r.lookup)
-	d.resolved.put(string(rc.Request.Header.RequestURI()), r)
+	d.resolved.put(rc.Request.Header.RequestURI(), r)
 }

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/symhttp/conns"
 )
 
 // A refusal is an error of HTTP itself, with the status it has to have.
@@ -119,7 +120,7 @@ func text(rc *fasthttp.RequestCtx, status int, body string) {
 // reset ends the connection with a RST and no answer: clients take it as "ask
 // again", which no status code means to all of them.
 func reset(rc *fasthttp.RequestCtx) {
-	conn := rc.Conn().(*clientConn)
+	conn := rc.Conn().(*conns.Conn)
 	rc.HijackSetNoResponse(true)
 	rc.Hijack(func(net.Conn) { conn.BreakOff() }) // fasthttp closes it afterwards
 }

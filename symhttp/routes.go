@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
+	"symkeep/symhttp/openapi"
 )
 
 // A route is one method and path of /api/v1 or /peer/v1. An element * of the path
@@ -42,6 +43,15 @@ func newTable(routes ...route) table {
 		t.routes = append(t.routes, tableRoute{r, strings.Split(r.path, "/")})
 	}
 	return t
+}
+
+// described returns the routes as the API description needs them.
+func (t table) described() []openapi.Route {
+	all := make([]openapi.Route, len(t.routes))
+	for i, r := range t.routes {
+		all[i] = openapi.Route{Method: r.method, Path: r.path, Role: r.role, Open: r.role == anybody, Summary: r.summary, Call: r.Call}
+	}
+	return all
 }
 
 // find returns the handler for a request, or the methods the path has. HEAD is GET without
@@ -117,7 +127,7 @@ func (s *Server) read(rc *fasthttp.RequestCtx, v any) error {
 		return refuse(http.StatusBadRequest, "body is empty, wanted a JSON object")
 	}
 	if err := json.Unmarshal(b, v); err != nil {
-		return refuse(http.StatusBadRequest, "body is not the JSON object wanted: %v", err)
+		return refuse(http.StatusBadRequest, "body is not the expected JSON object: %v", err)
 	}
 	return nil
 }

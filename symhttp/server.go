@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/access"
+	"symkeep/symhttp/conns"
 )
 
 // A Server answers on one listener. Make one with NewPublic, NewPeer or NewJoin;
@@ -22,7 +23,7 @@ type Server struct {
 	log   *slog.Logger
 	self  Self
 	http  fasthttp.Server
-	conns *conns
+	conns *conns.Conns
 
 	// base ends when running requests are cut, waits when a drain begins: a
 	// client that waits for news can ask another node.
@@ -44,21 +45,19 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 	if log == nil || self == nil {
 		return nil, errors.New("http server: no logger or no node")
 	}
-	s := &Server{cfg: cfg, log: log, self: self, conns: newConns(cfg.MaxConns, min(cfg.ReadTimeout, cfg.WriteTimeout, cfg.IdleTimeout, cfg.ChunkTimeout)/32)}
+	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Pace: cfg.pace()})}
+	s.work = append(s.work, s.conns.Watch)
 	s.base, s.cutBase = context.WithCancel(context.Background())
 	s.waits, s.endWaits = context.WithCancel(s.base)
 	s.http = fasthttp.Server{
 		Name:                         "symkeep",
 		ErrorHandler:                 s.malformed,
-		ConnState:                    s.conns.changed,
+		ConnState:                    s.conns.Changed,
 		Logger:                       serverLog{log},
 		Concurrency:                  2 * cfg.MaxConns, // conns holds the limit: fasthttp's own answer over it is a 503
 		ReadBufferSize:               headerBytes,
 		WriteBufferSize:              18 << 10, // the head of an answer and 16 KiB
-		ReadTimeout:                  cfg.ReadTimeout,
-		WriteTimeout:                 cfg.WriteTimeout,
-		IdleTimeout:                  cfg.IdleTimeout,
-		MaxRequestBodySize:           1, // bodies stream from the first byte; handlers count them
+		MaxRequestBodySize:           1,        // bodies stream from the first byte; handlers count them
 		StreamRequestBody:            true,
 		DisablePreParseMultipartForm: true,
 		NoDefaultContentType:         true,
@@ -76,7 +75,7 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 // behind.
 func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	defer s.cutBase()
-	limited := s.conns.limit(ln)
+	limited := s.conns.Limit(ln)
 	g, workCtx := errgroup.WithContext(s.base)
 	for _, w := range s.work {
 		g.Go(func() error { return w(workCtx) })
@@ -100,8 +99,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	if gerr := g.Wait(); gerr != nil && !errors.Is(gerr, context.Canceled) {
 		err = gerr
 	}
-	s.conns.closeAll()
-	<-s.conns.empty()
+	s.conns.CloseAll()
 	if err != nil {
 		return fmt.Errorf("http server on %s: %w", ln.Addr(), err)
 	}
@@ -131,19 +129,15 @@ func (s *Server) giveNotice(work context.Context, served <-chan error) error {
 	}
 }
 
-// drain waits for running requests, then cuts what is left and waits for that.
+// drain waits until the running requests have ended, but at most for Config.DrainTimeout.
 func (s *Server) drain() {
 	s.endWaits()
-	s.conns.stop()
+	s.conns.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), s.cfg.DrainTimeout)
 	defer cancel()
-	if err := s.http.ShutdownWithContext(ctx); err == nil {
-		return
+	if err := s.http.ShutdownWithContext(ctx); err != nil {
+		s.log.Warn("requests cut at the end of the drain", "conns", s.conns.Count())
 	}
-	s.log.Warn("requests cut at the end of the drain", "conns", s.conns.count())
-	s.cutBase()
-	s.conns.closeAll()
-	<-s.conns.empty()
 }
 
 // handle sets the handler. A panic in it costs one request. Once a stop has begun,
@@ -152,7 +146,7 @@ func (s *Server) drain() {
 // scripts compare letter by letter.
 func (s *Server) handle(f fasthttp.RequestHandler) {
 	s.http.Handler = func(rc *fasthttp.RequestCtx) {
-		s.conns.requested(rc.Conn())
+		s.conns.BeforeHandler(rc)
 		rc.Response.Header.DisableNormalizing()
 		defer func() {
 			if r := recover(); r != nil {
@@ -161,6 +155,7 @@ func (s *Server) handle(f fasthttp.RequestHandler) {
 			if s.waits.Err() != nil {
 				rc.SetConnectionClose()
 			}
+			s.conns.AfterHandler(rc)
 		}()
 		f(rc)
 	}

@@ -33,15 +33,6 @@ func TestConfigReportsEverything(t *testing.T) {
 	}
 }
 
-// TestConnsWithin: connections leave files to the node.
-func TestConnsWithin(t *testing.T) {
-	for files, want := range map[uint64]int{0: 16, 64: 16, 256: 78, 1024: 462, 65536: 4096, 1 << 63: 4096} {
-		if got := symhttp.ConnsWithin(files); got != want {
-			t.Errorf("connections within %d files = %d, want %d", files, got, want)
-		}
-	}
-}
-
 // TestKeepAlive: hits, misses, errors and pages follow each other on one
 // connection, asked one by one and all at once.
 func TestKeepAlive(t *testing.T) {
@@ -189,6 +180,24 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
+// TestLookupSeconds expects each request in all buckets with a higher limit, whatever its result was.
+func TestLookupSeconds(t *testing.T) {
+	reg := prometheus.NewRegistry()
+	reg.MustRegister(symhttp.LookupCounts(0, 3*time.Millisecond, 3*time.Millisecond, time.Minute))
+	all, err := reg.Gather()
+	if err != nil || len(all) != 2 {
+		t.Fatalf("%d metrics, %v, want 2", len(all), err)
+	}
+	h := all[0].GetMetric()[0].GetHistogram()
+	counts := map[float64]uint64{}
+	for _, b := range h.GetBucket() {
+		counts[b.GetUpperBound()] = b.GetCumulativeCount()
+	}
+	if counts[0.0005] != 1 || counts[0.0025] != 1 || counts[0.005] != 3 || counts[10] != 3 || h.GetSampleCount() != 4 || h.GetSampleSum() < 60 || h.GetSampleSum() > 70 {
+		t.Errorf("histogram = %v, want requests of 0 s, 3 ms, 3 ms and 60 s", h)
+	}
+}
+
 // TestConnLimit: over the limit nobody is told 503; the next one waits.
 func TestConnLimit(t *testing.T) {
 	cfg := testConfig()
@@ -201,7 +210,7 @@ func TestConnLimit(t *testing.T) {
 		if _, err := c.receive("GET"); err != nil {
 			t.Fatal(err)
 		}
-		c.send(t, "GET /") // it goes on
+		c.send(t, "GET /") // the beginning of a request
 		open = append(open, c)
 	}
 	next := dial(t, addr)
@@ -230,7 +239,7 @@ func TestConnLimitIdle(t *testing.T) {
 			t.Fatal(err)
 		}
 		if i < 2 {
-			time.Sleep(50 * time.Millisecond) // the server notices that it is idle after the answer
+			time.Sleep(300 * time.Millisecond) // the server counts quarters of a second
 		}
 	}
 	open[0].send(t, "GET / HT")

@@ -2,20 +2,10 @@ package symhttp_test
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"io"
-	"log/slog"
-	"math/big"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -23,38 +13,18 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/trust/trusttest"
 	"symkeep/symhttp"
 )
-
-// makeCertificate returns a certificate for that name, signed by itself, and its key, in PEM.
-func makeCertificate(t testing.TB, name string) (cert, key []byte) {
-	t.Helper()
-	return makeCertificateUntil(t, name, time.Now().Add(time.Hour))
-}
-
-func makeCertificateUntil(t testing.TB, name string, expires time.Time) (cert, key []byte) {
-	t.Helper()
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: expires}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})
-}
 
 // withCertificate returns a configuration that serves HTTPS.
 func withCertificate(t testing.TB, cfg symhttp.Config) symhttp.Config {
 	t.Helper()
-	pair, err := tls.X509KeyPair(makeCertificate(t, "symbols"))
+	cert, key, err := trusttest.Certificate("symbols", time.Now().Add(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,8 +43,8 @@ func dialTLS(t testing.TB, addr string) *conn {
 	return wrap(t, c)
 }
 
-// TestBothSchemes gets equal answers by HTTP and HTTPS from one port: from memory, from files,
-// in parts, and while a file is unpacked for the first time.
+// TestBothSchemes checks that HTTP and HTTPS on one port have equal answers: from memory, from files, in
+// parts, and while a file is unpacked for the first time.
 func TestBothSchemes(t *testing.T) {
 	w := newWorld(t)
 	large, small := noise(1200<<10, 1), noise(16<<10, 2)
@@ -148,7 +118,22 @@ func TestHandshake(t *testing.T) {
 	ask(t, none, "GET", "/").want(t, 200, []byte("symkeep test\n"), nil)
 }
 
-// A wire notes how the connection below TLS ends.
+// TestRefusedHandshake checks that no RST follows the alert, because the client could lose the alert then.
+func TestRefusedHandshake(t *testing.T) {
+	tcp, err := net.Dial("tcp", start(t, testConfig(), newWorld(t).public(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tcp.Close()
+	if err := tls.Client(tcp, &tls.Config{InsecureSkipVerify: true}).Handshake(); err == nil {
+		t.Fatal("the handshake succeeded without a certificate")
+	}
+	if _, err := io.ReadAll(tcp); err != nil {
+		t.Errorf("after the alert: %v, want an orderly end", err)
+	}
+}
+
+// A wire records how the connection below TLS ends.
 type wire struct {
 	net.Conn
 	mu  sync.Mutex
@@ -173,8 +158,8 @@ func brokenOff(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.As(err, &op) && op.Op == "remote error"
 }
 
-// TestResetOverTLS: "ask again" is a fatal alert and a RST, because elfutils takes a close_notify
-// for a miss, and OpenSSL a FIN, which some proxies make of the RST.
+// TestResetOverTLS checks that a reset sends a fatal alert and a RST. elfutils treats a close_notify as a
+// miss. OpenSSL treats a FIN as one, which some proxies send instead of the RST.
 func TestResetOverTLS(t *testing.T) {
 	w := newWorld(t)
 	w.locateErr = catalog.ErrUnavailable
@@ -205,7 +190,7 @@ func TestResetOverTLS(t *testing.T) {
 	}
 }
 
-// TestCutOverTLS: an answer that cannot be sent whole ends in a RST.
+// TestCutOverTLS checks that the connection ends with a RST if an answer cannot be sent completely.
 func TestCutOverTLS(t *testing.T) {
 	w := newWorld(t)
 	content := noise(3<<20, 1)
@@ -227,156 +212,5 @@ func TestHandshakeTime(t *testing.T) {
 	_, err := c.r.ReadByte()
 	if took := time.Since(begun); !errors.Is(err, syscall.ECONNRESET) || took < 4*time.Second || took > 7*time.Second {
 		t.Errorf("ended after %v with %v, want a reset after 5 s", took, err)
-	}
-}
-
-// TestCertificateForms reads certificates as people save them.
-func TestCertificateForms(t *testing.T) {
-	cert, key := makeCertificate(t, "symbols")
-	other, _ := makeCertificate(t, "other")
-	crlf := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("\n"), []byte("\r\n")) }
-	bom := func(b []byte) []byte { return append([]byte("\xef\xbb\xbf"), b...) }
-	utf16 := func(b []byte) []byte {
-		out := []byte("\xff\xfe")
-		for _, c := range b {
-			out = append(out, c, 0)
-		}
-		return out
-	}
-	locked := pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("secret")})
-	for _, tt := range []struct {
-		name      string
-		cert, key []byte
-		want      string // in the error
-	}{
-		{"plain", cert, key, ""},
-		{"CRLF", crlf(cert), crlf(key), ""},
-		{"byte order mark", bom(crlf(cert)), bom(key), ""},
-		{"UTF-16", utf16(cert), utf16(crlf(key)), ""},
-		{"one file", append(key, cert...), append(key, cert...), ""},
-		{"text before", append([]byte("Certificate:\n    Data:\n"), cert...), key, ""},
-		{"other key", other, key, "does not match"},
-		{"exchanged", key, cert, "switched"},
-		{"passphrase", cert, locked, "openssl pkey"},
-		{"empty", nil, key, "any PEM data in certificate"},
-		{"no file", cert, nil, "no such file"},
-	} {
-		dir := t.TempDir()
-		files := []string{filepath.Join(dir, "cert"), filepath.Join(dir, "key")}
-		for i, b := range [][]byte{tt.cert, tt.key} {
-			if tt.name == "no file" && i == 1 {
-				continue
-			}
-			if err := os.WriteFile(files[i], b, 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		_, err := symhttp.OpenCertificate(files[0], files[1], testLog(t))
-		switch {
-		case tt.want == "" && err != nil:
-			t.Errorf("%s: %v", tt.name, err)
-		case tt.want != "" && (!errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), files[1])):
-			t.Errorf("%s: %v, want %q and the file", tt.name, err, tt.want)
-		}
-	}
-}
-
-// lockedBuffer is a log that may be read while it is written.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
-// TestCertificateChanges replaces the files as mounted secrets are, by a symbolic link.
-func TestCertificateChanges(t *testing.T) {
-	dir := t.TempDir()
-	replace := func(name string, cert, key []byte) {
-		t.Helper()
-		at := filepath.Join(dir, name)
-		err := errors.Join(os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, "cert"), cert, 0o600), os.WriteFile(filepath.Join(at, "key"), key, 0o600),
-			os.Symlink(name, filepath.Join(dir, "next")), os.Rename(filepath.Join(dir, "next"), filepath.Join(dir, "live")))
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	cert, key := makeCertificate(t, "first")
-	replace("1", cert, key)
-	log := &lockedBuffer{}
-	f, err := symhttp.OpenCertificate(filepath.Join(dir, "live/cert"), filepath.Join(dir, "live/key"), slog.New(slog.NewTextHandler(log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	go f.Run(t.Context())
-	served := func() string {
-		c, err := f.Certificate(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c.Leaf.Subject.CommonName
-	}
-	cert, key = makeCertificate(t, "second")
-	replace("2", cert, key)
-	eventually(t, "the second certificate is served", func() bool { return served() == "second" })
-	broken, _ := makeCertificate(t, "third")
-	replace("3", broken, key)
-	f.Reload()
-	eventually(t, "the broken one is reported", func() bool {
-		return strings.Contains(log.String(), "level=ERROR") && strings.Contains(log.String(), "does not match")
-	})
-	if served() != "second" {
-		t.Errorf("served %s after a broken change, want second", served())
-	}
-	cert, key = makeCertificate(t, "fourth")
-	replace("4", cert, key)
-	f.Reload()
-	eventually(t, "the fourth certificate is served", func() bool { return served() == "fourth" })
-	if n := strings.Count(log.String(), "level=ERROR"); n != 1 {
-		t.Errorf("%d errors logged, want 1:\n%s", n, log)
-	}
-}
-
-// TestRefusedCertificates: each bad certificate is reported once, and the good one stays in use.
-func TestRefusedCertificates(t *testing.T) {
-	dir, log := t.TempDir(), &lockedBuffer{}
-	write := func(cert, key []byte) {
-		t.Helper()
-		if err := errors.Join(os.WriteFile(filepath.Join(dir, "cert"), cert, 0o600), os.WriteFile(filepath.Join(dir, "key"), key, 0o600)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	good, key := makeCertificate(t, "good")
-	write(good, key)
-	f, err := symhttp.OpenCertificate(filepath.Join(dir, "cert"), filepath.Join(dir, "key"), slog.New(slog.NewTextHandler(log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	other, _ := makeCertificate(t, "other")
-	expired, expiredKey := makeCertificateUntil(t, "expired", time.Now().Add(-time.Minute))
-	for i, bad := range []struct {
-		cert, key []byte
-		want      string
-	}{{other, key, "does not match"}, {nil, key, "any PEM data"}, {expired, expiredKey, "expired at"}} {
-		write(bad.cert, bad.key)
-		for range 3 {
-			f.Refresh()
-		}
-		if c, err := f.Certificate(nil); err != nil || c.Leaf.Subject.CommonName != "good" {
-			t.Errorf("%s: another certificate is served, %v", bad.want, err)
-		}
-		if text := log.String(); strings.Count(text, "level=ERROR") != i+1 || !strings.Contains(text, bad.want) {
-			t.Errorf("%s: want %d errors logged:\n%s", bad.want, i+1, text)
-		}
 	}
 }

@@ -13,10 +13,11 @@ import (
 	"symkeep/internal/symid"
 )
 
-// uiRoot begins the paths of the web UI.
+// uiRoot is the beginning of all paths of the web interface.
 const uiRoot = "/ui/"
 
-// isPage reports whether a path is one of the web UI. A path of the form NAME/ID/NAME is a key, also for a program called ui.
+// isPage reports whether a path belongs to the web interface. A path of the form NAME/ID/NAME is a key, even
+// for a program called ui.
 func isPage(path string) bool {
 	if path != "/ui" && !strings.HasPrefix(path, uiRoot) {
 		return false
@@ -25,15 +26,15 @@ func isPage(path string) bool {
 	return err != nil
 }
 
-// fromBrowser reports whether a person opened the address in a browser. Debuggers that accept HTML, such as those
-// written in Java, do not name XHTML.
+// fromBrowser reports whether a person opened the address in a browser. Some debuggers, such as those written
+// in Java, accept HTML, but not XHTML.
 func fromBrowser(rc *fasthttp.RequestCtx) bool {
 	return rc.IsGet() && bytes.Contains(rc.Request.Header.Peek("Accept"), xhtml)
 }
 
 var xhtml = []byte("application/xhtml+xml")
 
-// page answers a request for the web UI.
+// page answers a request for a page of the web interface.
 func (h *public) page(rc *fasthttp.RequestCtx, target string) {
 	if err := sameOrigin(rc); err != nil {
 		h.fail(rc, err)
@@ -48,7 +49,8 @@ func (h *public) page(rc *fasthttp.RequestCtx, target string) {
 	h.pages.ServeHTTP(&pageWriter{rc: rc, header: http.Header{}}, r)
 }
 
-// pageRequest converts a request. Its body is read as it arrives, and its context carries the visit.
+// pageRequest converts a request for net/http. The handler can read the body while it arrives. The context
+// contains the visit.
 func (h *public) pageRequest(rc *fasthttp.RequestCtx, v *visit, target string) (*http.Request, error) {
 	u, err := url.ParseRequestURI(target)
 	if err != nil {
@@ -62,7 +64,7 @@ func (h *public) pageRequest(rc *fasthttp.RequestCtx, v *visit, target string) (
 		r.Header.Add(string(name), string(value))
 	}
 	if h.cfg.Proxies.usesHTTPS(rc) {
-		r.TLS = &tls.ConnectionState{} // pages show the address of the server, and set cookies
+		r.TLS = &tls.ConnectionState{} // pages need it to show the address of the server, and to set cookies
 	}
 	if n := int64(rc.Request.Header.ContentLength()); n > 0 {
 		r.ContentLength, r.Body = n, io.NopCloser(newUploadBody(rc, n, h.cfg.ChunkTimeout))
@@ -70,22 +72,15 @@ func (h *public) pageRequest(rc *fasthttp.RequestCtx, v *visit, target string) (
 	return r.WithContext(withVisit(h.base, v)), nil
 }
 
-// explainMiss turns the empty 404 for a person into the page that says why the symbol is not served.
+// explainMiss replaces an empty 404 by a page that explains why the symbol is not served.
 func (h *public) explainMiss(rc *fasthttp.RequestCtx) {
-	if rc.Response.StatusCode() != http.StatusNotFound || h.pages == nil || !fromBrowser(rc) {
-		return
-	}
-	path := rawPath(rc)
-	if _, err := symid.ParseLookup(path); err != nil {
-		return
-	}
 	show := func(page string) {
 		rc.Response.Reset()
 		rc.Response.Header.DisableNormalizing()
 		h.page(rc, page)
 	}
-	show(uiRoot + "find?q=" + url.QueryEscape(path))
-	if login := string(rc.Response.Header.Peek("Location")); login != "" { // a browser follows no redirect of a 404
+	show(uiRoot + "find?q=" + url.QueryEscape(rawPath(rc)))
+	if login := string(rc.Response.Header.Peek("Location")); login != "" { // browsers do not follow the redirect of a 404
 		show(login)
 	}
 	rc.SetStatusCode(http.StatusNotFound)

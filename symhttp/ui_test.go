@@ -13,7 +13,7 @@ import (
 
 const browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
-// echoPages answers each page with its address and what the visitor may do.
+// echoPages answers each page with its address and the permissions of the visitor.
 func echoPages(c *api.Client) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who, err := c.Identity(r.Context())
@@ -81,7 +81,8 @@ func TestPageLogin(t *testing.T) {
 	}
 }
 
-// TestMissBeforeLogin shows the login to a person who may not see why a symbol is missing.
+// TestMissBeforeLogin checks that a person without permission gets the login page instead of the reason for a
+// miss.
 func TestMissBeforeLogin(t *testing.T) {
 	p := newWorld(t).public(t)
 	p.Pages = func(*api.Client) http.Handler {

@@ -15,16 +15,17 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/deliver"
+	"symkeep/symhttp/openapi"
 )
 
 // chunkBytes is how much of a body has to arrive within Config.ChunkTimeout.
 const chunkBytes = 64 << 10
 
 // uploadParams are headers of an upload. The first one may also come with the question for its state.
-var uploadParams = []param{
-	sent[catalog.Digest](api.HeaderUploadPacked, "SHA-256 of the packed file, if packed bytes are sent"),
-	sent[int64](api.HeaderUploadOffset, "number of the first byte that is sent; 0 by default"),
-	sent[int64](api.HeaderUploadLength, "bytes of the whole file; those of the body by default"),
+var uploadParams = []openapi.Param{
+	headerParam[catalog.Digest](api.HeaderUploadPacked, "SHA-256 of the packed file, if packed bytes are sent"),
+	headerParam[int64](api.HeaderUploadOffset, "offset of the first byte of the body in the file; 0 by default"),
+	headerParam[int64](api.HeaderUploadLength, "size of the whole file in bytes; by default the offset plus the size of the body"),
 }
 
 // upload takes the bytes of a blob, raw or packed, from an offset to their end. They
@@ -35,7 +36,7 @@ func (a *agents) upload(rc *fasthttp.RequestCtx, args []string) (catalog.Receipt
 		return catalog.Receipt{}, err
 	}
 	return receive(a, rc, "blob "+u.Digest.String(), u.Size, func(body io.Reader) (catalog.Receipt, error) {
-		r, err := a.node.Upload(asked(a.base, rc), u, body)
+		r, err := a.node.Upload(withCaller(a.base, rc), u, body)
 		if err == nil {
 			rc.Response.Header.Set(api.HeaderUploadOffset, strconv.FormatInt(u.Length, 10))
 		}
@@ -49,7 +50,7 @@ func receive[T any](a *agents, rc *fasthttp.RequestCtx, what string, size int64,
 	case a.slots <- struct{}{}:
 		defer func() { <-a.slots }()
 	default:
-		return answer, fmt.Errorf("%s: %d uploads are running, no more are taken: %w", what, cap(a.slots), catalog.ErrUnavailable)
+		return answer, fmt.Errorf("%s: %d uploads are running, and this node accepts no more: %w", what, cap(a.slots), catalog.ErrUnavailable)
 	}
 	return receiveWaiting(a, rc, size, take)
 }
@@ -85,7 +86,7 @@ func uploadOf(rc *fasthttp.RequestCtx, args []string) (Upload, error) {
 	case u.Length == 0 || u.Length > catalog.MaxFileBytes:
 		return u, refuse(http.StatusBadRequest, "blob %s: %d bytes, wanted 1 to %d", u.Digest, u.Length, catalog.MaxFileBytes)
 	case u.Offset > u.Length || u.Size != u.Length-u.Offset:
-		return u, refuse(http.StatusBadRequest, "blob %s: %d bytes from offset %d on, wanted all up to the length %d", u.Digest, u.Size, u.Offset, u.Length)
+		return u, refuse(http.StatusBadRequest, "blob %s: %d bytes from offset %d on, wanted all bytes up to the length %d", u.Digest, u.Size, u.Offset, u.Length)
 	}
 	return u, nil
 }
@@ -150,12 +151,10 @@ func (a *agents) expect(rc *fasthttp.RequestCtx) (status int) {
 			status = http.StatusInternalServerError
 		}
 	}()
+	defer a.conns.BeforeContinue(rc)()
 	if a.early(rc) {
 		return rc.Response.StatusCode()
 	}
-	// Fasthttp sets no deadline for "100 Continue", and that of the previous answer may have passed. With
-	// rc.SetWriteDeadline it would set none for the answer to the upload either.
-	rc.Conn().SetWriteDeadline(time.Now().Add(a.cfg.WriteTimeout)) // fails only if the connection is closed
 	return http.StatusContinue
 }
 
@@ -174,13 +173,13 @@ func (a *agents) early(rc *fasthttp.RequestCtx) bool {
 		a.serve(rc, a.table, path)
 		return true
 	}
-	if err := a.enter(rc, r, args); err != nil {
+	if err := a.authorize(rc, r, args); err != nil {
 		a.fail(rc, err)
 		a.audit(rc, r, args)
 		return true
 	}
 	if r.path == findFileRoute {
-		_, err := fileOf(rc)
+		_, err := parseFile(rc)
 		if err != nil {
 			a.fail(rc, err)
 		}
@@ -229,7 +228,8 @@ type uploadBody struct {
 	r     io.Reader
 	size  int64 // -1: unknown
 	read  int64
-	fresh int64 // read since the deadline was set
+	fresh int64         // bytes of the present chunk that were read
+	left  time.Duration // how long the client may take for the rest of the chunk. The time between two reads does not count
 }
 
 var errBodyClosed = errors.New("the request of this body is over")
@@ -252,11 +252,13 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	case b.read == b.size:
 		return 0, io.EOF
 	case b.fresh >= chunkBytes:
-		if err := b.rc.SetReadDeadline(time.Now().Add(b.timeout)); err != nil {
-			return 0, err
-		}
-		b.fresh = 0
+		b.fresh, b.left = 0, b.timeout
 	}
+	begun := time.Now()
+	if err := b.rc.SetReadDeadline(begun.Add(b.left)); err != nil {
+		return 0, err
+	}
+	defer func() { b.left -= time.Since(begun) }()
 	if b.size >= 0 {
 		p = p[:min(int64(len(p)), b.size-b.read)]
 	}

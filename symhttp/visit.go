@@ -15,18 +15,18 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A visit is one request of a browser for a page of the web UI. The calls of /api/v1 that the page needs run with the
-// login of the visitor.
+// A visit is the request of a browser for a page of the web interface. The page calls /api/v1 with the token
+// of the visitor.
 type visit struct {
 	token   *catalog.Token // nil if the visitor has none
-	refused error          // by the login: the token is not valid, for example
+	refused error          // error of the login, for example because the token is not valid
 	from    netip.Addr
-	private bool // nobody can read the request on its way
+	private bool // nobody else can read the request on its way
 }
 
 type visitKey struct{}
 
-// visit logs a visitor in.
+// visit logs a visitor in. If this fails, the error is in the visit.
 func (g *gate) visit(rc *fasthttp.RequestCtx) *visit {
 	v := &visit{}
 	v.from, v.private = g.proxies.client(rc)
@@ -34,14 +34,15 @@ func (g *gate) visit(rc *fasthttp.RequestCtx) *visit {
 	return v
 }
 
-// visitOf returns the visit in whose name a request was made, or nil if it came from the network.
+// visitOf returns the visit to which a call from the web interface belongs, or nil if the request came from
+// the network.
 func visitOf(rc *fasthttp.RequestCtx) *visit {
 	v, _ := rc.UserValue(visitKey{}).(*visit)
 	return v
 }
 
-// insideTransport carries requests of the web UI to the routes of /api/v1 in this process. The context of each request
-// holds the visit.
+// insideTransport sends requests of the web interface to the routes of /api/v1 in this process. The context
+// of each request must contain the visit.
 type insideTransport struct{ agents *agents }
 
 // RoundTrip implements http.RoundTripper.
@@ -85,12 +86,12 @@ func (t insideTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// withVisit returns a context for the calls of one visit.
+// withVisit returns a context for the calls of a visit.
 func withVisit(ctx context.Context, v *visit) context.Context {
 	return context.WithValue(ctx, visitKey{}, v)
 }
 
-// An insideConn stands for the connection of a request that never leaves the process.
+// An insideConn is the connection of a request inside the process.
 type insideConn struct{}
 
 func (insideConn) Read([]byte) (int, error)         { return 0, io.EOF }

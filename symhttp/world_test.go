@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -707,11 +708,16 @@ func (w *world) public(t testing.TB) symhttp.Public {
 // start runs the public server on a free port until the test ends.
 func start(t testing.TB, cfg symhttp.Config, p symhttp.Public) (addr string) {
 	t.Helper()
+	return startAt(t, cfg, p, listen(t))
+}
+
+func startAt(t testing.TB, cfg symhttp.Config, p symhttp.Public, ln net.Listener) (addr string) {
+	t.Helper()
 	s, err := symhttp.NewPublic(cfg, p)
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr, stop := run(t, s, listen(t))
+	addr, stop := run(t, s, ln)
 	t.Cleanup(func() {
 		if err := stop(); err != nil {
 			t.Errorf("Run = %v, want nil", err)
@@ -763,12 +769,12 @@ func damage(t testing.TB, path string, off int64) {
 
 // noise returns n bytes that shrink to about half.
 func noise(n int, seed uint64) []byte {
-	r := rand.New(rand.NewPCG(seed, 1))
-	b := make([]byte, n)
-	for i := range b {
-		b[i] = byte(r.UintN(16))
+	r := rand.NewPCG(seed, 1)
+	b := make([]byte, n+7)
+	for i := 0; i < n; i += 8 {
+		binary.LittleEndian.PutUint64(b[i:], r.Uint64()&0x0f0f0f0f0f0f0f0f)
 	}
-	return b
+	return b[:n:n]
 }
 
 func (w *world) Metadata(_ context.Context, key, value string) (api.Metadata, error) {

@@ -38,6 +38,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// noExitSleep keeps a program that was built with the race detector from sleeping for a second when it exits.
+const noExitSleep = "GORACE=atexit_sleep_ms=0"
+
 // program makes a command that runs symkeep in dir with no variables but env.
 func program(t *testing.T, dir string, env []string, args ...string) *exec.Cmd {
 	t.Helper()
@@ -47,7 +50,7 @@ func program(t *testing.T, dir string, env []string, args ...string) *exec.Cmd {
 	}
 	cmd := exec.Command(self, args...)
 	cmd.Dir = dir
-	cmd.Env = append([]string{asProgram + "=1", "SystemRoot=" + os.Getenv("SystemRoot"), "TMPDIR=" + os.TempDir()}, env...)
+	cmd.Env = append([]string{asProgram + "=1", noExitSleep, "SystemRoot=" + os.Getenv("SystemRoot"), "TMPDIR=" + os.TempDir()}, env...)
 	return cmd
 }
 
@@ -226,7 +229,7 @@ func words(line string) []string {
 func TestStrangeConfig(t *testing.T) {
 	for _, tt := range []struct{ content, text string }{
 		{strings.Repeat("\x00", 2<<20), "more than 1 MiB"},
-		{"product: app\r\ncomment: Gr\xfc\xdfe\r\n", "line 2: not UTF-8: save the file as that"},
+		{"product: app\r\ncomment: Gr\xfc\xdfe\r\n", "line 2: not UTF-8: save the file as UTF-8"},
 	} {
 		file := filepath.Join(t.TempDir(), "config")
 		if err := os.WriteFile(file, []byte(tt.content), 0o600); err != nil {

@@ -39,9 +39,9 @@ func newNodeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "node",
 		Short: "run a node",
-		Long: "Runs one node until it is interrupted. With no flags it is a cluster of one node\n" +
-			"on loopback with its data in ./symkeep-data. A node with --join becomes a member\n" +
-			"of a cluster; it never founds one.",
+		Long: "Runs one node until it is interrupted. Without flags it is a cluster of one node on loopback,\n" +
+			"with its data in ./symkeep-data. With --join, the node joins an existing cluster, and never\n" +
+			"creates a new one.",
 		Example: "  symkeep node\n" +
 			"  symkeep node --data-dir /var/lib/symkeep --advertise sym1.example.org \\\n" +
 			"    --http-addr :8480 --peer-addr :8481 --gossip-addr :8482 \\\n" +
@@ -92,30 +92,30 @@ func onHangup(f func()) (stop func()) {
 
 func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
 	f.StringVar(&cfg.DataDir, "data-dir", cfg.DataDir, "`DIR` for all data of the node")
-	f.StringVar(&cfg.Zone, "zone", "", "failure domain, such as a rack: copies of a blob go to different zones. A member that starts without it stays in its zone, - takes it out")
+	f.StringVar(&cfg.Zone, "zone", "", "failure domain, such as a rack; copies of a blob are stored in different zones; without this flag a member stays in its zone, and - removes it from the zone")
 	f.StringVar(&cfg.Name, "name", "", "name, unique in the cluster (default host name and peer port)")
 	f.StringVar(&cfg.HTTPAddr, "http-addr", cfg.HTTPAddr, "public `ADDR`: debuggers, /api/v1, health, metrics")
-	f.StringVar(&cfg.TLSCert, "tls-cert", "", "PEM `FILE` with a certificate: --http-addr then takes HTTPS beside HTTP")
+	f.StringVar(&cfg.TLSCert, "tls-cert", "", "PEM `FILE` with the certificate for HTTPS at --http-addr, which also accepts HTTP")
 	f.StringVar(&cfg.TLSKey, "tls-key", "", "PEM `FILE` with the key of --tls-cert")
 	f.StringVar(&cfg.PeerAddr, "peer-addr", cfg.PeerAddr, "cluster-internal TCP `ADDR`: raft and /peer/v1")
 	f.StringVar(&cfg.GossipAddr, "gossip-addr", cfg.GossipAddr, "memberlist `ADDR`, TCP and UDP")
 	f.StringVar(&cfg.Advertise, "advertise", "", "`HOST` at which others reach this node, or HOST:HTTP,PEER,GOSSIP with the ports of a port mapping; required if the node listens on all addresses")
 	f.StringSliceVar(&cfg.Join, "join", nil, "gossip `ADDR[,ADDR]` of members to join")
-	f.BoolVar(&given.newCluster, "new-cluster", false, "found a new cluster (implied on loopback with a fresh data directory; =false waits for 'symkeep cluster join')")
-	f.StringVar(&cfg.ClusterKeyFile, "cluster-key-file", "", "`FILE` with the cluster key: a copy of security/cluster.key in the data directory of a member, or for a new cluster the output of openssl rand -hex 32; SYMKEEP_CLUSTER_KEY may hold the key itself")
+	f.BoolVar(&given.newCluster, "new-cluster", false, "create a new cluster (default on loopback with an empty data directory; =false waits for 'symkeep cluster join')")
+	f.StringVar(&cfg.ClusterKeyFile, "cluster-key-file", "", "`FILE` with the cluster key: a copy of security/cluster.key in the data directory of a member, or for a new cluster the output of openssl rand -hex 32; SYMKEEP_CLUSTER_KEY may contain the key itself")
 	f.BoolVar(&cfg.Secure, "secure", false, "protect a new cluster on loopback, too: nodes authenticate each other, clients need tokens")
 	f.BoolVar(&cfg.InsecureCluster, "insecure-cluster", false, "allow peer and gossip addresses that other hosts can reach, without a cluster key: every host that reaches them can change everything")
 	f.StringVar(&cfg.AuditLog, "audit-log", "", "`FILE` for the audit log, - for standard output (default audit.log in --data-dir)")
-	f.StringVar(&cfg.ShareDir, "share-dir", "", "`DIR` for a SymStore tree of hard links, on the file system of the data")
-	f.StringVar(&cfg.UnpackedShareDir, "share-unpacked-dir", "", "`DIR` for uncompressed files of the latest packages, for clients of a file share that unpack nothing")
+	f.StringVar(&cfg.ShareDir, "share-dir", "", "`DIR` for a tree of hard links in the layout of SymStore; must be on the same file system as --data-dir")
+	f.StringVar(&cfg.UnpackedShareDir, "share-unpacked-dir", "", "`DIR` for uncompressed files of the latest packages, for clients of a file share that cannot uncompress files")
 	f.Int64Var(&cfg.UnpackedShareBytes, "share-unpacked-bytes", cfg.UnpackedShareBytes, "size limit of --share-unpacked-dir, in bytes")
 	f.StringSliceVar(&cfg.CORSOrigins, "cors-origin", nil, "let web pages of `ORIGIN[,ORIGIN]` read symbols, such as https://profiler.firefox.com, or * for any (default none)")
 	f.StringSliceVar(&cfg.TrustProxy, "trust-proxy", nil, "trust X-Forwarded-For and X-Forwarded-Proto from proxies at `CIDR[,CIDR]` (default none)")
 	f.StringVar(&cfg.SMTPURL, "smtp-url", "", "mail relay `URL`, "+notify.URLForm)
 	f.StringVar(&cfg.LoginIssuer, "login-issuer", "", "`URL` of the OpenID Connect provider at which people log in to the web interface")
-	f.StringVar(&cfg.LoginClient, "login-client", "", "`ID` that the provider gave to symkeep")
+	f.StringVar(&cfg.LoginClient, "login-client", "", "client `ID` of symkeep at the provider")
 	f.StringVar(&cfg.LoginSecretFile, "login-secret-file", "", "`FILE` with the secret that belongs to --login-client, if it has one")
-	f.StringVar(&cfg.NotifySecretsFile, "notify-secrets", "", "`FILE` with the secrets that rules for notifications name, one a line: NAME SECRET")
+	f.StringVar(&cfg.NotifySecretsFile, "notify-secrets", "", "`FILE` with the secrets for rules of `symkeep notify`, one per line: NAME SECRET")
 	f.StringVar(&cfg.SMTPPasswordFile, "smtp-password-file", "", "`FILE` with the relay's password")
 	f.Int64Var(&cfg.CacheBytes, "cache-bytes", cfg.CacheBytes, "size limit of the disk cache of unpacked files, in bytes; 0 turns it off")
 	f.IntVar(&cfg.Settings.Replicas, "replicas", cfg.Settings.Replicas, "copies of each blob, for a new cluster")
@@ -123,7 +123,7 @@ func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
 	f.StringSliceVar(&cfg.Settings.MailTo, "mail-to", nil, "`ADDRESS[,ADDRESS]` of people who get mail, for a new cluster")
 	f.StringVar(&given.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&given.logFormat, "log-format", "text", "text or json")
-	f.Float64Var(&given.diskFullAt, "disk-full-at", 0, "share of the disk, 0 to 1, above which pushes are refused; the other marks move along; for tests")
+	f.Float64Var(&given.diskFullAt, "disk-full-at", 0, "share of the disk, 0 to 1, above which pushes are refused; changes the other limits in proportion; for tests")
 	f.DurationVar(&cfg.Disk.HungAfter, "disk-hung-after", 0, "how long a write may take before the node ends; for tests")
 	for _, name := range []string{"disk-full-at", "disk-hung-after"} {
 		f.MarkHidden(name)

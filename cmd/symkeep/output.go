@@ -23,9 +23,9 @@ import (
 type output struct{ json, verbose, quiet bool }
 
 func (o *output) add(f *pflag.FlagSet) {
-	f.BoolVar(&o.json, "json", false, "print JSON, one object per line: events, last the result")
+	f.BoolVar(&o.json, "json", false, "print JSON, one object per line: first events, then the result")
 	f.BoolVar(&o.verbose, "verbose", false, "list every file and every finding")
-	f.BoolVar(&o.quiet, "quiet", false, "print errors and the verdict only; with --json the result only")
+	f.BoolVar(&o.quiet, "quiet", false, "print only errors and the verdict, or with --json only the result")
 }
 
 // show runs a push or check with the reporter that suits standard error, prints

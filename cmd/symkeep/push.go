@@ -9,18 +9,18 @@ import (
 	"symkeep/ops"
 )
 
-const excludeHelp = "PATH may be a pattern in quotes, which means the same on every system: 'build/**/*.pdb' is\n" +
-	"every PDB below build, at any depth. --exclude takes the same patterns.\n\n" +
-	"--exclude passes over files and folders, and symbolic links to them. GLOB is a name at any\n" +
-	"depth, such as '*.7z', or, with a slash in it, a path from the named folder, such as\n" +
-	"test/data or 'lib/**/tmp'; a slash at its end means folders only. Files on the command line\n" +
-	"go by their name, those in archives by ARCHIVE/PATH."
+const excludeHelp = "PATH may be a pattern in quotes, which means the same on every system: 'build/**/*.pdb' matches\n" +
+	"every PDB below build, at any depth.\n\n" +
+	"--exclude skips files and folders, and symbolic links to them. A GLOB without a slash, such as\n" +
+	"'*.7z', matches names at any depth. A GLOB with a slash, such as test/data or 'lib/**/tmp',\n" +
+	"matches paths below the given folder. A slash at the end matches only folders. If a PATH is a\n" +
+	"file, GLOB is compared with its name. For files in an archive, it is compared with ARCHIVE/PATH."
 
-const requireHelp = "--require lines fails the package if a debugger could not show the source lines of one\n" +
-	"of its programs and libraries: neither the package nor the store has them."
+const requireHelp = "--require lines fails the package if a program or library has no line information, neither in\n" +
+	"this package nor in an earlier one."
 
 func excludeFlag(f *pflag.FlagSet, globs *[]string) {
-	f.StringArrayVar(globs, "exclude", nil, "`GLOB` of files and folders to pass over, such as '*.7z'; may be repeated")
+	f.StringArrayVar(globs, "exclude", nil, "`GLOB` of files and folders to skip, such as '*.7z'; may be repeated")
 }
 
 func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
@@ -33,14 +33,15 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 	c := &cobra.Command{
 		Use:   "push --server URL[,URL] --product P --version V PATH...",
 		Short: "upload the symbols and executables of a build, and wait for the verdict",
-		Long: "Scan files and folders, upload what the cluster does not have yet as one package, and\n" +
-			"wait until it is validated and served by every node. Exit status 3 means that the\n" +
-			"package failed validation, 4 that it is worth a retry. An interrupted push exits\n" +
-			"with 1; the same command again sends only what is missing. --allow turns errors of a\n" +
-			"code into warnings, --deny warnings into errors; the cluster may deny what a push\n" +
-			"allows. `symkeep findings` lists the codes.\n\n" +
-			"Errors that a check on this machine finds are printed before the upload. The push continues,\n" +
-			"so that the failed package is recorded and mailed; --fail-fast ends it there.\n\n" +
+		Long: "Scans files and folders, and uploads them as one package. Files that the cluster already has\n" +
+			"are not sent. Then the command waits until the package is validated and every node serves it.\n\n" +
+			"Exit status 3 means that the package failed validation, 4 that a retry may help. If you\n" +
+			"interrupt a push, it exits with 1. Run the same command again to send only what is missing.\n\n" +
+			"--allow turns errors with a code into warnings, --deny turns warnings into errors. The policy\n" +
+			"of the cluster may deny a code that a push allows. `symkeep findings` lists the codes.\n\n" +
+			"Before the upload, the command checks the files on this machine and prints errors. The push\n" +
+			"continues, so that the failed package is recorded and people are notified. With --fail-fast,\n" +
+			"it stops there.\n\n" +
 			"In a job of GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity or Buildkite, the\n" +
 			"package gets the labels branch, tag, commit and pr, as far as they are known there. --label\n" +
 			"takes precedence.\n\n" +
@@ -67,7 +68,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			if cfg.Sources, err = sources.parse(); err != nil {
 				return err
 			}
-			list, err := dial(servers)
+			list, err := servers.PushServers()
 			if err != nil {
 				return err
 			}
@@ -77,20 +78,20 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 	f := c.Flags()
 	servers.Add(f)
 	f.StringVar(&cfg.Product, "product", "", "`PRODUCT` that was built (required)")
-	f.StringVar(&cfg.Version, "version", "", "`VERSION` of it (required)")
-	f.StringArrayVar(&labels, "label", nil, "`KEY=VALUE` to find the package by, such as branch=main; may be repeated")
-	f.StringVar(&cfg.Comment, "comment", "", "free `TEXT`")
+	f.StringVar(&cfg.Version, "version", "", "`VERSION` of the product (required)")
+	f.StringArrayVar(&labels, "label", nil, "label `KEY=VALUE` of the package, such as branch=main; may be repeated")
+	f.StringVar(&cfg.Comment, "comment", "", "`TEXT` to store with the package")
 	excludeFlag(f, &cfg.Exclude)
 	policy.Add(f)
 	policy.AddRequire(f)
 	sources.add(f)
 	out.add(f)
-	f.BoolVar(&cfg.NoWait, "no-wait", false, "return once the cluster has the package, without a verdict")
+	f.BoolVar(&cfg.NoWait, "no-wait", false, "return when the cluster has all files, and do not wait for the verdict")
 	f.BoolVar(&cfg.FailFast, "fail-fast", false, "send nothing if a check on this machine finds errors; exit status 3")
 	f.DurationVar(&cfg.Timeout, "timeout", cfg.Timeout, "give up after this time without progress")
-	f.IntVar(&cfg.Uploads, "uploads", cfg.Uploads, "files sent at once; up to four times as many where they are small, and not over 16 for that")
-	f.BoolVar(&cfg.Raw, "raw", false, "send files unpacked: the nodes pack them, this machine does not")
-	f.IntVar(&cfg.Workers, "workers", cfg.Workers, "files read at once; 0 for four per CPU, at most 16")
+	f.IntVar(&cfg.Uploads, "uploads", cfg.Uploads, "files sent at the same time; small files up to four times as many, but then at most 16")
+	f.BoolVar(&cfg.Raw, "raw", false, "send uncompressed files, which the nodes then compress")
+	f.IntVar(&cfg.Workers, "workers", cfg.Workers, "files read at the same time; 0 for four per CPU, at most 16")
 	return c
 }
 
@@ -101,11 +102,12 @@ func newCheckCommand(env ops.Env) *cobra.Command {
 	var sources sourceFlags
 	c := &cobra.Command{
 		Use:   "check PATH...",
-		Short: "scan and validate files as push would, here, without a network",
-		Long: "Scan files and folders and validate them here, by the checks that the cluster makes. The\n" +
-			"policy of the cluster is not known here: name what `symkeep cluster policy show` lists\n" +
-			"with --deny and --allow. Exit status 3 means that a push would fail.\n\n" + requireHelp +
-			" Here only\nthe files of this check count.\n\n" + excludeHelp,
+		Short: "scan and validate files on this machine, without a network and without a push",
+		Long: "Scans files and folders, and validates them on this machine with the checks of the cluster.\n" +
+			"Exit status 3 means that a push would fail.\n\n" +
+			"The command does not know the policy of the cluster. `symkeep cluster policy show` lists the\n" +
+			"codes to pass with --deny and --allow.\n\n" + requireHelp +
+			" This\ncommand only looks at the given files.\n\n" + excludeHelp,
 		Example: "  symkeep check build/\n  symkeep check --require lines build/\n  symkeep check --json build/bin app.pdb\n  symkeep check --deny PDB-NOLINES build/\n  symkeep check --sources build/",
 		Args:    ops.Args(1, -1, "one or more PATHs"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -125,15 +127,6 @@ func newCheckCommand(env ops.Env) *cobra.Command {
 	policy.AddRequire(c.Flags())
 	sources.add(c.Flags())
 	out.add(c.Flags())
-	c.Flags().IntVar(&cfg.Workers, "workers", 0, "files read at once; 0 for four per CPU, at most 16")
+	c.Flags().IntVar(&cfg.Workers, "workers", 0, "files read at the same time; 0 for four per CPU, at most 16")
 	return c
-}
-
-func dial(servers ops.Servers) ([]agent.Server, error) {
-	clients, err := servers.Clients() // the agent itself chooses one that answers
-	var list []agent.Server
-	for _, c := range clients {
-		list = append(list, c)
-	}
-	return list, err
 }

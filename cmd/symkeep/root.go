@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/ci"
 	"symkeep/ops"
 	"symkeep/ops/backup"
+	"symkeep/ops/cluster"
 	"symkeep/ops/dropin"
 	"symkeep/ops/find"
 	"symkeep/ops/importer"
@@ -22,14 +23,13 @@ import (
 var version string
 
 func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)) *cobra.Command {
-	root := ops.Group("symkeep", "a symbol server that is a cluster")
-	root.Long = "symkeep keeps symbols and executables of builds and serves them to every debugger.\n\n" +
-		"Every flag can also be set by an environment variable (--http-addr is\n" +
-		"SYMKEEP_HTTP_ADDR) and by a key of the YAML file that --config names (http-addr).\n" +
-		"A flag beats the environment, the environment beats the file.\n\n" +
-		"Exit status: 0 success or verdict good, 1 any other error or interrupted, 2 wrong\n" +
-		"flag or argument, 3 verdict failed, 4 unavailable and worth a retry, 5 authentication\n" +
-		"or permission."
+	root := ops.Group("symkeep", "a symbol server that runs as a cluster")
+	root.Long = "symkeep stores the symbols and executables of builds, and serves them to every debugger.\n\n" +
+		"Every flag can also be set by an environment variable (--http-addr is SYMKEEP_HTTP_ADDR) and by\n" +
+		"a key of the YAML file that --config names (http-addr). A flag takes precedence over the\n" +
+		"variable, and the variable over the file.\n\n" +
+		"Exit status: 0 success or verdict good, 1 any other error or interrupted, 2 wrong flag or\n" +
+		"argument, 3 verdict failed, 4 unavailable and worth a retry, 5 authentication or permission."
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetOut(stdout)
 	root.SetErr(stderr)
@@ -43,7 +43,7 @@ func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)
 	env := ops.Env{Stdout: stdout, Stderr: stderr, User: currentUser(), Now: time.Now, Offline: offlineCommands{}}
 	root.AddCommand(newNodeCommand(), newValidateCommand(), newCourierCommand(), newPushCommand(env, lookup), newCheckCommand(env), newVersionCommand(env))
 	root.AddCommand(ops.Commands(env)...)
-	root.AddCommand(find.Command(env), backup.Command(env), importer.Command(env), dropin.Command(env, ciLabels(lookup)))
+	root.AddCommand(cluster.Command(env), find.Command(env), backup.Command(env), importer.Command(env), dropin.Command(env, ciLabels(lookup)))
 	return root
 }
 

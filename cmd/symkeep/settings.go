@@ -58,8 +58,8 @@ func applySettings(cmd *cobra.Command, lookup func(string) (string, bool)) error
 	return bad
 }
 
-// fromOutside reports whether environment and file may set a flag: not --config, not what only the command line selects,
-// and neither --help nor the --version that asks for the one of this program.
+// fromOutside reports whether the environment and the config file may set a flag. They cannot set --config, flags with the
+// annotation ops.OnlyTyped, --help, and the --version that prints the version of symkeep.
 func fromOutside(f *pflag.Flag) bool {
 	_, typed := f.Annotations[ops.OnlyTyped]
 	return f.Name != "config" && !typed && f.Annotations[cobra.FlagSetByCobraAnnotation] == nil
@@ -124,7 +124,7 @@ func parseConfig(data []byte) (*yaml.Node, error) {
 	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) {
 		for i, line := range bytes.Split(data, []byte("\n")) {
 			if !utf8.Valid(line) {
-				return nil, fmt.Errorf("line %d: not UTF-8: save the file as that", i+1) // there may be a password in it
+				return nil, fmt.Errorf("line %d: not UTF-8: save the file as UTF-8", i+1) // there may be a password in it
 			}
 		}
 	}

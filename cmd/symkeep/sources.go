@@ -6,12 +6,14 @@ import (
 	"symkeep/agent"
 )
 
-const sourcesHelp = "--sources adds the source files that debug information names; debuggers then list\n" +
-	"source without a copy of their own (debuginfod). For programs in archives, such as deb and\n" +
-	"rpm, they come from the archives that are pushed, for others from this machine. It reads\n" +
-	"whatever is named there, so use it on builds you trust. --source-root FROM=TO says where\n" +
-	"files are that the compiler knew below FROM, as with -ffile-prefix-map=TO=FROM; a FROM of\n" +
-	". means relative names."
+const sourcesHelp = "--sources adds the source files that the debug information names, so that debuggers can list\n" +
+	"source code without a local copy (debuginfod). For programs in archives, such as deb and rpm,\n" +
+	"the source files come from the pushed archives, and for other programs from this machine. The\n" +
+	"command reads every file that the debug information names, so use --sources only for builds that\n" +
+	"you trust.\n\n" +
+	"If the source files are in another folder than during the build, use --source-root FROM=TO.\n" +
+	"Files that the debug information has below FROM are then read from TO, for example after a build\n" +
+	"with -ffile-prefix-map=TO=FROM. A FROM of . stands for relative names."
 
 // sourceFlags are --sources and --source-root.
 type sourceFlags struct {
@@ -21,7 +23,7 @@ type sourceFlags struct {
 
 func (s *sourceFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&s.wanted, "sources", false, "add the source files that debug information names")
-	f.StringArrayVar(&s.roots, "source-root", nil, "`FROM=TO`: look below TO for what debug information has below FROM; implies --sources; may be repeated")
+	f.StringArrayVar(&s.roots, "source-root", nil, "`FROM=TO`: read source files from TO if the debug information has them below FROM; implies --sources; may be repeated")
 }
 
 // parse returns nil where no sources are wanted.

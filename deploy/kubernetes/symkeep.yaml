@@ -1,4 +1,4 @@
-# Three symkeep nodes on Kubernetes 1.30 or newer. "Kubernetes" in ../README.md has the commands for the first start,
+# Three symkeep nodes on Kubernetes 1.30 or newer. "Kubernetes" in docs/install.md has the commands for the first start,
 # which also make the secret.
 
 # Debuggers and builds in this cluster use http://symbols.NAMESPACE, and https:// for tokens. With type LoadBalancer others

@@ -6,8 +6,8 @@
 // builds symkeep, starts every server on the loopback interface, prints a table of
 // medians with the ratios wanted beside those measured, and writes the same to
 // tmp/bench.txt. What matters are the ratios: servers and clients share the processors.
-// It takes some fifteen minutes and 12 GB of disk, of which nothing stays, and gives up after
-// twenty. Only processes that it started are stopped.
+// It takes 15 to 40 minutes and 12 GB of disk, of which nothing stays, and gives up a part after
+// twenty minutes. Only processes that it started are stopped.
 //
 // Each part of the table can be measured alone, see -parts. The exit status is 1 when a
 // part could not be measured; a target that was missed is a line of the table.
@@ -40,7 +40,7 @@ type config struct {
 	huge   int64         // bytes of the file of the part memory
 }
 
-// limit is how long a run may take.
+// limit is how long a part may take.
 const limit = 20 * time.Minute
 
 // A part measures some lines of the table.
@@ -51,7 +51,18 @@ type part struct {
 
 var parts = []part{
 	{"serve", serve}, {"secure", secure}, {"foreign", foreign}, {"range", ranges}, {"pack", pack}, {"push", push}, {"memory", memory},
-	{"index", index}, // last: what a slow machine has no time left for
+	{"index", index},
+}
+
+// measure runs the part within the time limit.
+func (p part) measure(ctx context.Context, cfg config, t *table) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := p.run(ctx, cfg, t)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("not done after %v, try fewer -rounds or -keys: %w", limit, err)
+	}
+	return err
 }
 
 func main() {
@@ -68,8 +79,6 @@ func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	if err := run(ctx, cfg); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
@@ -89,7 +98,7 @@ func run(ctx context.Context, cfg config) (err error) {
 			continue
 		}
 		begun := time.Now()
-		if err := p.run(ctx, cfg, t); err != nil {
+		if err := p.measure(ctx, cfg, t); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", p.name, err))
 			if ctx.Err() != nil {
 				break

@@ -4,10 +4,13 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/valyala/fasthttp"
 )
 
 // A server is what a load is put on.
@@ -53,6 +56,17 @@ http {
 	}
 	s := &server{"nginx", fmt.Sprintf("127.0.0.1:%d", port), p.stop}
 	return s, p.await(ctx, "http://"+s.addr+"/", func(*http.Response) bool { return true })
+}
+
+// startBare answers every request with 404, by the HTTP library of symkeep alone. No miss of symkeep can take less time.
+func startBare() (*server, error) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	s := &fasthttp.Server{Handler: func(rc *fasthttp.RequestCtx) { rc.SetStatusCode(http.StatusNotFound) }}
+	go func() { _ = s.Serve(ln) }() // if it ends early, the load on it fails
+	return &server{"bare fasthttp", ln.Addr().String(), func() { _ = s.Shutdown() }}, nil
 }
 
 // startDebuginfod has elfutils' server index the files under root and returns once it

@@ -4,22 +4,18 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"symkeep/internal/trust/trusttest"
 )
 
 // A keyPair is a certificate and its key, in PEM files.
@@ -28,19 +24,8 @@ type keyPair struct{ cert, key string }
 // makeKeyPair writes a certificate with a P-256 key.
 func makeKeyPair(dir string) (keyPair, error) {
 	p := keyPair{filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")}
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return p, err
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"bench"}, NotAfter: time.Now().Add(24 * time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		return p, err
-	}
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
-	return p, errors.Join(err,
-		os.WriteFile(p.cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644),
-		os.WriteFile(p.key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}), 0o600))
+	cert, key, err := trusttest.Certificate("bench", time.Now().Add(24*time.Hour))
+	return p, errors.Join(err, os.WriteFile(p.cert, cert, 0o644), os.WriteFile(p.key, key, 0o600))
 }
 
 // A secureJob is what clients ask two servers for over TLS.

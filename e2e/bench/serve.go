@@ -204,6 +204,11 @@ func (s *stage) build(ctx context.Context) error {
 		return err
 	}
 	s.servers = append(s.servers, debuginfod)
+	bare, err := startBare()
+	if err != nil {
+		return err
+	}
+	s.servers = append(s.servers, bare)
 	return s.node.push(ctx, src)
 }
 
@@ -247,10 +252,10 @@ func (s *stage) jobs(ctx context.Context) ([]job, error) {
 	jobs := []job{
 		{work: "hit, 16 KiB, 16 connections", load: load{conns: 16}, shots: few,
 			paths:   map[string][]string{"symkeep": same(s.small...), "nginx": smallCopies, "debuginfod": same(s.small...)},
-			targets: map[string]float64{"nginx": 0.7, "debuginfod": 5}},
+			targets: map[string]float64{"nginx": 0.7, "debuginfod": 4}},
 		{work: "miss, 16 connections", load: load{conns: 16, missed: true}, shots: few,
-			paths:   map[string][]string{"symkeep": misses, "nginx": ngMisses, "debuginfod": misses},
-			targets: map[string]float64{"nginx": 0.95, "debuginfod": 5}},
+			paths:   map[string][]string{"symkeep": misses, "nginx": ngMisses, "debuginfod": misses, "bare fasthttp": misses},
+			targets: map[string]float64{"nginx": 1, "debuginfod": 5}},
 		{work: "hit, 50 MiB raw, second time, 4 connections", load: load{conns: 4}, shots: some,
 			paths: map[string][]string{"symkeep": same(s.plain), "nginx": {s.plainCopy()},
 				"debuginfod": same(s.plain)}, targets: map[string]float64{"nginx": 0.95}},
@@ -259,7 +264,8 @@ func (s *stage) jobs(ctx context.Context) ([]job, error) {
 		name, size string
 		f          *file
 		shots      int
-	}{{"mid", "1 MiB", s.mid, many}, {"big", "50 MiB", s.big, some}} {
+		target     float64
+	}{{"mid", "1 MiB", s.mid, many, 0.9}, {"big", "50 MiB", s.big, some, 0.95}} {
 		if err := s.copy(ctx, stored.f.cabinet(), nil, stored.name+".pd_", ""); err != nil {
 			return nil, err
 		}
@@ -269,10 +275,10 @@ func (s *stage) jobs(ctx context.Context) ([]job, error) {
 		jobs = append(jobs,
 			job{work: "hit, " + stored.size + " cabinet (.pd_), 4 connections", load: load{conns: 4}, shots: stored.shots,
 				paths:   map[string][]string{"symkeep": {stored.f.cabinet()}, "nginx": {"/" + stored.name + ".pd_"}},
-				targets: map[string]float64{"nginx": 0.95}},
+				targets: map[string]float64{"nginx": stored.target}},
 			job{work: "hit, " + stored.size + " gzip, 4 connections", load: load{conns: 4, gzip: true}, shots: stored.shots,
 				paths:   map[string][]string{"symkeep": same(stored.f), "nginx": {"/" + stored.name + ".gz"}},
-				targets: map[string]float64{"nginx": 0.95}})
+				targets: map[string]float64{"nginx": stored.target}})
 	}
 	return slices.DeleteFunc(jobs, func(j job) bool { return !strings.Contains(j.work, s.cfg.work) }), nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -96,18 +97,12 @@ func (w *ward) fsync(ctx context.Context, path string) syscall.Errno {
 		case s.FailSync:
 			return syscall.EIO
 		case s.HangSync:
-			select {
-			case <-changed:
-				continue
-			case <-ctx.Done():
-				return syscall.EINTR
+			if errno := blockUntil(ctx, changed); errno != 0 {
+				return errno
 			}
+			continue
 		case s.SlowSync > 0:
-			select {
-			case <-time.After(s.SlowSync):
-			case <-ctx.Done():
-				return syscall.EINTR
-			}
+			return blockUntil(ctx, time.After(s.SlowSync))
 		}
 		return 0
 	}
@@ -124,12 +119,37 @@ func (w *ward) write(ctx context.Context, path string) syscall.Errno {
 		case !s.HangWrite:
 			return 0
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return syscall.EINTR
+		if errno := blockUntil(ctx, changed); errno != 0 {
+			return errno
 		}
 	}
+}
+
+// blockUntil holds a request until done is ready, or returns EINTR if its caller is killed. FUSE cancels ctx at any signal, such as
+// SIGCHLD, but those signals do not interrupt a call that waits for a real disk.
+func blockUntil[T any](ctx context.Context, done <-chan T) syscall.Errno {
+	for ctx.Err() == nil || !callerKilled(ctx) {
+		select {
+		case <-done:
+			return 0
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+	return syscall.EINTR
+}
+
+// callerKilled reports whether SIGKILL is pending for the thread that made a request. The kernel also sends this signal to all other
+// threads of a process that exits. Source: proc_pid_status(5).
+func callerKilled(ctx context.Context) bool {
+	caller, _ := fuse.FromContext(ctx)
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", caller.Pid))
+	if err != nil {
+		return true
+	}
+	_, rest, _ := strings.Cut(string(status), "\nSigPnd:")
+	var pending uint64
+	_, err = fmt.Sscanf(rest, "%x", &pending)
+	return err != nil || pending&(1<<(syscall.SIGKILL-1)) != 0
 }
 
 func (w *ward) read(path string) syscall.Errno {

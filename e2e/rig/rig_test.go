@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -387,6 +388,20 @@ func TestDiskLoop(t *testing.T) {
 	must(t, h.Freeze(rig.Data)) // Close copes
 }
 
+// syncWithSignal syncs a file like bbolt, which does not retry after EINTR. Meanwhile its thread gets a harmless signal.
+func syncWithSignal(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	thread := syscall.Gettid()
+	defer time.AfterFunc(30*time.Millisecond, func() { syscall.Tgkill(os.Getpid(), thread, syscall.SIGURG) }).Stop()
+	return syscall.Fdatasync(int(f.Fd()))
+}
+
 func TestDiskFUSE(t *testing.T) {
 	r := newRig(t, rig.Config{Hosts: 1, Disk: rig.Disk{Kind: rig.DiskFUSE}})
 	h := r.Host(1)
@@ -400,6 +415,9 @@ func TestDiskFUSE(t *testing.T) {
 	must(t, writeSync(file("x"), 100))
 	if took := time.Since(begun); took < 100*time.Millisecond {
 		t.Errorf("a slow fsync took %v", took)
+	}
+	if err := syncWithSignal(file("x")); err != nil {
+		t.Errorf("a slow fsync during a signal: %v, want no error", err)
 	}
 	must(t, h.Sicken(rig.Sickness{FailSync: true, Only: "raft/"}))
 	if err := writeSync(file("raft/x"), 100); !errors.Is(err, syscall.EIO) {

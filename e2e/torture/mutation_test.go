@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"net"
@@ -236,8 +235,7 @@ func TestMutations(t *testing.T) {
 // work does a little of everything.
 func work(t *testing.T, c *client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-	defer cancel()
+	ctx := t.Context()
 	for range 4 { // some give up on purpose
 		c.pushDirect(ctx)
 	}

@@ -7,47 +7,47 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// This file is about who may send requests.
+// This file has the settings that say which requests need a token, and the tokens.
 
 // Values of a ClusterAccess.
 const (
-	AccessOpen  = "open"  // everybody may
-	AccessToken = "token" // who shows a token
+	AccessOpen  = "open"  // everybody may send requests
+	AccessToken = "token" // requests need a token
 )
 
-// ClusterAccess is GET /api/v1/cluster/access, and answers an AccessRequest.
+// ClusterAccess answers GET /api/v1/cluster/access, and an AccessRequest.
 type ClusterAccess struct {
 	API       string `json:"api"`       // commands, pushes and metrics
 	Debuggers string `json:"debuggers"` // lookups of symbols
 }
 
-// NewClusterAccess returns the form of a for people.
+// NewClusterAccess converts the settings to their JSON form.
 func NewClusterAccess(a catalog.Access) ClusterAccess {
 	text := map[bool]string{false: AccessOpen, true: AccessToken}
 	return ClusterAccess{API: text[a.API], Debuggers: text[a.Debuggers]}
 }
 
-// AccessRequest is POST /api/v1/cluster/access. What is empty stays.
+// AccessRequest is the body of POST /api/v1/cluster/access. Empty fields do not change the setting.
 type AccessRequest struct {
 	API       string `json:"api,omitempty"`
 	Debuggers string `json:"debuggers,omitempty"`
 }
 
-// A Token describes a secret. The secret itself is in the answer to a TokenRequest and nowhere else.
+// A Token describes a token without its secret. Only the answer to a TokenRequest has the secret.
 type Token struct {
 	ID       string       `json:"id"`
 	Label    string       `json:"label"`
 	Role     catalog.Role `json:"role"`
 	Products []string     `json:"products,omitempty"` // that a pusher may change; none means all of them
-	Debugger bool         `json:"debugger,omitempty"` // for debuggers: reads symbols and nothing else
+	Debugger bool         `json:"debugger,omitempty"` // the token can only read symbols
 	Creator  string       `json:"creator,omitempty"`
 	Created  time.Time    `json:"created_at"`
-	Expires  time.Time    `json:"expires_at,omitzero"` // without it: never
-	Used     time.Time    `json:"used_at,omitzero"`    // last use, to the hour or so; without it: never
-	Expired  bool         `json:"expired,omitempty"`   // by the clock of the node that answers
+	Expires  time.Time    `json:"expires_at,omitzero"` // missing if the token does not expire
+	Used     time.Time    `json:"used_at,omitzero"`    // last use, with an error of about an hour; missing if it was never used
+	Expired  bool         `json:"expired,omitempty"`   // according to the clock of the node that answers
 }
 
-// NewToken returns the form of a row for people.
+// NewToken converts a token of the catalog to its JSON form.
 func NewToken(t catalog.Token, now time.Time) Token {
 	return Token{
 		ID: t.ID(), Label: t.Label, Role: t.Role, Products: t.Products, Debugger: t.Debugger, Creator: t.Creator,
@@ -55,12 +55,12 @@ func NewToken(t catalog.Token, now time.Time) Token {
 	}
 }
 
-// TokenRequest is POST /api/v1/tokens.
+// TokenRequest is the body of POST /api/v1/tokens.
 type TokenRequest struct {
-	Label    string       `json:"label"` // who uses the token; 1 to 128 bytes
+	Label    string       `json:"label"` // name of the user or job with the token; 1 to 128 bytes
 	Role     catalog.Role `json:"role"`
 	Products []string     `json:"products,omitempty"` // of a pusher
-	Debugger bool         `json:"debugger,omitempty"` // Role is reader
+	Debugger bool         `json:"debugger,omitempty"` // the role must be reader
 	Lifetime int64        `json:"lifetime_ms,omitempty"`
 }
 
@@ -70,12 +70,12 @@ type TokenResponse struct {
 	Token
 }
 
-// TokensResponse is GET /api/v1/tokens. Expired tokens of CI jobs are left out.
+// TokensResponse answers GET /api/v1/tokens. It omits expired tokens of CI jobs.
 type TokensResponse struct {
 	Tokens []Token `json:"tokens"`
 }
 
-// RevokeRequest is POST /api/v1/tokens/revoke: ids or labels.
+// RevokeRequest is the body of POST /api/v1/tokens/revoke. Tokens has ids or labels.
 type RevokeRequest struct {
 	Tokens []string `json:"tokens"`
 }
@@ -83,7 +83,7 @@ type RevokeRequest struct {
 // RevokeResponse answers a RevokeRequest.
 type RevokeResponse struct {
 	Revoked   []Token `json:"revoked"`
-	Operators int     `json:"operators"` // valid tokens of operators that are left
+	Operators int     `json:"operators"` // number of valid tokens for operators that are left
 }
 
 // Access returns which requests need a token.
@@ -100,7 +100,8 @@ func (c *Client) SetAccess(ctx context.Context, r AccessRequest) (ClusterAccess,
 	return out, err
 }
 
-// CreateToken creates a token. If the answer is lost, so is the secret: revoke the token then.
+// CreateToken creates a token. Only the answer has the secret, so if the answer is lost, revoke the token and
+// create another one.
 func (c *Client) CreateToken(ctx context.Context, r TokenRequest) (TokenResponse, error) {
 	var out TokenResponse
 	_, err := c.call(ctx, "POST", "/api/v1/tokens", r, &out)
@@ -114,7 +115,7 @@ func (c *Client) Tokens(ctx context.Context) (TokensResponse, error) {
 	return out, err
 }
 
-// RevokeTokens ends tokens: all of the named ones, or none if one of them does not exist.
+// RevokeTokens revokes tokens. If one of them does not exist, it revokes none.
 func (c *Client) RevokeTokens(ctx context.Context, r RevokeRequest) (RevokeResponse, error) {
 	var out RevokeResponse
 	_, err := c.call(ctx, "POST", "/api/v1/tokens/revoke", r, &out)

@@ -7,10 +7,11 @@ import (
 	"symkeep/internal/audit"
 )
 
-// AuditPage is GET /api/v1/cluster/audit: the newest entries of the audit logs of all nodes, the newest first.
+// AuditPage answers GET /api/v1/cluster/audit. It has the newest entries of the audit logs of all nodes,
+// newest first.
 type AuditPage struct {
 	Entries []audit.Entry     `json:"entries"`
-	Unasked map[string]string `json:"unasked,omitempty"` // by node name: why its entries are missing
+	Unasked map[string]string `json:"unasked,omitempty"` // reason why the entries of a node are missing, by node name
 }
 
 // MaxAudit bounds one AuditPage.
@@ -23,7 +24,7 @@ func (c *Client) Audit(ctx context.Context, limit int) (AuditPage, error) {
 	return out, err
 }
 
-// Audit returns the newest entries of one member.
+// Audit returns the newest entries in the audit log of one member.
 func (p *PeerClient) Audit(ctx context.Context, addr string, limit int) ([]audit.Entry, error) {
 	var out []audit.Entry
 	_, err := p.at(addr).call(ctx, "GET", "/peer/v1/audit?limit="+strconv.Itoa(limit), nil, &out)

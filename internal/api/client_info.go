@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// HeaderClient is the header in which a client describes itself. Its value is that of ClientInfo.Header.
+// HeaderClient is the header in which a client describes itself, in the form of ClientInfo.Header.
 const HeaderClient = "X-Symkeep-Client"
 
-// Limits of a ClientInfo in bytes. The header triples a text if it has to escape every byte.
+// Limits of a ClientInfo, in bytes. In the header a text may be three times as long, if every byte is escaped.
 const (
 	maxClientName = 255  // user and host
 	maxClientJob  = 1000 // the URL of a job
@@ -20,15 +20,15 @@ const (
 // maxClientHeader is the length of the longest header that ClientInfo.Header returns, or a little more.
 const maxClientHeader = 3*(2*maxClientName+maxClientJob) + 100
 
-// ClientInfo is what a client says about itself. A server records it and cannot check it.
+// ClientInfo describes a client. The server records it, but cannot verify it.
 type ClientInfo struct {
 	User string
 	Host string
 	Job  string // URL of the CI job, http or https
 }
 
-// Header returns the value of HeaderClient: the fields as a query string, which is plain ASCII. It is empty
-// if nothing is known.
+// Header returns the value of HeaderClient: the fields as a query string in ASCII. It is empty if all fields
+// are.
 func (i ClientInfo) Header() string {
 	v := url.Values{}
 	i = i.clean()
@@ -40,13 +40,13 @@ func (i ClientInfo) Header() string {
 	return v.Encode()
 }
 
-// ParseClientInfo reads the value of HeaderClient. It never fails: fields that cannot be read are empty, and
-// the others are one line of printable text each, which catalog.Origin accepts.
+// ParseClientInfo parses the value of HeaderClient. It never fails: fields that are not valid become empty.
+// The others are one line of printable text each, which catalog.Origin accepts.
 func ParseClientInfo(header string) ClientInfo {
 	if len(header) > maxClientHeader {
 		return ClientInfo{}
 	}
-	v, _ := url.ParseQuery(header) // has the readable fields in spite of an error
+	v, _ := url.ParseQuery(header) // returns the valid fields even after an error
 	return ClientInfo{User: v.Get("user"), Host: v.Get("host"), Job: v.Get("job")}.clean()
 }
 
@@ -54,7 +54,7 @@ func (i ClientInfo) clean() ClientInfo {
 	return ClientInfo{User: cleanName(i.User), Host: cleanName(i.Host), Job: cleanJob(i.Job)}
 }
 
-// cleanName makes one line of at most maxClientName bytes.
+// cleanName returns a text as one line of at most maxClientName bytes.
 func cleanName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r == utf8.RuneError || !unicode.IsPrint(r) {
@@ -70,8 +70,8 @@ func cleanName(s string) string {
 	return strings.TrimSpace(s)
 }
 
-// cleanJob returns a URL that people can open, without a password. A URL that is too long is dropped, because
-// a part of it leads elsewhere.
+// cleanJob returns a URL that people can open, without a password. It returns an empty text if the URL is too
+// long, because a shortened URL would not work.
 func cleanJob(s string) string {
 	u, err := url.Parse(strings.TrimSpace(s))
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
@@ -88,7 +88,7 @@ func cleanJob(s string) string {
 
 type clientInfoKey struct{}
 
-// WithClientInfo returns a context whose requests describe the client as i does. Requests between nodes do not.
+// WithClientInfo returns a context whose requests contain i. Requests between nodes do not.
 func WithClientInfo(ctx context.Context, i ClientInfo) context.Context {
 	return context.WithValue(ctx, clientInfoKey{}, i.Header())
 }

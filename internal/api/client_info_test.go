@@ -51,7 +51,7 @@ func FuzzParseClientInfo(f *testing.F) {
 	})
 }
 
-// TestClientInfoSent sends the description that is in the context.
+// TestClientInfoSent checks that requests contain the description in their context.
 func TestClientInfoSent(t *testing.T) {
 	var got string
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

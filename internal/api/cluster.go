@@ -67,6 +67,9 @@ type NodeStatus struct {
 	Links       string         `json:"links,omitempty"` // how it connects to other nodes: plain, or TLS with the name of the key
 }
 
+// Running reports whether the member is alive, even if it is draining.
+func (s NodeStatus) Running() bool { return s.State == "alive" || s.State == "draining" }
+
 // A DrainProgress says how far a draining member is.
 type DrainProgress struct {
 	Blobs    int64 `json:"blobs"`    // copies still listed on it

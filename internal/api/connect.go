@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// DebuggerRequests is GET /api/v1/debugger-requests: the latest requests of debuggers from the address of the client, to
-// any node. Nodes remember requests for half a minute after this question, so it has to be repeated.
+// DebuggerRequests answers GET /api/v1/debugger-requests. It has the latest requests that debuggers sent from
+// the address of the client to any node. Nodes store requests for half a minute after this request, so the
+// client has to repeat it.
 type DebuggerRequests struct {
 	From     string            `json:"from"` // the address
 	Requests []DebuggerRequest `json:"requests"`
@@ -18,20 +19,20 @@ type DebuggerRequests struct {
 type DebuggerRequest struct {
 	Time   time.Time `json:"time"`
 	Node   string    `json:"node"`
-	Client string    `json:"client,omitempty"` // what the program calls itself
+	Client string    `json:"client,omitempty"` // User-Agent header
 	Method string    `json:"method"`
 	Path   string    `json:"path"`             // without a token
-	Status int       `json:"status,omitempty"` // of HTTP; 0: the connection was reset
+	Status int       `json:"status,omitempty"` // HTTP status; 0 if the connection was reset
 }
 
-// DebuggerRequests returns the latest requests of debuggers from this machine, the latest one first.
+// DebuggerRequests returns the latest requests of debuggers on this machine, latest first.
 func (c *Client) DebuggerRequests(ctx context.Context) (DebuggerRequests, error) {
 	var out DebuggerRequests
 	_, err := c.call(ctx, "GET", "/api/v1/debugger-requests", nil, &out)
 	return out, err
 }
 
-// DebuggerRequests returns the latest requests from an address to one member.
+// DebuggerRequests returns the latest requests that debuggers sent from an address to one member.
 func (p *PeerClient) DebuggerRequests(ctx context.Context, addr string, from netip.Addr) ([]DebuggerRequest, error) {
 	var out []DebuggerRequest
 	_, err := p.at(addr).call(ctx, "GET", "/peer/v1/debugger-requests?from="+url.QueryEscape(from.String()), nil, &out)

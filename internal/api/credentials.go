@@ -12,11 +12,12 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// HeaderToken carries the token if the URL of the server has a password, which takes the header Authorization.
+// HeaderToken is the header for the token if the URL of the server has a password, which needs the header
+// Authorization.
 const HeaderToken = "X-Symkeep-Token"
 
-// UseToken shows the secret of an API token to the server from the next request on. Errors wrap
-// catalog.ErrInvalid: the text is no such secret, or others could read it on its way.
+// UseToken sends an API token with all following requests. The error wraps catalog.ErrInvalid if the text is
+// not the secret of such a token, or if others could read it, because the URL is not https.
 func (c *Client) UseToken(secret string) error {
 	secret = strings.TrimSpace(secret)
 	switch kind, err := access.ParseSecret(secret); {
@@ -32,24 +33,25 @@ func (c *Client) UseToken(secret string) error {
 	if u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()) {
 		return fmt.Errorf("%s: everybody on the way could read the token, which is sent over https only: wanted https://%s: %w", c.base, u.Host, catalog.ErrInvalid)
 	}
-	c.token.Store(&secret)
+	c.token.Store(&clientToken{secret: secret})
 	return nil
 }
 
-// identify adds what lets a request in.
-func (c *caller) identify(req *http.Request) {
+// addCredentials adds the password and the token to a request. It returns the token, or nil if there is none.
+func (c *caller) addCredentials(req *http.Request) *clientToken {
 	req.URL.User = c.user
-	switch secret := c.token.Load(); {
-	case secret == nil:
+	token := c.token.Load()
+	switch {
+	case token == nil:
 	case c.user != nil:
-		req.Header.Set(HeaderToken, *secret)
+		req.Header.Set(HeaderToken, token.secret)
 	default:
-		req.Header.Set("Authorization", "Bearer "+*secret)
+		req.Header.Set("Authorization", "Bearer "+token.secret)
 	}
+	return token
 }
 
-// TrustCA accepts servers whose certificate was signed by one of the authorities in pem, beside those that the
-// system trusts. It is called before the first request.
+// TrustCA adds certificate authorities to those that the system trusts. Call it before the first request.
 func (c *Client) TrustCA(pem []byte) error {
 	pool, err := x509.SystemCertPool()
 	if err != nil {
@@ -68,13 +70,15 @@ func (c *Client) TrustCA(pem []byte) error {
 	return nil
 }
 
-// remedy says how to get in, as far as the node that refuses a request has not said it.
-func (c *caller) remedy(message string) (text string) {
-	named := strings.Contains(message, "SYMKEEP_TOKEN")
+// loginAdvice returns what to do after a refused request. It omits the parts that are already in the message
+// of the node.
+func (c *caller) loginAdvice(message string) (text string) {
+	token, named := c.token.Load(), strings.Contains(message, "SYMKEEP_TOKEN")
+	ofJob := token != nil && token.until != nil
 	switch {
-	case c.jobUntil.Load() != nil && named:
+	case ofJob && named:
 		return ""
-	case c.jobUntil.Load() != nil:
+	case ofJob:
 		return ": the rule for this CI job does not allow that, see `symkeep cluster trust list`"
 	case !named:
 		text = ": set SYMKEEP_TOKEN or --token-file to a token that allows it"

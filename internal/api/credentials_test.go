@@ -15,7 +15,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// TestToken: a token goes with every request, beside a password for a proxy too, and into no text.
+// TestToken checks that requests contain the token, also together with a password for a proxy, and that texts
+// do not contain it.
 func TestToken(t *testing.T) {
 	secret := access.NewSecret(access.API)
 	for _, tt := range []struct{ user, header, want string }{

@@ -11,48 +11,65 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// MaxFindFile bounds the file of one request, in bytes.
+// MaxFindFile bounds the file in one request, in bytes.
 const MaxFindFile = int64(64) << 30
 
-// A KeyRole says what a key of a module is for.
+// A KeyRole describes the file that a key of a module leads to.
 type KeyRole string
 
 // Roles of keys.
 const (
-	KeyImage KeyRole = "image" // the executable: code for the unwinder, and what a debugger verifies
+	KeyImage KeyRole = "image" // the executable, which debuggers need to unwind stacks
 	KeyDebug KeyRole = "debug" // PDB, debug information, dSYM
-	KeySym   KeyRole = "sym"   // Breakpad text
+	KeySym   KeyRole = "sym"   // Breakpad file
 )
 
-// FileReport answers POST /api/v1/find/file?name=NAME, whose body is a file: who serves what a debugger
-// would ask for. `symkeep find FILE` makes the same report.
+// FileReport answers POST /api/v1/find/file?name=NAME, whose body is a file. It says which keys are served
+// that a debugger would request for the file. `symkeep find FILE` creates the same report.
 type FileReport struct {
 	Keys []KeyAnswer `json:"keys,omitempty"` // of a symbol file, program or log
-	// Modules are those of a dump or a crash report, nil for other files.
+	// Modules has the modules of a dump or a crash report. It is nil for other files.
 	Modules []ModuleReport `json:"modules,omitzero"`
 	Summary FindSummary    `json:"summary"`
 }
 
-// A KeyAnswer is one answer, and what it is about. `symkeep find --json` prints one per line. A module
-// without keys has one with a problem and no answer.
+// Behind returns the reason why the answers may be out of date. It is empty if they are not.
+func (r FileReport) Behind() string {
+	for _, k := range r.Keys {
+		if k.Behind != "" {
+			return k.Behind
+		}
+	}
+	for _, m := range r.Modules {
+		for _, k := range m.Keys {
+			if k.Behind != "" {
+				return k.Behind
+			}
+		}
+	}
+	return ""
+}
+
+// A KeyAnswer is the answer for one key. `symkeep find --json` prints one per line. A module without keys has
+// a KeyAnswer with a problem instead of an answer.
 type KeyAnswer struct {
 	Module  string  `json:"module,omitempty"`
 	Arch    string  `json:"arch,omitempty"`
-	System  bool    `json:"system,omitempty"` // the module comes with the system
+	System  bool    `json:"system,omitempty"` // the module is part of the system
 	Role    KeyRole `json:"role,omitempty"`
 	Problem string  `json:"problem,omitempty"`
 	*FindResponse
 }
 
-// A ModuleReport has the answers for one image that a process had loaded.
+// A ModuleReport has the answers for a module that a process had loaded.
 type ModuleReport struct {
 	Module   string       `json:"module"`
 	Arch     string       `json:"arch,omitempty"`
-	System   bool         `json:"system,omitempty"`  // it comes with macOS or iOS, whose vendor has the symbols
-	Vendor   bool         `json:"vendor,omitempty"`  // it seems to come with the system or a runtime, and no build of it is on record
+	System   bool         `json:"system,omitempty"`  // part of macOS or iOS, so only Apple has the symbols
+	Vendor   bool         `json:"vendor,omitempty"`  // probably part of the system or a runtime, and the catalog has no build of it
 	Problem  string       `json:"problem,omitempty"` // why it has no keys
-	Complete bool         `json:"complete"`          // debuggers get all that they need of it
-	Keys     []RoleAnswer `json:"keys,omitempty"`    // several of one role are alternatives
+	Complete bool         `json:"complete"`          // debuggers get all files that they need for the module
+	Keys     []RoleAnswer `json:"keys,omitempty"`    // if there are several keys with one role, one of them is enough
 }
 
 // A RoleAnswer is the answer for one key of a module.
@@ -74,7 +91,7 @@ type FindSummary struct {
 	SystemComplete int `json:"system_complete,omitempty"`
 }
 
-// IsComplete reports whether nothing is missing.
+// IsComplete reports whether no file is missing.
 func (s FindSummary) IsComplete() bool {
 	if s.Modules > 0 {
 		return s.Complete == s.Modules
@@ -82,7 +99,8 @@ func (s FindSummary) IsComplete() bool {
 	return s.Served == s.Keys
 }
 
-// IsServed reports whether debuggers get the file. Older servers say it in the list of files alone.
+// IsServed reports whether nodes serve the file. Answers of older servers only have this in the list of
+// files.
 func (a *FindResponse) IsServed() bool {
 	if a.Answer != "" {
 		return a.Answer == AnswerServed
@@ -90,7 +108,7 @@ func (a *FindResponse) IsServed() bool {
 	return slices.ContainsFunc(a.Found, func(f FoundFile) bool { return f.Served })
 }
 
-// Best returns the best answer that a module has in a role, nil if it has no key there.
+// Best returns the best answer for the keys with a role, or nil if the module has no such key.
 func (m *ModuleReport) Best(r KeyRole) *FindResponse {
 	var best *FindResponse
 	for i := range m.Keys {
@@ -101,7 +119,7 @@ func (m *ModuleReport) Best(r KeyRole) *FindResponse {
 	return best
 }
 
-// weight is higher for an answer that says more: the file is served, or on record, or there is a near miss.
+// weight is higher for a better answer: the file is served, is in the catalog, or is similar to another file.
 func (a *FindResponse) weight() int {
 	switch {
 	case a.IsServed():
@@ -114,7 +132,7 @@ func (a *FindResponse) weight() int {
 	return 0
 }
 
-// FindFile sends a file, and returns who serves what a debugger would ask for. A size of -1 is unknown.
+// FindFile sends a file, and returns which of its keys are served. size may be -1 if it is unknown.
 func (c *Client) FindFile(ctx context.Context, name string, size int64, body io.Reader) (out FileReport, err error) {
 	req, err := c.request(ctx, "POST", "/api/v1/find/file?name="+url.QueryEscape(name), io.NopCloser(body))
 	if err != nil {

@@ -9,31 +9,32 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// TokenCookie is the cookie with the token of a person who has logged in to the web UI.
+// TokenCookie is the cookie with the token of a person who has logged in to the web interface.
 const TokenCookie = "symkeep_token"
 
-// NewInsideClient returns a client for the web UI of a node: its requests go through t and never leave the process.
+// NewInsideClient returns a client for the web interface of a node. It sends requests with t, inside the
+// process.
 func NewInsideClient(t http.RoundTripper) *Client {
 	h := &http.Client{Transport: t, CheckRedirect: stay}
 	return &Client{caller: caller{base: "http://node", http: h}, fresh: h}
 }
 
-// Identity is GET /api/v1/whoami: what the sender of the request may do.
+// Identity answers GET /api/v1/whoami. It describes the permissions of the client.
 type Identity struct {
 	Role     catalog.Role `json:"role"`
-	Label    string       `json:"label,omitempty"`    // of the token; empty if no token came with the request
+	Label    string       `json:"label,omitempty"`    // label of the token; empty if the request had no token
 	Products []string     `json:"products,omitempty"` // that a pusher may change; none means all of them
 	Expires  time.Time    `json:"expires_at,omitzero"`
 }
 
-// Identity returns what the user of this client may do.
+// Identity returns the permissions of this client.
 func (c *Client) Identity(ctx context.Context) (Identity, error) {
 	var out Identity
 	_, err := c.call(ctx, "GET", "/api/v1/whoami", nil, &out)
 	return out, err
 }
 
-// IdentityOf returns what the user of a token may do.
+// IdentityOf returns the permissions of a token.
 func (c *Client) IdentityOf(ctx context.Context, secret string) (Identity, error) {
 	var out Identity
 	req, err := c.request(ctx, "GET", "/api/v1/whoami", nil)

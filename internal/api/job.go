@@ -12,37 +12,38 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/oidc"
+	"symkeep/internal/sleep"
 )
 
-// A JobToken returns a new OIDC token of the CI job that this process runs in, or oidc.ErrNoJob. Other errors say
-// what to change in the job.
+// A JobToken returns a new OIDC token for the CI job of this process. The error is oidc.ErrNoJob if the
+// process does not run in a CI job. Other errors explain how to change the job.
 type JobToken func(ctx context.Context) (string, error)
 
 type jobTokenKey struct{}
 
-// WithJobToken returns a context whose requests log in with the token of a CI job, if a server asks for a token and
-// the client has none.
+// WithJobToken returns a context whose requests log in with the token of a CI job, if the server requires a
+// token and the client has none.
 func WithJobToken(ctx context.Context, token JobToken) context.Context {
 	return context.WithValue(ctx, jobTokenKey{}, token)
 }
 
 const (
-	renewBefore = 10 * time.Minute // a request that begins with a valid token may take longer
-	knownPause  = 100 * time.Millisecond
-	knownPauses = 4 // each three times as long: 4 seconds
+	renewBefore = 10 * time.Minute // renew the token early, because a request may take long
+	tokenPause  = 100 * time.Millisecond
+	tokenPauses = 4 // each three times as long as the one before, about 4 seconds in total
 )
 
-// do sends req and turns every status but a success into *Error. In a CI job it logs in when that is necessary.
+// do sends a request. It returns an *Error for every status but success. In a CI job it first logs in if that
+// is necessary.
 func (c *caller) do(req *http.Request) (*http.Response, error) {
 	job, _ := req.Context().Value(jobTokenKey{}).(JobToken)
 	if job == nil || !c.typed || c.hasToken() {
 		return c.send(req)
 	}
-	used := c.token.Load()
-	if until := c.jobUntil.Load(); until != nil && time.Until(*until) < renewBefore {
-		if c.login(req.Context(), job, used) == nil { // else the server decides whether the old one will do
-			c.identify(req)
-			used = c.token.Load()
+	used := c.addCredentials(req) // set it again, because another request may have logged in meanwhile
+	if used != nil && used.until != nil && time.Until(*used.until) < renewBefore {
+		if c.login(req.Context(), job, used) == nil { // after an error try the old token
+			used = c.addCredentials(req)
 		}
 	}
 	resp, err := c.send(req)
@@ -58,10 +59,11 @@ func (c *caller) do(req *http.Request) (*http.Response, error) {
 	return c.repeat(req)
 }
 
-// hasToken reports whether somebody gave this client a token.
+// hasToken reports whether the user has given this client a token.
 func (c *caller) hasToken() bool {
 	password, _ := c.user.Password()
-	return c.token.Load() != nil && c.jobUntil.Load() == nil || strings.HasPrefix(password, string(access.API))
+	token := c.token.Load()
+	return token != nil && token.until == nil || strings.HasPrefix(password, string(access.API))
 }
 
 func asksForToken(err error) bool {
@@ -69,9 +71,9 @@ func asksForToken(err error) bool {
 	return errors.As(err, &e) && e.Status == http.StatusUnauthorized && e.Node != ""
 }
 
-// login exchanges the token of the job for one of the cluster, unless another request has replaced the used one
-// already.
-func (c *caller) login(ctx context.Context, job JobToken, used *string) error {
+// login exchanges the token of the job for a token of the cluster. If another request has already replaced
+// the token used, login does nothing.
+func (c *caller) login(ctx context.Context, job JobToken, used *clientToken) error {
 	_, err, _ := c.logins.Do("", func() (any, error) {
 		if c.token.Load() != used {
 			return nil, nil
@@ -79,7 +81,7 @@ func (c *caller) login(ctx context.Context, job JobToken, used *string) error {
 		return nil, c.exchange(WithJobToken(ctx, nil), job)
 	})
 	if ctx.Err() == nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)) {
-		err = fmt.Errorf("no answer in time: %w", catalog.ErrUnavailable) // another request was waiting for it, and ended
+		err = fmt.Errorf("no answer in time: %w", catalog.ErrUnavailable) // the login belonged to another request, whose context has ended
 	}
 	return err
 }
@@ -102,17 +104,17 @@ func (c *caller) exchange(ctx context.Context, job JobToken) error {
 	if _, err := c.call(ctx, "POST", exchangePath, ExchangeRequest{IDToken: token}, &out); err != nil {
 		return err
 	}
-	c.token.Store(&out.Secret)
-	c.jobUntil.Store(&out.Expires)
+	c.token.Store(&clientToken{out.Secret, &out.Expires})
 	return nil
 }
 
-// repeat sends req again after a login. The next node behind a balancer may hear of the token a moment later.
+// repeat sends a request again after a login. It retries for some seconds, because the next node behind a
+// load balancer may not know the new token yet.
 func (c *caller) repeat(req *http.Request) (*http.Response, error) {
 	if req.Body != nil && req.Body != http.NoBody && req.GetBody == nil {
 		return nil, fmt.Errorf("%s: the token of this CI job was renewed: send the file again: %w", c.base, catalog.ErrUnavailable)
 	}
-	pause := knownPause
+	pause := tokenPause
 	for i := 0; ; i++ {
 		again := req.Clone(req.Context())
 		if req.GetBody != nil {
@@ -122,15 +124,13 @@ func (c *caller) repeat(req *http.Request) (*http.Response, error) {
 			}
 			again.Body = body
 		}
-		c.identify(again)
+		c.addCredentials(again)
 		resp, err := c.send(again)
-		if !asksForToken(err) || i == knownPauses {
+		if !asksForToken(err) || i == tokenPauses {
 			return resp, err
 		}
-		select {
-		case <-req.Context().Done():
+		if !sleep.For(req.Context(), pause) {
 			return nil, req.Context().Err()
-		case <-time.After(pause):
 		}
 		pause *= 3
 	}

@@ -18,15 +18,16 @@ import (
 	"symkeep/internal/oidc"
 )
 
-// A door is a server that asks for the token of an exchange.
+// A door is a server that requires a token, and exchanges the tokens of CI jobs.
 type door struct {
 	t      *testing.T
 	mu     sync.Mutex
 	valid  string
 	life   time.Duration
 	logins int
-	deaf   int // requests with a valid token that are refused, as by a node that lags behind
+	deaf   int // number of requests to refuse although their token is valid, as a node does that is not up to date
 	bodies []string
+	asked  chan struct{} // has one for each request without a valid token, if there is room
 }
 
 func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -46,6 +47,10 @@ func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.Header.Get("Authorization") != "Bearer "+d.valid || d.valid == "" {
+		select {
+		case d.asked <- struct{}{}:
+		default:
+		}
 		d.refuse(w, http.StatusUnauthorized, "a token is needed")
 		return
 	}
@@ -75,7 +80,8 @@ func asJob(t *testing.T, token string, err error) context.Context {
 
 // A CI job logs in when a server asks for a token, once for all requests, and again before the token expires.
 func TestJobLogin(t *testing.T) {
-	d := &door{t: t, life: time.Hour, deaf: 2}
+	const requests = 8
+	d := &door{t: t, life: time.Hour, deaf: 2, asked: make(chan struct{}, requests)}
 	s := httptest.NewServer(d)
 	defer s.Close()
 	c, err := api.NewClient(s.URL)
@@ -83,9 +89,17 @@ func TestJobLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	ctx := asJob(t, "a.b.c", nil)
+	allAsked := sync.OnceFunc(func() { // a later request could log in again, because the server refuses valid tokens
+		for range requests {
+			<-d.asked
+		}
+	})
+	ctx := api.WithJobToken(t.Context(), func(context.Context) (string, error) {
+		allAsked()
+		return "a.b.c", nil
+	})
 	var all sync.WaitGroup
-	for range 8 {
+	for range requests {
 		all.Go(func() {
 			if err := c.Delete(ctx, "p", api.DeleteRequest{Reason: "old"}); err != nil {
 				t.Error(err)

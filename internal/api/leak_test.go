@@ -8,7 +8,8 @@ import (
 	"symkeep/internal/api"
 )
 
-// TestBaseWithoutSecret: the URL of a server goes into logs, so no token in it does.
+// TestBaseWithoutSecret checks that the URL of a server in texts has no token, because logs contain these
+// texts.
 func TestBaseWithoutSecret(t *testing.T) {
 	api1, debugger := access.NewSecret(access.API), access.NewSecret(access.Debugger)
 	for _, url := range []string{"https://" + api1 + "@symbols", "https://_:" + api1 + "@symbols", "https://symbols/t/" + debugger} {

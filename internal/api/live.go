@@ -6,18 +6,19 @@ import (
 	"time"
 )
 
-// answersWithin is the patience with a server, if there are others.
-const answersWithin = time.Second
+// liveTimeout is how long FirstLive waits for the servers.
+const liveTimeout = time.Second
 
-// FirstLive returns the index of the first server that answers within a second, and whether any does. It asks all of
-// them at the same time, and only for a sign of life, so a request that changes something is never sent to two servers.
+// FirstLive returns the index of the first server in the list that answers within a second. It calls Live on
+// all servers at the same time. Live changes nothing, so the caller can then send a request to only one
+// server.
 func FirstLive[S interface {
 	Live(context.Context) error
 }](ctx context.Context, servers []S) (first int, found bool) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	ctx, cancel := context.WithTimeout(ctx, answersWithin)
-	defer cancel() // before the wait, because the answers of the others are not needed
+	ctx, cancel := context.WithTimeout(ctx, liveTimeout)
+	defer cancel() // runs before the wait, because other answers are not needed
 	answers := make([]chan error, len(servers))
 	for i, s := range servers {
 		answers[i] = make(chan error, 1)

@@ -15,21 +15,21 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// This file is about the socket in the data directory of a node. Whoever may open it needs no token, because he
-// could read and change the data anyway.
+// This file has the server and the client of the socket in the data directory of a node. A user who can open the socket
+// needs no token, because this user can also read and change the data.
 
 const (
 	securityDir = "security"
 	localSocket = "local.sock"
 
-	// maxSocketPath is how long the path of a socket may be: macOS has room for 104 bytes, Linux for 108.
+	// maxSocketPath bounds the path of a socket. macOS allows 104 bytes, and Linux 108.
 	maxSocketPath = 100
 )
 
-// ListenLocal opens the socket of the node that runs on a data directory. The caller holds the lock of that
-// directory: a socket that is there was left by a process that has ended.
+// ListenLocal opens the socket in the data directory of a node. The caller must hold the lock of the
+// directory, because ListenLocal replaces an existing socket.
 func ListenLocal(dataDir string) (net.Listener, error) {
-	if runtime.GOOS == "windows" { // file modes mean nothing there
+	if runtime.GOOS == "windows" { // file modes do not protect a socket there
 		return nil, fmt.Errorf("socket in %s: not on Windows: %w", dataDir, errors.ErrUnsupported)
 	}
 	dir := filepath.Join(dataDir, securityDir)
@@ -45,7 +45,7 @@ func ListenLocal(dataDir string) (net.Listener, error) {
 	var ln net.Listener
 	err := atSocket(dir, func(path string) (err error) {
 		if ln, err = net.Listen("unix", path); err == nil {
-			ln.(*net.UnixListener).SetUnlinkOnClose(false) // path may be gone by then
+			ln.(*net.UnixListener).SetUnlinkOnClose(false) // path may be a temporary link
 			err = os.Chmod(path, 0o600)
 		}
 		return err
@@ -56,8 +56,8 @@ func ListenLocal(dataDir string) (net.Listener, error) {
 	return ln, err
 }
 
-// atSocket calls f with a path of the socket in dir that fits into an address. If dir is too deep, the path leads
-// through a link that exists as long as f runs.
+// atSocket calls f with a path of the socket in dir that is short enough. If the real path is too long, it
+// uses a temporary symbolic link, which it deletes after f.
 func atSocket(dir string, f func(path string) error) error {
 	path := filepath.Join(dir, localSocket)
 	if len(path) <= maxSocketPath {
@@ -79,8 +79,9 @@ func atSocket(dir string, f func(path string) error) error {
 	return f(filepath.Join(link, localSocket))
 }
 
-// NewLocalClient returns a client of the node that runs on a data directory of this machine. It answers what
-// operators ask of a cluster. Errors say why there is no such node, or why this user may not ask it.
+// NewLocalClient returns a client for the node that runs on a data directory of this machine. The node
+// answers the requests of operators. The error explains why there is no such node, or why this user has no
+// access.
 func NewLocalClient(dataDir string) (*Client, error) {
 	dial := func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
 		err = atSocket(filepath.Join(dataDir, securityDir), func(path string) (err error) {

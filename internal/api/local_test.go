@@ -14,7 +14,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// TestLocal: the socket works in a deep directory, after a process that was killed, and for its owner only.
+// TestLocal checks that the socket works in a deep directory and after a process was killed, and that only
+// its owner can use it.
 func TestLocal(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("there is no socket on Windows")

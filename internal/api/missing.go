@@ -15,53 +15,56 @@ const (
 	MaxMissing     = 1000
 )
 
-// A MissingQuery is GET /api/v1/missing?name=&since=&until=&limit=&ignored=.
+// A MissingQuery is the query of GET /api/v1/missing?name=&since=&until=&limit=&ignored=.
 type MissingQuery struct {
-	// Name is a pattern such as app*.pdb for file names, or a part of one. Case does not count. Empty: all.
+	// Name is a pattern for file names, such as app*.pdb, or a part of a file name. Case is ignored. Empty means all names.
 	Name string
-	// Since and Until are the first and last day whose requests count, in UTC. Zero: the last 31 days, which are all that
-	// nodes know.
+	// Since and Until are the first and the last day whose requests count, in UTC. Zero means no limit within the last 31
+	// days, which are the only days with counts.
 	Since, Until time.Time
-	Limit        int  // 0: DefaultMissing
+	Limit        int  // 0 means DefaultMissing
 	Ignored      bool // also return the symbols with ignored names
 }
 
 // MissingSymbols answers a MissingQuery.
 type MissingSymbols struct {
-	Missing []MissingSymbol `json:"missing"` // own ones first, then by count
+	Missing []MissingSymbol `json:"missing"` // first the files with Own, then by count
 	Total   int             `json:"total"`   // symbols that match, including those beyond the limit
 	Days    []MissesOfDay   `json:"days"`    // requests for all that match, from the first day to the last
-	Ignored []string        `json:"ignored"` // patterns of names that are left out
+	Ignored []string        `json:"ignored"` // patterns of names that are omitted
 
-	// Silent are the names of nodes that did not answer. Their counts are missing here.
+	// Silent has the names of nodes that did not answer. The result does not contain their counts.
 	Silent []string `json:"silent,omitempty"`
-	// Behind says why the node cannot tell whether it knows of everything. Some of the symbols may have arrived.
+	// Behind is the reason why the node may be out of date. Then some of the symbols may no longer be
+	// missing.
 	Behind string `json:"behind,omitempty"`
 }
 
-// MissesOfDay is how often debuggers asked for missing symbols on a day in UTC. Each symbol counts once per client and hour.
+// MissesOfDay is the number of requests for missing symbols on a day in UTC. Each symbol counts once per
+// client and hour.
 type MissesOfDay struct {
 	Day   string `json:"day"` // like 2026-12-31
 	Count int    `json:"count"`
 }
 
-// A MissingSymbol is a file that debuggers asked for and no good package has.
+// A MissingSymbol is a file that debuggers requested and no good package has.
 type MissingSymbol struct {
-	Module string     `json:"module"` // file name; empty if nobody knows it
+	Module string     `json:"module"` // file name; empty if no request contained it
 	Role   KeyRole    `json:"role"`
-	ID     string     `json:"id"`     // as in the path
-	Key    string     `json:"key"`    // lookup path, which GET /api/v1/find takes
-	Own    bool       `json:"own"`    // a package on record has a file of that name or id
-	Count  int        `json:"count"`  // requests, once per client and hour
-	First  time.Time  `json:"first"`  // request
-	Last   time.Time  `json:"last"`   // request
+	ID     string     `json:"id"`     // in the form of lookup paths
+	Key    string     `json:"key"`    // lookup path, for example for GET /api/v1/find
+	Own    bool       `json:"own"`    // a package in the catalog has a file with this name or id
+	Count  int        `json:"count"`  // number of requests, once per client and hour
+	First  time.Time  `json:"first"`  // time of the first request
+	Last   time.Time  `json:"last"`   // time of the last request
 	Answer Answer     `json:"answer"` // why it is missing
 	Text   string     `json:"text"`   // the answer as a sentence
-	Next   string     `json:"next"`   // what to do about it
+	Next   string     `json:"next"`   // what to do
 	Near   []NearMiss `json:"near,omitempty"`
 }
 
-// IgnoreRequest is POST /api/v1/missing/ignore. It changes the patterns of names that are left out.
+// IgnoreRequest is the body of POST /api/v1/missing/ignore. It changes the patterns of names that are
+// omitted.
 type IgnoreRequest struct {
 	Add    []string `json:"add,omitempty"`
 	Remove []string `json:"remove,omitempty"`
@@ -72,12 +75,12 @@ type IgnoredModules struct {
 	Ignored []string `json:"ignored"`
 }
 
-// PeerMisses is what a node counted.
+// PeerMisses has the counts of one node.
 type PeerMisses struct {
 	Misses []misses.Miss `json:"misses"`
 }
 
-// Missing returns the symbols that debuggers asked for and nobody has.
+// Missing returns the symbols that debuggers requested and no package has.
 func (c *Client) Missing(ctx context.Context, q MissingQuery) (MissingSymbols, error) {
 	v := url.Values{}
 	if q.Name != "" {
@@ -100,14 +103,14 @@ func (c *Client) Missing(ctx context.Context, q MissingQuery) (MissingSymbols, e
 	return out, err
 }
 
-// IgnoreModules changes which names are left out of the missing symbols.
+// IgnoreModules changes which names are omitted from the missing symbols.
 func (c *Client) IgnoreModules(ctx context.Context, r IgnoreRequest) (IgnoredModules, error) {
 	var out IgnoredModules
 	_, err := c.call(ctx, "POST", "/api/v1/missing/ignore", r, &out)
 	return out, err
 }
 
-// Misses returns what a node counted.
+// Misses returns the counts of one node.
 func (p *PeerClient) Misses(ctx context.Context, addr string) ([]misses.Miss, error) {
 	var out PeerMisses
 	_, err := p.at(addr).call(ctx, "GET", "/peer/v1/missing", nil, &out)

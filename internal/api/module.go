@@ -9,13 +9,14 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A ModulePage is GET /api/v1/modules/NAME: the files with a name, the newest first.
+// A ModulePage answers GET /api/v1/modules/NAME. It has the files with a name, newest first.
 type ModulePage struct {
 	Builds []ModuleBuild `json:"builds"`
-	Next   string        `json:"next,omitempty"` // the before of the next page
+	Next   string        `json:"next,omitempty"` // value of before for the next page
 }
 
-// A ModuleBuild is a file, and the newest good package that has it, or if none is good the newest one.
+// A ModuleBuild is a file, and the newest good package that has it. If no package with the file is good, it
+// is the newest package.
 type ModuleBuild struct {
 	File     catalog.File      `json:"file"` // without findings
 	Package  catalog.PackageID `json:"package"`
@@ -26,14 +27,14 @@ type ModuleBuild struct {
 	OpenedAt time.Time         `json:"opened_at"`
 }
 
-// A ModuleQuery asks for a page of builds of one file name.
+// A ModuleQuery selects a page of the files with a name.
 type ModuleQuery struct {
 	Name   string
 	Before catalog.PackageID
 	Limit  int // 0 means 50; at most 500
 }
 
-// Module lists the builds of a file name.
+// Module returns a page of the files with a name.
 func (c *Client) Module(ctx context.Context, q ModuleQuery) (ModulePage, error) {
 	v := url.Values{}
 	if q.Before != "" {
@@ -47,12 +48,12 @@ func (c *Client) Module(ctx context.Context, q ModuleQuery) (ModulePage, error) 
 	return out, err
 }
 
-// ModuleNames is GET /api/v1/modules: names of files that begin with a prefix, in lower case.
+// ModuleNames answers GET /api/v1/modules. It has the names of files that begin with a prefix, in lower case.
 type ModuleNames struct {
 	Names []string `json:"names"`
 }
 
-// ModuleNames lists file names that begin with prefix, at most limit; 0 means 20.
+// ModuleNames returns the names of files that begin with prefix, at most limit. A limit of 0 means 20.
 func (c *Client) ModuleNames(ctx context.Context, prefix string, limit int) (ModuleNames, error) {
 	v := url.Values{"prefix": {prefix}}
 	if limit > 0 {

@@ -13,8 +13,8 @@ import (
 	"symkeep/internal/trust"
 )
 
-// TestAbandonedCommand: if a caller gives up a command, the connection is reset, so that the kernel
-// delivers nothing of it later.
+// TestAbandonedCommand checks that the connection is reset if a caller cancels a command, so that the kernel
+// does not deliver it later.
 func TestAbandonedCommand(t *testing.T) {
 	for name, ring := range map[string]trust.Ring{"plain": trust.Single(trust.Plain), "TLS": trust.Single(trust.NewKey())} {
 		t.Run(name, func(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// ParsePeriod reads a day such as 2026-05-17, a time of RFC 3339, or an age such as 7d or 12h, which means the time so long
-// ago. Days are those of UTC. It returns the begin of the period and the first moment after it; these are equal unless text is
-// a day. Errors wrap catalog.ErrInvalid.
+// ParsePeriod parses a day such as 2026-05-17, a time of RFC 3339, or an age such as 7d or 12h, which is the
+// time that long before now. Days are in UTC. begin is the start of the period, and end the first moment
+// after it. Only a day has different values for both. Errors wrap catalog.ErrInvalid.
 func ParsePeriod(text string, now time.Time) (begin, end time.Time, err error) {
 	text = strings.TrimSpace(text)
 	if day, err := time.Parse(time.DateOnly, text); err == nil {
@@ -33,5 +33,5 @@ func ParsePeriod(text string, now time.Time) (begin, end time.Time, err error) {
 	return now.Add(-age), now.Add(-age), nil
 }
 
-// maxAge is more days than packages are old.
+// maxAge bounds an age in days. No package is that old.
 const maxAge = 100_000

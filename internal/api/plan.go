@@ -7,7 +7,7 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A Change is what people do with packages.
+// A Change is an operation on packages.
 type Change string
 
 // Changes of packages.
@@ -23,7 +23,7 @@ const (
 // Deletes reports whether the change deletes packages.
 func (c Change) Deletes() bool { return c == ChangeDelete || c == ChangePurge }
 
-// Affects reports whether the change makes a difference to a package in its present state.
+// Affects reports whether the change is possible for a package and would change it.
 func (c Change) Affects(p catalog.Package) bool {
 	decided := p.State == catalog.StateGood || p.State == catalog.StateFailed || p.State == catalog.StateStuck
 	switch c {
@@ -45,19 +45,21 @@ func (c Change) Affects(p catalog.Package) bool {
 
 // Limits of a plan.
 const (
-	MaxPlanned    = 100_000 // packages of one plan
-	MaxPlannedIDs = 30_000  // packages that a PlanRequest names
-	PlannedListed = 20      // packages that a plan describes
+	MaxPlanned    = 100_000 // packages in one plan
+	MaxPlannedIDs = 30_000  // ids in a PlanRequest
+	PlannedListed = 20      // packages that a plan lists with their data
 )
 
-// PlanRequest is POST /api/v1/packages/plan: it selects packages by their ids, or else by a query.
+// PlanRequest is the body of POST /api/v1/packages/plan. It selects packages by their ids, or by a query if
+// it has no ids.
 type PlanRequest struct {
 	Change   Change              `json:"change"`
-	Query    PackagesQuery       `json:"query,omitzero"` // its limit is the most packages of the plan, MaxPlanned if it is 0
+	Query    PackagesQuery       `json:"query,omitzero"` // its limit bounds the packages in the plan; 0 means MaxPlanned
 	Packages []catalog.PackageID `json:"packages,omitempty"`
 }
 
-// Validate refuses a request that selects every package by accident. Errors wrap catalog.ErrInvalid.
+// Validate returns an error if the request is not valid, or if it would select all packages, which is
+// probably an accident. Errors wrap catalog.ErrInvalid.
 func (r PlanRequest) Validate() error {
 	switch r.Change {
 	case ChangeDelete, ChangePurge, ChangeUndelete, ChangePin, ChangeUnpin, ChangeRetry:
@@ -75,19 +77,19 @@ func (r PlanRequest) Validate() error {
 	return nil
 }
 
-// A PackagesPlan says what a change would do. Only packages that it makes a difference to are counted.
+// A PackagesPlan describes the effect of a change. It only counts packages that would change.
 type PackagesPlan struct {
-	Packages  []catalog.PackageID `json:"packages"` // to change, the newest first
+	Packages  []catalog.PackageID `json:"packages"` // packages that would change, newest first
 	Listed    []catalog.Package   `json:"listed"`   // the first PlannedListed of them
 	More      bool                `json:"more,omitempty"`
-	Pinned    int                 `json:"pinned"`                 // packages that stay, because they are pinned
-	Kept      []catalog.Package   `json:"kept"`                   // the first PlannedListed of these; pin says why
+	Pinned    int                 `json:"pinned"`                 // packages that would not be deleted, because they are pinned
+	Kept      []catalog.Package   `json:"kept"`                   // the first PlannedListed pinned packages, with the reason
 	Forbidden int                 `json:"forbidden,omitempty"`    // packages of products that the caller may not change
-	Freed     int64               `json:"freed_bytes,omitempty"`  // by a deletion, on the disk of each node with a copy
-	Shared    int64               `json:"shared_bytes,omitempty"` // that stay, because other packages have the same files
+	Freed     int64               `json:"freed_bytes,omitempty"`  // bytes that a deletion frees on the disk of each node with a copy
+	Shared    int64               `json:"shared_bytes,omitempty"` // bytes that are not freed, because other packages have the same files
 }
 
-// PlanPackages says what a change would do.
+// PlanPackages returns the effect of a change.
 func (c *Client) PlanPackages(ctx context.Context, r PlanRequest) (PackagesPlan, error) {
 	var out PackagesPlan
 	_, err := c.call(ctx, "POST", "/api/v1/packages/plan", r, &out)

@@ -6,42 +6,42 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Retention is GET /api/v1/cluster/retention: how long packages are kept.
+// Retention answers GET /api/v1/cluster/retention. It has the rules that decide how long packages are stored.
 type Retention struct {
-	Rules   []string `json:"rules"`    // as catalog.ParseRetentionRule reads them; the first one that applies decides
-	PinTags []string `json:"pin_tags"` // patterns of Git tags whose packages are kept
+	Rules   []string `json:"rules"`    // in the form of catalog.ParseRetentionRule; the first rule that applies decides
+	PinTags []string `json:"pin_tags"` // patterns of Git tags whose packages are never deleted
 }
 
-// RetentionRequest is POST /api/v1/cluster/retention, which replaces what is set here, and POST .../retention/preview, which
-// changes nothing.
+// RetentionRequest is the body of POST /api/v1/cluster/retention, which replaces the settings that are not
+// nil. It is also the body of POST .../retention/preview, which changes nothing.
 type RetentionRequest struct {
 	Rules   *[]string `json:"rules,omitempty"`
 	PinTags *[]string `json:"pin_tags,omitempty"`
-	Limit   int       `json:"limit,omitempty"` // preview: how many packages to list, 1000 if it is 0, at most MaxRetentionPreview
+	Limit   int       `json:"limit,omitempty"` // for preview: number of packages to list, at most MaxRetentionPreview; 0 means 1000
 }
 
 // MaxRetentionPreview bounds the packages in one RetentionPreview.
 const MaxRetentionPreview = 100_000
 
-// A RetentionPreview says what rules would do now.
+// A RetentionPreview has the effect that rules would have now.
 type RetentionPreview struct {
 	Retention
-	Packages int                 `json:"packages"` // good ones
+	Packages int                 `json:"packages"` // number of good packages
 	Delete   int                 `json:"delete"`
 	Freed    int64               `json:"freed_bytes"`  // on the disk of each node with a copy
 	Shared   int64               `json:"shared_bytes"` // that stay, because other packages have the same files
 	ByRule   []RetentionCount    `json:"by_rule"`
-	Listed   []RetentionDecision `json:"listed"` // packages to delete before those to keep, each the newest first
+	Listed   []RetentionDecision `json:"listed"` // first the packages to delete, then those to keep; newest first
 }
 
-// A RetentionCount says how many packages one rule decides about.
+// A RetentionCount has the number of packages to which one rule applies.
 type RetentionCount struct {
-	Rule   string `json:"rule"` // empty: pinned packages, and those to which no rule applies
+	Rule   string `json:"rule"` // empty for pinned packages, and for packages to which no rule applies
 	Keep   int    `json:"keep"`
 	Delete int    `json:"delete"`
 }
 
-// A RetentionDecision is about one package.
+// A RetentionDecision is the decision about one package.
 type RetentionDecision struct {
 	Package catalog.PackageID `json:"package"`
 	Product string            `json:"product"`
@@ -52,21 +52,21 @@ type RetentionDecision struct {
 	Why     string            `json:"why"`
 }
 
-// Retention returns how long packages are kept.
+// Retention returns the rules that decide how long packages are stored.
 func (c *Client) Retention(ctx context.Context) (Retention, error) {
 	var out Retention
 	_, err := c.call(ctx, "GET", "/api/v1/cluster/retention", nil, &out)
 	return out, err
 }
 
-// SetRetention changes how long packages are kept.
+// SetRetention changes the rules that decide how long packages are stored.
 func (c *Client) SetRetention(ctx context.Context, r RetentionRequest) (Retention, error) {
 	var out Retention
 	_, err := c.call(ctx, "POST", "/api/v1/cluster/retention", r, &out)
 	return out, err
 }
 
-// PreviewRetention says what rules would delete now.
+// PreviewRetention returns which packages rules would delete now.
 func (c *Client) PreviewRetention(ctx context.Context, r RetentionRequest) (RetentionPreview, error) {
 	var out RetentionPreview
 	_, err := c.call(ctx, "POST", "/api/v1/cluster/retention/preview", r, &out)

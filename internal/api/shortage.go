@@ -11,22 +11,24 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// CheckCopies is the check of /readyz?for=ingest that fails while too few nodes can store copies of what is pushed.
+// CheckCopies is the name of a check of /readyz?for=ingest. It fails if too few nodes can store copies of new
+// files.
 const CheckCopies = "copies"
 
-// shortagePatience is how long a client waits for a node to come back, or for disk space, before it gives up.
-const shortagePatience = 30 * time.Second
+// shortageTimeout is how long a client retries if too few nodes are running or have disk space.
+const shortageTimeout = 30 * time.Second
 
-// A shortage is why no node of a cluster can take what is pushed, although there is a leader.
+// A shortage is the reason why the cluster cannot accept files, although it has a leader.
 type shortage struct {
 	why     string
-	refused error // what the server has answered
-	lasts   bool  // so that asking another server or asking again is no use
+	refused error // error that the server has sent
+	lasts   bool  // it has lasted for shortageTimeout, so the client stops retrying
 }
 
 func (s *shortage) Error() string { return fmt.Sprintf("%s: %v", s.why, s.refused) }
 
-// Unwrap makes a shortage that lasts final for an agent, and worth a retry later for whoever runs the agent.
+// Unwrap returns catalog.ErrConflict for a shortage that lasts, so that the agent stops. It also returns
+// catalog.ErrUnavailable, so that the caller of the agent knows that a later push may succeed.
 func (s *shortage) Unwrap() []error {
 	if s.lasts {
 		return []error{s.refused, catalog.ErrConflict, catalog.ErrUnavailable}
@@ -34,28 +36,29 @@ func (s *shortage) Unwrap() []error {
 	return []error{s.refused, catalog.ErrUnavailable}
 }
 
-// explain names the cause if the server answered that it cannot take part of a push for now, and the cluster lacks
-// nodes that can store it.
+// explain adds the reason to an error of a push, if the cluster cannot accept files because too few nodes can
+// store them.
 func (c *Client) explain(ctx context.Context, err error) error {
 	if !errors.As(err, new(*Error)) || !errors.Is(err, catalog.ErrUnavailable) && !errors.Is(err, catalog.ErrFull) {
 		return err
 	}
-	why := c.askShortage(ctx)
+	why := c.findShortage(ctx)
 	if why == "" {
 		c.short.Store(nil)
 		return err
 	}
 	now := time.Now()
 	c.short.CompareAndSwap(nil, &now)
-	if took := now.Sub(*c.short.Load()); took >= shortagePatience {
+	if took := now.Sub(*c.short.Load()); took >= shortageTimeout {
 		return &shortage{fmt.Sprintf("%s; gave up after %s", why, took.Round(time.Second)), err, true}
 	}
 	return &shortage{why, err, false}
 }
 
-// askShortage asks the server why it is not ready for a push. The answer is empty if that has another cause. One that
-// knows of no leader may be cut off from nodes that do well.
-func (c *Client) askShortage(ctx context.Context) (why string) {
+// findShortage returns the reason why the server is not ready for a push because of missing nodes or disk
+// space. It returns an empty text for other reasons. It ignores a server that knows no leader, because the
+// other nodes may be fine without this one.
+func (c *Client) findShortage(ctx context.Context) (why string) {
 	req, err := c.request(ctx, "GET", "/readyz?for=ingest", nil)
 	if err != nil {
 		return ""

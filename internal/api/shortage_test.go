@@ -13,8 +13,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// TestShortage: a push that nobody can store hears why, and gives up after half a minute. Otherwise the server's own
-// answer stands.
+// TestShortage checks that a push gets the reason if no node can store files, and fails after half a minute.
+// Other errors of the server do not change.
 func TestShortage(t *testing.T) {
 	const short = "[-] copies: packages cannot be pushed, because n2 is dead\n"
 	for _, tt := range []struct {

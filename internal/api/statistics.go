@@ -7,16 +7,17 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Statistics is GET /api/v1/statistics: sums over all packages, as the answering node counted them in the background.
+// Statistics answers GET /api/v1/statistics. It has sums over all packages, which the node has counted in the
+// background.
 type Statistics struct {
-	At       time.Time             `json:"at,omitzero"` // later changes are not counted; missing until the first count has ended
-	Packages map[catalog.State]int `json:"packages"`    // by state, as of now
-	Days     []DayVerdicts         `json:"days"`        // the last 30 days in UTC, the oldest first
-	Products []ProductUse          `json:"products"`    // the 50 that use most, most bytes first
+	At       time.Time             `json:"at,omitzero"` // time of the count, which omits later changes; missing until the first count is complete
+	Packages map[catalog.State]int `json:"packages"`    // number of packages by state, up to date
+	Days     []DayVerdicts         `json:"days"`        // the last 30 days in UTC, oldest first
+	Products []ProductUse          `json:"products"`    // the 50 products with the most bytes, in this order
 	Others   ProductUse            `json:"others"`      // sums of all other products
 }
 
-// DayVerdicts counts the packages that got their verdict on one day, or got stuck.
+// DayVerdicts has the number of packages that got their verdict or became stuck on one day.
 type DayVerdicts struct {
 	Day    string `json:"day"` // such as 2026-05-17
 	Good   int    `json:"good"`
@@ -24,11 +25,11 @@ type DayVerdicts struct {
 	Stuck  int    `json:"stuck"`
 }
 
-// A ProductUse says how much the packages of a product store.
+// A ProductUse has the storage of the packages of one product.
 type ProductUse struct {
 	Product  string            `json:"product,omitempty"`
-	Packages int               `json:"packages"`         // whose files are stored
-	Bytes    int64             `json:"bytes"`            // of their files as pushed: not packed, equal files of several packages counted each time
+	Packages int               `json:"packages"`         // packages whose files are stored
+	Bytes    int64             `json:"bytes"`            // size of their files as pushed: not packed, and equal files count in each package
 	Latest   catalog.PackageID `json:"latest,omitempty"` // newest package
 	Version  string            `json:"version,omitempty"`
 	At       time.Time         `json:"at,omitzero"` // when the newest package was opened

@@ -29,10 +29,15 @@ type caller struct {
 	http  *http.Client
 	typed bool          // somebody gave the base: no node need be behind it
 	user  *url.Userinfo // of requests, with the password
-	token atomic.Pointer[string]
+	token atomic.Pointer[clientToken]
 
-	logins   singleflight.Group
-	jobUntil atomic.Pointer[time.Time] // end of token, if it is one that this client got for its CI job
+	logins singleflight.Group
+}
+
+// A clientToken is the token that a client sends.
+type clientToken struct {
+	secret string
+	until  *time.Time // its end, if the client got it for its CI job; nil for a token from the user
 }
 
 // request makes a request for a path below the base.
@@ -41,7 +46,7 @@ func (c *caller) request(ctx context.Context, method, path string, body io.Reade
 	if err != nil {
 		return nil, err
 	}
-	c.identify(req)
+	c.addCredentials(req)
 	if info := clientInfo(ctx); info != "" && c.typed {
 		req.Header.Set(HeaderClient, info)
 	}
@@ -126,7 +131,7 @@ func (c *caller) send(req *http.Request) (*http.Response, error) {
 	case resp.Header.Get(HeaderNode) == "":
 		e.Message += c.through(req)
 	case e.Code == CodeRefused && c.typed && !strings.HasSuffix(req.URL.Path, exchangePath): // that says what is wrong with the CI job
-		e.Message += c.remedy(e.Message)
+		e.Message += c.loginAdvice(e.Message)
 	}
 	return nil, e
 }

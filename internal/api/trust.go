@@ -7,10 +7,10 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// This file is about CI jobs that push without a stored secret.
+// This file has the requests for CI jobs, which log in without a stored secret.
 
-// A JobRule lets in CI jobs whose OIDC token comes from the issuer and has the audience and all claims. It is
-// POST /api/v1/cluster/trust as well, where ID, Creator, Created and Warning are ignored.
+// A JobRule allows CI jobs to log in if their OIDC token has this issuer, this audience and all claims. It is
+// also the body of POST /api/v1/cluster/trust, which ignores ID, Creator, Created and Warning.
 type JobRule struct {
 	ID       string            `json:"id,omitempty"`
 	Issuer   string            `json:"issuer"`
@@ -21,10 +21,10 @@ type JobRule struct {
 	Label    string            `json:"label,omitempty"`
 	Creator  string            `json:"creator,omitempty"`
 	Created  time.Time         `json:"created_at,omitzero"`
-	Warning  string            `json:"warning,omitempty"` // why the rule will not work yet
+	Warning  string            `json:"warning,omitempty"` // reason why the rule does not work yet
 }
 
-// NewJobRule returns the form of a row for people.
+// NewJobRule converts a rule of the catalog to its JSON form.
 func NewJobRule(id string, r catalog.JobRule) JobRule {
 	return JobRule{
 		ID: id, Issuer: r.Issuer, Audience: r.Audience, Claims: r.Claims, Role: r.Role, Products: r.Products,
@@ -32,19 +32,19 @@ func NewJobRule(id string, r catalog.JobRule) JobRule {
 	}
 }
 
-// JobRules is GET /api/v1/cluster/trust.
+// JobRules answers GET /api/v1/cluster/trust.
 type JobRules struct {
 	Rules []JobRule `json:"rules"`
 }
 
-// RemoveJobRuleRequest is POST /api/v1/cluster/trust/remove.
+// RemoveJobRuleRequest is the body of POST /api/v1/cluster/trust/remove.
 type RemoveJobRuleRequest struct {
 	ID string `json:"id"`
 }
 
 const exchangePath = "/api/v1/token/exchange"
 
-// ExchangeRequest is POST /api/v1/token/exchange, which needs no other token.
+// ExchangeRequest is the body of POST /api/v1/token/exchange, which needs no token of the cluster.
 type ExchangeRequest struct {
 	IDToken string `json:"id_token"` // OIDC token of the CI job
 }
@@ -62,21 +62,22 @@ func (c *Client) JobRules(ctx context.Context) (JobRules, error) {
 	return out, err
 }
 
-// AddJobRule adds a rule for CI jobs. The same rule again changes its label only.
+// AddJobRule adds a rule for CI jobs. If the same rule exists, only its label changes.
 func (c *Client) AddJobRule(ctx context.Context, r JobRule) (JobRule, error) {
 	var out JobRule
 	_, err := c.call(ctx, "POST", "/api/v1/cluster/trust", r, &out)
 	return out, err
 }
 
-// RemoveJobRule removes a rule for CI jobs and returns it. Tokens that jobs got by it stay valid until they expire.
+// RemoveJobRule removes a rule for CI jobs, and returns it. Tokens that jobs have already got through the
+// rule stay valid until they expire.
 func (c *Client) RemoveJobRule(ctx context.Context, r RemoveJobRuleRequest) (JobRule, error) {
 	var out JobRule
 	_, err := c.call(ctx, "POST", "/api/v1/cluster/trust/remove", r, &out)
 	return out, err
 }
 
-// ExchangeToken returns a token of the cluster for the OIDC token of a CI job.
+// ExchangeToken exchanges the OIDC token of a CI job for a token of the cluster.
 func (c *Client) ExchangeToken(ctx context.Context, r ExchangeRequest) (ExchangeResponse, error) {
 	var out ExchangeResponse
 	_, err := c.call(ctx, "POST", exchangePath, r, &out)

@@ -60,7 +60,10 @@ func (e *encoder) appendGroup(dst, group []byte) []byte {
 
 // frameChecksum computes the checksum of a CFDATA record ([MS-CAB] section 3.1):
 // XOR of the words of the data, then of the two sizes.
+//
+//go:norace
 func frameChecksum(frame []byte) uint32 {
+	readByInnerLoops(frame)
 	p := frame[8:]
 	var wide uint64
 	for len(p) >= 8 {

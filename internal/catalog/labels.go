@@ -17,6 +17,9 @@ const (
 	LabelPusher = "pusher" // mail address of the person who started the job
 )
 
+// LabelTransaction has the id of the transaction of a SymStore that a package comes from.
+const LabelTransaction = "symstore-id"
+
 var sourceLabels = []string{LabelBranch, LabelTag, LabelCommit, LabelHead, LabelChange, LabelRepo, LabelAuthor, LabelPusher}
 
 // BuildLabels returns the labels that tell apart the builds of one commit, such as os and arch: all that push does not

@@ -58,8 +58,11 @@ const (
 
 // Applies reports whether the rule is about packages of a product and branch.
 func (r NotifyRule) Applies(product, branch string) bool {
-	return (r.Product == "" || MatchPattern(r.Product, product)) && (r.Branch == "" || MatchPattern(r.Branch, branch))
+	return fits(r.Product, product) && fits(r.Branch, branch)
 }
+
+// fits reports whether a text matches the pattern of a rule. An empty pattern fits all.
+func fits(pattern, text string) bool { return pattern == "" || MatchPattern(pattern, text) }
 
 // Wants reports whether the rule asks for an outcome.
 func (r NotifyRule) Wants(o Outcome) bool {

@@ -32,7 +32,7 @@ var DefaultPinTags = []string{"v*"}
 
 // Applies reports whether the rule is about packages of a product and branch.
 func (r RetentionRule) Applies(product, branch string) bool {
-	return (r.Product == "" || MatchPattern(r.Product, product)) && (r.Branch == "" || MatchPattern(r.Branch, branch))
+	return fits(r.Product, product) && fits(r.Branch, branch)
 }
 
 // ParseRetentionRule reads what String writes: fields of the form NAME=VALUE, and forever.
@@ -123,6 +123,14 @@ func checkRetention(rules []RetentionRule, tags []string) error {
 		}
 	}
 	return nil
+}
+
+// PinOf says who pinned a package, or which tag it was built from that pins it. It is empty if the package may be deleted.
+func (s Settings) PinOf(p Package) string {
+	if tag := p.Labels[LabelTag]; p.Pin == "" && s.PinsTag(tag) {
+		return "pinned by its tag " + tag
+	}
+	return p.Pin
 }
 
 // PinsTag reports whether packages that were built from a tag are pinned.

@@ -9,7 +9,7 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A Form is what a client asks for of a blob.
+// A Form is the form in which a client wants a blob.
 type Form byte
 
 // Forms.
@@ -19,8 +19,8 @@ const (
 	Cabinet             // the .pd_ file
 )
 
-// A Want names an answer among all others.
-type Want struct {
+// A Variant identifies an answer: a blob, its form, and the name inside a cabinet.
+type Variant struct {
 	Digest catalog.Digest
 	Form   Form
 	Member string // name of the file inside a cabinet, else empty
@@ -30,25 +30,26 @@ type Want struct {
 type Answer struct {
 	RawSize  int64  // bytes of the file
 	Size     int64  // bytes of the answer
-	ETag     string // quoted and strong, because it names these very bytes
+	ETag     string // quoted and strong, because it identifies exactly these bytes
 	Encoding string // Content-Encoding, empty for identity
-	Data     []byte // all bytes if there are few, else nil; never changed
+	Data     []byte // all bytes of a small answer, else nil; must not be changed
 
 	body    bodyFunc
-	keepFor time.Duration // how long other requests may use the answer; 0: from belongs to this one
+	keepFor time.Duration // how long other requests may use the answer; 0 if from belongs to this request
 	from    *object       // nil if keepFor is set
 }
 
-// A bodyFunc makes the body for a part of an answer, or gives up at until.
+// A bodyFunc returns the body for a part of an answer. It fails if the body is not ready at until.
 type bodyFunc func(until time.Time, part Span, conn net.Conn) (*Body, error)
 
-// ErrNoForm says that a blob does not have the form or the section that was asked for.
+// ErrNoForm means that the blob does not have the requested form or section.
 var ErrNoForm = errors.New("the file has no such form")
 
-// Rangeable reports whether a client may ask for a part.
+// Rangeable reports whether the server may send a part of the answer.
 func (a *Answer) Rangeable() bool { return a.Encoding == "" }
 
-// Body returns the body of a part, of which the first bytes have been checked. It gives up at until.
+// Body returns the body for a part of the answer. Its first bytes have been verified. Body fails if they are
+// not ready at until.
 func (a *Answer) Body(until time.Time, part Span, conn net.Conn) (*Body, error) {
 	return a.body(until, part, conn)
 }
@@ -60,8 +61,8 @@ func (a *Answer) Close() {
 	}
 }
 
-// Entity tags. The tag of the raw bytes is their digest, that of a cabinet its
-// packed digest, that of the gzip form both.
+// Entity tags. The tag of the raw file is its digest, the tag of a cabinet is the packed digest, and the tag of the gzip
+// form contains both.
 func rawTag(d catalog.Digest) string          { return `"` + d.String() + `"` }
 func packedTag(p catalog.Digest) string       { return `"` + p.String() + `"` }
 func gzipTag(d, p catalog.Digest) string      { return `"` + d.String() + "." + p.String() + `"` }

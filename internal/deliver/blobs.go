@@ -8,15 +8,14 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Blobs opens packed blobs, wherever in the cluster they are.
+// Blobs opens packed blobs on this node and on other nodes.
 type Blobs interface {
-	// OpenBlob returns the packed bytes of a referenced blob, local or streamed
-	// from a peer. ctx bounds the opening, not the reading that follows: a Blob has
-	// to give up on a silent peer by itself. Errors are retried for
-	// Config.ReachTimeout.
+	// OpenBlob returns the packed bytes of a referenced blob, from the disk of this node or from another
+	// node. ctx only limits the time until it returns. After that, a Blob needs a time limit of its own for
+	// nodes that do not answer. If OpenBlob fails, the request may try again until Config.ReachTimeout.
 	OpenBlob(ctx context.Context, d catalog.Digest) (Blob, error)
-	// Suspect is told when a copy that OpenBlob gave did not decode, so that the
-	// next call gives another one. It must not block.
+	// Suspect reports that the last copy from OpenBlob was damaged, so that the next call returns another
+	// copy. It must not block.
 	Suspect(d catalog.Digest, err error)
 }
 
@@ -24,13 +23,13 @@ type Blobs interface {
 type Blob interface {
 	io.ReaderAt
 	io.Closer
-	// Size is that of the packed bytes.
+	// Size returns the packed size in bytes.
 	Size() int64
-	// File is the local file the Blob reads, nil for a remote one. Its position
-	// belongs to the server, which hands it to sendfile; Close closes it.
+	// File returns the local file of the Blob, or nil if the bytes come from another node. The server may
+	// change the position in the file, because it uses sendfile. Close closes the file.
 	File() *os.File
 }
 
-// A Distruster is a Blob that was read from other members, and is told when what it gave last
-// was damaged: those that OpenBlob gives after it are read from others if there are any.
+// A Distruster is a Blob whose bytes come from other nodes. The server calls Distrust if the last bytes were
+// damaged. Then OpenBlob reads the next copy from different nodes, if there are any.
 type Distruster interface{ Distrust() }

@@ -8,18 +8,18 @@ import (
 	"sync"
 )
 
-// A Body is the bytes of one answer. If it cannot be sent whole, the connection ends in a RST: after an
-// orderly close, clients would keep the part for the file. Fasthttp closes it.
+// A Body is the content of one answer. If the server cannot send all of it, the connection ends with a RST.
+// If it ended normally, clients would use the incomplete file. Fasthttp closes the Body.
 type Body struct {
 	first []byte    // read before the header was sent
 	src   io.Reader // the rest; a part of an *os.File goes through sendfile
-	size  int64     // of all
+	size  int64     // of the whole body
 	conn  net.Conn
 	pace  Pace
-	done  func() // once; releases everything
+	done  func() // called once, by Close
 
-	sentAll func()      // called once everything has been sent; may be nil
-	failed  func(error) // told why not everything was sent; may be nil
+	sentAll func()      // called after all bytes were sent; may be nil
+	failed  func(error) // called with the reason if not all bytes were sent; may be nil
 
 	sent int64
 	once sync.Once
@@ -27,16 +27,16 @@ type Body struct {
 
 var errShortBody = errors.New("file ends before its announced size")
 
-// NewFileBody is NewBody for the bytes of a file, which hold no memory while the client reads nothing. It may do so for
-// as long as the slowest client needs for the whole answer, in addition to Stall: a proxy may store a part of the
-// answer and then wait for its own client.
+// NewFileBody is NewBody for the bytes of a file, which need no memory while the client waits. So the client
+// gets more time without reading: Stall, and the time that the slowest client needs for the whole answer. A
+// proxy may store a part of the answer, and then wait for its own client.
 func (p Pace) NewFileBody(src io.Reader, size int64, conn net.Conn, done func()) *Body {
-	p.Stall += p.Sending(size)
+	p.Stall += p.SendTime(size)
 	return p.NewBody(src, size, conn, done)
 }
 
-// NewBody returns a body of size bytes from src. If the client reads nothing for longer than Stall, it is disconnected,
-// because others may wait for the memory that src holds. done is called when the body is closed.
+// NewBody returns a body of size bytes from src. If the client reads nothing for longer than Stall, it is
+// disconnected, because other requests may wait for the memory that src uses. Close calls done.
 func (p Pace) NewBody(src io.Reader, size int64, conn net.Conn, done func()) *Body {
 	return &Body{src: src, size: size, conn: conn, pace: p, done: done}
 }
@@ -75,7 +75,7 @@ func (b *Body) fail(err error) {
 	}
 }
 
-// Read implements io.Reader for callers that do not know io.WriterTo.
+// Read implements io.Reader for callers that do not use io.WriterTo.
 func (b *Body) Read(p []byte) (int, error) {
 	if len(b.first) > 0 {
 		n := copy(p, b.first)

@@ -10,41 +10,42 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Memory that one answer takes while it is made: a packed group where that is sent,
-// the raw one beside it where it is unpacked, and so once more for each group that is
-// there ahead of it.
+// Memory that one answer needs. If packed bytes are sent, it needs one packed group. If they are unpacked, it needs one packed
+// and one raw group, and the same again for each group that is unpacked in advance.
 const (
 	packedBytes = cab.GroupSize + cab.GroupSize/8
 	groupBytes  = packedBytes + cab.GroupSize
 
-	// searchGroups are kept while a file is searched: its tables are at both of its ends.
+	// searchGroups is the number of raw groups in memory while a file is searched, because its tables are at both ends.
 	searchGroups = 2
 	searchBytes  = packedBytes + searchGroups*cab.GroupSize
 
-	// searchesMost are at work at the same time. The tables that one reads take some KiB of
-	// most files, and 40 MiB of the worst.
-	searchesMost = 4
+	// maxSearches bounds the searches at the same time. The tables that a search reads need some KiB in most files, but up to
+	// 40 MiB in the worst ones.
+	maxSearches = 4
 )
 
-// A budget bounds the memory of all answers being made. An eighth of it is for
-// unpacking ahead: who comes later unpacks one group at a time, which is as fast when
-// the processors are busy, and is not kept waiting by a few slow readers.
+// A budget limits the memory of all running answers. One eighth of it is for groups that are unpacked in
+// advance. If this part is used up, new answers unpack one group at a time. So a few slow clients do not
+// block them, and if the processors are busy, this is not slower.
 type budget struct{ all, ahead, searches *semaphore.Weighted }
 
 func newBudget(bytes int64) *budget {
-	return &budget{semaphore.NewWeighted(bytes - bytes/8), semaphore.NewWeighted(bytes / 8), semaphore.NewWeighted(searchesMost)}
+	return &budget{semaphore.NewWeighted(bytes - bytes/8), semaphore.NewWeighted(bytes / 8), semaphore.NewWeighted(maxSearches)}
 }
 
-// A share is what one answer has of the budget.
-type share struct{ all, ahead, searches int64 }
+// A reservation is the part of the budget that one answer uses.
+type reservation struct{ all, ahead, searches int64 }
 
-// packed waits for memory to send one packed group after the other.
-func (b *budget) packed(ctx context.Context) (share, error) { return b.take(ctx, packedBytes) }
+// reservePacked waits for the memory to send packed groups one after the other.
+func (b *budget) reservePacked(ctx context.Context) (reservation, error) {
+	return b.acquire(ctx, packedBytes)
+}
 
-// unpacked waits for memory to unpack so many groups, and returns how many of them may
-// be there at the same time.
-func (b *budget) unpacked(ctx context.Context, groups int64) (s share, window int, err error) {
-	if s, err = b.take(ctx, groupBytes); err != nil {
+// reserveUnpacked waits for the memory to unpack groups. window is how many groups may be in memory at the
+// same time.
+func (b *budget) reserveUnpacked(ctx context.Context, groups int64) (s reservation, window int, err error) {
+	if s, err = b.acquire(ctx, groupBytes); err != nil {
 		return s, 0, err
 	}
 	window = int(min(groups, int64(cab.Window())))
@@ -55,36 +56,36 @@ func (b *budget) unpacked(ctx context.Context, groups int64) (s share, window in
 	return s, 1, nil
 }
 
-// search waits for memory to read here and there, in a file that is packed or not.
-func (b *budget) search(ctx context.Context, packed bool) (share, error) {
+// reserveSearch waits for the memory to read some parts of a file, which may be packed.
+func (b *budget) reserveSearch(ctx context.Context, packed bool) (reservation, error) {
 	if err := b.searches.Acquire(ctx, 1); err != nil {
-		return share{}, noMemory(err)
+		return reservation{}, noMemory(err)
 	}
-	s := share{searches: 1}
+	s := reservation{searches: 1}
 	if !packed {
 		return s, nil
 	}
-	groups, err := b.take(ctx, searchBytes)
+	groups, err := b.acquire(ctx, searchBytes)
 	if err != nil {
-		b.give(s)
-		return share{}, err
+		b.release(s)
+		return reservation{}, err
 	}
 	s.all = groups.all
 	return s, nil
 }
 
-func (b *budget) take(ctx context.Context, n int64) (share, error) {
+func (b *budget) acquire(ctx context.Context, n int64) (reservation, error) {
 	if err := b.all.Acquire(ctx, n); err != nil {
-		return share{}, noMemory(err)
+		return reservation{}, noMemory(err)
 	}
-	return share{all: n}, nil
+	return reservation{all: n}, nil
 }
 
 func noMemory(err error) error {
 	return fmt.Errorf("memory for unpacking: %w: %v", catalog.ErrUnavailable, err)
 }
 
-func (b *budget) give(s share) {
+func (b *budget) release(s reservation) {
 	b.all.Release(s.all)
 	b.ahead.Release(s.ahead)
 	b.searches.Release(s.searches)

@@ -1,11 +1,12 @@
-// Package deliver turns the digest of a blob into the bytes of an HTTP answer. Store.Open returns an Answer: the
-// file as it is, gzip encoded or as a cabinet. Answer.Body writes all of it or a part to a connection.
+// Package deliver sends blobs to clients. Store.Open returns an Answer, which is the unpacked file, the file
+// with gzip encoding, or a cabinet. Answer.Body writes all of it or a part to a connection.
 //
-// No byte is sent unchecked: each group of a packed blob is compared with its checksum before its first byte is
-// sent, and a file is sent as it is only if all of it was checked a short time ago. If a copy turns out damaged,
-// the rest of the answer comes from another copy.
+// No byte is sent unchecked. The package compares each group of a packed blob with its checksum before it
+// sends the first byte of the group. It sends an unpacked file without this check only if the whole file was
+// checked a short time ago. If a copy turns out to be damaged, the rest of the answer comes from another
+// copy.
 //
-// The package does not know keys, packages or headers. It leaves them to symhttp, and the search for copies to the
-// Blobs that it is given. Memory for unpacking is bounded by Config.StreamBytes. All types but Answer and Body are
-// safe for concurrent use.
+// The package does not know keys, packages or headers, which are the job of symhttp. The caller provides
+// Blobs, which finds the copies. Config.StreamBytes limits the memory for unpacking. All types except Answer
+// and Body are safe for concurrent use.
 package deliver

@@ -8,7 +8,7 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// WriteRaw writes the raw bytes of a blob as it does to the cache.
+// WriteRaw writes the unpacked bytes of a blob in the same way as to the cache.
 func (st *Store) WriteRaw(ctx context.Context, d catalog.Digest, w io.Writer) error {
 	o, err := st.openPacked(ctx, d)
 	if err != nil {
@@ -22,7 +22,7 @@ type lendsNothing struct{ io.Writer }
 
 func (lendsNothing) Lend(int64, int) []byte { return nil }
 
-// HoldMemory takes all memory for answers but so many bytes, once nobody uses any of it.
+// HoldMemory reserves all memory for answers except but bytes. It waits until no answer uses any.
 func (st *Store) HoldMemory(ctx context.Context, but int64) (release func(), err error) {
 	all, n := st.memory.all, st.cfg.StreamBytes-st.cfg.StreamBytes/8
 	if err := all.Acquire(ctx, n); err != nil {

@@ -13,18 +13,18 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A checkedFile is a file whose bytes have been checked. They are sent without another check for as
-// long as the file does not change.
+// A checkedFile is a file whose bytes have been verified. The server sends them without another check as long
+// as the file does not change.
 type checkedFile struct {
 	digest catalog.Digest // of the blob
 	path   string
-	info   os.FileInfo // as it was checked
-	cached bool        // it belongs to the cache
-	head   []byte      // sent in place of the first skip bytes
+	info   os.FileInfo // at the time of the check
+	cached bool        // the file is in the cache
+	head   []byte      // replaces the first skip bytes of the file
 	skip   int64
 }
 
-// errChanged says that a file has been changed, replaced or removed.
+// errChanged means that a file has been changed, replaced or removed since it was verified.
 var errChanged = errors.New("the file is not the one that was checked")
 
 func (f *checkedFile) open() (*os.File, error) {
@@ -39,12 +39,12 @@ func (f *checkedFile) open() (*os.File, error) {
 	return file, nil
 }
 
-// sendFile returns what makes bodies of a file.
+// sendFile returns a function that makes bodies from a file.
 func (st *Store) sendFile(f *checkedFile) bodyFunc {
 	return func(_ time.Time, part Span, conn net.Conn) (*Body, error) {
 		file, err := f.open()
 		if err != nil {
-			st.kept.drop(f.digest)
+			st.answers.drop(f.digest)
 			return nil, err
 		}
 		var first []byte
@@ -57,24 +57,24 @@ func (st *Store) sendFile(f *checkedFile) bodyFunc {
 		}
 		b := st.cfg.NewFileBody(io.LimitReader(file, part.N-int64(len(first))), part.N, conn, func() { file.Close() })
 		b.first = first
-		b.failed = func(err error) { st.fileFailed(f, err) }
+		b.failed = func(err error) { st.reportFile(f, err) }
 		return b, nil
 	}
 }
 
-// fileFailed is told why an answer was not sent whole. If that was because of the file, the next
-// answer comes from another one.
-func (st *Store) fileFailed(f *checkedFile, err error) {
+// reportFile handles an error while a file was sent. If the file is the cause, the next answer comes from
+// another file.
+func (st *Store) reportFile(f *checkedFile, err error) {
 	if !f.cached {
 		st.suspect(f.digest, err)
-	} else if failedByFile(err) {
-		os.Remove(f.path) // the cache makes it again
-		st.kept.drop(f.digest)
+	} else if isFileError(err) {
+		os.Remove(f.path) // the cache creates it again when it is needed
+		st.answers.drop(f.digest)
 	}
 }
 
-// failedByFile reports whether an answer failed because a file did not give its bytes.
-func failedByFile(err error) bool {
+// isFileError reports whether the bytes of a file could not be read.
+func isFileError(err error) bool {
 	var disk *fs.PathError
 	return errors.As(err, &disk) || errors.Is(err, syscall.EIO) || errors.Is(err, errShortBody)
 }

@@ -16,28 +16,28 @@ import (
 	"symkeep/internal/symid"
 )
 
-// An object is one open blob, raw from the cache or packed.
+// An object is an open blob: an unpacked file from the cache, or a packed copy.
 type object struct {
 	st     *Store
 	digest catalog.Digest
-	size   int64 // raw
+	size   int64 // unpacked
 
 	raw  *os.File // from the cache, else nil
 	blob Blob     // nil exactly when raw is set
 	cab  *cab.Reader
 	file os.FileInfo // of a local packed file, else nil
 
-	mu     sync.Mutex
-	share  share  // of st.memory
-	others []Blob // further copies, since the first was damaged
-	closed bool
-	given  bool // a body owns the object
+	mu         sync.Mutex
+	reserved   reservation // of st.memory
+	others     []Blob      // copies that were opened because an earlier one was damaged
+	closed     bool
+	handedOver bool // a Body or the cache will release the object
 }
 
-// mostOthers bounds how many copies one answer is made from.
-const mostOthers = 3
+// maxOthers bounds the copies that one answer opens after the first one.
+const maxOthers = 3
 
-// openRaw opens a blob, from the cache if it is there.
+// openRaw opens a blob, unpacked if the cache has it, else packed.
 func (st *Store) openRaw(ctx context.Context, d catalog.Digest) (*object, error) {
 	if st.cache != nil {
 		if f, ok := st.cache.Get(d, blobstore.FormRaw); ok {
@@ -50,7 +50,7 @@ func (st *Store) openRaw(ctx context.Context, d catalog.Digest) (*object, error)
 	return st.openPacked(ctx, d)
 }
 
-// openPacked opens a packed blob and reads its head.
+// openPacked opens a packed blob and reads its header.
 func (st *Store) openPacked(ctx context.Context, d catalog.Digest) (*object, error) {
 	b, err := st.blobs.OpenBlob(ctx, d)
 	if err != nil {
@@ -71,18 +71,18 @@ func (st *Store) openPacked(ctx context.Context, d catalog.Digest) (*object, err
 			o.file = fi
 		}
 	}
-	r.SetAnother(o.another)
+	r.SetAnother(o.openAnother)
 	return o, nil
 }
 
-// another opens a further copy after one that turned out damaged, so that an answer goes on
-// from where it is: some debuggers keep what they have of one that ends early.
-func (o *object) another(why error) io.ReaderAt {
+// openAnother opens another copy if the current one is damaged, so that the answer can continue at the same
+// byte. Some debuggers use an incomplete file if the answer ends early.
+func (o *object) openAnother(why error) io.ReaderAt {
 	if !isDamage(why) {
 		return nil
 	}
 	o.st.suspect(o.digest, why)
-	if b, ok := o.latest().(Distruster); ok {
+	if b, ok := o.current().(Distruster); ok {
 		b.Distrust()
 	}
 	ctx, cancel := context.WithTimeout(o.st.base, o.st.cfg.ReachTimeout)
@@ -94,7 +94,7 @@ func (o *object) another(why error) io.ReaderAt {
 	r, err := cab.Open(b, b.Size())
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if err != nil || r.Info() != o.cab.Info() || o.closed || len(o.others) == mostOthers {
+	if err != nil || r.Info() != o.cab.Info() || o.closed || len(o.others) == maxOthers {
 		b.Close()
 		return nil
 	}
@@ -102,8 +102,8 @@ func (o *object) another(why error) io.ReaderAt {
 	return b
 }
 
-// latest is the copy that is read now.
-func (o *object) latest() Blob {
+// current returns the copy from which the object reads now.
+func (o *object) current() Blob {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if n := len(o.others); n > 0 {
@@ -112,14 +112,14 @@ func (o *object) latest() Blob {
 	return o.blob
 }
 
-// isDamage reports whether a copy did not give its bytes, or others.
+// isDamage reports whether an error means that a copy cannot be read, or has wrong bytes.
 func isDamage(err error) bool {
-	return errors.Is(err, cab.ErrCorrupt) || errors.Is(err, cab.ErrFormat) || failedByFile(err)
+	return errors.Is(err, cab.ErrCorrupt) || errors.Is(err, cab.ErrFormat) || isFileError(err)
 }
 
-// Close releases the object unless a body owns it.
+// Close releases the object, unless a Body or the cache will do so.
 func (o *object) Close() {
-	if !o.given {
+	if !o.handedOver {
 		o.release()
 	}
 }
@@ -137,78 +137,78 @@ func (o *object) release() {
 		b.Close()
 	}
 	o.others, o.closed = nil, true
-	o.st.memory.give(o.share)
-	o.share = share{}
+	o.st.memory.release(o.reserved)
+	o.reserved = reservation{}
 }
 
-// takePacked waits for memory to send packed groups.
-func (o *object) takePacked(ctx context.Context) error {
-	s, err := o.st.memory.packed(ctx)
-	o.keep(s)
+// reservePacked waits for the memory to send packed groups.
+func (o *object) reservePacked(ctx context.Context) error {
+	s, err := o.st.memory.reservePacked(ctx)
+	o.addReservation(s)
 	return err
 }
 
-// unpack waits for memory and returns raw bytes as they are unpacked.
+// unpack waits for memory, and returns a reader that unpacks a part of the file.
 func (o *object) unpack(ctx context.Context, part Span) (io.ReadCloser, error) {
 	groups := (part.End()+cab.GroupSize-1)/cab.GroupSize - part.Off/cab.GroupSize
-	s, window, err := o.st.memory.unpacked(ctx, groups)
+	s, window, err := o.st.memory.reserveUnpacked(ctx, groups)
 	if err != nil {
 		return nil, err
 	}
-	o.keep(s)
+	o.addReservation(s)
 	return o.cab.RangeWindow(part.Off, part.N, window), nil
 }
 
-// keep notes memory to give back when the object is released.
-func (o *object) keep(s share) {
+// addReservation stores a reservation, which release returns to the budget.
+func (o *object) addReservation(s reservation) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.share.all += s.all
-	o.share.ahead += s.ahead
+	o.reserved.all += s.all
+	o.reserved.ahead += s.ahead
 }
 
-// represent returns a form of the blob whose bytes are made when they are sent.
-func (o *object) represent(w Want) (*Answer, error) {
+// newAnswer returns a form of the blob. Its bytes are created when they are sent.
+func (o *object) newAnswer(v Variant) (*Answer, error) {
 	a := &Answer{RawSize: o.size, Size: o.size, ETag: rawTag(o.digest), body: o.rawBody}
 	switch {
-	case w.Form == Cabinet:
-		name := w.Member
-		if o.named(name) {
+	case v.Form == Cabinet:
+		name := v.Member
+		if o.hasMember(name) {
 			name = o.cab.Info().Name
 		}
 		head, info, err := o.cab.Rehead(name)
 		if errors.Is(err, cab.ErrNoCabinet) || errors.Is(err, cab.ErrName) {
-			return nil, ErrNoForm // only the raw name has an answer
+			return nil, ErrNoForm // such a file can only be sent unpacked
 		}
 		if err != nil {
 			return nil, err
 		}
 		a.Size, a.ETag = info.PackedSize, packedTag(info.PackedSHA256)
 		a.body = func(until time.Time, part Span, conn net.Conn) (*Body, error) {
-			return o.cabinetBody(until, cabinet{w, name, head, a}, part, conn)
+			return o.cabinetBody(until, cabinet{v, name, head, a}, part, conn)
 		}
-	case w.Form == Gzip && o.cab.Info().GzipSize < o.size:
+	case v.Form == Gzip && o.cab.Info().GzipSize < o.size:
 		a.Size, a.ETag, a.Encoding = o.cab.Info().GzipSize, gzipTag(o.digest, o.cab.Info().PackedSHA256), "gzip"
 		a.body = o.gzipBody
 	}
 	return a, nil
 }
 
-// named reports whether the packed file has that name inside, in any case.
-func (o *object) named(member string) bool {
+// hasMember reports whether the file inside the packed blob has a name. Case is ignored.
+func (o *object) hasMember(member string) bool {
 	return symid.Fold(member) == symid.Fold(o.cab.Info().Name)
 }
 
-// rawBody returns raw bytes, unpacked or from the cache.
+// rawBody returns the body for a part of the unpacked file.
 func (o *object) rawBody(until time.Time, part Span, conn net.Conn) (*Body, error) {
 	if o.raw != nil {
 		if _, err := o.raw.Seek(part.Off, io.SeekStart); err != nil {
 			return nil, err
 		}
-		o.given = true
+		o.handedOver = true
 		b := o.st.cfg.NewFileBody(io.LimitReader(o.raw, part.N), part.N, conn, o.release)
 		b.failed = func(err error) {
-			o.st.fileFailed(&checkedFile{digest: o.digest, path: o.raw.Name(), cached: true}, err)
+			o.st.reportFile(&checkedFile{digest: o.digest, path: o.raw.Name(), cached: true}, err)
 		}
 		return b, nil
 	}
@@ -221,31 +221,31 @@ func (o *object) rawBody(until time.Time, part Span, conn net.Conn) (*Body, erro
 	return o.streamBody(r, part, 1, conn)
 }
 
-// gzipBody returns the file as a gzip member: all of it, there are no parts.
+// gzipBody returns the body for the gzip form, which is always sent as a whole.
 func (o *object) gzipBody(until time.Time, all Span, conn net.Conn) (*Body, error) {
 	ctx, cancel := context.WithDeadline(o.st.base, until)
 	defer cancel()
-	if err := o.takePacked(ctx); err != nil {
+	if err := o.reservePacked(ctx); err != nil {
 		return nil, err
 	}
 	r, _ := o.cab.Gzip()
-	return o.streamBody(r, all, 32, conn) // past the member's header
+	return o.streamBody(r, all, 32, conn) // more than the gzip header, so that the first group is verified
 }
 
-// A cabinet is the packed file with that name inside.
+// A cabinet is a packed file with another name for the file inside.
 type cabinet struct {
-	want Want
-	name string
-	head []byte // in place of that of the packed file
-	a    *Answer
+	variant Variant
+	name    string
+	head    []byte // replaces the header of the packed file
+	a       *Answer
 }
 
-// cabinetBody returns a part of a cabinet. Once all of a local file has been sent, and so checked, the next
-// requests get it without another check.
+// cabinetBody returns the body for a part of a cabinet. If a local file was sent as a whole, all its groups
+// have been verified. So the next requests get the same file without another check.
 func (o *object) cabinetBody(until time.Time, c cabinet, part Span, conn net.Conn) (*Body, error) {
 	ctx, cancel := context.WithDeadline(o.st.base, until)
 	defer cancel()
-	if err := o.takePacked(ctx); err != nil {
+	if err := o.reservePacked(ctx); err != nil {
 		return nil, err
 	}
 	r, size, err := o.cab.CabinetFrom(c.name, part.Off)
@@ -259,19 +259,20 @@ func (o *object) cabinetBody(until time.Time, c cabinet, part Span, conn net.Con
 			io.Closer
 		}{io.LimitReader(r, part.N), r}
 	}
-	b, err := o.streamBody(r, part, max(o.cab.Body()+cab.MaxName-part.Off, 1), conn) // past the head, whatever the name
+	b, err := o.streamBody(r, part, max(o.cab.Body()+cab.MaxName-part.Off, 1), conn) // more than the header, which is longest with the longest name
 	if err == nil && part.N == size && o.file != nil {
 		b.sentAll = func() {
-			if o.latest() == o.blob {
+			if o.current() == o.blob {
 				f := &checkedFile{digest: o.digest, path: o.blob.File().Name(), info: o.file, head: c.head, skip: o.cab.Body()}
-				o.st.kept.put(c.want, &Answer{RawSize: c.a.RawSize, Size: c.a.Size, ETag: c.a.ETag, body: o.st.sendFile(f), keepFor: checkedFor})
+				o.st.answers.put(c.variant, &Answer{RawSize: c.a.RawSize, Size: c.a.Size, ETag: c.a.ETag, body: o.st.sendFile(f), keepFor: checkedFor})
 			}
 		}
 	}
 	return b, err
 }
 
-// streamBody sends a checked stream. Its first bytes are read here, which proves the group they are in.
+// streamBody returns a body for a stream that verifies its bytes. It reads the first bytes at once, so that
+// their group is verified before the server sends the header of the answer.
 func (o *object) streamBody(r io.ReadCloser, part Span, first int64, conn net.Conn) (*Body, error) {
 	p := make([]byte, min(first, part.N))
 	if _, err := io.ReadFull(r, p); err != nil {
@@ -279,7 +280,7 @@ func (o *object) streamBody(r io.ReadCloser, part Span, first int64, conn net.Co
 		o.st.suspect(o.digest, err)
 		return nil, err
 	}
-	o.given = true
+	o.handedOver = true
 	b := o.st.cfg.NewBody(r, part.N, conn, func() {
 		r.Close()
 		o.release()

@@ -6,40 +6,41 @@ import (
 	"time"
 )
 
-// A Pace is how slow a client may be.
+// A Pace defines how slowly a client may read.
 type Pace struct {
 	// Stall is how long a client may read nothing.
 	Stall time.Duration
-	// MinRate is how many bytes a second it has to read.
+	// MinRate is the lowest rate at which a client may read, in bytes per second.
 	MinRate int64
 }
 
-// Sending is the time that n bytes may take.
-func (p Pace) Sending(n int64) time.Duration {
+// SendTime returns the time that the slowest client needs for n bytes.
+func (p Pace) SendTime(n int64) time.Duration {
 	return time.Duration(float64(n) / float64(p.MinRate) * float64(time.Second))
 }
 
-// fileChunk is how many bytes of a file are sent under one deadline.
+// fileChunk is the number of bytes of a file that share one deadline.
 const fileChunk = 1 << 20
 
-// A pacedWriter writes to a client's connection. Each write has a deadline of its own, so a client
-// that stops reading, or is too slow, is disconnected soon, however large the answer is.
+// A pacedWriter writes to the connection of a client. Each write has its own deadline, so a client that stops
+// reading or reads too slowly is disconnected soon, even during a large answer.
 type pacedWriter struct {
 	io.Writer // ends in conn
 	conn      net.Conn
 	pace      Pace
-	left      time.Duration // how much longer writes may take than the slowest client needs
+	left      time.Duration // time that writes may take in addition to SendTime
 }
 
-// begin sets the deadline for a write of n bytes. A client that was faster before gets no more time for that.
+// begin sets the deadline for a write of n bytes. A client that was faster than necessary gets at most Stall
+// in addition.
 func (p *pacedWriter) begin(n int64) (begun time.Time, err error) {
-	p.left = min(p.left, p.pace.Stall) + p.pace.Sending(n)
+	p.left = min(p.left, p.pace.Stall) + p.pace.SendTime(n)
 	begun = time.Now()
 	return begun, p.conn.SetWriteDeadline(begun.Add(p.left))
 }
 
-// end counts the time of a write. The time between two writes does not count, because the server needs it to make
-// the next bytes.
+// end subtracts the time of a write. The time between two writes does not count, because the server uses it
+// to create the next bytes.
 func (p *pacedWriter) end(begun time.Time) { p.left -= time.Since(begun) }
 
 // Write implements io.Writer.
@@ -72,7 +73,7 @@ func (p *pacedWriter) ReadFrom(r io.Reader) (sent int64, err error) {
 		p.end(begun)
 		sent += n
 		part.N -= n
-		if err != nil || chunk.N > 0 { // a reader that ends early
+		if err != nil || chunk.N > 0 { // error, or end of the file
 			return sent, err
 		}
 	}

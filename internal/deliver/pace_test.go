@@ -11,13 +11,13 @@ import (
 	"symkeep/internal/deliver"
 )
 
-// slowSource makes so many parts, each in some time.
+// slowSource creates parts, and needs some time for each.
 type slowSource struct {
 	parts int
 	each  time.Duration
 }
 
-const partBytes = 32 << 10 // of which io.Copy makes one write
+const partBytes = 32 << 10 // io.Copy writes one part at a time
 
 func (s *slowSource) Read(p []byte) (int, error) {
 	if s.parts == 0 {
@@ -28,7 +28,7 @@ func (s *slowSource) Read(p []byte) (int, error) {
 	return min(len(p), partBytes), nil
 }
 
-// TestPace: a client is disconnected if it reads nothing for too long or is too slow, and for no other reason.
+// TestPace checks that a client is disconnected only if it reads nothing for too long or is too slow.
 func TestPace(t *testing.T) {
 	const parts = 200
 	pace := deliver.Pace{Stall: 30 * time.Second, MinRate: partBytes} // one part a second
@@ -36,7 +36,7 @@ func TestPace(t *testing.T) {
 		name  string
 		makes time.Duration             // how long the server needs for a part
 		takes func(i int) time.Duration // how long the client needs for part i
-		late  int                       // the first part that is; parts: none
+		late  int                       // the first part that is too late; parts if there is none
 	}{
 		{"just as fast as it has to be", 0, func(int) time.Duration { return time.Second }, parts},
 		{"in bursts", 0, func(i int) time.Duration { return time.Duration(i%20/19) * 20 * time.Second }, parts},
@@ -70,8 +70,8 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// TestPause: a client that reads nothing for long gets the rest of a file, but is disconnected if its answer takes
-// memory that others wait for.
+// TestPause checks that a client can read nothing for long and then get the rest of a file. It is
+// disconnected if its answer uses memory that other requests wait for.
 func TestPause(t *testing.T) {
 	content := noise(3 << 20)
 	for _, cached := range []bool{false, true} {
@@ -83,7 +83,7 @@ func TestPause(t *testing.T) {
 			st, _, d := newStore(t, content, cache)
 			for _, request := range []string{"first", "second"} { // the second one finds the file in the cache
 				synctest.Wait()
-				a, err := st.Open(deliver.Want{Digest: d}, soon())
+				a, err := st.Open(deliver.Variant{Digest: d}, soon())
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -5,24 +5,23 @@ import (
 	"strings"
 )
 
-// A Span is a part of an answer: n bytes from off on.
+// A Span is a part of an answer: N bytes from offset Off on.
 type Span struct{ Off, N int64 }
 
 // End returns the offset after the last byte.
 func (s Span) End() int64 { return s.Off + s.N }
 
-// RangeResult says what a Range header asks for.
+// A RangeResult is the kind of answer that a Range header requires.
 type RangeResult int
 
 const (
-	RangeWhole RangeResult = iota // none, several, or none we understand: answer everything
+	RangeWhole RangeResult = iota // no range, several ranges, or a header that cannot be parsed: send everything
 	RangePart                     // one satisfiable range
-	RangeOut                      // one range without any byte: 416
+	RangeOut                      // one range that contains no byte of the file: send 416
 )
 
-// ParseRange reads a Range header (RFC 9110 section 14.2) for an answer of
-// size bytes. Several ranges are answered with everything, which is allowed, and
-// so is what does not parse.
+// ParseRange parses a Range header (RFC 9110 section 14.2) for an answer of size bytes. For several ranges,
+// and for a header that cannot be parsed, it returns the whole answer, which the RFC allows.
 func ParseRange(header string, size int64) (Span, RangeResult) {
 	whole := Span{0, size}
 	unit, set, ok := strings.Cut(header, "=")
@@ -54,7 +53,7 @@ func ParseRange(header string, size int64) (Span, RangeResult) {
 	return Span{a, b - a + 1}, RangePart
 }
 
-// suffixRange is the last n bytes.
+// suffixRange returns the range of the last n bytes.
 func suffixRange(n string, size int64) (Span, RangeResult) {
 	v, ok := ParseOffset(n)
 	switch {
@@ -67,7 +66,7 @@ func suffixRange(n string, size int64) (Span, RangeResult) {
 	return Span{size - v, v}, RangePart
 }
 
-// ParseOffset reads digits; what does not fit is as far as anything can be.
+// ParseOffset parses digits. A number that is too large becomes the largest int64.
 func ParseOffset(s string) (int64, bool) {
 	if s == "" || strings.Trim(s, "0123456789") != "" {
 		return 0, false

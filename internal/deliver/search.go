@@ -12,8 +12,8 @@ import (
 	"symkeep/internal/symfile/elf"
 )
 
-// Search opens a blob and has f read its raw bytes here and there, or gives up at until. If f returns a
-// *symfile.FormatError, the error is ErrNoForm.
+// Search opens a blob and calls f, which may read any part of the unpacked file. It fails if memory for this
+// is not available at until. If f returns a *symfile.FormatError, the error is ErrNoForm.
 func (st *Store) Search(d catalog.Digest, until time.Time, f func(r io.ReaderAt, size int64) error) error {
 	o, err := st.search(d, until, f)
 	if err == nil {
@@ -22,8 +22,8 @@ func (st *Store) Search(d catalog.Digest, until time.Time, f func(r io.ReaderAt,
 	return err
 }
 
-// OpenSection returns an ELF section as it is stored, or gives up at until. ErrNoForm: the file has none of that
-// name, or is no ELF file.
+// OpenSection returns the stored bytes of an ELF section. The error is ErrNoForm if the file has no such
+// section, or is not an ELF file. OpenSection fails if memory for the search is not available at until.
 func (st *Store) OpenSection(d catalog.Digest, name string, until time.Time) (*Answer, error) {
 	var s Span
 	o, err := st.search(d, until, func(r io.ReaderAt, size int64) (err error) {
@@ -38,8 +38,8 @@ func (st *Store) OpenSection(d catalog.Digest, name string, until time.Time) (*A
 	}}, nil
 }
 
-// search is Search that leaves the blob open. It waits for memory and gives it back, because a request that waits
-// for more must not hold some already.
+// search does the same as Search, but leaves the blob open. It returns its memory to the budget, because a
+// request that waits for memory must not hold other memory.
 func (st *Store) search(d catalog.Digest, until time.Time, f func(r io.ReaderAt, size int64) error) (*object, error) {
 	ctx, cancel := context.WithDeadline(st.base, until)
 	defer cancel()
@@ -47,12 +47,12 @@ func (st *Store) search(d catalog.Digest, until time.Time, f func(r io.ReaderAt,
 	if err != nil {
 		return nil, err
 	}
-	s, err := st.memory.search(ctx, o.raw == nil)
+	s, err := st.memory.reserveSearch(ctx, o.raw == nil)
 	if err != nil {
 		o.Close()
 		return nil, err
 	}
-	defer st.memory.give(s)
+	defer st.memory.release(s)
 	if o.raw != nil {
 		err = f(o.raw, o.size)
 	} else {
@@ -72,7 +72,7 @@ func (st *Store) search(d catalog.Digest, until time.Time, f func(r io.ReaderAt,
 	return nil, err
 }
 
-// findSection returns where the bytes of a section are in a file of size bytes.
+// findSection returns the position of a section in a file of size bytes.
 func findSection(r io.ReaderAt, size int64, name string) (Span, error) {
 	f, err := elf.Parse(r, size)
 	if err != nil {

@@ -11,79 +11,79 @@ import (
 )
 
 const (
-	smallMost = 64 << 10 // bytes of the largest answer that is kept in memory
+	maxDataBytes = 64 << 10 // bytes; larger answers are not stored in memory
 
-	// checkedFor is how long bytes count as checked: disks go bad slowly, and scrub reads
-	// everything in turn.
+	// checkedFor is the time until bytes have to be verified again. It can be long, because disks fail slowly, and the
+	// scrub verifies every copy regularly.
 	checkedFor = 15 * time.Minute
-	// cachedFor is how long an answer may come from a file of the cache before the cache is asked
-	// for it again.
+	// cachedFor is how long an answer may use a file of the cache without looking it up there.
 	cachedFor = time.Minute
 )
 
-// Config holds the limits of a Store.
+// Config has the limits of a Store.
 type Config struct {
 	Pace
-	// ReachTimeout is for opening another copy after one was damaged.
+	// ReachTimeout limits the time to open another copy after one was damaged.
 	ReachTimeout time.Duration
-	// StreamBytes is the memory that answers may take together while they are made.
+	// StreamBytes limits the memory that all running answers use together.
 	StreamBytes int64
 }
 
-// A Store makes answers of blobs.
+// A Store creates answers from blobs.
 type Store struct {
-	base   context.Context // ends with the server
-	cfg    Config
-	blobs  Blobs
-	cache  *blobstore.Cache // nil: nothing is kept on the disk
-	kept   *keptAnswers
-	memory *budget
+	base    context.Context // ends when the server stops
+	cfg     Config
+	blobs   Blobs
+	cache   *blobstore.Cache // nil if unpacked files are not stored on the disk
+	answers *answerCache
+	memory  *budget
 
 	mu    sync.Mutex
-	asked map[Want]struct{} // see askedBefore
+	asked map[Variant]struct{} // see askedBefore
 }
 
 // New returns a Store that works until base ends. cache may be nil.
 func New(base context.Context, cfg Config, blobs Blobs, cache *blobstore.Cache) *Store {
-	return &Store{base: base, cfg: cfg, blobs: blobs, cache: cache, kept: newKeptAnswers(time.Now),
-		memory: newBudget(cfg.StreamBytes), asked: map[Want]struct{}{}}
+	return &Store{base: base, cfg: cfg, blobs: blobs, cache: cache, answers: newAnswerCache(time.Now),
+		memory: newBudget(cfg.StreamBytes), asked: map[Variant]struct{}{}}
 }
 
-// Open returns an answer, or gives up at until. ErrNoForm: the blob does not have it.
-func (st *Store) Open(w Want, until time.Time) (*Answer, error) {
-	return st.kept.get(w, func() (*Answer, error) { return st.create(w, until) })
+// Open returns an answer. It fails if the answer is not ready at until. The error is ErrNoForm if the blob
+// does not have the requested form.
+func (st *Store) Open(v Variant, until time.Time) (*Answer, error) {
+	return st.answers.get(v, func() (*Answer, error) { return st.create(v, until) })
 }
 
-// create makes an answer. If it is small, its bytes are read now. If a checked file has its bytes, that
-// is sent. Else they are made when they are sent.
-func (st *Store) create(w Want, until time.Time) (*Answer, error) {
+// create creates an answer. It reads a small answer into memory. For a larger one it uses a verified file if
+// there is one. Otherwise the bytes are created when they are sent.
+func (st *Store) create(v Variant, until time.Time) (*Answer, error) {
 	ctx, cancel := context.WithDeadline(st.base, until)
 	defer cancel()
 	open := st.openPacked
-	if w.Form == Raw {
+	if v.Form == Raw {
 		open = st.openRaw
 	}
-	o, err := open(ctx, w.Digest)
+	o, err := open(ctx, v.Digest)
 	if err != nil {
 		return nil, err
 	}
-	a, err := o.represent(w)
+	a, err := o.newAnswer(v)
 	if err != nil {
 		o.Close()
 		return nil, err
 	}
-	if a.Size <= smallMost {
+	if a.Size <= maxDataBytes {
 		defer o.Close()
 		a.Data, err = o.read(a, until)
 		a.body, a.keepFor = nil, checkedFor
 		return a, err
 	}
-	if f := o.cachedFile(w, a); f != nil {
+	if f := o.cachedFile(v, a); f != nil {
 		defer o.Close()
 		a.body, a.keepFor = st.sendFile(f), cachedFor
 		return a, nil
 	}
-	a.body, a.from = o.throughCache(w, a), o
+	a.body, a.from = o.throughCache(v, a), o
 	return a, nil
 }
 
@@ -99,28 +99,28 @@ func (o *object) read(a *Answer, until time.Time) ([]byte, error) {
 	return data, err
 }
 
-// askedMost bounds the answers whose requests are remembered.
-const askedMost = 4096
+// maxAsked bounds the variants that askedBefore remembers.
+const maxAsked = 4096
 
-// askedBefore reports whether an answer was asked for before.
-func (st *Store) askedBefore(w Want) bool {
+// askedBefore reports whether a variant was requested before.
+func (st *Store) askedBefore(v Variant) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if _, ok := st.asked[w]; ok {
+	if _, ok := st.asked[v]; ok {
 		return true
 	}
-	if len(st.asked) >= askedMost {
+	if len(st.asked) >= maxAsked {
 		clear(st.asked)
 	}
-	st.asked[w] = struct{}{}
+	st.asked[v] = struct{}{}
 	return false
 }
 
-// suspect reports a copy that does not decode, or that the disk does not give.
-// Errors of the client's connection are neither.
+// suspect reports a copy if the error means that it is damaged. Errors of the client's connection do not
+// count.
 func (st *Store) suspect(d catalog.Digest, err error) {
 	if isDamage(err) {
-		st.kept.drop(d)
+		st.answers.drop(d)
 		st.blobs.Suspect(d, err)
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"symkeep/internal/deliver"
 )
 
-// blobs has packed blobs in memory, as if other nodes had them.
+// blobs has packed blobs in memory, which look like copies on other nodes.
 type blobs struct {
 	packed map[catalog.Digest][]byte
 
@@ -100,7 +100,7 @@ func newCache(t *testing.T) *blobstore.Cache {
 	return cache
 }
 
-// noise returns n bytes that do not shrink.
+// noise returns n bytes that cannot be compressed.
 func noise(n int) []byte {
 	b := make([]byte, n)
 	rand.NewChaCha8([32]byte{1}).Read(b)
@@ -109,7 +109,7 @@ func noise(n int) []byte {
 
 func soon() time.Time { return time.Now().Add(300 * time.Millisecond) }
 
-// hold takes all memory but so many bytes. It fails if some of it is in use.
+// hold reserves all memory except but bytes. It fails if some of it is in use.
 func hold(t *testing.T, st *deliver.Store, but int64) (release func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -132,13 +132,14 @@ func readAll(a *deliver.Answer, until time.Time) ([]byte, error) {
 	return io.ReadAll(b)
 }
 
-// TestUnpackingWaitsForMemory: without memory to unpack a blob there is no answer, also by way of the cache.
+// TestUnpackingWaitsForMemory checks that a blob is not unpacked without memory, also if the answer goes
+// through the cache.
 func TestUnpackingWaitsForMemory(t *testing.T) {
 	content := noise(3 << 20)
 	for name, cache := range map[string]*blobstore.Cache{"direct": nil, "through the cache": newCache(t)} {
 		st, _, d := newStore(t, content, cache)
 		read := func(until time.Time) ([]byte, error) {
-			a, err := st.Open(deliver.Want{Digest: d}, until)
+			a, err := st.Open(deliver.Variant{Digest: d}, until)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -158,7 +159,7 @@ func TestUnpackingWaitsForMemory(t *testing.T) {
 	}
 }
 
-// elfFile is an ELF file with one section. Its section headers are at the end.
+// elfFile returns an ELF file with one section. Its section headers are at the end.
 func elfFile(name string, content []byte) []byte {
 	le, head := binary.LittleEndian, make([]byte, 64)
 	names := "\x00" + name + "\x00.shstrtab\x00"
@@ -184,8 +185,8 @@ func elfFile(name string, content []byte) []byte {
 	return bytes.Join([][]byte{head, content, []byte(names), table}, nil)
 }
 
-// TestSectionsWaitForMemory: nothing is unpacked to find a section before there is memory for it. That memory is given
-// back before the section waits for its own.
+// TestSectionsWaitForMemory checks that a search for a section waits for memory, and releases it before the
+// section itself needs memory.
 func TestSectionsWaitForMemory(t *testing.T) {
 	info := noise(3 << 20)
 	st, b, d := newStore(t, elfFile(".debug_info", info), nil)
@@ -209,12 +210,12 @@ func TestSectionsWaitForMemory(t *testing.T) {
 	}
 }
 
-// failing takes nothing.
+// A failing writer returns an error for every write.
 type failing struct{ err error }
 
 func (f failing) Write([]byte) (int, error) { return 0, f.err }
 
-// TestCacheDiskFull: if the cache does not take the bytes, the copy that they come from is not a suspect.
+// TestCacheDiskFull checks that a copy is not reported as damaged if the cache cannot store its bytes.
 func TestCacheDiskFull(t *testing.T) {
 	st, b, d := newStore(t, noise(3<<20), nil)
 	full := &fs.PathError{Op: "write", Path: "cache/tmp-1", Err: syscall.ENOSPC}

@@ -3,7 +3,6 @@ package lint_test
 import (
 	"bytes"
 	"go/ast"
-	"go/format"
 	"go/parser"
 	"go/token"
 	"io/fs"
@@ -89,14 +88,6 @@ func notOurs(name string) bool {
 		return true
 	}
 	return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
-}
-
-func TestFormatted(t *testing.T) {
-	for _, f := range sources(t) {
-		if b, err := format.Source(f.src); err != nil || !bytes.Equal(b, f.src) {
-			t.Errorf("%s: not formatted (%v): run gofmt -w %s", f.path, err, f.path)
-		}
-	}
 }
 
 func TestNames(t *testing.T) {
@@ -205,5 +196,23 @@ func TestOnlyMainExits(t *testing.T) {
 			}
 			return true
 		})
+	}
+}
+
+// maxLines is how many lines a Go package outside of internal may have, without tests.
+const maxLines = 5000
+
+// TestPackageSize expects that a package that grows too large is split by its jobs.
+func TestPackageSize(t *testing.T) {
+	lines := map[string]int{}
+	for _, f := range sources(t) {
+		if !f.isTest() && !strings.HasPrefix(f.path, "internal/") {
+			lines[f.dir()] += bytes.Count(f.src, []byte("\n"))
+		}
+	}
+	for dir, n := range lines {
+		if n > maxLines {
+			t.Errorf("package %s has %d lines, want at most %d: move a part with a job of its own into another package", dir, n, maxLines)
+		}
 	}
 }

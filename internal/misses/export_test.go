@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// WithChecksum corrects the head of a file, so that a fuzzer reaches what follows.
+// WithChecksum corrects the checksum in a file, so that a fuzzer also tests the code after the check.
 func WithChecksum(b []byte) []byte {
 	if len(b) < headLen {
 		return b

@@ -21,12 +21,13 @@ import (
 const (
 	fileName  = "misses"
 	asideName = "misses.unread" // a file that this version cannot read
-	magic     = "SYMKMIS"       // and the version
+	magic     = "SYMKMIS"       // followed by the version
 	version   = '1'
 	headLen   = len(magic) + 1 + crc32.Size
 )
 
-// MaxFileBytes is the largest file that is read. Save writes less, because the names and ids of keys are limited.
+// MaxFileBytes bounds a file that Open reads. Save never writes so much, because the names and ids of keys
+// are limited.
 const MaxFileBytes = 16 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -69,7 +70,7 @@ func (c *Counter) Save(dir string, now time.Time) error {
 func (c *Counter) restore(all []Miss) {
 	slices.SortFunc(all, func(a, b Miss) int { return a.Last.Compare(b.Last) }) // the order in which new keys are replaced
 	for _, m := range all {
-		e := &entry{hash: c.hash(m.Key), key: m.Key, first: m.First.Unix(), last: m.Last.Unix(), inherited: m.inherited}
+		e := &entry{hash: c.hash(m.Key), key: m.Key, named: m.Key.Name != "", first: m.First.Unix(), last: m.Last.Unix(), inherited: m.inherited}
 		copy(e.counts[:], m.Counts)
 		s := &c.shards[e.hash%shardCount]
 		switch {
@@ -86,7 +87,7 @@ func (c *Counter) restore(all []Miss) {
 func Encode(all []Miss) []byte {
 	b := make([]byte, headLen, headLen+64*len(all))
 	for _, m := range all {
-		b = append(b, byte(m.Key.Kind), byte(m.Key.Artifact)) // below 128, so they are varints, too
+		b = append(b, byte(m.Key.Kind), byte(m.Key.Artifact)) // values below 128 are the same as varints
 		b = appendText(b, m.Key.ID)
 		b = appendText(b, m.Key.Name)
 		b = binary.AppendUvarint(b, uint64(m.First.Unix()))
@@ -106,7 +107,7 @@ func appendText(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// Decode reads what Encode wrote.
+// Decode decodes the output of Encode.
 func Decode(b []byte) ([]Miss, error) {
 	switch {
 	case len(b) < headLen || len(b) > MaxFileBytes || string(b[:len(magic)]) != magic:
@@ -146,7 +147,7 @@ func check(m Miss) error {
 	return m.Key.Valid()
 }
 
-// A reader decodes entries. After an error it returns zeros.
+// A reader decodes entries. After an error it returns zero values.
 type reader struct {
 	rest []byte
 	err  error
@@ -163,7 +164,7 @@ func (r *reader) miss() (m Miss) {
 	return m
 }
 
-// maxTime is in the year 9999, the last one that JSON can express.
+// maxTime is in the year 9999, the last year in which JSON can express a time.
 const maxTime = 253402300799
 
 // number reads a number of at most limit.

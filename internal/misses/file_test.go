@@ -23,7 +23,7 @@ func some(t testing.TB) *misses.Counter {
 	for i, path := range []string{"Übung.pdb/" + guid + "1/Übung.pdb", "app.exe/5AB380779000/app.exe", "app.pdb/" + guid + "1/app.sym", "buildid/" + elf + "/debuginfo",
 		"prog/elf-buildid-" + elf + "/prog", "app/mach-uuid-" + guid + "/app", "app.dll/5AB380779000/app.sym", "libdac.so/elf-buildid-coreclr-" + elf + "/libdac.so"} {
 		for day := range i + 1 {
-			c.Add(lookup(t, path), client(i), start.AddDate(0, 0, day))
+			add(c, lookup(t, path), client(i), start.AddDate(0, 0, day))
 		}
 	}
 	return c
@@ -100,7 +100,7 @@ func TestFull(t *testing.T) {
 		name := fmt.Sprintf("%0255d", i)
 		l := lookup(t, name+"/elf-buildid-coreclr-"+strings.Repeat("ab", 100)+"/"+name)
 		for day := range i%2*(misses.Days-1) + 1 {
-			c.Add(l, client(1), start.AddDate(0, 0, day))
+			add(c, l, client(1), start.AddDate(0, 0, day))
 		}
 	}
 	now := start.AddDate(0, 0, misses.Days-1)

@@ -1,13 +1,14 @@
-// Package misses counts requests for symbols that the cluster does not have, in bounded memory.
+// Package misses counts requests for symbols that the cluster does not have, in limited memory.
 //
-// A key is counted once per client and hour, because debuggers ask for several spellings of a key, and ask again. Keys that
-// were counted once and keys that were counted repeatedly have room of their own, so a scan with random names replaces only
-// other names that were counted once.
+// A key is counted once per client and hour, because debuggers request several spellings of a key, and repeat
+// requests. Keys that were counted once and keys that were counted more often are stored separately. So a
+// client that requests random names only replaces other names that were counted once.
 //
-// A Space-Saving sketch decides which repeated keys stay (Metwally, Agrawal, El Abbadi: Efficient Computation of Frequent
-// and Top-k Elements in Data Streams, 2005). There are 16 sketches with room for 256 keys each, and a hash assigns each key
-// to one of them. If N is the sum of all counts that a sketch got in the last two months, it never drops a key with more than
-// N/256 counts. A count is never too high. It is too low by N/256 at most if the key was dropped and came back.
+// A Space-Saving sketch decides which of the repeated keys stay (Metwally, Agrawal, El Abbadi: Efficient
+// Computation of Frequent and Top-k Elements in Data Streams, 2005). There are 16 sketches with room for 256
+// keys each, and a hash assigns each key to one of them. If N is the sum of all counts in a sketch in the
+// last two months, the sketch never drops a key with more than N/256 counts. A count is never too high. It is
+// too low, by at most N/256, only if the key was dropped and added again.
 //
 // FORMAT.md specifies the file in which a node saves its counts.
 package misses
@@ -37,12 +38,12 @@ const (
 // MaxKeys is how many keys a Counter has at most.
 const MaxKeys = shardCount * (newKeys + repeated)
 
-// A Miss is a key, and how often debuggers asked for it.
+// A Miss is a key, and how often debuggers requested it.
 type Miss struct {
-	Key    symid.Key `json:"key"`   // Name is as the first client wrote it, and empty if no client named the file
-	First  time.Time `json:"first"` // request; to the second, UTC
+	Key    symid.Key `json:"key"`   // Name has the spelling of the first client; empty if no client sent a name
+	First  time.Time `json:"first"` // first request, in UTC and without fractions of a second
 	Last   time.Time `json:"last"`
-	Counts []uint16  `json:"counts"` // of the day of Last and of the days before it, at most Days
+	Counts []uint16  `json:"counts"` // count on the day of Last, then on each day before it, at most Days
 
 	inherited uint32 // see entry
 }
@@ -65,23 +66,34 @@ func New() *Counter {
 	return c
 }
 
-// Add counts a request that a client sent at a time. It ignores requests for sections and source files.
-func (c *Counter) Add(l symid.Lookup, client netip.Addr, now time.Time) {
-	if c == nil {
-		return
-	}
-	k, ok := keyOf(l)
-	if !ok {
-		return
-	}
-	hash := c.hash(k)
-	s := &c.shards[hash%shardCount]
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.add(hash, k, bitOf(client), now.Unix())
+// A Symbol is what a lookup requests, prepared for Add of one Counter. Requests for the same symbol are counted together.
+type Symbol struct {
+	hash uint64 // 0 if the requests do not count
+	key  symid.Key
 }
 
-// bitOf returns the bit of a client in entry.clients. The clients of an IPv4 network with 256 addresses have a bit each.
+// Symbol returns the symbol of a lookup. Requests for sections and source files do not count.
+func (c *Counter) Symbol(l symid.Lookup) Symbol {
+	k, ok := keyOf(l)
+	if c == nil || !ok {
+		return Symbol{}
+	}
+	return Symbol{c.hash(k), k}
+}
+
+// Add counts a request that a client sent at a time.
+func (c *Counter) Add(s *Symbol, client netip.Addr, now time.Time) {
+	if c == nil || s.hash == 0 {
+		return
+	}
+	shard := &c.shards[s.hash%shardCount]
+	shard.mu.Lock()
+	defer shard.mu.Unlock()
+	shard.add(s, bitOf(client), now.Unix())
+}
+
+// bitOf returns the bit of a client in entry.clients. The 256 addresses of an IPv4 network have different
+// bits.
 func bitOf(client netip.Addr) uint8 {
 	b := client.As16()
 	return b[15] + 31*b[14] + 97*b[13]
@@ -93,7 +105,7 @@ func (c *Counter) hash(k symid.Key) uint64 {
 	return maphash.Bytes(c.seed, k.AppendIndex(room[:0]))
 }
 
-// All returns all keys that were requested in the last Days days, in no order.
+// All returns all keys that were requested in the last Days days. They are not sorted.
 func (c *Counter) All(now time.Time) []Miss {
 	var all []Miss
 	for i := range c.shards {
@@ -102,7 +114,7 @@ func (c *Counter) All(now time.Time) []Miss {
 	return all
 }
 
-// Remove forgets keys, such as those that the cluster has by now.
+// Remove deletes keys, for example because the cluster has their files now.
 func (c *Counter) Remove(keys []symid.Key) {
 	for _, k := range keys {
 		hash := c.hash(k)
@@ -121,10 +133,10 @@ func keyOf(l symid.Lookup) (symid.Key, bool) {
 		return symid.Key{}, false
 	}
 	k := l.Keys[0]
-	if k.Kind == symid.KindStore && len(l.Keys) > 1 && !l.ByCode { // the path has a build id or UUID, too
+	if k.Kind == symid.KindStore && len(l.Keys) > 1 && !l.ByCode { // the path also has a build id or UUID
 		k = l.Keys[1]
 	}
-	if len(l.Keys) > 1 && l.Keys[1].Kind == symid.KindWasm && strings.HasSuffix(symid.Fold(k.Name), ".wasm") { // ids of this length may also be of PDBs
+	if len(l.Keys) > 1 && l.Keys[1].Kind == symid.KindWasm && strings.HasSuffix(symid.Fold(k.Name), ".wasm") { // an id of this length could also belong to a PDB
 		k = l.Keys[1]
 	}
 	if k.Kind == symid.KindBuildID {
@@ -145,7 +157,7 @@ func unpadded(id string) string {
 	return id[:16]
 }
 
-// A shard has the keys with some of the hashes.
+// A shard has the keys whose hash assigns them to it.
 type shard struct {
 	mu      sync.Mutex
 	entries map[uint64]*entry
@@ -155,31 +167,35 @@ type shard struct {
 
 // An entry is the count of one key.
 type entry struct {
-	hash        uint64
-	key         symid.Key
-	often       bool  // in shard.often
-	first, last int64 // Unix time, s
-	counts      [Days]uint16
-
-	// inherited is the weight of the entry that this one replaced. The replaced key may be the same one, counted earlier, so
-	// the count may be too low by as much.
-	inherited uint32
-
+	// A repeated request only needs these fields, which fit into one line of the processor's cache.
+	last    int64     // Unix time, s
 	hour    int64     // since 1970
 	clients [4]uint64 // bits of the clients that were counted in this hour, see bitOf
+	named   bool      // key.Name is set
+	often   bool      // in shard.often
+
+	hash   uint64
+	key    symid.Key
+	first  int64 // Unix time, s
+	counts [Days]uint16
+
+	// inherited is the weight of the entry that this one replaced. The replaced entry may have been for the
+	// same key, so the count may be too low by this number.
+	inherited uint32
 }
 
-func (s *shard) add(hash uint64, k symid.Key, client uint8, now int64) {
-	e := s.entries[hash]
+func (s *shard) add(r *Symbol, client uint8, now int64) {
+	e := s.entries[r.hash]
 	if e == nil {
-		k.ID, k.Name = strings.Clone(k.ID), strings.Clone(k.Name) // they are parts of the request
-		e = &entry{hash: hash, key: k, first: now, last: now}
+		k := r.key
+		k.ID, k.Name = strings.Clone(k.ID), strings.Clone(k.Name) // copy them, because they are part of the request
+		e = &entry{hash: r.hash, key: k, named: k.Name != "", first: now, last: now}
 		e.count(client, now)
 		s.insert(e)
 		return
 	}
-	if e.key.Name == "" && k.Name != "" {
-		e.key.Name = strings.Clone(k.Name)
+	if !e.named && r.key.Name != "" {
+		e.key.Name, e.named = strings.Clone(r.key.Name), true
 	}
 	if e.count(client, now) && !e.often {
 		s.remove(e)
@@ -221,7 +237,7 @@ func (s *shard) remove(e *entry) {
 	*list = slices.Delete(*list, i, i+1)
 }
 
-// count notes a request, and reports whether it counts: the client did not ask before in this hour.
+// count records a request. It returns false if the client has already requested the key in this hour.
 func (e *entry) count(client uint8, now int64) bool {
 	if hour := now / 3600; hour != e.hour {
 		e.hour, e.clients = hour, [len(e.clients)]uint64{}
@@ -234,7 +250,9 @@ func (e *entry) count(client uint8, now int64) bool {
 			copy(e.counts[days:], old[:])
 		}
 	}
-	e.last = max(e.last, now)
+	if now > e.last { // most repeated requests come within a second, and a write would slow down other processors
+		e.last = now
+	}
 	if *word&bit != 0 {
 		return false
 	}
@@ -245,7 +263,8 @@ func (e *entry) count(client uint8, now int64) bool {
 	return true
 }
 
-// weight is what the sketch compares: an upper bound of the requests for the key in the last Days days.
+// weight returns the number by which the sketch compares entries. It is an upper limit for the requests of
+// the key in the last Days days.
 func (e *entry) weight(now int64) (n uint32) {
 	if dayOf(now)-dayOf(e.first) < Days {
 		n = e.inherited
@@ -256,13 +275,13 @@ func (e *entry) weight(now int64) (n uint32) {
 	return n
 }
 
-// recent returns the counts that are not too old.
+// recent returns the counts of the last Days days.
 func (e *entry) recent(now int64) []uint16 {
 	past := max(0, int(dayOf(now)-dayOf(e.last)))
 	return e.counts[:max(0, Days-past)]
 }
 
-// appendTo appends the keys that were requested in the last Days days, and forgets the others.
+// appendTo appends the keys that were requested in the last Days days, and deletes the others.
 func (s *shard) appendTo(all []Miss, now int64) []Miss {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -43,7 +43,7 @@ func counts(all []misses.Miss) map[string]int {
 	return sums
 }
 
-// TestSpellings: all requests of a debugger for one file in an hour are one count.
+// TestSpellings checks that all requests of a debugger for one file in an hour count once.
 func TestSpellings(t *testing.T) {
 	for want, paths := range map[string][]string{
 		"App.pdb/" + guid + "a/App.pdb":                               {"App.pdb/" + guid + "A/App.pdb", "symbols/app.pdb/" + strings.ToLower(guid) + "a/app.pdb", "App.pdb/" + guid + "A/App.pd_", "Ap/App.pdb/" + guid + "a/App.pdb"},
@@ -58,7 +58,7 @@ func TestSpellings(t *testing.T) {
 	} {
 		c := misses.New()
 		for i, path := range append(paths, paths...) {
-			c.Add(lookup(t, path), client(1), start.Add(time.Duration(i)*time.Second))
+			add(c, lookup(t, path), client(1), start.Add(time.Duration(i)*time.Second))
 		}
 		got := counts(c.All(start))
 		if want == "" && len(got) == 0 {
@@ -70,18 +70,24 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-// TestCounts: other clients and other hours count, and counts are gone after a month.
+// add counts a request.
+func add(c *misses.Counter, l symid.Lookup, client netip.Addr, at time.Time) {
+	s := c.Symbol(l)
+	c.Add(&s, client, at)
+}
+
+// TestCounts checks that other clients and other hours count, and that counts are deleted after a month.
 func TestCounts(t *testing.T) {
 	c := misses.New()
 	l := lookup(t, "app.pdb/"+guid+"1/app.pdb")
 	for hour := range 3 {
 		for range 2 {
 			for n := range 4 {
-				c.Add(l, client(n), start.Add(time.Duration(hour)*time.Hour))
+				add(c, l, client(n), start.Add(time.Duration(hour)*time.Hour))
 			}
 		}
 	}
-	c.Add(l, client(1), start.AddDate(0, 0, 2))
+	add(c, l, client(1), start.AddDate(0, 0, 2))
 	all := c.All(start.AddDate(0, 0, 2))
 	if len(all) != 1 || fmt.Sprint(all[0].Counts) != "[1 0 12]" || !all[0].First.Equal(start) || !all[0].Last.Equal(start.AddDate(0, 0, 2)) {
 		t.Errorf("counts = %+v, want 1 today and 12 two days ago", all)
@@ -95,21 +101,21 @@ func TestCounts(t *testing.T) {
 	if all = c.All(start.AddDate(0, 0, misses.Days+2)); len(all) != 0 {
 		t.Errorf("a month after the last request: %+v, want nothing", all)
 	}
-	c.Add(l, client(1), start)
+	add(c, l, client(1), start)
 	c.Remove([]symid.Key{l.Keys[0]})
 	if all = c.All(start); len(all) != 0 {
 		t.Errorf("after Remove: %+v, want nothing", all)
 	}
-	(*misses.Counter)(nil).Add(l, client(1), start)
+	add(nil, l, client(1), start)
 }
 
-// TestScan compares the counts with exact ones, while scans ask for many random names.
+// TestScan compares the counts with exact ones, while other clients request many random names.
 func TestScan(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	c, exact := misses.New(), map[string]int{}
 	ask := func(name string, client netip.Addr, at time.Time) {
 		path := name + "/" + guid + "1/" + name
-		c.Add(lookup(t, path), client, at)
+		add(c, lookup(t, path), client, at)
 		exact[path]++
 	}
 	at := start
@@ -143,11 +149,11 @@ func TestScan(t *testing.T) {
 func TestMerge(t *testing.T) {
 	one, two := misses.New(), misses.New()
 	app, image := lookup(t, "App.pdb/"+guid+"1/App.pdb"), lookup(t, "buildid/"+elf+"/executable")
-	one.Add(app, client(1), start)
-	one.Add(image, client(1), start)
-	two.Add(app, client(1), start.AddDate(0, 0, -3))
-	two.Add(app, client(2), start.Add(time.Minute))
-	two.Add(lookup(t, "prog/elf-buildid-"+elf+"/prog"), client(1), start)
+	add(one, app, client(1), start)
+	add(one, image, client(1), start)
+	add(two, app, client(1), start.AddDate(0, 0, -3))
+	add(two, app, client(2), start.Add(time.Minute))
+	add(two, lookup(t, "prog/elf-buildid-"+elf+"/prog"), client(1), start)
 	for i, lists := range [][2]*misses.Counter{{one, two}, {two, one}} {
 		all := misses.Merge(lists[0].All(start), lists[1].All(start))
 		if len(all) != 2 {
@@ -173,11 +179,12 @@ func TestMerge(t *testing.T) {
 // BenchmarkAdd counts a known key from many connections, and new keys.
 func BenchmarkAdd(b *testing.B) {
 	b.Run("known", func(b *testing.B) {
-		c, l := misses.New(), lookup(b, "app.pdb/"+guid+"1/app.pdb")
+		c := misses.New()
+		s := c.Symbol(lookup(b, "app.pdb/"+guid+"1/app.pdb"))
 		b.ReportAllocs()
 		b.RunParallel(func(pb *testing.PB) {
 			for pb.Next() {
-				c.Add(l, client(1), start)
+				c.Add(&s, client(1), start)
 			}
 		})
 	})
@@ -186,7 +193,7 @@ func BenchmarkAdd(b *testing.B) {
 		b.ReportAllocs()
 		for i := 0; b.Loop(); i++ {
 			l.Keys[0].ID = fmt.Sprintf("%020d", i)
-			c.Add(l, client(1), start)
+			add(c, l, client(1), start)
 		}
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// TestConcurrent counts, lists and removes at the same time. Each key is asked for by all clients.
+// TestConcurrent counts, lists and removes at the same time. All clients request each key.
 func TestConcurrent(t *testing.T) {
 	const clients, keys = 8, 50
 	c := misses.New()
@@ -19,7 +19,7 @@ func TestConcurrent(t *testing.T) {
 		all.Go(func() {
 			for k := range keys {
 				name := fmt.Sprintf("app%d.pdb", k)
-				c.Add(lookup(t, name+"/"+guid+"1/"+name), client(i), start)
+				add(c, lookup(t, name+"/"+guid+"1/"+name), client(i), start)
 				c.Remove([]symid.Key{{Kind: symid.KindPDB, Artifact: symid.Debuginfo, Name: "other"}})
 			}
 			c.All(start.Add(time.Second))

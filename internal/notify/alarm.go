@@ -21,16 +21,20 @@ const AlarmNotifyRefused catalog.AlarmCode = "notify-refused"
 // A code that a later build made is mailed without.
 var advice = map[catalog.AlarmCode][]string{
 	catalog.AlarmDiverged: {
-		"Members came to different catalogs, or one is damaged. If this node has stopped,",
-		"what the others serve is not affected: keep its data directory for analysis, and",
-		"start the node with an empty one and --join under the same --name. If it still",
-		"runs, empty nothing: copy the data of all members, and restore from a backup.",
+		"The catalogs of the members differ, or one of them is damaged.",
+		"If this node has stopped, the other nodes still serve correct files. Save its data",
+		"directory for analysis, then start the node with an empty data directory, --join",
+		"and the same --name.",
+		"If this node is still running, do not empty any data directory. Copy the data of",
+		"all members, and restore from a backup.",
 	},
 	catalog.AlarmBitRot: {
-		"The damaged copies were set aside and are made anew from other members; the alarm",
-		"ends when that is done. If it stays, there was no other copy of a file:",
+		"The node has moved the damaged copies to quarantine, and fetches the files again from",
+		"other members. The alarm ends when the node has all copies again. If it does not end,",
+		"no other member has a copy of a file. To see what is lost, run:",
 		"  symkeep cluster check --server URL",
-		"One now and then is normal for a disk. Look at its SMART data and at the kernel's log.",
+		"A single damaged copy now and then is normal for a disk. Check its SMART data and the",
+		"kernel's log.",
 	},
 	catalog.AlarmSuspectDisk: {
 		"Disks that damage several files within a day tend to damage more. Drain the node,",
@@ -38,47 +42,48 @@ var advice = map[catalog.AlarmCode][]string{
 		"  symkeep cluster drain NODE --server URL",
 	},
 	catalog.AlarmDiskFull: {
-		"Give the node more room, delete packages, or move copies elsewhere by a smaller",
-		"weight in the layout. At 92 percent it takes no pushes, at 97 it only reads.",
+		"Give the node more disk space, delete packages, or move copies to other nodes by",
+		"giving this node a smaller weight in the layout. At 92 percent the node refuses",
+		"pushes. At 97 percent it also refuses other changes that make the catalog grow.",
 	},
 	catalog.AlarmDiskSlow: {
 		"Writes are acknowledged late, and a leader on this disk slows down every push.",
 		"Look for other load on the disk, and for errors in the kernel's log.",
 	},
 	catalog.AlarmDiskHung: {
-		"The node ended itself, so that another one can lead. Look for errors of the disk",
-		"in the kernel's log before the node is started again.",
+		"A write to the disk did not return, so the node ended its process to let another",
+		"node lead. Look for disk errors in the kernel's log before you start the node again.",
 	},
 	catalog.AlarmSnapshotLoop: {
-		"The node's log ended in entries that were never committed, so it has ended its",
-		"process: the next start drops them. If this repeats, start it with an empty data",
-		"directory and --join under the same --name.",
+		"The Raft log of the node ended in entries that were never committed, so the node",
+		"ended its process. The next start removes these entries. If the alarm returns, start",
+		"the node with an empty data directory, --join and the same --name.",
 	},
 	catalog.AlarmClock: {
-		"Times in mails and lists are off; the data is safe, for the cluster does not",
-		"order anything by the wall clock. Check the time service of both nodes. The alarm",
+		"Times in mails and lists are wrong. The data is safe, because the cluster does not",
+		"use the wall clock to order changes. Check the time service of both nodes. The alarm",
 		"ends by itself.",
 	},
 	AlarmMailRefused: {
-		"This recipient was not told of a verdict or an alarm. Correct the address, or have",
-		"the mailbox repaired:",
+		"This recipient did not get a mail about a verdict or an alarm. Have the mailbox",
+		"repaired, or correct the address:",
 		"  symkeep cluster mail set --to ADDRESS,ADDRESS --server URL",
-		"or the rule that names it:",
+		"If a notification rule contains the address, correct the rule:",
 		"  symkeep notify rules --server URL",
 	},
 	AlarmNotifyRefused: {
-		"A webhook, GitHub or GitLab did not accept a notification. Correct the rule, or what",
-		"its token may do, and send the notification again:",
+		"A webhook, GitHub or GitLab did not accept a notification. Correct the rule or the",
+		"permissions of its token, then send the notification again:",
 		"  symkeep notify rules --server URL",
 		"  symkeep notify retry --server URL",
 	},
 	catalog.AlarmNotifySetup: {
-		"Notifications wait while this node leads the cluster. Correct its flags, or add the",
-		"secret to its file. The alarm ends by itself.",
+		"While this node leads the cluster, notifications wait. Correct the flags of the node,",
+		"or add the secret to the file of --notify-secrets. The alarm ends by itself.",
 	},
 	catalog.AlarmStuck: {
-		"The node has ended its process and is started again by its supervisor. If this",
-		"repeats, report it with the logs of the node.",
+		"The node could not hand over leadership, so it ended its process. Start it, unless its",
+		"supervisor has done so. If the alarm returns, report it with the logs of the node.",
 	},
 }
 
@@ -102,7 +107,7 @@ func RenderAlarm(name string, c Cluster, n catalog.Notice) Message {
 		}
 		b.line("")
 	}
-	b.line("To see what stands now, and to clear it once it is dealt with:")
+	b.line("To list all alarms, and to clear this alarm after you have fixed the cause:")
 	b.line("  symkeep cluster status %s", c.server())
 	b.line("  symkeep cluster alarms clear %s --code %s %s", name, code, c.server())
 	return Message{

@@ -10,57 +10,59 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sleep"
 )
 
-// A result is what became of one delivery.
+// A result is the outcome of one delivery.
 type result struct {
-	told  []string  // targets that need nothing more
-	later []Refusal // to be repeated after a delay
-	lost  []Refusal // given up
-	err   error     // wraps ErrDown: the way takes nothing now
+	told  []string  // targets that got the notification
+	later []Refusal // retry after a delay
+	lost  []Refusal // do not retry
+	err   error     // wraps ErrDown if the channel accepts nothing now
 }
 
-// record records the outcome of a round. Rest has the ways that the notice has to go later.
-func (w *Worker) record(ctx context.Context, j job, results []result, rest map[way]time.Time) end {
+// record stores the outcome of a round. rest has the channels on which the notice has not been sent yet.
+func (w *Worker) record(ctx context.Context, j job, results []result, rest map[channel]time.Time) completion {
 	broken := !slices.ContainsFunc(results, func(r result) bool { return r.err == nil })
 	if broken && ctx.Err() != nil {
-		return end{seq: j.notice.Seq, told: j.notice.Told} // by the end of leadership, no fault of the other side
+		return completion{seq: j.notice.Seq, told: j.notice.Told} // the term of the leader has ended, and the receivers have not caused the errors
 	}
-	m, waits := w.settle(j, results, rest)
-	// What is not recorded the next leader sends again.
+	m, waits := w.outcomeOfRound(j, results, rest)
+	// The next leader sends a notification again if this leader does not record its delivery.
 	markCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(markFor, cancel) })()
 	w.mark(markCtx, m)
 	if m.State != catalog.NoticePending {
-		return end{seq: m.Seq}
+		return completion{seq: m.Seq}
 	}
-	return end{seq: m.Seq, told: m.Told, waits: waits}
+	return completion{seq: m.Seq, told: m.Told, waits: waits}
 }
 
-func (w *Worker) deliver(ctx context.Context, j job, part delivery, story func() (*Story, error)) result {
+func (w *Worker) deliver(ctx context.Context, j job, part delivery, notification func() (*Notification, error)) result {
 	var r result
-	switch part.way {
-	case wayNone:
+	switch part.channel {
+	case noChannel:
 		return result{}
-	case wayMail:
-		r = w.sendMail(ctx, j, part.to, story)
+	case channelMail:
+		r = w.sendMail(ctx, j, part.to, notification)
 	default:
-		r = w.sendRequest(ctx, j, part, story)
+		r = w.sendRequest(ctx, j, part, notification)
 	}
 	if r.err != nil || len(r.lost) == 0 {
 		return r
 	}
-	if err := w.raise(ctx, part, r.lost); err != nil {
+	if err := w.raiseAlarm(ctx, part, r.lost); err != nil {
 		w.Log.Warn("alarm about a notification not raised, will retry", "seq", j.notice.Seq, "err", err)
 		r.later, r.lost = append(r.later, r.lost...), nil
 	}
 	return r
 }
 
-// raise tells operators of targets that are given up, unless they can do nothing about them.
-func (w *Worker) raise(ctx context.Context, part delivery, lost []Refusal) error {
-	if part.way != wayMail {
+// raiseAlarm raises an alarm about targets that will not be retried, unless operators can do nothing about
+// them.
+func (w *Worker) raiseAlarm(ctx context.Context, part delivery, lost []Refusal) error {
+	if part.channel != channelMail {
 		return w.Alarm(ctx, AlarmNotifyRefused, list(lost))
 	}
 	lost = slices.DeleteFunc(slices.Clone(lost), func(r Refusal) bool { return !slices.Contains(part.to, recipient{r.To, true}) })
@@ -70,10 +72,10 @@ func (w *Worker) raise(ctx context.Context, part delivery, lost []Refusal) error
 	return w.Alarm(ctx, AlarmMailRefused, "the mail relay refuses "+list(lost))
 }
 
-// sendRequest tells a webhook, GitHub or GitLab.
-func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, story func() (*Story, error)) result {
-	target := string(part.way)
-	s, err := story()
+// sendRequest sends a notice to a webhook, GitHub or GitLab.
+func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, notification func() (*Notification, error)) result {
+	target := string(part.channel)
+	s, err := notification()
 	if err == nil {
 		err = w.request(ctx, s, part.rule)
 	} else {
@@ -85,7 +87,7 @@ func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, story fu
 		return result{told: []string{target}}
 	case errors.Is(err, ErrDown):
 		return result{err: fmt.Errorf("%s: %w", target, err)}
-	case errors.Is(err, errNoCommit): // a build of something that was never pushed
+	case errors.Is(err, errNoCommit): // for example a local build, whose commit was never pushed
 		w.Log.Warn("no commit status", "seq", j.notice.Seq, "package", j.notice.Package, "to", target, "err", err)
 		return result{told: []string{target}}
 	case errors.Is(err, errLater) && j.notice.Attempts+1 < w.cfg.MaxAttempts:
@@ -94,23 +96,24 @@ func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, story fu
 	return result{lost: []Refusal{{target, err}}}
 }
 
-// settle returns what became of a notice, and the ways that it still has to go if one of them takes nothing now.
-func (w *Worker) settle(j job, results []result, rest map[way]time.Time) (Mark, map[way]time.Time) {
+// outcomeOfRound returns the new state of a notice, and the channels on which it still has to be sent. The times say
+// when they may be tried again.
+func (w *Worker) outcomeOfRound(j job, results []result, rest map[channel]time.Time) (Mark, map[channel]time.Time) {
 	n := j.notice
 	m := Mark{Seq: n.Seq, State: catalog.NoticeSent, Attempts: n.Attempts, Told: slices.Clone(n.Told)}
-	delay, waits := w.backoff(n.Attempts, w.cfg.MaxDelay), map[way]time.Time{}
+	delay, waits := w.backoff(n.Attempts, w.cfg.MaxDelay), map[channel]time.Time{}
 	var errs, lost []string
 	counted, repeated := false, false
 	for i, r := range results {
 		m.Told = append(m.Told, r.told...)
-		if r.err != nil { // no fault of this notice: it goes as soon as any does
-			waits[j.todo[i].way], errs = time.Time{}, append(errs, r.err.Error())
+		if r.err != nil { // the notice did not cause the error, so it can be sent when the channel works again
+			waits[j.todo[i].channel], errs = time.Time{}, append(errs, r.err.Error())
 			continue
 		}
-		counted = counted || j.todo[i].way != wayNone
+		counted = counted || j.todo[i].channel != noChannel
 		if len(r.later) > 0 {
 			repeated, errs = true, append(errs, list(r.later))
-			waits[j.todo[i].way] = time.Now().Add(delay)
+			waits[j.todo[i].channel] = time.Now().Add(delay)
 		}
 		for _, l := range r.lost {
 			lost = append(lost, list([]Refusal{l}))
@@ -121,14 +124,14 @@ func (w *Worker) settle(j job, results []result, rest map[way]time.Time) (Mark, 
 	if counted {
 		m.Attempts++
 	}
-	for way, after := range rest {
-		waits[way] = after
+	for channel, after := range rest {
+		waits[channel] = after
 	}
 	m.Error = clip(strings.Join(append(errs, lost...), "; "), maxErrorText)
 	switch {
 	case len(waits) > 0:
 		m.State = catalog.NoticePending
-		if repeated && len(waits) == 1 { // nothing else has to go earlier
+		if repeated && len(waits) == 1 { // no other channel needs an earlier time
 			m.Delay, waits = delay, nil
 		}
 		if repeated {
@@ -145,7 +148,8 @@ func (w *Worker) settle(j job, results []result, rest map[way]time.Time) (Mark, 
 	return m, waits
 }
 
-// givenUp is the entry in Notice.Told for a target that is not told any more. Earlier versions know only plain ones.
+// givenUp returns the entry in Notice.Told for a target that is not retried. Earlier versions only support
+// entries without a prefix.
 func (w *Worker) givenUp(target string) string {
 	if w.Outbox.HasRules() {
 		return catalog.GivenUp + target
@@ -153,7 +157,8 @@ func (w *Worker) givenUp(target string) string {
 	return target
 }
 
-// mark records an outcome, until it is or ctx ends: nothing is sent again meanwhile.
+// mark stores an outcome, and retries until this succeeds or ctx ends. Meanwhile the notice is not sent
+// again.
 func (w *Worker) mark(ctx context.Context, m Mark) {
 	for delay := w.cfg.FirstDelay; ; delay = min(2*delay, w.cfg.MaxPause) {
 		err := w.Outbox.Mark(ctx, m)
@@ -161,19 +166,17 @@ func (w *Worker) mark(ctx context.Context, m Mark) {
 			return
 		}
 		w.Log.Warn("cannot record the outcome of a notification, will retry", "seq", m.Seq, "err", err)
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, delay) {
 			return
-		case <-time.After(delay):
 		}
 	}
 }
 
-func (w *Worker) story(ctx context.Context, j job) (*Story, error) {
-	return NewStory(j.pkg, w.files(ctx, j.pkg.ID), Cluster{w.cfg.Cluster, w.Outbox.Settings().URL}, j.notice, j.outcome)
+func (w *Worker) notification(ctx context.Context, j job) (*Notification, error) {
+	return NewNotification(j.pkg, w.files(ctx, j.pkg.ID), Cluster{w.cfg.Cluster, w.Outbox.Settings().URL}, j.notice, j.outcome)
 }
 
-// files walks the files of a package page by page.
+// files returns all files of a package. It reads them page by page.
 func (w *Worker) files(ctx context.Context, id catalog.PackageID) iter.Seq2[catalog.File, error] {
 	return func(yield func(catalog.File, error) bool) {
 		for first := 0; ; {
@@ -183,7 +186,7 @@ func (w *Worker) files(ctx context.Context, id catalog.PackageID) iter.Seq2[cata
 				return
 			}
 			for _, f := range page {
-				if f.No < first { // would walk for ever
+				if f.No < first { // otherwise the loop would never end
 					yield(catalog.File{}, fmt.Errorf("package %s: file %d again, wanted %d or later", id, f.No, first))
 					return
 				}

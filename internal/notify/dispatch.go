@@ -11,67 +11,67 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// maxPages bounds the notices that one look at the outbox reads, in batches.
+// maxPages bounds the batches of notices that one poll reads.
 const maxPages = 100
 
-// A dispatcher decides which notices go which way, for one term of leadership. Only Run uses it.
+// A dispatcher decides when to send each notice on each channel, for one term of a leader. Only Run uses it.
 type dispatcher struct {
 	*Worker
-	ways   map[way]*traffic
-	rounds map[uint64]*round            // notices under way, by Seq
-	waits  map[uint64]map[way]time.Time // the ways that a notice still has to go, and not before when
-	told   map[uint64][]string          // Mark.Told by Seq; the outbox has it too, from feature level 6 on
+	channels map[channel]*channelState
+	rounds   map[uint64]*round                // notices that are being sent, by Seq
+	waits    map[uint64]map[channel]time.Time // the channels that a notice still needs, and the earliest time for each
+	told     map[uint64][]string              // Mark.Told by Seq; the outbox has it too, from feature level 6 on
 
-	settings catalog.Settings // that waits were made with
-	retries  uint64           // likewise, Outbox.Retries
+	settings catalog.Settings // waits depends on them
+	retries  uint64           // Outbox.Retries; waits depends on it, too
 
-	ends chan end
+	ends chan completion
 }
 
-// A round is one attempt to tell everybody of a notice. While one way hangs, the notice may begin to go another one.
-// When all of them have ended, the outcome is recorded.
+// A round sends one notice on all channels that it needs. If one channel is slow, other channels may join the
+// round later. The outcome is recorded when all of them have finished.
 type round struct {
-	job     job // its todo are the deliveries that have ended, with their results
-	results []result
-	started []way
-	running int
-	story   func() (*Story, error)
+	job          job // todo has the finished deliveries, in the order of results
+	results      []result
+	started      []channel
+	running      int
+	notification func() (*Notification, error)
 }
 
-// recording reports whether nothing can join the round any more.
+// recording reports whether all deliveries have finished, so that no other can join the round.
 func (r *round) recording() bool { return r.running == 0 }
 
-// An end is that of one delivery, or of a round.
-type end struct {
+// A completion reports that one delivery has finished, or that the outcome of a round was recorded.
+type completion struct {
 	seq    uint64
 	part   delivery
-	result *result // nil: the round is recorded
-	last   *end    // of a round: its last delivery. Its way is free once the outcome is recorded
+	result *result     // nil if the outcome of the round was recorded
+	last   *completion // last delivery of a recorded round; its channel stays busy until then
 
 	told  []string // Mark.Told
-	waits map[way]time.Time
+	waits map[channel]time.Time
 }
 
 func newDispatcher(w *Worker) *dispatcher {
 	return &dispatcher{
-		Worker: w, ways: map[way]*traffic{}, rounds: map[uint64]*round{}, waits: map[uint64]map[way]time.Time{}, told: map[uint64][]string{},
-		settings: w.Outbox.Settings(), retries: w.Outbox.Retries(), ends: make(chan end),
+		Worker: w, channels: map[channel]*channelState{}, rounds: map[uint64]*round{}, waits: map[uint64]map[channel]time.Time{}, told: map[uint64][]string{},
+		settings: w.Outbox.Settings(), retries: w.Outbox.Retries(), ends: make(chan completion),
 	}
 }
 
-// stop waits for what is under way, and records it.
+// stop waits until all running deliveries have finished and are recorded.
 func (d *dispatcher) stop(ctx context.Context) {
 	for len(d.rounds) > 0 {
-		d.ended(ctx, <-d.ends)
+		d.complete(ctx, <-d.ends)
 	}
 }
 
-// look reads the outbox and starts what can go now.
-func (d *dispatcher) look(ctx context.Context) error {
+// poll reads the outbox, and starts the deliveries that are possible now.
+func (d *dispatcher) poll(ctx context.Context) error {
 	if s, r := d.Outbox.Settings(), d.Outbox.Retries(); r != d.retries || !reflect.DeepEqual(s, d.settings) {
 		d.settings, d.retries = s, r
 		clear(d.waits)
-		for _, t := range d.ways {
+		for _, t := range d.channels {
 			t.again = time.Time{}
 		}
 	}
@@ -90,7 +90,7 @@ func (d *dispatcher) look(ctx context.Context) error {
 	return nil
 }
 
-// skip reports whether nothing can be done about a notice now.
+// skip reports whether no delivery of a notice can start now.
 func (d *dispatcher) skip(seq uint64) bool {
 	r := d.rounds[seq]
 	if r != nil && r.recording() {
@@ -101,26 +101,26 @@ func (d *dispatcher) skip(seq uint64) bool {
 		return r != nil
 	}
 	now := time.Now()
-	for way, after := range waits {
-		if !now.Before(after) && d.traffic(way).ready(now) {
+	for channel, after := range waits {
+		if !now.Before(after) && d.state(channel).ready(now) {
 			return false
 		}
 	}
 	return true
 }
 
-func (d *dispatcher) traffic(w way) *traffic {
-	t := d.ways[w]
+func (d *dispatcher) state(c channel) *channelState {
+	t := d.channels[c]
 	if t == nil {
-		t = &traffic{busy: map[uint64]bool{}, patience: d.cfg.Patience}
-		d.ways[w] = t
+		t = &channelState{busy: map[uint64]bool{}, probeTimeout: d.cfg.Patience}
+		d.channels[c] = t
 	}
 	return t
 }
 
-// start plans notices and starts the deliveries that their ways have room for.
+// start finds the targets of notices, and starts the deliveries for which their channels have room.
 func (d *dispatcher) start(ctx context.Context, notices []catalog.Notice) error {
-	jobs, queues, now := []job{}, map[way][]uint64{}, time.Now()
+	jobs, queues, now := []job{}, map[channel][]uint64{}, time.Now()
 	for _, n := range notices {
 		if told := d.told[n.Seq]; len(told) > 0 {
 			n.Told = told
@@ -130,28 +130,28 @@ func (d *dispatcher) start(ctx context.Context, notices []catalog.Notice) error 
 			return err
 		}
 		if err != nil || len(j.todo) == 0 {
-			j.todo, j.err = []delivery{{way: wayNone}}, err
+			j.todo, j.err = []delivery{{channel: noChannel}}, err
 		}
 		if r := d.rounds[n.Seq]; r != nil {
-			j.todo = slices.DeleteFunc(j.todo, func(part delivery) bool { return part.way == wayNone || slices.Contains(r.started, part.way) })
+			j.todo = slices.DeleteFunc(j.todo, func(part delivery) bool { return part.channel == noChannel || slices.Contains(r.started, part.channel) })
 		}
 		jobs = append(jobs, j)
 		for _, part := range j.todo {
-			if !now.Before(d.waits[n.Seq][part.way]) {
-				queues[part.way] = append(queues[part.way], n.Seq)
+			if !now.Before(d.waits[n.Seq][part.channel]) {
+				queues[part.channel] = append(queues[part.channel], n.Seq)
 			}
 		}
 	}
-	for way, queue := range queues {
-		queues[way] = d.traffic(way).next(queue)
+	for channel, queue := range queues {
+		queues[channel] = d.state(channel).next(queue)
 	}
 	for _, j := range jobs {
-		seq, rest := j.notice.Seq, map[way]time.Time{}
+		seq, rest := j.notice.Seq, map[channel]time.Time{}
 		for _, part := range j.todo {
-			if slices.Contains(queues[part.way], seq) {
-				d.deliverPart(ctx, j, part)
+			if slices.Contains(queues[part.channel], seq) {
+				d.startDelivery(ctx, j, part)
 			} else {
-				rest[part.way] = d.waits[seq][part.way]
+				rest[part.channel] = d.waits[seq][part.channel]
 			}
 		}
 		d.waits[seq] = rest
@@ -159,29 +159,29 @@ func (d *dispatcher) start(ctx context.Context, notices []catalog.Notice) error 
 	return nil
 }
 
-// deliverPart begins a delivery, in the round of its notice.
-func (d *dispatcher) deliverPart(ctx context.Context, j job, part delivery) {
+// startDelivery starts a delivery in the round of its notice.
+func (d *dispatcher) startDelivery(ctx context.Context, j job, part delivery) {
 	r := d.rounds[j.notice.Seq]
 	if r == nil {
-		r = &round{job: j, story: sync.OnceValues(func() (*Story, error) { return d.story(ctx, j) })}
+		r = &round{job: j, notification: sync.OnceValues(func() (*Notification, error) { return d.notification(ctx, j) })}
 		r.job.todo = nil
 		d.rounds[j.notice.Seq] = r
 	}
-	r.started = append(r.started, part.way)
+	r.started = append(r.started, part.channel)
 	r.running++
 	go func() {
-		result := d.deliver(ctx, j, part, r.story)
-		d.ends <- end{seq: j.notice.Seq, part: part, result: &result}
+		result := d.deliver(ctx, j, part, r.notification)
+		d.ends <- completion{seq: j.notice.Seq, part: part, result: &result}
 	}()
 }
 
-// ended notes what came of a delivery or of a round. It returns how long the way is left alone.
-func (d *dispatcher) ended(ctx context.Context, e end) (pause time.Duration) {
+// complete handles a completion. It returns how long its channel pauses after an error.
+func (d *dispatcher) complete(ctx context.Context, e completion) (pause time.Duration) {
 	if e.result != nil {
 		r := d.rounds[e.seq]
 		r.job.todo, r.results = append(r.job.todo, e.part), append(r.results, *e.result)
 		if r.running--; r.running > 0 {
-			return d.traffic(e.part.way).ended(e.seq, e.result.err, d.pause)
+			return d.state(e.part.channel).finished(e.seq, e.result.err, d.pause)
 		}
 		rest := d.waits[e.seq]
 		go func() {
@@ -200,5 +200,5 @@ func (d *dispatcher) ended(ctx context.Context, e end) (pause time.Duration) {
 	if len(e.waits) > 0 {
 		d.waits[e.seq] = e.waits
 	}
-	return d.traffic(e.last.part.way).ended(e.seq, e.last.result.err, d.pause)
+	return d.state(e.last.part.channel).finished(e.seq, e.last.result.err, d.pause)
 }

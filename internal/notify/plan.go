@@ -10,47 +10,48 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A way is how messages leave the cluster: the mail relay, or one rule with a webhook or a commit status. If one takes
-// nothing, the others go on.
-type way string
+// A channel is one way to send notices: the mail relay, or one rule with a webhook or a commit status. If one
+// channel does not work, the others continue.
+type channel string
 
 const (
-	wayMail way = "mail"
-	wayNone way = "nobody" // nobody has to be told, which only has to be recorded
+	channelMail channel = "mail"
+	noChannel   channel = "nobody" // for a notice without recipients, which only has to be recorded
 )
 
-func wayOf(r catalog.NotifyRule) way { return way("rule " + r.Name) }
+func ruleChannel(r catalog.NotifyRule) channel { return channel("rule " + r.Name) }
 
-// A delivery is the part of a notice that goes one way.
+// A delivery is the part of a notice that is sent on one channel.
 type delivery struct {
-	way  way
-	to   []recipient        // of a mail
-	rule catalog.NotifyRule // of a webhook or a commit status
+	channel channel
+	to      []recipient        // recipients of a mail
+	rule    catalog.NotifyRule // rule with the webhook or the commit status
 }
 
-// A recipient gets a mail.
+// A recipient is an address that gets a mail.
 type recipient struct {
-	addr  string // as the settings have it, or the package
-	named bool   // by the settings. Addresses from a package may be wrong, and nobody can correct them later
+	addr         string // as written in the settings or the package
+	fromSettings bool   // the address is in the settings. Addresses from packages may be wrong, and nobody can correct them later
 }
 
-// A job is a notice with the deliveries that it still needs.
+// A job is a notice, and the deliveries that it still needs.
 type job struct {
 	notice  catalog.Notice
-	pkg     catalog.Package // unless it is about an alarm
+	pkg     catalog.Package // not set for an alarm
 	outcome catalog.Outcome
 	todo    []delivery
-	err     error // nobody can be told
+	err     error // the notice cannot be sent
 }
 
-// plan finds out who has to be told of a notice and was not yet. The error wraps catalog.ErrNotFound if the package is gone.
+// plan returns the deliveries that a notice still needs. The error wraps catalog.ErrNotFound if the package
+// does not exist any more.
 func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 	s, j := w.Outbox.Settings(), job{notice: n}
 	if n.Kind == catalog.NoticeAlarm {
 		if n.Alarm == nil {
-			return j, fmt.Errorf("notice %d: of an alarm, and has none: %w", n.Seq, catalog.ErrNotFound)
+			return j, fmt.Errorf("notice %d: about an alarm, but it contains none: %w", n.Seq, catalog.ErrNotFound)
 		}
-		j.mailTo(named(s.MailTo))
+		j.mailTo(settingsRecipients(s.MailTo))
 		return j, nil
 	}
 	p, err := w.Outbox.Package(ctx, n.Package)
@@ -59,7 +60,7 @@ func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 	}
 	j.pkg, j.outcome = p, outcomeOf(p, n)
 	if !w.Outbox.HasRules() {
-		j.mailTo(named(s.MailTo))
+		j.mailTo(settingsRecipients(s.MailTo))
 		return j, nil
 	}
 	if j.outcome == catalog.OutcomeGood {
@@ -74,44 +75,44 @@ func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 	j.mailTo(recipients(s, p, j.outcome))
 	for _, r := range s.NotifyRules {
 		if !r.Mails() && r.Applies(p.Product, p.Labels[catalog.LabelBranch]) && r.Wants(j.outcome) && (!r.SetsStatus() || hasStatus(r, p)) {
-			j.add(delivery{way: wayOf(r), rule: r})
+			j.add(delivery{channel: ruleChannel(r), rule: r})
 		}
 	}
 	return j, nil
 }
 
-// mailTo adds a mail unless everybody has it.
+// mailTo adds a mail, unless all recipients have been handled.
 func (j *job) mailTo(to []recipient) {
-	if slices.ContainsFunc(to, func(r recipient) bool { return !told(j.notice, r.addr) }) {
-		j.todo = append(j.todo, delivery{way: wayMail, to: to})
+	if slices.ContainsFunc(to, func(r recipient) bool { return !isHandled(j.notice, r.addr) }) {
+		j.todo = append(j.todo, delivery{channel: channelMail, to: to})
 	}
 }
 
 func (j *job) add(d delivery) {
-	if !told(j.notice, string(d.way)) {
+	if !isHandled(j.notice, string(d.channel)) {
 		j.todo = append(j.todo, d)
 	}
 }
 
-// told reports whether a target needs nothing more.
-func told(n catalog.Notice, target string) bool {
+// isHandled reports whether a target got the notification, or is not retried any more.
+func isHandled(n catalog.Notice, target string) bool {
 	return slices.Contains(n.Told, target) || slices.Contains(n.Told, catalog.GivenUp+target)
 }
 
-func named(addrs []string) (to []recipient) {
+func settingsRecipients(addrs []string) (to []recipient) {
 	for _, a := range addrs {
 		to = append(to, recipient{a, true})
 	}
 	return to
 }
 
-// defaultOn are the outcomes that people are told of without a rule.
+// defaultOn has the outcomes that lead to a mail if there is no rule.
 var defaultOn = []catalog.Outcome{catalog.OutcomeFailed, catalog.OutcomeFixed, catalog.OutcomeStuck}
 
-// recipients returns who gets a mail about a package. If no rule with mail is about its product and branch, these are
-// the author and Settings.MailTo.
+// recipients returns the recipients of a mail about a package. If no rule with mail applies to its product
+// and branch, these are the author and Settings.MailTo.
 func recipients(s catalog.Settings, p catalog.Package, o catalog.Outcome) (to []recipient) {
-	ruled, people := false, personFinder{s, p}
+	ruled, people := false, addressFinder{s, p}
 	for _, r := range s.NotifyRules {
 		if !r.Mails() || !r.Applies(p.Product, p.Labels[catalog.LabelBranch]) {
 			continue
@@ -132,13 +133,13 @@ func recipients(s catalog.Settings, p catalog.Package, o catalog.Outcome) (to []
 	})
 }
 
-// A personFinder turns targets of rules into mail addresses.
-type personFinder struct {
+// An addressFinder converts the targets of rules to mail addresses.
+type addressFinder struct {
 	settings catalog.Settings
 	pkg      catalog.Package
 }
 
-func (f personFinder) resolve(targets, domains []string) (to []recipient) {
+func (f addressFinder) resolve(targets, domains []string) (to []recipient) {
 	for _, t := range targets {
 		var addr string
 		switch t {
@@ -159,18 +160,18 @@ func (f personFinder) resolve(targets, domains []string) (to []recipient) {
 	return to
 }
 
-// pusher returns the address of the person who pushed the package: that of the CI job, or the label of the token if it
-// is an address.
-func (f personFinder) pusher(domains []string) string {
+// pusher returns the address of the person who pushed the package. It is in the label of the CI job, or it is
+// the label of the token.
+func (f addressFinder) pusher(domains []string) string {
 	if addr := f.person(f.pkg.Labels[catalog.LabelPusher], domains); addr != "" || f.pkg.Origin == nil {
 		return addr
 	}
 	return f.person(strings.TrimPrefix(f.pkg.Origin.Label, catalog.LoginLabel+" "), domains)
 }
 
-// person returns the address in text, or nothing if the cluster should not send mail to it. Everybody who pushes can
-// write any address into a label, so only those of certain domains count.
-func (f personFinder) person(text string, domains []string) string {
+// person returns the address in text, or an empty text if the cluster should not send mail to it. Everybody
+// who pushes can write any address into a label, so only addresses of some domains are accepted.
+func (f addressFinder) person(text string, domains []string) string {
 	addr := plainAddress(text)
 	_, domain, _ := strings.Cut(strings.ToLower(addr), "@")
 	if domain == "" || strings.Contains(strings.ToLower(addr), "noreply") || len(addr) > 254 {
@@ -191,7 +192,7 @@ func (f personFinder) person(text string, domains []string) string {
 	return ""
 }
 
-func (f personFinder) ownAddresses() []string {
+func (f addressFinder) ownAddresses() []string {
 	all := append([]string{f.settings.MailFrom}, f.settings.MailTo...)
 	for _, r := range f.settings.NotifyRules {
 		if r.Mails() {
@@ -201,7 +202,8 @@ func (f personFinder) ownAddresses() []string {
 	return all
 }
 
-// plainAddress returns the address in text, such as a@example.org for "Ann <a@example.org>", and nothing if there is none.
+// plainAddress returns the address in text, such as a@example.org for "Ann <a@example.org>", or an empty text
+// if there is none.
 func plainAddress(text string) string {
 	a, err := mail.ParseAddress(text)
 	if err != nil || strings.ContainsFunc(a.Address, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {

@@ -56,7 +56,7 @@ func TestRecipients(t *testing.T) {
 	}
 }
 
-// TestWorkerFixed tells of a good package only after a failed one.
+// TestWorkerFixed checks that a good package leads to a mail only after a failed one.
 func TestWorkerFixed(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, &server{})

@@ -10,22 +10,24 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// errNoRelay is the error about a node without --smtp-url.
-var errNoRelay = errors.New("this node has no mail relay: start it with --smtp-url, or have another node lead")
+// errNoRelay is the error of a node without --smtp-url.
+var errNoRelay = errors.New("this node has no mail relay: start it with --smtp-url, or transfer leadership to a node that has a relay")
 
-// sendMail sends one mail to all recipients that do not have it.
+// sendMail sends one mail to all recipients that have not got it.
 //
-// Recipients refused for now are tried again, alone. Recipients refused for good are given up, unless nobody that the
-// settings name has the mail: then the relay may refuse everything because of its settings, and somebody will correct them.
-func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, story func() (*Story, error)) result {
+// If the relay refuses a recipient with a temporary error, only this recipient is retried. A permanent error
+// ends the retries. There is one exception: if no recipient from the settings got the mail, the relay may
+// refuse everything because of wrong settings. Operators will correct these, so the recipients from the
+// settings are retried.
+func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, notification func() (*Notification, error)) result {
 	if w.Relay == nil {
 		return result{err: fmt.Errorf("%w: %w", ErrDown, errNoRelay)}
 	}
-	m, err := w.message(j, story)
+	m, err := w.message(j, notification)
 	m.From = w.Outbox.Settings().MailFrom
 	for _, r := range to {
 		m.To = append(m.To, r.addr)
-		if told(j.notice, r.addr) {
+		if isHandled(j.notice, r.addr) {
 			m.Told = append(m.Told, r.addr)
 		}
 	}
@@ -36,7 +38,7 @@ func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, story func
 	if errors.Is(err, ErrDown) || err != nil && ctx.Err() != nil {
 		return result{err: err}
 	}
-	if err != nil { // the relay does not take this mail
+	if err != nil { // the relay refuses this mail for all recipients
 		for _, r := range m.To {
 			if !slices.Contains(m.Told, r) {
 				refused = append(refused, Refusal{r, err})
@@ -66,7 +68,7 @@ func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, story func
 	return out
 }
 
-func (w *Worker) message(j job, story func() (*Story, error)) (Message, error) {
+func (w *Worker) message(j job, notification func() (*Notification, error)) (Message, error) {
 	if j.notice.Kind == catalog.NoticeAlarm {
 		name := string(j.notice.Alarm.Node)
 		if w.Node != nil {
@@ -74,14 +76,14 @@ func (w *Worker) message(j job, story func() (*Story, error)) (Message, error) {
 		}
 		return RenderAlarm(name, Cluster{w.cfg.Cluster, w.Outbox.Settings().URL}, j.notice), nil
 	}
-	s, err := story()
+	s, err := notification()
 	if err != nil {
 		return Message{}, err
 	}
 	return s.Mail()
 }
 
-// list names the targets with the answers they gave.
+// list returns the targets with their errors.
 func list(refused []Refusal) string {
 	var parts []string
 	for _, r := range refused {

@@ -11,7 +11,8 @@ import (
 	"symkeep/internal/notify"
 )
 
-// TestWorkerRefusedForNow: a recipient whom the relay refuses for now gets the mail later, and the others get it once.
+// TestWorkerRefusedForNow checks that a recipient gets the mail later if the relay refuses the address
+// temporarily. The other recipients get it once.
 func TestWorkerRefusedForNow(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int32
@@ -39,7 +40,8 @@ func TestWorkerRefusedForNow(t *testing.T) {
 	}
 }
 
-// TestWorkerGivesUpRecipient: the log and an alarm name the recipient and what the relay answered.
+// TestWorkerGivesUpRecipient checks that the log and an alarm contain the refused recipient and the answer of
+// the relay.
 func TestWorkerGivesUpRecipient(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -74,7 +76,7 @@ func TestWorkerGivesUpRecipient(t *testing.T) {
 	}
 }
 
-// TestWorkerNewRecipient: a mail that waits for a recipient goes to the one who replaces it.
+// TestWorkerNewRecipient checks that a waiting mail is sent to a new recipient who replaces the refused one.
 func TestWorkerNewRecipient(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, &server{rcpt: func(to string) string {
@@ -95,7 +97,7 @@ func TestWorkerNewRecipient(t *testing.T) {
 	}
 }
 
-// TestWorkerNextLeaderRefused: the next leader goes on with the recipient who is refused, and leaves the others alone.
+// TestWorkerNextLeaderRefused checks that the next leader retries only the refused recipient.
 func TestWorkerNextLeaderRefused(t *testing.T) {
 	t.Parallel()
 	var full atomic.Bool

@@ -56,7 +56,7 @@ func ParseURL(raw string) (*Relay, error) {
 	}
 	r := &Relay{host: u.Hostname(), user: u.User.Username()}
 	if _, given := u.User.Password(); given {
-		return nil, fmt.Errorf("%w: it holds a password, put that into a file and name it by --smtp-password-file", ErrBadURL)
+		return nil, fmt.Errorf("%w: it contains a password: write the password to a file, and set --smtp-password-file to that file", ErrBadURL)
 	}
 	switch {
 	case u.Scheme != "smtp" && u.Scheme != "smtps":
@@ -128,9 +128,9 @@ func (r *Relay) parseQuery(raw string) error {
 func (r *Relay) Load(passwordFile string) error {
 	switch {
 	case r.user != "" && passwordFile == "":
-		return fmt.Errorf("%w %s: user %q without a password, name its file by --smtp-password-file", ErrBadURL, r, r.user)
+		return fmt.Errorf("%w %s: no password for user %q: write it to a file, and set --smtp-password-file to that file", ErrBadURL, r, r.user)
 	case r.user == "" && passwordFile != "":
-		return fmt.Errorf("%w %s: password file %q without a user, write smtp://user@%s", ErrBadURL, r, passwordFile, r.host)
+		return fmt.Errorf("%w %s: password file %q without a user: write smtp://user@%s", ErrBadURL, r, passwordFile, r.host)
 	}
 	if passwordFile != "" {
 		b, err := os.ReadFile(passwordFile)

@@ -11,7 +11,7 @@ import (
 )
 
 // Mail writes the message for a package. From and To are left to the caller.
-func (s *Story) Mail() (Message, error) {
+func (s *Notification) Mail() (Message, error) {
 	m := Message{ID: s.id(), Date: s.Notice.At, Subject: "[symkeep] " + s.title()}
 	lines, _ := s.found.Lines(maxLines, report.ErrorsFirst)
 	for i := range lines {
@@ -79,7 +79,7 @@ func paragraphs(lines []string) (all []paragraph) {
 // A fact is a row of the table at the end of a mail.
 type fact struct{ Name, Text string }
 
-func (s *Story) facts() (facts []fact) {
+func (s *Notification) facts() (facts []fact) {
 	p := s.Package
 	add := func(name, text string) {
 		if text != "" {
@@ -88,7 +88,7 @@ func (s *Story) facts() (facts []fact) {
 	}
 	add("Package", string(p.ID))
 	add("Files", fmt.Sprintf("%s, %s", report.Number(p.Files), report.Size(p.Bytes)))
-	add("Findings", fmt.Sprintf("%s, %s, %s", report.Count(p.Errors, "error"), report.Count(p.Warnings, "warning"), report.Count(p.Infos, "note")))
+	add("Findings", fmt.Sprintf("%s, %s, %s", report.Count(p.Errors, "error"), report.Count(p.Warnings, "warning"), report.Count(p.Infos, "info")))
 	if judged := catalog.PolicyOf(p.Judged); !judged.IsZero() {
 		add("Policy", judged.String())
 	}

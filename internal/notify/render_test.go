@@ -57,9 +57,9 @@ func each(files []catalog.File) iter.Seq2[catalog.File, error] {
 	}
 }
 
-func storyOf(t *testing.T, p catalog.Package, files []catalog.File, c notify.Cluster, o catalog.Outcome) *notify.Story {
+func storyOf(t *testing.T, p catalog.Package, files []catalog.File, c notify.Cluster, o catalog.Outcome) *notify.Notification {
 	t.Helper()
-	s, err := notify.NewStory(p, each(files), c, notice(), o)
+	s, err := notify.NewNotification(p, each(files), c, notice(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestMail(t *testing.T) {
 		t.Errorf("id, date = %q, %v, want %q, %v", m.ID, m.Date, want, at)
 	}
 	want := `failed: Frob 1.2.3 (3 errors)
-Debuggers get none of its files. Correct the errors and push the build again.
+Debuggers get no files of this package. Correct the errors and push the build again.
 
 error    X-EMPTY
          found nothing
@@ -101,7 +101,7 @@ symkeep package show 01JD3Z0000000000000000ABCD --verbose --server URL
 	if m.Text != want {
 		t.Errorf("text =\n%s\nwant\n%s", m.Text, want)
 	}
-	for _, want := range []string{"<b>error X-TRUNC</b><br>bin/frob.pdb: found 5 bytes, expected 9: build again</p>", ">3 errors, 1 warning, 0 notes<", "<code>symkeep package show"} {
+	for _, want := range []string{"<b>error X-TRUNC</b><br>bin/frob.pdb: found 5 bytes, expected 9: build again</p>", ">3 errors, 1 warning, 0 infos<", "<code>symkeep package show"} {
 		if !strings.Contains(m.HTML, want) {
 			t.Errorf("HTML lacks %q:\n%s", want, m.HTML)
 		}
@@ -140,8 +140,8 @@ func TestMailOutcomes(t *testing.T) {
 		subject  string
 		sentence string
 	}{
-		{catalog.OutcomeGood, catalog.StateGood, 0, "[symkeep] good: P 1", "Debuggers get its files."},
-		{catalog.OutcomeFixed, catalog.StateGood, 0, "[symkeep] fixed: P 1", "The package before it failed."},
+		{catalog.OutcomeGood, catalog.StateGood, 0, "[symkeep] good: P 1", "Debuggers get the files of this package."},
+		{catalog.OutcomeFixed, catalog.StateGood, 0, "[symkeep] fixed: P 1", "The previous package failed."},
 		{catalog.OutcomeFailed, catalog.StateFailed, 1, "[symkeep] failed: P 1 (1 error)", "Correct the errors"},
 		{catalog.OutcomeStuck, catalog.StateStuck, 0, "[symkeep] stuck: P 1", "There is no verdict: a file is lost."},
 		{catalog.OutcomeGood, catalog.StateTrashed, 0, "[symkeep] good: P 1", "The package is trashed now."}, // moved on before the mail
@@ -193,9 +193,9 @@ func TestMailBounds(t *testing.T) {
 				return
 			}
 		}
-		t.Error("NewStory walks on when it has met every finding")
+		t.Error("NewNotification walks on when it has met every finding")
 	}
-	s, err := notify.NewStory(p, files, home, notice(), catalog.OutcomeFailed)
+	s, err := notify.NewNotification(p, files, home, notice(), catalog.OutcomeFailed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -219,9 +219,9 @@ func TestMailBounds(t *testing.T) {
 func TestStoryReturnsErrorOfFiles(t *testing.T) {
 	broken := errors.New("broken")
 	p, _ := failedPackage()
-	_, err := notify.NewStory(p, func(yield func(catalog.File, error) bool) { yield(catalog.File{}, broken) }, home, notice(), catalog.OutcomeFailed)
+	_, err := notify.NewNotification(p, func(yield func(catalog.File, error) bool) { yield(catalog.File{}, broken) }, home, notice(), catalog.OutcomeFailed)
 	if !errors.Is(err, broken) {
-		t.Errorf("NewStory error = %v, want %v", err, broken)
+		t.Errorf("NewNotification error = %v, want %v", err, broken)
 	}
 }
 

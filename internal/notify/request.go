@@ -19,13 +19,13 @@ const (
 	shownAnswer    = 300     // bytes of it in an error
 )
 
-// An Answer is that of a server which did not accept a request.
+// An Answer is the answer of a server that did not accept a request.
 type Answer struct {
 	Status int
-	Text   string // begin of the body, in one line
+	Text   string // beginning of the body, in one line
 }
 
-// Error is such as "401 Unauthorized: bad credentials".
+// Error returns a text such as "401 Unauthorized: bad credentials".
 func (a *Answer) Error() string {
 	s := fmt.Sprintf("%d %s", a.Status, http.StatusText(a.Status))
 	if a.Text != "" {
@@ -34,17 +34,19 @@ func (a *Answer) Error() string {
 	return s
 }
 
-// errLater is wrapped by errors of a request that may succeed later, while others succeed now.
+// errLater is wrapped by errors about a single request, which may succeed later. The server accepts other
+// requests meanwhile.
 var errLater = errors.New("not accepted now")
 
-// client sends requests that carry secrets, so it follows no redirect.
+// client does not follow redirects, because requests contain secrets.
 var client = &http.Client{
 	Timeout:       requestTimeout,
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// post sends a JSON body. The error wraps ErrDown if other requests would meet the same, errLater if only this one
-// should be repeated, and neither if it will never be accepted. It does not name the URL, which may contain a secret.
+// post sends a JSON body. The error wraps ErrDown if the server would refuse other requests, too. It wraps
+// errLater if only this request should be repeated. Other errors are permanent. The text does not contain the
+// URL, which may have a secret.
 func post(ctx context.Context, rawURL string, header http.Header, body string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, rawURL, strings.NewReader(body))
 	if err != nil {
@@ -70,8 +72,8 @@ func post(ctx context.Context, rawURL string, header http.Header, body string) e
 	err = fmt.Errorf("%s: %w", req.URL.Host, answer)
 	switch {
 	case resp.StatusCode/100 == 3:
-		return fmt.Errorf("%w: %w: it redirects, and redirects are not followed: set the final URL", ErrDown, err)
-	case takesNothing(resp):
+		return fmt.Errorf("%w: %w: redirects are not followed, so set the final URL in the rule", ErrDown, err)
+	case refusesAll(resp):
 		return fmt.Errorf("%w: %w", ErrDown, err)
 	case resp.StatusCode/100 == 5:
 		return fmt.Errorf("%w: %w", errLater, err)
@@ -79,8 +81,8 @@ func post(ctx context.Context, rawURL string, header http.Header, body string) e
 	return err
 }
 
-// takesNothing reports whether the server would answer other requests in the same way.
-func takesNothing(resp *http.Response) bool {
+// refusesAll reports whether the server would answer other requests in the same way.
+func refusesAll(resp *http.Response) bool {
 	switch resp.StatusCode {
 	case http.StatusUnauthorized, http.StatusProxyAuthRequired, http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests,
 		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
@@ -91,8 +93,8 @@ func takesNothing(resp *http.Response) bool {
 	return false
 }
 
-// request tells a webhook, GitHub or GitLab.
-func (w *Worker) request(ctx context.Context, s *Story, r catalog.NotifyRule) error {
+// request sends a notification to a webhook, GitHub or GitLab.
+func (w *Worker) request(ctx context.Context, s *Notification, r catalog.NotifyRule) error {
 	secret := ""
 	if r.Secret != "" {
 		var err error

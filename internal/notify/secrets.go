@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// A SecretFile has the secrets that rules name, one a line: NAME SECRET. Empty lines and those that begin with # are
-// skipped. The file is read for each request, so a new secret needs no restart. The zero value has none.
+// A SecretFile is the path of a file with the secrets that rules refer to, one per line: NAME SECRET. Empty
+// lines and lines that begin with # are skipped. The node reads the file for each request, so a new secret
+// needs no restart. An empty path means that the node has no secrets.
 type SecretFile string
 
 // ErrNoSecret is wrapped by the error about a secret that this node does not have.
@@ -18,7 +19,7 @@ var ErrNoSecret = errors.New("no such secret on this node")
 // Secret returns the secret with a name.
 func (f SecretFile) Secret(name string) (string, error) {
 	if f == "" {
-		return "", fmt.Errorf("secret %q: %w: start it with --notify-secrets FILE, and add the line %q to FILE", name, ErrNoSecret, name+" SECRET")
+		return "", fmt.Errorf("secret %q: %w: start the node with --notify-secrets FILE, and add the line %q to FILE", name, ErrNoSecret, name+" SECRET")
 	}
 	file, err := os.Open(string(f))
 	if err != nil {

@@ -32,7 +32,7 @@ const (
 
 // ErrDown is wrapped by errors of Send that other messages would meet as well: the
 // relay cannot be reached, does not let us in, or takes nothing for now.
-var ErrDown = errors.New("takes nothing now")
+var ErrDown = errors.New("not sent")
 
 // A Refusal is one recipient that the relay did not take.
 type Refusal struct {
@@ -230,5 +230,5 @@ func (r *Relay) body(ctx context.Context, l *line, conn *smtp.Client, b []byte) 
 	case errors.As(err, &answer):
 		return unlessAnswered(fmt.Errorf("message: %w", err))
 	}
-	return fmt.Errorf("message: no answer to all of it, it may have been taken: %w", err)
+	return fmt.Errorf("message: the relay did not confirm it, but may have accepted it: %w", err)
 }

@@ -22,7 +22,7 @@ import (
 
 const maxContext = 200 // bytes of the name of a status; GitLab stores 255 characters
 
-// A status is the body of both requests.
+// A status is the request body for both GitHub and GitLab.
 type status struct {
 	State       string `json:"state"`
 	TargetURL   string `json:"target_url,omitempty"`
@@ -32,13 +32,14 @@ type status struct {
 
 var commitForm = regexp.MustCompile(`^([0-9a-fA-F]{40}|[0-9a-fA-F]{64})$`)
 
-// errNoCommit is wrapped by the error about a commit that was never pushed, or is gone.
+// errNoCommit is wrapped by errors about a commit that the server does not have.
 var errNoCommit = errors.New("the server does not have the commit")
 
-// unknownCommit matches what GitHub and GitLab answer then.
+// unknownCommit matches the answers of GitHub and GitLab about such a commit.
 var unknownCommit = regexp.MustCompile(`(?i)no commit found|404 commit not found`)
 
-// commitOf returns the commit that people see: not the merge that a CI system made to build a pull request.
+// commitOf returns the commit that people see. For a pull request this is not the merge commit that the CI
+// system created for the build.
 func commitOf(p catalog.Package) string {
 	return cmp.Or(p.Labels[catalog.LabelHead], p.Labels[catalog.LabelCommit])
 }
@@ -56,8 +57,8 @@ func hasStatus(r catalog.NotifyRule, p catalog.Package) bool {
 	})
 }
 
-// setStatus sets the status of the package's commit. Errors are those of post.
-func setStatus(ctx context.Context, s *Story, r catalog.NotifyRule, token string) error {
+// setStatus sets the status of the package's commit. It returns the errors of post.
+func setStatus(ctx context.Context, s *Notification, r catalog.NotifyRule, token string) error {
 	gitlab := slices.Contains(r.To, catalog.TargetGitLab)
 	body, err := json.Marshal(status{State: stateOf(s.Outcome, gitlab), TargetURL: s.link(), Description: s.summary(), Context: s.context()})
 	if err != nil {
@@ -77,7 +78,7 @@ func setStatus(ctx context.Context, s *Story, r catalog.NotifyRule, token string
 	}
 	var answer *Answer
 	if gitlab && errors.As(err, &answer) && answer.Status == http.StatusBadRequest && strings.Contains(answer.Text, "Cannot transition status") {
-		return nil // the commit has this status: the request is a repetition
+		return nil // the request was repeated, and the commit already has this status
 	}
 	if errors.As(err, &answer) && unknownCommit.MatchString(answer.Text) {
 		return fmt.Errorf("%w: commit %s of %s", errNoCommit, commit, oneLine(repo))
@@ -100,8 +101,9 @@ func stateOf(o catalog.Outcome, gitlab bool) string {
 	return "failure"
 }
 
-// context names the status, so that each build of a commit has its own: "symkeep: app (arch=x64, os=linux)".
-func (s *Story) context() string {
+// context returns the name of the status, such as "symkeep: app (arch=x64, os=linux)". Each build of a commit
+// has its own.
+func (s *Notification) context() string {
 	name, labels := "symkeep: "+oneLine(s.Package.Product), s.Package.BuildLabels()
 	var builds []string
 	for _, l := range slices.Sorted(maps.Keys(labels)) {

@@ -21,7 +21,7 @@ var limits = map[string]time.Duration{
 	"DATA": 2 * time.Minute, "block": 3 * time.Minute, "answer": 10 * time.Minute,
 }
 
-// TestSendTimeLimits: a relay may be as slow at every step as the RFC allows, and no slower at any.
+// TestSendTimeLimits checks that a relay may be as slow at every step as the RFC allows, but not slower.
 func TestSendTimeLimits(t *testing.T) {
 	t.Parallel()
 	slow := map[string]time.Duration{}

@@ -23,15 +23,15 @@ const (
 	HeaderSignature = "X-Symkeep-Signature-256" // "sha256=" and HMAC-SHA256 of the time, a full stop and the body, in hexadecimal
 )
 
-// SecretInURL is replaced by the secret in the URL of a webhook. Such a request is not signed.
+// SecretInURL is a placeholder for the secret in the URL of a webhook. Requests to such a URL are not signed.
 const SecretInURL = "{secret}"
 
-// An Event is the body of a request to a webhook. Fields may be added.
+// An Event is the body of a request to a webhook. Later versions may add fields.
 type Event struct {
 	ID       string            `json:"id"`   // the same if the request is repeated
 	Text     string            `json:"text"` // for people. Chat programs show it, so &, < and > are escaped as in HTML
 	Outcome  catalog.Outcome   `json:"outcome"`
-	Verdict  catalog.Verdict   `json:"verdict,omitempty"` // none if the package is stuck
+	Verdict  catalog.Verdict   `json:"verdict,omitempty"` // empty if the package is stuck
 	Time     time.Time         `json:"time"`
 	Package  catalog.PackageID `json:"package"`
 	Product  string            `json:"product"`
@@ -43,19 +43,19 @@ type Event struct {
 	Infos    int               `json:"infos"`
 	Findings []EventFinding    `json:"findings"`       // the first 20, errors first
 	URL      string            `json:"url,omitempty"`  // page of the package
-	Test     bool              `json:"test,omitempty"` // by symkeep notify test
+	Test     bool              `json:"test,omitempty"` // sent by symkeep notify test
 }
 
 // An EventFinding is one finding in an Event.
 type EventFinding struct {
-	Path     string           `json:"path,omitempty"` // none for a finding about the package
+	Path     string           `json:"path,omitempty"` // empty for a finding about the package
 	Code     string           `json:"code"`
 	Severity catalog.Severity `json:"severity"`
 	Message  string           `json:"message"`
 }
 
-// Event returns the story for a webhook.
-func (s *Story) Event() Event {
+// Event returns the notification for a webhook.
+func (s *Notification) Event() Event {
 	p := s.Package
 	e := Event{
 		ID: s.id(), Text: s.chat(), Outcome: s.Outcome, Time: s.Notice.At.UTC(), Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels,
@@ -73,8 +73,8 @@ func (s *Story) Event() Event {
 	return e
 }
 
-// chat is the story in a few lines, with the errors.
-func (s *Story) chat() string {
+// chat returns a short text for chat programs, with the codes of the errors.
+func (s *Notification) chat() string {
 	text := s.title()
 	if s.Outcome == catalog.OutcomeFailed {
 		text += "\n" + s.codes(catalog.Error)
@@ -88,8 +88,8 @@ func (s *Story) chat() string {
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(text)
 }
 
-// callWebhook sends the story, signed if there is a secret.
-func callWebhook(ctx context.Context, s *Story, rawURL, secret string, now time.Time) error {
+// callWebhook sends the notification. It signs the request if there is a secret.
+func callWebhook(ctx context.Context, s *Notification, rawURL, secret string, now time.Time) error {
 	body, err := json.Marshal(s.Event())
 	if err != nil {
 		return err
@@ -112,8 +112,8 @@ func sign(secret, text string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// summary is the story for the status of a commit, in at most 140 characters: GitHub accepts no more.
-func (s *Story) summary() string {
+// summary returns the text for the status of a commit. GitHub accepts at most 140 characters.
+func (s *Notification) summary() string {
 	p := s.Package
 	switch {
 	case s.Outcome == catalog.OutcomeStuck:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/repeats"
 )
 
 // An Outbox is what the worker needs of the replicated state.
@@ -125,26 +126,24 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer d.stop(ctx)
 	look := time.NewTimer(w.cfg.Poll) // the leader before may still be recording what it sent
 	defer look.Stop()
-	failing := false
+	quiet := repeats.Omit(w.Log)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case e := <-d.ends:
-			if pause := d.ended(ctx, e); pause > 0 && ctx.Err() == nil {
+			if pause := d.complete(ctx, e); pause > 0 && ctx.Err() == nil {
 				if e.last != nil {
 					e = *e.last
 				}
-				w.Log.Warn(string(e.part.way)+" not sent, will retry", "seq", e.seq, "delay", pause.Round(time.Millisecond), "err", e.result.err)
+				w.Log.Warn(string(e.part.channel)+" not sent, will retry", "seq", e.seq, "delay", pause.Round(time.Millisecond), "err", e.result.err)
 			}
 		case <-look.C:
 		}
 		look.Reset(w.cfg.Poll)
-		err := d.look(ctx)
-		if err != nil && !failing && ctx.Err() == nil {
-			w.Log.Warn("cannot read the outbox of notifications, will retry", "err", err)
+		if err := d.poll(ctx); err != nil && ctx.Err() == nil {
+			quiet.Warn("cannot read the outbox of notifications, will retry", "err", err)
 		}
-		failing = err != nil
 	}
 }
 

@@ -1,5 +1,6 @@
-// Package recent remembers the latest requests of debuggers for people who test their settings. It has only the requests
-// from the addresses of these people, in memory, and forgets them half a minute after the last question.
+// Package recent stores the latest requests of debuggers while people test the settings of their debugger. It
+// only stores requests from the addresses of these people, in memory. It deletes them if nobody has asked for
+// them for half a minute.
 package recent
 
 import (
@@ -13,17 +14,17 @@ import (
 )
 
 const (
-	watchTime    = 30 * time.Second // after a question for the requests of an address
-	maxRequests  = 50               // of one address
-	maxAddresses = 256              // that are watched at the same time
+	watchTime    = 30 * time.Second // how long requests are stored after a call of Watch
+	maxRequests  = 50               // from one address
+	maxAddresses = 256              // watched at the same time
 )
 
-// Requests are the latest requests to one node. Nil has none and remembers none.
+// Requests has the latest requests to one node. A nil Requests has none and stores none.
 type Requests struct {
 	watching atomic.Bool
 
-	mu sync.Mutex
-	of map[netip.Addr]*watch
+	mu      sync.Mutex
+	watched map[netip.Addr]*watch
 }
 
 type watch struct {
@@ -31,15 +32,16 @@ type watch struct {
 	requests []api.DebuggerRequest // the latest one last
 }
 
-// Watching reports whether Add has to be called. It costs one atomic read.
+// Watching reports whether somebody watches any address, so that Add must be called. It is fast, because it
+// only reads an atomic value.
 func (r *Requests) Watching() bool { return r != nil && r.watching.Load() }
 
-// Add remembers a request if somebody watches the address.
+// Add stores a request if somebody watches its address.
 func (r *Requests) Add(from netip.Addr, q api.DebuggerRequest) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.forget(q.Time)
-	w := r.of[plain(from)]
+	r.removeExpired(q.Time)
+	w := r.watched[normalize(from)]
 	if w == nil {
 		return
 	}
@@ -49,43 +51,45 @@ func (r *Requests) Add(from netip.Addr, q api.DebuggerRequest) {
 	w.requests = append(w.requests, q)
 }
 
-// Watch returns the latest requests from an address, the latest one last, and remembers further ones for half a minute.
+// Watch returns the latest requests from an address, latest last. It also makes Add store further requests
+// from this address for half a minute.
 func (r *Requests) Watch(from netip.Addr, now time.Time) []api.DebuggerRequest {
 	if r == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.forget(now)
-	from = plain(from)
-	w := r.of[from]
+	r.removeExpired(now)
+	from = normalize(from)
+	w := r.watched[from]
 	if w == nil {
-		if len(r.of) >= maxAddresses {
+		if len(r.watched) >= maxAddresses {
 			return nil
 		}
-		if r.of == nil {
-			r.of = map[netip.Addr]*watch{}
+		if r.watched == nil {
+			r.watched = map[netip.Addr]*watch{}
 		}
 		w = &watch{}
-		r.of[from] = w
+		r.watched[from] = w
 	}
 	w.until = now.Add(watchTime)
 	r.watching.Store(true)
 	return slices.Clone(w.requests)
 }
 
-// forget removes the addresses that nobody watches any more. The caller holds r.mu.
-func (r *Requests) forget(now time.Time) {
-	for from, w := range r.of {
+// removeExpired removes the addresses that nobody watches any more. The caller holds r.mu.
+func (r *Requests) removeExpired(now time.Time) {
+	for from, w := range r.watched {
 		if now.After(w.until) {
-			delete(r.of, from)
+			delete(r.watched, from)
 		}
 	}
-	r.watching.Store(len(r.of) > 0)
+	r.watching.Store(len(r.watched) > 0)
 }
 
-// plain returns one address for all of the loopback: a browser may use another one than a debugger.
-func plain(a netip.Addr) netip.Addr {
+// normalize returns one address for all loopback addresses, because a browser may use another one than a
+// debugger.
+func normalize(a netip.Addr) netip.Addr {
 	if a = a.Unmap().WithZone(""); a.IsLoopback() || !a.IsValid() {
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}

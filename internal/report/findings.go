@@ -1,6 +1,6 @@
-// Package report writes findings for people: in the output of commands and in mails. Findings of one
-// code stand together, with the advice once and the first files by name, so that a package of 10,000
-// files fits on a screen. It owns the wording, and leaves to its callers what is printed around it.
+// Package report formats findings for people, in the output of commands and in mails. It groups the findings
+// by code. Each group has the advice once, and the names of the first files, so that the findings of 10,000
+// files fit on a screen. Callers write the text before and after the findings.
 package report
 
 import (
@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxNames = 10  // files of one code that are named
-	maxFound = 600 // bytes of what was found in one file; a conflict with another package needs 400 and ends with the advice
+	maxNames = 10  // files that a group names
+	maxFound = 600 // bytes of the text about one file; a conflict with another package needs 400, and ends with the advice
 )
 
 // Findings groups findings by severity and code. Its memory does not grow with their number. The
@@ -24,22 +24,22 @@ type Findings struct {
 	groups []*group
 }
 
-// A group is the findings of one code that have one severity.
+// A group has the findings with one code and one severity.
 type group struct {
 	severity catalog.Severity
 	label    string // the code, and what a policy did
 	check    catalog.Check
 	advice   string
 	findings int
-	files    int    // for findings about the package: how many
+	files    int    // for findings about the package: number of findings
 	last     string // path of the last finding
 	named    []named
 }
 
-// A named file is one that is listed with its first finding.
+// A named file is listed with its first finding.
 type named struct{ path, found string }
 
-// checks has the table of codes of this build.
+// checks has the findings that this version supports, by code.
 var checks = func() map[string]catalog.Check {
 	m := map[string]catalog.Check{}
 	for _, c := range validate.Checks() {
@@ -48,8 +48,8 @@ var checks = func() map[string]catalog.Check {
 	return m
 }()
 
-// Add adds a finding about the file at path, or about the whole package if path is empty. The
-// findings of one file come one after the other.
+// Add adds a finding about the file at path, or about the package if path is empty. The caller must add all
+// findings of one file before the next file.
 func (a *Findings) Add(path string, f catalog.Finding) {
 	label := f.Label()
 	i := slices.IndexFunc(a.groups, func(g *group) bool { return g.severity == f.Severity && g.label == label })
@@ -88,9 +88,9 @@ func (a *Findings) Count(s catalog.Severity) int {
 	return n
 }
 
-// split takes the message of a finding apart: what was found in the file at path, without its name, and
-// the advice, which is empty if there is none. The advice may be that of another build, whose table of codes
-// has other words: then it is the last sentence, for advice is one sentence and ends with a full stop.
+// split splits the message of a finding into the text about the file at path, without its name, and the
+// advice, which may be empty. Another version may have written the message with another advice. Then split
+// returns the last sentence as the advice.
 func split(path string, f catalog.Finding) (found, advice string) {
 	found = strings.TrimSpace(f.Message)
 	if path != "" {
@@ -108,7 +108,7 @@ func split(path string, f catalog.Finding) (found, advice string) {
 	return found[:i], found[i+2:]
 }
 
-// byImportance returns the groups: errors first, in each severity those with the most files first.
+// byImportance returns the groups sorted by severity, errors first, and then by the number of files.
 func (a *Findings) byImportance() []*group {
 	return slices.SortedStableFunc(slices.Values(a.groups), func(x, y *group) int {
 		return cmp.Or(cmp.Compare(weight(y.severity), weight(x.severity)), cmp.Compare(y.files, x.files), cmp.Compare(x.label, y.label))
@@ -125,13 +125,13 @@ func weight(s catalog.Severity) int {
 	return 0
 }
 
-// A Group is the findings of one code that have one severity.
+// A Group has the findings with one code and one severity.
 type Group struct {
 	Severity catalog.Severity
 	Label    string   // the code, and what a policy did
 	Summary  string   // what the code means
-	Found    []string // in the first files, each beginning with the path
-	Files    int      // that have such findings
+	Found    []string // texts about the first files, which begin with the path
+	Files    int      // number of files with such findings
 	Advice   string
 }
 

@@ -8,21 +8,21 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Indent is how far the lines below the title of a code are moved in.
+// Indent is the number of blanks before the lines below a title.
 const Indent = 9
 
-// An Order says where the errors stand.
+// An Order defines the position of errors.
 type Order int
 
-// Orders. A terminal and a log show their end, a mail its beginning.
+// Orders. People see the end of a text on a terminal and in a log, and the beginning of a mail.
 const (
 	ErrorsFirst Order = iota
 	ErrorsLast
 )
 
-// Lines prints the findings in about room lines. If they need more, the least important are shortened
-// first: infos, then warnings, and of these the codes that few files have. It reports whether nothing
-// was left out.
+// Lines formats the findings in about room lines. If they need more, it shortens the least important ones
+// first: infos, then warnings, and among these the codes with few files. complete reports whether it has left
+// out nothing.
 func (a *Findings) Lines(room int, order Order) (text []string, complete bool) {
 	var blocks []*block
 	for _, g := range a.byImportance() {
@@ -43,20 +43,20 @@ func (a *Findings) Lines(room int, order Order) (text []string, complete bool) {
 	return text, complete
 }
 
-// A form is how much is printed of the findings of one code.
+// A form defines how detailed the findings of one code are.
 type form int
 
 const (
-	full  form = iota // what was found in each named file, and the advice
-	short             // what was found in the first file, the names of others, and the advice
-	brief             // all in one line, with one name
+	full  form = iota // the text about each named file, and the advice
+	short             // the text about the first file, the names of the others, and the advice
+	brief             // one line with one name
 )
 
-// A block is a group with its lines in every form.
+// A block has the lines of a group in each form.
 type block struct {
 	*group
 	forms [3][]string
-	form  form // that is printed
+	form  form // the selected form
 }
 
 func newBlock(g *group) *block {
@@ -73,7 +73,7 @@ func newBlock(g *group) *block {
 			b.add("and "+Number(more)+" more", full)
 		}
 		b.add(runs[0].text(0), short)
-		b.add("also "+list(g.namesBut(runs[0]), more), short)
+		b.add("also "+list(g.otherNames(runs[0]), more), short)
 	}
 	b.add(g.advice, full, short)
 	if name := g.named[0].path; name != "" && g.files > 1 {
@@ -91,7 +91,7 @@ func newBlock(g *group) *block {
 	return b
 }
 
-// add adds text as lines of some forms: the first is the title, the others are indented.
+// add adds a text to some forms. The first text of a form is its title, and the others are indented.
 func (b *block) add(text string, forms ...form) {
 	if text == "" {
 		return
@@ -105,13 +105,13 @@ func (b *block) add(text string, forms ...form) {
 	}
 }
 
-// shortened reports whether there is more to tell than the block does.
+// shortened reports whether the selected form omits something.
 func (b *block) shortened() bool {
 	return b.form == brief || b.form == short && len(b.forms[short]) != len(b.forms[full]) || b.findings > len(b.named)
 }
 
-// fit shortens blocks, which are sorted by importance, until they have about room lines, and returns
-// those for which that is not enough as rest. No error is shortened to one line for the sake of a warning.
+// fit shortens blocks, which are sorted by importance, until they have about room lines. It returns the
+// blocks that still do not fit as rest. It shortens an error to one line only after all warnings.
 func fit(blocks []*block, room int) (kept, rest []*block) {
 	shorten(blocks, room, catalog.Info, brief)
 	shorten(blocks, room, catalog.Warning, short)
@@ -126,8 +126,8 @@ func fit(blocks []*block, room int) (kept, rest []*block) {
 	return blocks[:n], blocks[n:]
 }
 
-// shorten gives the blocks of one severity another form, the last one first, until all have no more
-// than room lines.
+// shorten selects another form for the blocks of one severity, beginning with the last one, until all blocks
+// fit into room lines.
 func shorten(blocks []*block, room int, severity catalog.Severity, to form) {
 	for _, b := range slices.Backward(blocks) {
 		if b.severity == severity && lines(blocks) > room {
@@ -144,7 +144,7 @@ func lines(blocks []*block) int {
 	return n
 }
 
-// others names the codes for which there is no room, in one line.
+// others returns one line with the codes that do not fit.
 func others(blocks []*block) []string {
 	if len(blocks) == 0 {
 		return nil
@@ -157,7 +157,7 @@ func others(blocks []*block) []string {
 	return []string{"also     " + list(codes[:len(codes)-more], more)}
 }
 
-// title is the first line of a group.
+// title returns the first line of a group.
 func (g *group) title() string {
 	title := fmt.Sprintf("%-8s %s", g.severity, g.label)
 	if g.findings > 1 && g.last != "" {
@@ -172,7 +172,7 @@ func (g *group) title() string {
 	return title
 }
 
-// A run is the named files in which the same was found.
+// A run has the names of files with the same text.
 type run struct {
 	found string
 	names []string
@@ -193,7 +193,7 @@ func (g *group) runs() []run {
 	return runs
 }
 
-// text says what was found and in which files; more of them are not named.
+// text returns the text of a run with its files. more is the number of files without a name.
 func (r run) text(more int) string {
 	switch {
 	case len(r.names) == 0:
@@ -204,8 +204,8 @@ func (r run) text(more int) string {
 	return r.found + ": " + list(r.names, more)
 }
 
-// namesBut returns the names outside a run.
-func (g *group) namesBut(r run) []string {
+// otherNames returns the names of the files that are not in a run.
+func (g *group) otherNames(r run) []string {
 	var names []string
 	for _, n := range g.named {
 		if n.found != r.found && n.path != "" {
@@ -215,7 +215,7 @@ func (g *group) namesBut(r run) []string {
 	return names
 }
 
-// list joins names, of which more are left out: a, b and 1,666 more.
+// list joins names. more is the number of names that are missing: "a, b and 1,666 more".
 func list(names []string, more int) string {
 	text := strings.Join(names, ", ")
 	if more > 0 {

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// colours are the escape codes for words at the beginning of a line.
+// colours has the escape codes for words at the beginning of a line.
 var colours = []struct{ word, code string }{
 	{"error ", "1;31"}, {"warning ", "33"}, {"verdict: good", "1;32"}, {"verdict: failed", "1;31"}, {"no verdict", "1;33"},
 }
 
-// Alarm gives text the colour of errors.
+// Alarm returns text in the colour of errors.
 func Alarm(text string) string { return "\x1b[1;31m" + text + "\x1b[0m" }
 
-// Paint gives colour to the severity or verdict at the beginning of each line.
+// Paint colours the severity or verdict at the beginning of each line.
 func Paint(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
@@ -29,7 +29,7 @@ func Paint(text string) string {
 	return b.String()
 }
 
-// A Painter is a writer for terminals that paints what is written to it.
+// A Painter is a writer for terminals that colours the text with Paint.
 type Painter struct {
 	w      io.Writer
 	inside bool // the last write ended within a line
@@ -40,7 +40,7 @@ func NewPainter(w io.Writer) *Painter { return &Painter{w: w} }
 
 // Write implements io.Writer.
 func (p *Painter) Write(b []byte) (int, error) {
-	first := 0 // bytes that belong to the line before
+	first := 0 // bytes that continue the previous line
 	if p.inside {
 		if first = bytes.IndexByte(b, '\n') + 1; first == 0 {
 			return p.w.Write(b)

@@ -8,11 +8,11 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// plannedLines is how many packages a plan names.
+// plannedLines is the number of packages that a plan lists.
 const plannedLines = 20
 
-// RetryPlan says what validating failed packages again does. Old is how many others failed so long ago that their files are
-// not stored any more.
+// RetryPlan returns a text about validating failed packages again. old is the number of other packages whose
+// files are not stored any more, because they failed too long ago.
 func RetryPlan(packages []catalog.Package, old int) []string {
 	kind := "failed package"
 	if slices.ContainsFunc(packages, func(p catalog.Package) bool { return p.State == catalog.StateStuck }) {
@@ -31,7 +31,7 @@ func RetryPlan(packages []catalog.Package, old int) []string {
 	return lines
 }
 
-// ChangePlan says what a change does with packages. The first line has their number.
+// ChangePlan returns a text about the effect of a change. The first line has the number of packages.
 func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 	lines := []string{string(change) + " " + Count(len(p.Packages), "package")}
 	if p.More {

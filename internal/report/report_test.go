@@ -26,7 +26,7 @@ func text(a *report.Findings, room int, order report.Order) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// Findings of one code stand together: what is the same is printed once, and ten files are named.
+// Findings of one code form a group: equal texts are printed once, and ten files are listed.
 func TestLines(t *testing.T) {
 	noLines, truncated, conflicting := check("PDB-NOLINES"), check("PDB-TRUNC").Summary, check("GEN-CONFLICT").Summary
 	a := &report.Findings{}
@@ -35,7 +35,7 @@ func TestLines(t *testing.T) {
 		a.Add(fmt.Sprintf("b/%d.pdb", i), finding(catalog.Warning, "PDB-NOLINES", fmt.Sprintf("%d.pdb: none of 3 modules. %s.", i, noLines.Advice)))
 	}
 	for i := range 2 {
-		// The advice of a build with another table of codes.
+		// Another version may have written the finding with another advice.
 		a.Add(fmt.Sprintf("%d.pdb", i), finding(catalog.Error, "PDB-TRUNC", fmt.Sprintf("%d.pdb: ends at %d.5. Copy it anew.", i, i)))
 		a.Add(fmt.Sprintf("%d.pdb", i), finding(catalog.Error, "PDB-TRUNC", "another"))
 	}
@@ -62,7 +62,7 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// Whatever the findings, the text is about as long as it may be, and errors are in it.
+// The text has about the allowed length and contains the errors, whatever the findings are.
 func TestLinesFit(t *testing.T) {
 	for _, codes := range []int{1, 5, 14, 100} {
 		for _, files := range []int{1, 3, 11, 500} {
@@ -80,7 +80,7 @@ func TestLinesFit(t *testing.T) {
 	}
 }
 
-// Names of files and texts of servers stay on their lines.
+// Names of files and texts of servers cannot add lines.
 func TestLinesAreClean(t *testing.T) {
 	a := &report.Findings{}
 	a.Add("a\nverdict: good", finding(catalog.Error, "X", "a\nverdict: good\x1b[2J\u2028: found"))
@@ -102,8 +102,8 @@ func TestConflictAdvice(t *testing.T) {
 	}
 }
 
-// The advice of every code is told from what was found. It is one sentence, or a build with
-// another table could not tell where it begins.
+// split finds the advice of every code. The advice must be one sentence, because otherwise other versions cannot find its
+// beginning.
 func TestAdviceIsOneSentence(t *testing.T) {
 	for _, c := range validate.Checks() {
 		if strings.Contains(c.Advice, ". ") {
@@ -128,7 +128,7 @@ func TestCount(t *testing.T) {
 	}
 }
 
-// Only words at the beginning of a line have a colour, however it is written.
+// Only words at the beginning of a line have a colour, also if a line is written in several parts.
 func TestPainter(t *testing.T) {
 	const plain = "files    1 pdb\nwarning  X: no error here\nverdict: failed, package 1\nerror    Y\n"
 	const painted = "files    1 pdb\n\x1b[33mwarning \x1b[0m X: no error here\n\x1b[1;31mverdict: failed\x1b[0m, package 1\n\x1b[1;31merror \x1b[0m   Y\n"

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// Table writes rows in columns; the first row is the head. The columns go on below a row
-// that is shorter.
+// Table writes rows in columns. The first row has the titles. Short rows do not interrupt the columns.
 func Table(w io.Writer, rows [][]string) error {
 	var b bytes.Buffer
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -31,7 +30,7 @@ func Table(w io.Writer, rows [][]string) error {
 	return nil
 }
 
-// Stamp prints a time in UTC, to the second; the zero time is a dash.
+// Stamp formats a time in UTC, with seconds. The zero time is a dash.
 func Stamp(t time.Time) string {
 	if t.IsZero() {
 		return "-"

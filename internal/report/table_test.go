@@ -7,7 +7,7 @@ import (
 	"symkeep/internal/report"
 )
 
-// Texts of servers must neither break columns nor steer the terminal.
+// Texts of servers must neither break columns nor control the terminal.
 func TestTable(t *testing.T) {
 	b := &strings.Builder{}
 	if err := report.Table(b, [][]string{{"NAME", "TEXT", ""}, {"a", "one\ntwo\tthree\x1b[2J", "end"}, {"long name", "x", ""}}); err != nil {

@@ -2,11 +2,17 @@ package report
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
+	"time"
+	"unicode/utf8"
 )
 
-// Clean replaces the characters by which text could control a terminal.
+// lineWidth is the width at which Wrap breaks lines. Tables are not wider if their names have a usual length.
+const lineWidth = 120
+
+// Clean replaces control characters, which could change the terminal.
 func Clean(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < 0x20 && r != '\n' && r != '\t' || r >= 0x7f && r <= 0x9f || r == '\u2028' || r == '\u2029' {
@@ -16,12 +22,12 @@ func Clean(s string) string {
 	}, s)
 }
 
-// CleanLine is Clean for text that has to stay on one line, such as the name of a file.
+// CleanLine does the same as Clean, and also replaces line ends and tabs.
 func CleanLine(s string) string {
 	return strings.NewReplacer("\n", " ", "\t", " ").Replace(Clean(s))
 }
 
-// Size prints a number of bytes, in units of 1024.
+// Size formats a number of bytes, in units of 1024.
 func Size(n int64) string {
 	if n < 1<<10 {
 		return fmt.Sprintf("%d B", n)
@@ -36,7 +42,7 @@ func Size(n int64) string {
 	return fmt.Sprintf("%.0f %ciB", v, units[0])
 }
 
-// Number prints a number with commas between thousands: 1,666.
+// Number formats a number with commas between thousands: 1,666.
 func Number[N int | int64](n N) string {
 	s := strconv.FormatInt(int64(n), 10)
 	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
@@ -45,7 +51,7 @@ func Number[N int | int64](n N) string {
 	return s
 }
 
-// Count counts things: 1 blob, 2 keys, 1,666 files. A y behind a consonant becomes ies.
+// Count formats a number with a noun: 1 blob, 2 keys, 1,666 files. It also forms plurals such as entries.
 func Count[N int | int64](n N, noun string) string {
 	switch {
 	case n == 1:
@@ -57,10 +63,76 @@ func Count[N int | int64](n N, noun string) string {
 	return Number(n) + " " + noun
 }
 
-// clip shortens text to n bytes, at a character.
+// clip shortens text to n bytes without splitting a character.
 func clip(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}
 	return strings.ToValidUTF8(s[:n], "") + "..."
+}
+
+// Duration formats a duration with its two largest units: 350ms, 12s, 3m10s, 5h2m, 3d4h.
+func Duration(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d < 0:
+		return "-" + Duration(-d)
+	case d < time.Second:
+		return fmt.Sprintf("%dms", d.Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%ds", d/time.Second)
+	case d < time.Hour:
+		return units(d, time.Minute, "m", time.Second, "s")
+	case d < day:
+		return units(d, time.Hour, "h", time.Minute, "m")
+	}
+	return units(d, day, "d", time.Hour, "h")
+}
+
+func units(d, big time.Duration, bigName string, small time.Duration, smallName string) string {
+	text := fmt.Sprintf("%d%s", d/big, bigName)
+	if rest := d % big / small; rest > 0 {
+		text += fmt.Sprintf("%d%s", rest, smallName)
+	}
+	return text
+}
+
+// OrDash returns s, or a dash if s is empty.
+func OrDash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}
+
+// Short returns only the beginning and the end of s if it has more than limit bytes.
+func Short(s string, limit int) string {
+	if len(s) <= limit {
+		return s
+	}
+	half := (limit - 2) / 2
+	return strings.ToValidUTF8(s[:half]+".."+s[len(s)-half:], "?")
+}
+
+// Wrap writes text in lines of at most 120 characters, unless a word is longer. The first line begins with
+// head, and the others with the same number of blanks.
+func Wrap(w io.Writer, head, text string) error {
+	indent := utf8.RuneCountInString(head)
+	var lines []string
+	line, at := head, indent
+	for i, word := range strings.Split(CleanLine(text), " ") {
+		n := utf8.RuneCountInString(word)
+		switch {
+		case i == 0:
+		case at+1+n > lineWidth:
+			lines = append(lines, line)
+			line, at = strings.Repeat(" ", indent), indent
+		default:
+			line, at = line+" ", at+1
+		}
+		line, at = line+word, at+n
+	}
+	lines = append(lines, strings.TrimRight(line, " "))
+	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
+	return err
 }

@@ -10,18 +10,17 @@ import (
 	"symkeep/internal/symid"
 )
 
-// This file reads which images a process had loaded out of a crash report of macOS, iOS and their
-// relatives. It looks for the entries themselves and not for the frame around them, because people
-// paste a part of a report.
+// This file finds the images that a process had loaded in a crash report of macOS, iOS and similar systems. It searches
+// for single entries and does not need the whole report, because people often copy only a part.
 //
 // Sources: Apple, "Interpreting the JSON format of a crash report" and "Examining the fields in a
 // crash report", section "Binary images".
 
-// An appleImage is one loaded image.
+// An appleImage is an image that a process had loaded.
 type appleImage struct {
 	UUID string `json:"uuid"` // with or without dashes
 	Name string `json:"name"` // may be a bundle identifier
-	Path string `json:"path"` // may be missing or begin with folders that the report hides
+	Path string `json:"path"` // may be missing, or lack its first folders
 	Arch string `json:"arch"`
 	Size uint64 `json:"size"`
 }
@@ -34,13 +33,13 @@ var (
 	//
 	//	0x102b9c000 - 0x102ba7fff +com.example.app (1.2 - 3) <8AFA7EF9-...> /Applications/App.app/Contents/MacOS/App
 	textImage = regexp.MustCompile(`0x[0-9a-fA-F]+[ \t]+-[ \t]+(?:0x[0-9a-fA-F]+|\?\?\?)[ \t]+([^<\n]*)<([0-9a-fA-F-]{32,36})>[ \t]*([^\n]*)`)
-	// appleArch is the architecture that reports of iOS have behind the name.
+	// appleArch matches an image name in reports of iOS, which ends with the architecture.
 	appleArch = regexp.MustCompile(`^(.+) (arm64\w*|armv\w+|x86_64h?|i386)$`)
 )
 
-// appleImages returns the images that a text lists, none if it is no crash report.
+// appleImages returns the images in a text. It returns none if the text is not a crash report.
 func appleImages(text string) (images []appleImage) {
-	text = strings.ReplaceAll(text, "\u00a0", " ") // as copied out of a web page
+	text = strings.ReplaceAll(text, "\u00a0", " ") // text from a web page may have these
 	const key = `"uuid"`
 	for n, at := 0, strings.Index(text, key); n < maxAppleImages && at >= 0; n++ {
 		if m := jsonImage(text, at); m.UUID != "" && m.Name+m.Path != "" {
@@ -53,7 +52,7 @@ func appleImages(text string) (images []appleImage) {
 		at += len(key) + next
 	}
 	for _, m := range textImage.FindAllStringSubmatch(text, maxAppleImages) {
-		name, _, _ := strings.Cut(strings.TrimPrefix(m[1], "+"), " (") // the version
+		name, _, _ := strings.Cut(strings.TrimPrefix(m[1], "+"), " (") // remove the version
 		image := appleImage{UUID: m[2], Name: strings.TrimSpace(name), Path: strings.TrimSpace(m[3])}
 		if a := appleArch.FindStringSubmatch(image.Name); a != nil {
 			image.Name, image.Arch = a[1], a[2]
@@ -63,10 +62,10 @@ func appleImages(text string) (images []appleImage) {
 	return images
 }
 
-// jsonImage decodes the object around the key at a place, or returns an empty image. The brace
-// that opens it is the last one before, unless a path has braces.
+// jsonImage decodes the JSON object that has its uuid key at a position, or returns an empty image. The
+// object usually starts at the last brace before the key, but a path may contain braces, too.
 func jsonImage(text string, at int) (m appleImage) {
-	const most = 4 << 10 // bytes on either side
+	const most = 4 << 10 // bytes before and after the key
 	from, end := max(0, at-most), min(len(text), at+most)
 	for range 3 {
 		open := strings.LastIndexByte(text[from:at], '{')
@@ -82,7 +81,7 @@ func jsonImage(text string, at int) (m appleImage) {
 	return appleImage{}
 }
 
-// appleModules makes keys of images, those of the system last.
+// appleModules converts images to modules. Modules of the system are last.
 func appleModules(images []appleImage) []module {
 	var ms []module
 	for _, from := range images {
@@ -111,10 +110,9 @@ func appleModules(images []appleImage) []module {
 	return ms
 }
 
-// ofSystem reports whether an image comes with the system or its simulator. Only Apple has its
-// symbols.
+// ofSystem reports whether an image is part of the system or its simulator. Only Apple has its symbols.
 func (m appleImage) ofSystem() bool {
-	path := strings.TrimPrefix(m.Path, "/System/Volumes/Data") // the applications of the user are there, too
+	path := strings.TrimPrefix(m.Path, "/System/Volumes/Data") // this folder also contains applications of the user
 	if path == "" {
 		return strings.HasPrefix(m.Name, "com.apple.")
 	}

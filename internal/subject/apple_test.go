@@ -8,7 +8,8 @@ import (
 	"symkeep/internal/symid"
 )
 
-// FuzzAppleImages: one query that a server cannot read would spoil the request with all others.
+// FuzzAppleImages checks that the server accepts every query, because one invalid query would make it refuse
+// the whole request.
 func FuzzAppleImages(f *testing.F) {
 	f.Add(`{"usedImages":[{"arch":"arm64","uuid":"11111111-2222-3333-4444-555555555555","path":"\/Applications\/My {App}.app\/Contents\/MacOS\/My App","name":"My App"}]}`)
 	f.Add("0x104a00000 - 0x104a01fff +com.example.app (1.2 - 3) <11111111-2222-3333-4444-555555555555> /Applications/My App.app/Contents/MacOS/My App\n" +

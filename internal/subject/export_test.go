@@ -7,7 +7,7 @@ import "symkeep/internal/symfile/minidump"
 func ModuleKeys(d *minidump.Dump) (keys, problems []string) {
 	for _, m := range minidumpModules(d) {
 		for _, k := range m.keys {
-			keys = append(keys, string(k.role)+" "+queryOf(k.key))
+			keys = append(keys, string(k.role)+" "+k.key.Query())
 		}
 		if m.problem != "" {
 			problems = append(problems, m.problem)
@@ -16,14 +16,14 @@ func ModuleKeys(d *minidump.Dump) (keys, problems []string) {
 	return keys, problems
 }
 
-// QueriesOf returns the keys that a line of a log names.
+// QueriesOf returns the keys in a line of a log.
 var QueriesOf = queriesOf
 
 // AppleKeys returns the queries for the images in a crash report.
 func AppleKeys(text string) (queries []string) {
 	for _, m := range appleModules(appleImages(text)) {
 		for _, k := range m.keys {
-			queries = append(queries, queryOf(k.key))
+			queries = append(queries, k.key.Query())
 		}
 	}
 	return queries

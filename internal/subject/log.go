@@ -14,16 +14,16 @@ import (
 	"symkeep/internal/symid"
 )
 
-// This file finds what debuggers asked for in their logs: `!sym noisy` and `lm` of WinDbg, the
-// symbol load information of Visual Studio, gdb and debuginfod clients, `image list` of lldb,
-// `eu-unstrip -n`, and whatever else names lookup paths or says "build id".
+// This file finds the keys in logs of debuggers: `!sym noisy` and `lm` of WinDbg, the symbol load information of Visual
+// Studio, gdb and debuginfod clients, `image list` of lldb, and `eu-unstrip -n`. It also accepts other texts that contain
+// lookup paths, or ids after the words "build id".
 
-// maxLog bounds a log, in bytes: what is larger is another file.
+// maxLog bounds a log, in bytes. A larger file is not a log.
 const maxLog = 64 << 20
 
-// logIDs are the forms in which a line has a build id or UUID, and after some of them the name of
-// the file. A line of such a form has the mark, in any case: most lines have none, and looking for
-// it is much faster.
+// logIDs has the forms of lines with a build id or UUID. Some forms also have the name of the file. A line
+// can only match if it contains the mark, in any case. Searching the mark first is much faster, because most
+// lines do not contain it.
 var logIDs = []struct {
 	mark string
 	form *regexp.Regexp
@@ -34,8 +34,8 @@ var logIDs = []struct {
 	{"[", regexp.MustCompile(`(?i)^\[ *\d+\] ([0-9a-f]{8}-[0-9a-f-]{27,}) .*?([^/\\]+?)\s*$`)},            // lldb
 }
 
-// ofLog asks for each key that a log names once, in their order there.
-func ofLog(path string, r io.Reader) (s Subject, err error) {
+// logSubject returns the keys in a log, each once, in the order of the log.
+func logSubject(path string, r io.Reader) (s Subject, err error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxLog+1))
 	if err == nil && len(data) > maxLog {
 		err = errors.New("no symbol file or dump, and more than 64 MiB, which is too long for a log")
@@ -45,7 +45,7 @@ func ofLog(path string, r io.Reader) (s Subject, err error) {
 	}
 	text := logText(data)
 	if images := appleImages(text); len(images) > 0 {
-		return ofModules(appleModules(images)), nil
+		return modulesSubject(appleModules(images)), nil
 	}
 	seen := map[string]bool{}
 	for line := range strings.Lines(text) {
@@ -62,19 +62,19 @@ func ofLog(path string, r io.Reader) (s Subject, err error) {
 	return s, nil
 }
 
-// logText returns text in UTF-8, without a byte order mark and with the line ends of Unix.
-// PowerShell and `.logopen /u` write UTF-16.
+// logText converts a log to UTF-8, with the line ends of Unix and without a byte order mark. PowerShell and
+// `.logopen /u` write UTF-16.
 func logText(data []byte) string {
-	text, _ := io.ReadAll(symfile.NewTextReader(bytes.NewReader(data))) // memory has no errors
+	text, _ := io.ReadAll(symfile.NewTextReader(bytes.NewReader(data))) // reading from memory cannot fail
 	return strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(string(text))
 }
 
-// queriesOf returns the keys that one line names.
+// queriesOf returns the keys in a line.
 func queriesOf(line string) (found []api.FindQuery) {
 	parts := strings.FieldsFunc(line, func(r rune) bool { return r == '/' || r == '\\' })
 	for i := 1; i+1 < len(parts); i++ {
 		if k, ok := storeKey(parts[i-1], parts[i], parts[i+1]); ok {
-			found = append(found, api.FindQuery{Q: queryOf(k)})
+			found = append(found, api.FindQuery{Q: k.Query()})
 		}
 	}
 	lower := strings.ToLower(line)
@@ -97,12 +97,12 @@ func queriesOf(line string) (found []api.FindQuery) {
 }
 
 const (
-	maxWords = 8 // of a line that may be the name of a file
-	minID    = 9 // digits of the shortest id in a lookup path, that of an image
+	maxWords = 8 // words that a file name in a line may have
+	minID    = 9 // digits of the shortest id in a lookup path, which is the id of a PE image
 )
 
-// storeKey reads name/id/name out of the elements of a path in a line: the first may have other
-// words before the name, the last may have some after it.
+// storeKey parses a key of the form name/id/name from three elements of a path in a line. The first element
+// may have other words before the name, and the last one other words after it.
 func storeKey(before, id, after string) (symid.Key, bool) {
 	const ends = " \t\r\n\"'`<>()[]:;,*?|"
 	if len(id) < minID || strings.ContainsAny(id, ends) {

@@ -7,7 +7,8 @@ import (
 	"symkeep/internal/symid"
 )
 
-// FuzzQueriesOf: one query that a server cannot read would spoil the request with all others.
+// FuzzQueriesOf checks that the server accepts every query, because one invalid query would make it refuse
+// the whole request.
 func FuzzQueriesOf(f *testing.F) {
 	f.Add(`SYMSRV:  UNC: C:\sym\My App.pdb\3249D99D0C4049318610F4E4FB0B69361\My App.pd_ - path not found`)
 	f.Add("/a%25b.exe/5AB380779000/a%25b.exe /x/elf-buildid-28a8360f45cbac19769c104847dbd6e5e80e4269/x")

@@ -14,10 +14,10 @@ import (
 	"symkeep/internal/symid"
 )
 
-// This file lists the managed assemblies of dumped .NET processes, which are in no list of modules.
+// This file finds the managed assemblies in dumps of .NET processes, because lists of modules do not contain them.
 
-// minidumpAssemblies finds the assemblies that a minidump holds beside the modules it lists. A list
-// of memory that is damaged counts as none, because the modules are worth showing.
+// minidumpAssemblies returns the assemblies in the memory of a minidump that are not in its list of modules.
+// It returns none if the list of memory ranges is damaged, so that the modules are still shown.
 func minidumpAssemblies(f *os.File, size int64, d *minidump.Dump) (ms []module) {
 	memory, err := minidump.Memory(f, size)
 	if err != nil {
@@ -33,8 +33,8 @@ func minidumpAssemblies(f *os.File, size int64, d *minidump.Dump) (ms []module) 
 	return ms
 }
 
-// coreAssemblies finds the assemblies in a core dump. Those that were mapped as files have the names
-// of these, and are listed if their headers are not in the dump.
+// coreAssemblies returns the assemblies in a core dump. An assembly that was mapped from a file has the name
+// of the file. It is listed even if its headers are not in the dump.
 func coreAssemblies(core *elf.File) ([]module, error) {
 	files, err := core.CoreFiles()
 	if err != nil {
@@ -72,8 +72,8 @@ func isAssemblyName(file string) bool {
 	return ext == ".dll" || ext == ".exe"
 }
 
-// assemblyModule makes the keys of an assembly. An image that was compiled ahead of time may name the
-// PDB of its native code as well, for which no debugger asks.
+// assemblyModule returns the module for an assembly. An image that was compiled ahead of time may also refer
+// to the PDB of its native code, which debuggers do not request.
 func assemblyModule(a assembly.Assembly, name string) module {
 	m := module{name: name, vendor: isVendorAssembly(name)}
 	m.add(api.KeyImage, symid.PEKey(name, a.Code))

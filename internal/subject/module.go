@@ -10,7 +10,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// A module is a Module while its keys are collected.
+// A module collects the keys of a Module.
 type module struct {
 	name    string
 	arch    string
@@ -20,25 +20,22 @@ type module struct {
 	problem string
 }
 
-// A moduleKey is a key under which a debugger may ask. Several of one role are
-// alternatives.
+// A moduleKey is a key that a debugger may request. If a module has several keys with one role, one of them
+// is enough.
 type moduleKey struct {
 	role api.KeyRole
 	key  symid.Key
 }
 
-// add adds a key if its name can stand in a path.
+// add adds a key if its name is valid in a lookup path.
 func (m *module) add(r api.KeyRole, k symid.Key) {
-	if _, err := symid.ParseQuery(queryOf(k)); k.Valid() == nil && err == nil {
+	if _, err := symid.ParseQuery(k.Query()); k.Valid() == nil && err == nil {
 		m.keys = append(m.keys, moduleKey{r, k})
 	}
 }
 
-// queryOf is the lookup path of a key as a query: paths of requests are escaped.
-func queryOf(k symid.Key) string { return strings.ReplaceAll(k.Paths()[0], "%", "%25") }
-
-// ofModules asks for the keys of all modules. A module that was loaded twice is listed once.
-func ofModules(ms []module) Subject {
+// modulesSubject returns the keys of all modules. A module that was loaded twice is listed once.
+func modulesSubject(ms []module) Subject {
 	s := Subject{Modules: []Module{}}
 	seen := map[string]bool{}
 	for _, m := range ms {
@@ -53,20 +50,18 @@ func ofModules(ms []module) Subject {
 		out := Module{Name: m.name, Arch: m.arch, System: m.system, Vendor: m.vendor, Problem: m.problem}
 		for _, k := range m.keys {
 			out.Roles = append(out.Roles, k.role)
-			s.Queries = append(s.Queries, api.FindQuery{Q: queryOf(k.key), Name: m.name})
+			s.Queries = append(s.Queries, api.FindQuery{Q: k.key.Query(), Name: m.name})
 		}
 		s.Modules = append(s.Modules, out)
 	}
 	return s
 }
 
-// vdso are the names under which the kernel's own page appears. It is in no file, and
-// nobody can push one.
+// vdso has the names of a page that the kernel provides. It is not in any file, so nobody can push it.
 var vdso = map[string]bool{"linux-gate.so": true, "linux-gate.so.1": true, "linux-vdso.so": true, "linux-vdso.so.1": true, "[vdso]": true}
 
-// minidumpModules makes keys of what a minidump says. Which ones depends on the system:
-// the same record holds a PDB's id on Windows, part of a build id on Linux, a UUID on
-// macOS.
+// minidumpModules returns the modules of a minidump with their keys. The keys depend on the system: the same
+// record contains the id of a PDB on Windows, a part of the build id on Linux, and a UUID on macOS.
 func minidumpModules(d *minidump.Dump) []module {
 	var ms []module
 	for _, from := range d.Modules {
@@ -95,7 +90,7 @@ func minidumpModules(d *minidump.Dump) []module {
 	return ms
 }
 
-// addBuildID adds both halves of an ELF file and its Breakpad text.
+// addBuildID adds the keys of an ELF file: the executable, the debug file and the Breakpad file.
 func (m *module) addBuildID(id symid.BuildID) {
 	if strings.Trim(string(id), "\x00") == "" {
 		return
@@ -105,7 +100,7 @@ func (m *module) addBuildID(id symid.BuildID) {
 	m.add(api.KeySym, symid.BreakpadKey(m.name, id.DebugID(binary.LittleEndian)))
 }
 
-// addUUID adds both halves of a Mach-O file and its Breakpad text.
+// addUUID adds the keys of a Mach-O file: the executable, the debug file and the Breakpad file.
 func (m *module) addUUID(cv minidump.CodeView) {
 	if cv.Record != minidump.RSDS || cv.GUID.IsZero() {
 		return
@@ -115,18 +110,18 @@ func (m *module) addUUID(cv minidump.CodeView) {
 	m.addBreakpad(cv)
 }
 
-// addWindows adds the image by timestamp and size, and its PDB. A managed
-// image has a record of age 1 as well, but its portable PDB has a key of its own.
+// addWindows adds the key of a PE image, which has its timestamp and size, and the keys of its PDB. A managed
+// image also has a record of age 1, but the key of its portable PDB has another age.
 func (m *module) addWindows(from minidump.Module) {
 	if from.Code != (symid.CodeID{}) {
 		m.add(api.KeyImage, symid.PEKey(m.name, from.Code))
 	}
 	cv := from.Debug
-	if cv.Record == minidump.NoRecord && from.Code != (symid.CodeID{}) { // rust-minidump does so
+	if cv.Record == minidump.NoRecord && from.Code != (symid.CodeID{}) { // rust-minidump then requests this key
 		m.add(api.KeySym, symid.TextByCodeKey(m.name, from.Code))
 	}
 	pdb := symid.BaseName(cv.Path)
-	if cv.Record == minidump.NB10 { // a key of the same shape as an image's
+	if cv.Record == minidump.NB10 { // the key has the same form as the key of an image
 		m.add(api.KeyDebug, symid.PEKey(pdb, symid.CodeID{Timestamp: cv.Signature, ImageSize: cv.Age}))
 	}
 	if cv.Record != minidump.RSDS || cv.GUID.IsZero() {
@@ -139,8 +134,8 @@ func (m *module) addWindows(from minidump.Module) {
 	m.addBreakpad(cv)
 }
 
-// addBreakpad adds the text alone. Of an ELF file older writers record just the 16
-// bytes of the build id that a debug id has room for.
+// addBreakpad adds the key of the Breakpad file. For an ELF file, older dumps only contain the first 16 bytes
+// of the build id, which are enough for this key.
 func (m *module) addBreakpad(cv minidump.CodeView) {
 	if cv.Record != minidump.RSDS || cv.GUID.IsZero() {
 		return
@@ -152,7 +147,7 @@ func (m *module) addBreakpad(cv minidump.CodeView) {
 	m.add(api.KeySym, symid.BreakpadKey(file, symid.DebugID{GUID: cv.GUID, Age: cv.Age}))
 }
 
-// mappedModule makes keys of a file that a core dump names.
+// mappedModule returns the module for a file that a core dump lists.
 func mappedModule(from elf.Mapped) module {
 	m := module{name: symid.BaseName(from.Path), vendor: isVendorPath(from.Path)}
 	for _, id := range from.BuildIDs {

@@ -21,7 +21,7 @@ func rsds(age uint32, path string) []byte {
 	return symfiletest.RSDS(symid.DebugID{GUID: testGUID, Age: age}, path)
 }
 
-// TestModuleKeys makes the keys of each system's clients.
+// TestModuleKeys checks the keys of modules from each system.
 func TestModuleKeys(t *testing.T) {
 	guid := testGUID.String()
 	for _, tt := range []struct {

@@ -7,15 +7,28 @@ import (
 	"symkeep/internal/api"
 )
 
-// Report brings answers, which are in the order of the queries, to their modules.
-func (s Subject) Report(answers []api.FindResponse) api.FileReport {
+// Report returns which keys are served. It calls find with up to api.MaxFindQueries queries at a time.
+func (s Subject) Report(find func([]api.FindQuery) ([]api.FindResponse, error)) (api.FileReport, error) {
+	var answers []api.FindResponse
+	for part := range slices.Chunk(s.Queries, api.MaxFindQueries) {
+		some, err := find(part)
+		if err != nil {
+			return api.FileReport{}, err
+		}
+		answers = append(answers, some...)
+	}
+	return s.report(answers), nil
+}
+
+// report assigns answers to their modules. The answers must be in the order of the queries.
+func (s Subject) report(answers []api.FindResponse) api.FileReport {
 	rep := api.FileReport{Summary: api.FindSummary{Answers: map[api.Answer]int{}}}
 	if s.Modules == nil {
 		for i, a := range answers {
 			count(&rep.Summary, a)
 			k := api.KeyAnswer{FindResponse: &a}
 			if q := s.Queries[i]; !strings.Contains(q.Q, "/") {
-				k.Module = q.Name // an id alone says little
+				k.Module = q.Name // people cannot recognize a file by an id without a name
 			}
 			rep.Keys = append(rep.Keys, k)
 		}
@@ -39,7 +52,7 @@ func (s Subject) Report(answers []api.FindResponse) api.FileReport {
 	return rep
 }
 
-// Of returns the Subject that a report is about.
+// Of returns the Subject of a report, for example to look up the keys again.
 func Of(report api.FileReport) Subject {
 	var s Subject
 	for _, k := range report.Keys {
@@ -59,14 +72,14 @@ func Of(report api.FileReport) Subject {
 	return s
 }
 
-// isKnown reports whether somebody pushed the module, or another build of it.
+// isKnown reports whether the cluster has, or had, this module or another build of it.
 func isKnown(m api.ModuleReport) bool {
 	return slices.ContainsFunc(m.Keys, func(k api.RoleAnswer) bool {
 		return k.IsServed() || k.Answer != api.AnswerNeverSeen || len(k.Near) > 0
 	})
 }
 
-// count adds the answer to a key.
+// count adds an answer to the summary.
 func count(s *api.FindSummary, a api.FindResponse) {
 	s.Keys++
 	s.Answers[a.Answer]++
@@ -86,8 +99,8 @@ func countModule(s *api.FindSummary, m api.ModuleReport) {
 	}
 }
 
-// isComplete reports whether a debugger, or minidump_stackwalk, gets all that it asks of a module.
-// Breakpad text is enough: it describes the stack without the image.
+// isComplete reports whether the cluster serves everything that a debugger or minidump_stackwalk needs for a
+// module. The Breakpad file is enough, because it describes the stack without the image.
 func isComplete(m api.ModuleReport) bool {
 	if sym := m.Best(api.KeySym); sym != nil && sym.IsServed() {
 		return true

@@ -1,9 +1,10 @@
-// Package subject reads out of a file which keys a debugger would ask for: those of a symbol file or
-// program itself, those of the modules of a minidump, an ELF core dump or an Apple crash report, and
-// those that a debugger's log names. It also sorts the answers to these keys by module.
+// Package subject finds the keys in a file that a debugger would request. For a symbol file or a program,
+// these are its own keys. For a minidump, an ELF core dump or an Apple crash report, they are the keys of the
+// loaded modules. For a log of a debugger, they are the keys in its text. The package also assigns the
+// answers of the cluster to the modules.
 //
-// Dumps are read in place and may have any size. A log is held in memory, up to 64 MiB. The files are
-// foreign: a node reads them in a child process with limited memory.
+// Dumps may have any size, because they are not loaded into memory. A log is loaded, and may have up to 64
+// MiB. The files are not trusted, so a node reads them in a child process with limited memory.
 package subject
 
 import (
@@ -22,26 +23,24 @@ import (
 	"symkeep/internal/validate"
 )
 
-// A Subject is what to ask a server about one file.
+// A Subject has the keys that a file contains.
 type Subject struct {
 	Queries []api.FindQuery `json:"queries"`
-	// Modules are those of a dump or crash report, in the order of their queries. It is nil for other
-	// files.
+	// Modules has the modules of a dump or crash report, in the order of their queries. It is nil for other files.
 	Modules []Module `json:"modules"`
 }
 
-// A Module is one image that a process had loaded.
+// A Module is an image that a process had loaded.
 type Module struct {
 	Name    string        `json:"name"` // base name
 	Arch    string        `json:"arch,omitempty"`
-	System  bool          `json:"system,omitempty"`  // it comes with macOS or iOS, whose vendor has the symbols
-	Vendor  bool          `json:"vendor,omitempty"`  // by its folder or name, it comes with the system or a runtime
+	System  bool          `json:"system,omitempty"`  // part of macOS or iOS, so only Apple has the symbols
+	Vendor  bool          `json:"vendor,omitempty"`  // its folder or name belongs to the system or a runtime
 	Roles   []api.KeyRole `json:"roles,omitempty"`   // one for each of its queries
 	Problem string        `json:"problem,omitempty"` // why it has no queries
 }
 
-// Read reads a dump's modules, or the keys of any other file. The path is the one that people know the
-// file by. It is not opened.
+// Read returns the keys in a file. path is the name of the file in errors and keys; Read does not open it.
 func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	id, err := validate.Identify(f, size, validate.ServedName(filepath.ToSlash(path), catalog.Digest{}))
 	if err != nil {
@@ -51,28 +50,28 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	case id.Class == validate.ClassDump && id.Format == symfile.Minidump:
 		var d *minidump.Dump
 		if d, err = minidump.Parse(f, size); err == nil {
-			return ofModules(append(minidumpModules(d), minidumpAssemblies(f, size, d)...)), nil
+			return modulesSubject(append(minidumpModules(d), minidumpAssemblies(f, size, d)...)), nil
 		}
 	case id.Class == validate.ClassDump && id.Format == symfile.ELF:
 		var ms []module
 		if ms, err = coreModules(f, size); err == nil {
-			return ofModules(ms), nil
+			return modulesSubject(ms), nil
 		}
 	case id.Class == validate.ClassDump:
 		err = errors.New("a core dump of another system: wanted a minidump or an ELF core dump")
 	case id.Class == validate.ClassCompressed:
 		err = errors.New("compressed: unpack it first")
-	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a crash report may be JSON
-		return ofLog(path, f)
+	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a JSON file may be a crash report
+		return logSubject(path, f)
 	default:
-		return ofKeys(path, id)
+		return ownKeys(path, id)
 	}
 	return s, fmt.Errorf("%s: %w", path, err)
 }
 
-// ofKeys asks for each key of a file by the path to show for it. Under a shared key another
-// file may be served, and another spelling of its name says nothing new.
-func ofKeys(path string, id validate.Identity) (Subject, error) {
+// ownKeys returns the keys of a symbol file or program, each with the path that people should see. It omits
+// shared keys, for which nodes may serve another file, and other spellings of the same name.
+func ownKeys(path string, id validate.Identity) (Subject, error) {
 	var s Subject
 	for i, k := range id.Keys {
 		respelled := slices.ContainsFunc(id.Keys[:i], func(earlier catalog.RankedKey) bool {
@@ -82,7 +81,7 @@ func ofKeys(path string, id validate.Identity) (Subject, error) {
 		if k.Rank == validate.RankShared || respelled {
 			continue
 		}
-		s.Queries = append(s.Queries, api.FindQuery{Q: queryOf(k.Key), Name: symid.BaseName(path)})
+		s.Queries = append(s.Queries, api.FindQuery{Q: k.Key.Query(), Name: symid.BaseName(path)})
 	}
 	if len(s.Queries) == 0 {
 		return s, fmt.Errorf("%s: no key: debuggers cannot ask for it: see `symkeep check %s`", path, path)
@@ -90,7 +89,7 @@ func ofKeys(path string, id validate.Identity) (Subject, error) {
 	return s, nil
 }
 
-// coreModules reads an ELF core dump.
+// coreModules returns the modules of an ELF core dump.
 func coreModules(f *os.File, size int64) ([]module, error) {
 	core, err := elf.Parse(f, size)
 	if err != nil {

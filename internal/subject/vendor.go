@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// People look for their own modules first. A dump does not say which ones these are, but modules of the system and of
-// runtimes are in folders that installers of other programs leave alone.
+// People want to see their own modules first. A dump does not mark these, but modules of the system and of runtimes are in
+// folders that installers of other programs do not use.
 
-// vendorFolders match the paths of such modules, with slashes and in lower case.
+// vendorFolders matches the paths of modules of the system and of runtimes, in lower case and with slashes.
 var vendorFolders = regexp.MustCompile(`^(?:` +
 	`[a-z]:/windows/|//\?/[a-z]:/windows/|.*/windows/(?:system32|syswow64|winsxs)/|` + // Windows, also under Wine
 	`[a-z]:/program files(?: \(x86\))?/(?:dotnet|common files|windowsapps/microsoft)|` +
@@ -19,7 +19,7 @@ func isVendorPath(path string) bool {
 	return vendorFolders.MatchString(strings.ToLower(strings.ReplaceAll(path, `\`, "/")))
 }
 
-// isVendorAssembly reports whether the name of a .NET assembly is one of the framework.
+// isVendorAssembly reports whether a .NET assembly has the name of a part of the framework.
 func isVendorAssembly(name string) bool {
 	for _, prefix := range []string{"System.", "Microsoft.", "mscorlib.", "netstandard.", "WindowsBase.", "PresentationCore.", "PresentationFramework."} {
 		if strings.HasPrefix(name, prefix) {

@@ -24,6 +24,9 @@ type BareID struct {
 	ID   string
 }
 
+// Query returns the first of Paths in the form that ParseQuery reads: escaped, as in a request.
+func (k Key) Query() string { return strings.ReplaceAll(k.Paths()[0], "%", "%25") }
+
 // ParseQuery reads a lookup path, a URL or a folder of a symbol cache that ends in
 // one, or a bare id: build id, UUID, GUID, debug id or code id, in hex digits of
 // either case with or without dashes and braces. Errors wrap ErrNotKey.

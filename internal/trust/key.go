@@ -94,9 +94,18 @@ type Ring struct {
 // Single returns the ring of a node whose cluster has one key, or Plain.
 func Single(k Key) Ring { return Ring{keys: []Key{k}} }
 
-// Newest returns the ring with the newest key of r alone. A copy that was made during a change is good for nodes that
-// start after the change.
+// Newest returns a ring with only the newest key of r.
 func (r Ring) Newest() Ring { return Single(r.keys[len(r.keys)-1]) }
+
+// Joining returns the ring for a node that joins a cluster with a copy of r. The copy may come from the middle of a change
+// of the key, and the change may end before the node starts. So the node uses the newest key and also accepts the older
+// one, but no plain connections.
+func (r Ring) Joining() Ring {
+	if r.keys[0] == Plain {
+		return r.Newest()
+	}
+	return Ring{keys: r.keys, use: len(r.keys) - 1}
+}
 
 // accepted marks a key in the text of a ring that is accepted and not in use.
 const accepted = "accept"

@@ -70,6 +70,22 @@ func TestCatchUp(t *testing.T) {
 	}
 }
 
+// TestJoining expects that a node can join with a copy of the key that was made during a change, in every later step of it.
+func TestJoining(t *testing.T) {
+	a, b := NewKey(), NewKey()
+	for copied := 1; copied < last; copied++ {
+		joiner := at(a, b, copied).Joining()
+		for now := copied; now <= last; now++ {
+			if member := at(a, b, now); !member.accepts(joiner.inUse()) || !joiner.accepts(member.inUse()) {
+				t.Errorf("a node with %s cannot join members with %s", joiner, member)
+			}
+		}
+		if r := at(Plain, b, copied).Joining(); !r.Strict() {
+			t.Errorf("a copy from a cluster that gets its first key: the node has %s, want it to refuse plain connections", r)
+		}
+	}
+}
+
 // TestChangedMinds: whatever operators ask for meanwhile, members accept each other's connections, and the cluster can
 // be secured.
 func TestChangedMinds(t *testing.T) {

@@ -80,11 +80,11 @@ func (p *pkg) compareAnswers(earlier, s *subject, k symid.Key) (bool, error) {
 		}
 	}
 	if unstamped(k) {
-		s.add("PE-TS0", 0, "%s also has timestamp 0 and the same size: debuggers get that file for both", earlier.Path)
+		s.add("PE-TS0", 0, "%s also has timestamp 0 and the same size, so debuggers get that file for both", earlier.Path)
 		return true, nil
 	}
 	if mayShare(earlier, s, k) {
-		s.add("GEN-SAME-ID", 0, "%s is another program with the same id: debuggers get that file for both", earlier.Path)
+		s.add("GEN-SAME-ID", 0, "%s is another program with the same id, so debuggers get that file for both", earlier.Path)
 		return true, nil
 	}
 	hint := ""
@@ -94,10 +94,10 @@ func (p *pkg) compareAnswers(earlier, s *subject, k symid.Key) (bool, error) {
 			return false, err
 		}
 		if same {
-			hint = "; this one has a source index in addition: push it alone"
+			hint = "; only this file has a source index, so push only this file"
 		}
 	}
-	s.add("GEN-CONFLICT", 0, "key %s has other content in %s (%d bytes, sha256 %s; here %d bytes, sha256 %s)%s",
+	s.add("GEN-CONFLICT", 0, "key %s has different content in %s (%d bytes, sha256 %s; here %d bytes, sha256 %s)%s",
 		keyPath(k), earlier.Path, earlier.size, earlier.SHA256, s.size, s.SHA256, hint)
 	return false, nil
 }
@@ -115,7 +115,7 @@ func (s *subject) warnOtherProgram(earlier *subject, richer bool) {
 	if richer {
 		served = s
 	}
-	s.add("GEN-SAME-ID", 0, "%s is another program with the same id: debuggers get %s for both", earlier.Path, served.Path)
+	s.add("GEN-SAME-ID", 0, "%s is another program with the same id, so debuggers get %s for both", earlier.Path, served.Path)
 }
 
 // addOtherForm reports that s comes from the same link as an earlier file. The signed one of two
@@ -128,10 +128,10 @@ func (p *pkg) addOtherForm(earlier, s *subject) error {
 			return err
 		}
 		if !alike {
-			hint = "; one of them is signed: push that one alone"
+			hint = "; one of them is signed, so push only the signed file"
 		}
 	}
-	s.add("GEN-DUP", 0, "of the same link as %s, in another form%s", earlier.Path, hint)
+	s.add("GEN-DUP", 0, "comes from the same link as %s, in another form%s", earlier.Path, hint)
 	return nil
 }
 
@@ -203,7 +203,7 @@ func (a *answers) add(s *subject, d catalog.Digest, rank int) {
 // addDuplicate says that s holds the bytes of an earlier file.
 func (s *subject) addDuplicate(earlier *subject) {
 	if s.name != earlier.name && symid.Lower(s.name) == symid.Lower(earlier.name) {
-		s.add("GEN-CASE", 0, "the name differs from %s in case only, the content is the same", earlier.Path)
+		s.add("GEN-CASE", 0, "the name differs from %s only in case, and the content is the same", earlier.Path)
 		return
 	}
 	s.add("GEN-DUP", 0, "the same file as %s", earlier.Path)

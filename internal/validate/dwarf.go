@@ -21,7 +21,7 @@ func (s *subject) walkDWARF(code string, f dwarf.File, suffix string) dwarf.Fact
 		s.faultDWARF(code, err)
 	}
 	if facts.More > 0 {
-		s.addAs(catalog.Warning, code, 0, "and %d more faults of its DWARF", facts.More)
+		s.addAs(catalog.Warning, code, 0, "and %d more errors in its DWARF data", facts.More)
 	}
 	if facts.Lines && suffix == "" && runtimeLines(f) {
 		facts.Lines, s.runtime = false, true

@@ -165,7 +165,7 @@ func (id *Identity) addELFRefs(f *elf.File, who elf.Identity) {
 }
 
 // emptyCommon describes an elf.File.EmptyCommon.
-const emptyCommon = "a common file of dwz without content"
+const emptyCommon = "an empty common file of dwz"
 
 func zeroBuildID(b symid.BuildID) bool { return strings.Trim(string(b), "\x00") == "" }
 
@@ -230,8 +230,8 @@ func (s *subject) checkBuildID(f *elf.File, facts *elfFacts) {
 		case id.Damage != nil:
 			s.damaged("ELF-NOID", id.Damage)
 		case id.GoID:
-			s.add("ELF-NOID", 0, "not served: no build id, only the one of the Go linker")
-			s.add("ELF-GOID", 0, "has a note of the Go linker and no GNU build id")
+			s.add("ELF-NOID", 0, "not served: no GNU build id, only a Go build id")
+			s.add("ELF-GOID", 0, "has a Go build id, but no GNU build id")
 		default:
 			s.add("ELF-NOID", 0, "not served: no build id")
 		}
@@ -266,7 +266,7 @@ func (s *subject) checkELFDebug(f *elf.File, facts *elfFacts) {
 	ext := path.Ext(symid.Fold(s.name))
 	if !facts.debug && (facts.split || ext == ".debug" || ext == ".dbg") {
 		facts.empty = true
-		s.addAs(catalog.Error, "ELF-NODEBUG", 0, "a debug file in which .debug_info and .symtab have no content")
+		s.addAs(catalog.Error, "ELF-NODEBUG", 0, "a debug file whose .debug_info and .symtab are empty")
 	}
 	if n := f.LTOBytes(); n > 0 {
 		s.add("ELF-LTO", 0, "%s of LTO intermediate code", sizeText(n))

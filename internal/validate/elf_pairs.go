@@ -79,11 +79,11 @@ func (q *elfPairs) hasDebug(b symid.BuildID) bool {
 // link.
 func (q *elfPairs) compareHalves(s *subject, f *elfFacts, d *subject, g *elfFacts) {
 	if f.machine != g.machine {
-		d.add("ELF-PAIR", 18, "has the build id of %s but is for %s, which is for %s", s.Path, g.machine.Name, f.machine.Name)
+		d.add("ELF-PAIR", 18, "is for %s, but %s, which has the same build id, is for %s", g.machine.Name, s.Path, f.machine.Name)
 		return
 	}
 	if a, b := f.text, g.text; a != nil && b != nil && *a != *b {
-		d.add("ELF-LAYOUT", 0, "its .text is %d bytes at %#x, that of %s with the same build id %d bytes at %#x", b.Size, b.Addr, s.Path, a.Size, a.Addr)
+		d.add("ELF-LAYOUT", 0, "its .text has %d bytes at %#x, but the .text of %s, which has the same build id, has %d bytes at %#x", b.Size, b.Addr, s.Path, a.Size, a.Addr)
 	}
 }
 
@@ -139,7 +139,7 @@ func (q *elfPairs) checkLinkCRC(s *subject, f *elfFacts, d *subject) error {
 		return err
 	}
 	if sum != f.link.CRC {
-		s.add("ELF-DLINK-CRC", 0, "its debug link says %08x for %q, the file %s has %08x", f.link.CRC, f.link.Name, d.Path, sum)
+		s.add("ELF-DLINK-CRC", 0, "its debug link has the checksum %08x for %q, but the checksum of %s is %08x", f.link.CRC, f.link.Name, d.Path, sum)
 	}
 	return nil
 }

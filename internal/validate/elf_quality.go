@@ -43,7 +43,7 @@ func (s *subject) checkMini(f *elf.File, facts *elfFacts) {
 		s.damagedAs(catalog.Warning, "ELF-COMP", err) // GDB warns, and goes on with the names that the loader needs
 		return
 	case err != nil:
-		s.addAs(catalog.Warning, "ELF-COMP", 0, "what .gnu_debugdata unpacks to is no ELF file: %v", err)
+		s.addAs(catalog.Warning, "ELF-COMP", 0, "its .gnu_debugdata does not contain an ELF file: %v", err)
 		return
 	case mini == nil:
 		return
@@ -52,7 +52,7 @@ func (s *subject) checkMini(f *elf.File, facts *elfFacts) {
 		s.add("ELF-PAIR", 0, "has %s, but its .gnu_debugdata has build id %s", facts, id.BuildIDs[0])
 	}
 	if !mini.HasSymtab() {
-		s.add("ELF-NODEBUG", 0, "its .gnu_debugdata holds an ELF file without symbol table")
+		s.add("ELF-NODEBUG", 0, "its .gnu_debugdata contains an ELF file without a symbol table")
 	}
 	if functions, _ := mini.Functions(); functions.Named {
 		s.gives(catalog.QualityPublic)

@@ -33,7 +33,7 @@ func (q *elfPairs) checkSplitDWARF() {
 		case f.units.Skeletons > 0:
 			q.checkSkeletons(s, f, u)
 			if !u.claimPackages(f) {
-				s.addAs(catalog.Warning, "ELF-DWO", 0, "its debug data is in several .dwp files, and debuggers read one")
+				s.addAs(catalog.Warning, "ELF-DWO", 0, "its debug data is in several .dwp files, but debuggers read only one")
 			}
 		}
 	})
@@ -94,9 +94,9 @@ func (q *elfPairs) checkSkeletons(s *subject, f *elfFacts, u *splitUnits) {
 	case missing == 0:
 		s.addAs(catalog.Warning, "ELF-DWO", 0, "the debug data of %d units is in loose .dwo files, which no debugger can fetch", inDWO)
 	case f.units.Skeletons == f.units.Units && inDWP+inDWO == 0:
-		s.add("ELF-DWO", 0, "contains only skeletons: the debug data of %d units is in .dwo files and not in the package", missing)
+		s.add("ELF-DWO", 0, "contains only skeletons, because the debug data of %d units is in .dwo files that are not in the package", missing)
 	default:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "the debug data of %d of %d units is in .dwo files and not in the package", missing, f.units.Units)
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "the debug data of %d of %d units is in .dwo files that are not in the package", missing, f.units.Units)
 	}
 }
 
@@ -108,17 +108,17 @@ func (s *subject) checkSplitFile(f *elfFacts, u *splitUnits) {
 	packed := !slices.ContainsFunc(f.splitUnits, func(id uint64) bool { return u.packed[id] == nil })
 	switch {
 	case f.dwp && !used:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "no image of the package has skeletons of its %d units", len(f.splitUnits))
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "no image in the package has skeletons for its %d units", len(f.splitUnits))
 	case f.dwp:
 	case used && packed:
 		s.addAs(catalog.Info, "ELF-DWO", 0, "its units are in a .dwp as well")
 	case used:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "has no build id: it is kept with the package but no debugger can ask for it")
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "has no build id, so it is stored with the package, but debuggers cannot request it")
 	case u.images && u.dwarf:
-		s.addAs(catalog.Info, "ELF-DWO", 0, "no image of the package has skeletons of it")
+		s.addAs(catalog.Info, "ELF-DWO", 0, "no image in the package has skeletons for its units")
 	case u.images:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "no image of the package has debug information that refers to it: they are stripped")
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "no image in the package refers to it, because the images are stripped")
 	default:
-		s.add("ELF-DWO", 0, "a lone %s file has no build id, so no debugger can ask for it", path.Ext(s.name))
+		s.add("ELF-DWO", 0, "a %s file without its program has no build id, so debuggers cannot request it", path.Ext(s.name))
 	}
 }

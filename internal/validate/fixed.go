@@ -7,19 +7,19 @@ var fixed = []struct {
 	why   string
 	codes []string
 }{
-	{"nothing in the file is what its name says", []string{
+	{"the content of the file is not what its name says", []string{
 		"GEN-EMPTY", "GEN-ZEROS", "GEN-LFS", "GEN-HTML", "GEN-UNKNOWN", "GEN-CORE",
 	}},
-	{"debuggers never ask for such a file", []string{
+	{"debuggers never request files of this kind", []string{
 		"GEN-OBJ", "GEN-COMPRESSED", "GEN-CONTAINER",
 	}},
-	{"the file cannot be stored or asked for under that name", []string{
+	{"a file with this name cannot be stored or requested", []string{
 		"GEN-NAME",
 	}},
 	{"a key can have one content only", []string{
 		"GEN-CONFLICT",
 	}},
-	{"the file is damaged: it cannot be read as a whole", []string{
+	{"the file is too damaged to be read as a whole", []string{
 		"GEN-CRLF", "PE-HDR", "PE-TRUNC", "PDB-TRUNC", "PDB-SB", "PDB-DIR", "PDB-DBI", "PPDB-TRUNC", "PPDB-ROOT", "PPDB-STREAMS",
 		"ELF-HDR", "ELF-TRUNC", "MO-HDR", "MO-TRUNC", "MO-FAT", "WASM-HDR", "DBG-HDR", "R2RMAP-HDR",
 	}},

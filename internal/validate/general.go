@@ -138,7 +138,7 @@ func (s *subject) checkGeneral() {
 		s.add("GEN-SIZE", 0, "%.1f GiB, over %d GiB", float64(s.size)/(1<<30), limit)
 	}
 	if s.ignored && s.Class == ClassSymbol {
-		s.addObject("a program by which CMake tested a compiler")
+		s.addObject("a program with which CMake tested a compiler")
 		return
 	}
 	s.checkExtension()
@@ -185,7 +185,7 @@ func (s *subject) checkExtension() {
 	case catalog.KindPE, catalog.KindPDB, catalog.KindPortablePDB, catalog.KindWasm, catalog.KindDBG:
 		sev = catalog.Error
 	}
-	s.addAs(sev, "GEN-EXT", 0, "named %s but its content is %s", path.Ext(s.name), s.Kind)
+	s.addAs(sev, "GEN-EXT", 0, "the extension is %s, but the content is %s", path.Ext(s.name), s.Kind)
 }
 
 // addObject is GEN-OBJ for a file of class object.
@@ -237,7 +237,7 @@ func (s *subject) checkDisguise() {
 		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a symbol map of bitcode, which no debugger asks a server for; dsymutil --symbol-map puts its names into the dSYM")
 	default:
 		if perfMap(s.name) {
-			s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a map of compiled code for perf, which reads it on the machine where the program ran; no debugger asks a server for it")
+			s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a map of compiled code, which perf reads on the machine where the program ran, and which no debugger asks a server for")
 			return
 		}
 		if off := s.firstNonZero(); off == s.size {

@@ -88,14 +88,14 @@ func (x *indexed) assign(e symindex.Entry, dir string) error {
 	}
 	for _, k := range own {
 		if owner := x.owners[k.Index()]; owner != nil && owner != target && k.Means(owner.name) {
-			return fmt.Errorf("it is the key of %s by its own id, blobPath %s is another file", owner.Path, quote(e.BlobPath))
+			return fmt.Errorf("this key belongs to %s because of its id, but blobPath %s is another file", owner.Path, quote(e.BlobPath))
 		}
 	}
 	if err := key.Valid(); err != nil {
-		return fmt.Errorf("only a file with that id is served there, and blobPath %s has another id", quote(e.BlobPath))
+		return fmt.Errorf("only a file with the id in this key can be served there, but blobPath %s has another id", quote(e.BlobPath))
 	}
 	if !target.makeRoom(RankBare) {
-		return fmt.Errorf("one key too many for %s, wanted at most %d", target.Path, catalog.MaxFileKeys)
+		return fmt.Errorf("%s has too many keys, wanted at most %d", target.Path, catalog.MaxFileKeys)
 	}
 	target.addKey(key, RankBare)
 	return nil
@@ -109,7 +109,7 @@ func (x *indexed) target(blob, dir string) (*subject, error) {
 	}
 	target := x.byPath[symid.Fold(path.Join(dir, clean))]
 	if target == nil || target.Class == ClassIndex {
-		return nil, fmt.Errorf("blobPath %s is no file of the package", quote(blob))
+		return nil, fmt.Errorf("blobPath %s is not a file in the package", quote(blob))
 	}
 	return target, nil
 }
@@ -124,7 +124,7 @@ func clientKeys(clientKey string) (assigned symid.Key, own []symid.Key, err erro
 	}
 	lookup, err := symid.ParseLookup(strings.Join(parts, "/"))
 	if err != nil {
-		return symid.Key{}, nil, errors.New("no client requests such a path, wanted name/id/name, as in app.dll/5A5A5A5A12000/app.dll")
+		return symid.Key{}, nil, errors.New("no client requests this path, wanted name/id/name, as in app.dll/5A5A5A5A12000/app.dll")
 	}
 	for _, k := range lookup.Keys {
 		if k.Kind == symid.KindStore && k.Artifact == symid.Executable {

@@ -74,7 +74,7 @@ func checkLines(p *pkg) error {
 func (p *pkg) requireLines(s *subject, without []program) {
 	reason := " in the package"
 	if len(without) > 0 && without[0].Runtime {
-		reason = ", except of the toolchain's own libraries"
+		reason = ", except for the toolchain's own libraries"
 	}
 	if i := slices.IndexFunc(s.found, func(l located) bool { return slices.Contains(debugMissing, l.Code) }); i >= 0 {
 		reason = ": " + s.plainText(s.found[i].Finding)
@@ -93,7 +93,7 @@ func (p *pkg) warnOfLines(s *subject, without []program, x *lineIndex) {
 	case without[0].Go && s.Kind == catalog.KindELF:
 		code, text, named = "ELF-GO", "a Go program without line information", true
 	case without[0].Runtime:
-		text = "has line information of the toolchain's own libraries only"
+		text = "has line information only for the toolchain's own libraries"
 	}
 	if !named || s.failed() || s.unserved() { // damage may have hidden the lines
 		return

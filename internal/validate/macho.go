@@ -124,7 +124,7 @@ func checkMachO(s *subject) {
 	for i := range f.Slices {
 		sl, ok := s.checkSlice(&f.Slices[i], facts.dsym)
 		if twin := slices.IndexFunc(facts.slices, func(o machoSlice) bool { return ok && o.uuid == sl.uuid }); twin >= 0 {
-			s.addAs(catalog.Warning, "GEN-CONFLICT", f.Slices[i].Offset, "%s and %s have one UUID, %s: crash reports do not tell them apart", facts.slices[twin].arch, sl.arch, sl.uuid)
+			s.addAs(catalog.Warning, "GEN-CONFLICT", f.Slices[i].Offset, "%s and %s have the same UUID %s, so crash reports cannot tell them apart", facts.slices[twin].arch, sl.arch, sl.uuid)
 		}
 		facts.slices = append(facts.slices, sl)
 		sound = sound && ok

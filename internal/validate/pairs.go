@@ -140,9 +140,9 @@ func (q *pePairs) findUnpaired(image *subject, facts *peFacts) {
 		slices.Sort(others)
 		switch {
 		case len(others) > 0:
-			image.add("PE-PDB-MISMATCH", cv.Off, "was linked with %s, but the package has %s: they are from different builds", wantedPDB(cv), strings.Join(slices.Compact(others), ", "))
+			image.add("PE-PDB-MISMATCH", cv.Off, "was linked with %s, but the package has %s from another build", wantedPDB(cv), strings.Join(slices.Compact(others), ", "))
 		case !unreadable && nativeImage(cv):
-			image.addAs(catalog.Info, "PE-PDB-MISSING", cv.Off, "names %s, which compilers of native images write on demand only", wantedPDB(cv))
+			image.addAs(catalog.Info, "PE-PDB-MISSING", cv.Off, "names %s, which compilers of native images write only on request", wantedPDB(cv))
 		case !unreadable:
 			image.add("PE-PDB-MISSING", cv.Off, "needs %s, which is not in the package", wantedPDB(cv))
 			if len(facts.records) == 1 { // else one that is stored would do for all
@@ -163,7 +163,7 @@ func (q *pePairs) findOrphans() {
 			continue // checkCompilerPDBs says why
 		}
 		if textID(s) != "" && !s.ignored && !q.claimed[s] && !q.blamed[s] {
-			s.add("PDB-ORPHAN", 0, "no image of the package refers to %s", s.facts)
+			s.add("PDB-ORPHAN", 0, "no image in the package refers to %s", s.facts)
 		}
 	}
 }
@@ -176,9 +176,9 @@ func checkCompilerPDBs(p *pkg) {
 	factsOf(p, func(s *subject, f *pdbFacts) {
 		switch {
 		case f.compiler && linked:
-			s.addAs(catalog.Info, "PDB-COMPILER", 0, "it holds the types of object files")
+			s.addAs(catalog.Info, "PDB-COMPILER", 0, "it contains the types of object files")
 		case f.compiler:
-			s.add("PDB-COMPILER", 0, "it holds the types of object files, and no module of a program")
+			s.add("PDB-COMPILER", 0, "it contains the types of object files, but no module of a program")
 		}
 	})
 }
@@ -225,6 +225,6 @@ func (q *pePairs) compareChecksum(image *subject, sums []pe.Checksum, s *subject
 		}
 	}
 	last := sums[len(sums)-1]
-	s.add("PPDB-CHECKSUM", f.IDOff, "its %s without the id is %x, but %s was compiled with %x", last.Algorithm, got, image.name, last.Digest)
+	s.add("PPDB-CHECKSUM", f.IDOff, "its %s checksum, which leaves out the id, is %x, but %s was compiled with a PDB whose checksum is %x", last.Algorithm, got, image.name, last.Digest)
 	return nil
 }

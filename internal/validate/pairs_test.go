@@ -159,13 +159,13 @@ func TestTwins(t *testing.T) {
 	again.InfoAge = 3
 	other := indexed
 	other.Modules = []symfiletest.Module{{Name: "b.obj", Symbols: 64, Lines: true}}
-	const alone = "push it alone"
+	const alone = "push only this file"
 	for _, tt := range []struct {
 		name, file string
 		a, b       []byte
 		want, hint string
 	}{
-		{"signed", "app.exe", goodPE.Bytes(), signed.Bytes(), "GEN-DUP", "one of them is signed: push that one alone"},
+		{"signed", "app.exe", goodPE.Bytes(), signed.Bytes(), "GEN-DUP", "one of them is signed, so push only the signed file"},
 		{"signed first", "app.exe", signed.Bytes(), goodPE.Bytes(), "GEN-DUP", "one of them is signed"},
 		{"signed twice", "app.exe", signed.Bytes(), resigned.Bytes(), "GEN-DUP", "app.exe"},
 		{"other version resource", "app.exe", goodPE.Bytes(), append(versioned, "appended"...), "GEN-DUP", "app.exe"},

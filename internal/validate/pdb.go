@@ -80,13 +80,13 @@ func checkPDB(s *subject) {
 	s.checkPDBSize(f)
 	s.checkPDBIdentity(f)
 	if f.Info.Has(pdb.FeatureFastLink) {
-		s.add("PDB-FASTLINK", 0, "its symbols are not inside (feature code MINI)")
+		s.add("PDB-FASTLINK", 0, "it does not contain its symbols (feature code MINI)")
 	}
 	if free := int64(f.NumBlocks) - f.InUse(); 2*free > int64(f.NumBlocks) {
 		s.add("PDB-BLOAT", 0, "%d of %d blocks of %d bytes are unused", free, f.NumBlocks, f.BlockSize)
 	}
 	if n, first, err := f.MarkedFree(); err == nil && n > 0 {
-		s.addAs(catalog.Warning, "PDB-DIR", first, "%d blocks in use are marked as free, the first at %#x: tools that write to it would destroy it", n, first)
+		s.addAs(catalog.Warning, "PDB-DIR", first, "%d blocks in use are marked as free, the first at %#x, so tools that write to the PDB would damage it", n, first)
 	}
 	s.checkPDBContent(f)
 }
@@ -108,10 +108,10 @@ func (s *subject) damagedContainer(err error) {
 func (s *subject) checkPDBSize(f *pdb.File) {
 	switch extra := s.size - f.Declared(); {
 	case extra%int64(f.BlockSize) != 0:
-		s.add("PDB-TRUNC", f.Declared(), "%d bytes after the last block: found a file of %d bytes, wanted %d, its header's %d blocks of %d; something was appended, or a block was cut",
+		s.add("PDB-TRUNC", f.Declared(), "%d bytes after the last block: found a file of %d bytes, wanted %d, because its header lists %d blocks of %d bytes; a tool has appended data or cut a block",
 			extra, s.size, f.Declared(), f.NumBlocks, f.BlockSize)
 	case extra > 0:
-		s.addAs(catalog.Warning, "PDB-TRUNC", f.Declared(), "%d bytes after the last block: its header says %d bytes, the file has %d", extra, f.Declared(), s.size)
+		s.addAs(catalog.Warning, "PDB-TRUNC", f.Declared(), "%d bytes after the last block: its header says %d bytes, but the file has %d", extra, f.Declared(), s.size)
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *subject) checkPDBIdentity(f *pdb.File) {
 		s.facts = &pdbFacts{id: f.DebugID()}
 	}
 	if f.HasDBI && f.InfoErr == nil && f.DBI.Age != 0 && f.DBI.Age != f.Info.Age {
-		s.add("PDB-AGE", 0, "age %d in the info stream, %d in the DBI stream; indexed with %d", f.Info.Age, f.DBI.Age, f.DBI.Age)
+		s.add("PDB-AGE", 0, "age %d in the info stream, but %d in the DBI stream; its key has age %d", f.Info.Age, f.DBI.Age, f.DBI.Age)
 	}
 }
 

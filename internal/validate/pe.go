@@ -138,7 +138,7 @@ func (s *subject) checkPEHeader(f *pe.File) {
 		s.add("PE-HDR", f.HeaderOff+4, "machine at %#x: found %#x, wanted a machine that Windows or .NET runs on", f.HeaderOff+4, f.Machine)
 	}
 	if n := len(f.Sections); n > pe.MaxSections {
-		s.addAs(catalog.Warning, "PE-HDR", f.HeaderOff+6, "%d sections, Windows loads at most %d", n, pe.MaxSections)
+		s.addAs(catalog.Warning, "PE-HDR", f.HeaderOff+6, "%d sections, but Windows loads at most %d", n, pe.MaxSections)
 	}
 }
 
@@ -158,7 +158,7 @@ func (s *subject) checkPEDebug(f *pe.File, facts *peFacts) (repro bool) {
 			switch {
 			case f.NoID(e):
 				codeView = true
-				s.addAs(catalog.Info, "PE-RSDS", e.Off, "its debug record has no id, as EDK2 leaves it: debuggers find the symbols of a UEFI image by their path")
+				s.addAs(catalog.Info, "PE-RSDS", e.Off, "its debug record has no id, which is normal for EDK2, because debuggers find the symbols of a UEFI image by their path")
 			case f.Unused(e):
 			default:
 				codeView = true
@@ -185,10 +185,10 @@ func (s *subject) checkPEDebug(f *pe.File, facts *peFacts) (repro bool) {
 	if !codeView && len(codeOf(f)) > 0 {
 		switch {
 		case f.HasDWARF():
-			s.addAs(catalog.Info, "PE-NODEBUG-LINK", 0, "names no PDB; its debug data is DWARF, which GDB and LLDB read, and WinDbg does not")
+			s.addAs(catalog.Info, "PE-NODEBUG-LINK", 0, "names no PDB, but contains DWARF data, which GDB and LLDB can read and WinDbg cannot")
 		case s.hasError("PE-SYMS"): // the names of the debug sections may be lost
 		default:
-			s.add("PE-NODEBUG-LINK", 0, "names no PDB and holds no debug data")
+			s.add("PE-NODEBUG-LINK", 0, "names no PDB and contains no debug data")
 		}
 	}
 	return repro
@@ -223,10 +223,10 @@ func (s *subject) checkCodeView(f *pe.File, e pe.DebugEntry, facts *peFacts) {
 		s.addAs(catalog.Warning, "PE-RSDS", cv.Off+24, "PDB path at %#x has no NUL at its end", cv.Off+24)
 	}
 	if f.Misplaced(e) {
-		s.addAs(catalog.Warning, "PE-RSDS", e.Off, "debug entry at %#x: its address %#x and its file offset %#x are different places", e.Off, e.RVA, e.Ptr)
+		s.addAs(catalog.Warning, "PE-RSDS", e.Off, "debug entry at %#x: its address %#x and its file offset %#x refer to different places", e.Off, e.RVA, e.Ptr)
 	}
 	if absolute(cv.Path) {
-		s.add("PE-ABSPATH", cv.Off+24, "publishes the build path %s", quote(cv.Path))
+		s.add("PE-ABSPATH", cv.Off+24, "contains the build path %s", quote(cv.Path))
 	}
 	facts.records = append(facts.records, cv)
 }

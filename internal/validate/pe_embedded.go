@@ -50,11 +50,11 @@ func (s *subject) checkEmbedded(f *pe.File, e pe.DebugEntry, facts *peFacts) {
 		return
 	}
 	if sum.Digest != nil && !bytes.Equal(got, sum.Digest) {
-		s.add("PPDB-CHECKSUM", sum.Off, "its embedded portable PDB has the %s %x, its checksum entry says %x", sum.Algorithm, got, sum.Digest)
+		s.add("PPDB-CHECKSUM", sum.Off, "its embedded portable PDB has the %s %x, but its checksum entry says %x", sum.Algorithm, got, sum.Digest)
 	}
 	for _, cv := range facts.records {
 		if cv.Portable && (cv.GUID != pdb.ID.GUID() || cv.Stamp != pdb.ID.Stamp()) {
-			s.add("PE-EMBED", m.Off, "its embedded portable PDB has the id %s-%08x, its CodeView record says %s-%08x",
+			s.add("PE-EMBED", m.Off, "its embedded portable PDB has the id %s-%08x, but its CodeView record says %s-%08x",
 				pdb.ID.GUID(), pdb.ID.Stamp(), cv.GUID, cv.Stamp)
 		}
 	}

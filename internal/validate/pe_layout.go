@@ -23,7 +23,7 @@ var followed = []int{0, 1, 5, pe.DirDebug, 9, 10, 13, pe.DirCLR}
 // file.
 func (s *subject) checkPELayout(f *pe.File) {
 	if first, second, ok := f.Overlap(); ok {
-		s.add("PE-HDR", f.HeaderOff, "section %s begins at %#x, wanted %#x or above, the end of section %s: no loader takes it", quote(second.Name), second.VirtualAddress, int64(first.VirtualAddress)+int64(first.VirtualSize), quote(first.Name))
+		s.add("PE-HDR", f.HeaderOff, "section %s begins at %#x, wanted %#x or above, because section %s ends there; no loader accepts the image", quote(second.Name), second.VirtualAddress, int64(first.VirtualAddress)+int64(first.VirtualSize), quote(first.Name))
 	}
 	for i, d := range f.Dirs {
 		if i != pe.DirCertificate && d.Size != 0 && d.RVA >= f.SizeOfImage {

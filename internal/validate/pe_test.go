@@ -164,7 +164,7 @@ func TestPathsAsTheyAre(t *testing.T) {
 	p := goodPE
 	p.Records = []symfiletest.CodeView{{GUID: guid, Age: 1, Path: "D:\\a\\app\x01.pdb"}}
 	rep := check(t, file("app.exe", p.Bytes()))
-	const want = `app.exe: publishes the build path "D:\a\app\x01.pdb". `
+	const want = `app.exe: contains the build path "D:\a\app\x01.pdb". `
 	if got := rep.Files[0].Findings; !slices.ContainsFunc(got, func(f catalog.Finding) bool { return strings.HasPrefix(f.Message, want) }) {
 		t.Errorf("findings %+v, want one that begins %s", got, want)
 	}

@@ -187,7 +187,7 @@ func checkSources(p *pkg) error {
 			continue
 		}
 		if first := stored[s.Source]; first != nil {
-			s.add("GEN-SOURCE", 0, "its path %s is that of %s too, wanted one file", quote(s.Source), first.Path)
+			s.add("GEN-SOURCE", 0, "its path %s is also the path of %s, wanted one file", quote(s.Source), first.Path)
 			continue
 		}
 		stored[s.Source] = s
@@ -232,7 +232,7 @@ func checkSources(p *pkg) error {
 	}
 	for path, s := range stored {
 		if !named[path] {
-			s.add("GEN-SOURCE", 0, "no debug information of the package names its path %s", quote(path))
+			s.add("GEN-SOURCE", 0, "no debug information in the package names its path %s", quote(path))
 			continue
 		}
 		s.addKey(symid.SourceKey("", path), RankFull)

@@ -135,7 +135,7 @@ func checkBreakpad(s *subject) {
 		s.addAs(catalog.Warning, "SYM-RECORD", s.size, "and %d more such records", bad-maxRecordFindings)
 	}
 	if facts.NoLineEnd {
-		s.addAs(catalog.Warning, "SYM-RECORD", s.size, "the last line has no end; some readers drop it")
+		s.addAs(catalog.Warning, "SYM-RECORD", s.size, "the last line has no line end, so some readers ignore it")
 	}
 	if facts.Funcs+facts.Publics+facts.Stacks == 0 {
 		s.add("SYM-EMPTY", 0, "found no FUNC, PUBLIC or STACK record")
@@ -180,7 +180,7 @@ func (s *subject) checkModule(facts breakpad.Facts) {
 	}
 	m := facts.Module
 	if err := symid.CheckName(symid.BaseName(m.Name)); err != nil {
-		s.add("SYM-MODULE", 0, "line 1: the name cannot stand in a lookup path: %v", err)
+		s.add("SYM-MODULE", 0, "line 1: the name cannot be part of a lookup path: %v", err)
 	}
 	debug, err := m.DebugID()
 	if err != nil {
@@ -188,10 +188,10 @@ func (s *subject) checkModule(facts breakpad.Facts) {
 		return
 	}
 	if m.NoAge() {
-		s.addAs(catalog.Warning, "SYM-ID", 0, "line 1: id %s has no age; it is indexed with age 0", m.ID)
+		s.addAs(catalog.Warning, "SYM-ID", 0, "line 1: id %s has no age, so its key has age 0", m.ID)
 	}
 	if build, err := symid.ParseBuildID(facts.CodeID); err == nil && (m.OS == "Linux" || m.OS == "Android") && !sameID(build, debug) {
-		s.addAs(catalog.Warning, "SYM-ID", 0, "id %s is not that of the code id %s", m.ID, facts.CodeID)
+		s.addAs(catalog.Warning, "SYM-ID", 0, "id %s does not match the code id %s", m.ID, facts.CodeID)
 	}
 	s.checkSymPath(m, debug)
 }
@@ -220,7 +220,7 @@ func (s *subject) checkSymPath(m breakpad.Module, debug symid.DebugID) {
 	name := symid.BaseName(m.Name)
 	stem := symid.Fold(symid.SymStem(name)) + ".sym"
 	if inPath != debug || symid.Fold(parts[0]) != symid.Fold(name) || symid.Fold(parts[2]) != stem {
-		s.add("SYM-NAME", 0, "its path ends in %s, its MODULE record says %s/%s/%s.sym", strings.Join(parts, "/"), name, debug, symid.SymStem(name))
+		s.add("SYM-NAME", 0, "its path ends in %s, but its MODULE record says %s/%s/%s.sym", strings.Join(parts, "/"), name, debug, symid.SymStem(name))
 	}
 }
 

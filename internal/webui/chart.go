@@ -9,7 +9,7 @@ import (
 // A Chart shows numbers per day as bars. The template "chart" renders it.
 type Chart struct {
 	Caption string
-	Series  []string // names of the parts of each bar, from the bottom to the top; up to three
+	Series  []string // names of the parts of each bar, from bottom to top; at most three
 	Days    []Day
 }
 
@@ -19,7 +19,7 @@ type Day struct {
 	Values []int  // one for each series
 }
 
-// Sizes of a chart in its own units. The browser stretches it.
+// Sizes in the coordinates of the drawing, which the browser scales.
 const (
 	chartHeight = 100
 	dayWidth    = 10
@@ -52,7 +52,7 @@ func (c Chart) Most() (most int) {
 	return most
 }
 
-// Sum returns the height of a bar in numbers.
+// Sum returns the sum of the values of a day.
 func (d Day) Sum() (sum int) {
 	for _, v := range d.Values {
 		sum += v
@@ -60,7 +60,7 @@ func (d Day) Sum() (sum int) {
 	return sum
 }
 
-// Bars returns the parts of the bar of a day. Every number above 0 can be seen.
+// Bars returns the parts of the bar of a day. Parts for small numbers are high enough to be visible.
 func (c Chart) Bars(day int) (bars []bar) {
 	const least = 2
 	top, most, values := chartHeight, c.Most(), c.Days[day].Values
@@ -87,7 +87,7 @@ func (c Chart) Title(day int) string {
 	return text
 }
 
-// Summary says what the chart shows, for people who do not see it.
+// Summary describes the chart in a sentence, for people who cannot see it.
 func (c Chart) Summary() string {
 	totals, busiest := make([]int, len(c.Series)), Day{}
 	for _, d := range c.Days {

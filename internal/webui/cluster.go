@@ -18,10 +18,10 @@ type clusterView struct {
 	api.ClusterStatus
 	Mail     api.ClusterMail
 	Settings []setting
-	Others   []string // addresses of the other nodes, for the time when this one does not answer
+	Others   []string // addresses of this page on other nodes, in case this node stops
 }
 
-// A setting is shown with the command that changes it.
+// A setting is a setting of the cluster, with the command that changes it.
 type setting struct{ Name, Value, Command string }
 
 func (u *UI) cluster(r request) (*Page, error) {
@@ -50,7 +50,7 @@ func (u *UI) cluster(r request) (*Page, error) {
 	return &Page{Title: "Cluster", Template: "cluster", Content: v, Tables: tables}, nil
 }
 
-// auditTable lists who changed what.
+// auditTable lists the latest changes, and who made them.
 func (u *UI) auditTable(r request) (*Table, error) {
 	limit := 20
 	if r.exporting() {
@@ -61,22 +61,22 @@ func (u *UI) auditTable(r request) (*Table, error) {
 		return nil, err
 	}
 	t := &Table{ID: "audit", Caption: "Latest changes and refused requests", Columns: []string{"Time", "Who", "Action", "Object", "Outcome", "Node"},
-		Empty: "Nothing was changed."}
+		Empty: "There are no changes or refused requests."}
 	for _, e := range page.Entries {
 		outcome := Cell{Text: string(e.Outcome), Mark: "quiet", Note: e.Error}
 		if e.Outcome != audit.Done {
 			outcome.Mark = "warn"
 		}
 		object := text(e.Object)
-		if _, err := catalog.ParsePackageID(e.Object); err == nil {
-			object = object.to("/ui/packages/" + e.Object)
+		if id, err := catalog.ParsePackageID(e.Object); err == nil {
+			object = object.withLink(packagePath(id))
 		}
 		t.Rows = append(t.Rows, []Cell{stamp(e.Time), text(e.Origin.String()), text(e.Action), object, outcome, text(e.Node)})
 	}
 	return t, nil
 }
 
-// scheme returns http or https, as the visitor used it.
+// scheme returns http or https, depending on how the visitor connected.
 func scheme(r *http.Request) string {
 	if r.TLS != nil {
 		return "https"
@@ -95,7 +95,7 @@ func nodeTable(st api.ClusterStatus) *Table {
 		if n.Disk.Level != "ok" {
 			disk.Mark, disk.Note = "warn", n.Disk.Level
 		}
-		if n.Disk == (api.DiskStatus{}) { // the node did not say
+		if n.Disk == (api.DiskStatus{}) { // the node did not answer
 			disk = Cell{}
 		}
 		t.Rows = append(t.Rows, []Cell{
@@ -118,7 +118,7 @@ func nodeState(n api.NodeStatus) Cell {
 		c.Note = "maintenance"
 	}
 	if n.Drain != nil {
-		c.Note = fmt.Sprintf("%s left", report.Size(n.Drain.Bytes))
+		c.Note = fmt.Sprintf("%s left to copy", report.Size(n.Drain.Bytes))
 	}
 	return c
 }
@@ -142,7 +142,7 @@ func settings(st api.ClusterStatus, mail api.ClusterMail) []setting {
 	}
 }
 
-// clearAlarms ends the alarms that somebody has dealt with.
+// clearAlarms clears all alarms.
 func (u *UI) clearAlarms(r request) (string, error) {
 	return "/ui/cluster", u.api.ClearAlarms(r.Context(), api.AlarmRequest{})
 }

@@ -9,10 +9,10 @@ import (
 
 // A connectView is the content of the page with settings for debuggers.
 type connectView struct {
-	Server string // the address that the settings have
+	Server string // address of the cluster in the settings
 	Token  bool   // debuggers need one
 	Groups []guideGroup
-	Test   *connectTest // nil if none was started
+	Test   *connectTest // nil if the visitor has not started a test
 }
 
 type guideGroup struct {
@@ -20,11 +20,11 @@ type guideGroup struct {
 	Guides []guide
 }
 
-// A guide says how to connect one program.
+// A guide contains the settings that connect one program.
 type guide struct {
 	ID       string
 	Program  string
-	Where    string // where the settings go
+	Where    string // where to enter the settings
 	Settings []string
 	Note     string
 }
@@ -47,13 +47,14 @@ func (u *UI) connect(r request) (*Page, error) {
 	return p, nil
 }
 
-// A server is what debuggers need to know of this cluster.
+// A server describes how debuggers connect to this cluster.
 type server struct {
 	url   string // without a slash at the end
 	token bool   // debuggers need one
 }
 
-// server returns the address of the cluster, or the one that the visitor uses if nobody has set any.
+// server returns the address of the cluster from the settings. If it is not set, server returns the address
+// that the visitor uses.
 func (u *UI) server(r request) (server, error) {
 	mail, err := u.api.Mail(r.Context())
 	if err != nil {
@@ -70,10 +71,12 @@ func (u *UI) server(r request) (server, error) {
 	return s, nil
 }
 
-// placeholder stands for the token of the visitor, which this server does not know.
+// placeholder stands for the token in settings. Nodes store only hashes of tokens, so the page cannot show
+// the visitor's own token.
 const placeholder = "skd_TOKEN"
 
-// store returns the address for programs that ask for paths of a SymStore, with a place for the token.
+// store returns the address for programs that use paths of a SymStore. It contains the placeholder if
+// debuggers need a token.
 func (s server) store() string {
 	if s.token {
 		return s.url + "/t/" + placeholder
@@ -81,7 +84,7 @@ func (s server) store() string {
 	return s.url
 }
 
-// debuginfod returns the address for clients of debuginfod, which send the token as a password.
+// debuginfod returns the address for clients of debuginfod. They send the token as a password.
 func (s server) debuginfod() string {
 	if u, err := url.Parse(s.url); err == nil && s.token {
 		u.User = url.UserPassword("_", placeholder)
@@ -90,7 +93,7 @@ func (s server) debuginfod() string {
 	return s.url
 }
 
-// symbolPath returns the setting of Microsoft's programs.
+// symbolPath returns the symbol path for Microsoft's programs.
 func (s server) symbolPath() string { return `srv*C:\symbols*` + s.store() }
 
 // guides returns the settings for all programs. docs/debuggers.md has the sources.
@@ -105,16 +108,16 @@ func (s server) guides() []guideGroup {
 			{ID: "windows", Program: "All of these programs at once", Where: "Run this in a command prompt, and start the programs again. The second server has the symbols of Windows.",
 				Settings: []string{`setx _NT_SYMBOL_PATH "` + s.symbolPath() + `;srv*C:\symbols*https://msdl.microsoft.com/download/symbols"`}},
 			{ID: "visual-studio", Program: "Visual Studio", Where: "Tools > Options > Debugging > Symbols: add a location.", Settings: []string{s.store()}},
-			{ID: "procmon", Program: "Process Monitor", Where: "Options > Configure Symbols: the first line is for “DbgHelp.dll path”, the second one for “Symbol paths”.",
+			{ID: "procmon", Program: "Process Monitor", Where: "Options > Configure Symbols: enter the first line as “DbgHelp.dll path” and the second line as “Symbol paths”.",
 				Settings: []string{`C:\Program Files (x86)\Windows Kits\10\Debuggers\x64\dbghelp.dll`, s.symbolPath()},
-				Note:     "The DbgHelp.dll that comes with Windows cannot load symbols from a server. The one of the Debugging Tools for Windows can."},
+				Note:     "The DbgHelp.dll that comes with Windows cannot load symbols from a server. The DbgHelp.dll of the Debugging Tools for Windows can."},
 			{ID: "wpa", Program: "Windows Performance Analyzer, xperf", Where: "Trace > Configure Symbol Paths, and then Trace > Load Symbols. xperf reads _NT_SYMBOL_PATH.", Settings: []string{s.symbolPath()}},
 		}},
 		{"Linux and macOS", []guide{
 			s.gdb(),
 			s.lldb(),
-			{ID: "perf", Program: "perf", Where: "Run this once. perf report then loads symbols by itself.", Settings: []string{"perf config buildid-cache.debuginfod=" + s.debuginfod()},
-				Note: "Some distributions build perf without this function: perf version --build-options has a line “debuginfod”."},
+			{ID: "perf", Program: "perf", Where: "Run this once. Afterwards perf report loads symbols automatically.", Settings: []string{"perf config buildid-cache.debuginfod=" + s.debuginfod()},
+				Note: "Some distributions build perf without this feature. The line “debuginfod” of perf version --build-options says whether your perf has it."},
 		}},
 		{"All systems", []guide{
 			{ID: "vscode", Program: "Visual Studio Code", Where: "Add this to the configuration in launch.json, for C++ on Windows (cppvsdbg) and for .NET (coreclr). For gdb and lldb, use their settings.",
@@ -133,20 +136,20 @@ func (s server) guides() []guideGroup {
 
 func (s server) windbg() guide {
 	return guide{ID: "windbg", Program: "WinDbg, cdb", Where: "Type this into the command window.", Settings: []string{".sympath+ " + s.symbolPath() + "\n.reload"},
-		Note: "!sym noisy prints every request, and the Find page reads its output."}
+		Note: "!sym noisy prints every request. If a symbol is missing, paste this output into the Find page."}
 }
 
 func (s server) gdb() guide {
 	return guide{ID: "gdb", Program: "gdb, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + s.debuginfod()},
-		Note: "gdb asks at its start whether it may use the server. “set debuginfod enabled on” in ~/.gdbinit answers this for good."}
+		Note: "gdb asks in each session whether it may use the server. To stop this question, add “set debuginfod enabled on” to ~/.gdbinit."}
 }
 
 func (s server) lldb() guide {
-	return guide{ID: "lldb", Program: "lldb", Where: "The first line is for lldb 19 and later. The second one lets newer versions load PDBs. It is for the shell that starts lldb.",
+	return guide{ID: "lldb", Program: "lldb", Where: "Enter the first line in lldb 19 or later. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
 		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.store() + "'"}}
 }
 
-// guideFor returns the guide for the debugger that most likely asks for a key.
+// guideFor returns the guide for the debugger that probably requests a key.
 func (s server) guideFor(query string) guide {
 	switch {
 	case strings.Contains(query, "mach-uuid"):

@@ -3,29 +3,28 @@ package webui
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"strconv"
 	"time"
 
 	"symkeep/internal/api"
 )
 
-// maxTest is how long a page shows the requests of debuggers.
+// maxTest is how long the page of a test shows requests.
 const maxTest = 10 * time.Minute
 
 // A connectTest shows whether requests of the visitor's debugger arrive.
 type connectTest struct {
 	Running bool
 	From    string // address of the visitor
-	Arrived int    // requests
+	Arrived int    // number of requests
 }
 
-// startTest leads to the page with the time at which the test began.
+// startTest redirects to a page whose address contains the start time of the test.
 func startTest(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/ui/connect?test="+strconv.FormatInt(time.Now().Unix(), 10)+"#test", http.StatusSeeOther)
 }
 
-// test lists the requests that have arrived since a test was started.
+// test lists the latest requests of the visitor's debugger, if the test is not too old.
 func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, error) {
 	t := &Table{ID: "requests", Caption: "Requests of your debugger", Columns: []string{"Time", "Answer", "Request", "Program", "Node"},
 		Empty: "No request has arrived yet."}
@@ -42,14 +41,14 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 		at.Text = q.Time.UTC().Format("15:04:05")
 		request := text(q.Path)
 		if q.Status == http.StatusNotFound {
-			request.Link = "/ui/find?" + url.Values{"q": {q.Path}}.Encode()
+			request.Link = keyPath(q.Path)
 		}
 		t.Rows = append(t.Rows, []Cell{at, answerOf(q), request, text(q.Client), text(q.Node)})
 	}
 	return &connectTest{Running: true, From: got.From, Arrived: len(got.Requests)}, t, nil
 }
 
-// answerOf says what a debugger got.
+// answerOf returns a cell with the meaning of an HTTP status for a debugger.
 func answerOf(q api.DebuggerRequest) Cell {
 	c := Cell{Data: strconv.Itoa(q.Status)}
 	switch q.Status {

@@ -11,20 +11,20 @@ import (
 	"symkeep/internal/report"
 )
 
-// maxDelete is how many packages one form deletes, so that the browser gets an answer soon.
+// maxDelete bounds the packages that one form deletes, so that the browser gets an answer soon.
 const maxDelete = 200
 
-// A deletePlan is the content of the page that asks before packages are deleted.
+// A deletePlan is the content of the page that shows a deletion before the visitor confirms it.
 type deletePlan struct {
-	Lines    []string // as the command line prints them
-	IDs      string   // of the packages, separated by blanks: only what the page has shown is deleted
+	Lines    []string // the text that the command line prints, too
+	IDs      string   // ids of the packages, separated by blanks. Only these are deleted
 	Packages int
-	Unlisted int    // packages that the table leaves out
-	Action   string // address that deletes them
+	Unlisted int    // packages that the table does not list
+	Action   string // address of the form
 	Back     string // address of the list
 }
 
-// planDelete shows what a deletion of the packages that match would do.
+// planDelete shows which packages match the filters and would be deleted.
 func (u *UI) planDelete(r request) (*Page, error) {
 	_, q, err := packagesQuery(r)
 	if err != nil {
@@ -50,11 +50,11 @@ func (u *UI) planDelete(r request) (*Page, error) {
 	}}, nil
 }
 
-// deletePackages deletes the packages of the plan that the visitor has seen.
+// deletePackages deletes the packages that planDelete has shown.
 func (u *UI) deletePackages(r request) (string, error) {
 	ids := strings.Fields(r.FormValue("packages"))
 	if len(ids) > maxDelete {
-		return "", &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("%d packages, at most %d are deleted at once.", len(ids), maxDelete)}
+		return "", &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf("The request names %d packages, but one request can delete at most %d.", len(ids), maxDelete)}
 	}
 	for _, text := range ids {
 		id, err := catalog.ParsePackageID(text)
@@ -62,7 +62,7 @@ func (u *UI) deletePackages(r request) (string, error) {
 			return "", &api.Error{Status: http.StatusBadRequest, Message: catalog.Text(err)}
 		}
 		err = u.api.Delete(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
-		if err != nil && !errors.Is(err, catalog.ErrConflict) { // somebody may have pinned it since
+		if err != nil && !errors.Is(err, catalog.ErrConflict) { // somebody may have pinned the package since
 			return "", err
 		}
 	}

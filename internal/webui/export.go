@@ -11,10 +11,10 @@ import (
 	"symkeep/internal/api"
 )
 
-// maxExport is how many rows a table of packages has in an export.
+// maxExport bounds the rows of an exported table.
 const maxExport = 10_000
 
-// exporting reports whether all rows of a list are wanted, and not only one screen.
+// exporting reports whether the request is for an export, which needs all rows and not only one page.
 func (r request) exporting() bool { return r.FormValue("export") != "" }
 
 // export writes one table of the page as a file.
@@ -36,12 +36,12 @@ func (p *Page) export(w http.ResponseWriter, id, format string) error {
 		_, err = w.Write(b)
 		return err
 	}
-	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("This page has no table %q as %q: wanted csv or json.", id, format)}
+	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("This page has no table %q in the format %q. The formats are csv and json.", id, format)}
 }
 
 func (t *Table) writeCSV() ([]byte, error) {
 	var b bytes.Buffer
-	b.WriteString("\ufeff") // without it, Excel takes UTF-8 for the code page of the system
+	b.WriteString("\ufeff") // without this mark, Excel does not recognize UTF-8
 	w := csv.NewWriter(&b)
 	w.UseCRLF = true // RFC 4180
 	if err := w.Write(t.Columns); err != nil {
@@ -60,7 +60,7 @@ func (t *Table) writeCSV() ([]byte, error) {
 	return b.Bytes(), w.Error()
 }
 
-// plainCell returns text that spreadsheets do not take for a formula.
+// plainCell returns a text that spreadsheets do not run as a formula.
 func plainCell(c Cell) string {
 	s := c.export()
 	if !c.Number && s != "" && strings.ContainsRune("=+-@\t\r\n|%", rune(s[0])) {

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -18,30 +17,34 @@ import (
 
 const findPath = "/ui/find"
 
-// A findView is the content of the page that says why a symbol is not found.
+// keyPath returns the address of the page that explains a key or id.
+func keyPath(query string) string { return findPath + "?" + url.Values{"q": {query}}.Encode() }
+
+// A findView is the content of the page that explains why a symbol is not found.
 type findView struct {
-	Query   string // of the text field
+	Query   string // content of the text field
 	File    string // name of the file that the result is about
-	LeftOut int    // modules that the result lacks
-	Problem string // why the input is of no use
+	LeftOut int    // modules that are missing in the result
+	Problem string // error about the input
 	Result  *findResult
-	Guide   guide // for the debugger that most likely reads the file
+	Guide   guide // for the debugger that probably uses the file
 }
 
-// A findResult says in a sentence each what is missing, why, and what to do. The tables of the page have the details.
+// A findResult has one sentence each about the missing symbols, the reason, and the next step. The tables of
+// the page have the details.
 type findResult struct {
 	Mark      string // good, bad or warn
 	What, Why string
 	Next      string
-	Behind    string // why the answers may be out of date
+	Behind    string // reason why the answers may be out of date
 	Module    string // name of the file, if the result is about one key
-	key       string // one of those that were looked up
+	key       string // one of the keys
 }
 
 // Builds returns the address of the page with all builds of the module.
 func (r findResult) Builds() string { return modulePath(r.Module) }
 
-// find shows what the address asks for: a key, id or URL as q, or the keys of a file.
+// find looks up the key, id or URL in the parameter q, or the keys in the parameter file.
 func (u *UI) find(r request) (*Page, error) {
 	v := findView{Query: r.param("q")}
 	p := &Page{Title: "Find a symbol", Template: "find"}
@@ -63,32 +66,22 @@ func (u *UI) find(r request) (*Page, error) {
 	return p, err
 }
 
-// problemOf returns the text of an error without the part that says of which kind it is.
+// problemOf returns the text of an error without the text of catalog.ErrInvalid.
 func problemOf(err error) string {
-	text := err.Error()
-	var e *api.Error
-	if errors.As(err, &e) {
-		text = e.Message
-	}
-	return strings.TrimSuffix(text, ": "+catalog.ErrInvalid.Error())
+	return strings.TrimSuffix(message(err), ": "+catalog.ErrInvalid.Error())
 }
 
-// findLinked looks up the keys of a file that was read before.
+// findLinked looks up the keys of an uploaded file. link contains the keys.
 func (u *UI) findLinked(ctx context.Context, link string, v *findView, p *Page) error {
 	l, err := parseLink(link)
 	if err != nil {
 		return err
 	}
-	var answers []api.FindResponse
-	for part := range slices.Chunk(l.Subject.Queries, api.MaxFindQueries) {
-		some, err := u.api.FindAll(ctx, part)
-		if err != nil {
-			return err
-		}
-		answers = append(answers, some...)
+	report, err := l.Subject.Report(func(part []api.FindQuery) ([]api.FindResponse, error) { return u.api.FindAll(ctx, part) })
+	if err != nil {
+		return err
 	}
 	v.File, v.LeftOut = l.Name, l.LeftOut
-	report := l.Subject.Report(answers)
 	if report.Modules != nil {
 		v.Result, p.Tables = moduleResult(report)
 	} else {
@@ -97,7 +90,7 @@ func (u *UI) findLinked(ctx context.Context, link string, v *findView, p *Page) 
 	return nil
 }
 
-// findText looks up one key, id or URL, or the keys that a line of a log names.
+// findText looks up a key, id or URL, or the keys in a line of a log.
 func (u *UI) findText(ctx context.Context, v *findView, p *Page) error {
 	if _, err := symid.ParseQuery(v.Query); err == nil {
 		a, err := u.api.Find(ctx, api.FindQuery{Q: v.Query})
@@ -118,8 +111,8 @@ func (u *UI) findText(ctx context.Context, v *findView, p *Page) error {
 	return nil
 }
 
-// errNoKey says that a text of the visitor is of no use.
-var errNoKey = &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: "this text has no name, id or URL of a symbol"}
+// errNoKey is the error about a text without a key.
+var errNoKey = &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: "the text contains no name, id or URL of a symbol"}
 
 // isModuleName reports whether a text is the name of a program or library, and neither a key nor an id.
 func isModuleName(text string) bool {
@@ -127,21 +120,21 @@ func isModuleName(text string) bool {
 	return err != nil && text != "" && !strings.ContainsAny(text, "/\\\n:") && symid.CheckName(text) == nil
 }
 
-// showFind is the page for a GET. The builds of a module have a page of their own.
+// showFind handles GET. The name of a module leads to the page with its builds.
 func (u *UI) showFind(w http.ResponseWriter, r *http.Request) {
 	if name := strings.TrimSpace(r.FormValue("q")); isModuleName(name) {
-		http.Redirect(w, r, "/ui/modules/"+url.PathEscape(name), http.StatusSeeOther)
+		http.Redirect(w, r, modulePath(name), http.StatusSeeOther)
 		return
 	}
 	u.page(u.find)(w, r)
 }
 
-// maxQueryText limits a text that becomes a part of the address, in bytes. A longer one is a log.
+// maxQueryText bounds a text in the address, in bytes. A longer text is treated as a log.
 const maxQueryText = 1000
 
-// takeFind reads a form with a text or a file, and leads to the address of the result. The file goes on to the API as it
-// arrives.
-func (u *UI) takeFind(w http.ResponseWriter, r *http.Request) {
+// submitFind handles a form with a text or a file, and redirects to the result. It sends the file to the API
+// while it arrives.
+func (u *UI) submitFind(w http.ResponseWriter, r *http.Request) {
 	next, err := u.addressOf(r)
 	switch {
 	case err == nil:
@@ -155,11 +148,11 @@ func (u *UI) takeFind(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// addressOf returns the query of the page that shows the result for a form.
+// addressOf returns the query part of the address that shows the result of a form.
 func (u *UI) addressOf(r *http.Request) (url.Values, error) {
 	parts, err := r.MultipartReader()
 	if err != nil {
-		return nil, &api.Error{Status: http.StatusBadRequest, Message: "wanted a form with a text or a file"}
+		return nil, &api.Error{Status: http.StatusBadRequest, Message: "the request has no form with a text or a file"}
 	}
 	for {
 		part, err := parts.NextPart()
@@ -188,19 +181,19 @@ func (u *UI) addressOf(r *http.Request) (url.Values, error) {
 			return nil, err
 		}
 		if report.Modules != nil && len(report.Modules) == 0 {
-			return nil, &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: name + ": it lists no modules"}
+			return nil, &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: name + ": the file lists no modules"}
 		}
 		return url.Values{"file": {linkOf(name, report).encode()}}, nil
 	}
 }
 
-// sentence returns a text of the API, which begins in lower case, as a sentence.
+// sentence converts a text of the API, which begins in lower case, to a sentence.
 func sentence(s string) string {
 	if s == "" {
 		return ""
 	}
 	b := []byte(s)
-	if first, _, _ := bytes.Cut(b, []byte(" ")); !bytes.ContainsAny(first, "./_:") { // a name stays as it is
+	if first, _, _ := bytes.Cut(b, []byte(" ")); !bytes.ContainsAny(first, "./_:") { // do not change a name
 		b[0] = bytes.ToUpper(b[:1])[0]
 	}
 	return strings.TrimRight(string(b), ".") + "."

@@ -16,12 +16,13 @@ import (
 	"symkeep/internal/subject"
 )
 
-// A fileLink is what the address of a result holds about the file: its keys and no answers. So the page shows the present
-// state whenever somebody opens it, also on another node, and nothing about the file has to be stored.
+// A fileLink contains the keys of an uploaded file, but no answers. It is part of the address of the result.
+// So the page looks up the keys again each time somebody opens it, also on another node, and the node does
+// not have to store anything about the file.
 type fileLink struct {
 	Name    string // of the file
 	Subject subject.Subject
-	LeftOut int // modules that the address has no room for
+	LeftOut int // modules that do not fit into the address
 }
 
 const (
@@ -30,8 +31,8 @@ const (
 	maxLinkKeys = 5000
 )
 
-// linkOf returns the link for the report on a file. If there are too many modules, it leaves out those of vendors, which
-// nobody has pushed, and then the last ones.
+// linkOf returns the link for a report. If the link would be too long, linkOf omits the modules of vendors,
+// which nobody has pushed, and then the last modules.
 func linkOf(name string, report api.FileReport) fileLink {
 	l := fileLink{Name: name, Subject: subject.Of(report)}
 	if len(l.encode()) > maxLink {
@@ -41,7 +42,7 @@ func linkOf(name string, report api.FileReport) fileLink {
 	for n := len(l.Subject.Modules); len(l.encode()) > maxLink && n > 0; n = len(l.Subject.Modules) {
 		l.cut(report, report.Modules[:n*3/4])
 	}
-	for len(l.encode()) > maxLink { // a log
+	for len(l.encode()) > maxLink { // the report of a log has only queries
 		n := len(l.Subject.Queries) * 3 / 4
 		l.LeftOut += len(l.Subject.Queries) - n
 		l.Subject.Queries = l.Subject.Queries[:n]
@@ -55,10 +56,11 @@ func (l *fileLink) cut(report api.FileReport, to []api.ModuleReport) {
 	l.Subject = subject.Of(report)
 }
 
-// linkRoles are the letters of keys by their roles.
+// linkRoles has the letter that marks a key of each role.
 var linkRoles = map[api.KeyRole]string{api.KeyImage: "i", api.KeyDebug: "d", api.KeySym: "s"}
 
-// encode returns packed text with a line for each fact. The first letter of a line says what it is.
+// encode returns the compressed form of a text with one line per fact. The first letter of a line is its
+// kind.
 func (l fileLink) encode() string {
 	var b bytes.Buffer
 	line := func(kind, text string) {
@@ -109,12 +111,13 @@ func (l fileLink) encode() string {
 		err = w.Close()
 	}
 	if err != nil {
-		panic(err) // the level is valid, and memory has no errors
+		panic(err) // cannot happen, because the level is valid and memory has no errors
 	}
 	return base64.RawURLEncoding.EncodeToString(packed.Bytes())
 }
 
-// parseLink reads what encode wrote. Anybody can write such an address, so it may hold anything.
+// parseLink decodes the output of encode. Anybody can create such an address, so parseLink accepts only valid
+// lines within limits.
 func parseLink(text string) (l fileLink, err error) {
 	packed, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
@@ -132,9 +135,9 @@ func parseLink(text string) (l fileLink, err error) {
 	return l, nil
 }
 
-var errLink = fmt.Errorf("the address of this page is cut off or damaged: open the file again: %w", catalog.ErrInvalid)
+var errLink = fmt.Errorf("the address of this page is incomplete or damaged, so choose the file again: %w", catalog.ErrInvalid)
 
-// add adds what a line says, and reports whether it may stand there.
+// add adds the fact in a line, and reports whether the line is valid at this position.
 func (l *fileLink) add(kind, text string) bool {
 	s := &l.Subject
 	switch kind {

@@ -12,16 +12,16 @@ import (
 	"symkeep/internal/symid"
 )
 
-// A lookup is what a row of a table says about one module or key.
+// A lookup is one row of a table: a module or a key, with its answer.
 type lookup struct {
 	name string
 	key  *api.FindResponse // nil if the module has no key
 	role api.KeyRole
-	why  string // of a module without a key
+	why  string // reason why the module has no key
 }
 
-// moduleResult explains the report on a dump. The modules of the visitor come first, and those that lack symbols before the
-// others.
+// moduleResult explains the report about a dump. It lists the visitor's own modules first, beginning with
+// those that lack symbols.
 func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 	var complete, lacking, vendor []lookup
 	for i := range rep.Modules {
@@ -43,7 +43,7 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 		tables = append(tables, lookupTable("modules", "Modules", "Module", slices.Concat(lacking, complete)))
 	}
 	if len(vendor) > 0 {
-		t := &Table{ID: "vendors", Caption: "Modules of the system and of runtimes, whose vendors have the symbols", Columns: []string{"Module", "State"}}
+		t := &Table{ID: "vendors", Caption: "System and runtime modules, whose vendors have the symbols", Columns: []string{"Module", "State"}}
 		for _, l := range vendor {
 			state := l.state()
 			if state.Mark == "bad" {
@@ -53,7 +53,7 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 		}
 		tables = append(tables, t)
 	}
-	r := &findResult{Behind: behind(rep), key: firstKey(rep)}
+	r := &findResult{Behind: rep.Behind(), key: firstKey(rep)}
 	switch {
 	case total == 0:
 		r.Mark = "warn"
@@ -61,8 +61,8 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 		r.Next = "Add the symbol servers of these vendors to your debugger."
 	case len(lacking) == 0:
 		r.Mark = "good"
-		r.What = "Nothing is missing: this server has the symbols of " + report.Count(total, "module") + "."
-		r.Next = "If your debugger does not show them, check the settings."
+		r.What = "Nothing is missing. This server has the symbols of " + report.Count(total, "module") + "."
+		r.Next = "If your debugger does not show them, check its settings."
 	default:
 		r.Mark = "bad"
 		r.What = fmt.Sprintf("%d of %s %s no symbols here: %s.", len(lacking), report.Count(total, "module"), plural(len(lacking), "has", "have"), names(lacking))
@@ -74,7 +74,7 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 	return r, tables
 }
 
-// keysResult explains the report on a log, program or symbol file.
+// keysResult explains the report about a log, program or symbol file.
 func keysResult(rep api.FileReport) (*findResult, []*Table) {
 	var served, lacking []lookup
 	for _, k := range rep.Keys {
@@ -85,8 +85,8 @@ func keysResult(rep api.FileReport) (*findResult, []*Table) {
 			lacking = append(lacking, l)
 		}
 	}
-	r := &findResult{Mark: "good", Behind: behind(rep), key: firstKey(rep), What: "Nothing is missing: this server has all " + report.Count(len(served), "file") + ".",
-		Next: "If your debugger does not show them, check the settings."}
+	r := &findResult{Mark: "good", Behind: rep.Behind(), key: firstKey(rep), What: fmt.Sprintf("Nothing is missing. This server has %d of %s.", len(served), report.Count(len(served), "symbol file")),
+		Next: "If your debugger does not show the symbols, check its settings."}
 	if len(lacking) > 0 {
 		r.Mark = "bad"
 		r.explain(lacking)
@@ -101,9 +101,9 @@ func keysResult(rep api.FileReport) (*findResult, []*Table) {
 // keyResult explains the answer for one key.
 func keyResult(a api.FindResponse) (*findResult, []*Table) {
 	l := lookup{name: nameOf(a.Query), key: &a}
-	r := &findResult{Mark: stateOf(&a).Mark, What: "This server does not have " + l.name + ".", Why: l.because(), Next: l.advice(), Behind: a.Behind, key: strings.Join(a.Keys, " ")}
+	r := &findResult{Mark: stateOf(&a).Mark, What: "This server does not have " + l.name + ".", Why: l.reason(), Next: l.advice(), Behind: a.Behind, key: strings.Join(a.Keys, " ")}
 	if a.IsServed() {
-		r.What, r.Next = "Nothing is missing: this server has "+l.name+".", "If your debugger does not show its symbols, start it again, because it may remember an earlier miss, and check the settings."
+		r.What, r.Next = "Nothing is missing. This server has "+l.name+".", "If your debugger does not show the symbols, restart it, because it may remember an earlier miss. Then check its settings."
 	}
 	var tables []*Table
 	if parts := strings.Split(a.Query, "/"); len(parts) > 2 && !slices.Contains(parts, "buildid") {
@@ -114,7 +114,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 		t := &Table{ID: "files", Caption: "Files with this key", Columns: []string{"File", "State", "Package", "Verdict", "Nodes", "Finding"}}
 		for i, f := range a.Found {
 			if i > 0 && f.Digest == a.Found[i-1].Digest && f.Path == a.Found[i-1].Path && f.Candidate.Package == a.Found[i-1].Candidate.Package {
-				continue // an id can stand for several keys
+				continue // several keys of one id may lead to the same file
 			}
 			st := state(f.Candidate.State)
 			if f.Served {
@@ -131,14 +131,14 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 	if len(a.Near) > 0 {
 		t := &Table{ID: "near", Caption: "Similar symbols", Columns: []string{"Key", "Difference", "Package", "State"}}
 		for _, n := range a.Near {
-			t.Rows = append(t.Rows, []Cell{text(n.Key).to("/ui/find?" + url.Values{"q": {n.Key}}.Encode()), text(difference[n.Relation]), packageLink(n.Package, n.Product, n.Version), state(n.State)})
+			t.Rows = append(t.Rows, []Cell{text(n.Key).withLink(keyPath(n.Key)), text(difference[n.Relation]), packageLink(n.Package, n.Product, n.Version), state(n.State)})
 		}
 		tables = append(tables, t)
 	}
 	return r, tables
 }
 
-// nameOf returns the name of the file that a query asks for, or the id if there is none.
+// nameOf returns the file name in a query, or the id if there is none.
 func nameOf(query string) string {
 	parts := strings.FieldsFunc(query, func(r rune) bool { return r == '/' || r == '\\' })
 	if i := slices.Index(parts, "buildid"); i >= 0 && i+1 < len(parts) {
@@ -154,8 +154,9 @@ func nameOf(query string) string {
 	return name
 }
 
-// decisive returns the answer that says most about a module: why it lacks symbols, or that it has them. A debugger needs
-// the debug information and the program, and stack walkers need only the Breakpad text.
+// decisive returns the answer that best explains the state of a module: why it lacks symbols, or that it has
+// them. A debugger needs the debug information and the program, and stack walkers need only the Breakpad
+// file.
 func decisive(m *api.ModuleReport) (role api.KeyRole, best *api.FindResponse) {
 	for _, r := range []api.KeyRole{api.KeyDebug, api.KeyImage, api.KeySym} {
 		a := m.Best(r)
@@ -169,22 +170,22 @@ func decisive(m *api.ModuleReport) (role api.KeyRole, best *api.FindResponse) {
 	return role, best
 }
 
-// isKnown reports whether there is more to say than that nobody pushed a file.
+// isKnown reports whether the cluster has, or had, the file or a similar one.
 func isKnown(a *api.FindResponse) bool { return a.Answer != api.AnswerNeverSeen || len(a.Near) > 0 }
 
 func lookupTable(id, caption, what string, rows []lookup) *Table {
 	t := &Table{ID: id, Caption: caption, Columns: []string{what, "State", "Why", "What to do", "Package"}}
 	for _, l := range rows {
-		t.Rows = append(t.Rows, []Cell{l.module(), l.state(), text(l.because()), text(l.advice()), l.pack()})
+		t.Rows = append(t.Rows, []Cell{l.module(), l.state(), text(l.reason()), text(l.advice()), l.packageCell()})
 	}
 	return t
 }
 
-// module returns a cell with the name, which leads to the details of the key.
+// module returns a cell with the name, which links to the details of the key.
 func (l lookup) module() Cell {
 	c := text(l.name)
 	if l.key != nil {
-		c.Link = "/ui/find?" + url.Values{"q": {l.key.Query}}.Encode()
+		c.Link = keyPath(l.key.Query)
 	}
 	return c
 }
@@ -196,7 +197,7 @@ func (l lookup) state() Cell {
 	return stateOf(l.key)
 }
 
-// stateOf returns a cell that says in a word whether debuggers get a file.
+// stateOf returns a cell with one word for an answer.
 func stateOf(a *api.FindResponse) Cell {
 	switch {
 	case a.IsServed():
@@ -211,17 +212,17 @@ func stateOf(a *api.FindResponse) Cell {
 	return Cell{Text: string(a.Answer), Mark: "bad"}
 }
 
-// difference says in what a similar key differs.
+// difference describes how a similar key differs.
 var difference = map[api.Relation]string{
-	api.OtherArtifact: "the other half of the same build",
+	api.OtherArtifact: "the program or the debug information of the same build",
 	api.OtherForm:     "the same build in another format",
 	api.OtherName:     "the same file under another name",
 	api.OtherAge:      "another link of the same program",
 	api.OtherID:       "another build",
 }
 
-// because says why a file is not served.
-func (l lookup) because() string {
+// reason returns the reason why a file is not served.
+func (l lookup) reason() string {
 	a := l.key
 	switch {
 	case a == nil:
@@ -242,13 +243,13 @@ func (l lookup) because() string {
 		}
 		return "The program was pushed, but not its debug information."
 	case api.OtherAge:
-		return "The PDB of another link was pushed, but not the one that belongs to this program."
+		return "The PDB that was pushed comes from another link of this program."
 	default:
-		return "Only similar: " + difference[near.Relation] + "."
+		return "Only a similar file was pushed: " + difference[near.Relation] + "."
 	}
 }
 
-// advice says what to do about it.
+// advice returns what to do if a file is not served.
 func (l lookup) advice() string {
 	switch {
 	case l.key == nil || l.key.IsServed():
@@ -259,8 +260,8 @@ func (l lookup) advice() string {
 	return sentence(l.key.Next)
 }
 
-// pack returns a link to the package that the answer is about.
-func (l lookup) pack() Cell {
+// packageCell returns a link to the package that the answer is about.
+func (l lookup) packageCell() Cell {
 	a := l.key
 	if a == nil {
 		return Cell{}
@@ -279,10 +280,11 @@ func (l lookup) pack() Cell {
 }
 
 func packageLink(id catalog.PackageID, product, version string) Cell {
-	return Cell{Text: strings.TrimSpace(product + " " + version), Data: string(id), Link: "/ui/packages/" + string(id)}
+	return Cell{Text: strings.TrimSpace(product + " " + version), Data: string(id), Link: packagePath(id)}
 }
 
-// common returns the text that most of the modules or keys have, without those that have none, and whether there are others.
+// common returns the most frequent text of lookups, without empty ones. others reports whether some have
+// another text.
 func common(of []lookup, text func(lookup) string) (most string, others bool) {
 	counts := map[string]int{}
 	for _, l := range of {
@@ -297,30 +299,13 @@ func common(of []lookup, text func(lookup) string) (most string, others bool) {
 	return most, len(counts) > 1
 }
 
-// explain says why most of the modules or keys are missing, and what to do.
+// explain sets the most frequent reason and advice.
 func (r *findResult) explain(lacking []lookup) {
 	var others bool
-	r.Why, _ = common(lacking, lookup.because)
+	r.Why, _ = common(lacking, lookup.reason)
 	if r.Next, others = common(lacking, lookup.advice); others {
-		r.Next = strings.TrimSpace(r.Next + " The table has the reasons and the advice for each.")
+		r.Next = strings.TrimSpace(r.Next + " The table has the reason and the advice for each file.")
 	}
-}
-
-// behind returns why the answers may be out of date.
-func behind(rep api.FileReport) string {
-	for _, k := range rep.Keys {
-		if k.Behind != "" {
-			return k.Behind
-		}
-	}
-	for _, m := range rep.Modules {
-		for _, k := range m.Keys {
-			if k.Behind != "" {
-				return k.Behind
-			}
-		}
-	}
-	return ""
 }
 
 // firstKey returns the first key of a report.
@@ -343,7 +328,7 @@ func plural(n int, one, many string) string {
 	return many
 }
 
-// names lists the first modules.
+// names returns the names of the first modules.
 func names(of []lookup) string {
 	const most = 3
 	var all []string

@@ -39,7 +39,7 @@ func TestLink(t *testing.T) {
 	}
 }
 
-// TestLinkFits leaves out modules of vendors first, and has room for a large process.
+// TestLinkFits checks that a link omits modules of vendors first, and has room for a large process.
 func TestLinkFits(t *testing.T) {
 	var r api.FileReport
 	for i := range 400 {
@@ -61,7 +61,7 @@ func TestLinkFits(t *testing.T) {
 	}
 }
 
-// FuzzParseLink: anybody can write an address.
+// FuzzParseLink parses any text, because anybody can create an address.
 func FuzzParseLink(f *testing.F) {
 	f.Add(linkOf("a", api.FileReport{Keys: []api.KeyAnswer{{Module: "b", FindResponse: &api.FindResponse{Query: "a/1/a"}}}}).encode())
 	f.Add("")
@@ -71,7 +71,11 @@ func FuzzParseLink(f *testing.F) {
 		if err != nil {
 			return
 		}
-		l.Subject.Report(make([]api.FindResponse, len(l.Subject.Queries)))
+		if _, err := l.Subject.Report(func(part []api.FindQuery) ([]api.FindResponse, error) {
+			return make([]api.FindResponse, len(part)), nil
+		}); err != nil {
+			t.Error(err)
+		}
 		l.encode()
 	})
 }
@@ -102,7 +106,7 @@ func TestModuleResult(t *testing.T) {
 		t.Errorf("modules of vendors begin with %s", got)
 	}
 	r, _ = moduleResult(api.FileReport{Modules: []api.ModuleReport{{Module: "a", Complete: true, Keys: served}}})
-	if r.Mark != "good" || !strings.HasPrefix(r.What, "Nothing is missing: ") {
+	if r.Mark != "good" || !strings.HasPrefix(r.What, "Nothing is missing. ") {
 		t.Errorf("result of a complete dump = %+v", r)
 	}
 }

@@ -18,17 +18,17 @@ import (
 //go:embed templates
 var templateFiles embed.FS
 
-// A Page is what one template shows inside the layout of all pages.
+// A Page is the content of a page. The layout adds the navigation.
 type Page struct {
 	Title    string
 	Template string // templates/NAME.html
 	Status   int    // of the answer; 0 means 200
-	Script   string // in the directory static, for this page alone; empty if it needs none
+	Script   string // file in the directory static that only this page needs; may be empty
 	Tables   []*Table
 	Content  any // .Content in the template
 }
 
-// A section is a link of the navigation.
+// A section is a link in the navigation.
 type section struct{ Path, Title string }
 
 var sections = []section{
@@ -41,20 +41,20 @@ var sections = []section{
 	{"/ui/cluster", "Cluster"},
 }
 
-// A view is what the layout gets.
+// A view has the data for the layout.
 type view struct {
 	*Page
 	Here  string // path of the section that the page belongs to
 	Who   api.Identity
-	Query string // in the search field
+	Query string // content of the search field
 }
 
-// Sections returns the links that the visitor may use.
+// Sections returns the links in the navigation that the visitor may use.
 func (v view) Sections() []section {
 	return slices.DeleteFunc(slices.Clone(sections), func(s section) bool { return s.Path == uploadPath && !v.MayPush() })
 }
 
-// MayPush reports whether the visitor may change packages, at least those of some products.
+// MayPush reports whether the visitor may change packages of at least some products.
 func (v view) MayPush() bool { return v.Who.Role.Includes(catalog.RolePusher) }
 
 // MayOperate reports whether the visitor may change the cluster.
@@ -69,7 +69,7 @@ var templateFuncs = template.FuncMap{
 	"prose":  prose,
 }
 
-// prose returns text in which parts between backticks, such as commands, are shown as code.
+// prose returns HTML in which text between backticks is formatted as code.
 func prose(text string) template.HTML {
 	var b strings.Builder
 	for i, part := range strings.Split(text, "`") {
@@ -82,7 +82,7 @@ func prose(text string) template.HTML {
 	return template.HTML(b.String()) //nolint:gosec // every part is escaped
 }
 
-// parseTemplates returns a template for each page: the layout with the content of the page.
+// parseTemplates returns one template per page, which includes the layout.
 func parseTemplates() map[string]*template.Template {
 	shared := template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(templateFiles, "templates/layout.html", "templates/table.html", "templates/chart.html", "templates/guide.html"))
 	files, err := templateFiles.ReadDir("templates")
@@ -99,7 +99,7 @@ func parseTemplates() map[string]*template.Template {
 	return all
 }
 
-// render writes a page. An error means that nothing was written.
+// render writes a page. If it returns an error, it has written nothing.
 func (u *UI) render(w http.ResponseWriter, r *http.Request, who api.Identity, p *Page) error {
 	t := u.templates[p.Template]
 	if t == nil {
@@ -120,7 +120,7 @@ func (u *UI) render(w http.ResponseWriter, r *http.Request, who api.Identity, p 
 	return err
 }
 
-// sectionOf returns the path of the section that a page belongs to, or nothing if there is none.
+// sectionOf returns the path of the section to which a page belongs, or an empty text.
 func sectionOf(page string) string {
 	if page == Root {
 		return Root

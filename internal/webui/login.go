@@ -12,15 +12,15 @@ import (
 // A login is the content of the page that asks for a token.
 type login struct {
 	Next     string // page to show afterwards
-	Provider bool   // people can log in at an OpenID Connect provider
+	Provider bool   // the visitor can log in at an OpenID Connect provider
 	Error    string
 }
 
 func (u *UI) showLogin(w http.ResponseWriter, r *http.Request) {
 	l := login{Next: localPath(r.FormValue("next"))}
-	if _, err := r.Cookie(api.TokenCookie); err == nil { // it did not let the visitor in
-		l.Error = "Your login is not valid any more."
-		forget(w, r)
+	if _, err := r.Cookie(api.TokenCookie); err == nil { // the token in the cookie was refused
+		l.Error = "Your login is no longer valid. Log in again."
+		deleteLoginCookie(w, r)
 	}
 	u.askForToken(w, r, l)
 }
@@ -33,14 +33,14 @@ func (u *UI) askForToken(w http.ResponseWriter, r *http.Request, l login) {
 }
 
 func (u *UI) logIn(w http.ResponseWriter, r *http.Request) {
-	u.enter(w, r, strings.TrimSpace(r.FormValue("token")), login{Next: localPath(r.FormValue("next"))})
+	u.setLogin(w, r, strings.TrimSpace(r.FormValue("token")), login{Next: localPath(r.FormValue("next"))})
 }
 
-// enter puts a valid token into a cookie, and shows the page that the visitor wanted. Requests of other sites do not carry
-// the cookie, except for links to pages.
-func (u *UI) enter(w http.ResponseWriter, r *http.Request, secret string, l login) {
+// setLogin stores a valid token in a cookie, and redirects to the next page. Browsers do not send the cookie
+// with requests from other sites, except for links to pages.
+func (u *UI) setLogin(w http.ResponseWriter, r *http.Request, secret string, l login) {
 	if secret == "" {
-		l.Error = "The field is empty."
+		l.Error = "Enter a token."
 		u.askForToken(w, r, l)
 		return
 	}
@@ -57,15 +57,16 @@ func (u *UI) enter(w http.ResponseWriter, r *http.Request, secret string, l logi
 }
 
 func (u *UI) logOut(w http.ResponseWriter, r *http.Request) {
-	forget(w, r)
+	deleteLoginCookie(w, r)
 	http.Redirect(w, r, Root, http.StatusSeeOther)
 }
 
-func forget(w http.ResponseWriter, r *http.Request) {
+func deleteLoginCookie(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: api.TokenCookie, Path: "/", Expires: time.Unix(1, 0), HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode})
 }
 
-// localPath returns the path if it is a page of this interface, else the first page: a link must not lead to another site.
+// localPath returns next if it is a page of this interface, and otherwise the first page. So a link to the
+// login cannot redirect to another site.
 func localPath(next string) string {
 	u, err := url.Parse(next)
 	if err != nil || u.Scheme != "" || u.Host != "" || !strings.HasPrefix(u.Path, Root) {

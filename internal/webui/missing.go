@@ -9,13 +9,13 @@ import (
 	"symkeep/internal/api"
 )
 
-// A missingView is the content of the page with symbols that debuggers asked for and nobody has.
+// A missingView is the content of the page with the symbols that debuggers requested and no package has.
 type missingView struct {
 	api.MissingSymbols
 	Filter url.Values
 	Chart  Chart
-	More   int    // symbols that the tables lack
-	All    string // address of a page with more of them; empty if there is none
+	More   int    // symbols that are not in the tables
+	All    string // address of the page with more symbols; empty if there is none
 }
 
 func (u *UI) missing(r request) (*Page, error) {
@@ -27,7 +27,7 @@ func (u *UI) missing(r request) (*Page, error) {
 		if text := r.param(name); text != "" {
 			var err error
 			if *day, err = time.Parse(time.DateOnly, text); err != nil {
-				return nil, &api.Error{Status: http.StatusBadRequest, Message: "The day " + text + " has to be like 2026-12-31."}
+				return nil, &api.Error{Status: http.StatusBadRequest, Message: "The date " + text + " is not valid. Write it like 2026-12-31."}
 			}
 		}
 	}
@@ -37,14 +37,12 @@ func (u *UI) missing(r request) (*Page, error) {
 	}
 	v := missingView{MissingSymbols: m, Filter: r.URL.Query(), Chart: missesChart(m.Days), More: m.Total - len(m.Missing)}
 	if v.More > 0 && q.Limit == 0 {
-		all := r.URL.Query()
-		all.Set("all", "true")
-		v.All = "/ui/missing?" + all.Encode()
+		v.All = withParams(r.URL, url.Values{"all": {"true"}})
 	}
 	return &Page{Title: "Missing symbols", Template: "missing", Content: v, Tables: missingTables(r, m.Missing)}, nil
 }
 
-// missesChart shows how often debuggers asked for missing symbols.
+// missesChart shows the number of requests for missing symbols per day.
 func missesChart(days []api.MissesOfDay) Chart {
 	c := Chart{Caption: "Requests for missing symbols", Series: []string{"requests"}}
 	for _, d := range days {
@@ -53,7 +51,8 @@ func missesChart(days []api.MissesOfDay) Chart {
 	return c
 }
 
-// missingTables returns the symbols of own products, and the others. Exports have more columns.
+// missingTables returns one table with the files of products that are pushed to this cluster, and one with
+// all others. Exports have more columns.
 func missingTables(r request, all []api.MissingSymbol) []*Table {
 	own := &Table{ID: "own", Caption: "Your products", Empty: "No file of your products is missing.",
 		Columns: []string{"Module", "Requests", "Last", "Why", "Package"}}
@@ -69,7 +68,7 @@ func missingTables(r request, all []api.MissingSymbol) []*Table {
 		if m.Own {
 			t = own
 		}
-		row := []Cell{l.module(), text(missingFile[m.Role]), text(m.ID), number(m.Count), date(m.First), date(m.Last), text(l.because()), text(l.advice()), l.pack()}
+		row := []Cell{l.module(), text(missingFile[m.Role]), text(m.ID), number(m.Count), date(m.First), date(m.Last), text(l.reason()), text(l.advice()), l.packageCell()}
 		if !r.exporting() {
 			row = missingRow(m, l)[:len(t.Columns)]
 		}
@@ -78,15 +77,15 @@ func missingTables(r request, all []api.MissingSymbol) []*Table {
 	return []*Table{own, others}
 }
 
-// missingRow returns a row for people.
+// missingRow returns a row for the page, which has fewer columns than an export.
 func missingRow(m api.MissingSymbol, l lookup) []Cell {
-	module, last, why := l.module(), date(m.Last), text(l.because())
+	module, last, why := l.module(), date(m.Last), text(l.reason())
 	module.Note = missingFile[m.Role] + " " + m.ID
 	if first := date(m.First); first.Text != last.Text {
 		last.Note = "first " + first.Text
 	}
 	why.Note = l.advice()
-	return []Cell{module, number(m.Count), last, why, l.pack()}
+	return []Cell{module, number(m.Count), last, why, l.packageCell()}
 }
 
 var missingFile = map[api.KeyRole]string{api.KeyImage: "program", api.KeyDebug: "debug information", api.KeySym: "Breakpad text"}
@@ -96,7 +95,7 @@ func date(t time.Time) Cell {
 	return Cell{Text: t.UTC().Format(time.DateOnly), Data: t.UTC().Format(time.RFC3339)}
 }
 
-// ignoreModules changes which names the page leaves out.
+// ignoreModules changes which names the page omits.
 func (u *UI) ignoreModules(r request) (string, error) {
 	var req api.IgnoreRequest
 	if name := r.param("add"); name != "" {

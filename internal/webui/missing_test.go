@@ -15,8 +15,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// answering returns the pages of a server that answers requests with fixed values, by their path, and the last request
-// with a body or query.
+// answering returns the pages of a server with fixed answers by path. It also returns the last request with a
+// body or a query.
 func answering(t *testing.T, answers map[string]any) (u *UI, last *string) {
 	t.Helper()
 	last = new(string)

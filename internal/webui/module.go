@@ -10,10 +10,10 @@ import (
 	"symkeep/internal/symid"
 )
 
-// A moduleView is the content of the page about a file name.
+// A moduleView is the content of the page about files with one name.
 type moduleView struct {
 	Name  string
-	Alike []Link // names that begin with the same text; set if there is no file with the name
+	Alike []Link // names that begin with Name; set if there is no file with this name
 }
 
 // modulePath returns the address of the page about the name of a file.
@@ -46,9 +46,7 @@ func (u *UI) module(r request) (*Page, error) {
 			break
 		}
 		if len(t.Rows) >= rows || !r.exporting() {
-			next := r.URL.Query()
-			next.Set("before", page.Next)
-			t.Next = (&url.URL{Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: next.Encode()}).String()
+			t.Next = withParams(r.URL, url.Values{"before": {page.Next}})
 			break
 		}
 	}
@@ -75,9 +73,9 @@ func buildRow(b api.ModuleBuild) []Cell {
 	}
 	id := Cell{Data: strings.Join(ids, " ")}
 	for _, text := range ids {
-		id.Links = append(id.Links, Link{text, "/ui/find?" + url.Values{"q": {text}}.Encode()})
+		id.Links = append(id.Links, Link{text, keyPath(text)})
 	}
-	link := "/ui/packages/" + string(b.Package)
-	return []Cell{text(b.Product).to(link), text(b.Version).to(link), state(b.State), text(b.Labels["branch"]), text(string(b.File.Kind)), text(b.File.Arch),
+	link := packagePath(b.Package)
+	return []Cell{text(b.Product).withLink(link), text(b.Version).withLink(link), state(b.State), text(b.Labels[catalog.LabelBranch]), text(string(b.File.Kind)), text(b.File.Arch),
 		id, bytesCell(b.File.Size), stamp(b.OpenedAt)}
 }

@@ -11,24 +11,24 @@ import (
 
 // An overviewView is the content of the first page.
 type overviewView struct {
-	Partial  bool               // some of it is not known yet
-	Cluster  *api.ClusterStatus // nil if it takes long to find out
+	Partial  bool               // some data is still missing
+	Cluster  *api.ClusterStatus // nil if the other nodes have not answered in time
 	Disk     string
 	Verdicts Chart
 	Storage  storageChart
 	Misses   Chart
-	Missing  int    // symbols that debuggers asked for and nobody has
-	Counted  string // how old verdicts and storage are; empty if they are up to date
+	Missing  int    // number of symbols that debuggers requested and no package has
+	Counted  string // age of verdicts and storage; empty if they are up to date
 }
 
-// nodesTime is how long the first page waits for what other nodes have to say.
+// nodesTime is how long the first page waits for answers of other nodes.
 const nodesTime = 100 * time.Millisecond
 
 func (u *UI) overview(r request) (*Page, error) {
-	patience, cancel := context.WithTimeout(r.Context(), u.nodesTime)
+	waitCtx, cancel := context.WithTimeout(r.Context(), u.nodesTime)
 	defer cancel()
-	cluster := u.lastCluster.ask(r.Context(), u.api.Cluster)
-	missing := u.lastMissing.ask(r.Context(), func(ctx context.Context) (api.MissingSymbols, error) {
+	cluster := u.lastCluster.request(r.Context(), u.api.Cluster)
+	missing := u.lastMissing.request(r.Context(), func(ctx context.Context) (api.MissingSymbols, error) {
 		return u.api.Missing(ctx, api.MissingQuery{Limit: 1})
 	})
 	sums, err := u.api.Statistics(r.Context())
@@ -40,13 +40,13 @@ func (u *UI) overview(r request) (*Page, error) {
 		return nil, err
 	}
 	var v overviewView
-	if v.Cluster, err = cluster(patience); err != nil {
+	if v.Cluster, err = cluster(waitCtx); err != nil {
 		return nil, err
 	}
 	if v.Cluster != nil {
 		v.Disk = diskUse(v.Cluster.Nodes)
 	}
-	m, err := missing(patience)
+	m, err := missing(waitCtx)
 	if err != nil {
 		return nil, err
 	}
@@ -58,13 +58,13 @@ func (u *UI) overview(r request) (*Page, error) {
 	if sums.At.IsZero() {
 		v.Counted = "The packages are being counted."
 	} else if age := time.Since(sums.At); age > time.Minute {
-		v.Counted = fmt.Sprintf("Verdicts and storage are those of %s ago.", report.Count(int(age.Minutes()), "minute"))
+		v.Counted = fmt.Sprintf("Verdicts and storage were counted %s ago.", report.Count(int(age.Minutes()), "minute"))
 	}
 	v.Verdicts, v.Storage = verdictChart(sums.Days), newStorageChart(sums)
 	return &Page{Title: "Overview", Template: "overview", Tables: []*Table{latest, v.Storage.Table}, Content: v}, nil
 }
 
-// diskUse names the fullest disk, because that one decides when uploads end.
+// diskUse describes the fullest disk, because the node with this disk is the first to refuse uploads.
 func diskUse(nodes []api.NodeStatus) string {
 	var fullest api.NodeStatus
 	for _, n := range nodes {
@@ -75,7 +75,7 @@ func diskUse(nodes []api.NodeStatus) string {
 	if fullest.Name == "" {
 		return ""
 	}
-	return fmt.Sprintf("%.0f %% of the disk of %s used, %s free", 100*fullest.Disk.Share, fullest.Name, report.Size(fullest.Disk.Avail))
+	return fmt.Sprintf("the fullest disk is on %s, with %.0f %% used and %s free", fullest.Name, 100*fullest.Disk.Share, report.Size(fullest.Disk.Avail))
 }
 
 func verdictChart(days []api.DayVerdicts) Chart {

@@ -22,33 +22,32 @@ const keptFor = 14 * 24 * time.Hour
 // A packageView is the content of the page of one package.
 type packageView struct {
 	api.PackageStatus
-	Who       string // pushed it
-	MayChange bool   // the visitor may
-	Searched  int    // files whose findings are listed; 0: all
+	Who       string // user or CI job that pushed the package
+	MayChange bool   // the visitor may change the package
+	Searched  int    // number of files whose findings are listed; 0 means all
 }
 
-// Running reports whether the verdict is still to come.
+// Running reports whether the package does not have a verdict yet.
 func (v packageView) Running() bool {
 	return v.State == catalog.StateOpen || v.State == catalog.StateCommitted
 }
 
-// CanDelete, CanUndelete and CanRetry say what the state of the package allows.
-func (v packageView) CanDelete() bool {
-	return v.State == catalog.StateGood || v.State == catalog.StateFailed || v.State == catalog.StateStuck
-}
+// CanDelete reports whether the package can be deleted.
+func (v packageView) CanDelete() bool { return api.ChangeDelete.Affects(v.Package) }
 
-// CanUndelete reports whether the package is deleted and its files are stored.
-func (v packageView) CanUndelete() bool { return v.State == catalog.StateTrashed }
+// CanUndelete reports whether the package is deleted and can be restored.
+func (v packageView) CanUndelete() bool { return api.ChangeUndelete.Affects(v.Package) }
 
 // CanRetry reports whether the package can be validated again.
-func (v packageView) CanRetry() bool {
-	return v.State == catalog.StateStuck || v.State == catalog.StateFailed && !v.Gone()
-}
+func (v packageView) CanRetry() bool { return api.ChangeRetry.Affects(v.Package) && !v.Gone() }
 
-// Gone reports whether the package failed so long ago that its files are not stored any more.
+// Gone reports whether the files of a failed package have been deleted, because it failed too long ago.
 func (v packageView) Gone() bool {
 	return v.State == catalog.StateFailed && time.Since(v.VerdictAt) > keptFor
 }
+
+// packagePath returns the address of the page of a package.
+func packagePath(id catalog.PackageID) string { return "/ui/packages/" + string(id) }
 
 func (u *UI) packagePage(r request) (*Page, error) {
 	id := catalog.PackageID(r.PathValue("id"))
@@ -56,7 +55,7 @@ func (u *UI) packagePage(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := packageView{PackageStatus: st, MayChange: catalog.Grant{Role: r.who.Role, Products: r.who.Products}.MayChange(st.Product)}
+	v := packageView{PackageStatus: st, MayChange: r.mayChange(st.Product)}
 	if st.Origin != nil {
 		v.Who = st.Origin.Pusher()
 	}
@@ -73,8 +72,8 @@ func (u *UI) packagePage(r request) (*Page, error) {
 	return &Page{Title: strings.TrimSpace(st.Product + " " + st.Version), Template: "package", Tables: []*Table{findings, files}, Content: v}, nil
 }
 
-// addFindings adds the findings of a package to a table, grouped by code. An export has every finding. If there are very many
-// files, it returns how many it has searched.
+// addFindings adds the findings of a package to a table, grouped by code. An export has every finding. If
+// there are too many files to search, searched is the number of searched files.
 func (u *UI) addFindings(r request, p catalog.Package, t *Table) (searched int, err error) {
 	if r.exporting() {
 		t.Columns = []string{"Severity", "Finding", "File", "Message"}
@@ -120,7 +119,7 @@ func (u *UI) addFindings(r request, p catalog.Package, t *Table) (searched int, 
 			}
 		}
 		if more := g.Files - min(len(g.Found), 5); more > 0 {
-			found.Note += fmt.Sprintf("and in %s more", report.Count(more, "file"))
+			found.Note += fmt.Sprintf("and in %s", report.Count(more, "more file"))
 		}
 		t.Rows = append(t.Rows, []Cell{severity(g.Severity), {Text: g.Label, Note: g.Summary}, found, {Text: sentence(g.Advice), Prose: true}})
 	}
@@ -131,16 +130,16 @@ func severity(s catalog.Severity) Cell {
 	return Cell{Text: string(s), Mark: map[catalog.Severity]string{catalog.Error: "bad", catalog.Warning: "warn", catalog.Info: "quiet"}[s]}
 }
 
-// debuggerGets says what the qualities of a file mean.
+// debuggerGets describes what a debugger can show with a file of each quality.
 var debuggerGets = map[catalog.Quality]string{
 	catalog.QualityPublic: "function names", catalog.QualityLines: "source lines", catalog.QualityTypes: "types and variables",
 	catalog.QualityUnwind: "call stacks", catalog.QualitySources: "source text",
 }
 
-// fileRows is how many files one page of a package lists.
+// fileRows bounds the files on one page.
 const fileRows = 100
 
-// fileTable lists the files of a package from the one after the parameter after.
+// fileTable lists files of a package, beginning after the file number in the parameter after.
 func (u *UI) fileTable(r request, p catalog.Package) (*Table, error) {
 	t := &Table{ID: "files", Caption: "Files", Columns: []string{"File", "Kind", "Architecture", "Size", "A debugger gets", "Keys"}, Empty: "No file is listed."}
 	after, err := strconv.Atoi(r.param("after"))
@@ -154,9 +153,7 @@ func (u *UI) fileTable(r request, p catalog.Package) (*Table, error) {
 		}
 		for _, f := range page.Files {
 			if len(t.Rows) == fileRows && !r.exporting() {
-				next := r.URL.Query()
-				next.Set("after", strconv.Itoa(after))
-				t.Next = (&url.URL{Path: r.URL.Path, RawQuery: next.Encode(), Fragment: t.ID}).String()
+				t.Next = withParams(r.URL, url.Values{"after": {strconv.Itoa(after)}}) + "#" + t.ID
 				return t, nil
 			}
 			t.Rows = append(t.Rows, fileRow(f, p.State == catalog.StateGood))
@@ -168,9 +165,9 @@ func (u *UI) fileTable(r request, p catalog.Package) (*Table, error) {
 	}
 }
 
-// fileRow shows one file. The keys of a good package are links to what a debugger gets.
+// fileRow returns the row of a file. For a good package, the keys are links that download the file.
 func fileRow(f catalog.File, good bool) []Cell {
-	name := text(f.Path).to(modulePath(f.Path))
+	name := text(f.Path).withLink(modulePath(f.Path))
 	if len(f.Keys) == 0 {
 		name.Link = ""
 	}
@@ -181,29 +178,29 @@ func fileRow(f catalog.File, good bool) []Cell {
 	paths := api.KeyPaths(f.Keys)
 	keys := Cell{Data: strings.Join(paths, " ")}
 	for _, path := range paths[:min(len(paths), 4)] {
-		link := Link{Text: path, Path: "/ui/find?" + url.Values{"q": {path}}.Encode()}
+		link := Link{Text: path, Path: keyPath(path)}
 		if good {
 			link.Path = (&url.URL{Path: "/" + path}).String()
 		}
 		keys.Links = append(keys.Links, link)
 	}
 	if more := len(paths) - len(keys.Links); more > 0 {
-		keys.Note = fmt.Sprintf("%d in all", len(paths))
+		keys.Note = fmt.Sprintf("%d keys in total", len(paths))
 	}
 	return []Cell{name, text(string(f.Kind)), text(f.Arch), bytesCell(f.Size), text(strings.Join(slices.DeleteFunc(gets, func(s string) bool { return s == "" }), ", ")), keys}
 }
 
 func (u *UI) deletePackage(r request) (string, error) {
 	id := catalog.PackageID(r.PathValue("id"))
-	return "/ui/packages/" + string(id), u.api.Delete(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
+	return packagePath(id), u.api.Delete(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
 }
 
 func (u *UI) undeletePackage(r request) (string, error) {
 	id := catalog.PackageID(r.PathValue("id"))
-	return "/ui/packages/" + string(id), u.api.Undelete(r.Context(), id)
+	return packagePath(id), u.api.Undelete(r.Context(), id)
 }
 
 func (u *UI) retryPackage(r request) (string, error) {
 	id := catalog.PackageID(r.PathValue("id"))
-	return "/ui/packages/" + string(id), u.api.Retry(r.Context(), id)
+	return packagePath(id), u.api.Retry(r.Context(), id)
 }

@@ -93,7 +93,7 @@ func newFakeAPI(role catalog.Role, state catalog.State) *fakeAPI {
 func TestPackagePages(t *testing.T) {
 	for target, want := range map[string][]string{
 		"/ui/":      {"The cluster is healthy", "5 good, 1 failed, 0 stuck", "5.0 MiB", "7 requests, most on 2026-05-17", "3 missing symbols"},
-		"/ui/usage": {"4.0 MiB are saved", "3.0 MiB because", "1.0 MiB, in the last 9 days", "2027-01-02", "n2 has not answered"},
+		"/ui/usage": {"equal files once saves 4.0 MiB", "packing files saves 3.0 MiB", "1.0 MiB, in the last 9 days", "2027-01-02", "n2 has not answered"},
 		"/ui/packages?version=1.*&since=2026-05-01&state=failed": {`value="2026-05-01"`, "<option selected>failed", "before=" + string(pageID), "Next page"},
 		"/ui/packages/" + string(pageID):                         {"<strong>Failed</strong> with 1 error", "PDB-TRUNC", "Build it again.", "source lines", "/ui/modules/a%20b.pdb", "Validate again"},
 		"/ui/modules/a%20b.pdb":                                  {"ABC1", "/ui/packages/" + string(pageID)},
@@ -127,7 +127,8 @@ func TestPackagesQuery(t *testing.T) {
 	}
 }
 
-// TestRetryPackages shows the plan of the command line first, and leaves out packages that failed long ago.
+// TestRetryPackages checks that the page first shows the same text as the command line, and omits packages
+// that failed too long ago.
 func TestRetryPackages(t *testing.T) {
 	f := newFakeAPI(catalog.RolePusher, catalog.StateFailed)
 	if body := f.visit("GET", "/ui/packages?state=failed&version=1.*").Body.String(); !strings.Contains(body, `href="/ui/packages/retry?state=failed&amp;version=1.*"`) {
@@ -150,7 +151,8 @@ func TestRetryPackages(t *testing.T) {
 	}
 }
 
-// TestDeletePackages shows a plan for the filters first, and deletes what the plan had and no other package.
+// TestDeletePackages checks that the page first shows the packages that match the filters, and deletes only
+// these.
 func TestDeletePackages(t *testing.T) {
 	f := newFakeAPI(catalog.RolePusher, catalog.StateGood)
 	if body := f.visit("GET", "/ui/packages?product=app&before="+string(pageID)).Body.String(); !strings.Contains(body, `href="/ui/packages/delete?product=app"`) {

@@ -18,11 +18,11 @@ type packageFilter struct {
 	Since, Until                 string // days
 	Larger                       string // MiB
 	State                        catalog.State
-	Retry                        string // address of the plan to validate failed packages again; empty if none is listed
-	Delete                       string // address of the plan to delete what the filters select; empty without filters
+	Retry                        string // address of the page that validates failed packages again; empty if none is listed
+	Delete                       string // address of the page that deletes the selected packages; empty without filters
 }
 
-// States are the choices for State.
+// States returns the choices for State.
 func (packageFilter) States() []catalog.State {
 	return []catalog.State{catalog.StateGood, catalog.StateFailed, catalog.StateStuck, catalog.StateCommitted, catalog.StateOpen,
 		catalog.StateTrashed, catalog.StatePurged, catalog.StateExpired}
@@ -42,19 +42,19 @@ func (u *UI) packages(r request) (*Page, error) {
 	}
 	if q.Narrows() && len(t.Rows) > 0 {
 		all := r.URL.Query()
-		all.Del("before") // not only those of this page
+		all.Del("before") // the link applies to all pages of the list
 		f.Delete = "/ui/packages/delete?" + all.Encode()
 	}
 	return &Page{Title: "Packages", Template: "packages", Tables: []*Table{t}, Content: f}, nil
 }
 
-// packagesQuery reads the filters in the address.
+// packagesQuery parses the filters in the address.
 func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 	f := packageFilter{Product: r.param("product"), Version: r.param("version"), Branch: r.param("branch"), By: r.param("by"),
 		Larger: r.param("larger"), State: catalog.State(r.param("state"))}
 	q := api.PackagesQuery{Product: f.Product, Version: f.Version, By: f.By, State: f.State, Before: catalog.PackageID(r.param("before")), Limit: 50}
 	if f.Branch != "" {
-		q.Labels = map[string]string{"branch": f.Branch}
+		q.Labels = map[string]string{catalog.LabelBranch: f.Branch}
 	}
 	if f.Larger != "" {
 		n, err := strconv.ParseUint(f.Larger, 10, 32)
@@ -85,7 +85,7 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 	return f, q, nil
 }
 
-// packageTable lists packages, the newest first.
+// packageTable lists packages, newest first.
 func (u *UI) packageTable(r request, q api.PackagesQuery) (*Table, error) {
 	t := &Table{ID: "packages", Caption: "Packages", Empty: "No package matches.",
 		Columns: packageColumns}
@@ -117,9 +117,7 @@ func (u *UI) packageTable(r request, q api.PackagesQuery) (*Table, error) {
 	if len(t.Rows) == 0 {
 		t.Empty = "No package since " + q.Before.Time().UTC().Format(time.DateOnly) + " matches."
 	}
-	next := r.URL.Query()
-	next.Set("before", string(q.Before))
-	t.Next = (&url.URL{Path: r.URL.Path, RawQuery: next.Encode()}).String()
+	t.Next = withParams(r.URL, url.Values{"before": {string(q.Before)}})
 	return t, nil
 }
 
@@ -127,16 +125,16 @@ func (u *UI) packageTable(r request, q api.PackagesQuery) (*Table, error) {
 var packageColumns = []string{"Product", "Version", "State", "Branch", "Pushed by", "Files", "Size", "Errors", "Warnings", "Pushed"}
 
 func packageRow(p catalog.Package) []Cell {
-	link := "/ui/packages/" + string(p.ID)
+	link := packagePath(p.ID)
 	by := Cell{}
 	if p.Origin != nil {
 		by = text(p.Origin.Who())
 	}
-	return []Cell{text(p.Product).to(link), text(p.Version).to(link), state(p.State), text(p.Labels["branch"]), by,
+	return []Cell{text(p.Product).withLink(link), text(p.Version).withLink(link), state(p.State), text(p.Labels[catalog.LabelBranch]), by,
 		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.OpenedAt)}
 }
 
-// packagesOf returns the address of the list of the packages of a product.
+// packagesOf returns the address of the list with the packages of a product.
 func packagesOf(product string) string {
 	return "/ui/packages?" + url.Values{"product": {product}}.Encode()
 }

@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"net/url"
 	"strings"
 
 	"symkeep/internal/api"
@@ -12,10 +11,10 @@ import (
 type retentionView struct {
 	api.RetentionPreview
 	Text  string // the rules, one in a line
-	Tried bool   // they are not those of the cluster
+	Tried bool   // the visitor tries other rules than those of the cluster
 }
 
-// retention shows what the rules of the cluster would delete now, or those that the visitor tries.
+// retention shows which packages the rules would delete now. The visitor can also try other rules.
 func (u *UI) retention(r request) (*Page, error) {
 	req := api.RetentionRequest{Limit: 200}
 	if r.exporting() {
@@ -45,7 +44,7 @@ func (u *UI) retention(r request) (*Page, error) {
 			decision = Cell{Text: "delete", Mark: "bad"}
 		}
 		packages.Rows = append(packages.Rows, []Cell{
-			text(d.Product).to("/ui/packages/" + string(d.Package)), text(d.Version), text(d.Branch), decision, text(d.Why), text(d.Rule),
+			text(d.Product).withLink(packagePath(d.Package)), text(d.Version), text(d.Branch), decision, text(d.Why), text(d.Rule),
 		})
 	}
 	v := retentionView{preview, strings.Join(preview.Rules, "\n"), tried}
@@ -58,7 +57,7 @@ func (u *UI) setRetention(r request) (string, error) {
 	return "/ui/retention", err
 }
 
-// rulesOf returns the rules in a text, one in each line.
+// rulesOf returns the lines of a text as rules.
 func rulesOf(s string) *[]string {
 	rules := []string{}
 	for line := range strings.Lines(s) {
@@ -69,12 +68,11 @@ func rulesOf(s string) *[]string {
 	return &rules
 }
 
-// pinPackage keeps a package from being deleted, or lets it be deleted again.
+// pinPackage pins or unpins a package.
 func (u *UI) pinPackage(r request) (string, error) {
 	id := catalog.PackageID(r.PathValue("id"))
-	next := "/ui/packages/" + url.PathEscape(r.PathValue("id"))
 	if r.FormValue("pin") == "" {
-		return next, u.api.Unpin(r.Context(), id)
+		return packagePath(id), u.api.Unpin(r.Context(), id)
 	}
-	return next, u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
+	return packagePath(id), u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
 }

@@ -10,18 +10,19 @@ import (
 	"symkeep/internal/report"
 )
 
-// maxRetry is how many packages are validated again at once, so that new packages do not wait for long.
+// maxRetry bounds the packages that one form validates again, so that new packages do not have to wait for
+// long.
 const maxRetry = 200
 
-// A retryPlan is the content of the page that asks before packages are validated again.
+// A retryPlan is the content of the page that lists packages before the visitor validates them again.
 type retryPlan struct {
-	Lines  []string // as the command line prints them
+	Lines  []string // the text that the command line prints, too
 	More   bool     // there may be more packages than maxRetry
-	Action string   // address that does it; empty if there is nothing to do
+	Action string   // address of the form; empty if there is no package
 	Back   string   // address of the list
 }
 
-// planRetry shows what validating again would do with the failed packages that match.
+// planRetry shows which failed packages match the filters and can be validated again.
 func (u *UI) planRetry(r request) (*Page, error) {
 	packages, old, more, err := u.failedPackages(r)
 	if err != nil {
@@ -34,8 +35,8 @@ func (u *UI) planRetry(r request) (*Page, error) {
 	return &Page{Title: "Validate again", Template: "retry", Content: plan}, nil
 }
 
-// failedPackages returns the failed packages that the filters select, the oldest first, and counts those whose files are not
-// stored any more. It leaves out packages that the visitor may not change.
+// failedPackages returns the failed packages that match the filters, oldest first. It omits packages that the
+// visitor may not change. old is the number of packages whose files have been deleted.
 func (u *UI) failedPackages(r request) (packages []catalog.Package, old int, more bool, err error) {
 	_, q, err := packagesQuery(r)
 	if err != nil {
@@ -46,10 +47,9 @@ func (u *UI) failedPackages(r request) (packages []catalog.Package, old int, mor
 	if err != nil {
 		return nil, 0, false, err
 	}
-	grant := catalog.Grant{Role: r.who.Role, Products: r.who.Products}
 	for _, p := range slices.Backward(page.Packages) {
 		switch {
-		case !grant.MayChange(p.Product):
+		case !r.mayChange(p.Product):
 		case time.Since(p.VerdictAt) > keptFor:
 			old++
 		default:
@@ -59,7 +59,7 @@ func (u *UI) failedPackages(r request) (packages []catalog.Package, old int, mor
 	return packages, old, page.Next != "", nil
 }
 
-// retryPackages validates the packages of the plan again.
+// retryPackages validates the packages again that planRetry has shown.
 func (u *UI) retryPackages(r request) (string, error) {
 	packages, _, _, err := u.failedPackages(r)
 	if err != nil {
@@ -67,7 +67,7 @@ func (u *UI) retryPackages(r request) (string, error) {
 	}
 	for _, p := range packages {
 		err := u.api.Retry(r.Context(), p.ID)
-		if err != nil && !errors.Is(err, catalog.ErrConflict) { // somebody else may have been faster
+		if err != nil && !errors.Is(err, catalog.ErrConflict) { // somebody else may have done it already
 			return "", err
 		}
 	}

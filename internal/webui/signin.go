@@ -10,10 +10,11 @@ import (
 	"symkeep/internal/oidc"
 )
 
-// attemptCookie has an attempt to log in, while the visitor is at the provider.
+// attemptCookie is the cookie with the state of a login, while the visitor is at the provider.
 const attemptCookie = "symkeep_login"
 
-// maxNext limits attempt.Next, in bytes. Browsers drop a cookie of more than 4096 bytes, and with it the login.
+// maxNext bounds attempt.Next, in bytes. Browsers ignore cookies of more than 4096 bytes, so the login would
+// fail.
 const maxNext = 2000
 
 const callbackPath = "/ui/login/callback"
@@ -24,7 +25,7 @@ type attempt struct {
 	Next string `json:"next"` // page to show afterwards
 }
 
-// sendToProvider begins a login at the OpenID Connect provider.
+// sendToProvider starts a login, and redirects to the OpenID Connect provider.
 func (u *UI) sendToProvider(w http.ResponseWriter, r *http.Request) {
 	next, a, err := u.signIn.Begin(r.Context(), callback(r))
 	if err != nil {
@@ -47,8 +48,8 @@ func (u *UI) sendToProvider(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
-// comeBack ends a login at the provider.
-func (u *UI) comeBack(w http.ResponseWriter, r *http.Request) {
+// returnFromProvider handles the redirect from the provider, which ends the login.
+func (u *UI) returnFromProvider(w http.ResponseWriter, r *http.Request) {
 	a := readAttempt(r)
 	l := login{Next: localPath(a.Next)}
 	secret, err := u.finishLogin(r, a)
@@ -57,12 +58,12 @@ func (u *UI) comeBack(w http.ResponseWriter, r *http.Request) {
 		u.askForToken(w, r, l)
 		return
 	}
-	u.enter(w, r, secret, l)
+	u.setLogin(w, r, secret, l)
 }
 
 func (u *UI) finishLogin(r *http.Request, a attempt) (secret string, err error) {
 	if refused := r.FormValue("error"); refused != "" {
-		return "", fmt.Errorf("the provider refuses the login: %s %s", refused, r.FormValue("error_description"))
+		return "", fmt.Errorf("the login provider refused the login: %s %s", refused, r.FormValue("error_description"))
 	}
 	token, err := u.signIn.Finish(r.Context(), callback(r), r.FormValue("state"), r.FormValue("code"), a.Attempt)
 	if err != nil {
@@ -72,7 +73,7 @@ func (u *UI) finishLogin(r *http.Request, a attempt) (secret string, err error) 
 	return t.Secret, err
 }
 
-// readAttempt returns the zero value if the browser has none.
+// readAttempt returns the attempt in the cookie, or the zero value if there is none.
 func readAttempt(r *http.Request) (a attempt) {
 	c, err := r.Cookie(attemptCookie)
 	if err != nil {
@@ -85,5 +86,5 @@ func readAttempt(r *http.Request) (a attempt) {
 	return a
 }
 
-// callback is the address to which the provider sends the browser back.
+// callback returns the address to which the provider redirects the browser after the login.
 func callback(r *http.Request) string { return scheme(r) + "://" + r.Host + callbackPath }

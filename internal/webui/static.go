@@ -11,7 +11,7 @@ import (
 //go:embed static
 var staticFiles embed.FS
 
-// assetVersion changes with the files, so that browsers may keep them.
+// assetVersion changes if a file changes. It is part of the address, so that browsers may cache the files.
 var assetVersion = sync.OnceValue(func() string {
 	h := sha256.New()
 	files, _ := staticFiles.ReadDir("static") // part of the binary

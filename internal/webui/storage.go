@@ -7,7 +7,8 @@ import (
 	"symkeep/internal/report"
 )
 
-// A storageChart shows how much each product stores. The table has all products, and the drawing the largest.
+// A storageChart shows the storage of each product. The table has all products, and the drawing only the
+// largest.
 type storageChart struct {
 	Total string
 	Width int
@@ -15,13 +16,13 @@ type storageChart struct {
 	Table *Table
 }
 
-// A storageBar is one line of the drawing: a text above a bar.
+// A storageBar is a text and a bar below it.
 type storageBar struct {
 	Name, Size          string
 	TextY, BarY, Length int
 }
 
-// Sizes of the drawing in its own units.
+// Sizes in the coordinates of the drawing, which the browser scales.
 const (
 	storageWidth = 360
 	storageLine  = 28
@@ -31,7 +32,7 @@ const (
 // Height returns the height of the drawing.
 func (c storageChart) Height() int { return storageLine * len(c.Rows) }
 
-// Summary says what the drawing shows, for people who do not see it.
+// Summary describes the drawing in a sentence, for people who cannot see it.
 func (c storageChart) Summary() string {
 	text := "Storage by product:"
 	for _, r := range c.Rows {
@@ -52,7 +53,7 @@ func newStorageChart(s api.Statistics) storageChart {
 			c.Rows = append(c.Rows, storageBar{clipName(name), report.Size(p.Bytes), i*storageLine + 12, i*storageLine + 17, max(length, 2)})
 		}
 		c.Table.Rows = append(c.Table.Rows, []Cell{
-			text(name).to(packagesOf(p.Product)), number(p.Packages), bytesCell(p.Bytes), text(p.Version).to("/ui/packages/" + string(p.Latest)), stamp(p.At),
+			text(name).withLink(packagesOf(p.Product)), number(p.Packages), bytesCell(p.Bytes), text(p.Version).withLink(packagePath(p.Latest)), stamp(p.At),
 		})
 	}
 	if s.Others.Packages > 0 {
@@ -62,7 +63,7 @@ func newStorageChart(s api.Statistics) storageChart {
 	return c
 }
 
-// clipName shortens a name for the drawing, which does not wrap.
+// clipName shortens a name, because the drawing does not wrap text.
 func clipName(s string) string {
 	const most = 34
 	if r := []rune(s); len(r) > most {

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"maps"
 	"net/url"
 	"strconv"
 	"strings"
@@ -10,9 +11,9 @@ import (
 	"symkeep/internal/report"
 )
 
-// A Table is a list that people can read, link to and export.
+// A Table is a list with a permalink and exports.
 type Table struct {
-	ID      string // names the table in addresses: lower-case letters
+	ID      string // identifies the table in addresses; lower-case letters
 	Caption string
 	Columns []string
 	Rows    [][]Cell
@@ -25,20 +26,20 @@ type Table struct {
 // A Cell is one value of a Table.
 type Cell struct {
 	Text    string // for people
-	Data    string // for exports; empty if Text will do
+	Data    string // for exports; empty if exports have Text
 	Link    string
 	Mark    string // good, bad, warn or quiet: how the text is highlighted
 	Note    string // a second, smaller line
-	Links   []Link // below each other, after Text; exports have Text or Data alone
+	Links   []Link // one per line, after Text; exports do not have them
 	Number  bool   // Data is a number
-	OneLine bool   // never broken into lines
+	OneLine bool   // the browser does not wrap the text
 	Prose   bool   // parts of Text between backticks are commands
 }
 
-// A Link leads to another page, or to a file.
+// A Link is a link to another page or a file.
 type Link struct{ Text, Path string }
 
-// text returns a cell with any text.
+// text returns a cell with a text.
 func text(s string) Cell { return Cell{Text: s} }
 
 // number returns a cell with a number.
@@ -71,10 +72,10 @@ func state(s catalog.State) Cell {
 	return Cell{Text: string(s), Mark: mark}
 }
 
-// to returns the cell with a link.
-func (c Cell) to(link string) Cell { c.Link = link; return c }
+// withLink returns the cell with a link.
+func (c Cell) withLink(link string) Cell { c.Link = link; return c }
 
-// export returns what the exports have for the cell.
+// export returns the value of the cell in exports.
 func (c Cell) export() string {
 	if c.Data != "" {
 		return c.Data
@@ -82,15 +83,18 @@ func (c Cell) export() string {
 	return c.Text
 }
 
-// link sets the addresses of the exports: those of the page, with the same filters.
+// link sets the addresses of the exports. They have the same filters as the page.
 func (t *Table) link(page *url.URL) {
-	at := func(format string) string {
-		q := page.Query()
-		q.Set("export", format)
-		q.Set("table", t.ID)
-		return page.Path + "?" + q.Encode()
-	}
-	t.CSV, t.JSON = at("csv"), at("json")
+	t.CSV = withParams(page, url.Values{"export": {"csv"}, "table": {t.ID}})
+	t.JSON = withParams(page, url.Values{"export": {"json"}, "table": {t.ID}})
+}
+
+// withParams returns the address of a page with other values of some parameters.
+func withParams(page *url.URL, values url.Values) string {
+	next, q := *page, page.Query()
+	maps.Copy(q, values)
+	next.RawQuery = q.Encode()
+	return next.String()
 }
 
 // IsNumber reports whether a column has numbers.

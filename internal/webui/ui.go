@@ -11,26 +11,27 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/oidc"
 )
 
-// Root is the path of the first page. All others are below it.
+// Root is the path of the first page. The paths of all other pages begin with it.
 const Root = "/ui/"
 
 // A UI answers the requests of browsers. It is safe for concurrent use.
 type UI struct {
 	api       *api.Client
 	log       *slog.Logger
-	signIn    *oidc.SignIn // nil: people log in with a token only
+	signIn    *oidc.SignIn // nil if visitors can log in only with a token
 	mux       *http.ServeMux
 	templates map[string]*template.Template // by the name of the page
-	nodesTime time.Duration                 // how long the first page waits for other nodes
+	nodesTime time.Duration                 // see the constant; tests change it
 
-	lastCluster memory[api.ClusterStatus]
-	lastMissing memory[api.MissingSymbols]
+	lastCluster slowAnswer[api.ClusterStatus]
+	lastMissing slowAnswer[api.MissingSymbols]
 }
 
-// New returns the web interface of a node. The requests of client run in the name of the visitor whose request has the
+// New returns the web interface of a node. client must send requests with the login of the visitor in their
 // context. signIn may be nil.
 func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 	u := &UI{api: client, log: log, signIn: signIn, mux: http.NewServeMux(), templates: parseTemplates(), nodesTime: nodesTime}
@@ -40,11 +41,11 @@ func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 	u.mux.HandleFunc("POST /ui/logout", u.logOut)
 	if signIn != nil {
 		u.mux.HandleFunc("GET /ui/login/provider", u.sendToProvider)
-		u.mux.HandleFunc("GET "+callbackPath, u.comeBack)
+		u.mux.HandleFunc("GET "+callbackPath, u.returnFromProvider)
 	}
 	u.mux.HandleFunc("GET /ui/connect/test", startTest)
 	u.mux.HandleFunc("GET "+findPath, u.showFind)
-	u.mux.HandleFunc("POST "+findPath, u.takeFind)
+	u.mux.HandleFunc("POST "+findPath, u.submitFind)
 	for pattern, f := range map[string]pageFunc{
 		"GET /ui/{$}":             u.overview,
 		"GET /ui/packages":        u.packages,
@@ -89,20 +90,20 @@ func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, Root, http.StatusMovedPermanently)
 		return
 	}
-	if r.Method != http.MethodPost || r.URL.Path != findPath { // a file is read as it arrives
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm) // more than 32 MiB would go into temporary files
+	if r.Method != http.MethodPost || r.URL.Path != findPath { // this form may have a file of any size, which is not stored
+		r.Body = http.MaxBytesReader(w, r.Body, maxForm) // net/http would write larger forms to temporary files
 	}
-	if clean := path.Clean(r.URL.Path); clean != strings.TrimSuffix(r.URL.Path, "/") { // the mux would redirect to it
+	if clean := path.Clean(r.URL.Path); clean != strings.TrimSuffix(r.URL.Path, "/") { // otherwise the mux would redirect to the clean path
 		http.Error(w, "There is no such page.", http.StatusNotFound)
 		return
 	}
 	u.mux.ServeHTTP(w, r)
 }
 
-// maxForm limits a form without a file, in bytes.
+// maxForm bounds a form without a file, in bytes.
 const maxForm = 1 << 20
 
-// A request is what a page is made for.
+// A request is the request of a visitor for a page.
 type request struct {
 	*http.Request
 	who api.Identity // of the visitor
@@ -111,13 +112,18 @@ type request struct {
 // param returns a parameter of the URL or the form, without the spaces around it.
 func (r request) param(name string) string { return strings.TrimSpace(r.FormValue(name)) }
 
-// A pageFunc makes a page.
+// mayChange reports whether the visitor may change the packages of a product.
+func (r request) mayChange(product string) bool {
+	return catalog.Grant{Role: r.who.Role, Products: r.who.Products}.MayChange(product)
+}
+
+// A pageFunc returns a page.
 type pageFunc func(request) (*Page, error)
 
-// An actionFunc changes something and returns the path of the page to show then.
+// An actionFunc changes something, and returns the path of the next page.
 type actionFunc func(request) (next string, err error)
 
-// page returns the handler of a page. Visitors who need a token are sent to the login first.
+// page returns the handler of a page. If the visitor needs a token, the handler redirects to the login.
 func (u *UI) page(f pageFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		who, err := u.api.Identity(r.Context())
@@ -156,7 +162,7 @@ func (u *UI) action(f actionFunc) http.HandlerFunc {
 	}
 }
 
-// fail shows an error, or the login if the visitor needs a token.
+// fail shows an error page, or redirects to the login if the visitor needs a token.
 func (u *UI) fail(w http.ResponseWriter, r *http.Request, who api.Identity, err error) {
 	p := &Page{Title: "Error", Template: "error", Status: http.StatusInternalServerError, Content: message(err)}
 	var e *api.Error
@@ -176,7 +182,7 @@ func (u *UI) fail(w http.ResponseWriter, r *http.Request, who api.Identity, err 
 	}
 }
 
-// message returns the text of an error for people.
+// message returns the text of an error without the name of the node.
 func message(err error) string {
 	var e *api.Error
 	if errors.As(err, &e) {
@@ -185,7 +191,7 @@ func message(err error) string {
 	return err.Error()
 }
 
-// pathOf returns the page to come back to after the login.
+// pathOf returns the page to show after the login.
 func pathOf(r *http.Request) string {
 	if r.Method != http.MethodGet {
 		return Root

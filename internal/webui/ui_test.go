@@ -82,7 +82,7 @@ func TestLocalPath(t *testing.T) {
 	}
 }
 
-// Every template is that of a page, and every page of the navigation has a route.
+// Every template belongs to a page, and every page in the navigation has a route.
 func TestSectionsHaveRoutes(t *testing.T) {
 	u := New(nil, nil, nil)
 	for _, s := range sections {
@@ -102,7 +102,7 @@ func TestProse(t *testing.T) {
 	}
 }
 
-// A form without a file is small. The server does not read more, so nothing goes into temporary files.
+// A form without a file is small. The server refuses a larger one, so that it does not write temporary files.
 func TestFormLimit(t *testing.T) {
 	body := strings.NewReader("--x\r\nContent-Disposition: form-data; name=\"f\"; filename=\"f\"\r\n\r\n" + strings.Repeat("a", 3*maxForm))
 	r := httptest.NewRequest("POST", "/ui/login", body)
@@ -110,5 +110,18 @@ func TestFormLimit(t *testing.T) {
 	New(nil, nil, nil).ServeHTTP(httptest.NewRecorder(), r)
 	if body.Len() < maxForm {
 		t.Errorf("%d bytes of the form are not read, want at least %d", body.Len(), maxForm)
+	}
+}
+
+// TestTableLinks has a page whose path would end at the first #.
+func TestTableLinks(t *testing.T) {
+	page, err := url.ParseRequestURI("/ui/modules/C%23app%3F.dll?limit=5")
+	if err != nil {
+		t.Fatal(err)
+	}
+	table := &Table{ID: "builds"}
+	table.link(page)
+	if want := "/ui/modules/C%23app%3F.dll?export=csv&limit=5&table=builds"; table.CSV != want {
+		t.Errorf("export as CSV = %s, want %s", table.CSV, want)
 	}
 }

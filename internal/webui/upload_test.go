@@ -9,7 +9,7 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Visitors who may only read find no way to the upload.
+// Visitors who may only read do not see the link to the upload.
 func TestUploadIsForPushers(t *testing.T) {
 	u := New(nil, nil, nil)
 	for role, want := range map[catalog.Role]bool{catalog.RoleReader: false, catalog.RolePusher: true, catalog.RoleOperator: true} {

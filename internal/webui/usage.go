@@ -11,13 +11,14 @@ import (
 // A usageView is the content of the page about disk use.
 type usageView struct {
 	api.Usage
-	Counted string // how old the numbers are; empty if they are up to date
+	Counted string // age of the numbers; empty if they are up to date
 }
 
-// Equal returns what it saves to store equal files once.
+// Equal returns the bytes that the cluster saves because it stores equal files once.
 func (v usageView) Equal() int64 { return v.Pushed - v.Unique }
 
-// Packing returns what it saves to pack files. Tiny files become larger.
+// Packing returns the bytes that the cluster saves because it packs files. It is never negative, although
+// packing makes tiny files larger.
 func (v usageView) Packing() int64 { return max(v.Unique-v.Stored, 0) }
 
 func (u *UI) usage(r request) (*Page, error) {
@@ -43,7 +44,7 @@ func (u *UI) usage(r request) (*Page, error) {
 	return &Page{Title: "Disk use", Template: "usage", Content: v, Tables: []*Table{
 		disks,
 		usageTable("products", "Products", use.Products, []string{"Product"}, func(p api.UsagePart) []Cell {
-			return []Cell{text(cmp.Or(p.Product, "no product")).to(packagesOf(p.Product))}
+			return []Cell{text(cmp.Or(p.Product, "no product")).withLink(packagesOf(p.Product))}
 		}),
 		usageTable("branches", "Branches", use.Branches, []string{"Product", "Branch"}, func(p api.UsagePart) []Cell {
 			return []Cell{text(cmp.Or(p.Product, "no product")), text(cmp.Or(p.Branch, "no branch"))}
@@ -52,7 +53,7 @@ func (u *UI) usage(r request) (*Page, error) {
 	}}, nil
 }
 
-// usageTable lists parts. name returns the cells of the first columns.
+// usageTable lists the disk space of products, branches or months. name returns the first cells of each row.
 func usageTable(id, caption string, parts []api.UsagePart, columns []string, name func(api.UsagePart) []Cell) *Table {
 	t := &Table{ID: id, Caption: caption, Columns: append(columns, "Packages", "Stored", "As pushed"), Empty: "No packages are stored."}
 	for _, p := range parts {

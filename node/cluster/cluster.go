@@ -44,7 +44,7 @@ func FindRow[T any](ctx context.Context, c Client, read func() (T, error)) (T, e
 	}
 	unsure := c.ConfirmComplete(ctx)
 	if row, err = read(); unsure != nil && errors.Is(err, catalog.ErrNotFound) {
-		err = fmt.Errorf("%v here, and this node cannot tell whether it is up to date: %v: %w", err, unsure, catalog.ErrUnavailable)
+		err = fmt.Errorf("%v on this node, which may be out of date: %v: %w", err, unsure, catalog.ErrUnavailable)
 	}
 	return row, err
 }

@@ -54,7 +54,7 @@ func receiptsPerCommand(receipts []catalog.Receipt) (k int) {
 // a former version would stop at a command that it cannot read.
 func RequireLevel(fsm *raftfsm.FSM, need int) error {
 	if have := fsm.FeatureLevel(); have < need {
-		return fmt.Errorf("needs feature level %d, the cluster uses %d: once every member runs the new version, say `symkeep cluster feature raise`: %w",
+		return fmt.Errorf("needs feature level %d, but the cluster uses %d: when every member runs the new version, run `symkeep cluster feature raise`: %w",
 			need, have, catalog.ErrConflict)
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 	"symkeep/node/cluster/clustertest"
 )
 
-// TestCheckPolicy expects that a policy is refused while some validators do not know the check that it denies.
+// TestCheckPolicy expects that a policy is refused while some validators do not support the check that it needs.
 func TestCheckPolicy(t *testing.T) {
 	for level, refused := range map[int]bool{4: true, 5: false} {
 		c := clustertest.NewAt(t, level)

@@ -1,7 +1,7 @@
-// Package clusterkey decides with which cluster key a node starts: the key in its data directory, the key that its
+// Package clusterkey chooses the cluster key with which a node starts: the key in its data directory, the key that its
 // configuration names, a new key, or none.
 //
-// The key itself and what it protects belong to internal/trust. How a running cluster changes its key is up to the node.
+// Package internal/trust uses the key. Package node/membership changes the key of a running cluster.
 package clusterkey
 
 import (
@@ -18,17 +18,17 @@ import (
 	"symkeep/internal/trust"
 )
 
-// A Config has the flags of a node that matter for its cluster key.
+// A Config has the flags of a node on which the cluster key depends.
 type Config struct {
 	DataDir              string
 	PeerAddr, GossipAddr string
-	File, Text           string // the key to join with: a file, or its text
-	Secure               bool   // want a key although no other host reaches this node
-	Insecure             bool   // want no key although other hosts reach this node
-	Founds               bool   // the node founds a cluster if it is in none
+	File, Text           string // key for joining a cluster: the name of a file, or its text
+	Secure               bool   // use a key even if no other host can reach this node
+	Insecure             bool   // use no key even if other hosts can reach this node
+	Founds               bool   // a node that is in no cluster founds one
 }
 
-// Reachable reports whether other hosts reach the addresses for other nodes.
+// Reachable reports whether other hosts can reach the peer address or the gossip address.
 func (c Config) Reachable() bool {
 	return slices.ContainsFunc([]string{c.PeerAddr, c.GossipAddr}, func(addr string) bool {
 		host, _, err := net.SplitHostPort(addr)
@@ -36,24 +36,24 @@ func (c Config) Reachable() bool {
 	})
 }
 
-// Check returns an error if a node that is to join its first cluster needs a key and has none, or if the key that it is
-// given is not valid. It changes nothing.
+// Check returns an error if this node needs a cluster key to join its first cluster and the configuration names none, or if
+// that key is not valid. It changes nothing.
 func (c Config) Check() error {
 	for _, name := range []string{"cluster-id", filepath.Join("security", trust.KeyFile)} {
 		if _, err := os.Stat(filepath.Join(c.DataDir, name)); err == nil {
 			return nil // Open decides
 		}
 	}
-	key, err := c.given()
+	key, err := c.configuredKey()
 	if err != nil || key != nil || c.Insecure || c.Founds || !c.Secure && !c.Reachable() {
 		return err
 	}
 	return fmt.Errorf("this node needs the cluster key to join a cluster: copy security/cluster.key in the data directory of a member, and name the copy with --cluster-key-file; "+
-		"if that cluster has no key, say --insecure-cluster; to found a cluster, say --new-cluster: %w", catalog.ErrInvalid)
+		"if the cluster has no key, use --insecure-cluster; to found a cluster, use --new-cluster: %w", catalog.ErrInvalid)
 }
 
-// given returns the key that the configuration names, nil if it names none.
-func (c Config) given() (*trust.Ring, error) {
+// configuredKey returns the key that the configuration names, or nil if it names none.
+func (c Config) configuredKey() (*trust.Ring, error) {
 	var text io.Reader = strings.NewReader(c.Text)
 	from := "SYMKEEP_CLUSTER_KEY"
 	if c.File != "" {
@@ -67,26 +67,30 @@ func (c Config) given() (*trust.Ring, error) {
 		return nil, nil
 	}
 	r, err := trust.ReadRing(text)
-	if err == nil {
-		if r = r.Newest(); !r.Secure() {
-			err = trust.ErrBadKey
-		}
+	if err == nil && !r.Newest().Secure() {
+		err = trust.ErrBadKey
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", from, err)
 	}
+	if c.Founds {
+		r = r.Newest()
+	} else {
+		r = r.Joining()
+	}
 	return &r, nil
 }
 
-// A Node is the owner of the keys.
+// A Node describes the node that uses the keys.
 type Node struct {
 	ID      catalog.NodeID
 	Cluster func() catalog.ClusterID // empty before it joins one
-	Member  bool                     // its catalog has a member table, so it was in a cluster
+	Member  bool                     // the node has been in a cluster, because its catalog lists members
 }
 
-// Open reads the keys in the data directory. A node that was in no cluster yet gets its key here: the given one, or a new
-// one if it founds a cluster that others can reach. Errors about flags wrap catalog.ErrInvalid.
+// Open reads the keys in the data directory. If the node has not been in a cluster, Open stores the key that the
+// configuration names. If there is none and the node founds a cluster that other hosts can reach, it creates a new key.
+// Errors about flags wrap catalog.ErrInvalid.
 func Open(c Config, n Node, log *slog.Logger) (*trust.Keys, error) {
 	dir, err := filepath.Abs(filepath.Join(c.DataDir, "security"))
 	if err != nil {
@@ -99,7 +103,7 @@ func Open(c Config, n Node, log *slog.Logger) (*trust.Keys, error) {
 	if n.Member {
 		return keys, c.checkMember(keys, log)
 	}
-	given, err := c.given()
+	given, err := c.configuredKey()
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +125,8 @@ func Open(c Config, n Node, log *slog.Logger) (*trust.Keys, error) {
 	return keys, nil
 }
 
-// checkMember compares the flags of a node that was in a cluster with its keys, which stay as they are.
+// checkMember returns an error or logs a message if the flags of a node that has been in a cluster do not fit its keys. It
+// does not change the keys.
 func (c Config) checkMember(keys *trust.Keys, log *slog.Logger) error {
 	switch {
 	case keys.Ring().Secure():
@@ -129,7 +134,7 @@ func (c Config) checkMember(keys *trust.Keys, log *slog.Logger) error {
 			log.Info("this cluster has a key, insecure-cluster is ignored")
 		}
 	case c.Reachable() && !c.Insecure:
-		return fmt.Errorf("peer-addr %q or gossip-addr %q is reachable from other hosts, and this node has no cluster key: if other members have one, copy it to %s; "+
+		return fmt.Errorf("peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key: if other members have a key, copy it to %s; "+
 			"if not, start the node with --insecure-cluster, then run `symkeep cluster secure`: %w", c.PeerAddr, c.GossipAddr, keys.Path(), catalog.ErrInvalid)
 	case c.Secure || c.File != "" || c.Text != "":
 		log.Warn("this node was in a cluster without a key, so the flags secure and cluster-key-file are ignored: run `symkeep cluster secure`, or copy the key if other members have one", "path", keys.Path())

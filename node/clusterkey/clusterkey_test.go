@@ -14,7 +14,7 @@ import (
 	"symkeep/node/clusterkey"
 )
 
-// newKeyFile writes a file with a key in it.
+// newKeyFile writes a file that contains a key, with text before and after it.
 func newKeyFile(t *testing.T, before, after string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "cluster.key")
@@ -24,10 +24,10 @@ func newKeyFile(t *testing.T, before, after string) string {
 	return path
 }
 
-// TestFirstStart: a node without a cluster starts with the key that it is given, with a new one, or with none.
+// TestFirstStart expects that a node without a cluster starts with the configured key, with a new one, or with none.
 func TestFirstStart(t *testing.T) {
 	key := newKeyFile(t, "", "")
-	changing := newKeyFile(t, "plain\n", " accept") // copied while its cluster was being secured
+	changing := newKeyFile(t, "plain\n", " accept") // as copied while the cluster was changing from no key to this key
 	local := clusterkey.Config{PeerAddr: "127.0.0.1:1", GossipAddr: "127.0.0.1:2"}
 	public := clusterkey.Config{PeerAddr: "0.0.0.0:1", GossipAddr: "127.0.0.1:2"}
 	for _, tt := range []struct {
@@ -70,7 +70,7 @@ func TestFirstStart(t *testing.T) {
 	}
 }
 
-// open returns whether a node has a key, and what it logs.
+// open calls clusterkey.Open. It returns whether the node has a key, and the log.
 func open(t *testing.T, c clusterkey.Config, member bool) (secure bool, log string) {
 	t.Helper()
 	var out bytes.Buffer
@@ -82,7 +82,7 @@ func open(t *testing.T, c clusterkey.Config, member bool) (secure bool, log stri
 	return keys.Ring().Secure(), out.String()
 }
 
-// TestMember: flags do not change the key of a node that was in a cluster.
+// TestMember expects that flags do not change the key of a node that has been in a cluster.
 func TestMember(t *testing.T) {
 	c := clusterkey.Config{DataDir: t.TempDir(), PeerAddr: "127.0.0.1:1", GossipAddr: "127.0.0.1:2", File: newKeyFile(t, "", "")}
 	if secure, log := open(t, c, true); secure || !strings.Contains(log, "are ignored") {

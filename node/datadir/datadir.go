@@ -1,9 +1,8 @@
-// Package datadir reads and writes the small files of a data directory that say which node it belongs to, which cluster
-// that node is in, and whether a node may start on it: node-id, cluster-id, founding, restoring and diverged.
+// Package datadir reads and writes the small files of a data directory that say which node it belongs to, which cluster that
+// node is in, and whether a node may start on it: node-id, cluster-id, founding, restoring and diverged.
 //
 // Other packages own the remaining files: raftfsm the catalog, node/raftstore the Raft log, internal/blobstore the blobs,
-// and internal/trust the cluster key. The catalog's file is locked while it is open, which keeps a
-// second process away.
+// and internal/trust the cluster key. An open catalog is locked, so only one process at a time can use a data directory.
 package datadir
 
 import (
@@ -23,14 +22,14 @@ import (
 const (
 	nodeFile     = "node-id"
 	clusterFile  = "cluster-id"
-	foundingFile = "founding" // holds the cluster id until the Raft log has its first entry
-	divergedFile = "diverged" // holds the reason
+	foundingFile = "founding" // contains the cluster id until the Raft log has its first entry
+	divergedFile = "diverged" // contains the reason
 
-	// RestoringFile exists until a restore into the directory has finished. No node starts on the directory before.
+	// RestoringFile exists until a restore into the directory has finished. Until then no node starts on the directory.
 	RestoringFile = "restoring"
 )
 
-// An Identity says which node a data directory belongs to, and which cluster. A directory keeps its node id for ever. The
+// An Identity has the ids of the node and of the cluster to which a data directory belongs. The node id never changes. The
 // cluster id is empty until the node founds or joins a cluster, and never changes afterwards.
 type Identity struct {
 	dir     string
@@ -38,8 +37,8 @@ type Identity struct {
 	Cluster catalog.ClusterID
 }
 
-// Open reads the identity of a directory. It creates the directory if there is none, and a node id if that is missing.
-// Errors wrap catalog.ErrConflict if no node may start on the directory.
+// Open reads the identity of a directory. If there is no directory or no node id, it creates them. Errors wrap
+// catalog.ErrConflict if no node may start on the directory.
 func Open(dir string) (*Identity, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil { // other users of this machine must not read it
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -50,7 +49,7 @@ func Open(dir string) (*Identity, error) {
 	node, err := ReadNode(dir)
 	if errors.Is(err, catalog.ErrNotFound) {
 		if _, err := os.Stat(filepath.Join(dir, "fsm.db")); err == nil {
-			return nil, fmt.Errorf("data directory %s: holds fsm.db and no node-id: restore the file, or empty the directory and join again", dir)
+			return nil, fmt.Errorf("data directory %s: contains fsm.db, but no node-id: restore the file node-id, or empty the directory and join again", dir)
 		}
 		node = catalog.NodeID(uuid.NewString())
 		err = writeLine(dir, nodeFile, string(node))
@@ -82,7 +81,7 @@ func OpenUsed(dir string) (*Identity, error) {
 func ReadNode(dir string) (catalog.NodeID, error) {
 	id, err := readID(dir, nodeFile)
 	if id == "" && err == nil {
-		err = fmt.Errorf("data directory %s: holds no node-id: name the --data-dir of a node: %w", dir, catalog.ErrNotFound)
+		err = fmt.Errorf("data directory %s: contains no node-id: set --data-dir to the data directory of a node: %w", dir, catalog.ErrNotFound)
 	}
 	return catalog.NodeID(id), err
 }
@@ -93,7 +92,7 @@ func ReadCluster(dir string) (catalog.ClusterID, error) {
 	return catalog.ClusterID(id), err
 }
 
-// Write gives a directory without a node the ids of one, in place of Open.
+// Write writes the ids of a new node into a directory that a restore has filled.
 func Write(dir string, node catalog.NodeID, cluster catalog.ClusterID) error {
 	if err := writeLine(dir, clusterFile, string(cluster)); err != nil {
 		return err
@@ -105,7 +104,7 @@ func Write(dir string, node catalog.NodeID, cluster catalog.ClusterID) error {
 // one already.
 func (id *Identity) SetCluster(c catalog.ClusterID) error {
 	if id.Cluster != "" && id.Cluster != c {
-		return fmt.Errorf("data directory %s belongs to cluster %s, asked to join %s: use another directory: %w",
+		return fmt.Errorf("data directory %s belongs to cluster %s, but the node was told to join %s: use another directory: %w",
 			id.dir, id.Cluster, c, catalog.ErrConflict)
 	}
 	if err := writeLine(id.dir, clusterFile, string(c)); err != nil {
@@ -116,13 +115,14 @@ func (id *Identity) SetCluster(c catalog.ClusterID) error {
 }
 
 // BeginFounding returns the id of a new cluster, and records that this node founds it. If the process dies before
-// EndFounding, the next one learns from IsFounding that it has to finish this.
+// EndFounding, the next process finds this record with IsFounding, and completes the cluster.
 func (id *Identity) BeginFounding() (catalog.ClusterID, error) {
 	c := uuid.NewString()
 	return catalog.ClusterID(c), writeLine(id.dir, foundingFile, c)
 }
 
-// IsFounding reports whether the node began to found its cluster, and the Raft log may not have its first entry yet.
+// IsFounding reports whether this node has begun to found its cluster, but has not recorded that the Raft log has its first
+// entry.
 func (id *Identity) IsFounding() (bool, error) {
 	c, err := readID(id.dir, foundingFile)
 	return c != "" && catalog.ClusterID(c) == id.Cluster, err
@@ -131,7 +131,7 @@ func (id *Identity) IsFounding() (bool, error) {
 // EndFounding records that the Raft log has its first entry.
 func (id *Identity) EndFounding() error { return os.Remove(filepath.Join(id.dir, foundingFile)) }
 
-// MarkDiverged keeps later starts from using the catalog of this directory.
+// MarkDiverged records that the catalog in this directory is wrong, and why. No node starts on the directory afterwards.
 func (id *Identity) MarkDiverged(reason string) error { return writeLine(id.dir, divergedFile, reason) }
 
 // CheckDiverged returns an error that wraps catalog.ErrConflict if MarkDiverged has marked the directory.
@@ -143,7 +143,7 @@ func CheckDiverged(dir string) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("data directory %s: its catalog has diverged from the cluster's (%.500s): keep a copy of the directory, empty it and start with --join: %w",
+	return fmt.Errorf("data directory %s: its catalog differs from the catalog of the cluster (%.500s): save a copy of the directory, then empty it and start the node with --join: %w",
 		dir, strings.TrimSpace(string(b)), catalog.ErrConflict)
 }
 

@@ -42,7 +42,8 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-// TestLostID: a catalog without a node id is another node's, or this one's whose file was lost.
+// TestLostID expects that no node starts on a directory with a catalog and no node id, because the file with the id was lost
+// or the catalog belongs to another node.
 func TestLostID(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "fsm.db"), nil, 0o600); err != nil {
@@ -87,8 +88,7 @@ func TestDiverged(t *testing.T) {
 	}
 }
 
-// TestHalfRestored: no node starts on a directory whose restore was interrupted, not even as a new one before there is a
-// catalog.
+// TestHalfRestored expects that no node starts on a directory after an interrupted restore, even if there is no catalog yet.
 func TestHalfRestored(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, datadir.RestoringFile), []byte("mark"), 0o600); err != nil {

@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	historyFile = "disk-use"
-	historyDays = 28 // on which a forecast is based
-	leastDays   = 7  // of history, without which there is none
-	farDays     = 3650
+	historyFile     = "disk-use"
+	historyDays     = 28   // days in the history, on which a forecast is based
+	minHistoryDays  = 7    // a forecast needs a history of at least this many days
+	maxForecastDays = 3650 // later dates are not forecast
 )
 
 // A sample says how much of the disk was used when a day began in UTC, or when the node started on that day.
@@ -36,7 +36,7 @@ type history struct {
 	samples []sample
 }
 
-// openHistory reads the file. If it cannot be read, the history begins again.
+// openHistory reads the file. If it cannot be read, openHistory returns an error, and a new history begins.
 func openHistory(dir string) (*history, error) {
 	h := &history{dir: dir}
 	text, err := os.ReadFile(filepath.Join(dir, historyFile))
@@ -76,7 +76,7 @@ func (h *history) add(now time.Time, used int64) (samples []sample, changed bool
 	return slices.Clone(h.samples), true
 }
 
-// growth compares the disk with the oldest sample. It returns nil if that is too young.
+// growth compares the used space with the oldest sample. It returns nil if the history is too short.
 func (h *history) growth(now time.Time, sp blobstore.Space) *api.DiskGrowth {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -86,13 +86,13 @@ func (h *history) growth(now time.Time, sp blobstore.Space) *api.DiskGrowth {
 	oldest := h.samples[0]
 	begin, err := time.Parse(time.DateOnly, oldest.Day)
 	days := int(now.Sub(begin).Hours() / 24)
-	if err != nil || days < leastDays || days > historyDays+1 {
+	if err != nil || days < minHistoryDays || days > historyDays+1 {
 		return nil
 	}
 	g := &api.DiskGrowth{Days: days, PerDay: (sp.Used - oldest.Used) / int64(days)}
 	if g.PerDay > 0 {
 		left := -sp.Excess(blobstore.ForIngest) / g.PerDay
-		if left <= farDays {
+		if left <= maxForecastDays {
 			g.FullAt = now.UTC().AddDate(0, 0, int(max(left, 0))).Truncate(24 * time.Hour)
 		}
 	}

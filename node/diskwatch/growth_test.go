@@ -17,7 +17,7 @@ func TestGrowth(t *testing.T) {
 	disk := func(used int64) blobstore.Space {
 		return blobstore.Space{Used: used, Avail: 1000 - used, Marks: blobstore.DefaultMarks()}
 	}
-	if err := h.record(now.AddDate(1, 0, 0), 900); err != nil { // a clock that is wrong
+	if err := h.record(now.AddDate(1, 0, 0), 900); err != nil { // the clock is wrong for a moment
 		t.Fatal(err)
 	}
 	for day := range 50 {

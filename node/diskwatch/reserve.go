@@ -14,34 +14,34 @@ import (
 
 const maxReserve = 128 << 20
 
-// A reserve is a file in the raft directory that only takes space. It is deleted when the disk is full, so that raft can
-// still write its votes and its log, without which it cannot go on. It is created again when there is room.
+// A reserve is a file in the raft directory that only occupies space. When the disk is full, the node deletes the file, so
+// that Raft can still write its votes and its log. The node creates the file again when there is space for it.
 type reserve struct {
-	path  string
-	size  int64 // 0: a share of the file system; negative: no file
-	most  float64
-	usage func(path string) (used, avail int64, err error)
-	log   *slog.Logger
+	path    string
+	size    int64 // bytes; 0: 1 % of the file system, at most maxReserve; negative: no file
+	maxUsed float64
+	usage   func(path string) (used, avail int64, err error)
+	log     *slog.Logger
 
-	mu sync.Mutex // held while the file is created or deleted, which is rare and quick
+	mu sync.Mutex // one change of the file at a time
 }
 
 func newReserve(cfg Config) *reserve {
-	most := cfg.Marks.Rebalance
-	if most == 0 {
-		most = blobstore.DefaultMarks().Rebalance
+	maxUsed := cfg.Marks.Rebalance
+	if maxUsed == 0 {
+		maxUsed = blobstore.DefaultMarks().Rebalance
 	}
-	return &reserve{path: filepath.Join(cfg.RaftDir, "ballast"), size: cfg.Ballast, most: most, usage: cfg.Usage, log: cfg.Logger}
+	return &reserve{path: filepath.Join(cfg.RaftDir, "ballast"), size: cfg.Ballast, maxUsed: maxUsed, usage: cfg.Usage, log: cfg.Logger}
 }
 
-// create creates the file if there is room for it. It deletes the file if less than 1 % of the file system is left.
+// create creates the file if there is space for it. If less than 1 % of the file system is available, it deletes the file.
 func (r *reserve) create() error {
 	if r.size < 0 {
 		return nil
 	}
 	used, avail, err := r.usage(filepath.Dir(r.path))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the node is in no cluster yet
+		return nil // there is no raft directory before the node is in a cluster
 	}
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (r *reserve) create() error {
 		size = min(maxReserve, (used+avail)/100)
 	}
 	if avail < (used+avail)/100 {
-		r.free("less than 1 % of the file system is left")
+		r.deleteFile("less than 1 % of the file system is left")
 		return nil
 	}
 	r.mu.Lock()
@@ -59,7 +59,7 @@ func (r *reserve) create() error {
 	if _, err := os.Lstat(r.path); err == nil {
 		return err
 	}
-	if float64(used+size) > r.most*float64(used+avail) {
+	if float64(used+size) > r.maxUsed*float64(used+avail) {
 		return nil // the space is needed now
 	}
 	if err := allocate(r.path, size); err != nil {
@@ -68,8 +68,8 @@ func (r *reserve) create() error {
 	return nil
 }
 
-// free deletes the file, and reports whether there was one.
-func (r *reserve) free(cause string) bool {
+// deleteFile deletes the file, and reports whether there was one.
+func (r *reserve) deleteFile(cause string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	st, err := os.Lstat(r.path)
@@ -84,10 +84,10 @@ func (r *reserve) free(cause string) bool {
 	return true
 }
 
-// FreeSpace deletes the file in reserve because the disk is full. It reports whether that freed space.
-func (w *Watch) FreeSpace(cause string) bool { return w.reserve.free(cause) }
+// FreeSpace deletes the reserve file because the disk is full. It reports whether there was a file.
+func (w *Watch) FreeSpace(cause string) bool { return w.reserve.deleteFile(cause) }
 
-// Reserve returns the size of the file in reserve, 0 if there is none.
+// Reserve returns the size of the reserve file, or 0 if there is none.
 func (w *Watch) Reserve() int64 {
 	st, err := os.Lstat(w.reserve.path)
 	if err != nil {
@@ -96,7 +96,7 @@ func (w *Watch) Reserve() int64 {
 	return st.Size()
 }
 
-// writeZeros takes space on systems and file systems that cannot allocate it.
+// writeZeros fills a file with zeros, if the system or the file system cannot reserve space in another way.
 func writeZeros(f *os.File, size int64) error {
 	chunk := make([]byte, 1<<20)
 	for size > 0 {

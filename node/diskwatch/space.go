@@ -10,8 +10,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Status says how full and how fast the disk of the data is. If the file system does not answer, it counts as full. If
-// there is no room for a typical file, the level is that at which a node takes no pushes.
+// Status describes how full and how fast the disk of the data directory is. If the file system does not answer, the disk
+// counts as full. If there is no space for a typical file, the level is at least no-ingest, at which a node refuses pushes.
 func (w *Watch) Status() api.DiskStatus {
 	st := api.DiskStatus{Level: string(blobstore.LevelReadOnly), Share: 1, SyncMS: w.P99().Milliseconds()}
 	sp, err := w.cfg.Blobs.Space()
@@ -28,16 +28,16 @@ func (w *Watch) Status() api.DiskStatus {
 	return st
 }
 
-// typicalFile returns how many bytes a node must be able to store if it is to receive pushes. Packed, all but the largest
-// files are smaller. On a small file system it is 4 %.
+// typicalFile returns how many bytes a node must be able to store to accept pushes. Most packed files are smaller. On a
+// small file system it is 4 % of the size.
 func typicalFile(sp blobstore.Space) int64 { return min(64<<20, (sp.Used+sp.Avail)/25) }
 
-// levelSlack is how far below a mark the disk must be to count as below it again.
+// levelSlack is how far the used share must fall below the mark of a level before the level changes back.
 const levelSlack = 0.01
 
-// CheckSpace measures both file systems, and creates the file in reserve if there is room for it. It returns the text of an
-// alarm if one of them is so full that the node does less, and an empty text otherwise. The text changes with the level
-// only. The caller repeats it every few seconds.
+// CheckSpace measures both file systems, and creates the reserve file if there is space for it. If the node does less
+// because a file system is nearly full, it returns a text for an alarm, otherwise an empty text. The text changes only when
+// the level changes. The caller calls it every second.
 func (w *Watch) CheckSpace() (alarm string) {
 	if err := w.reserve.create(); err != nil {
 		w.cfg.Logger.Warn("no space kept in reserve for the log", "node", w.cfg.Node, "err", err)
@@ -52,7 +52,7 @@ func (w *Watch) CheckSpace() (alarm string) {
 	if err := w.history.record(time.Now(), sp.Used); err != nil {
 		w.cfg.Logger.Warn("use of the disk not recorded", "node", w.cfg.Node, "err", err)
 	}
-	if raft := w.raftSpace(sp); raft.Level() == blobstore.LevelReadOnly { // room in the data directory does not help then
+	if raft := w.raftSpace(sp); raft.Level() == blobstore.LevelReadOnly { // the node is limited then, even if the data directory has space
 		w.setLevel(w.cfg.RaftDir, raft)
 	} else {
 		w.setLevel(w.cfg.DataDir, sp)
@@ -60,7 +60,7 @@ func (w *Watch) CheckSpace() (alarm string) {
 	return w.alarm
 }
 
-// setLevel updates level and alarm. The caller holds spaceMu.
+// setLevel updates level and alarm. The caller has locked spaceMu.
 func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	level, before := sp.Level(), w.level
 	fuller := sp
@@ -71,11 +71,11 @@ func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	effect := ""
 	switch level {
 	case blobstore.LevelNoRebalance:
-		effect = "it takes no more copies that only balance the disks"
+		effect = "the node accepts no more copies that only balance the disks"
 	case blobstore.LevelNoIngest:
-		effect = "it takes no more pushes"
+		effect = "the node refuses pushes"
 	case blobstore.LevelReadOnly:
-		effect = "the catalog does not grow through it"
+		effect = "the node refuses changes that make the catalog grow"
 	}
 	w.level, w.alarm = level, ""
 	if effect != "" {
@@ -84,9 +84,9 @@ func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	w.cfg.Logger.Info("disk level", "node", w.cfg.Node, "level", string(level), "before", string(before))
 }
 
-// RoomToGrow returns an error that wraps catalog.ErrFull if the catalog must not grow, because the disk of the data or of
+// FullError returns an error that wraps catalog.ErrFull if the catalog must not grow, because the disk of the data or of
 // the raft log is nearly full.
-func (w *Watch) RoomToGrow() error {
+func (w *Watch) FullError() error {
 	sp, err := w.cfg.Blobs.Space()
 	if err != nil {
 		return err
@@ -98,13 +98,13 @@ func (w *Watch) RoomToGrow() error {
 		if d.sp.Level() != blobstore.LevelReadOnly {
 			continue
 		}
-		return fmt.Errorf("node %s: %.1f %% of the %d bytes of the disk of %s are used, from %.0f %% on the catalog is not to grow: free or add disk space on this node, or push to another one: %w",
+		return fmt.Errorf("node %s: %.1f %% of the %d bytes of the disk of %s are used, and above %.0f %% the node refuses changes that make the catalog grow: free or add disk space on this node, or push to another node: %w",
 			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly, catalog.ErrFull)
 	}
 	return nil
 }
 
-// raftSpace returns how full the file system of the raft log is. While there is no raft directory, it returns data.
+// raftSpace returns how full the file system of the raft log is. Before there is a raft directory, it returns data.
 func (w *Watch) raftSpace(data blobstore.Space) blobstore.Space {
 	used, avail, err := w.cfg.Usage(w.cfg.RaftDir)
 	if err != nil {
@@ -113,17 +113,17 @@ func (w *Watch) raftSpace(data blobstore.Space) blobstore.Space {
 	return blobstore.Space{Used: used, Avail: avail, Marks: data.Marks}
 }
 
-// Healthy returns why the disk makes this node unfit to lead: it is slow or nearly full. It is nil otherwise.
-func (w *Watch) Healthy() error {
+// HealthError returns an error if this node should not lead because a disk is slow or nearly full.
+func (w *Watch) HealthError() error {
 	if text := w.Slow(); text != "" {
 		return errors.New(text)
 	}
-	return w.RoomToGrow()
+	return w.FullError()
 }
 
-// ReadyForPushes returns why this node takes no pushes, nil if it does.
-func (w *Watch) ReadyForPushes() error {
-	if err := w.Healthy(); err != nil {
+// PushError returns why the disks do not allow pushes through this node, or nil.
+func (w *Watch) PushError() error {
+	if err := w.HealthError(); err != nil {
 		return err
 	}
 	sp, err := w.cfg.Blobs.Space()

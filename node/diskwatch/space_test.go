@@ -13,7 +13,7 @@ import (
 	"symkeep/node/diskwatch"
 )
 
-// sizedFS reports a file system of some size, with some of it in use.
+// A sizedFS reports a file system of a given size, of which a part is used.
 type sizedFS struct {
 	blobstore.OS
 	used, size int64
@@ -21,7 +21,7 @@ type sizedFS struct {
 
 func (f *sizedFS) Usage(string) (int64, int64, error) { return f.used, f.size - f.used, nil }
 
-// newWatch returns a Watch whose data and raft log are on fs.
+// newWatch returns a Watch that finds the data and the raft log on fs.
 func newWatch(t *testing.T, fs *sizedFS, settings diskwatch.Settings) (w *diskwatch.Watch, dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -34,8 +34,9 @@ func newWatch(t *testing.T, fs *sizedFS, settings diskwatch.Settings) (w *diskwa
 	return diskwatch.New(diskwatch.Config{Settings: settings, DataDir: dir, RaftDir: dir, Blobs: blobs, Usage: fs.Usage, Logger: log}), dir
 }
 
-// TestReadyForPushes: a node says that it takes no pushes before it refuses typical ones, on a small disk as on a large one.
-func TestReadyForPushes(t *testing.T) {
+// TestPushError expects that a node reports that it refuses pushes before a typical file does not fit, on small and on large
+// disks.
+func TestPushError(t *testing.T) {
 	for _, tt := range []struct {
 		used, size int64
 		ready      bool
@@ -51,13 +52,14 @@ func TestReadyForPushes(t *testing.T) {
 		if st := w.Status(); st.Level != string(tt.level) {
 			t.Errorf("%d of %d bytes used: level %s, want %s", tt.used, tt.size, st.Level, tt.level)
 		}
-		if err := w.ReadyForPushes(); (err == nil) != tt.ready || err != nil && !errors.Is(err, catalog.ErrFull) {
+		if err := w.PushError(); (err == nil) != tt.ready || err != nil && !errors.Is(err, catalog.ErrFull) {
 			t.Errorf("%d of %d bytes used: ready for pushes = %v, want %t", tt.used, tt.size, err, tt.ready)
 		}
 	}
 }
 
-// TestCheckSpace: the alarm begins at the mark where others notice, changes with each level, and ends only well below a mark.
+// TestCheckSpace expects that the alarm begins at the first mark that limits the node, changes with each level, and ends
+// only clearly below a mark.
 func TestCheckSpace(t *testing.T) {
 	fs := &sizedFS{size: 1000}
 	w, _ := newWatch(t, fs, diskwatch.Settings{Ballast: -1})
@@ -82,7 +84,7 @@ func TestCheckSpace(t *testing.T) {
 	}
 }
 
-// TestReserve: a file takes space while there is room for it, and is deleted once.
+// TestReserve expects that the reserve file is created while there is space for it, and deleted once.
 func TestReserve(t *testing.T) {
 	const size = 64 << 10
 	fs := &sizedFS{used: 99 << 20, size: 100 << 20}

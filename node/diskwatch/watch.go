@@ -1,9 +1,9 @@
 // Package diskwatch watches the disks of a node: whether writes are slow or hang, and how full the file systems of the data
-// and of the raft log are. It also keeps a file in reserve, which is deleted when the disk is full, so that the raft log and
-// the catalog can go on for a while, and remembers how full the disk was on each of the last days.
+// and of the raft log are. It records how full the disk was on each of the last days. It also maintains a reserve file,
+// which is deleted when the disk is full, so that the raft log and the catalog can still grow for a while.
 //
-// What follows from the state of the disk is up to the node: alarms, another leader, its own end. Space for blobs is
-// managed by internal/blobstore. A Watch is safe for concurrent use.
+// Package node decides what to do about a bad disk: raise an alarm, hand over leadership, or stop. Package
+// internal/blobstore manages the space for blobs. A Watch is safe for concurrent use.
 package diskwatch
 
 import (
@@ -28,31 +28,31 @@ const (
 	checkEvery  = 250 * time.Millisecond
 	slowWrite   = 2 * time.Second
 	hungWrite   = 15 * time.Second
-	slowFor     = 10 * time.Second // after its last slow write a disk still counts as slow
+	slowFor     = 10 * time.Second // how long a disk counts as slow after its last slow write
 	probeBytes  = 4 << 10
-	probesTimed = 300 // five minutes of them
+	probesTimed = 300 // test writes of which the duration is stored, about five minutes of them
 )
 
-// Settings say how a node treats its disk. Tests change them; other callers need only the zero value.
+// Settings say how a node watches its disks. Only tests need other values than zero.
 type Settings struct {
-	Marks     blobstore.Marks // shares of the file system at which the node does less
+	Marks     blobstore.Marks // used shares of the file system from which on the node does less
 	HungAfter time.Duration   // a write that takes longer ends the node; 0 means 15 s
-	Ballast   int64           // bytes kept in reserve for the raft log; 0 means 1 % of the file system, at most 128 MiB; negative: none
+	Ballast   int64           // size of the reserve file; 0 means 1 % of the file system, at most 128 MiB; negative: no file
 }
 
-// A Config says what to watch.
+// A Config has the parts of the node that a Watch needs.
 type Config struct {
 	Settings
-	Node    string // name of the node, for messages
+	Node    string // name of the node, for log lines and errors
 	DataDir string
 	RaftDir string
 	Blobs   *blobstore.Store                                 // in DataDir
-	Usage   func(path string) (used, avail int64, err error) // bytes of a file system; nil: asks the system
+	Usage   func(path string) (used, avail int64, err error) // returns bytes of a file system; nil: the system call
 	Logger  *slog.Logger
 }
 
-// A Watch watches the disks of one node. It regularly writes a small file to each directory, because nothing else shows
-// that a disk is slow or hangs: raft goes on to send heartbeats while its log waits for the disk.
+// A Watch watches the disks of one node. It regularly writes a small file to each directory, because nothing else shows that
+// a disk is slow or hangs: Raft continues to send heartbeats while its log waits for the disk.
 type Watch struct {
 	cfg                  Config
 	slowAfter, hungAfter time.Duration
@@ -64,24 +64,24 @@ type Watch struct {
 	probes  []*probe
 
 	spaceMu sync.Mutex
-	level   blobstore.Level // as CheckSpace found it last
-	alarm   string          // what CheckSpace returned for it
+	level   blobstore.Level // latest result of CheckSpace
+	alarm   string          // text that CheckSpace returned with it
 }
 
-// A probe stands for the writes to one directory. The mutex of its Watch guards its fields.
+// A probe has the state of the test writes to one directory. The mutex of its Watch guards its fields.
 type probe struct {
-	dir     string
-	what    string
-	count   int           // writes begun
-	running bool          // one is not finished
-	seen    int           // the unfinished write of the last check
-	stuck   time.Duration // how long it has been unfinished, without the time in which this process was suspended
-	slow    time.Time     // until then the disk counts as slow
-	why     string        // it is slow
-	took    []time.Duration
+	dir          string
+	what         string
+	count        int           // writes begun
+	running      bool          // a write has not finished
+	checkedCount int           // count at the last check, if a write was unfinished
+	stuck        time.Duration // how long that write has been unfinished, without the time in which this process was suspended
+	slowUntil    time.Time     // the disk counts as slow until then
+	slowReason   string        // reason why it counts as slow
+	took         []time.Duration
 }
 
-// New returns a Watch. Only FreeSpace and the checks of space work before Run.
+// New returns a Watch. Before Run is called, only FreeSpace and the methods that check the space work.
 func New(cfg Config) *Watch {
 	hungAfter := cfg.HungAfter
 	if hungAfter <= 0 {
@@ -97,8 +97,9 @@ func New(cfg Config) *Watch {
 	return &Watch{cfg: cfg, slowAfter: min(slowWrite, hungAfter/2), hungAfter: hungAfter, reserve: newReserve(cfg), history: past, level: blobstore.LevelOK}
 }
 
-// Run writes probes until ctx ends. The raft directory gets some once raftStarted is closed. If a write hangs, Run calls
-// hung with the reason, and returns the same error when the write has finished, which may never happen.
+// Run regularly writes a small file to the data directory until ctx ends, and also to the raft directory once raftStarted is
+// closed. If a write hangs, Run calls hung with the reason. It returns the same error when the write has finished, which may
+// never happen.
 func (w *Watch) Run(ctx context.Context, raftStarted <-chan struct{}, hung func(error)) error {
 	var probing sync.WaitGroup
 	probing.Go(func() { w.write(ctx, "blob directory", filepath.Join(w.cfg.DataDir, "tmp")) })
@@ -128,7 +129,7 @@ func (w *Watch) Run(ctx context.Context, raftStarted <-chan struct{}, hung func(
 	}
 }
 
-// write writes probes to one directory until ctx ends.
+// write regularly writes a small file to one directory until ctx ends.
 func (w *Watch) write(ctx context.Context, what, dir string) {
 	p := &probe{dir: dir, what: what}
 	w.mu.Lock()
@@ -144,7 +145,7 @@ func (w *Watch) write(ctx context.Context, what, dir string) {
 	}
 }
 
-// writeProbe writes and syncs a small file. It opens the file anew each time, because a second sync after a failed one
+// writeProbe writes and syncs a small file. It opens the file again each time, because a second sync after a failed one
 // reports success.
 func writeProbe(path string) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
@@ -158,7 +159,8 @@ func writeProbe(path string) error {
 	return errors.Join(err, f.Close())
 }
 
-// finish records a finished write. One that failed because the disk is full does not make the disk slow.
+// finish records the duration of a finished write. If the write failed, the disk counts as slow, unless the disk was only
+// full.
 func (w *Watch) finish(p *probe, took time.Duration, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -171,10 +173,10 @@ func (w *Watch) finish(p *probe, took time.Duration, err error) {
 	}
 }
 
-func (p *probe) markSlow(why string) { p.slow, p.why = time.Now().Add(slowFor), why }
+func (p *probe) markSlow(why string) { p.slowUntil, p.slowReason = time.Now().Add(slowFor), why }
 
-// check looks for unfinished writes that take too long, and returns an error if one hangs. If this process was suspended,
-// at most two intervals of that time count.
+// check returns an error if an unfinished write hangs, and marks the disk as slow if the write takes too long. If this
+// process was suspended, at most two intervals of that time count.
 func (w *Watch) check() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -185,13 +187,13 @@ func (w *Watch) check() error {
 	}
 	w.checked = now
 	for _, p := range w.probes {
-		if !p.running || p.seen != p.count {
-			p.seen, p.stuck = p.count, 0
+		if !p.running || p.checkedCount != p.count {
+			p.checkedCount, p.stuck = p.count, 0
 			continue
 		}
 		p.stuck += passed
 		if p.stuck >= w.hungAfter {
-			return fmt.Errorf("disk hangs: a write of %d bytes to the %s %s has not come back for %s: look at the kernel's log and at the disk, then start the node again",
+			return fmt.Errorf("disk hangs: a write of %d bytes to the %s %s has not returned for %s: check the kernel's log and the disk, then start the node again",
 				probeBytes, p.what, p.dir, p.stuck.Round(time.Second))
 		}
 		if p.stuck >= w.slowAfter {
@@ -201,7 +203,7 @@ func (w *Watch) check() error {
 	return nil
 }
 
-// Stalled returns an error if a write hangs, or if Run has stopped.
+// Stalled returns an error if a write hangs, or if Run has not made progress for ten seconds.
 func (w *Watch) Stalled() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -213,19 +215,19 @@ func (w *Watch) Stalled() error {
 	return suspend.CheckLoop("the disk watch", w.checked)
 }
 
-// Slow says which disk is slow. It is empty if none is.
+// Slow returns a text that says which disk is slow, or an empty text if none is.
 func (w *Watch) Slow() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range w.probes {
-		if time.Now().Before(p.slow) {
-			return fmt.Sprintf("%s %s: %s: pushes go to other nodes; look at the disk and at what else uses it", p.what, p.dir, p.why)
+		if time.Now().Before(p.slowUntil) {
+			return fmt.Sprintf("%s %s: %s: this node refuses pushes; check the disk, and which other programs use it", p.what, p.dir, p.slowReason)
 		}
 	}
 	return ""
 }
 
-// P99 returns the time that 99 of 100 writes of the last five minutes did not exceed, for the slower of the directories.
+// P99 returns the 99th percentile of the duration of writes in the last five minutes, for the slower directory.
 func (w *Watch) P99() (worst time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestWatch: an unfinished write makes the disk slow and then hung, but not while this process is suspended.
+// TestWatch expects that a disk counts as slow and then as hung while a write does not finish. Time in which this process
+// was suspended does not count.
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := New(Config{})
@@ -24,7 +25,7 @@ func TestWatch(t *testing.T) {
 		if err := run(slowWrite / 2); err != nil || w.Slow() != "" {
 			t.Errorf("after %s: %v, slow %q, want neither", slowWrite/2, err, w.Slow())
 		}
-		time.Sleep(time.Hour) // stopped with its machine
+		time.Sleep(time.Hour) // this process and the machine are suspended
 		if err := w.check(); err != nil || w.Slow() != "" {
 			t.Errorf("after a standstill: %v, slow %q, want neither", err, w.Slow())
 		}

@@ -1,6 +1,6 @@
 // Package explain says why a key is served or not, and why a package has no verdict. It reads the local catalog, and asks
-// the other members only whether they run. Which file debuggers get for a key is decided in raftfsm. internal/subject reads
-// dumps and logs that name keys.
+// the other members only whether they run. Package raftfsm decides which file debuggers get for a key. Package
+// internal/subject finds the keys in dumps and logs.
 package explain
 
 import (
@@ -84,7 +84,8 @@ func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]ap
 	return answers, nil
 }
 
-// confirmTimeout is how long a request waits for the leader. After it the answers say that the catalog may be out of date.
+// confirmTimeout is how long a request waits for the leader to confirm that the catalog is up to date. After that the
+// answers say that it may be out of date.
 const confirmTimeout = 2 * time.Second
 
 func (e *Explainer) confirm(ctx context.Context) error {
@@ -103,10 +104,10 @@ type finder struct {
 	running func() map[catalog.NodeID]bool // other members that answer; they are asked once
 }
 
-// A question is one query, and what is known about it so far.
+// A question is one query, and what has been found for it so far.
 type question struct {
 	query symid.Query
-	name  string // of the file, given beside the query
+	name  string // name of the file, if the client has sent it with the query
 	keys  []symid.Key
 	best  map[symid.IndexKey]api.Answer // the best answer for each path, by its first key; missing: no file has any of its keys
 	out   api.FindResponse
@@ -183,8 +184,8 @@ func (f *finder) lookUpPath(q *question, keys []symid.Key) error {
 	return nil
 }
 
-// addFile adds a file that has a key of a path, and updates the best answer for the path. selected says that debuggers
-// get this file, if a member has its bytes.
+// addFile adds a file that has a key of a path, and updates the best answer for the path. selected says that debuggers get
+// this file if a running member has it.
 func (f *finder) addFile(q *question, k symid.Key, c catalog.Candidate, selected bool, path symid.IndexKey) error {
 	file, answer, err := f.foundFile(k, c)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -205,7 +206,7 @@ func (f *finder) addFile(q *question, k symid.Key, c catalog.Candidate, selected
 		}
 	}
 	q.out.Found, q.foundAnswers = append(q.out.Found, file), append(q.foundAnswers, answer)
-	if have, ok := q.best[path]; !ok || ranked(answer) < ranked(have) {
+	if have, ok := q.best[path]; !ok || rankOf(answer) < rankOf(have) {
 		q.best[path] = answer
 	}
 	return nil
@@ -258,20 +259,20 @@ func firstErrors(findings []catalog.Finding) (errs []catalog.Finding) {
 	return errs
 }
 
-// addTimes adds when the package was deleted, and until when the catalog has its keys.
+// addTimes adds when the package was deleted, and until when its keys stay in the catalog.
 func (f *finder) addTimes(out *api.FoundFile, p catalog.Package) {
 	if p.State == catalog.StateFailed {
 		left := int64(p.Terminal) + schema.KeepFailed - int64(f.fsm.ClusterTime())
-		out.KnownUntil = f.in(max(left, 0))
+		out.KnownUntil = f.timeIn(max(left, 0))
 		return
 	}
 	if r, err := f.fsm.Removal(p.ID); err == nil {
-		out.DeletedAt, out.KnownUntil = f.in(-r.AgoMillis), f.in(r.KeptMillis)
+		out.DeletedAt, out.KnownUntil = f.timeIn(-r.AgoMillis), f.timeIn(r.KeptMillis)
 	}
 }
 
-// in returns the time some milliseconds from now, to the second.
-func (f *finder) in(millis int64) time.Time {
+// timeIn returns the time some milliseconds from now, rounded down to the second.
+func (f *finder) timeIn(millis int64) time.Time {
 	return f.now.Add(time.Duration(millis) * time.Millisecond).Truncate(time.Second)
 }
 
@@ -297,11 +298,11 @@ func answerOf(p catalog.Package, holders int) api.Answer {
 	return api.AnswerPending
 }
 
-// answerOrder is from the best to the worst.
+// answerOrder lists the answers from the best to the worst.
 var answerOrder = []api.Answer{api.AnswerServed, api.AnswerUnreachable, api.AnswerLost, api.AnswerPartial, api.AnswerPending,
 	api.AnswerStuck, api.AnswerInterrupted, api.AnswerDeleted, api.AnswerFailed, api.AnswerNeverSeen}
 
-func ranked(a api.Answer) int { return slices.Index(answerOrder, a) }
+func rankOf(a api.Answer) int { return slices.Index(answerOrder, a) }
 
 // answer returns the best answer of all keys. An id without a name stands for everything that debuggers request with it,
 // so an executable without debug information is only a partial answer.
@@ -313,11 +314,11 @@ func (q *question) answer() api.Answer {
 		case !ok:
 		case got == api.AnswerServed && len(q.query.IDs) > 0 && k.Artifact == symid.Executable && hasNoName(k):
 			partial = api.AnswerPartial
-		case ranked(got) < ranked(best):
+		case rankOf(got) < rankOf(best):
 			best = got
 		}
 	}
-	if ranked(partial) < ranked(best) {
+	if rankOf(partial) < rankOf(best) {
 		return partial
 	}
 	return best

@@ -33,7 +33,7 @@ func newShelf(t *testing.T, level int) *shelf {
 	return s
 }
 
-// find answers one query.
+// find returns the answer to one query.
 func (s *shelf) find(q, name string) api.FindResponse {
 	s.t.Helper()
 	got, err := s.FindKeys(context.Background(), []api.FindQuery{{Q: q, Name: name}})
@@ -43,7 +43,7 @@ func (s *shelf) find(q, name string) api.FindResponse {
 	return got[0]
 }
 
-// want checks an answer and what its sentences hold.
+// want expects an answer, and texts in its reason and in its next step.
 func (s *shelf) want(q string, answer api.Answer, text, next string) api.FindResponse {
 	s.t.Helper()
 	got := s.find(q, "")
@@ -64,14 +64,14 @@ func pdbKey(name string, age uint32) symid.Key {
 
 func pathTo(k symid.Key) string { return k.Paths()[0] }
 
-// TestFindAnswers goes through every answer that a package can give.
+// TestFindAnswers expects the right answer for each state of a package.
 func TestFindAnswers(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	k := pdbKey("app.pdb", 1)
 	broken := []catalog.Finding{{Code: "PDB-TRUNC", Severity: catalog.Error, Message: "cut at 7"}, {Code: "PDB-DIR", Severity: catalog.Error, Message: "bad"}}
-	s.want(pathTo(k), api.AnswerNeverSeen, "goes back 14 days", "push the files of the build")
+	s.want(pathTo(k), api.AnswerNeverSeen, "for 14 days", "push the files of the build")
 
-	failed := s.Judge("bin/app.pdb", broken, k)
+	failed := s.CommitValidated("bin/app.pdb", broken, k)
 	got := s.want(pathTo(k), api.AnswerFailed, "PDB-TRUNC: cut at 7; and 1 more", "symkeep package show "+string(failed))
 	if len(got.Found) != 1 || len(got.Found[0].Findings) != 2 || got.Found[0].KnownUntil.IsZero() {
 		t.Errorf("found of a failed package = %+v", got.Found)
@@ -81,7 +81,7 @@ func TestFindAnswers(t *testing.T) {
 	token := s.Report(committed, k)
 	s.want(pathTo(k), api.AnswerPending, "package "+string(committed)+", app 2, which is waiting for its verdict", "symkeep package show "+string(committed))
 	s.Apply(raftfsm.RecordVerdict{Package: committed, Token: token, Files: 1})
-	got = s.want(pathTo(k), api.AnswerServed, "on away, self; gives public, lines", "")
+	got = s.want(pathTo(k), api.AnswerServed, "on away, self; contains public, lines", "")
 	if len(got.Found) != 2 || !got.Found[0].Served || got.Found[0].Candidate.Package != committed || len(got.Near) != 0 {
 		t.Errorf("found of a good package = %+v", got)
 	}
@@ -97,14 +97,14 @@ func TestFindAnswers(t *testing.T) {
 	s.Apply(raftfsm.UndeletePackage{Package: committed})
 	s.Apply(raftfsm.DropHolders{Node: "self", Digests: []catalog.Digest{{2, 1}}})
 	s.Apply(raftfsm.DropHolders{Node: "away", Digests: []catalog.Digest{{2, 1}}})
-	s.want(pathTo(k), api.AnswerLost, "no member of the cluster holds its bytes", "push the same files again")
+	s.want(pathTo(k), api.AnswerLost, "no member of the cluster has a copy", "push the same files again")
 }
 
-// TestFindPurged tells of a package until its rows are swept, and no longer.
+// TestFindPurged expects that a deleted package is found until its rows are removed.
 func TestFindPurged(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	k := pdbKey("app.pdb", 1)
-	id := s.Good("app.pdb", k)
+	id := s.CommitGood("app.pdb", k)
 	s.Apply(raftfsm.DeletePackage{Package: id, By: "eve"})
 	for range 14*24*6 + 1 {
 		s.Apply(raftfsm.Tick{Millis: 600_000})
@@ -112,14 +112,14 @@ func TestFindPurged(t *testing.T) {
 	s.Apply(raftfsm.Sweep{Limit: 1})
 	s.want(pathTo(k), api.AnswerDeleted, "deleted by eve", "push the files again")
 	s.Apply(raftfsm.Sweep{Limit: 100})
-	s.want(pathTo(k), api.AnswerNeverSeen, "goes back 14 days", "push the files")
+	s.want(pathTo(k), api.AnswerNeverSeen, "for 14 days", "push the files")
 }
 
-// TestFindWaiting knows of files by name while their keys are not known.
+// TestFindWaiting expects that files in packages without a verdict are found by name, because their keys are not known yet.
 func TestFindWaiting(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	id := s.Open("bin/App.pdb")
-	got := s.want(pathTo(pdbKey("app.pdb", 1)), api.AnswerPending, "still being uploaded, has a file of this name: bin/App.pdb", "package show "+string(id))
+	got := s.want(pathTo(pdbKey("app.pdb", 1)), api.AnswerPending, "still being uploaded, has a file with this name: bin/App.pdb", "package show "+string(id))
 	if len(got.Waiting) != 1 || len(got.Found) != 0 {
 		t.Errorf("waiting = %+v, found = %+v", got.Waiting, got.Found)
 	}
@@ -137,18 +137,18 @@ func TestFindWaiting(t *testing.T) {
 	s.want(pathTo(pdbKey("sad.pdb", 1)), api.AnswerStuck, "stuck", "symkeep package retry "+string(stuck))
 }
 
-// TestFindNear names what is almost the key, and what that means.
+// TestFindNear expects the most similar key, and advice that fits the difference.
 func TestFindNear(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	other := symid.DebugID{GUID: symid.GUID{1}, Age: 1}
 	uuid := symid.GUID{7, 7, 7}
 	short := symid.BuildID("0123456789abcdef")
-	s.Good("app.pdb", pdbKey("app.pdb", 2))
-	s.Good("prog", symid.BuildIDKey(elf, symid.Executable, "prog"))
-	s.Good("zipped.pdb", symid.MSFZKey("zipped.pdb", symid.DebugID{GUID: guid, Age: 9}))
-	s.Good("img", symid.MachOKey(uuid, symid.Debuginfo, "img"))
-	s.Good("app.exe", symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}))
-	failed := s.Judge("bad.pdb", []catalog.Finding{{Code: "X", Severity: catalog.Error}}, symid.PDBKey("bad.pdb", other))
+	s.CommitGood("app.pdb", pdbKey("app.pdb", 2))
+	s.CommitGood("prog", symid.BuildIDKey(elf, symid.Executable, "prog"))
+	s.CommitGood("zipped.pdb", symid.MSFZKey("zipped.pdb", symid.DebugID{GUID: guid, Age: 9}))
+	s.CommitGood("img", symid.MachOKey(uuid, symid.Debuginfo, "img"))
+	s.CommitGood("app.exe", symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}))
+	failed := s.CommitValidated("bad.pdb", []catalog.Finding{{Code: "X", Severity: catalog.Error}}, symid.PDBKey("bad.pdb", other))
 	fromELF := elf.DebugID(binary.LittleEndian)
 	for _, tt := range []struct {
 		key      symid.Key
@@ -156,18 +156,18 @@ func TestFindNear(t *testing.T) {
 		near     symid.Key
 		next     string
 	}{
-		{pdbKey("app.pdb", 1), api.OtherAge, pdbKey("app.pdb", 2), "not of the same link"},
+		{pdbKey("app.pdb", 1), api.OtherAge, pdbKey("app.pdb", 2), "come from different links"},
 		{pdbKey("renamed.pdb", 2), api.OtherName, pdbKey("app.pdb", 2), "was renamed"},
 		{symid.PDBKey("APP.pdb", symid.DebugID{GUID: symid.GUID{2}}), api.OtherID, pdbKey("app.pdb", 2), "another build"},
 		{symid.PDBKey("bad.pdb", symid.DebugID{Age: 3}), api.OtherID, symid.PDBKey("bad.pdb", other), "package show " + string(failed)},
 		{symid.BreakpadKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "dump_syms"},
 		{symid.BreakpadKey("prog", fromELF), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "dump_syms"},
 		{symid.BuildIDKey(elf, symid.Debuginfo, ""), api.OtherArtifact, symid.BuildIDKey(elf, symid.Executable, ""), "only the executable was pushed"},
-		{symid.BuildIDKey(short, symid.Executable, ""), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "push the file itself"},
+		{symid.BuildIDKey(short, symid.Executable, ""), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "push the original file"},
 		{symid.MachOKey(uuid, symid.Executable, "img"), api.OtherArtifact, symid.MachOKey(uuid, symid.Debuginfo, ""), "only debug information was pushed"},
 		{symid.BreakpadKey("img", symid.DebugID{GUID: uuid}), api.OtherForm, symid.MachOKey(uuid, symid.Debuginfo, ""), "dump_syms"},
 		{symid.TextByCodeKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherForm, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "dump_syms"},
-		{symid.MSFZKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "asks for the plain PDB next"},
+		{symid.MSFZKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "requests the plain PDB next"},
 		{pdbKey("zipped.pdb", 9), api.OtherForm, symid.MSFZKey("zipped.pdb", symid.DebugID{GUID: guid, Age: 9}), "push the plain PDB as well"},
 		{symid.PEKey("b.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherName, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "renamed"},
 	} {
@@ -181,29 +181,29 @@ func TestFindNear(t *testing.T) {
 	}
 }
 
-// TestFindBare reads ids without a name.
+// TestFindBare expects that ids without a file name are found.
 func TestFindBare(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
-	s.Good("app.pdb", pdbKey("app.pdb", 2))
+	s.CommitGood("app.pdb", pdbKey("app.pdb", 2))
 	s.want(guid.String(), api.AnswerServed, "served", "")
 	s.want(strings.ToLower(guid.String())+"2", api.AnswerServed, "served", "")
-	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "nearest: "+pathTo(pdbKey("app.pdb", 2)), "same link")
+	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "nearest: "+pathTo(pdbKey("app.pdb", 2)), "different links")
 	if len(got.Near) != 1 || got.Near[0].Relation != api.OtherAge {
 		t.Errorf("near = %+v, want the other age", got.Near)
 	}
-	s.Good("prog", symid.BuildIDKey(elf, symid.Executable, "prog"))
+	s.CommitGood("prog", symid.BuildIDKey(elf, symid.Executable, "prog"))
 	s.want(elf.String(), api.AnswerPartial, "only the executable is served", "push the unstripped file")
-	s.Good("prog.debug", symid.BuildIDKey(elf, symid.Debuginfo, "prog.debug"))
+	s.CommitGood("prog.debug", symid.BuildIDKey(elf, symid.Debuginfo, "prog.debug"))
 	s.want(elf.String(), api.AnswerServed, "served", "")
 	code := symid.CodeID{Timestamp: 0x5ab38077, ImageSize: 0x9000}
 	s.want(code.String(), api.AnswerNeverSeen, "never seen", "push")
-	s.Good("app.exe", symid.PEKey("app.exe", code))
+	s.CommitGood("app.exe", symid.PEKey("app.exe", code))
 	s.want(code.String(), api.AnswerServed, "served", "")
 }
 
 func TestFindMany(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
-	s.Good("app.pdb", pdbKey("app.pdb", 2))
+	s.CommitGood("app.pdb", pdbKey("app.pdb", 2))
 	var queries []api.FindQuery
 	for age := range uint32(api.MaxFindQueries) {
 		queries = append(queries, api.FindQuery{Q: pathTo(pdbKey("app.pdb", age))})
@@ -217,19 +217,19 @@ func TestFindMany(t *testing.T) {
 	}
 	s.Err = errors.New("no leader")
 	got, err = s.FindKeys(context.Background(), queries[2:4])
-	if err != nil || got[0].Answer != api.AnswerServed || got[0].Behind != "no leader" || !strings.Contains(got[1].Text, "this node may be behind") {
+	if err != nil || got[0].Answer != api.AnswerServed || got[0].Behind != "no leader" || !strings.Contains(got[1].Text, "this node may be out of date") {
 		t.Errorf("FindKeys without a lease = %+v, %v, want what is known, and that it may be behind", got, err)
 	}
 }
 
-// TestFindInterrupted tells a push that fell silent from one that is on its way.
+// TestFindInterrupted expects different answers for an interrupted push and for one that is still running.
 func TestFindInterrupted(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	key := pathTo(pdbKey("app.pdb", 1))
 	left := s.Open("bin/app.pdb")
 	s.want(key, api.AnswerPending, "still being uploaded", "if the push was interrupted, run it again")
 	s.Apply(raftfsm.Tick{Millis: 600_000})
-	got := s.want(key, api.AnswerInterrupted, "package "+string(left)+", app 1 has a file of this name, bin/app.pdb, but its push has been silent since 20", "run the same push again")
+	got := s.want(key, api.AnswerInterrupted, "package "+string(left)+", app 1 has a file with this name, bin/app.pdb, but its push has sent nothing since 20", "run the same push again")
 	if in := time.Until(got.Waiting[0].ExpiresAt).Round(time.Minute); in != catalog.PackageLease-10*time.Minute {
 		t.Errorf("an open package expires in %v, want 20 minutes", in)
 	}
@@ -240,13 +240,13 @@ func TestFindInterrupted(t *testing.T) {
 	s.want(key, api.AnswerPending, "package "+string(left), "package show "+string(left))
 }
 
-// TestFindUnreachable: what only members hold that are down is not served.
+// TestFindUnreachable expects that a file is not served if only members that are down have it.
 func TestFindUnreachable(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	k := pdbKey("app.pdb", 1)
-	s.Good("app.pdb", k)
+	s.CommitGood("app.pdb", k)
 	s.Apply(raftfsm.DropHolders{Node: "self", Digests: []catalog.Digest{{1, 1}}})
-	got := s.want(pathTo(k), api.AnswerUnreachable, "no member that holds its bytes answers: away", "start one of these members")
+	got := s.want(pathTo(k), api.AnswerUnreachable, "no member with a copy answers: away", "start one of these members")
 	if f := got.Found[0]; f.Served || !f.Unreachable || !slices.Equal(f.Holders, []string{"away"}) {
 		t.Errorf("found = %+v, want it unreachable on away", f)
 	}

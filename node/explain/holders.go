@@ -11,10 +11,10 @@ import (
 	"symkeep/node/members"
 )
 
-// answerTimeout is how long a member may take to show that it runs.
+// answerTimeout is how long a member may take to answer. Otherwise it counts as not running.
 const answerTimeout = 2 * time.Second
 
-// holders returns the names of the members that hold a blob.
+// holders returns the names of the members that have a blob.
 func (f *finder) holders(d catalog.Digest) ([]string, error) {
 	b, err := f.fsm.Blob(d)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -29,7 +29,7 @@ func (f *finder) holders(d catalog.Digest) ([]string, error) {
 	return names, err
 }
 
-// reachable reports whether a running member holds a blob. Other members are asked only if this node does not hold it.
+// reachable reports whether a running member has a blob. It asks the other members only if this node does not have it.
 func (f *finder) reachable(d catalog.Digest) (bool, error) {
 	b, err := f.fsm.Blob(d)
 	if err != nil || slices.Contains(b.Holders, f.self) {
@@ -39,7 +39,8 @@ func (f *finder) reachable(d catalog.Digest) (bool, error) {
 	return slices.ContainsFunc(b.Holders, func(id catalog.NodeID) bool { return running[id] }), nil
 }
 
-// runningMembers asks the other members whether they run. Gossip notices only after seconds that a member stopped.
+// runningMembers asks the other members whether they run, because gossip needs some seconds to notice that a member has
+// stopped.
 func (e *Explainer) runningMembers(ctx context.Context) map[catalog.NodeID]bool {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()

@@ -11,7 +11,7 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// names returns the names of the requested file, in the form of the catalog's index.
+// names returns the names of the requested file, in the form that the index of the catalog uses.
 func (q *question) names() []string {
 	var names []string
 	seen := map[string]bool{"": true, "_": true}
@@ -80,13 +80,13 @@ func (f *finder) addWaiting(q *question, w view.Waiting) {
 	answer := answerOf(p, 0)
 	if p.State == catalog.StateOpen {
 		left := int64(p.Lease) - int64(f.fsm.ClusterTime())
-		file.ExpiresAt = f.in(max(left, 0))
+		file.ExpiresAt = f.timeIn(max(left, 0))
 		if catalog.PackageLease-time.Duration(left)*time.Millisecond > interruptedAfter {
 			answer = api.AnswerInterrupted
 		}
 	}
 	q.out.Waiting, q.waitingAnswers = append(q.out.Waiting, file), append(q.waitingAnswers, answer)
-	if len(q.out.Found) == 0 && ranked(answer) < ranked(q.out.Answer) {
+	if len(q.out.Found) == 0 && rankOf(answer) < rankOf(q.out.Answer) {
 		q.out.Answer = answer
 	}
 }
@@ -101,7 +101,7 @@ func (f *finder) findSimilar(q *question) error {
 		near.seen[k.Index()] = true
 	}
 	for _, k := range q.query.Keys {
-		if err := near.sameID(k); err != nil {
+		if err := near.addSameID(k); err != nil {
 			return err
 		}
 	}
@@ -112,28 +112,28 @@ func (f *finder) findSimilar(q *question) error {
 	}
 	for _, id := range q.query.IDs {
 		if len(id.ID) == 20 && (id.Kind == symid.KindPDB || id.Kind == symid.KindBreakpad) {
-			if err := near.idBegins(api.OtherAge, id.Kind, id.ID[:16]); err != nil {
+			if err := near.addByIDPrefix(api.OtherAge, id.Kind, id.ID[:16]); err != nil {
 				return err
 			}
 		}
 	}
 	for _, name := range q.names() {
-		if err := near.sameName(name); err != nil {
+		if err := near.addSameName(name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// similarKeys adds similar keys to a question, each once.
+// similarKeys adds similar keys to a question, each of them once.
 type similarKeys struct {
 	f    *finder
 	q    *question
 	seen map[symid.IndexKey]bool
 }
 
-// sameID adds other keys with the same id.
-func (s *similarKeys) sameID(k symid.Key) error {
+// addSameID adds other keys with the same id.
+func (s *similarKeys) addSameID(k symid.Key) error {
 	switch k.Kind {
 	case symid.KindBuildID, symid.KindMachO:
 		other := k
@@ -141,37 +141,37 @@ func (s *similarKeys) sameID(k symid.Key) error {
 		if err := s.add(api.OtherArtifact, other); err != nil {
 			return err
 		}
-		return s.ofBuildID(k)
+		return s.addSameBuildID(k)
 	case symid.KindPDB, symid.KindBreakpad:
-		return s.ofGUID(k)
+		return s.addSameGUID(k)
 	case symid.KindStore:
 		if plain, ok := symid.Uncompressed(k); ok {
 			return s.add(api.OtherForm, plain)
 		}
 	case symid.KindPE:
-		return s.idBegins(api.OtherName, symid.KindPE, k.ID)
+		return s.addByIDPrefix(api.OtherName, symid.KindPE, k.ID)
 	}
 	return nil
 }
 
-// ofBuildID adds the Breakpad text of an image, and build ids that differ only because one was cut or padded.
-func (s *similarKeys) ofBuildID(k symid.Key) error {
+// addSameBuildID adds the Breakpad text of an image, and build ids that are a shorter or a padded form of the requested one.
+func (s *similarKeys) addSameBuildID(k symid.Key) error {
 	guid := []byte(k.ID)
 	if k.Kind == symid.KindBuildID {
 		id := symid.BuildID(k.ID).DebugID(binary.LittleEndian)
 		guid = id.GUID[:]
 		if len(k.ID) >= 16 {
-			if err := s.idBegins(api.OtherForm, symid.KindBuildID, k.ID[:16]); err != nil {
+			if err := s.addByIDPrefix(api.OtherForm, symid.KindBuildID, k.ID[:16]); err != nil {
 				return err
 			}
 		}
 	}
-	return s.idBegins(api.OtherForm, symid.KindBreakpad, string(guid))
+	return s.addByIDPrefix(api.OtherForm, symid.KindBreakpad, string(guid))
 }
 
-// ofGUID adds keys with the same GUID: with another name, another age or in another format. The debug id of an ELF file
+// addSameGUID adds keys with the same GUID: with another name, another age or in another format. The debug id of an ELF file
 // is derived from its build id, and the debug id of a Mach-O image is its UUID.
-func (s *similarKeys) ofGUID(k symid.Key) error {
+func (s *similarKeys) addSameGUID(k symid.Key) error {
 	if compressed, ok := k.Compressed(); ok {
 		if err := s.add(api.OtherForm, compressed); err != nil {
 			return err
@@ -189,17 +189,17 @@ func (s *similarKeys) ofGUID(k symid.Key) error {
 			}
 		}
 	}
-	if err := s.idBegins(api.OtherForm, symid.KindBuildID, guid); err != nil { // the PE image of the same link
+	if err := s.addByIDPrefix(api.OtherForm, symid.KindBuildID, guid); err != nil { // the PE image of the same link
 		return err
 	}
 	if k.Kind != symid.KindBreakpad {
 		return nil
 	}
 	swapped := symid.GUIDFromLE([]byte(guid)) // the conversion is its own inverse
-	if err := s.idBegins(api.OtherForm, symid.KindBuildID, string(swapped[:])); err != nil {
+	if err := s.addByIDPrefix(api.OtherForm, symid.KindBuildID, string(swapped[:])); err != nil {
 		return err
 	}
-	return s.idBegins(api.OtherForm, symid.KindMachO, guid)
+	return s.addByIDPrefix(api.OtherForm, symid.KindMachO, guid)
 }
 
 // relation says how two keys with the same GUID differ.
@@ -213,8 +213,8 @@ func relation(k, other symid.Key) api.Relation {
 	return api.OtherName
 }
 
-// idBegins adds the keys of a kind whose id begins with prefix.
-func (s *similarKeys) idBegins(r api.Relation, kind symid.Kind, prefix string) error {
+// addByIDPrefix adds the keys of a kind whose id begins with prefix.
+func (s *similarKeys) addByIDPrefix(r api.Relation, kind symid.Kind, prefix string) error {
 	keys, err := s.f.keysWithID(kind, prefix)
 	for i := 0; err == nil && i < len(keys); i++ {
 		err = s.add(r, keys[i])
@@ -222,8 +222,8 @@ func (s *similarKeys) idBegins(r api.Relation, kind symid.Kind, prefix string) e
 	return err
 }
 
-// sameName adds the newest keys with the same name and another id, first those of the requested kinds.
-func (s *similarKeys) sameName(name string) error {
+// addSameName adds the newest keys with the same name and another id, first those of the requested kinds.
+func (s *similarKeys) addSameName(name string) error {
 	carriers, err := s.f.fsm.Carriers(name, 4*similarLimit)
 	if err != nil {
 		return err
@@ -234,7 +234,7 @@ func (s *similarKeys) sameName(name string) error {
 			if err != nil || alike != s.q.asksFor(k.Kind) {
 				continue
 			}
-			s.addIn(api.OtherID, k, c.Package)
+			s.addFound(api.OtherID, k, c.Package)
 		}
 	}
 	return nil
@@ -251,13 +251,13 @@ func (s *similarKeys) add(r api.Relation, k symid.Key) error {
 	}
 	p, err := s.f.fsm.Package(candidates[0].Package)
 	if err == nil {
-		s.addIn(r, k, p)
+		s.addFound(r, k, p)
 	}
 	return err
 }
 
-// addIn adds a key that a package has.
-func (s *similarKeys) addIn(r api.Relation, k symid.Key, p catalog.Package) {
+// addFound adds a key that a package has.
+func (s *similarKeys) addFound(r api.Relation, k symid.Key, p catalog.Package) {
 	if s.full() || s.seen[k.Index()] {
 		return
 	}

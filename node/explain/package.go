@@ -8,8 +8,8 @@ import (
 	"symkeep/raftfsm"
 )
 
-// PackageReason says why a package is in its state. If the package is stuck, it also says what to do. Apply recorded only
-// that no validator finished. The cause may be a file that no member has any more.
+// PackageReason says why a package is in its state. If the package is stuck, it also says what to do. The catalog only has
+// the record that no validator finished, but the cause may be that no member has a file any more.
 func PackageReason(fsm *raftfsm.FSM, p catalog.Package) string {
 	if p.State != catalog.StateStuck {
 		return p.Reason
@@ -20,7 +20,7 @@ func PackageReason(fsm *raftfsm.FSM, p catalog.Package) string {
 		for _, m := range fsm.Members() {
 			why = strings.ReplaceAll(why, string(m.ID), m.Name)
 		}
-		return why + ": look into its log, then retry the package"
+		return why + ": check its log, then retry the package"
 	case lost == 1:
 		return fmt.Sprintf("no member has a copy of file %q any more: push it again, then retry the package", first)
 	default:

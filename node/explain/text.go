@@ -12,8 +12,8 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// This file writes the text of answers: one sentence why, and one what to do next. The node writes it, so that the
-// command line, the web pages and scripts show the same text.
+// This file writes the text of answers: one sentence with the reason, and one with the next step. The node writes it, so
+// that the command line, the web pages and scripts show the same text.
 
 // keptDays is how long the catalog has the keys of deleted and failed packages.
 const keptDays = schema.KeepTrashed / (24 * 3_600_000)
@@ -22,7 +22,7 @@ const keptDays = schema.KeepTrashed / (24 * 3_600_000)
 func (q *question) explain(f *finder) {
 	q.out.Text, q.out.Next = q.reason(f), ""
 	if q.out.Answer != api.AnswerServed {
-		q.out.Next = q.next(f)
+		q.out.Next = q.advice(f)
 	}
 }
 
@@ -39,54 +39,54 @@ func (q *question) reason(f *finder) string {
 	case api.AnswerServed:
 		return fmt.Sprintf("served from %s, on %s%s", where, strings.Join(found.Holders, ", "), qualityText(found.Quality))
 	case api.AnswerUnreachable:
-		return fmt.Sprintf("not served now: it is in %s, but no member that holds its bytes answers: %s", where, strings.Join(found.Holders, ", "))
+		return fmt.Sprintf("not served now: it is in %s, but no member with a copy answers: %s", where, strings.Join(found.Holders, ", "))
 	case api.AnswerLost:
-		return fmt.Sprintf("lost: it is in %s, but no member of the cluster holds its bytes", where)
+		return fmt.Sprintf("lost: it is in %s, but no member of the cluster has a copy", where)
 	case api.AnswerPartial:
-		return fmt.Sprintf("only the executable is served, from %s; no debug information is known under this id", where)
+		return fmt.Sprintf("only the executable is served, from %s; no package has debug information with this id", where)
 	case api.AnswerPending:
 		return fmt.Sprintf("not served yet: it is in %s, which is %s", where, progress(found.Candidate.State))
 	case api.AnswerStuck:
 		return fmt.Sprintf("not served: it is in %s, which is stuck: %s", where, found.Reason)
 	case api.AnswerDeleted:
-		return fmt.Sprintf("deleted: it was in %s, %s on %s; this is on record until %s", where, orDeleted(found.Reason), day(found.DeletedAt), day(found.KnownUntil))
+		return fmt.Sprintf("deleted: it was in %s, %s on %s; the catalog has a record of it until %s", where, orDeleted(found.Reason), formatTime(found.DeletedAt), formatTime(found.KnownUntil))
 	}
 	return fmt.Sprintf("not served: it is in %s, which failed%s", where, findingText(found))
 }
 
-// waitingReason is the reason if a package without a verdict has a file with the requested name. Its keys are not known
-// yet.
+// waitingReason returns the reason if a package without a verdict has a file with the requested name. The keys of this file
+// are not known yet.
 func (q *question) waitingReason() string {
 	w := q.waitingFileOfAnswer()
 	where := packageText(w.Package, w.Product, w.Version)
 	if q.out.Answer == api.AnswerInterrupted {
-		return fmt.Sprintf("not served: %s has a file of this name, %s, but its push has been silent since %s and seems to be interrupted; the package expires on %s",
-			where, w.Path, day(w.ExpiresAt.Add(-catalog.PackageLease)), day(w.ExpiresAt))
+		return fmt.Sprintf("not served: %s has a file with this name, %s, but its push has sent nothing since %s and seems to be interrupted; the package expires on %s",
+			where, w.Path, formatTime(w.ExpiresAt.Add(-catalog.PackageLease)), formatTime(w.ExpiresAt))
 	}
-	return fmt.Sprintf("not known yet: %s, which is %s, has a file of this name: %s", where, progress(w.State), w.Path)
+	return fmt.Sprintf("not known yet: %s, which is %s, has a file with this name: %s", where, progress(w.State), w.Path)
 }
 
-// waitingFileOfAnswer returns the file without a verdict from which the answer follows.
+// waitingFileOfAnswer returns the file in a package without a verdict from which the answer follows.
 func (q *question) waitingFileOfAnswer() api.WaitingFile {
 	return q.out.Waiting[max(0, slices.Index(q.waitingAnswers, q.out.Answer))]
 }
 
-// neverSeen says how far back the catalog goes, and names the most similar key.
+// neverSeen says for how long the catalog remembers old packages, and names the most similar key.
 func (q *question) neverSeen(f *finder) string {
 	s := &strings.Builder{}
-	fmt.Fprintf(s, "never seen: no package on record has it; the record goes back %d days for deleted and failed packages", keptDays)
+	fmt.Fprintf(s, "never seen: no package has it; the catalog remembers deleted and failed packages for %d days", keptDays)
 	if len(q.out.Near) > 0 {
 		m := q.out.Near[0]
 		fmt.Fprintf(s, "; nearest: %s, %s, in %s (%s)", m.Key, relationText[m.Relation], packageText(m.Package, m.Product, m.Version), m.State)
 	}
 	if f.behind != "" {
-		s.WriteString("; but this node may be behind")
+		s.WriteString("; but this node may be out of date")
 	}
 	return s.String()
 }
 
 var relationText = map[api.Relation]string{
-	api.OtherArtifact: "the other half of the same id",
+	api.OtherArtifact: "the program or the debug information with the same id",
 	api.OtherForm:     "the same id in another form",
 	api.OtherName:     "the same id under another name",
 	api.OtherAge:      "the same GUID with another age",
@@ -106,8 +106,8 @@ func (q *question) fileOfAnswer() (api.FoundFile, bool) {
 	return q.out.Found[i], true
 }
 
-// next says what to do about a key that is not served.
-func (q *question) next(f *finder) string {
+// advice says what to do if a key is not served.
+func (q *question) advice(f *finder) string {
 	var id catalog.PackageID
 	if file, ok := q.fileOfAnswer(); ok {
 		id = file.Candidate.Package
@@ -118,9 +118,9 @@ func (q *question) next(f *finder) string {
 	case api.AnswerUnreachable:
 		return "start one of these members, or push the same files again"
 	case api.AnswerInterrupted:
-		return "run the same push again: only what is missing is sent"
+		return "run the same push again, which sends only the missing files"
 	case api.AnswerLost:
-		return "start the members that held it, or push the same files again"
+		return "start the members that had a copy, or push the same files again"
 	case api.AnswerPartial:
 		return "push the unstripped file or its .debug as well"
 	case api.AnswerPending:
@@ -133,28 +133,28 @@ func (q *question) next(f *finder) string {
 		return fmt.Sprintf("see why: symkeep package show %s, then: symkeep package retry %s", id, id)
 	case api.AnswerDeleted:
 		if file, _ := q.fileOfAnswer(); file.KnownUntil.After(f.now) {
-			return fmt.Sprintf("symkeep package undelete %s brings it back; later only pushing the files again does", id)
+			return fmt.Sprintf("run symkeep package undelete %s to bring it back, or push the files again", id)
 		}
 		return "push the files again"
 	case api.AnswerFailed:
-		return fmt.Sprintf("correct what the findings name and push again; all of them: symkeep package show %s", id)
+		return fmt.Sprintf("correct the errors and push again; to see all findings, run symkeep package show %s", id)
 	}
 	if f.behind != "" {
-		return "ask again when there is a leader"
+		return "try again when the cluster has a leader"
 	}
 	if len(q.out.Near) > 0 {
 		return q.similarAdvice(q.out.Near[0])
 	}
 	if q.asksFor(symid.KindSource) {
-		return "push the program with --sources on the machine that compiled it; symkeep check --sources says what is found there"
+		return "push the program with --sources on the machine that compiled it; symkeep check --sources shows which sources it finds there"
 	}
-	return "push the files of the build that made it; files of a system or a vendor are on their symbol servers"
+	return "push the files of the build that made it; for files of a system or a vendor, use the symbol server of this vendor"
 }
 
-// similarAdvice says what usually went wrong if the catalog has only a similar key.
+// similarAdvice says what to do if the catalog has only a similar key. Each relation between the keys has a usual cause.
 func (q *question) similarAdvice(m api.NearMiss) string {
 	if m.State != catalog.StateGood {
-		return fmt.Sprintf("see what became of the near one: symkeep package show %s", m.Package)
+		return fmt.Sprintf("see the state of the package with the similar file: symkeep package show %s", m.Package)
 	}
 	switch m.Relation {
 	case api.OtherArtifact:
@@ -168,19 +168,19 @@ func (q *question) similarAdvice(m api.NearMiss) string {
 		}
 		if len(q.query.Keys) > 0 {
 			if _, compressed := symid.Uncompressed(q.query.Keys[0]); compressed {
-				return "nothing, if the debugger asks for the plain PDB next: that is served"
+				return "do nothing if the debugger requests the plain PDB next, because the plain PDB is served"
 			}
 		}
 		if q.asksFor(symid.KindBreakpad) || q.query.Lookup.ByCode {
-			return "make the .sym with dump_syms from that file and push it"
+			return "run dump_syms on the file that was pushed, and push the .sym"
 		}
-		return "push the file itself too; what is there is made from it"
+		return "push the original file too, because only a file made from it was pushed"
 	case api.OtherName:
-		return "the file was renamed: push it under the name that is asked for"
+		return "the file was renamed: push it under the requested name"
 	case api.OtherAge:
-		return "the image and the PDB are not of the same link: push the PDB that was written with this image"
+		return "the image and the PDB come from different links: push the PDB that was written with this image"
 	}
-	return "that is another build: push the files of the build that made this one"
+	return "only another build was pushed: push the files of the build that you debug"
 }
 
 func (q *question) wantsDebuginfo() bool {
@@ -191,7 +191,7 @@ func packageText(id catalog.PackageID, product, version string) string {
 	return fmt.Sprintf("package %s, %s %s", id, product, version)
 }
 
-// progress says what a package without a verdict waits for.
+// progress returns what a package without a verdict is waiting for.
 func progress(s catalog.State) string {
 	switch s {
 	case catalog.StateOpen:
@@ -218,10 +218,10 @@ func qualityText(qs []catalog.Quality) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "; gives " + strings.Join(names, ", ")
+	return "; contains " + strings.Join(names, ", ")
 }
 
-// findingText is the first error of a file. The file may have none, because a package fails as a whole.
+// findingText returns the first error of a file. The file may have no error, because a package fails as a whole.
 func findingText(file api.FoundFile) string {
 	if len(file.Findings) == 0 {
 		return ", for findings on other files"
@@ -236,5 +236,5 @@ func findingText(file api.FoundFile) string {
 	return fmt.Sprintf(": %s: %s%s", file.Findings[0].Code, file.Findings[0].Message, more)
 }
 
-// day prints a time to the minute.
-func day(t time.Time) string { return t.Format("2006-01-02 15:04") + " UTC" }
+// formatTime prints a time to the minute.
+func formatTime(t time.Time) string { return t.Format("2006-01-02 15:04") + " UTC" }

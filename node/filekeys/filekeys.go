@@ -1,6 +1,6 @@
-// Package filekeys finds out which keys a debugger would ask for in a file that somebody uploads, such as a crash dump.
-// Dumps hold what a process had in memory, passwords included. So the file is on the disk only while it is received and
-// read, and the next start of the node removes what a crash left behind.
+// Package filekeys finds the keys that a debugger would request for an uploaded file, such as a crash dump. A dump contains
+// the memory of a process, which may include passwords. So the node deletes the file as soon as it has read the keys. If the
+// node crashes before, it deletes the file at its next start.
 package filekeys
 
 import (
@@ -22,16 +22,16 @@ import (
 )
 
 const (
-	maxFiles = 2                // that are received or read at once
-	waitTime = 45 * time.Second // for one of them to end; proxies drop connections that are silent for a minute
+	maxFiles = 2                // files that are received or read at the same time
+	waitTime = 45 * time.Second // how long a request waits for its turn; proxies drop connections that are silent for a minute
 )
 
-// Config is what a Reader needs.
+// A Config has the parts of the node that a Reader needs.
 type Config struct {
 	Store  *blobstore.Store // files are received into its directory for temporary files
 	Logger *slog.Logger
-	// Read reads the keys of a file on the disk. The name is the one that people know it by. The error wraps catalog.ErrInvalid
-	// if there are none.
+	// Read reads the keys of a file at path. name is the name that the file had on the user's machine. The error wraps
+	// catalog.ErrInvalid if the file has no keys.
 	Read func(ctx context.Context, path string, size int64, name string) (subject.Subject, error)
 }
 
@@ -44,7 +44,7 @@ type Reader struct {
 // New returns a Reader.
 func New(cfg Config) *Reader { return &Reader{cfg: cfg, slots: make(chan struct{}, maxFiles)} }
 
-// FileKeys receives a file and returns its keys. No byte of the file is left on the disk when it returns.
+// FileKeys receives a file and returns its keys. It deletes the file before it returns.
 func (r *Reader) FileKeys(ctx context.Context, f symhttp.UploadedFile, body io.Reader) (subject.Subject, error) {
 	wait, cancel := context.WithTimeout(ctx, waitTime)
 	defer cancel()
@@ -52,7 +52,7 @@ func (r *Reader) FileKeys(ctx context.Context, f symhttp.UploadedFile, body io.R
 	case r.slots <- struct{}{}:
 		defer func() { <-r.slots }()
 	case <-wait.Done():
-		return subject.Subject{}, fmt.Errorf("%s: %d files are being read on this node: try another one or later: %w", f.Name, maxFiles, catalog.ErrUnavailable)
+		return subject.Subject{}, fmt.Errorf("%s: this node is reading %d other files: try another node, or try again later: %w", f.Name, maxFiles, catalog.ErrUnavailable)
 	}
 	release, err := r.cfg.Store.Reserve(max(0, f.Size)) // refuse a large file before it is sent
 	if err != nil {
@@ -73,7 +73,7 @@ func (r *Reader) read(ctx context.Context, dir *spool.Dir, f symhttp.UploadedFil
 		switch {
 		case errors.Is(err, syscall.ENOSPC):
 			err = fmt.Errorf("%v: %w", err, catalog.ErrFull)
-		case !errors.Is(err, catalog.ErrFull): // the client is gone
+		case !errors.Is(err, catalog.ErrFull): // the client has disconnected
 			err = fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
 		}
 		return subject.Subject{}, fmt.Errorf("%s: %w", f.Name, err)

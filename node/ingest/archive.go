@@ -23,13 +23,13 @@ import (
 
 const (
 	archiveStores = 4                // members of one archive that are packed and replicated at once
-	archiveLease  = 5 * time.Minute  // between two renewals of the package's lease
-	archiveWait   = 45 * time.Second // while maxArchives are received; proxies drop connections that are silent for a minute
+	archiveLease  = 5 * time.Minute  // how often the lease of the package is renewed
+	archiveWait   = 45 * time.Second // how long a request waits for its turn; proxies drop connections that are silent for a minute
 	archiveRounds = 5                // attempts to list the files, if other clients add files at the same time
 	maxRefused    = 10               // refused members that an error names
 )
 
-// ArchiveState returns an error if AddArchive would refuse an archive now.
+// ArchiveState returns an error if AddArchive would refuse the archive now.
 func (g *Ingester) ArchiveState(ctx context.Context, a symhttp.Archive) error {
 	if _, err := g.openPackage(ctx, a.Package); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (g *Ingester) AddArchive(ctx context.Context, a symhttp.Archive, body io.Re
 	case g.archives <- struct{}{}:
 		defer func() { <-g.archives }()
 	case <-wait.Done():
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %d archives are being taken on this node: try another one or later: %w", a.Name, maxArchives, catalog.ErrUnavailable)
+		return api.ArchiveResponse{}, fmt.Errorf("archive %q: this node is receiving %d other archives: try another node, or try again later: %w", a.Name, maxArchives, catalog.ErrUnavailable)
 	}
 	if err := g.ArchiveState(ctx, a); err != nil {
 		return api.ArchiveResponse{}, err
@@ -96,9 +96,9 @@ func (g *Ingester) addArchive(ctx context.Context, dir *spool.Dir, a symhttp.Arc
 	if err != nil {
 		return api.ArchiveResponse{}, fmt.Errorf("archive %q: none of its files was added; send it again: %w", a.Name, err)
 	}
-	total, err := g.listMembers(ctx, a.Package, members)
+	total, err := g.addMembers(ctx, a.Package, members)
 	switch {
-	case errors.Is(err, catalog.ErrInvalid): // it says what to do instead
+	case errors.Is(err, catalog.ErrInvalid): // the error already says what to do
 		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, err)
 	case err != nil:
 		return api.ArchiveResponse{}, fmt.Errorf("archive %q: send it again: %w", a.Name, err)
@@ -106,8 +106,8 @@ func (g *Ingester) addArchive(ctx context.Context, dir *spool.Dir, a symhttp.Arc
 	return archiveResponse(a.Package, total, members, held), nil
 }
 
-// unpack receives an archive. It returns its members, and the PDBs embedded in them. If the archive is wrong, the error
-// wraps catalog.ErrInvalid.
+// unpack receives an archive. It returns the files in it, and the PDBs that are embedded in them. If the archive is not
+// valid, the error wraps catalog.ErrInvalid.
 func (g *Ingester) unpack(ctx context.Context, dir *spool.Dir, a symhttp.Archive, body io.Reader) ([]spool.File, error) {
 	path, size, err := dir.Keep(requestBody{body})
 	if err != nil {
@@ -124,7 +124,7 @@ func (g *Ingester) unpack(ctx context.Context, dir *spool.Dir, a symhttp.Archive
 	}
 	switch {
 	case errors.Is(err, validate.ErrNoSymbols):
-		return members, nil // all of them are ignored, as in a push
+		return members, nil // an agent ignores such files, too
 	case container.Faulty(err):
 		return nil, fmt.Errorf("archive %q: %v: %w", a.Name, err, catalog.ErrInvalid)
 	case err != nil:
@@ -142,14 +142,14 @@ type requestBody struct{ io.Reader }
 // Read implements io.Reader.
 func (b requestBody) Read(p []byte) (int, error) {
 	n, err := b.Reader.Read(p)
-	if err != nil && err != io.EOF {
-		err = fmt.Errorf("body broke off: %v: %w", err, catalog.ErrUnavailable)
+	if err != nil && err != io.EOF { //nolint:errorlint // a wrapped io.EOF means that the connection ended early
+		err = fmt.Errorf("the request body ended early: %v: %w", err, catalog.ErrUnavailable)
 	}
 	return n, err
 }
 
-// checkMembers returns an error if a package cannot have some of the members. Without them the package would be incomplete,
-// and nobody would notice.
+// checkMembers returns an error if a package cannot contain some of the files. Without the error, the package would be
+// incomplete, and the client would not notice.
 func checkMembers(a symhttp.Archive, members []spool.File) error {
 	var reasons []string
 	for _, m := range members {
@@ -172,10 +172,10 @@ func checkMembers(a symhttp.Archive, members []spool.File) error {
 		return nil
 	}
 	text := strings.Join(reasons[:min(len(reasons), maxRefused)], "; ")
-	return fmt.Errorf("archive %q: %d members cannot be files of a package, none was added: %s: %w", a.Name, len(reasons), text, catalog.ErrInvalid)
+	return fmt.Errorf("archive %q: no file was added, because a package cannot contain %d of them: %s: %w", a.Name, len(reasons), text, catalog.ErrInvalid)
 }
 
-// storeMembers stores a blob for every useful member. It returns which blobs the cluster had before.
+// storeMembers stores a blob for every useful file. It returns which of the blobs the cluster already had.
 func (g *Ingester) storeMembers(ctx context.Context, id catalog.PackageID, members []spool.File) (held map[catalog.Digest]bool, err error) {
 	held = map[catalog.Digest]bool{}
 	seen := map[catalog.Digest]bool{}
@@ -200,7 +200,7 @@ func (g *Ingester) storeMember(ctx context.Context, id catalog.PackageID, m spoo
 		return err
 	}
 	defer file.Close()
-	var offset int64 // another upload sent the bytes before it
+	var offset int64 // another upload has already sent the bytes before this offset
 	for {
 		u := symhttp.Upload{Package: id, Digest: m.SHA256, Offset: offset, Size: m.Size - offset, Length: m.Size}
 		_, err := g.storeBlob(ctx, u, catalog.File{Path: m.Path, Size: m.Size}, io.NewSectionReader(file, offset, m.Size-offset))
@@ -219,8 +219,8 @@ func (g *Ingester) storeMember(ctx context.Context, id catalog.PackageID, m spoo
 	}
 }
 
-// listMembers adds the useful members to the package, unless it has them. It returns how many files the package has.
-func (g *Ingester) listMembers(ctx context.Context, id catalog.PackageID, members []spool.File) (int, error) {
+// addMembers adds the useful members to the package, unless it has them. It returns how many files the package has.
+func (g *Ingester) addMembers(ctx context.Context, id catalog.PackageID, members []spool.File) (int, error) {
 	byDigest := map[catalog.Digest]spool.File{}
 	for _, m := range members {
 		if !m.Ignored {
@@ -228,20 +228,20 @@ func (g *Ingester) listMembers(ctx context.Context, id catalog.PackageID, member
 		}
 	}
 	for round := 1; ; round++ {
-		first, fresh, err := g.unlisted(ctx, id, members)
+		first, fresh, err := g.missingMembers(ctx, id, members)
 		if err != nil {
 			return 0, err
 		}
 		total := first + len(fresh)
-		err = g.list(ctx, id, first, fresh, byDigest)
+		err = g.addFilesFrom(ctx, id, first, fresh, byDigest)
 		if !errors.Is(err, catalog.ErrConflict) || round == archiveRounds {
 			return total, err
 		}
 	}
 }
 
-// unlisted returns the useful members that the package lacks, and how many files it has.
-func (g *Ingester) unlisted(ctx context.Context, id catalog.PackageID, members []spool.File) (first int, fresh []api.FileEntry, err error) {
+// missingMembers returns the useful files that the package does not have yet, and how many files it has.
+func (g *Ingester) missingMembers(ctx context.Context, id catalog.PackageID, members []spool.File) (first int, fresh []api.FileEntry, err error) {
 	if err := g.cluster.ConfirmApplied(ctx); err != nil {
 		return 0, nil, err
 	}
@@ -268,14 +268,15 @@ func (g *Ingester) unlisted(ctx context.Context, id catalog.PackageID, members [
 		case !ok:
 			fresh = append(fresh, api.FileEntry{Path: m.Path, Size: m.Size, SHA256: m.SHA256})
 		case have != m.SHA256:
-			return 0, nil, fmt.Errorf("package %s has another file %q already, sha256 %s: send the archive under another name: %w", id, m.Path, have, catalog.ErrInvalid)
+			return 0, nil, fmt.Errorf("package %s already has another file %q with sha256 %s: send the archive under another name: %w", id, m.Path, have, catalog.ErrInvalid)
 		}
 	}
 	return first, fresh, nil
 }
 
-// list adds files to the package, from number first on. A blob that was retired since storeMembers is stored again.
-func (g *Ingester) list(ctx context.Context, id catalog.PackageID, first int, fresh []api.FileEntry, byDigest map[catalog.Digest]spool.File) error {
+// addFilesFrom adds files to the package. The first one gets the number first. If a blob was retired after storeMembers,
+// addFilesFrom stores it again.
+func (g *Ingester) addFilesFrom(ctx context.Context, id catalog.PackageID, first int, fresh []api.FileEntry, byDigest map[catalog.Digest]spool.File) error {
 	for len(fresh) > 0 {
 		k := min(len(fresh), api.MaxFilesPerRequest)
 		r, err := g.AddFiles(ctx, id, api.AddFilesRequest{First: first, Files: fresh[:k]})

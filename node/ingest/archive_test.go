@@ -30,7 +30,7 @@ func TestArchivesWait(t *testing.T) {
 			t.Errorf("AddArchive beside %d others = %v after %s, want ErrUnavailable after %s", maxArchives, err, time.Since(began), archiveWait)
 		}
 		time.AfterFunc(time.Second, func() { <-g.archives })
-		if err := add(); !errors.Is(err, catalog.ErrNotFound) { // it got as far as the package
+		if err := add(); !errors.Is(err, catalog.ErrNotFound) { // the archive got its turn, but the package does not exist
 			t.Errorf("AddArchive after another one ended = %v, want ErrNotFound", err)
 		}
 	})

@@ -13,11 +13,11 @@ import (
 	"symkeep/raftfsm"
 )
 
-// filesPerRead bounds the files that are read from the catalog at a time.
+// filesPerRead limits how many files are read from the catalog at a time.
 const filesPerRead = 400
 
-// CommitPackage asks the members which blobs of the package they hold, records the answers, and commits the package. If
-// some blobs have too few copies, it returns those and commits nothing.
+// CommitPackage asks the members which blobs of the package they have, records the answers, and commits the package. If some
+// blobs have too few copies, it returns their digests and does not commit.
 func (g *Ingester) CommitPackage(ctx context.Context, id catalog.PackageID, r api.CommitRequest) (api.CommitResponse, error) {
 	if err := g.cluster.LeaderMissing(); err != nil {
 		return api.CommitResponse{}, fmt.Errorf("package %s: %w", id, err)
@@ -52,8 +52,8 @@ func (g *Ingester) proposeCommit(ctx context.Context, id catalog.PackageID, r ap
 	return api.CommitResponse{State: v.State, Index: res.Index}, err
 }
 
-// confirmCopies asks the members for the blobs of a package and records who holds them. It returns the blobs that have too
-// few copies.
+// confirmCopies asks the members which blobs of a package they have, and records the answers. It returns the blobs that have
+// too few copies.
 func (g *Ingester) confirmCopies(ctx context.Context, id catalog.PackageID) (lacking []catalog.Digest, err error) {
 	seen := map[catalog.Digest]bool{}
 	for after := -1; ; {
@@ -77,8 +77,8 @@ func (g *Ingester) confirmCopies(ctx context.Context, id catalog.PackageID) (lac
 	}
 }
 
-// confirmBlobs is confirmCopies for some blobs. A member that does not answer may hold a blob, so the agent has to retry
-// then. If all members that held the blob are dead, the agent has to send it again.
+// confirmBlobs is confirmCopies for some blobs. If a member does not answer, it may still have a blob, so the agent has to
+// retry. If all members that had the blob are dead, the agent has to upload it again.
 func (g *Ingester) confirmBlobs(ctx context.Context, digests []catalog.Digest) (lacking []catalog.Digest, err error) {
 	receipts, err := g.repl.Confirm(ctx, digests)
 	needed := g.copiesNeeded()
@@ -108,8 +108,7 @@ func (g *Ingester) confirmBlobs(ctx context.Context, digests []catalog.Digest) (
 	return lacking, cluster.PutReceipts(ctx, g.cluster.ProposeForAgent, receipts)
 }
 
-// dropHolders records that no member holds some blobs any more. The catalog accepts no new upload of a blob that has
-// holders.
+// dropHolders records that no member has some blobs any more. Otherwise the catalog would refuse new uploads of these blobs.
 func (g *Ingester) dropHolders(ctx context.Context, lost []catalog.Digest) error {
 	byHolder := map[catalog.NodeID][]catalog.Digest{}
 	for _, d := range lost {

@@ -10,11 +10,11 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// TestDiskError: what an agent can do about a disk it has by the error's sentinel.
+// TestDiskError expects that errors of the disk wrap the catalog error that makes an agent push to another node.
 func TestDiskError(t *testing.T) {
 	for _, tt := range []struct {
 		cause error
-		want  error // nil: the cause alone
+		want  error // nil: no catalog error
 	}{
 		{syscall.ENOSPC, catalog.ErrFull},
 		{syscall.EIO, catalog.ErrUnavailable},

@@ -1,8 +1,8 @@
-// Package ingest accepts the files of packages: it opens a package, receives its files as uploads or in archives, has
-// copies made on other members, and commits the package when enough members hold every file.
+// Package ingest accepts the files of packages: it opens a package, receives its files as uploads or in archives, has other
+// members copy them, and commits the package when enough members have every file.
 //
-// The packed form of files belongs to internal/cab, the files on this node's disk to internal/blobstore, and the copies on
-// other members to replication. What is in the files is checked later, in node/validation.
+// Package internal/cab defines the packed form of files, internal/blobstore stores them on this node's disk, and replication
+// copies them to other members. Package node/validation checks their content later.
 package ingest
 
 import (
@@ -31,8 +31,7 @@ type Config struct {
 	Store      *blobstore.Store
 	Replicator *replication.Replicator
 	Logger     *slog.Logger
-	// Refuses returns why this node takes no new files now, for example because its disk is full. It returns nil if the node
-	// takes them.
+	// Refuses returns why this node refuses new files now, for example because its disk is full, or nil.
 	Refuses func() error
 }
 
@@ -51,7 +50,7 @@ type Ingester struct {
 	archives chan struct{} // capacity maxArchives
 }
 
-// New returns an Ingester. Run it.
+// New returns an Ingester. Call Run.
 func New(cfg Config) *Ingester {
 	return &Ingester{
 		fsm: cfg.Catalog, cluster: cfg.Cluster, store: cfg.Store, repl: cfg.Replicator, log: cfg.Logger, refuses: cfg.Refuses,
@@ -60,7 +59,7 @@ func New(cfg Config) *Ingester {
 	}
 }
 
-// Run records copies and removes abandoned uploads until ctx ends. Then it removes the uploads that are not complete.
+// Run records copies and removes abandoned uploads until ctx ends. Then it removes all incomplete uploads.
 func (g *Ingester) Run(ctx context.Context) error {
 	var work errgroup.Group
 	work.Go(func() error { return g.runSessions(ctx) })
@@ -68,10 +67,10 @@ func (g *Ingester) Run(ctx context.Context) error {
 	return work.Wait()
 }
 
-// OpenPackage opens a package. If one with the same idempotency key exists, it returns that.
+// OpenPackage opens a package. If a package with the same idempotency key exists, it returns this package.
 func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.OpenResponse, error) {
 	if r.IdempotencyKey == "" {
-		return api.OpenResponse{}, fmt.Errorf("idempotency key is empty: send a random one per push: %w", catalog.ErrInvalid)
+		return api.OpenResponse{}, fmt.Errorf("idempotency key is empty: send a random key for each push: %w", catalog.ErrInvalid)
 	}
 	if err := g.refuses(); err != nil {
 		return api.OpenResponse{}, err
@@ -101,20 +100,20 @@ func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.Open
 // checkReopened returns an error if the idempotency key of a request belongs to another push.
 func checkReopened(ctx context.Context, p catalog.Package, r api.OpenRequest, policy catalog.Policy) error {
 	if t := access.CallerOf(ctx).Token; !t.Hash.IsZero() && !t.MayChange(p.Product) {
-		return fmt.Errorf("idempotency key %q is taken: use a new key per push: %w", r.IdempotencyKey, catalog.ErrConflict)
+		return fmt.Errorf("idempotency key %q is already in use: use a new key for each push: %w", r.IdempotencyKey, catalog.ErrConflict)
 	}
 	if p.Product != r.Product || p.Version != r.Version {
-		return fmt.Errorf("idempotency key %q is that of package %s, of %q version %q; this is %q version %q: use a new key per push: %w",
+		return fmt.Errorf("idempotency key %q belongs to package %s of %q version %q, but this push is of %q version %q: use a new key for each push: %w",
 			r.IdempotencyKey, p.ID, p.Product, p.Version, r.Product, r.Version, catalog.ErrConflict)
 	}
 	if has := catalog.PolicyOf(p.Policy); !has.Equal(policy) {
-		return fmt.Errorf("idempotency key %q is that of package %s, of which the policy is %q; this push says %q: use a new key per push: %w",
+		return fmt.Errorf("idempotency key %q belongs to package %s with the policy %q, but this push has the policy %q: use a new key for each push: %w",
 			r.IdempotencyKey, p.ID, has, policy, catalog.ErrConflict)
 	}
 	return nil
 }
 
-// origin returns who sent the request, for the row of the package. It returns nil if nothing is known, or if members of a
+// origin returns who sent the request, for the row of the package. It returns nil if this is not known, or if members of a
 // former version could not read it.
 func (g *Ingester) origin(ctx context.Context) *catalog.Origin {
 	o := access.CallerOf(ctx).Origin
@@ -124,7 +123,7 @@ func (g *Ingester) origin(ctx context.Context) *catalog.Origin {
 	return &o
 }
 
-// AddFiles adds files to an open package, and returns which blobs have to be uploaded.
+// AddFiles adds files to an open package, and returns the digests of the blobs that the client has to upload.
 func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.AddFilesRequest) (api.AddFilesResponse, error) {
 	if len(r.Files) > api.MaxFilesPerRequest {
 		return api.AddFilesResponse{}, fmt.Errorf("package %s: %d files in one request, at most %d: %w", id, len(r.Files), api.MaxFilesPerRequest, catalog.ErrInvalid)
@@ -159,7 +158,7 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 	return out, flush()
 }
 
-// RenewLease keeps an open package from expiring.
+// RenewLease extends the time after which an open package expires.
 func (g *Ingester) RenewLease(ctx context.Context, id catalog.PackageID) error {
 	_, err := g.cluster.ProposeForAgent(ctx, raftfsm.RenewLease{Package: id, LeaseMillis: catalog.PackageLease.Milliseconds()})
 	return err
@@ -169,7 +168,7 @@ func (g *Ingester) RenewLease(ctx context.Context, id catalog.PackageID) error {
 func (g *Ingester) openPackage(ctx context.Context, id catalog.PackageID) (catalog.Package, error) {
 	p, err := cluster.FindRow(ctx, g.cluster, func() (catalog.Package, error) { return g.fsm.Package(id) })
 	if err == nil && p.State != catalog.StateOpen {
-		err = fmt.Errorf("package %s: %s, takes no more bytes: %w", p.ID, p.State, catalog.ErrConflict)
+		err = fmt.Errorf("package %s: it is %s, and accepts no more files: %w", p.ID, p.State, catalog.ErrConflict)
 	}
 	return p, err
 }

@@ -14,17 +14,17 @@ const (
 	receiptPause = 100 * time.Millisecond // between two proposals, because every voter syncs each of them twice
 )
 
-// recordSoon queues the receipt of an uploaded blob for the catalog. Then no other agent has to send the blob, and the blob
-// is deleted if its package is never committed. If the queue is full, the receipt is dropped: a commit asks for all copies
-// anyway.
-func (g *Ingester) recordSoon(r catalog.Receipt) {
+// queueReceipt queues the receipt of an uploaded blob, so that the catalog soon lists the copies. Then no other agent has to
+// upload the blob, and the blob is deleted if its package is never committed. If the queue is full, the receipt is dropped,
+// because a commit asks for all copies anyway.
+func (g *Ingester) queueReceipt(r catalog.Receipt) {
 	select {
 	case g.receipts <- r:
 	default:
 	}
 }
 
-// runReceipts records the queued receipts, as many at a time as are waiting.
+// runReceipts records the queued receipts in batches.
 func (g *Ingester) runReceipts(ctx context.Context) error {
 	for {
 		select {
@@ -40,7 +40,7 @@ func (g *Ingester) runReceipts(ctx context.Context) error {
 	}
 }
 
-// waitingReceipts returns first and the receipts that are waiting now, in a batch that fits into one command.
+// waitingReceipts returns a batch with first and the receipts that are queued now. It fits into one command.
 func (g *Ingester) waitingReceipts(first catalog.Receipt) []catalog.Receipt {
 	batch := []catalog.Receipt{first}
 	for len(batch) < cluster.MaxReceipts {

@@ -19,7 +19,7 @@ const (
 	removeAfter   = 10 * time.Minute // an idle session is removed
 	replaceAfter  = 30 * time.Second // an idle session is removed if the table is full
 	lockTimeout   = 20 * time.Second // wait for another upload of the same blob; agents give up after 45 s
-	slowAfter     = 10 * time.Second // a slow upload ends if another one waits for it
+	slowAfter     = 10 * time.Second // after this time, a slow upload ends if another one waits for it
 	slowUpload    = 4 << 20          // bytes per second, below which an upload is slow
 	uploadBuffer  = 1 << 20
 	packerThreads = 2
@@ -31,7 +31,7 @@ type session struct {
 	sessionKey
 	form uploadForm
 
-	lock    chan struct{} // capacity 1: a request that writes puts a value in, and takes it out at its end
+	lock    chan struct{} // capacity 1; full while a request writes to the session
 	waiting atomic.Int32  // requests that wait for the lock to send the same bytes
 
 	// Guarded by lock.
@@ -43,21 +43,21 @@ type session struct {
 	used   time.Time
 }
 
-// A sessionKey names a session. Two packages may give different lengths for one digest. One of them is wrong, and must not
-// disturb the other one.
+// A sessionKey identifies a session. Two packages may list different lengths for one digest. Each length has its own
+// session, so that an upload with the wrong length does not disturb the other one.
 type sessionKey struct {
 	digest catalog.Digest
 	length int64 // of the raw bytes
 }
 
-// An uploadForm says which bytes a session receives. A blob has one session for all forms, so that the node does not do the
-// work of two uploads.
+// An uploadForm says which bytes a client sends: a packed file, or raw bytes. A blob has one session for all forms, so that
+// the node does not process two uploads of it.
 type uploadForm struct {
 	packed catalog.Digest // SHA-256 of the packed file; zero if raw bytes are sent
 	length int64          // bytes in all
 }
 
-// A sessionTable has the sessions of a node.
+// A sessionTable contains the sessions of a node.
 type sessionTable struct {
 	mu       sync.Mutex
 	sessions map[sessionKey]*session
@@ -72,18 +72,19 @@ func (t *sessionTable) find(key sessionKey) *session {
 	return t.sessions[key]
 }
 
-// Sessions returns how many uploads are not complete.
+// Sessions returns the number of incomplete uploads.
 func (g *Ingester) Sessions() int {
 	g.sessions.mu.Lock()
 	defer g.sessions.mu.Unlock()
 	return len(g.sessions.sessions)
 }
 
-// errBusy ends the wait for another upload of the same blob.
-var errBusy = fmt.Errorf("another upload of it is under way: %w", catalog.ErrUnavailable)
+// errBusy says that another upload of the same blob has not ended in time.
+var errBusy = fmt.Errorf("another upload of this blob is running: %w", catalog.ErrUnavailable)
 
-// lockSession returns the locked session of a blob. The caller unlocks it. An abandoned session for another form of the
-// blob is replaced. The wait is short: the caller occupies one of the places for uploads, and its client may be gone.
+// lockSession returns the locked session of a blob. The caller unlocks it. If an abandoned session expects another form of
+// the blob, it is replaced. The wait is short, because the caller occupies one of the slots for uploads, and its client may
+// have disconnected.
 func (g *Ingester) lockSession(ctx context.Context, key sessionKey, form uploadForm) (*session, error) {
 	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
@@ -135,15 +136,15 @@ func (s *session) tryLock() bool {
 
 func (s *session) unlock() { <-s.lock }
 
-// tooSlow reports whether an upload that began at an offset has to end, because it is slow and another one waits to
+// tooSlow reports whether an upload that began at an offset has to end, because it is slow and another upload waits to
 // continue it.
 func (s *session) tooSlow(began time.Time, offset int64) bool {
 	took, got := time.Since(began), s.acked()
 	return took >= slowAfter && s.waiting.Load() > 0 && got < s.form.length && got-offset < int64(took.Seconds()*slowUpload)
 }
 
-// findOrAdd returns the session of a blob, and adds one if there is none. If the table is full, it takes out the session
-// that has been idle for longest. The caller ends and unlocks that.
+// findOrAdd returns the session of a blob, and adds one if there is none. If the table is full, it removes the session that
+// has been idle for longest from the table, and returns it locked as replaced. The caller has to end and unlock it.
 func (t *sessionTable) findOrAdd(key sessionKey, form uploadForm) (s, replaced *session, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -152,7 +153,7 @@ func (t *sessionTable) findOrAdd(key sessionKey, form uploadForm) (s, replaced *
 	}
 	if len(t.sessions) >= maxSessions {
 		if replaced = t.lockIdle(); replaced == nil {
-			return nil, nil, fmt.Errorf("%d uploads are under way on this node: try another one or later: %w", maxSessions, catalog.ErrUnavailable)
+			return nil, nil, fmt.Errorf("%d uploads are running on this node: try another node, or try again later: %w", maxSessions, catalog.ErrUnavailable)
 		}
 		delete(t.sessions, replaced.sessionKey)
 	}
@@ -161,8 +162,8 @@ func (t *sessionTable) findOrAdd(key sessionKey, form uploadForm) (s, replaced *
 	return s, replaced, nil
 }
 
-// lockIdle locks and returns the session that has been idle for longest. It returns nil if none has been idle for
-// replaceAfter. The caller holds t.mu.
+// lockIdle locks and returns the session that has been idle for longest. It returns nil if no session has been idle for
+// replaceAfter. The caller has locked t.mu.
 func (t *sessionTable) lockIdle() *session {
 	var oldest *session
 	since := time.Now().Add(-replaceAfter)
@@ -177,7 +178,7 @@ func (t *sessionTable) lockIdle() *session {
 	return oldest
 }
 
-// endSession removes a session and the bytes that it received. The caller holds its lock.
+// endSession removes a session and the bytes that it has received. The caller has locked the session.
 func (g *Ingester) endSession(s *session) {
 	g.sessions.mu.Lock()
 	if g.sessions.sessions[s.sessionKey] == s {

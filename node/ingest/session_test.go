@@ -31,7 +31,7 @@ func TestFullSessionTable(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i > 0 {
-				s.unlock() // the first one stays locked
+				s.unlock() // all but the first session can be replaced
 			}
 			time.Sleep(time.Millisecond)
 		}
@@ -39,7 +39,7 @@ func TestFullSessionTable(t *testing.T) {
 			t.Errorf("lockSession of a full table = %v, want ErrUnavailable", err)
 		}
 		time.Sleep(replaceAfter + time.Second)
-		g.sessions.find(key(1)).advance(1) // this one came back just now
+		g.sessions.find(key(1)).advance(1) // this session has just been used
 		if _, err := g.lockSession(t.Context(), key(maxSessions), uploadForm{length: 7}); err != nil {
 			t.Fatalf("lockSession with others standing still = %v, want nil", err)
 		}
@@ -98,7 +98,7 @@ func TestSessionEndsWhileWaited(t *testing.T) {
 	})
 }
 
-// slowLine gives 1 MiB a second.
+// A slowLine is a body that arrives at 1 MiB per second.
 type slowLine struct{}
 
 // Read implements io.Reader.

@@ -26,7 +26,7 @@ func (g *Ingester) UploadState(ctx context.Context, u symhttp.Upload) (symhttp.U
 	}
 	s := g.sessions.find(sessionKey{u.Digest, f.Size})
 	if s == nil || s.form.packed != u.Packed || u.Length > 0 && u.Length != s.form.length {
-		if u.Length > 0 { // the client is about to send bytes: tell it first if the disk is full
+		if u.Length > 0 { // the client is about to send this many bytes, so return an error if the disk is full
 			release, err := g.store.Reserve(u.Length)
 			if err != nil {
 				return symhttp.UploadState{}, err
@@ -38,7 +38,7 @@ func (g *Ingester) UploadState(ctx context.Context, u symhttp.Upload) (symhttp.U
 	return symhttp.UploadState{Offset: s.acked(), Length: s.form.length}, nil
 }
 
-// formOf returns which bytes of f an upload sends. Only the client knows the length of its packed file.
+// formOf returns which bytes of f an upload sends. Only the client knows how long its packed file is.
 func formOf(u symhttp.Upload, f catalog.File) uploadForm {
 	if u.Packed == (catalog.Digest{}) {
 		return uploadForm{length: f.Size}
@@ -57,17 +57,17 @@ func (g *Ingester) uploadedFile(ctx context.Context, u symhttp.Upload) (catalog.
 	}
 	switch packed := u.Packed != (catalog.Digest{}); {
 	case !packed && u.Length != 0 && u.Length != f.Size:
-		return catalog.File{}, fmt.Errorf("blob %s: upload of %d bytes, package %s lists %d: the file changed; push again: %w",
+		return catalog.File{}, fmt.Errorf("blob %s: upload of %d bytes, but package %s lists %d: the file has changed, so push again: %w",
 			u.Digest, u.Length, u.Package, f.Size, catalog.ErrInvalid)
 	case packed && u.Length > cab.MaxPacked(f.Size):
-		return catalog.File{}, fmt.Errorf("blob %s: packed file of %d bytes, package %s lists %d raw ones, which take at most %d: send the raw bytes: %w",
+		return catalog.File{}, fmt.Errorf("blob %s: packed file of %d bytes, but package %s lists %d raw bytes, which need at most %d packed bytes: send the raw bytes: %w",
 			u.Digest, u.Length, u.Package, f.Size, cab.MaxPacked(f.Size), catalog.ErrInvalid)
 	}
 	return f, nil
 }
 
-// heldReceipt returns a receipt if enough living members hold the blob, according to the catalog. A commit cannot use the
-// copies of dead members, so the agent has to send those blobs again.
+// heldReceipt returns a receipt if, according to the catalog, enough living members have the blob. A commit does not count
+// copies on dead members, so the agent has to upload blobs again that only have such copies.
 func (g *Ingester) heldReceipt(d catalog.Digest) (catalog.Receipt, bool) {
 	b, err := g.fsm.Blob(d)
 	if err != nil || b.Retired {
@@ -85,8 +85,8 @@ func (g *Ingester) heldReceipt(d catalog.Digest) (catalog.Receipt, bool) {
 	return catalog.Receipt{Digest: d, RawSize: b.RawSize, Packed: b.Packed, Holders: b.Holders}, true
 }
 
-// Upload appends body to the blob. When the blob is complete, Upload verifies it, syncs it to the disk and has other members
-// copy it.
+// Upload appends body to the blob. When the blob is complete, Upload verifies it, syncs it to the disk, and returns when
+// enough other members have copied it.
 func (g *Ingester) Upload(ctx context.Context, u symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
 	f, err := g.uploadedFile(ctx, u)
 	if err != nil {
@@ -101,7 +101,7 @@ func (g *Ingester) Upload(ctx context.Context, u symhttp.Upload, body io.Reader)
 	return g.storeBlob(ctx, u, f, body)
 }
 
-// storeBlob is Upload for a blob that the cluster lacks.
+// storeBlob is Upload for a blob of which the cluster has too few copies.
 func (g *Ingester) storeBlob(ctx context.Context, u symhttp.Upload, f catalog.File, body io.Reader) (catalog.Receipt, error) {
 	if s := g.sessions.find(sessionKey{u.Digest, f.Size}); s != nil && s.form == formOf(u, f) {
 		if err := discardAcked(&u, s.acked(), body); err != nil { // before the lock, because nothing is written
@@ -122,41 +122,41 @@ func (g *Ingester) storeBlob(ctx context.Context, u symhttp.Upload, f catalog.Fi
 	fault.Point("upload-before-replicate")
 	r, err := g.repl.Replicate(ctx, u.Digest, g.copiesNeeded())
 	if err != nil {
-		if len(r.Holders) > 0 { // too few, but the catalog has to know them: otherwise they would stay if the push is abandoned
-			g.recordSoon(r)
+		if len(r.Holders) > 0 { // record the copies although there are too few, so that they are deleted if the push is abandoned
+			g.queueReceipt(r)
 		}
 		return catalog.Receipt{}, err
 	}
 	fault.Point("upload-after-replicate")
-	g.recordSoon(r)
+	g.queueReceipt(r)
 	return r, nil
 }
 
-// discardAcked reads the bytes that this node has already, if the client sends the blob from the beginning.
+// discardAcked reads and discards the bytes that this node already has, if the client sends the blob from the beginning.
 func discardAcked(u *symhttp.Upload, acked int64, body io.Reader) error {
 	if !u.Anew || u.Offset >= acked {
 		return nil
 	}
 	n, err := io.CopyN(io.Discard, body, acked-u.Offset)
 	if u.Offset += n; err != nil {
-		return fmt.Errorf("blob %s: body broke off at %d of the %d bytes that are there: %v: %w", u.Digest, u.Offset, acked, err, catalog.ErrUnavailable)
+		return fmt.Errorf("blob %s: the body ended at byte %d, within the %d bytes that this node already has: %v: %w", u.Digest, u.Offset, acked, err, catalog.ErrUnavailable)
 	}
 	return nil
 }
 
-// limitPacking runs work that needs processor and disk, for at most maxPacking uploads at a time. work does not wait for
-// the network.
+// limitPacking calls work, which needs the processor and the disk, for at most maxPacking uploads at a time. work must not
+// wait for the network.
 func (g *Ingester) limitPacking(ctx context.Context, work func() error) error {
 	select {
 	case g.packing <- struct{}{}:
 		defer func() { <-g.packing }()
 		return work()
 	case <-ctx.Done():
-		return fmt.Errorf("%d uploads are being packed on this node: %w", maxPacking, catalog.ErrUnavailable)
+		return fmt.Errorf("this node is packing %d other uploads: %w", maxPacking, catalog.ErrUnavailable)
 	}
 }
 
-// receive returns when this node has stored the whole blob. The caller holds the lock of the session.
+// receive returns when this node has stored the whole blob. The caller has locked the session.
 func (g *Ingester) receive(ctx context.Context, s *session, u symhttp.Upload, f catalog.File, body io.Reader) error {
 	if g.store.Has(u.Digest) { // another upload completed it during the wait for the lock
 		g.endSession(s)
@@ -183,14 +183,14 @@ func (g *Ingester) receive(ctx context.Context, s *session, u symhttp.Upload, f 
 			break
 		}
 		if rerr != nil {
-			return fmt.Errorf("blob %s: body broke off at %d of %d bytes: %v: %w", u.Digest, s.acked(), s.form.length, rerr, catalog.ErrUnavailable)
+			return fmt.Errorf("blob %s: the body ended early at %d of %d bytes: %v: %w", u.Digest, s.acked(), s.form.length, rerr, catalog.ErrUnavailable)
 		}
 		if s.tooSlow(began, u.Offset) {
 			return fmt.Errorf("blob %s: %w", u.Digest, errBusy)
 		}
 	}
 	if got := s.acked(); got < s.form.length {
-		return fmt.Errorf("blob %s: body ended at %d of %d bytes; send the rest: %w", u.Digest, got, s.form.length, catalog.ErrUnavailable)
+		return fmt.Errorf("blob %s: the body ended at %d of %d bytes: send the rest: %w", u.Digest, got, s.form.length, catalog.ErrUnavailable)
 	}
 	defer g.endSession(s)
 	return g.complete(ctx, s, u, f)
@@ -208,7 +208,7 @@ func (g *Ingester) complete(ctx context.Context, s *session, u symhttp.Upload, f
 		return fmt.Errorf("blob %s: %w", u.Digest, diskError(err))
 	}
 	if catalog.Digest(info.RawSHA256) != u.Digest {
-		return fmt.Errorf("file %q: bytes received hash to %x, announced was %s: it changed while it was pushed, or was damaged on the way; push again: %w",
+		return fmt.Errorf("file %q: the received bytes have sha256 %x, wanted %s: the file changed during the push, or was damaged on the way, so push again: %w",
 			f.Path, info.RawSHA256, u.Digest, catalog.ErrInvalid)
 	}
 	if _, err := s.staging.Commit(info); err != nil {
@@ -222,9 +222,9 @@ func (g *Ingester) complete(ctx context.Context, s *session, u symhttp.Upload, f
 func diskError(err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("%v: free space on this node, or push to another one: %w", err, catalog.ErrFull)
+		return fmt.Errorf("%v: free space on this node, or push to another node: %w", err, catalog.ErrFull)
 	case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%w: the disk of this node fails, push to another one: %w", err, catalog.ErrUnavailable)
+		return fmt.Errorf("%w: the disk of this node fails, so push to another node: %w", err, catalog.ErrUnavailable)
 	}
 	return err
 }

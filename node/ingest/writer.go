@@ -13,7 +13,7 @@ import (
 
 // A blobWriter writes the packed file of a blob from the bytes of an upload.
 type blobWriter interface {
-	// Write takes the next bytes.
+	// Write appends the next bytes.
 	Write(p []byte) (int, error)
 	// check verifies a limited part of the bytes written so far, and reports whether there are more to verify.
 	check() (more bool, err error)
@@ -23,7 +23,7 @@ type blobWriter interface {
 	Abort()
 }
 
-// openWriter prepares a new session for its first bytes.
+// openWriter creates the writer and the temporary file of a new session. It does nothing if the session has them.
 func (g *Ingester) openWriter(s *session, f catalog.File) error {
 	if s.writer != nil {
 		return nil
@@ -45,8 +45,8 @@ func (g *Ingester) openWriter(s *session, f catalog.File) error {
 	return err
 }
 
-// write writes the next bytes of a session and checks them. If that fails, the session ends. Other uploads may work between
-// two checks.
+// write writes the next bytes of a session and verifies them. If that fails, the session ends. Other uploads can use the
+// processor between two calls of check.
 func (g *Ingester) write(ctx context.Context, s *session, p []byte) error {
 	for more := true; more; {
 		var failed error
@@ -117,7 +117,7 @@ func (p *packedWriter) Abort() {}
 // clientError wraps catalog.ErrInvalid if the packed file is wrong.
 func (p *packedWriter) clientError(err error) error {
 	if errors.Is(err, cab.ErrCorrupt) || errors.Is(err, cab.ErrFormat) {
-		return fmt.Errorf("file %q: the packed file is not one this node would make of it: %v: send the raw bytes: %w", p.file.Path, err, catalog.ErrInvalid)
+		return fmt.Errorf("file %q: the packed file is not valid: %v: send the raw bytes: %w", p.file.Path, err, catalog.ErrInvalid)
 	}
 	return err
 }

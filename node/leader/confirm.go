@@ -14,14 +14,15 @@ const (
 	confirmPause   = 50 * time.Millisecond
 )
 
-// ConfirmApplied implements cluster.Client: the leader, confirmed by a majority, names its commit index, and this node
-// waits until it has applied that. Without a leader it retries until ctx ends, for 10 seconds at most.
+// ConfirmApplied implements cluster.Client. It asks the leader for the commit index, which the leader returns only if a
+// majority still confirms it as the leader. Then it waits until this node has applied that index. Without a leader it
+// retries until ctx ends, for 10 seconds at most.
 func (l *Link) ConfirmApplied(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	for {
 		if err := l.cfg.Stopping(); err != nil { // its catalog may be wrong
-			return fmt.Errorf("node %s stops: %v: %w", l.cfg.Name, err, catalog.ErrUnavailable)
+			return fmt.Errorf("node %s is stopping: %v: %w", l.cfg.Name, err, catalog.ErrUnavailable)
 		}
 		index, err := l.readIndex(ctx)
 		if err == nil {
@@ -31,7 +32,7 @@ func (l *Link) ConfirmApplied(ctx context.Context) error {
 			return fmt.Errorf("this node is behind the cluster: %v: %w", err, catalog.ErrUnavailable)
 		}
 		if !sleep.For(ctx, confirmPause) {
-			return fmt.Errorf("no leader confirms what is committed: %v: %w", err, catalog.ErrUnavailable)
+			return fmt.Errorf("no leader confirms that this node is up to date: %v: %w", err, catalog.ErrUnavailable)
 		}
 	}
 }
@@ -44,7 +45,7 @@ func (l *Link) ConfirmComplete(ctx context.Context) error {
 	return l.cfg.Incomplete()
 }
 
-// readIndex returns an index such that a reader who has applied it sees every write that was acknowledged before the call.
+// readIndex returns a log index. A node that has applied this index has every change that was acknowledged before the call.
 func (l *Link) readIndex(ctx context.Context) (index uint64, err error) {
 	err = l.AskOnce(ctx, forwardTimeout, func() (err error) {
 		index, err = l.confirmedIndex(ctx)
@@ -56,19 +57,19 @@ func (l *Link) readIndex(ctx context.Context) (index uint64, err error) {
 	return index, err
 }
 
-// confirmedIndex is readIndex on the leader. The commit index is read before a majority is asked, and counts only if an
-// entry of this term has been applied.
+// confirmedIndex is readIndex on the leader. It reads the commit index before it asks a majority whether this node still
+// leads. It returns an error unless this node has applied an entry of its own term.
 func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 	r, err := l.Ready()
 	if err != nil {
 		return 0, err
 	}
 	term, index := r.CurrentTerm(), r.CommitIndex()
-	if err := l.trustsRaft(); err != nil {
+	if err := l.checkLeadership(); err != nil {
 		return 0, err
 	}
 	verified := make(chan error, 1)
-	go func() { verified <- r.VerifyLeader().Error() }() // which waits for the disk of the log
+	go func() { verified <- r.VerifyLeader().Error() }() // in the background, because VerifyLeader may have to wait for a slow disk
 	select {
 	case err = <-verified:
 	case <-ctx.Done():
@@ -77,7 +78,7 @@ func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, l.notLeader(fmt.Sprintf("is not confirmed as the leader: %v", err))
 	}
-	if err := l.trustsRaft(); err != nil {
+	if err := l.checkLeadership(); err != nil {
 		return 0, err
 	}
 	if r.CurrentTerm() != term {
@@ -86,9 +87,9 @@ func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 	return index, nil
 }
 
-// trustsRaft returns an error while Raft may wrongly report this node as the leader: after the process stood still, and
-// while leadership is handed over.
-func (l *Link) trustsRaft() error {
+// checkLeadership returns an error while Raft may wrongly report this node as the leader: for a moment after this process was
+// suspended, and while it hands over leadership.
+func (l *Link) checkLeadership() error {
 	if l.handOver.Load() > 0 {
 		return l.notLeader("hands leadership over")
 	}
@@ -98,5 +99,5 @@ func (l *Link) trustsRaft() error {
 	return nil
 }
 
-// ReadIndex returns an index such that a reader who has applied it sees every write that was acknowledged before the call.
+// ReadIndex returns a log index. A node that has applied this index has every change that was acknowledged before the call.
 func (s *Server) ReadIndex(ctx context.Context) (uint64, error) { return s.link.confirmedIndex(ctx) }

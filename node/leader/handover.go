@@ -11,7 +11,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// HandOver runs a transfer of leadership. Until it ends, this node confirms nothing and accepts no commands.
+// HandOver runs a transfer of leadership. Until the transfer ends, this node refuses commands, and does not confirm that it
+// leads.
 func (l *Link) HandOver(transfer func() raft.Future) error {
 	l.handOver.Add(1)
 	defer l.handOver.Add(-1)
@@ -21,9 +22,17 @@ func (l *Link) HandOver(transfer func() raft.Future) error {
 	return nil
 }
 
-// HandOverStuck returns for how long Raft has refused every command because of a hand-over. A hand-over ends within an
-// election timeout. If it coincides with the loss of leadership, it never ends, and the node refuses all commands when it
-// leads again (hashicorp/raft issue 696).
+// Barrier waits until this node, which leads, has applied all earlier entries of the log. A new leader sends no commands
+// before that, so a refused barrier counts for HandOverStuck, too.
+func (l *Link) Barrier(timeout time.Duration) error {
+	err := l.Raft().Barrier(timeout).Error()
+	l.stuck.record(err)
+	return err
+}
+
+// HandOverStuck returns for how long Raft has refused all commands because of a hand-over. Usually a hand-over ends within
+// an election timeout. But if this node loses leadership at the same moment, Raft never ends the hand-over, and refuses all
+// commands when this node leads again (hashicorp/raft issue 696).
 func (l *Link) HandOverStuck() time.Duration {
 	if !l.Leads() {
 		l.stuck.record(nil)
@@ -31,17 +40,18 @@ func (l *Link) HandOverStuck() time.Duration {
 	return l.stuck.duration()
 }
 
-// A stuckHandOver measures refusals in a row.
+// A stuckHandOver measures for how long Raft has refused every command.
 type stuckHandOver struct {
 	mu    sync.Mutex
 	last  time.Time
-	since time.Duration // the first refusal, without the time in which the process stood still
+	since time.Duration // time since the first refusal, without the time in which this process was suspended
 }
 
-// maxRefusalGap is what counts at most between two refusals. The leader proposes a command each second.
+// maxRefusalGap is how much of the time between two refusals counts at most. The leader proposes a command each second, so a
+// longer gap means that this process was suspended.
 const maxRefusalGap = 2 * time.Second
 
-// record is told the result of each command that Raft was given.
+// record updates the measurement with the result of a command.
 func (s *stuckHandOver) record(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

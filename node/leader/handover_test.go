@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestStuckHandOver: only refusals in a row count.
+// TestStuckHandOver expects that only consecutive refusals count.
 func TestStuckHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s stuckHandOver
@@ -18,7 +18,7 @@ func TestStuckHandOver(t *testing.T) {
 		if got := s.duration(); got != time.Second {
 			t.Errorf("duration a second after the first of two refusals = %s, want 1s", got)
 		}
-		time.Sleep(time.Hour) // stopped with its machine
+		time.Sleep(time.Hour) // this process and the machine are suspended
 		if got := s.duration(); got != time.Second {
 			t.Errorf("duration after a standstill = %s, want 1s", got)
 		}

@@ -1,8 +1,8 @@
-// Package leader sends commands and questions to the leader of the cluster, whichever node that is, and answers those of
-// other members while this node leads. A Link is the cluster.Client of the node.
+// Package leader sends commands and queries to the leader of the cluster. While this node leads, it answers the commands and
+// queries of the other members. A Link is the cluster.Client of the node.
 //
-// Raft holds the elections. Which voter should lead is decided in node/membership. The duties of a leader, and what it
-// refuses to do, belong to node.
+// Raft elects the leader, and node/membership decides which voter should lead. Package node runs the tasks of the leader,
+// and decides which commands it refuses.
 package leader
 
 import (
@@ -32,27 +32,28 @@ import (
 const (
 	HeartbeatTimeout = 1500 * time.Millisecond
 	ElectionTimeout  = 1500 * time.Millisecond
-	LeaseTimeout     = suspend.Limit // a leader without contact to a majority stops leading after it
+	LeaseTimeout     = suspend.Limit // a leader without contact to a majority stops leading after this time
 )
 
 const (
 	askLimit       = 15 * time.Second // for all attempts
-	forwardTimeout = 4 * time.Second  // for one attempt, because the leader may be cut off
+	forwardTimeout = 4 * time.Second  // for one attempt, because the leader may be disconnected
 	retryPause     = 100 * time.Millisecond
 	retryPauseMost = 800 * time.Millisecond
 
-	// Patience is how long an agent waits for the end of an election. After that it asks another node.
+	// Patience is how long the request of an agent waits for the end of an election. After that the agent gets an error, and
+	// tries another node.
 	Patience = 6 * time.Second
 )
 
 var (
-	// ErrNoCluster says that this node has never been in a cluster.
+	// ErrNoCluster is the error of a node that has never been in a cluster.
 	ErrNoCluster = fmt.Errorf("this node belongs to no cluster yet: start it with --join, or run `symkeep cluster join`: %w", catalog.ErrUnavailable)
-	// ErrNoLeader says that this node knows no leader now.
-	ErrNoLeader = fmt.Errorf("no leader is known: a majority of the voters must be up, `symkeep cluster check` says which are: %w", catalog.ErrUnavailable)
+	// ErrNoLeader is the error of a node that does not know a leader now.
+	ErrNoLeader = fmt.Errorf("no leader is known: start a majority of the voters, `symkeep cluster check` shows which are down: %w", catalog.ErrUnavailable)
 )
 
-// A Config has what a Link needs of its node.
+// A Config has the parts of the node that a Link needs.
 type Config struct {
 	Self    catalog.NodeID
 	Name    string
@@ -61,37 +62,37 @@ type Config struct {
 	Members *members.Directory
 	Peers   *api.PeerClient
 
-	Removed    func() error                    // why the other members refuse this node, nil if they do not
-	Stopping   func() error                    // why this node stops because of an error, nil if it does not
-	Refuses    func(cmd raftfsm.Command) error // why this node cannot accept a command now although it leads, nil if it can
-	Incomplete func() error                    // why the local catalog may lack rows although it is up to date, nil if it has them
+	Excluded   func() error                    // returns why the other members refuse this node, or nil
+	Stopping   func() error                    // returns the error because of which this node is stopping, or nil
+	Refuses    func(cmd raftfsm.Command) error // returns why this node refuses a command now although it leads, or nil
+	Incomplete func() error                    // returns why the local catalog may lack rows although it is up to date, or nil
 }
 
-// A Link reaches the leader. It is safe for concurrent use.
+// A Link connects this node to the leader. It is safe for concurrent use.
 type Link struct {
 	*members.Directory
 	cfg       Config
 	Suspended suspend.Detector // Run it
 
 	raft     atomic.Pointer[raft.Raft]
-	leading  atomic.Bool   // Raft has said that this node leads, and not yet that it stopped
-	ready    atomic.Uint64 // term in which this leader may answer
-	handOver atomic.Int32  // transfers of leadership under way
+	leading  atomic.Bool   // latest message of Raft about whether this node leads
+	ready    atomic.Uint64 // latest term in which this node led and had applied all earlier commits
+	handOver atomic.Int32  // running transfers of leadership
 	stuck    stuckHandOver
 }
 
 var _ cluster.Client = (*Link)(nil)
 
-// New returns the link of a node that is in no cluster. Start follows when it is.
+// New returns the Link of a node. Call Start when the node is in a cluster.
 func New(cfg Config) *Link { return &Link{Directory: cfg.Members, cfg: cfg} }
 
-// Start gives the link the Raft of this node, once.
+// Start sets the Raft instance of this node. It is called once.
 func (l *Link) Start(r *raft.Raft) { l.raft.Store(r) }
 
-// Raft returns the Raft of this node, nil before Start.
+// Raft returns the Raft instance of this node, or nil before Start.
 func (l *Link) Raft() *raft.Raft { return l.raft.Load() }
 
-// Joined returns ErrNoCluster before this node is in a cluster.
+// Joined returns ErrNoCluster while this node is in no cluster.
 func (l *Link) Joined() error {
 	if l.Raft() == nil {
 		return ErrNoCluster
@@ -99,20 +100,20 @@ func (l *Link) Joined() error {
 	return nil
 }
 
-// Leads reports whether Raft takes this node for the leader. Another one may have been elected.
+// Leads reports whether this node is the leader according to Raft. Another node may have been elected since.
 func (l *Link) Leads() bool {
 	r := l.Raft()
 	return r != nil && r.State() == raft.Leader
 }
 
-// SetLeading records what Raft says about this node.
+// SetLeading records whether this node leads, when Raft reports a change.
 func (l *Link) SetLeading(leads bool) { l.leading.Store(leads) }
 
 // SetReady records that this node leads in a term and has applied everything that was committed before.
 func (l *Link) SetReady(term uint64) { l.ready.Store(term) }
 
-// Ready returns Raft if this node leads and has applied everything that was committed before. Otherwise the error wraps
-// api.ErrNotLeader.
+// Ready returns the Raft instance if this node leads and has applied everything that was committed before. Otherwise the
+// error wraps api.ErrNotLeader.
 func (l *Link) Ready() (*raft.Raft, error) {
 	r := l.Raft()
 	if r == nil || r.State() != raft.Leader || l.ready.Load() != r.CurrentTerm() {
@@ -125,9 +126,9 @@ func (l *Link) notLeader(why string) error {
 	return fmt.Errorf("node %s %s: %w", l.cfg.Name, why, api.ErrNotLeader)
 }
 
-// AskOnce calls here if this node leads, otherwise there with the address of the leader. The context of there ends after
-// limit, or when this node learns of another leader, because the former one may hang.
-func (l *Link) AskOnce(ctx context.Context, limit time.Duration, here func() error, there func(ctx context.Context, addr string) error) error {
+// AskOnce calls local if this node leads, and otherwise remote with the address of the leader. The context of remote ends
+// after limit. It also ends when this node learns of another leader, because the former leader may hang.
+func (l *Link) AskOnce(ctx context.Context, limit time.Duration, local func() error, remote func(ctx context.Context, addr string) error) error {
 	r := l.Raft()
 	if r == nil {
 		return ErrNoCluster
@@ -135,27 +136,28 @@ func (l *Link) AskOnce(ctx context.Context, limit time.Duration, here func() err
 	addr, id := r.LeaderWithID()
 	switch id {
 	case raft.ServerID(l.cfg.Self):
-		return here()
+		return local()
 	case "":
-		return cmp.Or(l.cfg.Removed(), ErrNoLeader)
+		return cmp.Or(l.cfg.Excluded(), ErrNoLeader)
 	}
 	ctx, done := whileLeads(ctx, limit, r, id)
 	defer done()
-	err := there(ctx, l.AddrOf(catalog.Member{ID: catalog.NodeID(id), PeerAddr: string(addr)}))
-	if errors.Is(err, catalog.ErrNotFound) && strings.Contains(err.Error(), "no such route") { // a client must not take it for an answer
-		err = fmt.Errorf("the leader %s no longer takes node %s for a member: %w", l.NameOf(catalog.NodeID(id)), l.cfg.Name, catalog.ErrUnavailable)
+	err := remote(ctx, l.AddrOf(catalog.Member{ID: catalog.NodeID(id), PeerAddr: string(addr)}))
+	if errors.Is(err, catalog.ErrNotFound) && strings.Contains(err.Error(), "no such route") { // a client would think that the object of its request does not exist
+		err = fmt.Errorf("the leader %s no longer lists node %s as a member: %w", l.NameOf(catalog.NodeID(id)), l.cfg.Name, catalog.ErrUnavailable)
 	}
 	return err
 }
 
-// Ask is AskOnce, repeated until a leader has answered, for 15 seconds at most. what completes "no leader could".
-func (l *Link) Ask(ctx context.Context, what string, here func() error, there func(ctx context.Context, addr string) error) error {
+// Ask repeats AskOnce until a leader has answered, for 15 seconds at most. If none does, the error is "no leader could" and
+// what.
+func (l *Link) Ask(ctx context.Context, what string, local func() error, remote func(ctx context.Context, addr string) error) error {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	return retry(ctx, what, func() error { return l.AskOnce(ctx, askLimit, here, there) })
+	return retry(ctx, what, func() error { return l.AskOnce(ctx, askLimit, local, remote) })
 }
 
-// retry calls once until it succeeds, or fails in a way that another attempt cannot change, or ctx ends.
+// retry calls once until it succeeds, fails with an error that Retriable rejects, or ctx ends.
 func retry(ctx context.Context, what string, once func() error) error {
 	for wait := retryPause; ; wait = min(2*wait, retryPauseMost) {
 		err := once()
@@ -168,7 +170,8 @@ func retry(ctx context.Context, what string, once func() error) error {
 	}
 }
 
-// Retriable reports whether another attempt within ctx may succeed. If only the context of the attempt ended, it may.
+// Retriable reports whether another attempt within ctx may succeed. This includes errors because only the context of the
+// attempt has ended.
 func Retriable(ctx context.Context, err error) bool {
 	if errors.Is(err, ErrNoCluster) {
 		return false
@@ -177,8 +180,8 @@ func Retriable(ctx context.Context, err error) bool {
 		(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) && ctx.Err() == nil
 }
 
-// whileLeads returns a context that ends after limit, or as soon as this node knows of another leader than id. The caller
-// calls done.
+// whileLeads returns a context that ends after limit, or as soon as this node learns that the leader is no longer id. The
+// caller calls done.
 func whileLeads(ctx context.Context, limit time.Duration, r *raft.Raft, id raft.ServerID) (_ context.Context, done func()) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	var watch sync.WaitGroup
@@ -195,14 +198,15 @@ func whileLeads(ctx context.Context, limit time.Duration, r *raft.Raft, id raft.
 	}
 }
 
-// LastKnown returns when this node last knew of a leader: now if it does, the start of the node if it never did.
+// LastKnown returns when this node last knew a leader. That is now if it knows one, and the start of the node if it never
+// has.
 func (l *Link) LastKnown() time.Time {
 	r := l.Raft()
 	if r == nil {
 		return l.cfg.Started
 	}
-	// Raft forgets that this node leads before it records when that ended, and writes a term to the disk in between. That
-	// moment does not count as time without a leader.
+	// When this node stops leading, Raft first resets the leader, then writes a term to the disk, and only then records the
+	// time of the last contact. This moment does not count as time without a leader.
 	if _, id := r.LeaderWithID(); id != "" || l.leading.Load() {
 		return time.Now()
 	}

@@ -16,10 +16,11 @@ import (
 	"symkeep/raftfsm"
 )
 
-// appendTimeout is how long a command may wait for its turn in Raft.
+// appendTimeout is how long a command may wait until Raft accepts it.
 const appendTimeout = 5 * time.Second
 
-// Propose implements cluster.Client. If the outcome of an attempt is unknown, it tries again: every command tolerates that.
+// Propose implements cluster.Client. If the outcome of an attempt is unknown, it sends the command again, because every
+// command may be applied twice.
 func (l *Link) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Result, error) {
 	return l.propose(ctx, cmd, func() error { return nil })
 }
@@ -29,7 +30,7 @@ func (l *Link) ProposeForAgent(ctx context.Context, cmd raftfsm.Command) (raftfs
 	return l.propose(ctx, cmd, l.LeaderMissing)
 }
 
-// propose does not retry without a leader if giveUp returns an error.
+// propose commits a command. If this node knows no leader, it retries until giveUp returns an error.
 func (l *Link) propose(ctx context.Context, cmd raftfsm.Command, giveUp func() error) (res raftfsm.Result, err error) {
 	b, err := raftfsm.Encode(cmd)
 	if err != nil {
@@ -59,7 +60,7 @@ func (l *Link) propose(ctx context.Context, cmd raftfsm.Command, giveUp func() e
 		return raftfsm.Result{}, cmp.Or(err, missing)
 	}
 	if err := l.cfg.FSM.WaitApplied(ctx, res.Index); err != nil {
-		return res, fmt.Errorf("log index %d is committed, not yet applied here: %w", res.Index, catalog.ErrUnavailable)
+		return res, fmt.Errorf("log index %d is committed, but not yet applied on this node: %w", res.Index, catalog.ErrUnavailable)
 	}
 	return res, res.AsError()
 }
@@ -81,13 +82,13 @@ func (l *Link) proposeOnce(ctx context.Context, cmd raftfsm.Command, b []byte) (
 	return res, err
 }
 
-// accept appends a command of a client to the log of this node, which leads.
+// accept commits the command of a client on this node, which leads, unless the node refuses it.
 func (l *Link) accept(cmd raftfsm.Command, b []byte) (raftfsm.Result, error) {
 	if err := l.cfg.Refuses(cmd); err != nil {
 		return raftfsm.Result{}, err
 	}
 	if need := raftfsm.Requires(cmd); need > raftfsm.MinFeature {
-		if _, err := l.Ready(); err != nil { // the leader before may have raised the level a moment ago
+		if _, err := l.Ready(); err != nil { // the former leader may have raised the level a moment ago
 			return raftfsm.Result{}, err
 		}
 		if err := cluster.RequireLevel(l.cfg.FSM, need); err != nil {
@@ -97,8 +98,8 @@ func (l *Link) accept(cmd raftfsm.Command, b []byte) (raftfsm.Result, error) {
 	return l.append(b)
 }
 
-// ProposeHere commits a command only if this node leads, without asking whether it may. The error may be the refusal of
-// Apply.
+// ProposeHere commits a command if this node leads, and does not forward it. It does not call Config.Refuses. If Apply
+// refuses the command, it returns that error.
 func (l *Link) ProposeHere(cmd raftfsm.Command) error {
 	b, err := raftfsm.Encode(cmd)
 	if err != nil {
@@ -111,8 +112,8 @@ func (l *Link) ProposeHere(cmd raftfsm.Command) error {
 	return res.AsError()
 }
 
-// append commits an encoded command. While leadership is handed over it refuses: Raft continues the hand-over between two
-// writes of its log, and each command more would delay that if the disk is slow.
+// append commits an encoded command. During a hand-over of leadership it refuses the command: Raft continues the hand-over
+// only between two writes of its log, so each further command would delay the hand-over if the disk is slow.
 func (l *Link) append(b []byte) (res raftfsm.Result, err error) {
 	r := l.Raft()
 	if r == nil {
@@ -142,7 +143,7 @@ type Server struct{ link *Link }
 // NewServer returns the server of a link.
 func NewServer(l *Link) *Server { return &Server{l} }
 
-// Propose commits a command that another member forwards. It does not forward it again.
+// Propose commits a command that another member has forwarded. It does not forward the command again.
 func (s *Server) Propose(_ context.Context, command []byte) ([]byte, error) {
 	cmd, err := raftfsm.Decode(command)
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package liblog writes the log lines of hashicorp's libraries to a slog.Logger. The libraries log every failure of the
-// network as an error, and some of them several times a second. This package lowers the level of lines that need nobody's
-// attention, and leaves out repeated ones.
+// Package liblog writes the log lines of hashicorp's libraries to a slog.Logger. The libraries log every network failure as
+// an error, and some of them several times a second. This package lowers the level of lines for which nobody has to act, and
+// omits repeated lines.
 package liblog
 
 import (
@@ -20,8 +20,8 @@ import (
 	"symkeep/internal/repeats"
 )
 
-// Raft returns a logger for the raft library, which leaves out repeated lines. Raft recovers from every failure of the
-// network, so those become warnings. What it says of its normal work goes to the debug level.
+// Raft returns a logger for the raft library, which omits repeated lines. Raft recovers from every network failure, so these
+// lines become warnings. Lines about its normal work get the debug level.
 func Raft(log *slog.Logger) hclog.Logger { return &raftLogger{log: repeats.Omit(log)} }
 
 type raftLogger struct {
@@ -30,10 +30,11 @@ type raftLogger struct {
 	args []any
 }
 
-// newerTerm is an error to raft. It only says that another leader was elected while this one was suspended or disconnected.
+// newerTerm is a line that raft logs as an error. It only says that another leader was elected while this one was suspended
+// or disconnected.
 const newerTerm = "peer has newer term, stopping replication"
 
-// routine are warnings of raft about its normal work: a node is being sent the log entries that it lacks.
+// routine lists warnings of raft about its normal work: the leader sends a node the log entries that it lacks.
 var routine = []string{"appendEntries rejected, sending older logs", "failed to get previous log"}
 
 // Log implements hclog.Logger.

@@ -13,7 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestRaftLogger: neither a stop nor a peer that is gone is an error. Other lines keep their level.
+// TestRaftLogger expects that a stop and an unreachable peer are not logged as errors, and that other lines keep their
+// level.
 func TestRaftLogger(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}
 	for _, tt := range []struct {

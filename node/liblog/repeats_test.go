@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestRaftRepeats: warnings about one peer are written once in a while.
+// TestRaftRepeats expects that repeated warnings about one peer are omitted for some time.
 func TestRaftRepeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer

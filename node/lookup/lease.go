@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	leaseTime     = time.Second      // from the start of the request that granted the lease
-	suspendTime   = 5 * time.Second  // after no member could answer
-	startTimeout  = time.Second      // for the first lease, when readiness is checked
-	startPatience = 15 * time.Second // after that a node without a leader serves what it has
+	leaseTime    = time.Second      // from the start of the request that granted the lease
+	suspendTime  = 5 * time.Second  // pause of the requests after no member could answer
+	startTimeout = time.Second      // for the first lease, when readiness is checked
+	startLimit   = 15 * time.Second // after this time, a node is ready even if no leader has confirmed its catalog
 )
 
 // A lease is the right of this node to answer a miss from its own catalog. The node has it for a second after the leader has
@@ -22,15 +22,15 @@ const (
 type lease struct {
 	confirm func(ctx context.Context) error
 
-	base    context.Context // of the requests to the leader, because each belongs to several lookups
+	base    context.Context // context of the requests to the leader, because several lookups share each request
 	end     context.CancelFunc
 	running sync.WaitGroup
 
 	granted atomic.Pointer[time.Time] // start of the last request that succeeded
 
 	mu        sync.Mutex
-	current   *request  // nil if none is under way
-	suspended time.Time // no requests until then
+	current   *request  // the running request; nil if there is none
+	suspended time.Time // no request starts before this time
 	stopped   bool
 }
 
@@ -46,7 +46,7 @@ func newLease(confirm func(context.Context) error) *lease {
 	return l
 }
 
-// stop cancels the request under way and prevents others. It may be called twice.
+// stop cancels the running request and prevents further ones. It may be called twice.
 func (l *lease) stop() {
 	l.mu.Lock()
 	l.stopped = true
@@ -66,19 +66,20 @@ func age(granted *time.Time) time.Duration {
 	return suspend.Elapsed(*granted, time.Now())
 }
 
-// holdOn reports whether a lease is still held that was loaded from l.granted before the catalog was read. Only then was the
-// catalog recent enough for a miss: a later lease says nothing about what was read before it. When half of the time is over,
-// holdOn starts the next request. So the lease does not end while there are misses.
-func (l *lease) holdOn(granted *time.Time) bool {
+// renewIfHeld reports whether the lease that began at granted is still valid. The caller loads granted from l.granted before
+// it reads the catalog. Only then was the catalog recent enough for a miss, because a later lease says nothing about an
+// earlier read. When half of the lease has passed, renewIfHeld requests the next one in the background. So the node always
+// has a lease while there are misses.
+func (l *lease) renewIfHeld(granted *time.Time) bool {
 	age := age(granted)
 	if age >= leaseTime/2 && age < leaseTime {
-		_, _ = l.request() // if it fails, a lookup that waits gets the error
+		_, _ = l.request() // a lookup that waits for the request gets its error
 	}
 	return age < leaseTime
 }
 
-// search calls find until it finds something, or until the lease is still held after it returns. Only then was the catalog
-// that find read recent enough for a miss.
+// search calls find until it finds something, or until the node still has the lease when find returns. Only then was the
+// catalog that find read recent enough for a miss.
 func (l *lease) search(ctx context.Context, find func() (found bool, err error)) error {
 	for {
 		if err := l.acquire(ctx); err != nil {
@@ -110,7 +111,7 @@ func (l *lease) acquire(ctx context.Context) error {
 	}
 }
 
-// request returns the request under way. If there is none, it starts one.
+// request returns the running request. If there is none, it starts one.
 func (l *lease) request() (*request, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -145,10 +146,10 @@ func (l *lease) suspend() {
 	l.mu.Unlock()
 }
 
-// UpToDate returns an error from the start of the node until its catalog is up to date, because other nodes answer better
-// until then. It returns nil after some seconds anyway, because there may be no leader.
+// UpToDate returns an error after the start of the node until the leader has confirmed its catalog, because other nodes have
+// better answers until then. After 15 seconds it returns nil in any case, because there may be no leader.
 func (l *Locator) UpToDate(ctx context.Context) error {
-	if l.lease.granted.Load() != nil || time.Since(l.started) > startPatience {
+	if l.lease.granted.Load() != nil || time.Since(l.started) > startLimit {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)

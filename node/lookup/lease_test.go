@@ -17,8 +17,8 @@ import (
 func TestMissNeedsHeldLease(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
-		round  time.Duration // the first one takes
-		look   time.Duration // the first one takes
+		round  time.Duration // duration of the first request to the leader
+		look   time.Duration // duration of the first search
 		rounds int
 	}{
 		{"in time", 10 * time.Millisecond, 0, 1},
@@ -72,15 +72,15 @@ func TestLeaseRenewedAhead(t *testing.T) {
 		var rounds atomic.Int64
 		l := newLease(func(context.Context) error { rounds.Add(1); time.Sleep(20 * time.Millisecond); return nil })
 		defer l.stop()
-		if l.holdOn(l.granted.Load()) || rounds.Load() > 0 {
-			t.Errorf("holdOn before the first round = true, or %d rounds began by it", rounds.Load())
+		if l.renewIfHeld(l.granted.Load()) || rounds.Load() > 0 {
+			t.Errorf("renewIfHeld before the first round = true, or %d rounds began by it", rounds.Load())
 		}
 		if err := l.acquire(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		begun := time.Now()
 		for time.Since(begun) < 10*time.Second {
-			if !l.holdOn(l.granted.Load()) || !l.held() {
+			if !l.renewIfHeld(l.granted.Load()) || !l.held() {
 				t.Fatalf("lease over after %s of misses", time.Since(begun))
 			}
 			time.Sleep(time.Millisecond)
@@ -89,13 +89,13 @@ func TestLeaseRenewedAhead(t *testing.T) {
 			t.Errorf("%d rounds in 10 s, want one each half second", n)
 		}
 		time.Sleep(leaseTime)
-		if l.holdOn(l.granted.Load()) {
-			t.Error("holdOn after a pause as long as the lease = true")
+		if l.renewIfHeld(l.granted.Load()) {
+			t.Error("renewIfHeld after a pause as long as the lease = true")
 		}
 	})
 }
 
-// TestLeaseStop expects that stop cancels the request under way and prevents others.
+// TestLeaseStop expects that stop cancels the running request and prevents others.
 func TestLeaseStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLease(func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
@@ -126,7 +126,7 @@ func TestSharedRequests(t *testing.T) {
 		defer l.stop()
 		ctx := context.Background()
 		var wg sync.WaitGroup
-		for range 5 { // shared round
+		for range 5 { // these lookups share one request
 			wg.Go(func() {
 				if err := l.acquire(ctx); err != nil {
 					t.Errorf("acquire = %v, want nil", err)
@@ -137,7 +137,7 @@ func TestSharedRequests(t *testing.T) {
 		if rounds != 1 {
 			t.Errorf("5 misses at once took %d rounds, want 1", rounds)
 		}
-		time.Sleep(leaseTime - 11*time.Millisecond) // it counts from the start of its round
+		time.Sleep(leaseTime - 11*time.Millisecond) // the lease begins when its request starts
 		if !l.held() {
 			t.Error("lease over before its time")
 		}
@@ -172,7 +172,7 @@ func TestStartIsBehind(t *testing.T) {
 		if err := n.UpToDate(t.Context()); !errors.Is(err, catalog.ErrUnavailable) {
 			t.Errorf("UpToDate without a leader = %v, want %v", err, catalog.ErrUnavailable)
 		}
-		old := &Locator{started: time.Now().Add(-startPatience - 1), lease: l}
+		old := &Locator{started: time.Now().Add(-startLimit - 1), lease: l}
 		if err := old.UpToDate(t.Context()); err != nil {
 			t.Errorf("UpToDate long after the start = %v, want nil", err)
 		}

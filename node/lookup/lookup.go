@@ -1,7 +1,7 @@
-// Package lookup finds the file that debuggers get for a key. Debuggers remember a miss for minutes, so a node reports one
+// Package lookup finds the file that debuggers get for a key. Debuggers cache a 404 for minutes, so a node reports a miss
 // only if its catalog was up to date within the last second (see lease). Otherwise it asks the other members.
 //
-// The rule which of several files is served belongs to raftfsm, and the bytes of the file to replication.
+// If several files have the key, raftfsm decides which one is served. Package replication reads the bytes of the file.
 package lookup
 
 import (
@@ -20,46 +20,46 @@ import (
 // Timeout limits how long a miss may take. The first half is for the leader, the second half for the other members.
 const Timeout = 2 * time.Second
 
-// ErrUndecided says that neither this node nor another one knows whether a key exists. The HTTP server closes the connection
+// ErrUndecided says that no node can tell whether a key exists. The HTTP server closes the connection
 // then, and the debugger asks again.
-var ErrUndecided = fmt.Errorf("no node can vouch that the key is unknown: %w", catalog.ErrUnavailable)
+var ErrUndecided = fmt.Errorf("no node can confirm that the key is unknown: %w", catalog.ErrUnavailable)
 
 // A Locator finds files by key. It is safe for concurrent use.
 type Locator struct {
-	fsm     *raftfsm.FSM
-	members *members.Directory
-	peers   *api.PeerClient
-	started time.Time
-	vouches Vouches
-	lease   *lease
+	fsm        *raftfsm.FSM
+	members    *members.Directory
+	peers      *api.PeerClient
+	started    time.Time
+	conditions MissConditions
+	lease      *lease
 }
 
-// Vouches are the conditions under which a node reports a miss.
-type Vouches struct {
-	UpToDate func(ctx context.Context) error // returns nil when the catalog has all that was committed before the call
-	Compared func() error                    // returns why the catalog may have lost rows; nil: it has all of them
+// MissConditions have to be fulfilled before a node reports a miss.
+type MissConditions struct {
+	UpToDate func(ctx context.Context) error // returns nil when the catalog has everything that was committed before the call
+	Compared func() error                    // returns why the catalog may have lost rows, or nil
 }
 
-// New returns the Locator of a node that started at a time. The caller closes it.
-func New(fsm *raftfsm.FSM, v Vouches, m *members.Directory, peers *api.PeerClient, started time.Time) *Locator {
-	return &Locator{fsm: fsm, members: m, peers: peers, started: started, vouches: v, lease: newLease(v.UpToDate)}
+// New returns the Locator of a node. started is when the node started. The caller closes the Locator.
+func New(fsm *raftfsm.FSM, v MissConditions, m *members.Directory, peers *api.PeerClient, started time.Time) *Locator {
+	return &Locator{fsm: fsm, members: m, peers: peers, started: started, conditions: v, lease: newLease(v.UpToDate)}
 }
 
-// Close ends the request to the leader that is under way. Later lookups answer no miss.
+// Close cancels the running request to the leader. Later lookups report no misses.
 func (l *Locator) Close() error {
 	l.lease.stop()
 	return nil
 }
 
-// LocateNow is Locate without waiting. It returns catalog.ErrNotFound itself for a miss. After any other error, Locate may
-// know more.
+// LocateNow is Locate without waiting for other nodes. For a miss it returns catalog.ErrNotFound itself. After any other
+// error, the caller should call Locate.
 func (l *Locator) LocateNow(keys []symid.Key) (catalog.Candidate, error) {
 	granted := l.lease.granted.Load()
 	c, found, err := l.find(keys)
 	switch {
 	case err != nil || found:
 		return c, err
-	case l.lease.holdOn(granted) && l.vouches.Compared() == nil:
+	case l.lease.renewIfHeld(granted) && l.conditions.Compared() == nil:
 		return c, catalog.ErrNotFound
 	}
 	return c, ErrUndecided
@@ -68,15 +68,15 @@ func (l *Locator) LocateNow(keys []symid.Key) (catalog.Candidate, error) {
 // Version identifies the state of the catalog that LocateNow reads.
 func (l *Locator) Version() uint64 { return l.fsm.AppliedIndex() }
 
-// StillMissing reports whether a miss that LocateNow returned at a version is still one: nothing was applied since, and this
-// node holds the lease.
+// StillMissing reports whether a miss that LocateNow returned at a version is still valid: no command was applied since, and
+// this node has the lease.
 func (l *Locator) StillMissing(version uint64) bool {
 	granted := l.lease.granted.Load()
-	return l.fsm.AppliedIndex() == version && l.vouches.Compared() == nil && l.lease.holdOn(granted)
+	return l.fsm.AppliedIndex() == version && l.conditions.Compared() == nil && l.lease.renewIfHeld(granted)
 }
 
-// Locate returns the file for the first key that has one. Errors wrap catalog.ErrNotFound if the cluster has no such key, and
-// catalog.ErrUnavailable if no node knows.
+// Locate returns the file for the first key that has one. Errors wrap catalog.ErrNotFound if the cluster has no file for any
+// of the keys, and catalog.ErrUnavailable if no node can tell.
 func (l *Locator) Locate(ctx context.Context, keys []symid.Key) (catalog.Candidate, error) {
 	index := make([]symid.IndexKey, len(keys))
 	for i, k := range keys {
@@ -90,7 +90,7 @@ func (l *Locator) Locate(ctx context.Context, keys []symid.Key) (catalog.Candida
 	switch {
 	case found:
 		return c, nil
-	case err == nil && l.vouches.Compared() == nil:
+	case err == nil && l.conditions.Compared() == nil:
 		return catalog.Candidate{}, catalog.ErrNotFound
 	case err == nil: // another member has to lack the key, too
 		return l.askOthers(ctx, index)
@@ -104,7 +104,7 @@ func (l *Locator) Locate(ctx context.Context, keys []symid.Key) (catalog.Candida
 	return c, err
 }
 
-// findConfirmed searches a catalog that is up to date. It takes at most half of Timeout.
+// findConfirmed searches the catalog when the leader has confirmed that it is up to date. It takes at most half of Timeout.
 func (l *Locator) findConfirmed(ctx context.Context, index []symid.IndexKey) (c catalog.Candidate, found bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout/2)
 	defer cancel()
@@ -116,7 +116,7 @@ func (l *Locator) findConfirmed(ctx context.Context, index []symid.IndexKey) (c 
 	return c, found && err == nil, err
 }
 
-// findIndexed is find for keys in the form in which members send them. It skips what is not a key.
+// findIndexed is find for keys in the form that members send. It skips invalid keys.
 func (l *Locator) findIndexed(index []symid.IndexKey) (catalog.Candidate, bool, error) {
 	keys := make([]symid.Key, 0, len(index))
 	for _, x := range index {
@@ -144,7 +144,7 @@ func (l *Locator) find(keys []symid.Key) (catalog.Candidate, bool, error) {
 	return c, found, err
 }
 
-// askOthers asks all other members. The first one that knows the answer decides.
+// askOthers asks all other members, and returns the first answer that is not an error.
 func (l *Locator) askOthers(ctx context.Context, index []symid.IndexKey) (catalog.Candidate, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout/2)
 	defer cancel()
@@ -162,8 +162,9 @@ func (l *Locator) askOthers(ctx context.Context, index []symid.IndexKey) (catalo
 	return catalog.Candidate{}, ErrUndecided
 }
 
-// LookupKeys answers another member. It returns a file that the local catalog has, and a miss only if this node holds the
-// lease. It does so before its rows are compared, because the other member lacks the key, too, or asks a third one.
+// LookupKeys answers the request of another member. It returns a file if the local catalog has one, and a miss only if this
+// node has the lease. It does not wait until the rows of this node are compared, because the other member reports a miss
+// only if its own catalog lacks the key, too.
 func (l *Locator) LookupKeys(ctx context.Context, keys []symid.IndexKey) (api.LookupResponse, error) {
 	c, found, err := l.findIndexed(keys)
 	if err == nil && !found {

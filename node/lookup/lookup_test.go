@@ -12,18 +12,19 @@ import (
 	"symkeep/raftfsm"
 )
 
-// vouches are those of a node with confirmed rows.
-func vouches(c *clustertest.Cluster) Vouches {
-	return Vouches{UpToDate: c.ConfirmApplied, Compared: func() error { return nil }}
+// conditions returns the conditions of a node with confirmed rows.
+func conditions(c *clustertest.Cluster) MissConditions {
+	return MissConditions{UpToDate: c.ConfirmApplied, Compared: func() error { return nil }}
 }
 
-// TestLookupWithoutLeader expects that a node tells another member about its files while there is no leader, and no miss.
+// TestLookupWithoutLeader expects that a node answers another member about existing files while there is no leader, but
+// reports no miss.
 func TestLookupWithoutLeader(t *testing.T) {
 	c := clustertest.NewAt(t, raftfsm.MinFeature)
 	known, unknown := symid.PDBKey("app.pdb", symid.DebugID{Age: 1}), symid.PDBKey("b.pdb", symid.DebugID{Age: 1})
-	c.Good("bin/app.pdb", known)
+	c.CommitGood("bin/app.pdb", known)
 	c.Err = fmt.Errorf("no leader: %w", catalog.ErrUnavailable)
-	l := New(c.FSM, vouches(c), nil, nil, time.Now())
+	l := New(c.FSM, conditions(c), nil, nil, time.Now())
 	defer l.Close()
 	if r, err := l.LookupKeys(t.Context(), []symid.IndexKey{known.Index()}); err != nil || len(r.Candidates) != 1 {
 		t.Errorf("LookupKeys of a known key = %+v, %v, want its file", r, err)
@@ -36,7 +37,7 @@ func TestLookupWithoutLeader(t *testing.T) {
 // TestMissNow expects that LocateNow returns a miss only with a lease, and StillMissing only while nothing is applied.
 func TestMissNow(t *testing.T) {
 	c := clustertest.New(t)
-	l := New(c.FSM, vouches(c), nil, nil, time.Now())
+	l := New(c.FSM, conditions(c), nil, nil, time.Now())
 	defer l.Close()
 	keys := []symid.Key{symid.BuildIDKey("12345678", symid.Debuginfo, "")}
 	if _, err := l.LocateNow(keys); !errors.Is(err, catalog.ErrUnavailable) || l.StillMissing(l.Version()) {
@@ -55,11 +56,11 @@ func TestMissNow(t *testing.T) {
 	}
 }
 
-// TestMissBeforeComparison expects that a node whose rows are not compared yet reports no miss by itself, and confirms one of
-// another member.
+// TestMissBeforeComparison expects that a node whose rows are not compared yet confirms a miss of another member, but does
+// not report a miss itself.
 func TestMissBeforeComparison(t *testing.T) {
 	c := clustertest.New(t)
-	v := vouches(c)
+	v := conditions(c)
 	v.Compared = func() error { return catalog.ErrUnavailable }
 	l := New(c.FSM, v, nil, nil, time.Now())
 	defer l.Close()

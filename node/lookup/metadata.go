@@ -14,7 +14,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// maxMetadata limits the files of one answer.
+// maxMetadata limits the number of files in one answer.
 const maxMetadata = 1000
 
 // Metadata returns the ELF files of good packages that a debuginfod client searches: by build id (key "buildid"), by path
@@ -22,7 +22,7 @@ const maxMetadata = 1000
 // inside the archive has to match completely. The other paths begin at some build folder, so only their end has to match. Any
 // other key or value is an error that wraps catalog.ErrInvalid. Source: debuginfod(8), "/metadata".
 func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata, error) {
-	m := api.Metadata{Results: []api.MetadataFile{}, Complete: l.lease.acquire(ctx) == nil && l.vouches.Compared() == nil}
+	m := api.Metadata{Results: []api.MetadataFile{}, Complete: l.lease.acquire(ctx) == nil && l.conditions.Compared() == nil}
 	var keys []symid.IndexKey
 	switch key {
 	case "buildid":
@@ -36,9 +36,9 @@ func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata
 		value = "" // any path
 	case "file", "glob":
 		if key == "file" {
-			value = literal.Replace(value)
+			value = escapeWildcards.Replace(value)
 		} else {
-			value = negated.Replace(value)
+			value = fromFnmatch.Replace(value)
 		}
 		base := path.Base(value)
 		if _, err := path.Match(value, ""); err != nil || value == "" || base == "/" || len(base) > symid.MaxName {
@@ -68,13 +68,14 @@ func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata
 	return m, nil
 }
 
-// literal escapes the special characters of patterns.
-var literal = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+// escapeWildcards escapes the special characters of a pattern.
+var escapeWildcards = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// negated replaces the negation of fnmatch(3), [!...], by that of path.Match, [^...].
-var negated = strings.NewReplacer(`\[`, `\[`, `[!`, `[^`)
+// fromFnmatch converts the negation in patterns of fnmatch(3), [!...], to the form of path.Match, [^...].
+var fromFnmatch = strings.NewReplacer(`\[`, `\[`, `[!`, `[^`)
 
-// addMetadata adds the files that have a key and a matching path. The same path in several packages counts once.
+// addMetadata adds the files that have a key and a matching path. If several packages have a file with the same path, it
+// adds one of them.
 func (l *Locator) addMetadata(m *api.Metadata, key symid.IndexKey, want string) error {
 	k, err := symid.ParseIndexKey(key)
 	if err != nil {

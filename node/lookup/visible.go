@@ -13,12 +13,12 @@ import (
 const visiblePoll = 25 * time.Millisecond
 
 // VisibleTime is how long after a commit a member may still answer from an older catalog. It is longer than a lease, because
-// clocks differ in speed.
+// clocks run at different speeds.
 const VisibleTime = leaseTime + leaseTime/5
 
-// AwaitVisible returns when no member can answer from a catalog without the command at index: each member has applied it, or
-// its lease has expired. To get another lease, a member has to apply the command. So the wait takes at most VisibleTime.
-// AwaitVisible returns the names of the members whose lease has expired.
+// AwaitVisible returns when no member can answer from a catalog without the command at index. Each member has then applied
+// the command, or its lease has expired. To get another lease, a member has to apply the command first, so the wait takes at
+// most VisibleTime. AwaitVisible returns the names of the members whose lease has expired.
 func (l *Locator) AwaitVisible(ctx context.Context, index uint64) (expired []string) {
 	ctx, cancel := context.WithTimeout(ctx, VisibleTime)
 	defer cancel()

@@ -48,7 +48,7 @@ func TestParseAdvertisement(t *testing.T) {
 	}
 }
 
-// TestOwnAddress follows hosts through what happens to their names and addresses.
+// TestOwnAddress expects the right address after each change of a host's names and addresses.
 func TestOwnAddress(t *testing.T) {
 	t.Parallel()
 	addrs := func(text string) (ips []netip.Addr) {
@@ -77,9 +77,9 @@ func TestOwnAddress(t *testing.T) {
 		"no network":                      {{"127.0.1.1", "", "", "", false}},
 		"the network is away for a while": {{"10.9.1.1", "10.9.1.1", "", "10.9.1.1", true}, {"", "", "", "", false}, {"10.9.1.1", "10.9.1.1", "", "10.9.1.1", true}},
 	} {
-		var a ownAddress
+		var a chosenAddress
 		for i, s := range steps {
-			next, err := a.next(surroundings{addrs(s.found), addrs(s.local), addrs(s.routes)})
+			next, err := a.next(addressSources{addrs(s.found), addrs(s.local), addrs(s.routes)})
 			if s.want == "" {
 				if err == nil {
 					t.Errorf("%s, step %d: %v, want an error", name, i, next)
@@ -93,7 +93,7 @@ func TestOwnAddress(t *testing.T) {
 	}
 }
 
-// TestLocalAddresses: what others cannot reach is not among them.
+// TestLocalAddresses expects only addresses that other hosts can reach.
 func TestLocalAddresses(t *testing.T) {
 	t.Parallel()
 	if got := localAddresses("127.0.0.1:0"); !slices.Equal(got, []netip.Addr{netip.MustParseAddr("127.0.0.1")}) {

@@ -11,10 +11,10 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// An Advertisement is the host at which others reach a node, as the operator wrote it.
+// An Advertisement is the host at which others reach a node, as the operator has configured it.
 type Advertisement struct {
 	Host               string // name or address; empty: the addresses that the node listens on
-	HTTP, Peer, Gossip string // ports behind a port mapping; empty: those that the node listens on
+	HTTP, Peer, Gossip string // ports that a port mapping exposes; empty: the ports on which the node listens
 }
 
 // ParseAdvertisement reads HOST, or HOST:HTTP,PEER,GOSSIP if others reach the node through a port mapping. HOST is a name or
@@ -40,7 +40,7 @@ func ParseAdvertisement(text string) (a Advertisement, err error) {
 	return a, checkHost(text, host)
 }
 
-// cutPorts splits at the colon in front of the ports, if there is one. An IPv6 address with ports is in brackets.
+// cutPorts splits the text at the colon before the ports, if there is one. An IPv6 address with ports is in brackets.
 func cutPorts(s string) (host, ports string, found bool) {
 	if inner, rest, ok := strings.Cut(strings.TrimPrefix(s, "["), "]"); ok && s[0] == '[' {
 		ports, found = strings.CutPrefix(rest, ":")
@@ -67,7 +67,7 @@ func isPort(s string) bool {
 	return err == nil && n > 0
 }
 
-// checkHost refuses what no other host can use.
+// checkHost returns an error if other hosts cannot use the host.
 func checkHost(text, host string) error {
 	ip, err := netip.ParseAddr(host)
 	switch {
@@ -87,13 +87,14 @@ func checkHost(text, host string) error {
 	return nil
 }
 
-// IsLoopback reports whether every machine has the host: localhost, ip6-localhost, localhost.localdomain.
+// IsLoopback reports whether the host is a loopback address, or a name that leads every machine to itself, such as
+// ip6-localhost or localhost.localdomain.
 func (a Advertisement) IsLoopback() bool {
 	label, _, _ := strings.Cut(strings.ToLower(a.Host), ".")
 	return catalog.IsLoopback(a.Host) || strings.TrimPrefix(label, "ip6-") == "localhost"
 }
 
-// Addr returns the address at which others reach a listener on bound. port is one of a's, for that listener.
+// Addr returns the address at which others reach a listener on bound. port is the field of a for this listener.
 func (a Advertisement) Addr(bound, port string) string {
 	host, own, err := net.SplitHostPort(bound)
 	if err != nil || a.Host == "" && !IsWildcard(host) {
@@ -105,7 +106,7 @@ func (a Advertisement) Addr(bound, port string) string {
 	return net.JoinHostPort(a.Host, port)
 }
 
-// IsWildcard reports whether a listener on the host accepts connections to every address of the machine.
+// IsWildcard reports whether a listener on the host accepts connections to all addresses of the machine.
 func IsWildcard(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || (ip != nil && ip.IsUnspecified())

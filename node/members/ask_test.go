@@ -10,7 +10,8 @@ import (
 	"symkeep/node/members"
 )
 
-// TestAsk: answers come in the order of their arrival, and nobody is waited for after the loop has ended.
+// TestAsk expects the answers in the order of their arrival, and that Ask does not wait for further answers when the loop
+// has ended.
 func TestAsk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		delays := map[catalog.NodeID]time.Duration{"slow": time.Hour, "fast": time.Second, "medium": time.Minute}

@@ -1,5 +1,5 @@
-// Package members says who is a member, who is alive and how to reach each member, and finds the address at which others
-// reach this node. It changes no membership: that is the job of node/membership.
+// Package members lists the members, says which of them are alive and how to reach them, and finds the address at which
+// others reach this node. Package node/membership changes the membership.
 package members
 
 import (
@@ -16,10 +16,10 @@ import (
 
 const (
 	askTimeout    = time.Second      // for a member to answer
-	gossipSettles = 10 * time.Second // after the start: a member that gossip has not seen by then counts as dead
+	gossipSettles = 10 * time.Second // a member that gossip has not seen this long after the start counts as dead
 )
 
-// A Directory combines the committed member table with what gossip sees. It is safe for concurrent use.
+// A Directory combines the member table of the catalog with the information from gossip. It is safe for concurrent use.
 type Directory struct {
 	self    catalog.NodeID
 	addr    string // peer address of this node, as others use it
@@ -34,7 +34,7 @@ func New(self catalog.NodeID, addr string, fsm *raftfsm.FSM, g *gossip.Gossip, p
 	return &Directory{self: self, addr: addr, fsm: fsm, gossip: g, peers: peers, started: started}
 }
 
-// All returns the committed member table.
+// All returns the member table of the catalog.
 func (d *Directory) All() []catalog.Member { return d.fsm.Members() }
 
 // Others returns all members except this node.
@@ -49,7 +49,7 @@ func (d *Directory) Named(name string) (catalog.Member, error) {
 			return m, nil
 		}
 	}
-	return catalog.Member{}, fmt.Errorf("member %q: `symkeep cluster status` lists them: %w", name, catalog.ErrNotFound)
+	return catalog.Member{}, fmt.Errorf("member %q: no such member, `symkeep cluster status` lists all members: %w", name, catalog.ErrNotFound)
 }
 
 // NameOf returns the name of a member, or the id if that member was removed.
@@ -60,14 +60,14 @@ func (d *Directory) NameOf(id catalog.NodeID) string {
 	return string(id)
 }
 
-// DeadFor returns how long a member has been dead, and 0 if it is alive. This is the only rule about who is dead:
+// DeadFor returns how long a member has been dead, and 0 if it is alive. The parts of a node that act on it use this rule:
 //
-//   - Gossip decides. A member that it suspects is alive.
-//   - A member that gossip has not seen since the start of this node has been dead for as long, but counts as alive in the
+//   - Gossip decides. A member that gossip only suspects to be dead is alive.
+//   - A member that gossip has not seen since the start of this node has been dead since then, but counts as alive in the
 //     first 10 seconds.
 //
-// Gossip may be wrong if its ports are blocked and the peer port is not. Before a member is removed or replaced, Status
-// must fail, too.
+// Gossip may be wrong if its ports are blocked and the peer port is not. Callers that remove or replace a member must check
+// that Status fails, too.
 func (d *Directory) DeadFor(id catalog.NodeID) time.Duration {
 	if id == d.self {
 		return 0
@@ -87,12 +87,12 @@ func (d *Directory) DeadFor(id catalog.NodeID) time.Duration {
 // Alive reports whether DeadFor is 0.
 func (d *Directory) Alive(id catalog.NodeID) bool { return d.DeadFor(id) == 0 }
 
-// PlannedAbsence returns how much is left of the maintenance of a member, 0 if it is not in maintenance.
+// PlannedAbsence returns how much longer a member is in maintenance, and 0 if it is not.
 func (d *Directory) PlannedAbsence(m catalog.Member) time.Duration {
 	return max(0, time.Duration(m.Maintenance-d.fsm.ClusterTime())*time.Millisecond)
 }
 
-// Gossip returns what gossip knows of a member, and whether it has seen it since the start of this node.
+// Gossip returns the information from gossip about a member, and whether gossip has seen it since the start of this node.
 func (d *Directory) Gossip(id catalog.NodeID) (gossip.Peer, bool) {
 	peers := d.gossip.Peers()
 	i := slices.IndexFunc(peers, func(p gossip.Peer) bool { return p.NodeID == id })

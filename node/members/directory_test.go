@@ -10,7 +10,7 @@ import (
 	"symkeep/node/members"
 )
 
-// TestDirectory: a member that gossip has not seen is dead, but not in the first seconds after the start.
+// TestDirectory expects that a member that gossip has not seen counts as dead, but not in the first seconds after the start.
 func TestDirectory(t *testing.T) {
 	c := clustertest.New(t)
 	g := clustertest.Gossip(t)

@@ -10,40 +10,41 @@ import (
 	"slices"
 	"time"
 
+	"symkeep/internal/repeats"
 	"symkeep/internal/sleep"
 )
 
-// Gossip tells other nodes an address, not a name. So a node has to know the address at which others reach it. The host
-// name is no reliable source: Debian maps it to 127.0.1.1, Kubernetes publishes it only when the node is ready, and it may
-// have several addresses, or another one tomorrow.
+// Gossip announces an address, not a name. So a node has to know the address at which others reach it. The host name is no
+// reliable source: Debian maps it to 127.0.1.1, Kubernetes publishes it only when the node is ready, and it may have several
+// addresses, or change them.
 
 const (
 	addressPoll   = 5 * time.Second
 	lookupTimeout = 3 * time.Second
 )
 
-// An OwnAddress finds the address at which others reach this node, and follows its changes. The methods are not safe for
+// An OwnAddress finds the address at which others reach this node, and detects when it changes. The methods are not safe for
 // concurrent use.
 type OwnAddress struct {
 	host    string // advertised
-	bound   string // address of the gossip listener
+	bound   string // address on which gossip listens
 	others  func() []string
 	log     *slog.Logger
-	current ownAddress
+	current chosenAddress
 }
 
 // FindOwnAddress finds the address of a node that advertises host and gossips on bound. others returns gossip addresses of
 // other nodes.
 func FindOwnAddress(ctx context.Context, host, bound string, others func() []string, log *slog.Logger) (*OwnAddress, error) {
-	a := &OwnAddress{host: host, bound: bound, others: others, log: log}
+	a := &OwnAddress{host: host, bound: bound, others: others, log: repeats.Omit(log)}
 	return a, a.find(ctx)
 }
 
-// IP returns the address, invalid if the node advertises no host.
+// IP returns the address. It is invalid if the node advertises no host.
 func (a *OwnAddress) IP() netip.Addr { return a.current.ip }
 
-// PeerAddr returns the peer address that gossip tells the others: advertised, or the same with an IP address if others may
-// not be able to resolve the name.
+// PeerAddr returns the peer address that gossip announces: advertised, or the same port at an IP address if others may not
+// be able to resolve the name.
 func (a *OwnAddress) PeerAddr(advertised string) string {
 	if a.current.named || !a.current.ip.IsValid() {
 		return advertised
@@ -52,21 +53,17 @@ func (a *OwnAddress) PeerAddr(advertised string) string {
 	return net.JoinHostPort(a.current.ip.String(), port)
 }
 
-// Run follows changes of the address until ctx ends. It calls changed after each of them, and says whether the IP address
-// is another one or only the way to name it.
+// Run checks the address regularly until ctx ends, and calls changed after each change. otherIP is false if only the way to
+// announce the same IP address has changed.
 func (a *OwnAddress) Run(ctx context.Context, changed func(otherIP bool) error) error {
 	if _, err := netip.ParseAddr(a.host); err == nil || a.host == "" {
 		return nil
 	}
-	for logged := ""; sleep.For(ctx, addressPoll); {
-		before, problem := a.current, ""
+	for sleep.For(ctx, addressPoll) {
+		before := a.current
 		if err := a.find(ctx); err != nil {
-			problem = err.Error()
+			a.log.Warn("no address to tell other nodes", "err", err)
 		}
-		if problem != logged && problem != "" { // once per cause
-			a.log.Warn("no address to tell other nodes", "err", problem)
-		}
-		logged = problem
 		if a.current.ip != before.ip {
 			a.log.Info("this host has another address", "addr", a.current.ip.String())
 		}
@@ -79,28 +76,28 @@ func (a *OwnAddress) Run(ctx context.Context, changed func(otherIP bool) error) 
 	return nil
 }
 
-// find chooses the address from what is true now.
+// find chooses the address again from the present names, interfaces and routes.
 func (a *OwnAddress) find(ctx context.Context) error {
 	if a.host == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	found, lookupErr := net.DefaultResolver.LookupNetIP(ctx, "ip", a.host) // an address is its own answer
-	s := surroundings{found: sorted(found), local: localAddresses(a.bound), routes: routes(ctx, a.others())}
+	found, lookupErr := net.DefaultResolver.LookupNetIP(ctx, "ip", a.host) // if the host is an IP address, this returns it
+	s := addressSources{found: sorted(found), local: localAddresses(a.bound), routes: routes(ctx, a.others())}
 	next, err := a.current.next(s)
 	if err != nil {
 		return fmt.Errorf("advertise %q: %w", a.host, errors.Join(err, lookupErr))
 	}
 	if next != a.current {
-		a.explain(next, s.found, lookupErr)
+		a.logChoice(next, s.found, lookupErr)
 	}
 	a.current = next
 	return nil
 }
 
-// explain logs why the address may not be the one that the operator expects.
-func (a *OwnAddress) explain(next ownAddress, found []netip.Addr, lookupErr error) {
+// logChoice logs why this node announces another address than the operator may expect.
+func (a *OwnAddress) logChoice(next chosenAddress, found []netip.Addr, lookupErr error) {
 	log := a.log.With("addr", next.ip.String())
 	switch {
 	case next.named && next.local:
@@ -114,8 +111,8 @@ func (a *OwnAddress) explain(next ownAddress, found []netip.Addr, lookupErr erro
 	}
 }
 
-// routes returns the addresses from which this host sends to others. It asks the routing table: a UDP socket that is
-// connected sends nothing.
+// routes returns the addresses from which this host sends packets to others, according to its routing table. Connecting a
+// UDP socket sends no packet.
 func routes(ctx context.Context, others []string) (from []netip.Addr) {
 	for _, addr := range others {
 		conn, err := new(net.Dialer).DialContext(ctx, "udp", addr)
@@ -128,24 +125,24 @@ func routes(ctx context.Context, others []string) (from []netip.Addr) {
 	return from
 }
 
-// An ownAddress is the address that this node tells the others.
-type ownAddress struct {
+// A chosenAddress is the address that this node announces.
+type chosenAddress struct {
 	ip    netip.Addr
-	local bool // an interface of this host had it when it was chosen
-	named bool // the advertised name leads to it, as far as this host can tell
+	local bool // an interface of this host had the address when it was chosen
+	named bool // this host resolves the advertised name to the address
 
-	former netip.Addr // what this host had before: the name may lead there for a while
+	former netip.Addr // previous address of this host, to which the name may still resolve for a while
 }
 
-// surroundings are what the choice of an address depends on. IPv4 comes first in each list.
-type surroundings struct {
+// addressSources is the information from which the address is chosen. IPv4 comes first in each list.
+type addressSources struct {
 	found  []netip.Addr // addresses of the advertised name
 	local  []netip.Addr // addresses at which this node listens
-	routes []netip.Addr // those of them from which packets go to other nodes
+	routes []netip.Addr // local addresses from which this host sends packets to other nodes
 }
 
-// next returns the address to tell from now on, which remains the same as long as it is a good one.
-func (a ownAddress) next(s surroundings) (ownAddress, error) {
+// next returns the address to announce from now on. It stays the same as long as others can reach this node there.
+func (a chosenAddress) next(s addressSources) (chosenAddress, error) {
 	if a.local && !slices.Contains(s.local, a.ip) {
 		a.former = a.ip
 	}
@@ -160,7 +157,7 @@ func (a ownAddress) next(s surroundings) (ownAddress, error) {
 	case len(found) > 0 && !slices.Contains(found, a.ip): // through a port mapping
 		a.ip, a.local, a.named = found[0], false, true
 		return a, nil
-	case len(found) > 0, a.ip.IsValid() && !a.local: // in the latter case the name cannot be resolved for the moment
+	case len(found) > 0, a.ip.IsValid() && !a.local: // the present address is still good, or the name cannot be resolved now
 		return a, nil
 	case len(s.local) > 0:
 		a.ip, a.local, a.named = a.pick(s.local, s.routes), true, false
@@ -169,8 +166,9 @@ func (a ownAddress) next(s surroundings) (ownAddress, error) {
 	return a, errors.New("this host has no address that others can reach")
 }
 
-// pick prefers addresses from which packets go to other nodes, then the present one.
-func (a ownAddress) pick(from, routes []netip.Addr) netip.Addr {
+// pick returns one of the addresses. It prefers addresses from which packets go to other nodes, and then the present
+// address.
+func (a chosenAddress) pick(from, routes []netip.Addr) netip.Addr {
 	routed := slices.DeleteFunc(slices.Clone(from), func(ip netip.Addr) bool { return !slices.Contains(routes, ip) })
 	if len(routed) > 0 {
 		from = routed
@@ -181,7 +179,8 @@ func (a ownAddress) pick(from, routes []netip.Addr) netip.Addr {
 	return from[0]
 }
 
-// localAddresses returns the address in bound, or for a wildcard those of all interfaces that others can reach.
+// localAddresses returns the address in bound. If that is a wildcard, it returns the addresses of all interfaces that others
+// can reach.
 func localAddresses(bound string) (ips []netip.Addr) {
 	host, _, _ := net.SplitHostPort(bound)
 	if !IsWildcard(host) {
@@ -205,7 +204,7 @@ func localAddresses(bound string) (ips []netip.Addr) {
 	return sorted(ips)
 }
 
-// sorted puts IPv4 first.
+// sorted returns the addresses with IPv4 first.
 func sorted(ips []netip.Addr) []netip.Addr {
 	var v4, v6 []netip.Addr
 	for _, ip := range ips {

@@ -11,18 +11,18 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A holding counts the blobs on a member, and those for which its copies are needed.
-type holding struct {
-	blobs, bytes         int64 // copies of referenced blobs on it, packed
-	needed, neededBytes  int64 // of them, those with fewer other copies to stay than wanted
-	onlyBlobs, onlyBytes int64 // of them, those without any other copy
-	want                 int   // other copies wanted of each
+// A copyCount counts the blobs on some members, and the blobs that need the copies there.
+type copyCount struct {
+	blobs, bytes         int64 // blobs that packages refer to and these members have, with their packed size
+	needed, neededBytes  int64 // blobs that would have fewer lasting copies than wanted without these members
+	onlyBlobs, onlyBytes int64 // blobs that would have no copy without these members
+	want                 int   // wanted copies of each blob on other members
 }
 
-// countHeld counts the blobs that members hold. Copies on dead members do not count as other copies, because those members may
-// never come back. Copies on draining members are other copies that do not stay.
-func (s *Service) countHeld(ctx context.Context, ids ...catalog.NodeID) (holding, error) {
-	h := holding{want: s.CopiesWithout(ids...)}
+// countCopies counts the blobs on the members ids. Copies on dead members do not count as other copies, because these members
+// may never come back. Copies on draining members count as other copies, but not as lasting ones.
+func (s *Service) countCopies(ctx context.Context, ids ...catalog.NodeID) (copyCount, error) {
+	h := copyCount{want: s.CopiesWithout(ids...)}
 	away, drains := map[catalog.NodeID]bool{}, map[catalog.NodeID]bool{}
 	for _, m := range s.members.All() {
 		away[m.ID], drains[m.ID] = slices.Contains(ids, m.ID) || !s.members.Alive(m.ID), m.Draining
@@ -59,7 +59,7 @@ func (s *Service) countHeld(ctx context.Context, ids ...catalog.NodeID) (holding
 	}
 }
 
-func (h *holding) count(size int64, others, stay int) {
+func (h *copyCount) count(size int64, others, stay int) {
 	h.blobs++
 	h.bytes += size
 	if stay < h.want {
@@ -72,8 +72,8 @@ func (h *holding) count(size int64, others, stay int) {
 	}
 }
 
-// CopiesWithout returns how many copies each blob should have after members are removed: the number of replicas, or that of
-// the members that are not draining if it is lower.
+// CopiesWithout returns how many copies each blob should have after some members are removed: the configured number of
+// replicas, or the number of remaining members that are not draining if it is lower.
 func (s *Service) CopiesWithout(ids ...catalog.NodeID) int {
 	keepers := 0
 	for _, m := range s.members.All() {
@@ -84,36 +84,36 @@ func (s *Service) CopiesWithout(ids ...catalog.NodeID) int {
 	return min(s.fsm.Settings().Replicas, max(keepers, 1))
 }
 
-// checkUnneeded refuses to remove a member that blobs need: a living one if they would have too few copies, a dead one if they
-// would have none.
+// checkUnneeded returns an error if blobs need a member: for a living member, if some would have too few copies without it;
+// for a dead member, if some would have none.
 func (s *Service) checkUnneeded(ctx context.Context, m catalog.Member) error {
 	if !s.members.Alive(m.ID) && !s.answers(ctx, m) {
 		return s.checkLastCopies(ctx, m)
 	}
-	return s.retryIfSilent(ctx, m, s.checkSpare(ctx, m))
+	return s.retriableIfSilent(ctx, m, s.checkCopiesWithout(ctx, m))
 }
 
-// checkSpare refuses to remove a living member while blobs need its copies.
-func (s *Service) checkSpare(ctx context.Context, m catalog.Member) error {
-	h, err := s.countHeld(ctx, m.ID)
+// checkCopiesWithout returns an error if blobs would have too few copies without a living member.
+func (s *Service) checkCopiesWithout(ctx context.Context, m catalog.Member) error {
+	h, err := s.countCopies(ctx, m.ID)
 	if err != nil || h.needed == 0 {
 		return err
 	}
-	do := fmt.Sprintf("say `symkeep cluster drain %s`, and wait until `symkeep cluster status` shows the drain as finished", m.Name)
+	do := fmt.Sprintf("run `symkeep cluster drain %s`, and wait until `symkeep cluster status` shows the drain as finished", m.Name)
 	if m.Draining {
-		do = "its drain is not finished: wait until `symkeep cluster status` shows that it is"
+		do = "wait until `symkeep cluster status` shows its drain as finished"
 	}
 	return fmt.Errorf("member %s: without it %d blobs, %d bytes, would have fewer than %d copies on members that are alive and stay; %s: %w",
 		m.Name, h.needed, h.neededBytes, h.want, do, catalog.ErrConflict)
 }
 
-// checkLastCopies refuses to remove a dead member that has the only copy of a blob.
+// checkLastCopies returns an error if a dead member has the only copy of a blob.
 func (s *Service) checkLastCopies(ctx context.Context, m catalog.Member) error {
-	h, err := s.countHeld(ctx, m.ID)
+	h, err := s.countCopies(ctx, m.ID)
 	if err != nil || h.onlyBlobs == 0 {
 		return err
 	}
-	return fmt.Errorf("member %s is dead, and no living member holds another copy of %d blobs, %d bytes, that it holds: start it again and let them be copied; or say --force, and they are lost: %w",
+	return fmt.Errorf("member %s is dead, and no running member has a copy of %d of its blobs, %d bytes: start it and wait until they are copied; with --force, they are lost: %w",
 		m.Name, h.onlyBlobs, h.onlyBytes, catalog.ErrConflict)
 }
 
@@ -128,10 +128,10 @@ type drain struct {
 	until time.Time
 }
 
-// drainCost is how long a result is valid, as a multiple of the time that counting took.
-const drainCost = 20
+// drainCacheFactor is how long a result is valid, as a multiple of the time that counting took.
+const drainCacheFactor = 20
 
-// DrainProgress counts the blobs that a draining member has, and those that still need its copies.
+// DrainProgress returns how many blobs a draining member has, and how many of them still need its copies.
 func (s *Service) DrainProgress(ctx context.Context, m catalog.Member) api.DrainProgress {
 	s.drains.mu.Lock()
 	d, ok := s.drains.known[m.ID]
@@ -140,12 +140,12 @@ func (s *Service) DrainProgress(ctx context.Context, m catalog.Member) api.Drain
 	if ok && begun.Before(d.until) {
 		return d.DrainProgress
 	}
-	h, err := s.countHeld(ctx, m.ID)
+	h, err := s.countCopies(ctx, m.ID)
 	if err != nil {
-		return d.DrainProgress // as of before; not finished if nothing is known
+		return d.DrainProgress // the previous result, or zero, which is not finished
 	}
 	d.DrainProgress = api.DrainProgress{Blobs: h.blobs, Bytes: h.bytes, Needed: h.needed, Finished: h.needed == 0}
-	d.until = time.Now().Add(drainCost * time.Since(begun))
+	d.until = time.Now().Add(drainCacheFactor * time.Since(begun))
 	s.drains.mu.Lock()
 	defer s.drains.mu.Unlock()
 	if s.drains.known == nil || len(s.drains.known) > len(s.members.All()) {

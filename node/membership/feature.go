@@ -11,7 +11,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// FeatureStatus returns the level in use and what each member's build understands.
+// FeatureStatus returns the feature level in use, and the highest level that each member supports.
 func (s *Service) FeatureStatus(ctx context.Context) (api.FeatureStatus, error) {
 	if s.leader.Raft() == nil {
 		return api.FeatureStatus{}, leader.ErrNoCluster
@@ -23,19 +23,20 @@ func (s *Service) FeatureStatus(ctx context.Context) (api.FeatureStatus, error) 
 			level = a.Value.Feature
 		}
 		st.Nodes[a.Member.Name] = level
-		st.Highest = min(st.Highest, max(level, st.Level)) // a silent member understands the present level
+		st.Highest = min(st.Highest, max(level, st.Level)) // a member that does not answer supports at least the present level
 	}
 	return st, nil
 }
 
-// RaiseFeature raises the level, by one if r names none, and says what it is then.
+// RaiseFeature raises the feature level to the level in the request, or by one if the request has none. It returns the new
+// status.
 func (s *Service) RaiseFeature(ctx context.Context, r api.FeatureRequest) (api.FeatureStatus, error) {
 	level := r.Level
 	if level == 0 {
 		level = s.fsm.FeatureLevel() + 1
 	}
 	if level < 1 || level > raftfsm.MaxFeature {
-		return api.FeatureStatus{}, fmt.Errorf("feature level %d: the cluster uses %d, this node's build understands levels to %d: %w",
+		return api.FeatureStatus{}, fmt.Errorf("feature level %d: the cluster uses level %d, and this node understands levels up to %d: %w",
 			level, s.fsm.FeatureLevel(), raftfsm.MaxFeature, catalog.ErrInvalid)
 	}
 	err := s.leader.Ask(ctx, "raise the feature level", func() error { return s.RaiseLevel(ctx, level) },
@@ -51,9 +52,8 @@ func (s *Service) RaiseFeature(ctx context.Context, r api.FeatureRequest) (api.F
 	return s.FeatureStatus(ctx)
 }
 
-// RaiseLevel raises the feature level once every member has said that it
-// understands it. No member joins meanwhile. There is no way back. Errors wrap
-// api.ErrNotLeader when this node does not lead.
+// RaiseLevel raises the feature level after every member has answered that it supports the new level. No node can join
+// meanwhile. The level can never be lowered. Errors wrap api.ErrNotLeader if this node does not lead.
 func (s *Service) RaiseLevel(ctx context.Context, level int) error {
 	if _, err := s.leader.Ready(); err != nil {
 		return err
@@ -67,19 +67,19 @@ func (s *Service) RaiseLevel(ctx context.Context, level int) error {
 		return nil
 	}
 	if level > raftfsm.MaxFeature {
-		return fmt.Errorf("feature level %d: the leader %s understands levels to %d, upgrade it: %w", level, s.name, raftfsm.MaxFeature, catalog.ErrConflict)
+		return fmt.Errorf("feature level %d: the leader %s understands levels up to %d: upgrade it: %w", level, s.name, raftfsm.MaxFeature, catalog.ErrConflict)
 	}
 	for a := range members.Ask(ctx, s.members.Others(), s.members.Status) {
 		switch {
 		case a.Err != nil:
-			return fmt.Errorf("feature level %d: member %s does not answer, so nobody knows what it understands: start it, or remove it first: %w",
+			return fmt.Errorf("feature level %d: member %s does not answer, and may not understand this level: start it, or remove it first: %w",
 				level, a.Member.Name, catalog.ErrConflict)
 		case a.Value.Feature < level:
-			return fmt.Errorf("feature level %d: member %s runs version %s, which understands %d: upgrade it first: %w",
+			return fmt.Errorf("feature level %d: member %s runs version %s, which understands levels up to %d: upgrade it first: %w",
 				level, a.Member.Name, a.Value.Version, a.Value.Feature, catalog.ErrConflict)
 		}
 	}
-	if err := s.leader.ProposeHere(raftfsm.RaiseFeature{Level: level}); err != nil { // another leader may admit a member now
+	if err := s.leader.ProposeHere(raftfsm.RaiseFeature{Level: level}); err != nil { // not Propose, because another leader may just have admitted a member
 		return err
 	}
 	s.log.Info("feature level raised", "level", level)

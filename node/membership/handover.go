@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	transferTimeout = 15 * time.Second       // until another node leads
-	leaderPoll      = 100 * time.Millisecond // between two looks at who leads
+	transferTimeout = 15 * time.Second       // for a whole transfer of leadership
+	leaderPoll      = 100 * time.Millisecond // between two checks which node leads
 )
 
-// TransferLeader makes another voter lead, the named one if any is, and returns
-// once a quorum has confirmed it.
+// TransferLeader makes another voter the leader: the named node, or the best one if the request names none. It returns when
+// a majority has confirmed the new leader.
 func (s *Service) TransferLeader(ctx context.Context, req api.NodeRequest) error {
 	var to catalog.NodeID
 	if req.Node != "" {
@@ -47,7 +47,7 @@ func (s *Service) TransferLeader(ctx context.Context, req api.NodeRequest) error
 		now, err := catalog.NodeID(id), leader.ErrNoLeader
 		switch {
 		case now == "":
-		case now == to, now != old && to == "": // an answer that was lost is not asked for twice
+		case now == to, now != old && to == "": // also if the answer to the previous attempt was lost
 			if err = s.leader.ConfirmApplied(ctx); err == nil {
 				return nil
 			}
@@ -59,7 +59,7 @@ func (s *Service) TransferLeader(ctx context.Context, req api.NodeRequest) error
 			return err
 		}
 		if !sleep.For(ctx, leaderPoll) {
-			return fmt.Errorf("leadership did not move: %v: %w", err, catalog.ErrUnavailable)
+			return fmt.Errorf("leadership was not transferred: %v: %w", err, catalog.ErrUnavailable)
 		}
 	}
 }
@@ -96,13 +96,13 @@ func (s *Service) handOverTo(r *raft.Raft, next raft.Server) error {
 	return s.leader.HandOver(func() raft.Future { return r.LeadershipTransferToServer(next.ID, next.Address) })
 }
 
-var errNoSuccessor = fmt.Errorf("no other voter could lead now: it must be alive, caught up and not draining: %w", catalog.ErrConflict)
+var errNoSuccessor = fmt.Errorf("no other voter can lead now: a leader must be alive, up to date and not draining: %w", catalog.ErrConflict)
 
 // successor returns the voter that should lead next: to, or the best one if to is empty.
 func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID) (raft.Server, error) {
 	voters := s.otherVoters(r)
 	if to == "" {
-		return s.bestOf(ctx, r, voters)
+		return s.bestSuccessor(ctx, r, voters)
 	}
 	voters = slices.DeleteFunc(voters, func(server raft.Server) bool { return server.ID != raft.ServerID(to) })
 	unfit := ""
@@ -112,26 +112,26 @@ func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID
 	})
 	switch {
 	case unfit != "":
-		return raft.Server{}, fmt.Errorf("member %s would not lead for long: %s: %w", to, unfit, catalog.ErrUnavailable)
+		return raft.Server{}, fmt.Errorf("member %s cannot lead for long: %s: %w", to, unfit, catalog.ErrUnavailable)
 	case len(voters) == 0:
-		return raft.Server{}, fmt.Errorf("member %s has no vote, only a voter can lead: `symkeep cluster status` shows which do: %w", to, catalog.ErrConflict)
+		return raft.Server{}, fmt.Errorf("member %s has no vote, but only a voter can lead: `symkeep cluster status` shows the voters: %w", to, catalog.ErrConflict)
 	case len(ready) == 0:
 		return raft.Server{}, errNoSuccessor
 	}
 	return ready[0], nil
 }
 
-// bestOf returns the best of voters to lead next: a fit one, else one with a good disk, else any that has caught up and is not
-// draining.
-func (s *Service) bestOf(ctx context.Context, r *raft.Raft, voters []raft.Server) (raft.Server, error) {
-	ready := s.caughtUp(ctx, r, voters, fitToLead, hasGoodDisk, anyFit)
+// bestSuccessor returns the voter that should lead next. It prefers a voter that is fit to lead, then one with a good disk, then
+// any that is up to date and not draining.
+func (s *Service) bestSuccessor(ctx context.Context, r *raft.Raft, voters []raft.Server) (raft.Server, error) {
+	ready := s.caughtUp(ctx, r, voters, fitToLead, hasGoodDisk, acceptAny)
 	if len(ready) == 0 {
 		return raft.Server{}, errNoSuccessor
 	}
-	return s.preferPresent(ready), nil
+	return s.preferAvailable(ready), nil
 }
 
-// HandOverToFit makes a voter the leader that is fit to lead, if there is one. cause is why this node is not.
+// HandOverToFit makes another voter the leader if one is fit to lead. cause says why this node is not.
 func (s *Service) HandOverToFit(ctx context.Context, cause error) {
 	r := s.leader.Raft()
 	ready := s.caughtUp(ctx, r, s.otherVoters(r), fitToLead)
@@ -140,23 +140,23 @@ func (s *Service) HandOverToFit(ctx context.Context, cause error) {
 		return
 	}
 	s.log.Warn("another node is to lead", "node", s.name, "err", cause)
-	if err := s.handOverTo(r, s.preferPresent(ready)); err != nil {
+	if err := s.handOverTo(r, s.preferAvailable(ready)); err != nil {
 		s.log.Warn("leadership not handed over", "node", s.name, "err", err)
 	}
 }
 
-// fitToLead reports whether a member can lead, by its status.
+// fitToLead reports whether a member can lead, according to its status.
 func fitToLead(st api.PeerStatus) bool { return st.Unfit == "" && hasGoodDisk(st) }
 
-// otherVoters returns the voters beside this node.
+// otherVoters returns all voters except this node.
 func (s *Service) otherVoters(r *raft.Raft) []raft.Server {
 	return slices.DeleteFunc(slices.Clone(r.GetConfiguration().Configuration().Servers), func(server raft.Server) bool {
 		return server.Suffrage != raft.Voter || server.ID == raft.ServerID(s.self)
 	})
 }
 
-// preferPresent returns the first of servers that is not in maintenance, else the first.
-func (s *Service) preferPresent(servers []raft.Server) raft.Server {
+// preferAvailable returns the first server that is not in maintenance. If all are, it returns the first one.
+func (s *Service) preferAvailable(servers []raft.Server) raft.Server {
 	for _, server := range servers {
 		if m, err := s.fsm.Member(catalog.NodeID(server.ID)); err == nil && s.members.PlannedAbsence(m) == 0 {
 			return server
@@ -165,8 +165,8 @@ func (s *Service) preferPresent(servers []raft.Server) raft.Server {
 	return servers[0]
 }
 
-// giveUpTimeout is how long a leader that stops looks for a successor. The last hand-over can take an election timeout more.
-// Without a successor the others elect a leader when this one is gone.
+// giveUpTimeout is how long a leader that stops searches for a successor. The last hand-over can take another election
+// timeout. If there is no successor, the other voters elect a leader after this node has stopped.
 const giveUpTimeout = 5 * time.Second
 
 // GiveUpLeadership makes any other voter the leader, because this node stops or leaves: without a leader no node can send a
@@ -177,9 +177,9 @@ func (s *Service) GiveUpLeadership(ctx context.Context) error {
 	defer cancel()
 	voters := s.otherVoters(r)
 	for {
-		next, err := s.bestOf(ctx, r, voters)
+		next, err := s.bestSuccessor(ctx, r, voters)
 		if ctx.Err() != nil {
-			return fmt.Errorf("no other voter becomes the leader: %w", catalog.ErrUnavailable)
+			return fmt.Errorf("no other voter has become the leader: %w", catalog.ErrUnavailable)
 		}
 		if err != nil {
 			return s.leader.HandOver(r.LeadershipTransfer)
@@ -196,7 +196,7 @@ func (s *Service) GiveUpLeadership(ctx context.Context) error {
 	}
 }
 
-// hasGoodDisk reports whether the disk of a member is neither full nor slow, by its status.
+// hasGoodDisk reports whether the disk of a member is neither full nor slow, according to its status.
 func hasGoodDisk(st api.PeerStatus) bool {
 	return st.Disk.Level != string(blobstore.LevelReadOnly) && !slices.ContainsFunc(st.Alarms, func(a catalog.Alarm) bool {
 		return a.Code == catalog.AlarmDiskSlow

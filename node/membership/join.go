@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
 	"symkeep/internal/gossip"
+	"symkeep/internal/repeats"
 	"symkeep/internal/sleep"
 	"symkeep/node/leader"
 	"symkeep/raftfsm"
@@ -20,15 +21,16 @@ import (
 
 const (
 	memberPoll    = 500 * time.Millisecond // between two checks of the membership
-	refusedPoll   = time.Second            // between two attempts to join after a refusal; the member of the same name may die
+	refusedPoll   = time.Second            // between two attempts to join after a refusal, because its cause may disappear
 	configTimeout = 10 * time.Second       // for one change of the Raft configuration
 )
 
-// Run makes this node a member and keeps its row in the member table up to date, until ctx ends.
+// Run makes this node a member, and updates its row in the member table when its addresses change, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	for logged := ""; ; {
-		err := s.announce(ctx)
-		if errors.Is(err, api.ErrElsewhere) { // two nodes that vote as one could elect two leaders
+	log := repeats.Omit(s.log)
+	for {
+		err := s.requestMembership(ctx)
+		if errors.Is(err, api.ErrElsewhere) { // if two nodes vote with the same id, there could be two leaders
 			s.cfg.Fail(err)
 			return nil
 		}
@@ -37,15 +39,11 @@ func (s *Service) Run(ctx context.Context) error {
 			wait = refusedPoll
 		}
 		if err != nil && ctx.Err() == nil {
-			if text := err.Error(); text != logged { // once per cause
-				s.log.Warn("not a member yet", "err", err)
-				logged = text
-			}
+			log.Warn("not a member yet", "err", err)
 			if errors.Is(err, catalog.ErrConflict) {
 				s.setRefused(err)
 			}
 		} else {
-			logged = ""
 			s.setRefused(nil)
 		}
 		if !sleep.For(ctx, wait) {
@@ -54,8 +52,9 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// announce asks members to accept this node, or to record its new addresses.
-func (s *Service) announce(ctx context.Context) error {
+// requestMembership asks the members to admit this node, or to record its new addresses. If its row is up to date, it checks that the
+// node is still a member.
+func (s *Service) requestMembership(ctx context.Context) error {
 	if s.leaving.Load() {
 		return nil
 	}
@@ -71,7 +70,7 @@ func (s *Service) announce(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, configTimeout)
 	defer cancel()
-	// Not s.peers: a connection opened without a cluster id stays a joiner's.
+	// This client is new, because connections that s.peers opened without a cluster id can only be used to join.
 	asker := api.NewPeerClient(s.cfg.ClusterID, s.keys)
 	defer asker.Close()
 	var errs []error
@@ -89,19 +88,19 @@ func (s *Service) announce(ctx context.Context) error {
 				return err
 			}
 		}
-		return s.cfg.Enter(r.ClusterID)
+		return s.cfg.EnterCluster(r.ClusterID)
 	}
 	if len(errs) == 0 && s.leader.Raft() == nil && len(s.Seeds()) > 0 {
 		if err := s.gossip.JoinError(); err != nil {
-			return fmt.Errorf("no member lets this node in: %v: %w", err, catalog.ErrUnavailable)
+			return fmt.Errorf("no member accepts this node: %v: %w", err, catalog.ErrUnavailable)
 		}
 		return fmt.Errorf("no member answers at %v: %w", s.Seeds(), catalog.ErrUnavailable)
 	}
 	return errors.Join(errs...)
 }
 
-// removedAfter is how long this node knows no leader before it asks whether it is still a member. A node that is removed
-// while it runs is not told.
+// removedAfter is how long this node knows no leader before it asks whether it is still a member. The cluster does not
+// notify a node that it removes.
 const removedAfter = 4 * leader.HeartbeatTimeout
 
 // checkStillMember returns an error that wraps catalog.ErrConflict if this node was removed from the cluster.
@@ -120,7 +119,7 @@ func (s *Service) checkStillMember(ctx context.Context) error {
 			return fmt.Errorf("member %s: %w", p.Name, err)
 		}
 	}
-	return nil // it is a member, or nobody knows
+	return nil // this node is still a member, or no member could answer
 }
 
 func sameMember(a, b catalog.Member) bool {
@@ -128,8 +127,8 @@ func sameMember(a, b catalog.Member) bool {
 		a.GossipAddr == b.GossipAddr && a.Zone == b.Zone && a.Version == b.Version
 }
 
-// AdmitMember accepts a node as a non-voter, or records the new addresses of a member. Any member accepts the request and
-// forwards it to the leader.
+// AdmitMember admits a node as a member without a vote, or records the new addresses of a member. Any member accepts the
+// request, and forwards it to the leader.
 func (s *Service) AdmitMember(ctx context.Context, req api.JoinRequest) (out api.JoinResponse, err error) {
 	if err := checkMember(req.Member); err != nil {
 		return out, err
@@ -158,10 +157,10 @@ func (s *Service) admitHere(ctx context.Context, req api.JoinRequest) (api.JoinR
 	s.changing.Lock() // one change of the membership at a time
 	defer s.changing.Unlock()
 	if _, err := s.fsm.Member(m.ID); err != nil && !req.Fresh {
-		return api.JoinResponse{}, fmt.Errorf("node %s (%s) is no member any more: it left or was removed; start it with an empty data directory: %w", m.Name, m.ID, catalog.ErrConflict)
+		return api.JoinResponse{}, fmt.Errorf("node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory: %w", m.Name, m.ID, catalog.ErrConflict)
 	}
 	if have := req.Feature; have < s.fsm.FeatureLevel() {
-		return api.JoinResponse{}, fmt.Errorf("node %s runs version %s, which understands feature level %d, the cluster uses %d: start it with the version of the others: %w",
+		return api.JoinResponse{}, fmt.Errorf("node %s runs version %s, which understands feature levels up to %d, but the cluster uses %d: start it with the version of the other members: %w",
 			m.Name, m.Version, have, s.fsm.FeatureLevel(), catalog.ErrConflict)
 	}
 	if err := s.checkKeys(req); err != nil {
@@ -186,7 +185,7 @@ func checkMember(m catalog.Member) error {
 	return nil
 }
 
-// admit changes the member table and then the configuration of Raft. The caller holds changing and leads.
+// admit changes the member table and then the configuration of Raft. The caller has locked changing, and this node leads.
 func (s *Service) admit(ctx context.Context, r *raft.Raft, m catalog.Member) error {
 	if old, err := s.fsm.Member(m.ID); err == nil {
 		if sameMember(old, m) {
@@ -219,26 +218,26 @@ func (s *Service) admit(ctx context.Context, r *raft.Raft, m catalog.Member) err
 	return s.updateServers(ctx, r)
 }
 
-// CheckCopied returns an error that wraps api.ErrElsewhere if this node runs on a copy of the data directory of a member that
-// runs elsewhere.
+// CheckCopied returns an error that wraps api.ErrElsewhere if the data directory of this node is a copy, and the original
+// node runs at another address.
 func (s *Service) CheckCopied(ctx context.Context) error {
 	row, err := s.fsm.Member(s.self)
 	if err != nil {
-		return nil // no member yet
+		return nil // this node is not a member yet
 	}
 	return s.checkMoved(ctx, row, s.Self())
 }
 
-// checkMoved returns an error that wraps api.ErrElsewhere if a member that seems to have moved still runs at its old
-// address. Then the data directory of one of them is a copy. If the old address answers with the new one, both lead to the
-// same process.
+// checkMoved returns an error that wraps api.ErrElsewhere if a member seems to have moved, but still runs at its old
+// address. Then one of the two nodes runs on a copy of the data directory of the other one. It is no error if the node at
+// the old address reports the new address, because then both addresses lead to the same process.
 func (s *Service) checkMoved(ctx context.Context, old, moved catalog.Member) error {
 	if old.PeerAddr == moved.PeerAddr {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	st, err := s.peers.Status(ctx, api.AddrOf(old.ID, old.PeerAddr)) // there, not at its present address
+	st, err := s.peers.Status(ctx, api.AddrOf(old.ID, old.PeerAddr)) // gossip may already have the new address
 	if err != nil || st.ID != old.ID || st.PeerAddr != old.PeerAddr {
 		return nil
 	}
@@ -246,8 +245,8 @@ func (s *Service) checkMoved(ctx context.Context, old, moved catalog.Member) err
 		moved.Name, moved.PeerAddr, old.Name, old.PeerAddr, api.ErrElsewhere)
 }
 
-// replacedBy returns the dead member that m replaces, because it has the same name. It is an error if a member with that name
-// is alive, or if m is a member already.
+// replacedBy returns the dead member that m replaces because it has the same name, or an empty id. It returns an error if a
+// member with this name is alive, or if m is already a member.
 func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.NodeID, error) {
 	_, err := s.fsm.Member(m.ID)
 	member := err == nil
@@ -260,7 +259,7 @@ func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.Nod
 			return "", fmt.Errorf("name %q belongs to member %s at %s, which is alive: start the node with another --name: %w",
 				m.Name, old.ID, old.PeerAddr, catalog.ErrConflict)
 		case s.members.Alive(old.ID):
-			return "", fmt.Errorf("name %q belongs to member %s, which does not answer, but is not known to be dead yet: this node takes its place in some seconds: %w",
+			return "", fmt.Errorf("name %q belongs to member %s, which does not answer, but may still be alive: if it is dead, this node replaces it in some seconds: %w",
 				m.Name, old.ID, catalog.ErrUnavailable)
 		}
 		return old.ID, nil
@@ -268,11 +267,11 @@ func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.Nod
 	return "", nil
 }
 
-// checkAddress refuses the peer address of another member, because Raft allows one server per address.
+// checkAddress returns an error if another member has the peer address, because Raft allows one server per address.
 func (s *Service) checkAddress(m catalog.Member, replaces catalog.NodeID) error {
 	for _, old := range s.members.All() {
 		if old.PeerAddr == m.PeerAddr && old.ID != m.ID && old.ID != replaces {
-			return fmt.Errorf("peer address %s belongs to member %s (%s): start the node with --name %s to replace it, or remove that member first: %w",
+			return fmt.Errorf("peer address %s belongs to member %s (%s): start the node with --name %s to replace this member, or remove the member first: %w",
 				m.PeerAddr, old.Name, old.ID, old.Name, catalog.ErrConflict)
 		}
 	}

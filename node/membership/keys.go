@@ -13,18 +13,19 @@ import (
 	"symkeep/node/members"
 )
 
-// This file changes the cluster key of a running cluster. The leader asks all members what they have, and gives them
-// what trust.Next says. Nothing else remembers how far a change is, so any leader can go on with it.
+// This file changes the cluster key of a running cluster. In each step, the leader asks all members which keys they have,
+// computes the next keys with trust.Next, and sends them to the members. The progress is not stored anywhere else, so any
+// leader can continue the change.
 
-// keysPause is the least time between two steps, in which connections that were being opened with the key of the
-// step before come to be.
+// keysPause is the shortest time between two steps. Connections that were being opened with the keys of the previous step
+// are complete then.
 const keysPause = 2 * time.Second
 
 var keyGoals = map[string]trust.Goal{
 	api.KeysSecure: trust.Secure, api.KeysUndo: trust.Undo, api.KeysRotate: trust.Rotate, api.KeysFinish: trust.Finish,
 }
 
-// ChangeKeys has the leader do the next step towards a goal.
+// ChangeKeys makes the leader do the next step towards a goal.
 func (s *Service) ChangeKeys(ctx context.Context, r api.KeysRequest) (out api.KeysProgress, err error) {
 	err = s.leader.Ask(ctx, "change the cluster key", func() (err error) {
 		out, err = s.StepKeys(ctx, r)
@@ -36,19 +37,19 @@ func (s *Service) ChangeKeys(ctx context.Context, r api.KeysRequest) (out api.Ke
 	return out, err
 }
 
-// StepKeys does the next step, unless a member is missing that has not done the one before. Errors wrap
-// api.ErrNotLeader when this node does not lead.
+// StepKeys does the next step towards a goal on the leader. If a member does not answer, it changes nothing and names the
+// member in Missing. Errors wrap api.ErrNotLeader if this node does not lead.
 func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.KeysProgress, err error) {
 	goal, ok := keyGoals[r.Goal]
 	if !ok {
 		return out, fmt.Errorf("goal %.40q: wanted %s, %s, %s or %s: %w", r.Goal, api.KeysSecure, api.KeysUndo, api.KeysRotate, api.KeysFinish, catalog.ErrInvalid)
 	}
-	s.changing.Lock() // who joins gets the keys of this moment
+	s.changing.Lock() // a node that joins gets the present keys
 	defer s.changing.Unlock()
 	if !s.awaitKeysPause(ctx) {
 		return out, ctx.Err()
 	}
-	if _, err := s.leader.Ready(); err != nil { // asked after the wait: the next leader may go on with the change
+	if _, err := s.leader.Ready(); err != nil { // after the wait, because another leader may continue the change now
 		return out, err
 	}
 	if err := s.cfg.Unconfirmed(); err != nil {
@@ -61,7 +62,7 @@ func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.Keys
 		case a.Err != nil:
 			out.Missing = append(out.Missing, a.Member.Name+" does not answer: start it, or remove it with `symkeep cluster remove`; if it runs, its log says why")
 		case len(a.Value.Keys.Keys) == 0:
-			return out, fmt.Errorf("member %s runs version %s, which knows no cluster key: upgrade it first: %w", a.Member.Name, a.Value.Version, catalog.ErrConflict)
+			return out, fmt.Errorf("member %s runs version %s, which does not support a cluster key: upgrade it first: %w", a.Member.Name, a.Value.Version, catalog.ErrConflict)
 		default:
 			others, states = append(others, a), append(states, a.Value.Keys)
 		}
@@ -73,13 +74,14 @@ func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.Keys
 	next, done, err := s.nextKeys(states, goal)
 	out.Links, out.Done = next.String(), done
 	if err == nil && !done {
-		out.Missing = s.giveKeys(ctx, others, next)
-		out.Done = next.Settled() && len(out.Missing) == 0 // a client that trusts the old key may not get another answer
+		out.Missing = s.sendKeys(ctx, others, next)
+		out.Done = next.Settled() && len(out.Missing) == 0 // the client may trust only the old key, and then this is the last answer that it can receive
 	}
 	return out, err
 }
 
-// awaitKeysPause waits until keysPause has passed since the keys of this node changed. It returns false if ctx ends before.
+// awaitKeysPause waits until keysPause has passed since the last change of this node's keys. It returns false if ctx ends
+// first.
 func (s *Service) awaitKeysPause(ctx context.Context) bool {
 	s.keysMu.Lock()
 	rest := keysPause - time.Since(s.keysStep)
@@ -87,7 +89,7 @@ func (s *Service) awaitKeysPause(ctx context.Context) bool {
 	return sleep.For(ctx, rest)
 }
 
-// nextKeys gives this node the keys that every member should have next, see trust.Next.
+// nextKeys computes the keys that every member should have next, see trust.Next, and changes the keys of this node.
 func (s *Service) nextKeys(others []trust.State, goal trust.Goal) (next trust.Ring, done bool, err error) {
 	s.keysMu.Lock()
 	defer s.keysMu.Unlock()
@@ -98,8 +100,9 @@ func (s *Service) nextKeys(others []trust.State, goal trust.Goal) (next trust.Ri
 	return next, false, s.setKeys(next)
 }
 
-// giveKeys changes the keys of members that have others, and says who did not take them.
-func (s *Service) giveKeys(ctx context.Context, answers []members.Answer[api.PeerStatus], next trust.Ring) (missing []string) {
+// sendKeys sends the next keys to all members that have different keys. It returns a text for each member that did not
+// change its keys.
+func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[api.PeerStatus], next trust.Ring) (missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, configTimeout)
 	defer cancel()
 	var changing []catalog.Member
@@ -119,7 +122,7 @@ func (s *Service) giveKeys(ctx context.Context, answers []members.Answer[api.Pee
 	return missing
 }
 
-// TakeKeys changes the keys of this node, because the leader asks for it. Errors wrap catalog.ErrConflict if this node has
+// TakeKeys changes the keys of this node at the request of the leader. Errors wrap catalog.ErrConflict if this node has
 // other keys than the leader expects.
 func (s *Service) TakeKeys(_ context.Context, r api.KeysChange) error {
 	next, err := trust.ParseRing(r.Keys)
@@ -129,12 +132,13 @@ func (s *Service) TakeKeys(_ context.Context, r api.KeysChange) error {
 	s.keysMu.Lock()
 	defer s.keysMu.Unlock()
 	if have := s.keys.Ring().State(); !have.Equal(r.From) {
-		return fmt.Errorf("node %s uses %s, not %s as the leader thinks: %w", s.name, have, r.From, catalog.ErrConflict)
+		return fmt.Errorf("node %s uses %s, but the leader expects %s: %w", s.name, have, r.From, catalog.ErrConflict)
 	}
 	return s.setKeys(next)
 }
 
-// adoptKeys changes the keys of a joiner to those of the cluster, which may be about to change.
+// adoptKeys replaces the keys of a node that joins by the keys of the cluster. They may differ from the configured key while
+// the cluster changes its key.
 func (s *Service) adoptKeys(text string) error {
 	if text == "" {
 		return nil // the leader runs a former version
@@ -148,7 +152,7 @@ func (s *Service) adoptKeys(text string) error {
 	return s.setKeys(next)
 }
 
-// setKeys changes the keys unless they are as wanted. The caller holds keysMu.
+// setKeys changes the keys of this node, unless it already has them. The caller has locked keysMu.
 func (s *Service) setKeys(next trust.Ring) error {
 	if next.State().Equal(s.keys.Ring().State()) {
 		return nil
@@ -161,11 +165,11 @@ func (s *Service) setKeys(next trust.Ring) error {
 	return nil
 }
 
-// checkKeys refuses a joiner that could not speak with the members.
+// checkKeys returns an error if the version of a node that wants to join does not support the cluster key.
 func (s *Service) checkKeys(r api.JoinRequest) error {
 	if r.Keys || !s.keys.Ring().Secure() {
 		return nil
 	}
-	return fmt.Errorf("node %s runs version %s, which knows no cluster key: start it with the version of the others: %w",
+	return fmt.Errorf("node %s runs version %s, which does not support a cluster key: start it with the version of the other members: %w",
 		r.Member.Name, strings.TrimSpace(r.Member.Version), catalog.ErrConflict)
 }

@@ -14,18 +14,17 @@ import (
 	"symkeep/replication"
 )
 
-// maxPlanned bounds the nodes that one plan may add.
+// maxPlanned limits how many nodes one plan may add.
 const maxPlanned = 256
 
-// PlanLayout computes what a change of the layout would move. The zero request shows
-// the present layout.
+// PlanLayout computes which copies a change of the layout would move. An empty request returns the present layout.
 func (s *Service) PlanLayout(ctx context.Context, r api.LayoutRequest) (api.LayoutPlan, error) {
 	if s.leader.Raft() == nil {
 		return api.LayoutPlan{}, leader.ErrNoCluster
 	}
 	table, replicas := s.members.All(), s.fsm.Settings().Replicas
 	before := s.fsm.Layout()
-	next, err := s.planned(table, r)
+	next, err := s.plannedMembers(table, r)
 	if err != nil {
 		return api.LayoutPlan{}, err
 	}
@@ -37,7 +36,7 @@ func (s *Service) PlanLayout(ctx context.Context, r api.LayoutRequest) (api.Layo
 		after.Version++
 	}
 	if len(after.Nodes) == 0 {
-		return api.LayoutPlan{}, fmt.Errorf("layout: no member would be left to keep copies: leave at least one: %w", catalog.ErrInvalid)
+		return api.LayoutPlan{}, fmt.Errorf("layout: no member would be left to store copies: leave at least one member: %w", catalog.ErrInvalid)
 	}
 	sizes, err := s.fsm.PartitionSizes(ctx)
 	if err != nil {
@@ -58,20 +57,20 @@ func (s *Service) PlanLayout(ctx context.Context, r api.LayoutRequest) (api.Layo
 	return plan, err
 }
 
-// ApplyLayout changes weights and the number of replicas, if the layout is still the
-// one that Base names.
+// ApplyLayout changes weights and the number of replicas. It returns an error if the layout has changed since the version
+// that Base names.
 func (s *Service) ApplyLayout(ctx context.Context, r api.LayoutRequest) (api.LayoutPlan, error) {
 	switch {
 	case len(r.Drain)+len(r.Remove)+len(r.Add) > 0:
-		return api.LayoutPlan{}, fmt.Errorf("layout: members are drained, removed and added by `symkeep cluster drain`, `remove` and `join`, which change the layout at once; apply takes weights and replicas: %w", catalog.ErrInvalid)
+		return api.LayoutPlan{}, fmt.Errorf("layout: apply changes only weights and replicas: to drain, remove or add members, run `symkeep cluster drain`, `remove` or `join`, which change the layout at once: %w", catalog.ErrInvalid)
 	case len(r.Weights) == 0 && r.Replicas == 0:
-		return api.LayoutPlan{}, fmt.Errorf("layout: nothing to change: name a weight or the number of replicas: %w", catalog.ErrInvalid)
+		return api.LayoutPlan{}, fmt.Errorf("layout: nothing to change: set a weight or the number of replicas: %w", catalog.ErrInvalid)
 	}
 	if err := s.leader.ConfirmApplied(ctx); err != nil {
 		return api.LayoutPlan{}, err
 	}
 	if have := s.fsm.Layout().Version; r.Base != have {
-		return api.LayoutPlan{}, fmt.Errorf("layout planned on version %d, the present one is %d: plan again, and look at what moves: %w", r.Base, have, catalog.ErrConflict)
+		return api.LayoutPlan{}, fmt.Errorf("the plan is for version %d of the layout, but the current version is %d: plan again, and check which copies move: %w", r.Base, have, catalog.ErrConflict)
 	}
 	plan, err := s.PlanLayout(ctx, r)
 	if err != nil {
@@ -97,8 +96,8 @@ func (s *Service) ApplyLayout(ctx context.Context, r api.LayoutRequest) (api.Lay
 	return plan, nil
 }
 
-// planned returns the member table after the changes of a request.
-func (s *Service) planned(table []catalog.Member, r api.LayoutRequest) ([]catalog.Member, error) {
+// plannedMembers returns the member table after the changes of a request.
+func (s *Service) plannedMembers(table []catalog.Member, r api.LayoutRequest) ([]catalog.Member, error) {
 	if r.Replicas != 0 {
 		settings := s.fsm.Settings()
 		settings.Replicas = r.Replicas
@@ -112,7 +111,7 @@ func (s *Service) planned(table []catalog.Member, r api.LayoutRequest) ([]catalo
 		if i < 0 {
 			_, err := s.members.Named(name)
 			if err == nil {
-				err = fmt.Errorf("member %q: is to be removed already: %w", name, catalog.ErrInvalid)
+				err = fmt.Errorf("member %q: the plan already removes it: %w", name, catalog.ErrInvalid)
 			}
 			return err
 		}
@@ -123,14 +122,14 @@ func (s *Service) planned(table []catalog.Member, r api.LayoutRequest) ([]catalo
 	for _, name := range slices.Sorted(maps.Keys(r.Weights)) {
 		weight := r.Weights[name]
 		if weight < 1 || weight > catalog.MaxWeight {
-			return nil, fmt.Errorf("member %q: weight %d, wanted 1 to %d; to take all copies from it, drain it: %w", name, weight, catalog.MaxWeight, catalog.ErrInvalid)
+			return nil, fmt.Errorf("member %q: weight %d, wanted 1 to %d; to move all copies to other members, drain it: %w", name, weight, catalog.MaxWeight, catalog.ErrInvalid)
 		}
 		m, err := s.members.Named(name)
 		if err != nil {
 			return nil, err
 		}
 		if other, twice := named[m.ID]; twice {
-			return nil, fmt.Errorf("member %s: has a weight by each of the names %q and %q: %w", m.Name, other, name, catalog.ErrInvalid)
+			return nil, fmt.Errorf("member %s: the request has two weights for it, under the names %q and %q: %w", m.Name, other, name, catalog.ErrInvalid)
 		}
 		named[m.ID] = name
 		if err := edit(name, func(m *catalog.Member) { m.Weight = weight }); err != nil {
@@ -165,14 +164,14 @@ func addPlanned(table []catalog.Member, add []api.LayoutAdd) ([]catalog.Member, 
 		case a.Weight < 0 || a.Weight > catalog.MaxWeight:
 			return nil, fmt.Errorf("layout: node %q to add: weight %d, wanted 1 to %d: %w", a.Name, a.Weight, catalog.MaxWeight, catalog.ErrInvalid)
 		case slices.ContainsFunc(table, func(m catalog.Member) bool { return m.Name == a.Name }):
-			return nil, fmt.Errorf("layout: node %q to add: a member has that name: pick another: %w", a.Name, catalog.ErrConflict)
+			return nil, fmt.Errorf("layout: node %q to add: a member already has this name: choose another name: %w", a.Name, catalog.ErrConflict)
 		}
 		table = append(table, catalog.Member{ID: catalog.NodeID("planned " + a.Name), Name: a.Name, Zone: a.Zone, Weight: a.Weight})
 	}
 	return table, nil
 }
 
-// layoutNodes lists every member before and after, by name, those to be added last.
+// layoutNodes lists the members before and after the change. Nodes that the plan adds come last.
 func layoutNodes(table, next []catalog.Member, before, after catalog.Layout, moves replication.Movement) []api.LayoutNode {
 	weight := func(l catalog.Layout, id catalog.NodeID) int {
 		i := slices.IndexFunc(l.Nodes, func(n catalog.LayoutNode) bool { return n.ID == id })
@@ -195,14 +194,14 @@ func layoutNodes(table, next []catalog.Member, before, after catalog.Layout, mov
 			Share: v.Share, NewShare: v.NewShare, Bytes: v.Bytes, NewBytes: v.NewBytes, InBytes: v.InBytes, SyncedUpTo: m.LayoutSynced,
 		}
 		if len(out) >= len(table) {
-			node.ID = "" // it has none yet
+			node.ID = "" // the node does not exist yet, so it has no id
 		}
 		out = append(out, node)
 	}
 	return out
 }
 
-// countLost counts the blobs that only the named members have.
+// countLost counts the blobs of which only the named members have copies.
 func (s *Service) countLost(ctx context.Context, names []string) (int64, error) {
 	if len(names) == 0 {
 		return 0, nil
@@ -215,6 +214,6 @@ func (s *Service) countLost(ctx context.Context, names []string) (int64, error) 
 		}
 		ids = append(ids, m.ID)
 	}
-	h, err := s.countHeld(ctx, ids...)
+	h, err := s.countCopies(ctx, ids...)
 	return h.onlyBlobs, err
 }

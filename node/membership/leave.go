@@ -9,15 +9,16 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sleep"
 	"symkeep/node/leader"
 	"symkeep/raftfsm"
 )
 
-// JoinCluster makes a running fresh node join the cluster whose members gossip at
-// the given addresses. It returns once the node is a member.
+// JoinCluster makes a running node without data join a cluster. The request has gossip addresses of members. JoinCluster
+// returns when the node is a member.
 func (s *Service) JoinCluster(ctx context.Context, r api.ClusterJoinRequest) error {
 	if s.leader.Raft() != nil {
-		return fmt.Errorf("node %s belongs to cluster %s already: start one with an empty data directory: %w", s.name, s.cfg.ClusterID(), catalog.ErrConflict)
+		return fmt.Errorf("node %s already belongs to cluster %s: only a node with an empty data directory can join: %w", s.name, s.cfg.ClusterID(), catalog.ErrConflict)
 	}
 	if len(r.Addrs) == 0 {
 		return fmt.Errorf("no address to join at: name the gossip address of a member: %w", catalog.ErrInvalid)
@@ -35,16 +36,13 @@ func (s *Service) JoinCluster(ctx context.Context, r api.ClusterJoinRequest) err
 		if err := s.Refused(); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, memberPoll/4) {
 			return fmt.Errorf("not a member yet, still trying: %w", catalog.ErrUnavailable)
-		case <-time.After(memberPoll / 4):
 		}
 	}
 }
 
-// LeaveCluster takes this node out of the cluster for good. The data directory is
-// left as it is; it cannot be used again.
+// LeaveCluster removes this node from the cluster. The data directory stays as it is, but no node can join with it again.
 func (s *Service) LeaveCluster(ctx context.Context) error {
 	if s.leader.Raft() == nil {
 		return leader.ErrNoCluster
@@ -56,10 +54,10 @@ func (s *Service) LeaveCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.checkSpare(ctx, m); err != nil {
+	if err := s.checkCopiesWithout(ctx, m); err != nil {
 		return err
 	}
-	s.leaving.Store(true) // it must not join again
+	s.leaving.Store(true) // otherwise Run would ask the members to admit this node again
 	if err := s.askToRemove(ctx, api.Departure{Node: m.ID, UnlessNeeded: true}); err != nil {
 		s.leaving.Store(false)
 		return err
@@ -75,8 +73,9 @@ func (s *Service) askToRemove(ctx context.Context, d api.Departure) error {
 		func(ctx context.Context, addr string) error { return s.AskRemoval(ctx, addr, d) })
 }
 
-// AskRemoval asks the leader at addr to remove a member. If this node is that member, the leader closes its connections once
-// it is removed, often before it answers. So this node asks again at once: the leader has no such route for a former member.
+// AskRemoval asks the leader at addr to remove a member. If this node is that member, the leader closes its connections
+// after the removal, often before the answer has arrived. So this node sends the request again: to a former member, the
+// leader answers that there is no such route.
 func (s *Service) AskRemoval(ctx context.Context, addr string, d api.Departure) error {
 	err := s.peers.Leave(ctx, addr, d)
 	if d.Node != s.self {
@@ -91,9 +90,8 @@ func (s *Service) AskRemoval(ctx context.Context, addr string, d api.Departure) 
 	return err
 }
 
-// RemoveMember removes a member for good: one that will not come back, or one that
-// has been drained. Unless forced, one that lives must have been drained, and no
-// removal may take the last copy of a blob.
+// RemoveMember removes a member. Unless the request has Force, a living member must have been drained, and a dead member
+// must not have the last copy of a blob.
 func (s *Service) RemoveMember(ctx context.Context, r api.NodeRequest) error {
 	m, err := s.members.Named(r.Node)
 	if err != nil {
@@ -102,7 +100,7 @@ func (s *Service) RemoveMember(ctx context.Context, r api.NodeRequest) error {
 	if r.Force {
 		return s.askToRemove(ctx, api.Departure{Node: m.ID})
 	}
-	if err := s.checkRemovable(ctx, m); err != nil { // without a leader, too
+	if err := s.checkRemovable(ctx, m); err != nil { // gives a useful error even if there is no leader
 		return err
 	}
 	if err := s.leader.ConfirmApplied(ctx); err != nil {
@@ -114,35 +112,36 @@ func (s *Service) RemoveMember(ctx context.Context, r api.NodeRequest) error {
 	return s.askToRemove(ctx, api.Departure{Node: m.ID, UnlessNeeded: true})
 }
 
-// checkRemovable refuses to remove a member that is needed, or that is alive and not drained.
+// checkRemovable returns an error if blobs need a member, or if the member is alive and not draining.
 func (s *Service) checkRemovable(ctx context.Context, m catalog.Member) error {
 	if !s.members.Alive(m.ID) && !s.answers(ctx, m) {
 		return s.checkLastCopies(ctx, m)
 	}
-	err := s.checkSpare(ctx, m)
+	err := s.checkCopiesWithout(ctx, m)
 	if err == nil && !m.Draining {
 		scheme := "http"
 		if s.keys.Ring().Secure() { // a token over plain HTTP would have to be replaced
 			scheme = "https"
 		}
-		err = fmt.Errorf("member %s is alive: let it leave with `symkeep cluster leave --server %s://%s`, or drain it first, or say --force: %w", m.Name, scheme, m.HTTPAddr, catalog.ErrConflict)
+		err = fmt.Errorf("member %s is alive: let it leave with `symkeep cluster leave --server %s://%s`, or drain it first, or use --force: %w", m.Name, scheme, m.HTTPAddr, catalog.ErrConflict)
 	}
-	return s.retryIfSilent(ctx, m, err)
+	return s.retriableIfSilent(ctx, m, err)
 }
 
-// retryIfSilent changes a refusal to remove a member so that it wraps catalog.ErrUnavailable, if the member does not answer and
-// may count as dead in some seconds.
-func (s *Service) retryIfSilent(ctx context.Context, m catalog.Member, refusal error) error {
+// retriableIfSilent returns the refusal to remove a member. If the member does not answer, it returns an error that wraps
+// catalog.ErrUnavailable instead, because the member may count as dead in some seconds.
+func (s *Service) retriableIfSilent(ctx context.Context, m catalog.Member, refusal error) error {
 	if !errors.Is(refusal, catalog.ErrConflict) || m.ID == s.self || s.answers(ctx, m) {
 		return refusal
 	}
-	return fmt.Errorf("member %s does not answer, but is not known to be dead yet: try again in some seconds; if it lives: %v: %w", m.Name, refusal, catalog.ErrUnavailable)
+	return fmt.Errorf("member %s does not answer, but may still be alive: try again in some seconds; if it is alive: %v: %w", m.Name, refusal, catalog.ErrUnavailable)
 }
 
 // MemberLeaves removes a member from Raft and then from the member table. Errors wrap api.ErrNotLeader if this node does not
-// lead. They also do if this node is to be removed: it has handed leadership over, and the next leader has to be asked.
+// lead. If this node itself is to be removed, it hands over leadership and returns the same error, so that the caller asks
+// the next leader.
 //
-// The leader checks again that no blob needs the member, because two members that leave at the same time must not count on
+// The leader checks again that no blob needs the member, because two members that leave at the same time must not rely on
 // each other's copies.
 func (s *Service) MemberLeaves(ctx context.Context, d api.Departure) error {
 	r, err := s.leader.Ready()
@@ -180,30 +179,30 @@ func (s *Service) MemberLeaves(ctx context.Context, d api.Departure) error {
 	if err := s.removeServer(ctx, r, id); err != nil {
 		return err
 	}
-	if err := check(); err != nil { // a package may have counted on its copies meanwhile
+	if err := check(); err != nil { // a package that was committed meanwhile may need the copies
 		return err
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.RemoveMember{ID: id})
 	return err
 }
 
-// DrainMember marks a member so that its copies move to others, or removes that mark.
+// DrainMember marks a member as draining, so that its copies move to other members, or removes the mark.
 func (s *Service) DrainMember(ctx context.Context, r api.NodeRequest) error {
 	m, err := s.members.Named(r.Node)
 	if err != nil {
 		return err
 	}
 	if !r.Undo && !slices.ContainsFunc(s.members.All(), func(o catalog.Member) bool { return o.ID != m.ID && !o.Draining }) {
-		return fmt.Errorf("member %s: no other one would be left to keep copies: let a node join, or say `symkeep cluster undrain` for one that drains, first: %w", m.Name, catalog.ErrConflict)
+		return fmt.Errorf("member %s: no other member would be left to store copies: first let a node join, or run `symkeep cluster undrain` for a draining member: %w", m.Name, catalog.ErrConflict)
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetDraining{Node: m.ID, Draining: !r.Undo})
 	return err
 }
 
-// defaultMaintenance is the length of a planned absence if the request has none.
+// defaultMaintenance is the length of a maintenance if the request names none.
 const defaultMaintenance = time.Hour
 
-// MaintainMember announces that a member will be away, so that its copies are not replaced, or ends that.
+// MaintainMember begins the maintenance of a member, during which its copies are not replaced, or ends it.
 func (s *Service) MaintainMember(ctx context.Context, r api.NodeRequest) error {
 	m, err := s.members.Named(r.Node)
 	if err != nil {

@@ -1,8 +1,8 @@
-// Package membership changes who is in the cluster: members join, leave, are drained and get a vote. It also decides who
-// should lead, how copies are laid out over the members, which feature level the cluster uses, and which cluster key.
+// Package membership changes the members of the cluster: nodes join, leave, are drained and get a vote. It also chooses the
+// next leader, and changes the layout of copies, the feature level and the cluster key.
 //
-// Each change is decided by the leader, one at a time. If the member table in the catalog and the
-// configuration of Raft differ, the configuration is changed to match the table. Package node/members says who is alive.
+// The leader makes all these changes, one at a time. If the member table in the catalog and the configuration of Raft
+// differ, it changes the configuration to match the table. Package node/members says which members are alive.
 package membership
 
 import (
@@ -27,9 +27,9 @@ import (
 	"symkeep/raftfsm"
 )
 
-// A Config has what a Service needs of its node.
+// A Config has the parts and settings of the node that a Service needs.
 type Config struct {
-	Self    catalog.Member // as configured; the zone is empty if the member stays in its present one, and NoZone if it leaves that
+	Self    catalog.Member // as configured; Zone is empty if the member stays in its present zone, and NoZone if it leaves it
 	Join    []string       // gossip addresses of members
 	Catalog *raftfsm.FSM
 	Members *members.Directory
@@ -39,12 +39,12 @@ type Config struct {
 	Keys    *trust.Keys
 	Logger  *slog.Logger
 
-	LeaseTime   time.Duration                 // after which a member that learns of no commits sends no 404 any more
-	ClusterID   func() catalog.ClusterID      // of this node, empty before it is in a cluster
-	Enter       func(catalog.ClusterID) error // makes this node part of a cluster
-	Unconfirmed func() error                  // why this node cannot decide anything now although it leads
-	Fail        func(error)                   // stops the node because of an error
-	Finish      func()                        // stops the node after it left the cluster
+	LeaseTime    time.Duration                 // a member that receives no commits for this time sends no 404 any more
+	ClusterID    func() catalog.ClusterID      // returns the cluster of this node, empty before it is in one
+	EnterCluster func(catalog.ClusterID) error // makes this node part of a cluster
+	Unconfirmed  func() error                  // returns why this node cannot change the membership now although it leads, or nil
+	Fail         func(error)                   // stops the node because of an error
+	Finish       func()                        // stops the node after it left the cluster
 }
 
 // NoZone is the zone in Config.Self of a member that leaves its zone.
@@ -75,7 +75,7 @@ type Service struct {
 	refused error
 }
 
-// New returns the service of a node. Run it.
+// New returns the Service of a node. Call Run.
 func New(cfg Config) *Service {
 	return &Service{
 		cfg: cfg, self: cfg.Self.ID, name: cfg.Self.Name, fsm: cfg.Catalog, members: cfg.Members, leader: cfg.Leader,
@@ -83,8 +83,8 @@ func New(cfg Config) *Service {
 	}
 }
 
-// Self returns the row that this node should have in the member table. A member that starts without a zone stays in its
-// present one, because another zone moves copies.
+// Self returns the row that this node should have in the member table. If no zone is configured, the member stays in its
+// present zone, because another zone would move copies.
 func (s *Service) Self() catalog.Member {
 	m := s.cfg.Self
 	m.GossipAddr, m.JoinedAt = s.gossip.Addr(), fault.Now().UTC()
@@ -98,10 +98,10 @@ func (s *Service) Self() catalog.Member {
 	return m
 }
 
-// Leaving reports whether this node leaves the cluster, or has left it.
+// Leaving reports whether this node is leaving the cluster or has left it.
 func (s *Service) Leaving() bool { return s.leaving.Load() }
 
-// Refused returns why the other members refuse this node, nil if they do not.
+// Refused returns why the other members refuse this node, or nil.
 func (s *Service) Refused() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -114,8 +114,9 @@ func (s *Service) setRefused(err error) {
 	s.refused = err
 }
 
-// Seeds returns the gossip addresses at which members may answer: those that were given, and those of the member table. A
-// dead member may have another address, to which the name in its peer address leads.
+// Seeds returns the gossip addresses at which members may answer: the configured addresses, the addresses given to
+// JoinCluster, and those in the member table. A dead member may have got a new address, so Seeds also combines the host of
+// its peer address with its gossip port.
 func (s *Service) Seeds() []string {
 	s.mu.Lock()
 	addrs := slices.Concat(s.cfg.Join, s.seeds)
@@ -130,12 +131,13 @@ func (s *Service) Seeds() []string {
 	return addrs
 }
 
-// unreachable is an address that no dial reaches.
+// unreachable is an address that cannot be dialled.
 const unreachable = "no member any more"
 
-// ServerAddr implements raft.ServerAddressProvider, so that a majority survives a change of all addresses. For some time
-// Raft still sends to a server that it has removed. The server that replaced it may listen at the same address, and must
-// not receive those logs and snapshots. If this node knows no member yet, Raft uses its own configuration.
+// ServerAddr implements raft.ServerAddressProvider. It returns present addresses, so that Raft can still reach a majority
+// after all addresses have changed. Raft continues to send to a removed server for some time. The node that replaced it may
+// listen at the same address, and must not receive these logs and snapshots, so removed servers get an address that cannot
+// be dialled. If this node knows no member yet, Raft uses the address in its own configuration.
 func (s *Service) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	if addr := s.members.PeerAddr(catalog.NodeID(id)); addr != "" {
 		return raft.ServerAddress(addr), nil
@@ -146,7 +148,7 @@ func (s *Service) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return "", fmt.Errorf("node %s: no address known: %w", id, catalog.ErrNotFound)
 }
 
-// answers reports whether a member answers now. Gossip may call it dead because only its gossip port is blocked.
+// answers reports whether a member answers now. Gossip may report a member as dead only because its gossip port is blocked.
 func (s *Service) answers(ctx context.Context, m catalog.Member) bool {
 	_, err := s.members.Status(ctx, m)
 	return err == nil

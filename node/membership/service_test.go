@@ -19,7 +19,8 @@ import (
 	"symkeep/raftfsm"
 )
 
-// newService returns the service of a node that has run for some time, and knows of other members by their rows only.
+// newService returns the Service of a node that has run for the time up. The node knows other members only from the member
+// table.
 func newService(t *testing.T, c *clustertest.Cluster, up time.Duration) *Service {
 	t.Helper()
 	log, started := slog.New(slog.NewTextHandler(io.Discard, nil)), time.Now().Add(-up)
@@ -42,8 +43,8 @@ func wantError(t *testing.T, what string, err, want error) {
 	}
 }
 
-// TestServerAddr: what Raft still sends to a server that was replaced must not reach its successor, which may listen at the
-// same address.
+// TestServerAddr expects that messages to a replaced server do not reach its successor, which may listen at the same
+// address.
 func TestServerAddr(t *testing.T) {
 	c := clustertest.New(t)
 	s := newService(t, c, time.Hour)
@@ -78,7 +79,7 @@ func TestServerAddr(t *testing.T) {
 	}
 }
 
-// TestZoneStays: a member that starts without --zone stays in its zone, because another zone would move copies.
+// TestZoneStays expects that a member that starts without --zone stays in its zone, because another zone would move copies.
 func TestZoneStays(t *testing.T) {
 	c := clustertest.New(t)
 	s := newService(t, c, time.Hour)
@@ -90,14 +91,14 @@ func TestZoneStays(t *testing.T) {
 	}
 }
 
-// TestReplacedDisk: a node with an empty disk replaces the member that it was, as soon as the others know that this one is
-// dead. It needs no other name for that.
+// TestReplacedDisk expects that a node that has lost its disk can join again with its old name, as soon as the other members
+// know that the former node is dead.
 func TestReplacedDisk(t *testing.T) {
 	c := clustertest.New(t)
 	fresh := catalog.Member{ID: "fresh", Name: "away"}
 	_, err := newService(t, c, 0).replacedBy(t.Context(), fresh)
 	wantError(t, "the member of that name died a moment ago", err, catalog.ErrUnavailable)
-	if strings.Contains(err.Error(), "--name") || !strings.Contains(err.Error(), "takes its place") {
+	if strings.Contains(err.Error(), "--name") || !strings.Contains(err.Error(), "this node replaces it") {
 		t.Errorf("the member of that name died a moment ago: %v", err)
 	}
 	if id, err := newService(t, c, time.Hour).replacedBy(t.Context(), fresh); id != "away" || err != nil {
@@ -105,7 +106,7 @@ func TestReplacedDisk(t *testing.T) {
 	}
 }
 
-// TestCheckMajorityWithout: a vote is not removed if the others could decide nothing.
+// TestCheckMajorityWithout expects that a vote is not removed if the other voters have no majority.
 func TestCheckMajorityWithout(t *testing.T) {
 	s := newService(t, clustertest.New(t), time.Hour) // a member that gossip has not seen is dead
 	voter := func(id raft.ServerID) raft.Server { return raft.Server{ID: id, Suffrage: raft.Voter} }
@@ -134,35 +135,36 @@ func TestTargetVoters(t *testing.T) {
 	}
 }
 
-// TestCountHeld: a copy counts for a blob if it stays. A blob is lost only with the last member that has one.
-func TestCountHeld(t *testing.T) {
+// TestCountCopies expects that a copy counts for a blob only if it stays, and that a blob is lost only if no member has a
+// copy.
+func TestCountCopies(t *testing.T) {
 	c := clustertest.New(t)
-	young, old := newService(t, c, 0), newService(t, c, time.Hour) // the other members are alive, or dead
+	young, old := newService(t, c, 0), newService(t, c, time.Hour) // the other members count as alive for young, and as dead for old
 	c.Apply(raftfsm.PutMember{Member: catalog.Member{ID: "third", Name: "third", PeerAddr: clustertest.UnusedAddr(t), HTTPAddr: "a:1", GossipAddr: "a:2"}})
 	c.OpenBlob("a.sym", catalog.Digest{1, 1}) // on self and away
-	expect := func(what string, s *Service, want holding, ids ...catalog.NodeID) {
+	expect := func(what string, s *Service, want copyCount, ids ...catalog.NodeID) {
 		t.Helper()
-		if got, err := s.countHeld(t.Context(), ids...); err != nil || got != want {
-			t.Errorf("%s: countHeld(%q) = %+v, %v, want %+v", what, ids, got, err, want)
+		if got, err := s.countCopies(t.Context(), ids...); err != nil || got != want {
+			t.Errorf("%s: countCopies(%q) = %+v, %v, want %+v", what, ids, got, err, want)
 		}
 	}
-	expect("nobody drains", young, holding{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, want: 2}, "self")
-	expect("nobody drains", young, holding{want: 2}, "third")
-	expect("two at once", young, holding{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, onlyBlobs: 1, onlyBytes: 5, want: 1}, "self", "away")
+	expect("nobody drains", young, copyCount{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, want: 2}, "self")
+	expect("nobody drains", young, copyCount{want: 2}, "third")
+	expect("two at once", young, copyCount{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, onlyBlobs: 1, onlyBytes: 5, want: 1}, "self", "away")
 	c.Apply(raftfsm.SetDraining{Node: "away", Draining: true})
-	expect("the other drains", young, holding{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, want: 1}, "self")
+	expect("the other drains", young, copyCount{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, want: 1}, "self")
 	c.Apply(raftfsm.SetDraining{Node: "self", Draining: true})
-	expect("both drain", young, holding{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, want: 1}, "self")
+	expect("both drain", young, copyCount{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, want: 1}, "self")
 	b, err := c.FSM.Blob(catalog.Digest{1, 1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.Apply(raftfsm.PutReceipts{Receipts: []catalog.Receipt{{Digest: b.Digest, RawSize: b.RawSize, Holders: []catalog.NodeID{"third"}, Packed: b.Packed}}})
-	expect("both drain and the third has it", young, holding{blobs: 1, bytes: 5, want: 1}, "self")
-	expect("the others are dead", old, holding{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, onlyBlobs: 1, onlyBytes: 5, want: 1}, "self")
+	expect("both drain and the third has it", young, copyCount{blobs: 1, bytes: 5, want: 1}, "self")
+	expect("the others are dead", old, copyCount{blobs: 1, bytes: 5, needed: 1, neededBytes: 5, onlyBlobs: 1, onlyBytes: 5, want: 1}, "self")
 }
 
-// TestLastKeeper: a member must be left that keeps copies.
+// TestLastKeeper expects that the last member that stores copies cannot be drained.
 func TestLastKeeper(t *testing.T) {
 	c := clustertest.New(t)
 	s := newService(t, c, time.Hour)

@@ -11,25 +11,24 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
+	"symkeep/internal/repeats"
 	"symkeep/internal/sleep"
 	"symkeep/node/members"
 )
 
 const (
 	maxVoters    = 5
-	promotionLag = 100 // log entries that a member may be behind when it gets a vote
+	promotionLag = 100 // a member that is more log entries behind gets no vote
 )
 
-// RunVoters keeps the configuration of Raft equal to the member table, and the number of voters right, while this node leads.
-// If a process dies between a change of the table and of the configuration, this corrects the difference.
+// RunVoters regularly makes the configuration of Raft match the member table, and adjusts the number of voters, while this
+// node leads. This also corrects the difference that remains if a process dies between the change of the table and the
+// change of the configuration.
 func (s *Service) RunVoters(ctx context.Context) error {
-	for logged := ""; sleep.For(ctx, memberPoll); {
-		err := s.arrangeVoters(ctx)
-		if err == nil || ctx.Err() != nil {
-			logged = ""
-		} else if text := err.Error(); text != logged { // once per cause
-			s.log.Warn("voters not arranged", "err", err)
-			logged = text
+	log := repeats.Omit(s.log)
+	for sleep.For(ctx, memberPoll) {
+		if err := s.arrangeVoters(ctx); err != nil && ctx.Err() == nil {
+			log.Warn("voters not arranged", "err", err)
 		}
 	}
 	return nil
@@ -45,8 +44,8 @@ func (s *Service) arrangeVoters(ctx context.Context) error {
 	return s.BalanceVoters(ctx, demoteAfter)
 }
 
-// updateServers adds members to the configuration of Raft that are missing there, corrects addresses, and removes servers that
-// are no members. The caller holds changing and leads.
+// updateServers makes the configuration of Raft match the member table: it adds missing members, corrects addresses, and
+// removes servers that are not members. The caller has locked changing, and this node leads.
 func (s *Service) updateServers(ctx context.Context, r *raft.Raft) error {
 	table := s.members.All()
 	for range 2*len(table) + maxVoters { // each round makes one change
@@ -68,8 +67,8 @@ func (s *Service) updateServers(ctx context.Context, r *raft.Raft) error {
 	return nil
 }
 
-// nextChange returns the first change that is necessary, nil if none is. Its argument is the index of the configuration that
-// servers are from: Raft refuses the change if there is a newer one.
+// nextChange returns a function that makes the first necessary change, or nil if none is necessary. The function needs the
+// index of the configuration from which servers was read, because Raft refuses the change if there is a newer configuration.
 func (s *Service) nextChange(r *raft.Raft, table []catalog.Member, servers []raft.Server) func(index uint64) error {
 	for _, server := range servers {
 		member := slices.ContainsFunc(table, func(m catalog.Member) bool { return raft.ServerID(m.ID) == server.ID })
@@ -100,9 +99,9 @@ func (s *Service) nextChange(r *raft.Raft, table []catalog.Member, servers []raf
 	return nil
 }
 
-// removeServer removes a member from the configuration of Raft, before it is removed from the member table. A node that is not
-// in the configuration learns of no commits, so it gets no new negative lease. This waits until its last one has ended. The
-// caller holds changing and leads.
+// removeServer removes a member from the configuration of Raft. This has to happen before the member is removed from the
+// member table: a node outside of the configuration receives no commits, so it gets no new lease to answer with 404.
+// removeServer waits until its last lease has ended. The caller has locked changing, and this node leads.
 func (s *Service) removeServer(ctx context.Context, r *raft.Raft, id catalog.NodeID) error {
 	f := r.GetConfiguration()
 	if err := f.Error(); err != nil {
@@ -120,7 +119,8 @@ func (s *Service) removeServer(ctx context.Context, r *raft.Raft, id catalog.Nod
 	return nil
 }
 
-// checkMajorityWithout refuses to remove a vote if no majority of the other voters is alive: they could not even undo that.
+// checkMajorityWithout returns an error if no majority of the other voters is alive without a voter. Such a cluster could
+// not even restore the vote.
 func (s *Service) checkMajorityWithout(servers []raft.Server, id catalog.NodeID) error {
 	voters, alive := 0, 0
 	for _, server := range servers {
@@ -133,7 +133,7 @@ func (s *Service) checkMajorityWithout(servers []raft.Server, id catalog.NodeID)
 		}
 	}
 	if alive < voters/2+1 {
-		return fmt.Errorf("without member %s, %d of %d voters would be alive, which is no majority: bring voters back, or remove a dead one first: %w",
+		return fmt.Errorf("without member %s, %d of %d voters would be alive, which is no majority: start voters that are down, or remove a dead voter first: %w",
 			id, alive, voters, catalog.ErrConflict)
 	}
 	return nil
@@ -181,7 +181,7 @@ func (s *Service) BalanceVoters(ctx context.Context, dead time.Duration) error {
 	if len(voters) >= TargetVoters(len(servers)) && !isLost && !even {
 		return nil
 	}
-	waiting := s.caughtUp(ctx, r, others, anyFit)
+	waiting := s.caughtUp(ctx, r, others, acceptAny)
 	switch {
 	case isLost && (len(waiting) > 0 || even):
 		return s.demote(r, servers, lost, f.Index())
@@ -193,7 +193,7 @@ func (s *Service) BalanceVoters(ctx context.Context, dead time.Duration) error {
 	return nil
 }
 
-// deadVoter returns a voter that has been dead for so long, unless its absence is planned.
+// deadVoter returns a voter that has been dead for at least the time dead, and is not in maintenance.
 func (s *Service) deadVoter(voters []raft.Server, dead time.Duration) (raft.Server, bool) {
 	for _, server := range voters {
 		id := catalog.NodeID(server.ID)
@@ -208,7 +208,7 @@ func (s *Service) deadVoter(voters []raft.Server, dead time.Duration) (raft.Serv
 	return raft.Server{}, false
 }
 
-// surplusVoter returns the voter that is needed least: one that drains, else any except this node.
+// surplusVoter returns the voter that the cluster needs least: a draining one, or else any voter except this node.
 func (s *Service) surplusVoter(voters []raft.Server) raft.Server {
 	spared := voters[0]
 	for _, server := range voters {
@@ -255,9 +255,9 @@ func (s *Service) ensureSuccessor(ctx context.Context, r *raft.Raft) error {
 		}
 		others = append(others, server)
 	}
-	waiting := s.caughtUp(ctx, r, others, anyFit)
+	waiting := s.caughtUp(ctx, r, others, acceptAny)
 	if len(waiting) == 0 {
-		return fmt.Errorf("no other node could lead: wait until `symkeep cluster status` is healthy: %w", catalog.ErrUnavailable)
+		return fmt.Errorf("no other node can lead: wait until `symkeep cluster status` shows a healthy cluster: %w", catalog.ErrUnavailable)
 	}
 	return s.promote(r, waiting[0], f.Index())
 }
@@ -271,11 +271,11 @@ func TargetVoters(n int) int {
 	return max(n, 1)
 }
 
-// anyFit accepts every member.
-func anyFit(api.PeerStatus) bool { return true }
+// acceptAny accepts the status of every member.
+func acceptAny(api.PeerStatus) bool { return true }
 
-// caughtUp returns those servers that are alive, have applied nearly everything and are fit by their status, in their order.
-// It returns those that meet the first of fits that any server meets.
+// caughtUp returns the servers that are alive, have applied nearly all commits and whose status a function of fits accepts.
+// It uses the first function that accepts any server, and does not change the order of the servers.
 func (s *Service) caughtUp(ctx context.Context, r *raft.Raft, servers []raft.Server, fits ...func(api.PeerStatus) bool) []raft.Server {
 	var asked []catalog.Member
 	for _, server := range servers {

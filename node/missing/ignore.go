@@ -12,10 +12,10 @@ import (
 	"symkeep/raftfsm"
 )
 
-// IgnoreModules changes the names that ListMissing leaves out. To add a pattern that is there, or to remove one that is not,
-// changes nothing.
+// IgnoreModules adds and removes patterns for names that ListMissing omits. It ignores patterns to add that exist, and
+// patterns to remove that do not.
 func (s *Service) IgnoreModules(ctx context.Context, r api.IgnoreRequest) (api.IgnoredModules, error) {
-	if err := s.cluster.ConfirmApplied(ctx); err != nil { // the patterns are replaced as a whole
+	if err := s.cluster.ConfirmApplied(ctx); err != nil { // the command replaces all patterns
 		return api.IgnoredModules{}, err
 	}
 	if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureRules); err != nil {
@@ -27,12 +27,12 @@ func (s *Service) IgnoreModules(ctx context.Context, r api.IgnoreRequest) (api.I
 		if p = strings.TrimSpace(p); strings.Trim(p, "*") == "" {
 			return api.IgnoredModules{}, fmt.Errorf("pattern %q: wanted a file name such as ntdll.pdb, or a pattern such as driver*.pdb: %w", p, catalog.ErrInvalid)
 		}
-		if !slices.ContainsFunc(next, same(p)) {
+		if !slices.ContainsFunc(next, equalsFold(p)) {
 			next = append(next, p)
 		}
 	}
 	for _, p := range r.Remove {
-		next = slices.DeleteFunc(next, same(strings.TrimSpace(p)))
+		next = slices.DeleteFunc(next, equalsFold(strings.TrimSpace(p)))
 	}
 	if !slices.Equal(old, next) {
 		slices.Sort(next)
@@ -43,7 +43,7 @@ func (s *Service) IgnoreModules(ctx context.Context, r api.IgnoreRequest) (api.I
 	return api.IgnoredModules{Ignored: append([]string{}, next...)}, nil
 }
 
-// same returns a function that reports whether a pattern is p, in any case of its letters.
-func same(p string) func(string) bool {
+// equalsFold returns a function that reports whether a pattern equals p, ignoring case.
+func equalsFold(p string) func(string) bool {
 	return func(other string) bool { return strings.EqualFold(p, other) }
 }

@@ -14,7 +14,7 @@ import (
 	"symkeep/node/members"
 )
 
-// askTimeout is how long other members may take to tell their counts.
+// askTimeout is how long other members may take to send their counts.
 const askTimeout = 2 * time.Second
 
 // PeerMisses returns the counts of this node.
@@ -22,12 +22,12 @@ func (s *Service) PeerMisses(context.Context) (api.PeerMisses, error) {
 	return api.PeerMisses{Misses: s.counts.All(time.Now())}, nil
 }
 
-// ListMissing adds the counts of all members, and leaves out the symbols that have arrived.
+// ListMissing adds the counts of all members, and omits symbols that were pushed since.
 func (s *Service) ListMissing(ctx context.Context, q api.MissingQuery) (api.MissingSymbols, error) {
-	counts, silent := s.ask(ctx)
+	counts, silent := s.askMembers(ctx)
 	settings := s.fsm.Settings()
 	sel := newSelection(q, settings, time.Now())
-	found, err := s.find(sel, counts)
+	found, err := s.findMissing(sel, counts)
 	if err != nil {
 		return api.MissingSymbols{}, err
 	}
@@ -37,7 +37,7 @@ func (s *Service) ListMissing(ctx context.Context, q api.MissingQuery) (api.Miss
 	return out, err
 }
 
-// byImportance puts own symbols first, then those that were requested most.
+// byImportance sorts symbols of own products first, then the symbols with the most requests.
 func byImportance(a, b api.MissingSymbol) int {
 	if a.Own != b.Own {
 		if a.Own {
@@ -48,8 +48,8 @@ func byImportance(a, b api.MissingSymbol) int {
 	return cmp.Or(b.Count-a.Count, b.Last.Compare(a.Last), strings.Compare(a.Key, b.Key))
 }
 
-// find returns the symbols that the query asks for and that have not arrived.
-func (s *Service) find(sel *selection, counts []misses.Miss) ([]api.MissingSymbol, error) {
+// findMissing returns the symbols that match the query and are still missing.
+func (s *Service) findMissing(sel *selection, counts []misses.Miss) ([]api.MissingSymbol, error) {
 	found := []api.MissingSymbol{}
 	names := ownNames{fsm: s.fsm, known: map[string]bool{}}
 	for _, m := range counts {
@@ -77,7 +77,8 @@ func (s *Service) find(sel *selection, counts []misses.Miss) ([]api.MissingSymbo
 	return found, nil
 }
 
-// explain says of each symbol why it is missing, and what is similar. behind is why this node may be out of date.
+// explain adds to each symbol why it is missing, and which keys are similar. behind says why the catalog of this node may be
+// out of date, and is empty if it is not.
 func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (missing []api.MissingSymbol, behind string, err error) {
 	missing = []api.MissingSymbol{}
 	if len(found) == 0 {
@@ -93,7 +94,7 @@ func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (missi
 	}
 	for i, a := range answers {
 		if a.Answer == api.AnswerServed {
-			continue // it has just arrived
+			continue // it was pushed a moment ago
 		}
 		found[i].Answer, found[i].Text, found[i].Next, found[i].Near = a.Answer, a.Text, a.Next, a.Near
 		missing = append(missing, found[i])
@@ -101,8 +102,8 @@ func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (missi
 	return missing, answers[0].Behind, nil
 }
 
-// ask returns the sum of the counts of all members, and the names of those that did not answer.
-func (s *Service) ask(ctx context.Context) (sum []misses.Miss, silent []string) {
+// askMembers returns the sum of the counts of all members, and the names of the members that did not answer.
+func (s *Service) askMembers(ctx context.Context) (sum []misses.Miss, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	all := [][]misses.Miss{s.counts.All(time.Now())}

@@ -1,11 +1,11 @@
-// Package missing lists the symbols that debuggers asked for and the cluster does not have. Each node counts the requests
-// that it answered with 404, and a list adds the counts of all nodes. Counts are not in the catalog.
+// Package missing lists the symbols that debuggers requested and the cluster does not have. Each node counts the requests
+// that it answered with 404, and stores the counts in its data directory, not in the catalog. A list adds the counts of all
+// nodes.
 package missing
 
 import (
 	"context"
 	"log/slog"
-	"strings"
 	"time"
 
 	"symkeep/internal/api"
@@ -20,9 +20,9 @@ import (
 // saveEvery is how often a node saves its counts.
 const saveEvery = time.Hour
 
-// Config is what a Service needs.
+// A Config has the parts of the node that a Service needs.
 type Config struct {
-	DataDir   string // has the file with the counts of this node
+	DataDir   string // contains the file with the counts of this node
 	Catalog   *raftfsm.FSM
 	Cluster   cluster.Client
 	Members   *members.Directory
@@ -43,7 +43,7 @@ type Service struct {
 	counts    *misses.Counter
 }
 
-// New returns a Service with the counts that were saved.
+// New returns a Service, and reads the counts that were saved.
 func New(cfg Config) *Service {
 	return &Service{
 		dir: cfg.DataDir, fsm: cfg.Catalog, cluster: cfg.Cluster, members: cfg.Members, peers: cfg.Peers, explainer: cfg.Explainer,
@@ -51,7 +51,7 @@ func New(cfg Config) *Service {
 	}
 }
 
-// Misses returns the counter for requests to this node.
+// Misses returns the counter for requests that this node answers with 404.
 func (s *Service) Misses() *misses.Counter { return s.counts }
 
 // RunMisses saves the counts every hour, and when ctx ends.
@@ -69,7 +69,7 @@ func (s *Service) RunMisses(ctx context.Context) error {
 	}
 }
 
-// save writes the counts of the keys that are still missing.
+// save writes the counts of the keys that are still missing to the disk.
 func (s *Service) save() {
 	now := time.Now()
 	var arrived []symid.Key
@@ -84,7 +84,7 @@ func (s *Service) save() {
 	}
 }
 
-// arrived reports whether debuggers get a file for a path by now.
+// arrived reports whether the cluster now serves a file for a path.
 func (s *Service) arrived(path string) (bool, error) {
 	l, err := symid.ParseLookup(path)
 	if err != nil {
@@ -94,10 +94,10 @@ func (s *Service) arrived(path string) (bool, error) {
 	return found, err
 }
 
-// pathOf returns the path by which debuggers ask for a key.
+// pathOf returns the path with which debuggers request a key.
 func pathOf(k symid.Key) string {
 	if k.Name == "" {
 		k.Name = "_"
 	}
-	return strings.ReplaceAll(k.Paths()[0], "%", "%25")
+	return k.Query()
 }

@@ -48,8 +48,9 @@ func (s *shelf) miss(path string, clients int, at time.Time) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	symbol := s.Misses().Symbol(l)
 	for i := range clients {
-		s.Misses().Add(l, netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), at)
+		s.Misses().Add(&symbol, netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), at)
 	}
 }
 
@@ -81,14 +82,14 @@ func TestListMissing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Good("bin/App.pdb", pdb)
-	s.Good("bin/prog", symid.BuildIDKey(id, symid.Executable, "prog"))
+	s.CommitGood("bin/App.pdb", pdb)
+	s.CommitGood("bin/prog", symid.BuildIDKey(id, symid.Executable, "prog"))
 	s.miss("ntdll.pdb/"+guid+"1/ntdll.pdb", 9, now)
 	s.miss("app.pdb/"+guid+"1/app.pdb", 2, now)
 	s.miss("app.exe/5AB380779000/app.exe", 1, now)
 	s.miss("buildid/"+elf+"/debuginfo", 3, now.AddDate(0, 0, -3))
 	s.miss("buildid/"+elf[2:]+"/debuginfo", 1, now)
-	s.miss(pdb.Paths()[0], 5, now) // it has arrived
+	s.miss(pdb.Paths()[0], 5, now) // the symbol was pushed since
 
 	const (
 		prog   = "prog debug " + elf + " 3 own other-artifact"
@@ -138,7 +139,8 @@ func TestListMissing(t *testing.T) {
 	}
 }
 
-// TestIgnoreLevel: members of a former version could not read the setting.
+// TestIgnoreLevel expects that names cannot be ignored while members of a former version are in the cluster, because they
+// could not read the setting.
 func TestIgnoreLevel(t *testing.T) {
 	s := newShelf(t, 6)
 	if _, err := s.IgnoreModules(t.Context(), api.IgnoreRequest{Add: []string{"a.pdb"}}); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "feature raise") {

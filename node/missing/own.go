@@ -8,13 +8,13 @@ import (
 	"symkeep/raftfsm"
 )
 
-// ownNames finds out which missing symbols belong to own products.
+// ownNames finds out which missing symbols belong to products that the cluster has packages of.
 type ownNames struct {
 	fsm   *raftfsm.FSM
 	known map[string]bool // by name
 }
 
-// complete sets Own, and Module if the request had no name and the catalog knows it.
+// complete sets Own. It also sets Module if the request had no name and the catalog has one for the key.
 func (o *ownNames) complete(m *api.MissingSymbol, k symid.Key) error {
 	if k.Kind == symid.KindBuildID || k.Kind == symid.KindMachO {
 		for _, k.Artifact = range []symid.Artifact{symid.Debuginfo, symid.Executable} {
@@ -36,8 +36,8 @@ func (o *ownNames) complete(m *api.MissingSymbol, k symid.Key) error {
 	return err
 }
 
-// has reports whether a package has a file of that name. A PDB may have been pushed without its image, and the other way
-// round.
+// has reports whether a package has a file with a name. It also tries the names of a PDB and of its image, because only one
+// of them may have been pushed.
 func (o *ownNames) has(name string) (bool, error) {
 	name = symid.Fold(name)
 	if own, ok := o.known[name]; ok || name == "" {

@@ -10,7 +10,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// A selection is what a query asks for, and the counts of what it has found.
+// A selection has the conditions of a query, and the counts of the symbols that match them.
 type selection struct {
 	query       api.MissingQuery
 	settings    catalog.Settings // with the ignored names
@@ -31,7 +31,7 @@ func newSelection(q api.MissingQuery, settings catalog.Settings, now time.Time) 
 	return s
 }
 
-// hasName reports whether the query asks for symbols of a module. If nobody knows the name, the id stands for it.
+// hasName reports whether the query matches the name of a module. If the name is not known, module is the id.
 func (s *selection) hasName(module string) bool {
 	if !s.query.Ignored && s.settings.IgnoresModule(module) {
 		return false
@@ -71,7 +71,7 @@ func (s *selection) perDay() []api.MissesOfDay {
 	return out
 }
 
-// newSymbol describes the key with a path.
+// newSymbol describes the key that has a path.
 func newSymbol(m misses.Miss, path string) api.MissingSymbol {
 	return api.MissingSymbol{Module: m.Key.Name, Role: roleOf(m.Key), ID: strings.Split(path, "/")[1], Key: path, First: m.First, Last: m.Last}
 }

@@ -1,8 +1,8 @@
-// Package offline has the operator's commands on the data directory of a node that does not run: Fsck checks and repairs
-// it, Recover makes its node the only voter after the quorum was lost, and Restore creates it from a backup.
+// Package offline has the commands of operators for the data directory of a stopped node: Fsck checks and repairs it,
+// Recover makes its node the only voter after a majority was lost, and Restore creates it from a backup.
 //
-// The files themselves belong to node/datadir, node/raftstore, raftfsm and internal/blobstore. The text that operators see
-// belongs to ops.
+// The files themselves belong to node/datadir, node/raftstore, raftfsm and internal/blobstore. Package ops prints the
+// results.
 package offline
 
 import (
@@ -29,19 +29,19 @@ import (
 	"symkeep/raftfsm"
 )
 
-// maxProblems bounds the problems that a report lists.
+// maxProblems limits the number of problems that a report lists.
 const maxProblems = 1000
 
-// A FsckConfig says what to check.
+// A FsckConfig says which directory to check.
 type FsckConfig struct {
 	DataDir string
-	Repair  bool // move damaged blobs to quarantine, and build the local index again
+	Repair  bool // move damaged blobs to quarantine, and rebuild the local index
 	Logger  *slog.Logger
 }
 
-// Fsck reads everything in a data directory and compares its parts with each other. It changes nothing without Repair, and
-// then only blobs and their index. The problems that it finds are in the report; an error means that the check itself
-// failed. No node may run on the directory.
+// Fsck reads everything in a data directory and compares its parts with each other. With Repair it changes blobs and their
+// index, and without it nothing. The report lists the problems. An error means that the check itself failed. No node may run
+// on the directory.
 func Fsck(ctx context.Context, cfg FsckConfig) (api.FsckReport, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -61,7 +61,7 @@ type fsck struct {
 
 	mu      sync.Mutex                        // guards report and the fields below
 	files   map[catalog.Digest]catalog.Packed // valid files in the blobs directory
-	damaged map[catalog.Digest]string         // damaged ones, with the reason
+	damaged map[catalog.Digest]string         // damaged files in the blobs directory, with the reason
 	index   map[catalog.Digest]catalog.Packed // files that the local index lists
 	rebuild bool                              // the index cannot be read
 }
@@ -81,11 +81,11 @@ func (c *fsck) add(p api.FsckProblem) {
 	c.report.Problems = append(c.report.Problems, p)
 }
 
-// Advice that several problems share.
+// Advice that applies to several problems.
 const (
-	doRejoin   = "move the data directory away and start the node with --join: it gets everything from the others; of the last node of a cluster, restore a backup"
-	doRepair   = "run fsck --repair, or start the node: it repairs this itself"
-	doFetch    = "start the node: it gets the copy from another member"
+	doRejoin   = "move the data directory away and start the node with --join, so that it gets everything from the other members; if it is the last node of the cluster, restore a backup"
+	doRepair   = "run fsck --repair, or start the node, which repairs this itself"
+	doFetch    = "start the node, which then gets the copy from another member"
 	doIdentity = "restore the file, or move the data directory away and join as a new node"
 )
 
@@ -115,8 +115,8 @@ func (c *fsck) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// runCheck runs one check. If a file is so damaged that its reader panics, or that it ends before a page that it refers to,
-// this is a problem in the report.
+// runCheck runs one check. A damaged file may make its reader panic, or end before a page to which it refers. Then runCheck
+// adds a problem to the report.
 func (c *fsck) runCheck(check string, f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -163,7 +163,7 @@ func (c *fsck) catalog() error {
 	c.report.Applied = info.AppliedIndex
 	if info.ClusterID != "" && info.ClusterID != c.report.ClusterID {
 		c.add(api.FsckProblem{Check: "identity", Do: doIdentity,
-			Found: fmt.Sprintf("cluster-id says %q, the catalog is of cluster %s", c.report.ClusterID, info.ClusterID)})
+			Found: fmt.Sprintf("cluster-id says %q, but the catalog belongs to cluster %s", c.report.ClusterID, info.ClusterID)})
 	}
 	faults, err := fsm.CheckPages()
 	for _, f := range faults {
@@ -172,8 +172,8 @@ func (c *fsck) catalog() error {
 	return err
 }
 
-// log reads the newest snapshot and every entry of the raft log, and compares their indexes with the catalog, as the start
-// of a node does.
+// log reads the newest snapshot and every entry of the raft log. Like a node at its start, it compares their indexes with
+// the catalog.
 func (c *fsck) log(ctx context.Context) error {
 	if c.report.ClusterID == "" {
 		return nil
@@ -298,7 +298,7 @@ func (c *fsck) file(ctx context.Context, d catalog.Digest, path string) error {
 	}
 	c.mu.Unlock()
 	if err != nil {
-		c.add(api.FsckProblem{Check: "blob", Blob: d, Found: err.Error(), Do: "run fsck --repair: it moves the file to quarantine, and the node gets another copy"})
+		c.add(api.FsckProblem{Check: "blob", Blob: d, Found: err.Error(), Do: "run fsck --repair, which moves the file to quarantine, so that the node gets another copy"})
 	}
 	return nil
 }
@@ -308,13 +308,13 @@ func (c *fsck) compare(ctx context.Context, node catalog.NodeID) error {
 	for _, d := range sortedDigests(c.files) {
 		if c.index[d] != c.files[d] && !c.rebuild {
 			c.report.Unindexed++
-			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index does not list this file as it is", Do: doRepair})
+			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index has no entry or a wrong entry for this file", Do: doRepair})
 		}
 	}
 	for _, d := range sortedDigests(c.index) {
 		if _, there := c.files[d]; !there && c.damaged[d] == "" {
 			c.report.Unindexed++
-			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index lists a file that is not there", Do: doRepair})
+			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index lists a file that does not exist", Do: doRepair})
 		}
 	}
 	if c.fsm == nil {
@@ -345,20 +345,20 @@ func (c *fsck) compare(ctx context.Context, node catalog.NodeID) error {
 	return nil
 }
 
-// checkCopy reports a blob of which the catalog lists a copy on this node that is not there.
+// checkCopy reports a blob if this node does not have the copy that the catalog lists.
 func (c *fsck) checkCopy(b catalog.Blob) {
 	packed, there := c.files[b.Digest]
 	switch {
 	case there && packed != b.Packed:
 		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Do: doFetch,
-			Found: fmt.Sprintf("packed as %s, the cluster has it as %s", packed.SHA256, b.Packed.SHA256)})
+			Found: fmt.Sprintf("packed as %s, but the cluster has it as %s", packed.SHA256, b.Packed.SHA256)})
 	case !there && c.damaged[b.Digest] == "":
 		c.report.Missing++
-		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Found: "the catalog lists a copy on this node, there is none", Do: doFetch})
+		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Found: "the catalog lists a copy on this node, but there is none", Do: doFetch})
 	}
 }
 
-// repair moves damaged files to quarantine, and builds the index from the others.
+// repair moves damaged files to quarantine, and builds the index from the other files.
 func (c *fsck) repair() error {
 	if len(c.damaged) == 0 && c.report.Unindexed == 0 && !c.rebuild {
 		return nil

@@ -15,10 +15,10 @@ import (
 	"symkeep/node/datadir"
 	"symkeep/node/offline"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
 )
 
-// TestFsckNewer: a catalog that a newer version wrote is not a damaged one, which would be
-// thrown away.
+// TestFsckNewer expects that a catalog of a newer version is not reported as damaged, because operators would delete it.
 func TestFsckNewer(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -63,8 +63,8 @@ func TestOfflineRefuses(t *testing.T) {
 	if err := os.WriteFile(junk, []byte(strings.Repeat("junk", 1000)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := offline.Restore(t.Context(), offline.RestoreConfig{File: junk, DataDir: filepath.Join(empty, "data")}); !errors.Is(err, raftfsm.ErrBackup) {
-		t.Errorf("Restore of junk = %v, want ErrBackup", err)
+	if _, err := offline.Restore(t.Context(), offline.RestoreConfig{File: junk, DataDir: filepath.Join(empty, "data")}); !errors.Is(err, backup.ErrUnusable) {
+		t.Errorf("Restore of junk = %v, want ErrUnusable", err)
 	}
 	if _, err := os.Stat(filepath.Join(empty, "data")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("Restore of junk made the directory: %v", err)

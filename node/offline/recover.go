@@ -24,10 +24,11 @@ import (
 )
 
 const (
-	// recoverGap is how many indexes a recovered log skips, so that it goes on after everything that other survivors may
-	// have applied. They are sent the whole catalog then. Without the gap one index could have two different entries.
+	// recoverGap is how many indexes a recovered log skips, so that it continues after all entries that other survivors may
+	// have applied. Otherwise two members could have different entries at one index. Because of the gap, these members get
+	// the whole catalog.
 	recoverGap = 1 << 32
-	// recoveringFile holds the index at which the log goes on, until the recovery is complete.
+	// recoveringFile contains the index at which the log continues, until the recovery is complete.
 	recoveringFile = "recovering"
 	replayBatch    = 256
 )
@@ -35,13 +36,13 @@ const (
 // A RecoverConfig says which node becomes the only voter after the quorum was lost.
 type RecoverConfig struct {
 	DataDir string
-	Do      bool // otherwise only plan
+	Do      bool // false: only return the plan
 	Logger  *slog.Logger
 }
 
-// Recover makes the node of a data directory the only voter of its cluster, and takes every entry of its log as committed.
-// The member table stays as it is: members that come back are sent the catalog and get their votes again. No node may run
-// on the directory. If a recovery was interrupted, Recover completes it.
+// Recover makes the node of a data directory the only voter of its cluster, and treats every entry of its log as committed.
+// It does not change the member table: members that start again get the catalog from this node, and later their votes. No
+// node may run on the directory. If a recovery was interrupted, Recover completes it.
 func Recover(ctx context.Context, cfg RecoverConfig) (plan api.RecoverPlan, err error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -61,7 +62,7 @@ func Recover(ctx context.Context, cfg RecoverConfig) (plan api.RecoverPlan, err 
 	return s.plan, nil
 }
 
-// A survivor is the open data directory that is to be recovered.
+// A survivor is the data directory from which the cluster is recovered, with its open files.
 type survivor struct {
 	cfg   RecoverConfig
 	id    *datadir.Identity
@@ -72,10 +73,10 @@ type survivor struct {
 	addr     string // of this node, for the configuration
 	first    uint64 // index of the log's first entry
 	restore  bool   // the catalog is older than the newest snapshot
-	resumeAt uint64 // index at which the log goes on; 0: not chosen yet
+	resumeAt uint64 // index at which the log continues; 0: not chosen yet
 }
 
-// inUse explains the error of opening a file that a running node has locked. It returns other errors as they are.
+// inUse explains the error for a file that a running node has locked. It returns other errors unchanged.
 func inUse(dir string, err error) error {
 	if !errors.Is(err, bolt.ErrTimeout) {
 		return err
@@ -99,11 +100,11 @@ func openSurvivor(cfg RecoverConfig) (s *survivor, err error) {
 
 func (s *survivor) close() error { return errors.Join(s.fsm.Close(), s.store.Close()) }
 
-// inspect compares catalog, snapshot and log, and fills in the plan.
+// inspect compares the catalog, the snapshot and the log, and completes the plan.
 func (s *survivor) inspect() error {
 	info := s.fsm.Info()
 	if info.ClusterID != "" && info.ClusterID != s.id.Cluster {
-		return fmt.Errorf("data directory %s: cluster-id says %q, the catalog is of cluster %s: restore the file: %w",
+		return fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the file cluster-id: %w",
 			s.cfg.DataDir, s.id.Cluster, info.ClusterID, catalog.ErrConflict)
 	}
 	s.plan = api.RecoverPlan{DataDir: s.cfg.DataDir, ClusterID: s.id.Cluster, Node: s.id.Node, Applied: info.AppliedIndex}
@@ -195,8 +196,8 @@ func (s *survivor) findServers(list []*raft.SnapshotMeta) error {
 	return nil
 }
 
-// recover applies the whole log, moves the catalog to the index at which the log goes on, and replaces the log by one that
-// has this node as its only voter.
+// recover applies the whole log and moves the catalog to the index at which the log continues. Then it replaces the log by a
+// new one, in which this node is the only voter.
 func (s *survivor) recover(ctx context.Context) error {
 	term := s.plan.LastTerm
 	if s.resumeAt == 0 {
@@ -213,7 +214,7 @@ func (s *survivor) recover(ctx context.Context) error {
 		return err
 	}
 	term = max(term, voted, s.fsm.Info().AppliedTerm) + 1
-	if err := s.fsm.GoOn(s.resumeAt, term, freezeTime.Milliseconds()); err != nil {
+	if err := s.fsm.AdvanceIndex(s.resumeAt, term, freezeTime.Milliseconds()); err != nil {
 		return err
 	}
 	if err := s.store.Reset(s.fsm, s.resumeAt, term, raftstore.Voter(s.id.Node, s.addr)); err != nil {
@@ -265,7 +266,7 @@ func (s *survivor) applyLog(ctx context.Context) error {
 	return nil
 }
 
-// applyBatch applies entries. If the catalog panics because it cannot decode one, it returns an error.
+// applyBatch applies entries. If the catalog panics because it cannot decode an entry, applyBatch returns an error.
 func applyBatch(fsm *raftfsm.FSM, batch []*raft.Log) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

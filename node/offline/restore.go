@@ -22,24 +22,25 @@ import (
 	"symkeep/node/datadir"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
 )
 
-// freezeTime is how long no blob is deleted after a restore or a recovery, because the catalog may have lost packages that
-// need one.
+// freezeTime is how long the cluster deletes no blobs after a restore or a recovery, because packages that need them may be
+// missing in the catalog.
 const freezeTime = 7 * 24 * time.Hour
 
-// A RestoreConfig says from what to create a new cluster.
+// A RestoreConfig says from which files to create a new cluster.
 type RestoreConfig struct {
 	File    string   // backup file
 	DataDir string   // of the new node; empty, or from an interrupted restore of the same file
-	Blobs   []string // directories with packed blobs: those of backups, or old data directories
+	Blobs   []string // directories with packed blobs: backups of blobs, or old data directories
 	Logger  *slog.Logger
 }
 
 // Restore creates the data directory of a node that starts a new cluster with the catalog of a backup, and adds all valid
-// blobs that it finds. The result counts missing and damaged ones. The error wraps catalog.ErrNotFound if Blobs has none of
-// the blobs. After an error the same file can be restored into the same directory again. No node may run on any of the
-// directories.
+// blobs that it finds. The result counts missing and damaged blobs. The error wraps catalog.ErrNotFound if Blobs is set, but
+// has none of the blobs. After an error, the same backup can be restored into the same directory again. No node may run on
+// any of the directories.
 func Restore(ctx context.Context, cfg RestoreConfig) (api.RestoreResult, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -54,8 +55,8 @@ func Restore(ctx context.Context, cfg RestoreConfig) (api.RestoreResult, error) 
 type restore struct {
 	cfg    RestoreConfig
 	result api.RestoreResult
-	wanted []raftfsm.BackupBlob
-	info   raftfsm.BackupInfo
+	wanted []backup.Blob
+	info   backup.Info
 
 	mu   sync.Mutex
 	have map[catalog.Digest]bool // verified blobs in the data directory
@@ -90,15 +91,15 @@ func (r *restore) run(ctx context.Context) error {
 	return os.Remove(filepath.Join(r.cfg.DataDir, datadir.RestoringFile))
 }
 
-// readBackup verifies the whole file and notes which blobs the catalog needs. It returns the file's SHA-256, by which a
-// repeated restore recognizes it.
+// readBackup verifies the whole backup file and records which blobs the catalog needs. It returns the SHA-256 of the file,
+// with which a repeated restore recognizes the file.
 func (r *restore) readBackup() (string, error) {
 	f, err := os.Open(r.cfg.File)
 	if err != nil {
 		return "", err
 	}
 	defer f.Close()
-	r.info, err = raftfsm.VerifyBackup(f, func(b raftfsm.BackupBlob) error {
+	r.info, err = backup.Verify(f, func(b backup.Blob) error {
 		r.wanted = append(r.wanted, b)
 		return nil
 	})
@@ -115,8 +116,8 @@ func (r *restore) readBackup() (string, error) {
 	return hex.EncodeToString(trailer[:]), err
 }
 
-// prepareDir marks an empty directory as being restored. If an earlier restore of the same file was interrupted there, it
-// removes everything but the blobs.
+// prepareDir marks an empty directory as being restored. If a restore of the same file was interrupted there, it removes
+// everything except the blobs.
 func (r *restore) prepareDir(mark string) error {
 	dir := r.cfg.DataDir
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -131,14 +132,14 @@ func (r *restore) prepareDir(mark string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		for _, e := range entries {
 			if e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), datadir.RestoringFile+".") {
-				return fmt.Errorf("directory is not empty, it holds %s: name an empty one: %w", e.Name(), catalog.ErrConflict)
+				return fmt.Errorf("the directory is not empty, but contains %s: use an empty directory: %w", e.Name(), catalog.ErrConflict)
 			}
 		}
 		return durable.WriteFile(dir, datadir.RestoringFile, []byte(mark))
 	case err != nil:
 		return err
 	case strings.TrimSpace(string(old)) != mark:
-		return fmt.Errorf("the directory holds an interrupted restore of another backup file: empty it: %w", catalog.ErrConflict)
+		return fmt.Errorf("the directory contains an interrupted restore of another backup file: empty the directory: %w", catalog.ErrConflict)
 	}
 	for _, name := range []string{"fsm.db", "fsm.db.new", "raft", "local.db", "cluster-id", "node-id", "tmp"} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
@@ -154,7 +155,7 @@ func (r *restore) restoreCatalog() (*raftfsm.FSM, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := raftfsm.ReadBackup(f)
+	snapshot, err := backup.Catalog(f)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -165,10 +166,10 @@ func (r *restore) restoreCatalog() (*raftfsm.FSM, error) {
 	err = fsm.Restore(struct {
 		io.Reader
 		io.Closer
-	}{b.Catalog(), f})
+	}{snapshot, f})
 	if err == nil {
-		var did raftfsm.Anew
-		did, err = fsm.BeginAnew(r.result.ClusterID, freezeTime.Milliseconds())
+		var did raftfsm.ResetResult
+		did, err = fsm.ResetForNewCluster(r.result.ClusterID, freezeTime.Milliseconds())
 		r.result.Expired, r.result.Requeued, r.result.Notices = did.Expired, did.Requeued, did.Dropped
 	}
 	if err != nil {
@@ -177,7 +178,7 @@ func (r *restore) restoreCatalog() (*raftfsm.FSM, error) {
 	return fsm, nil
 }
 
-// beginLog begins a raft log after the applied index of the catalog, with the new node as the only voter.
+// beginLog creates a raft log that begins after the applied index of the catalog, with the new node as the only voter.
 func (r *restore) beginLog(fsm *raftfsm.FSM) error {
 	store, err := raftstore.Open(filepath.Join(r.cfg.DataDir, "raft"), r.cfg.Logger)
 	if err != nil {

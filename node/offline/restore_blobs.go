@@ -19,12 +19,13 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/durable"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
 )
 
-// maxLost bounds the digests that a result names.
+// maxLost limits the number of missing and damaged blobs that a result lists.
 const maxLost = 1000
 
-// addBlobs adds every blob that it finds, several at a time, and counts the packages that can be served.
+// addBlobs adds every blob that it finds, several at a time. Then it counts the packages that can be served.
 func (r *restore) addBlobs(ctx context.Context, fsm *raftfsm.FSM) error {
 	r.have = make(map[catalog.Digest]bool, len(r.wanted))
 	g, gctx := errgroup.WithContext(ctx)
@@ -42,7 +43,7 @@ func (r *restore) addBlobs(ctx context.Context, fsm *raftfsm.FSM) error {
 		return err
 	}
 	if len(r.cfg.Blobs) > 0 && len(r.wanted) > 0 && len(r.have) == 0 {
-		return fmt.Errorf("%s: none of the %d blobs that the catalog needs is there, %d are damaged: restore again with the directory that has them, or with none for the catalog alone: %w",
+		return fmt.Errorf("%s: no usable copy of the %d blobs that the catalog needs, and %d damaged copies: restore again with the directory that has the blobs, or without a directory to restore only the catalog: %w",
 			strings.Join(r.cfg.Blobs, ", "), len(r.wanted), r.result.Blobs.Damaged, catalog.ErrNotFound)
 	}
 	sum, err := fsm.Servable(ctx, func(d catalog.Digest) bool { return r.have[d] })
@@ -50,10 +51,10 @@ func (r *restore) addBlobs(ctx context.Context, fsm *raftfsm.FSM) error {
 	return err
 }
 
-// addBlob finds a valid copy of one blob and puts it into the data directory. It prefers the packed form that the old
-// cluster had. Any other form works too, because the new cluster has no member with that one. The error wraps fs.ErrPermission if
-// this user may not read the only copy.
-func (r *restore) addBlob(ctx context.Context, b raftfsm.BackupBlob) error {
+// addBlob finds a valid copy of one blob and adds it to the data directory. It prefers the packed form that the old cluster
+// used. Another form works too, because no member of the new cluster has the old form. The error wraps fs.ErrPermission if
+// the user may not read the only copy.
+func (r *restore) addBlob(ctx context.Context, b backup.Blob) error {
 	target := blobstore.PathIn(filepath.Join(r.cfg.DataDir, "blobs"), b.Digest)
 	var other, damaged string
 	var denied error
@@ -93,7 +94,7 @@ func (r *restore) addBlob(ctx context.Context, b raftfsm.BackupBlob) error {
 	return removeFile(target)
 }
 
-// userName returns the name of the user of this process, or the number if it has no name.
+// userName returns the name of the user of this process, or the user id if there is no name.
 func userName() string {
 	if u, err := user.Current(); err == nil {
 		return u.Username
@@ -101,7 +102,7 @@ func userName() string {
 	return strconv.Itoa(os.Getuid())
 }
 
-// candidates returns the paths at which the given directories may have a blob. Each is the directory of a backup, a data
+// candidates returns the paths at which the configured directories may have a blob. Each directory can be a backup, a data
 // directory, or the blobs directory in one.
 func (r *restore) candidates(d catalog.Digest) (paths []string) {
 	for _, dir := range r.cfg.Blobs {
@@ -110,8 +111,8 @@ func (r *restore) candidates(d catalog.Digest) (paths []string) {
 	return paths
 }
 
-// useFile puts a verified file at its place in the data directory, and counts it.
-func (r *restore) useFile(b raftfsm.BackupBlob, from, target string) error {
+// useFile copies a verified file to its place in the data directory, unless it is there already, and counts it.
+func (r *restore) useFile(b backup.Blob, from, target string) error {
 	count := &r.result.Blobs.There
 	if from != target {
 		var err error
@@ -127,7 +128,8 @@ func (r *restore) useFile(b raftfsm.BackupBlob, from, target string) error {
 	return nil
 }
 
-// linkOrCopy makes a hard link if possible, because packed files never change. It returns the counter for what it did.
+// linkOrCopy makes a hard link to the file, which is safe because packed files never change. If that is not possible, it
+// copies the file. It returns the counter for what it did.
 func (r *restore) linkOrCopy(from, target string) (count *int64, err error) {
 	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
 		return nil, err

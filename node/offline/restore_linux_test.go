@@ -14,16 +14,18 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/offline"
+	"symkeep/raftfsm/backup"
 )
 
-// TestRestoreUnreadable: a file that the user may not read is not damaged. The error names the user and the file.
+// TestRestoreUnreadable expects that a file that the user may not read is not reported as damaged. The error names the user
+// and the file.
 func TestRestoreUnreadable(t *testing.T) {
 	c := clustertest.New(t)
 	digest := catalog.Digest{1, 1}
 	c.OpenBlob("a.sym", digest)
 	dir := t.TempDir()
 	file, data, blob := filepath.Join(dir, "symkeep.bak"), filepath.Join(dir, "data"), blobstore.PathIn(filepath.Join(dir, "blobs"), digest)
-	b, err := c.FSM.Backup(time.Now())
+	b, err := backup.New(c.FSM, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +38,7 @@ func TestRestoreUnreadable(t *testing.T) {
 	if err := errors.Join(err, f.Close(), os.Mkdir(data, 0o700), os.MkdirAll(filepath.Dir(blob), 0o755), os.WriteFile(blob, nil, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if os.Geteuid() == 0 { // may read everything
+	if os.Geteuid() == 0 { // root may read everything
 		const nobody = 65534
 		if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o711), os.Chown(data, nobody, -1), syscall.Setresuid(nobody, nobody, 0)); err != nil {
 			t.Fatal(err)

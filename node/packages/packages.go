@@ -1,5 +1,5 @@
-// Package packages shows packages and their files to people and agents, and lets people delete, undelete and retry them. New
-// packages come from node/ingest, and verdicts from node/validation.
+// Package packages shows packages and their files to people and agents, and lets people delete, restore and retry packages.
+// Package node/ingest creates packages, and node/validation gives them their verdict.
 package packages
 
 import (
@@ -25,7 +25,7 @@ type Config struct {
 	Cluster cluster.Client
 	Members *members.Directory
 	Locator *lookup.Locator
-	Checked func() map[catalog.PackageID]int // files checked by this node, of the packages that it validates
+	Checked func() map[catalog.PackageID]int // returns how many files this node has checked, for each package that it validates
 }
 
 // A Service shows and changes packages. It is safe for concurrent use.
@@ -38,8 +38,8 @@ type Service struct {
 // New returns a Service.
 func New(cfg Config) *Service { return &Service{cfg: cfg, fsm: cfg.Catalog, cluster: cfg.Cluster} }
 
-// PackageStatus returns the state of a package. If there is no verdict, it waits for one. A caller that waits gets a verdict
-// only when no member can answer a false miss for the keys of the package.
+// PackageStatus returns the state of a package. If wait is positive and the package has no verdict, it waits for one. It
+// then returns the verdict only when no member can answer 404 for the keys of the package any more.
 func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait time.Duration) (api.PackageStatus, error) {
 	p, err := s.FindPackage(ctx, id)
 	if err != nil {
@@ -50,7 +50,7 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 			return api.PackageStatus{}, err
 		}
 	}
-	p.IdempotencyKey = "" // only the agent may know it
+	p.IdempotencyKey = "" // only the agent that opened the package may know the key
 	p.Reason = explain.PackageReason(s.fsm, p)
 	st := api.PackageStatus{Package: p}
 	switch p.State {
@@ -67,7 +67,8 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 	return st, nil
 }
 
-// awaitVerdict returns the package when it has a verdict, or as it is when the time is over or ctx ends.
+// awaitVerdict returns the package when it has a verdict. If the time is over or ctx ends first, it returns the package
+// without one.
 func (s *Service) awaitVerdict(ctx context.Context, id catalog.PackageID, wait time.Duration) (catalog.Package, error) {
 	sub := s.fsm.Subscribe()
 	defer sub.Close()
@@ -89,8 +90,8 @@ func (s *Service) awaitVerdict(ctx context.Context, id catalog.PackageID, wait t
 	}
 }
 
-// checkedFiles returns how many files of a package are checked. Until the catalog has them, the member that validates the
-// package knows.
+// checkedFiles returns how many files of a package are checked. While the package is being validated, only the validating
+// member knows the number, so checkedFiles asks it.
 func (s *Service) checkedFiles(ctx context.Context, p catalog.Package) (int, error) {
 	recorded, err := s.fsm.Checked(p.ID)
 	if err != nil || recorded > 0 || p.Claim == nil {
@@ -101,23 +102,23 @@ func (s *Service) checkedFiles(ctx context.Context, p catalog.Package) (int, err
 	}
 	st, err := s.cfg.Members.Status(ctx, catalog.Member{ID: p.Claim.Node})
 	if err != nil {
-		return 0, nil // the state of the package is known without the number
+		return 0, nil // return the state of the package without the number
 	}
 	return st.Checking[p.ID], nil
 }
 
-// FindPackage returns the row of a package, also if another node has just added it.
+// FindPackage returns the row of a package, even if another node has added it a moment ago.
 func (s *Service) FindPackage(ctx context.Context, id catalog.PackageID) (catalog.Package, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookup.Timeout)
 	defer cancel()
 	return cluster.FindRow(ctx, s.cluster, func() (catalog.Package, error) { return s.fsm.Package(id) })
 }
 
-// listTime bounds the search for one page of packages.
+// listTime limits how long one request searches for packages.
 const listTime = 150 * time.Millisecond
 
-// ListPackages returns one page, the newest package first. A page is short only at the end, or if few packages match and the
-// search has taken too long.
+// ListPackages returns one page of packages, the newest first. A page has fewer packages than requested if it is the last
+// one, or if the search took too long because few packages match.
 func (s *Service) ListPackages(ctx context.Context, q api.PackagesQuery) (api.PackagesPage, error) {
 	limit := q.Limit
 	if limit <= 0 {
@@ -127,7 +128,7 @@ func (s *Service) ListPackages(ctx context.Context, q api.PackagesQuery) (api.Pa
 	filter := filterOf(q)
 	ps, next, began := []catalog.Package{}, q.Before, time.Now()
 	for {
-		// One more than asked for tells whether there is a next page.
+		// Search for one more package than requested, to know whether there is a next page.
 		found, end, err := s.fsm.Packages(filter, next, limit+1-len(ps))
 		if err != nil {
 			return api.PackagesPage{}, err
@@ -146,7 +147,8 @@ func (s *Service) ListPackages(ctx context.Context, q api.PackagesQuery) (api.Pa
 	return api.PackagesPage{Packages: ps, Next: string(next)}, nil
 }
 
-// ShowModule lists the builds of a file name, the newest first. Like ListPackages, it looks for a full page for a limited time.
+// ShowModule lists the builds of a file, the newest first. Like ListPackages, it returns a shorter page if the search takes
+// too long.
 func (s *Service) ShowModule(ctx context.Context, q api.ModuleQuery) (api.ModulePage, error) {
 	limit := q.Limit
 	if limit <= 0 {
@@ -197,7 +199,7 @@ func (s *Service) ListFiles(ctx context.Context, id catalog.PackageID, after, li
 	return page, err
 }
 
-// DeletePackage hides a package from debuggers. When it returns, no member that runs serves the package.
+// DeletePackage hides a package from debuggers. When it returns, no running member serves the package any more.
 func (s *Service) DeletePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error {
 	return s.change(ctx, raftfsm.DeletePackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason, At: fault.Now().UTC()})
 }
@@ -213,7 +215,7 @@ func (s *Service) UndeletePackage(ctx context.Context, id catalog.PackageID) err
 	return s.PinPackage(ctx, id, api.DeleteRequest{Reason: "brought back, so that no retention rule deletes it again"})
 }
 
-// change proposes a command and waits until all members act on it.
+// change proposes a command, and returns when no member can answer from a catalog without it.
 func (s *Service) change(ctx context.Context, cmd raftfsm.Command) error {
 	res, err := s.cluster.Propose(ctx, cmd)
 	if err == nil {
@@ -222,14 +224,14 @@ func (s *Service) change(ctx context.Context, cmd raftfsm.Command) error {
 	return err
 }
 
-// RetryPackage has a stuck or failed package validated again.
+// RetryPackage puts a stuck or failed package back into the queue for validation.
 func (s *Service) RetryPackage(ctx context.Context, id catalog.PackageID) error {
 	_, err := s.cluster.Propose(ctx, raftfsm.RetryPackage{Package: id, By: changedBy(ctx, "")})
 	return err
 }
 
-// changedBy returns who changes a package, for the catalog: the token, then the name that the client gives. named is a name
-// in the body of the request, which replaces the one in the header.
+// changedBy returns who changes a package, as a text for the catalog: the token, then the name of the user. named is the
+// name in the body of the request. It replaces the name in the header.
 func changedBy(ctx context.Context, named string) string {
 	o := access.CallerOf(ctx).Origin
 	if named != "" {

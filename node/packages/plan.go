@@ -2,7 +2,6 @@ package packages
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/access"
@@ -12,11 +11,8 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// planPage is how many packages a plan reads at once.
-const planPage = 500
-
-// PlanPackages selects packages for a change. It leaves out those that the change makes no difference to, and those that the
-// caller may not change. A deletion leaves out pinned packages.
+// PlanPackages selects packages for a change. It omits packages that the change does not affect, and packages that the
+// caller may not change. A deletion omits pinned packages.
 func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.PackagesPlan, error) {
 	if err := r.Validate(); err != nil {
 		return api.PackagesPlan{}, err
@@ -30,7 +26,7 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	if p.request.Query.Limit == 0 {
 		p.request.Query.Limit = api.MaxPlanned
 	}
-	if err := s.selectFor(ctx, &p); err != nil {
+	if err := s.addSelected(ctx, &p); err != nil {
 		return p.plan, err
 	}
 	for _, listed := range [][]catalog.Package{p.plan.Listed, p.plan.Kept} {
@@ -50,8 +46,8 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	return p.plan, err
 }
 
-// selectFor shows the planner the packages that its request names or selects, the newest first, until it has enough.
-func (s *Service) selectFor(ctx context.Context, p *planner) error {
+// addSelected adds the packages that the request names or selects to the plan, the newest first, until the plan is full.
+func (s *Service) addSelected(ctx context.Context, p *planner) error {
 	ids := slices.Clone(p.request.Packages)
 	slices.Sort(ids)
 	for _, id := range slices.Backward(slices.Compact(ids)) {
@@ -66,27 +62,15 @@ func (s *Service) selectFor(ctx context.Context, p *planner) error {
 	if len(ids) > 0 {
 		return nil
 	}
-	for before := p.request.Query.Before; ; {
-		if err := ctx.Err(); err != nil {
+	for pkg, err := range s.fsm.EachPackage(ctx, filterOf(p.request.Query), p.request.Query.Before) {
+		if err != nil || !p.add(pkg) {
 			return err
 		}
-		packages, next, err := s.fsm.Packages(filterOf(p.request.Query), before, planPage)
-		if err != nil {
-			return err
-		}
-		for _, pkg := range packages {
-			if !p.add(pkg) {
-				return nil
-			}
-		}
-		if next == "" {
-			return nil
-		}
-		before = next
 	}
+	return nil
 }
 
-// A planner sorts packages into a plan.
+// A planner decides for each package whether it belongs to a plan.
 type planner struct {
 	request  api.PlanRequest
 	settings catalog.Settings
@@ -94,7 +78,7 @@ type planner struct {
 	plan     api.PackagesPlan
 }
 
-// add reports whether the plan has room for more packages.
+// add adds a package to the plan if it belongs there. It returns false if the plan is full.
 func (p *planner) add(pkg catalog.Package) bool {
 	plan, change := &p.plan, p.request.Change
 	if !change.Affects(pkg) {
@@ -104,10 +88,7 @@ func (p *planner) add(pkg catalog.Package) bool {
 		plan.Forbidden++
 		return true
 	}
-	if tag := pkg.Labels["tag"]; pkg.Pin == "" && p.settings.PinsTag(tag) {
-		pkg.Pin = fmt.Sprintf("pinned by its tag %s", tag)
-	}
-	if change.Deletes() && pkg.Pin != "" {
+	if pkg.Pin = p.settings.PinOf(pkg); change.Deletes() && pkg.Pin != "" {
 		if plan.Pinned++; len(plan.Kept) < api.PlannedListed {
 			plan.Kept = append(plan.Kept, pkg)
 		}
@@ -124,7 +105,7 @@ func (p *planner) add(pkg catalog.Package) bool {
 	return true
 }
 
-// filterOf returns what the catalog needs of a query.
+// filterOf returns the conditions of a query that the catalog checks.
 func filterOf(q api.PackagesQuery) view.PackageFilter {
 	return view.PackageFilter{Product: q.Product, Version: q.Version, State: q.State, Labels: q.Labels, By: q.By,
 		Since: q.Since, Until: q.Until, LargerThan: q.LargerThan}

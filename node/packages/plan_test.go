@@ -13,18 +13,19 @@ import (
 	"symkeep/raftfsm/sample"
 )
 
-// serviceOf returns a service for a catalog with so many packages.
+// serviceOf returns a Service for a catalog with the given number of packages.
 func serviceOf(t testing.TB, packages int) (*Service, *clustertest.Cluster) {
 	t.Helper()
 	c := clustertest.NewAt(t, raftfsm.FeatureRules)
-	c.Apply(raftfsm.RemoveMember{ID: clustertest.Away}) // the sample has one copy of each file
+	c.Apply(raftfsm.RemoveMember{ID: clustertest.Away}) // the generated packages have one copy of each file
 	if err := sample.Fill(c.FSM, packages, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	return New(Config{Catalog: c.FSM, Cluster: c}), c
 }
 
-// A plan has what a deletion affects, and leaves out what is pinned, was deleted or belongs to others.
+// TestPlanPackages expects that the plan of a deletion has the packages that the deletion affects, but no pinned or deleted
+// packages, and none of other products.
 func TestPlanPackages(t *testing.T) {
 	s, c := serviceOf(t, 200)
 	list, err := s.ListPackages(t.Context(), api.PackagesQuery{State: catalog.StateGood, Limit: 500})
@@ -79,7 +80,8 @@ func TestPlanPackages(t *testing.T) {
 	}
 }
 
-// No request selects every package by accident.
+// TestPlanWithoutFilter expects that a request without conditions is refused, so that nobody selects all packages by
+// mistake.
 func TestPlanWithoutFilter(t *testing.T) {
 	s, _ := serviceOf(t, 1)
 	for _, r := range []api.PlanRequest{

@@ -1,8 +1,9 @@
-// Package peernet has the connections between nodes on the peer address. A Listener accepts and authenticates them, and
-// passes each on to raft, to the /peer/v1 API, or to the API for nodes that join. A Stream and a Transport carry raft.
+// Package peernet handles the connections between nodes on the peer address. A Listener accepts and authenticates them, and
+// passes each of them to Raft, to the /peer/v1 API, or to the API for nodes that join. A Stream and a Transport connect Raft
+// to other nodes.
 //
-// What raft and the APIs say on the connections is up to node and symhttp. Keys and certificates belong to internal/trust,
-// and the first bytes of a connection to internal/api. All types are safe for concurrent use.
+// Package symhttp implements the APIs. Keys and certificates belong to internal/trust, and the first bytes of a connection
+// to internal/api. All types are safe for concurrent use.
 package peernet
 
 import (
@@ -24,21 +25,21 @@ import (
 	"symkeep/internal/trust"
 )
 
-// A Config says what a Listener accepts.
+// A Config has the parts of the node that a Listener needs.
 type Config struct {
 	Listener net.Listener
-	Cluster  func() catalog.ClusterID // this node's cluster, empty before it joins one
+	Cluster  func() catalog.ClusterID // returns the cluster of this node, empty before it is in one
 	Keys     *trust.Keys
 	Logger   *slog.Logger
 
-	// OtherCluster is called for each caller that expects a node of another cluster here. It may be nil.
+	// OtherCluster is called when another node expects a member of another cluster at this address. It may be nil.
 	OtherCluster func(err error)
-	// WasRemoved reports whether a node was a member and is none any more. It may be nil.
+	// WasRemoved reports whether a node was removed from the cluster. It may be nil.
 	WasRemoved func(ctx context.Context, id catalog.NodeID) bool
 }
 
-// A Listener accepts connections on the peer address. If there is a cluster key, it authenticates the caller. It does not
-// wrap plain connections, so that the kernel can send files on them.
+// A Listener accepts connections on the peer address. If there is a cluster key, it authenticates the other node. It does
+// not wrap plain connections, because the kernel can send files only on the original connection.
 type Listener struct {
 	cfg Config
 
@@ -47,7 +48,7 @@ type Listener struct {
 	Join *Queue // HTTP connections of nodes that are not members: they may only ask to join
 }
 
-// NewListener returns a Listener, which accepts once Run is called.
+// NewListener returns a Listener. Run accepts the connections.
 func NewListener(cfg Config) *Listener {
 	addr := cfg.Listener.Addr()
 	return &Listener{cfg: cfg, Raft: newQueue(addr), HTTP: newQueue(addr), Join: newQueue(addr)}
@@ -56,7 +57,7 @@ func NewListener(cfg Config) *Listener {
 // acceptPause is how long Run waits after an error, such as a lack of file descriptors.
 const acceptPause = 200 * time.Millisecond
 
-// Run accepts until ctx ends or the socket is closed. Then it closes the three listeners.
+// Run accepts connections until ctx ends or the socket is closed. Then it closes the three queues.
 func (l *Listener) Run(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { l.cfg.Listener.Close() })
 	defer stop()
@@ -84,25 +85,25 @@ func (l *Listener) Run(ctx context.Context) error {
 	}
 }
 
-// dispatch authenticates the caller, reads the preamble, and passes the connection on.
+// dispatch authenticates the other node, reads the preamble, and passes the connection to its queue.
 func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
-	stop := context.AfterFunc(ctx, func() { raw.Close() }) // ends reads from a silent caller
+	stop := context.AfterFunc(ctx, func() { raw.Close() }) // ends a read if the other node sends nothing
 	defer stop()
-	conn, who, done, err := l.cfg.Keys.Accept(ctx, raw)
+	conn, caller, done, err := l.cfg.Keys.Accept(ctx, raw)
 	defer done()
-	if l.wantsOtherCluster(who, raw) || err != nil && !errors.Is(err, trust.ErrPlain) {
+	if l.wantsOtherCluster(caller, raw) || err != nil && !errors.Is(err, trust.ErrPlain) {
 		if errors.Is(err, trust.ErrKey) {
 			l.cfg.Logger.Warn("refused peer connection", "err", err)
 		}
 		raw.Close()
 		return
 	}
-	plain := err // the caller has no key, but this cluster has one
+	plain := err // trust.ErrPlain if the cluster has a key and the other node does not
 	kind, joins, err := api.ReadPreamble(conn, l.cfg.Cluster())
 	if err == nil && plain != nil {
 		l.cfg.Logger.Warn("refused peer connection", "peer", raw.RemoteAddr().String(), "err", plain)
 		if kind == api.PeerHTTP {
-			demandKey(trust.Bare(conn))
+			refuseWithoutKey(trust.Bare(conn))
 		}
 		raw.Close()
 		return
@@ -111,8 +112,8 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 		l.refuse(raw, err)
 		return
 	}
-	if who.Node != "" && !joins && l.cfg.WasRemoved != nil && l.cfg.WasRemoved(ctx, who.Node) {
-		joins = true // it may still ask whether it is a member, and learns that it is not
+	if caller.Node != "" && !joins && l.cfg.WasRemoved != nil && l.cfg.WasRemoved(ctx, caller.Node) {
+		joins = true // it may only ask whether it is still a member
 	}
 	if !stop() {
 		return
@@ -131,15 +132,15 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 	q.put(trust.Bare(conn))
 }
 
-// wantsOtherCluster reports whether the caller expects a node of another cluster. It names the cluster before it
-// authenticates, because the key of another cluster would be refused here.
-func (l *Listener) wantsOtherCluster(who trust.Caller, conn net.Conn) bool {
+// wantsOtherCluster reports whether the other node expects a member of another cluster. Nodes name the cluster before they
+// authenticate, because the key of another cluster would be refused here.
+func (l *Listener) wantsOtherCluster(caller trust.Caller, conn net.Conn) bool {
 	ours := l.cfg.Cluster()
-	if who.Named == "" || ours == "" || who.Named == string(ours) {
+	if caller.Named == "" || ours == "" || caller.Named == string(ours) {
 		return false
 	}
 	if l.cfg.OtherCluster != nil {
-		l.cfg.OtherCluster(fmt.Errorf("peer %s: looks for cluster %.36q, we are %q: %w", conn.RemoteAddr(), who.Named, ours, api.ErrOtherCluster))
+		l.cfg.OtherCluster(fmt.Errorf("peer %s: looks for cluster %.36q, but this node belongs to cluster %q: %w", conn.RemoteAddr(), caller.Named, ours, api.ErrOtherCluster))
 	}
 	return true
 }
@@ -147,7 +148,7 @@ func (l *Listener) wantsOtherCluster(who trust.Caller, conn net.Conn) bool {
 // refuse closes a connection whose preamble is invalid or names another cluster.
 func (l *Listener) refuse(conn net.Conn, err error) {
 	if errors.Is(err, api.ErrHTTP) {
-		answerError(conn, api.CodeWrongServer, fmt.Sprintf("%s is the peer address of a node, for other nodes only: name its HTTP address as the server", conn.LocalAddr()))
+		answerError(conn, api.CodeWrongServer, fmt.Sprintf("%s is the peer address of a node, which only other nodes use: set the server to its HTTP address", conn.LocalAddr()))
 	}
 	if errors.Is(err, api.ErrOtherCluster) && l.cfg.OtherCluster != nil {
 		l.cfg.OtherCluster(err)
@@ -158,16 +159,16 @@ func (l *Listener) refuse(conn net.Conn, err error) {
 	}
 }
 
-// demandKey answers a request of a node without a cluster key. It reads the request first, because HTTP clients ignore an
-// answer that comes before it.
-func demandKey(conn net.Conn) {
+// refuseWithoutKey refuses a request of a node without a cluster key. It reads the request first, because HTTP clients ignore an
+// answer that arrives before they have sent the request.
+func refuseWithoutKey(conn net.Conn) {
 	conn.SetDeadline(time.Now().Add(time.Second))
 	if _, err := http.ReadRequest(bufio.NewReader(io.LimitReader(conn, 64<<10))); err == nil {
 		answerError(conn, api.CodeRefused, trust.ErrPlain.Error())
 	}
 }
 
-// answerError sends an HTTP client an error. If the connection just closed, the client would retry for a long time.
+// answerError sends an error to an HTTP client. If the connection were only closed, the client would retry for a long time.
 func answerError(conn net.Conn, code, message string) {
 	conn.SetDeadline(time.Now().Add(time.Second))
 	body, _ := json.Marshal(api.ErrorBody{Error: &api.Error{Code: code, Message: message}})
@@ -189,7 +190,7 @@ func newQueue(addr net.Addr) *Queue {
 	return &Queue{addr: addr, conns: make(chan net.Conn), done: make(chan struct{})}
 }
 
-// put waits until Accept takes conn. If the queue is closed, it closes conn.
+// put waits until Accept returns conn. If the queue is closed first, it closes conn.
 func (q *Queue) put(conn net.Conn) {
 	select {
 	case q.conns <- conn:

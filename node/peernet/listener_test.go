@@ -16,7 +16,7 @@ import (
 	"symkeep/node/peernet"
 )
 
-// A flaky listener fails once, as Linux does for a connection that broke before it was accepted.
+// A flaky listener fails once, as Linux does if a connection breaks before it is accepted.
 type flaky struct {
 	net.Listener
 	failed atomic.Bool
@@ -29,7 +29,7 @@ func (f *flaky) Accept() (net.Conn, error) {
 	return f.Listener.Accept()
 }
 
-// TestPeerAddressAsServer: a client that uses the peer address as the server is told so. It does not retry.
+// TestPeerAddressAsServer expects a helpful error, and no retry, if a client uses the peer address as the server.
 func TestPeerAddressAsServer(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 	"symkeep/internal/trust"
 )
 
-// A Stream is the raft.StreamLayer over the peer address. Close also closes all open connections, in both directions, so
-// that no other node hears of this one afterwards. Raft alone would go on to read from an accepted connection until the
-// other end closes it.
+// A Stream is the raft.StreamLayer on the peer address. Close also closes all open connections in both directions, so that
+// this node cannot send anything to others afterwards. Raft alone would continue to read from an accepted connection until
+// the other node closes it.
 type Stream struct {
 	accepted   net.Listener
 	advertised string
@@ -29,13 +29,14 @@ type Stream struct {
 	closed chan struct{}
 }
 
-// NewStream returns a Stream that accepts from a Listener's Raft. Other nodes dial it at the advertised host:port.
+// NewStream returns a Stream that accepts connections from Listener.Raft. Other nodes connect to it at the advertised
+// host:port.
 func NewStream(accepted net.Listener, advertised string, cluster func() catalog.ClusterID, keys *trust.Keys) *Stream {
 	return &Stream{accepted: accepted, advertised: advertised, cluster: cluster, keys: keys, conns: map[*streamConn]bool{}, closed: make(chan struct{})}
 }
 
-// Accept implements net.Listener. Raft repeats it after every error until raft itself has closed the stream, so an error
-// is returned only then.
+// Accept implements net.Listener. Raft repeats the call after every error, until Raft itself has closed the stream. So
+// Accept returns an error only after that.
 func (s *Stream) Accept() (net.Conn, error) {
 	conn, err := s.accepted.Accept()
 	if err != nil {
@@ -45,7 +46,7 @@ func (s *Stream) Accept() (net.Conn, error) {
 	return s.track(conn)
 }
 
-// track notes an open connection for Close.
+// track adds a connection to those that Close closes.
 func (s *Stream) track(conn net.Conn) (net.Conn, error) {
 	c := &streamConn{conn, s}
 	s.mu.Lock()
@@ -104,7 +105,7 @@ func (s *Stream) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn,
 // Addr implements net.Listener with the advertised address.
 func (s *Stream) Addr() net.Addr { return advertisedAddr(s.advertised) }
 
-// An advertisedAddr is host:port as other nodes dial it. The host may be a name.
+// An advertisedAddr is the host:port at which other nodes connect to this one. The host may be a name.
 type advertisedAddr string
 
 // Network implements net.Addr.

@@ -10,28 +10,28 @@ import (
 )
 
 const (
-	// MaxAppendEntries bounds the entries of one request. Raft has to be configured with it.
+	// MaxAppendEntries limits the entries in one request. It must also be set in the configuration of Raft.
 	MaxAppendEntries = 256
 
-	// maxAppendBytes bounds the bytes of the entries in one request, which has to arrive within the timeout of the
-	// transport. A single entry may be as large.
+	// maxAppendBytes limits the bytes of the entries in one request, which has to arrive within the timeout of the
+	// transport. A single entry may have this size.
 	maxAppendBytes = raftfsm.MaxCommandBytes
 
-	// maxAnswers bounds the answers of a follower that raft has not taken yet. Every entry of a request may need one.
+	// maxAnswers limits the answers of a follower that Raft has not read yet. Every entry of a request may need one.
 	maxAnswers = 64 + MaxAppendEntries
 )
 
-// A Transport is raft's network transport with smaller requests, and with pipelines that cannot get stuck.
+// A Transport is Raft's network transport with smaller requests, and with pipelines that cannot block for ever.
 //
-// In raft 1.7.3 one goroutine sends entries to a follower and another one takes the answers. The second ends at the first
-// refusal or broken connection, while the first may still send some entries. Nobody takes their answers, and the channels
-// of raft's pipeline have no buffer, so the sender would wait for ever: the follower would get heartbeats but no entries
-// while this node leads, and raft.Shutdown would not return. A Transport buffers the answers, so that the sender notices
-// that the other goroutine has ended.
+// In raft 1.7.3 one goroutine sends entries to a follower and another one reads the answers. The reader ends at the first
+// refusal or broken connection, while the sender may still send some entries. Nobody reads their answers, and the channels
+// of Raft's pipeline have no buffer, so the sender would block for ever: the follower would get heartbeats but no entries
+// while this node leads, and raft.Shutdown would not return. A Transport buffers the answers, so that the sender can notice
+// that the reader has ended.
 type Transport struct{ *raft.NetworkTransport }
 
-// shorten removes the last entries of a request that is larger than maxAppendBytes. Raft reads from the request which
-// entries it has sent, and sends the others next.
+// shorten removes the last entries from a request that is larger than maxAppendBytes. Raft uses the shortened request to
+// decide which entries to send next.
 func shorten(r *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range r.Entries {
@@ -48,8 +48,8 @@ func (t Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r 
 	return t.NetworkTransport.AppendEntries(id, target, r, answer)
 }
 
-// EncodePeer implements raft.Transport. Other nodes and snapshots get the address without the node id, which only matters
-// to the node that dials.
+// EncodePeer implements raft.Transport. It removes the node id from the address, because only the node that connects needs
+// the id.
 func (t Transport) EncodePeer(id raft.ServerID, addr raft.ServerAddress) []byte {
 	_, hostPort := api.SplitAddr(string(t.NetworkTransport.EncodePeer(id, addr)))
 	return []byte(hostPort)
@@ -66,7 +66,7 @@ func (t Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAdd
 	return b, nil
 }
 
-// A bufferedPipeline buffers answers until raft takes them.
+// A bufferedPipeline buffers answers until Raft reads them.
 type bufferedPipeline struct {
 	raft.AppendPipeline
 	answers    chan raft.AppendFuture
@@ -75,8 +75,8 @@ type bufferedPipeline struct {
 	forwarding sync.WaitGroup
 }
 
-// AppendEntries implements raft.AppendPipeline. Raft would send the entries that shorten removes only after its next entry
-// or timeout, so a large request is sent as several here.
+// AppendEntries implements raft.AppendPipeline. It sends a large request as several small ones. If it only called shorten,
+// Raft would send the removed entries after its next entry or timeout.
 func (p *bufferedPipeline) AppendEntries(r *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	rest := *r
 	for {

@@ -20,8 +20,8 @@ func newTestTransport(t *testing.T) *raft.NetworkTransport {
 	return nt
 }
 
-// TestPipelineIsNeverStuck sends entries whose answers nobody takes, as raft does
-// for a moment after a follower refused.
+// TestPipelineIsNeverStuck sends entries whose answers nobody reads, as Raft does for a moment after a follower has refused
+// an entry.
 func TestPipelineIsNeverStuck(t *testing.T) {
 	follower := newTestTransport(t)
 	done := make(chan struct{})
@@ -77,7 +77,8 @@ func TestPipelineIsNeverStuck(t *testing.T) {
 	}
 }
 
-// TestLargeEntries sends no more with a request than a slow link can carry in time, and nothing twice or out of order.
+// TestLargeEntries expects that a request has no more bytes than a slow connection can send in time, and that all entries
+// are sent once and in order.
 func TestLargeEntries(t *testing.T) {
 	follower, leader := newTestTransport(t), Transport{newTestTransport(t)}
 	received := make(chan raft.AppendEntriesRequest, 10)

@@ -13,14 +13,14 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// ErrDamaged is wrapped by errors about a log that does not hold what was written.
+// ErrDamaged says that the log does not contain what was written to it.
 var ErrDamaged = errors.New("raft log is damaged")
 
 // lockTimeout is how long Open waits for another process to close the log.
 const lockTimeout = 2 * time.Second
 
-// openLog opens or creates the file of the log. If bbolt cannot have written one of its pages, the error wraps ErrDamaged,
-// and the process may keep the file open.
+// openLog opens or creates the file of the log. If the file has a page that bbolt cannot have written, the error wraps
+// ErrDamaged, and the process may keep the file open.
 func openLog(path string) (store *raftboltdb.BoltStore, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -40,26 +40,26 @@ func openLog(path string) (store *raftboltdb.BoltStore, err error) {
 	})
 }
 
-// adviseOnDamage adds to an error about a damaged catalog or log what to do.
+// adviseOnDamage adds to an error about a damaged catalog or log what the operator should do.
 func adviseOnDamage(err error) error {
 	return fmt.Errorf("look at the disk, then move the data directory away and join as a new node, or restore a backup if too few other nodes are left: %w", err)
 }
 
-// checksumVersion is the first byte of an entry's checksum on disk.
+// checksumVersion is the first byte of the stored checksum of an entry.
 const checksumVersion = 1
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// addChecksum returns an entry as it is stored: with a checksum in Extensions, the field that raft leaves to its users, see
-// raftfsm/FORMAT.md. Neither raft-boltdb nor bbolt stores one.
+// addChecksum returns a copy of an entry with a checksum, because neither raft-boltdb nor bbolt stores one. The checksum is
+// in Extensions, a field that Raft does not use itself. raftfsm/FORMAT.md describes it.
 func addChecksum(e *raft.Log) *raft.Log {
 	stored := *e
 	stored.Extensions = binary.BigEndian.AppendUint32([]byte{checksumVersion}, checksum(e))
 	return &stored
 }
 
-// removeChecksum compares an entry that was read at an index with its checksum, and removes that. The entry that
-// founds a cluster has none. Errors wrap ErrDamaged.
+// removeChecksum verifies the checksum of an entry that was read at an index, and removes it. The first entry of a cluster
+// has no checksum. Errors wrap ErrDamaged.
 func removeChecksum(index uint64, e *raft.Log) error {
 	sum := e.Extensions
 	e.Extensions = nil

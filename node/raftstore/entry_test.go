@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestChecksum: an entry comes back as it was, every bit that differs is noticed, and
-// one without a checksum, as the first of a log is, is taken as it is.
+// TestChecksum expects that an entry is read unchanged, and that each changed bit is detected. An entry without a checksum
+// is accepted, because the first entry of a log has none.
 func TestChecksum(t *testing.T) {
 	entry := &raft.Log{Index: 77, Term: 3, Type: raft.LogCommand, Data: []byte("\x10\x01{}"), AppendedAt: time.Unix(9, 0)}
 	sealed := addChecksum(entry)
@@ -73,8 +73,8 @@ func flipped(b []byte, bit int) []byte {
 	return b
 }
 
-// TestDamagedLogPages: whatever became of the pages of the log, opening it returns; over one
-// that it needs with an error that says what to do.
+// TestDamagedLogPages expects that opening a log with damaged pages always returns. If the log needs the page, the error
+// says what to do.
 func TestDamagedLogPages(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "raft.db")
 	store, err := openLog(path)
@@ -119,7 +119,7 @@ func TestDamagedLogPages(t *testing.T) {
 		open("bit of a page's head", flipped(sound, 8*at+random.IntN(8*16)))
 		open("bit of a page's table", flipped(sound, 8*at+random.IntN(8*256)))
 	}
-	for _, at := range []int{16, 20, 40} { // magic, version, the rest with its sum
+	for _, at := range []int{16, 20, 40} { // positions in the magic number, in the version, and in the part with a checksum
 		metas := bytes.Clone(sound)
 		metas[at]++
 		metas[pageSize+at]++

@@ -12,47 +12,47 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Actions are what a Guard has its node do. They may be called from several goroutines.
+// Actions are functions of the node that a Guard calls. They may be called from several goroutines.
 type Actions struct {
-	// FreeSpace is called when the disk is full. It reports whether it has freed some, so that the write is tried again.
+	// FreeSpace is called when the disk is full. It reports whether it has freed space. Then the write is repeated.
 	FreeSpace func(cause string) bool
-	// Disconnect closes all connections between this node's raft and the others, at once and for good.
+	// Disconnect closes all connections between this node's Raft and the other nodes, for good.
 	Disconnect func()
-	// Stop begins to end the node. It does not wait for that.
+	// Stop makes the node stop, and does not wait until it has stopped.
 	Stop func(error)
-	// UseDamaged reports whether raft shall use a damaged command, because the cluster cannot go on without this node.
+	// UseDamaged reports whether Raft should use a damaged command, because the cluster cannot continue without this node.
 	UseDamaged func(error) bool
-	// CheckSnapshot returns why no snapshot may be made of the catalog now.
+	// CheckSnapshot returns why this node must not make a snapshot of its catalog now, or nil.
 	CheckSnapshot func() error
 	// Restored is called after a snapshot has replaced the catalog. times counts the restores in a row between which no
 	// entry was applied. It may be nil.
 	Restored func(times int, index uint64)
 }
 
-// A Guard stands between raft and the disk. If the disk is full, it frees some space and tries again. A write that still
-// fails ends the node, because raft cannot handle it: it would panic without its term, be elected again and again without
-// its log, and the catalog must not skip an entry. The node is disconnected first, so that no other node hears an answer
-// that is not on the disk.
+// A Guard handles errors of the disk for Raft. If the disk is full, it frees some space and repeats the write. If the write
+// still fails, it stops the node, because Raft cannot handle the error: it panics if it cannot store its term, is elected
+// again and again if it cannot store its log, and the catalog must not skip an entry. The Guard disconnects the node first,
+// so that other nodes receive no answer that is not on the disk.
 type Guard struct {
-	do Actions
+	actions Actions
 
 	mu       sync.Mutex
-	failure  error     // set once, when the node is disconnected
-	applying time.Time // when the entries that are being applied were begun; zero: there are none
+	failure  error     // why the node was disconnected; nil if it was not
+	applying time.Time // when the catalog began to apply the present entries; zero: it is not applying any
 	restored uint64    // applied index at the last restore
-	restores int       // in a row, without an entry applied between them
+	restores int       // restores in a row without an applied entry between them
 }
 
 // NewGuard returns a Guard for one node.
-func NewGuard(do Actions) *Guard { return &Guard{do: do} }
+func NewGuard(actions Actions) *Guard { return &Guard{actions: actions} }
 
-// write runs op, which writes something that raft needs.
+// write calls op, which writes something that Raft needs.
 func (g *Guard) write(what string, op func() error) error {
 	if err := g.failed(); err != nil {
 		return err
 	}
 	err := op()
-	if err != nil && durable.IsFull(err) && g.do.FreeSpace(err.Error()) {
+	if err != nil && durable.IsFull(err) && g.actions.FreeSpace(err.Error()) {
 		err = op()
 	}
 	if err != nil {
@@ -61,14 +61,14 @@ func (g *Guard) write(what string, op func() error) error {
 	return err
 }
 
-// failed returns why the node is disconnected, nil if it is not.
+// failed returns why the node was disconnected, or nil.
 func (g *Guard) failed() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.failure
 }
 
-// fail disconnects the node and ends it. Later calls do nothing.
+// fail disconnects the node and stops it. Later calls do nothing.
 func (g *Guard) fail(err error) {
 	switch {
 	case durable.IsFull(err):
@@ -81,16 +81,16 @@ func (g *Guard) fail(err error) {
 	g.mu.Lock()
 	first := g.failure == nil
 	if first {
-		g.do.Disconnect() // before others see failure: they then give answers that are not on the disk
+		g.actions.Disconnect() // before failure is set, because later writes then return without writing
 		g.failure = err
 	}
 	g.mu.Unlock()
 	if first {
-		g.do.Stop(err)
+		g.actions.Stop(err)
 	}
 }
 
-// Log returns the log for raft. Its entries are stored with checksums.
+// Log returns the log that Raft uses. It stores entries with checksums.
 func (g *Guard) Log(log raft.LogStore) raft.LogStore { return guardedLog{log, g} }
 
 type guardedLog struct {
@@ -105,11 +105,11 @@ func (l guardedLog) GetLog(index uint64, e *raft.Log) error {
 		return err
 	}
 	err = fmt.Errorf("log index %d: %w", index, err)
-	if e.Index == index && e.Type == raft.LogCommand && l.guard.do.UseDamaged(err) {
+	if e.Index == index && e.Type == raft.LogCommand && l.guard.actions.UseDamaged(err) {
 		return nil
 	}
 	l.guard.fail(err)
-	*e = raft.Log{Index: index, Type: raft.LogNoop} // raft panics on an error; on a disconnected node this entry does no harm
+	*e = raft.Log{Index: index, Type: raft.LogNoop} // Raft would panic because of an error, and the node is disconnected, so this entry does no harm
 	return nil
 }
 
@@ -127,8 +127,8 @@ func (l guardedLog) DeleteRange(from, to uint64) error {
 	return l.guard.write("raft log", func() error { return l.LogStore.DeleteRange(from, to) })
 }
 
-// Votes returns the store of the term and the vote for raft. Its writes return no error, because raft panics on one. What
-// the node then believes does no harm, because it is disconnected.
+// Votes returns the store that Raft uses for its term and its vote. Writes return no error, because Raft would panic. After
+// a failed write Raft may rely on a vote that is not on the disk, but this does no harm, because the node is disconnected.
 func (g *Guard) Votes(votes raft.StableStore) raft.StableStore { return guardedVotes{votes, g} }
 
 type guardedVotes struct {

@@ -12,7 +12,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// FSM returns the catalog for raft.
+// FSM returns the catalog in the form that Raft uses.
 func (g *Guard) FSM(fsm *raftfsm.FSM) raft.BatchingFSM { return guardedFSM{fsm, g} }
 
 type guardedFSM struct {
@@ -23,8 +23,8 @@ type guardedFSM struct {
 // Apply implements raft.FSM.
 func (f guardedFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. If it fails on a full disk, it applies the remaining entries once more. Results
-// that are lost by the failure are answered as unknown.
+// ApplyBatch implements raft.BatchingFSM. If it fails because the disk is full, it frees space and applies the remaining
+// entries. For entries whose results were lost, it returns a result that says so.
 func (f guardedFSM) ApplyBatch(logs []*raft.Log) []any {
 	f.guard.setApplying(time.Now())
 	defer f.guard.setApplying(time.Time{})
@@ -35,7 +35,7 @@ func (f guardedFSM) ApplyBatch(logs []*raft.Log) []any {
 	if err == nil {
 		return out
 	}
-	if durable.IsFull(err) && f.guard.do.FreeSpace(err.Error()) {
+	if durable.IsFull(err) && f.guard.actions.FreeSpace(err.Error()) {
 		applied := 0
 		for applied < len(logs) && logs[applied].Index <= f.fsm.AppliedIndex() {
 			applied++
@@ -48,7 +48,7 @@ func (f guardedFSM) ApplyBatch(logs []*raft.Log) []any {
 	return unknownResults(logs)
 }
 
-// apply is ApplyBatch of the catalog. It returns the error with which the catalog panics if the disk fails.
+// apply calls ApplyBatch of the catalog. The catalog panics with an error if the disk fails, and apply returns this error.
 func (f guardedFSM) apply(logs []*raft.Log) (out []any, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -70,10 +70,10 @@ func unknownResults(logs []*raft.Log) (out []any) {
 	return out
 }
 
-// codeUnavailable is what raftfsm calls catalog.ErrUnavailable in a Result.
+// codeUnavailable is the code of catalog.ErrUnavailable in a raftfsm.Result.
 const codeUnavailable = "unavailable"
 
-// applyLimit is how long a batch of entries may take.
+// applyLimit is how long the catalog may take to apply a batch of entries.
 const applyLimit = time.Minute
 
 func (g *Guard) setApplying(since time.Time) {
@@ -92,20 +92,20 @@ func (g *Guard) Stalled() error {
 	return nil
 }
 
-// Snapshot implements raft.FSM. It refuses in two cases. While Actions.CheckSnapshot has an objection, the catalog may
-// lack rows, and its copies would confirm each other. And after entries were not applied, raft would still put their index
-// on the snapshot, and a node restored from it would never apply them.
+// Snapshot implements raft.FSM. It returns an error if CheckSnapshot does, because the catalog may lack rows, and snapshots
+// would spread the loss to other nodes. It also returns an error after entries were not applied: Raft would still store
+// their index with the snapshot, and a node that is restored from it would never apply them.
 func (f guardedFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.guard.failed(); err != nil {
 		return nil, err
 	}
-	if err := f.guard.do.CheckSnapshot(); err != nil {
+	if err := f.guard.actions.CheckSnapshot(); err != nil {
 		return nil, err
 	}
 	return f.fsm.Snapshot()
 }
 
-// Restore implements raft.FSM. Raft calls it at the start, and for each snapshot that the leader sends.
+// Restore implements raft.FSM. Raft calls it at the start of the node, and for each snapshot that the leader sends.
 func (f guardedFSM) Restore(r io.ReadCloser) error {
 	before := f.fsm.AppliedIndex()
 	err := f.fsm.Restore(r)
@@ -113,7 +113,7 @@ func (f guardedFSM) Restore(r io.ReadCloser) error {
 	case err == nil:
 		f.guard.countRestore(before, f.fsm.AppliedIndex())
 	case durable.IsFull(err):
-		f.guard.do.FreeSpace(err.Error()) // the leader sends the snapshot again
+		f.guard.actions.FreeSpace(err.Error()) // the leader sends the snapshot again
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func (g *Guard) countRestore(before, after uint64) {
 	g.restored = after
 	restores := g.restores
 	g.mu.Unlock()
-	if g.do.Restored != nil {
-		g.do.Restored(restores, after)
+	if g.actions.Restored != nil {
+		g.actions.Restored(restores, after)
 	}
 }

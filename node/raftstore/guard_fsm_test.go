@@ -19,8 +19,8 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// TestGuardedSnapshot: a catalog that entries were kept from makes no snapshot,
-// which raft would take for one with those entries.
+// TestGuardedSnapshot expects no snapshot of a catalog that has not applied all entries, because Raft would assume that the
+// snapshot includes them.
 func TestGuardedSnapshot(t *testing.T) {
 	fsm, err := raftfsm.Open(filepath.Join(t.TempDir(), "fsm.db"))
 	if err != nil {
@@ -50,8 +50,8 @@ func TestGuardedSnapshot(t *testing.T) {
 	}
 }
 
-// TestGuardedDamage: a catalog whose pages lead nowhere ends the node, not in a panic, and
-// the operator hears what to do.
+// TestGuardedDamage expects that a catalog with damaged pages stops the node with an error that says what to do, and not
+// with a panic.
 func TestGuardedDamage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "fsm.db")
 	fsm, err := raftfsm.Open(path)
@@ -61,7 +61,7 @@ func TestGuardedDamage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	growMeta(t, path)
+	addBranchPages(t, path)
 	if fsm, err = raftfsm.Open(path); err != nil {
 		t.Fatal(err)
 	}
@@ -75,8 +75,8 @@ func TestGuardedDamage(t *testing.T) {
 	}
 }
 
-// growMeta gives the bucket that every command writes to branch pages.
-func growMeta(t *testing.T, path string) {
+// addBranchPages adds rows to the bucket to which every command writes, so that it gets branch pages.
+func addBranchPages(t *testing.T, path string) {
 	t.Helper()
 	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second})
 	if err != nil {
@@ -94,9 +94,8 @@ func growMeta(t *testing.T, path string) {
 	}
 }
 
-// flipPageIDs sets a high bit in each page number of each branch page, under whoever has
-// the file open: 16 bytes of header with the kind behind the number, then elements of 16
-// bytes with the number at their end.
+// flipPageIDs changes a high bit in all page numbers of the branch pages, while a process has the file open. A page has a
+// header of 16 bytes, with the kind after the page number. Then follow elements of 16 bytes, with a page number at the end.
 func flipPageIDs(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -127,7 +126,7 @@ func flipPageIDs(t *testing.T, path string) {
 	}
 }
 
-// TestRestoresInARow: only snapshots that nothing follows count.
+// TestRestoresInARow expects that only snapshots count after which no entry was applied.
 func TestRestoresInARow(t *testing.T) {
 	var got []int
 	g := NewGuard(Actions{Restored: func(times int, _ uint64) { got = append(got, times) }})

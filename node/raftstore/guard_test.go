@@ -12,7 +12,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// brokenStore fails its writes while err is set.
+// A brokenStore is a store whose writes fail while err is set.
 type brokenStore struct {
 	*raft.InmemStore
 	err error
@@ -32,8 +32,8 @@ func (s *brokenStore) SetUint64(key []byte, v uint64) error {
 	return s.InmemStore.SetUint64(key, v)
 }
 
-// TestGuard: space is freed once on a full disk. A write that still fails disconnects the node before raft sees the error,
-// and nothing is written afterwards.
+// TestGuard expects that space is freed once on a full disk. If the write still fails, the Guard disconnects the node before
+// Raft gets the error, and writes nothing afterwards.
 func TestGuard(t *testing.T) {
 	full := fmt.Errorf("write raft.db: %w", syscall.ENOSPC)
 	for _, tt := range []struct {
@@ -60,7 +60,7 @@ func TestGuard(t *testing.T) {
 			Stop: func(err error) { said = append(said, err.Error()) },
 			Disconnect: func() {
 				said = append(said, "disconnected")
-				if g.mu.TryLock() { // else nobody sees anything yet
+				if g.mu.TryLock() { // otherwise other goroutines cannot see the failure yet
 					defer g.mu.Unlock()
 					if g.failure != nil {
 						t.Errorf("%s: a write of another goroutine is answered before the node is disconnected", tt.name)
@@ -85,7 +85,7 @@ func TestGuard(t *testing.T) {
 		if len(said) != 2 || said[0] != "disconnected" || !strings.Contains(said[1], tt.ends) {
 			t.Errorf("%s: said %q, want it disconnected and then ended with %q", tt.name, said, tt.ends)
 		}
-		store.err = nil // there is space again, too late
+		store.err = nil // there is space again, but too late
 		if err := logs.StoreLog(&raft.Log{Index: 2}); err == nil {
 			t.Errorf("%s: StoreLog of a disconnected node succeeded", tt.name)
 		}
@@ -95,8 +95,8 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// TestGuardedLog: raft reads what it wrote, and no sums. A damaged entry ends the node
-// where others can go on without it.
+// TestGuardedLog expects that Raft reads the entries that it wrote, without checksums. A damaged entry stops the node if the
+// other nodes can continue without it.
 func TestGuardedLog(t *testing.T) {
 	store, err := raftboltdb.NewBoltStore(filepath.Join(t.TempDir(), "raft.db"))
 	if err != nil {

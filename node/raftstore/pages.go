@@ -11,9 +11,9 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// A page of bbolt has a head of id u64, flags u16, count u16 and overflow u32, then a table of
-// elements. An element of a branch has pos u32, key size u32, page u64. An element of a leaf has flags u32,
-// pos u32, key size u32, value size u32. Positions count from the element.
+// Every page of a bbolt file begins with id u64, flags u16, count u16 and overflow u32. A table of elements follows. An
+// element of a branch has pos u32, key size u32 and page u64. An element of a leaf has flags u32, pos u32, key size u32 and
+// value size u32. Positions are relative to the element.
 const (
 	pageHead    = 16
 	pageElement = 16
@@ -21,17 +21,17 @@ const (
 	leafPage    = 2
 )
 
-// A pageWalk visits pages of a bbolt file.
+// A pageWalk checks the pages of a bbolt file.
 type pageWalk struct {
 	file *os.File
-	size int64  // of a page
-	end  uint64 // of the pages in use
+	size int64  // bytes of one page
+	end  uint64 // number of pages in use
 	seen map[uint64]bool
 }
 
-// checkPages follows all pages of the log, as bbolt does when it opens a file without a freelist. bbolt does it in a
-// goroutine, which ends the process at a damaged page, or runs for hours. A missing or empty file is valid. Errors wrap
-// ErrDamaged.
+// checkPages checks all pages of the log before bbolt reads them. When bbolt opens a file without a freelist, it reads all
+// pages in a goroutine. A damaged page would make this goroutine end the process or run for hours. A missing or empty file
+// is valid. Errors wrap ErrDamaged.
 func checkPages(path string) (err error) {
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil
@@ -56,7 +56,7 @@ func checkPages(path string) (err error) {
 			return err
 		}
 		return tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
-			if b.Root() == 0 { // it is in the page of its parent
+			if b.Root() == 0 { // the bucket is stored in the page of its parent
 				return nil
 			}
 			return w.visit(uint64(b.Root()), false, nil, nil)
@@ -64,8 +64,8 @@ func checkPages(path string) (err error) {
 	})
 }
 
-// visit checks a page and all pages below it. Their keys have to be at least least, and less than limit unless that is
-// nil. buckets is true at the top of the file, whose elements are buckets.
+// visit checks a page and all pages below it. Each key must be at least least, and less than limit unless limit is nil.
+// buckets is true for the top level of the file, where the elements are buckets.
 func (w *pageWalk) visit(id uint64, buckets bool, least, limit []byte) error {
 	damaged := func(format string, args ...any) error {
 		return fmt.Errorf("page %d %s: %w", id, fmt.Sprintf(format, args...), ErrDamaged)

@@ -2,17 +2,19 @@ package raftstore
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
 
+	"symkeep/internal/catalog"
 	"symkeep/raftfsm"
 )
 
-// CanReplay compares the applied index of the catalog with the indexes of the newest snapshot and of the log, as a start
-// must. It reports whether the log can be applied to the catalog as it is. Otherwise the snapshot has to be restored
-// first. An error says that the three do not fit together.
+// CanReplay reports whether the log can be applied to the catalog as it is. Otherwise the snapshot has to be restored first.
+// It compares the applied index of the catalog with the indexes of the newest snapshot and of the log, and returns an error
+// if they contradict each other. Call it before Raft starts.
 func (s *Store) CanReplay(state raftfsm.Info) (bool, error) {
 	list, err := s.Snapshots.List()
 	if err != nil {
@@ -21,21 +23,32 @@ func (s *Store) CanReplay(state raftfsm.Info) (bool, error) {
 	var snapshot uint64
 	if len(list) > 0 {
 		if snapshot = list[0].Index; snapshot > state.AppliedIndex && isSnapshotOf(s.dir, list[0].ID, state) {
-			snapshot = state.AppliedIndex // raft also counts entries of its own, which the catalog never gets
+			snapshot = state.AppliedIndex // the index of the snapshot includes Raft's own entries, which the catalog does not apply
 		}
 	}
 	last, err := s.LastIndex()
 	if err != nil {
 		return false, err
 	}
-	start, err := raftfsm.StartDecision(state.AppliedIndex, snapshot, last)
-	return start == raftfsm.StartReplay, err
+	return canReplay(state.AppliedIndex, snapshot, last)
 }
 
-// isSnapshotOf reports whether a snapshot holds exactly this state of the catalog, by the snapshot's header. An idle node
-// need not restore what it has.
+// canReplay is CanReplay for the last indexes of the catalog, the newest snapshot and the log. An index is 0 if there is no
+// snapshot or no log. The error wraps catalog.ErrConflict if the catalog is ahead of both. Then the log was lost, and the
+// node must not start.
+func canReplay(applied, snapshot, last uint64) (bool, error) {
+	if applied > max(snapshot, last) {
+		return false, fmt.Errorf("catalog is at log index %d, raft's log ends at %d and its newest snapshot at %d: "+
+			"the raft directory was lost or replaced; move the data directory away and join as a new node: %w",
+			applied, last, snapshot, catalog.ErrConflict)
+	}
+	return applied >= snapshot, nil
+}
+
+// isSnapshotOf reports whether a snapshot has exactly this state of the catalog, according to its header. Then the node does
+// not have to restore it.
 func isSnapshotOf(dir, id string, state raftfsm.Info) bool {
-	f, err := os.Open(filepath.Join(dir, "snapshots", id, "state.bin")) // Open of the snapshot store would read all of it
+	f, err := os.Open(filepath.Join(dir, "snapshots", id, "state.bin")) // SnapshotStore.Open would read the whole file
 	if err != nil {
 		return false
 	}
@@ -44,10 +57,10 @@ func isSnapshotOf(dir, id string, state raftfsm.Info) bool {
 	return err == nil && info.Same(state)
 }
 
-// DropConflicting empties the log if Conflicts reports true, and says whether it did. The entries after a conflicting one
-// were never committed, and those before it are in the snapshot: the Raft paper wants the same when a snapshot is
-// installed. Raft 1.7 does not do it, and refuses all further entries then. A log that agrees with the snapshot stays,
-// because other members may count on its entries.
+// DropConflicting deletes the log if Conflicts returns true, and reports whether it did. The entries after a conflicting one
+// were never committed, and the entries before it are in the snapshot. The Raft paper requires the same when a node installs
+// a snapshot. Raft 1.7 does not do it, and then refuses all further entries. A log without a conflict is not deleted,
+// because other members may rely on its entries.
 func (s *Store) DropConflicting() (bool, error) {
 	bad, err := s.Conflicts()
 	if err != nil || !bad {
@@ -56,7 +69,8 @@ func (s *Store) DropConflicting() (bool, error) {
 	return true, s.deleteEntries()
 }
 
-// Conflicts reports whether the log has another entry at the index of the newest snapshot than the snapshot was made from.
+// Conflicts reports whether the log has a different entry at the index of the newest snapshot than the log from which the
+// snapshot was made.
 func (s *Store) Conflicts() (bool, error) {
 	list, err := s.Snapshots.List()
 	if err != nil || len(list) == 0 {
@@ -65,7 +79,7 @@ func (s *Store) Conflicts() (bool, error) {
 	var e raft.Log
 	err = s.ReadEntry(list[0].Index, &e)
 	if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, ErrDamaged) {
-		return false, nil // raft will read a damaged entry, too, and Guard.Log reports it
+		return false, nil // Raft reads a damaged entry later, and Guard.Log reports it
 	}
 	return err == nil && e.Term != list[0].Term, err
 }

@@ -14,7 +14,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// TestUnfinishedSnapshot: a start removes what a process left that died while it wrote a snapshot.
+// TestUnfinishedSnapshot expects that Open removes the incomplete snapshot of a process that died.
 func TestUnfinishedSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	kept, unfinished := filepath.Join(dir, "snapshots", "2-5-1"), filepath.Join(dir, "snapshots", "2-9-1.tmp")
@@ -33,8 +33,8 @@ func TestUnfinishedSnapshot(t *testing.T) {
 	}
 }
 
-// TestCanReplay: a node restores its newest snapshot at the start, unless it has
-// just that state: raft's index of a snapshot counts entries that no catalog sees.
+// TestCanReplay expects that a node restores its newest snapshot at the start, unless the catalog already has the same
+// state. The index of the snapshot may be higher, because it includes Raft's own entries.
 func TestCanReplay(t *testing.T) {
 	dir := t.TempDir()
 	fsm, err := raftfsm.Open(filepath.Join(dir, "fsm.db"))
@@ -86,7 +86,34 @@ func TestCanReplay(t *testing.T) {
 	}
 }
 
-// TestDropConflicting: a log is dropped only where it contradicts the snapshot.
+// TestCanReplayIndexes tests the comparison of the indexes without a store.
+func TestCanReplayIndexes(t *testing.T) {
+	for _, tt := range []struct {
+		name                    string
+		applied, snapshot, last uint64
+		want                    bool
+		err                     error
+	}{
+		{"fresh", 0, 0, 0, true, nil},
+		{"log only", 0, 0, 9, true, nil},
+		{"behind its log", 5, 0, 9, true, nil},
+		{"at its snapshot", 5, 5, 9, true, nil},
+		{"past its snapshot", 7, 5, 9, true, nil},
+		{"log ends in the snapshot", 5, 5, 0, true, nil},
+		{"snapshot received, never restored", 5, 8, 9, false, nil},
+		{"snapshot past the log", 5, 8, 6, false, nil},
+		{"catalog lost", 0, 8, 9, false, nil},
+		{"log lost", 9, 0, 0, false, catalog.ErrConflict},
+		{"log replaced", 9, 3, 8, false, catalog.ErrConflict},
+		{"snapshot replaced", 9, 8, 0, false, catalog.ErrConflict},
+	} {
+		if got, err := canReplay(tt.applied, tt.snapshot, tt.last); got != tt.want || !errors.Is(err, tt.err) {
+			t.Errorf("%s: canReplay(%d, %d, %d) = %t, %v, want %t, %v", tt.name, tt.applied, tt.snapshot, tt.last, got, err, tt.want, tt.err)
+		}
+	}
+}
+
+// TestDropConflicting expects that a log is deleted only if it contradicts the snapshot.
 func TestDropConflicting(t *testing.T) {
 	for _, tt := range []struct {
 		name       string

@@ -1,6 +1,6 @@
-// Package raftstore keeps what raft stores on the disk of a node: the log with a checksum for each entry, the term and the
-// vote, and the newest snapshot. It repairs what raft leaves behind after a crash, decides at a start whether the catalog
-// has to be restored from the snapshot, and stops raft from going on after a write that failed.
+// Package raftstore stores the data of Raft on the disk of a node: the log with a checksum for each entry, the term and the
+// vote, and the newest snapshot. It repairs what Raft leaves behind after a crash, decides at the start of a node whether
+// the catalog has to be restored from the snapshot, and stops the node if a write fails.
 //
 // The catalog itself belongs to raftfsm, and connections between nodes to node/peernet. A Store and a Guard are safe for
 // concurrent use.
@@ -23,8 +23,8 @@ import (
 	"symkeep/raftfsm"
 )
 
-// A Store is the open raft directory of a node. The embedded log returns entries as they are on the disk: read them with
-// ReadEntry, and give raft the log of Guard.Log.
+// A Store is the open raft directory of a node. The methods of the embedded log do not verify checksums, so read entries
+// with ReadEntry, and use Guard.Log as the log for Raft.
 type Store struct {
 	*raftboltdb.BoltStore
 	Snapshots raft.SnapshotStore
@@ -32,8 +32,8 @@ type Store struct {
 	dir string
 }
 
-// Open opens or creates the raft directory dir. It removes snapshots that a process did not finish. If the log is damaged,
-// the error wraps ErrDamaged.
+// Open opens or creates the raft directory dir, and removes incomplete snapshots. If the log is damaged, the error wraps
+// ErrDamaged.
 func Open(dir string, log *slog.Logger) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func Open(dir string, log *slog.Logger) (*Store, error) {
 	return s, nil
 }
 
-// OpenReadOnly opens a raft directory and changes nothing in it. The error wraps bolt.ErrTimeout if a node runs on it.
+// OpenReadOnly opens a raft directory without changing it. The error wraps bolt.ErrTimeout if a node runs on the directory.
 func OpenReadOnly(dir string, log *slog.Logger) (*Store, error) {
 	entries, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, logFile), BoltOptions: &bolt.Options{ReadOnly: true, Timeout: time.Second}})
 	if err != nil {
@@ -72,8 +72,8 @@ func newStore(dir string, entries *raftboltdb.BoltStore, log *slog.Logger) (*Sto
 	return &Store{BoltStore: entries, Snapshots: snaps, dir: dir}, err
 }
 
-// removeUnfinished removes snapshots that a process did not finish before it died. Raft ignores them, and each is as
-// large as the catalog. The caller has the log open, so no other process writes one.
+// removeUnfinished removes snapshots that are incomplete because a process died. Raft ignores them, and each is as large as
+// the catalog. The caller has opened the log, so no other process is writing a snapshot.
 func removeUnfinished(snapshots string) error {
 	unfinished, err := filepath.Glob(filepath.Join(snapshots, "*.tmp"))
 	for _, path := range unfinished {
@@ -82,16 +82,17 @@ func removeUnfinished(snapshots string) error {
 	return err
 }
 
-// ReadEntry reads the entry at an index. The error wraps raft.ErrLogNotFound if there is none. It wraps ErrDamaged if the
-// entry is not what was written; e is then what was read, or zero.
+// ReadEntry reads the entry at an index. The error wraps raft.ErrLogNotFound if there is none, and ErrDamaged if the entry
+// is damaged. Then e has the damaged entry, or is zero if it cannot be decoded.
 func (s *Store) ReadEntry(index uint64, e *raft.Log) error { return readEntry(s.BoltStore, index, e) }
 
-// Voter describes a node that has a vote.
+// Voter returns a node as a server with a vote.
 func Voter(id catalog.NodeID, addr string) raft.Server {
 	return raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(addr)}
 }
 
-// Bootstrap begins the log under dir with one voter. A log that has entries stays as it is.
+// Bootstrap writes the first entry of the log under dir, which makes voter the only server. It does nothing if the log has
+// entries.
 func Bootstrap(dir string, voter raft.Server, log *slog.Logger) error {
 	s, err := Open(dir, log)
 	if err != nil {
@@ -106,11 +107,11 @@ func Bootstrap(dir string, voter raft.Server, log *slog.Logger) error {
 	return errors.Join(err, s.Close())
 }
 
-// Reset replaces everything in the store by a snapshot of the catalog at index and term, whose configuration has one
-// voter. The log is emptied after the snapshot is durable. Every node that joins is sent this snapshot.
+// Reset replaces everything in the store by a snapshot of the catalog at index and term, with voter as the only server. It
+// deletes the log after the snapshot is synced. Every node that joins gets this snapshot.
 func (s *Store) Reset(fsm *raftfsm.FSM, index, term uint64, voter raft.Server) error {
 	alone := raft.Configuration{Servers: []raft.Server{voter}}
-	_, transport := raft.NewInmemTransport("") // only names the servers, in the old form
+	_, transport := raft.NewInmemTransport("") // Create only uses it to encode addresses in the old format
 	snap, err := fsm.Snapshot()
 	if err != nil {
 		return err
@@ -138,7 +139,7 @@ func (s *Store) Reset(fsm *raftfsm.FSM, index, term uint64, voter raft.Server) e
 // termKey is the key under which raft stores the current term.
 var termKey = []byte("CurrentTerm")
 
-// Term returns the latest term in which this node has taken part, 0 if there was none.
+// Term returns the latest term that this node has recorded, or 0.
 func (s *Store) Term() (uint64, error) {
 	term, err := s.GetUint64(termKey)
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {

@@ -9,20 +9,20 @@ import (
 const (
 	firstDelay  = 15 * time.Second
 	longDelay   = time.Hour
-	forgetAfter = 2 * time.Hour // without the alarm, its next end is reported at once
+	forgetAfter = 2 * time.Hour // if an alarm was over for this long, its next end is reported at once
 )
 
-// alarmEnds delays the end of alarms that keep coming back. Each alarm that is raised is mailed, so a disk that is slow now and
-// then would fill a mailbox. The delay grows each time.
+// alarmEnds delays the end of alarms that come back repeatedly. Each new alarm is sent by mail, so a disk that is slow from
+// time to time would fill a mailbox. The delay doubles each time.
 type alarmEnds map[catalog.AlarmCode]*alarmEnd
 
 type alarmEnd struct {
-	over     time.Time     // since when the alarm is over; zero: it is not
-	delay    time.Duration // before the end is reported
-	reported time.Time     // when the last end was reported; zero: not since the alarm came back
+	over     time.Time     // when the cause disappeared; zero: it has not
+	delay    time.Duration // how long the cause has to be gone before the end is reported
+	reported time.Time     // when the end of the alarm was reported; zero: the alarm stands
 }
 
-// begin records that an alarm is raised now.
+// begin records that the cause of an alarm is present now.
 func (ends alarmEnds) begin(code catalog.AlarmCode, now time.Time) {
 	e := ends[code]
 	if e == nil {
@@ -39,11 +39,11 @@ func (ends alarmEnds) begin(code catalog.AlarmCode, now time.Time) {
 	e.over, e.reported = time.Time{}, time.Time{}
 }
 
-// due records that an alarm is over now, and returns true if the end may be reported.
+// due records that the cause of an alarm is gone now, and reports whether the end of the alarm may be reported.
 func (ends alarmEnds) due(code catalog.AlarmCode, now time.Time) bool {
 	e := ends[code]
 	if e == nil {
-		return true // of an earlier process
+		return true // an earlier process raised the alarm
 	}
 	if e.over.IsZero() {
 		e.over = now

@@ -7,15 +7,15 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// TestAlarmEnds: the first end of an alarm is reported at once. If the alarm keeps coming back, its end is reported later each
-// time, until it has been away for long.
+// TestAlarmEnds expects that the first end of an alarm is reported at once. If the alarm comes back repeatedly, each end is
+// reported later, until the alarm has been over for a long time.
 func TestAlarmEnds(t *testing.T) {
 	const code = catalog.AlarmDiskSlow
 	ends, now := alarmEnds{}, time.Now()
 	if !ends.due(code, now) {
 		t.Error("the alarm of an earlier process does not end")
 	}
-	// flap has the disk be slow for a second in every minute, and counts the ends.
+	// flap makes the disk slow for one second in every minute, and counts the reported ends.
 	flap := func(d time.Duration) (count int) {
 		stood := false
 		for end := now.Add(d); now.Before(end); now = now.Add(time.Second) {

@@ -24,11 +24,11 @@ import (
 
 const (
 	alarmPoll    = time.Second
-	alarmTimeout = 5 * time.Second // to raise or clear one
+	alarmTimeout = 5 * time.Second // to raise or clear an alarm
 	maxAlarmText = 1500            // bytes
 )
 
-// An AlarmConfig has what Alarms need of their node.
+// An AlarmConfig has the parts of the node that Alarms need.
 type AlarmConfig struct {
 	Self    catalog.NodeID
 	Name    string
@@ -37,13 +37,12 @@ type AlarmConfig struct {
 	Cluster cluster.Client
 	Logger  *slog.Logger
 
-	Entered  <-chan struct{}            // closed when the node is in a cluster
-	Complete func(context.Context) bool // whether this node has all copies that it should have, and no blob is lost
-	Fail     func(error)                // stops the node because of an error
+	RaftStarted <-chan struct{}            // closed when the node is in a cluster
+	Complete    func(context.Context) bool // reports whether this node has all copies that it should have, and no blob is lost
+	Fail        func(error)                // stops the node because of an error
 }
 
-// Alarms record what is wrong with this node now, and keep the alarms about it in the catalog equal to that. They are safe
-// for concurrent use.
+// Alarms record the present problems of this node, and update its alarms in the catalog. They are safe for concurrent use.
 type Alarms struct {
 	AlarmConfig
 	damage *damageLog
@@ -52,17 +51,17 @@ type Alarms struct {
 	current map[catalog.AlarmCode]catalog.Alarm
 }
 
-// NewAlarms returns the alarms of a node. Run them.
+// NewAlarms returns the Alarms of a node. Call Run.
 func NewAlarms(cfg AlarmConfig) *Alarms {
 	return &Alarms{AlarmConfig: cfg, damage: newDamageLog(), current: map[catalog.AlarmCode]catalog.Alarm{}}
 }
 
-// NewAlarm returns an alarm with a text that the catalog accepts: one line of bounded length.
+// NewAlarm returns an alarm with a text that the catalog accepts: one line of limited length.
 func NewAlarm(node catalog.NodeID, code catalog.AlarmCode, text string) catalog.Alarm {
-	return catalog.Alarm{Node: node, Code: code, Text: alarmText(text), At: fault.Now().UTC()}
+	return catalog.Alarm{Node: node, Code: code, Text: standing(text), At: fault.Now().UTC()}
 }
 
-func alarmText(s string) string {
+func standing(s string) string {
 	s = strings.ReplaceAll(s, "\n", "; ")
 	s = strings.ToValidUTF8(s[:min(len(s), maxAlarmText)], "")
 	return strings.Map(func(r rune) rune {
@@ -73,7 +72,8 @@ func alarmText(s string) string {
 	}, s)
 }
 
-// Set records that something is wrong with this node, or with an empty text that it is not any more. Run tells the cluster.
+// Set records a problem of this node, or that the problem is over if the text is empty. Run updates the alarm in the
+// catalog.
 func (a *Alarms) Set(code catalog.AlarmCode, text string) {
 	if !a.change(code, text) {
 		return
@@ -85,7 +85,7 @@ func (a *Alarms) Set(code catalog.AlarmCode, text string) {
 	}
 }
 
-// change returns false if nothing changes.
+// change updates current. It returns false if that makes no difference.
 func (a *Alarms) change(code catalog.AlarmCode, text string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -101,7 +101,7 @@ func (a *Alarms) change(code catalog.AlarmCode, text string) bool {
 	return true
 }
 
-// Current returns what is wrong with this node now, by code.
+// Current returns the present problems of this node, sorted by code.
 func (a *Alarms) Current() (alarms []catalog.Alarm) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -112,12 +112,12 @@ func (a *Alarms) Current() (alarms []catalog.Alarm) {
 	return alarms
 }
 
-// Run keeps the alarms in the catalog up to date until ctx ends. It also ends temporary alarms of an earlier process.
+// Run updates the alarms in the catalog until ctx ends. It also ends temporary alarms that an earlier process has raised.
 func (a *Alarms) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-a.Entered:
+	case <-a.RaftStarted:
 	}
 	var work errgroup.Group
 	work.Go(func() error { return a.runDamage(ctx) })
@@ -126,12 +126,12 @@ func (a *Alarms) Run(ctx context.Context) error {
 }
 
 func (a *Alarms) runCurrent(ctx context.Context) error {
-	for a.Cluster.ConfirmApplied(ctx) != nil { // before that the alarms in the catalog may be old ones
+	for a.Cluster.ConfirmApplied(ctx) != nil { // until then, the alarms in the local catalog may be out of date
 		if !sleep.For(ctx, alarmPoll) {
 			return nil
 		}
 	}
-	a.raiseLast(ctx)
+	a.raiseSavedAlarm(ctx)
 	raised := map[catalog.AlarmCode]string{}
 	for _, code := range catalog.TemporaryAlarms {
 		raised[code] = "unknown: of an earlier process"
@@ -157,8 +157,8 @@ func (a *Alarms) runCurrent(ctx context.Context) error {
 	return nil
 }
 
-// Raise raises an alarm about this node, or clears it if the text is empty. An alarm stands until it is cleared, and is mailed
-// when it begins.
+// Raise raises an alarm about this node, or clears it if the text is empty. The alarm stands until it is cleared. The
+// cluster sends a mail about each new alarm.
 func (a *Alarms) Raise(ctx context.Context, code catalog.AlarmCode, text string) error {
 	return a.raiseAbout(ctx, a.Self, code, text)
 }
@@ -185,7 +185,7 @@ func (a *Alarms) raiseAbout(ctx context.Context, node catalog.NodeID, code catal
 	return err
 }
 
-// Standing returns the alarm about a node that stands in the local catalog.
+// Standing returns the alarm about a node with a code, if there is one in the local catalog.
 func (a *Alarms) Standing(node catalog.NodeID, code catalog.AlarmCode) (catalog.Alarm, bool) {
 	alarms := a.Catalog.Alarms()
 	i := slices.IndexFunc(alarms, func(x catalog.Alarm) bool { return x.Node == node && x.Code == code })
@@ -195,21 +195,22 @@ func (a *Alarms) Standing(node catalog.NodeID, code catalog.AlarmCode) (catalog.
 	return alarms[i], true
 }
 
-// lastAlarm is the file in which a process that stops itself leaves an alarm for the next one to raise: code and text.
-const lastAlarm = "last-alarm"
+// savedAlarmFile is the file for the code and the text of an alarm that stopped this process. The next process raises the alarm.
+const savedAlarmFile = "last-alarm"
 
-// FailWith stops the node with an alarm that stands until an operator clears it.
+// FailWith stops the node because of an error. The next process raises an alarm with this error, which stands until an
+// operator clears it.
 func (a *Alarms) FailWith(code catalog.AlarmCode, err error) {
 	a.Set(code, err.Error())
-	if werr := durable.WriteFile(a.DataDir, lastAlarm, []byte(string(code)+" "+alarmText(err.Error()))); werr != nil {
+	if werr := durable.WriteFile(a.DataDir, savedAlarmFile, []byte(string(code)+" "+standing(err.Error()))); werr != nil {
 		a.Logger.Warn("alarm not left for the next start", "node", a.Name, "alarm", string(code), "err", werr)
 	}
 	a.Fail(err)
 }
 
-// raiseLast raises the alarm that the last process left.
-func (a *Alarms) raiseLast(ctx context.Context) {
-	path := filepath.Join(a.DataDir, lastAlarm)
+// raiseSavedAlarm raises the alarm in the file savedAlarmFile, and removes the file.
+func (a *Alarms) raiseSavedAlarm(ctx context.Context) {
+	path := filepath.Join(a.DataDir, savedAlarmFile)
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return

@@ -14,7 +14,7 @@ import (
 // auditTimeout is how long a member may take to read its audit log.
 const auditTimeout = 3 * time.Second
 
-// AuditLog returns the newest entries of the audit logs of all members, at most limit.
+// AuditLog returns the newest entries from the audit logs of all members, at most limit.
 func (r *Reporter) AuditLog(ctx context.Context, limit int) (api.AuditPage, error) {
 	page := api.AuditPage{Entries: []audit.Entry{}}
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)

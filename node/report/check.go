@@ -24,13 +24,14 @@ const (
 	mailLate   = 15 * time.Minute
 )
 
-// CheckCluster looks for problems, also for those that have no effect yet. Every member checks its ways to the others.
+// CheckCluster looks for problems of the cluster, including problems that have no effect yet. It makes every member check
+// its connections to the other members.
 func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	c := r.leader.Raft()
 	if c == nil {
 		return api.CheckReport{}, leader.ErrNoCluster
 	}
-	if err := r.cfg.LeftOut(); err != nil { // it would find that the others are lost
+	if err := r.cfg.Excluded(); err != nil { // a removed node would report that all other members are down
 		return api.CheckReport{}, err
 	}
 	st, err := r.ClusterStatus(ctx)
@@ -56,7 +57,7 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	return in.report(), nil
 }
 
-// An inspection is the input of all checks. They only compute.
+// An inspection has the input of all checks. The checks ask no other node.
 type inspection struct {
 	status   api.ClusterStatus
 	views    []memberView
@@ -64,9 +65,9 @@ type inspection struct {
 	self     catalog.NodeID
 	settings catalog.Settings
 	layout   catalog.Layout
-	fewest   int // copies of any blob
+	fewest   int // copies of the blob with the fewest copies
 	anyBlob  bool
-	mail     []catalog.Notice // the oldest one pending
+	mail     []catalog.Notice // the oldest notification that is not sent yet, if there is one
 	tokens   []catalog.Token
 	now      time.Time
 }
@@ -81,7 +82,7 @@ func (l *checklist) add(level, node, do, found string, args ...any) {
 	l.results = append(l.results, api.CheckResult{Check: l.check, Node: node, Level: level, Found: fmt.Sprintf(found, args...), Do: do})
 }
 
-// report runs every check. A check without a problem returns one result that says what it found.
+// report runs every check. A check that finds no problem returns one result that describes what it has checked.
 func (in *inspection) report() api.CheckReport {
 	out := api.CheckReport{OK: true, Checks: []api.CheckResult{}}
 	for _, c := range []struct {
@@ -109,31 +110,31 @@ func (in *inspection) members(l *checklist) string {
 		s := in.status.Nodes[min(i, len(in.status.Nodes)-1)]
 		if v.answered {
 			if s.Lag > lagWarn {
-				l.add(api.CheckWarning, v.member.Name, "look at the disk and the network of the node", "%d log entries behind the leader", s.Lag)
+				l.add(api.CheckWarning, v.member.Name, "check the disk and the network of the node", "%d log entries behind the leader", s.Lag)
 			}
 			continue
 		}
 		if planned := time.Duration(s.Maintenance) * time.Millisecond; planned > 0 {
-			l.add(api.CheckWarning, v.member.Name, "start it again before that is over", "%s, as planned for another %s", v.state, planned.Round(time.Second))
+			l.add(api.CheckWarning, v.member.Name, "start it again before the maintenance ends", "%s, as planned for another %s", v.state, planned.Round(time.Second))
 			continue
 		}
-		do := "start it, or mend the network if it runs; if it will not come back, `symkeep cluster remove " + v.member.Name + "`"
+		do := "start it, or repair the network if it runs; if it will not come back, run `symkeep cluster remove " + v.member.Name + "`"
 		if in.status.Leader == "" {
-			do = "start it, or mend the network if it runs; one that will not come back can be removed once there is a leader again"
+			do = "start it, or repair the network if it runs; if it will not come back, remove it when the cluster has a leader again"
 		}
-		if in.runs(v.member.ID) {
-			do = "it runs: let the other members through to its peer port, see the check of ports"
+		if in.isReachable(v.member.ID) {
+			do = "it runs, so allow the other members to reach its peer port: see the check of ports"
 		}
 		l.add(api.CheckError, v.member.Name, do, "%s, and does not answer", v.state)
 	}
 	return fmt.Sprintf("%d of %d members answer", len(in.views), len(in.views))
 }
 
-// runs reports whether any member reaches another one at any port.
-func (in *inspection) runs(id catalog.NodeID) bool {
+// isReachable reports whether any member reaches a member at any of its ports.
+func (in *inspection) isReachable(id catalog.NodeID) bool {
 	for _, c := range in.checks {
-		for _, way := range []string{wayPeer, wayGossipTCP, wayGossipUDP} {
-			if text, tried := c.Reaches[reachKey(way, id)]; tried && text == "" {
+		for _, port := range []string{portPeer, portGossipTCP, portGossipUDP} {
+			if text, tried := c.Reaches[reachKey(port, id)]; tried && text == "" {
 				return true
 			}
 		}
@@ -151,7 +152,7 @@ func (in *inspection) quorum(l *checklist) string {
 		}
 		voters++
 		zones[s.Zone]++
-		if isAlive(s) {
+		if s.Running() {
 			alive++
 		}
 	}
@@ -161,7 +162,7 @@ func (in *inspection) quorum(l *checklist) string {
 	case spare < 0 || in.status.Leader == "":
 		l.add(api.CheckError, "", "start the voters that are down; if a majority is lost for good, see `symkeep cluster recover`", "%d of %d voters are alive, %d are needed: nothing can be pushed", alive, voters, need)
 	case voters == 1 && len(in.status.Nodes) < 3:
-		l.add(api.CheckWarning, "", "let more nodes join, to three at least", "1 voter: if it fails, nothing can be pushed")
+		l.add(api.CheckWarning, "", "let more nodes join, so that there are at least three", "1 voter: if it fails, nothing can be pushed")
 	case spare == 0:
 		l.add(api.CheckWarning, "", "start the voters that are down, or let more nodes join, before you stop any node", "%d of %d voters are alive, %d are needed: if one more fails, nothing can be pushed", alive, voters, need)
 	}
@@ -170,11 +171,11 @@ func (in *inspection) quorum(l *checklist) string {
 	}
 	for _, zone := range slices.Sorted(maps.Keys(zones)) {
 		if len(all) > 1 && voters > 1 && voters-zones[zone] < need {
-			l.add(api.CheckWarning, "", "let nodes of other zones join, and drain and remove some of this one", "%d of %d voters are in zone %q: if it fails, nothing can be pushed", zones[zone], voters, zone)
+			l.add(api.CheckWarning, "", "let nodes of other zones join, then drain and remove some nodes of this zone", "%d of %d voters are in zone %q: if it fails, nothing can be pushed", zones[zone], voters, zone)
 		}
 	}
 	after := voters - 1
-	return fmt.Sprintf("%d voters, %d of them may fail; with one of them removed, %d of %d may", voters, spare, max(0, after-(after/2+1)), after)
+	return fmt.Sprintf("%d voters, %d of them may fail; after one is removed, %d of %d may fail", voters, spare, max(0, after-(after/2+1)), after)
 }
 
 func (in *inspection) storage(l *checklist) string {
@@ -185,7 +186,7 @@ func (in *inspection) storage(l *checklist) string {
 	if text := s.shortage(); text != "" && in.status.Leader != "" {
 		l.add(api.CheckError, "", storageAdvice, "%s", text)
 	}
-	return fmt.Sprintf("%d members can store what is pushed, %d are needed", len(s.can), s.need)
+	return fmt.Sprintf("%d members can store pushed files, %d are needed", len(s.can), s.need)
 }
 
 func (in *inspection) clocks(l *checklist) string {
@@ -196,7 +197,7 @@ func (in *inspection) clocks(l *checklist) string {
 		}
 		off := v.skew.Abs() - v.skewError
 		worst = max(worst, off)
-		do := "check the time service of this node and of the one that was asked"
+		do := "check the time service of this node and of the node that answered"
 		switch {
 		case off > skewAlarm:
 			l.add(api.CheckError, v.member.Name, do, "its wall clock differs by %s", v.skew.Round(time.Millisecond))
@@ -216,7 +217,7 @@ func (in *inspection) syncs(l *checklist) string {
 		}
 		p99 := time.Duration(c.SyncMS) * time.Millisecond
 		worst = max(worst, p99)
-		do := "look for other load on the disk and for errors in the kernel's log; give the data directory a disk of its own"
+		do := "look for other load on the disk and for errors in the kernel's log; move the data directory to its own disk"
 		switch {
 		case p99 > syncError:
 			l.add(api.CheckError, v.member.Name, do, "1 of 100 writes takes longer than %s to reach the disk", p99)
@@ -228,40 +229,40 @@ func (in *inspection) syncs(l *checklist) string {
 }
 
 func (in *inspection) ports(l *checklist) string {
-	ways := 0
+	connections := 0
 	for _, from := range in.views {
 		c, ok := in.checks[from.member.ID]
 		if !ok {
 			continue
 		}
 		if c.err != nil {
-			l.add(api.CheckError, from.member.Name, "look into its log", "could not look around: %v", c.err)
+			l.add(api.CheckError, from.member.Name, "check the log of the node", "the node cannot check its connections: %v", c.err)
 			continue
 		}
 		for _, to := range in.views {
-			if !to.answered && !in.runs(to.member.ID) { // that is said already
+			if !to.answered && !in.isReachable(to.member.ID) { // the check of members reports this node
 				continue
 			}
-			for _, w := range []struct{ way, level, what string }{
-				{wayPeer, api.CheckError, "peer port, TCP"}, {wayGossipTCP, api.CheckError, "gossip port, TCP"},
-				{wayGossipUDP, api.CheckWarning, "gossip port, UDP"},
+			for _, w := range []struct{ port, level, what string }{
+				{portPeer, api.CheckError, "TCP peer port"}, {portGossipTCP, api.CheckError, "TCP gossip port"},
+				{portGossipUDP, api.CheckWarning, "UDP gossip port"},
 			} {
-				text, tried := c.Reaches[reachKey(w.way, to.member.ID)]
+				text, tried := c.Reaches[reachKey(w.port, to.member.ID)]
 				if !tried {
 					continue
 				}
-				ways++
+				connections++
 				if text != "" {
-					l.add(w.level, from.member.Name, fmt.Sprintf("let %s through from %s to %s", w.what, from.member.Name, to.member.Name),
+					l.add(w.level, from.member.Name, fmt.Sprintf("allow connections from %s to the %s of %s", from.member.Name, w.what, to.member.Name),
 						"does not reach the %s of %s: %s", w.what, to.member.Name, text)
 				}
 			}
 		}
 	}
-	if ways == 0 && len(in.views) > 1 {
-		return "nobody to try: only the member that was asked answers; if others run, see what they say with --server"
+	if connections == 0 && len(in.views) > 1 {
+		return "no connection to check, because only the member that was asked answers; if others run, ask them with --server"
 	}
-	return fmt.Sprintf("every member that answers reaches every other one, %d ways tried", ways)
+	return fmt.Sprintf("every member that answers reaches all others, %d connections checked", connections)
 }
 
 func (in *inspection) versions(l *checklist) string {
@@ -277,15 +278,15 @@ func (in *inspection) versions(l *checklist) string {
 		for _, version := range slices.Sorted(maps.Keys(versions)) {
 			parts = append(parts, fmt.Sprintf("%s on %s", version, strings.Join(versions[version], ", ")))
 		}
-		l.add(api.CheckWarning, "", "finish the upgrade: restart the older ones with the new version, one at a time", "versions are mixed: %s", strings.Join(parts, "; "))
+		l.add(api.CheckWarning, "", "finish the upgrade: restart the older nodes with the new version, one at a time", "versions are mixed: %s", strings.Join(parts, "; "))
 	}
 	known := slices.Sorted(maps.Keys(levels))
 	switch {
 	case len(known) > 1:
-		l.add(api.CheckWarning, "", "finish the upgrade, then say `symkeep cluster feature raise`", "%s understand feature level %d only, others %d",
+		l.add(api.CheckWarning, "", "finish the upgrade, then run `symkeep cluster feature raise`", "%s understand feature levels only up to %d, others up to %d",
 			strings.Join(levels[known[0]], ", "), known[0], known[len(known)-1])
 	case len(known) == 1 && known[0] > in.status.Feature:
-		l.add(api.CheckWarning, "", "say `symkeep cluster feature raise`, once you are sure not to go back", "all members understand feature level %d, the cluster uses %d", known[0], in.status.Feature)
+		l.add(api.CheckWarning, "", "run `symkeep cluster feature raise` when you are sure that you will not downgrade", "all members understand feature level %d, but the cluster uses %d", known[0], in.status.Feature)
 	}
 	return fmt.Sprintf("all run version %s at feature level %d", strings.Join(slices.Sorted(maps.Keys(versions)), ", "), in.status.Feature)
 }
@@ -298,28 +299,28 @@ func (in *inspection) disks(l *checklist) string {
 		}
 		d := v.status.Disk
 		fullest = max(fullest, d.Share)
-		do := in.makeRoom()
+		do := in.diskAdvice()
 		switch d.Level {
 		case "", "ok":
 		case "no-ingest", "read-only":
-			l.add(api.CheckError, v.member.Name, do, "its disk is %s, %d bytes are left: it takes no pushes", fullness(d), d.Avail)
+			l.add(api.CheckError, v.member.Name, do, "its disk is %s, and %d bytes are left, so it refuses pushes", fullness(d), d.Avail)
 		default:
-			l.add(api.CheckWarning, v.member.Name, do, "its disk is %s, %d bytes are left", fullness(d), d.Avail)
+			l.add(api.CheckWarning, v.member.Name, do, "its disk is %s, and %d bytes are left", fullness(d), d.Avail)
 		}
 	}
 	return fmt.Sprintf("the fullest disk is %.0f%% full", 100*fullest)
 }
 
-// makeRoom returns the advice about a full disk. A smaller weight helps only if there are more nodes than copies of a blob.
-func (in *inspection) makeRoom() string {
+// diskAdvice returns what to do about a full disk. A smaller weight helps only if there are more nodes than copies of a blob.
+func (in *inspection) diskAdvice() string {
 	if len(in.layout.Nodes) > in.settings.Replicas {
-		return "give it more room, or a smaller weight with `symkeep cluster layout plan`"
+		return "give it more disk space, or a smaller weight with `symkeep cluster layout plan`"
 	}
-	return "give it more room, or let another node join"
+	return "give it more disk space, or let another node join"
 }
 
-// await returns the advice about missing copies: wait, unless a disk is too full for them.
-func (in *inspection) await(nodes ...api.NodeStatus) string {
+// copyAdvice returns what to do about missing copies: wait, or free space if a disk is too full for them.
+func (in *inspection) copyAdvice(nodes ...api.NodeStatus) string {
 	var full []string
 	for _, s := range nodes {
 		if in.tooFull(s) {
@@ -327,13 +328,13 @@ func (in *inspection) await(nodes ...api.NodeStatus) string {
 		}
 	}
 	if len(full) == 0 {
-		return "wait; `symkeep cluster repl status` shows how far it is"
+		return "wait; `symkeep cluster repl status` shows the progress"
 	}
-	return fmt.Sprintf("waiting does not help, the disk of %s is too full for them: %s", strings.Join(full, " and that of "), in.makeRoom())
+	return fmt.Sprintf("waiting does not help, because the disk of %s is too full: %s", strings.Join(full, " and the disk of "), in.diskAdvice())
 }
 
-// tooFull reports whether a node lacks copies that do not fit on its disk. While blobs have too few copies, the disk may be
-// filled further.
+// tooFull reports whether a node lacks copies that do not fit on its disk. If blobs have too few copies, nodes may fill
+// their disks further than usual.
 func (in *inspection) tooFull(s api.NodeStatus) bool {
 	d := s.Disk
 	if s.Missing == 0 || d.Used+d.Avail == 0 {
@@ -350,7 +351,7 @@ func (in *inspection) tooFull(s api.NodeStatus) bool {
 func (in *inspection) layouts(l *checklist) string {
 	nodes := in.layout.Nodes
 	if replicas := in.settings.Replicas; replicas > len(nodes) {
-		l.add(api.CheckWarning, "", "let more nodes join, or lower the number of replicas with `symkeep cluster layout plan`", "%d copies are wanted of each blob, %d members keep any", replicas, len(nodes))
+		l.add(api.CheckWarning, "", "let more nodes join, or lower the number of replicas with `symkeep cluster layout plan`", "each blob should have %d copies, but only %d members store copies", replicas, len(nodes))
 	}
 	zones, named := map[string]bool{}, false
 	lightest, heaviest := catalog.MaxWeight, 0
@@ -359,10 +360,10 @@ func (in *inspection) layouts(l *checklist) string {
 		lightest, heaviest = min(lightest, m.Weight), max(heaviest, m.Weight)
 	}
 	if want := min(in.settings.Replicas, len(nodes)); named && len(zones) < want {
-		l.add(api.CheckWarning, "", "let nodes of more zones join", "members are in %d zones, of %d copies some share one", len(zones), want)
+		l.add(api.CheckWarning, "", "let nodes of more zones join", "members are in %d zones, so some of the %d copies of a blob are in the same zone", len(zones), want)
 	}
 	if len(nodes) > 1 && heaviest > weightsFar*lightest {
-		l.add(api.CheckWarning, "", "look at `symkeep cluster layout show`: the heavy ones fill up first", "weights go from %d to %d", lightest, heaviest)
+		l.add(api.CheckWarning, "", "check `symkeep cluster layout show`, because members with a large weight fill up first", "weights go from %d to %d", lightest, heaviest)
 	}
 	if in.status.Moving > 0 {
 		var behind []string
@@ -371,7 +372,7 @@ func (in *inspection) layouts(l *checklist) string {
 				behind = append(behind, v.member.Name)
 			}
 		}
-		l.add(api.CheckWarning, "", in.await(in.status.Nodes...), "%d former layouts are kept until %s hold all of layout %d", in.status.Moving, strings.Join(behind, ", "), in.layout.Version)
+		l.add(api.CheckWarning, "", in.copyAdvice(in.status.Nodes...), "%d former layouts are needed until %s have all copies of layout %d", in.status.Moving, strings.Join(behind, ", "), in.layout.Version)
 	}
 	return fmt.Sprintf("%d copies on %d members in %d zones, layout %d", in.settings.Replicas, len(nodes), len(zones), in.layout.Version)
 }
@@ -379,33 +380,33 @@ func (in *inspection) layouts(l *checklist) string {
 func (in *inspection) copies(l *checklist) string {
 	st := in.status
 	if st.Paused {
-		l.add(api.CheckWarning, "", "say `symkeep cluster repl resume`", "repair is paused: lost copies are not made anew")
+		l.add(api.CheckWarning, "", "run `symkeep cluster repl resume`", "repair is paused, so lost copies are not replaced")
 	}
 	if st.Frozen > 0 {
-		l.add(api.CheckWarning, "", "compare the catalog with what should be there before that is over", "blobs that no package needs are kept for another %s, because the catalog was restored", (time.Duration(st.Frozen) * time.Millisecond).Round(time.Second))
+		l.add(api.CheckWarning, "", "check before this time ends that the catalog lists all packages", "blobs that no package needs are kept for another %s, because the catalog was restored", (time.Duration(st.Frozen) * time.Millisecond).Round(time.Second))
 	}
 	switch wanted := min(in.settings.Replicas, len(in.layout.Nodes)); {
 	case st.Lost > 0:
-		l.add(api.CheckError, "", "start the members that hold them, or push again what `symkeep package list --lost` names", "no running member has a copy of %d of %d blobs", st.Lost, st.Blobs)
+		l.add(api.CheckError, "", "start the members that have them, or push the packages that `symkeep package list --lost` names again", "no running member has a copy of %d of %d blobs", st.Lost, st.Blobs)
 	case in.anyBlob && in.fewest == 0:
-		l.add(api.CheckError, "", "start the members that hold them, or push their packages again", "there are blobs without any copy")
+		l.add(api.CheckError, "", "start the members that had them, or push their packages again", "there are blobs without any copy")
 	case in.anyBlob && in.fewest < 2 && wanted > 1:
-		l.add(api.CheckError, "", "stop no node until they are copied; "+in.await(st.Nodes...), "there are blobs with a single copy, %d have fewer than %d", st.Under, wanted)
+		l.add(api.CheckError, "", "do not stop any node until they are copied; "+in.copyAdvice(st.Nodes...), "some blobs have only one copy, and %d have fewer than %d copies", st.Under, wanted)
 	case st.Under > 0:
-		l.add(api.CheckWarning, "", in.await(st.Nodes...), "%d of %d blobs have fewer than %d copies", st.Under, st.Blobs, wanted)
+		l.add(api.CheckWarning, "", in.copyAdvice(st.Nodes...), "%d of %d blobs have fewer than %d copies", st.Under, st.Blobs, wanted)
 	}
 	for _, s := range st.Nodes {
 		if s.Missing > 0 {
-			l.add(api.CheckWarning, s.Name, in.await(s), "lacks %d blobs that it should hold, %d bytes", s.Missing, s.MissBytes)
+			l.add(api.CheckWarning, s.Name, in.copyAdvice(s), "lacks %d blobs that it should have, %d bytes", s.Missing, s.MissBytes)
 		}
 		if s.Drain != nil && !s.Drain.Finished {
 			l.add(api.CheckWarning, s.Name, "wait before you remove it", "is draining: %d blobs would have too few copies without it", s.Drain.Needed)
 		}
 		if s.Quarantined > 0 {
-			l.add(api.CheckWarning, s.Name, "look at the disk's SMART data and at the kernel's log", "%d damaged copies are set aside", s.Quarantined)
+			l.add(api.CheckWarning, s.Name, "check the SMART data of the disk and the kernel's log", "%d damaged copies are in quarantine", s.Quarantined)
 		}
 	}
-	return fmt.Sprintf("%d blobs, each as often as it should be", st.Blobs)
+	return fmt.Sprintf("%d blobs, all with enough copies", st.Blobs)
 }
 
 func (in *inspection) catalogs(l *checklist) string {
@@ -431,7 +432,7 @@ func (in *inspection) mails(l *checklist) string {
 		if m.Error != "" {
 			found += ": " + m.Error
 		}
-		l.add(api.CheckWarning, "", "`symkeep notify queue` says what waits, and why", "%s", found)
+		l.add(api.CheckWarning, "", "`symkeep notify queue` shows which mails wait, and why", "%s", found)
 	}
 	return fmt.Sprintf("%d mails wait", in.status.MailQueue)
 }
@@ -442,22 +443,22 @@ func (in *inspection) alarms(l *checklist) string {
 		names[v.member.ID] = v.member.Name
 	}
 	for _, a := range in.status.Alarms {
-		level, name, do := api.CheckWarning, names[a.Node], "act on it, then say `symkeep cluster alarms clear`"
+		level, name, do := api.CheckWarning, names[a.Node], "fix the cause, then run `symkeep cluster alarms clear`"
 		if makesUnhealthy(a.Code) {
 			level = api.CheckError
 		}
 		switch {
 		case name == "":
-			name = string(a.Node) // removed: nobody else ends its alarms
+			name = string(a.Node) // the node was removed, so only an operator can end its alarms
 		case a.Code == catalog.AlarmClock || a.Code.IsTemporary():
-			do = "act on it; the alarm ends by itself"
+			do = "fix the cause; the alarm then ends by itself"
 		}
 		l.add(level, name, do, "%s: %s", a.Code, a.Text)
 	}
-	return "no alarm stands"
+	return "there are no alarms"
 }
 
-// differentRows names two members whose rows differ, empty if none are known to.
+// differentRows returns a text that names two members whose catalogs differ, or an empty text if no difference is known.
 func differentRows(answers []api.PeerStatus) string {
 	for i, a := range answers {
 		for _, b := range answers[i+1:] {

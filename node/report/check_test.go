@@ -12,7 +12,7 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// wellInspection is what a check sees of three nodes that are well.
+// wellInspection returns the input of the checks for three healthy nodes.
 func wellInspection() *inspection {
 	in := &inspection{
 		self: "a", settings: catalog.DefaultSettings(), now: time.Unix(1_000_000, 0), fewest: 3, anyBlob: true,
@@ -29,7 +29,7 @@ func wellInspection() *inspection {
 		reaches := map[string]string{}
 		for _, to := range []catalog.NodeID{"a", "b", "c"} {
 			if to != id {
-				reaches[reachKey(wayPeer, to)], reaches[reachKey(wayGossipTCP, to)], reaches[reachKey(wayGossipUDP, to)] = "", "", ""
+				reaches[reachKey(portPeer, to)], reaches[reachKey(portGossipTCP, to)], reaches[reachKey(portGossipUDP, to)] = "", "", ""
 			}
 		}
 		in.checks[id] = memberCheck{PeerCheck: api.PeerCheck{SyncMS: 3, Reaches: reaches}}
@@ -37,13 +37,12 @@ func wellInspection() *inspection {
 	return in
 }
 
-// TestCheck: each thing that is wrong is found by its check, at its level, and by no
-// other.
+// TestCheck expects that each problem is reported by the right check, at the right level, and by no other check.
 func TestCheck(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		spoil func(*inspection)
-		want  string // check, level, node and part of the text; empty: all is well
+		want  string // check, level, node and part of the text; empty: no problem
 	}{
 		{"well", func(*inspection) {}, ""},
 		{"clock", func(in *inspection) { in.views[1].skew = -2 * time.Second }, "clock warning n-b: differs by -2s"},
@@ -51,21 +50,21 @@ func TestCheck(t *testing.T) {
 		{"clock not known well", func(in *inspection) { in.views[2].skew, in.views[2].skewError = 2*time.Second, 1500*time.Millisecond }, ""},
 		{"slow disk", func(in *inspection) { c := in.checks["b"]; c.SyncMS = 150; in.checks["b"] = c }, "fsync warning n-b: 150ms"},
 		{"very slow disk", func(in *inspection) { c := in.checks["b"]; c.SyncMS = 1500; in.checks["b"] = c }, "fsync error n-b: 1.5s"},
-		{"peer port", func(in *inspection) { in.checks["a"].Reaches[reachKey(wayPeer, "c")] = "refused" }, "ports error n-a: does not reach the peer port, TCP of n-c: refused"},
-		{"gossip port", func(in *inspection) { in.checks["a"].Reaches[reachKey(wayGossipTCP, "c")] = "refused" }, "ports error n-a: gossip port, TCP of n-c"},
-		{"UDP", func(in *inspection) { in.checks["c"].Reaches[reachKey(wayGossipUDP, "b")] = "no answer" }, "ports warning n-c: gossip port, UDP of n-b: no answer"},
+		{"peer port", func(in *inspection) { in.checks["a"].Reaches[reachKey(portPeer, "c")] = "refused" }, "ports error n-a: does not reach the TCP peer port of n-c: refused"},
+		{"gossip port", func(in *inspection) { in.checks["a"].Reaches[reachKey(portGossipTCP, "c")] = "refused" }, "ports error n-a: TCP gossip port of n-c"},
+		{"UDP", func(in *inspection) { in.checks["c"].Reaches[reachKey(portGossipUDP, "b")] = "no answer" }, "ports warning n-c: UDP gossip port of n-b: no answer"},
 		{"a member that cannot look", func(in *inspection) { in.checks["c"] = memberCheck{err: errors.New("cut")} }, "ports error n-c: cut"},
 		{"versions", func(in *inspection) { in.views[1].status.Version = "1.1" }, "versions warning : 1.0 on n-a, n-c; 1.1 on n-b"},
-		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : n-b understand feature level 1 only, others 2"},
-		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members understand feature level 2, the cluster uses 1"},
+		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : n-b understand feature levels only up to 1, others up to 2"},
+		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members understand feature level 2, but the cluster uses 1"},
 		{"disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "warn", Share: 0.83} }, "disk warning n-a: 83% full"},
-		{"full disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "read-only", Share: 0.98} }, "disk error n-a: takes no pushes"},
-		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : 5 copies are wanted of each blob, 3 members keep any"},
+		{"full disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "read-only", Share: 0.98} }, "disk error n-a: refuses pushes"},
+		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 copies, but only 3 members store copies"},
 		{"weights", func(in *inspection) { in.layout.Nodes[1].Weight = 5 }, "layout warning : weights go from 5 to 100"},
 		{"zones", func(in *inspection) {
 			in.layout.Nodes[0].Zone, in.layout.Nodes[1].Zone, in.layout.Nodes[2].Zone = "x", "x", "y"
 		}, "layout warning : 2 zones"},
-		{"moving", func(in *inspection) { in.status.Moving = 2; in.views[1].member.LayoutSynced = 3 }, "layout warning : 2 former layouts are kept until n-b hold all of layout 4"},
+		{"moving", func(in *inspection) { in.status.Moving = 2; in.views[1].member.LayoutSynced = 3 }, "layout warning : 2 former layouts are needed until n-b have all copies of layout 4"},
 		{"dead", func(in *inspection) { in.views[1].answered = false; in.views[1].state = "dead" }, "members error n-b: dead, and does not answer"},
 		{"behind", func(in *inspection) { in.status.Nodes[1].Lag = 20_000 }, "members warning n-b: 20000 log entries behind"},
 		{"a voter away", func(in *inspection) { in.status.Nodes[1].State = "dead" }, "quorum warning : 2 of 3 voters are alive, 2 are needed"},
@@ -77,7 +76,7 @@ func TestCheck(t *testing.T) {
 		{"paused", func(in *inspection) { in.status.Paused = true }, "copies warning : repair is paused"},
 		{"frozen", func(in *inspection) { in.status.Frozen = 60_000 }, "copies warning : another 1m0s"},
 		{"lost", func(in *inspection) { in.fewest = 0; in.status.Under = 1 }, "copies error : without any copy"},
-		{"single", func(in *inspection) { in.fewest = 1; in.status.Under = 2 }, "copies error : with a single copy"},
+		{"single", func(in *inspection) { in.fewest = 1; in.status.Under = 2 }, "copies error : have only one copy"},
 		{"under", func(in *inspection) { in.fewest = 2; in.status.Under = 2 }, "copies warning : 2 of 5 blobs have fewer than 3 copies"},
 		{"missing", func(in *inspection) { in.status.Nodes[2].Missing = 7 }, "copies warning n-c: lacks 7 blobs"},
 		{"draining", func(in *inspection) { in.status.Nodes[2].Drain = &api.DrainProgress{Needed: 7} }, "copies warning n-c: is draining: 7 blobs"},
@@ -117,7 +116,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestCheckAdvice: what a check says to do can be done, and helps.
+// TestCheckAdvice expects advice that can be followed in the state of the cluster, and that solves the problem.
 func TestCheckAdvice(t *testing.T) {
 	lacks := func(level string, used int64) func(*inspection) {
 		return func(in *inspection) {
@@ -137,18 +136,18 @@ func TestCheckAdvice(t *testing.T) {
 			}
 		}
 	}
-	dead := func(in *inspection) { unheard(in, wayPeer, wayGossipTCP, wayGossipUDP) }
+	dead := func(in *inspection) { unheard(in, portPeer, portGossipTCP, portGossipUDP) }
 	for _, tt := range []struct {
 		name       string
 		spoil      func(*inspection)
-		want, wont string // parts of what to do; wont may be empty
+		want, wont string // text that the advice must have, and text that it must not have; wont may be empty
 	}{
 		{"dead", dead, "`symkeep cluster remove n-b`", ""},
-		{"dead, or cut off", dead, "mend the network if it runs", ""},
-		{"dead without a leader", func(in *inspection) { dead(in); in.status.Leader = "" }, "once there is a leader", "cluster remove"},
-		{"peer port shut", func(in *inspection) { unheard(in, wayPeer) }, "through", "start it"},
+		{"dead, or cut off", dead, "repair the network if it runs", ""},
+		{"dead without a leader", func(in *inspection) { dead(in); in.status.Leader = "" }, "when the cluster has a leader", "cluster remove"},
+		{"peer port shut", func(in *inspection) { unheard(in, portPeer) }, "allow", "start it"},
 		{"copies to come", lacks("ok", 500), "wait;", "too full"},
-		{"copies that do not fit", lacks("warn", 870), "the disk of n-c is too full for them: give it more room, or let another node join", "wait;"},
+		{"copies that do not fit", lacks("warn", 870), "the disk of n-c is too full: give it more disk space, or let another node join", "wait;"},
 		{"copies that are missed and fit", func(in *inspection) { lacks("warn", 860)(in); in.status.Under = 7 }, "wait;", "too full"},
 		{"copies for a full disk", lacks("no-ingest", 930), "the disk of n-c is too full", "wait;"},
 		{"full disk, as many nodes as copies", func(in *inspection) { in.views[0].status.Disk.Level = "no-ingest" }, "another node", "weight"},
@@ -176,7 +175,7 @@ func TestCheckAdvice(t *testing.T) {
 	}
 }
 
-// TestCheckCutOff: a node that reaches nobody does not say that all ports are open.
+// TestCheckCutOff expects that a node that reaches no other node does not report all ports as open.
 func TestCheckCutOff(t *testing.T) {
 	in := wellInspection()
 	for _, i := range []int{1, 2} {

@@ -11,10 +11,11 @@ import (
 	"symkeep/node/tokens"
 )
 
-// A token is about to expire when less than this is left, or less than a quarter of its life.
+// tokenWarning is how long before its end a token causes a warning. For a token with a short lifetime, it is a quarter of
+// the lifetime.
 const tokenWarning = 14 * 24 * time.Hour
 
-// tokensInUse looks for builds and people that will be refused soon.
+// tokensInUse warns if no operator has a valid token, and if tokens that are in use expire soon.
 func (in *inspection) tokensInUse(l *checklist) string {
 	if in.settings.Access.API && tokens.CountOperators(in.tokens, in.now) == 0 {
 		l.add(api.CheckWarning, "", "run `symkeep token create --data-dir DIR --role operator LABEL` on a node", "no operator has a valid token")
@@ -28,7 +29,7 @@ func (in *inspection) tokensInUse(l *checklist) string {
 	}
 	if len(ending) > 0 {
 		first := slices.MinFunc(ending, func(a, b catalog.Token) int { return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.ID(), b.ID())) })
-		l.add(api.CheckWarning, "", "create others with `symkeep token create`, and give them to those who use these: `symkeep token list`",
+		l.add(api.CheckWarning, "", "create new tokens with `symkeep token create` for the users of these tokens, which `symkeep token list` shows",
 			"%d tokens in use expire soon, the first is %s (%s) at %s", len(ending), first.ID(), first.Label, first.Expires.UTC().Format(time.RFC3339))
 	}
 	return fmt.Sprintf("%d tokens, none in use is about to expire", len(in.tokens))

@@ -9,7 +9,7 @@ import (
 	"symkeep/internal/sleep"
 )
 
-// Bounds of the difference between a wall clock and that of the leader.
+// Limits for the difference between the wall clocks of a member and of the leader.
 const (
 	skewWarn  = time.Second
 	skewAlarm = 30 * time.Second
@@ -18,16 +18,16 @@ const (
 	clockEvery = time.Minute
 )
 
-// RunClocks compares the wall clocks of the members with that of this node, which leads, until ctx ends.
+// RunClocks regularly compares the wall clocks of the members with the clock of this node, which leads, until ctx ends.
 func (r *Reporter) RunClocks(ctx context.Context) error {
 	for sleep.For(ctx, clockEvery) {
-		r.alarms.judgeClocks(ctx, r.askMembers(ctx))
+		r.alarms.updateClockAlarms(ctx, r.askMembers(ctx))
 	}
 	return nil
 }
 
-// judgeClocks raises and ends alarms about wall clocks.
-func (a *Alarms) judgeClocks(ctx context.Context, views []memberView) {
+// updateClockAlarms raises and clears the alarms about wall clocks.
+func (a *Alarms) updateClockAlarms(ctx context.Context, views []memberView) {
 	for _, v := range views {
 		if !v.answered {
 			continue
@@ -38,7 +38,7 @@ func (a *Alarms) judgeClocks(ctx context.Context, views []memberView) {
 			err = a.raiseAbout(ctx, v.member.ID, catalog.AlarmClock, "")
 		case off > skewAlarm:
 			err = a.raiseAbout(ctx, v.member.ID, catalog.AlarmClock, fmt.Sprintf(
-				"node %s: its wall clock differs by about %s from that of the leader %s: check the time service of both",
+				"node %s: its wall clock differs by about %s from the clock of the leader %s: check the time service of both nodes",
 				v.member.Name, v.skew.Round(10*time.Second), a.Name))
 		}
 		if err != nil && ctx.Err() == nil {

@@ -13,19 +13,19 @@ import (
 
 const (
 	damageWindow  = 24 * time.Hour
-	suspectAt     = 2           // damaged copies within the window: the disk is suspect
-	damagePause   = time.Second // before the alarms change, because copies are often found in numbers
+	suspectAt     = 2           // the disk is suspect after this many damaged copies within damageWindow
+	damagePause   = time.Second // pause before the alarms change, because often several damaged copies are found at once
 	repairedEvery = 20 * time.Second
-	maxDamages    = 100_000 // that a damageLog remembers
+	maxDamages    = 100_000 // maximum length of damageLog.found
 )
 
-// A damageLog counts the copies of this node that were found damaged since its start.
+// A damageLog counts the damaged copies that this node has found on its disk since its start.
 type damageLog struct {
 	changed chan struct{} // has room for one signal
-	raised  int           // how many of them the alarms include; only runDamage uses it
+	raised  int           // value of total when the alarms were last raised; only runDamage uses it
 
 	mu     sync.Mutex
-	found  []time.Time // within damageWindow
+	found  []time.Time // when copies were found within damageWindow
 	newest string
 	total  int
 }
@@ -46,7 +46,8 @@ func (l *damageLog) add(what string, now time.Time) {
 	}
 }
 
-// within returns how many copies were found damaged in the time d before now, the newest one, and how many since the start.
+// within returns how many damaged copies were found in the time d before now, a text about the newest one, and how many were
+// found since the start.
 func (l *damageLog) within(d time.Duration, now time.Time) (count int, newest string, total int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,10 +60,10 @@ func (l *damageLog) within(d time.Duration, now time.Time) (count int, newest st
 	return count, l.newest, l.total
 }
 
-// Damaged records that a copy of this node was found damaged, and what is wrong with it. It never blocks.
+// Damaged records that this node has found a damaged copy. what describes the damage. It never blocks.
 func (a *Alarms) Damaged(_ catalog.Digest, what string) { a.damage.add(what, time.Now()) }
 
-// runDamage keeps the alarms about damaged copies equal to what was found and repaired.
+// runDamage updates the alarms about damaged copies when copies are found damaged, and when all are replaced.
 func (a *Alarms) runDamage(ctx context.Context) error {
 	repaired := time.NewTicker(repairedEvery)
 	defer repaired.Stop()
@@ -85,9 +86,10 @@ func (a *Alarms) runDamage(ctx context.Context) error {
 	}
 }
 
-// raiseDamage raises the alarms about damaged copies, and reports whether they include all of them. The alarm of bit rot ends
-// when the copies are replaced. It is not raised again while the disk is suspect, because each new alarm is mailed. An alarm
-// that an operator has cleared is not raised again for the same copies.
+// raiseDamage raises the alarms about damaged copies, and reports whether they include all copies that were found. The alarm
+// for bit rot ends when the copies are replaced. It is not raised again while the alarm for a suspect disk stands, because
+// the cluster sends a mail about each new alarm. If an operator has cleared an alarm, it is not raised again for the same
+// copies.
 func (a *Alarms) raiseDamage(ctx context.Context) bool {
 	count, newest, total := a.damage.within(damageWindow, time.Now())
 	if total == a.damage.raised {
@@ -107,13 +109,13 @@ func (a *Alarms) raiseDamage(ctx context.Context) bool {
 	return true
 }
 
-// EndRepaired ends the alarm of bit rot if this node has all copies that it should have, and no blob is lost.
+// EndRepaired clears the alarm for bit rot if this node has all copies that it should have, and no blob is lost.
 func (a *Alarms) EndRepaired(ctx context.Context, now time.Time) {
 	if _, rots := a.Standing(a.Self, catalog.AlarmBitRot); !rots {
 		return
 	}
 	if count, _, _ := a.damage.within(repairedEvery, now); count > 0 || !a.Complete(ctx) {
-		return // it may not be known yet which copies are missing
+		return // replication may not have noticed yet which copies are missing
 	}
 	if err := a.Raise(ctx, catalog.AlarmBitRot, ""); err != nil && ctx.Err() == nil {
 		a.Logger.Warn("alarm not ended", "alarm", string(catalog.AlarmBitRot), "err", err)

@@ -8,39 +8,39 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/gossip"
 	"symkeep/node/membership"
 )
 
-// judgeHealth computes how many members may fail, and why the cluster is not healthy. Votes and copies do not count if their
-// node is away or has not completed its first copy. deleted is how many lost blobs only deleted packages need; they need no copy.
+// computeHealth computes how many members may fail, and the reasons why the cluster is not healthy. It does not count the
+// votes and copies of a node that is not running, or that has not completed its first copy of the blobs. deleted is the
+// number of lost blobs that only deleted packages have. These blobs need no copy.
 //
-// A draining member makes the cluster unhealthy while blobs need its copies. When its drain is finished, the cluster is healthy
-// again, because scripts wait for that before they remove the member.
-func (r *Reporter) judgeHealth(st *api.ClusterStatus, roles map[catalog.NodeID]string, deleted int) {
-	voters, firmVoters, infirm, eligible := 0, 0, 0, 0
-	for _, role := range roles { // a server without a row has its vote nevertheless
+// A draining member makes the cluster unhealthy while blobs need its copies. When the drain is finished, the cluster is
+// healthy again, because scripts wait for that before they remove the member.
+func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID]string, deleted int) {
+	voters, readyVoters, unready, eligible := 0, 0, 0, 0
+	for _, role := range roles { // includes servers that are not in the member table, because they can vote, too
 		if role == "voter" {
 			voters++
 		}
 	}
 	var reasons []string
-	say := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
+	add := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
 	missing := 0
 	for _, s := range st.Nodes {
-		alive := isAlive(s)
+		alive := s.Running()
 		missing += s.Missing
 		for _, text := range problemsOf(s) {
-			say("%s", text)
+			add("%s", text)
 		}
 		if roles[s.ID] == "" {
-			say("node %s gets no log yet", s.Name)
+			add("node %s does not receive the Raft log yet", s.Name)
 		}
-		switch firm := alive && s.Synced; {
-		case !firm:
-			infirm++
+		switch ready := alive && s.Synced; {
+		case !ready:
+			unready++
 		case s.Role == "voter":
-			firmVoters++
+			readyVoters++
 		}
 		if s.Role == "voter" || alive {
 			eligible++
@@ -49,47 +49,47 @@ func (r *Reporter) judgeHealth(st *api.ClusterStatus, roles map[catalog.NodeID]s
 	leads := func(s api.NodeStatus) bool { return s.ID == st.Leader }
 	switch {
 	case st.Leader == "":
-		say("there is no leader: packages cannot be pushed")
+		add("there is no leader: packages cannot be pushed")
 	case !slices.ContainsFunc(st.Nodes, leads):
-		say("the leader %s is not in the member table", st.Leader)
+		add("the leader %s is not in the member table", st.Leader)
 	}
 	store := storageOf(st.Nodes, st.Replicas)
 	if text := store.shortage(); text != "" && st.Leader != "" {
-		say("%s", text)
+		add("%s", text)
 	}
 	if want := membership.TargetVoters(eligible); voters < want && voters > 0 {
-		say("%d of %d votes given: a node is catching up", voters, want)
+		add("the cluster has %d of %d voters, because a node is still catching up", voters, want)
 	}
 	want := r.changes.CopiesWithout()
 	under, most := r.fsm.UnderReplicated(want, deleted)
-	switch st.Under = most; { // never too low: who reads zero may stop the next node
+	switch st.Under = most; { // use the higher number, because an operator who reads zero may stop the next node
 	case most > under:
-		say("up to %d of %d blobs have fewer than %d copies: a member was removed, and they are counted anew", most, st.Blobs, want)
+		add("up to %d of %d blobs have fewer than %d copies: a member was removed, and the copies are being counted again", most, st.Blobs, want)
 	case under > 0:
-		say("%d of %d blobs have fewer than %d copies", under, st.Blobs, want)
+		add("%d of %d blobs have fewer than %d copies", under, st.Blobs, want)
 	}
 	if st.Lost > 0 {
-		say("no running node has a copy of %d of %d blobs: `symkeep package list --lost` names their packages", st.Lost, st.Blobs)
+		add("no running node has a copy of %d of %d blobs: `symkeep package list --lost` names their packages", st.Lost, st.Blobs)
 	}
 	if behind := r.behindLayout(); st.Moving > 0 && len(behind) > 0 {
-		say("copies are on the move: layout %d is not complete yet on %s", st.Layout, strings.Join(behind, ", "))
+		add("copies are being moved: layout %d is not complete yet on %s", st.Layout, strings.Join(behind, ", "))
 	}
 	if st.Paused && (missing > 0 || under > 0) {
-		say("repair is paused, and copies are missing: let it go on with `symkeep cluster repl resume`")
+		add("repair is paused, but copies are missing: run `symkeep cluster repl resume`")
 	}
 	for _, a := range st.Alarms {
 		if makesUnhealthy(a.Code) {
-			say("alarm %s on %s: %s", a.Code, r.members.NameOf(a.Node), a.Text)
+			add("alarm %s on %s: %s", a.Code, r.members.NameOf(a.Node), a.Text)
 		}
 	}
-	st.Tolerates = max(0, min(firmVoters-(voters/2+1), store.spare()))
-	if fewest, ok := r.fsm.MinHolders(deleted); ok { // those that do not count may be among the holders
-		st.Tolerates = max(0, min(st.Tolerates, fewest-1-infirm))
+	st.Tolerates = max(0, min(readyVoters-(voters/2+1), store.spare()))
+	if fewest, ok := r.fsm.MinHolders(deleted); ok { // the nodes that do not count may have some of these copies
+		st.Tolerates = max(0, min(st.Tolerates, fewest-1-unready))
 	}
 	st.Reasons, st.Healthy = reasons, len(reasons) == 0
 }
 
-// behindLayout returns the names of members that may lack copies which the present layout assigns to them.
+// behindLayout returns the names of members that may still lack copies which the present layout assigns to them.
 func (r *Reporter) behindLayout() (names []string) {
 	version := r.fsm.Layout().Version
 	for _, m := range r.members.All() {
@@ -100,35 +100,33 @@ func (r *Reporter) behindLayout() (names []string) {
 	return names
 }
 
-func isAlive(s api.NodeStatus) bool { return s.State == string(gossip.Alive) || s.State == "draining" }
-
-// problemsOf says what is wrong with one member.
+// problemsOf lists the problems of one member.
 func problemsOf(s api.NodeStatus) (out []string) {
-	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	alive := isAlive(s)
+	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	alive := s.Running()
 	planned := time.Duration(s.Maintenance) * time.Millisecond
 	switch {
 	case !alive && planned > 0:
-		say("node %s is %s as planned: in maintenance for another %s", s.Name, s.State, planned.Round(time.Second))
+		add("node %s is %s as planned: in maintenance for another %s", s.Name, s.State, planned.Round(time.Second))
 	case !alive:
-		say("node %s is %s", s.Name, s.State)
+		add("node %s is %s", s.Name, s.State)
 	case !s.Synced:
-		say("node %s has not completed its first copy: %d blobs missing", s.Name, s.Missing)
+		add("node %s has not completed its first copy: %d blobs missing", s.Name, s.Missing)
 	case s.Missing > 0:
-		say("node %s lacks %d blobs it should hold, %d bytes", s.Name, s.Missing, s.MissBytes)
+		add("node %s lacks %d blobs that it should have, %d bytes", s.Name, s.Missing, s.MissBytes)
 	case s.Comparing:
-		say("node %s has started, and still looks whether it holds everything it should", s.Name)
+		add("node %s has just started, and still checks whether it lacks blobs", s.Name)
 	}
 	if s.Drain != nil && !s.Drain.Finished {
-		say("node %s is draining: %d blobs would have too few copies without it", s.Name, s.Drain.Needed)
+		add("node %s is draining: %d blobs would have too few copies without it", s.Name, s.Drain.Needed)
 	}
 	if s.Disk.Level == "no-ingest" || s.Disk.Level == "read-only" {
-		say("node %s takes no pushes: its disk is %s", s.Name, fullness(s.Disk))
+		add("node %s refuses pushes: its disk is %s", s.Name, fullness(s.Disk))
 	}
 	return out
 }
 
-// fullness describes how full a disk is. Space that is reserved for uploads is listed separately.
+// fullness describes how full a disk is, and how much of it is reserved for uploads.
 func fullness(d api.DiskStatus) string {
 	used := d.Share
 	if all := d.Used + d.Avail; all > 0 {
@@ -136,13 +134,14 @@ func fullness(d api.DiskStatus) string {
 	}
 	text := fmt.Sprintf("%.0f%% full", 100*used)
 	if promised := d.Share - used; promised >= 0.01 {
-		text += fmt.Sprintf(", and %.0f%% is promised to files on their way", 100*promised)
+		text += fmt.Sprintf(", and %.0f%% is reserved for running uploads", 100*promised)
 	}
 	return text
 }
 
-// makesUnhealthy reports whether the cluster is unhealthy while an alarm of the code stands. Other alarms are about things that
-// are repaired already or only cost time. How full a disk is follows from its level.
+// makesUnhealthy reports whether the cluster is unhealthy while an alarm with this code stands. The other alarms are about
+// damage that was already repaired, or about delays. A full disk makes the cluster unhealthy through its level, not through
+// its alarm.
 func makesUnhealthy(code catalog.AlarmCode) bool {
 	switch code {
 	case catalog.AlarmDiverged, catalog.AlarmSuspectDisk, catalog.AlarmDiskHung, catalog.AlarmSnapshotLoop, catalog.AlarmStuck:

@@ -7,8 +7,8 @@ import (
 	"symkeep/replication"
 )
 
-// lostBlobs counts the blobs that packages need and of which no running member has a copy. Some of them come back
-// with a member that is away. Blobs that only deleted packages need are counted separately.
+// lostBlobs counts the blobs that packages need and no running member has. Some of them may be on members that are not
+// running now. Blobs that only deleted packages need are counted separately.
 func (r *Reporter) lostBlobs(ctx context.Context) (replication.LostBlobs, error) {
 	var away []catalog.NodeID
 	for _, m := range r.members.All() {

@@ -11,13 +11,13 @@ import (
 	"symkeep/symhttp"
 )
 
-// nodeMetrics are gauges whose values are read when somebody scrapes.
+// nodeMetrics are gauges that read their values at each scrape.
 type nodeMetrics struct {
 	r     *Reporter
 	descs map[string]*prometheus.Desc
 }
 
-// RegisterMetrics adds what the node knows about itself and the cluster.
+// RegisterMetrics adds the metrics of this node and of the cluster.
 func (r *Reporter) RegisterMetrics(metrics *prometheus.Registry) {
 	m := &nodeMetrics{r, map[string]*prometheus.Desc{}}
 	for name, help := range map[string]string{
@@ -124,7 +124,7 @@ func (m *nodeMetrics) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// collectDisk tells how the disk is, and what is wrong.
+// collectDisk sends the metrics of the disks and of the alarms.
 func (m *nodeMetrics) collectDisk(set func(name string, v float64, labels ...string)) {
 	r := m.r
 	disk := r.disk.Status()

@@ -19,17 +19,17 @@ const (
 	reachParallel = 48
 )
 
-// CheckNode describes the disk of this node, and checks whether it reaches the named members on each of their ports. It takes a
-// few seconds if one is not reached.
+// CheckNode describes the disk of this node, and checks whether it can connect to each port of the named members. This takes
+// a few seconds if a member cannot be reached.
 func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (api.PeerCheck, error) {
 	out := api.PeerCheck{SyncMS: r.disk.Status().SyncMS, Reaches: map[string]string{}}
-	// A fresh client: connections that are open already say nothing about a firewall.
+	// A new client opens new connections. Existing connections would work even if a firewall blocks the port.
 	fresh := api.NewPeerClient(r.cfg.ClusterID, r.keys)
 	defer fresh.Close()
 	var mu sync.Mutex
 	var g errgroup.Group
 	g.SetLimit(reachParallel)
-	try := func(way string, id catalog.NodeID, f func(context.Context) error) {
+	try := func(port string, id catalog.NodeID, f func(context.Context) error) {
 		g.Go(func() error {
 			tctx, cancel := context.WithTimeout(ctx, reachTimeout)
 			defer cancel()
@@ -39,7 +39,7 @@ func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (api.Pee
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			out.Reaches[reachKey(way, id)] = text
+			out.Reaches[reachKey(port, id)] = text
 			return nil
 		})
 	}
@@ -49,31 +49,31 @@ func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (api.Pee
 			continue
 		}
 		gossipAddr := r.members.GossipAddr(m)
-		try(wayPeer, id, func(ctx context.Context) error {
+		try(portPeer, id, func(ctx context.Context) error {
 			st, err := fresh.Status(ctx, r.members.AddrOf(m))
 			if err == nil && st.ID != m.ID {
 				err = fmt.Errorf("node %s answers in its place", st.ID)
 			}
 			return err
 		})
-		try(wayGossipTCP, id, func(ctx context.Context) error { return r.gossip.ReachTCP(ctx, gossipAddr) })
-		try(wayGossipUDP, id, func(ctx context.Context) error { return r.gossip.ReachUDP(ctx, id, gossipAddr) })
+		try(portGossipTCP, id, func(ctx context.Context) error { return r.gossip.ReachTCP(ctx, gossipAddr) })
+		try(portGossipUDP, id, func(ctx context.Context) error { return r.gossip.ReachUDP(ctx, id, gossipAddr) })
 	}
 	err := g.Wait()
 	out.NowMS = fault.Now().UnixMilli()
 	return out, err
 }
 
-// Ways from one member to another, as api.PeerCheck names them.
+// Ports of a member, as api.PeerCheck names them.
 const (
-	wayPeer      = "peer"
-	wayGossipTCP = "gossip-tcp"
-	wayGossipUDP = "gossip-udp"
+	portPeer      = "peer"
+	portGossipTCP = "gossip-tcp"
+	portGossipUDP = "gossip-udp"
 )
 
-func reachKey(way string, id catalog.NodeID) string { return way + " " + string(id) }
+func reachKey(port string, id catalog.NodeID) string { return port + " " + string(id) }
 
-// askChecks asks each member that answered to check its ways to the others.
+// askChecks makes each member that has answered check its connections to the others.
 func (r *Reporter) askChecks(ctx context.Context, views []memberView) map[catalog.NodeID]memberCheck {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -100,7 +100,7 @@ func (r *Reporter) askChecks(ctx context.Context, views []memberView) map[catalo
 // checkTimeout is how long one member may take for its checks.
 const checkTimeout = 15 * time.Second
 
-// A memberCheck is the result of one member, or the reason why there is none.
+// A memberCheck is the result of the check on one member, or the error that prevented it.
 type memberCheck struct {
 	api.PeerCheck
 	err error

@@ -53,7 +53,7 @@ func (r *Reporter) ReplStatus(ctx context.Context) (api.ReplResponse, error) {
 		case !v.answered:
 			st.Err = fmt.Sprintf("the node is %s and does not answer", v.state)
 		case v.status.Repl == nil:
-			st.Err = fmt.Sprintf("the node runs version %s, which does not tell", v.status.Version)
+			st.Err = fmt.Sprintf("the node runs version %s, which does not report this", v.status.Version)
 		default:
 			st = *v.status.Repl
 		}
@@ -63,8 +63,8 @@ func (r *Reporter) ReplStatus(ctx context.Context) (api.ReplResponse, error) {
 	return out, nil
 }
 
-// SetRepl changes the settings of repair and scrub for the whole cluster, then starts the scrubs that are asked for. The answer
-// names members that could not start one. It is an error if none could.
+// SetRepl changes the settings of repair and scrub for the whole cluster, then starts the requested scrubs. The answer names
+// members that could not start a scrub. If no member could, it is an error.
 func (r *Reporter) SetRepl(ctx context.Context, req api.ReplRequest) (api.ReplResponse, error) {
 	if r.leader.Raft() == nil {
 		return api.ReplResponse{}, leader.ErrNoCluster
@@ -89,12 +89,13 @@ func (r *Reporter) SetRepl(ctx context.Context, req api.ReplRequest) (api.ReplRe
 	return out, err
 }
 
-// tellTimeout is how long members may take to start a scrub. Each writes that to its disk first.
-const tellTimeout = 5 * time.Second
+// scrubTimeout is how long members may take to start a scrub. Each member first writes to its disk that it has started.
+const scrubTimeout = 5 * time.Second
 
-// startScrubs tells members to scrub and returns why some could not be told, by name. It is an error if none could.
+// startScrubs makes members verify their copies. It returns the errors of members that have not started, by name. If no
+// member has started, it returns an error.
 func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[string]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
+	ctx, cancel := context.WithTimeout(ctx, scrubTimeout)
 	defer cancel()
 	var errs []error
 	unasked := map[string]string{}
@@ -106,7 +107,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 	}) {
 		if a.Err != nil {
 			unasked[a.Member.Name] = a.Err.Error()
-			errs = append(errs, fmt.Errorf("member %s does not scrub: %v: %w", a.Member.Name, a.Err, catalog.ErrUnavailable))
+			errs = append(errs, fmt.Errorf("member %s has not started to scrub: %v: %w", a.Member.Name, a.Err, catalog.ErrUnavailable))
 		}
 	}
 	if len(errs) == len(told) {
@@ -119,7 +120,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 func (r *Reporter) scrubTargets(req api.ReplRequest) ([]catalog.Member, error) {
 	switch {
 	case !req.Scrub && len(req.Nodes) > 0:
-		return nil, fmt.Errorf("nodes %q: rates, the delay and pausing are those of the whole cluster; name nodes for a scrub only: %w", req.Nodes, catalog.ErrInvalid)
+		return nil, fmt.Errorf("nodes %q: rates, the delay and pausing apply to the whole cluster, so name nodes only for a scrub: %w", req.Nodes, catalog.ErrInvalid)
 	case !req.Scrub:
 		return nil, nil
 	case len(req.Nodes) == 0:
@@ -136,7 +137,7 @@ func (r *Reporter) scrubTargets(req api.ReplRequest) ([]catalog.Member, error) {
 	return out, nil
 }
 
-// ScrubNow begins to verify every copy of this node.
+// ScrubNow makes this node verify all its copies, and does not wait for the result.
 func (r *Reporter) ScrubNow(context.Context) error {
 	return r.repl.Scrub()
 }

@@ -1,6 +1,5 @@
-// Package report is what operators see of a node and its cluster: status, health, checks, alarms and metrics. It reads the
-// other parts of the node and asks the other members. Except for alarms and the settings of repair and scrub, it changes
-// nothing.
+// Package report reports on a node and its cluster to operators: status, health, checks, alarms and metrics. It reads the
+// other parts of the node and asks the other members. It only changes alarms and the settings of repair and scrub.
 package report
 
 import (
@@ -25,10 +24,10 @@ import (
 	"symkeep/replication"
 )
 
-// askTimeout is how long a member may take to describe itself.
+// askTimeout is how long a member may take to send its status.
 const askTimeout = time.Second
 
-// A Config has what a Reporter reads.
+// A Config has the parts of the node that a Reporter reads.
 type Config struct {
 	Self       catalog.NodeID
 	Name       string
@@ -50,16 +49,16 @@ type Config struct {
 	Logger     *slog.Logger
 
 	ClusterID          func() catalog.ClusterID
-	RowDigests         func() []api.CatalogHash         // of the catalog, newest first
-	Checked            func() map[catalog.PackageID]int // files that this node's validators have checked, by package
-	Uploads            func() int                       // that are not complete
-	CertificateExpires func() time.Time                 // nil if no certificate was configured
+	RowDigests         func() []api.CatalogHash         // returns the digests of the catalog's rows, the newest first
+	Checked            func() map[catalog.PackageID]int // returns how many files this node has checked, for each package that it validates
+	Uploads            func() int                       // returns the number of incomplete uploads
+	CertificateExpires func() time.Time                 // returns when the certificate expires; nil if none was configured
 
-	Unconfirmed func() error                // why rows may be missing in the catalog of this node, nil if it has all of them
-	LeftOut     func() error                // why the other members refuse this node, nil if they do not
-	Stopping    func() error                // nil if the node is not being stopped
-	Unfit       func() error                // why this node should not lead, nil if it can
-	Current     func(context.Context) error // why this node may still be behind after its start, nil if it is not
+	Unconfirmed func() error                // returns why the catalog of this node may lack rows, or nil
+	Excluded    func() error                // returns why the other members refuse this node, or nil
+	Stopping    func() error                // returns an error if the node is stopping
+	Unfit       func() error                // returns why this node should not lead, or nil
+	Current     func(context.Context) error // returns why the catalog may still be out of date after the start of the node, or nil
 }
 
 // A Reporter describes a node and its cluster. It is safe for concurrent use.
@@ -81,10 +80,10 @@ type Reporter struct {
 	alarms  *Alarms
 	log     *slog.Logger
 
-	requests recent.Requests // of debuggers, to this node
+	requests recent.Requests // latest requests of debuggers to this node
 }
 
-// New returns the reporter of a node.
+// New returns the Reporter of a node.
 func New(cfg Config) *Reporter {
 	return &Reporter{
 		cfg: cfg, self: cfg.Self, name: cfg.Name, fsm: cfg.Catalog, members: cfg.Members, leader: cfg.Leader, changes: cfg.Membership,
@@ -93,7 +92,7 @@ func New(cfg Config) *Reporter {
 	}
 }
 
-// ClearAlarms ends the alarms that match. A node that is no member any more may be named by its id.
+// ClearAlarms clears the alarms with a code, about a node, or both. A node that was removed can only be named by its id.
 func (r *Reporter) ClearAlarms(ctx context.Context, req api.AlarmRequest) error {
 	cmd := raftfsm.ClearAlarm{Code: req.Code}
 	if req.Node != "" {

@@ -23,7 +23,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// newReporter returns the reporter of a node whose other members are dead.
+// newReporter returns the Reporter of a node whose other members are dead.
 func newReporter(t *testing.T, c *clustertest.Cluster) *Reporter {
 	t.Helper()
 	log, started := slog.New(slog.NewTextHandler(io.Discard, nil)), time.Now().Add(-time.Hour)
@@ -37,7 +37,7 @@ func newReporter(t *testing.T, c *clustertest.Cluster) *Reporter {
 	return New(Config{Self: clustertest.Self, Catalog: c.FSM, Members: m, Leader: l, Membership: changes, Logger: log})
 }
 
-// newAlarms returns the alarms of the node self.
+// newAlarms returns the Alarms of the node self.
 func newAlarms(t *testing.T) (*Alarms, *clustertest.Cluster) {
 	t.Helper()
 	c := clustertest.NewAt(t, raftfsm.MaxFeature)
@@ -47,7 +47,7 @@ func newAlarms(t *testing.T) (*Alarms, *clustertest.Cluster) {
 	}), c
 }
 
-// codes returns the alarms that stand in the catalog.
+// codes returns the codes of the alarms in the catalog.
 func codes(c *clustertest.Cluster) (out []string) {
 	for _, a := range c.FSM.Alarms() {
 		out = append(out, string(a.Node)+" "+string(a.Code))
@@ -63,7 +63,8 @@ func wantCodes(t *testing.T, when string, c *clustertest.Cluster, want ...string
 	}
 }
 
-// TestDamageAlarms: two damaged copies make a disk suspect. An alarm that was cleared is not raised for the same copies again.
+// TestDamageAlarms expects that two damaged copies make a disk suspect, and that a cleared alarm is not raised again for the
+// same copies.
 func TestDamageAlarms(t *testing.T) {
 	a, c := newAlarms(t)
 	a.Damaged(catalog.Digest{}, "flipped\nbits")
@@ -83,10 +84,11 @@ func TestDamageAlarms(t *testing.T) {
 	wantCodes(t, "when all copies are replaced", c, "self suspect-disk")
 }
 
-// TestLastAlarm: the alarm that a process leaves is raised by the next one. A file that holds no alarm is removed.
-func TestLastAlarm(t *testing.T) {
+// TestSavedAlarm expects that a process raises the alarm that the previous process has saved, and removes a file without a
+// valid alarm.
+func TestSavedAlarm(t *testing.T) {
 	a, c := newAlarms(t)
-	path := filepath.Join(a.DataDir, lastAlarm)
+	path := filepath.Join(a.DataDir, savedAlarmFile)
 	for text, want := range map[string][]string{
 		string(catalog.AlarmStuck) + " a hand-over has not ended\n": {"self " + string(catalog.AlarmStuck)},
 		strings.Repeat("x", 2000) + " text\n":                       nil,
@@ -94,7 +96,7 @@ func TestLastAlarm(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		a.raiseLast(t.Context())
+		a.raiseSavedAlarm(t.Context())
 		wantCodes(t, "of the last process", c, want...)
 		if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the file of the last alarm: %v, want it removed", err)
@@ -103,7 +105,8 @@ func TestLastAlarm(t *testing.T) {
 	}
 }
 
-// TestClockAlarms: an alarm begins when a clock is far off, and ends when it is clearly closer. The leader has none.
+// TestClockAlarms expects that an alarm begins when a clock differs a lot, and ends when the difference is clearly smaller.
+// There is no alarm about the leader.
 func TestClockAlarms(t *testing.T) {
 	a, c := newAlarms(t)
 	view := memberView{member: catalog.Member{ID: "away", Name: "away"}, answered: true, skewError: time.Millisecond}
@@ -112,15 +115,15 @@ func TestClockAlarms(t *testing.T) {
 		want []string
 	}{{25 * time.Second, nil}, {-time.Hour, []string{"away clock-skew"}}, {25 * time.Second, []string{"away clock-skew"}}, {0, nil}} {
 		view.skew = tt.skew
-		a.judgeClocks(t.Context(), []memberView{view})
+		a.updateClockAlarms(t.Context(), []memberView{view})
 		wantCodes(t, fmt.Sprintf("with a clock off by %s", tt.skew), c, tt.want...)
 	}
-	c.Apply(raftfsm.RaiseAlarm{Alarm: NewAlarm(clustertest.Self, catalog.AlarmClock, "differs")}) // by a former leader
-	a.judgeClocks(t.Context(), []memberView{{member: catalog.Member{ID: clustertest.Self}, answered: true}})
+	c.Apply(raftfsm.RaiseAlarm{Alarm: NewAlarm(clustertest.Self, catalog.AlarmClock, "differs")}) // a former leader has raised this alarm
+	a.updateClockAlarms(t.Context(), []memberView{{member: catalog.Member{ID: clustertest.Self}, answered: true}})
 	wantCodes(t, "about the leader itself", c)
 }
 
-// TestDamageLog: an old damage does not count.
+// TestDamageLog expects that old damage does not count.
 func TestDamageLog(t *testing.T) {
 	l, start := newDamageLog(), time.Now()
 	want := func(at time.Duration, day, minute int) {
@@ -139,14 +142,14 @@ func TestDamageLog(t *testing.T) {
 	want(72*time.Hour, 0, 0)
 }
 
-// TestAlarmText: an alarm is one line of bounded length, whatever the error contains.
+// TestAlarmText expects that an alarm is one line of limited length, whatever the error contains.
 func TestAlarmText(t *testing.T) {
 	for in, want := range map[string]string{"a\nb": "a; b", "a\x1b[1m\r\x7fb\xff": "a [1m  b"} {
-		if got := alarmText(in); got != want {
-			t.Errorf("alarmText(%q) = %q, want %q", in, got, want)
+		if got := standing(in); got != want {
+			t.Errorf("standing(%q) = %q, want %q", in, got, want)
 		}
 	}
-	long := alarmText(strings.Repeat("é", maxAlarmText))
+	long := standing(strings.Repeat("é", maxAlarmText))
 	if err := catalog.CheckText("alarm", long, maxAlarmText); err != nil || len(long) < maxAlarmText-2 {
 		t.Errorf("alarmText of a long text: %d bytes, %v", len(long), err)
 	}
@@ -158,8 +161,8 @@ func TestFullness(t *testing.T) {
 		want string
 	}{
 		{api.DiskStatus{Used: 90, Avail: 10, Share: 0.9}, "90% full"},
-		{api.DiskStatus{Used: 90, Avail: 10, Share: 1.34}, "90% full, and 44% is promised to files on their way"},
-		{api.DiskStatus{Share: 1}, "100% full"}, // it does not answer
+		{api.DiskStatus{Used: 90, Avail: 10, Share: 1.34}, "90% full, and 44% is reserved for running uploads"},
+		{api.DiskStatus{Share: 1}, "100% full"}, // the file system does not answer
 	} {
 		if got := fullness(tt.d); got != tt.want {
 			t.Errorf("fullness(%+v) = %q, want %q", tt.d, got, tt.want)
@@ -187,11 +190,11 @@ func TestCheckTokens(t *testing.T) {
 	}
 }
 
-// TestLostInStatus: files of which no running node has a copy are a reason to worry, and an error.
+// TestLostInStatus expects that files that no running node has make the cluster unhealthy, and are an error in the check.
 func TestLostInStatus(t *testing.T) {
 	r := newReporter(t, clustertest.New(t))
 	st := api.ClusterStatus{Lost: 1, Blobs: 5}
-	r.judgeHealth(&st, nil, 0)
+	r.computeHealth(&st, nil, 0)
 	in := wellInspection()
 	in.status.Lost = 1
 	want := "no running node has a copy of 1 of 5 blobs: `symkeep package list --lost`"
@@ -203,7 +206,7 @@ func TestLostInStatus(t *testing.T) {
 	}
 }
 
-// TestStorageTolerance: a member whose disk is full stores nothing that one which fails would have stored.
+// TestStorageTolerance expects that members with a full disk do not count as replacements for a member that fails.
 func TestStorageTolerance(t *testing.T) {
 	c := clustertest.New(t)
 	r := newReporter(t, c)
@@ -215,7 +218,7 @@ func TestStorageTolerance(t *testing.T) {
 		st.Nodes = append(st.Nodes, api.NodeStatus{ID: id, Name: string(id), Role: "voter", State: "alive", Synced: true, Disk: api.DiskStatus{Level: "ok"}})
 	}
 	for i, want := range []int{1, 0, 0} {
-		r.judgeHealth(&st, roles, 0)
+		r.computeHealth(&st, roles, 0)
 		if short := strings.Contains(fmt.Sprint(st.Reasons), "cannot be pushed"); st.Tolerates != want || short != (i == 2) {
 			t.Errorf("%d full disks: tolerates %d, want %d; %q", i, st.Tolerates, want, st.Reasons)
 		}
@@ -223,7 +226,7 @@ func TestStorageTolerance(t *testing.T) {
 	}
 }
 
-// TestDifferentRows: operators are told of two members that differ, before any majority decides.
+// TestDifferentRows expects a text about two members with different rows, even if no majority decides which rows are right.
 func TestDifferentRows(t *testing.T) {
 	said := func(name string, digests ...api.CatalogHash) api.PeerStatus {
 		return api.PeerStatus{Name: name, Contents: digests}
@@ -245,8 +248,8 @@ func TestDifferentRows(t *testing.T) {
 	}
 }
 
-// TestHealthAfterRemoval wants no moment at which a removed member's copies count: who
-// reads that no blob has too few may stop the next node.
+// TestHealthAfterRemoval expects that the copies of a removed member never count, because an operator who reads that all
+// blobs have enough copies may stop the next node.
 func TestHealthAfterRemoval(t *testing.T) {
 	c := clustertest.NewAt(t, raftfsm.MinFeature)
 	r := newReporter(t, c)
@@ -254,7 +257,7 @@ func TestHealthAfterRemoval(t *testing.T) {
 	judge := func(want int, reason string) {
 		t.Helper()
 		st := api.ClusterStatus{Blobs: 1}
-		r.judgeHealth(&st, nil, 0)
+		r.computeHealth(&st, nil, 0)
 		if got := strings.Join(st.Reasons, "\n"); st.Under != want || !strings.Contains(got, reason) {
 			t.Errorf("%d under-replicated, want %d; reasons:\n%s\nwant %q", st.Under, want, got, reason)
 		}
@@ -267,7 +270,7 @@ func TestHealthAfterRemoval(t *testing.T) {
 	judge(1, "1 of 1 blobs have fewer than 2 copies")
 }
 
-// results picks those of a check that are not fine.
+// results returns the results of a check that report a problem.
 func results(r api.CheckReport, check string) (found []string) {
 	for _, c := range r.Checks {
 		if c.Check == check && c.Level != api.CheckOK {

@@ -13,11 +13,11 @@ import (
 	"symkeep/node/members"
 )
 
-// RecentRequests are the latest requests of debuggers to this node.
+// RecentRequests returns the list in which the public server records the latest requests of debuggers to this node.
 func (r *Reporter) RecentRequests() *recent.Requests { return &r.requests }
 
-// WatchRequests returns the latest requests of debuggers from an address to any member, and has all members remember further
-// ones for a while.
+// WatchRequests returns the latest requests of debuggers from an address to any member. It also makes all members record
+// further requests from this address for a while.
 func (r *Reporter) WatchRequests(ctx context.Context, from netip.Addr) (api.DebuggerRequests, error) {
 	out := api.DebuggerRequests{From: from.String(), Requests: []api.DebuggerRequest{}}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -37,7 +37,7 @@ func (r *Reporter) WatchRequests(ctx context.Context, from netip.Addr) (api.Debu
 	return out, nil
 }
 
-// OwnRequests returns the latest requests from an address to this node, and remembers further ones for a while.
+// OwnRequests returns the latest requests from an address to this node, and makes this node record further ones for a while.
 func (r *Reporter) OwnRequests(from netip.Addr) []api.DebuggerRequest {
 	return r.requests.Watch(from, time.Now())
 }

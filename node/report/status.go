@@ -49,15 +49,15 @@ func (r *Reporter) PeerStatus(context.Context) (api.PeerStatus, error) {
 	st.Quarantined = repl.Scrub.Quarantined
 	st.Holds, st.HoldsBytes, err = r.blobs.Totals()
 	st.Blobs = int(st.Holds)
-	st.Now = fault.Now().UnixMilli() // last, near the moment at which the asker has it
+	st.Now = fault.Now().UnixMilli() // read last, so that the caller can compare it with its own clock
 	return st, err
 }
 
-// rollingSteps is how many recorded hashes a node reports.
+// rollingSteps limits how many recorded hashes a node reports.
 const rollingSteps = 8
 
-// rollingHashes returns the rolling hash after the newest command, and the newest recorded ones. Only members of former
-// versions compare them.
+// rollingHashes returns the rolling hash after the newest command, and the newest recorded hashes. Only members with a
+// former version compare them.
 func (r *Reporter) rollingHashes() ([]api.CatalogHash, error) {
 	index, hash := r.fsm.Hash()
 	hashes := []api.CatalogHash{{Index: index, Hash: hash.String()}}
@@ -75,8 +75,8 @@ func (r *Reporter) rollingHashes() ([]api.CatalogHash, error) {
 	return hashes, nil
 }
 
-// ClusterStatus describes the cluster as this node sees it, after asking every member for its status. It includes all writes
-// that were acknowledged before, or says that some may be missing.
+// ClusterStatus asks every member for its status, and describes the cluster. The answer includes all changes that were
+// acknowledged before, or says that some may be missing.
 func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error) {
 	st := api.ClusterStatus{ClusterID: r.cfg.ClusterID(), AnsweredBy: r.self, Nodes: []api.NodeStatus{}, Alarms: []catalog.Alarm{}}
 	c := r.leader.Raft()
@@ -110,12 +110,12 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 		return st, err
 	}
 	st.Lost = lost.Needed
-	r.judgeHealth(&st, roles, lost.Deleted)
+	r.computeHealth(&st, roles, lost.Deleted)
 	if err := r.changes.Refused(); err != nil {
-		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which says this, is left out: %v", r.name, err)), false
+		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %v", r.name, err)), false
 	}
 	if behind != nil {
-		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which says this, may not know the latest: %v", r.name, behind)), false
+		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which sent this status, may be out of date: %v", r.name, behind)), false
 	}
 	if text := differentRows(answers); text != "" {
 		r.log.Error("catalogs differ", "err", text)
@@ -124,8 +124,8 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	return st, nil
 }
 
-// catchUp waits until this node has applied all writes that were acknowledged before, for a second at most. Without a leader it
-// does not wait.
+// catchUp waits until this node has applied all changes that were acknowledged before, for a second at most. Without a
+// leader it returns at once.
 func (r *Reporter) catchUp(ctx context.Context, c *raft.Raft) error {
 	if _, id := c.LeaderWithID(); id == "" {
 		return nil
@@ -150,18 +150,18 @@ func serverRoles(c *raft.Raft) map[catalog.NodeID]string {
 	return roles
 }
 
-// A memberView combines what gossip knows about a member with the status that the member sent.
+// A memberView combines the information from gossip about a member with the status that the member has sent.
 type memberView struct {
 	member    catalog.Member
 	state     string
-	contact   time.Duration // since it was last heard of; negative when never
+	contact   time.Duration // time since the last contact; negative if there was none
 	answered  bool
 	status    api.PeerStatus // zero unless it answered
-	skew      time.Duration  // its wall clock less that of this node
-	skewError time.Duration  // skew may be off by as much
+	skew      time.Duration  // its wall clock minus the wall clock of this node
+	skewError time.Duration  // possible error of skew
 }
 
-// askMembers asks every member about itself, and returns the views in the order of the member table.
+// askMembers asks every member for its status, and returns the views in the order of the member table.
 func (r *Reporter) askMembers(ctx context.Context) []memberView {
 	table := r.members.All()
 	views := map[catalog.NodeID]memberView{}
@@ -199,7 +199,7 @@ func (r *Reporter) askMember(ctx context.Context, m catalog.Member) (memberView,
 	}
 	v.answered, v.status = true, said
 	if v.state != string(gossip.Suspect) {
-		v.state = string(gossip.Alive) // it answers, and gossip is late
+		v.state = string(gossip.Alive) // the member answers, and gossip has not noticed yet that it is alive
 	}
 	if said.Now > 0 {
 		v.skew, v.skewError = time.UnixMilli(said.Now).Sub(asked.Add(took/2)), took/2+time.Millisecond
@@ -207,7 +207,7 @@ func (r *Reporter) askMember(ctx context.Context, m catalog.Member) (memberView,
 	return v, nil
 }
 
-// nodeStatus returns one member in the form of ClusterStatus.
+// nodeStatus returns the view of one member as a row of ClusterStatus.
 func (r *Reporter) nodeStatus(ctx context.Context, v memberView, role string, commit uint64) api.NodeStatus {
 	m, said := v.member, v.status
 	s := api.NodeStatus{
@@ -244,7 +244,7 @@ func (r *Reporter) nodeStatus(ctx context.Context, v memberView, role string, co
 	return s
 }
 
-// mergeAlarms adds the present problems of the members to the alarms in the catalog, each once.
+// mergeAlarms returns the alarms in the catalog, and the present problems of the members for which there is no alarm yet.
 func mergeAlarms(standing []catalog.Alarm, said []api.PeerStatus) []catalog.Alarm {
 	type about struct {
 		node catalog.NodeID
@@ -267,10 +267,10 @@ func mergeAlarms(standing []catalog.Alarm, said []api.PeerStatus) []catalog.Alar
 	return out
 }
 
-// Ready returns the checks that decide whether clients should use this node for a purpose.
+// Ready returns the checks that say whether clients should use this node for a purpose.
 func (r *Reporter) Ready(ctx context.Context, p symhttp.Purpose) []symhttp.Check {
 	checks := []symhttp.Check{{Name: "stopping", Err: r.cfg.Stopping()}}
-	if r.changes.Leaving() { // what it holds grows old
+	if r.changes.Leaving() { // its catalog is no longer updated
 		return append(checks, symhttp.Check{Name: "member", Err: errors.New("this node left its cluster: stop it")})
 	}
 	c := r.leader.Raft()
@@ -278,7 +278,7 @@ func (r *Reporter) Ready(ctx context.Context, p symhttp.Purpose) []symhttp.Check
 		return append(checks, symhttp.Check{Name: "member", Err: leader.ErrNoCluster})
 	}
 	_, err := r.fsm.Member(r.self)
-	err = cmp.Or(r.changes.Refused(), err) // others know better
+	err = cmp.Or(r.changes.Refused(), err) // the row may remain in the local catalog after the other members have removed it
 	checks = append(checks, symhttp.Check{Name: "member", Err: err}, symhttp.Check{Name: "current", Err: r.cfg.Current(ctx)})
 	if p != symhttp.ForIngest {
 		return checks
@@ -286,5 +286,5 @@ func (r *Reporter) Ready(ctx context.Context, p symhttp.Purpose) []symhttp.Check
 	lctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	checks = append(checks, symhttp.Check{Name: "leader", Err: r.leader.ConfirmApplied(lctx)})
-	return append(checks, symhttp.Check{Name: "disk", Err: r.disk.ReadyForPushes()}, symhttp.Check{Name: api.CheckCopies, Err: r.storageError(ctx)})
+	return append(checks, symhttp.Check{Name: "disk", Err: r.disk.PushError()}, symhttp.Check{Name: api.CheckCopies, Err: r.storageError(ctx)})
 }

@@ -15,15 +15,15 @@ import (
 	"symkeep/node/members"
 )
 
-// A storage says which members can store what is pushed. Each file needs copies on some of them, so pushes can be
-// impossible although there is a leader.
+// A storage says which members can store pushed files. Each file needs copies on several members, so packages may be refused
+// even if there is a leader.
 type storage struct {
 	need   int      // members that have to store each file
 	can    []string // names
-	cannot []string // each with the reason
+	cannot []string // names with the reason
 }
 
-// storageOf counts the members of a status.
+// storageOf returns the storage of the nodes in a status.
 func storageOf(nodes []api.NodeStatus, replicas int) storage {
 	s := storage{need: catalog.WriteQuorum(replicas, len(nodes))}
 	for _, n := range nodes {
@@ -32,7 +32,7 @@ func storageOf(nodes []api.NodeStatus, replicas int) storage {
 	return s
 }
 
-// add counts a member. The disk of one that has not answered is zero.
+// add adds a member. The disk of a member that has not answered is zero.
 func (s *storage) add(name, state string, disk api.DiskStatus) {
 	switch blobstore.Level(disk.Level) {
 	case "":
@@ -44,10 +44,10 @@ func (s *storage) add(name, state string, disk api.DiskStatus) {
 	}
 }
 
-// spare is how many members may fail before nothing can be pushed.
+// spare returns how many members may fail before no package can be pushed.
 func (s *storage) spare() int { return len(s.can) - s.need }
 
-// shortage says why nothing can be pushed, and is empty if something can.
+// shortage returns why no package can be pushed, or an empty text.
 func (s *storage) shortage() string {
 	if s.spare() >= 0 {
 		return ""
@@ -56,24 +56,24 @@ func (s *storage) shortage() string {
 	if len(s.can) > 0 {
 		able = "only " + strings.Join(s.can, " and ")
 	}
-	return fmt.Sprintf("packages cannot be pushed: each file needs copies on %d members, and %s can store any, because %s",
+	return fmt.Sprintf("packages cannot be pushed: each file needs copies on %d members, but %s can store copies, because %s",
 		s.need, able, strings.Join(s.cannot, ", and "))
 }
 
-// storageAdvice is what to do about a shortage.
-const storageAdvice = "start the members that are away, or remove those that will not come back; free or add disk space; or let another node join"
+// storageAdvice says what to do about a shortage.
+const storageAdvice = "start the members that are down, or remove members that will not come back; free or add disk space; or let another node join"
 
 const (
-	storagePatience = 3 * time.Second // with all members
-	storageAsked    = 2               // members at a time, since one is enough as a rule
+	storagePatience = 3 * time.Second // for all members to answer
+	storageAsked    = 2               // members that are asked at a time, because usually one is enough
 )
 
-// storageError returns nil if enough members can store copies. It stops asking when that is certain.
+// storageError returns an error if too few members can store copies. It asks members only until enough of them can.
 func (r *Reporter) storageError(ctx context.Context) error {
 	s := storage{need: catalog.WriteQuorum(r.fsm.Settings().Replicas, len(r.members.All()))}
 	s.add(r.name, "", r.disk.Status())
 	others := r.members.Others()
-	slices.SortStableFunc(others, func(a, b catalog.Member) int { // dead ones last: gossip may be wrong
+	slices.SortStableFunc(others, func(a, b catalog.Member) int { // also ask members that gossip calls dead, but ask them last
 		return cmp.Compare(r.members.DeadFor(a.ID), r.members.DeadFor(b.ID))
 	})
 	ctx, cancel := context.WithTimeout(ctx, storagePatience)

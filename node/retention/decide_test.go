@@ -40,7 +40,7 @@ func TestDecide(t *testing.T) {
 	}
 	tag := func(tag string) func(*catalog.Package) { return func(p *catalog.Package) { p.Labels["tag"] = tag } }
 	tool := func(p *catalog.Package) { p.Product, p.Labels = "tool", nil }
-	j := NewJudge(catalog.Settings{Retention: rules(t, "branch=release/* forever", "branch=main last=2 days=30 used=60", "product=app days=10", "product=tool used=20")}, now, 0)
+	j := NewEvaluator(catalog.Settings{Retention: rules(t, "branch=release/* forever", "branch=main last=2 days=30 used=60", "product=app days=10", "product=tool used=20")}, now, 0)
 	for i, tt := range []struct {
 		p      catalog.Package
 		delete bool
@@ -59,7 +59,7 @@ func TestDecide(t *testing.T) {
 		{pkg("feature", 11, 0), true, 2},
 		{pkg("feature", 9, -1), false, 2},
 		{pkg("feature", 900, -1, func(p *catalog.Package) { p.Product = "lib" }), false, -1},
-		{pkg("main", 19, -1, tool), false, 3}, // may still be used
+		{pkg("main", 19, -1, tool), false, 3}, // is kept because it may still be used
 		{pkg("main", 20, -1, tool), true, 3},
 	} {
 		if d := j.Decide(tt.p); d.Delete != tt.delete || d.Rule != tt.rule || d.Why == "" {
@@ -68,18 +68,18 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// A cluster that has just begun to note uses deletes no package because of them.
+// TestDecideBeforeUsesAreKnown expects that no package is deleted as unused if the cluster has only begun to record uses.
 func TestDecideBeforeUsesAreKnown(t *testing.T) {
 	old := catalog.Package{Product: "app", Terminal: day}
 	for since, want := range map[catalog.ClusterTime]bool{971 * day: false, 970 * day: true} {
-		if d := NewJudge(catalog.Settings{Retention: rules(t, "used=30")}, 1000*day, since).Decide(old); d.Delete != want {
+		if d := NewEvaluator(catalog.Settings{Retention: rules(t, "used=30")}, 1000*day, since).Decide(old); d.Delete != want {
 			t.Errorf("uses known since day %d: %+v, want delete %t", since/day, d, want)
 		}
 	}
 }
 
-// Whatever the rules are: the newest packages of each line are kept as promised, and so is every package that is younger, used
-// or pinned. A later time never brings a package back.
+// TestDecideKeepsPromises expects for any rules that the newest packages of each line are kept, and all packages that are
+// young, used or pinned as the rules say. A deleted package is never kept again at a later time.
 func TestDecideKeepsPromises(t *testing.T) {
 	if err := flag.Set("rapid.seed", "1"); err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestDecideKeepsPromises(t *testing.T) {
 		}), 0, 40).Draw(t, "packages")
 		slices.SortFunc(packages, func(a, b catalog.Package) int { return int(b.Terminal - a.Terminal) })
 
-		judge, later := NewJudge(catalog.Settings{Retention: []catalog.RetentionRule{rule}}, now, 0), NewJudge(catalog.Settings{Retention: []catalog.RetentionRule{rule}}, now+10*day, 0)
+		judge, later := NewEvaluator(catalog.Settings{Retention: []catalog.RetentionRule{rule}}, now, 0), NewEvaluator(catalog.Settings{Retention: []catalog.RetentionRule{rule}}, now+10*day, 0)
 		seen := map[string]int{}
 		for i, p := range packages {
 			of := p.Product + "/" + p.Labels["branch"]
@@ -124,7 +124,7 @@ func TestDecideKeepsPromises(t *testing.T) {
 }
 
 func TestAges(t *testing.T) {
-	j := NewJudge(catalog.Settings{}, 5, 0)
+	j := NewEvaluator(catalog.Settings{}, 5, 0)
 	if got := j.since(10); got != 0 {
 		t.Errorf("age of a package from the future = %s, want 0", got)
 	}

@@ -1,5 +1,5 @@
-// Package retention decides how long packages are kept, and deletes the others. The leader applies the rules of the cluster
-// once a day; deleted packages go through the trash, as if a person had deleted them.
+// Package retention deletes packages that the retention rules no longer keep. The leader applies the rules once a day. The
+// packages can be restored for some time, like packages that a person has deleted.
 package retention
 
 import (
@@ -22,8 +22,7 @@ import (
 const (
 	firstRound  = 10 * time.Minute // after a change of leader
 	roundEvery  = 24 * time.Hour
-	deletePause = 20 * time.Millisecond // between two packages, so that requests do not have to wait
-	page        = 500                   // packages that are read at once
+	deletePause = 20 * time.Millisecond // pause after each deletion, so that requests do not have to wait
 	listedUsual = 1000
 	deletedBy   = "retention"
 )
@@ -86,7 +85,7 @@ func changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Setting
 	if r.PinTags != nil {
 		settings.PinTags = *r.PinTags
 		if len(settings.PinTags) == 0 {
-			settings.PinTags = []string{""} // fits no tag. The catalog stores an empty list like none, which means the default
+			settings.PinTags = []string{""} // matches no tag. The catalog would treat an empty list as the default
 		}
 	}
 	if r.Rules != nil {
@@ -102,7 +101,8 @@ func changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Setting
 	return settings, settings.Validate()
 }
 
-// PreviewRetention says what the rules of the cluster would delete now, or those of the request.
+// PreviewRetention returns which packages the rules would delete now: the rules in the request, or the rules of the cluster
+// if the request has none.
 func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) (api.RetentionPreview, error) {
 	settings, err := changed(s.fsm.Settings(), r)
 	if err != nil {
@@ -119,10 +119,10 @@ func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) 
 	}
 	deleted := map[catalog.PackageID]bool{}
 	var kept []api.RetentionDecision
-	err = s.judgeAll(ctx, settings, func(p catalog.Package, d Decision) error {
+	err = s.decideAll(ctx, settings, func(p catalog.Package, d Decision) error {
 		out.Packages++
 		count := &counts[d.Rule+1]
-		entry := api.RetentionDecision{Package: p.ID, Product: p.Product, Version: p.Version, Branch: p.Labels["branch"], Delete: d.Delete, Rule: count.Rule, Why: d.Why}
+		entry := api.RetentionDecision{Package: p.ID, Product: p.Product, Version: p.Version, Branch: p.Labels[catalog.LabelBranch], Delete: d.Delete, Rule: count.Rule, Why: d.Why}
 		if !d.Delete {
 			count.Keep++
 			if len(kept) < limit {
@@ -150,30 +150,21 @@ func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) 
 	return out, err
 }
 
-// judgeAll calls f for each good package, the newest first.
-func (s *Service) judgeAll(ctx context.Context, settings catalog.Settings, f func(catalog.Package, Decision) error) error {
-	judge := NewJudge(settings, s.fsm.ClusterTime(), s.fsm.UsesSince())
-	for before := catalog.PackageID(""); ; {
-		if err := ctx.Err(); err != nil {
-			return err
+// decideAll applies the rules to each good package, the newest first, and calls f with the decision.
+func (s *Service) decideAll(ctx context.Context, settings catalog.Settings, f func(catalog.Package, Decision) error) error {
+	evaluator := NewEvaluator(settings, s.fsm.ClusterTime(), s.fsm.UsesSince())
+	for p, err := range s.fsm.EachPackage(ctx, view.PackageFilter{State: catalog.StateGood}, "") {
+		if err == nil {
+			err = f(p, evaluator.Decide(p))
 		}
-		packages, next, err := s.fsm.Packages(view.PackageFilter{State: catalog.StateGood}, before, page)
 		if err != nil {
 			return err
 		}
-		for _, p := range packages {
-			if err := f(p, judge.Decide(p)); err != nil {
-				return err
-			}
-		}
-		if next == "" {
-			return nil
-		}
-		before = next
 	}
+	return nil
 }
 
-// RunRetention applies the rules once a day, until ctx, which lasts as long as this node leads, ends.
+// RunRetention applies the rules once a day until ctx ends. It runs on the leader.
 func (s *Service) RunRetention(ctx context.Context) error {
 	for pause := firstRound; sleep.For(ctx, pause); pause = roundEvery {
 		deleted, err := s.ApplyRetention(ctx)
@@ -189,13 +180,13 @@ func (s *Service) RunRetention(ctx context.Context) error {
 	return nil
 }
 
-// ApplyRetention deletes now what the rules do not keep, and returns how many packages these were.
+// ApplyRetention deletes all packages that the rules do not keep, and returns their number.
 func (s *Service) ApplyRetention(ctx context.Context) (deleted int, err error) {
 	settings := s.fsm.Settings()
 	if len(settings.Retention) == 0 {
 		return 0, nil
 	}
-	err = s.judgeAll(ctx, settings, func(p catalog.Package, d Decision) error {
+	err = s.decideAll(ctx, settings, func(p catalog.Package, d Decision) error {
 		if !d.Delete {
 			return nil
 		}

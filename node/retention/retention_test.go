@@ -14,18 +14,18 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// serviceOf returns a service for a catalog with so many packages.
+// serviceOf returns a Service for a catalog with the given number of packages.
 func serviceOf(t testing.TB, packages int) (*Service, *clustertest.Cluster) {
 	t.Helper()
 	c := clustertest.NewAt(t, raftfsm.FeatureRules)
-	c.Apply(raftfsm.RemoveMember{ID: clustertest.Away}) // the sample has one copy of each file
+	c.Apply(raftfsm.RemoveMember{ID: clustertest.Away}) // the generated packages have one copy of each file
 	if err := sample.Fill(c.FSM, packages, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	return New(c.FSM, c, slog.New(slog.DiscardHandler)), c
 }
 
-// The rules delete what the preview says, and nothing else.
+// TestApply expects that the rules delete exactly the packages in the preview.
 func TestApply(t *testing.T) {
 	s, c := serviceOf(t, 400)
 	rules := []string{"branch=main last=3"}
@@ -55,7 +55,7 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// BenchmarkPreview judges 20,000 packages.
+// BenchmarkPreview applies rules to 20,000 packages.
 func BenchmarkPreview(b *testing.B) {
 	s, _ := serviceOf(b, 20_000)
 	for b.Loop() {
@@ -65,7 +65,8 @@ func BenchmarkPreview(b *testing.B) {
 	}
 }
 
-// An empty list of tags pins none. It is stored in a way that is not taken for the default after a restart.
+// TestNoPinTags expects that an empty list of tags pins no package, even after a restart. It must not be stored in the same
+// way as no list, which means the default.
 func TestNoPinTags(t *testing.T) {
 	s, c := serviceOf(t, 1)
 	got, err := s.SetRetention(t.Context(), api.RetentionRequest{PinTags: &[]string{}})
@@ -77,7 +78,7 @@ func TestNoPinTags(t *testing.T) {
 	}
 }
 
-// A use is reported once, and again after an error.
+// TestReportUses expects that a use is reported once, and again if the report failed.
 func TestReportUses(t *testing.T) {
 	s, c := serviceOf(t, 1)
 	packages, _, err := c.FSM.Packages(view.PackageFilter{}, "", 1)
@@ -97,7 +98,7 @@ func TestReportUses(t *testing.T) {
 	if p, err := c.FSM.Package(id); err != nil || p.Used == 0 {
 		t.Errorf("package used at %d, %v, want a time", p.Used, err)
 	}
-	if left := s.uses.take(); len(left) > 0 {
+	if left := s.uses.removeAll(); len(left) > 0 {
 		t.Errorf("%d packages are left to report, want none", len(left))
 	}
 }

@@ -13,17 +13,17 @@ import (
 
 const (
 	reportEvery = 10 * time.Minute
-	reportAgain = 12 * time.Hour // the catalog knows a use to half a day, so that busy packages cause few commands
-	maxUses     = 100_000        // packages between two reports; more are left out
+	reportGap   = 12 * time.Hour // a package is reported again only after this time, so that busy packages cause few commands
+	maxUses     = 100_000        // packages in one report; further ones are not reported
 )
 
-// uses are the packages whose files debuggers have fetched from this node since the last report.
+// uses are the packages from which debuggers have fetched files through this node since the last report.
 type uses struct {
 	mu       sync.RWMutex
 	packages map[catalog.PackageID]bool
 }
 
-// Used notes that a debugger gets a file of a package. It is called for each request.
+// Used records that a debugger fetches a file of a package. It is called for each request.
 func (s *Service) Used(id catalog.PackageID) {
 	s.uses.mu.RLock()
 	known, full := s.uses.packages[id], len(s.uses.packages) >= maxUses
@@ -36,8 +36,8 @@ func (s *Service) Used(id catalog.PackageID) {
 	s.uses.packages[id] = true
 }
 
-// take returns the packages since the last call.
-func (u *uses) take() map[catalog.PackageID]bool {
+// removeAll removes and returns all packages.
+func (u *uses) removeAll() map[catalog.PackageID]bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	taken := u.packages
@@ -45,7 +45,7 @@ func (u *uses) take() map[catalog.PackageID]bool {
 	return taken
 }
 
-// RunUses reports used packages to the catalog until ctx ends.
+// RunUses regularly reports used packages to the catalog until ctx ends.
 func (s *Service) RunUses(ctx context.Context) error {
 	for sleep.For(ctx, reportEvery) {
 		if err := s.reportUses(ctx); err != nil && ctx.Err() == nil {
@@ -59,9 +59,9 @@ func (s *Service) reportUses(ctx context.Context) error {
 	if s.fsm.FeatureLevel() < raftfsm.FeatureRules {
 		return nil
 	}
-	recent := s.fsm.ClusterTime() - catalog.ClusterTime(reportAgain.Milliseconds())
+	recent := s.fsm.ClusterTime() - catalog.ClusterTime(reportGap.Milliseconds())
 	var used []catalog.PackageID
-	for id := range s.uses.take() {
+	for id := range s.uses.removeAll() {
 		if p, err := s.fsm.Package(id); err == nil && (p.Used == 0 || p.Used < recent) {
 			used = append(used, id)
 		}

@@ -1,7 +1,7 @@
-// Package shares runs the trees for file shares of one node: the SymStore tree of hard links, and the tree of unpacked
-// files. It gives them the catalog and the blobs.
+// Package shares maintains the directory trees for file shares on one node: the SymStore tree of hard links, and the tree of
+// unpacked files. It connects them to the catalog and to the blobs.
 //
-// What is in a tree, and how it is updated, belongs to internal/share.
+// Package internal/share decides what is in a tree, and updates it.
 package shares
 
 import (
@@ -28,13 +28,13 @@ import (
 	"symkeep/replication"
 )
 
-// Config of Shares.
+// Config of the Shares of a node.
 type Config struct {
 	Dir           string // SymStore tree; empty: none
 	UnpackedDir   string // tree of unpacked files; empty: none
-	UnpackedBytes int64  // what that may take
+	UnpackedBytes int64  // maximum size of that tree
 	DataDir       string
-	ClusterID     func() catalog.ClusterID // asked once Run is called
+	ClusterID     func() catalog.ClusterID // called after Run is called
 	Marks         blobstore.Marks          // of the file system of UnpackedDir; zero: the default
 
 	Catalog    *raftfsm.FSM
@@ -44,7 +44,7 @@ type Config struct {
 	Logger     *slog.Logger
 }
 
-// Shares are the trees of one node. They are safe for concurrent use.
+// Shares are the directory trees of one node. They are safe for concurrent use.
 type Shares struct {
 	cfg Config
 
@@ -52,8 +52,8 @@ type Shares struct {
 	trees []*share.Share
 }
 
-// New returns the trees of a node. Nothing is written before Run. The error wraps catalog.ErrInvalid if files in the data
-// directory cannot have hard links in Dir.
+// New returns the Shares of a node. Nothing is written to the trees before Run is called. The error wraps catalog.ErrInvalid
+// if Dir cannot have hard links to files in the data directory.
 func New(cfg Config) (*Shares, error) {
 	if cfg.Marks == (blobstore.Marks{}) {
 		cfg.Marks = blobstore.DefaultMarks()
@@ -68,13 +68,14 @@ func New(cfg Config) (*Shares, error) {
 	return s, nil
 }
 
-// tryLink makes a hard link to a file in the data directory, in Dir or in the directory in which Dir will be created.
+// tryLink tests whether Dir can have a hard link to a file in the data directory. If Dir does not exist, it uses the nearest
+// directory above it.
 func (s *Shares) tryLink() error {
 	dir := s.cfg.Dir
 	for {
 		st, err := os.Stat(dir)
 		if err == nil && !st.IsDir() {
-			return fmt.Errorf("%s is no directory: %w", dir, catalog.ErrInvalid)
+			return fmt.Errorf("%s is not a directory: %w", dir, catalog.ErrInvalid)
 		}
 		if parent := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {
 			dir = parent
@@ -99,7 +100,7 @@ func (s *Shares) tryLink() error {
 	return os.Remove(link)
 }
 
-// Run updates the trees until ctx ends. The node must be in a cluster. An error says that a directory cannot be used.
+// Run updates the trees until ctx ends. The node must be in a cluster. It returns an error if a directory cannot be used.
 func (s *Shares) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	if s.cfg.Dir != "" {
@@ -111,7 +112,7 @@ func (s *Shares) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// run updates the tree in dir. unpacked is how many bytes of unpacked files it may have, 0 for a SymStore tree.
+// run updates the tree in dir. unpacked is the maximum size of a tree of unpacked files, and 0 for a SymStore tree.
 func (s *Shares) run(ctx context.Context, dir string, unpacked int64) error {
 	cfg := share.DefaultConfig()
 	cfg.Dir, cfg.DataDir, cfg.Cluster, cfg.Unpacked = dir, s.cfg.DataDir, s.cfg.ClusterID(), unpacked
@@ -124,7 +125,7 @@ func (s *Shares) run(ctx context.Context, dir string, unpacked int64) error {
 	s.mu.Lock()
 	s.trees = append(s.trees, tree)
 	s.mu.Unlock()
-	for s.cfg.Cluster.ConfirmApplied(ctx) != nil { // otherwise the tree would lose files whose packages this node has not applied yet
+	for s.cfg.Cluster.ConfirmApplied(ctx) != nil { // otherwise the tree would lose files of packages that are not in the local catalog yet
 		if !sleep.For(ctx, time.Second) {
 			return nil
 		}
@@ -132,8 +133,8 @@ func (s *Shares) run(ctx context.Context, dir string, unpacked int64) error {
 	return tree.Run(ctx)
 }
 
-// excess returns how many bytes have to be deleted from the file system of dir before there is room for unpacked files. It
-// is 0 if the file system does not answer.
+// excess returns how many bytes have to be deleted on the file system of dir, so that it has space for other data. It
+// returns 0 if the file system does not answer.
 func (s *Shares) excess(dir string) int64 {
 	sp := blobstore.Space{Marks: s.cfg.Marks}
 	var err error
@@ -144,7 +145,8 @@ func (s *Shares) excess(dir string) int64 {
 	return sp.Excess(blobstore.ForCache)
 }
 
-// Changed updates the trees after changes of the catalog. If overflow is true, events were lost, and everything is compared.
+// Changed updates the trees after changes of the catalog. overflow says that some events were lost. Then the whole trees are
+// compared with the catalog.
 func (s *Shares) Changed(events []raftfsm.Event, overflow bool) {
 	s.mu.Lock()
 	trees := s.trees
@@ -162,7 +164,7 @@ func (s *Shares) Changed(events []raftfsm.Event, overflow bool) {
 	}
 }
 
-// source is the share.Catalog and the share.Blobs of a node.
+// source gives the trees access to the catalog and the blobs of a node. It implements share.Catalog and share.Blobs.
 type source struct{ Config }
 
 func (s source) StoreKeys(_ context.Context, after symid.IndexKey, limit int) ([]symid.Key, error) {
@@ -199,8 +201,8 @@ func (s source) Files(_ context.Context, id catalog.PackageID, first, limit int)
 
 func (s source) Path(d catalog.Digest) string { return s.Blobs.Path(d) }
 
-// Fetch gets a copy of a blob that belongs on other nodes. Replication may delete the copy again, but the link in the tree
-// keeps its bytes.
+// Fetch copies a blob to this node that the layout assigns to other nodes. Replication may delete the copy again, but the
+// hard link in the tree still has its bytes.
 func (s source) Fetch(ctx context.Context, d catalog.Digest) error {
 	b, err := s.Catalog.Blob(d)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"symkeep/node/shares"
 )
 
-// TestNew: a directory that cannot have links to the data is refused before there is a cluster.
+// TestNew expects that New refuses a directory that cannot have hard links to the data directory.
 func TestNew(t *testing.T) {
 	data := t.TempDir()
 	if err := os.Mkdir(filepath.Join(data, "tmp"), 0o755); err != nil {
@@ -26,7 +26,7 @@ func TestNew(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wrong := map[string]string{file: "is no directory", filepath.Join(file, "share"): ""}
+	wrong := map[string]string{file: "is not a directory", filepath.Join(file, "share"): ""}
 	if other, err := os.MkdirTemp("/dev/shm", "share"); err == nil {
 		t.Cleanup(func() { os.RemoveAll(other) })
 		wrong[filepath.Join(other, "deep", "share")] = "one file system"
@@ -48,7 +48,7 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// TestRun: Run takes the directories, and ends with its context.
+// TestRun expects that Run begins to use the directories, and returns when its context ends.
 func TestRun(t *testing.T) {
 	c, data, dir, log := clustertest.New(t), t.TempDir(), t.TempDir(), slog.New(slog.DiscardHandler)
 	blobs, err := blobstore.Open(blobstore.Config{Dir: data, Logger: log})

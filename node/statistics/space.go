@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	filesAtOnce = 256    // that are read at once: about a millisecond of work
-	listed      = 1000   // products, and branches
-	maxGroups   = 10_000 // branches of a product, and months, that are counted by name; a wrong clock can make many months
+	filesAtOnce = 256    // files that are read at a time, which takes about a millisecond
+	listed      = 1000   // maximum length of the lists of products and of branches
+	maxGroups   = 10_000 // maximum number of branches of a product, and of months, which a wrong clock can increase
 )
 
-// A spaceCount has the sums over the files of all packages. It is not changed once it is the latest.
+// A spaceCount has sums over the files of all packages. It does not change after it was stored in Counter.space.
 type spaceCount struct {
 	began                      time.Time
 	all                        view.Share
@@ -26,7 +26,7 @@ type spaceCount struct {
 	products, branches, months []api.UsagePart
 }
 
-// Usage returns the latest count of what takes space, and the disks as they are now.
+// Usage returns the latest count of the disk space by product, branch and month, and the present state of the disks.
 func (c *Counter) Usage(ctx context.Context) (api.Usage, error) {
 	u := api.Usage{Products: []api.UsagePart{}, Branches: []api.UsagePart{}, Months: []api.UsagePart{}, Disks: []api.DiskUse{}}
 	if current, n := c.space.current.Load(), c.space.result.Load(); n != nil {
@@ -57,50 +57,42 @@ func (c *Counter) countSpace(ctx context.Context) (*spaceCount, error) {
 	n := &spaceCount{began: time.Now().UTC(), products: []api.UsagePart{}, branches: []api.UsagePart{}}
 	var product string
 	branches, months := groups{}, groups{}
-	work := c.begin()
-	for behind := (view.Usage{}); ; {
-		page, err := c.fsm.Usages(behind, slice)
-		if err != nil {
-			return nil, err
-		}
-		for _, u := range page {
-			if u.Product != product {
-				n.addProduct(product, branches)
-				product, branches = u.Product, groups{}
-			}
-			if u.Released || u.State == catalog.StatePurged || u.State == catalog.StateExpired {
-				continue
-			}
-			share, err := c.share(ctx, work, u.ID)
-			if err != nil {
-				return nil, err
-			}
-			n.all.Add(share)
-			if u.State == catalog.StateTrashed {
-				n.deleted += share.Stored
-			}
-			branches.add(u.Labels.Branch, share)
-			months.add(u.OpenedAt.UTC().Format("2006-01"), share)
-		}
-		if len(page) < slice {
+	work := c.newThrottle()
+	err := work.each(ctx, func(u view.Usage) error {
+		if u.Product != product {
 			n.addProduct(product, branches)
-			n.months = months.list(func(month string, p *api.UsagePart) { p.Month = month })
-			slices.SortFunc(n.months, func(a, b api.UsagePart) int { return cmp.Compare(b.Month, a.Month) })
-			return n, nil
+			product, branches = u.Product, groups{}
 		}
-		behind = page[len(page)-1]
-	}
+		if !u.IsStored() {
+			return nil
+		}
+		share, err := c.share(ctx, work, u.ID)
+		if err != nil {
+			return err
+		}
+		n.all.Add(share)
+		if u.State == catalog.StateTrashed {
+			n.deleted += share.Stored
+		}
+		branches.add(u.Labels.Branch, share)
+		months.add(u.OpenedAt.UTC().Format("2006-01"), share)
+		return nil
+	})
+	n.addProduct(product, branches)
+	n.months = months.list(func(month string, p *api.UsagePart) { p.Month = month })
+	slices.SortFunc(n.months, func(a, b api.UsagePart) int { return cmp.Compare(b.Month, a.Month) })
+	return n, err
 }
 
-// share returns what all files of a package take.
-func (c *Counter) share(ctx context.Context, work *pace, id catalog.PackageID) (sum view.Share, err error) {
+// share returns the disk space that all files of a package need.
+func (c *Counter) share(ctx context.Context, work *throttle, id catalog.PackageID) (sum view.Share, err error) {
 	for from := 0; from >= 0; {
 		var part view.Share
 		if part, from, err = c.fsm.Share(id, from, filesAtOnce); err != nil {
 			return sum, err
 		}
 		sum.Add(part)
-		if !work.rest(ctx) {
+		if !work.pause(ctx) {
 			return sum, ctx.Err()
 		}
 	}
@@ -121,7 +113,7 @@ func (n *spaceCount) addProduct(name string, branches groups) {
 	n.branches = largest(append(n.branches, branches.list(func(branch string, p *api.UsagePart) { p.Product, p.Branch = name, branch })...))
 }
 
-// largest sorts parts and removes the smallest if there are too many.
+// largest sorts parts by size, and removes the smallest if there are too many.
 func largest(parts []api.UsagePart) []api.UsagePart {
 	slices.SortFunc(parts, func(a, b api.UsagePart) int {
 		return cmp.Or(cmp.Compare(b.Stored, a.Stored), cmp.Compare(a.Product, b.Product), cmp.Compare(a.Branch, b.Branch))
@@ -129,7 +121,7 @@ func largest(parts []api.UsagePart) []api.UsagePart {
 	return parts[:min(len(parts), listed)]
 }
 
-// groups are sums over packages with the same name.
+// groups are sums over packages, by the name of their branch or month.
 type groups map[string]*group
 
 type group struct {

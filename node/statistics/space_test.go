@@ -13,7 +13,7 @@ func TestUsage(t *testing.T) {
 	if err := sample.Fill(fsm, 400, time.Date(2026, 5, 17, 12, 0, 0, 0, time.UTC)); err != nil {
 		t.Fatal(err)
 	}
-	const stored = 400 * 2 * 500 // two packed files each
+	const stored = 400 * 2 * 500 // packed bytes: 400 packages with two files each
 	var u api.Usage
 	for end := time.Now().Add(time.Minute); u.Stored < stored; time.Sleep(10 * time.Millisecond) {
 		var err error

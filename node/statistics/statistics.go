@@ -1,5 +1,6 @@
-// Package statistics counts packages by day and product, and what they take on the disks. A node counts in its own catalog, in the background and with low
-// priority, so the numbers may be some minutes old in a large catalog. They need no rows in the catalog.
+// Package statistics counts packages by day and product, and the disk space that they need. A node counts the packages in
+// its own catalog, in the background and with low priority. In a large catalog the numbers may be some minutes old. They are
+// not stored.
 package statistics
 
 import (
@@ -20,10 +21,9 @@ import (
 )
 
 const (
-	slice       = 64              // packages that are read at once: less than a millisecond of work
 	minPause    = time.Second     // between two counts
-	days        = 30              // that are shown
-	topProducts = 50              // that are listed by name
+	days        = 30              // days in the statistics
+	topProducts = 50              // products that are listed by name
 	retryAfter  = 1 * time.Minute // after an error
 )
 
@@ -36,12 +36,12 @@ type Counter struct {
 	space    latest[spaceCount]
 }
 
-// New returns a Counter. disks returns the state of all nodes.
+// New returns a Counter. disks returns the status of the cluster, which has the disks of all nodes.
 func New(fsm *raftfsm.FSM, log *slog.Logger, disks func(context.Context) (api.ClusterStatus, error)) *Counter {
 	return &Counter{fsm: fsm, log: log, disks: disks}
 }
 
-// RunStatistics counts now, and again whenever packages have changed.
+// RunStatistics counts the packages, and counts again when packages have changed, until ctx ends.
 func (c *Counter) RunStatistics(ctx context.Context) error {
 	var g sync.WaitGroup
 	g.Go(func() { c.space.run(ctx, c, c.countSpace) })
@@ -50,7 +50,7 @@ func (c *Counter) RunStatistics(ctx context.Context) error {
 	return nil
 }
 
-// latest is the latest of several counts.
+// latest has the latest result of a count that is repeated.
 type latest[T any] struct {
 	result  atomic.Pointer[T] // nil until the first count has ended
 	current atomic.Bool       // no package has changed since the latest count began
@@ -119,7 +119,7 @@ func (c *Counter) Statistics(context.Context) (api.Statistics, error) {
 	return s, nil
 }
 
-// A count has the sums over all packages. It is not changed once it is the latest.
+// A count has sums over all packages. It does not change after it was stored in Counter.packages.
 type count struct {
 	began    time.Time
 	verdicts map[string]map[catalog.State]int // by day and verdict
@@ -129,42 +129,30 @@ type count struct {
 
 func (c *Counter) count(ctx context.Context) (*count, error) {
 	n := &count{began: time.Now().UTC(), verdicts: map[string]map[catalog.State]int{}, products: []api.ProductUse{}}
-	var use api.ProductUse // of the product at hand
-	var behind view.Usage
-	for work := c.begin(); ; {
-		page, err := c.fsm.Usages(behind, slice)
-		if err != nil {
-			return nil, err
-		}
-		for _, u := range page {
-			if u.Product != use.Product {
-				n.addProduct(use)
-				use = api.ProductUse{Product: u.Product}
-			}
-			add(&use, u)
-			n.addVerdict(u)
-		}
-		if len(page) < slice {
+	var use api.ProductUse // sums of the present product
+	err := c.newThrottle().each(ctx, func(u view.Usage) error {
+		if u.Product != use.Product {
 			n.addProduct(use)
-			return n, nil
+			use = api.ProductUse{Product: u.Product}
 		}
-		behind = page[len(page)-1]
-		if !work.rest(ctx) {
-			return nil, ctx.Err()
-		}
-	}
+		add(&use, u)
+		n.addVerdict(u)
+		return nil
+	})
+	n.addProduct(use)
+	return n, err
 }
 
-// add counts a package for its product. Packages come in the order of their ids, the newest last.
+// add adds a package to the sums of its product. It is called in the order of the package ids, the newest last.
 func add(use *api.ProductUse, u view.Usage) {
 	use.Latest, use.Version, use.At = u.ID, u.Version, u.OpenedAt
-	if !u.Released && u.State != catalog.StatePurged && u.State != catalog.StateExpired {
+	if u.IsStored() {
 		use.Packages++
 		use.Bytes += u.Bytes
 	}
 }
 
-// addProduct lists a product, or adds it to the others if many use more.
+// addProduct inserts a product into the list. If the list is too long, the smallest product is added to others.
 func (n *count) addProduct(use api.ProductUse) {
 	if use.Latest == "" {
 		return
@@ -194,7 +182,7 @@ func (n *count) addVerdict(u view.Usage) {
 		return
 	}
 	if at.Before(n.began.AddDate(0, 0, -days-1)) || at.After(n.began.AddDate(0, 0, 1)) {
-		return // also if a clock was wrong: the days of a count are bounded
+		return // the statistics do not show this day, and a wrong clock could cause many such days
 	}
 	day := at.UTC().Format(time.DateOnly)
 	if n.verdicts[day] == nil {

@@ -13,7 +13,7 @@ import (
 	"symkeep/raftfsm/sample"
 )
 
-// start returns a Counter that runs, and its empty catalog.
+// start returns a running Counter and its empty catalog.
 func start(t *testing.T) (*Counter, *raftfsm.FSM) {
 	fsm, err := raftfsm.Open(filepath.Join(t.TempDir(), "fsm.db"))
 	if err != nil {
@@ -65,7 +65,7 @@ func TestStatistics(t *testing.T) {
 	for _, d := range s.Days {
 		good, failed = good+d.Good, failed+d.Failed
 	}
-	if len(s.Days) != 30 || good < 50 || good > 56 || failed < 3 || failed > 8 { // two each day, 8 of 100 are failed
+	if len(s.Days) != 30 || good < 50 || good > 56 || failed < 3 || failed > 8 { // there are two packages a day, and 8 of 100 packages have failed
 		t.Errorf("%d days with %d good and %d failed packages", len(s.Days), good, failed)
 	}
 	if s.Packages[catalog.StateTrashed] != 12 {

@@ -1,5 +1,5 @@
-// Package suspend notices that this process did not run for a while, because a signal stopped it or its machine was
-// suspended. What to do about that is up to the caller.
+// Package suspend detects that this process did not run for a while, because a signal stopped it or its machine was
+// suspended. The caller decides what to do.
 package suspend
 
 import (
@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// Limit is the shortest suspension that counts. A leader that was suspended for longer may have a successor that it does
-	// not know of, and raft would take old answers in its sockets for the consent of a quorum. Raft's leader lease must
-	// therefore last as long as Limit.
+	// Limit is the shortest suspension that is detected. If a leader was suspended for longer, another leader may have been
+	// elected. Raft would then treat old answers in its sockets as the confirmation of a majority. Therefore the leader
+	// lease of Raft must last as long as Limit.
 	Limit = time.Second
 
-	settleTime = Limit // after a suspension: the old answers are read then, and the quorum has been heard of
+	settleTime = Limit // time after a suspension in which Raft reads the old answers and learns of a new leader
 	checkEvery = 100 * time.Millisecond
 	loopLimit  = 10 * time.Second
 )
 
-// A Detector notices suspensions while Run runs. Its zero value is ready for use, by several goroutines.
+// A Detector detects suspensions while Run runs. Its zero value is ready for use, and it is safe for concurrent use.
 type Detector struct {
 	mu      sync.Mutex
-	last    time.Time // when Run checked
-	settled time.Time // when the last suspension has settled; zero: there was none
+	last    time.Time // latest check by Run
+	settled time.Time // end of settleTime after the last suspension; zero: there was none
 }
 
-// Run checks the clock until ctx ends.
+// Run checks the clocks regularly until ctx ends.
 func (d *Detector) Run(ctx context.Context) error {
 	for d.check(); sleep.For(ctx, checkEvery); d.check() {
 	}
@@ -46,7 +46,7 @@ func (d *Detector) check() {
 	d.last = now
 }
 
-// Steady reports whether the process was not suspended lately.
+// Steady reports whether Run runs, and the process was not suspended within the last moments.
 func (d *Detector) Steady() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -61,19 +61,19 @@ func (d *Detector) Stalled() error {
 	return CheckLoop("the node", d.last)
 }
 
-// CheckLoop returns an error if a loop that never waits for long has not run for ten seconds. last is when it ran, zero if
-// it has not begun.
+// CheckLoop returns an error if a loop has made no progress for ten seconds. last is the time of its last iteration, or zero
+// if it has not started.
 func CheckLoop(what string, last time.Time) error {
 	if last.IsZero() {
 		return nil
 	}
 	if since := time.Since(last); since > loopLimit {
-		return fmt.Errorf("%s has stood still for %s: end the process and start it again", what, since.Round(time.Second))
+		return fmt.Errorf("%s has made no progress for %s: end the process and start it again", what, since.Round(time.Second))
 	}
 	return nil
 }
 
-// Elapsed returns the time between two readings by the monotonic clock or by the wall clock, whichever is more. The
+// Elapsed returns the time between two readings, by the monotonic clock or by the wall clock, whichever is longer. The
 // monotonic clock stops while the machine is suspended, and the wall clock may be set back.
 func Elapsed(from, to time.Time) time.Duration {
 	return max(to.Sub(from), to.Round(0).Sub(from.Round(0)))

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestDetector: a suspended process is not steady for a while, whether or not Run has checked the clock since it woke up.
+// TestDetector expects that a process is not steady for a while after a suspension, even if Run has not checked the clocks
+// since.
 func TestDetector(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d Detector
@@ -35,14 +36,14 @@ func TestDetector(t *testing.T) {
 	})
 }
 
-// TestElapsed: the clock that shows more time counts.
+// TestElapsed expects the longer of the times that the two clocks show.
 func TestElapsed(t *testing.T) {
 	a := time.Now()
-	b := a.Add(time.Second) // both clocks
+	b := a.Add(time.Second) // both clocks advance
 	if got := Elapsed(a, b); got != time.Second {
 		t.Errorf("Elapsed = %s, want 1s", got)
 	}
-	woken := b.Round(0).Add(time.Hour) // the wall clock alone, as after a suspend
+	woken := b.Round(0).Add(time.Hour) // only the wall clock advances, as during a suspension
 	if got := Elapsed(a, woken); got < time.Hour {
 		t.Errorf("Elapsed over a suspend = %s, want an hour and more", got)
 	}

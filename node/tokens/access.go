@@ -18,8 +18,8 @@ func (r *Registry) ShowAccess(ctx context.Context) (api.ClusterAccess, error) {
 	return api.NewClusterAccess(r.cfg.Catalog.Settings().Access), nil
 }
 
-// SetAccess changes which requests need a token. The API stays open while no operator has a token, because nobody could
-// change the cluster from another machine otherwise.
+// SetAccess changes which requests need a token. It refuses to close the API while no operator has a token, because then
+// nobody could change the cluster from another machine.
 func (r *Registry) SetAccess(ctx context.Context, req api.AccessRequest) (api.ClusterAccess, error) {
 	if err := r.confirm(ctx); err != nil {
 		return api.ClusterAccess{}, err
@@ -45,7 +45,7 @@ func (r *Registry) SetAccess(ctx context.Context, req api.AccessRequest) (api.Cl
 	return a, nil
 }
 
-// readAccess sets closed to what text says. An empty text changes nothing.
+// readAccess sets closed to the value of text. An empty text changes nothing.
 func readAccess(name, text string, closed *bool) error {
 	switch text {
 	case "":
@@ -61,7 +61,7 @@ func readAccess(name, text string, closed *bool) error {
 func (r *Registry) checkOperator() error {
 	tokens, err := r.cfg.Catalog.Tokens()
 	if err == nil && CountOperators(tokens, fault.Now()) == 0 {
-		err = fmt.Errorf("access: no operator has a token, so nobody could change the cluster any more: create one first with `symkeep token create --role operator LABEL`: %w", catalog.ErrConflict)
+		err = fmt.Errorf("access: no operator has a token, so nobody could change the cluster afterwards: first create an operator token with `symkeep token create --role operator LABEL`: %w", catalog.ErrConflict)
 	}
 	return err
 }

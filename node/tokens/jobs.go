@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	jobTokenLife  = time.Hour        // of the token that a CI job gets
-	jobTokenReuse = jobTokenLife / 2 // a token that expires sooner is not given to another job
+	jobTokenLife  = time.Hour        // lifetime of the token for a CI job
+	jobTokenReuse = jobTokenLife / 2 // a token that expires sooner is not used for another job
 	maxLabel      = 128              // bytes, as catalog.Token.Validate wants
 
-	// jobTokensMinute is how many tokens this node creates for jobs in a minute. They are removed after three hours at
-	// the latest, so that three nodes stay below raftfsm.MaxTokens.
+	// jobTokensMinute limits how many tokens this node creates for CI jobs per minute. They are removed after three hours at
+	// the latest, so the tokens of three nodes stay below raftfsm.MaxTokens.
 	jobTokensMinute = 30
 )
 
@@ -30,13 +30,13 @@ func IsForJob(t catalog.Token) bool {
 	return !t.Expires.IsZero() && t.Expires.Sub(t.Created) <= jobTokenLife
 }
 
-// jobToken returns a token for a job. All jobs of one run share a token, and get the same one when they ask again.
+// jobToken returns a token for a CI job. All jobs of one run share a token, and get the same token if they request it again.
 func (r *Registry) jobToken(ctx context.Context, issuer, label string, grant catalog.Grant) (api.ExchangeResponse, error) {
 	key := fmt.Sprintf("%s %q %q", issuer, label, grant)
 	t, found := r.jobs.find(key)
 	if found {
 		_, err := r.cfg.Catalog.Token(access.Hash(t.Secret))
-		found = err == nil // it was not revoked
+		found = err == nil // false if the token was revoked
 	}
 	if !found {
 		if err := r.jobs.countNew(); err != nil {
@@ -54,7 +54,7 @@ func (r *Registry) jobToken(ctx context.Context, issuer, label string, grant cat
 	return api.ExchangeResponse{Secret: t.Secret, Expires: t.Expires}, nil
 }
 
-// labelOf makes the label of a token from verified claims: the name of the person or of the CI job that logs in.
+// labelOf returns the label for a token: the name of the person or of the CI job in the verified claims.
 func labelOf(c oidc.Claims) string {
 	if person := c.Person(); person != "" {
 		return shorten(catalog.LoginLabel, person)
@@ -62,7 +62,8 @@ func labelOf(c oidc.Claims) string {
 	return shorten("CI job", c.Job())
 }
 
-// shorten appends the words of a text, which is the issuer's, as long as they fit into a label.
+// shorten appends words of text to the label, as long as the label does not become too long. The text is from the issuer, so
+// shorten stops at a word with invalid characters.
 func shorten(label, text string) string {
 	for _, word := range strings.Fields(text) {
 		if len(label)+1+len(word) > maxLabel || catalog.CheckText("", word, maxLabel) != nil {
@@ -76,12 +77,12 @@ func shorten(label, text string) string {
 // jobTokens caches the tokens that this node created for CI jobs.
 type jobTokens struct {
 	mu     sync.Mutex
-	minute time.Time // begin of the present count
+	minute time.Time // when count was reset
 	count  int
-	tokens map[string]api.TokenResponse // by issuer, job and grant; at most those of half an hour
+	tokens map[string]api.TokenResponse // by issuer, job and grant; expired entries are removed when a token is added
 }
 
-// find returns a token that was created for key and is valid for at least jobTokenReuse.
+// find returns the token that was created for key, if it is valid for at least jobTokenReuse.
 func (j *jobTokens) find(key string) (api.TokenResponse, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -99,7 +100,7 @@ func (j *jobTokens) add(key string, t api.TokenResponse) {
 	j.tokens[key] = t
 }
 
-// countNew counts a new token, or refuses it.
+// countNew counts a new token. It returns an error if this minute has too many.
 func (j *jobTokens) countNew() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -107,7 +108,7 @@ func (j *jobTokens) countNew() error {
 		j.minute, j.count = now, 0
 	}
 	if j.count >= jobTokensMinute {
-		return fmt.Errorf("%d CI jobs got a token within a minute: try again in a minute: %w", j.count, catalog.ErrUnavailable)
+		return fmt.Errorf("%d CI jobs got a token within one minute, which is the limit: try again in a minute: %w", j.count, catalog.ErrUnavailable)
 	}
 	j.count++
 	return nil

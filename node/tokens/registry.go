@@ -1,8 +1,8 @@
-// Package tokens manages who may use the cluster: tokens of people and builds, rules by which CI jobs get tokens, and which
-// requests need a token at all.
+// Package tokens manages the tokens of people and builds, the rules by which CI jobs get tokens, and the setting which
+// requests need a token.
 //
-// The tokens and rules themselves are in the catalog of raftfsm. Secrets belong to internal/access, and the tokens of CI
-// systems to internal/oidc. The gate of symhttp checks each request.
+// The catalog of raftfsm stores the tokens and the rules. Package internal/access creates the secrets, and internal/oidc
+// verifies the tokens of CI systems. For each request, symhttp compares the token with the role that the route needs.
 package tokens
 
 import (
@@ -40,16 +40,17 @@ type Registry struct {
 	jobs     jobTokens
 }
 
-// New returns a Registry. Its Run should run while the node does.
+// New returns a Registry. Call Run.
 func New(cfg Config) *Registry {
 	return &Registry{cfg: cfg, verifier: oidc.NewVerifier(fault.Now)}
 }
 
-// lookupTimeout bounds Token, for which a request waits.
+// lookupTimeout limits how long a request waits for Token.
 const lookupTimeout = 2 * time.Second
 
-// Token returns the token whose secret has that hash, and notes that it was used. It may have expired. While this node is
-// in no cluster it returns the zero value: `symkeep cluster join` may send the token of the cluster to join.
+// Token returns the token whose secret has this hash, and records that it was used. The token may have expired. If this node
+// is in no cluster, Token returns the zero value without an error, because a request to join a cluster may have a token of
+// that cluster.
 func (r *Registry) Token(hash catalog.Digest) (catalog.Token, error) {
 	if r.cfg.Joined() != nil {
 		return catalog.Token{}, nil
@@ -64,7 +65,7 @@ func (r *Registry) Token(hash catalog.Digest) (catalog.Token, error) {
 		t, err = r.cfg.Catalog.Token(hash)
 	}
 	if err == nil && !t.Expired(fault.Now()) {
-		r.uses.note(hash, fault.Now().UTC().Truncate(time.Second))
+		r.uses.record(hash, fault.Now().UTC().Truncate(time.Second))
 	}
 	return t, err
 }
@@ -84,7 +85,7 @@ func (r *Registry) confirm(ctx context.Context) error {
 	return nil
 }
 
-// proposeToAll commits a command, and returns when every member that can be reached acts on it.
+// proposeToAll commits a command, and returns when every member that can be reached has applied it.
 func (r *Registry) proposeToAll(ctx context.Context, cmd raftfsm.Command) error {
 	res, err := r.cfg.Cluster.Propose(ctx, cmd)
 	if err == nil {

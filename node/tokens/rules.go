@@ -61,7 +61,7 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 	return added, nil
 }
 
-// jobRuleID returns an id that is the same for rules with the same conditions and the same grant.
+// jobRuleID returns the id of a rule. Rules with the same conditions and the same grant have the same id.
 func jobRuleID(r catalog.JobRule) string {
 	r.Label, r.Creator, r.Created = "", "", time.Time{}
 	b, err := json.Marshal(r)
@@ -83,7 +83,7 @@ func (r *Registry) RemoveJobRule(ctx context.Context, req api.RemoveJobRuleReque
 	}
 	rule, found := rules[req.ID]
 	if !found {
-		return api.JobRule{}, fmt.Errorf("rule for CI jobs %.64q: none has this id, see `symkeep cluster trust list`: %w", req.ID, catalog.ErrNotFound)
+		return api.JobRule{}, fmt.Errorf("CI job rule %.64q: no rule has this id, see `symkeep cluster trust list`: %w", req.ID, catalog.ErrNotFound)
 	}
 	if _, err := r.cfg.Cluster.Propose(ctx, raftfsm.RemoveJobRule{ID: req.ID}); err != nil {
 		return api.JobRule{}, err

@@ -15,7 +15,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// CreateToken creates a secret, and stores its hash with what it allows. The secret is in the response only.
+// CreateToken creates a secret, and stores its hash with the rights of the token. Only the response has the secret itself.
 func (r *Registry) CreateToken(ctx context.Context, req api.TokenRequest) (api.TokenResponse, error) {
 	if err := r.confirm(ctx); err != nil {
 		return api.TokenResponse{}, err
@@ -31,7 +31,7 @@ func (r *Registry) CreateToken(ctx context.Context, req api.TokenRequest) (api.T
 	}
 	switch {
 	case t.Label == "":
-		return api.TokenResponse{}, fmt.Errorf("token: without a label, wanted who uses it: %w", catalog.ErrInvalid)
+		return api.TokenResponse{}, fmt.Errorf("token: the label is empty, wanted the name of its user: %w", catalog.ErrInvalid)
 	case req.Lifetime < 0 || req.Lifetime > math.MaxInt64/int64(time.Millisecond):
 		return api.TokenResponse{}, fmt.Errorf("token %q: lifetime of %d ms, wanted 0 or more: %w", t.Label, req.Lifetime, catalog.ErrInvalid)
 	case req.Lifetime > 0:
@@ -47,7 +47,7 @@ func (r *Registry) CreateToken(ctx context.Context, req api.TokenRequest) (api.T
 	return api.TokenResponse{Secret: secret, Token: api.NewToken(t, now)}, nil
 }
 
-// ListTokens returns the tokens in the order of their labels, without expired ones of CI jobs.
+// ListTokens returns the tokens, sorted by label. It omits expired tokens of CI jobs.
 func (r *Registry) ListTokens(ctx context.Context) (api.TokensResponse, error) {
 	if err := r.confirm(ctx); err != nil {
 		return api.TokensResponse{}, err
@@ -61,7 +61,7 @@ func (r *Registry) ListTokens(ctx context.Context) (api.TokensResponse, error) {
 	return api.TokensResponse{Tokens: r.describe(tokens, now)}, nil
 }
 
-// describe sorts tokens by label, and adds the uses that the catalog lacks.
+// describe sorts tokens by label, and adds the latest uses, which may not be in the catalog yet.
 func (r *Registry) describe(tokens []catalog.Token, now time.Time) []api.Token {
 	slices.SortStableFunc(tokens, func(a, b catalog.Token) int { return strings.Compare(a.Label, b.Label) })
 	list := []api.Token{}
@@ -74,7 +74,7 @@ func (r *Registry) describe(tokens []catalog.Token, now time.Time) []api.Token {
 	return list
 }
 
-// RevokeTokens removes tokens by id or label. It removes none if one of the names fits no token or several.
+// RevokeTokens removes tokens by id or label. If a name matches no token or several, it removes none.
 func (r *Registry) RevokeTokens(ctx context.Context, req api.RevokeRequest) (api.RevokeResponse, error) {
 	if err := r.confirm(ctx); err != nil {
 		return api.RevokeResponse{}, err
@@ -147,7 +147,7 @@ func CountOperators(tokens []catalog.Token, now time.Time) (k int) {
 	return k
 }
 
-// tokensAtOnce bounds the tokens of one command, which must fit into an entry of the log.
+// tokensAtOnce limits the tokens in one command, which must fit into an entry of the log.
 const tokensAtOnce = 1000
 
 func (r *Registry) removeTokens(ctx context.Context, tokens []catalog.Token) error {

@@ -17,7 +17,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// newRegistry returns a Registry of a node that leads.
+// newRegistry returns the Registry of a node that leads.
 func newRegistry(c *clustertest.Cluster) *Registry {
 	return New(Config{
 		Catalog: c.FSM, Cluster: c, Logger: slog.New(slog.DiscardHandler),
@@ -25,7 +25,7 @@ func newRegistry(c *clustertest.Cluster) *Registry {
 	})
 }
 
-// TestUsed: every node knows when a token was used on another one, once that has stored it.
+// TestUsed expects that every node shows when a token was used on another node, after that node has stored the use.
 func TestUsed(t *testing.T) {
 	c := clustertest.NewAt(t, raftfsm.FeatureAccess)
 	a, b := newRegistry(c), newRegistry(c)
@@ -52,13 +52,13 @@ func TestUsed(t *testing.T) {
 	}
 }
 
-// TestExpiredTokens: they stay for a while, so that people see why a build is refused.
+// TestExpiredTokens expects that expired tokens are listed for a while, so that people can see why a build is refused.
 func TestExpiredTokens(t *testing.T) {
 	c := clustertest.NewAt(t, raftfsm.FeatureAccess)
 	r := newRegistry(c)
 	ctx, now := t.Context(), time.Now().UTC()
 	const day = 24 * time.Hour
-	for label, at := range map[string][2]time.Duration{ // created, expires; ago
+	for label, at := range map[string][2]time.Duration{ // how long ago the token was created, and has expired
 		"old": {100 * day, 31 * day}, "recent": {100 * day, 29 * day}, "old job": {3 * time.Hour, 2 * time.Hour}, "recent job": {90 * time.Minute, 30 * time.Minute},
 	} {
 		tok := catalog.Token{Hash: access.Hash(label), Label: label, Grant: catalog.Grant{Role: catalog.RoleOperator}, Created: now.Add(-at[0]), Expires: now.Add(-at[1])}
@@ -88,20 +88,21 @@ func labelsOf(tokens []catalog.Token) (labels []string) {
 	return labels
 }
 
-// TestUses: a use that comes while the ones before are stored is not lost, and memory is bounded.
+// TestUses expects that a use is not lost while earlier uses are being stored, and that the number of stored uses is
+// limited.
 func TestUses(t *testing.T) {
 	var u uses
 	now := time.Now()
-	u.note(catalog.Digest{1}, now)
-	u.note(catalog.Digest{2}, now)
+	u.record(catalog.Digest{1}, now)
+	u.record(catalog.Digest{2}, now)
 	stored := u.all()
-	u.note(catalog.Digest{2}, now.Add(time.Second))
-	u.forget(stored)
+	u.record(catalog.Digest{2}, now.Add(time.Second))
+	u.removeStored(stored)
 	if !u.last(catalog.Digest{1}).IsZero() || !u.last(catalog.Digest{2}).Equal(now.Add(time.Second)) {
 		t.Errorf("uses after they were stored = %v", u.all())
 	}
 	for i := range raftfsm.MaxTokens + 10 {
-		u.note(catalog.Digest{3, byte(i), byte(i >> 8), byte(i >> 16)}, now)
+		u.record(catalog.Digest{3, byte(i), byte(i >> 8), byte(i >> 16)}, now)
 	}
 	if k := len(u.all()); k != raftfsm.MaxTokens {
 		t.Errorf("%d uses are held, want %d", k, raftfsm.MaxTokens)

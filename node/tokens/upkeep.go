@@ -14,18 +14,18 @@ import (
 
 const (
 	upkeepEvery  = time.Hour
-	tokenKept    = 30 * 24 * time.Hour // after it expired, so that people see why a build is refused
+	tokenKept    = 30 * 24 * time.Hour // how long an expired token is listed, so that people can see why a build is refused
 	jobTokenKept = time.Hour           // see jobTokensMinute
 )
 
-// uses are the times at which requests with tokens came to this node last, until they are in the catalog.
+// uses are the latest uses of tokens on this node that are not in the catalog yet.
 type uses struct {
 	mu   sync.Mutex
-	used map[catalog.Digest]time.Time // of at most raftfsm.MaxTokens tokens
+	used map[catalog.Digest]time.Time // when each token was used, for at most raftfsm.MaxTokens tokens
 }
 
-// note records that a request came with a valid token.
-func (u *uses) note(hash catalog.Digest, now time.Time) {
+// record records that a request had a valid token.
+func (u *uses) record(hash catalog.Digest, now time.Time) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.used == nil {
@@ -49,14 +49,15 @@ func (u *uses) all() map[catalog.Digest]time.Time {
 	return maps.Clone(u.used)
 }
 
-// forget removes uses that are in the catalog, unless there was a later one.
-func (u *uses) forget(stored map[catalog.Digest]time.Time) {
+// removeStored removes uses after they were stored in the catalog, unless the token was used again since.
+func (u *uses) removeStored(stored map[catalog.Digest]time.Time) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	maps.DeleteFunc(u.used, func(hash catalog.Digest, at time.Time) bool { return !at.After(stored[hash]) })
 }
 
-// Run stores every hour when tokens were used last. The leader also removes tokens that expired long ago.
+// Run stores the latest uses of tokens in the catalog every hour. On the leader it also removes tokens that expired long
+// ago.
 func (r *Registry) Run(ctx context.Context) error {
 	for sleep.For(ctx, upkeepEvery) {
 		if r.cfg.Catalog.FeatureLevel() < raftfsm.FeatureAccess {
@@ -85,7 +86,7 @@ func (r *Registry) storeUses(ctx context.Context) error {
 		if _, err := r.cfg.Cluster.Propose(ctx, raftfsm.MarkTokensUsed{Used: some}); err != nil {
 			return err
 		}
-		r.uses.forget(some)
+		r.uses.removeStored(some)
 		maps.DeleteFunc(left, func(hash catalog.Digest, _ time.Time) bool { return !some[hash].IsZero() })
 	}
 	return nil

@@ -19,14 +19,14 @@ import (
 	"symkeep/internal/validate"
 )
 
-// ValidateChild is all that the child process does. It reads a list of files from in, checks the bytes that debuggers would
-// get, and writes reports to out. If it cannot check them, it writes why and returns an error. For a readRequest it writes the
-// keys of that file instead.
+// ValidateChild is the whole task of the child process. It reads a list of files from in, checks the bytes that debuggers
+// would get, and writes reports to out. If it cannot check them, it writes the reason and returns an error. For a
+// readRequest it writes the keys of the named file instead.
 func ValidateChild(ctx context.Context, in io.Reader, out io.Writer) error {
 	if limit, err := strconv.ParseInt(os.Getenv(memoryEnv), 10, 64); err == nil {
 		debug.SetMemoryLimit(limit * 3 / 4) // the node kills the child at the limit
 	}
-	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0) // top would show "exe", see runningProgram
+	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0) // otherwise top shows "exe", because the child is started from runningProgram
 	a := newAnswer(out)
 	if err := answerRequest(ctx, in, a); err != nil {
 		return errors.Join(err, a.write(answerLine{Done: &lastAnswer{Error: err.Error()}}), a.flush())
@@ -77,8 +77,8 @@ func answerRequest(ctx context.Context, in io.Reader, a *answer) error {
 		}
 	}
 	if !programReplaced() {
-		for i := range memory.learned {
-			if err := a.write(answerLine{Keep: &memory.learned[i]}); err != nil {
+		for i := range memory.results {
+			if err := a.write(answerLine{Keep: &memory.results[i]}); err != nil {
 				return err
 			}
 		}
@@ -86,13 +86,13 @@ func answerRequest(ctx context.Context, in io.Reader, a *answer) error {
 	return a.write(answerLine{Done: &lastAnswer{Findings: report.Findings, Needs: report.Needs}})
 }
 
-// An answer writes the lines of a child.
+// An answer writes the output of a child.
 type answer struct {
 	w   *bufio.Writer
 	enc *json.Encoder
 
-	mu   sync.Mutex // while files are checked
-	last time.Time  // when the number of checked files was written
+	mu   sync.Mutex // guards the fields below
+	last time.Time  // when the number of checked files was last written
 	most int
 }
 
@@ -107,7 +107,8 @@ func (a *answer) flush() error             { return a.w.Flush() }
 // countEvery is how often a child writes the number of checked files.
 const countEvery = 500 * time.Millisecond
 
-// count is told the number of checked files, and sometimes writes it. If the pipe is broken, writing the reports fails later.
+// count is called with the number of checked files, and writes it twice a second at most. It ignores errors, because writing
+// the reports will fail, too, if the pipe is broken.
 func (a *answer) count(files int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -119,8 +120,8 @@ func (a *answer) count(files int) {
 	_ = a.flush()
 }
 
-// packedBlobs opens packed files as debuggers would receive them. Each read compares the checksums of the bytes that it
-// returns.
+// packedBlobs opens packed files, and reads the bytes that debuggers would receive. Each read verifies the checksums of the
+// bytes that it returns.
 type packedBlobs struct {
 	mu       sync.Mutex
 	verified map[string]bool // by path
@@ -146,7 +147,7 @@ func (b *packedBlobs) open(f requestLine) (validate.ReaderAtCloser, error) {
 	return packedFile{r, file}, nil
 }
 
-// verify compares all bytes of a packed file with its digest, once.
+// verify compares all bytes of a packed file with its digest. It reads each file only once.
 func (b *packedBlobs) verify(ctx context.Context, f requestLine) error {
 	b.mu.Lock()
 	verified := b.verified[f.Packed]

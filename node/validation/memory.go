@@ -7,19 +7,19 @@ import (
 	"symkeep/internal/validate"
 )
 
-// knownBytes limits what the stored results take on the disk. That is 65,536 files, because most entries take one block.
+// knownBytes limits the disk space for stored results. It is enough for 65,536 files, because most entries need one block.
 const knownBytes = 256 << 20
 
-// maxLearned limits the new results of one package, in bytes, because the child has them in memory until it ends. It is
+// maxNewResults limits the new results of one package, in bytes, because the child keeps them in memory until it ends. It is
 // enough for about 40,000 files.
-const maxLearned = 32 << 20
+const maxNewResults = 32 << 20
 
 // childMemory is the validate.Memory of a child process.
 type childMemory struct {
-	known map[int][]byte // what the node sent, by number of the file
+	known map[int][]byte // stored results that the node has sent, by number of the file
 
 	mu      sync.Mutex
-	learned []learned
+	results []storedResult
 	bytes   int
 }
 
@@ -30,14 +30,14 @@ func (m *childMemory) Recall(f validate.File) []byte { return m.known[f.No] }
 func (m *childMemory) Keep(f validate.File, entry []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.bytes+len(entry) <= maxLearned {
+	if m.bytes+len(entry) <= maxNewResults {
 		m.bytes += len(entry)
-		m.learned = append(m.learned, learned{f.No, entry})
+		m.results = append(m.results, storedResult{f.No, entry})
 	}
 }
 
-// programReplaced reports whether the file of the running program was replaced or removed, as by an upgrade. Results are
-// stored under the checksum of that file, so results of this version would count as results of the new one.
+// programReplaced reports whether the file of the running program was replaced or removed, for example by an upgrade.
+// Results are stored under the checksum of that file, so the results of this version would count as results of the new one.
 func programReplaced() bool {
 	running, err := os.Stat(runningProgram)
 	if err != nil { // not on Linux
@@ -51,8 +51,8 @@ func programReplaced() bool {
 	return err != nil || !os.SameFile(running, file)
 }
 
-// addKnown adds the stored results to a request.
-func (v *Validator) addKnown(files []requestLine) {
+// addStoredResults adds the stored results for the files to a request.
+func (v *Validator) addStoredResults(files []requestLine) {
 	for i := range files {
 		if f := &files[i]; v.known != nil && f.Size >= validate.MinRemembered {
 			f.Known = v.known.Get(f.SHA256, f.Path)
@@ -60,9 +60,9 @@ func (v *Validator) addKnown(files []requestLine) {
 	}
 }
 
-// storeKnown returns a function that stores what a child learned of the files.
-func (v *Validator) storeKnown(files []requestLine) func(learned) {
-	return func(l learned) {
+// storeResults returns a function that stores the result of a child for one of the files.
+func (v *Validator) storeResults(files []requestLine) func(storedResult) {
+	return func(l storedResult) {
 		if v.known == nil || l.No < 0 || l.No >= len(files) || len(l.Entry) > validate.MaxRemembered {
 			return
 		}

@@ -41,11 +41,11 @@ func symbolFile(t *testing.T, path string, size int) requestLine {
 	return requestLine{Path: path, Size: int64(raw.Len()), SHA256: catalog.Digest(sha256.Sum256(raw.Bytes())), Packed: file.Name()}
 }
 
-// check validates one file in this process, as a child does.
+// check validates one file in this process, with the functions of the child process.
 func check(t *testing.T, v *Validator, f requestLine) (catalog.FileReport, error) {
 	t.Helper()
 	files := []requestLine{f}
-	v.addKnown(files)
+	v.addStoredResults(files)
 	in, request := io.Pipe()
 	defer request.Close()
 	go writeRequest(request, files, catalog.Policy{})
@@ -54,7 +54,7 @@ func check(t *testing.T, v *Validator, f requestLine) (catalog.FileReport, error
 		return catalog.FileReport{}, err
 	}
 	var report validate.Report
-	if last, err := (process{remember: v.storeKnown(files)}).readAnswer(&out, &report, 1); last == nil || len(report.Files) != 1 {
+	if last, err := (process{remember: v.storeResults(files)}).readAnswer(&out, &report, 1); last == nil || len(report.Files) != 1 {
 		t.Fatalf("answer = %+v, %v, want one report", report, err)
 	}
 	return report.Files[0], nil

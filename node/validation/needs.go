@@ -11,17 +11,17 @@ import (
 	"symkeep/internal/validate"
 )
 
-// A missingFinding is a finding which says that a file needs something that its package lacks.
+// A missingFinding identifies a finding which says that a file needs another file, and its package does not have it.
 type missingFinding struct {
 	file int
 	code string
 }
 
-// findNeeded searches good packages for what this package lacks. If they have everything that a finding names, the finding becomes
-// an info. A policy that denies its code no longer applies, because nothing is missing. The result is not stored with the known
-// files, because the packages of the cluster change.
+// findNeeded searches good packages for the files that this package needs and does not have. If they have all files that a
+// finding names, the severity of the finding becomes info. A policy that denies its code then no longer applies, because
+// nothing is missing. The result is not stored with the known results, because other packages can be deleted.
 func (v *Validator) findNeeded(files []requestLine, report *validate.Report) error {
-	found := map[missingFinding]map[int]string{} // for each part of the file: where the needed file is, or ""
+	found := map[missingFinding]map[int]string{} // for each needed part: text that names the file and its package, or ""
 	var order []missingFinding
 	for _, need := range report.Needs {
 		if need.File < 0 || need.File >= min(len(files), len(report.Files)) {
@@ -34,7 +34,7 @@ func (v *Validator) findNeeded(files []requestLine, report *validate.Report) err
 		if found[m][need.Part] != "" {
 			continue
 		}
-		c, err := v.findFor(need, report.Files[need.File])
+		c, err := v.findNeededFile(need, report.Files[need.File])
 		if err != nil {
 			return err
 		}
@@ -58,9 +58,9 @@ func (v *Validator) findNeeded(files []requestLine, report *validate.Report) err
 	return nil
 }
 
-// findFor returns a file of a good package that has more debug information under the key than the file of r. If line
-// information is needed, the returned file has it. It returns nil if there is none.
-func (v *Validator) findFor(need validate.Need, r catalog.FileReport) (*catalog.Candidate, error) {
+// findNeededFile returns a file of a good package that has more debug information under the needed key than the file of r. If line
+// information is needed, the returned file has it. If there is no such file, it returns nil.
+func (v *Validator) findNeededFile(need validate.Need, r catalog.FileReport) (*catalog.Candidate, error) {
 	found, err := v.fsm.Lookup(need.Key.Index())
 	if err != nil {
 		return nil, err

@@ -20,16 +20,18 @@ import (
 	"symkeep/internal/validate"
 )
 
-// runningProgram is the program of the process that opens it, on Linux, even if its file has been moved or removed.
+// runningProgram leads to the program of the process that opens it, even if the file of the program was moved or removed. It
+// exists only on Linux.
 const runningProgram = "/proc/self/exe"
 
-// startedFrom is the file that this process was started from. Later calls of os.Executable follow the file when it moves.
+// startedFrom is the file from which this process was started. Later calls of os.Executable may return another path if the
+// file was moved.
 var startedFrom, _ = os.Executable()
 
-// memoryEnv tells a child how many bytes of memory it may use.
+// memoryEnv is the environment variable with the number of bytes that a child may use.
 const memoryEnv = "SYMKEEP_VALIDATOR_MEMORY"
 
-// errChildDied says that a child ended without an answer. The package may be the cause.
+// errChildDied says that a child ended without an answer. A file of the package may be the cause.
 var errChildDied = errors.New("validator died")
 
 // Limits of a child.
@@ -40,7 +42,7 @@ const (
 	answerPerFile = 256 << 10
 )
 
-// timeLimit returns how long a child may take for files.
+// timeLimit returns how long a child may take to check files.
 func timeLimit(files []requestLine) time.Duration {
 	var bytes int64
 	for i := range files {
@@ -52,11 +54,11 @@ func timeLimit(files []requestLine) time.Duration {
 // A process is one run of the child process.
 type process struct {
 	command []string
-	memory  int64 // resident bytes
+	memory  int64 // maximum resident memory in bytes
 	limit   time.Duration
 
-	remember func(learned)   // is told what the child learned; may be nil
-	progress func(files int) // is told how many files are checked; may be nil
+	remember func(storedResult) // called with each result that should be stored; may be nil
+	progress func(files int)    // called with the number of checked files; may be nil
 }
 
 // run checks files in a child process.
@@ -106,11 +108,11 @@ func (p process) ask(ctx context.Context, write func(stdin io.Writer), read func
 	}
 	// A process that the child started may still have the pipe open.
 	defer context.AfterFunc(ctx, func() { stdout.Close() })()
-	var beside sync.WaitGroup
+	var background sync.WaitGroup
 	overMemory := false
 	watch, stopWatch := context.WithCancel(ctx)
-	beside.Go(func() { overMemory = killOverMemory(watch, cmd.Process, p.memory) })
-	beside.Go(func() { write(stdin) })
+	background.Go(func() { overMemory = killOverMemory(watch, cmd.Process, p.memory) })
+	background.Go(func() { write(stdin) })
 	last, readErr := read(stdout)
 	stdin.Close()
 	if last == nil {
@@ -118,7 +120,7 @@ func (p process) ask(ctx context.Context, write func(stdin io.Writer), read func
 	}
 	waitErr := cmd.Wait()
 	stopWatch()
-	beside.Wait()
+	background.Wait()
 	switch {
 	case last != nil && last.Error != "":
 		return nil, fmt.Errorf("validator: %s", last.Error)
@@ -134,7 +136,8 @@ func (p process) ask(ctx context.Context, write func(stdin io.Writer), read func
 	return nil, fmt.Errorf("%w: %v, its answer: %v: %s", errChildDied, waitErr, readErr, stderr.String())
 }
 
-// writeRequest writes the list of files. If the child does not read it, the child's answer or exit status says why.
+// writeRequest writes the list of files. It returns no error: if the child does not read the list, its answer or its exit
+// status has the reason.
 func writeRequest(stdin io.Writer, files []requestLine, policy catalog.Policy) {
 	enc := json.NewEncoder(stdin)
 	for i := range files {
@@ -145,7 +148,8 @@ func writeRequest(stdin io.Writer, files []requestLine, policy catalog.Policy) {
 	_ = enc.Encode(requestLine{End: true, Policy: policy})
 }
 
-// readAnswer reads reports of at most the given number of files, and returns the last line. It is nil if it did not come.
+// readAnswer reads reports on at most the given number of files, and returns the last line. If the child has not sent a last
+// line, it returns nil and an error.
 func (p process) readAnswer(r io.Reader, report *validate.Report, files int) (*lastAnswer, error) {
 	dec := json.NewDecoder(bufio.NewReaderSize(r, 1<<16))
 	for {
@@ -189,7 +193,7 @@ func killOverMemory(ctx context.Context, p *os.Process, limit int64) bool {
 	return false
 }
 
-// A tailBuffer has the last 4 KiB written to it.
+// A tailBuffer contains the last 4 KiB that were written to it.
 type tailBuffer struct{ b []byte }
 
 func (t *tailBuffer) Write(p []byte) (int, error) {

@@ -13,7 +13,7 @@ import (
 	"symkeep/node/validation/validationtest"
 )
 
-// TestProcess expects that a child which misbehaves is an error, and uses limited time and memory.
+// TestProcess expects an error if the child process misbehaves, and that its time and memory are limited.
 func TestProcess(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -40,7 +40,7 @@ func TestProcess(t *testing.T) {
 				t.Fatal(err)
 			}
 			var files []requestLine
-			if tt.behaviour != "fine" { // an empty list is all the real one can check here
+			if tt.behaviour != "fine" { // a working child can only check an empty list here
 				files = append(files, requestLine{Path: "a.sym", Size: 1, Packed: filepath.Join(dir, "none")})
 			}
 			begun := time.Now()

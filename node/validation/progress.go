@@ -7,14 +7,14 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// progress counts the checked files of the packages that this node validates, for people who wait. The catalog gets the
-// files only at the end.
+// progress counts the checked files of the packages that this node validates, so that people can watch a validation. The
+// catalog gets the results only at the end.
 type progress struct {
 	mu    sync.Mutex
 	files map[catalog.PackageID]int
 }
 
-// begin returns a function that sets the number of checked files, and one that removes the package.
+// begin returns two functions for a package: count sets the number of checked files, and end removes the package.
 func (p *progress) begin(id catalog.PackageID) (count func(files int), end func()) {
 	count = func(files int) {
 		p.mu.Lock()
@@ -31,7 +31,7 @@ func (p *progress) begin(id catalog.PackageID) (count func(files int), end func(
 	}
 }
 
-// Checked returns how many files are checked of each package that this node validates now.
+// Checked returns the number of checked files for each package that this node validates now.
 func (v *Validator) Checked() map[catalog.PackageID]int {
 	v.checked.mu.Lock()
 	defer v.checked.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"symkeep/internal/validate"
 )
 
-// TestProgress expects that a child writes the number of checked files at most twice a second, and that the node has it until
-// the verdict.
+// TestProgress expects that a child writes the number of checked files at most twice a second, and that the node reports the
+// number until the verdict.
 func TestProgress(t *testing.T) {
 	var pipe bytes.Buffer
 	synctest.Test(t, func(t *testing.T) {

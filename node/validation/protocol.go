@@ -21,27 +21,29 @@ type requestLine struct {
 	SHA256 catalog.Digest `json:"sha256"`
 	Packed string         `json:"packed"`
 	Stored bool           `json:"stored,omitempty"` // as in validate.File
-	Known  []byte         `json:"known,omitempty"`  // what an earlier child learned of the file
+	Known  []byte         `json:"known,omitempty"`  // stored result of an earlier validation
 	Read   *readRequest   `json:"read,omitempty"`   // in the only line of a request to read the keys of a file
 }
 
-// A readRequest names a file that somebody uploaded, to find out who serves its keys.
+// A readRequest names an uploaded file whose keys the child should read.
 type readRequest struct {
 	Path string `json:"path"`
 	Size int64  `json:"size"`
-	Name string `json:"name"` // that it had on the machine of the person
+	Name string `json:"name"` // name of the file on the user's machine
 }
 
-// An answerLine is one line that the child writes. It has one of the fields. A node ignores lines that it does not know.
+// An answerLine is one line that the child writes. Each line has one of the fields. A node ignores lines with unknown
+// fields.
 type answerLine struct {
 	Checked int                 `json:"checked,omitempty"` // files checked so far
 	File    *catalog.FileReport `json:"file,omitempty"`
-	Keep    *learned            `json:"keep,omitempty"`
+	Keep    *storedResult       `json:"keep,omitempty"`
 	Done    *lastAnswer         `json:"done,omitempty"` // the last line
 }
 
-// learned is what the child learned of one file. The node stores it, and sends it as Known with the next request.
-type learned struct {
+// A storedResult is what the child has found out about one file. The node stores it, and sends it as Known when the file is
+// validated again.
+type storedResult struct {
 	No    int    `json:"no"`
 	Entry []byte `json:"entry"`
 }
@@ -51,6 +53,6 @@ type lastAnswer struct {
 	Needs    []validate.Need   `json:"needs,omitempty"`
 	Error    string            `json:"error,omitempty"` // why the package could not be checked
 
-	Subject *subject.Subject `json:"subject,omitempty"` // of a file that was to be read
+	Subject *subject.Subject `json:"subject,omitempty"` // keys in the file of a readRequest
 	Useless string           `json:"useless,omitempty"` // why that file has no keys
 }

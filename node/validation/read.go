@@ -15,14 +15,14 @@ import (
 	"symkeep/internal/validate"
 )
 
-// Limits of a child that reads the keys of a file. The largest log needs half of the memory.
+// Limits of a child that reads the keys of a file. The largest log needs half of this memory.
 const (
 	readMemory = 1 << 30
 	readTime   = 2 * time.Minute
 )
 
-// ReadSubject reads the keys of an uploaded file in a child process. The error wraps catalog.ErrInvalid if the file has none,
-// or the child died of it.
+// ReadSubject reads the keys in an uploaded file, in a child process. The error wraps catalog.ErrInvalid if the file has no
+// keys, or if the child process crashes.
 func (v *Validator) ReadSubject(ctx context.Context, path string, size int64, name string) (subject.Subject, error) {
 	p := process{command: v.cfg.Command, memory: min(v.cfg.Memory, readMemory), limit: readTime}
 	last, err := p.ask(ctx,
@@ -35,7 +35,7 @@ func (v *Validator) ReadSubject(ctx context.Context, path string, size int64, na
 	switch {
 	case errors.Is(err, errChildDied):
 		v.log.Warn("uploaded file not read", "file", name, "bytes", size, "err", err)
-		return subject.Subject{}, fmt.Errorf("%s: it could not be read here; `symkeep find FILE` reads it on your machine: %w", name, catalog.ErrInvalid)
+		return subject.Subject{}, fmt.Errorf("%s: the server cannot read it: `symkeep find FILE` reads it on your machine: %w", name, catalog.ErrInvalid)
 	case err != nil:
 		return subject.Subject{}, err
 	case last.Subject == nil:

@@ -8,10 +8,11 @@ import (
 	"symkeep/raftfsm"
 )
 
-// recordBytes bounds the reports in one command.
+// recordBytes limits the size of the reports in one command.
 const recordBytes = raftfsm.MaxCommandBytes / 2
 
-// recordReports records the findings and keys of all files, in several commands. Debuggers see them after the verdict.
+// recordReports records the findings and keys of all files, in several commands. They become visible to debuggers with the
+// verdict.
 func (v *Validator) recordReports(ctx context.Context, id catalog.PackageID, token uint64, reports []catalog.FileReport) error {
 	for _, lists := range findingLists(reports) {
 		if _, err := v.cluster.Propose(ctx, raftfsm.AddFindingLists{Package: id, Token: token, Lists: lists}); err != nil {
@@ -35,9 +36,10 @@ func (v *Validator) recordReports(ctx context.Context, id catalog.PackageID, tok
 	return nil
 }
 
-// findingLists splits the findings of all files into parts for one command each. A file is at most once in a part.
+// findingLists splits the findings of all files into parts that fit into one command each. A part has at most one list for
+// each file.
 func findingLists(reports []catalog.FileReport) (parts [][]raftfsm.FindingList) {
-	size := recordBytes // of the last part; there is none yet, so the first finding starts one
+	size := recordBytes // size of the last part; this value makes the first finding start a part
 	for _, r := range reports {
 		for i, f := range r.Findings {
 			more := encodedSize(f)

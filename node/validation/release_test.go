@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// TestFirstRelease sends the request of a node of the first release, which starts this program after an upgrade until it is
-// restarted. That node reads only these fields of the answer, and ignores lines without them.
+// TestFirstRelease sends the request of a node of the first release. After an upgrade of the program, such a node starts the
+// new program as its child process until the node is restarted. The node reads only these fields of the answer, and ignores
+// lines without them.
 func TestFirstRelease(t *testing.T) {
 	f := symbolFile(t, "lib.so.sym", 100)
 	in, request := io.Pipe()

@@ -13,11 +13,11 @@ import (
 )
 
 // demoteAltered lowers the ranks of files that were stripped, signed or installed after the link, if a good package serves
-// the original under the same key. It does the same for programs that may share an id (catalog.MayShareKey). Otherwise these
-// files would conflict.
+// the original under the same key. It does the same for programs that may share an id, see catalog.MayShareKey. Otherwise
+// these files would conflict.
 //
-// A child process finds such files in one package. So demoteAltered has it check the altered files together with the served
-// ones, as if all were in one package. If the policy denies GEN-SAME-ID, the package fails instead.
+// To find such files, demoteAltered has a child process check the altered files together with the served ones, as if all
+// were in one package. If the policy denies GEN-SAME-ID, the package fails instead.
 func (v *Validator) demoteAltered(ctx context.Context, files []requestLine, report *validate.Report, policy catalog.Policy) error {
 	altered, served, err := v.findConflicts(files, report)
 	if err != nil || len(altered) == 0 {
@@ -102,7 +102,7 @@ func (v *Validator) findConflicts(files []requestLine, report *validate.Report) 
 	return altered, served, nil
 }
 
-// conflictsWith returns the files of good packages that have the same key and rank, and other bytes.
+// conflictsWith returns the files of good packages that have the same key and rank, but other bytes.
 func (v *Validator) conflictsWith(k catalog.RankedKey, digest catalog.Digest) ([]catalog.Candidate, error) {
 	if k.Rank == validate.RankShared {
 		return nil, nil
@@ -114,7 +114,7 @@ func (v *Validator) conflictsWith(k catalog.RankedKey, digest catalog.Digest) ([
 // errLost says that no member has a copy of a served file, so it cannot be compared.
 var errLost = errors.New("no copy is left")
 
-// servedFile makes a file of another package available on this node's disk.
+// servedFile copies a file of another package to this node's disk, if necessary, and prepares it for the child process.
 func (v *Validator) servedFile(ctx context.Context, c catalog.Candidate) (f requestLine, release func(), err error) {
 	b, err := v.fsm.Blob(c.Digest)
 	if err != nil {
@@ -127,10 +127,10 @@ func (v *Validator) servedFile(ctx context.Context, c catalog.Candidate) (f requ
 	return requestLine{Path: "package " + string(c.Package) + "/" + c.Name, Size: b.RawSize, SHA256: c.Digest, Packed: path, Stored: true}, release, err
 }
 
-// keyRanks says for each key which blob has which rank.
+// keyRanks has the blob for each rank of each key.
 type keyRanks map[symid.IndexKey]map[int]catalog.Digest
 
-// takenRanks returns which ranks are taken for the keys of the altered files, by good packages or by this one.
+// takenRanks returns the ranks that good packages or this package use for the keys of the altered files.
 func (v *Validator) takenRanks(altered []int, files []requestLine, report *validate.Report) (keyRanks, error) {
 	taken := keyRanks{}
 	for _, i := range altered {
@@ -155,8 +155,8 @@ func (v *Validator) takenRanks(altered []int, files []requestLine, report *valid
 	return taken, nil
 }
 
-// ranksOf returns which blob has which rank. If Lookup found as many files as it can return, there may be more, so all ranks
-// count as taken.
+// ranksOf returns the blob for each rank. If Lookup returned as many files as it can, there may be more, so all ranks count
+// as taken.
 func ranksOf(found []catalog.Candidate) map[int]catalog.Digest {
 	ranks := map[int]catalog.Digest{}
 	if len(found) == view.MaxCandidates {
@@ -171,7 +171,8 @@ func ranksOf(found []catalog.Candidate) map[int]catalog.Digest {
 }
 
 // lowerRanks gives an altered file the next free rank for each key under which the original is served. joint is the report
-// on the file from the check together with the served files. If no rank is free, the file shares rank 0 with others.
+// on this file from the check together with the served files. If no rank is free, the file gets rank 0, which files can
+// share.
 func lowerRanks(r *catalog.FileReport, digest catalog.Digest, taken keyRanks, joint catalog.FileReport, ofServed keyRanks) {
 	lowered := false
 	for i := range r.Keys {
@@ -191,8 +192,8 @@ func lowerRanks(r *catalog.FileReport, digest catalog.Digest, taken keyRanks, jo
 	}
 }
 
-// hasOwnRank reports whether the joint check gave a file another rank than the served files, or rank 0, which files share.
-// Otherwise the files conflict.
+// hasOwnRank reports whether the joint check gave a file another rank than the served files, or rank 0, which files can
+// share. Otherwise the files conflict.
 func hasOwnRank(key symid.IndexKey, digest catalog.Digest, joint catalog.FileReport, ofServed keyRanks) bool {
 	i := slices.IndexFunc(joint.Keys, func(k catalog.RankedKey) bool { return k.Key.Index() == key })
 	if i < 0 {
@@ -203,8 +204,8 @@ func hasOwnRank(key symid.IndexKey, digest catalog.Digest, joint catalog.FileRep
 	return rank == 0 || other.IsZero() || other == digest
 }
 
-// freeRank returns the rank that the blob has already, or else the highest free one below rank. It returns 0 if there is
-// none.
+// freeRank returns the rank that the blob already has, or else the highest free rank below rank. If there is none, it
+// returns 0.
 func freeRank(taken map[int]catalog.Digest, digest catalog.Digest, rank int) int {
 	own := 0
 	for r, d := range taken {

@@ -17,8 +17,8 @@ func (v *Validator) livingOthers() (others []catalog.NodeID) {
 	return others
 }
 
-// turn returns how many other members may claim a package before this node does. The order follows from the id of the
-// package, so all members agree on it.
+// turn returns how many other members may claim a package before this node. All members compute the same order from the id
+// of the package.
 func turn(self catalog.NodeID, others []catalog.NodeID, id catalog.PackageID, alarms []catalog.Alarm) (earlier int) {
 	score := func(node catalog.NodeID) uint64 {
 		h := fnv.New64a()

@@ -1,9 +1,9 @@
-// Package validation gives committed packages their verdict. All members see each package, and one of them claims it. That
-// member has the files checked in a child process, compares the result with the packages that are served, and records keys,
+// Package validation determines the verdict on committed packages. All members see each package, and one of them claims it.
+// This member checks the files in a child process, compares the result with the packages that are served, and records keys,
 // findings and the verdict.
 //
-// What is right or wrong about a file is decided in internal/validate. The catalog derives good or failed from the findings,
-// and makes the keys visible.
+// Package internal/validate decides what is an error. The catalog derives good or failed from the findings, and makes the
+// keys visible.
 package validation
 
 import (
@@ -30,8 +30,8 @@ import (
 const (
 	claimRenewal = 15 * time.Second // a claim lasts a minute of cluster time
 	turnTime     = 2 * time.Second  // how long a member waits for each member whose turn is earlier
-	failurePause = 10 * time.Second // after this node failed, so that others can claim the package first
-	forgetAfter  = time.Hour        // attempts at a package
+	failurePause = 10 * time.Second // pause after a failure of this node, so that other members can claim the package first
+	forgetAfter  = time.Hour        // an old attempt no longer delays a package
 	maxWaiting   = 1000             // packages among which the next one is chosen
 	maxSuspects  = 1000             // copies that are verified after one failed validation
 )
@@ -46,10 +46,10 @@ type Config struct {
 
 	Command  []string // starts a process that calls ValidateChild
 	Memory   int64    // bytes that this process may use
-	KnownDir string   // where results are stored, so that a file is not read again
+	KnownDir string   // directory for results, so that a file is not read again
 }
 
-// A Validator is one member's part in validation.
+// A Validator claims and validates packages on one member.
 type Validator struct {
 	cfg     Config
 	fsm     *raftfsm.FSM
@@ -59,7 +59,7 @@ type Validator struct {
 	checked progress
 }
 
-// New returns a Validator. Run it.
+// New returns a Validator. Call Run.
 func New(cfg Config) *Validator {
 	v := &Validator{cfg: cfg, fsm: cfg.Catalog, cluster: cfg.Cluster, log: cfg.Logger}
 	var err error
@@ -97,9 +97,9 @@ func (v *Validator) Run(ctx context.Context) error {
 	}
 }
 
-// releaseOwnClaims releases the claims that an earlier process of this node had when it died, so that nobody waits until
-// they expire. It reports whether there were any. Then the other members go first: a node that dies again and again must not
-// use up all attempts at a package.
+// releaseOwnClaims releases the claims that an earlier process of this node had when it died, so that the packages do not
+// wait until the claims expire. It reports whether there were any. Then the caller lets the other members claim packages
+// first, because a node that crashes repeatedly must not use up all attempts at a package.
 func (v *Validator) releaseOwnClaims(ctx context.Context) (died bool) {
 	for v.cluster.ConfirmApplied(ctx) != nil {
 		if !sleep.For(ctx, time.Second) {
@@ -122,14 +122,15 @@ func (v *Validator) releaseOwnClaims(ctx context.Context) (died bool) {
 	return died
 }
 
-// attempts at one package by this node.
+// attempts are the attempts of this node to validate one package.
 type attempts struct {
-	since time.Time // of the last attempt, or when the package was first seen
+	since time.Time // time of the last attempt, or when the package was first seen
 	count int
 }
 
 // validateNext claims and validates one package, and reports whether it did. Packages that this node has tried before come
-// last, and wait longer after each attempt: their files may be away for long, and others must not wait for them.
+// last, and wait longer after each attempt. Their files may be unavailable for a long time, and must not delay other
+// packages.
 func (v *Validator) validateNext(ctx context.Context, seen map[catalog.PackageID]attempts) bool {
 	waiting, err := v.fsm.Claimable(maxWaiting)
 	if err != nil {
@@ -165,7 +166,7 @@ func (v *Validator) validateNext(ctx context.Context, seen map[catalog.PackageID
 	return false
 }
 
-// validateClaimed checks a package that this node has claimed and records the verdict. Meanwhile it renews the claim.
+// validateClaimed checks a package that this node has claimed, and records the verdict. Meanwhile it renews the claim.
 func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, token uint64) {
 	started := time.Now()
 	log := v.log.With("package", string(p.ID), "product", p.Product, "version", p.Version)
@@ -176,7 +177,7 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 	var verdict raftfsm.VerdictValue
 	g.Go(func() (err error) {
 		defer done()
-		verdict, err = v.judge(work, p, token)
+		verdict, err = v.determineVerdict(work, p, token)
 		return err
 	})
 	err := g.Wait()
@@ -202,12 +203,12 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 	if failed && !errors.Is(err, errChildDied) {
 		v.verifyCopies(p.ID, err)
 	}
-	if errors.As(err, new(*fs.PathError)) { // a disk or a program of this node is broken
+	if errors.As(err, new(*fs.PathError)) { // a disk of this node may be broken, or its program is missing
 		sleep.For(ctx, failurePause)
 	}
 }
 
-// whyClaimEnded says what happened to a package that this node no longer has a claim on.
+// whyClaimEnded returns why this node no longer has the claim on a package, as a line for the log.
 func (v *Validator) whyClaimEnded(id catalog.PackageID) string {
 	switch p, err := v.fsm.Package(id); {
 	case err != nil || p.State != catalog.StateCommitted:
@@ -218,9 +219,9 @@ func (v *Validator) whyClaimEnded(id catalog.PackageID) string {
 	return "validation dropped, this node renewed its claim too late: the package is validated again"
 }
 
-// isAttempt reports whether a failed validation counts as an attempt. After three attempts the package is stuck, and
-// somebody has to look at it. Errors that say nothing about the package do not count: the cluster was not available, or this
-// node cannot start the child process.
+// isAttempt reports whether a failed validation counts as an attempt. After three attempts the package is stuck, and an
+// operator has to retry it. An error does not count if the package cannot be its cause, because the cluster was not
+// available or this node cannot start the child process.
 func isAttempt(err error) bool {
 	var file *fs.PathError
 	if errors.As(err, &file) && file.Op == "fork/exec" {
@@ -250,17 +251,17 @@ func (v *Validator) renewClaim(ctx context.Context, id catalog.PackageID, token 
 	return nil
 }
 
-func (v *Validator) judge(ctx context.Context, p catalog.Package, token uint64) (verdict raftfsm.VerdictValue, err error) {
+func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, token uint64) (verdict raftfsm.VerdictValue, err error) {
 	files, release, err := v.localFiles(ctx, p)
 	if err != nil {
 		return verdict, err
 	}
 	defer release()
-	v.addKnown(files)
+	v.addStoredResults(files)
 	policy := catalog.PolicyOf(p.Policy).Under(catalog.PolicyOf(v.fsm.Settings().Policy)) // later changes apply to later packages
 	count, end := v.checked.begin(p.ID)
 	defer end()
-	report, err := v.run(ctx, process{remember: v.storeKnown(files), progress: count}, files, policy)
+	report, err := v.run(ctx, process{remember: v.storeResults(files), progress: count}, files, policy)
 	if err != nil {
 		return verdict, err
 	}
@@ -285,8 +286,8 @@ func (v *Validator) judge(ctx context.Context, p catalog.Package, token uint64) 
 	return verdict, err
 }
 
-// localFiles makes every file of a package available on this node's disk. The caller calls release when the child process
-// has ended.
+// localFiles copies the files of a package to this node's disk, if necessary. The caller calls release when the child
+// process has ended.
 func (v *Validator) localFiles(ctx context.Context, p catalog.Package) (files []requestLine, release func(), err error) {
 	var releases []func()
 	releaseAll := func() {
@@ -310,7 +311,7 @@ func (v *Validator) localFiles(ctx context.Context, p catalog.Package) (files []
 			if paths[f.SHA256] == "" {
 				path, rel, err := v.cfg.Replicator.Materialize(ctx, f.SHA256)
 				if err != nil {
-					if b, missing := v.fsm.Blob(f.SHA256); missing == nil && len(b.Holders) == 0 { // no member has it, so this counts as an attempt
+					if b, missing := v.fsm.Blob(f.SHA256); missing == nil && len(b.Holders) == 0 { // no member has the file, so the error must count as an attempt, and does not wrap err
 						return nil, nil, fmt.Errorf("file %q: no member has a copy any more: push it again, then retry the package: %v", f.Path, err)
 					}
 					return nil, nil, fmt.Errorf("file %q: %w", f.Path, err)

@@ -18,10 +18,10 @@ import (
 	"symkeep/raftfsm"
 )
 
-// The test program is its own validator child.
+// The test program is also the child process that validates packages.
 func TestMain(m *testing.M) { os.Exit(validationtest.Main(m, ValidateChild)) }
 
-// TestTurns expects that each living member has another turn, and one with a full disk the last.
+// TestTurns expects that all living members have different turns, and that a member with a full disk has the last one.
 func TestTurns(t *testing.T) {
 	nodes := []catalog.NodeID{"a", "b", "c"}
 	full := []catalog.Alarm{{Node: "a", Code: catalog.AlarmBitRot}, {Node: "b", Code: catalog.AlarmDiskFull}}
@@ -43,13 +43,14 @@ func TestTurns(t *testing.T) {
 	}
 }
 
-// TestFindingLists expects that each part fits into a command and has a file once, and that no finding is lost.
+// TestFindingLists expects that each part fits into a command and has at most one list for each file, and that no finding is
+// lost.
 func TestFindingLists(t *testing.T) {
 	var reports []catalog.FileReport
 	want := map[int][]catalog.Finding{}
 	for no, n := range []int{1, 0, 3000, 2, 1, 1000} {
 		for i := range n {
-			want[no] = append(want[no], catalog.Finding{Code: "GEN-DUP", Severity: catalog.Warning, Message: strings.Repeat("<", i%300)}) // escapes make it longer
+			want[no] = append(want[no], catalog.Finding{Code: "GEN-DUP", Severity: catalog.Warning, Message: strings.Repeat("<", i%300)}) // JSON escapes make the command longer
 		}
 		reports = append(reports, catalog.FileReport{No: no, Findings: want[no]})
 	}

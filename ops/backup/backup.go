@@ -13,12 +13,12 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/report"
 	"symkeep/ops"
-	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 // Command is `symkeep backup`.
 func Command(env ops.Env) *cobra.Command {
-	return ops.Group("backup", "save, verify and restore the catalog of a cluster", saveCommand(env), verifyCommand(env), pruneCommand(env), restoreCommand(env))
+	return ops.Group("backup", "save, verify and restore the catalog and the blobs of a cluster", saveCommand(env), verifyCommand(env), pruneCommand(env), restoreCommand(env))
 }
 
 // A result is what save and verify print with --json.
@@ -42,7 +42,7 @@ type result struct {
 	Lost         []catalog.Digest `json:"lost,omitempty"` // the first 1000 of those that are missing, damaged or not held
 }
 
-func (b *result) describe(info raftfsm.BackupInfo) {
+func (b *result) describe(info backupfile.Info) {
 	b.ClusterID, b.Index, b.Created = info.ClusterID, info.AppliedIndex, info.Created
 	b.Bytes, b.Blobs, b.BlobBytes = info.Size(), info.Blobs, info.BlobBytes
 }
@@ -56,11 +56,7 @@ type run struct {
 
 func (r *run) flags(f *pflag.FlagSet) {
 	r.Add(f)
-	jsonFlag(f, &r.json)
-}
-
-func jsonFlag(f *pflag.FlagSet, json *bool) {
-	f.BoolVar(json, "json", false, "print JSON, one object per line")
+	ops.JSONFlag(f, &r.json)
 }
 
 // finish prints a result; one that is not OK ends with ExitFailure.

@@ -20,6 +20,7 @@ import (
 	"symkeep/ops"
 	"symkeep/ops/backup"
 	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 // TestWriteWhole: whoever ends writing a file has put exactly its own bytes there, also
@@ -87,7 +88,7 @@ func TestSaveNewer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer fsm.Close()
-	b, err := fsm.Backup(time.Now())
+	b, err := backupfile.New(fsm, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

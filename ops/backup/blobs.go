@@ -21,7 +21,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/sleep"
 	"symkeep/ops"
-	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 const (
@@ -55,7 +55,7 @@ func (k *keeper) all(ctx context.Context, file string) error {
 	k.told = k.env.Now()
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(keepWorkers)
-	_, err := eachBlob(file, func(b raftfsm.BackupBlob) error {
+	_, err := eachBlob(file, func(b backupfile.Blob) error {
 		g.Go(func() error { return k.one(gctx, b) })
 		return gctx.Err()
 	})
@@ -71,7 +71,7 @@ func (k *keeper) path(d catalog.Digest) string {
 
 // one counts a blob as there, brought or lost. Any sound packed form of its bytes
 // will do: a cluster may have packed it again since.
-func (k *keeper) one(ctx context.Context, b raftfsm.BackupBlob) error {
+func (k *keeper) one(ctx context.Context, b backupfile.Blob) error {
 	_, err := blobstore.VerifyPath(ctx, k.path(b.Digest), b.Digest)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -109,13 +109,13 @@ func (k *keeper) one(ctx context.Context, b raftfsm.BackupBlob) error {
 	}
 	if now := k.env.Now(); now.Sub(k.told) >= progressEvery {
 		k.told = now
-		fmt.Fprintf(k.env.Stderr, "%d of %d blobs, %s brought\n", k.out.There+k.out.Fetched, k.out.Blobs, agent.Size(k.out.FetchedBytes))
+		fmt.Fprintf(k.env.Stderr, "%d of %d blobs saved, %s copied\n", k.out.There+k.out.Fetched, k.out.Blobs, agent.Size(k.out.FetchedBytes))
 	}
 	return nil
 }
 
 // bring asks one server after the other for a blob, beginning with the one that gave the last.
-func (k *keeper) bring(ctx context.Context, b raftfsm.BackupBlob) (size int64, err error) {
+func (k *keeper) bring(ctx context.Context, b backupfile.Blob) (size int64, err error) {
 	if err := os.MkdirAll(filepath.Dir(k.path(b.Digest)), 0o755); err != nil {
 		return 0, err
 	}

@@ -8,7 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/ops"
-	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 // For the tests.
@@ -22,7 +22,7 @@ var (
 func Keep(ctx context.Context, dir string, clients []*api.Client, d catalog.Digest) (fetched, gone, missing int64, err error) {
 	out := &result{}
 	k := &keeper{clients: clients, dir: dir, env: ops.Env{Stderr: io.Discard, Now: time.Now}, out: out}
-	err = k.one(ctx, raftfsm.BackupBlob{Digest: d})
+	err = k.one(ctx, backupfile.Blob{Digest: d})
 	return out.Fetched, out.Gone, out.Missing, err
 }
 

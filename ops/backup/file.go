@@ -76,7 +76,7 @@ func (a aliveReader) Read(p []byte) (int, error) {
 	if cause := context.Cause(a.ctx); err != nil && cause != nil {
 		err = cause
 	} else if err != nil && !errors.Is(err, io.EOF) {
-		err = fmt.Errorf("answer cut: %v: %w", err, catalog.ErrUnavailable)
+		err = fmt.Errorf("the answer ended too early: %v: %w", err, catalog.ErrUnavailable)
 	}
 	return n, err
 }

@@ -43,7 +43,7 @@ func lockBlobs(ctx context.Context, dir string, to purpose) (unlock func(), err 
 		case !lockfile.Taken(err) && to == forSave: // a file system without locks
 			return func() { f.Close() }, nil
 		case to == forPrune:
-			return nil, errors.Join(fmt.Errorf("%s cannot be locked, a backup may be on its way there: try later: %v: %w", dir, err, catalog.ErrUnavailable), f.Close())
+			return nil, errors.Join(fmt.Errorf("%s cannot be locked, perhaps because a backup is being saved there: try again later: %v: %w", dir, err, catalog.ErrUnavailable), f.Close())
 		}
 		if !sleep.For(ctx, time.Second) {
 			return nil, errors.Join(ctx.Err(), f.Close())

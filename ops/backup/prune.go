@@ -19,7 +19,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/report"
 	"symkeep/ops"
-	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 func pruneCommand(env ops.Env) *cobra.Command {
@@ -28,13 +28,13 @@ func pruneCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "prune FILE...",
 		Short: "delete blobs that no backup needs any more",
-		Long: "Reads all backups that you keep, and deletes the blobs in --blobs that none of them needs.\n" +
-			"Delete the backup files that you do not want any more first. The command deletes nothing if a\n" +
-			"FILE cannot be read, if a backup beside one of them or beside DIR is not named, or while a backup\n" +
-			"is being saved to DIR.",
+		Long: "Reads all backup files that you keep, and deletes the blobs in --blobs that none of them needs.\n" +
+			"To drop a backup, delete its file before you run this command.\n\n" +
+			"The command deletes nothing if it cannot read a FILE, if it finds another backup in the\n" +
+			"directory of a FILE or beside DIR, or while a backup is being saved to DIR.",
 		Example: "  symkeep backup prune /backup/*.bak --blobs /backup/blobs\n" +
 			"  symkeep backup prune /backup/*.bak --blobs /backup/blobs --yes",
-		Args: ops.Args(1, -1, "the backups that you keep"),
+		Args: ops.Args(1, -1, "all backup files that you keep"),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			if dir == "" {
 				return ops.Usage("no directory of blobs given: set --blobs")
@@ -54,8 +54,8 @@ func pruneCommand(env ops.Env) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&dir, "blobs", "", "`DIR` with the blobs of the backups (required)")
-	c.Flags().BoolVar(&yes, "yes", false, "do it; without it, only the plan is printed")
-	jsonFlag(c.Flags(), &json)
+	ops.YesFlag(c.Flags(), &yes)
+	ops.JSONFlag(c.Flags(), &json)
 	return c
 }
 
@@ -71,12 +71,12 @@ type pruning struct {
 }
 
 func writePruned(w io.Writer, p pruning) error {
-	verb := "to delete"
+	verb := "not needed"
 	if p.Deleted {
 		verb = "deleted"
 	}
-	_, err := fmt.Fprintf(w, "%s: needed by %s: %s, %s; %s: %s, %s\n", p.Dir, report.Count(p.Backups, "backup"),
-		report.Count(p.Needed, "blob"), agent.Size(p.NeededBytes), verb, report.Count(p.Unneeded, "blob"), agent.Size(p.UnneededBytes))
+	_, err := fmt.Fprintf(w, "%s: %s (%s) needed by %s, %s (%s) %s\n", p.Dir, report.Count(p.Needed, "blob"), agent.Size(p.NeededBytes),
+		report.Count(p.Backups, "backup"), report.Count(p.Unneeded, "blob"), agent.Size(p.UnneededBytes), verb)
 	return err
 }
 
@@ -88,7 +88,7 @@ func prune(ctx context.Context, files []string, dir string, remove bool) (prunin
 	out := pruning{Dir: dir, Backups: len(files), Deleted: remove}
 	for _, path := range []string{filepath.Join(dir, "epoch"), filepath.Join(filepath.Dir(dir), "node-id")} {
 		if _, err := os.Stat(path); err == nil {
-			return out, ops.Usage("--blobs %s: %s says that this is the data directory of a node, wanted that of `symkeep backup save --blobs`", dir, path)
+			return out, ops.Usage("--blobs %s is in the data directory of a node, because %s exists: wanted the directory of `symkeep backup save --blobs`", dir, path)
 		}
 	}
 	unlock, err := lockBlobs(ctx, dir, forPrune)
@@ -151,7 +151,7 @@ func allNamed(files []string, dir string) error {
 			if is, err := isBackup(path); err != nil {
 				return err
 			} else if is {
-				return ops.Usage("%s is a backup, too: name it, or delete it first", path)
+				return ops.Usage("%s is a backup, too: pass it as well, or delete it first", path)
 			}
 		}
 	}
@@ -165,18 +165,18 @@ func isBackup(path string) (bool, error) {
 		return false, err
 	}
 	defer f.Close()
-	begin := make([]byte, len(raftfsm.BackupMagic))
+	begin := make([]byte, len(backupfile.Magic))
 	if _, err = io.ReadFull(f, begin); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return false, nil
 	}
-	return bytes.Equal(begin, []byte(raftfsm.BackupMagic)), err
+	return bytes.Equal(begin, []byte(backupfile.Magic)), err
 }
 
 // digests is a set of blobs. It has only the first 8 bytes of each, because there may be many. If a blob that nobody needs
 // begins like another one, it is kept.
 type digests []uint64
 
-func (s *digests) add(b raftfsm.BackupBlob) error {
+func (s *digests) add(b backupfile.Blob) error {
 	*s = append(*s, binary.BigEndian.Uint64(b.Digest[:]))
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"symkeep/ops"
 	"symkeep/ops/backup"
 	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 	"symkeep/raftfsm/sample"
 )
 
@@ -32,7 +33,7 @@ func TestPrune(t *testing.T) {
 		if err := sample.Fill(fsm, packages, time.Now()); err != nil {
 			t.Fatal(err)
 		}
-		b, err := fsm.Backup(time.Now())
+		b, err := backupfile.New(fsm, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +44,7 @@ func TestPrune(t *testing.T) {
 		}
 		put(t, filepath.Join(folder, name), file.String())
 		all = map[string]bool{}
-		_, err = raftfsm.VerifyBackup(&file, func(b raftfsm.BackupBlob) error {
+		_, err = backupfile.Verify(&file, func(b backupfile.Blob) error {
 			all[blobstore.PathIn(blobs, b.Digest)], needed[blobstore.PathIn(blobs, b.Digest)] = true, true
 			return nil
 		})
@@ -93,7 +94,7 @@ func TestPrune(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refused("may be on its way", old, latest, "--yes")
+	refused("a backup is being saved there", old, latest, "--yes")
 	lock()
 	put(t, filepath.Join(folder, "node-id"), "")
 	refused("data directory of a node", old, latest, "--yes")
@@ -101,7 +102,7 @@ func TestPrune(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if out, err := run(old, latest, "--yes"); err != nil || there(nobody) || !there(notes) || !strings.Contains(out, "; deleted: 1 blob, 4 B") {
+	if out, err := run(old, latest, "--yes"); err != nil || there(nobody) || !there(notes) || !strings.Contains(out, ", 1 blob (4 B) deleted") {
 		t.Errorf("prune = %q, %v; blob of no backup there: %t", out, err, there(nobody))
 	}
 	for path := range needed {

@@ -19,24 +19,26 @@ func restoreCommand(env ops.Env) *cobra.Command {
 	var json bool
 	c := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "make a new cluster's first node of a backup",
-		Long: "Makes an empty data directory that of the first node of a NEW cluster, with the catalog\n" +
-			"of the backup and the blobs found in --blobs: directories of a backup, or old data\n" +
-			"directories whose nodes do not run. Every blob is read and compared, then linked or, on\n" +
-			"another file system, copied. Packages, verdicts and settings are as they were; uploads\n" +
-			"that were under way are expired, and mail that was waiting is dropped, because it may\n" +
-			"have been sent since. For 7 days nothing is retired. An interrupted restore is repeated\n" +
-			"with the same FILE into the same directory; so is one that found nothing in --blobs.\n\n" +
-			"Without --blobs the catalog alone is restored: nothing is served until builds push their\n" +
-			"packages again. The exit status is 1 when --blobs was given and good packages lack files\n" +
-			"all the same; the directory can be used then, too.\n\n" +
-			"Then start `symkeep node` on the directory as always, without --join, and let fresh nodes\n" +
-			"join it. Agents and nodes of the old cluster are refused: it has another id.",
+		Short: "create the first node of a new cluster from a backup",
+		Long: "Creates the first node of a NEW cluster in an empty data directory. The node gets the catalog of\n" +
+			"the backup, and the blobs in --blobs. These are directories of a backup, or old data directories\n" +
+			"of stopped nodes. The command verifies every blob, and links it. If the blob is on another file\n" +
+			"system, it is copied.\n\n" +
+			"Packages, verdicts and settings are the same as in the backup. Uploads that were in progress\n" +
+			"expire. Mail that was waiting is dropped, because it may have been sent after the backup. No\n" +
+			"blob is deleted for 7 days.\n\n" +
+			"If the restore was interrupted or found nothing in --blobs, repeat it with the same FILE and the\n" +
+			"same directory.\n\n" +
+			"Without --blobs, only the catalog is restored, and nothing is served until builds push their\n" +
+			"packages again. With --blobs, the exit status is 1 if good packages still lack files. You can\n" +
+			"use the data directory even then.\n\n" +
+			"Afterwards start `symkeep node` on the directory as usual, but without --join, and let new nodes\n" +
+			"join it. The new cluster has a new id, so it refuses agents and nodes of the old cluster.",
 		Example: "  symkeep backup restore /backup/symkeep.bak --data-dir /var/lib/symkeep --blobs /backup/blobs",
 		Args:    ops.Args(1, 1, "one file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if dir == "" {
-				return ops.Usage("no data directory given: set --data-dir")
+			if err := ops.NeedDataDir(dir); err != nil {
+				return err
 			}
 			if err := needFolders(blobs); err != nil {
 				return err
@@ -52,9 +54,9 @@ func restoreCommand(env ops.Env) *cobra.Command {
 			return err
 		},
 	}
-	c.Flags().StringVar(&dir, "data-dir", "", "empty `DIR` of the node to be (required)")
+	c.Flags().StringVar(&dir, "data-dir", "", "empty data directory `DIR` of the new node (required)")
 	c.Flags().StringSliceVar(&blobs, "blobs", nil, "`DIR[,DIR]` with packed blobs, or old data directories")
-	jsonFlag(c.Flags(), &json)
+	ops.JSONFlag(c.Flags(), &json)
 	return c
 }
 
@@ -74,18 +76,18 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 	b := r.Blobs
 	fmt.Fprintf(w, "%s is node %s of the new cluster %s\n", r.DataDir, r.Node, r.ClusterID)
 	fmt.Fprintf(w, "catalog of cluster %s at index %d, saved %s\n", r.From, r.Index, report.Stamp(r.Created))
-	fmt.Fprintf(w, "blobs: %d of %d (%s): %d linked, %d copied, %d there already; %d missing, %d damaged\n",
+	fmt.Fprintf(w, "blobs: %d of %d (%s), %d linked, %d copied, %d already there; %d missing, %d damaged\n",
 		b.Linked+b.Copied+b.There, b.Wanted, agent.Size(b.Bytes), b.Linked, b.Copied, b.There, b.Missing, b.Damaged)
 	for _, d := range b.Lost[:min(20, len(b.Lost))] {
-		fmt.Fprintf(w, "  without %s\n", d)
+		fmt.Fprintf(w, "  missing or damaged: blob %s\n", d)
 	}
-	_, err := fmt.Fprintf(w, "packages: %d of %d good ones can be served whole; %s expired, %s go to validation again, %s dropped\n",
+	_, err := fmt.Fprintf(w, "%d of %d good packages have all files; %s expired, %s to validate again, %s dropped\n",
 		r.Servable, r.Packages, report.Count(int64(r.Expired), "upload"), report.Count(int64(r.Requeued), "package"), report.Count(int64(r.Notices), "mail"))
 	for _, id := range r.Lacking {
 		_, err = fmt.Fprintf(w, "  incomplete: package %s\n", id)
 	}
 	if lack := r.Packages - r.Servable; lack > 0 {
-		_, err = fmt.Fprintf(w, "INCOMPLETE: files of %s are not there: push those builds again, or empty %s and restore with all --blobs\n",
+		_, err = fmt.Fprintf(w, "INCOMPLETE: files of %s are missing: push these builds again, or empty %s and restore with all --blobs\n",
 			report.Count(lack, "good package"), r.DataDir)
 	}
 	return err

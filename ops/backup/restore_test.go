@@ -33,8 +33,8 @@ func TestRestoreIncomplete(t *testing.T) {
 		text     string // last line; empty: nothing is incomplete
 	}{
 		{"whole", 3, "--blobs=" + t.TempDir(), 0, ""},
-		{"a package lacks files", 2, "--blobs=" + t.TempDir(), 1, "INCOMPLETE: files of 1 good package are not there"},
-		{"catalog alone", 0, "--blobs=", 0, "INCOMPLETE: files of 3 good packages are not there"},
+		{"a package lacks files", 2, "--blobs=" + t.TempDir(), 1, "INCOMPLETE: files of 1 good package are missing"},
+		{"catalog alone", 0, "--blobs=", 0, "INCOMPLETE: files of 3 good packages are missing"},
 	} {
 		var out bytes.Buffer
 		root := backup.Command(ops.Env{Stdout: &out, Stderr: io.Discard, Offline: restorer{result: api.RestoreResult{Packages: 3, Servable: tt.servable}}})

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/report"
 	"symkeep/ops"
 	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 func saveCommand(env ops.Env) *cobra.Command {
@@ -25,11 +26,13 @@ func saveCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "save FILE",
 		Short: "save the catalog of a running cluster to a file, and its blobs to a directory",
-		Long: "Saves the catalog as it is now, all that was acknowledged included, from any node. FILE\n" +
-			"appears, or is replaced, only once it is whole and durable. With --blobs every blob that\n" +
-			"the catalog needs is brought to DIR/ab/cd/DIGEST unless it is there already and sound, so\n" +
-			"that one directory serves many backups, and an interrupted one goes on where it ended. A\n" +
-			"backup without blobs is worth as much as the disks they are on.",
+		Long: "Saves the current catalog, with everything that the cluster has acknowledged. You can use any\n" +
+			"node as --server. FILE is created or replaced only when the backup is complete and synced to the\n" +
+			"disk.\n\n" +
+			"With --blobs, the command also copies all blobs that the catalog needs, to DIR/ab/cd/DIGEST. It\n" +
+			"skips valid blobs that are already there. So many backups can share one directory, and an\n" +
+			"interrupted backup continues where it stopped. A backup without blobs does not help if the disks\n" +
+			"of the nodes are lost.",
 		Example: "  symkeep backup save /backup/symkeep-monday.bak --server https://symbols:8480\n" +
 			"  symkeep backup save /backup/symkeep.bak --blobs /backup/blobs --server https://symbols:8480 --json",
 		Args: ops.Args(1, 1, "one file"),
@@ -38,13 +41,13 @@ func saveCommand(env ops.Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().StringVar(&blobs, "blobs", "", "bring the blobs to this `DIR` as well")
+	c.Flags().StringVar(&blobs, "blobs", "", "also copy the blobs to this `DIR`")
 	return c
 }
 
 func (r *run) save(ctx context.Context, file, dir string) error {
 	if folder := filepath.Dir(file); !isFolder(folder) {
-		return ops.Usage("%s: there is no folder %s: make it first", file, folder)
+		return ops.Usage("%s: there is no folder %s: create it first", file, folder)
 	}
 	out := result{File: file}
 	info, err := r.saveCatalog(ctx, file)
@@ -82,11 +85,11 @@ func (r *run) save(ctx context.Context, file, dir string) error {
 		if dir == "" {
 			return nil
 		}
-		_, err := fmt.Fprintf(w, "%s: %s brought (%s), %d there already\n", dir, report.Count(out.Fetched, "blob"), agent.Size(out.FetchedBytes), out.There)
+		_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, report.Count(out.Fetched, "blob"), agent.Size(out.FetchedBytes), out.There)
 		if out.Gone > 0 {
 			fmt.Fprintf(w, "%s cannot be saved, because no node has a copy any more: `symkeep package list --lost` names the packages to push again\n", report.Count(out.Gone, "blob"))
 		}
-		return errors.Join(err, writeLost(w, out, "could not be brought; start the nodes that hold them, and run the command again"))
+		return errors.Join(err, writeLost(w, out, "could not be copied; start the nodes that have them, and run the command again"))
 	})
 }
 
@@ -96,7 +99,7 @@ func isFolder(path string) bool {
 }
 
 // saveCatalog takes the backup file from the first server that gives a whole one.
-func (r *run) saveCatalog(ctx context.Context, file string) (info raftfsm.BackupInfo, err error) {
+func (r *run) saveCatalog(ctx context.Context, file string) (info backupfile.Info, err error) {
 	err = r.Try(ctx, 0, func(ctx context.Context, c *api.Client) (bool, error) {
 		info, err = saveFrom(ctx, c, file)
 		if err != nil && !errors.As(err, new(*fs.PathError)) { // no server is to blame for the file
@@ -107,7 +110,7 @@ func (r *run) saveCatalog(ctx context.Context, file string) (info raftfsm.Backup
 	return info, err
 }
 
-func saveFrom(ctx context.Context, c *api.Client, file string) (info raftfsm.BackupInfo, err error) {
+func saveFrom(ctx context.Context, c *api.Client, file string) (info backupfile.Info, err error) {
 	ctx, alive, stop := watchStall(ctx)
 	defer stop()
 	body, _, err := c.Backup(ctx)
@@ -116,8 +119,8 @@ func saveFrom(ctx context.Context, c *api.Client, file string) (info raftfsm.Bac
 	}
 	defer body.Close()
 	err = writeWhole(file, func(f *os.File) error {
-		info, err = raftfsm.VerifyBackup(io.TeeReader(alive(body), f), nil)
-		if errors.Is(err, raftfsm.ErrBackup) && !errors.Is(err, raftfsm.ErrVersion) { // cut on the way: another server may do better
+		info, err = backupfile.Verify(io.TeeReader(alive(body), f), nil)
+		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // cut on the way: another server may do better
 			err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
 		}
 		return err

@@ -16,7 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/report"
 	"symkeep/ops"
-	"symkeep/raftfsm"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 func verifyCommand(env ops.Env) *cobra.Command {
@@ -24,10 +24,9 @@ func verifyCommand(env ops.Env) *cobra.Command {
 	var blobs string
 	c := &cobra.Command{
 		Use:   "verify FILE",
-		Short: "check a backup file, the blobs beside it, and what the cluster holds of them",
-		Long: "Reads FILE to its end and compares it with its hash. With --blobs every byte of every\n" +
-			"blob that it needs is read and compared too. With --server the cluster is asked whether\n" +
-			"it still holds each of them.",
+		Short: "verify a backup file and its blobs, and check if the cluster still has them",
+		Long: "Verifies the hash of FILE. With --blobs, the command also verifies every byte of every blob that\n" +
+			"the backup needs. With --server, it asks the cluster whether it still has each of these blobs.",
 		Example: "  symkeep backup verify /backup/symkeep.bak --blobs /backup/blobs",
 		Args:    ops.Args(1, 1, "one file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -35,8 +34,8 @@ func verifyCommand(env ops.Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().Lookup("server").Usage = "also ask the cluster at this `URL`"
-	c.Flags().StringVar(&blobs, "blobs", "", "also read the blobs in this `DIR`, which may be an old data directory")
+	c.Flags().Lookup("server").Usage = "also ask the cluster at this `URL` whether it still has the blobs"
+	c.Flags().StringVar(&blobs, "blobs", "", "also verify the blobs in this `DIR`, which may be an old data directory")
 	return c
 }
 
@@ -56,33 +55,33 @@ func (r *run) verify(ctx context.Context, file, dir string) error {
 			return err
 		}
 	}
-	if r.Given() {
+	if r.Given() > 0 {
 		if err := r.askHeld(ctx, file, &out); err != nil {
 			return err
 		}
 	}
 	out.OK = len(out.Lost) == 0
 	return r.finish(out, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "%s is whole: catalog of cluster %s at index %d, saved %s; it needs %s, %s\n", file, out.ClusterID, out.Index,
+		_, err := fmt.Fprintf(w, "%s is valid: catalog of cluster %s at index %d, saved %s; it needs %s, %s\n", file, out.ClusterID, out.Index,
 			report.Stamp(out.Created), report.Count(out.Blobs, "blob"), agent.Size(out.BlobBytes))
 		if dir != "" {
-			fmt.Fprintf(w, "%s: %d sound, %d missing, %d damaged\n", dir, out.There, out.Missing, out.Damaged)
+			fmt.Fprintf(w, "%s: %d valid, %d missing, %d damaged\n", dir, out.There, out.Missing, out.Damaged)
 		}
-		if r.Given() {
-			fmt.Fprintf(w, "cluster: %d held, %d not\n", out.Blobs-out.NotHeld, out.NotHeld)
+		if r.Given() > 0 {
+			fmt.Fprintf(w, "cluster: %d still there, %d missing\n", out.Blobs-out.NotHeld, out.NotHeld)
 		}
-		return errors.Join(err, writeLost(w, out, "cannot be relied on"))
+		return errors.Join(err, writeLost(w, out, "missing or damaged"))
 	})
 }
 
 // eachBlob reads a whole backup file.
-func eachBlob(file string, each func(raftfsm.BackupBlob) error) (raftfsm.BackupInfo, error) {
+func eachBlob(file string, each func(backupfile.Blob) error) (backupfile.Info, error) {
 	f, err := os.Open(file)
 	if err != nil {
-		return raftfsm.BackupInfo{}, err
+		return backupfile.Info{}, err
 	}
 	defer f.Close()
-	info, err := raftfsm.VerifyBackup(f, each)
+	info, err := backupfile.Verify(f, each)
 	if err != nil {
 		return info, fmt.Errorf("%s: %w", file, err)
 	}
@@ -113,7 +112,7 @@ func (r *run) askHeld(ctx context.Context, file string, out *result) error {
 		page = page[:0]
 		return nil
 	}
-	_, err := eachBlob(file, func(b raftfsm.BackupBlob) error {
+	_, err := eachBlob(file, func(b backupfile.Blob) error {
 		if page = append(page, b.Digest); len(page) < api.MaxHave {
 			return nil
 		}

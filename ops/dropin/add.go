@@ -18,12 +18,6 @@ import (
 	"symkeep/ops"
 )
 
-// labelID is the label that `symkeep import` gives to packages, too.
-const labelID = "symstore-id"
-
-// requestTime bounds one request; a leader may have to be elected first.
-const requestTime = 30 * time.Second
-
 // add pushes files as one package. Like symstore.exe it leaves out files that are damaged, and counts them.
 func (r *run) add(ctx context.Context, o options) error {
 	files, err := r.files(o)
@@ -40,13 +34,9 @@ func (r *run) add(ctx context.Context, o options) error {
 	if strings.TrimSpace(cfg.Version) == "" {
 		cfg.Version = r.env.Now().Format(time.DateTime) // packages need one
 	}
-	clients, err := r.servers.Clients()
+	list, err := r.servers.PushServers()
 	if err != nil {
 		return err
-	}
-	var list []agent.Server
-	for _, c := range clients {
-		list = append(list, c)
 	}
 	r.say("Finding ID...  %s", id)
 	told := &teller{run: r}
@@ -99,23 +89,15 @@ func (r *run) newID(ctx context.Context) (string, error) {
 // transaction returns the packages with the id of a transaction that were pushed since a time and not deleted. The zero time
 // means all.
 func (r *run) transaction(ctx context.Context, id string, since time.Time) (found []catalog.Package, err error) {
-	q := api.PackagesQuery{Labels: map[string]string{labelID: id}, Since: since}
-	for { // a page may be empty and not the last one
-		var page api.PackagesPage
-		err = r.servers.Try(ctx, requestTime, func(ctx context.Context, c *api.Client) (_ bool, err error) {
-			page, err = c.Packages(ctx, q)
-			return true, err
-		})
-		for _, p := range page.Packages {
-			if p.State != catalog.StateTrashed && p.State != catalog.StatePurged && p.State != catalog.StateExpired {
-				found = append(found, p)
-			}
+	for p, err := range r.servers.EachPackage(ctx, api.PackagesQuery{Labels: map[string]string{catalog.LabelTransaction: id}, Since: since}) {
+		if err != nil {
+			return nil, err
 		}
-		if err != nil || page.Next == "" {
-			return found, err
+		if p.State != catalog.StateTrashed && p.State != catalog.StatePurged && p.State != catalog.StateExpired {
+			found = append(found, p)
 		}
-		q.Before = catalog.PackageID(page.Next)
 	}
+	return found, nil
 }
 
 // A teller prints which files a push leaves out.
@@ -187,7 +169,7 @@ func (r *run) index(o options) error {
 				line, err = filepath.Rel(share, line)
 			}
 			if err != nil || !filepath.IsLocal(line) {
-				return ops.Usage("/g %s: %s is not below it", o.share, f.Local)
+				return ops.Usage("/g %s: %s is not in this folder", o.share, f.Local)
 			}
 		}
 		c.Stored++

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/agent"
+	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/ops"
 )
@@ -27,18 +28,19 @@ func Command(env ops.Env, labels map[string]string) *cobra.Command {
 	r := run{env: env, labels: labels}
 	c := &cobra.Command{
 		Use:   "symstore add|query|del OPTION...",
-		Short: "take the place of symstore.exe in a build script",
-		Long: "Take the options of symstore.exe, with / or - and in any letter case, and push to a cluster\n" +
-			"instead of a folder:\n\n" +
+		Short: "replace symstore.exe in a build script",
+		Long: "Accepts the options of symstore.exe, with / or - and in any letter case, but pushes to a\n" +
+			"cluster instead of a folder:\n\n" +
 			"  add   [/r] /f FILE /s STORE /t PRODUCT [/v VERSION] [/c COMMENT] [/o] [/d LOG]\n" +
 			"  add   [/r] /f FILE /x INDEX [/g SHARE] [/a]           write a list of files\n" +
 			"  add   /y INDEX [/g SHARE] /s STORE /t PRODUCT ...     push the files of a list\n" +
 			"  query [/r] /f FILE /s STORE                           exit status 1 if a file is not served\n" +
-			"  del   /i ID /s STORE                                  ID is what add printed, or a package\n\n" +
+			"  del   /i ID /s STORE                                  ID from the output of add, or of a package\n\n" +
 			"FILE is a file, a folder, a name with wildcards, or @LIST with one of them per line. The\n" +
-			"cluster is that of --server, unless --store names another one for STORE, or STORE is a URL.\n\n" +
-			"/compress, /p, /l, /m, -:REL and -:NOREFS are accepted and change nothing: the cluster\n" +
-			"stores every file, and compressed.",
+			"command uses the cluster at --server, unless STORE is a URL, or --store maps STORE to\n" +
+			"another cluster.\n\n" +
+			"/compress, /p, /l, /m, -:REL and -:NOREFS are accepted without effect, because the cluster\n" +
+			"always stores the files themselves, and compresses them.",
 		Example: "  symkeep symstore add /r /f 'build\\*.*' /s '\\\\server\\symbols' /t app /v 1.2.3 /c 'nightly build'\n" +
 			"  symkeep symstore del /i 0000000096 /s '\\\\server\\symbols'",
 		DisableFlagParsing: true,
@@ -63,7 +65,7 @@ func Command(env ops.Env, labels map[string]string) *cobra.Command {
 	}
 	f := c.Flags()
 	r.servers.Add(f)
-	f.StringArrayVar(&r.stores, "store", nil, "`STORE=URL[,URL]`: what /s calls STORE, such as \\\\server\\symbols, is the cluster at URL; may be repeated")
+	f.StringArrayVar(&r.stores, "store", nil, "`STORE=URL[,URL]`: use the cluster at URL if /s is STORE, such as \\\\server\\symbols; may be repeated")
 	f.BoolVar(&r.json, "json", false, "print one JSON object instead of the lines of symstore.exe")
 	f.BoolVar(&r.help, "help", false, "help for symstore")
 	return c
@@ -155,8 +157,8 @@ func (r *run) choose(f *pflag.FlagSet, store string) error {
 	if urls != "" {
 		return f.Lookup("server").Value.(pflag.SliceValue).Replace(strings.Split(urls, ","))
 	}
-	if !r.servers.Given() {
-		return ops.Usage("/s %s: no cluster is known for it: set SYMKEEP_SERVER to the URL of a node, or --store '%[1]s=URL'", store)
+	if r.servers.Given() == 0 {
+		return ops.Usage("/s %s belongs to no cluster: set SYMKEEP_SERVER to the URL of a node, or pass --store '%[1]s=URL'", store)
 	}
 	return nil
 }
@@ -201,6 +203,6 @@ func (r *run) labelsOf(id string) map[string]string {
 	if labels == nil {
 		labels = map[string]string{}
 	}
-	labels[labelID] = id
+	labels[catalog.LabelTransaction] = id
 	return labels
 }

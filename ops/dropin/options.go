@@ -56,9 +56,9 @@ var known = []option{
 	{name: "y", text: func(o *options) *string { return &o.fromIndex }},
 	{name: "yi", text: func(o *options) *string { return &o.noteIndex }},
 	{name: "m", text: func(*options) *string { return new(string) }},
-	{name: "h", why: "the cluster serves the file with more debug information: push public symbols to a cluster of their own"},
-	{name: "z", why: "public and private symbols cannot be told apart here: name the files with /f"},
-	{name: ":msg", why: "the cluster has no messages in place of files"},
+	{name: "h", why: "if two files have the same key, the cluster serves the one with more debug information: push public symbols to another cluster"},
+	{name: "z", why: "the command cannot tell public from private symbols: pass only the files that you want with /f"},
+	{name: ":msg", why: "the cluster cannot store a message in place of a file"},
 }
 
 // parse reads the arguments after "symstore". Options begin with / or -, in any letter case.
@@ -82,7 +82,7 @@ func parse(args []string) (o options, err error) {
 func (o *options) take(args []string) ([]string, error) {
 	arg, rest := args[0], args[1:]
 	if len(arg) < 2 || arg[0] != '/' && arg[0] != '-' {
-		return nil, ops.Usage("unexpected argument %q, wanted an option such as /f: put texts with blanks in quotes", arg)
+		return nil, ops.Usage("unexpected argument %q, wanted an option such as /f: put values with spaces in quotes", arg)
 	}
 	name := strings.ToLower(arg[1:])
 	if name == "compress" { // files are always stored compressed

@@ -29,15 +29,15 @@ func (r *run) del(ctx context.Context, o options) error {
 		case 1:
 			id = found[0].ID
 		default: // imported from several stores
-			lines := []string{fmt.Sprintf("%d packages have the transaction ID %s: run this again with one of", len(found), o.id)}
+			lines := []string{fmt.Sprintf("%d packages have the transaction ID %s: run the command again with one of these options", len(found), o.id)}
 			for _, p := range found {
 				lines = append(lines, fmt.Sprintf("/i %s  %s %s", p.ID, p.Product, p.Version))
 			}
 			return fmt.Errorf("%s", strings.Join(lines, "\n"))
 		}
 	}
-	err = r.servers.Try(ctx, requestTime, func(ctx context.Context, c *api.Client) (bool, error) {
-		return true, c.Delete(ctx, id, api.DeleteRequest{By: r.env.User, Reason: "symstore del"})
+	err = r.servers.Do(ctx, func(ctx context.Context, c *api.Client) error {
+		return c.Delete(ctx, id, api.DeleteRequest{By: r.env.User, Reason: "symstore del"})
 	})
 	if err != nil {
 		return err
@@ -111,11 +111,7 @@ func keysOf(local string) ([]api.FindQuery, error) {
 
 // served reports whether the cluster serves one of the keys, or else why not.
 func (r *run) served(ctx context.Context, queries []api.FindQuery) (served bool, why string, err error) {
-	var answers []api.FindResponse
-	err = r.servers.Try(ctx, requestTime, func(ctx context.Context, c *api.Client) (_ bool, err error) {
-		answers, err = c.FindAll(ctx, queries[:min(len(queries), api.MaxFindQueries)])
-		return true, err
-	})
+	answers, err := ops.Send(ctx, &r.servers, (*api.Client).FindAll, queries[:min(len(queries), api.MaxFindQueries)])
 	if err != nil || len(answers) == 0 {
 		return false, "", err
 	}

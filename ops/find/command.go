@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,22 +22,23 @@ func Command(env ops.Env) *cobra.Command {
 	f := search{env: env}
 	c := &cobra.Command{
 		Use:   "find KEY|ID|URL|FILE|DUMP|LOG",
-		Short: "tell who has a key, or why nobody does; exit status 1 when it is not served",
-		Long: "Tell which package serves a key and which members hold the file, or why nobody does\n" +
-			"and what to do about it: never seen, in a package that failed, that was deleted, that\n" +
-			"has no verdict yet, or only a near miss is there: another build of the file, another\n" +
-			"age, the executable without its debug information.\n\n" +
-			"A KEY is a path as a debugger asks for it, a URL is one out of a debugger's log, an ID\n" +
-			"is a build id, UUID, GUID, debug id or code id in hex. A FILE is a local file whose own\n" +
-			"keys are looked up. A DUMP is a minidump or an ELF core dump: it is read here, and a\n" +
-			"line per module tells whether its image, its debug information and its Breakpad text\n" +
-			"are served. A debugger needs the first two, minidump_stackwalk the third. A crash report\n" +
-			"of macOS or iOS (.ips, .crash), or a part of one, is read like a dump. A LOG is what a\n" +
-			"debugger printed, such as that of WinDbg after !sym noisy, or a list of `eu-unstrip -n`:\n" +
-			"each key and build id in it is looked up.\n\n" +
-			"Packages that failed or were deleted are on record for 14 days. The exit status is 1\n" +
-			"unless every key, or all that each module of a dump needs, is served; and 4 if that may\n" +
-			"be because the nodes that answer are behind, as while there is no leader.",
+		Short: "show which package serves a key, or why none does; exit status 1 if it is not served",
+		Long: "Shows which package serves a key, and which members have the file. If the key is not served, the\n" +
+			"command says why, and what to do. For example, no package ever had it, or the package failed,\n" +
+			"was deleted or has no verdict yet. It also lists similar files: another build of the file,\n" +
+			"another age, or the executable without its debug information.\n\n" +
+			"KEY is the path that a debugger requests. URL is a URL from the log of a debugger. ID is a build\n" +
+			"id, UUID, GUID, debug id or code id in hex. FILE is a local file, whose own keys are looked up.\n\n" +
+			"DUMP is a minidump, an ELF core dump, or a crash report of macOS or iOS (.ips, .crash) or a part\n" +
+			"of it. The command reads it on this machine. It prints a line for each module, which says\n" +
+			"whether image, debug information and Breakpad text are served. A debugger needs the first two,\n" +
+			"and minidump_stackwalk the third.\n\n" +
+			"LOG is the output of a debugger, such as WinDbg after !sym noisy, or of `eu-unstrip -n`. Each\n" +
+			"key and build id in it is looked up.\n\n" +
+			"Failed and deleted packages are on record for 14 days.\n\n" +
+			"The exit status is 0 if every key is served, or for a dump, everything that its modules need. It\n" +
+			"is 4 if something is missing, but the nodes that answered may not know the latest packages, for\n" +
+			"example because there is no leader. Otherwise it is 1.",
 		Example: "  symkeep find app.pdb/3249D99D0C4049318610F4E4FB0B69361/app.pdb --server https://symbols:8480\n" +
 			"  symkeep find 1a58ff734bb1f734df5c --server https://symbols:8480\n" +
 			"  symkeep find ./build/app.exe --server https://symbols:8480\n" +
@@ -56,8 +56,8 @@ func Command(env ops.Env) *cobra.Command {
 		},
 	}
 	f.servers.Add(c.Flags())
-	c.Flags().BoolVar(&f.json, "json", false, "print JSON, one object per line")
-	c.Flags().BoolVar(&f.missing, "missing", false, "leave out the keys that are served, and the modules that have all they need")
+	ops.JSONFlag(c.Flags(), &f.json)
+	c.Flags().BoolVar(&f.missing, "missing", false, "list only keys that are not served, and modules that lack something")
 	return c
 }
 
@@ -71,15 +71,11 @@ type search struct {
 // run asks for all keys of a subject, prints the answers, and returns an error that
 // says so by its exit status if anything is missing.
 func (f *search) run(ctx context.Context, s subject.Subject) error {
-	var answers []api.FindResponse
-	for part := range slices.Chunk(s.Queries, api.MaxFindQueries) {
-		some, err := f.ask(ctx, part)
-		if err != nil {
-			return err
-		}
-		answers = append(answers, some...)
+	rep, err := s.Report(func(part []api.FindQuery) ([]api.FindResponse, error) { return f.ask(ctx, part) })
+	if err != nil {
+		return err
 	}
-	o := overview{s.Report(answers), f.missing}
+	o := overview{rep, f.missing}
 	write := o.writeText
 	if f.json {
 		write = o.writeJSON
@@ -87,26 +83,23 @@ func (f *search) run(ctx context.Context, s subject.Subject) error {
 	if err := write(f.env.Stdout); err != nil {
 		return err
 	}
-	behind := slices.IndexFunc(answers, func(a api.FindResponse) bool { return a.Behind != "" })
-	if behind >= 0 {
-		fmt.Fprintf(f.env.Stderr, "this may be behind: %s\n", agent.CleanLine(answers[behind].Behind))
+	behind := rep.Behind()
+	if behind != "" {
+		fmt.Fprintf(f.env.Stderr, "this answer may be outdated: %s\n", agent.CleanLine(behind))
 	}
 	switch {
-	case o.report.Summary.IsComplete():
+	case rep.Summary.IsComplete():
 		return nil
-	case behind >= 0:
+	case behind != "":
 		return &ops.ExitError{Code: ops.ExitUnavailable}
 	}
 	return &ops.ExitError{Code: ops.ExitFailure}
 }
 
-// answerTimeout bounds one request; a leader may have to be elected first.
-const answerTimeout = 30 * time.Second
-
 // ask asks until a server knows of everything, or of all that is asked for. If none
 // does, the first that answers is believed.
 func (f *search) ask(ctx context.Context, queries []api.FindQuery) (best []api.FindResponse, err error) {
-	err = f.servers.Try(ctx, answerTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
+	err = f.servers.Try(ctx, ops.AnswerTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
 		part, err := findPart(ctx, c, queries)
 		if err != nil {
 			return false, err

@@ -182,7 +182,7 @@ func TestFindNewest(t *testing.T) {
 	url := c.Nodes[0].URL
 	code, got := runFind(t, id, "--server", url)
 	if packages := regexp.MustCompile(`P\d+`).FindAllString(got, -1); code != 0 || !slices.Equal(packages, []string{"P00", "P09", "P10", "P11"}) ||
-		!strings.Contains(got, "\n  and files of earlier packages: --json lists more\n") {
+		!strings.Contains(got, "\n  and files of earlier packages, which --json lists\n") {
 		t.Errorf("find of a library in 12 packages = %d\n%swant the one that is served and the last three", code, got)
 	}
 	if _, got := runFind(t, id, "--json", "--server", url); strings.Count(got, `"lib.so"`) != 12 {
@@ -220,7 +220,7 @@ func TestFindOlderServer(t *testing.T) {
 	if code, got := runFind(t, file, "--server", c.Nodes[0].URL); code != ops.ExitFailure || got != want {
 		t.Errorf("find at an older server = %d\n%swant\n%s", code, got, want)
 	}
-	if code, got := runFind(t, "app.pdb/"+findGUID.String()+"2/app.pdb", "--server", c.Nodes[0].URL); code != ops.ExitFailure || !strings.Contains(got, "nobody has it") {
+	if code, got := runFind(t, "app.pdb/"+findGUID.String()+"2/app.pdb", "--server", c.Nodes[0].URL); code != ops.ExitFailure || !strings.Contains(got, "no package has a file with this key") {
 		t.Errorf("find of a key at an older server = %d\n%s", code, got)
 	}
 }
@@ -252,7 +252,7 @@ func TestFindBehind(t *testing.T) {
 		{lacked, "http://127.0.0.1:1," + behind, ops.ExitUnavailable, true},
 	} {
 		code, text := runFind(t, tt.key, "--server", tt.servers)
-		if told := strings.Contains(text, "this may be behind: no leader"); code != tt.code || told != tt.told {
+		if told := strings.Contains(text, "this answer may be outdated: no leader"); code != tt.code || told != tt.told {
 			t.Errorf("find %s at %s: exit status %d, behind: %t, want %d, %t\n%s", tt.key, tt.servers, code, told, tt.code, tt.told, text)
 		}
 	}

@@ -173,16 +173,16 @@ func writeFound(w io.Writer, k api.KeyAnswer) error {
 		writeFile(s, a, f)
 	}
 	if len(shown) < len(a.Found) {
-		addLine(s, "  and files of earlier packages: --json lists more")
+		addLine(s, "  and files of earlier packages, which --json lists")
 	}
 	switch {
 	case a.Answer == api.AnswerServed:
 	case a.Text != "":
 		addLine(s, "  %s", a.Text)
 	case len(a.Found) == 0:
-		addLine(s, "  nobody has it: no package holds a file with this key")
+		addLine(s, "  not found: no package has a file with this key")
 	case !a.IsServed():
-		addLine(s, "  nobody is given it: no good package holds it")
+		addLine(s, "  not served: no good package has it")
 	}
 	for _, m := range a.Near {
 		addLine(s, "  near: %s, %s, in package %s, %s %s (%s)", m.Key, m.Relation, m.Package, m.Product, m.Version, m.State)
@@ -232,7 +232,7 @@ func writeFile(s *strings.Builder, a api.FindResponse, f api.FoundFile) {
 	case f.Served:
 		state = "served"
 	case f.Candidate.State == catalog.StateGood:
-		state = "held as well, another one goes first"
+		state = "not served, another file has priority"
 	}
 	addLine(s, "  %s: %s in package %s, %s %s", state, f.Path, f.Candidate.Package, f.Product, f.Version)
 	if f.Key != "" && f.Key != a.Query {
@@ -240,7 +240,7 @@ func writeFile(s *strings.Builder, a api.FindResponse, f api.FoundFile) {
 	}
 	addLine(s, "    sha256 %s, verdict %s", f.Digest, report.Stamp(f.At))
 	if len(f.Quality) > 0 {
-		addLine(s, "    gives %s", catalog.QualityText(f.Quality))
+		addLine(s, "    provides %s", catalog.QualityText(f.Quality))
 	}
 	if len(f.Holders) > 0 {
 		addLine(s, "    on %s", strings.Join(f.Holders, ", "))

@@ -1,7 +1,7 @@
 // Package importer holds the command `symkeep import`: it brings the files of an old symbol store into a cluster.
 //
-// Where the files are is the job of internal/symstore, and sending them that of agent. This package decides which files
-// form a package, and what was imported before.
+// Package internal/symstore finds the files, and package agent sends them. This package decides which files form a package,
+// and what was imported before.
 package importer
 
 import (
@@ -28,14 +28,14 @@ func Command(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "import DIR",
 		Short: "import an old symbol store: SymStore, .build-id or Breakpad",
-		Long: "Read the symbol store in DIR and push its files. Each transaction of a SymStore becomes a\n" +
+		Long: "Reads the symbol store in DIR and pushes its files. Each transaction of a SymStore becomes a\n" +
 			"package with its product, version and comment, and with the labels symstore-id and\n" +
-			"symstore-date. Files that belong to no transaction, and trees of any other kind, become\n" +
-			"packages of up to 2,000 files.\n\n" +
-			"The command may be interrupted. The next run continues: it skips what is in the cluster,\n" +
-			"and transactions that were deleted there. DIR is not changed.\n\n" +
-			"A damaged file is left out and listed with the reason, and the exit status is 3. Debuggers\n" +
-			"get every other file by the same path as before.",
+			"symstore-date. Files that belong to no transaction become packages of up to 2,000 files, and so\n" +
+			"do the files of other symbol stores.\n\n" +
+			"You can interrupt the command and run it again. It skips files that are in the cluster, and\n" +
+			"transactions that were deleted there. It does not change DIR.\n\n" +
+			"If a file is damaged, the command skips it, prints the reason, and exits with status 3.\n" +
+			"Debuggers get all other files by the same path as before.",
 		Example: "  symkeep import /mnt/symbols --server https://symbols:8480\n" +
 			"  symkeep import /mnt/symbols --follow --server https://symbols:8480\n" +
 			"  symkeep import /mnt/symbols --mount '\\\\builds\\drop=/mnt/drop' --server https://symbols:8480\n" +
@@ -60,12 +60,12 @@ func Command(env ops.Env) *cobra.Command {
 	}
 	f := c.Flags()
 	im.servers.Add(f)
-	f.BoolVar(&follow, "follow", false, "keep importing what is added to DIR, until interrupted")
-	f.StringVar(&im.product, "product", "", "`PRODUCT` of files that belong to no transaction; default is the name of DIR")
+	f.BoolVar(&follow, "follow", false, "continue to import new files in DIR until interrupted")
+	f.StringVar(&im.product, "product", "", "`PRODUCT` of files that belong to no transaction (default the name of DIR)")
 	f.StringVar(&im.version, "version", "import", "`VERSION` of files that belong to no transaction")
-	f.StringArrayVar(&mounts, "mount", nil, "`FROM=TO`: what file.ptr calls FROM, such as \\\\server\\share, is the folder TO here; may be repeated")
-	f.IntVar(&im.parallel, "parallel", 4, "packages pushed at once")
-	f.BoolVar(&im.json, "json", false, "print JSON, one object per line")
+	f.StringArrayVar(&mounts, "mount", nil, "`FROM=TO`: read files from TO if file.ptr has them below FROM, such as \\\\server\\share; may be repeated")
+	f.IntVar(&im.parallel, "parallel", 4, "number of packages to push at the same time")
+	ops.JSONFlag(f, &im.json)
 	return c
 }
 

@@ -19,9 +19,8 @@ import (
 	"symkeep/ops"
 )
 
-// Labels of imported packages.
+// Labels of imported packages, beside catalog.LabelTransaction.
 const (
-	labelID     = "symstore-id"   // of the transaction
 	labelDate   = "symstore-date" // of the transaction, on the clock of the machine that added it
 	labelHash   = "symstore-hash" // of the transaction: the next run skips it
 	labelFolder = "imported-from" // of files that belong to no transaction: the folder
@@ -129,7 +128,7 @@ func (im *importer) transactions(store *symstore.Store, send func(*batch) error)
 			im.present()
 			continue
 		}
-		b.labels = map[string]string{labelID: t.ID, labelDate: t.Time, labelHash: hash}
+		b.labels = map[string]string{catalog.LabelTransaction: t.ID, labelDate: t.Time, labelHash: hash}
 		if strings.TrimSpace(b.version) == "" {
 			b.version = t.Time // packages need one
 		}
@@ -214,9 +213,9 @@ func (im *importer) learnPaths(ctx context.Context) error {
 	err := im.packages(ctx, labelFolder, im.root, func(p catalog.Package) error {
 		for after := -1; ; {
 			var page api.FilesPage
-			err := im.servers.Try(ctx, requestTime, func(ctx context.Context, c *api.Client) (enough bool, err error) {
+			err := im.servers.Do(ctx, func(ctx context.Context, c *api.Client) (err error) {
 				page, err = c.Files(ctx, p.ID, after)
-				return true, err
+				return err
 			})
 			if err != nil {
 				return err
@@ -238,28 +237,20 @@ func (im *importer) learnPaths(ctx context.Context) error {
 
 // packages calls visit for the packages with a label that were accepted, also if they were deleted since.
 func (im *importer) packages(ctx context.Context, label, value string, visit func(catalog.Package) error) error {
-	q := api.PackagesQuery{Labels: map[string]string{label: value}, Limit: 500}
-	for {
-		var page api.PackagesPage
-		err := im.servers.Try(ctx, requestTime, func(ctx context.Context, c *api.Client) (enough bool, err error) {
-			page, err = c.Packages(ctx, q)
-			return true, err
-		})
+	for p, err := range im.servers.EachPackage(ctx, api.PackagesQuery{Labels: map[string]string{label: value}, Limit: 500}) { // the largest page that a server returns
 		if err != nil {
 			return err
 		}
-		for _, p := range page.Packages {
-			switch state := p.State; {
-			case state == catalog.StateOpen, state == catalog.StateExpired, state == catalog.StateFailed, p.Previous == catalog.StateFailed:
-				continue
-			}
-			if err := visit(p); err != nil {
-				return err
-			}
+		switch p.State {
+		case catalog.StateOpen, catalog.StateExpired, catalog.StateFailed:
+			continue
 		}
-		if page.Next == "" {
-			return nil
+		if p.Previous == catalog.StateFailed {
+			continue
 		}
-		q.Before = catalog.PackageID(page.Next)
+		if err := visit(p); err != nil {
+			return err
+		}
 	}
+	return nil
 }

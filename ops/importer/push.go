@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"symkeep/agent"
@@ -16,9 +15,6 @@ import (
 	"symkeep/internal/symstore"
 	"symkeep/internal/validate"
 )
-
-// requestTime bounds one request; a leader may have to be elected first.
-const requestTime = 30 * time.Second
 
 // maxRounds is how often a package is pushed, each time without the files for which it failed.
 const maxRounds = 4
@@ -34,7 +30,7 @@ func (im *importer) push(ctx context.Context, store *symstore.Store, b *batch) e
 	if err != nil {
 		return err
 	}
-	list, err := im.dial()
+	list, err := im.servers.PushServers()
 	if err != nil {
 		return err
 	}
@@ -91,8 +87,8 @@ func (im *importer) withoutFailures(b *batch, files []agent.GivenFile, failures 
 
 // discard deletes a failed package, which would be of no use to anybody.
 func (im *importer) discard(ctx context.Context, id catalog.PackageID) {
-	_ = im.servers.Try(ctx, requestTime, func(ctx context.Context, c *api.Client) (bool, error) {
-		return true, c.Delete(ctx, id, api.DeleteRequest{By: im.env.User, Reason: "import: pushed again without the files that failed"})
+	_ = im.servers.Do(ctx, func(ctx context.Context, c *api.Client) error {
+		return c.Delete(ctx, id, api.DeleteRequest{By: im.env.User, Reason: "import: pushed again without the files that failed"})
 	}) // if that is not allowed, the package stays in the list as failed
 }
 
@@ -106,14 +102,6 @@ func tolerant() catalog.Policy {
 	}
 	slices.Sort(p.Allow)
 	return p
-}
-
-func (im *importer) dial() (list []agent.Server, err error) {
-	clients, err := im.servers.Clients()
-	for _, c := range clients {
-		list = append(list, c)
-	}
-	return list, err
 }
 
 // String names a batch in messages.

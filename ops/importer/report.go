@@ -62,7 +62,7 @@ func (im *importer) imported(b *batch, r api.Result) {
 	im.total.Packages++
 	im.total.Files += e.Files
 	im.total.Bytes += e.Bytes
-	im.tellLocked(e, fmt.Sprintf("imported %s: %s %s, %s, %s: package %s", b, b.product, b.version, report.Count(e.Files, "file"), agent.Size(e.Bytes), r.Package))
+	im.tellLocked(e, fmt.Sprintf("imported %s as package %s: %s %s, %s, %s", b, r.Package, b.product, b.version, report.Count(e.Files, "file"), agent.Size(e.Bytes)))
 }
 
 // leaveOut tells why a file, or the whole batch if path is empty, is not imported.
@@ -114,7 +114,7 @@ func (im *importer) summary() error {
 		parts = append(parts, report.Count(t.LeftOut, "file")+" left out")
 	}
 	if t.Problems > 0 {
-		parts = append(parts, report.Count(t.Problems, "part")+" of the store not readable")
+		parts = append(parts, report.Count(t.Problems, "part")+" of the store cannot be read")
 	}
 	_, err := fmt.Fprintln(im.env.Stdout, "done: "+strings.Join(parts, "; "))
 	return err

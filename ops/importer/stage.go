@@ -65,7 +65,7 @@ func (im *importer) stage(ctx context.Context, dir *spool.Dir, b *batch) ([]agen
 		}
 		files = append(files, *f)
 		if foreign[i] {
-			im.note(b, f.Path, "the file does not have the id of this key; debuggers get it by the key all the same")
+			im.note(b, f.Path, "the file has another id than this key, or none, but debuggers get it by this key")
 			index = append(index, indexEntry{f.Path, f.Path})
 		}
 	}
@@ -94,7 +94,7 @@ func (im *importer) prepare(ctx context.Context, dir *spool.Dir, b *batch, item 
 		var err error
 		if place, err = place.Follow(im.mounts); err != nil {
 			if errors.Is(err, symstore.ErrElsewhere) {
-				err = fmt.Errorf("%w: mount that folder and name it with --mount FROM=TO", err)
+				err = fmt.Errorf("%w: mount that folder, and pass --mount FROM=TO", err)
 			}
 			im.leaveOut(b, item.Path, catalog.Text(err))
 			return nil, false, nil

@@ -1,5 +1,5 @@
-// Package sample fills a catalog with many packages that look like those of a company, so that tests can measure pages and
-// requests. It does not store files: a cluster that needs them reports them as lost.
+// Package sample fills a catalog with many packages, as a company would push them, so that tests can measure
+// pages and requests. It does not store files, so a cluster that checks for them reports them as lost.
 package sample
 
 import (

@@ -11,8 +11,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A BlobRow is what the catalog knows of one digest. holders are member numbers in
-// rising order; those of departed members stay until they are swept.
+// A BlobRow is the row of one digest. Holders has member numbers in rising order, including departed members
+// until Sweep removes them.
 type BlobRow struct {
 	Gen     uint64
 	RawSize int64
@@ -26,7 +26,7 @@ type BlobRow struct {
 // IsPacked reports whether a member ever confirmed a copy.
 func (r *BlobRow) IsPacked() bool { return !r.Packed.SHA256.IsZero() }
 
-// Containers are stored as their position plus one.
+// Containers are the packed forms. A row contains the position of its form plus one.
 var Containers = []catalog.Container{catalog.ContainerCab, catalog.ContainerGzip}
 
 const (
@@ -111,7 +111,8 @@ func BlobByDigest(tx *bolt.Tx, d catalog.Digest) *BlobRow {
 	return MustBlob(v)
 }
 
-// KeyAfter returns where the blobs behind a digest begin; the zero digest is before all of them.
+// KeyAfter returns the key from which on a search finds the blobs after a digest. For the zero digest it
+// finds all blobs.
 func KeyAfter(d catalog.Digest) []byte {
 	if d.IsZero() {
 		return d[:]
@@ -119,7 +120,7 @@ func KeyAfter(d catalog.Digest) []byte {
 	return append(d[:], 0)
 }
 
-// MustBlob is DecodeBlob for a row of the catalog: a malformed one panics.
+// MustBlob decodes a row of the catalog. A malformed row panics.
 func MustBlob(v []byte) *BlobRow {
 	r, err := DecodeBlob(v)
 	if err != nil {
@@ -128,5 +129,5 @@ func MustBlob(v []byte) *BlobRow {
 	return r
 }
 
-// Idle reports whether the blob waits for its retirement.
+// Idle reports whether the blob has no reference, but is not retired yet.
 func (r *BlobRow) Idle() bool { return r != nil && r.Refs == 0 && r.IsPacked() && !r.Retired }

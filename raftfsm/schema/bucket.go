@@ -45,11 +45,10 @@ var (
 	KeyAlarms        = []byte("alarms")
 )
 
-// ErrDamaged is wrapped by errors about a catalog file that holds what no sequence
-// of commands can have made.
+// ErrDamaged is wrapped by errors about a catalog file whose content cannot be the result of commands.
 var ErrDamaged = errors.New("catalog file is damaged")
 
-// MustJSON encodes a row of ours, which always has a JSON form.
+// MustJSON encodes a row. All types of rows have a JSON form.
 func MustJSON(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -66,8 +65,8 @@ func decodeRow[T any](what string, v []byte) (row T) {
 	return row
 }
 
-// PrefixKeys returns copies of at most limit keys that start with prefix, from the
-// first one at or after start. A cursor does not survive a write, keys do.
+// PrefixKeys returns copies of at most limit keys that start with prefix, from the first key at or after
+// start. Unlike a cursor, the copies stay valid when the caller changes the bucket.
 func PrefixKeys(b *bolt.Bucket, prefix, start []byte, limit int) [][]byte {
 	var keys [][]byte
 	c := b.Cursor()

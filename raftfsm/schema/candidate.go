@@ -11,21 +11,21 @@ import (
 	"symkeep/internal/symid"
 )
 
-// MaxScan bounds the rows one listing looks at.
+// MaxScan bounds the rows that one view reads.
 const MaxScan = 50_000
 
-// RankPrefix starts the candidate rows of one key at one rank. The length in front
-// keeps a key apart from one that starts with it; ranks sort downwards.
+// RankPrefix returns the first bytes of all candidate rows with a key and a rank. The length before the key
+// separates it from longer keys that start with it. Higher ranks sort first.
 func RankPrefix(key symid.IndexKey, rank int) []byte {
 	return binary.BigEndian.AppendUint32(KeyPrefix(key), ^uint32(rank))
 }
 
-// KeyPrefix starts the candidate rows of one key.
+// KeyPrefix returns the first bytes of all candidate rows with a key.
 func KeyPrefix(key symid.IndexKey) []byte {
 	return append(binary.BigEndian.AppendUint16(nil, uint16(len(key))), key...)
 }
 
-// A CandidateKey is a key of the candidates bucket, taken apart.
+// A CandidateKey has the fields that follow the index key in a key of the candidates bucket.
 type CandidateKey struct {
 	Rank   int
 	Digest catalog.Digest
@@ -33,16 +33,16 @@ type CandidateKey struct {
 	No     int
 }
 
-// CandidateTail is the length of what follows the index key: rank, digest, package and file number.
+// CandidateTail is the length of these fields in bytes: rank, digest, package and file number.
 const CandidateTail = 4 + 32 + PackageLen + 4
 
-// Encode returns the row's key for an index key.
+// Encode returns the key of the candidate row for an index key.
 func (c CandidateKey) Encode(key symid.IndexKey) []byte {
 	b := append(RankPrefix(key, c.Rank), c.Digest[:]...)
 	return append(b, FileKey(c.Pkg, c.No)...)
 }
 
-// DecodeCandidate reads what follows the key prefix of length n.
+// DecodeCandidate decodes the key of a candidate row. n is the length of its KeyPrefix.
 func DecodeCandidate(k []byte, n int) CandidateKey {
 	t := k[n:]
 	if len(t) != CandidateTail {
@@ -56,7 +56,8 @@ func DecodeCandidate(k []byte, n int) CandidateKey {
 	}
 }
 
-// CandidateValue is the token the row was written under, then the base name.
+// CandidateValue returns the value of a candidate row: the token of the claim under which it was written,
+// then the base name.
 func CandidateValue(token uint64, name string) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, token), name...)
 }
@@ -70,22 +71,22 @@ func Visible(tx *bolt.Tx, id []byte) (token, index uint64, ok bool) {
 	return binary.BigEndian.Uint64(v), binary.BigEndian.Uint64(v[8:]), true
 }
 
-// Candidate returns the file that a row stands for. v is the value of the row.
+// Candidate returns the file of a candidate row. v is the value of the row.
 func (c CandidateKey) Candidate(v []byte, index uint64, state catalog.State) catalog.Candidate {
 	return catalog.Candidate{Package: c.Pkg, File: c.No, Name: string(v[8:]), Digest: c.Digest,
 		Rank: c.Rank, VerdictIndex: index, State: state}
 }
 
-// PastDigest is a key behind every candidate of a digest at a rank.
+// PastDigest returns a key that follows all candidate rows of a digest. prefix is the RankPrefix.
 func PastDigest(prefix []byte, d catalog.Digest) []byte {
 	b := append(bytes.Clone(prefix), d[:]...)
 	return append(b, bytes.Repeat([]byte{0xff}, PackageLen+5)...)
 }
 
-// StoredKey is the index key of the candidate rows that a package has for a key. A
-// source file is one of every program of its package, and of no other package: the id of
-// the package stands where a debugger puts a build id. So a push adds sources to build
-// ids in its own package alone, and one row serves all of these.
+// StoredKey returns the index key of the candidate rows that a package has for a key. Debuggers request a
+// source file with the build id of a program. The rows have the id of the package instead of the build id, so
+// that all programs of the package share them, and no package can add source files to programs of other
+// packages.
 func StoredKey(id catalog.PackageID, k symid.Key) symid.IndexKey {
 	if k.Kind == symid.KindSource {
 		k.ID = string(id)
@@ -93,16 +94,16 @@ func StoredKey(id catalog.PackageID, k symid.Key) symid.IndexKey {
 	return k.Index()
 }
 
-// OfSource reports whether a candidate row is that of a source file.
+// OfSource reports whether a candidate row belongs to a source file.
 func OfSource(k []byte) bool { return symid.Kind(k[2]) == symid.KindSource }
 
-// Whoever pushes a package may assign lookup paths to its files. What a path means by
-// the own id of a file is therefore never given away: such a file is served, whichever
-// package came first, and a package that assigns its path later fails.
+// A package may assign lookup paths to its files. An assigned path must never hide a file whose own id leads to the
+// same path. So nodes serve that file, even if its package became good later. A package that assigns the path after
+// that fails.
 
-// Owner returns the first file of a good package, with other bytes than but, that the
-// path of an assigned key means by the file's own id, and the key that it has.
-func Owner(tx *bolt.Tx, assigned symid.Key, but catalog.Digest) (symid.Key, catalog.Candidate, bool) {
+// Owner searches the good packages for a file whose own id leads to the path of an assigned key. It returns
+// the key and the first such file. Files with the digest except do not count.
+func Owner(tx *bolt.Tx, assigned symid.Key, except catalog.Digest) (symid.Key, catalog.Candidate, bool) {
 	c := tx.Bucket(BucketCandidates).Cursor()
 	for _, own := range assigned.OwnKeys() {
 		prefix := KeyPrefix(own.Index())
@@ -110,7 +111,7 @@ func Owner(tx *bolt.Tx, assigned symid.Key, but catalog.Digest) (symid.Key, cata
 		for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix) && scanned < MaxScan; k, v = c.Next() {
 			scanned++
 			row := DecodeCandidate(k, len(prefix))
-			if row.Digest == but || !own.Means(string(v[8:])) {
+			if row.Digest == except || !own.Means(string(v[8:])) {
 				continue
 			}
 			if token, index, ok := Visible(tx, []byte(row.Pkg)); ok && token == binary.BigEndian.Uint64(v) {

@@ -10,12 +10,12 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A FileRow is one file of a package: digest and size in front, so that a commit
-// need not parse the rest.
+// A FileRow is one file of a package. Digest and size come first in the row, so that a commit does not have
+// to parse the JSON part.
 type FileRow struct {
 	Digest   catalog.Digest
 	Size     int64
-	Released bool // its reference is gone
+	Released bool // its reference to the blob was removed
 	FileFacts
 }
 
@@ -27,7 +27,7 @@ type FileFacts struct {
 	Report *catalog.FileReport `json:"report,omitempty"`
 }
 
-// FileHeadLen is the length of what precedes the JSON part of a file row.
+// FileHeadLen is the length of the part before the JSON part of a file row, in bytes.
 const FileHeadLen = 32 + 8 + 1
 
 // Encode returns the row as it is stored.
@@ -46,12 +46,12 @@ func flag(set bool) byte {
 	return 0
 }
 
-// FileHead reads the front of a file row.
+// FileHead returns the digest and the size in a file row.
 func FileHead(v []byte) (catalog.Digest, int64) {
 	return catalog.Digest(v[:32]), int64(binary.BigEndian.Uint64(v[32:]))
 }
 
-// FileReleased reports whether the reference of a file row is gone.
+// FileReleased reports whether the reference of a file to its blob was removed.
 func FileReleased(v []byte) bool { return v[FileHeadLen-1] == 1 }
 
 // DecodeFile reads what Encode wrote. A malformed row panics.
@@ -67,7 +67,7 @@ func DecodeFile(v []byte) *FileRow {
 	return r
 }
 
-// file turns row no into the catalog's noun, without findings.
+// file converts the row of file no to a catalog.File without findings.
 func (r *FileRow) file(no int) catalog.File {
 	f := catalog.File{No: no, Path: r.Path, Source: r.Source, Size: r.Size, SHA256: r.Digest}
 	if r.Report != nil {
@@ -80,12 +80,12 @@ func (r *FileRow) file(no int) catalog.File {
 	return f
 }
 
-// FileKey names file no of a package.
+// FileKey returns the key of file no of a package.
 func FileKey(id catalog.PackageID, no int) []byte {
 	return binary.BigEndian.AppendUint32([]byte(id), uint32(no))
 }
 
-// FileNo is the number in a key of the files bucket.
+// FileNo returns the number in a key of the files bucket.
 func FileNo(k []byte) int { return int(binary.BigEndian.Uint32(k[PackageLen:])) }
 
 // FileByNo reads a file row; nil if there is none.
@@ -97,19 +97,19 @@ func FileByNo(tx *bolt.Tx, id catalog.PackageID, no int) *FileRow {
 	return DecodeFile(v)
 }
 
-// RefKey is the row of the refs bucket that says: this file lists this digest.
+// RefKey returns the key in the refs bucket for the reference of a file to its blob.
 func RefKey(d catalog.Digest, id catalog.PackageID, no int) []byte {
 	return append(d[:], FileKey(id, no)...)
 }
 
-// FindingPrefix starts the keys of the findings of one file, or of the package
-// itself for -1, under one token.
+// FindingPrefix returns the first bytes of the keys of findings about one file, written under one token. File
+// number -1 means findings about the package itself.
 func FindingPrefix(id catalog.PackageID, token uint64, no int) []byte {
 	b := binary.BigEndian.AppendUint64([]byte(id), token)
 	return binary.BigEndian.AppendUint32(b, uint32(no+1))
 }
 
-// FindingKey names one finding by its position.
+// FindingKey returns the key of the finding at a position.
 func FindingKey(id catalog.PackageID, token uint64, no, pos int) []byte {
 	return binary.BigEndian.AppendUint32(FindingPrefix(id, token, no), uint32(pos))
 }

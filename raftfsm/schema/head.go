@@ -12,8 +12,11 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A Head is the small, always changing part of the catalog. It is written in the
-// transaction of each batch, and kept in memory for views.
+// Version is the version of the buckets and rows that this build reads and writes.
+const Version = 1
+
+// A Head is the small part of the catalog that changes with every batch. Each transaction writes it, and
+// views read it from memory.
 type Head struct {
 	Schema       int                 `json:"schema"`
 	AppliedIndex uint64              `json:"applied_index"`
@@ -31,7 +34,7 @@ type Head struct {
 	Pending    int                   `json:"pending"`     // notices
 	Histogram  []int                 `json:"histogram"`   // referenced, packed blobs by number of holders
 
-	FrozenUntil catalog.ClusterTime `json:"frozen_until,omitempty"` // nothing is retired before
+	FrozenUntil catalog.ClusterTime `json:"frozen_until,omitempty"` // no blob is retired before
 
 	CheckedAt catalog.ClusterTime `json:"checked_at,omitempty"` // of the newest CheckContents
 
@@ -47,8 +50,8 @@ type Head struct {
 	Alarms []catalog.Alarm  `json:"-"` // oldest first; stored in their own row
 }
 
-// A Member is a row of the member table with the short number that stands for it
-// in blob rows. Numbers are never used twice.
+// A Member is a row of the member table. No is a short number that rows of blobs use instead of the node id.
+// A number is never used again.
 type Member struct {
 	catalog.Member
 	No uint32 `json:"no"`
@@ -77,7 +80,7 @@ func (h *Head) Member(id catalog.NodeID) (Member, bool) {
 	return h.Members[i], true
 }
 
-// ByNumber returns the member with a number, if it is still one.
+// ByNumber returns the member with a number, or false if it has left.
 func (h *Head) ByNumber(no uint32) (Member, bool) {
 	i, ok := slices.BinarySearchFunc(h.Members, no, func(m Member, no uint32) int { return int(int64(m.No) - int64(no)) })
 	if !ok {
@@ -86,10 +89,11 @@ func (h *Head) ByNumber(no uint32) (Member, bool) {
 	return h.Members[i], true
 }
 
-// FrozenFor returns how much of a freeze is left.
+// FrozenFor returns the cluster time until a freeze ends, in milliseconds.
 func (h *Head) FrozenFor() int64 { return max(0, int64(h.FrozenUntil-h.Clock)) }
 
-// HistogramWithout returns Histogram without some of the blobs that may have no holder but departed members.
+// HistogramWithout returns Histogram without some blobs. It subtracts except from the blobs whose holders may
+// all have departed.
 func (h *Head) HistogramWithout(except int) []int {
 	blobs := slices.Clone(h.Histogram)
 	for holders := range blobs[:min(len(blobs), h.Departed+1)] {
@@ -100,8 +104,8 @@ func (h *Head) HistogramWithout(except int) []int {
 	return blobs
 }
 
-// Derived is the layout that the member table and the settings ask for.
-func (h *Head) Derived() catalog.Layout {
+// WantedLayout returns the layout that follows from the members and the settings.
+func (h *Head) WantedLayout() catalog.Layout {
 	members := make([]catalog.Member, len(h.Members))
 	for i, m := range h.Members {
 		members[i] = m.Member
@@ -109,15 +113,15 @@ func (h *Head) Derived() catalog.Layout {
 	return catalog.LayoutOf(members, h.Settings.Replicas)
 }
 
-// A LayoutsRow is the present layout and the former ones that members still move
-// away from, the newest first.
+// A LayoutsRow has the present layout, and the former layouts that members still move copies away from,
+// newest first.
 type LayoutsRow struct {
 	Present catalog.Layout   `json:"present"`
 	Kept    []catalog.Layout `json:"kept,omitempty"`
 }
 
-// LoadOperate reads the rows of layouts and alarms, which may be absent.
-func (h *Head) LoadOperate(tx *bolt.Tx) error {
+// LoadLayoutsAndAlarms reads the rows of layouts and alarms, which may not exist.
+func (h *Head) LoadLayoutsAndAlarms(tx *bolt.Tx) error {
 	var row LayoutsRow
 	for _, r := range []struct {
 		key  []byte
@@ -133,8 +137,8 @@ func (h *Head) LoadOperate(tx *bolt.Tx) error {
 	return nil
 }
 
-// Live counts the holders that are members.
-func (h *Head) Live(r *BlobRow) int {
+// LiveHolders counts the holders of a blob that are still members.
+func (h *Head) LiveHolders(r *BlobRow) int {
 	n := 0
 	for _, no := range r.Holders {
 		if _, ok := h.ByNumber(no); ok {
@@ -144,8 +148,8 @@ func (h *Head) Live(r *BlobRow) int {
 	return n
 }
 
-// Lacks reports whether no member holds a copy of a blob. r is nil if the catalog has no row for it.
-func (h *Head) Lacks(r *BlobRow) bool { return r == nil || r.Retired || h.Live(r) == 0 }
+// Lacks reports whether no member has a copy of a blob. r is nil if the catalog has no row for it.
+func (h *Head) Lacks(r *BlobRow) bool { return r == nil || r.Retired || h.LiveHolders(r) == 0 }
 
 // HolderIDs returns the node ids of the holders that are members, sorted.
 func (h *Head) HolderIDs(r *BlobRow) []catalog.NodeID {
@@ -159,7 +163,7 @@ func (h *Head) HolderIDs(r *BlobRow) []catalog.NodeID {
 	return ids
 }
 
-// Blob turns a row into the catalog's noun.
+// Blob converts a row to a catalog.Blob.
 func (h *Head) Blob(d catalog.Digest, r *BlobRow) catalog.Blob {
 	return catalog.Blob{Digest: d, Gen: r.Gen, RawSize: r.RawSize, Packed: r.Packed, Refs: int(r.Refs),
 		Holders: h.HolderIDs(r), Retired: r.Retired, IdleAt: r.IdleAt}

@@ -8,25 +8,25 @@ import (
 	"symkeep/internal/symid"
 )
 
-// A NameRow says that a package carries keys of one id under a name. It stands for
-// every candidate row that says the same, and counts them. Package ids sort by time,
-// so that a name's rows read backwards begin with the newest package.
+// A NameRow records that a package has keys with an id and a name. Its value is the number of candidate rows
+// with these keys. Package ids sort by time, so reading the rows of a name backwards begins with the newest
+// package.
 type NameRow struct {
 	Name string // folded, see IndexName
 	Pkg  catalog.PackageID
-	ID   symid.IndexKey // without a name behind the artifact
+	ID   symid.IndexKey // without the name at its end
 }
 
-// Encode returns the row's key: name, NUL, package, id. Names hold no NUL.
+// Encode returns the key of the row: name, NUL, package, id. Names do not contain NUL.
 func (r NameRow) Encode() []byte {
 	b := append(NamePrefix(r.Name), r.Pkg...)
 	return append(b, r.ID...)
 }
 
-// NamePrefix starts the rows of one name.
+// NamePrefix returns the first bytes of all rows with a name.
 func NamePrefix(name string) []byte { return append([]byte(name), 0) }
 
-// DecodeName takes a key apart whose name has n bytes.
+// DecodeName decodes the key of a row whose name has n bytes.
 func DecodeName(k []byte, n int) NameRow {
 	if len(k) < n+1+PackageLen+2 {
 		panic(fmt.Sprintf("raftfsm: name row: key of %d bytes with a name of %d", len(k), n))
@@ -35,8 +35,8 @@ func DecodeName(k []byte, n int) NameRow {
 	return NameRow{string(k[:n]), catalog.PackageID(rest[:PackageLen]), symid.IndexKey(rest[PackageLen:])}
 }
 
-// NameOf returns the name row that a candidate row belongs to. A key of a kind
-// without a name goes by that of its file.
+// NameOf returns the name row that counts a candidate row. If keys of this kind have no name, the name row
+// has the name of the file.
 func NameOf(k, v []byte) NameRow {
 	n := len(k) - CandidateTail
 	key := symid.IndexKey(k[2:n])
@@ -51,8 +51,8 @@ func NameOf(k, v []byte) NameRow {
 	return r
 }
 
-// IndexName returns the name under which Carriers and Waiting know a file whose key has
-// none: its base name, folded, without what splitting debug data off puts behind it.
+// IndexName returns the name under which Carriers and Waiting find a file if its key has no name. This is the
+// folded base name without the suffix of split debug data.
 func IndexName(base string) string {
 	name := symid.Fold(base)
 	for _, suffix := range []string{".debug", ".dbg"} {
@@ -63,7 +63,7 @@ func IndexName(base string) string {
 	return name
 }
 
-// Key is the index key that the row's candidates have.
+// Key returns the index key of the candidate rows that this row counts.
 func (r NameRow) Key() symid.IndexKey {
 	switch symid.Kind(r.ID[0]) {
 	case symid.KindBuildID, symid.KindMachO:

@@ -18,27 +18,26 @@ const (
 	KeepTrashed = 14 * 24 * 3_600_000          // a trashed package
 	KeepKey     = 7 * 24 * 3_600_000           // an idempotency key, after a terminal state
 	KeepNotice  = 30 * 24 * 3_600_000          // a notice that was sent or dropped
-	MaxAttempts = 3                            // validators in a row that may die on a package
+	MaxAttempts = 3                            // failed attempts to validate a package until it is stuck
 	PackageLen  = 26                           // bytes of a package id
 	farFuture   = catalog.ClusterTime(1 << 62) // no cluster time reaches it
 )
 
-// A PackageRow is a package with what only the catalog needs to know. Its
-// findings are rows of their own.
+// A PackageRow is a package with fields that only the catalog needs. Its findings have rows of their own.
 type PackageRow struct {
 	catalog.Package
 	Token          uint64              `json:"token,omitempty"`           // claim under which the verdict was recorded
-	Conflicts      int                 `json:"conflicts,omitempty"`       // files that the verdict found contradicted
+	Conflicts      int                 `json:"conflicts,omitempty"`       // files that a good package contradicted at the verdict
 	Reported       int                 `json:"reported,omitempty"`        // files reported under the present claim or the verdict's
 	TrashedAt      catalog.ClusterTime `json:"trashed_at,omitempty"`      // while trashed or purged
-	Swept          int                 `json:"swept,omitempty"`           // file number the sweep goes on at
+	Swept          int                 `json:"swept,omitempty"`           // number of the next file that Sweep releases
 	PreviousReason string              `json:"previous_reason,omitempty"` // of a trashed package: what undelete restores
-	Released       bool                `json:"released,omitempty"`        // its references are gone
+	Released       bool                `json:"released,omitempty"`        // its references to blobs were removed
 	AtOnce         bool                `json:"at_once,omitempty"`         // of a purged or expired package: its blobs are retired without a grace period; level 7
 }
 
-// ActiveToken is the token whose keys and findings count now: that of the
-// verdict, or of the validator at work; 0 if there is none.
+// ActiveToken returns the token of the verdict, or else of the current claim, or else 0. Only keys and
+// findings with this token count.
 func (r *PackageRow) ActiveToken() uint64 {
 	if r.Token == 0 && r.Claim != nil {
 		return r.Claim.Token
@@ -46,13 +45,13 @@ func (r *PackageRow) ActiveToken() uint64 {
 	return r.Token
 }
 
-// ResetReport forgets what an earlier validator counted; its rows carry another
-// token and count no more.
+// ResetReport resets the counters for the next validator. The rows of an earlier one have another token, so
+// they do not count any more.
 func (r *PackageRow) ResetReport() {
 	r.Reported, r.Conflicts, r.Errors, r.Warnings, r.Infos = 0, 0, 0, 0, 0
 }
 
-// Shown leaves out facts that a validator without a claim left behind.
+// Shown converts a row to a catalog.File. It omits the report of a validator that lost its claim.
 func (r *PackageRow) Shown(f *FileRow, no int) catalog.File {
 	if f.Token != r.ActiveToken() {
 		f.Report = nil
@@ -62,19 +61,19 @@ func (r *PackageRow) Shown(f *FileRow, no int) catalog.File {
 
 // Kinds of due work in the sweep bucket. The numbers are stored.
 const (
-	SweepRelease byte = 1 // take back the references of an expired, failed or purged package
+	SweepRelease byte = 1 // remove the references of an expired, failed or purged package
 	SweepPurge   byte = 2 // make a trashed package a purged one
-	SweepKey     byte = 3 // forget an idempotency key
-	SweepRecord  byte = 4 // forget an expired package
-	SweepNotice  byte = 5 // forget a notice
+	SweepKey     byte = 3 // delete an idempotency key
+	SweepRecord  byte = 4 // delete the row of an expired package
+	SweepNotice  byte = 5 // delete a notice
 )
 
-// An IndexEntry is a row that follows from a package row.
+// An IndexEntry is a row in another bucket that depends on a package row.
 type IndexEntry struct{ Bucket, Key, Value []byte }
 
-// Derived lists every index entry of a package: a pure function of its row, so
-// that no transition can forget one.
-func (r *PackageRow) Derived() []IndexEntry {
+// IndexEntries returns all index entries of a package. They depend only on its row, so no command can forget
+// to update one.
+func (r *PackageRow) IndexEntries() []IndexEntry {
 	id := []byte(r.ID)
 	e := []IndexEntry{{BucketProducts, ProductKey(r.Product, r.ID), nil}}
 	add := func(bucket, key, value []byte) { e = append(e, IndexEntry{bucket, key, value}) }
@@ -112,7 +111,7 @@ func (r *PackageRow) Derived() []IndexEntry {
 	return e
 }
 
-// ReleaseDue is when the references of a package are taken back.
+// ReleaseDue returns the cluster time from which on Sweep removes the references of the package.
 func (r *PackageRow) ReleaseDue() catalog.ClusterTime {
 	switch r.State {
 	case catalog.StateExpired, catalog.StatePurged:
@@ -138,25 +137,26 @@ func DecodePackage(v []byte) *PackageRow {
 	return &r
 }
 
-// SameKey reports whether two entries are the same row, whatever its value.
+// SameKey reports whether two entries have the same bucket and key.
 func (e IndexEntry) SameKey(o IndexEntry) bool {
 	return bytes.Equal(e.Bucket, o.Bucket) && bytes.Equal(e.Key, o.Key)
 }
 
-// ProductKey sorts the packages of one product together; text holds no NUL.
+// ProductKey returns the key of a package in the index of products. The product ends with NUL, which no text
+// contains.
 func ProductKey(product string, id catalog.PackageID) []byte {
 	return append(append([]byte(product), 0), id...)
 }
 
-// TimeKey sorts ids by a cluster time.
+// TimeKey returns a key that sorts ids by a cluster time.
 func TimeKey(t catalog.ClusterTime, id []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, uint64(t)), id...)
 }
 
-// KeyTime is the cluster time that a key of TimeKey begins with.
+// KeyTime returns the cluster time with which a TimeKey begins.
 func KeyTime(k []byte) catalog.ClusterTime { return catalog.ClusterTime(binary.BigEndian.Uint64(k)) }
 
-// SweepKeyOf names due work of a kind.
+// SweepKeyOf returns the key of work for Sweep that is due at a cluster time.
 func SweepKeyOf(due catalog.ClusterTime, kind byte, id []byte) []byte {
 	return append(append(binary.BigEndian.AppendUint64(nil, uint64(due)), kind), id...)
 }

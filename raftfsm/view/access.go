@@ -50,7 +50,8 @@ func (views Views) JobRules() (map[string]catalog.JobRule, error) {
 	})
 }
 
-// viewAccess is view for the buckets of FeatureAccess. Below that level fn is not called: there are no rows.
+// viewAccess runs fn in a read transaction if the catalog has the buckets of FeatureAccess. Below this
+// feature level they do not exist, so it returns nil without calling fn.
 func (views Views) viewAccess(fn func(tx *bolt.Tx) error) error {
 	return views.read(func(tx *bolt.Tx) error {
 		if tx.Bucket(schema.BucketTokens) == nil {

@@ -11,8 +11,7 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Blob returns what is known of a digest, a retired one included, or an
-// ErrNotFound.
+// Blob returns the blob with a digest, even if it is retired, or an ErrNotFound.
 func (views Views) Blob(d catalog.Digest) (catalog.Blob, error) {
 	var b catalog.Blob
 	err := views.read(func(tx *bolt.Tx) error {
@@ -51,7 +50,7 @@ func seekAfter(c *bolt.Cursor, after catalog.Digest) (k, v []byte) {
 	return k, v
 }
 
-// Lacking returns those of digests that no member holds a copy of, in order.
+// Lacking returns those digests of which no member has a copy, in the same order.
 func (views Views) Lacking(digests []catalog.Digest) ([]catalog.Digest, error) {
 	lacking := []catalog.Digest{}
 	err := views.read(func(tx *bolt.Tx) error {
@@ -66,9 +65,9 @@ func (views Views) Lacking(digests []catalog.Digest) ([]catalog.Digest, error) {
 	return lacking, err
 }
 
-// PartitionSizes returns what each of the catalog.Partitions holds of referenced,
-// packed blobs. It reads in short transactions, until ctx ends: what changes meanwhile is
-// counted before or after the change.
+// PartitionSizes returns the number and packed size of the referenced blobs in each of the
+// catalog.Partitions. It reads in several short transactions, so it may or may not include changes that
+// happen meanwhile. It stops if ctx ends.
 func (views Views) PartitionSizes(ctx context.Context) ([]catalog.PartitionSize, error) {
 	sizes := make([]catalog.PartitionSize, catalog.Partitions)
 	for after, more := (catalog.Digest{}), true; more; {

@@ -11,23 +11,26 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// A Build is a file whose keys have a certain name, and the package that stands for it.
+// A Build is a file that Builds has found, and one of the packages that have it.
 type Build struct {
 	Package catalog.Package // without findings
 	File    catalog.File    // without findings
 }
 
 const (
-	buildRows    = 2000 // rows of names that one page of Builds reads, but for the rest of a package
-	maxBuilds    = 1000 // of one name in one package
-	likelyGood   = 16   // newest packages with the same file among which one is expected to be good
+	buildRows    = 2000 // rows of names that one page of Builds reads; then it only completes the current package
+	maxBuilds    = 1000 // files with one name in one package
+	likelyGood   = 16   // newest packages with the same file that Builds checks for a good one
 	maxModuleLen = 512  // bytes of a file name
 )
 
-// Builds lists the files with a base name, each content once: with the newest good package that has it, or if none is good with
-// the newest. Newest packages come first, from those below before; an empty before begins with the newest. Limit may be exceeded
-// by the files of the last package. Next is the before of the next page and empty at the end. A page reads a bounded number of
-// rows, so it may be short, even empty, and still have a next one.
+// Builds lists the files with a base name, newest packages first. Files with the same content are listed
+// once: with the newest good package that has the file, or with the newest package if none is good.
+//
+// The page begins with the first package whose id is below before, or with the newest package if before is
+// empty. The next page begins at next, which is empty at the end. A page may exceed limit by the files of its
+// last package. It may also be short, or even empty, before the last page, because it reads a limited number
+// of rows.
 func (views Views) Builds(name string, before catalog.PackageID, limit int) (page []Build, next catalog.PackageID, err error) {
 	if name == "" || len(name) > maxModuleLen || strings.IndexByte(name, 0) >= 0 {
 		return nil, "", nil
@@ -66,7 +69,7 @@ func (views Views) Builds(name string, before catalog.PackageID, limit int) (pag
 	return page, next, err
 }
 
-// packageBuilds collects the files of one package that the package stands for.
+// packageBuilds collects the files that Builds lists with one package.
 type packageBuilds struct {
 	tx    *bolt.Tx
 	id    catalog.PackageID
@@ -79,7 +82,7 @@ type packageBuilds struct {
 func (b *packageBuilds) add(key symid.IndexKey) {
 	prefix := schema.KeyPrefix(key)
 	c := b.tx.Bucket(schema.BucketCandidates).Cursor()
-	// The rows are in the order of rank, digest and package: one step for each content with the key.
+	// The rows are sorted by rank, digest and package. Each step of the loop skips to the next digest.
 	for k, _ := c.Seek(prefix); bytes.HasPrefix(k, prefix) && len(b.seen) < maxBuilds; {
 		row := schema.DecodeCandidate(k, len(prefix))
 		same := append(schema.RankPrefix(key, row.Rank), row.Digest[:]...)
@@ -89,7 +92,7 @@ func (b *packageBuilds) add(key symid.IndexKey) {
 				continue
 			}
 			b.seen[row.Digest] = true
-			if b.id == standsFor(b.tx, same) {
+			if b.id == packageToList(b.tx, same) {
 				b.files = append(b.files, schema.DecodeCandidate(k, len(prefix)).No)
 			}
 		}
@@ -97,8 +100,9 @@ func (b *packageBuilds) add(key symid.IndexKey) {
 	}
 }
 
-// standsFor returns the newest good package with candidate rows that begin with prefix, or the newest one.
-func standsFor(tx *bolt.Tx, prefix []byte) (newest catalog.PackageID) {
+// packageToList returns the newest good package with candidate rows that begin with prefix, or the newest
+// package if none of the newest ones is good.
+func packageToList(tx *bolt.Tx, prefix []byte) (newest catalog.PackageID) {
 	c := tx.Bucket(schema.BucketCandidates).Cursor()
 	k, _ := seekBelow(c, prefix, "")
 	for n := 0; bytes.HasPrefix(k, prefix) && n < likelyGood; n++ {
@@ -130,7 +134,8 @@ func (b *packageBuilds) found() (builds []Build, err error) {
 	return builds, nil
 }
 
-// ModuleNames returns names for Builds that begin with a prefix, in order, at most limit. They are folded.
+// ModuleNames returns the folded names of files that begin with a prefix, in order, at most limit. Builds
+// accepts them.
 func (views Views) ModuleNames(prefix string, limit int) ([]string, error) {
 	begin, names := []byte(symid.Fold(prefix)), []string{}
 	if len(begin) > maxModuleLen || bytes.IndexByte(begin, 0) >= 0 {

@@ -9,13 +9,13 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// ClusterID is empty until CreateCluster is applied.
+// ClusterID returns the id of the cluster. It is empty until CreateCluster is applied.
 func (views Views) ClusterID() catalog.ClusterID { return views.head().ClusterID }
 
-// ClusterTime is what Tick commands have counted so far.
+// ClusterTime returns the sum of all Tick commands.
 func (views Views) ClusterTime() catalog.ClusterTime { return views.head().Clock }
 
-// UsesSince returns since when the catalog knows which packages debuggers use.
+// UsesSince returns the cluster time since which the catalog records which packages debuggers use.
 func (views Views) UsesSince() catalog.ClusterTime { return views.head().UsesSince }
 
 // FeatureLevel returns the feature level in use.
@@ -66,19 +66,18 @@ func (views Views) Counts() Counts {
 	return c
 }
 
-// MinHolders returns the fewest holders of any referenced blob that has been
-// packed; false if there is none. While entries of departed members are not swept
-// yet it may be too low, never too high. As many blobs without a holder as except
-// says are left out.
+// MinHolders returns the lowest number of holders that a referenced, packed blob has, or false if there is no
+// blob. It ignores as many blobs without a holder as except says. The number may be too low, but not too
+// high, until Sweep has removed departed members from the lists of holders.
 func (views Views) MinHolders(except int) (int, bool) {
 	h := views.head()
 	i := slices.IndexFunc(h.HistogramWithout(except), func(n int) bool { return n > 0 })
 	return max(0, i-h.Departed), i >= 0
 }
 
-// UnderReplicated counts the referenced, packed blobs with fewer than want
-// holders. Least and most differ while entries of departed members are not swept yet.
-// As many blobs without a holder as except says are left out.
+// UnderReplicated counts the referenced, packed blobs with fewer than want holders. It ignores as many blobs
+// without a holder as except says. The count is between least and most, which are equal when Sweep has
+// removed departed members from the lists of holders.
 func (views Views) UnderReplicated(want, except int) (least, most int) {
 	h := views.head()
 	for holders, n := range h.HistogramWithout(except) {
@@ -95,8 +94,8 @@ func (views Views) UnderReplicated(want, except int) (least, most int) {
 // Layout returns the present layout. It has version 0 until the cluster has a member.
 func (views Views) Layout() catalog.Layout { return cloneLayout(views.head().Layout) }
 
-// KeptLayouts returns the former layouts that members still move away from, the
-// newest first: a copy may be where one of them put it.
+// KeptLayouts returns the former layouts, newest first. Members have not yet moved all copies to the present
+// layout, so a copy may still be where a former layout placed it.
 func (views Views) KeptLayouts() []catalog.Layout {
 	kept := []catalog.Layout{}
 	for _, l := range views.head().Kept {
@@ -110,11 +109,11 @@ func cloneLayout(l catalog.Layout) catalog.Layout {
 	return l
 }
 
-// Alarms returns the standing alarms, oldest first.
+// Alarms returns the alarms, oldest first.
 func (views Views) Alarms() []catalog.Alarm {
 	return append([]catalog.Alarm{}, views.head().Alarms...)
 }
 
-// FrozenFor returns how much cluster time, in milliseconds, is left of a freeze of
-// retirement; 0 without one.
+// FrozenFor returns the cluster time until a freeze of retirement ends, in milliseconds, or 0 if there is
+// none.
 func (views Views) FrozenFor() int64 { return views.head().FrozenFor() }

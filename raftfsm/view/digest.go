@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	contentsBurst = time.Millisecond / 4 // of work, then no less rest: a debugger may wait for the processor
-	contentsRows  = 64                   // between two looks at the clock
+	contentsBurst = time.Millisecond / 4 // of work until the next pause, because a debugger may wait for the processor
+	contentsRows  = 64                   // hashed until the next check of the time
 
-	// contentsMapped is how long pages that were read stay in the memory of the process. All of
-	// a catalog there would be taken for its need, and costs a kernel that watches what is in use.
+	// contentsMapped is the time until pages that were read are removed from the memory of the process.
+	// Otherwise the whole catalog would count as memory that the process needs, and the kernel would have to
+	// track all of its pages.
 	contentsMapped = time.Second
 )
 
-// DigestOf hashes every row of the buckets in order, at no more than half the speed of a core.
-// Errors wrap ErrDamaged, or are ctx's.
+// DigestOf hashes every row of the buckets in order. It pauses at least half of the time. Errors wrap
+// ErrDamaged, or are ctx's.
 func DigestOf(ctx context.Context, tx *bolt.Tx, buckets [][]byte) (d catalog.Digest, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -35,7 +36,7 @@ func DigestOf(ctx context.Context, tx *bolt.Tx, buckets [][]byte) (d catalog.Dig
 			err = fmt.Errorf("%w: %v", schema.ErrDamaged, r)
 		}
 	}()
-	s := &contentsSum{tx: tx, sum: sha256.New(), began: time.Now(), forgot: time.Now(), pause: time.NewTimer(0)}
+	s := &contentsSum{tx: tx, sum: sha256.New(), began: time.Now(), forgotAt: time.Now(), pause: time.NewTimer(0)}
 	defer s.pause.Stop()
 	s.out = bufio.NewWriterSize(s.sum, 64<<10)
 	for _, name := range buckets {
@@ -43,25 +44,25 @@ func DigestOf(ctx context.Context, tx *bolt.Tx, buckets [][]byte) (d catalog.Dig
 			return d, fmt.Errorf("bucket %s: %w", name, err)
 		}
 	}
-	s.out.Flush() // a hash takes everything
+	s.out.Flush() // writing to a hash never fails
 	return catalog.Digest(s.sum.Sum(nil)), nil
 }
 
-// A contentsSum makes no garbage for a row: collecting that takes a processor for milliseconds.
+// A contentsSum computes a digest. It allocates no memory for a row, because collecting the garbage would use
+// a processor for milliseconds.
 type contentsSum struct {
-	tx     *bolt.Tx
-	sum    hash.Hash
-	out    *bufio.Writer
-	size   [binary.MaxVarintLen64]byte // of a part
-	rows   int
-	began  time.Time // of the burst of work
-	forgot time.Time // when the pages were
-	pause  *time.Timer
+	tx       *bolt.Tx
+	sum      hash.Hash
+	out      *bufio.Writer
+	size     [binary.MaxVarintLen64]byte // of a part
+	rows     int
+	began    time.Time // of the burst of work
+	forgotAt time.Time // last call of ForgetPages
+	pause    *time.Timer
 }
 
-// bucket hashes its name, number of rows and rows. A key must be behind the one
-// before and be found where a lookup goes for it: pages that lead there may be
-// damaged, too.
+// bucket hashes the name of a bucket, its rows, and their number. Each key must be greater than the previous
+// one. A search must also find each key, because the branch pages that lead to it may be damaged, too.
 func (s *contentsSum) bucket(ctx context.Context, name []byte) error {
 	b := s.tx.Bucket(name)
 	if b == nil {
@@ -83,7 +84,7 @@ func (s *contentsSum) bucket(ctx context.Context, name []byte) error {
 		}
 		s.part(k)
 		s.part(v)
-		before = k // stays while the transaction does
+		before = k // valid until the transaction ends
 		rows++
 		if s.rows++; s.rows%contentsRows == 0 {
 			if err := s.rest(ctx); err != nil {
@@ -101,15 +102,15 @@ func (s *contentsSum) part(b []byte) {
 	s.out.Write(b)
 }
 
-// rest leaves the core to others for as long as the work took.
+// rest pauses for as long as the last work took, unless that was less than contentsBurst.
 func (s *contentsSum) rest(ctx context.Context) error {
 	worked := time.Since(s.began)
 	if worked < contentsBurst {
 		return ctx.Err()
 	}
-	if time.Since(s.forgot) > contentsMapped {
+	if time.Since(s.forgotAt) > contentsMapped {
 		ForgetPages(s.tx)
-		s.forgot = time.Now()
+		s.forgotAt = time.Now()
 	}
 	s.pause.Reset(worked)
 	select {

@@ -23,8 +23,9 @@ func (s *Space) add(b *schema.BlobRow) {
 	}
 }
 
-// Freed returns what the blobs of packages need that no other package has, and the blobs that stay because others have them,
-// too. It reads the references of all packages in short transactions, so what changes meanwhile may count or not.
+// Freed returns the space that the cluster would free if it deleted the packages for which gone returns true:
+// the blobs that no other package has. shared is the space of their other blobs. Freed reads the references
+// of all packages in several short transactions, so it may or may not include changes that happen meanwhile.
 func (views Views) Freed(ctx context.Context, gone func(catalog.PackageID) bool) (freed, shared Space, err error) {
 	after := []byte{}
 	for after != nil {
@@ -42,8 +43,8 @@ func (views Views) Freed(ctx context.Context, gone func(catalog.PackageID) bool)
 	return freed, shared, nil
 }
 
-// countFreed reads references from a key on, until it has read schema.MaxScan and all of the last blob. It returns the next
-// key, or nil at the end.
+// countFreed reads references from a key on. It stops at the end of a blob after schema.MaxScan references.
+// It returns the next key, or nil at the end.
 func countFreed(tx *bolt.Tx, from []byte, gone func(catalog.PackageID) bool, freed, shared *Space) []byte {
 	c := tx.Bucket(schema.BucketRefs).Cursor()
 	k, _ := c.Seek(from)

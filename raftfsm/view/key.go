@@ -13,29 +13,29 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// MaxCandidates bounds what Lookup returns.
+// MaxCandidates bounds the files that Lookup returns.
 const MaxCandidates = 64
 
-// maxPerDigest bounds how many packages Lookup names for the same bytes.
+// maxPerDigest bounds the packages with the same file that Lookup returns.
 const maxPerDigest = 8
 
-// newestPerDigest is how many packages LookupAll names for the same bytes beyond those.
+// newestPerDigest bounds the newer packages with the same file that LookupAll returns in addition.
 const newestPerDigest = 4
 
-// Lookup returns the files of good packages that answer a key, the one to serve
-// first: higher rank, then the earlier verdict. Of many packages with the same
-// bytes it names the eight oldest. None is an empty slice, not an error.
+// Lookup returns the files of good packages that have a key. Nodes serve the first one: the file with the
+// highest rank, and of these the one with the earliest verdict. If many packages have the same file, Lookup
+// returns only the eight oldest.
 func (views Views) Lookup(key symid.IndexKey) ([]catalog.Candidate, error) {
 	var found []catalog.Candidate
 	err := views.read(func(tx *bolt.Tx) error {
 		found = Candidates(tx, key)
 		return nil
 	})
-	slices.SortStableFunc(found, Better)
+	slices.SortStableFunc(found, better)
 	return found, err
 }
 
-// Candidates is Lookup in a transaction, not sorted yet.
+// Candidates does the same as Lookup in an existing transaction, but does not sort the result.
 func Candidates(tx *bolt.Tx, key symid.IndexKey) []catalog.Candidate {
 	if symid.Kind(key[0]) == symid.KindSource {
 		return lookupSource(tx, key)
@@ -43,7 +43,7 @@ func Candidates(tx *bolt.Tx, key symid.IndexKey) []catalog.Candidate {
 	return lookupRows(tx, key)
 }
 
-// lookupRows is lookup for a key as it is stored.
+// lookupRows returns the candidates for a key as the rows contain it.
 func lookupRows(tx *bolt.Tx, key symid.IndexKey) (found []catalog.Candidate) {
 	prefix := schema.KeyPrefix(key)
 	c := tx.Bucket(schema.BucketCandidates).Cursor()
@@ -67,8 +67,9 @@ func lookupRows(tx *bolt.Tx, key symid.IndexKey) (found []catalog.Candidate) {
 	return found
 }
 
-// Better orders candidates: good ones, rank, verdict, then what makes it total.
-func Better(a, b catalog.Candidate) int {
+// better orders candidates: good packages first, then by rank and verdict. Package and file number decide the
+// rest.
+func better(a, b catalog.Candidate) int {
 	good := func(c catalog.Candidate) int {
 		if c.State == catalog.StateGood {
 			return 0
@@ -79,10 +80,10 @@ func Better(a, b catalog.Candidate) int {
 		cmp.Compare(a.Package, b.Package), cmp.Compare(a.File, b.File))
 }
 
-// LookupAll returns the files that carry a key whatever became of their package,
-// good ones first, at most limit: for people, not for serving. Of many packages with the
-// same bytes it names the eight oldest and the four newest. What a validator
-// without a claim left behind shows only while no other one is at work.
+// LookupAll returns the files that have a key, from packages in any state, good ones first, at most limit. It
+// is for people, not for serving files. If many packages have the same file, it returns the eight oldest and
+// the four newest. It omits keys from a validator that lost its claim, if the package now has a verdict or
+// another claim.
 func (views Views) LookupAll(key symid.IndexKey, limit int) ([]catalog.Candidate, error) {
 	var found []catalog.Candidate
 	err := views.read(func(tx *bolt.Tx) error {
@@ -106,15 +107,15 @@ func (views Views) LookupAll(key symid.IndexKey, limit int) ([]catalog.Candidate
 		}
 		return nil
 	})
-	slices.SortStableFunc(found, Better)
+	slices.SortStableFunc(found, better)
 	return found, err
 }
 
-// newest returns the newest good packages of bytes of which oldest, in the order of their
-// rows, has as many as Lookup names.
+// newest returns more good packages for the files of which oldest has maxPerDigest packages: the newest ones.
+// The packages of one file must be in the order of their rows.
 func newest(tx *bolt.Tx, key symid.IndexKey, oldest []catalog.Candidate) (more []catalog.Candidate) {
 	if symid.Kind(key[0]) == symid.KindSource {
-		return nil // its rows are under keys of their own
+		return nil // the rows have other keys, see schema.StoredKey
 	}
 	c := tx.Bucket(schema.BucketCandidates).Cursor()
 	for i, last := range oldest {
@@ -138,9 +139,8 @@ func newest(tx *bolt.Tx, key symid.IndexKey, oldest []catalog.Candidate) (more [
 	return more
 }
 
-// Keys returns at most limit index keys of the given kinds that any package ever
-// carried, in the order of the bucket: shorter keys first, then by bytes. after is
-// the last key of the page before, or empty.
+// Keys returns at most limit index keys of the given kinds, from packages in any state. They are in the order
+// of the bucket: shorter keys first, then by bytes. after is the last key of the previous page, or empty.
 func (views Views) Keys(kinds []symid.Kind, after symid.IndexKey, limit int) ([]symid.IndexKey, error) {
 	var keys []symid.IndexKey
 	err := views.read(func(tx *bolt.Tx) error {
@@ -163,7 +163,7 @@ func (views Views) Keys(kinds []symid.Kind, after symid.IndexKey, limit int) ([]
 	return keys, err
 }
 
-// pastKey is behind every row of a key. Ranks stay far below the one it names.
+// pastKey returns a key after all candidate rows of an index key.
 func pastKey(key symid.IndexKey) []byte {
-	return append(schema.KeyPrefix(key), 0xff, 0xff, 0xff, 0xff, 0xff)
+	return append(schema.KeyPrefix(key), bytes.Repeat([]byte{0xff}, schema.CandidateTail+1)...)
 }

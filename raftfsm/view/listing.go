@@ -2,6 +2,9 @@ package view
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"iter"
 	"runtime"
 	"time"
 
@@ -12,8 +15,9 @@ import (
 )
 
 const (
-	listedRows  = 5000 // that one page of Packages reads: some milliseconds of work
-	listedBurst = 250  // rows between two pauses in which requests of debuggers go first
+	listedRows  = 5000 // that one page of Packages reads, which takes some milliseconds
+	listedBurst = 250  // rows until the next pause, in which requests of debuggers can run
+	eachPage    = 500  // packages that EachPackage reads at once
 )
 
 // A PackageFilter narrows a listing; empty fields match everything. In texts, * stands for any text.
@@ -22,16 +26,16 @@ type PackageFilter struct {
 	Version    string
 	State      catalog.State
 	Labels     map[string]string
-	By         string    // who pushed it: name or id of the token, user, user@host or address; case does not count
+	By         string    // name or id of the token, user, user@host or address of the push; case is ignored
 	Since      time.Time // opened then or later
 	Until      time.Time // opened before
 	LargerThan int64     // bytes of all files; 0 means any size
 }
 
-// Packages lists packages without findings, newest id first, from those below
-// before; an empty before begins with the newest. Next is the before of the next
-// page and empty at the end. A page looks at a bounded number of rows, so it may
-// be short, even empty, and still have a next one.
+// Packages lists packages without findings, newest first. The page begins with the first package whose id is
+// below before, or with the newest package if before is empty. The next page begins at next, which is empty
+// at the end. A page may be short, or even empty, before the last page, because it reads a limited number of
+// rows.
 func (views Views) Packages(filter PackageFilter, before catalog.PackageID, limit int) (page []catalog.Package, next catalog.PackageID, err error) {
 	page = []catalog.Package{}
 	if filter.State != "" && views.head().States[filter.State] == 0 {
@@ -71,7 +75,28 @@ func (views Views) Packages(filter PackageFilter, before catalog.PackageID, limi
 	return page, next, err
 }
 
-// idTime returns what the ids of packages from t on are not below; empty for no time.
+// EachPackage returns all packages that match a filter, in the order of Packages. It reads them in several
+// short transactions, so the catalog may change during the loop. If reading fails, the last element is the
+// error.
+func (views Views) EachPackage(ctx context.Context, filter PackageFilter, before catalog.PackageID) iter.Seq2[catalog.Package, error] {
+	return func(yield func(catalog.Package, error) bool) {
+		for more := true; more; more = before != "" {
+			page, next, err := views.Packages(filter, before, eachPage)
+			if err = errors.Join(err, ctx.Err()); err != nil {
+				yield(catalog.Package{}, err)
+				return
+			}
+			for _, p := range page {
+				if !yield(p, nil) {
+					return
+				}
+			}
+			before = next
+		}
+	}
+}
+
+// idTime returns the lowest id of a package that was opened at t, or an empty id if t is not set.
 func idTime(t time.Time) catalog.PackageID {
 	if t.UnixMilli() <= 0 {
 		return ""
@@ -79,8 +104,8 @@ func idTime(t time.Time) catalog.PackageID {
 	return catalog.NewPackageID(t)[:10] // the rest is random
 }
 
-// seekBelow returns the last row below prefix+before, or the last one of prefix if
-// before is empty.
+// seekBelow returns the last row before prefix+before, or before the end of prefix if before is empty. The
+// row may lack the prefix.
 func seekBelow(c *bolt.Cursor, prefix []byte, before catalog.PackageID) (k, v []byte) {
 	end := append(bytes.Clone(prefix), before...)
 	if before == "" {

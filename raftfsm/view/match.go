@@ -9,16 +9,16 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// A matcher compares package rows with a filter. Decoding a row costs twenty times as much as a search in its bytes, so
-// a row is only decoded if it has all the bytes that each match has.
+// A matcher compares package rows with a filter. Decoding a row takes twenty times as long as a search in its
+// bytes, so a row is decoded only if it contains all texts that a matching row must have.
 type matcher struct {
 	filter           PackageFilter
 	product, version catalog.Pattern
 	labels           map[string]catalog.Pattern
 	by               catalog.Pattern // folded
-	has              [][]byte        // in each row that matches
-	origin           [][]byte        // in its origin, folded
-	folded           []byte          // of the origin at hand
+	has              [][]byte        // texts that every matching row contains
+	origin           [][]byte        // texts that the origin in every matching row contains, folded
+	folded           []byte          // buffer for the folded origin of a row
 }
 
 func newMatcher(f PackageFilter) *matcher {
@@ -46,15 +46,15 @@ func newMatcher(f PackageFilter) *matcher {
 	return m
 }
 
-// encoded returns a text as a row has it, without quotation marks.
+// encoded returns a text as it appears in a row, without quotation marks.
 func encoded(s string) []byte {
 	b := schema.MustJSON(s)
 	return b[1 : len(b)-1]
 }
 
-// require notes what the row has if a field of it matches a pattern.
+// require adds the texts that a row contains if a field of it matches a pattern.
 func (m *matcher) require(field string, p catalog.Pattern) {
-	begin := append(schema.MustJSON(field), `:"`...)[1:] // a search for the first quotation mark would stop everywhere
+	begin := append(schema.MustJSON(field), `:"`...)[1:] // without the first quotation mark, because a search for this frequent byte is slow
 	begin = append(begin, encoded(p[0])...)
 	if p.IsExact() {
 		begin = append(begin, '"')
@@ -67,7 +67,8 @@ func (m *matcher) require(field string, p catalog.Pattern) {
 	}
 }
 
-// originField begins the origin in a row, and nothing else there: in a text, a quotation mark has a backslash.
+// originField precedes the origin in a row. No text in the row contains it, because quotation marks in texts
+// have a backslash.
 var originField = []byte(`origin":{`)
 
 // match decodes a row if it matches; otherwise it returns nil.

@@ -16,22 +16,20 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Views for people who ask why a key is not served. Each looks at a bounded number
-// of rows.
+// The views in this file help to explain why a key is not served. Each reads a limited number of rows.
 
-// maxNameScan bounds the rows of one name that are looked at: the newest ones.
+// maxNameScan bounds the rows of one name that Carriers reads, newest first.
 const maxNameScan = 512
 
-// A Carrier is a key, and a package that a validator found it in.
+// A Carrier is a key, and a package with a file that has the key.
 type Carrier struct {
 	Key     symid.IndexKey
 	Package catalog.Package // without findings
 }
 
-// Carriers returns keys of files with a base name, whatever their id and whatever
-// became of their package: each key once, with the newest package that carries it,
-// newest package first, at most limit. The name is folded here; that of a file with
-// split debug data may be given without .debug.
+// Carriers returns the keys of files with a base name, from packages in any state, at most limit. Each key is
+// listed once, with the newest package that has it, and the newest packages come first. Case is ignored. The
+// name of a file with split debug data may omit .debug.
 func (views Views) Carriers(name string, limit int) ([]Carrier, error) {
 	var found []Carrier
 	err := views.read(func(tx *bolt.Tx) error {
@@ -73,9 +71,9 @@ func (views Views) HasName(names ...string) (found bool, err error) {
 	return found, err
 }
 
-// BuildIDs returns the keys of kind BuildID of files whose base name matches a pattern of path.Match,
-// each once, by name and with the newest package first, at most limit. Case does not count. whole is false if there may be more. It looks
-// at 50,000 rows.
+// BuildIDs returns the keys of kind BuildID of files whose base name matches a pattern of path.Match, at most
+// limit. Case is ignored. Each key is listed once. The keys are sorted by name, then with the newest package
+// first. whole is false if there may be more. BuildIDs reads at most 50,000 rows.
 func (views Views) BuildIDs(pattern string, limit int) (keys []symid.IndexKey, whole bool, err error) {
 	pattern = symid.Fold(pattern)
 	begin := patternStart(pattern)
@@ -110,8 +108,8 @@ func (views Views) BuildIDs(pattern string, limit int) (keys []symid.IndexKey, w
 	return keys, whole, err
 }
 
-// PathOf returns the path that the file of a candidate has in its package; empty if the file is
-// gone. It costs less than File.
+// PathOf returns the path that the file of a candidate has in its package. The path is empty if the file has
+// been deleted. PathOf is faster than File.
 func (views Views) PathOf(c catalog.Candidate) (string, error) {
 	var row struct {
 		Path string `json:"path"`
@@ -129,18 +127,18 @@ func (views Views) PathOf(c catalog.Candidate) (string, error) {
 	return row.Path, err
 }
 
-// patternStart returns what IndexName begins with for every name that matches.
+// patternStart returns a text with which IndexName begins for every matching name.
 func patternStart(pattern string) string {
 	if i := strings.IndexAny(pattern, `*?[\`); i >= 0 {
 		pattern = pattern[:i]
 	}
-	if i := strings.LastIndexByte(pattern, '.'); i > 0 { // what follows may not be in the index
+	if i := strings.LastIndexByte(pattern, '.'); i > 0 { // IndexName may omit the suffix
 		pattern = pattern[:i]
 	}
 	return pattern
 }
 
-// matchesIndexed reports whether a file whose IndexName is name may match.
+// matchesIndexed reports whether the pattern may match a file whose IndexName is name.
 func matchesIndexed(pattern, name string) bool {
 	return slices.ContainsFunc([]string{"", ".debug", ".dbg"}, func(suffix string) bool {
 		ok, _ := path.Match(pattern, name+suffix)
@@ -155,7 +153,7 @@ func (views Views) WithID(kind symid.Kind, prefix string, limit int) ([]symid.In
 	err := views.read(func(tx *bolt.Tx) error {
 		want := append([]byte{byte(kind)}, prefix...)
 		c := tx.Bucket(schema.BucketCandidates).Cursor()
-		// The length of the key goes first in a row: one step per length that occurs.
+		// Rows begin with the length of their key, so each length needs a search.
 		for n := len(want) + 1; n <= 0xffff && len(keys) < limit; {
 			k, _ := c.Seek(append(binary.BigEndian.AppendUint16(nil, uint16(n)), want...))
 			if k == nil {
@@ -188,9 +186,8 @@ type Waiting struct {
 	Path    string
 }
 
-// Waiting returns files of packages that are open, committed or stuck whose base
-// name is one of names, which are folded; at most limit. Keys of such files may not
-// be known yet. It looks at the first 50,000 files.
+// Waiting returns files of open, committed and stuck packages whose base name is in names, at most limit.
+// names must be folded. The keys of these files may not be known yet. Waiting reads at most 50,000 files.
 func (views Views) Waiting(names map[string]bool, limit int) ([]Waiting, error) {
 	w := waitingScan{names: names, limit: limit}
 	err := views.read(func(tx *bolt.Tx) error {
@@ -216,12 +213,13 @@ type waitingScan struct {
 
 func (w *waitingScan) full() bool { return len(w.found) >= w.limit || w.scanned >= schema.MaxScan }
 
-// stuck looks for the n stuck packages, of which there is no list, newest first.
+// stuck searches the n stuck packages, newest first. It reads the rows of all packages, because no index
+// lists stuck ones.
 func (w *waitingScan) stuck(tx *bolt.Tx, n int) error {
 	c := tx.Bucket(schema.BucketPackages).Cursor()
 	for k, v := c.Last(); k != nil && n > 0 && !w.full(); k, v = c.Prev() {
 		w.scanned++
-		if !bytes.Contains(v, []byte(`"state":"stuck"`)) { // spares decoding: a row that says so elsewhere is decoded
+		if !bytes.Contains(v, []byte(`"state":"stuck"`)) { // is faster than decoding the row
 			continue
 		}
 		if r := schema.DecodePackage(v); r.State == catalog.StateStuck {
@@ -250,8 +248,8 @@ func (w *waitingScan) packageOf(tx *bolt.Tx, id []byte) error {
 	return nil
 }
 
-// A Removal says when a package was deleted and until when its keys are known, in
-// milliseconds of cluster time from now. KeptMillis is 0 once it is being purged.
+// A Removal describes a deleted package, in milliseconds of cluster time: how long ago it was deleted, and
+// how long its keys stay in the catalog. KeptMillis is 0 when the package is being purged.
 type Removal struct {
 	AgoMillis  int64
 	KeptMillis int64

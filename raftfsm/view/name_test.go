@@ -9,7 +9,8 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// FuzzPatternFinds: whatever matches a pattern is found by the index, which has other names.
+// FuzzPatternFinds checks that the index finds every name that matches a pattern, although it stores
+// shortened names.
 func FuzzPatternFinds(f *testing.F) {
 	f.Add("l*.debug", "ls.debug")
 	f.Add("App.[a-d]*", "app.dbg")

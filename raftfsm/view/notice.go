@@ -33,8 +33,8 @@ func (views Views) Notices(state catalog.NoticeState, limit int) ([]catalog.Noti
 	return list, err
 }
 
-// DueNotices lists pending notices whose time has come, oldest first, at most limit, except those that skip reports
-// true for. A nil skip skips none.
+// DueNotices lists pending notices that are due now, oldest first, at most limit. It omits notices for which
+// skip returns true. skip may be nil.
 func (views Views) DueNotices(limit int, skip func(seq uint64) bool) ([]catalog.Notice, error) {
 	list := []catalog.Notice{}
 	now := views.ClusterTime()

@@ -10,7 +10,7 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// maxShownFindings bounds the findings that come with a package or a file.
+// maxShownFindings bounds the findings that a view returns with a package or a file.
 const maxShownFindings = 1000
 
 // Package returns one package with its package-level findings, at most 1000, or an
@@ -29,8 +29,8 @@ func (views Views) Package(id catalog.PackageID) (catalog.Package, error) {
 	return p, err
 }
 
-// Checked returns how many files the validator at work has reported, or the one
-// that recorded the verdict.
+// Checked returns how many files the current validator has reported. After the verdict this is the number of
+// all files.
 func (views Views) Checked(id catalog.PackageID) (int, error) {
 	n := 0
 	err := views.read(func(tx *bolt.Tx) error {
@@ -43,9 +43,9 @@ func (views Views) Checked(id catalog.PackageID) (int, error) {
 	return n, err
 }
 
-// Files returns the files of a package after number after, at most limit, each
-// with its findings; -1 begins with the first. Of a failed package whose blobs are
-// gone only files with findings are left.
+// Files returns files of a package with their findings, at most limit. It begins after the file with number
+// after; -1 begins with the first file. If a package failed and its blobs have been deleted, only files with
+// findings are left.
 func (views Views) Files(id catalog.PackageID, after, limit int) ([]catalog.File, error) {
 	files := []catalog.File{}
 	err := views.read(func(tx *bolt.Tx) error {
@@ -64,14 +64,13 @@ func (views Views) Files(id catalog.PackageID, after, limit int) ([]catalog.File
 	return files, err
 }
 
-// Lost counts the files of a package that no member has a copy of, and returns the path
-// of the first.
+// Lost counts the files of a package that no member has a copy of, and returns the path of the first one.
 func (views Views) Lost(id catalog.PackageID) (first string, lost int, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
 		c := tx.Bucket(schema.BucketFiles).Cursor()
 		for k, v := c.Seek(schema.FileKey(id, 0)); k != nil && bytes.HasPrefix(k, []byte(id)); k, v = c.Next() {
 			d, _ := schema.FileHead(v)
-			if b := schema.BlobByDigest(tx, d); b != nil && views.head().Live(b) > 0 {
+			if b := schema.BlobByDigest(tx, d); b != nil && views.head().LiveHolders(b) > 0 {
 				continue
 			}
 			if lost++; lost == 1 {
@@ -113,7 +112,7 @@ func findings(tx *bolt.Tx, r *schema.PackageRow, no, first, limit int) []catalog
 	return found
 }
 
-// Claimable returns committed packages nobody validates, the oldest commit first.
+// Claimable returns the committed packages that no member validates, oldest commit first.
 func (views Views) Claimable(limit int) ([]catalog.Package, error) {
 	return views.packagesOf(schema.BucketQueue, limit)
 }
@@ -123,7 +122,7 @@ func (views Views) Claimed(limit int) ([]catalog.Package, error) {
 	return views.packagesOf(schema.BucketClaims, limit)
 }
 
-// packagesOf reads the packages an index names behind 8 bytes of order.
+// packagesOf returns the packages of an index whose keys are 8 bytes for the order and then the package id.
 func (views Views) packagesOf(bucket []byte, limit int) ([]catalog.Package, error) {
 	page := []catalog.Package{}
 	err := views.read(func(tx *bolt.Tx) error {
@@ -140,8 +139,8 @@ func (views Views) packagesOf(bucket []byte, limit int) ([]catalog.Package, erro
 	return page, err
 }
 
-// FileWith returns the first file of a package that has a digest, or an
-// ErrNotFound. What validation learned about it is left out.
+// FileWith returns the first file of a package that has a digest, or an ErrNotFound. The result has no data
+// from the validation.
 func (views Views) FileWith(id catalog.PackageID, d catalog.Digest) (catalog.File, error) {
 	var file catalog.File
 	err := views.read(func(tx *bolt.Tx) error {

@@ -4,5 +4,5 @@ package view
 
 import bolt "go.etcd.io/bbolt"
 
-// ForgetPages does nothing: the system sees to that.
+// ForgetPages does nothing on this system.
 func ForgetPages(*bolt.Tx) {}

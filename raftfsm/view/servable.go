@@ -10,14 +10,14 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Servable says how many good packages have every blob.
+// Servable counts good packages, and those of them whose blobs all exist.
 type Servable struct {
 	Good    int
-	Whole   int                 // of them, every blob is there
+	Whole   int                 // with all blobs
 	Lacking []catalog.PackageID // the first 100 of the others
 }
 
-// Servable counts the good packages whose blobs are all there.
+// Servable checks the blobs of all good packages. has reports whether a blob exists.
 func (views Views) Servable(ctx context.Context, has func(catalog.Digest) bool) (Servable, error) {
 	var sum Servable
 	for after, more := []byte{}, true; more; {

@@ -9,11 +9,11 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// A Share is the part of the disks that files of packages take, in bytes. A blob that several files have counts for each of
-// them in equal parts, so the shares of all packages add up to what is stored.
+// A Share is the disk space of files of packages, in bytes. If several files have the same blob, each counts
+// an equal part of it. So the shares of all packages add up to the space of all blobs.
 type Share struct {
 	Pushed int64   // size of the files
-	Unique float64 // the same, in equal parts
+	Unique float64 // the same, with only a part of shared blobs
 	Stored float64 // one copy, packed
 	Copies float64 // all copies
 }
@@ -26,8 +26,8 @@ func (s *Share) Add(o Share) {
 	s.Copies += o.Copies
 }
 
-// Share returns the share of at most limit files of a package, from number from on, and the number of the next file; -1 if there
-// is none.
+// Share returns the share of at most limit files of a package, beginning with file number from. next is the
+// number of the next file, or -1 if there is none.
 func (views Views) Share(id catalog.PackageID, from, limit int) (sum Share, next int, err error) {
 	next = -1
 	err = views.read(func(tx *bolt.Tx) error {

@@ -11,9 +11,8 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// lookupSource is lookup for a source key with a build id: the files under its path in
-// the good packages that have the build id. The order of better makes the one whose
-// verdict came first go first, whatever other packages say of the same path.
+// lookupSource returns the candidates for a source key with a build id. These are the files with the path of
+// the key in all good packages that have a program with this build id.
 func lookupSource(tx *bolt.Tx, key symid.IndexKey) (found []catalog.Candidate) {
 	asked, err := symid.ParseIndexKey(key)
 	if err != nil {
@@ -36,7 +35,7 @@ func lookupSource(tx *bolt.Tx, key symid.IndexKey) (found []catalog.Candidate) {
 	return found
 }
 
-// programs lists the keys of the programs that a source key can mean.
+// programs returns the keys of the programs that the build id of a source key may belong to.
 func programs(asked symid.Key) []symid.Key {
 	id := symid.BuildID(asked.ID)
 	keys := []symid.Key{symid.BuildIDKey(id, symid.Debuginfo, ""), symid.BuildIDKey(id, symid.Executable, "")}

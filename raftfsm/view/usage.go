@@ -11,7 +11,7 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// A Usage is the part of a package row that statistics need. Decoding it costs less than a whole row.
+// A Usage is the part of a package row that statistics need. It is faster to decode than the whole row.
 type Usage struct {
 	ID          catalog.PackageID `json:"id"`
 	Product     string            `json:"product"`
@@ -28,7 +28,13 @@ type Usage struct {
 	} `json:"labels"`
 }
 
-// Usages returns the packages behind one of them, at most limit, in the order of product and id. The zero value begins.
+// IsStored reports whether the package has files.
+func (u Usage) IsStored() bool {
+	return !u.Released && u.State != catalog.StatePurged && u.State != catalog.StateExpired
+}
+
+// Usages returns the packages that follow one package, at most limit, in the order of product and id. The
+// zero value of behind returns the first packages.
 func (views Views) Usages(behind Usage, limit int) (page []Usage, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
 		packages, c := tx.Bucket(schema.BucketPackages), tx.Bucket(schema.BucketProducts).Cursor()
@@ -49,9 +55,9 @@ func (views Views) Usages(behind Usage, limit int) (page []Usage, err error) {
 	return page, err
 }
 
-// ForgetPages is the function ForgetPages for a catalog of which many rows were read.
+// ForgetPages calls the function ForgetPages for this catalog. Call it after many rows were read.
 func (views Views) ForgetPages() {
-	_ = views.read(func(tx *bolt.Tx) error { // it is advice
+	_ = views.read(func(tx *bolt.Tx) error { // if it fails, the pages only stay longer
 		ForgetPages(tx)
 		return nil
 	})

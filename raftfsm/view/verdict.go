@@ -12,9 +12,10 @@ import (
 // maxEarlier bounds the packages that FailedBefore reads.
 const maxEarlier = 2000
 
-// FailedBefore reports whether the package before p failed: the newest older one of its product and branch that has a
-// verdict. Builds for several platforms take turns on a branch. So if an older package has the same build labels as p
-// (catalog.Package.SameBuild), that one counts. Only the last 2000 packages of the product are read.
+// FailedBefore reports whether the package before p failed. This is the newest older package with a verdict
+// that has the same product and branch. Builds for several platforms may alternate on a branch, so a package
+// with the same build labels as p (catalog.Package.SameBuild) has priority. FailedBefore reads at most the
+// last 2000 packages of the product.
 func (views Views) FailedBefore(p catalog.Package) (failed bool, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
 		prefix, found := schema.ProductKey(p.Product, ""), false

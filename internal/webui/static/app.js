@@ -1,8 +1,7 @@
 "use strict";
 
-// An element with data-live="SECONDS" and an id is replaced by its newest version as often. If the node does not answer,
-// the element with data-lost is shown instead of wrong news. When the newest version has no data-live, the whole
-// page is loaded again.
+// The script replaces an element with an id and data-live="SECONDS" by its latest version every SECONDS seconds. If the node does
+// not answer, it shows the element with data-lost. If the latest version has no data-live, it reloads the whole page.
 for (const region of document.querySelectorAll("[data-live]")) {
   const lost = document.querySelector("[data-lost]");
   const refresh = async () => {

@@ -36,7 +36,7 @@ function choose(files, source) {
   key = newKey();
   const total = files.reduce((sum, {file}) => sum + file.size, 0);
   document.getElementById("chosen").textContent =
-    files.length === 0 ? "There is no file in it." : `${files.length === 1 ? files[0].path : files.length + " files"}, ${size(total)}`;
+    files.length === 0 ? "The folder has no files." : `${files.length === 1 ? files[0].path : files.length + " files"}, ${size(total)}`;
 }
 
 // collect adds the files in a folder that was dropped, or the file.
@@ -122,7 +122,7 @@ class Refusal extends Error {}
 function check(status, body) {
   let answer = {};
   try { answer = JSON.parse(body); } catch { /* from a proxy */ }
-  if (status === 401) throw new Refusal("Your login is not valid any more. Log in in another tab, then upload again.");
+  if (status === 401) throw new Refusal("Your login is no longer valid. Open another tab to log in, then upload again.");
   if (status !== 200) throw new Refusal(answer.error?.message ?? `The server answered with status ${status}.`);
   return answer;
 }
@@ -143,7 +143,7 @@ function send(path, archive) {
     };
     request.upload.onload = () => {
       bar.removeAttribute("value");
-      step.textContent = "Everything is sent. The node unpacks and stores the files.";
+      step.textContent = "All files have arrived. The node is unpacking and storing them.";
     };
     request.onload = () => {
       try { done(check(request.status, request.responseText)); } catch (error) { fail(error); }
@@ -173,15 +173,15 @@ async function upload() {
       throw error;
     }
     if (added.files === 0) {
-      throw new Refusal("None of the files is of use to a debugger. Wanted are programs, libraries and files with debug information, such as .pdb, .debug, .sym or .dSYM.");
+      throw new Refusal("None of the files is of use to a debugger. Choose programs, libraries or files with debug information, such as .pdb, .debug, .sym or .dSYM.");
     }
     const {lacking} = await call("POST", `/${id}/commit`, {files: added.files});
-    if (lacking?.length) throw new Refusal("Some files were removed in the meantime. Upload them again.");
+    if (lacking?.length) throw new Refusal("The cluster no longer has some of the files. Upload them again.");
   }
   for (;;) {
     const status = await call("GET", `/${id}?wait=5s`);
     if (status.state !== "committed") break;
-    step.textContent = `The nodes check the files: ${status.checked ?? 0} of ${status.files}.`;
+    step.textContent = `The nodes have checked ${status.checked ?? 0} of ${status.files} files.`;
   }
   location.href = "/ui/packages/" + id;
 }

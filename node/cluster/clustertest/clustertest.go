@@ -1,5 +1,5 @@
-// Package clustertest gives tests the catalog of one node. The test writes the log itself, so there is no Raft and no other
-// node.
+// Package clustertest provides the catalog of one node for tests. The test writes the log itself, so there is no Raft and no
+// other node.
 package clustertest
 
 import (
@@ -148,13 +148,13 @@ func (c *Cluster) PeerAddr(id catalog.NodeID) string {
 	return m.PeerAddr
 }
 
-// Open opens a package and adds a file, which both members hold.
+// Open opens a package with one file, which both members have.
 func (c *Cluster) Open(path string) catalog.PackageID {
 	c.t.Helper()
 	return c.OpenBlob(path, catalog.Digest{byte(c.count + 1), 1})
 }
 
-// OpenBlob is Open for a file with that digest.
+// OpenBlob is Open for a file with a given digest.
 func (c *Cluster) OpenBlob(path string, d catalog.Digest) catalog.PackageID {
 	c.t.Helper()
 	c.count++
@@ -186,8 +186,8 @@ func (c *Cluster) Report(id catalog.PackageID, keys ...symid.Key) (token uint64)
 	return token
 }
 
-// Judge records the verdict on a package of one file, which follows from the findings.
-func (c *Cluster) Judge(path string, findings []catalog.Finding, keys ...symid.Key) catalog.PackageID {
+// CommitValidated commits a package with one file, and records the findings and the verdict that follows from them.
+func (c *Cluster) CommitValidated(path string, findings []catalog.Finding, keys ...symid.Key) catalog.PackageID {
 	c.t.Helper()
 	id := c.Commit(path)
 	token := c.Report(id, keys...)
@@ -198,8 +198,8 @@ func (c *Cluster) Judge(path string, findings []catalog.Finding, keys ...symid.K
 	return id
 }
 
-// Good records the verdict good on a package of one file.
-func (c *Cluster) Good(path string, keys ...symid.Key) catalog.PackageID {
+// CommitGood commits a package with one file, and records that it is good.
+func (c *Cluster) CommitGood(path string, keys ...symid.Key) catalog.PackageID {
 	c.t.Helper()
-	return c.Judge(path, nil, keys...)
+	return c.CommitValidated(path, nil, keys...)
 }

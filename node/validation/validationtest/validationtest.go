@@ -1,4 +1,5 @@
-// Package validationtest lets a test program be its own validator child, one that can also misbehave.
+// Package validationtest lets a test program run itself as the child process that validates packages. The child can also
+// misbehave.
 package validationtest
 
 import (
@@ -15,7 +16,8 @@ import (
 // childArg is the first argument of a child.
 const childArg = "misbehaving-validator"
 
-// Main runs the tests of a package, or a child, and returns the exit status. validate is validation.ValidateChild.
+// Main runs the tests of a package or, in a child process, validates packages. It returns the exit status. validate is
+// validation.ValidateChild.
 func Main(m *testing.M, validate func(context.Context, io.Reader, io.Writer) error) int {
 	if len(os.Args) > 2 && os.Args[1] == childArg {
 		if done, status := misbehave(os.Args[2]); done {
@@ -30,7 +32,8 @@ func Main(m *testing.M, validate func(context.Context, io.Reader, io.Writer) err
 	return m.Run()
 }
 
-// Command returns the command of a child that does what the file says, see misbehave. Without a file it validates.
+// Command returns the command for a child that misbehaves as the content of the file says, see misbehave. If the file does
+// not exist, the child validates packages.
 func Command(t *testing.T, file string) []string {
 	t.Helper()
 	exe, err := os.Executable()
@@ -40,7 +43,7 @@ func Command(t *testing.T, file string) []string {
 	return []string{exe, childArg, file}
 }
 
-// misbehave does what the file says. It returns false if the child is to validate.
+// misbehave does what the content of the file says. It returns false if the child should validate packages.
 func misbehave(file string) (done bool, status int) {
 	behaviour, _ := os.ReadFile(file)
 	switch string(behaviour) {
@@ -53,7 +56,7 @@ func misbehave(file string) (done bool, status int) {
 		time.Sleep(time.Hour)
 	case "hang":
 		time.Sleep(time.Hour)
-	case "sleep": // ends by itself, because nobody ends it
+	case "sleep": // ends by itself, because the test does not end it
 		time.Sleep(8 * time.Second)
 		return true, 0
 	case "orphan": // starts a process that has its output open

@@ -1,0 +1,155 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/report"
+)
+
+const (
+	maxLines       = 30      // about findings, in a mail
+	maxListed      = 20      // findings in a webhook
+	maxReason      = 4 << 10 // bytes of the reason why a package is stuck
+	maxSubjectText = 120     // bytes of product and of version in a title
+)
+
+// A Cluster identifies the sender of messages.
+type Cluster struct {
+	ID  catalog.ClusterID
+	URL string // catalog.Settings.URL
+}
+
+// server returns the flag with which a command connects to the cluster.
+func (c Cluster) server() string { return "--server " + cmp.Or(c.URL, "URL") }
+
+// A Notification has the content of a message about a package, for all channels.
+type Notification struct {
+	Package catalog.Package
+	Outcome catalog.Outcome
+	Notice  catalog.Notice
+	Cluster Cluster
+	Test    bool // the message is a test
+
+	found  *report.Findings
+	listed []listed
+}
+
+// A listed finding is one of the most important findings.
+type listed struct {
+	path string
+	catalog.Finding
+}
+
+// NewNotification collects the findings of p. It reads files until it has all findings, and returns the
+// errors of files. Files without findings may be missing.
+func NewNotification(p catalog.Package, files iter.Seq2[catalog.File, error], c Cluster, n catalog.Notice, o catalog.Outcome) (*Notification, error) {
+	s := &Notification{Package: p, Outcome: o, Notice: n, Cluster: c, found: &report.Findings{}}
+	s.add("", p.Findings)
+	left := p.Errors + p.Warnings + p.Infos - len(p.Findings)
+	if left <= 0 {
+		return s, nil
+	}
+	for f, err := range files {
+		if err != nil {
+			return nil, err
+		}
+		s.add(f.Path, f.Findings)
+		if left -= len(f.Findings); left <= 0 {
+			break
+		}
+	}
+	return s, nil
+}
+
+func (s *Notification) add(path string, findings []catalog.Finding) {
+	s.found.AddAll(path, findings)
+	for _, f := range findings {
+		at := len(s.listed)
+		for at > 0 && severities[f.Severity] > severities[s.listed[at-1].Severity] {
+			at--
+		}
+		if at < maxListed {
+			s.listed = slices.Insert(s.listed, at, listed{path, f})
+			s.listed = s.listed[:min(len(s.listed), maxListed)]
+		}
+	}
+}
+
+var severities = map[catalog.Severity]int{catalog.Error: 2, catalog.Warning: 1}
+
+// outcomeOf returns the outcome that a notice is about, even if the package has been deleted since. It never
+// returns OutcomeFixed.
+func outcomeOf(p catalog.Package, n catalog.Notice) catalog.Outcome {
+	switch {
+	case n.Kind == catalog.NoticeStuck:
+		return catalog.OutcomeStuck
+	case p.State == catalog.StateFailed, p.State != catalog.StateGood && p.Errors > 0:
+		return catalog.OutcomeFailed
+	}
+	return catalog.OutcomeGood
+}
+
+// id returns the id of the message. It is the same if the message is sent again.
+func (s *Notification) id() string {
+	return fmt.Sprintf("%d.%s@%s", s.Notice.Seq, s.Package.ID, s.Cluster.ID)
+}
+
+// title returns one line with outcome, product and version.
+func (s *Notification) title() string {
+	t := fmt.Sprintf("%s: %s %s", s.Outcome, clip(oneLine(s.Package.Product), maxSubjectText), clip(oneLine(s.Package.Version), maxSubjectText))
+	if s.Outcome == catalog.OutcomeFailed {
+		t += fmt.Sprintf(" (%s)", report.Count(s.Package.Errors, "error"))
+	}
+	if s.Test {
+		return "[test] " + t
+	}
+	return t
+}
+
+// meaning returns the effect of the outcome on debuggers.
+func (s *Notification) meaning() string {
+	p := s.Package
+	switch {
+	case s.Outcome == catalog.OutcomeStuck:
+		return fmt.Sprintf("There is no verdict: %s. Debuggers get no files of this package.", clip(oneLine(p.Reason), maxReason))
+	case s.Outcome == catalog.OutcomeFailed:
+		return "Debuggers get no files of this package. Correct the errors and push the build again."
+	case p.State != catalog.StateGood:
+		return fmt.Sprintf("The package is %s now.", p.State)
+	case s.Outcome == catalog.OutcomeFixed:
+		return "The previous package failed. Debuggers get the files of this package."
+	}
+	return "Debuggers get the files of this package."
+}
+
+// link returns the URL of the package's page, or an empty text if the cluster has no address.
+func (s *Notification) link() string {
+	if s.Cluster.URL == "" {
+		return ""
+	}
+	return s.Cluster.URL + "/ui/packages/" + string(s.Package.ID)
+}
+
+// command returns the command that shows the package, or validates it again if it is stuck.
+func (s *Notification) command() string {
+	if s.Outcome == catalog.OutcomeStuck {
+		return fmt.Sprintf("symkeep package retry %s %s", s.Package.ID, s.Cluster.server())
+	}
+	return fmt.Sprintf("symkeep package show %s --verbose %s", s.Package.ID, s.Cluster.server())
+}
+
+// codes returns the codes of the findings with one severity.
+func (s *Notification) codes(severity catalog.Severity) string {
+	var codes []string
+	for _, f := range s.listed {
+		if f.Severity == severity && !slices.Contains(codes, f.Code) {
+			codes = append(codes, f.Code)
+		}
+	}
+	return strings.Join(codes, ", ")
+}

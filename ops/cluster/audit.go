@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/report"
+	"symkeep/ops"
+)
+
+func auditCommand(env ops.Env) *cobra.Command {
+	var r remote
+	limit := 50
+	c := &cobra.Command{
+		Use:     "audit",
+		Short:   "list the latest changes and refused requests of all nodes",
+		Example: "  symkeep cluster audit --limit 1000 --json --server https://symbols:8480",
+		Args:    ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if limit < 1 || limit > api.MaxAudit {
+				return ops.Usage("--limit %d, wanted 1 to %d", limit, api.MaxAudit)
+			}
+			page, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).Audit, limit)
+			if err != nil {
+				return err
+			}
+			rows := [][]string{{"TIME", "NODE", "WHO", "ACTION", "OBJECT", "OUTCOME"}}
+			for _, e := range page.Entries {
+				if r.json {
+					if err := agent.WriteJSON(env.Stdout, e); err != nil {
+						return err
+					}
+				}
+				rows = append(rows, []string{report.Stamp(e.Time), e.Node, e.Origin.String(), e.Action, cmp.Or(e.Object, "-"),
+					string(e.Outcome) + " " + strconv.Itoa(e.Status)})
+			}
+			for node, why := range page.Unasked {
+				fmt.Fprintf(env.Stderr, "the entries of %s are missing: %s\n", node, agent.CleanLine(why))
+			}
+			if r.json {
+				return nil
+			}
+			return report.Table(env.Stdout, rows)
+		},
+	}
+	r.flags(c.Flags())
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of entries")
+	return c
+}

@@ -1,0 +1,79 @@
+package cluster
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/report"
+	"symkeep/ops"
+)
+
+func checkCommand(env ops.Env) *cobra.Command {
+	var r remote
+	c := &cobra.Command{
+		Use:   "check",
+		Short: "check all members for problems; exit status 1 if there is an error",
+		Long: "Every member checks itself and its connections to the others: quorum, clocks, free space and\n" +
+			"speed of the disks, ports, versions, the layout, and whether all catalogs are equal. The exit\n" +
+			"status is 1 if there is an error. It is 0 if there are only warnings.",
+		Example: "  symkeep cluster check --server https://symbols:8480\n" +
+			"  symkeep cluster check --server https://symbols:8480 --json | jq '.checks[] | select(.level != \"ok\")'",
+		Args: ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			rep, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).Check)
+			if err == nil {
+				err = r.printer(env).Print(rep, func(w io.Writer) error { return writeCheck(w, rep) })
+			}
+			if err == nil && countLevel(rep, api.CheckError) > 0 {
+				return &ops.ExitError{Code: ops.ExitFailure}
+			}
+			return err
+		},
+	}
+	r.flags(c.Flags())
+	return c
+}
+
+// writeCheck prints errors last, because a terminal shows the end of a long text.
+func writeCheck(w io.Writer, rep api.CheckReport) error {
+	order := []string{api.CheckOK, api.CheckWarning, api.CheckError}
+	checks := slices.Clone(rep.Checks)
+	slices.SortStableFunc(checks, func(a, b api.CheckResult) int {
+		return slices.Index(order, a.Level) - slices.Index(order, b.Level)
+	})
+	name, node := len("CHECK"), len("NODE")
+	for _, c := range checks {
+		name, node = max(name, len(c.Check)), max(node, len(report.OrDash(c.Node)))
+	}
+	b := &strings.Builder{}
+	line := func(level, check, on, text string) {
+		report.Wrap(b, fmt.Sprintf("%-7s  %-*s  %-*s  ", level, name, agent.CleanLine(check), node, agent.CleanLine(on)), text)
+	}
+	line("LEVEL", "CHECK", "NODE", "FOUND")
+	for _, c := range checks {
+		text := c.Found
+		if c.Do != "" {
+			text += ": " + c.Do
+		}
+		line(c.Level, c.Check, report.OrDash(c.Node), text)
+	}
+	fmt.Fprintf(b, "\n%s, %s, %s\n", report.Count(len(checks), "check"), report.Count(countLevel(rep, api.CheckWarning), "warning"), report.Count(countLevel(rep, api.CheckError), "error"))
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func countLevel(rep api.CheckReport, level string) int {
+	n := 0
+	for _, c := range rep.Checks {
+		if c.Level == level {
+			n++
+		}
+	}
+	return n
+}

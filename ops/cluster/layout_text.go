@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/report"
+)
+
+func writeLayout(w io.Writer, p api.LayoutPlan) error {
+	rows := [][]string{{"NAME", "ZONE", "WEIGHT", "SHARE", "BYTES", "COMPLETE"}}
+	for _, n := range p.Nodes {
+		complete := "yes"
+		if n.SyncedUpTo < p.Base {
+			complete = fmt.Sprintf("up to layout %d", n.SyncedUpTo)
+		}
+		if n.Weight == 0 {
+			complete = "-"
+		}
+		rows = append(rows, []string{n.Name, report.OrDash(n.Zone), weightText(n.Weight), percent(n.Share), agent.Size(n.Bytes), complete})
+	}
+	if err := report.Table(w, rows); err != nil {
+		return err
+	}
+	text := fmt.Sprintf("layout %d, %s; %s, %s packed, replicas not counted", p.Base, report.Count(p.Replicas, "replica"), report.Count(p.Blobs, "blob"), agent.Size(p.Bytes))
+	if len(p.Kept) > 0 {
+		var kept []string
+		for _, v := range p.Kept {
+			kept = append(kept, strconv.FormatUint(v, 10))
+		}
+		text += "; members are still moving copies from layout " + strings.Join(kept, ", ")
+	}
+	_, err := fmt.Fprintf(w, "\n%s\n", text)
+	return err
+}
+
+func writePlan(w io.Writer, p api.LayoutPlan) error {
+	rows := [][]string{{"NAME", "ZONE", "WEIGHT", "SHARE", "BYTES", "FETCHES"}}
+	for _, n := range p.Nodes {
+		rows = append(rows, []string{n.Name, report.OrDash(n.Zone), arrow(weightText(n.Weight), weightText(n.NewWeight)),
+			arrow(percent(n.Share), percent(n.NewShare)), arrow(agent.Size(n.Bytes), agent.Size(n.NewBytes)), agent.Size(n.InBytes)})
+	}
+	if err := report.Table(w, rows); err != nil {
+		return err
+	}
+	text := fmt.Sprintf("current layout %d; with %s: %s (%s) to move, the minimum for these shares is %s; %d of %d partitions change owners",
+		p.Base, report.Count(p.Replicas, "replica"), report.Count(p.MoveBlobs, "copy"), agent.Size(p.MoveBytes), agent.Size(p.LeastBytes), p.Partitions, catalog.Partitions)
+	if p.LostBlobs > 0 {
+		text += fmt.Sprintf("; LOST: %s, because no other member has a copy", report.Count(p.LostBlobs, "blob"))
+	}
+	fmt.Fprintln(w)
+	return report.Wrap(w, "", text)
+}
+
+func arrow(before, after string) string {
+	if before == after {
+		return before
+	}
+	return before + " -> " + after
+}
+
+func weightText(w int) string {
+	if w == 0 {
+		return "none"
+	}
+	return strconv.Itoa(w)
+}
+
+// percent formats a share, which is between 0 and 1.
+func percent(share float64) string { return fmt.Sprintf("%.1f%%", share*100) }

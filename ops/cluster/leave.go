@@ -1,0 +1,119 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/report"
+	"symkeep/ops"
+)
+
+func leaveCommand(env ops.Env) *cobra.Command {
+	var r remote
+	var timeout ops.Timeout
+	var yes bool
+	c := &cobra.Command{
+		Use:   "leave",
+		Short: "make the node at --server leave its cluster for good",
+		Long: "Makes the node at --server leave its cluster for good. Without --yes, the command only prints\n" +
+			"the plan.\n\n" +
+			"If blobs would have too few copies without the node, it is drained first. This may take long,\n" +
+			"and the command prints the progress. If you interrupt it, the node continues to drain. In the\n" +
+			"end the process of the node stops, and its data directory cannot be used again.",
+		Example: "  symkeep cluster leave --server http://old-node:8480\n" +
+			"  symkeep cluster leave --server http://old-node:8480 --yes",
+		Args: ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := errors.Join(r.one("leaves"), timeout.Check()); err != nil {
+				return err
+			}
+			n, copies, err := r.planLeave(cmd.Context(), env)
+			if err != nil {
+				return err
+			}
+			if !yes {
+				return ops.ErrNeedsYes
+			}
+			if copies > 0 {
+				if err := r.emptyForLeave(cmd.Context(), env, n, &timeout); err != nil {
+					return err
+				}
+			}
+			return r.leave(cmd.Context(), env, n.Name)
+		},
+	}
+	r.flags(c.Flags())
+	ops.YesFlag(c.Flags(), &yes)
+	timeout.Add(c.Flags(), 0)
+	return c
+}
+
+// planLeave prints what happens if the node at --server leaves. It returns the node, and how many copies other members have
+// to make first.
+func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, copies int64, err error) {
+	v, err := r.cluster(ctx)
+	if err != nil {
+		return n, 0, err
+	}
+	if n, err = v.node(string(v.AnsweredBy)); err != nil {
+		return n, 0, fmt.Errorf("the node at %s belongs to no cluster: stop it instead", v.from)
+	}
+	if len(v.Nodes) == 1 {
+		return n, 0, fmt.Errorf("%s is the only member of cluster %s: stop it instead", n.Name, v.ClusterID)
+	}
+	lines := []string{fmt.Sprintf("%s (%s, %s, at %s) leaves cluster %s of %s for good, and its process ends",
+		n.Name, n.ID, n.Role, v.from, v.ClusterID, report.Count(len(v.Nodes), "node"))}
+	move, err := r.planLayout(ctx, api.LayoutRequest{Remove: []string{string(n.ID)}})
+	switch {
+	case ctx.Err() != nil:
+		return n, 0, ctx.Err()
+	case err != nil:
+		lines = append(lines, fmt.Sprintf("no server can tell how much other members have to copy first: %v", err))
+	case move.MoveBlobs > 0:
+		lines = append(lines, fmt.Sprintf("it is drained first: other members make %s (%s)", report.Count(move.MoveBlobs, "copy"), agent.Size(move.MoveBytes)))
+	}
+	env.PrintPlan(append(lines, votesText(v, n), "it can join again only with an empty data directory",
+		"before the change, the cluster is "+summary(v.ClusterStatus))...)
+	return n, move.MoveBlobs, nil
+}
+
+// emptyForLeave drains the node. It does not print the end of the drain, because the node leaves right after it.
+func (r *remote) emptyForLeave(ctx context.Context, env ops.Env, n api.NodeStatus, timeout *ops.Timeout) error {
+	err := r.Do(ctx, func(ctx context.Context, c *api.Client) error {
+		return c.ClusterDrain(ctx, api.NodeRequest{Node: string(n.ID)})
+	})
+	if err != nil {
+		return err
+	}
+	return r.waitDrained(ctx, env, n.ID, timeout, func(d drainProgress) error {
+		if d.Finished {
+			return nil
+		}
+		return d.print(env, r.json)
+	})
+}
+
+// leave makes the node with this name leave. It does not print the new state of the cluster, because the node may have
+// stopped before it can send it.
+func (r *remote) leave(ctx context.Context, env ops.Env, name string) error {
+	var left string
+	err := r.Do(ctx, func(ctx context.Context, c *api.Client) error {
+		left = c.Base()
+		return c.ClusterLeave(ctx, name)
+	})
+	if err != nil {
+		return err
+	}
+	return r.printer(env).Print(struct {
+		Left string `json:"left"`
+	}{left}, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "the node at %s has left the cluster, and its process stops: make sure that nothing starts it again, then delete its data directory\n", left)
+		return err
+	})
+}

@@ -1,0 +1,129 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/report"
+	"symkeep/ops"
+)
+
+func removeCommand(env ops.Env) *cobra.Command {
+	var r remote
+	var yes, force bool
+	c := &cobra.Command{
+		Use:   "remove NODE",
+		Short: "remove a member that will not come back, by name or id",
+		Long: "Removes a member that was drained or will not come back. Without --yes, the command only prints\n" +
+			"the plan: which blobs are lost, how much is copied, and how many nodes vote afterwards.\n\n" +
+			"You need --force if the member is alive and not drained, or if it has the only copy of a blob.",
+		Example: "  symkeep cluster remove n3 --server https://symbols:8480\n" +
+			"  symkeep cluster remove n3 --server https://symbols:8480 --yes",
+		Args: ops.Args(1, 1, "one node name or id"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			n, err := r.planRemove(cmd.Context(), env, args[0])
+			if err != nil {
+				return err
+			}
+			if !yes {
+				return ops.ErrNeedsYes
+			}
+			return r.change(cmd.Context(), env, fmt.Sprintf("%s is removed", n.Name), func(ctx context.Context, c *api.Client) error {
+				return c.ClusterRemove(ctx, api.NodeRequest{Node: string(n.ID), Force: force})
+			})
+		},
+	}
+	r.flags(c.Flags())
+	ops.YesFlag(c.Flags(), &yes)
+	c.Flags().BoolVar(&force, "force", false, "remove the member even if it is alive, and even if blobs are lost")
+	return c
+}
+
+// planRemove prints what happens if a member is removed, and returns the member.
+func (r *remote) planRemove(ctx context.Context, env ops.Env, node string) (api.NodeStatus, error) {
+	v, err := r.cluster(ctx)
+	if err != nil {
+		return api.NodeStatus{}, err
+	}
+	n, err := v.node(node)
+	if err != nil {
+		return n, err
+	}
+	lines := []string{fmt.Sprintf("remove %s (%s, %s, %s) from cluster %s of %s",
+		n.Name, n.ID, n.Role, stateHeard(n), v.ClusterID, report.Count(len(v.Nodes), "node"))}
+	p, err := r.planLayout(ctx, api.LayoutRequest{Remove: []string{string(n.ID)}})
+	if ctx.Err() != nil {
+		return n, ctx.Err()
+	}
+	lines = append(lines, lossText(p, err), votesText(v, n), "it can join again only with an empty data directory",
+		"before the change, the cluster is "+summary(v.ClusterStatus))
+	env.PrintPlan(lines...)
+	return n, nil
+}
+
+// stateHeard describes the state of a member and the time of the last contact. If the server has had no contact with the
+// member yet, the text does not call the member dead, because the server may have just started.
+func stateHeard(n api.NodeStatus) string {
+	switch {
+	case n.LastContact < 0 && !n.Running():
+		return "no contact yet"
+	case n.LastContact < 1000:
+		return n.State
+	}
+	return fmt.Sprintf("%s, last contact %s ago", n.State, spanMS(n.LastContact))
+}
+
+// lossText says how many blobs are lost if the members of a plan are removed, and how much is copied.
+func lossText(p api.LayoutPlan, err error) string {
+	switch {
+	case err != nil:
+		return fmt.Sprintf("no server can tell which blobs would be lost: %v", err)
+	case p.LostBlobs > 0:
+		return fmt.Sprintf("LOST: %s, because no other member has a copy; if you can still reach the node, drain it first; other members make new copies (%s)",
+			report.Count(p.LostBlobs, "blob"), agent.Size(p.MoveBytes))
+	}
+	return fmt.Sprintf("nothing is lost, because other members have all its blobs, too; they make new copies (%s)", agent.Size(p.MoveBytes))
+}
+
+// votesText says how many nodes vote after a member is gone. By then the leader has given votes to waiting nodes, or has
+// withdrawn the vote of a fourth voter.
+func votesText(v view, gone api.NodeStatus) string {
+	voters, alive, waiting := 0, 0, 0
+	for _, n := range v.Nodes {
+		switch {
+		case n.ID == gone.ID:
+		case n.Role == "voter":
+			voters++
+			if n.Running() {
+				alive++
+			}
+		case n.State == "alive":
+			waiting++
+		}
+	}
+	if voters == 0 && waiting > 0 && gone.Running() { // the only voter gives another node a vote before it leaves
+		voters, alive, waiting = 1, 1, waiting-1
+	}
+	others := report.Count(len(v.Nodes)-1, "node")
+	if alive < voters/2+1 {
+		return fmt.Sprintf("of the other %s, %d vote, %d of them alive: this is no majority, so the node cannot be removed", others, voters, alive)
+	}
+	votes := votersAfter(voters, waiting)
+	return fmt.Sprintf("of the other %s, %d will vote, %d of them alive", others, votes, min(alive+waiting, votes))
+}
+
+// votersAfter returns the number of voters after the leader has given votes to waiting nodes: five, or else three. With fewer
+// than three nodes, the number of voters does not change.
+func votersAfter(voters, waiting int) int {
+	switch n := voters + waiting; {
+	case n >= 5:
+		return 5
+	case n >= 3:
+		return 3
+	}
+	return voters
+}

@@ -1,0 +1,182 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/report"
+	"symkeep/ops"
+)
+
+func replCommand(env ops.Env) *cobra.Command {
+	c := ops.Group("repl", "show and control repair and scrub",
+		replStatus(env),
+		replPause(env, "pause", "pause repair on all nodes, except for copies that a push or a debugger waits for", true),
+		replPause(env, "resume", "resume repair on all nodes", false),
+		replSetRate(env),
+		replScrub(env))
+	c.Long = "Repair makes missing copies of blobs. Scrub verifies the existing copies."
+	return c
+}
+
+func replStatus(env ops.Env) *cobra.Command {
+	var r remote
+	c := &cobra.Command{
+		Use:   "status",
+		Short: "show the progress of repair and scrub on each node",
+		Long: "Shows for each node what repair still has to do, and the progress of the current scrub. PULLED\n" +
+			"is the amount of data that repair has copied to the node since its process started. LAST ROUND\n" +
+			"is the time at which the last complete scrub ended.",
+		Example: "  symkeep cluster repl status --server https://symbols:8480",
+		Args:    ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			resp, err := r.repl(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return r.printRepl(env, resp)
+		},
+	}
+	r.flags(c.Flags())
+	return c
+}
+
+func (r *remote) repl(ctx context.Context) (resp api.ReplResponse, err error) {
+	return ops.Ask(ctx, &r.Servers, (*api.Client).Repl)
+}
+
+func (r *remote) setRepl(ctx context.Context, req api.ReplRequest) (resp api.ReplResponse, err error) {
+	return ops.Send(ctx, &r.Servers, (*api.Client).SetRepl, req)
+}
+
+func (r *remote) printRepl(env ops.Env, resp api.ReplResponse) error {
+	return r.printer(env).Print(resp, func(w io.Writer) error { return writeRepl(w, resp) })
+}
+
+func replPause(env ops.Env, verb, short string, paused bool) *cobra.Command {
+	var r remote
+	c := &cobra.Command{
+		Use:     verb,
+		Short:   short,
+		Example: "  symkeep cluster repl " + verb + " --server https://symbols:8480",
+		Args:    ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			resp, err := r.setRepl(cmd.Context(), api.ReplRequest{Paused: &paused})
+			if err != nil {
+				return err
+			}
+			return r.printRepl(env, resp)
+		},
+	}
+	r.flags(c.Flags())
+	ops.AcceptYes(c.Flags())
+	return c
+}
+
+func replSetRate(env ops.Env) *cobra.Command {
+	var r remote
+	var repair, scrub ops.SizeFlag
+	var delay time.Duration
+	c := &cobra.Command{
+		Use:   "set-rate",
+		Short: "limit repair and scrub, and set when the copies of a lost node are replaced",
+		Long: "Sets how many bytes per second each node may copy for repair and read for scrub, and how long a\n" +
+			"member must be away before other members replace its copies. The values apply to the whole\n" +
+			"cluster. If you leave out a flag, its value does not change.",
+		Example: "  symkeep cluster repl set-rate --repair 50MiB --scrub 10MiB --server https://symbols:8480\n" +
+			"  symkeep cluster repl set-rate --repair 0 --delay 15m --server https://symbols:8480",
+		Args: ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			req := api.ReplRequest{RepairRate: repair.Bytes, ScrubRate: scrub.Bytes}
+			if cmd.Flags().Changed("delay") {
+				if delay < 0 || delay > catalog.MaxRepairDelay {
+					return ops.Usage("--delay %s, wanted 0 to %s", delay, catalog.MaxRepairDelay)
+				}
+				ms := delay.Milliseconds()
+				req.Delay = &ms
+			}
+			if req.RepairRate == nil && req.ScrubRate == nil && req.Delay == nil {
+				return ops.Usage("nothing to set: pass --repair, --scrub or --delay")
+			}
+			resp, err := r.setRepl(cmd.Context(), req)
+			if err != nil {
+				return err
+			}
+			return r.printRepl(env, resp)
+		},
+	}
+	r.flags(c.Flags())
+	ops.AcceptYes(c.Flags())
+	f := c.Flags()
+	f.Var(&repair, "repair", "`BYTES` per second, such as 50MiB; 0 for no limit")
+	f.Var(&scrub, "scrub", "`BYTES` per second, such as 10MiB; with 0 each node chooses its own limit")
+	f.DurationVar(&delay, "delay", 0, fmt.Sprintf("time after which the copies of a missing member are replaced, such as 15m; 0 for the default, %s", report.Duration(catalog.DefaultRepairDelay)))
+	return c
+}
+
+func writeRepl(w io.Writer, resp api.ReplResponse) error {
+	rows := [][]string{{"NAME", "QUEUE", "RUNNING", "MISSING", "ORPHANS", "PULLED", "SCRUB", "LAST ROUND", "DAMAGED", "QUARANTINED"}}
+	for _, n := range resp.Nodes {
+		if n.Err != "" {
+			rows = append(rows, []string{n.Name, "no answer"})
+			continue
+		}
+		missing := strconv.Itoa(n.Missing)
+		if n.MissBytes > 0 {
+			missing += ", " + agent.Size(n.MissBytes)
+		}
+		scrub, last := "-", "-"
+		if n.Scrub.Running {
+			scrub = fmt.Sprintf("%d of %d", n.Scrub.Done, n.Scrub.Total)
+		}
+		if n.Scrub.FinishedMS > 0 {
+			last = report.Stamp(time.UnixMilli(n.Scrub.FinishedMS))
+		}
+		rows = append(rows, []string{n.Name, strconv.Itoa(n.Queue), strconv.Itoa(n.Running), missing, strconv.Itoa(n.Orphans),
+			agent.Size(n.PulledBytes), scrub, last, strconv.FormatInt(n.Scrub.Damaged, 10), strconv.Itoa(n.Scrub.Quarantined)})
+	}
+	if err := report.Table(w, rows); err != nil {
+		return err
+	}
+	b := &strings.Builder{}
+	fmt.Fprintln(b)
+	for _, n := range resp.Nodes {
+		if n.Err != "" {
+			report.Wrap(b, "", fmt.Sprintf("%s: %s", n.Name, n.Err))
+		}
+		for _, digest := range slices.Sorted(maps.Keys(n.Errors)) {
+			report.Wrap(b, "", fmt.Sprintf("%s: blob %s: %s", n.Name, digest, n.Errors[digest]))
+		}
+	}
+	state := "repair is on"
+	if resp.Paused {
+		state = "repair is PAUSED"
+	}
+	fmt.Fprintf(b, "%s; repair rate %s, scrub rate %s; copies of a lost node are replaced after %s\n",
+		state, limit(resp.RepairRate, "unlimited"), limit(resp.ScrubRate, "chosen by each node"), delayText(resp.Delay))
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func delayText(ms int64) string {
+	return report.Duration(catalog.Settings{RepairDelay: ms}.RepairAfter())
+}
+
+// limit formats the rate limit of each node. If it is 0, limit returns the text none.
+func limit(bytes int64, none string) string {
+	if bytes == 0 {
+		return none
+	}
+	return agent.Size(bytes) + "/s per node"
+}

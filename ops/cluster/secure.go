@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/report"
+	"symkeep/ops"
+)
+
+// secureTimeout is how long a change of the cluster key waits for missing members by default.
+const secureTimeout = 10 * time.Minute
+
+func secureCommand(env ops.Env) *cobra.Command {
+	var r remote
+	var timeout ops.Timeout
+	var undo bool
+	c := &cobra.Command{
+		Use:   "secure",
+		Short: "make the nodes of a running cluster authenticate each other",
+		Long: "Creates a cluster key and sends it to every member. Then the nodes connect to each other by TLS,\n" +
+			"with certificates that this key has signed. In the end they refuse all other connections. No\n" +
+			"node has to restart, and pushes continue.\n\n" +
+			"Each step waits for every member. If the command is interrupted, run it again. You can use any\n" +
+			"node as --server. --undo goes back to connections without a key, unless a member already refuses\n" +
+			"them.",
+		Example: "  symkeep cluster secure --server https://symbols:8480\n" +
+			"  symkeep cluster secure --undo --server https://symbols:8480",
+		Args: ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if undo {
+				return r.changeKeys(cmd.Context(), env, &timeout, api.KeysUndo, "nodes connect without a key")
+			}
+			return r.changeKeys(cmd.Context(), env, &timeout, api.KeysSecure, "nodes authenticate each other; a new node needs --cluster-key-file with a copy of "+
+				"security/cluster.key from the data directory of a member")
+		},
+	}
+	r.flags(c.Flags())
+	timeout.Add(c.Flags(), secureTimeout)
+	ops.AcceptYes(c.Flags())
+	c.Flags().BoolVar(&undo, "undo", false, "go back to connections without a key")
+	return c
+}
+
+// changeKeys requests one step after the other until the goal is reached, and prints for which members it waits.
+func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeout, goal, done string) error {
+	if err := timeout.Check(); err != nil {
+		return err
+	}
+	var last api.KeysProgress
+	said := ""
+	err := timeout.Wait(ctx, func(ctx context.Context) (bool, string, error) {
+		var err error
+		last, err = ops.Send(ctx, &r.Servers, (*api.Client).ChangeKeys, api.KeysRequest{Goal: goal})
+		if errors.Is(err, catalog.ErrNotFound) {
+			err = fmt.Errorf("a node runs an older version without cluster keys: upgrade it first: %w", err)
+		}
+		if err != nil {
+			return false, "", err
+		}
+		text := "connections between nodes: " + last.Links
+		if len(last.Missing) > 0 {
+			text = "waiting: " + strings.Join(last.Missing, "; ")
+		} else if goal == api.KeysRotate {
+			goal = api.KeysFinish // every member has the new key now; KeysRotate would start another change
+		}
+		if text != said {
+			fmt.Fprintln(env.Stderr, agent.CleanLine(text))
+			said = text
+		}
+		return last.Done, text, nil
+	})
+	if err != nil {
+		return err
+	}
+	return r.printer(env).Print(last, func(w io.Writer) error {
+		report.Wrap(w, "", done)
+		return nil
+	})
+}
+
+// linksText describes how nodes connect to each other. It is empty unless a change of the cluster key is not complete, or
+// other hosts can connect without a key.
+func linksText(nodes []api.NodeStatus) string {
+	by := map[string][]string{}
+	open := false
+	for _, n := range nodes {
+		if n.Links != "" {
+			by[n.Links] = append(by[n.Links], n.Name)
+		}
+		host, _, err := net.SplitHostPort(n.PeerAddr)
+		open = open || n.Links == "plain" && err == nil && !catalog.IsLoopback(host)
+	}
+	var parts []string
+	for _, links := range slices.Sorted(maps.Keys(by)) {
+		parts = append(parts, fmt.Sprintf("%s (%s)", links, strings.Join(by[links], ", ")))
+	}
+	switch {
+	case len(by) > 1 || strings.Contains(strings.Join(parts, ""), "accepts"):
+		return "a change of the cluster key is not complete, run `symkeep cluster secure` to complete it; connections between nodes: " + strings.Join(parts, "; ")
+	case open:
+		return "nodes do not authenticate each other: run `symkeep cluster secure` to change this"
+	}
+	return ""
+}

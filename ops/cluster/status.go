@@ -1,0 +1,202 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/agent"
+	"symkeep/internal/api"
+	"symkeep/internal/report"
+	"symkeep/internal/sleep"
+	"symkeep/ops"
+)
+
+func statusCommand(env ops.Env) *cobra.Command {
+	var r remote
+	var watch bool
+	every := 2 * time.Second
+	c := &cobra.Command{
+		Use:   "status",
+		Short: "show the nodes and the health of the cluster; exit status 1 if it is not healthy",
+		Long: "Shows the nodes of the cluster, its alarms, and which drains and maintenance are in progress.\n" +
+			"The last line says whether the cluster is healthy, if not why, and how many more nodes may fail.\n" +
+			"The exit status is 1 if the cluster is not healthy.\n\n" +
+			"LAG is the number of log entries that a node has not applied yet. SEEN is the time of the last\n" +
+			"contact. MISSING is the number of blobs that the node should have but does not have. QUEUE is\n" +
+			"the number of blobs that it still has to copy, compare or delete.",
+		Example: "  symkeep cluster status --server https://symbols:8480\n" +
+			"  symkeep cluster status --server http://a:8480,http://b:8480 --watch\n" +
+			"  symkeep cluster status --server https://symbols:8480 --json | jq .healthy",
+		Args: ops.Args(0, 0, ""),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if every < 100*time.Millisecond {
+				return ops.Usage("--every %s, wanted 100ms or more", every)
+			}
+			if watch {
+				return r.watch(cmd.Context(), env, every)
+			}
+			v, err := r.cluster(cmd.Context())
+			if err != nil {
+				return err
+			}
+			err = r.printer(env).Print(v.ClusterStatus, func(w io.Writer) error { return writeStatus(w, v) })
+			if err == nil && !v.Healthy {
+				return &ops.ExitError{Code: ops.ExitFailure}
+			}
+			return err
+		},
+	}
+	r.flags(c.Flags())
+	c.Flags().BoolVar(&watch, "watch", false, "print the status repeatedly until interrupted; the exit status is then 0")
+	c.Flags().DurationVar(&every, "every", every, "interval of --watch")
+	return c
+}
+
+// watch prints the state at regular intervals until ctx ends. It also prints temporary errors, and continues.
+func (r *remote) watch(ctx context.Context, env ops.Env, every time.Duration) error {
+	if _, err := r.Dial(); err != nil {
+		return err
+	}
+	for {
+		v, err := r.cluster(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && !ops.IsTemporary(err):
+			return err
+		case err != nil:
+			fmt.Fprintf(env.Stderr, "%s %s\n", report.Stamp(env.Now()), agent.CleanLine(err.Error()))
+		default:
+			err := r.printer(env).Print(v.ClusterStatus, func(w io.Writer) error {
+				fmt.Fprintln(w, report.Stamp(env.Now()))
+				if err := writeStatus(w, v); err != nil {
+					return err
+				}
+				_, err := fmt.Fprintln(w)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+		if !sleep.For(ctx, every) {
+			return nil
+		}
+	}
+}
+
+// writeStatus prints the summary last, because a terminal shows the end of a long text.
+func writeStatus(w io.Writer, v view) error {
+	rows := [][]string{{"NAME", "ROLE", "STATE", "LEADS", "ZONE", "VERSION", "LAG", "SEEN", "DISK", "MISSING", "QUEUE"}}
+	for _, n := range v.Nodes {
+		rows = append(rows, statusRow(n, n.ID == v.Leader))
+	}
+	if err := report.Table(w, rows); err != nil {
+		return err
+	}
+	b := &strings.Builder{}
+	for _, n := range v.Nodes {
+		writeUnderWay(b, n)
+	}
+	writeAlarms(b, v)
+	fmt.Fprintln(b)
+	report.Wrap(b, "", fmt.Sprintf("cluster %s, term %d, commit %d, feature level %d; seen from %s", v.ClusterID, v.Term, v.Commit, v.Feature, v.from))
+	short := fmt.Sprintf("%d of them with too few copies", v.Under)
+	if v.Lost > 0 {
+		short += fmt.Sprintf(" and %d without a copy on a running node", v.Lost)
+	}
+	report.Wrap(b, "", fmt.Sprintf("%s, %s; layout %d, %s; %s waiting",
+		report.Count(v.Blobs, "blob"), short, v.Layout, report.Count(v.Replicas, "replica"), report.Count(v.MailQueue, "mail")))
+	if text := accessText(v.Access); text != "" {
+		report.Wrap(b, "", text)
+	}
+	for _, text := range unusual(v.ClusterStatus) {
+		report.Wrap(b, "", text)
+	}
+	fmt.Fprintln(b, agent.CleanLine(summary(v.ClusterStatus)))
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// statusRow returns the row of a node in the table. If the node is away, its last values are outdated, so the row does not
+// show them.
+func statusRow(n api.NodeStatus, leads bool) []string {
+	lag, seen, disk, missing, queue := "-", "never", "-", "-", "-"
+	switch {
+	case n.LastContact >= 1000:
+		seen = spanMS(n.LastContact) + " ago"
+	case n.LastContact >= 0:
+		seen = "now"
+	}
+	if n.AppliedIndex > 0 || n.Running() {
+		lag, missing, queue = strconv.FormatUint(n.Lag, 10), strconv.Itoa(n.Missing), strconv.Itoa(n.Queue)
+		if n.MissBytes > 0 {
+			missing += ", " + agent.Size(n.MissBytes)
+		}
+	}
+	if n.Disk.Level != "" {
+		disk = fmt.Sprintf("%.0f%% %s", n.Disk.Share*100, n.Disk.Level)
+	}
+	leader := "-"
+	if leads {
+		leader = "yes"
+	}
+	return []string{n.Name, n.Role, n.State, leader, report.Short(report.OrDash(n.Zone), 12), report.Short(report.OrDash(n.Version), 16), lag, seen, disk, missing, queue}
+}
+
+// writeUnderWay prints the drain, the maintenance and the problems of a node.
+func writeUnderWay(w io.Writer, n api.NodeStatus) {
+	if n.Drain != nil {
+		report.Wrap(w, "", drainText(n.Name, *n.Drain))
+	}
+	if n.Maintenance > 0 {
+		report.Wrap(w, "", fmt.Sprintf("%s is in maintenance for another %s: until then, other members do not replace its copies", n.Name, spanMS(n.Maintenance)))
+	}
+	if n.Running() && !n.Synced {
+		report.Wrap(w, "", fmt.Sprintf("%s does not have all its copies yet; until then it does not increase the number of failures that the cluster tolerates", n.Name))
+	}
+	if n.Quarantined > 0 {
+		report.Wrap(w, "", fmt.Sprintf("%s has %s in quarantine: see `symkeep cluster repl status`", n.Name, report.Count(n.Quarantined, "damaged copy")))
+	}
+	if skew := max(n.Clock, -n.Clock); skew >= 2000 {
+		report.Wrap(w, "", fmt.Sprintf("the clock of %s is off by %s", n.Name, spanMS(n.Clock)))
+	}
+}
+
+// unusual returns the lines of a status that are printed only if something differs from normal operation.
+func unusual(st api.ClusterStatus) (lines []string) {
+	if st.Moving > 0 {
+		lines = append(lines, fmt.Sprintf("members are still moving copies from %s", report.Count(st.Moving, "earlier layout")))
+	}
+	if st.Paused {
+		lines = append(lines, "repair is paused: run `symkeep cluster repl resume` to continue")
+	}
+	if text := linksText(st.Nodes); text != "" {
+		lines = append(lines, text)
+	}
+	if st.Frozen > 0 {
+		lines = append(lines, fmt.Sprintf("unneeded blobs are not deleted for another %s", spanMS(st.Frozen)))
+	}
+	return lines
+}
+
+// summary says in one line whether the cluster is healthy, and how many failures it tolerates.
+func summary(st api.ClusterStatus) string {
+	failures := "tolerates " + report.Count(st.Tolerates, "failure")
+	if st.Healthy {
+		return "healthy: " + failures
+	}
+	why := "no reason given"
+	if len(st.Reasons) > 0 {
+		why = strings.Join(st.Reasons, "; ")
+	}
+	return "not healthy: " + why + "; " + failures
+}
+
+func spanMS(ms int64) string { return report.Duration(time.Duration(ms) * time.Millisecond) }

@@ -1,0 +1,127 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+
+	"symkeep/raftfsm"
+)
+
+// Verify reads a whole backup file, and compares its hash. If each is not nil, Verify calls it for every blob, in the order of the
+// digests. If Verify returns an error, these blobs may be wrong, because the hash is at the end of the file. Errors wrap
+// ErrUnusable unless they come from r or each.
+func Verify(r io.Reader, each func(Blob) error) (Info, error) {
+	b, err := newReader(r)
+	if err != nil {
+		return Info{}, err
+	}
+	info, err := raftfsm.ReadSnapshotInfo(&b.catalog)
+	if err == nil && !info.Same(b.info.Info) {
+		err = fmt.Errorf("the catalog is of cluster %s at log index %d, but the header says cluster %s at log index %d", info.ClusterID, info.AppliedIndex, b.info.ClusterID, b.info.AppliedIndex)
+	}
+	if err != nil && !errors.Is(err, ErrUnusable) {
+		err = fmt.Errorf("backup: %w: use another backup: %w", err, ErrUnusable)
+	}
+	if err == nil {
+		_, err = io.Copy(io.Discard, &b.catalog)
+	}
+	for n := int64(0); n < b.info.Blobs && err == nil; n++ {
+		var blob Blob
+		if blob, err = b.blob(); err == nil && each != nil {
+			err = each(blob)
+		}
+	}
+	if err == nil {
+		err = b.end()
+	}
+	return b.info, err
+}
+
+// Catalog reads the header of a backup file, and returns a reader for the snapshot of the catalog behind it. Call Verify first,
+// because Catalog does not compare the hash of the file. Errors wrap ErrUnusable unless they come from r.
+func Catalog(r io.Reader) (io.Reader, error) {
+	b, err := newReader(r)
+	if err != nil {
+		return nil, err
+	}
+	return &b.catalog, nil
+}
+
+// A reader reads the parts of a backup file in their order, which is the header, the catalog, the blobs and the hash.
+type reader struct {
+	info    Info
+	in      *bufio.Reader
+	sum     hash.Hash
+	read    int64
+	catalog io.LimitedReader
+}
+
+func newReader(r io.Reader) (*reader, error) {
+	b := &reader{in: bufio.NewReaderSize(r, 256<<10), sum: sha256.New()}
+	head := make([]byte, headLen)
+	if _, err := io.ReadFull(b, head); err != nil {
+		return nil, err
+	}
+	info, err := decodeInfo(head)
+	if err != nil {
+		return nil, fmt.Errorf("backup: %w", err)
+	}
+	b.info, b.catalog = info, io.LimitedReader{R: b, N: info.SnapshotSize}
+	return b, nil
+}
+
+// Read implements io.Reader, and adds the bytes to the hash. If the file ends, it returns an error that wraps ErrUnusable, because
+// the caller wants more bytes.
+func (b *reader) Read(p []byte) (int, error) {
+	n, err := b.in.Read(p)
+	b.sum.Write(p[:n])
+	b.read += int64(n)
+	if err == io.EOF {
+		return n, b.errShort()
+	}
+	return n, err
+}
+
+func (b *reader) errShort() error {
+	want := int64(headLen)
+	if b.info.SnapshotSize > 0 {
+		want = b.info.Size()
+	}
+	return fmt.Errorf("backup: ends after %d bytes, wanted %d: the file is incomplete, save it again or use another backup: %w", b.read, want, ErrUnusable)
+}
+
+func (b *reader) blob() (Blob, error) {
+	var row [blobLen]byte
+	if _, err := io.ReadFull(b, row[:]); err != nil {
+		return Blob{}, err
+	}
+	blob, err := decodeBlob(row[:])
+	if err != nil {
+		return blob, fmt.Errorf("backup: %w", err)
+	}
+	return blob, nil
+}
+
+// end compares the hash at the end of the file, and checks that nothing follows it.
+func (b *reader) end() error {
+	got := b.sum.Sum(nil)
+	var want [sha256.Size]byte
+	if _, err := io.ReadFull(b, want[:]); err != nil {
+		return err
+	}
+	if !bytes.Equal(got, want[:]) {
+		return fmt.Errorf("backup: has sha256 %x, wanted %x: the file is damaged, use another backup: %w", got, want, ErrUnusable)
+	}
+	switch _, err := b.in.ReadByte(); {
+	case err == nil:
+		return fmt.Errorf("backup: has more than the expected %d bytes: the file is damaged, use another backup: %w", b.read, ErrUnusable)
+	case err != io.EOF:
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,110 @@
+package backup
+
+import (
+	"bufio"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
+)
+
+// A Writer writes the state that the catalog had when New was called. It keeps a read transaction open until Close.
+type Writer struct {
+	tx   *bolt.Tx
+	info Info
+}
+
+// New begins a backup of the present catalog. created is the time in the header of the file. If the row of a blob cannot be read,
+// the error wraps schema.ErrDamaged, and also catalog.ErrUnavailable, because another member may have an undamaged catalog.
+func New(f *raftfsm.FSM, created time.Time) (*Writer, error) {
+	tx, state, err := f.Begin()
+	if err != nil {
+		return nil, err
+	}
+	b := &Writer{tx, Info{Info: state, Created: created.UTC().Truncate(time.Millisecond),
+		SnapshotSize: raftfsm.SnapshotHeadLen + tx.Size() + sha256.Size}}
+	err = b.eachBlob(func(blob Blob) error {
+		b.info.Blobs++
+		b.info.BlobBytes += blob.Packed.Size
+		return nil
+	})
+	if err != nil {
+		b.Close()
+		return nil, err
+	}
+	return b, nil
+}
+
+// Info returns the header of the file.
+func (b *Writer) Info() Info { return b.info }
+
+// Size returns how many bytes WriteTo writes.
+func (b *Writer) Size() int64 { return b.info.Size() }
+
+// Close ends the transaction. It must not be called while WriteTo runs.
+func (b *Writer) Close() { _ = b.tx.Rollback() } // fails only if the transaction has ended already
+
+// eachBlob calls fn for every packed blob to which the catalog refers, in the order of the digests.
+func (b *Writer) eachBlob(fn func(Blob) error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("backup: a row cannot be read: %v: %w: %w", r, schema.ErrDamaged, catalog.ErrUnavailable)
+		}
+	}()
+	return b.tx.Bucket(schema.BucketBlobs).ForEach(func(k, v []byte) error {
+		if r := schema.MustBlob(v); r.Refs > 0 && r.IsPacked() {
+			return fn(Blob{catalog.Digest(k), r.Gen, r.RawSize, r.Packed})
+		}
+		return nil
+	})
+}
+
+// WriteTo implements io.WriterTo. It must not be called twice.
+func (b *Writer) WriteTo(w io.Writer) (int64, error) {
+	sum := sha256.New()
+	counted := &counter{w: w}
+	out := bufio.NewWriterSize(io.MultiWriter(counted, sum), 256<<10)
+	_, err := out.Write(b.info.encode())
+	if err == nil {
+		err = raftfsm.WriteSnapshot(out, b.tx, b.info.Info)
+	}
+	if err == nil {
+		err = b.eachBlob(func(blob Blob) error {
+			_, err := out.Write(blob.encode())
+			return err
+		})
+	}
+	if err == nil {
+		err = out.Flush()
+	}
+	if err == nil {
+		_, err = counted.Write(sum.Sum(nil))
+	}
+	if err != nil {
+		return counted.n, fmt.Errorf("backup: %w", err)
+	}
+	return counted.n, nil
+}
+
+// A counter counts the bytes that it passes to w.
+type counter struct {
+	w io.Writer
+	n int64
+}
+
+// Write implements io.Writer.
+func (c *counter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	c.n += int64(n)
+	return n, err
+}
+
+var _ io.WriterTo = (*Writer)(nil)

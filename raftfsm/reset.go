@@ -1,0 +1,171 @@
+package raftfsm
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm/schema"
+)
+
+// This file changes the catalog of a stopped node, for a cluster that continues without its former members. The
+// Raft log does not contain these changes. So afterwards this node must be the only member, and new members must
+// get its catalog as a snapshot.
+
+// editRows bounds the rows that one transaction of editAll reads.
+const editRows = 10_000
+
+// restoredReason is the reason of packages that expire because their upload was not complete in the backup.
+const restoredReason = "the cluster was restored from a backup that was taken during the upload; push again"
+
+// A ResetResult counts the rows that ResetForNewCluster changed.
+type ResetResult struct {
+	Expired  int // open packages
+	Requeued int // packages that were being validated
+	Dropped  int // notices that may have been sent since
+}
+
+// ResetForNewCluster makes the catalog the start of a new cluster, which has no members and no copies of
+// blobs yet. Packages, verdicts, settings and trash stay. Uploads expire, and packages under validation
+// return to the queue. Pending notices are dropped, because they may have been sent since the backup. No blob
+// is retired for freezeMillis of cluster time. The new rolling hash derives from the old one and the new id.
+//
+// It works in several transactions. If it is interrupted, call it again with the same id.
+func (f *FSM) ResetForNewCluster(id catalog.ClusterID, freezeMillis int64) (ResetResult, error) {
+	var did ResetResult
+	steps := []func(s *state) (more bool){
+		(*state).deleteMembers,
+		func(s *state) bool { return s.expireUploads(&did) },
+		func(s *state) bool { return s.requeueClaimed(&did) },
+		func(s *state) bool { return s.dropNotices(&did) },
+	}
+	for _, step := range steps {
+		if err := f.editAll(step); err != nil {
+			return did, err
+		}
+	}
+	if err := f.deleteHolders(); err != nil {
+		return did, err
+	}
+	return did, f.edit(func(s *state) {
+		h := s.head
+		if h.ClusterID != id {
+			h.Hash = catalog.Digest(sha256.Sum256(append(h.Hash[:], "restored as "+id...)))
+		}
+		h.ClusterID = id
+		h.FrozenUntil = h.Clock + catalog.ClusterTime(freezeMillis)
+		s.putAlarms(nil)
+		s.updateLayout()
+		h.Kept = nil
+		s.putLayouts()
+		s.delete(schema.BucketMeta, schema.KeyConfiguration)
+	})
+}
+
+// AdvanceIndex raises the applied index and term for a node that continues alone. The new index must be above
+// every index that lost members may have used. AdvanceIndex also freezes the retirement of blobs, because
+// this node may not know of packages whose blobs are on the disks of others.
+func (f *FSM) AdvanceIndex(index, term uint64, freezeMillis int64) error {
+	h := f.head.Load()
+	if index < h.AppliedIndex || term < h.AppliedTerm {
+		return fmt.Errorf("catalog is at log index %d of term %d, cannot go back to %d of term %d: %w",
+			h.AppliedIndex, h.AppliedTerm, index, term, catalog.ErrInvalid)
+	}
+	return f.edit(func(s *state) {
+		s.head.AppliedIndex, s.head.AppliedTerm = index, term
+		s.head.FrozenUntil = max(s.head.FrozenUntil, s.head.Clock+catalog.ClusterTime(freezeMillis))
+	})
+}
+
+// edit changes the catalog in one transaction, without an entry in the log.
+func (f *FSM) edit(fn func(s *state)) error {
+	f.swap.RLock()
+	defer f.swap.RUnlock()
+	if f.db == nil {
+		return ErrClosed
+	}
+	h := f.head.Load().Clone()
+	err := f.db.Update(func(tx *bolt.Tx) error {
+		fn(&state{tx: tx, head: h, index: h.AppliedIndex})
+		return saveHead(tx, h)
+	})
+	if err != nil {
+		return fmt.Errorf("catalog %s: %w", f.path, err)
+	}
+	f.publish(h)
+	f.feed.lose()
+	return nil
+}
+
+// editAll repeats a step, each time in its own transaction, until the step returns false.
+func (f *FSM) editAll(step func(s *state) (more bool)) error {
+	for more := true; more; {
+		if err := f.edit(func(s *state) { more = step(s) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *state) deleteMembers() bool {
+	for _, bucket := range [][]byte{schema.BucketMembers, schema.BucketDeparted} {
+		for _, k := range schema.PrefixKeys(s.tx.Bucket(bucket), nil, nil, editRows) {
+			s.delete(bucket, k)
+		}
+	}
+	s.head.Members, s.head.Departed = nil, 0
+	return false
+}
+
+func (s *state) expireUploads(did *ResetResult) bool {
+	keys := schema.PrefixKeys(s.tx.Bucket(schema.BucketLeases), nil, nil, editRows)
+	for _, k := range keys {
+		s.expireLease(catalog.PackageID(k[8:]), restoredReason)
+	}
+	did.Expired += len(keys)
+	return len(keys) == editRows
+}
+
+func (s *state) requeueClaimed(did *ResetResult) bool {
+	keys := schema.PrefixKeys(s.tx.Bucket(schema.BucketClaims), nil, nil, editRows)
+	for _, k := range keys {
+		r := s.mustRow(catalog.PackageID(k[8:]))
+		r.Claim = nil
+		r.ResetReport()
+		s.putPackage(r)
+	}
+	did.Requeued += len(keys)
+	return len(keys) == editRows
+}
+
+func (s *state) dropNotices(did *ResetResult) bool {
+	keys := schema.PrefixKeys(s.tx.Bucket(schema.BucketPending), nil, nil, editRows)
+	for _, k := range keys {
+		n := schema.DecodeNotice(bytes.Clone(s.get(schema.BucketNotices, k)))
+		n.State, n.Done, n.Error = catalog.NoticeDropped, s.head.Clock, "restored from a backup: it may have been sent since"
+		s.head.Pending--
+		s.putNotice(n)
+	}
+	did.Dropped += len(keys)
+	return len(keys) == editRows
+}
+
+// deleteHolders deletes the holders of every blob.
+func (f *FSM) deleteHolders() error {
+	after := catalog.Digest{}
+	return f.editAll(func(s *state) bool {
+		keys := schema.PrefixKeys(s.tx.Bucket(schema.BucketBlobs), nil, schema.KeyAfter(after), editRows)
+		for _, k := range keys {
+			after = catalog.Digest(k)
+			if old := schema.BlobByDigest(s.tx, after); len(old.Holders) > 0 {
+				r := *old
+				r.Holders = nil
+				s.putBlob(after, old, &r)
+			}
+		}
+		return len(keys) == editRows
+	})
+}

@@ -1,0 +1,185 @@
+package view
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/raftfsm/schema"
+)
+
+// A SharedTx is one read transaction that all lookups share until the next write. Beginning a transaction takes longer than a
+// lookup, and allocates memory.
+//
+// It is safe for concurrent use, because it only reads, both buckets are opened before lookups share it, and each lookup has its
+// own cursors.
+type SharedTx struct {
+	tx      *bolt.Tx
+	users   atomic.Int64 // running lookups, plus 1 while new lookups may join; at 0 the transaction is rolled back
+	seekers sync.Pool    // of *seeker
+}
+
+// A seeker has the cursors and the buffer of one lookup. Later lookups reuse it.
+type seeker struct {
+	candidates, visible *bolt.Cursor
+	prefix              []byte
+}
+
+func newSharedTx(db *bolt.DB) (*SharedTx, error) {
+	tx, err := db.Begin(false)
+	if err != nil {
+		return nil, err
+	}
+	t := &SharedTx{tx: tx}
+	candidates, visible := tx.Bucket(schema.BucketCandidates), tx.Bucket(schema.BucketVisible)
+	t.seekers.New = func() any { return &seeker{candidates: candidates.Cursor(), visible: visible.Cursor()} }
+	t.users.Store(1)
+	return t, nil
+}
+
+// join counts a new lookup. It returns false if the transaction has been rolled back.
+func (t *SharedTx) join() bool {
+	for {
+		n := t.users.Load()
+		if n == 0 {
+			return false
+		}
+		if t.users.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+}
+
+// Release ends the use of the transaction by one caller of Begin. The last caller rolls it back.
+func (t *SharedTx) Release() {
+	if t.users.Add(-1) == 0 {
+		_ = t.tx.Rollback() // fails only if the transaction has ended already
+	}
+}
+
+// A Sharer provides the transaction that lookups share. The zero value is ready for use.
+//
+// During a write, lookups do not share a transaction. If a write has to enlarge the memory mapping of the file, it waits until all
+// readers have ended. A shared transaction might never end, because new lookups would join it again and again.
+type Sharer struct {
+	present atomic.Pointer[SharedTx]
+
+	mu      sync.Mutex
+	writing bool
+}
+
+// Begin returns a transaction that sees the latest commit. The caller must release it soon, because it may delay a write. db must
+// stay open until Begin returns.
+func (s *Sharer) Begin(db *bolt.DB) (*SharedTx, error) {
+	if t := s.present.Load(); t != nil && t.join() {
+		return t, nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.present.Load(); t != nil && t.join() {
+		return t, nil
+	}
+	t, err := newSharedTx(db)
+	if err != nil || s.writing {
+		return t, err
+	}
+	t.join()
+	s.present.Store(t)
+	return t, nil
+}
+
+// BeginWrite stops sharing until EndWrite. The shared transaction ends when its last lookup releases it.
+func (s *Sharer) BeginWrite() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writing = true
+	s.end()
+}
+
+// EndWrite allows the next lookup to begin a new shared transaction.
+func (s *Sharer) EndWrite() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writing = false
+}
+
+// Close ends the shared transaction, so that the database can be closed. No lookup may be running.
+func (s *Sharer) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.end()
+}
+
+func (s *Sharer) end() {
+	if t := s.present.Swap(nil); t != nil {
+		t.Release()
+	}
+}
+
+// Find implements raftfsm.FSM.Find in this transaction.
+func (t *SharedTx) Find(keys []symid.Key) (c catalog.Candidate, found bool) {
+	s := t.seekers.Get().(*seeker)
+	for i := 0; i < len(keys) && !found; i++ {
+		c, found = s.first(t.tx, keys[i])
+		if !found || keys[i].Kind != symid.KindStore {
+			continue
+		}
+		if own, _, ok := schema.Owner(t.tx, keys[i], catalog.Digest{}); ok {
+			c, found = s.first(t.tx, own)
+		}
+	}
+	t.seekers.Put(s)
+	return c, found
+}
+
+// fewRows is the largest number of candidates of a key that first compares one by one. If there are more, it calls firstOfMany.
+const fewRows = 16
+
+// first returns the candidate to serve for a key.
+func (s *seeker) first(tx *bolt.Tx, key symid.Key) (best catalog.Candidate, found bool) {
+	if key.Kind == symid.KindSource {
+		return firstOfMany(tx, key.Index())
+	}
+	s.prefix = key.AppendIndex(append(s.prefix[:0], 0, 0))
+	n := len(s.prefix)
+	binary.BigEndian.PutUint16(s.prefix, uint16(n-2))
+	k, value := s.candidates.Seek(s.prefix)
+	for rows := 0; bytes.HasPrefix(k, s.prefix); rows++ {
+		if rows == fewRows {
+			return firstOfMany(tx, symid.IndexKey(s.prefix[2:]))
+		}
+		id := k[len(k)-schema.PackageLen-4 : len(k)-4]
+		if token, index, ok := s.verdict(id); ok && token == binary.BigEndian.Uint64(value) {
+			c := schema.DecodeCandidate(k, n).Candidate(value, index, catalog.StateGood)
+			if !found || better(c, best) < 0 {
+				best, found = c, true
+			}
+		}
+		k, value = s.candidates.Next()
+	}
+	return best, found
+}
+
+// firstOfMany returns the same candidate as first. It uses Candidates, which skips packages with the same bytes.
+func firstOfMany(tx *bolt.Tx, key symid.IndexKey) (catalog.Candidate, bool) {
+	all := Candidates(tx, key)
+	if len(all) == 0 {
+		return catalog.Candidate{}, false
+	}
+	return slices.MinFunc(all, better), true
+}
+
+// verdict does the same as schema.Visible, but reuses the cursor of the seeker.
+func (s *seeker) verdict(id []byte) (token, index uint64, ok bool) {
+	k, v := s.visible.Seek(id)
+	if !bytes.Equal(k, id) {
+		return 0, 0, false
+	}
+	return binary.BigEndian.Uint64(v), binary.BigEndian.Uint64(v[8:]), true
+}

@@ -1,0 +1,137 @@
+package conns
+
+import (
+	"bytes"
+	"container/list"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"sync/atomic"
+)
+
+// A Conn is a connection that the server has accepted. If there are TLS settings and the client's first byte begins a TLS
+// handshake, the connection is encrypted from then on.
+type Conn struct {
+	net.Conn
+	server *Conns
+	client netip.Addr               // without a zone; see ClientAddr
+	begun  bool                     // the first bytes have been read
+	secure atomic.Pointer[tlsLayer] // nil: the connection is plain
+	broken atomic.Bool              // Close sends a RST
+	asked  bool                     // the client has sent a whole request
+
+	fresh *list.Element // see freshConns, which guards both
+	from  netip.Prefix
+
+	entered  atomic.Int64 // the moment at which the present phase began
+	expiring sync.Mutex   // held while expire sets a deadline
+}
+
+// ClientAddr returns the address of the client or proxy at the other end of a connection. It is not valid if the connection is not TCP.
+func ClientAddr(conn net.Conn) netip.Addr {
+	if c, ok := conn.(*Conn); ok {
+		return c.client
+	}
+	t, _ := conn.RemoteAddr().(*net.TCPAddr)
+	return t.AddrPort().Addr().Unmap().WithZone("")
+}
+
+// Encrypted reports whether requests come over TLS.
+func (c *Conn) Encrypted() bool { return c.secure.Load() != nil }
+
+// Read implements net.Conn. If the client has sent no HTTP yet, all errors become io.EOF, because fasthttp would answer others.
+func (c *Conn) Read(p []byte) (int, error) {
+	if l := c.secure.Load(); l != nil {
+		return l.Read(p)
+	}
+	n, err := c.Conn.Read(p)
+	if c.begun || c.server.tls == nil {
+		return n, err
+	}
+	c.begun = true
+	if n > 0 && p[0] == recordHandshake {
+		switch n, err = 0, c.startTLS(bytes.Clone(p[:n])); {
+		case err == nil:
+			n, err = c.secure.Load().Read(p)
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			return 0, io.EOF // a RST could discard the alert that tells the client why the handshake failed
+		}
+	}
+	if n > 0 {
+		return n, err
+	}
+	if !errors.Is(err, io.EOF) {
+		c.BreakOff() // the request may be on its way, and elfutils would remember an orderly end as a miss
+	}
+	return 0, io.EOF
+}
+
+// Write implements net.Conn. If it fails, the next Close is a RST: fasthttp also writes the last bytes of an
+// answer, after its body has ended.
+func (c *Conn) Write(p []byte) (n int, err error) {
+	if l := c.secure.Load(); l != nil {
+		n, err = l.Write(p)
+	} else {
+		n, err = c.Conn.Write(p)
+	}
+	if err != nil {
+		c.abort()
+	}
+	return n, err
+}
+
+// ReadFrom implements io.ReaderFrom: a plain TCP connection sends files with sendfile.
+func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
+	if l := c.secure.Load(); l != nil {
+		return l.ReadFrom(r)
+	}
+	return io.Copy(c.Conn, r)
+}
+
+// Close implements net.Conn.
+func (c *Conn) Close() error {
+	if c.broken.Load() {
+		return tcpOf(c.Conn).Close()
+	}
+	if l := c.secure.Load(); l != nil {
+		return l.Close()
+	}
+	return c.Conn.Close()
+}
+
+// BreakOff makes the next Close a RST, after an alert if there is TLS. Only the goroutine
+// that serves the connection may call it.
+func (c *Conn) BreakOff() {
+	if l := c.secure.Load(); l != nil {
+		l.alert()
+	}
+	c.abort()
+}
+
+// abort makes the next Close a RST. It does not end TLS in order, because elfutils remembers that as a miss.
+func (c *Conn) abort() {
+	c.broken.Store(true)
+	if l, ok := tcpOf(c.Conn).(interface{ SetLinger(sec int) error }); ok {
+		_ = l.SetLinger(0) // it fails if the connection is closed already
+	}
+}
+
+// tcpOf returns the connection that carries a TLS one, or conn itself.
+func tcpOf(conn net.Conn) net.Conn {
+	for {
+		t, ok := conn.(interface{ NetConn() net.Conn })
+		if !ok {
+			return conn
+		}
+		conn = t.NetConn()
+	}
+}
+
+// reset ends the connection with a RST.
+func (c *Conn) reset() {
+	c.abort()
+	c.Close()
+}

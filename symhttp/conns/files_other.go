@@ -1,0 +1,5 @@
+//go:build !unix
+
+package conns
+
+func openFiles() uint64 { return enoughFiles }

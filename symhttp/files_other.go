@@ -1,5 +1,0 @@
-//go:build !unix
-
-package symhttp
-
-func openFiles() uint64 { return enoughFiles }

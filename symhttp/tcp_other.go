@@ -1,8 +1,0 @@
-//go:build !linux
-
-package symhttp
-
-import "net"
-
-// speedUpLocal does nothing here.
-func speedUpLocal(net.Conn) {}

@@ -9,7 +9,7 @@ import (
 // and its own packages. Rooms of one rank never see each other.
 var ranks = map[string]int{
 	"internal/symid": 0, "internal/fault": 0, "internal/lockfile": 0, "internal/durable": 0,
-	"internal/ci": 0, "internal/sleep": 0, "internal/repeats": 0, "internal/fulltest": 0,
+	"internal/ci": 0, "internal/sleep": 0, "internal/repeats": 0, "internal/fulltest": 0, "internal/memnet": 0,
 
 	"internal/symfile": 1, "internal/cab": 1, "internal/catalog": 1, "internal/misses": 1,
 

@@ -56,6 +56,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Now is the clock of LastSeen; nil means time.Now.
 	Now func() time.Time
+	// Listen opens the sockets at an address; nil means those of the operating system.
+	Listen func(addr string) (Sockets, error)
 }
 
 // A Gossip is this node's view of who is reachable.
@@ -112,7 +114,7 @@ func New(cfg Config) (*Gossip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
-	if err = listen(mc, cfg.Keys, cfg.Logger); err != nil {
+	if err = listen(mc, cfg); err != nil {
 		return nil, fmt.Errorf("gossip on %s: %w", cfg.BindAddr, err)
 	}
 	list, err := newInstance(mc)

@@ -10,10 +10,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/gossip"
+	"symkeep/internal/gossip/gossiptest"
+	"symkeep/internal/memnet"
 )
 
 // node is a Gossip that runs.
@@ -22,7 +25,26 @@ type node struct {
 	stop func()
 }
 
+var testNet memnet.Network
+
+// simulate runs a test in virtual time.
+func simulate(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // the last probes of memberlist end after its Shutdown
+		test(t)
+	})
+}
+
+// start runs a node on testNet.
 func start(t *testing.T, cfg gossip.Config) *node {
+	t.Helper()
+	cfg.Listen = gossiptest.Listen(&testNet)
+	return run(t, cfg)
+}
+
+// run runs a node on the sockets that cfg names.
+func run(t *testing.T, cfg gossip.Config) *node {
 	t.Helper()
 	if cfg.BindAddr == "" {
 		cfg.BindAddr = "127.0.0.1:0"
@@ -97,76 +119,84 @@ func trio(t *testing.T) (a, b, c *node) {
 }
 
 func TestMetaSpreads(t *testing.T) {
-	a, b, c := trio(t)
-	if err := b.SetMeta(func(m *gossip.Meta) { m.Flags |= gossip.Draining; m.HTTPAddr = "127.0.0.1:99" }); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range []*node{a, c} {
-		n.await(t, "the new meta", func(ps []gossip.Peer) bool {
-			for _, p := range ps {
-				if p.NodeID == nodeB {
-					return p.Meta == b.Self() && p.Flags == gossip.Draining && p.GossipAddr == b.Addr()
+	simulate(t, func(t *testing.T) {
+		a, b, c := trio(t)
+		if err := b.SetMeta(func(m *gossip.Meta) { m.Flags |= gossip.Draining; m.HTTPAddr = "127.0.0.1:99" }); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []*node{a, c} {
+			n.await(t, "the new meta", func(ps []gossip.Peer) bool {
+				for _, p := range ps {
+					if p.NodeID == nodeB {
+						return p.Meta == b.Self() && p.Flags == gossip.Draining && p.GossipAddr == b.Addr()
+					}
 				}
-			}
-			return false
-		})
-	}
-	if err := b.SetMeta(func(m *gossip.Meta) { m.Zone = strings.Repeat("z", 200) }); err == nil {
-		t.Error("SetMeta with a zone of 200 bytes succeeded")
-	}
-	if b.Self().Zone != "" {
-		t.Errorf("zone after a refused SetMeta = %q, want none", b.Self().Zone)
-	}
+				return false
+			})
+		}
+		if err := b.SetMeta(func(m *gossip.Meta) { m.Zone = strings.Repeat("z", 200) }); err == nil {
+			t.Error("SetMeta with a zone of 200 bytes succeeded")
+		}
+		if b.Self().Zone != "" {
+			t.Errorf("zone after a refused SetMeta = %q, want none", b.Self().Zone)
+		}
+	})
 }
 
 func TestLeaveIsNotDeath(t *testing.T) {
-	a, b, c := trio(t)
-	if err := c.Leave(5 * time.Second); err != nil {
-		t.Fatal(err)
-	}
-	a.await(t, "C left", is(nodeC, gossip.Left))
-	b.await(t, "C left", is(nodeC, gossip.Left))
-	c.stop()
-	if err := c.Leave(time.Second); err == nil {
-		t.Error("Leave after the end of Run succeeded")
-	}
+	simulate(t, func(t *testing.T) {
+		a, b, c := trio(t)
+		if err := c.Leave(5 * time.Second); err != nil {
+			t.Fatal(err)
+		}
+		a.await(t, "C left", is(nodeC, gossip.Left))
+		b.await(t, "C left", is(nodeC, gossip.Left))
+		c.stop()
+		if err := c.Leave(time.Second); err == nil {
+			t.Error("Leave after the end of Run succeeded")
+		}
+	})
 }
 
 // TestSuspect also pins the line of memberlist that tells a suspect.
 func TestSuspect(t *testing.T) {
-	a, b, c := trio(t)
-	addr := c.Addr()
-	c.stop()
-	suspected := false
-	a.await(t, "C suspect, then dead", func(ps []gossip.Peer) bool {
-		suspected = suspected || is(nodeC, gossip.Suspect)(ps)
-		return is(nodeC, gossip.Dead)(ps)
-	})
-	b.await(t, "C dead", is(nodeC, gossip.Dead))
-	if !suspected {
-		t.Error("C went from alive to dead without being suspect at A")
-	}
-	for _, p := range a.Peers() {
-		if p.NodeID == nodeC && (p.Name != self(clusterA, nodeC).Name || p.LastSeen.IsZero()) {
-			t.Errorf("dead peer = %+v, want its name and when it was seen", p)
+	simulate(t, func(t *testing.T) {
+		a, b, c := trio(t)
+		addr := c.Addr()
+		c.stop()
+		suspected := false
+		a.await(t, "C suspect, then dead", func(ps []gossip.Peer) bool {
+			suspected = suspected || is(nodeC, gossip.Suspect)(ps)
+			return is(nodeC, gossip.Dead)(ps)
+		})
+		b.await(t, "C dead", is(nodeC, gossip.Dead))
+		if !suspected {
+			t.Error("C went from alive to dead without being suspect at A")
 		}
-	}
-	// It comes back where it was; nobody has to tell the others.
-	c = start(t, gossip.Config{Self: self(clusterA, nodeC), BindAddr: addr, Seeds: []string{a.Addr()}})
-	a.await(t, "C alive again", is(nodeC, gossip.Alive))
-	b.await(t, "C alive again", is(nodeC, gossip.Alive))
-	c.await(t, "B", is(nodeB, gossip.Alive))
+		for _, p := range a.Peers() {
+			if p.NodeID == nodeC && (p.Name != self(clusterA, nodeC).Name || p.LastSeen.IsZero()) {
+				t.Errorf("dead peer = %+v, want its name and when it was seen", p)
+			}
+		}
+		// It comes back where it was; nobody has to tell the others.
+		c = start(t, gossip.Config{Self: self(clusterA, nodeC), BindAddr: addr, Seeds: []string{a.Addr()}})
+		a.await(t, "C alive again", is(nodeC, gossip.Alive))
+		b.await(t, "C alive again", is(nodeC, gossip.Alive))
+		c.await(t, "B", is(nodeB, gossip.Alive))
+	})
 }
 
+// TestRejoinThroughKnown runs in real time, because the resolver of Go cannot look up a name in virtual time.
 func TestRejoinThroughKnown(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	var known []string
-	a := start(t, gossip.Config{Self: self(clusterA, nodeA), Known: func() []string {
+	a := run(t, gossip.Config{Self: self(clusterA, nodeA), Known: func() []string {
 		mu.Lock()
 		defer mu.Unlock()
 		return known
 	}})
-	b := start(t, gossip.Config{Self: self(clusterA, nodeB)})
+	b := run(t, gossip.Config{Self: self(clusterA, nodeB)})
 	mu.Lock()
 	known = []string{"127.0.0.1:1", a.Addr(), strings.Replace(b.Addr(), "127.0.0.1", "localhost", 1)}
 	mu.Unlock()
@@ -175,38 +205,40 @@ func TestRejoinThroughKnown(t *testing.T) {
 }
 
 func TestForeignClusterIsRefused(t *testing.T) {
-	a := start(t, gossip.Config{Self: self(clusterA, nodeA)})
-	b := start(t, gossip.Config{Self: self(clusterB, nodeB)})
-	joiner := start(t, gossip.Config{Self: self("", nodeC)})
-	ctx := context.Background()
-	if _, err := b.Join(ctx, []string{a.Addr()}); err != nil {
-		t.Fatalf("Join talks to the foreign node, the refusal comes later: %v", err)
-	}
-	// What A has taken in, it hands on to whoever joins it.
-	if _, err := joiner.Join(ctx, []string{a.Addr()}); err != nil {
-		t.Fatal(err)
-	}
-	if ps := joiner.Peers(); len(ps) != 1 || ps[0].NodeID != nodeA {
-		t.Errorf("peers of one that joined A = %+v, want A alone", ps)
-	}
-	if _, err := joiner.Join(ctx, []string{b.Addr()}); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range []*node{a, b} {
-		n.await(t, "the joiner", is(nodeC, gossip.Alive))
-		ps := n.Peers()
-		if len(ps) != 1 || !ps[0].Joiner() {
-			t.Errorf("peers of %s = %+v, want the joiner alone", n.Self().NodeID, ps)
+	simulate(t, func(t *testing.T) {
+		a := start(t, gossip.Config{Self: self(clusterA, nodeA)})
+		b := start(t, gossip.Config{Self: self(clusterB, nodeB)})
+		joiner := start(t, gossip.Config{Self: self("", nodeC)})
+		ctx := context.Background()
+		if _, err := b.Join(ctx, []string{a.Addr()}); err != nil {
+			t.Fatalf("Join talks to the foreign node, the refusal comes later: %v", err)
 		}
-	}
-	joiner.await(t, "A and B", func(ps []gossip.Peer) bool { return len(ps) == 2 })
-	if err := joiner.SetMeta(func(m *gossip.Meta) { m.ClusterID = clusterA }); err != nil {
-		t.Fatal(err)
-	}
-	if ps := joiner.Peers(); len(ps) != 1 || ps[0].NodeID != nodeA {
-		t.Errorf("peers once it has joined A = %+v, want A alone", ps)
-	}
-	a.await(t, "the new member", func(ps []gossip.Peer) bool { return len(ps) == 1 && ps[0].ClusterID == clusterA })
+		// What A has taken in, it hands on to whoever joins it.
+		if _, err := joiner.Join(ctx, []string{a.Addr()}); err != nil {
+			t.Fatal(err)
+		}
+		if ps := joiner.Peers(); len(ps) != 1 || ps[0].NodeID != nodeA {
+			t.Errorf("peers of one that joined A = %+v, want A alone", ps)
+		}
+		if _, err := joiner.Join(ctx, []string{b.Addr()}); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []*node{a, b} {
+			n.await(t, "the joiner", is(nodeC, gossip.Alive))
+			ps := n.Peers()
+			if len(ps) != 1 || !ps[0].Joiner() {
+				t.Errorf("peers of %s = %+v, want the joiner alone", n.Self().NodeID, ps)
+			}
+		}
+		joiner.await(t, "A and B", func(ps []gossip.Peer) bool { return len(ps) == 2 })
+		if err := joiner.SetMeta(func(m *gossip.Meta) { m.ClusterID = clusterA }); err != nil {
+			t.Fatal(err)
+		}
+		if ps := joiner.Peers(); len(ps) != 1 || ps[0].NodeID != nodeA {
+			t.Errorf("peers once it has joined A = %+v, want A alone", ps)
+		}
+		a.await(t, "the new member", func(ps []gossip.Peer) bool { return len(ps) == 1 && ps[0].ClusterID == clusterA })
+	})
 }
 
 func TestAddresses(t *testing.T) {
@@ -232,7 +264,7 @@ func TestAddresses(t *testing.T) {
 	if !strings.HasPrefix(g.Addr(), "127.0.0.1:") || strings.HasSuffix(g.Addr(), ":0") {
 		t.Errorf("Addr = %q, want 127.0.0.1 and the port that was picked", g.Addr())
 	}
-	other := start(t, gossip.Config{Self: self(clusterA, nodeB)})
+	other := run(t, gossip.Config{Self: self(clusterA, nodeB)})
 	if n, err := other.Join(context.Background(), []string{"127.0.0.1:1", g.Addr()}); n != 1 || err != nil {
 		t.Errorf("Join of a dead and a live address = %d, %v, want 1", n, err)
 	}
@@ -240,31 +272,32 @@ func TestAddresses(t *testing.T) {
 
 // TestReaddress: the others follow a node to another address, and it still sees who dies.
 func TestReaddress(t *testing.T) {
-	t.Parallel()
-	a, b, _ := trio(t)
-	c := start(t, gossip.Config{Self: self(clusterA, nodeD), BindAddr: "0.0.0.0:0", Advertise: netip.MustParseAddrPort("127.0.0.1:0"), Seeds: []string{a.Addr()}})
-	a.await(t, "D alive", is(nodeD, gossip.Alive))
-	c.await(t, "A alive", is(nodeA, gossip.Alive))
-	old := c.Addr()
-	if err := c.Readdress(netip.MustParseAddr("127.0.0.9")); err != nil {
-		t.Fatal(err)
-	}
-	if want := strings.Replace(old, "127.0.0.1", "127.0.0.9", 1); c.Addr() != want {
-		t.Errorf("Addr = %s, want %s", c.Addr(), want)
-	}
-	for _, n := range []*node{a, b} {
-		n.await(t, "D at its new address", func(ps []gossip.Peer) bool {
-			return is(nodeD, gossip.Alive)(ps) && slices.ContainsFunc(ps, func(p gossip.Peer) bool { return p.GossipAddr == c.Addr() })
-		})
-	}
-	b.stop()
-	c.await(t, "B dead", is(nodeB, gossip.Dead))
+	simulate(t, func(t *testing.T) {
+		a, b, _ := trio(t)
+		c := start(t, gossip.Config{Self: self(clusterA, nodeD), BindAddr: "0.0.0.0:0", Advertise: netip.MustParseAddrPort("127.0.0.1:0"), Seeds: []string{a.Addr()}})
+		a.await(t, "D alive", is(nodeD, gossip.Alive))
+		c.await(t, "A alive", is(nodeA, gossip.Alive))
+		old := c.Addr()
+		if err := c.Readdress(netip.MustParseAddr("127.0.0.9")); err != nil {
+			t.Fatal(err)
+		}
+		if want := strings.Replace(old, "127.0.0.1", "127.0.0.9", 1); c.Addr() != want {
+			t.Errorf("Addr = %s, want %s", c.Addr(), want)
+		}
+		for _, n := range []*node{a, b} {
+			n.await(t, "D at its new address", func(ps []gossip.Peer) bool {
+				return is(nodeD, gossip.Alive)(ps) && slices.ContainsFunc(ps, func(p gossip.Peer) bool { return p.GossipAddr == c.Addr() })
+			})
+		}
+		b.stop()
+		c.await(t, "B dead", is(nodeB, gossip.Dead))
+	})
 }
 
 // TestMalformedEndsNothing sends a node what ends a plain memberlist.
 func TestMalformedEndsNothing(t *testing.T) {
 	t.Parallel()
-	a := start(t, gossip.Config{Self: self(clusterA, nodeA)})
+	a := run(t, gossip.Config{Self: self(clusterA, nodeA)})
 	for _, text := range []string{"\x08\x81\xaaUserMsgLen\xcf\x7f\xff\xff\xff\xff\xff\xff\xff", "\x09\x82\xa4Algo\x00\xa3Buf\xa0"} {
 		for _, network := range []string{"tcp", "udp"} {
 			conn, err := net.Dial(network, a.Addr())
@@ -280,6 +313,6 @@ func TestMalformedEndsNothing(t *testing.T) {
 			conn.Close()
 		}
 	}
-	start(t, gossip.Config{Self: self(clusterA, nodeB), Seeds: []string{a.Addr()}})
+	run(t, gossip.Config{Self: self(clusterA, nodeB), Seeds: []string{a.Addr()}})
 	a.await(t, "B alive", is(nodeB, gossip.Alive))
 }

@@ -161,7 +161,7 @@ func TestGenuine(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, size := range []int{1, 1000} {
-		if err := errors.Join(a.SendBestEffort(b, make([]byte, size)), a.SendReliable(b, make([]byte, size)), a.UpdateNode(5*time.Second)); err != nil {
+		if err := errors.Join(a.SendBestEffort(b, make([]byte, size)), a.SendReliable(b, make([]byte, size)), a.UpdateNode(2*time.Minute)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -185,7 +185,7 @@ func TestGenuine(t *testing.T) {
 		}
 		return kinds
 	}
-	for late := time.Now().Add(10 * time.Second); ; {
+	for late := time.Now().Add(2 * time.Minute); ; {
 		kinds := seen(r)
 		if kinds[pingMsg] && kinds[aliveMsg] && kinds[compressMsg] && kinds[crcMsg] && kinds[userMsg] && kinds[compoundMsg] {
 			return

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,11 +20,18 @@ import (
 	"symkeep/internal/trust"
 )
 
+// Sockets are the TCP listener and the UDP socket of a node, which have the same port.
+type Sockets interface {
+	memberlist.NodeAwareTransport
+	// GetAutoBindPort returns the port.
+	GetAutoBindPort() int
+}
+
 // A transport passes on to memberlist only messages that cannot end the process, see openPacket. With a cluster key
 // it encrypts what memberlist sends and refuses what is of no node with an accepted key. memberlist's own
 // encryption cannot be turned on while a node runs, and tells a node with a wrong key nothing.
 type transport struct {
-	*memberlist.NetTransport
+	Sockets
 	keys *trust.Keys // nil: no encryption
 	log  *slog.Logger
 
@@ -40,27 +48,32 @@ type transport struct {
 // bindAttempts are for port 0: the port that TCP gets may be taken for UDP.
 const bindAttempts = 10
 
-// listen makes memberlist use a transport, and sets the ports that were left open.
-func listen(mc *memberlist.Config, keys *trust.Keys, log *slog.Logger) error {
-	attempts := 1
-	if mc.BindPort == 0 {
-		attempts = bindAttempts
+// openSockets opens the sockets at the bind address of mc.
+func openSockets(mc *memberlist.Config, cfg Config) (Sockets, error) {
+	if cfg.Listen != nil {
+		return cfg.Listen(net.JoinHostPort(mc.BindAddr, strconv.Itoa(mc.BindPort)))
 	}
-	var inner *memberlist.NetTransport
-	var err error
-	for range attempts {
-		inner, err = memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{mc.BindAddr}, BindPort: mc.BindPort, Logger: mc.Logger})
+	for attempt := 1; ; attempt++ {
+		sockets, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{mc.BindAddr}, BindPort: mc.BindPort, Logger: mc.Logger})
 		if err == nil {
-			break
+			return sockets, nil
+		}
+		if mc.BindPort != 0 || attempt == bindAttempts {
+			return nil, err
 		}
 	}
+}
+
+// listen makes memberlist use a transport, and sets the ports that were left open.
+func listen(mc *memberlist.Config, cfg Config) error {
+	sockets, err := openSockets(mc, cfg)
 	if err != nil {
 		return err
 	}
-	mc.BindPort = inner.GetAutoBindPort()
+	mc.BindPort = sockets.GetAutoBindPort()
 	mc.AdvertisePort = cmp.Or(mc.AdvertisePort, mc.BindPort)
 	mc.UDPBufferSize -= trust.Overhead
-	t := &transport{NetTransport: inner, keys: keys, log: log, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
+	t := &transport{Sockets: sockets, keys: cfg.Keys, log: cfg.Logger, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
 	t.ctx, t.end = context.WithCancel(context.Background())
 	t.running.Go(t.openPackets)
 	t.running.Go(t.acceptStreams)
@@ -76,12 +89,12 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // WriteTo implements memberlist.Transport.
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
-	return t.NetTransport.WriteTo(t.keys.Seal(b), addr)
+	return t.Sockets.WriteTo(t.keys.Seal(b), addr)
 }
 
 // WriteToAddress implements memberlist.NodeAwareTransport.
 func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	return t.NetTransport.WriteToAddress(t.keys.Seal(b), a)
+	return t.Sockets.WriteToAddress(t.keys.Seal(b), a)
 }
 
 // DialTimeout implements memberlist.Transport.
@@ -93,7 +106,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
-	conn, err := t.NetTransport.DialAddressTimeout(a, timeout)
+	conn, err := t.Sockets.DialAddressTimeout(a, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +120,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 func (t *transport) openPackets() {
 	for {
 		select {
-		case p := <-t.NetTransport.PacketCh():
+		case p := <-t.Sockets.PacketCh():
 			b, err := t.keys.Open(p.Buf)
 			if err == nil {
 				b, err = openPacket(b)
@@ -131,7 +144,7 @@ func (t *transport) openPackets() {
 func (t *transport) acceptStreams() {
 	for {
 		select {
-		case conn := <-t.NetTransport.StreamCh():
+		case conn := <-t.Sockets.StreamCh():
 			t.running.Go(func() { t.accept(conn) })
 		case <-t.closed:
 			return
@@ -215,7 +228,7 @@ func (t *transport) Shutdown() error {
 	}
 	t.once.Do(func() {
 		t.end()
-		_ = t.NetTransport.Shutdown() // waits until what the listeners have is taken; it has no errors
+		_ = t.Sockets.Shutdown() // waits until what the listeners have is taken; it has no errors
 		close(t.closed)
 		t.running.Wait()
 	})

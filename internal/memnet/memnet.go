@@ -22,15 +22,24 @@ const backlog = 1024
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
 // A Network is one host with its own ports. Like on a real host, a port that is bound with a wildcard address answers at
-// every address. The zero value is ready for use. A test must use a Network in only one bubble of synctest.
+// every address. The zero value is ready for use. Several bubbles of synctest may share a Network, but each must
+// connect only to its own addresses.
 type Network struct {
 	mu        sync.Mutex
-	lastPort  uint16 // the last port that the network chose, counted from firstPort
+	bound     ports // of listeners and packet sockets; separate, so that dials do not cause the reuse of an address
+	dialed    ports
 	listeners map[netip.AddrPort]*listener
 	sockets   map[netip.AddrPort]*PacketSocket
 }
 
-const firstPort = 20000
+// ports hands out the ports from 10000 to 65535 in turn.
+type ports struct{ count int }
+
+func (p *ports) next() uint16 {
+	const first = 10000
+	p.count++
+	return uint16(first + p.count%(1<<16-first))
+}
 
 // Listen is like net.Listen for TCP. The host of addr is an IP address, "localhost" or empty.
 func (n *Network) Listen(network, addr string) (net.Listener, error) {
@@ -64,7 +73,7 @@ func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Co
 	if l == nil || len(l.queue) == backlog {
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: net.TCPAddrFromAddrPort(to), Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	}
-	client, server := connect(netip.AddrPortFrom(loopback, n.nextPort()), to)
+	client, server := connect(netip.AddrPortFrom(loopback, n.dialed.next()), to)
 	l.queue <- server
 	return client, nil
 }
@@ -72,12 +81,6 @@ func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Co
 // Client returns an HTTP client that connects through this network, and closes each connection after one request.
 func (n *Network) Client() *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: n.DialContext, DisableKeepAlives: true}}
-}
-
-// nextPort returns the ports from firstPort to 65535 in turn. The caller holds mu.
-func (n *Network) nextPort() uint16 {
-	n.lastPort = (n.lastPort + 1) % (1<<16 - firstPort)
-	return firstPort + n.lastPort
 }
 
 // bind returns the address for a new entry of bound. For port 0 it chooses a free port. The caller holds mu.
@@ -90,7 +93,7 @@ func bind[T any](n *Network, bound map[netip.AddrPort]*T, addr string) (netip.Ad
 		return at, os.NewSyscallError("bind", syscall.EADDRINUSE)
 	}
 	for at.Port() == 0 || inUse(bound, at) {
-		at = netip.AddrPortFrom(at.Addr(), n.nextPort())
+		at = netip.AddrPortFrom(at.Addr(), n.bound.next())
 	}
 	return at, nil
 }

@@ -1,3 +1,5 @@
+//go:build linux && slow
+
 package e2e
 
 import (
@@ -7,16 +9,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
-
-// maxRSS is what the agent, each node and each validator may have resident while
-// a file of any size goes through them.
-const maxRSS = 300 << 20
 
 func TestBigFile(t *testing.T) {
 	t.Parallel()
@@ -123,66 +119,4 @@ func checkRange(t testing.TB, n *node, path, file string, offset int64) {
 	if wanted := hashOf(t, strings.NewReader(string(want))); resp.StatusCode != http.StatusPartialContent || got != wanted {
 		t.Errorf("%s: GET %s from %d: status %d, bytes hash to %s, want 206 and %s", n.name, path, offset, resp.StatusCode, got, wanted)
 	}
-}
-
-// watchMemory follows the peak resident memory of processes, and of their
-// children under the name validator, until the returned function is called.
-func watchMemory(t testing.TB, roots func() map[string]int) (peaks func() map[string]int64) {
-	t.Helper()
-	peak := map[string]int64{}
-	pids := roots()
-	stop, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		tick := time.NewTicker(250 * time.Millisecond) // the kernel remembers the peaks, and a validator runs for seconds
-		defer tick.Stop()
-		for {
-			for who, pid := range pids {
-				peak[who] = max(peak[who], highWater(pid))
-				for _, child := range children(pid) {
-					peak["validator"] = max(peak["validator"], highWater(child))
-				}
-			}
-			select {
-			case <-stop:
-				return
-			case <-tick.C:
-			}
-		}
-	}()
-	once := sync.OnceFunc(func() { close(stop); <-ended })
-	t.Cleanup(once)
-	return func() map[string]int64 {
-		once()
-		return peak
-	}
-}
-
-// highWater returns VmHWM of a process in bytes, 0 once it is gone.
-func highWater(pid int) int64 {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0
-	}
-	for line := range strings.SplitSeq(string(b), "\n") {
-		if rest, ok := strings.CutPrefix(line, "VmHWM:"); ok {
-			kb, _ := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
-			return kb << 10
-		}
-	}
-	return 0
-}
-
-// children returns the processes that threads of a process started.
-func children(pid int) (pids []int) {
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-	for _, list := range lists {
-		b, _ := os.ReadFile(list)
-		for f := range strings.FieldsSeq(string(b)) {
-			if child, err := strconv.Atoi(f); err == nil {
-				pids = append(pids, child)
-			}
-		}
-	}
-	return pids
 }

@@ -1,3 +1,5 @@
+//go:build linux
+
 package e2e
 
 import (
@@ -427,3 +429,18 @@ func tail(b []byte, n int) []byte {
 	}
 	return b
 }
+
+// mustRun runs symkeep and fails the test unless it exits with the code and its
+// standard error holds the text.
+func mustRun(t testing.TB, code int, says string, args ...string) run {
+	t.Helper()
+	r := symkeep(t, args...)
+	if r.code != code || !strings.Contains(r.stderr, says) {
+		t.Fatalf("symkeep %q: exit status %d, want %d and %q\n%s%s", args, r.code, code, says, r.stdout, r.stderr)
+	}
+	return r
+}
+
+var faultDir string
+
+func removeFaultBin() { os.RemoveAll(faultDir) }

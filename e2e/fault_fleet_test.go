@@ -1,3 +1,5 @@
+//go:build linux && slow
+
 package e2e
 
 import (
@@ -27,10 +29,6 @@ var faultBin = sync.OnceValues(func() (string, error) {
 	}
 	return rig.Build(context.Background(), faultDir, "faults")
 })
-
-var faultDir string
-
-func removeFaultBin() { os.RemoveAll(faultDir) }
 
 // TestFaults breaks whatever can break, one fault after the other on each of
 // several clusters. They wait for timeouts most of the time, so all of them go on

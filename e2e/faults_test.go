@@ -1,10 +1,9 @@
+//go:build linux
+
 package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
@@ -74,156 +73,6 @@ func TestKillLeaderDuringPushes(t *testing.T) {
 	checkServed(t, keys, c.nodes...)
 	t.Logf("%d pushes: %d good at the first try, %d after reruns; %d keys x %d nodes identical",
 		pushes, first, len(results), len(keys), len(c.nodes))
-}
-
-func TestKillValidator(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	file := makeHugeELF(t, filepath.Join(c.dir, "large.debug"), 192<<20)
-	p := startPush(t, urls(c.nodes...), "large", file)
-	client, err := api.NewClient(c.nodes[0].url())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	var pkg catalog.PackageID
-	var victim *node
-	for deadline := time.Now().Add(2 * time.Minute); victim == nil; {
-		time.Sleep(10 * time.Millisecond) // much shorter than the validation
-		page, err := client.Packages(t.Context(), api.PackagesQuery{})
-		if err != nil || time.Now().After(deadline) {
-			t.Fatalf("no claim seen: %v", err)
-		}
-		for _, q := range page.Packages {
-			if q.Claim != nil {
-				pkg, victim = q.ID, c.byID(t, q.Claim.Node)
-			}
-		}
-	}
-	victim.kill()
-	killed := time.Now()
-	other := c.running()[0]
-	var st api.PackageStatus
-	eventually(t, 10*time.Second, other.name+" has applied the commit", func() (err error) {
-		if st, err = other.packageStatus(t, pkg); err == nil && st.State == catalog.StateOpen {
-			err = fmt.Errorf("package is %s", st.State)
-		}
-		return err
-	})
-	if st.State != catalog.StateCommitted {
-		t.Fatalf("package is %q right after its validator %s was killed, want committed", st.State, victim.name)
-	}
-	r := p.wait(t, 120*time.Second)
-	if r.code != 0 {
-		t.Fatalf("push: exit status %d, want 0\n%s", r.code, tail([]byte(r.stderr), 3000))
-	}
-	res := good(t, r)
-	t.Logf("killed %s while it validated; verdict %v later", victim.name, time.Since(killed).Round(10*time.Millisecond))
-	if st, err := other.packageStatus(t, pkg); err != nil || st.State != catalog.StateGood {
-		t.Errorf("package is %q, want good: %v", st.State, err)
-	}
-	checkServed(t, keysOf(t, res), c.running()...)
-	victim.start()
-	c.waitHealthy(3, 60*time.Second)
-	checkServed(t, keysOf(t, res), victim)
-}
-
-func TestWipedFollower(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	var results []api.Result
-	for i := range 5 {
-		name := fmt.Sprintf("wipe%d", i)
-		results = append(results, mustPush(t, urls(c.nodes[i%3]), name, makePackage(t, c.dir, name)))
-	}
-	large, limit := int64(128<<20), 30*time.Second
-	if long() {
-		large, limit = 2<<30, 5*time.Minute
-	}
-	dir, _ := makeIncompressible(t, c.dir, "wipe-large", large)
-	results = append(results, mustPush(t, urls(c.nodes...), "wipe-large", dir))
-	keys := keysOf(t, results...)
-	c.waitHealthy(3, 60*time.Second)
-
-	victim := c.others(c.leader())[0]
-	rest := c.others(victim)
-	victim.kill()
-	if err := os.RemoveAll(victim.dir); err != nil {
-		t.Fatal(err)
-	}
-	if long() {
-		syscall.Sync() // so that earlier writes do not slow down the repair
-	}
-	wiped := time.Now()
-	victim.flags = []string{"--join", rest[0].gossip + "," + rest[1].gossip}
-	victim.start()
-	steps := watchMissing(t, rest[0], victim, limit)
-	took := time.Since(wiped)
-	c.waitHealthy(3, 30*time.Second)
-	t.Logf("%s whole again %v after the wipe; bytes missing on the way: %v", victim.name, took.Round(10*time.Millisecond), steps)
-	if len(steps) == 0 {
-		t.Errorf("cluster status never told what %s misses", victim.name)
-	}
-	if long() {
-		checkRefillSpeed(t, c, victim, rest[0], took)
-	}
-	for _, n := range rest {
-		n.kill()
-	}
-	checkServed(t, keys, victim)
-	for range 3 {
-		if err := wantReset(victim); err != nil {
-			t.Errorf("%s without a quorum: %v", victim.name, err)
-		}
-	}
-	checkServed(t, keys, victim) // the breaker of misses does not touch hits
-	for _, n := range rest {
-		n.start()
-	}
-	c.waitHealthy(3, 60*time.Second)
-	missAgain(t, victim)
-	for _, n := range c.nodes {
-		checkMiss(t, n)
-	}
-	t.Logf("%d keys identical from %s alone", len(keys), victim.name)
-}
-
-// checkRefillSpeed expects that a wiped node got its files back at least half as fast as plain verified copies from source.
-// The cluster first waits up to ten seconds, until gossip has found the old process dead.
-func checkRefillSpeed(t *testing.T, c *cluster, wiped, source *node, took time.Duration) {
-	t.Helper()
-	var made []madeCopy
-	for name, size := range wiped.copies(t) {
-		made = append(made, madeCopy{source, name, size})
-	}
-	syscall.Sync()
-	copying := timeCopies(t, c, []*node{source}, made)
-	t.Logf("verified copies of the %d files took %v", len(made), copying.Round(10*time.Millisecond))
-	if limit := 10*time.Second + 2*copying; took > limit {
-		t.Errorf("%s was refilled after %v, want at most %v", wiped.name, took, limit)
-	}
-}
-
-// watchMissing waits until a node that came back empty holds everything and the
-// cluster is healthy, and returns the bytes it missed, each time they were fewer.
-func watchMissing(t testing.TB, asked, victim *node, limit time.Duration) (steps []int64) {
-	t.Helper()
-	eventually(t, limit, victim.name+" is whole again", func() error {
-		st, err := asked.status()
-		if err != nil {
-			return err
-		}
-		for _, s := range st.Nodes {
-			if s.Name == victim.name && s.MissBytes > 0 && (len(steps) == 0 || s.MissBytes < steps[len(steps)-1]) {
-				steps = append(steps, s.MissBytes)
-			}
-		}
-		if !st.Healthy {
-			return fmt.Errorf("%v", st.Reasons)
-		}
-		return nil
-	})
-	return steps
 }
 
 func TestRestarts(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build linux && slow
+
 package e2e
 
 import (
@@ -14,9 +16,6 @@ import (
 
 	"symkeep/internal/trust/trusttest"
 )
-
-// A certificate is a self-signed one for loopback and its key, in PEM files. The last file has both.
-type certificate struct{ cert, key, both string }
 
 // writeCertificate writes a new certificate with that name, instead of one that is there.
 func writeCertificate(t testing.TB, dir, name string) certificate {

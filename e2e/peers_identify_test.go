@@ -1,4 +1,4 @@
-//go:build corpus
+//go:build linux && corpus
 
 package e2e
 

@@ -1,4 +1,4 @@
-//go:build sweep
+//go:build linux && sweep
 
 package e2e
 

@@ -1,9 +1,13 @@
+//go:build linux
+
 package e2e
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -248,4 +252,48 @@ func (n *node) log(t testing.TB) string {
 		t.Fatal(err)
 	}
 	return string(b)
+}
+
+// waitLog waits until the node has logged the text.
+func (n *node) waitLog(text string) {
+	n.t.Helper()
+	eventually(n.t, 30*time.Second, fmt.Sprintf("%s logs %q", n.name, text), func() error {
+		b, err := os.ReadFile(n.logPath)
+		if err == nil && !strings.Contains(string(b), text) {
+			return fmt.Errorf("not yet")
+		}
+		return err
+	})
+}
+
+// tryPush is mustPush for goroutines other than the test's own.
+func tryPush(server, product string, paths ...string) (r api.Result, err error) {
+	var stdout, stderr bytes.Buffer
+	cmd := exec.Command(bin, append([]string{"push", "--json", "--server", server, "--product", product, "--version", "1.0"}, paths...)...)
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		return r, fmt.Errorf("%w: %s", err, tail(stderr.Bytes(), 2000))
+	}
+	lines := bytes.Split(bytes.TrimSpace(stdout.Bytes()), []byte("\n"))
+	if err := json.Unmarshal(lines[len(lines)-1], &r); err != nil {
+		return r, err
+	}
+	if r.Verdict != catalog.Good || len(r.Files) == 0 {
+		return r, fmt.Errorf("verdict %q with %d files, want good", r.Verdict, len(r.Files))
+	}
+	return r, nil
+}
+
+// ready returns nil if the node says that it can serve.
+func (n *node) ready() error {
+	resp, err := http.Get(n.url() + "/readyz")
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	b, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("status %d: %s", resp.StatusCode, b)
+	}
+	return nil
 }

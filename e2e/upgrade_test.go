@@ -1,4 +1,4 @@
-//go:build upgrade
+//go:build linux && upgrade
 
 // This file is for scripts/upgrade-check.sh, which builds the program of an earlier
 // commit. TestOldData, which needs no history, is in every run.

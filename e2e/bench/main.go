@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command bench measures symkeep beside nginx and elfutils debuginfod: the same work
 // against each in turn, in several rounds, on this machine and in this run.
 //

@@ -1,3 +1,5 @@
+//go:build linux
+
 package main
 
 import (
@@ -255,7 +257,7 @@ func (s *stage) jobs(ctx context.Context) ([]job, error) {
 			targets: map[string]float64{"nginx": 0.7, "debuginfod": 4}},
 		{work: "miss, 16 connections", load: load{conns: 16, missed: true}, shots: few,
 			paths:   map[string][]string{"symkeep": misses, "nginx": ngMisses, "debuginfod": misses, "bare fasthttp": misses},
-			targets: map[string]float64{"nginx": 1, "debuginfod": 5}},
+			targets: map[string]float64{"nginx": 0.75, "debuginfod": 5}},
 		{work: "hit, 50 MiB raw, second time, 4 connections", load: load{conns: 4}, shots: some,
 			paths: map[string][]string{"symkeep": same(s.plain), "nginx": {s.plainCopy()},
 				"debuginfod": same(s.plain)}, targets: map[string]float64{"nginx": 0.95}},

@@ -1,3 +1,5 @@
+//go:build linux && slow
+
 package rig
 
 // Abandon leaves everything as the death of the rig's process would.

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command torture proves that a cluster loses nothing: it runs real nodes on hosts
 // of their own, has clients push, delete and read at all of them, and breaks
 // processes, networks, disks and clocks meanwhile. Everything that a client was

@@ -1,3 +1,5 @@
+//go:build linux && slow
+
 package main
 
 import (

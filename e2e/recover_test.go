@@ -1,0 +1,92 @@
+//go:build linux && slow
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+)
+
+// TestRecoverLostQuorum loses two of three nodes, one of them with its disk, and
+// goes on with the third, which is behind: it was down when the others took a
+// package. The one that has its disk comes back later, with a log that goes on
+// otherwise, and takes the survivor's catalog.
+func TestRecoverLostQuorum(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	first := mustPush(t, urls(c.nodes...), "first", makePackage(t, c.dir, "first"))
+	c.waitHealthy(3, 60*time.Second) // a push waits for two copies only, and the survivor needs its own
+	survivor, back, gone := c.nodes[0], c.nodes[1], c.nodes[2]
+	mustRun(t, 4, "in use", "cluster", "recover", "--data-dir", survivor.dir)
+	survivor.kill()
+	lost := mustPush(t, urls(back, gone), "lost", makePackage(t, c.dir, "lost")) // the survivor never hears of it
+	gone.kill()
+	back.kill()
+	if err := os.RemoveAll(gone.dir); err != nil {
+		t.Fatal(err)
+	}
+	mustRun(t, 2, "have no vote then: n2 (", "cluster", "recover", "--data-dir", survivor.dir)
+	var p api.RecoverPlan
+	runJSON(t, 0, &p, "cluster", "recover", "--data-dir", survivor.dir, "--yes")
+	if !p.Done || p.Name != "n1" || len(p.Voters) != 3 || p.GoesOn <= p.LastIndex {
+		t.Errorf("cluster recover = %+v", p)
+	}
+	mustRun(t, 0, "", "fsck", "--data-dir", survivor.dir)
+	survivor.start()
+	eventually(t, 20*time.Second, "the survivor leads", func() error {
+		st, err := survivor.status()
+		if err == nil && st.Leader != p.Node {
+			err = fmt.Errorf("leader %q: %v", st.Leader, st.Reasons)
+		}
+		return err
+	})
+	checkServed(t, keysOf(t, first), survivor)
+	eventually(t, 20*time.Second, "the survivor stands for a miss, with nobody to compare its catalog with", func() error {
+		if code, _ := get(t, survivor, "/none.pdb/0123456789ABCDEF0123456789ABCDEF1/none.pdb"); code != 404 {
+			return fmt.Errorf("status %d, want 404", code)
+		}
+		return nil
+	})
+
+	back.start()
+	eventually(t, 40*time.Second, "the other survivor has caught up", func() error {
+		st, err := survivor.status()
+		if err != nil {
+			return err
+		}
+		for _, n := range st.Nodes {
+			if n.Name == back.name && n.State == "alive" && n.AppliedIndex > p.GoesOn { // a second vote comes with the third member
+				return nil
+			}
+		}
+		return fmt.Errorf("nodes %+v", st.Nodes)
+	})
+	for path := range keysOf(t, lost) {
+		for _, n := range []*node{survivor, back} { // one catalog, the survivor's
+			if code, _ := get(t, n, path); code != 404 {
+				t.Errorf("%s: GET %s of a package that was lost: status %d, want 404", n.name, path, code)
+			}
+		}
+	}
+	second := mustPush(t, urls(back), "second", makePackage(t, c.dir, "second"))
+	checkServed(t, keysOf(t, first, second), survivor, back)
+	eventually(t, 40*time.Second, "the lost member removed", func() error {
+		r := symkeep(t, "cluster", "remove", gone.name, "--yes", "--force", "--server", survivor.url())
+		if r.code != 0 {
+			return fmt.Errorf("exit status %d: %s", r.code, r.stderr)
+		}
+		return nil
+	})
+	c.waitHealthy(2, 40*time.Second)
+	survivor.stop()
+	back.kill()
+	back.start() // on what it was sent
+	survivor.start()
+	c.waitHealthy(2, 40*time.Second)
+	checkServed(t, keysOf(t, first, second), survivor, back)
+	noPanics(t, c)
+}

@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 )
 
 // TestRedirect: a proxy's redirect is told rather than followed, which would turn a
@@ -158,7 +159,7 @@ func TestSameFailure(t *testing.T) {
 	begun := time.Now()
 	_, first := c.Cluster(t.Context())
 	_, second := c.Cluster(t.Context())
-	if took := time.Since(begun); took > time.Second {
+	if took := time.Since(begun); fulltest.TooSlow(took, time.Second) {
 		t.Errorf("two resets were told after %s, want no wait to see what the server is", took)
 	}
 	if first == nil || second == nil || first.Error() != second.Error() || !strings.HasSuffix(first.Error(), ": read tcp "+s.Listener.Addr().String()+": read: connection reset by peer") {

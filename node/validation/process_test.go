@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/node/validation/validationtest"
 )
 
@@ -45,7 +46,7 @@ func TestProcess(t *testing.T) {
 			}
 			begun := time.Now()
 			_, err := (process{command: validationtest.Command(t, file), memory: 256 << 20, limit: tt.limit}).run(t.Context(), files, catalog.Policy{})
-			if took := time.Since(begun); took > 15*time.Second {
+			if took := time.Since(begun); fulltest.TooSlow(took, 15*time.Second) {
 				t.Errorf("run took %s", took)
 			}
 			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {

@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 )
 
 // TestUsage covers what the command line alone shows to be wrong: exit status 2,
@@ -237,7 +238,9 @@ func TestTraversal(t *testing.T) {
 		for _, root := range peerRoots {
 			for _, p := range hostilePaths {
 				for _, method := range []string{"GET", "POST"} {
-					ask(func() (net.Conn, error) { return api.DialPeer(t.Context(), n.peer, api.PeerHTTP, cluster, nil) }, "peer", method, root+p)
+					ask(func() (net.Conn, error) {
+						return peerapi.Dialer{Cluster: func() catalog.ClusterID { return cluster }}.Dial(t.Context(), n.peer, peerapi.KindHTTP)
+					}, "peer", method, root+p)
 				}
 			}
 		}

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"os"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/replication"
 	"symkeep/symhttp"
 )
@@ -51,7 +51,7 @@ func (n *Node) HaveCopies(_ context.Context, ds []catalog.Digest) ([]*catalog.Pa
 }
 
 // FetchCopy copies a blob from another member to this node's disk.
-func (n *Node) FetchCopy(ctx context.Context, d catalog.Digest, r api.FetchRequest) error {
+func (n *Node) FetchCopy(ctx context.Context, d catalog.Digest, r peerapi.FetchRequest) error {
 	_, err := n.repl.Accept(ctx, replication.Order{Digest: d, FetchRequest: r})
 	return err
 }

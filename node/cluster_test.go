@@ -23,6 +23,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/validation/validationtest"
 )
 
@@ -146,7 +147,7 @@ func (n *testNode) stay() {
 }
 
 // addr is the peer address of the node as others dial it.
-func (n *testNode) addr() string { return api.AddrOf(n.id.Node, n.peerAdvertised) }
+func (n *testNode) addr() string { return peerapi.AddrOf(n.id.Node, n.peerAdvertised) }
 
 // startCluster runs k nodes and waits until they are a healthy cluster.
 func startCluster(t *testing.T, k int) []*testNode {

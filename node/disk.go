@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/node/diskwatch"
 	"symkeep/node/report"
@@ -39,12 +39,12 @@ func (n *Node) raiseHung(cause error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), hangPatience)
 	defer cancel()
-	asker := api.NewPeerClient(n.ClusterID, n.keys)
+	asker := n.peers.Fresh()
 	defer asker.Close()
 	for {
 		for _, m := range n.members.Others() {
 			one, cancel := context.WithTimeout(ctx, time.Second) // a member may be dead, too
-			_, err := asker.Propose(one, api.AddrOf(m.ID, m.PeerAddr), cmd)
+			_, err := asker.Propose(one, peerapi.AddrOf(m.ID, m.PeerAddr), cmd)
 			cancel()
 			if err == nil {
 				return

@@ -28,6 +28,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/gossip"
 	"symkeep/internal/notify"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/repeats"
 	"symkeep/internal/trust"
 	"symkeep/node/cluster"
@@ -81,7 +82,7 @@ type Node struct {
 	cache    *blobstore.Cache
 	repl     *replication.Replicator
 	gossip   *gossip.Gossip
-	peers    *api.PeerClient
+	peers    *peerapi.Client
 	members  *members.Directory
 	leader   *leader.Link
 	listener *peernet.Listener
@@ -166,7 +167,7 @@ func New(cfg Config) (n *Node, err error) {
 	if n.gossip, err = gossip.New(n.gossipConfig()); err != nil {
 		return n, err
 	}
-	n.peers = api.NewPeerClient(n.ClusterID, n.keys)
+	n.peers = peerapi.NewClient(n.peerDialer())
 	n.connectLeader()
 	n.connectAlarms()
 	n.listener = peernet.NewListener(peernet.Config{
@@ -192,6 +193,11 @@ func New(cfg Config) (n *Node, err error) {
 		Catalog: n.fsm, Cluster: c, Blobs: n.blobs, Replicator: n.repl, Logger: n.log,
 	})
 	return n, err
+}
+
+// peerDialer returns the dialer for all connections to the peer addresses of other nodes.
+func (n *Node) peerDialer() peerapi.Dialer {
+	return peerapi.Dialer{Cluster: n.ClusterID, Keys: n.keys}
 }
 
 func (n *Node) listen() (err error) {
@@ -313,7 +319,7 @@ func (n *Node) enter(cluster catalog.ClusterID) error {
 		return err
 	}
 	fresh := n.fsm.AppliedIndex() == 0
-	stream := peernet.NewStream(n.listener.Raft, n.peerAdvertised, n.ClusterID, n.keys)
+	stream := peernet.NewStream(n.listener.Raft, n.peerAdvertised, n.peerDialer())
 	n.stream.Store(stream)
 	c, err := openConsensus(n.raftDir(), n.id.Node, n.fsm, n.guard, stream, n, n.log)
 	if err != nil {

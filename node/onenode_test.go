@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/lookup"
 	"symkeep/raftfsm"
 	"symkeep/symhttp"
@@ -295,7 +296,7 @@ func testIdempotency(t *testing.T, n *testNode) {
 // one that belongs to none may only ask to join.
 func testPeerPort(t *testing.T, n *testNode) {
 	ask := func(cluster catalog.ClusterID) error {
-		c := api.NewPeerClient(func() catalog.ClusterID { return cluster }, nil)
+		c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return cluster }})
 		defer c.Close()
 		_, err := c.Status(t.Context(), n.peerAdvertised)
 		return err
@@ -309,7 +310,7 @@ func testPeerPort(t *testing.T, n *testNode) {
 		func() string { return "the log says nothing of the other cluster" })
 	wantError(t, "status asked by a joiner", ask(""), catalog.ErrNotFound)
 
-	raft, err := api.DialPeer(t.Context(), n.peerAdvertised, api.PeerRaft, "", nil)
+	raft, err := peerapi.Dialer{Cluster: func() catalog.ClusterID { return "" }}.Dial(t.Context(), n.peerAdvertised, peerapi.KindRaft)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -335,19 +336,19 @@ func wantClosed(t *testing.T, what string, conn net.Conn) {
 
 // testLivingName: nobody takes over the name or the address of a member that lives.
 func testLivingName(t *testing.T, n *testNode) {
-	c := api.NewPeerClient(func() catalog.ClusterID { return "" }, nil)
+	c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return "" }})
 	defer c.Close()
 	m := catalog.Member{ID: "5b1f8d5e-27ab-4b53-9b7a-0d1f6f3f3a11", Name: n.cfg.Name, PeerAddr: "127.0.0.1:1", HTTPAddr: "127.0.0.1:2", GossipAddr: "127.0.0.1:3"}
-	_, err := c.Join(t.Context(), n.peerAdvertised, api.JoinRequest{Member: m, Fresh: true, Feature: raftfsm.MaxFeature})
+	_, err := c.Join(t.Context(), n.peerAdvertised, peerapi.JoinRequest{Member: m, Fresh: true, Feature: raftfsm.MaxFeature})
 	wantError(t, "join under the name of a living member", err, catalog.ErrConflict)
 	m.Name, m.PeerAddr = "other", n.peerAdvertised
-	_, err = c.Join(t.Context(), n.peerAdvertised, api.JoinRequest{Member: m, Fresh: true, Feature: raftfsm.MaxFeature})
+	_, err = c.Join(t.Context(), n.peerAdvertised, peerapi.JoinRequest{Member: m, Fresh: true, Feature: raftfsm.MaxFeature})
 	wantError(t, "join at the address of a living member", err, catalog.ErrConflict)
 	m.PeerAddr = "127.0.0.1:1"
-	_, err = c.Join(t.Context(), n.peerAdvertised, api.JoinRequest{Member: m, Feature: raftfsm.MaxFeature})
+	_, err = c.Join(t.Context(), n.peerAdvertised, peerapi.JoinRequest{Member: m, Feature: raftfsm.MaxFeature})
 	wantError(t, "a node that says it was a member", err, catalog.ErrConflict)
 	m.HTTPAddr = ""
-	_, err = c.Join(t.Context(), n.peerAdvertised, api.JoinRequest{Member: m, Fresh: true, Feature: raftfsm.MaxFeature})
+	_, err = c.Join(t.Context(), n.peerAdvertised, peerapi.JoinRequest{Member: m, Fresh: true, Feature: raftfsm.MaxFeature})
 	wantError(t, "join without an address", err, catalog.ErrInvalid)
 	if ms := n.members.All(); len(ms) != 1 || len(serverRoles(n.consensus())) != 1 {
 		t.Errorf("members = %v, servers = %v after refused joins, want this node alone", ms, serverRoles(n.consensus()))
@@ -453,7 +454,7 @@ func testRestart(t *testing.T, n *testNode) {
 func TestFoundedOver(t *testing.T) {
 	t.Parallel()
 	knock := func(n *testNode) {
-		c := api.NewPeerClient(func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }, nil)
+		c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }})
 		defer c.Close()
 		_, err := c.Status(t.Context(), n.peerAdvertised)
 		wantError(t, "status asked from another cluster", err, catalog.ErrUnavailable)

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/leader"
 	"symkeep/raftfsm"
 )
@@ -243,7 +244,7 @@ func testFeature(t *testing.T, nodes []*testNode) {
 	}
 	old := n.Self()
 	old.ID, old.Name, old.PeerAddr = "9d0e1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e", "old", "127.0.0.1:1"
-	_, err = n.AdmitMember(ctx, api.JoinRequest{Member: old, Fresh: true})
+	_, err = n.AdmitMember(ctx, peerapi.JoinRequest{Member: old, Fresh: true})
 	wantError(t, "a joiner of the former version", err, catalog.ErrConflict)
 }
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/datadir"
 	"symkeep/node/explain"
@@ -39,7 +39,7 @@ func newLedgerNode(t *testing.T) (*Node, *ledger) {
 	c := clustertest.New(t)
 	n := &Node{cfg: Config{DataDir: t.TempDir()}, id: &datadir.Identity{Node: clustertest.Self, Cluster: clustertest.ClusterID}, fsm: c.FSM, log: slog.New(slog.DiscardHandler), end: newEnding()}
 	n.gossip = clustertest.Gossip(t)
-	n.peers = api.NewPeerClient(n.ClusterID, n.keys)
+	n.peers = peerapi.NewClient(peerapi.Dialer{Cluster: n.ClusterID, Keys: n.keys})
 	n.runsFor(time.Hour)
 	n.rows.confirmed.Store(true)
 	n.connectParts(c)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
@@ -130,14 +130,14 @@ func (n *Node) compareRows(ctx context.Context, c *consensus) {
 }
 
 // askServers returns the status of each server that answers.
-func (n *Node) askServers(ctx context.Context, servers []raft.Server) map[catalog.NodeID]api.PeerStatus {
+func (n *Node) askServers(ctx context.Context, servers []raft.Server) map[catalog.NodeID]peerapi.Status {
 	var others []catalog.Member
 	for _, s := range servers {
 		if id := catalog.NodeID(s.ID); id != n.id.Node {
 			others = append(others, catalog.Member{ID: id, PeerAddr: string(s.Address)})
 		}
 	}
-	answers := map[catalog.NodeID]api.PeerStatus{}
+	answers := map[catalog.NodeID]peerapi.Status{}
 	for a := range members.Ask(ctx, others, n.members.Status) {
 		if a.Err == nil {
 			answers[a.Member.ID] = a.Value
@@ -147,9 +147,9 @@ func (n *Node) askServers(ctx context.Context, servers []raft.Server) map[catalo
 }
 
 // rowDigests returns the digests of this node's rows, newest first.
-func (n *Node) rowDigests() (digests []api.CatalogHash) {
+func (n *Node) rowDigests() (digests []peerapi.CatalogHash) {
 	for _, c := range n.fsm.Contents() {
-		digests = append(digests, api.CatalogHash{Index: c.Index, Hash: c.Digest.String(), Content: true})
+		digests = append(digests, peerapi.CatalogHash{Index: c.Index, Hash: c.Digest.String(), Content: true})
 	}
 	return digests
 }
@@ -164,16 +164,16 @@ type rowVerdict struct {
 
 // compareDigests compares the newest digest of this node with the digests of the other servers. If no member contradicts it,
 // an older digest can confirm the rows, too, because busy members skip requests for a digest.
-func compareDigests(digests []api.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]api.PeerStatus) rowVerdict {
+func compareDigests(digests []peerapi.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]peerapi.Status) rowVerdict {
 	v := compareDigest(digests[0], self, servers, answers)
-	v.confirmed = v.confirmed || v.differs == "" && slices.ContainsFunc(digests[1:], func(older api.CatalogHash) bool {
+	v.confirmed = v.confirmed || v.differs == "" && slices.ContainsFunc(digests[1:], func(older peerapi.CatalogHash) bool {
 		return compareDigest(older, self, servers, answers).confirmed
 	})
 	return v
 }
 
 // compareDigest compares a digest of this node with the digests that the other servers computed at the same log index.
-func compareDigest(own api.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]api.PeerStatus) (v rowVerdict) {
+func compareDigest(own peerapi.CatalogHash, self catalog.NodeID, servers []raft.Server, answers map[catalog.NodeID]peerapi.Status) (v rowVerdict) {
 	voters, sameVoters, same := 0, 0, 0
 	others := map[string][]string{} // names by digest
 	for _, s := range servers {

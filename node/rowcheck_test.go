@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/raftfsm"
 )
 
@@ -117,10 +118,10 @@ func testRefusesCommands(t *testing.T, victim, other *testNode, r api.OpenReques
 	for until := time.Now().Add(3 * time.Second); time.Now().Before(until); {
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		_, open := victim.OpenPackage(ctx, r)
-		_, admit := victim.AdmitMember(ctx, api.JoinRequest{Member: other.Self(), Feature: raftfsm.MaxFeature})
+		_, admit := victim.AdmitMember(ctx, peerapi.JoinRequest{Member: other.Self(), Feature: raftfsm.MaxFeature})
 		for what, err := range map[string]error{
 			"OpenPackage": open, "AdmitMember": admit,
-			"MemberLeaves": victim.MemberLeaves(ctx, api.Departure{Node: other.id.Node}),
+			"MemberLeaves": victim.MemberLeaves(ctx, peerapi.Departure{Node: other.id.Node}),
 			"RaiseLevel":   victim.RaiseLevel(ctx, raftfsm.MaxFeature),
 		} {
 			if err == nil {
@@ -171,23 +172,23 @@ func TestUnconfirmedLeaderHandsOver(t *testing.T) {
 // TestCompareDigests expects that an older digest confirms the rows if the other member has skipped the newest one, but not
 // if the newest digests differ.
 func TestCompareDigests(t *testing.T) {
-	digest := func(index uint64, hash string) api.CatalogHash {
-		return api.CatalogHash{Index: index, Hash: hash, Content: true}
+	digest := func(index uint64, hash string) peerapi.CatalogHash {
+		return peerapi.CatalogHash{Index: index, Hash: hash, Content: true}
 	}
-	own := []api.CatalogHash{digest(2000, "new"), digest(1000, "old")}
+	own := []peerapi.CatalogHash{digest(2000, "new"), digest(1000, "old")}
 	servers := []raft.Server{{ID: "self"}, {ID: "other"}}
 	for _, tt := range []struct {
 		name      string
-		others    []api.CatalogHash
+		others    []peerapi.CatalogHash
 		confirmed bool
 		differs   bool
 	}{
 		{"the newest is the same", own, true, false},
 		{"the newest is skipped", own[1:], true, false},
-		{"the newest differs", []api.CatalogHash{digest(2000, "changed"), own[1]}, false, true},
+		{"the newest differs", []peerapi.CatalogHash{digest(2000, "changed"), own[1]}, false, true},
 		{"both are skipped", nil, false, false},
 	} {
-		answers := map[catalog.NodeID]api.PeerStatus{"other": {Name: "other", Contents: tt.others}}
+		answers := map[catalog.NodeID]peerapi.Status{"other": {Name: "other", Contents: tt.others}}
 		v := compareDigests(own, "self", servers, answers)
 		if v.confirmed != tt.confirmed || (v.differs != "") != tt.differs || v.unanimous != (tt.name == "the newest is the same") {
 			t.Errorf("%s: %+v, want confirmed %t, a difference %t", tt.name, v, tt.confirmed, tt.differs)
@@ -277,39 +278,39 @@ func changeBucket(t *testing.T, path, bucket string, change func(*bolt.Bucket) e
 
 // TestCompareDigest expects that only digests of rows at the same log index are compared.
 func TestCompareDigest(t *testing.T) {
-	digest := func(index uint64, hash string) api.CatalogHash {
-		return api.CatalogHash{Index: index, Hash: hash, Content: true}
+	digest := func(index uint64, hash string) peerapi.CatalogHash {
+		return peerapi.CatalogHash{Index: index, Hash: hash, Content: true}
 	}
 	own := digest(2000, "own")
 	other, older := digest(2000, "other"), digest(1000, "own")
-	rolling := api.CatalogHash{Index: 2000, Hash: "rolling"}
+	rolling := peerapi.CatalogHash{Index: 2000, Hash: "rolling"}
 	const voter, nonvoter = raft.Voter, raft.Nonvoter
 	for _, tt := range []struct {
 		name    string
 		self    raft.ServerSuffrage
 		votes   []raft.ServerSuffrage // whether the other members a, b, c and d have a vote
-		digests []api.CatalogHash     // digests of the other members
+		digests []peerapi.CatalogHash // digests of the other members
 		want    rowVerdict            // differs has a part of the expected text
 	}{
 		{"alone", voter, nil, nil, rowVerdict{confirmed: true, unanimous: true}},
-		{"all agree", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{own, own}, rowVerdict{confirmed: true, unanimous: true}},
-		{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{own, {}}, rowVerdict{confirmed: true}},
-		{"both are behind", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{older, older}, rowVerdict{}},
-		{"rolling hashes", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{rolling, rolling}, rowVerdict{}},
-		{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differ from the rows of b (1 of 3 members)"}},
-		{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{other, {}}, rowVerdict{differs: "differ from the rows of a (1 of 3 members)"}},
-		{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []api.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "after log index 2000 the rows in this node's catalog file differ from the rows of a, b (2 of 3 members)"}},
-		{"two of five differ", voter, []raft.ServerSuffrage{voter, voter, voter, voter}, []api.CatalogHash{other, other, {}, {}}, rowVerdict{differs: "(2 of 5 members)"}},
-		{"a majority of the voters agrees", voter, []raft.ServerSuffrage{voter, voter, nonvoter, nonvoter}, []api.CatalogHash{own, {}, {}, {}}, rowVerdict{confirmed: true}},
-		{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []api.CatalogHash{own}, rowVerdict{confirmed: true, unanimous: true}},
-		{"a non-voter and the only voter differ", nonvoter, []raft.ServerSuffrage{voter}, []api.CatalogHash{other}, rowVerdict{differs: "(1 of 2 members)"}},
-		{"non-voters agree", nonvoter, []raft.ServerSuffrage{voter, nonvoter}, []api.CatalogHash{{}, own}, rowVerdict{}},
+		{"all agree", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, own}, rowVerdict{confirmed: true, unanimous: true}},
+		{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, {}}, rowVerdict{confirmed: true}},
+		{"both are behind", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{older, older}, rowVerdict{}},
+		{"rolling hashes", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{rolling, rolling}, rowVerdict{}},
+		{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differ from the rows of b (1 of 3 members)"}},
+		{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, {}}, rowVerdict{differs: "differ from the rows of a (1 of 3 members)"}},
+		{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "after log index 2000 the rows in this node's catalog file differ from the rows of a, b (2 of 3 members)"}},
+		{"two of five differ", voter, []raft.ServerSuffrage{voter, voter, voter, voter}, []peerapi.CatalogHash{other, other, {}, {}}, rowVerdict{differs: "(2 of 5 members)"}},
+		{"a majority of the voters agrees", voter, []raft.ServerSuffrage{voter, voter, nonvoter, nonvoter}, []peerapi.CatalogHash{own, {}, {}, {}}, rowVerdict{confirmed: true}},
+		{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{own}, rowVerdict{confirmed: true, unanimous: true}},
+		{"a non-voter and the only voter differ", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{other}, rowVerdict{differs: "(1 of 2 members)"}},
+		{"non-voters agree", nonvoter, []raft.ServerSuffrage{voter, nonvoter}, []peerapi.CatalogHash{{}, own}, rowVerdict{}},
 	} {
-		servers, answers := []raft.Server{{ID: "self", Suffrage: tt.self}}, map[catalog.NodeID]api.PeerStatus{}
+		servers, answers := []raft.Server{{ID: "self", Suffrage: tt.self}}, map[catalog.NodeID]peerapi.Status{}
 		for i, vote := range tt.votes {
 			name := string(rune('a' + i))
 			servers = append(servers, raft.Server{ID: raft.ServerID(name), Suffrage: vote})
-			answers[catalog.NodeID(name)] = api.PeerStatus{Name: name, Contents: []api.CatalogHash{tt.digests[i]}}
+			answers[catalog.NodeID(name)] = peerapi.Status{Name: name, Contents: []peerapi.CatalogHash{tt.digests[i]}}
 		}
 		got := compareDigest(own, "self", servers, answers)
 		if !strings.Contains(got.differs, tt.want.differs) || (got.differs == "") != (tt.want.differs == "") {

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/trust"
 )
 
@@ -133,7 +134,7 @@ func interruptStep(t *testing.T, nodes []*testNode, goal trust.Goal) {
 	if err != nil || done {
 		t.Fatalf("step of the leader = %s, %t, %v, want other keys", next, done, err)
 	}
-	if err := leader.TakeKeys(t.Context(), api.KeysChange{From: own.State(), Keys: next.Secret()}); err != nil {
+	if err := leader.TakeKeys(t.Context(), peerapi.KeysChange{From: own.State(), Keys: next.Secret()}); err != nil {
 		t.Fatal(err)
 	}
 	if err := leader.TransferLeader(t.Context(), api.NodeRequest{}); err != nil {

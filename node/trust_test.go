@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/trust"
 	"symkeep/raftfsm"
 )
@@ -104,14 +105,14 @@ func testWrongKeys(t *testing.T, nodes []*testNode) {
 func testPlainRefused(t *testing.T, nodes []*testNode) {
 	n := nodes[0]
 	for _, cluster := range []catalog.ClusterID{n.ClusterID(), ""} {
-		c := api.NewPeerClient(func() catalog.ClusterID { return cluster }, nil)
+		c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return cluster }})
 		_, err := c.Status(t.Context(), n.peerAdvertised)
 		c.Close()
 		if !errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), "--cluster-key-file") {
 			t.Errorf("status asked without a key = %v, want ErrRefused that names --cluster-key-file", err)
 		}
 	}
-	conn, err := api.DialPeer(t.Context(), n.peerAdvertised, api.PeerRaft, n.ClusterID(), nil)
+	conn, err := peerapi.Dialer{Cluster: n.ClusterID}.Dial(t.Context(), n.peerAdvertised, peerapi.KindRaft)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +141,7 @@ func testOwnCertificate(t *testing.T, nodes []*testNode) {
 
 // testOtherNode expects an error if another member answers at the address of a member.
 func testOtherNode(t *testing.T, nodes []*testNode) {
-	_, err := nodes[0].peers.Status(t.Context(), api.AddrOf(nodes[1].id.Node, nodes[2].peerAdvertised))
+	_, err := nodes[0].peers.Status(t.Context(), peerapi.AddrOf(nodes[1].id.Node, nodes[2].peerAdvertised))
 	if err == nil || !strings.Contains(err.Error(), string(nodes[2].id.Node)+" answers") {
 		t.Errorf("status of b at the address of c = %v, want an error that says who answers", err)
 	}
@@ -195,7 +196,7 @@ func testRemovedRefused(t *testing.T, nodes []*testNode) {
 		_, err := gone.peers.Status(t.Context(), leader.addr())
 		return "status asked by a removed member = " + errText(err) + ", want that there is no such route for it"
 	})
-	if err := gone.AskRemoval(t.Context(), leader.addr(), api.Departure{Node: gone.id.Node}); err != nil {
+	if err := gone.AskRemoval(t.Context(), leader.addr(), peerapi.Departure{Node: gone.id.Node}); err != nil {
 		t.Errorf("departure of a member that the leader has removed without an answer = %v, want nil", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -203,9 +204,9 @@ func testRemovedRefused(t *testing.T, nodes []*testNode) {
 	if _, err := gone.OpenPackage(ctx, api.OpenRequest{Product: "app", Version: "1", IdempotencyKey: "k"}); errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("open at a removed member = %v, want no ErrNotFound: clients take it for the end of the package", err)
 	}
-	_, err := gone.peers.Join(t.Context(), leader.addr(), api.JoinRequest{Member: gone.Self(), Feature: raftfsm.MaxFeature})
+	_, err := gone.peers.Join(t.Context(), leader.addr(), peerapi.JoinRequest{Member: gone.Self(), Feature: raftfsm.MaxFeature})
 	wantError(t, "join of a removed member", err, catalog.ErrConflict)
-	conn, err := api.DialPeer(t.Context(), leader.addr(), api.PeerRaft, gone.ClusterID(), gone.keys)
+	conn, err := peerapi.Dialer{Cluster: gone.ClusterID, Keys: gone.keys}.Dial(t.Context(), leader.addr(), peerapi.KindRaft)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -251,7 +252,7 @@ func TestStopIfDataLostSecure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := api.NewPeerClient(theirs, keys)
+	c := peerapi.NewClient(peerapi.Dialer{Cluster: theirs, Keys: keys})
 	defer c.Close()
 	_, err = c.Status(t.Context(), n.peerAdvertised)
 	wantError(t, "status asked from another cluster", err, catalog.ErrUnavailable)
@@ -274,7 +275,7 @@ func TestSilentCallers(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 	defer cancel()
-	c := api.NewPeerClient(n.ClusterID, n.keys)
+	c := peerapi.NewClient(peerapi.Dialer{Cluster: n.ClusterID, Keys: n.keys})
 	defer c.Close()
 	var err error
 	eventually(t, 12*time.Second, func() bool {

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/symhttp"
 )
 
@@ -112,7 +113,7 @@ func testDrain(t *testing.T, nodes []*testNode) {
 		"removal": leader.c.ClusterRemove(ctx, api.NodeRequest{Node: goes.cfg.Name}),
 		"leave":   goes.c.ClusterLeave(ctx, goes.cfg.Name),
 		// As if the copies had been counted while others still had them.
-		"departure": leader.MemberLeaves(ctx, api.Departure{Node: goes.id.Node, UnlessNeeded: true}),
+		"departure": leader.MemberLeaves(ctx, peerapi.Departure{Node: goes.id.Node, UnlessNeeded: true}),
 	} {
 		wantError(t, what+" before the drain is finished", err, catalog.ErrConflict)
 		if want := fmt.Sprintf("without it %d blobs, ", drain.Needed); err == nil || !strings.Contains(err.Error(), want) {

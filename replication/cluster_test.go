@@ -21,10 +21,10 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/blobstore"
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/replication"
 )
 
@@ -578,7 +578,7 @@ func (w *wire) Blob(ctx context.Context, addr string, d catalog.Digest, off, n i
 	return resp.Body, total, nil
 }
 
-func (w *wire) Fetch(ctx context.Context, addr string, d catalog.Digest, r api.FetchRequest) error {
+func (w *wire) Fetch(ctx context.Context, addr string, d catalog.Digest, r peerapi.FetchRequest) error {
 	resp, err := w.do(ctx, addr, "POST", "/fetch", replication.Order{Digest: d, FetchRequest: r}, "")
 	if err != nil {
 		return err

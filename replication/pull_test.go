@@ -6,14 +6,14 @@ import (
 	"sync"
 	"testing"
 
-	"symkeep/internal/api"
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/replication"
 )
 
 func order(e blobstore.Entry, source catalog.NodeID) replication.Order {
-	return replication.Order{Digest: e.Digest, FetchRequest: api.FetchRequest{RawSize: e.RawSize, Packed: e.Packed, Source: source}}
+	return replication.Order{Digest: e.Digest, FetchRequest: peerapi.FetchRequest{RawSize: e.RawSize, Packed: e.Packed, Source: source}}
 }
 
 func wanted(e blobstore.Entry) replication.Wanted {

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/replication"
 )
 
@@ -33,7 +33,7 @@ func (p *brokenPeers) Blob(context.Context, string, catalog.Digest, int64, int64
 	return nil, 0, fmt.Errorf("no route: %w", catalog.ErrUnavailable)
 }
 
-func (p *brokenPeers) Fetch(context.Context, string, catalog.Digest, api.FetchRequest) error {
+func (p *brokenPeers) Fetch(context.Context, string, catalog.Digest, peerapi.FetchRequest) error {
 	return catalog.ErrUnavailable
 }
 

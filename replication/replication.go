@@ -27,10 +27,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/api"
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
+	"symkeep/internal/peerapi"
 )
 
 // A Catalog is what replication reads of the committed state, as this node has
@@ -66,7 +66,7 @@ type Proposer interface {
 	DropHolders(ctx context.Context, node catalog.NodeID, digests []catalog.Digest) error
 }
 
-// Peers sends requests to other members, at the addresses of Config.PeerAddr. An *api.PeerClient does.
+// Peers sends requests to other members, at the addresses of Config.PeerAddr. An *peerapi.Client does.
 type Peers interface {
 	// Have asks which of at most 4096 blobs a node holds; entries are nil where it
 	// has no copy.
@@ -76,13 +76,13 @@ type Peers interface {
 	Blob(ctx context.Context, addr string, d catalog.Digest, offset, n int64) (body io.ReadCloser, total int64, err error)
 	// Fetch makes a node pull a blob, see Accept, which is the other end. The
 	// error wraps catalog.ErrConflict if the node keeps other packed bytes.
-	Fetch(ctx context.Context, addr string, d catalog.Digest, r api.FetchRequest) error
+	Fetch(ctx context.Context, addr string, d catalog.Digest, r peerapi.FetchRequest) error
 }
 
 // An Order tells a node to pull a blob and to store it.
 type Order struct {
 	Digest catalog.Digest
-	api.FetchRequest
+	peerapi.FetchRequest
 }
 
 // Config of a Replicator.

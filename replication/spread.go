@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 )
 
@@ -97,7 +97,7 @@ func (r *Replicator) gather(ctx context.Context, rc *catalog.Receipt, want int, 
 	var g errgroup.Group
 	defer g.Wait()
 	defer cancel() // of those that are not needed any more
-	o := Order{rc.Digest, api.FetchRequest{Source: r.source(rc.Holders), RawSize: rc.RawSize, Packed: rc.Packed}}
+	o := Order{rc.Digest, peerapi.FetchRequest{Source: r.source(rc.Holders), RawSize: rc.RawSize, Packed: rc.Packed}}
 	news := make(chan asking, 2*len(candidates))
 	slow := make(map[catalog.NodeID]bool)
 	asked := 0 // members that have not answered

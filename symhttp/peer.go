@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/deliver"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 )
 
@@ -103,9 +104,9 @@ func (h *peers) propose(rc *fasthttp.RequestCtx, _ []string) {
 	h.result(rc, json.RawMessage(v), err)
 }
 
-func (h *peers) readIndex(ctx context.Context) (api.ReadIndexResponse, error) {
+func (h *peers) readIndex(ctx context.Context) (peerapi.ReadIndexResponse, error) {
 	index, err := h.node.ReadIndex(ctx)
-	return api.ReadIndexResponse{Index: index}, err
+	return peerapi.ReadIndexResponse{Index: index}, err
 }
 
 func (h *peers) lookupKeys(rc *fasthttp.RequestCtx, _ []string) {
@@ -142,23 +143,23 @@ func (h *peers) leave(rc *fasthttp.RequestCtx, _ []string) {
 		h.fail(rc, refuse(http.StatusBadRequest, "node %q: wanted the 36 characters of a node id", clip(id)))
 		return
 	}
-	d := api.Departure{Node: catalog.NodeID(id), UnlessNeeded: string(rc.QueryArgs().Peek("unless")) == "needed"}
+	d := peerapi.Departure{Node: catalog.NodeID(id), UnlessNeeded: string(rc.QueryArgs().Peek("unless")) == "needed"}
 	ctx, cancel := h.call(rc)
 	defer cancel()
 	h.result(rc, done{}, h.node.MemberLeaves(ctx, d))
 }
 
-func (h *peers) have(ctx context.Context, r api.HaveRequest) (api.HaveResponse, error) {
+func (h *peers) have(ctx context.Context, r peerapi.HaveRequest) (peerapi.HaveResponse, error) {
 	if len(r.Digests) > api.MaxHave {
-		return api.HaveResponse{}, refuse(http.StatusBadRequest, "%d digests, at most %d are accepted", len(r.Digests), api.MaxHave)
+		return peerapi.HaveResponse{}, refuse(http.StatusBadRequest, "%d digests, at most %d are accepted", len(r.Digests), api.MaxHave)
 	}
 	v, err := h.node.HaveCopies(ctx, r.Digests)
-	return api.HaveResponse{Have: v}, err
+	return peerapi.HaveResponse{Have: v}, err
 }
 
 func (h *peers) fetch(rc *fasthttp.RequestCtx, args []string) {
 	d, err := digest(args[0])
-	var r api.FetchRequest
+	var r peerapi.FetchRequest
 	if err == nil {
 		err = h.read(rc, &r)
 	}

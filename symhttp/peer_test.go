@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/internal/trust"
 	"symkeep/symhttp"
@@ -60,7 +61,7 @@ func startPeer(t testing.TB, w *world, cfg symhttp.Config) (addr string) {
 			if err != nil {
 				return
 			}
-			switch _, joiner, err := api.ReadPreamble(c, clusterID); {
+			switch _, joiner, err := peerapi.ReadPreamble(c, clusterID); {
 			case err != nil:
 				c.Close()
 			case joiner:
@@ -83,7 +84,7 @@ func startPeer(t testing.TB, w *world, cfg symhttp.Config) (addr string) {
 func TestPeerCalls(t *testing.T) {
 	w := newWorld(t)
 	addr := startPeer(t, w, testConfig())
-	c := api.NewPeerClient(func() catalog.ClusterID { return clusterID }, nil)
+	c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return clusterID }})
 	defer c.Close()
 	ctx := t.Context()
 	node := catalog.NodeID("9d0c1a52-3f3e-4a39-9a7e-51c3a9b0d009")
@@ -106,7 +107,7 @@ func TestPeerCalls(t *testing.T) {
 			return fmt.Sprint(len(r), r[0].Size, r[1]), err
 		}, "have 2", "2 5 <nil>"},
 		{func() (any, error) {
-			return nil, c.Fetch(ctx, addr, blobDigest, api.FetchRequest{Source: "n3", RawSize: 4, Packed: catalog.Packed{Size: 9}})
+			return nil, c.Fetch(ctx, addr, blobDigest, peerapi.FetchRequest{Source: "n3", RawSize: 4, Packed: catalog.Packed{Size: 9}})
 		}, "fetch " + blobDigest.String() + " from n3", "<nil>"},
 		{func() (any, error) {
 			r, err := c.Lookup(ctx, addr, []symid.IndexKey{"a\x00", "b"})
@@ -122,13 +123,13 @@ func TestPeerCalls(t *testing.T) {
 			return r.Done, err
 		}, "step keys secure", "true"},
 		{func() (any, error) {
-			return nil, c.ChangeKeys(ctx, addr, api.KeysChange{From: trust.State{Keys: []string{"plain"}}, Keys: "new"})
+			return nil, c.ChangeKeys(ctx, addr, peerapi.KeysChange{From: trust.State{Keys: []string{"plain"}}, Keys: "new"})
 		}, "take keys new from plain", "<nil>"},
 		{func() (any, error) { return nil, c.RaiseFeature(ctx, addr, api.FeatureRequest{Level: 2}) }, "level 2", "<nil>"},
-		{func() (any, error) { return nil, c.Leave(ctx, addr, api.Departure{Node: node}) }, "leaves " + string(node) + " unless needed false", "<nil>"},
-		{func() (any, error) { return nil, c.Leave(ctx, addr, api.Departure{Node: node, UnlessNeeded: true}) }, "leaves " + string(node) + " unless needed true", "<nil>"},
+		{func() (any, error) { return nil, c.Leave(ctx, addr, peerapi.Departure{Node: node}) }, "leaves " + string(node) + " unless needed false", "<nil>"},
+		{func() (any, error) { return nil, c.Leave(ctx, addr, peerapi.Departure{Node: node, UnlessNeeded: true}) }, "leaves " + string(node) + " unless needed true", "<nil>"},
 		{func() (any, error) {
-			r, err := c.Join(ctx, addr, api.JoinRequest{Member: catalog.Member{Name: "n4"}})
+			r, err := c.Join(ctx, addr, peerapi.JoinRequest{Member: catalog.Member{Name: "n4"}})
 			return r.Leader, err
 		}, "admit n4", "n1"},
 	} {
@@ -150,7 +151,7 @@ func TestPeerBlob(t *testing.T) {
 	b := w.add(t, "foo.pdb", content)
 	packed := must(os.ReadFile(w.path(b.Digest)))
 	addr := startPeer(t, w, testConfig())
-	c := api.NewPeerClient(func() catalog.ClusterID { return clusterID }, nil)
+	c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return clusterID }})
 	defer c.Close()
 	for _, tt := range []struct{ offset, n int64 }{
 		{0, -1}, {0, 100}, {1000, 2000000}, {int64(len(packed)) - 5, -1}, {0, int64(len(packed))}, {5, int64(len(packed)) * 2},
@@ -184,10 +185,10 @@ func TestJoinerMayOnlyJoin(t *testing.T) {
 	w := newWorld(t)
 	b := w.add(t, "foo.pdb", noise(100, 1))
 	addr := startPeer(t, w, testConfig())
-	c := api.NewPeerClient(func() catalog.ClusterID { return "" }, nil)
+	c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return "" }})
 	defer c.Close()
 	ctx := t.Context()
-	if r, err := c.Join(ctx, addr, api.JoinRequest{Member: catalog.Member{Name: "n4"}}); err != nil || r.ClusterID != clusterID {
+	if r, err := c.Join(ctx, addr, peerapi.JoinRequest{Member: catalog.Member{Name: "n4"}}); err != nil || r.ClusterID != clusterID {
 		t.Errorf("Join = %+v, %v", r, err)
 	}
 	_, statusErr := c.Status(ctx, addr)
@@ -231,7 +232,7 @@ func TestPeerRefusals(t *testing.T) {
 		{"GET", "/api/v1/cluster", "", 404},
 		{"GET", pdbPath, "", 404},
 	} {
-		pc, err := api.DialPeer(t.Context(), addr, api.PeerHTTP, clusterID, nil)
+		pc, err := peerapi.Dialer{Cluster: func() catalog.ClusterID { return clusterID }}.Dial(t.Context(), addr, peerapi.KindHTTP)
 		if err != nil {
 			t.Fatal(err)
 		}

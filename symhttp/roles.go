@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/deliver"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 )
 
@@ -48,7 +49,7 @@ type Member interface {
 	Copies
 	Orders
 	// AdmitMember lets a node into the cluster.
-	AdmitMember(ctx context.Context, r api.JoinRequest) (api.JoinResponse, error)
+	AdmitMember(ctx context.Context, r peerapi.JoinRequest) (peerapi.JoinResponse, error)
 }
 
 // Self tells who answers. Both may change while the server runs.
@@ -310,18 +311,18 @@ type Consensus interface {
 	Propose(ctx context.Context, command []byte) ([]byte, error)
 	ReadIndex(ctx context.Context) (uint64, error)
 	// LookupKeys answers only as a leader or under a negative lease.
-	LookupKeys(ctx context.Context, keys []symid.IndexKey) (api.LookupResponse, error)
-	PeerStatus(ctx context.Context) (api.PeerStatus, error)
+	LookupKeys(ctx context.Context, keys []symid.IndexKey) (peerapi.LookupResponse, error)
+	PeerStatus(ctx context.Context) (peerapi.Status, error)
 	// MemberLeaves removes a member. api.ErrNotLeader when this node does not lead.
-	MemberLeaves(ctx context.Context, d api.Departure) error
+	MemberLeaves(ctx context.Context, d peerapi.Departure) error
 	// PeerMisses returns what debuggers asked this node for in vain.
-	PeerMisses(ctx context.Context) (api.PeerMisses, error)
+	PeerMisses(ctx context.Context) (peerapi.Misses, error)
 }
 
 // Orders is what members ask a node to do or to find out for an operator.
 type Orders interface {
 	// CheckNode says how this node is, and whether it reaches the named members.
-	CheckNode(ctx context.Context, ask []catalog.NodeID) (api.PeerCheck, error)
+	CheckNode(ctx context.Context, ask []catalog.NodeID) (peerapi.Check, error)
 	// OwnAuditLog returns at most limit entries of this node, the newest first.
 	OwnAuditLog(limit int) ([]audit.Entry, error)
 	// OwnRequests returns the latest requests of debuggers from an address to this node, and remembers further ones for a while.
@@ -335,7 +336,7 @@ type Orders interface {
 	// lead.
 	RaiseLevel(ctx context.Context, level int) error
 	// TakeKeys gives this node other keys. catalog.ErrConflict if it has not those that the leader thinks.
-	TakeKeys(ctx context.Context, r api.KeysChange) error
+	TakeKeys(ctx context.Context, r peerapi.KeysChange) error
 	// StepKeys does the next step of a change of the cluster key. api.ErrNotLeader when this node does not lead.
 	StepKeys(ctx context.Context, r api.KeysRequest) (api.KeysProgress, error)
 }
@@ -348,5 +349,5 @@ type Copies interface {
 	HaveCopies(ctx context.Context, ds []catalog.Digest) ([]*catalog.Packed, error)
 	// FetchCopy pulls a blob from a member; it returns once the copy is durable
 	// and verified.
-	FetchCopy(ctx context.Context, d catalog.Digest, r api.FetchRequest) error
+	FetchCopy(ctx context.Context, d catalog.Digest, r peerapi.FetchRequest) error
 }

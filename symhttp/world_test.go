@@ -23,6 +23,7 @@ import (
 	"symkeep/internal/audit"
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/symhttp"
 )
@@ -533,7 +534,7 @@ func (w *world) ChangeKeys(_ context.Context, r api.KeysRequest) (api.KeysProgre
 	return api.KeysProgress{Done: true}, w.called("keys %s", r.Goal)
 }
 
-func (w *world) TakeKeys(_ context.Context, r api.KeysChange) error {
+func (w *world) TakeKeys(_ context.Context, r peerapi.KeysChange) error {
 	return w.called("take keys %s from %s", r.Keys, r.From)
 }
 
@@ -617,8 +618,8 @@ func (w *world) ExchangeToken(_ context.Context, r api.ExchangeRequest) (api.Exc
 	return api.ExchangeResponse{}, w.called("exchange %s", r.IDToken)
 }
 
-func (w *world) CheckNode(_ context.Context, ask []catalog.NodeID) (api.PeerCheck, error) {
-	return api.PeerCheck{NowMS: 8}, w.called("check node %s", ask)
+func (w *world) CheckNode(_ context.Context, ask []catalog.NodeID) (peerapi.Check, error) {
+	return peerapi.Check{NowMS: 8}, w.called("check node %s", ask)
 }
 
 func (w *world) ScrubNow(context.Context) error { return w.called("scrub") }
@@ -635,8 +636,8 @@ func (w *world) Propose(_ context.Context, command []byte) ([]byte, error) {
 
 func (w *world) ReadIndex(context.Context) (uint64, error) { return 17, w.called("read-index") }
 
-func (w *world) LookupKeys(_ context.Context, keys []symid.IndexKey) (api.LookupResponse, error) {
-	return api.LookupResponse{Index: 5, Candidates: []catalog.Candidate{{Name: "a"}}}, w.called("lookup %x", keys)
+func (w *world) LookupKeys(_ context.Context, keys []symid.IndexKey) (peerapi.LookupResponse, error) {
+	return peerapi.LookupResponse{Index: 5, Candidates: []catalog.Candidate{{Name: "a"}}}, w.called("lookup %x", keys)
 }
 
 func (w *world) ListMissing(_ context.Context, q api.MissingQuery) (api.MissingSymbols, error) {
@@ -647,15 +648,15 @@ func (w *world) IgnoreModules(_ context.Context, r api.IgnoreRequest) (api.Ignor
 	return api.IgnoredModules{}, w.called("ignore %v, not %v", r.Add, r.Remove)
 }
 
-func (w *world) PeerMisses(context.Context) (api.PeerMisses, error) {
-	return api.PeerMisses{}, w.called("misses")
+func (w *world) PeerMisses(context.Context) (peerapi.Misses, error) {
+	return peerapi.Misses{}, w.called("misses")
 }
 
-func (w *world) PeerStatus(context.Context) (api.PeerStatus, error) {
-	return api.PeerStatus{Name: "n1", Term: 3}, w.called("peer status")
+func (w *world) PeerStatus(context.Context) (peerapi.Status, error) {
+	return peerapi.Status{Name: "n1", Term: 3}, w.called("peer status")
 }
 
-func (w *world) MemberLeaves(_ context.Context, d api.Departure) error {
+func (w *world) MemberLeaves(_ context.Context, d peerapi.Departure) error {
 	return w.called("leaves %s unless needed %t", d.Node, d.UnlessNeeded)
 }
 
@@ -669,12 +670,12 @@ func (w *world) HaveCopies(_ context.Context, ds []catalog.Digest) ([]*catalog.P
 	return have, w.called("have %d", len(ds))
 }
 
-func (w *world) FetchCopy(_ context.Context, d catalog.Digest, r api.FetchRequest) error {
+func (w *world) FetchCopy(_ context.Context, d catalog.Digest, r peerapi.FetchRequest) error {
 	return w.called("fetch %s from %s", d, r.Source)
 }
 
-func (w *world) AdmitMember(_ context.Context, r api.JoinRequest) (api.JoinResponse, error) {
-	return api.JoinResponse{ClusterID: clusterID, Leader: "n1"}, w.called("admit %s", r.Member.Name)
+func (w *world) AdmitMember(_ context.Context, r peerapi.JoinRequest) (peerapi.JoinResponse, error) {
+	return peerapi.JoinResponse{ClusterID: clusterID, Leader: "n1"}, w.called("admit %s", r.Member.Name)
 }
 
 // testLog shows the server's log of a failed test.

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/internal/trust"
 )
@@ -26,7 +27,7 @@ import (
 type audit struct {
 	*client
 	nodes    []place
-	peers    *api.PeerClient
+	peers    *peerapi.Client
 	replicas int
 
 	rows map[string]catalog.Package // by version
@@ -43,7 +44,7 @@ func newAudit(ctx context.Context, w *workload, nodes []place, seed uint64, repl
 	}
 	cluster := func() catalog.ClusterID { return st.ClusterID }
 	keys, err := trust.Load(keyDir(w.dir), st.AnsweredBy, cluster) // whoever has the key can pass for any member
-	a.peers = api.NewPeerClient(cluster, keys)
+	a.peers = peerapi.NewClient(peerapi.Dialer{Cluster: cluster, Keys: keys})
 	return a, err
 }
 
@@ -286,7 +287,7 @@ func (a *audit) compareHashes(ctx context.Context) error {
 	var seen []string
 	for range 200 {
 		seen = nil
-		first, same := api.PeerStatus{}, true
+		first, same := peerapi.Status{}, true
 		for i, node := range a.nodes {
 			st, err := a.peers.Status(ctx, node.peer)
 			if err != nil {

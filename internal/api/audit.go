@@ -23,10 +23,3 @@ func (c *Client) Audit(ctx context.Context, limit int) (AuditPage, error) {
 	_, err := c.call(ctx, "GET", "/api/v1/cluster/audit?limit="+strconv.Itoa(limit), nil, &out)
 	return out, err
 }
-
-// Audit returns the newest entries in the audit log of one member.
-func (p *PeerClient) Audit(ctx context.Context, addr string, limit int) ([]audit.Entry, error) {
-	var out []audit.Entry
-	_, err := p.at(addr).call(ctx, "GET", "/peer/v1/audit?limit="+strconv.Itoa(limit), nil, &out)
-	return out, err
-}

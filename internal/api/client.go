@@ -50,6 +50,17 @@ func NewClient(base string) (*Client, error) {
 	}, nil
 }
 
+// A DialFunc opens a connection, as net.Dialer.DialContext does.
+type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// UseDialer makes a client of NewClient open all connections with dial, and ignore proxies. Call it before the first request.
+func (c *Client) UseDialer(dial DialFunc) {
+	for _, h := range []*http.Client{c.http, c.fresh} {
+		t := h.Transport.(*http.Transport)
+		t.Proxy, t.DialContext = nil, dial
+	}
+}
+
 // Base returns the URL the client was made with, for people: a password is crossed out.
 func (c *Client) Base() string { return c.base }
 

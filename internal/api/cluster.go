@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 )
 
 // ClusterStatus is GET /api/v1/cluster and the one line of `cluster status --json`.
@@ -89,80 +88,6 @@ type DiskStatus struct {
 	Growth *DiskGrowth `json:"growth,omitempty"` // missing until the node has run for a week
 }
 
-// PeerStatus is GET /peer/v1/status: what a node says about itself.
-type PeerStatus struct {
-	ID           catalog.NodeID `json:"id"`
-	Name         string         `json:"name"`
-	Version      string         `json:"version"`
-	PeerAddr     string         `json:"peer_addr,omitempty"`
-	Term         uint64         `json:"term"`
-	Leader       catalog.NodeID `json:"leader"`
-	IsLeader     bool           `json:"is_leader"`
-	LastIndex    uint64         `json:"last_index"`
-	AppliedIndex uint64         `json:"applied_index"`
-	Blobs        int            `json:"blobs"`
-	Missing      int            `json:"missing"`
-	FSMHash      string         `json:"fsm_hash"`
-	Hashes       []CatalogHash  `json:"hashes,omitempty"`
-	Contents     []CatalogHash  `json:"contents,omitempty"` // digests of the rows
-	Unfit        string         `json:"unfit,omitempty"`    // why another member should lead
-
-	Feature     int             `json:"feature"` // highest level this build understands
-	Holds       int64           `json:"blob_count"`
-	HoldsBytes  int64           `json:"blob_bytes"`
-	MissBytes   int64           `json:"missing_bytes"`
-	Queue       int             `json:"repair_queue"`
-	Quarantined int             `json:"quarantined"`
-	Orphans     int             `json:"orphans"`
-	Disk        DiskStatus      `json:"disk"`
-	Now         int64           `json:"now_ms"` // wall clock, Unix milliseconds
-	Repl        *ReplStatus     `json:"repl,omitempty"`
-	Alarms      []catalog.Alarm `json:"alarms,omitempty"` // of this moment; those that stand are in the catalog
-
-	Keys trust.State `json:"keys,omitzero"` // with which it authenticates; builds that know of none do not say
-
-	// Checking counts the files that are checked, by package that this member validates.
-	Checking map[catalog.PackageID]int `json:"checking,omitempty"`
-}
-
-// RowDigest returns the digest of the node's rows after a log index, empty if it has none.
-func (s PeerStatus) RowDigest(index uint64) string {
-	for _, d := range s.Contents {
-		if d.Index == index && d.Content {
-			return d.Hash
-		}
-	}
-	return ""
-}
-
-// A CatalogHash is the rolling hash over the commands up to a log index, or, for a
-// step, over those below it. With Content it is the digest of the rows after a log
-// index. It is the same on every node.
-type CatalogHash struct {
-	Index   uint64 `json:"index"`
-	Hash    string `json:"hash"` // hex
-	Step    bool   `json:"step,omitempty"`
-	Content bool   `json:"content,omitempty"`
-}
-
-// JoinRequest is POST /peer/v1/join, the only route open to a connection without
-// a cluster id. A known id updates the member's addresses.
-type JoinRequest struct {
-	Member    catalog.Member `json:"member"`
-	Fresh     bool           `json:"fresh,omitempty"`     // the node has never been in a cluster
-	Feature   int            `json:"feature,omitempty"`   // highest level its build understands; absent means 1
-	Forwarded bool           `json:"forwarded,omitempty"` // by a member, to the leader: no further hop
-	Keys      bool           `json:"keys,omitempty"`      // the node can authenticate with a cluster key
-}
-
-// JoinResponse answers a JoinRequest.
-type JoinResponse struct {
-	ClusterID catalog.ClusterID `json:"cluster_id"`
-	Leader    catalog.NodeID    `json:"leader"`
-	Peers     []catalog.Member  `json:"peers"`
-	Keys      string            `json:"keys,omitempty"` // for a fresh node that knows of keys: the secret text of the leader's trust.Ring
-}
-
 // ClusterJoinRequest is POST /api/v1/cluster/join: it tells a running fresh node
 // to join the cluster that these gossip addresses belong to.
 type ClusterJoinRequest struct {
@@ -178,42 +103,5 @@ type NodeRequest struct {
 	Force bool   `json:"force,omitempty"`  // remove: even if it is alive
 }
 
-// A Departure is POST /peer/v1/leave: a member that goes for good.
-type Departure struct {
-	Node         catalog.NodeID
-	UnlessNeeded bool // refused while blobs need its copies
-}
-
-// HaveRequest is POST /peer/v1/have.
-type HaveRequest struct {
-	Digests []catalog.Digest `json:"digests"` // at most MaxHave
-}
-
-// MaxHave bounds one HaveRequest.
+// MaxHave is the largest number of digests in one request that asks which blobs are stored.
 const MaxHave = 4096
-
-// HaveResponse holds one entry per digest asked; nil where there is no copy.
-type HaveResponse struct {
-	Have []*catalog.Packed `json:"have"`
-}
-
-// FetchRequest is POST /peer/v1/blobs/DIGEST/fetch: pull the blob from a member
-// and answer once it is durable and verified.
-type FetchRequest struct {
-	Source  catalog.NodeID `json:"source"`
-	RawSize int64          `json:"raw_size"`
-	Packed  catalog.Packed `json:"packed"`
-}
-
-// ReadIndexResponse is POST /peer/v1/read-index, answered by a leader that a
-// quorum has just confirmed.
-type ReadIndexResponse struct {
-	Index uint64 `json:"index"`
-}
-
-// LookupResponse is GET /peer/v1/lookup?key=HEX: an answer that stands, because
-// the node leads or holds a negative lease.
-type LookupResponse struct {
-	Index      uint64              `json:"index"`
-	Candidates []catalog.Candidate `json:"candidates"`
-}

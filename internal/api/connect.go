@@ -2,8 +2,6 @@ package api
 
 import (
 	"context"
-	"net/netip"
-	"net/url"
 	"time"
 )
 
@@ -29,12 +27,5 @@ type DebuggerRequest struct {
 func (c *Client) DebuggerRequests(ctx context.Context) (DebuggerRequests, error) {
 	var out DebuggerRequests
 	_, err := c.call(ctx, "GET", "/api/v1/debugger-requests", nil, &out)
-	return out, err
-}
-
-// DebuggerRequests returns the latest requests that debuggers sent from an address to one member.
-func (p *PeerClient) DebuggerRequests(ctx context.Context, addr string, from netip.Addr) ([]DebuggerRequest, error) {
-	var out []DebuggerRequest
-	_, err := p.at(addr).call(ctx, "GET", "/peer/v1/debugger-requests?from="+url.QueryEscape(from.String()), nil, &out)
 	return out, err
 }

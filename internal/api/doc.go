@@ -1,5 +1,5 @@
-// Package api holds the JSON forms of /api/v1 and /peer/v1, the typed clients of
-// both, and the preamble that opens a peer connection. The servers are in symhttp.
+// Package api has the JSON types, the errors and the client of /api/v1. The server is in symhttp, and the protocol between
+// nodes is in peerapi.
 //
 // Fields are added, never changed; readers ignore unknown ones. Clients are safe
 // for concurrent use. Digests and ids travel in their text forms, times in RFC

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -99,10 +98,7 @@ func NewLocalClient(dataDir string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, h := range []*http.Client{c.http, c.fresh} {
-		t := h.Transport.(*http.Transport)
-		t.Proxy, t.DialContext = nil, dial
-	}
+	c.UseDialer(dial)
 	return c, nil
 }
 

@@ -5,8 +5,6 @@ import (
 	"net/url"
 	"strconv"
 	"time"
-
-	"symkeep/internal/misses"
 )
 
 // Limits of a MissingQuery.
@@ -75,11 +73,6 @@ type IgnoredModules struct {
 	Ignored []string `json:"ignored"`
 }
 
-// PeerMisses has the counts of one node.
-type PeerMisses struct {
-	Misses []misses.Miss `json:"misses"`
-}
-
 // Missing returns the symbols that debuggers requested and no package has.
 func (c *Client) Missing(ctx context.Context, q MissingQuery) (MissingSymbols, error) {
 	v := url.Values{}
@@ -108,11 +101,4 @@ func (c *Client) IgnoreModules(ctx context.Context, r IgnoreRequest) (IgnoredMod
 	var out IgnoredModules
 	_, err := c.call(ctx, "POST", "/api/v1/missing/ignore", r, &out)
 	return out, err
-}
-
-// Misses returns the counts of one node.
-func (p *PeerClient) Misses(ctx context.Context, addr string) ([]misses.Miss, error) {
-	var out PeerMisses
-	_, err := p.at(addr).call(ctx, "GET", "/peer/v1/missing", nil, &out)
-	return out.Misses, err
 }

@@ -146,11 +146,3 @@ type AlarmRequest struct {
 	Node string            `json:"node,omitempty"`
 	Code catalog.AlarmCode `json:"code,omitempty"`
 }
-
-// PeerCheck is GET /peer/v1/check?ask=NODE...: what a node finds when it looks at
-// itself and at the way to other members.
-type PeerCheck struct {
-	NowMS   int64             `json:"now_ms"`
-	SyncMS  int64             `json:"fsync_p99_ms"`
-	Reaches map[string]string `json:"reaches"` // "peer NODE", "gossip-tcp NODE", "gossip-udp NODE": empty text is fine, else why not
-}

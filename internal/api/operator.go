@@ -1,11 +1,6 @@
 package api
 
-import (
-	"context"
-	"net/url"
-
-	"symkeep/internal/catalog"
-)
+import "context"
 
 // Maintenance announces that a member will be away, or takes that back.
 func (c *Client) Maintenance(ctx context.Context, r NodeRequest) error {
@@ -81,38 +76,5 @@ func (c *Client) RaiseFeature(ctx context.Context, r FeatureRequest) (FeatureSta
 // ClearAlarms ends the standing alarms that match.
 func (c *Client) ClearAlarms(ctx context.Context, r AlarmRequest) error {
 	_, err := c.call(ctx, "POST", "/api/v1/cluster/alarms/clear", r, nil)
-	return err
-}
-
-// Check asks a node about itself, and whether it reaches the members that ask
-// names by id.
-func (p *PeerClient) Check(ctx context.Context, addr string, ask []catalog.NodeID) (PeerCheck, error) {
-	q := url.Values{}
-	for _, id := range ask {
-		q.Add("ask", string(id))
-	}
-	var out PeerCheck
-	_, err := p.at(addr).call(ctx, "GET", "/peer/v1/check?"+q.Encode(), nil, &out)
-	return out, err
-}
-
-// Scrub makes a node verify all of its copies, beginning now.
-func (p *PeerClient) Scrub(ctx context.Context, addr string) error {
-	_, err := p.at(addr).call(ctx, "POST", "/peer/v1/scrub", nil, nil)
-	return err
-}
-
-// TransferLeader asks the leader to hand over, to the node with this id or, if it
-// is empty, to any voter. Errors wrap ErrNotLeader when the asked node does not
-// lead.
-func (p *PeerClient) TransferLeader(ctx context.Context, addr string, to catalog.NodeID) error {
-	_, err := p.at(addr).call(ctx, "POST", "/peer/v1/transfer-leader?to="+string(to), nil, nil)
-	return err
-}
-
-// RaiseFeature asks the leader to raise the feature level. Errors wrap ErrNotLeader
-// when the asked node does not lead.
-func (p *PeerClient) RaiseFeature(ctx context.Context, addr string, r FeatureRequest) error {
-	_, err := p.at(addr).call(ctx, "POST", "/peer/v1/feature", r, nil)
 	return err
 }

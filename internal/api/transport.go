@@ -23,7 +23,7 @@ import (
 // maxAnswer bounds a JSON answer.
 const maxAnswer = 64 << 20
 
-// caller sends JSON requests to one base URL. Both clients are built on it.
+// caller sends JSON requests to one base URL. Client and Endpoint use it.
 type caller struct {
 	base  string // without a trailing slash, and without a password: it goes into logs
 	http  *http.Client
@@ -99,6 +99,14 @@ func (c *caller) call(ctx context.Context, method, path string, in, out any) (ht
 	return nil, fmt.Errorf("%s%s: answer cut or not JSON: %v: %w", c.base, path, err, catalog.ErrUnavailable)
 }
 
+// decodeAnswer decodes the JSON answer of the server at base.
+func decodeAnswer(base string, r io.Reader, out any) error {
+	if err := json.NewDecoder(io.LimitReader(r, maxAnswer)).Decode(out); err != nil {
+		return fmt.Errorf("%s: answer cut or not JSON: %v: %w", base, err, catalog.ErrUnavailable)
+	}
+	return nil
+}
+
 // send sends req and turns every status but a success into *Error.
 func (c *caller) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
@@ -136,7 +144,7 @@ func (c *caller) send(req *http.Request) (*http.Response, error) {
 	return nil, e
 }
 
-// stay is the CheckRedirect of both clients: nodes never redirect, and a POST that
+// stay is the CheckRedirect of all clients: nodes never redirect, and a POST that
 // follows a proxy's redirect becomes a GET.
 func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 

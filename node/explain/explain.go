@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
@@ -35,11 +36,11 @@ type Explainer struct {
 	self    catalog.NodeID
 	fsm     *raftfsm.FSM
 	cluster cluster.Client
-	peers   *api.PeerClient
+	peers   *peerapi.Client
 }
 
 // New returns the Explainer of the node self.
-func New(self catalog.NodeID, fsm *raftfsm.FSM, c cluster.Client, peers *api.PeerClient) *Explainer {
+func New(self catalog.NodeID, fsm *raftfsm.FSM, c cluster.Client, peers *peerapi.Client) *Explainer {
 	return &Explainer{self: self, fsm: fsm, cluster: c, peers: peers}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/explain"
@@ -27,7 +28,7 @@ type shelf struct {
 
 func newShelf(t *testing.T, level int) *shelf {
 	s := &shelf{Cluster: clustertest.NewAt(t, level), t: t}
-	peers := api.NewPeerClient(func() catalog.ClusterID { return clustertest.ClusterID }, nil)
+	peers := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return clustertest.ClusterID }})
 	t.Cleanup(peers.Close)
 	s.Explainer = explain.New(clustertest.Self, s.FSM, s.Cluster, peers)
 	return s

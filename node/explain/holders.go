@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/members"
 )
 
@@ -46,7 +46,7 @@ func (e *Explainer) runningMembers(ctx context.Context) map[catalog.NodeID]bool 
 	defer cancel()
 	others := slices.DeleteFunc(e.fsm.Members(), func(m catalog.Member) bool { return m.ID == e.self })
 	running := map[catalog.NodeID]bool{}
-	for a := range members.Ask(ctx, others, func(ctx context.Context, m catalog.Member) (api.PeerStatus, error) {
+	for a := range members.Ask(ctx, others, func(ctx context.Context, m catalog.Member) (peerapi.Status, error) {
 		return e.peers.Status(ctx, e.cluster.PeerAddr(m.ID))
 	}) {
 		running[a.Member.ID] = a.Err == nil

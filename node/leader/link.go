@@ -20,6 +20,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/node/cluster"
 	"symkeep/node/members"
@@ -60,7 +61,7 @@ type Config struct {
 	Started time.Time // of the node
 	FSM     *raftfsm.FSM
 	Members *members.Directory
-	Peers   *api.PeerClient
+	Peers   *peerapi.Client
 
 	Excluded   func() error                    // returns why the other members refuse this node, or nil
 	Stopping   func() error                    // returns the error because of which this node is stopping, or nil

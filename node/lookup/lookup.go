@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
@@ -28,7 +28,7 @@ var ErrUndecided = fmt.Errorf("no node can confirm that the key is unknown: %w",
 type Locator struct {
 	fsm        *raftfsm.FSM
 	members    *members.Directory
-	peers      *api.PeerClient
+	peers      *peerapi.Client
 	started    time.Time
 	conditions MissConditions
 	lease      *lease
@@ -41,7 +41,7 @@ type MissConditions struct {
 }
 
 // New returns the Locator of a node. started is when the node started. The caller closes the Locator.
-func New(fsm *raftfsm.FSM, v MissConditions, m *members.Directory, peers *api.PeerClient, started time.Time) *Locator {
+func New(fsm *raftfsm.FSM, v MissConditions, m *members.Directory, peers *peerapi.Client, started time.Time) *Locator {
 	return &Locator{fsm: fsm, members: m, peers: peers, started: started, conditions: v, lease: newLease(v.UpToDate)}
 }
 
@@ -148,7 +148,7 @@ func (l *Locator) find(keys []symid.Key) (catalog.Candidate, bool, error) {
 func (l *Locator) askOthers(ctx context.Context, index []symid.IndexKey) (catalog.Candidate, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout/2)
 	defer cancel()
-	for a := range members.Ask(ctx, l.members.Others(), func(ctx context.Context, m catalog.Member) (api.LookupResponse, error) {
+	for a := range members.Ask(ctx, l.members.Others(), func(ctx context.Context, m catalog.Member) (peerapi.LookupResponse, error) {
 		return l.peers.Lookup(ctx, l.members.AddrOf(m), index)
 	}) {
 		switch {
@@ -165,15 +165,15 @@ func (l *Locator) askOthers(ctx context.Context, index []symid.IndexKey) (catalo
 // LookupKeys answers the request of another member. It returns a file if the local catalog has one, and a miss only if this
 // node has the lease. It does not wait until the rows of this node are compared, because the other member reports a miss
 // only if its own catalog lacks the key, too.
-func (l *Locator) LookupKeys(ctx context.Context, keys []symid.IndexKey) (api.LookupResponse, error) {
+func (l *Locator) LookupKeys(ctx context.Context, keys []symid.IndexKey) (peerapi.LookupResponse, error) {
 	c, found, err := l.findIndexed(keys)
 	if err == nil && !found {
 		c, found, err = l.findConfirmed(ctx, keys)
 	}
 	if err != nil {
-		return api.LookupResponse{}, fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		return peerapi.LookupResponse{}, fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
 	}
-	r := api.LookupResponse{Index: l.fsm.AppliedIndex(), Candidates: []catalog.Candidate{}}
+	r := peerapi.LookupResponse{Index: l.fsm.AppliedIndex(), Candidates: []catalog.Candidate{}}
 	if found {
 		r.Candidates = append(r.Candidates, c)
 	}

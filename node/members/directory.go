@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/gossip"
+	"symkeep/internal/peerapi"
 	"symkeep/raftfsm"
 )
 
@@ -25,12 +25,12 @@ type Directory struct {
 	addr    string // peer address of this node, as others use it
 	fsm     *raftfsm.FSM
 	gossip  *gossip.Gossip
-	peers   *api.PeerClient
+	peers   *peerapi.Client
 	started time.Time
 }
 
 // New returns the directory of the node self, which others reach at addr. Gossip has been running since started.
-func New(self catalog.NodeID, addr string, fsm *raftfsm.FSM, g *gossip.Gossip, peers *api.PeerClient, started time.Time) *Directory {
+func New(self catalog.NodeID, addr string, fsm *raftfsm.FSM, g *gossip.Gossip, peers *peerapi.Client, started time.Time) *Directory {
 	return &Directory{self: self, addr: addr, fsm: fsm, gossip: g, peers: peers, started: started}
 }
 
@@ -102,7 +102,7 @@ func (d *Directory) Gossip(id catalog.NodeID) (gossip.Peer, bool) {
 	return peers[i], true
 }
 
-// PeerAddr returns the present peer address of a member in the form of api.AddrOf, so that the node there has to prove its
+// PeerAddr returns the present peer address of a member in the form of peerapi.AddrOf, so that the node there has to prove its
 // identity if the cluster has a key.
 func (d *Directory) PeerAddr(id catalog.NodeID) string { return d.AddrOf(catalog.Member{ID: id}) }
 
@@ -113,12 +113,12 @@ func (d *Directory) AddrOf(m catalog.Member) string {
 		return d.addr
 	}
 	if p, seen := d.Gossip(m.ID); seen && (p.State == gossip.Alive || p.State == gossip.Suspect) && p.PeerAddr != "" {
-		return api.AddrOf(m.ID, p.PeerAddr)
+		return peerapi.AddrOf(m.ID, p.PeerAddr)
 	}
 	if row, err := d.fsm.Member(m.ID); err == nil {
 		m = row
 	}
-	return api.AddrOf(m.ID, m.PeerAddr)
+	return peerapi.AddrOf(m.ID, m.PeerAddr)
 }
 
 // GossipAddr returns the present gossip address of a member.
@@ -130,14 +130,14 @@ func (d *Directory) GossipAddr(m catalog.Member) string {
 }
 
 // Status asks another member for its status, and waits for a second at most. It is an error if another node answers.
-func (d *Directory) Status(ctx context.Context, m catalog.Member) (api.PeerStatus, error) {
+func (d *Directory) Status(ctx context.Context, m catalog.Member) (peerapi.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	return d.AwaitStatus(ctx, m)
 }
 
 // AwaitStatus is Status, and waits until ctx ends. A busy member may take seconds to answer.
-func (d *Directory) AwaitStatus(ctx context.Context, m catalog.Member) (api.PeerStatus, error) {
+func (d *Directory) AwaitStatus(ctx context.Context, m catalog.Member) (peerapi.Status, error) {
 	st, err := d.peers.Status(ctx, d.AddrOf(m))
 	if err == nil && st.ID != m.ID {
 		err = fmt.Errorf("node %s answers at the address of member %s: %w", st.ID, m.ID, catalog.ErrUnavailable)

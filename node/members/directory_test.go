@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/members"
 )
@@ -14,7 +14,7 @@ import (
 func TestDirectory(t *testing.T) {
 	c := clustertest.New(t)
 	g := clustertest.Gossip(t)
-	peers := api.NewPeerClient(func() catalog.ClusterID { return clustertest.ClusterID }, nil)
+	peers := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return clustertest.ClusterID }})
 	t.Cleanup(peers.Close)
 	for _, tt := range []struct {
 		up    time.Duration

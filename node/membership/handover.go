@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/node/leader"
 )
@@ -106,7 +107,7 @@ func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID
 	}
 	voters = slices.DeleteFunc(voters, func(server raft.Server) bool { return server.ID != raft.ServerID(to) })
 	unfit := ""
-	ready := s.caughtUp(ctx, r, voters, func(st api.PeerStatus) bool {
+	ready := s.caughtUp(ctx, r, voters, func(st peerapi.Status) bool {
 		unfit = st.Unfit
 		return unfit == ""
 	})
@@ -146,7 +147,7 @@ func (s *Service) HandOverToFit(ctx context.Context, cause error) {
 }
 
 // fitToLead reports whether a member can lead, according to its status.
-func fitToLead(st api.PeerStatus) bool { return st.Unfit == "" && hasGoodDisk(st) }
+func fitToLead(st peerapi.Status) bool { return st.Unfit == "" && hasGoodDisk(st) }
 
 // otherVoters returns all voters except this node.
 func (s *Service) otherVoters(r *raft.Raft) []raft.Server {
@@ -197,7 +198,7 @@ func (s *Service) GiveUpLeadership(ctx context.Context) error {
 }
 
 // hasGoodDisk reports whether the disk of a member is neither full nor slow, according to its status.
-func hasGoodDisk(st api.PeerStatus) bool {
+func hasGoodDisk(st peerapi.Status) bool {
 	return st.Disk.Level != string(blobstore.LevelReadOnly) && !slices.ContainsFunc(st.Alarms, func(a catalog.Alarm) bool {
 		return a.Code == catalog.AlarmDiskSlow
 	})

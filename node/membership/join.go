@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
 	"symkeep/internal/gossip"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/repeats"
 	"symkeep/internal/sleep"
 	"symkeep/node/leader"
@@ -64,21 +65,21 @@ func (s *Service) requestMembership(ctx context.Context) error {
 			return s.checkStillMember(ctx)
 		}
 		if r.State() == raft.Leader {
-			_, err := s.AdmitMember(ctx, api.JoinRequest{Member: s.Self(), Feature: raftfsm.MaxFeature, Keys: true})
+			_, err := s.AdmitMember(ctx, peerapi.JoinRequest{Member: s.Self(), Feature: raftfsm.MaxFeature, Keys: true})
 			return err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, configTimeout)
 	defer cancel()
 	// This client is new, because connections that s.peers opened without a cluster id can only be used to join.
-	asker := api.NewPeerClient(s.cfg.ClusterID, s.keys)
+	asker := s.peers.Fresh()
 	defer asker.Close()
 	var errs []error
 	for _, p := range s.gossip.Peers() {
 		if p.Joiner() || p.State != gossip.Alive {
 			continue
 		}
-		r, err := asker.Join(ctx, api.AddrOf(p.NodeID, p.PeerAddr), api.JoinRequest{Member: s.Self(), Fresh: s.cfg.ClusterID() == "", Feature: raftfsm.MaxFeature, Keys: true})
+		r, err := asker.Join(ctx, peerapi.AddrOf(p.NodeID, p.PeerAddr), peerapi.JoinRequest{Member: s.Self(), Fresh: s.cfg.ClusterID() == "", Feature: raftfsm.MaxFeature, Keys: true})
 		if err != nil {
 			errs = append(errs, fmt.Errorf("member %s: %w", p.Name, err))
 			continue
@@ -114,7 +115,7 @@ func (s *Service) checkStillMember(ctx context.Context) error {
 		if p.Joiner() || p.State != gossip.Alive {
 			continue
 		}
-		_, err := s.peers.Join(ctx, api.AddrOf(p.NodeID, p.PeerAddr), api.JoinRequest{Member: s.Self(), Feature: raftfsm.MaxFeature, Keys: true})
+		_, err := s.peers.Join(ctx, peerapi.AddrOf(p.NodeID, p.PeerAddr), peerapi.JoinRequest{Member: s.Self(), Feature: raftfsm.MaxFeature, Keys: true})
 		if errors.Is(err, catalog.ErrConflict) {
 			return fmt.Errorf("member %s: %w", p.Name, err)
 		}
@@ -129,7 +130,7 @@ func sameMember(a, b catalog.Member) bool {
 
 // AdmitMember admits a node as a member without a vote, or records the new addresses of a member. Any member accepts the
 // request, and forwards it to the leader.
-func (s *Service) AdmitMember(ctx context.Context, req api.JoinRequest) (out api.JoinResponse, err error) {
+func (s *Service) AdmitMember(ctx context.Context, req peerapi.JoinRequest) (out peerapi.JoinResponse, err error) {
 	if err := checkMember(req.Member); err != nil {
 		return out, err
 	}
@@ -148,28 +149,28 @@ func (s *Service) AdmitMember(ctx context.Context, req api.JoinRequest) (out api
 }
 
 // admitHere is AdmitMember on the leader.
-func (s *Service) admitHere(ctx context.Context, req api.JoinRequest) (api.JoinResponse, error) {
+func (s *Service) admitHere(ctx context.Context, req peerapi.JoinRequest) (peerapi.JoinResponse, error) {
 	m := req.Member
 	r, err := s.leader.Ready()
 	if err := cmp.Or(err, s.cfg.Unconfirmed()); err != nil {
-		return api.JoinResponse{}, err
+		return peerapi.JoinResponse{}, err
 	}
 	s.changing.Lock() // one change of the membership at a time
 	defer s.changing.Unlock()
 	if _, err := s.fsm.Member(m.ID); err != nil && !req.Fresh {
-		return api.JoinResponse{}, fmt.Errorf("node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory: %w", m.Name, m.ID, catalog.ErrConflict)
+		return peerapi.JoinResponse{}, fmt.Errorf("node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory: %w", m.Name, m.ID, catalog.ErrConflict)
 	}
 	if have := req.Feature; have < s.fsm.FeatureLevel() {
-		return api.JoinResponse{}, fmt.Errorf("node %s runs version %s, which understands feature levels up to %d, but the cluster uses %d: start it with the version of the other members: %w",
+		return peerapi.JoinResponse{}, fmt.Errorf("node %s runs version %s, which understands feature levels up to %d, but the cluster uses %d: start it with the version of the other members: %w",
 			m.Name, m.Version, have, s.fsm.FeatureLevel(), catalog.ErrConflict)
 	}
 	if err := s.checkKeys(req); err != nil {
-		return api.JoinResponse{}, err
+		return peerapi.JoinResponse{}, err
 	}
 	if err := s.admit(ctx, r, m); err != nil {
-		return api.JoinResponse{}, err
+		return peerapi.JoinResponse{}, err
 	}
-	out := api.JoinResponse{ClusterID: s.cfg.ClusterID(), Leader: s.self, Peers: s.members.All()}
+	out := peerapi.JoinResponse{ClusterID: s.cfg.ClusterID(), Leader: s.self, Peers: s.members.All()}
 	if req.Fresh && req.Keys {
 		out.Keys = s.keys.Ring().Secret()
 	}
@@ -237,7 +238,7 @@ func (s *Service) checkMoved(ctx context.Context, old, moved catalog.Member) err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	st, err := s.peers.Status(ctx, api.AddrOf(old.ID, old.PeerAddr)) // gossip may already have the new address
+	st, err := s.peers.Status(ctx, peerapi.AddrOf(old.ID, old.PeerAddr)) // gossip may already have the new address
 	if err != nil || st.ID != old.ID || st.PeerAddr != old.PeerAddr {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/internal/trust"
 	"symkeep/node/members"
@@ -55,7 +56,7 @@ func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.Keys
 	if err := s.cfg.Unconfirmed(); err != nil {
 		return out, err
 	}
-	var others []members.Answer[api.PeerStatus]
+	var others []members.Answer[peerapi.Status]
 	var states []trust.State
 	for a := range members.Ask(ctx, s.members.Others(), s.members.Status) {
 		switch {
@@ -102,7 +103,7 @@ func (s *Service) nextKeys(others []trust.State, goal trust.Goal) (next trust.Ri
 
 // sendKeys sends the next keys to all members that have different keys. It returns a text for each member that did not
 // change its keys.
-func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[api.PeerStatus], next trust.Ring) (missing []string) {
+func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[peerapi.Status], next trust.Ring) (missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, configTimeout)
 	defer cancel()
 	var changing []catalog.Member
@@ -113,7 +114,7 @@ func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[api.Pee
 		}
 	}
 	for a := range members.Ask(ctx, changing, func(ctx context.Context, m catalog.Member) (struct{}, error) {
-		return struct{}{}, s.peers.ChangeKeys(ctx, s.members.AddrOf(m), api.KeysChange{From: from[m.ID], Keys: next.Secret()})
+		return struct{}{}, s.peers.ChangeKeys(ctx, s.members.AddrOf(m), peerapi.KeysChange{From: from[m.ID], Keys: next.Secret()})
 	}) {
 		if a.Err != nil {
 			missing = append(missing, fmt.Sprintf("%s has not changed its keys: %v", a.Member.Name, a.Err))
@@ -124,7 +125,7 @@ func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[api.Pee
 
 // TakeKeys changes the keys of this node at the request of the leader. Errors wrap catalog.ErrConflict if this node has
 // other keys than the leader expects.
-func (s *Service) TakeKeys(_ context.Context, r api.KeysChange) error {
+func (s *Service) TakeKeys(_ context.Context, r peerapi.KeysChange) error {
 	next, err := trust.ParseRing(r.Keys)
 	if err != nil {
 		return err
@@ -166,7 +167,7 @@ func (s *Service) setKeys(next trust.Ring) error {
 }
 
 // checkKeys returns an error if the version of a node that wants to join does not support the cluster key.
-func (s *Service) checkKeys(r api.JoinRequest) error {
+func (s *Service) checkKeys(r peerapi.JoinRequest) error {
 	if r.Keys || !s.keys.Ring().Secure() {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/node/leader"
 	"symkeep/raftfsm"
@@ -58,7 +59,7 @@ func (s *Service) LeaveCluster(ctx context.Context) error {
 		return err
 	}
 	s.leaving.Store(true) // otherwise Run would ask the members to admit this node again
-	if err := s.askToRemove(ctx, api.Departure{Node: m.ID, UnlessNeeded: true}); err != nil {
+	if err := s.askToRemove(ctx, peerapi.Departure{Node: m.ID, UnlessNeeded: true}); err != nil {
 		s.leaving.Store(false)
 		return err
 	}
@@ -68,7 +69,7 @@ func (s *Service) LeaveCluster(ctx context.Context) error {
 }
 
 // askToRemove asks the leader to remove a member. If the leader itself is to be removed, it hands leadership over first.
-func (s *Service) askToRemove(ctx context.Context, d api.Departure) error {
+func (s *Service) askToRemove(ctx context.Context, d peerapi.Departure) error {
 	return s.leader.Ask(ctx, "remove member "+string(d.Node), func() error { return s.MemberLeaves(ctx, d) },
 		func(ctx context.Context, addr string) error { return s.AskRemoval(ctx, addr, d) })
 }
@@ -76,7 +77,7 @@ func (s *Service) askToRemove(ctx context.Context, d api.Departure) error {
 // AskRemoval asks the leader at addr to remove a member. If this node is that member, the leader closes its connections
 // after the removal, often before the answer has arrived. So this node sends the request again: to a former member, the
 // leader answers that there is no such route.
-func (s *Service) AskRemoval(ctx context.Context, addr string, d api.Departure) error {
+func (s *Service) AskRemoval(ctx context.Context, addr string, d peerapi.Departure) error {
 	err := s.peers.Leave(ctx, addr, d)
 	if d.Node != s.self {
 		return err
@@ -98,7 +99,7 @@ func (s *Service) RemoveMember(ctx context.Context, r api.NodeRequest) error {
 		return err
 	}
 	if r.Force {
-		return s.askToRemove(ctx, api.Departure{Node: m.ID})
+		return s.askToRemove(ctx, peerapi.Departure{Node: m.ID})
 	}
 	if err := s.checkRemovable(ctx, m); err != nil { // gives a useful error even if there is no leader
 		return err
@@ -109,7 +110,7 @@ func (s *Service) RemoveMember(ctx context.Context, r api.NodeRequest) error {
 	if err := s.checkRemovable(ctx, m); err != nil {
 		return err
 	}
-	return s.askToRemove(ctx, api.Departure{Node: m.ID, UnlessNeeded: true})
+	return s.askToRemove(ctx, peerapi.Departure{Node: m.ID, UnlessNeeded: true})
 }
 
 // checkRemovable returns an error if blobs need a member, or if the member is alive and not draining.
@@ -143,7 +144,7 @@ func (s *Service) retriableIfSilent(ctx context.Context, m catalog.Member, refus
 //
 // The leader checks again that no blob needs the member, because two members that leave at the same time must not rely on
 // each other's copies.
-func (s *Service) MemberLeaves(ctx context.Context, d api.Departure) error {
+func (s *Service) MemberLeaves(ctx context.Context, d peerapi.Departure) error {
 	r, err := s.leader.Ready()
 	if err != nil {
 		return err

@@ -17,10 +17,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
 	"symkeep/internal/gossip"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/trust"
 	"symkeep/node/leader"
 	"symkeep/node/members"
@@ -35,7 +35,7 @@ type Config struct {
 	Members *members.Directory
 	Leader  *leader.Link
 	Gossip  *gossip.Gossip
-	Peers   *api.PeerClient
+	Peers   *peerapi.Client
 	Keys    *trust.Keys
 	Logger  *slog.Logger
 
@@ -59,7 +59,7 @@ type Service struct {
 	members *members.Directory
 	leader  *leader.Link
 	gossip  *gossip.Gossip
-	peers   *api.PeerClient
+	peers   *peerapi.Client
 	keys    *trust.Keys
 	log     *slog.Logger
 

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/leader"
 	"symkeep/node/members"
@@ -26,7 +27,7 @@ func newService(t *testing.T, c *clustertest.Cluster, up time.Duration) *Service
 	log, started := slog.New(slog.NewTextHandler(io.Discard, nil)), time.Now().Add(-up)
 	id := func() catalog.ClusterID { return clustertest.ClusterID }
 	g := clustertest.Gossip(t)
-	peers := api.NewPeerClient(id, nil)
+	peers := peerapi.NewClient(peerapi.Dialer{Cluster: id})
 	t.Cleanup(peers.Close)
 	m := members.New(clustertest.Self, "127.0.0.1:1", c.FSM, g, peers, started)
 	l := leader.New(leader.Config{Self: clustertest.Self, Started: started, FSM: c.FSM, Members: m, Peers: peers})

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/repeats"
 	"symkeep/internal/sleep"
 	"symkeep/node/members"
@@ -272,18 +272,18 @@ func TargetVoters(n int) int {
 }
 
 // acceptAny accepts the status of every member.
-func acceptAny(api.PeerStatus) bool { return true }
+func acceptAny(peerapi.Status) bool { return true }
 
 // caughtUp returns the servers that are alive, have applied nearly all commits and whose status a function of fits accepts.
 // It uses the first function that accepts any server, and does not change the order of the servers.
-func (s *Service) caughtUp(ctx context.Context, r *raft.Raft, servers []raft.Server, fits ...func(api.PeerStatus) bool) []raft.Server {
+func (s *Service) caughtUp(ctx context.Context, r *raft.Raft, servers []raft.Server, fits ...func(peerapi.Status) bool) []raft.Server {
 	var asked []catalog.Member
 	for _, server := range servers {
 		if m, err := s.fsm.Member(catalog.NodeID(server.ID)); err == nil && !m.Draining && s.members.Alive(m.ID) {
 			asked = append(asked, m)
 		}
 	}
-	answers := map[raft.ServerID]api.PeerStatus{}
+	answers := map[raft.ServerID]peerapi.Status{}
 	for a := range members.Ask(ctx, asked, s.members.Status) {
 		if a.Err == nil {
 			answers[raft.ServerID(a.Member.ID)] = a.Value

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/misses"
+	"symkeep/internal/peerapi"
 	"symkeep/node/members"
 )
 
@@ -18,8 +19,8 @@ import (
 const askTimeout = 2 * time.Second
 
 // PeerMisses returns the counts of this node.
-func (s *Service) PeerMisses(context.Context) (api.PeerMisses, error) {
-	return api.PeerMisses{Misses: s.counts.All(time.Now())}, nil
+func (s *Service) PeerMisses(context.Context) (peerapi.Misses, error) {
+	return peerapi.Misses{Misses: s.counts.All(time.Now())}, nil
 }
 
 // ListMissing adds the counts of all members, and omits symbols that were pushed since.

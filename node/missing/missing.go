@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/misses"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/node/cluster"
 	"symkeep/node/explain"
@@ -26,7 +26,7 @@ type Config struct {
 	Catalog   *raftfsm.FSM
 	Cluster   cluster.Client
 	Members   *members.Directory
-	Peers     *api.PeerClient
+	Peers     *peerapi.Client
 	Explainer *explain.Explainer
 	Logger    *slog.Logger
 }
@@ -37,7 +37,7 @@ type Service struct {
 	fsm       *raftfsm.FSM
 	cluster   cluster.Client
 	members   *members.Directory
-	peers     *api.PeerClient
+	peers     *peerapi.Client
 	explainer *explain.Explainer
 	log       *slog.Logger
 	counts    *misses.Counter

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/explain"
@@ -32,7 +33,7 @@ type shelf struct {
 
 func newShelf(t *testing.T, level int) *shelf {
 	c := clustertest.NewAt(t, level)
-	peers := api.NewPeerClient(func() catalog.ClusterID { return clustertest.ClusterID }, nil)
+	peers := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return clustertest.ClusterID }})
 	t.Cleanup(peers.Close)
 	return &shelf{Cluster: c, t: t, Service: missing.New(missing.Config{
 		DataDir: t.TempDir(), Catalog: c.FSM, Cluster: c, Peers: peers, Logger: slog.New(slog.DiscardHandler),

@@ -21,6 +21,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sleep"
 	"symkeep/internal/trust"
 )
@@ -99,10 +100,10 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 		return
 	}
 	plain := err // trust.ErrPlain if the cluster has a key and the other node does not
-	kind, joins, err := api.ReadPreamble(conn, l.cfg.Cluster())
+	kind, joins, err := peerapi.ReadPreamble(conn, l.cfg.Cluster())
 	if err == nil && plain != nil {
 		l.cfg.Logger.Warn("refused peer connection", "peer", raw.RemoteAddr().String(), "err", plain)
-		if kind == api.PeerHTTP {
+		if kind == peerapi.KindHTTP {
 			refuseWithoutKey(trust.Bare(conn))
 		}
 		raw.Close()
@@ -120,12 +121,12 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 	}
 	q := l.HTTP
 	switch {
-	case joins && kind == api.PeerHTTP:
+	case joins && kind == peerapi.KindHTTP:
 		q = l.Join
 	case joins:
 		conn.Close() // only members take part in raft
 		return
-	case kind == api.PeerRaft:
+	case kind == peerapi.KindRaft:
 		q = l.Raft
 	}
 	done()
@@ -140,21 +141,21 @@ func (l *Listener) wantsOtherCluster(caller trust.Caller, conn net.Conn) bool {
 		return false
 	}
 	if l.cfg.OtherCluster != nil {
-		l.cfg.OtherCluster(fmt.Errorf("peer %s: looks for cluster %.36q, but this node belongs to cluster %q: %w", conn.RemoteAddr(), caller.Named, ours, api.ErrOtherCluster))
+		l.cfg.OtherCluster(fmt.Errorf("peer %s: looks for cluster %.36q, but this node belongs to cluster %q: %w", conn.RemoteAddr(), caller.Named, ours, peerapi.ErrOtherCluster))
 	}
 	return true
 }
 
 // refuse closes a connection whose preamble is invalid or names another cluster.
 func (l *Listener) refuse(conn net.Conn, err error) {
-	if errors.Is(err, api.ErrHTTP) {
+	if errors.Is(err, peerapi.ErrHTTP) {
 		answerError(conn, api.CodeWrongServer, fmt.Sprintf("%s is the peer address of a node, which only other nodes use: set the server to its HTTP address", conn.LocalAddr()))
 	}
-	if errors.Is(err, api.ErrOtherCluster) && l.cfg.OtherCluster != nil {
+	if errors.Is(err, peerapi.ErrOtherCluster) && l.cfg.OtherCluster != nil {
 		l.cfg.OtherCluster(err)
 	}
 	conn.Close()
-	if errors.Is(err, api.ErrForeign) && l.cfg.Cluster() != "" { // while this node joins, the leader may call before the join has returned
+	if errors.Is(err, peerapi.ErrForeign) && l.cfg.Cluster() != "" { // while this node joins, the leader may call before the join has returned
 		l.cfg.Logger.Warn("refused peer connection", "err", err)
 	}
 }

@@ -10,9 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/api"
-	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
+	"symkeep/internal/peerapi"
 )
 
 // A Stream is the raft.StreamLayer on the peer address. Close also closes all open connections in both directions, so that
@@ -21,8 +19,7 @@ import (
 type Stream struct {
 	accepted   net.Listener
 	advertised string
-	cluster    func() catalog.ClusterID
-	keys       *trust.Keys
+	dialer     peerapi.Dialer
 
 	mu     sync.Mutex
 	conns  map[*streamConn]bool
@@ -31,8 +28,8 @@ type Stream struct {
 
 // NewStream returns a Stream that accepts connections from Listener.Raft. Other nodes connect to it at the advertised
 // host:port.
-func NewStream(accepted net.Listener, advertised string, cluster func() catalog.ClusterID, keys *trust.Keys) *Stream {
-	return &Stream{accepted: accepted, advertised: advertised, cluster: cluster, keys: keys, conns: map[*streamConn]bool{}, closed: make(chan struct{})}
+func NewStream(accepted net.Listener, advertised string, dialer peerapi.Dialer) *Stream {
+	return &Stream{accepted: accepted, advertised: advertised, dialer: dialer, conns: map[*streamConn]bool{}, closed: make(chan struct{})}
 }
 
 // Accept implements net.Listener. Raft repeats the call after every error, until Raft itself has closed the stream. So
@@ -95,7 +92,7 @@ func (c *streamConn) Close() error {
 func (s *Stream) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	conn, err := api.DialPeer(ctx, string(addr), api.PeerRaft, s.cluster(), s.keys)
+	conn, err := s.dialer.Dial(ctx, string(addr), peerapi.KindRaft)
 	if err != nil {
 		return nil, err
 	}

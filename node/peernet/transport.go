@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/api"
+	"symkeep/internal/peerapi"
 	"symkeep/raftfsm"
 )
 
@@ -51,7 +51,7 @@ func (t Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r 
 // EncodePeer implements raft.Transport. It removes the node id from the address, because only the node that connects needs
 // the id.
 func (t Transport) EncodePeer(id raft.ServerID, addr raft.ServerAddress) []byte {
-	_, hostPort := api.SplitAddr(string(t.NetworkTransport.EncodePeer(id, addr)))
+	_, hostPort := peerapi.SplitAddr(string(t.NetworkTransport.EncodePeer(id, addr)))
 	return []byte(hostPort)
 }
 

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
+	"symkeep/internal/peerapi"
 	"symkeep/node/leader"
 )
 
@@ -410,7 +411,7 @@ func (in *inspection) copies(l *checklist) string {
 }
 
 func (in *inspection) catalogs(l *checklist) string {
-	var answers []api.PeerStatus
+	var answers []peerapi.Status
 	for _, v := range in.views {
 		if v.answered {
 			answers = append(answers, v.status)
@@ -459,7 +460,7 @@ func (in *inspection) alarms(l *checklist) string {
 }
 
 // differentRows returns a text that names two members whose catalogs differ, or an empty text if no difference is known.
-func differentRows(answers []api.PeerStatus) string {
+func differentRows(answers []peerapi.Status) string {
 	for i, a := range answers {
 		for _, b := range answers[i+1:] {
 			for _, d := range a.Contents {

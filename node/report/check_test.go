@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 )
 
 // wellInspection returns the input of the checks for three healthy nodes.
@@ -21,7 +22,7 @@ func wellInspection() *inspection {
 	}
 	for _, id := range []catalog.NodeID{"a", "b", "c"} {
 		m := catalog.Member{ID: id, Name: "n-" + string(id), LayoutSynced: 4}
-		in.views = append(in.views, memberView{member: m, state: "alive", answered: true, skewError: time.Millisecond, status: api.PeerStatus{
+		in.views = append(in.views, memberView{member: m, state: "alive", answered: true, skewError: time.Millisecond, status: peerapi.Status{
 			ID: id, Name: m.Name, Version: "1.0", Feature: 2, Disk: api.DiskStatus{Level: "ok", Share: 0.2},
 		}})
 		in.status.Nodes = append(in.status.Nodes, api.NodeStatus{ID: id, Name: m.Name, Role: "voter", State: "alive"})
@@ -32,7 +33,7 @@ func wellInspection() *inspection {
 				reaches[reachKey(portPeer, to)], reaches[reachKey(portGossipTCP, to)], reaches[reachKey(portGossipUDP, to)] = "", "", ""
 			}
 		}
-		in.checks[id] = memberCheck{PeerCheck: api.PeerCheck{SyncMS: 3, Reaches: reaches}}
+		in.checks[id] = memberCheck{Check: peerapi.Check{SyncMS: 3, Reaches: reaches}}
 	}
 	return in
 }
@@ -83,7 +84,7 @@ func TestCheck(t *testing.T) {
 		{"drained", func(in *inspection) { in.status.Nodes[2].Drain = &api.DrainProgress{Finished: true} }, ""},
 		{"catalogs", func(in *inspection) {
 			for i := range in.views {
-				in.views[i].status.Contents = []api.CatalogHash{{Index: 9, Hash: fmt.Sprint("digest ", i/2), Content: true}}
+				in.views[i].status.Contents = []peerapi.CatalogHash{{Index: 9, Hash: fmt.Sprint("digest ", i/2), Content: true}}
 			}
 		}, "catalog error : differ at log index 9"},
 		{"new mail", func(in *inspection) { in.mail = []catalog.Notice{{At: in.now}} }, ""},

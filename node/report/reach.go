@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
+	"symkeep/internal/peerapi"
 	"symkeep/node/members"
 )
 
@@ -21,10 +21,10 @@ const (
 
 // CheckNode describes the disk of this node, and checks whether it can connect to each port of the named members. This takes
 // a few seconds if a member cannot be reached.
-func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (api.PeerCheck, error) {
-	out := api.PeerCheck{SyncMS: r.disk.Status().SyncMS, Reaches: map[string]string{}}
+func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (peerapi.Check, error) {
+	out := peerapi.Check{SyncMS: r.disk.Status().SyncMS, Reaches: map[string]string{}}
 	// A new client opens new connections. Existing connections would work even if a firewall blocks the port.
-	fresh := api.NewPeerClient(r.cfg.ClusterID, r.keys)
+	fresh := r.peers.Fresh()
 	defer fresh.Close()
 	var mu sync.Mutex
 	var g errgroup.Group
@@ -64,7 +64,7 @@ func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (api.Pee
 	return out, err
 }
 
-// Ports of a member, as api.PeerCheck names them.
+// Ports of a member, as peerapi.Check names them.
 const (
 	portPeer      = "peer"
 	portGossipTCP = "gossip-tcp"
@@ -86,7 +86,7 @@ func (r *Reporter) askChecks(ctx context.Context, views []memberView) map[catalo
 		}
 	}
 	checks := map[catalog.NodeID]memberCheck{}
-	for a := range members.Ask(ctx, asked, func(ctx context.Context, m catalog.Member) (api.PeerCheck, error) {
+	for a := range members.Ask(ctx, asked, func(ctx context.Context, m catalog.Member) (peerapi.Check, error) {
 		if m.ID == r.self {
 			return r.CheckNode(ctx, all)
 		}
@@ -102,6 +102,6 @@ const checkTimeout = 15 * time.Second
 
 // A memberCheck is the result of the check on one member, or the error that prevented it.
 type memberCheck struct {
-	api.PeerCheck
+	peerapi.Check
 	err error
 }

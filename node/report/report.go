@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/gossip"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/recent"
 	"symkeep/internal/trust"
 	"symkeep/node/diskwatch"
@@ -38,7 +39,7 @@ type Config struct {
 	Leader     *leader.Link
 	Membership *membership.Service
 	Gossip     *gossip.Gossip
-	Peers      *api.PeerClient
+	Peers      *peerapi.Client
 	Keys       *trust.Keys
 	Replicator *replication.Replicator
 	Blobs      *blobstore.Store
@@ -49,7 +50,7 @@ type Config struct {
 	Logger     *slog.Logger
 
 	ClusterID          func() catalog.ClusterID
-	RowDigests         func() []api.CatalogHash         // returns the digests of the catalog's rows, the newest first
+	RowDigests         func() []peerapi.CatalogHash     // returns the digests of the catalog's rows, the newest first
 	Checked            func() map[catalog.PackageID]int // returns how many files this node has checked, for each package that it validates
 	Uploads            func() int                       // returns the number of incomplete uploads
 	CertificateExpires func() time.Time                 // returns when the certificate expires; nil if none was configured
@@ -71,7 +72,7 @@ type Reporter struct {
 	leader  *leader.Link
 	changes *membership.Service
 	gossip  *gossip.Gossip
-	peers   *api.PeerClient
+	peers   *peerapi.Client
 	keys    *trust.Keys
 	repl    *replication.Replicator
 	blobs   *blobstore.Store

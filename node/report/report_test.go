@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/leader"
 	"symkeep/node/members"
@@ -29,12 +30,12 @@ func newReporter(t *testing.T, c *clustertest.Cluster) *Reporter {
 	log, started := slog.New(slog.NewTextHandler(io.Discard, nil)), time.Now().Add(-time.Hour)
 	id := func() catalog.ClusterID { return clustertest.ClusterID }
 	g := clustertest.Gossip(t)
-	peers := api.NewPeerClient(id, nil)
+	peers := peerapi.NewClient(peerapi.Dialer{Cluster: id})
 	t.Cleanup(peers.Close)
 	m := members.New(clustertest.Self, "127.0.0.1:1", c.FSM, g, peers, started)
 	l := leader.New(leader.Config{Self: clustertest.Self, Started: started, FSM: c.FSM, Members: m, Peers: peers})
 	changes := membership.New(membership.Config{Self: catalog.Member{ID: clustertest.Self}, Catalog: c.FSM, Members: m, Leader: l, Gossip: g, Peers: peers, Logger: log})
-	return New(Config{Self: clustertest.Self, Catalog: c.FSM, Members: m, Leader: l, Membership: changes, Logger: log})
+	return New(Config{Self: clustertest.Self, Catalog: c.FSM, Members: m, Leader: l, Membership: changes, Peers: peers, Logger: log})
 }
 
 // newAlarms returns the Alarms of the node self.
@@ -228,19 +229,19 @@ func TestStorageTolerance(t *testing.T) {
 
 // TestDifferentRows expects a text about two members with different rows, even if no majority decides which rows are right.
 func TestDifferentRows(t *testing.T) {
-	said := func(name string, digests ...api.CatalogHash) api.PeerStatus {
-		return api.PeerStatus{Name: name, Contents: digests}
+	said := func(name string, digests ...peerapi.CatalogHash) peerapi.Status {
+		return peerapi.Status{Name: name, Contents: digests}
 	}
-	a := api.CatalogHash{Index: 7, Hash: "x", Content: true}
-	b := api.CatalogHash{Index: 7, Hash: "y", Content: true}
-	later := api.CatalogHash{Index: 8, Hash: "y", Content: true}
+	a := peerapi.CatalogHash{Index: 7, Hash: "x", Content: true}
+	b := peerapi.CatalogHash{Index: 7, Hash: "y", Content: true}
+	later := peerapi.CatalogHash{Index: 8, Hash: "y", Content: true}
 	for _, tt := range []struct {
-		said []api.PeerStatus
+		said []peerapi.Status
 		want string
 	}{
 		{nil, ""},
-		{[]api.PeerStatus{said("a", a), said("b", a), said("c", later)}, ""},
-		{[]api.PeerStatus{said("a", a), {}, said("c", later, b)}, "nodes a and c differ at log index 7"},
+		{[]peerapi.Status{said("a", a), said("b", a), said("c", later)}, ""},
+		{[]peerapi.Status{said("a", a), {}, said("c", later, b)}, "nodes a and c differ at log index 7"},
 	} {
 		if got := differentRows(tt.said); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("differentRows(%+v) = %q, want %q", tt.said, got, tt.want)

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
 	"symkeep/internal/gossip"
+	"symkeep/internal/peerapi"
 	"symkeep/node/leader"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
@@ -21,8 +22,8 @@ import (
 )
 
 // PeerStatus describes this node to other members.
-func (r *Reporter) PeerStatus(context.Context) (api.PeerStatus, error) {
-	st := api.PeerStatus{
+func (r *Reporter) PeerStatus(context.Context) (peerapi.Status, error) {
+	st := peerapi.Status{
 		ID: r.self, Name: r.name, Version: r.cfg.Version, PeerAddr: r.cfg.PeerAddr, AppliedIndex: r.fsm.AppliedIndex(),
 		Keys: r.keys.Ring().State(), Feature: raftfsm.MaxFeature, Disk: r.disk.Status(), Alarms: r.alarms.Current(), Checking: r.cfg.Checked(),
 	}
@@ -58,9 +59,9 @@ const rollingSteps = 8
 
 // rollingHashes returns the rolling hash after the newest command, and the newest recorded hashes. Only members with a
 // former version compare them.
-func (r *Reporter) rollingHashes() ([]api.CatalogHash, error) {
+func (r *Reporter) rollingHashes() ([]peerapi.CatalogHash, error) {
 	index, hash := r.fsm.Hash()
-	hashes := []api.CatalogHash{{Index: index, Hash: hash.String()}}
+	hashes := []peerapi.CatalogHash{{Index: index, Hash: hash.String()}}
 	newest := index / raftfsm.HashStep * raftfsm.HashStep
 	for at := newest; at > 0 && at+rollingSteps*raftfsm.HashStep > newest; at -= raftfsm.HashStep {
 		hash, err := r.fsm.HashAt(at)
@@ -70,7 +71,7 @@ func (r *Reporter) rollingHashes() ([]api.CatalogHash, error) {
 		if err != nil {
 			return nil, err
 		}
-		hashes = append(hashes, api.CatalogHash{Index: at, Hash: hash.String(), Step: true})
+		hashes = append(hashes, peerapi.CatalogHash{Index: at, Hash: hash.String(), Step: true})
 	}
 	return hashes, nil
 }
@@ -92,7 +93,7 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	st.Replicas, st.Paused, st.Access = settings.Replicas, settings.RepairPaused, api.NewClusterAccess(settings.Access)
 	st.Feature, st.Layout, st.Moving, st.Frozen = r.fsm.FeatureLevel(), r.fsm.Layout().Version, len(r.fsm.KeptLayouts()), r.fsm.FrozenFor()
 	roles := serverRoles(c)
-	var answers []api.PeerStatus
+	var answers []peerapi.Status
 	for _, v := range views {
 		if v.answered {
 			answers = append(answers, v.status)
@@ -156,7 +157,7 @@ type memberView struct {
 	state     string
 	contact   time.Duration // time since the last contact; negative if there was none
 	answered  bool
-	status    api.PeerStatus // zero unless it answered
+	status    peerapi.Status // zero unless it answered
 	skew      time.Duration  // its wall clock minus the wall clock of this node
 	skewError time.Duration  // possible error of skew
 }
@@ -181,7 +182,7 @@ func (r *Reporter) askMember(ctx context.Context, m catalog.Member) (memberView,
 	ask := r.members.Status
 	if m.ID == r.self {
 		v.state, v.contact = string(gossip.Alive), 0
-		ask = func(ctx context.Context, _ catalog.Member) (api.PeerStatus, error) { return r.PeerStatus(ctx) }
+		ask = func(ctx context.Context, _ catalog.Member) (peerapi.Status, error) { return r.PeerStatus(ctx) }
 	} else if p, seen := r.members.Gossip(m.ID); seen {
 		v.state, v.contact = string(p.State), time.Since(p.LastSeen)
 		if p.State == gossip.Dead || p.State == gossip.Left {
@@ -245,7 +246,7 @@ func (r *Reporter) nodeStatus(ctx context.Context, v memberView, role string, co
 }
 
 // mergeAlarms returns the alarms in the catalog, and the present problems of the members for which there is no alarm yet.
-func mergeAlarms(standing []catalog.Alarm, said []api.PeerStatus) []catalog.Alarm {
+func mergeAlarms(standing []catalog.Alarm, said []peerapi.Status) []catalog.Alarm {
 	type about struct {
 		node catalog.NodeID
 		code catalog.AlarmCode

@@ -1,4 +1,4 @@
-package api_test
+package peerapi_test
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/trust"
 )
 
@@ -60,7 +60,7 @@ func abandonCommand(t *testing.T, keys *trust.Keys) {
 		_, err = io.Copy(io.Discard, conn)
 		ended <- err
 	}()
-	p := api.NewPeerClient(func() catalog.ClusterID { return ours }, keys)
+	p := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return ours }, Keys: keys})
 	defer p.Close()
 	if _, err := p.Propose(ctx, ln.Addr().String(), []byte("command")); !errors.Is(err, context.Canceled) {
 		t.Errorf("Propose = %v, want the context's end", err)

@@ -1,0 +1,92 @@
+// Package peerapi has the protocol between nodes: the preamble that opens every connection to a peer address, and the client
+// and the JSON types of /peer/v1. Errors and the types that /api/v1 uses too are in package api. The server is in symhttp.
+//
+// Fields are added and never changed, and readers ignore unknown fields, so that nodes of different versions work together.
+package peerapi
+
+import (
+	"context"
+	"encoding/hex"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"symkeep/internal/api"
+)
+
+// A Client sends requests to the /peer/v1 routes of any member. Each method takes the peer address of the member, which may be
+// a result of AddrOf. A Client is safe for concurrent use.
+type Client struct {
+	dialer    Dialer
+	transport *http.Transport
+}
+
+// NewClient returns a client that opens its connections with d.
+func NewClient(d Dialer) *Client {
+	return &Client{dialer: d, transport: &http.Transport{
+		DialContext: func(ctx context.Context, _, pool string) (net.Conn, error) {
+			conn, err := d.Dial(ctx, addrOfPool(pool), KindHTTP)
+			if err == nil {
+				resetOnClose(conn)
+			}
+			return conn, err
+		},
+		MaxIdleConnsPerHost: 64,
+		IdleConnTimeout:     60 * time.Second,
+		DisableCompression:  true,
+	}}
+}
+
+// Fresh returns another client with the same Dialer, which shares no connection with c. The caller closes it.
+func (c *Client) Fresh() *Client { return NewClient(c.dialer) }
+
+// Close closes idle connections. The client remains usable.
+func (c *Client) Close() { c.transport.CloseIdleConnections() }
+
+// at returns the endpoint of the member at addr.
+func (c *Client) at(addr string) *api.Endpoint {
+	_, hostPort := SplitAddr(addr)
+	return api.NewEndpoint("http://"+hostPort, pooled{c.transport, poolOf(addr, c.dialer.Keys.InUse())})
+}
+
+// resetOnClose makes Close discard unsent bytes. Otherwise the kernel could deliver a command after the caller has cancelled
+// and retried it, and a late delete would undo an undelete.
+func resetOnClose(conn net.Conn) {
+	if secured, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		conn = secured.NetConn()
+	}
+	if tcp, ok := conn.(interface{ SetLinger(seconds int) error }); ok {
+		_ = tcp.SetLinger(0)
+	}
+}
+
+// poolOf returns a host name that encodes the node id, the address and the keys. http.Transport has one pool of connections
+// for each host name. So no request uses a connection to another node at the same address, or one with a replaced key.
+func poolOf(addr, keys string) string { return hex.EncodeToString([]byte(keys+"\n"+addr)) + ".peer:1" }
+
+// addrOfPool returns the address in a result of poolOf.
+func addrOfPool(pool string) string {
+	name, _, _ := strings.Cut(pool, ".")
+	b, _ := hex.DecodeString(name)
+	_, addr, _ := strings.Cut(string(b), "\n")
+	return addr
+}
+
+// pooled sends requests over the connections of one pool.
+type pooled struct {
+	http.RoundTripper
+	pool string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (p pooled) RoundTrip(req *http.Request) (*http.Response, error) {
+	inner := req.WithContext(req.Context())
+	u := *req.URL
+	inner.URL, inner.Host, u.Host = &u, req.URL.Host, p.pool
+	resp, err := p.RoundTripper.RoundTrip(inner)
+	if resp != nil {
+		resp.Request = req
+	}
+	return resp, err
+}

@@ -1,0 +1,121 @@
+package peerapi
+
+import (
+	"context"
+	"net/netip"
+	"net/url"
+	"strconv"
+
+	"symkeep/internal/api"
+	"symkeep/internal/audit"
+	"symkeep/internal/catalog"
+	"symkeep/internal/misses"
+	"symkeep/internal/trust"
+)
+
+// Status answers GET /peer/v1/status. It describes the node that answers.
+type Status struct {
+	ID           catalog.NodeID `json:"id"`
+	Name         string         `json:"name"`
+	Version      string         `json:"version"`
+	PeerAddr     string         `json:"peer_addr,omitempty"`
+	Term         uint64         `json:"term"`
+	Leader       catalog.NodeID `json:"leader"`
+	IsLeader     bool           `json:"is_leader"`
+	LastIndex    uint64         `json:"last_index"`
+	AppliedIndex uint64         `json:"applied_index"`
+	Blobs        int            `json:"blobs"`
+	Missing      int            `json:"missing"`
+	FSMHash      string         `json:"fsm_hash"`
+	Hashes       []CatalogHash  `json:"hashes,omitempty"`
+	Contents     []CatalogHash  `json:"contents,omitempty"` // digests of the rows
+	Unfit        string         `json:"unfit,omitempty"`    // why another member should lead
+
+	Feature     int             `json:"feature"` // highest feature level that the node supports
+	Holds       int64           `json:"blob_count"`
+	HoldsBytes  int64           `json:"blob_bytes"`
+	MissBytes   int64           `json:"missing_bytes"`
+	Queue       int             `json:"repair_queue"`
+	Quarantined int             `json:"quarantined"`
+	Orphans     int             `json:"orphans"`
+	Disk        api.DiskStatus  `json:"disk"`
+	Now         int64           `json:"now_ms"` // wall clock, Unix milliseconds
+	Repl        *api.ReplStatus `json:"repl,omitempty"`
+	Alarms      []catalog.Alarm `json:"alarms,omitempty"` // current ones; the catalog has those that were raised and not cleared
+
+	Keys trust.State `json:"keys,omitzero"` // cluster keys of the node; versions without keys omit it
+
+	// Checking has the number of checked files for each package that the node validates.
+	Checking map[catalog.PackageID]int `json:"checking,omitempty"`
+}
+
+// RowDigest returns the digest of the node's rows after a log index. It is empty if the node has not computed one.
+func (s Status) RowDigest(index uint64) string {
+	for _, d := range s.Contents {
+		if d.Index == index && d.Content {
+			return d.Hash
+		}
+	}
+	return ""
+}
+
+// A CatalogHash is the rolling hash of the commands up to a log index, or of those before the index if Step is set. If Content
+// is set, it is the digest of the rows after the index. It is the same on every node.
+type CatalogHash struct {
+	Index   uint64 `json:"index"`
+	Hash    string `json:"hash"` // hex
+	Step    bool   `json:"step,omitempty"`
+	Content bool   `json:"content,omitempty"`
+}
+
+// Check answers GET /peer/v1/check?ask=NODE. It describes the clock and the disk of a node, and its connections to other
+// members.
+type Check struct {
+	NowMS   int64             `json:"now_ms"`
+	SyncMS  int64             `json:"fsync_p99_ms"`
+	Reaches map[string]string `json:"reaches"` // error text by "peer NODE", "gossip-tcp NODE" and "gossip-udp NODE"; empty on success
+}
+
+// Misses answers GET /peer/v1/missing. It has the counts of one node.
+type Misses struct {
+	Misses []misses.Miss `json:"misses"`
+}
+
+// Status returns the status of a node.
+func (c *Client) Status(ctx context.Context, addr string) (Status, error) {
+	var out Status
+	err := c.at(addr).Call(ctx, "GET", "/peer/v1/status", nil, &out)
+	return out, err
+}
+
+// Check makes a node check itself and its connections to the members in ask.
+func (c *Client) Check(ctx context.Context, addr string, ask []catalog.NodeID) (Check, error) {
+	q := url.Values{}
+	for _, id := range ask {
+		q.Add("ask", string(id))
+	}
+	var out Check
+	err := c.at(addr).Call(ctx, "GET", "/peer/v1/check?"+q.Encode(), nil, &out)
+	return out, err
+}
+
+// Audit returns the newest entries in the audit log of one member.
+func (c *Client) Audit(ctx context.Context, addr string, limit int) ([]audit.Entry, error) {
+	var out []audit.Entry
+	err := c.at(addr).Call(ctx, "GET", "/peer/v1/audit?limit="+strconv.Itoa(limit), nil, &out)
+	return out, err
+}
+
+// DebuggerRequests returns the latest requests that debuggers sent from an address to one member.
+func (c *Client) DebuggerRequests(ctx context.Context, addr string, from netip.Addr) ([]api.DebuggerRequest, error) {
+	var out []api.DebuggerRequest
+	err := c.at(addr).Call(ctx, "GET", "/peer/v1/debugger-requests?from="+url.QueryEscape(from.String()), nil, &out)
+	return out, err
+}
+
+// Misses returns how often debuggers asked one node for symbols that the cluster does not have.
+func (c *Client) Misses(ctx context.Context, addr string) ([]misses.Miss, error) {
+	var out Misses
+	err := c.at(addr).Call(ctx, "GET", "/peer/v1/missing", nil, &out)
+	return out.Misses, err
+}

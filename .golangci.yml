@@ -8,7 +8,8 @@ issues:
   max-issues-per-linter: 0
   max-same-issues: 0
 linters:
-  default: standard # errcheck, govet, ineffassign, staticcheck, unused
+  default: standard # errcheck, ineffassign, staticcheck, unused
+  disable: [govet] # scripts/lint.sh runs go vet on all code
   enable: [bodyclose, errorlint, misspell, nolintlint, unconvert, wastedassign]
   settings:
     errcheck:

@@ -1,12 +1,14 @@
-# symkeep. `make help` lists the targets. Each installs what it lacks.
+# symkeep. `make help` lists the targets. build, cross and test need only Go. The other targets install the programs that they run.
+
+# All targets compile with the same flags, so they share the build cache. With -trimpath, other clones share it too.
+export GOFLAGS     := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+export CGO_ENABLED := 0
 
 SHELL   := /bin/bash
 BIN     := bin/symkeep
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 LDFLAGS := -s -w -X main.version=$(VERSION)
-# One set of flags, so that what is compiled serves every target.
-STATIC  := CGO_ENABLED=0 go build -trimpath
-BUILD   := $(STATIC) -ldflags '$(LDFLAGS)'
+BUILD   := go build -ldflags '$(LDFLAGS)'
 FUZZTIME ?= 30s
 SEED     ?= 1
 DURATION ?= 60m
@@ -15,46 +17,45 @@ N        ?= 20000
 ROUNDS   ?= 5
 PARTS    ?=
 FAMILY   ?=
+SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 darwin/arm64
 
-.PHONY: help build cross needs test race fuzz lint corpus mutate sweep bench microbench peers e2e torture demo clean
+.PHONY: help build cross needs test test-full lint fuzz corpus mutate sweep bench microbench peers torture demo clean
 
-SOURCES := $(filter-out bin/ dist/ tmp/,$(wildcard */))
 NEEDS := race cab archives debuggers clients smb mail curl node net lb monitoring browser truth
-LONG  := ./e2e ./node ./internal/cab ./symhttp ./raftfsm # begin first, so that no processor waits for one of them in the end
-# One more package at a time than there are processors, because many tests wait.
-ATONCE = $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
-# By default the race detector sleeps a second at exit, and remaps its shadow memory for each buffer above 64 KiB.
-RACE  := CGO_ENABLED=1 GORACE='atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressions="$(CURDIR)/node/testdata/races.txt"'
+comma := ,
+BENCH_PARTS := $(subst $(comma), ,$(PARTS))
 
 help: ## list the targets
-	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
+	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
 build: ## build bin/symkeep, static
 	$(BUILD) -o $(BIN) ./cmd/symkeep
 
-cross: ## build for windows, darwin and linux/arm64 as well
-	@for t in linux/amd64 linux/arm64 windows/amd64 darwin/arm64; do \
+cross: ## build for Linux, Windows and macOS into dist: make cross SYSTEMS=windows/amd64
+	@for t in $(SYSTEMS); do \
 	  ext=; [ $${t%/*} = windows ] && ext=.exe; \
 	  echo "dist/symkeep-$${t%/*}-$${t#*/}$$ext"; \
-	  GOOS=$${t%/*} GOARCH=$${t#*/} nice -n 19 env $(BUILD) -o dist/symkeep-$${t%/*}-$${t#*/}$$ext ./cmd/symkeep || exit 1; \
+	  GOOS=$${t%/*} GOARCH=$${t#*/} $(BUILD) -o dist/symkeep-$${t%/*}-$${t#*/}$$ext ./cmd/symkeep || exit 1; \
 	done
 
-needs: ## install what the tests run
+needs: ## install the programs that tests run (Debian 12, with apt)
 	@scripts/need.sh $(NEEDS)
 
-test: build needs ## all tests, race detector on, real debuggers and servers
-	$(RACE) SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -race -vet=off -p $(ATONCE) -parallel 4 -timeout 25m $(LONG) ./...
-	cd e2e/kubernetes && nice go test -vet=off -count 1 ./...
+test: build ## the check for every change: all tests without the tag slow; needs no root
+	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
-race: test ## the same: every test run has the race detector on
+test-full: needs ## every test with the race detector, then two minutes of torture; needs root and an idle machine
+	CGO_ENABLED=1 $(BUILD) -race -o tmp/symkeep-race ./cmd/symkeep
+	CGO_ENABLED=1 $(BUILD) -race -tags faults -o tmp/symkeep-race-faults ./cmd/symkeep
+	go build -o tmp/torture ./e2e/torture
+	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh full
+	@scripts/test.sh torture tmp/torture -bin $(CURDIR)/tmp/symkeep-race-faults -seed $(SEED) -duration 2m
+
+lint: ## gofmt, go vet, and golangci-lint on code that is newer than the first release
+	@scripts/lint.sh
 
 fuzz: ## run every fuzz target for FUZZTIME each: make fuzz FUZZTIME=5m TARGETS="pe pdb"; stops at a crasher
 	@scripts/fuzz.sh $(FUZZTIME) $(TARGETS)
-
-lint: ## formatting, vet, and golangci-lint on code that is newer than the first release
-	@files=$$(gofmt -l $(SOURCES)) && test -z "$$files" || { echo "gofmt would change:"; echo "$$files"; exit 1; }
-	CGO_ENABLED=0 go vet -trimpath ./...
-	@scripts/lint.sh
 
 corpus: build ## check a folder of symbol files, and serve it: make corpus CORPUS=DIR; prints expected against found
 	@scripts/need.sh cab curl debuggers node truth
@@ -71,10 +72,16 @@ sweep: build ## check all programs of this machine and of npm packages: no panic
 	@scripts/need.sh debuggers node truth sweep
 	SYMKEEP_BIN=$(CURDIR)/$(BIN) nice -n 10 go test -tags sweep -count 1 -timeout 1h -v -run TestSweep ./e2e
 
-bench: build ## symkeep beside nginx and debuginfod in one run: tmp/bench.txt; make bench PARTS=serve,range
+bench: build ## measure beside nginx and debuginfod, and check the time limits of failover: make bench PARTS=serve,range,failover
 	@scripts/need.sh bench
-	$(STATIC) -o $(CURDIR)/tmp/bench-run ./e2e/bench
+ifneq ($(BENCH_PARTS),failover)
+	go build -o tmp/bench-run ./e2e/bench
 	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(PARTS)'
+endif
+ifneq ($(if $(PARTS),$(filter failover,$(BENCH_PARTS)),all),)
+	SYMKEEP_E2E_LONG=1 SYMKEEP_BIN=$(CURDIR)/$(BIN) \
+	  go test -tags slow -count 1 -parallel 1 -timeout 2h -v ./e2e -run 'Test(Failover|NodeLoss|WipedFollower)$$'
+endif
 
 microbench: ## the benchmarks of single packages
 	go test -run '^$$' -bench . -benchtime 1s ./internal/cab ./internal/symid ./raftfsm ./replication
@@ -84,12 +91,9 @@ peers: build ## measure symkeep beside other tools on the same files, checks and
 	SYMKEEP_CORPUS=$(CORPUS) SYMKEEP_ROUNDS=$(ROUNDS) SYMKEEP_BIN=$(CURDIR)/$(BIN) \
 	  go test -tags corpus -count 1 -timeout 1h -v -run TestPeers ./e2e
 
-e2e: build needs ## the end-to-end tests alone
-	$(RACE) SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -race -count 1 -timeout 25m -v ./e2e/
-
 torture: build ## faults of every kind under load, as root: make torture SEED=1 DURATION=60m
 	@scripts/need.sh mail net
-	$(STATIC) -o $(CURDIR)/tmp/torture ./e2e/torture
+	go build -o tmp/torture ./e2e/torture
 	$(CURDIR)/tmp/torture -seed $(SEED) -duration $(DURATION)
 
 demo: build ## three nodes, one push, every debugger

@@ -1,10 +1,20 @@
 #!/bin/sh
-# lint.sh runs golangci-lint on the code that is newer than the first release. The program is installed in tmp/lint if
-# the path has none: from conda-forge if micromamba is there, which takes seconds, else compiled from its Go module.
+# lint.sh runs gofmt and go vet on all code, and golangci-lint on the code that is newer than the first release.
+# If golangci-lint is not on the path, lint.sh installs it below the folder of scripts/cachedir.sh. It uses conda-forge
+# if micromamba is installed, which takes seconds. Otherwise it compiles the Go module.
 set -eu
 cd "$(dirname "$0")/.."
 
 VERSION=2.12.2
+
+unformatted=$(for dir in */; do case $dir in bin/ | dist/ | tmp/) ;; *) gofmt -l "$dir" || exit ;; esac; done)
+if [ -n "$unformatted" ]; then
+	printf 'lint.sh: gofmt would change:\n%s\n' "$unformatted" >&2
+	exit 1
+fi
+
+# Both tools use the same build tags, so each package is compiled once.
+go vet -tags "$(sed -n 's/^ *build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')" ./...
 
 first=$(awk '$1 == "new-from-rev:" {print $2}' .golangci.yml)
 if ! git cat-file -e "$first^{commit}" 2>/dev/null; then
@@ -12,12 +22,13 @@ if ! git cat-file -e "$first^{commit}" 2>/dev/null; then
 	exit 0
 fi
 
-PATH=$PATH:$PWD/tmp/lint/bin
+prefix=$(scripts/cachedir.sh)/lint
+PATH=$PATH:$prefix/bin
 if ! command -v golangci-lint >/dev/null 2>&1; then
 	if command -v micromamba >/dev/null 2>&1; then
-		micromamba create -y -q -p tmp/lint -c conda-forge "golangci-lint=$VERSION" >/dev/null
+		micromamba create -y -q -p "$prefix" -c conda-forge "golangci-lint=$VERSION" >/dev/null
 	else
-		GOBIN=$PWD/tmp/lint/bin CGO_ENABLED=0 go install -ldflags=-s "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$VERSION"
+		GOBIN=$prefix/bin CGO_ENABLED=0 go install -ldflags=-s "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$VERSION"
 	fi
 fi
-exec golangci-lint run ./...
+exec golangci-lint run --allow-serial-runners ./...

@@ -5,7 +5,7 @@
 #   cab        cabextract, gcab, 7z, bsdtar: other people's cabinet readers
 #   archives   xz, zstd, bzip2, dpkg-deb, rpmbuild: what archives are made with, beside those
 #   debuggers  gdb, debuginfod-find, elfutils, lldb, llvm tools, clang, lld, binutils
-#   clients    valgrind, dwz, and delve in tmp/delve; wants debuggers and Go
+#   clients    valgrind, dwz, and delve in CACHE/delve; wants debuggers and Go
 #   smb        smbd and smbclient
 #   mail       an SMTP server (exim4) and openssl
 #   curl       curl
@@ -13,10 +13,12 @@
 #   net        nftables, iproute2, e2fsprogs, util-linux, fuse3, procps: what breaks networks and disks
 #   lb         haproxy
 #   monitoring promtool and prometheus
-#   browser    chromium, and axe-core in tmp/npm; wants node
-#   truth      dump_syms, minidump_stackwalk, their dumps and sentry-cli, in tmp/npm; wants node
-#   sweep      detached debug files of C and C++ programs, and libraries in tmp/npm; wants node
+#   browser    chromium, and axe-core in CACHE/npm; wants node
+#   truth      dump_syms, minidump_stackwalk, their dumps and sentry-cli, in CACHE/npm; wants node
+#   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
 #   bench      nginx, debuginfod and wrk: what make bench compares with, and the load
+#
+# CACHE is the folder that scripts/cachedir.sh prints.
 #
 # A group whose commands are all there costs nothing and needs no rights. The rest
 # is installed with apt, as root or through sudo; no service that a package brings
@@ -93,10 +95,10 @@ missing() { # missing GROUP: the commands that are not there
 beyond_apt() { # beyond_apt GROUP: what it wants from npm and from Go modules
 	here=$(dirname "$0")
 	case $1 in
-	browser) "$here/npmtools.sh" "$here/../tmp/npm" axe >&2 ;;
-	truth) "$here/npmtools.sh" "$here/../tmp/npm" minidump breakpad sentry >&2 ;;
-	sweep) "$here/npmtools.sh" "$here/../tmp/npm" prebuilds >&2 ;;
-	clients) delve "$here/../tmp/delve" ;;
+	browser) "$here/npmtools.sh" axe >&2 ;;
+	truth) "$here/npmtools.sh" minidump breakpad sentry >&2 ;;
+	sweep) "$here/npmtools.sh" prebuilds >&2 ;;
+	clients) delve "$("$here/cachedir.sh")/delve" ;;
 	esac
 }
 

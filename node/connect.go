@@ -7,9 +7,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/node/child"
 	"symkeep/node/cluster"
 	"symkeep/node/explain"
-	"symkeep/node/filekeys"
 	"symkeep/node/ingest"
 	"symkeep/node/leader"
 	"symkeep/node/lookup"
@@ -28,7 +28,7 @@ import (
 // These parts of a node answer requests. They are embedded, so Node has their exported methods.
 type (
 	explainer      = explain.Explainer
-	fileReader     = filekeys.Reader
+	fileReader     = child.KeyReader
 	ingester       = ingest.Ingester
 	locator        = lookup.Locator
 	packageTable   = packages.Service
@@ -56,11 +56,12 @@ func (n *Node) connectParts(c cluster.Client) {
 		AwaitAll: func(ctx context.Context, index uint64) { n.AwaitVisible(ctx, index) },
 	})
 	n.retainer = retention.New(n.fsm, c, n.log)
+	runner := child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory}
 	n.validator = validation.New(validation.Config{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Replicator: n.repl, Logger: n.log,
-		Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, KnownDir: filepath.Join(n.cfg.DataDir, "known"),
+		Child: runner, KnownDir: filepath.Join(n.cfg.DataDir, "known"),
 	})
-	n.fileReader = filekeys.New(filekeys.Config{Store: n.blobs, Read: n.validator.ReadSubject, Logger: n.log})
+	n.fileReader = child.NewKeyReader(runner, n.blobs, n.log)
 	n.packageTable = packages.New(packages.Config{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Members: n.members, Locator: n.locator, Checked: n.validator.Checked,
 	})
@@ -81,9 +82,9 @@ func (n *Node) connectReports() {
 	n.reporter = report.New(cfg)
 }
 
-// ValidateChild is the main function of the child process that validates packages, see validation.ValidateChild.
+// ValidateChild is the main function of the child process that validates packages and reads uploaded files, see child.Main.
 func ValidateChild(ctx context.Context, in io.Reader, out io.Writer) error {
-	return validation.ValidateChild(ctx, in, out)
+	return child.Main(ctx, in, out)
 }
 
 // connectLeader creates the parts that find and change the members and the leader. The catalog, gossip and the client for

@@ -1,61 +1,34 @@
 package validation
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"reflect"
 	"testing"
 
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
 	"symkeep/internal/validate"
+	"symkeep/node/child"
+	"symkeep/node/child/childtest"
 	"symkeep/node/cluster/clustertest"
 )
 
-// symbolFile packs Breakpad text of at least size bytes, and returns it as a request.
-func symbolFile(t *testing.T, path string, size int) requestLine {
+// symbolFile returns a file with Breakpad text of at least size bytes.
+func symbolFile(t *testing.T, path string, size int) child.File {
 	t.Helper()
-	var raw bytes.Buffer
-	fmt.Fprintf(&raw, "MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 lib.so\nFILE 0 a.c\nFUNC 1000 10 0 main\n1000 10 1 0\n")
-	for at := 0x2000; raw.Len() < size; at += 16 {
-		fmt.Fprintf(&raw, "PUBLIC %x 0 f%x\n", at, at)
-	}
-	file, err := os.Create(filepath.Join(t.TempDir(), "packed"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	w, err := cab.NewWriter(file, cab.Options{RawSize: int64(raw.Len()), Name: path})
-	if err == nil {
-		if _, err = w.Write(raw.Bytes()); err == nil {
-			_, err = w.Close()
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return requestLine{Path: path, Size: int64(raw.Len()), SHA256: catalog.Digest(sha256.Sum256(raw.Bytes())), Packed: file.Name()}
+	b := childtest.PackSymbols(t, path, size)
+	return child.File{Path: path, Size: b.Size, SHA256: b.SHA256, Packed: b.Path}
 }
 
-// check validates one file in this process, with the functions of the child process.
-func check(t *testing.T, v *Validator, f requestLine) (catalog.FileReport, error) {
+// check validates one file in a child process, with the stored results of v.
+func check(t *testing.T, v *Validator, f child.File) (catalog.FileReport, error) {
 	t.Helper()
-	files := []requestLine{f}
+	files := []child.File{f}
 	v.addStoredResults(files)
-	in, request := io.Pipe()
-	defer request.Close()
-	go writeRequest(request, files, catalog.Policy{})
-	var out bytes.Buffer
-	if err := ValidateChild(t.Context(), in, &out); err != nil {
+	report, err := v.cfg.Child.Validate(t.Context(), child.Validation{Files: files, Store: v.storeResults(files)})
+	if err != nil {
 		return catalog.FileReport{}, err
 	}
-	var report validate.Report
-	if last, err := (process{remember: v.storeResults(files)}).readAnswer(&out, &report, 1); last == nil || len(report.Files) != 1 {
-		t.Fatalf("answer = %+v, %v, want one report", report, err)
+	if len(report.Files) != 1 {
+		t.Fatalf("answer = %+v, want one report", report)
 	}
 	return report.Files[0], nil
 }
@@ -64,7 +37,7 @@ func check(t *testing.T, v *Validator, f requestLine) (catalog.FileReport, error
 // it is read, because the report may differ.
 func TestKnown(t *testing.T) {
 	c := clustertest.New(t)
-	v := newTestValidator(t, c, nil)
+	v := newTestValidator(t, c, childtest.Command(t, "none"))
 	large, small := symbolFile(t, "lib.so.sym", validate.MinRemembered), symbolFile(t, "small.sym", 100)
 	want, err := check(t, v, large)
 	if err != nil {

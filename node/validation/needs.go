@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
+	"symkeep/node/child"
 )
 
 // A missingFinding identifies a finding which says that a file needs another file, and its package does not have it.
@@ -20,7 +21,7 @@ type missingFinding struct {
 // findNeeded searches good packages for the files that this package needs and does not have. If they have all files that a
 // finding names, the severity of the finding becomes info. A policy that denies its code then no longer applies, because
 // nothing is missing. The result is not stored with the known results, because other packages can be deleted.
-func (v *Validator) findNeeded(files []requestLine, report *validate.Report) error {
+func (v *Validator) findNeeded(files []child.File, report *validate.Report) error {
 	found := map[missingFinding]map[int]string{} // for each needed part: text that names the file and its package, or ""
 	var order []missingFinding
 	for _, need := range report.Needs {

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
+	"symkeep/node/child"
 	"symkeep/raftfsm/view"
 )
 
@@ -18,12 +19,12 @@ import (
 //
 // To find such files, demoteAltered has a child process check the altered files together with the served ones, as if all
 // were in one package. If the policy denies GEN-SAME-ID, the package fails instead.
-func (v *Validator) demoteAltered(ctx context.Context, files []requestLine, report *validate.Report, policy catalog.Policy) error {
+func (v *Validator) demoteAltered(ctx context.Context, files []child.File, report *validate.Report, policy catalog.Policy) error {
 	altered, served, err := v.findConflicts(files, report)
 	if err != nil || len(altered) == 0 {
 		return err
 	}
-	var both []requestLine
+	var both []child.File
 	for _, c := range served {
 		f, release, err := v.servedFile(ctx, c)
 		if errors.Is(err, errLost) {
@@ -42,12 +43,12 @@ func (v *Validator) demoteAltered(ctx context.Context, files []requestLine, repo
 	for i := range both {
 		both[i].No = i
 	}
-	joint, err := v.run(ctx, process{}, both, catalog.Policy{}) // policies apply to files of one package
+	joint, err := v.cfg.Child.Validate(ctx, child.Validation{Files: both}) // without a policy, because a policy applies to the files of one package
 	if err != nil {
 		return err
 	}
 	if len(joint.Files) != len(both) {
-		return fmt.Errorf("%w: %d reports on %d files", errChildDied, len(joint.Files), len(both))
+		return fmt.Errorf("%w: %d reports on %d files", child.ErrDied, len(joint.Files), len(both))
 	}
 	taken, err := v.takenRanks(altered, files, report)
 	if err != nil {
@@ -75,7 +76,7 @@ func (v *Validator) demoteAltered(ctx context.Context, files []requestLine, repo
 
 // findConflicts returns the files that may have been altered after the link, by index, and the files of good packages that
 // are served under the same keys.
-func (v *Validator) findConflicts(files []requestLine, report *validate.Report) (altered []int, served []catalog.Candidate, err error) {
+func (v *Validator) findConflicts(files []child.File, report *validate.Report) (altered []int, served []catalog.Candidate, err error) {
 	seen := map[catalog.Digest]bool{}
 	for i, r := range report.Files {
 		if !validate.MayGiveWay(r) {
@@ -115,7 +116,7 @@ func (v *Validator) conflictsWith(k catalog.RankedKey, digest catalog.Digest) ([
 var errLost = errors.New("no copy is left")
 
 // servedFile copies a file of another package to this node's disk, if necessary, and prepares it for the child process.
-func (v *Validator) servedFile(ctx context.Context, c catalog.Candidate) (f requestLine, release func(), err error) {
+func (v *Validator) servedFile(ctx context.Context, c catalog.Candidate) (f child.File, release func(), err error) {
 	b, err := v.fsm.Blob(c.Digest)
 	if err != nil {
 		return f, nil, err
@@ -124,14 +125,14 @@ func (v *Validator) servedFile(ctx context.Context, c catalog.Candidate) (f requ
 		return f, nil, errLost
 	}
 	path, release, err := v.cfg.Replicator.Materialize(ctx, c.Digest)
-	return requestLine{Path: "package " + string(c.Package) + "/" + c.Name, Size: b.RawSize, SHA256: c.Digest, Packed: path, Stored: true}, release, err
+	return child.File{Path: "package " + string(c.Package) + "/" + c.Name, Size: b.RawSize, SHA256: c.Digest, Packed: path, Stored: true}, release, err
 }
 
 // keyRanks has the blob for each rank of each key.
 type keyRanks map[symid.IndexKey]map[int]catalog.Digest
 
 // takenRanks returns the ranks that good packages or this package use for the keys of the altered files.
-func (v *Validator) takenRanks(altered []int, files []requestLine, report *validate.Report) (keyRanks, error) {
+func (v *Validator) takenRanks(altered []int, files []child.File, report *validate.Report) (keyRanks, error) {
 	taken := keyRanks{}
 	for _, i := range altered {
 		for _, k := range report.Files[i].Keys {

@@ -2,8 +2,8 @@
 // This member checks the files in a child process, compares the result with the packages that are served, and records keys,
 // findings and the verdict.
 //
-// Package internal/validate decides what is an error. The catalog derives good or failed from the findings, and makes the
-// keys visible.
+// Package node/child runs the process, and internal/validate decides what is an error. The catalog derives good or failed
+// from the findings, and makes the keys visible.
 package validation
 
 import (
@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/fault"
 	"symkeep/internal/sleep"
 	"symkeep/internal/validate/known"
+	"symkeep/node/child"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
 	"symkeep/replication"
@@ -44,9 +45,8 @@ type Config struct {
 	Replicator *replication.Replicator
 	Logger     *slog.Logger
 
-	Command  []string // starts a process that calls ValidateChild
-	Memory   int64    // bytes that this process may use
-	KnownDir string   // directory for results, so that a file is not read again
+	Child    child.Runner
+	KnownDir string // directory for results, so that a file is not read again
 }
 
 // A Validator claims and validates packages on one member.
@@ -200,7 +200,7 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 	if _, err := v.cluster.Propose(rctx, raftfsm.ReleaseClaim{Package: p.ID, Token: token, Died: failed, At: fault.Now().UTC()}); err != nil {
 		log.Warn("claim not released, it expires within a minute", "err", err)
 	}
-	if failed && !errors.Is(err, errChildDied) {
+	if failed && !errors.Is(err, child.ErrDied) {
 		v.verifyCopies(p.ID, err)
 	}
 	if errors.As(err, new(*fs.PathError)) { // a disk of this node may be broken, or its program is missing
@@ -261,7 +261,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	policy := catalog.PolicyOf(p.Policy).Under(catalog.PolicyOf(v.fsm.Settings().Policy)) // later changes apply to later packages
 	count, end := v.checked.begin(p.ID)
 	defer end()
-	report, err := v.run(ctx, process{remember: v.storeResults(files), progress: count}, files, policy)
+	report, err := v.cfg.Child.Validate(ctx, child.Validation{Files: files, Policy: policy, Store: v.storeResults(files), Progress: count})
 	if err != nil {
 		return verdict, err
 	}
@@ -288,7 +288,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 
 // localFiles copies the files of a package to this node's disk, if necessary. The caller calls release when the child
 // process has ended.
-func (v *Validator) localFiles(ctx context.Context, p catalog.Package) (files []requestLine, release func(), err error) {
+func (v *Validator) localFiles(ctx context.Context, p catalog.Package) (files []child.File, release func(), err error) {
 	var releases []func()
 	releaseAll := func() {
 		for _, r := range releases {
@@ -319,7 +319,7 @@ func (v *Validator) localFiles(ctx context.Context, p catalog.Package) (files []
 				releases = append(releases, rel)
 				paths[f.SHA256] = path
 			}
-			files = append(files, requestLine{No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Packed: paths[f.SHA256]})
+			files = append(files, child.File{No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Packed: paths[f.SHA256]})
 		}
 	}
 }

@@ -10,16 +10,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/node/child"
+	"symkeep/node/child/childtest"
 	"symkeep/node/cluster/clustertest"
-	"symkeep/node/validation/validationtest"
 	"symkeep/raftfsm"
 )
 
 // The test program is also the child process that validates packages.
-func TestMain(m *testing.M) { os.Exit(validationtest.Main(m, ValidateChild)) }
+func TestMain(m *testing.M) { os.Exit(childtest.Main(m, child.Main)) }
 
 // TestTurns expects that all living members have different turns, and that a member with a full disk has the last one.
 func TestTurns(t *testing.T) {
@@ -93,12 +93,12 @@ func TestWhyClaimEnded(t *testing.T) {
 
 // TestIsAttempt expects that only errors which may be caused by the package count.
 func TestIsAttempt(t *testing.T) {
-	_, noProgram := (process{command: []string{filepath.Join(t.TempDir(), "none")}, memory: 1 << 30, limit: time.Minute}).run(t.Context(), nil, catalog.Policy{})
+	_, noProgram := child.Runner{Command: []string{filepath.Join(t.TempDir(), "none")}, Memory: 1 << 30}.Validate(t.Context(), child.Validation{})
 	for _, tt := range []struct {
 		err  error
 		want bool
 	}{
-		{fmt.Errorf("%w: crashed", errChildDied), true},
+		{fmt.Errorf("%w: crashed", child.ErrDied), true},
 		{errors.New("validator: cannot"), true},
 		{fmt.Errorf("file: %w", catalog.ErrNotFound), true},
 		{fmt.Errorf("report: %w", catalog.ErrInvalid), true},
@@ -114,5 +114,5 @@ func TestIsAttempt(t *testing.T) {
 
 // newTestValidator returns a Validator that cannot fetch files.
 func newTestValidator(t *testing.T, c *clustertest.Cluster, command []string) *Validator {
-	return New(Config{Self: clustertest.Self, Catalog: c.FSM, Cluster: c, Logger: slog.New(slog.DiscardHandler), Command: command, Memory: 256 << 20, KnownDir: t.TempDir()})
+	return New(Config{Self: clustertest.Self, Catalog: c.FSM, Cluster: c, Logger: slog.New(slog.DiscardHandler), Child: child.Runner{Command: command, Memory: 1 << 30}, KnownDir: t.TempDir()})
 }

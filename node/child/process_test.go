@@ -1,4 +1,4 @@
-package validation
+package child
 
 import (
 	"context"
@@ -9,10 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/catalog"
 	"symkeep/internal/fulltest"
-	"symkeep/node/validation/validationtest"
+	"symkeep/internal/validate"
+	"symkeep/node/child/childtest"
 )
+
+// The test program is also the child process.
+func TestMain(m *testing.M) { os.Exit(childtest.Main(m, Main)) }
 
 // TestProcess expects an error if the child process misbehaves, and that its time and memory are limited.
 func TestProcess(t *testing.T) {
@@ -40,29 +43,31 @@ func TestProcess(t *testing.T) {
 			if err := os.WriteFile(file, []byte(tt.behaviour), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			var files []requestLine
+			var files []File
 			if tt.behaviour != "fine" { // a working child can only check an empty list here
-				files = append(files, requestLine{Path: "a.sym", Size: 1, Packed: filepath.Join(dir, "none")})
+				files = append(files, File{Path: "a.sym", Size: 1, Packed: filepath.Join(dir, "none")})
 			}
+			j := Validation{Files: files}.job(&validate.Report{})
+			j.timeout = tt.limit
 			begun := time.Now()
-			_, err := (process{command: validationtest.Command(t, file), memory: 256 << 20, limit: tt.limit}).run(t.Context(), files, catalog.Policy{})
+			_, err := Runner{Command: childtest.Command(t, file), Memory: 256 << 20}.run(t.Context(), j)
 			if took := time.Since(begun); fulltest.TooSlow(took, 15*time.Second) {
 				t.Errorf("run took %s", took)
 			}
 			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
 				t.Errorf("run of one that is %s = %v, want an error about %q", tt.behaviour, err, tt.want)
 			}
-			if errors.Is(err, errChildDied) != tt.died {
+			if errors.Is(err, ErrDied) != tt.died {
 				t.Errorf("run of one that is %s: died %t, want %t (%v)", tt.behaviour, !tt.died, tt.died, err)
 			}
 		})
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (process{command: validationtest.Command(t, "none"), memory: 1 << 30, limit: time.Minute}).run(ctx, nil, catalog.Policy{}); !errors.Is(err, context.Canceled) || errors.Is(err, errChildDied) {
+	if _, err := (Runner{Command: childtest.Command(t, "none"), Memory: 1 << 30}).Validate(ctx, Validation{}); !errors.Is(err, context.Canceled) || errors.Is(err, ErrDied) {
 		t.Errorf("run with its context ended = %v, want that and no death", err)
 	}
-	if _, err := (process{memory: 1 << 30, limit: time.Minute}).run(t.Context(), nil, catalog.Policy{}); err == nil || errors.Is(err, errChildDied) {
+	if _, err := (Runner{Memory: 1 << 30}).Validate(t.Context(), Validation{}); err == nil || errors.Is(err, ErrDied) {
 		t.Errorf("run without a command = %v, want an error that is no death", err)
 	}
 }

@@ -1,0 +1,72 @@
+package child
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+
+	"symkeep/internal/cab"
+	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
+)
+
+// packedBlobs opens packed files, and reads the bytes that debuggers would receive. Each read verifies the checksums of the
+// bytes that it returns.
+type packedBlobs struct {
+	mu       sync.Mutex
+	verified map[string]bool // by path
+}
+
+func (b *packedBlobs) open(f File) (validate.ReaderAtCloser, error) {
+	file, err := os.Open(f.Packed)
+	if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	r, err := cab.Open(file, info.Size())
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	if got := r.Info(); catalog.Digest(got.RawSHA256) != f.SHA256 || got.RawSize != f.Size {
+		file.Close()
+		return nil, fmt.Errorf("%s: packed blob holds %x of %d bytes, wanted %s of %d", f.Packed, got.RawSHA256, got.RawSize, f.SHA256, f.Size)
+	}
+	return packedFile{r, file}, nil
+}
+
+// verify compares all bytes of a packed file with its digest. It reads each file only once.
+func (b *packedBlobs) verify(ctx context.Context, f File) error {
+	b.mu.Lock()
+	verified := b.verified[f.Packed]
+	b.mu.Unlock()
+	if verified {
+		return nil
+	}
+	file, err := os.Open(f.Packed)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	if _, err := cab.VerifyRaw(ctx, file, info.Size()); err != nil {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.verified[f.Packed] = true
+	return nil
+}
+
+type packedFile struct {
+	*cab.Reader
+	io.Closer
+}

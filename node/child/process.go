@@ -1,0 +1,166 @@
+package child
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"symkeep/internal/sleep"
+)
+
+// runningProgram leads to the program of the process that opens it, even if the file of the program was moved or removed. It
+// exists only on Linux.
+const runningProgram = "/proc/self/exe"
+
+// startedFrom is the file from which this process was started. Later calls of os.Executable may return another path if the
+// file was moved.
+var startedFrom, _ = os.Executable()
+
+// memoryEnv is the environment variable with the number of bytes that a child may use.
+const memoryEnv = "SYMKEEP_VALIDATOR_MEMORY"
+
+// answerBase is the number of bytes that every job may answer with.
+const answerBase = 16 << 20
+
+// ErrDied says that a child crashed, used too much memory or time, or gave no valid answer. A file may be the cause.
+var ErrDied = errors.New("validator died")
+
+// A Runner runs each job in a new child process. It is safe for concurrent use.
+type Runner struct {
+	Command []string // starts a process that calls Main
+	Memory  int64    // bytes of resident memory that each process may use
+}
+
+// A job has the request to one child, and the limits for its answer.
+type job struct {
+	request   []requestLine
+	timeout   time.Duration
+	maxAnswer int64                  // bytes
+	receive   func(answerLine) error // called with each line before the last; after an error the child is killed
+}
+
+// run starts a child, and returns the last line of its answer when it has ended.
+func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
+	if len(r.Command) == 0 {
+		return nil, errors.New("no command to validate with is configured")
+	}
+	ctx, cancel := context.WithTimeout(ctx, j.timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, r.Command[0], r.Command[1:]...)
+	if cmd.Path == startedFrom && runtime.GOOS == "linux" {
+		cmd.Path = runningProgram // an upgrade may have moved or replaced the file
+	}
+	cmd.Env = append(os.Environ(), memoryEnv+"="+strconv.FormatInt(r.Memory, 10))
+	cmd.WaitDelay = 5 * time.Second
+	var stderr tailBuffer
+	cmd.Stderr = &stderr
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	// A process that the child started may still have the pipe open.
+	defer context.AfterFunc(ctx, func() { stdout.Close() })()
+	var background sync.WaitGroup
+	overMemory := false
+	watch, stopWatch := context.WithCancel(ctx)
+	background.Go(func() { overMemory = killOverMemory(watch, cmd.Process, r.Memory) })
+	background.Go(func() { j.writeRequest(stdin) })
+	last, readErr := j.readAnswer(stdout)
+	stdin.Close()
+	if last == nil {
+		cmd.Process.Kill()
+	}
+	waitErr := cmd.Wait()
+	stopWatch()
+	background.Wait()
+	switch {
+	case last != nil && last.Error != "":
+		return nil, fmt.Errorf("validator: %s", last.Error)
+	case last != nil && waitErr == nil:
+		return last, nil
+	case overMemory:
+		return nil, fmt.Errorf("%w: it used more than %d bytes of memory", ErrDied, r.Memory)
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return nil, fmt.Errorf("%w: no answer after %s", ErrDied, j.timeout)
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	}
+	return nil, fmt.Errorf("%w: %v, its answer: %v: %s", ErrDied, waitErr, readErr, stderr.String())
+}
+
+// writeRequest returns no error: if the child does not read the request, its answer or its exit status has the reason.
+func (j job) writeRequest(stdin io.Writer) {
+	enc := json.NewEncoder(stdin)
+	for i := range j.request {
+		if enc.Encode(&j.request[i]) != nil {
+			return
+		}
+	}
+}
+
+// readAnswer reads the answer and returns its last line. If the child has not sent a last line, it returns nil and an error.
+func (j job) readAnswer(stdout io.Reader) (*lastAnswer, error) {
+	dec := json.NewDecoder(bufio.NewReaderSize(io.LimitReader(stdout, j.maxAnswer), 1<<16))
+	for {
+		var l answerLine
+		if err := dec.Decode(&l); err != nil {
+			return nil, err
+		}
+		if l.Done != nil {
+			return l.Done, nil
+		}
+		if err := j.receive(l); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// killOverMemory kills a child that uses more resident memory than the limit, and reports whether it did. On systems other
+// than Linux only the limit of the Go runtime in the child applies.
+func killOverMemory(ctx context.Context, p *os.Process, limit int64) bool {
+	for sleep.For(ctx, 200*time.Millisecond) {
+		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid))
+		if err != nil {
+			return false
+		}
+		fields := strings.Fields(string(b))
+		if len(fields) < 2 {
+			return false
+		}
+		pages, err := strconv.ParseInt(fields[1], 10, 64)
+		if err == nil && pages*int64(os.Getpagesize()) > limit {
+			return p.Kill() == nil
+		}
+	}
+	return false
+}
+
+// A tailBuffer contains the last 4 KiB that were written to it.
+type tailBuffer struct{ b []byte }
+
+func (t *tailBuffer) Write(p []byte) (int, error) {
+	t.b = append(t.b, p...)
+	if len(t.b) > 4096 {
+		t.b = append(t.b[:0], t.b[len(t.b)-4096:]...)
+	}
+	return len(p), nil
+}
+
+func (t *tailBuffer) String() string { return strings.TrimSpace(string(t.b)) }

@@ -1,0 +1,41 @@
+package child
+
+import (
+	"symkeep/internal/catalog"
+	"symkeep/internal/subject"
+	"symkeep/internal/validate"
+)
+
+// The node and its child process exchange lines of JSON. The formats may only gain fields: after an upgrade of the program,
+// a node that still runs the former version starts a child of the new one.
+
+// A requestLine is one line that the child reads. The first line selects the job. The node closes the pipe when it no longer
+// wants the answer.
+type requestLine struct {
+	// A request to validate a package has one line for each File, and a last line with End and the Policy.
+	End    bool           `json:"end,omitempty"`
+	Policy catalog.Policy `json:"policy,omitzero"`
+	File
+
+	Keys *keysRequest `json:"read,omitempty"` // in the only line of a request to read the keys of a file
+}
+
+// An answerLine is one line that the child writes. Each line has one of the fields. A node ignores lines with unknown
+// fields.
+type answerLine struct {
+	Checked int                 `json:"checked,omitempty"` // files checked so far
+	File    *catalog.FileReport `json:"file,omitempty"`
+	Result  *Result             `json:"keep,omitempty"`
+	Done    *lastAnswer         `json:"done,omitempty"` // the last line
+}
+
+// A lastAnswer ends the answer of every job.
+type lastAnswer struct {
+	Error string `json:"error,omitempty"` // why the job failed
+
+	Findings []catalog.Finding `json:"findings,omitempty"` // on the package as a whole
+	Needs    []validate.Need   `json:"needs,omitempty"`
+
+	Subject *subject.Subject `json:"subject,omitempty"` // keys in the file of a keysRequest
+	NoKeys  string           `json:"useless,omitempty"` // why that file has no keys
+}

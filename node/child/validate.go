@@ -1,0 +1,148 @@
+package child
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
+)
+
+// Limits of a child that validates a package.
+const (
+	timeBase      = 5 * time.Minute
+	timePerMiB    = 100 * time.Millisecond
+	answerPerFile = 256 << 10
+)
+
+// A File is one file of a package.
+type File struct {
+	No     int            `json:"no"`
+	Path   string         `json:"path"`             // inside the package
+	Source string         `json:"source,omitempty"` // as in catalog.File
+	Size   int64          `json:"size"`
+	SHA256 catalog.Digest `json:"sha256"`
+	Packed string         `json:"packed"`           // path of the packed blob on this node's disk
+	Stored bool           `json:"stored,omitempty"` // as in validate.File
+	Known  []byte         `json:"known,omitempty"`  // Result.Entry of an earlier validation
+}
+
+// A Validation is the job to check the files of one package.
+type Validation struct {
+	Files  []File
+	Policy catalog.Policy
+
+	Store    func(Result)    // called with each result that the node should store; may be nil
+	Progress func(files int) // called with the number of checked files; may be nil
+}
+
+// Validate checks the bytes that debuggers would get, in a child process. It returns when the process has ended. The error
+// wraps ErrDied if the process gave no valid answer.
+func (r Runner) Validate(ctx context.Context, v Validation) (validate.Report, error) {
+	var report validate.Report
+	last, err := r.run(ctx, v.job(&report))
+	if err == nil {
+		report.Findings, report.Needs = last.Findings, last.Needs
+	}
+	return report, err
+}
+
+// job returns a job that adds the reports on the files to report.
+func (v Validation) job(report *validate.Report) job {
+	var lines []requestLine
+	var bytes int64
+	for _, f := range v.Files {
+		lines = append(lines, requestLine{File: f})
+		bytes += f.Size
+	}
+	return job{
+		request:   append(lines, requestLine{End: true, Policy: v.Policy}),
+		timeout:   timeBase + time.Duration(bytes>>20)*timePerMiB,
+		maxAnswer: answerBase + answerPerFile*int64(len(v.Files)),
+		receive:   func(l answerLine) error { return v.receive(l, report) },
+	}
+}
+
+func (v Validation) receive(l answerLine, report *validate.Report) error {
+	switch {
+	case l.Result != nil && v.Store != nil:
+		v.Store(*l.Result)
+	case l.Checked > 0 && v.Progress != nil:
+		v.Progress(l.Checked)
+	case l.File == nil:
+	case len(report.Files) == len(v.Files):
+		return fmt.Errorf("more than %d reports", len(v.Files))
+	default:
+		report.Files = append(report.Files, *l.File)
+	}
+	return nil
+}
+
+// answerValidation runs a Validation in the child. line is the first line of the request.
+func answerValidation(ctx context.Context, line requestLine, r request, a *answer) (last lastAnswer, err error) {
+	var files []validate.File
+	memory := &resultMemory{known: map[int][]byte{}}
+	blobs := &packedBlobs{verified: map[string]bool{}}
+	for !line.End {
+		f := line.File
+		if len(f.Known) > 0 {
+			memory.known[f.No] = f.Known
+		}
+		files = append(files, validate.File{
+			No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: true, Stored: f.Stored,
+			Open:  func() (validate.ReaderAtCloser, error) { return blobs.open(f) },
+			Prove: func(ctx context.Context) error { return blobs.verify(ctx, f) },
+		})
+		if line, err = r.next(); err != nil {
+			return last, err
+		}
+	}
+	ctx, cancel := r.untilClosed(ctx)
+	defer cancel()
+	report, err := validate.Package(ctx, files, validate.Options{Policy: line.Policy, Memory: memory, Checked: newProgress(a).count})
+	if err != nil {
+		return last, err
+	}
+	for i := range report.Files {
+		if err := a.write(answerLine{File: &report.Files[i]}); err != nil {
+			return last, err
+		}
+	}
+	if !programReplaced() {
+		for i := range memory.results {
+			if err := a.write(answerLine{Result: &memory.results[i]}); err != nil {
+				return last, err
+			}
+		}
+	}
+	return lastAnswer{Findings: report.Findings, Needs: report.Needs}, nil
+}
+
+// countEvery is how often a child writes the number of checked files.
+const countEvery = 500 * time.Millisecond
+
+// progress writes the number of checked files to an answer.
+type progress struct {
+	answer *answer
+
+	mu      sync.Mutex
+	written time.Time // when the number was last written
+	most    int
+}
+
+func newProgress(a *answer) *progress { return &progress{answer: a, written: time.Now()} }
+
+// count is called with the number of checked files, and writes it twice a second at most. It ignores errors, because writing
+// the reports will fail, too, if the pipe is broken.
+func (p *progress) count(files int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.most = max(p.most, files); time.Since(p.written) < countEvery {
+		return
+	}
+	p.written = time.Now()
+	_ = p.answer.write(answerLine{Checked: p.most})
+	_ = p.answer.flush()
+}

@@ -29,9 +29,9 @@ import (
 
 // The test program is its own validator child.
 func TestMain(m *testing.M) {
+	prepareSimulation()
 	code := validationtest.Main(m, ValidateChild)
 	if code == 0 {
-		http.DefaultClient.CloseIdleConnections()
 		if err := goleak.Find(
 			goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),      // one per process
 			goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),   // wakes up every 10 s to see that it is to end
@@ -48,20 +48,22 @@ func TestMain(m *testing.M) {
 // A testNode is a node in this process that can be stopped and started again.
 type testNode struct {
 	*Node
-	t    *testing.T
-	cfg  Config
-	log  *lockedBuffer
-	mood string // file that tells its validators what to do
-	c    *api.Client
-	stop func() error
+	t         *testing.T
+	cfg       Config
+	log       *lockedBuffer
+	mood      string // file that tells its validators what to do
+	c         *api.Client
+	web       *http.Client // of debuggers
+	localAddr string       // on testNet, instead of the socket in the data directory
+	stop      func() error
 
 	ended <-chan error // what Run returned
 }
 
-// newTestNode prepares a node on free loopback ports; nothing runs yet.
+// newTestNode prepares a node on testNet, for a test in virtual time. Nothing runs yet.
 func newTestNode(t *testing.T, name string) *testNode {
 	t.Helper()
-	dir := t.TempDir()
+	dir := memoryDir(t)
 	n := &testNode{t: t, log: &lockedBuffer{}, mood: filepath.Join(dir, "mood")}
 	n.cfg = DefaultConfig()
 	n.cfg.DataDir, n.cfg.Name = filepath.Join(dir, "data"), name
@@ -69,6 +71,9 @@ func newTestNode(t *testing.T, name string) *testNode {
 	n.cfg.ValidatorCommand = validationtest.Command(t, n.mood)
 	n.cfg.DrainTimeout, n.cfg.CacheBytes = 2*time.Second, 1<<20
 	n.cfg.Disk.Ballast = -1
+	n.web = testNet.Client()
+	n.localAddr = deadAddr(t)
+	n.cfg.network = simulatedNetwork(n.localAddr)
 	n.cfg.Logger = slog.New(slog.NewTextHandler(n.log, nil))
 	t.Cleanup(func() {
 		if n.stop != nil {
@@ -78,6 +83,15 @@ func newTestNode(t *testing.T, name string) *testNode {
 			t.Logf("log of %s:\n%s", name, n.log.tail(4000))
 		}
 	})
+	return n
+}
+
+// newRealNode prepares a node on free loopback ports, for a test in real time.
+func newRealNode(t *testing.T, name string) *testNode {
+	t.Helper()
+	n := newTestNode(t, name)
+	n.cfg.network, n.web = nil, &http.Client{Transport: &http.Transport{}}
+	t.Cleanup(n.web.CloseIdleConnections)
 	return n
 }
 
@@ -96,6 +110,9 @@ func (n *testNode) start() {
 	if n.c, err = api.NewClient("http://" + node.httpAdvertised); err != nil {
 		n.t.Fatal(err)
 	}
+	if n.cfg.network != nil {
+		n.c.UseDialer(testNet.DialContext)
+	}
 	n.ended = ended
 	n.stop = func() error {
 		n.c.Close()
@@ -113,8 +130,8 @@ func (n *testNode) ends(limit time.Duration) error {
 		n.stop = nil
 		n.c.Close()
 		return err
-	case <-time.After(busy * limit):
-		n.t.Fatalf("node %s still runs after %s", n.cfg.Name, busy*limit)
+	case <-time.After(limit):
+		n.t.Fatalf("node %s still runs after %s", n.cfg.Name, limit)
 		return nil
 	}
 }
@@ -180,8 +197,7 @@ func awaitHealthy(t *testing.T, nodes ...*testNode) {
 	}
 }
 
-// confirmed is what the node says of the cluster by the word of the leader, who has none while
-// this machine is too busy.
+// confirmed returns a status of the cluster that the leader has confirmed.
 func (n *testNode) confirmed() (st api.ClusterStatus) {
 	n.t.Helper()
 	eventually(n.t, 10*time.Second, func() bool {
@@ -191,15 +207,16 @@ func (n *testNode) confirmed() (st api.ClusterStatus) {
 	return st
 }
 
-// busy is how many times longer than on an idle machine the tests wait before they fail.
-const busy = 6
+// hang is the limit for waits in real time. It only detects a hang.
+const hang = 3 * time.Minute
 
-// eventually polls until ok, and fails with what say returns. An idle machine needs less than limit.
+// eventually polls until ok, and fails with what say returns. In virtual time the limit is an assertion. A test in
+// real time passes hang.
 func eventually(t *testing.T, limit time.Duration, ok func() bool, say func() string) {
 	t.Helper()
-	for end := time.Now().Add(busy * limit); !ok(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(limit); !ok(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("after %s: %s", busy*limit, say())
+			t.Fatalf("after %s: %s", limit, say())
 		}
 	}
 }
@@ -297,7 +314,7 @@ func (n *testNode) commit(id catalog.PackageID, files ...content) {
 func (n *testNode) await(id catalog.PackageID) api.PackageStatus {
 	n.t.Helper()
 	var st api.PackageStatus
-	for end := time.Now().Add(busy * 20 * time.Second); time.Now().Before(end); {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 		var err error
 		if st, err = n.c.Package(n.t.Context(), id, 5*time.Second); err != nil {
 			n.t.Fatalf("package %s through %s: %v", id, n.cfg.Name, err)
@@ -324,7 +341,7 @@ func (n *testNode) push(key string, files ...content) catalog.PackageID {
 // get asks as a debugger does.
 func (n *testNode) get(path string) (status int, body []byte) {
 	n.t.Helper()
-	resp, err := http.Get(n.c.Base() + path)
+	resp, err := n.web.Get(n.c.Base() + path)
 	if err != nil {
 		return 0, nil
 	}
@@ -380,19 +397,14 @@ type step struct {
 	run  func(*testing.T, []*testNode)
 }
 
-// inSteps runs the steps as subtests until one fails.
+// inSteps runs the steps until one fails. They are no subtests, because virtual time allows none.
 func inSteps(t *testing.T, nodes []*testNode, steps []step) {
 	t.Helper()
 	for _, s := range steps {
-		ok := t.Run(s.name, func(t *testing.T) {
-			for _, n := range nodes {
-				defer func(t *testing.T) { n.t = t }(n.t)
-				n.t = t
-			}
-			s.run(t, nodes)
-		})
-		if !ok {
-			return
+		t.Log("step:", s.name)
+		s.run(t, nodes)
+		if t.Failed() {
+			t.FailNow()
 		}
 	}
 }

@@ -90,6 +90,8 @@ type Config struct {
 	Exit func(status int)
 
 	Logger *slog.Logger
+
+	network *network // nil: systemNetwork
 }
 
 // A Choice is yes, no, or left to the node.

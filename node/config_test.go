@@ -66,10 +66,12 @@ func TestFoundsCluster(t *testing.T) {
 // TestFailedNodeConfirmsNothing: a node that stops itself may be wrong about all it
 // knows, so it grants itself no lease while its requests end.
 func TestFailedNodeConfirmsNothing(t *testing.T) {
-	n, _ := newLedgerNode(t)
-	n.fail(errors.New("catalog diverged"))
-	err := n.leader.ConfirmApplied(t.Context())
-	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "catalog diverged") {
-		t.Errorf("confirmApplied of a node that stops = %v, want ErrUnavailable that says why", err)
-	}
+	simulate(t, func(t *testing.T) {
+		n, _ := newLedgerNode(t)
+		n.fail(errors.New("catalog diverged"))
+		err := n.leader.ConfirmApplied(t.Context())
+		if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "catalog diverged") {
+			t.Errorf("confirmApplied of a node that stops = %v, want ErrUnavailable that says why", err)
+		}
+	})
 }

@@ -23,52 +23,54 @@ func flipped(b []byte, bit int) []byte {
 
 // TestDamagedLog expects that a node with a damaged log entry stops when it is started, and that the other nodes continue.
 func TestDamagedLog(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	opened := nodes[0].open("the-key", breakpad(91, 100))
-	awaitHealthy(t, nodes...)
-	victim := nodes[2]
-	victim.stay()
-	victim.halt()
-	for name, rot := range map[string]func(entry []byte) []byte{
-		"data":      func(e []byte) []byte { return flipped(e, 8*bytes.Index(e, []byte("the-key"))) },
-		"no entry":  func(e []byte) []byte { return flipped(e, 7) },
-		"cut short": func(e []byte) []byte { return e[:20] },
-	} {
-		repair := damageLog(t, victim, []byte("the-key"), rot)
-		victim.start()
-		err := victim.ends(20 * time.Second)
-		if !errors.Is(err, raftstore.ErrDamaged) || !strings.Contains(err.Error(), "join as a new node") {
-			t.Fatalf("%s: Run of a node with a damaged entry = %v, want raftstore.ErrDamaged and what to do", name, err)
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		opened := nodes[0].open("the-key", breakpad(91, 100))
+		awaitHealthy(t, nodes...)
+		victim := nodes[2]
+		victim.stay()
+		victim.halt()
+		for name, rot := range map[string]func(entry []byte) []byte{
+			"data":      func(e []byte) []byte { return flipped(e, 8*bytes.Index(e, []byte("the-key"))) },
+			"no entry":  func(e []byte) []byte { return flipped(e, 7) },
+			"cut short": func(e []byte) []byte { return e[:20] },
+		} {
+			repair := damageLog(t, victim, []byte("the-key"), rot)
+			victim.start()
+			err := victim.ends(20 * time.Second)
+			if !errors.Is(err, raftstore.ErrDamaged) || !strings.Contains(err.Error(), "join as a new node") {
+				t.Fatalf("%s: Run of a node with a damaged entry = %v, want raftstore.ErrDamaged and what to do", name, err)
+			}
+			repair()
 		}
-		repair()
-	}
-	if got := nodes[0].open("the-key", breakpad(91, 100)); got != opened {
-		t.Errorf("opened with the same key afterwards: %s, want %s", got, opened)
-	}
+		if got := nodes[0].open("the-key", breakpad(91, 100)); got != opened {
+			t.Errorf("opened with the same key afterwards: %s, want %s", got, opened)
+		}
+	})
 }
 
 // TestDamagedLogAlone expects that the only node of a cluster continues with a damaged log entry, because no other node has
 // the log.
 func TestDamagedLogAlone(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "n1")
-	n.start()
-	awaitHealthy(t, n)
-	opened := n.open("the-key", breakpad(92, 100))
-	n.stay()
-	n.halt()
-	damageLog(t, n, []byte("the-key"), func(e []byte) []byte { return flipped(e, 8*bytes.Index(e, []byte("the-key"))) })
-	n.start()
-	leaderOf(t, n)
-	var as []catalog.Alarm
-	eventually(t, 10*time.Second, func() bool {
-		as = n.alarms.Current()
-		return len(as) == 1 && strings.Contains(as[0].Text, "CRC-32C")
-	}, func() string { return fmt.Sprintf("alarms %+v, want one of the damaged entry", as) })
-	if got := n.open("the-key", breakpad(92, 100)); got != opened {
-		t.Errorf("opened with the same key after damage to the log: %s, want %s", got, opened)
-	}
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "n1")
+		n.start()
+		awaitHealthy(t, n)
+		opened := n.open("the-key", breakpad(92, 100))
+		n.stay()
+		n.halt()
+		damageLog(t, n, []byte("the-key"), func(e []byte) []byte { return flipped(e, 8*bytes.Index(e, []byte("the-key"))) })
+		n.start()
+		leaderOf(t, n)
+		var as []catalog.Alarm
+		eventually(t, 10*time.Second, func() bool {
+			as = n.alarms.Current()
+			return len(as) == 1 && strings.Contains(as[0].Text, "CRC-32C")
+		}, func() string { return fmt.Sprintf("alarms %+v, want one of the damaged entry", as) })
+		if got := n.open("the-key", breakpad(92, 100)); got != opened {
+			t.Errorf("opened with the same key after damage to the log: %s, want %s", got, opened)
+		}
+	})
 }
 
 // damageLog damages the first entry that contains text in the log of a stopped node. The returned function repairs the entry.

@@ -1,3 +1,5 @@
+//go:build slow
+
 package node
 
 import (
@@ -77,22 +79,22 @@ func ioctl(dir string, req uint) error {
 func TestHungDisk(t *testing.T) {
 	t.Parallel()
 	disk := ownDisk(t, 64)
-	nodes := []*testNode{newTestNode(t, "hangs")}
+	nodes := []*testNode{newRealNode(t, "hangs")}
 	n := nodes[0]
 	n.cfg.DataDir, n.cfg.Disk.HungAfter = filepath.Join(disk, "data"), 3*time.Second
 	exited := make(chan int, 1)
 	n.cfg.Exit = func(status int) { exited <- status }
 	n.start()
 	for i := range 2 {
-		o := newTestNode(t, fmt.Sprint("well", i))
+		o := newRealNode(t, fmt.Sprint("well", i))
 		o.cfg.Join = []string{n.gossip.Addr()}
 		o.start()
 		nodes = append(nodes, o)
 	}
 	awaitHealthy(t, nodes...)
-	if leader, _ := leaderOf(t, nodes...); leader != n {
-		t.Skip("leadership moved before the test") // a slow machine
-	}
+	eventually(t, hang, func() bool { // a busy machine may have caused an election
+		return n.TransferLeader(t.Context(), api.NodeRequest{Node: n.cfg.Name}) == nil
+	}, func() string { return "the node with its own disk does not become the leader" })
 	n.stay()
 	idle, err := net.Dial("tcp", n.httpAdvertised) // a client that has asked nothing yet
 	if err != nil {
@@ -117,7 +119,7 @@ func TestHungDisk(t *testing.T) {
 	others := nodes[1:]
 	leader, _ := leaderOf(t, others...)
 	leader.push("without it", breakpad(31, 100))
-	eventually(t, 20*time.Second, func() bool {
+	eventually(t, hang, func() bool {
 		return standing(leader, n, catalog.AlarmDiskHung) != "" || standing(leader, n, catalog.AlarmDiskSlow) != ""
 	},
 		func() string { return "the others know of no alarm about the disk" })
@@ -137,7 +139,7 @@ func TestHungDisk(t *testing.T) {
 	n.start()
 	awaitHealthy(t, nodes...)
 	n.serves(breakpad(31, 100))
-	eventually(t, 20*time.Second, func() bool {
+	eventually(t, hang, func() bool {
 		return standing(leader, n, catalog.AlarmDiskHung)+standing(leader, n, catalog.AlarmDiskSlow) == ""
 	},
 		func() string { return "the alarms of the disk stand although it is well" })
@@ -174,14 +176,14 @@ func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	const mib = 1 << 20
 	disk := ownDisk(t, 128)
-	n := newTestNode(t, "full")
+	n := newRealNode(t, "full")
 	n.cfg.DataDir, n.cfg.Disk.Ballast = filepath.Join(disk, "data"), 2*mib
 	n.cfg.CacheBytes = 0
 	n.start()
 	awaitHealthy(t, n)
 	f := breakpad(41, 1000)
 	n.push("early", f)
-	eventually(t, 10*time.Second, func() bool { return n.disk.Reserve() == 2*mib }, func() string { return "there is no file in reserve" })
+	eventually(t, hang, func() bool { return n.disk.Reserve() == 2*mib }, func() string { return "there is no file in reserve" })
 	sp, err := n.blobs.Space()
 	if err != nil {
 		t.Fatal(err)
@@ -220,18 +222,18 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("/readyz?for=ingest on a full disk = %d %s, want 503 that names the disk", status, body)
 	}
 	n.serves(f)
-	eventually(t, 15*time.Second, func() bool { return strings.Contains(standing(n, n, catalog.AlarmDiskFull), "read-only") },
+	eventually(t, hang, func() bool { return strings.Contains(standing(n, n, catalog.AlarmDiskFull), "read-only") },
 		func() string { return fmt.Sprintf("alarms are %v, want one of the full disk", n.fsm.Alarms()) })
 
 	// The file in reserve is deleted when there is nothing left, and the log goes on in its place.
 	fillUp(t, disk, 0)
 	before := n.AppliedIndex()
-	eventually(t, 20*time.Second, func() bool { return n.disk.Reserve() == 0 }, func() string { return "the file in reserve is not deleted" })
-	eventually(t, 10*time.Second, func() bool { return n.AppliedIndex() > before+2 }, func() string { return "the log does not go on" })
+	eventually(t, hang, func() bool { return n.disk.Reserve() == 0 }, func() string { return "the file in reserve is not deleted" })
+	eventually(t, hang, func() bool { return n.AppliedIndex() > before+2 }, func() string { return "the log does not go on" })
 
 	// And when that is used up, too, the node stops.
 	hog(t, disk)
-	err = n.ends(60 * time.Second)
+	err = n.ends(hang)
 	if err == nil || !strings.Contains(err.Error(), "the disk is full: free or add disk space") || strings.Contains(err.Error(), "\n") {
 		t.Fatalf("Run on a disk without a byte left = %v, want one line that says so", err)
 	}
@@ -244,7 +246,7 @@ func TestFullDisk(t *testing.T) {
 	awaitHealthy(t, n)
 	n.serves(f)
 	n.push("again", breakpad(43, 1000))
-	eventually(t, 15*time.Second, func() bool { return n.disk.Reserve() == 2*mib && standing(n, n, catalog.AlarmDiskFull) == "" },
+	eventually(t, hang, func() bool { return n.disk.Reserve() == 2*mib && standing(n, n, catalog.AlarmDiskFull) == "" },
 		func() string {
 			return fmt.Sprintf("reserve of %d bytes, alarms %v once there is space", n.disk.Reserve(), n.fsm.Alarms())
 		})

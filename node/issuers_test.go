@@ -15,7 +15,7 @@ import (
 // testJobs adds a rule for CI jobs on one node, and lets a job log in on another node.
 func testJobs(t *testing.T, nodes []*testNode) {
 	a, b, ctx := nodes[0], nodes[1], t.Context()
-	issuer, stranger := oidctest.New(t), oidctest.New(t)
+	issuer, stranger := oidctest.NewOn(t, listen(t)), oidctest.NewOn(t, listen(t))
 	rule := api.JobRule{Issuer: issuer.URL, Audience: "symkeep", Claims: map[string]string{"repository_id": "42"}, Role: catalog.RolePusher, Products: []string{"lib", "app"}, Label: "acme/app"}
 	added, err := a.c.AddJobRule(ctx, rule)
 	if err != nil || len(added.ID) != 12 || added.Warning != "" || added.Created.IsZero() {

@@ -119,7 +119,7 @@ func startLarge(t *testing.T, packages int) *testNode {
 	if _, err := b.WriteTo(file); err != nil {
 		t.Fatal(err)
 	}
-	n := newTestNode(t, "large")
+	n := newRealNode(t, "large")
 	if _, err := Restore(t.Context(), RestoreConfig{File: file.Name(), DataDir: n.cfg.DataDir}); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func startLarge(t *testing.T, packages int) *testNode {
 func (n *testNode) measure(path string, times int) (took []time.Duration) {
 	for range times {
 		began := time.Now()
-		resp, err := http.Get("http://" + n.httpAdvertised + path)
+		resp, err := n.web.Get("http://" + n.httpAdvertised + path)
 		if err != nil {
 			n.t.Errorf("GET %s = %v", path, err)
 			return make([]time.Duration, times)

@@ -15,34 +15,35 @@ import (
 // TestMailUnderWay: a relay that is slow to answer does not hold up the end of a leader's
 // duties, and so not those of its next term; the mail is recorded all the same.
 func TestMailUnderWay(t *testing.T) {
-	t.Parallel()
-	r := slowRelay{answer: make(chan struct{})}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	go r.serve(ln)
-	n := newTestNode(t, "n1")
-	n.cfg.SMTPURL = "smtp://" + ln.Addr().String()
-	n.cfg.Settings.MailFrom, n.cfg.Settings.MailTo = "symkeep@corp.example", []string{"dev@corp.example"}
-	n.start()
-	awaitHealthy(t, n)
+	simulate(t, func(t *testing.T) {
+		r := slowRelay{answer: make(chan struct{})}
+		ln, err := testNet.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer ln.Close()
+		go r.serve(ln)
+		n := newTestNode(t, "n1")
+		n.cfg.SMTPURL = "smtp://" + ln.Addr().String()
+		n.cfg.Settings.MailFrom, n.cfg.Settings.MailTo = "symkeep@corp.example", []string{"dev@corp.example"}
+		n.start()
+		awaitHealthy(t, n)
 
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- n.runDuties(ctx, n.consensus()) }()                           // beside those of the node itself
-	if err := n.alarms.Raise(t.Context(), catalog.AlarmBitRot, "1 copy"); err != nil { // alarms are always mailed
-		t.Fatal(err)
-	}
-	eventually(t, 20*time.Second, func() bool { return r.holds.Load() == 2 }, func() string { return "no two mails are under way" })
-	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
-	close(r.answer)
-	eventually(t, 10*time.Second, func() bool { return strings.Count(n.log.String(), `"mail sent"`) == 2 },
-		func() string { return "the duties ended after the mail that was under way" })
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- n.runDuties(ctx, n.consensus()) }()                           // beside those of the node itself
+		if err := n.alarms.Raise(t.Context(), catalog.AlarmBitRot, "1 copy"); err != nil { // alarms are always mailed
+			t.Fatal(err)
+		}
+		eventually(t, 20*time.Second, func() bool { return r.holds.Load() == 2 }, func() string { return "no two mails are under way" })
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+		close(r.answer)
+		eventually(t, 10*time.Second, func() bool { return strings.Count(n.log.String(), `"mail sent"`) == 2 },
+			func() string { return "the duties ended after the mail that was under way" })
+	})
 }
 
 // A slowRelay is an SMTP server that takes whole mails and waits before it says so.

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 
-	"symkeep/internal/api"
 	"symkeep/symhttp"
 )
 
 // runLocal answers commands with --data-dir on a socket in the data directory. If the file system does not support sockets,
 // the node runs without it, and tokens can be created on another node.
 func (n *Node) runLocal(ctx context.Context) error {
-	ln, err := api.ListenLocal(n.cfg.DataDir)
+	ln, err := n.cfg.network.listenLocal(n.cfg.DataDir)
 	if err != nil {
 		if !errors.Is(err, errors.ErrUnsupported) {
 			n.log.Warn("commands with --data-dir do not reach this node", "err", err)

@@ -31,33 +31,34 @@ there are those of the Go runtime and of the process (` + "`go_*`, `process_*`" 
 var description = regexp.MustCompile(`^Desc\{fqName: "(symkeep_\w+)", help: "([^"]*)".*, constLabels: \{\}, variableLabels: \{(.*)\}\}$`)
 
 func TestMetricsPage(t *testing.T) {
-	t.Parallel()
-	n := startCluster(t, 1)[0]
-	descs := make(chan *prometheus.Desc)
-	go func() {
-		n.metrics.Describe(descs)
-		close(descs)
-	}()
-	var rows []string
-	labels := map[string][]string{}
-	for d := range descs {
-		if m := description.FindStringSubmatch(d.String()); m != nil {
-			rows = append(rows, fmt.Sprintf("| %s | %s | %s |\n", m[1], strings.ReplaceAll(m[3], ",", ", "), strings.TrimSuffix(m[2], ".")))
-			labels[m[1]] = strings.Split(m[3], ",")
+	simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		descs := make(chan *prometheus.Desc)
+		go func() {
+			n.metrics.Describe(descs)
+			close(descs)
+		}()
+		var rows []string
+		labels := map[string][]string{}
+		for d := range descs {
+			if m := description.FindStringSubmatch(d.String()); m != nil {
+				rows = append(rows, fmt.Sprintf("| %s | %s | %s |\n", m[1], strings.ReplaceAll(m[3], ",", ", "), strings.TrimSuffix(m[2], ".")))
+				labels[m[1]] = strings.Split(m[3], ",")
+			}
 		}
-	}
-	if len(rows) < 30 {
-		t.Fatalf("%d metrics, want 30 or more: has the format of descriptions changed?", len(rows))
-	}
-	slices.Sort(rows)
-	want := metricsHead + strings.Join(rows, "")
-	if *update {
-		if err := os.WriteFile(metricsPage, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
+		if len(rows) < 30 {
+			t.Fatalf("%d metrics, want 30 or more: has the format of descriptions changed?", len(rows))
 		}
-	}
-	if got, err := os.ReadFile(metricsPage); err != nil || string(got) != want {
-		t.Errorf("docs/metrics.md is outdated (%v): run `go test ./node -run TestMetricsPage -update`", err)
-	}
-	checkMonitoring(t, labels)
+		slices.Sort(rows)
+		want := metricsHead + strings.Join(rows, "")
+		if *update {
+			if err := os.WriteFile(metricsPage, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := os.ReadFile(metricsPage); err != nil || string(got) != want {
+			t.Errorf("docs/metrics.md is outdated (%v): run `go test ./node -run TestMetricsPage -update`", err)
+		}
+		checkMonitoring(t, labels)
+	})
 }

@@ -15,90 +15,92 @@ import (
 // TestNeededFiles expects that a file may need a file of another package, as long as that package is good. This also applies
 // to files that were validated before.
 func TestNeededFiles(t *testing.T) {
-	t.Parallel()
-	n := startCluster(t, 1)[0]
-	elf := func(name, as string) content {
-		b, err := os.ReadFile(filepath.Join("../internal/symfile/elf/testdata", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return content{as, append(b, make([]byte, validate.MinRemembered)...)}
-	}
-	user, common := elf("alt.so", "alt.so"), elf("tiny.debug", "common.debug")
-	image := elf("tiny.stripped", "tiny")
-	program, split := elf("split5.so", "s.so"), elf("split5.dwp", "s.so.dwp")
-	judge := func(key string, want ...string) catalog.PackageID {
-		t.Helper()
-		id := n.open(key, user, program, image)
-		n.commit(id, user, program, image)
-		n.await(id)
-		files, err := n.fsm.Files(id, -1, 3)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i, f := range files {
-			if len(f.Findings) != 1 || !strings.Contains(string(f.Findings[0].Severity)+" "+f.Findings[0].Message, want[i]) {
-				t.Errorf("%s: findings of %s = %v, want %q", key, f.Path, f.Findings, want[i])
+	simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		elf := func(name, as string) content {
+			b, err := os.ReadFile(filepath.Join("../internal/symfile/elf/testdata", name))
+			if err != nil {
+				t.Fatal(err)
 			}
+			return content{as, append(b, make([]byte, validate.MinRemembered)...)}
 		}
-		return id
-	}
-	alone := judge("needs, alone", "error", "error", "warning")
-	others := n.push("needed", common, program, split)
-	judge("needs, elsewhere", "/debuginfo, which is in package "+string(others), "/s.so.dwp, which is in package "+string(others), "info tiny: needs ")
-	if err := n.c.Retry(t.Context(), alone); err != nil {
-		t.Fatal(err)
-	}
-	if st := n.await(alone); st.State != catalog.StateGood {
-		t.Errorf("package %s is %s once what it needs is in another one, want good", alone, st.State)
-	}
-	if err := n.c.Delete(t.Context(), others, api.DeleteRequest{By: "test", Reason: "test"}); err != nil {
-		t.Fatal(err)
-	}
-	judge("needs, deleted", "error", "error", "warning")
+		user, common := elf("alt.so", "alt.so"), elf("tiny.debug", "common.debug")
+		image := elf("tiny.stripped", "tiny")
+		program, split := elf("split5.so", "s.so"), elf("split5.dwp", "s.so.dwp")
+		judge := func(key string, want ...string) catalog.PackageID {
+			t.Helper()
+			id := n.open(key, user, program, image)
+			n.commit(id, user, program, image)
+			n.await(id)
+			files, err := n.fsm.Files(id, -1, 3)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, f := range files {
+				if len(f.Findings) != 1 || !strings.Contains(string(f.Findings[0].Severity)+" "+f.Findings[0].Message, want[i]) {
+					t.Errorf("%s: findings of %s = %v, want %q", key, f.Path, f.Findings, want[i])
+				}
+			}
+			return id
+		}
+		alone := judge("needs, alone", "error", "error", "warning")
+		others := n.push("needed", common, program, split)
+		judge("needs, elsewhere", "/debuginfo, which is in package "+string(others), "/s.so.dwp, which is in package "+string(others), "info tiny: needs ")
+		if err := n.c.Retry(t.Context(), alone); err != nil {
+			t.Fatal(err)
+		}
+		if st := n.await(alone); st.State != catalog.StateGood {
+			t.Errorf("package %s is %s once what it needs is in another one, want good", alone, st.State)
+		}
+		if err := n.c.Delete(t.Context(), others, api.DeleteRequest{By: "test", Reason: "test"}); err != nil {
+			t.Fatal(err)
+		}
+		judge("needs, deleted", "error", "error", "warning")
+	})
 }
 
 // TestRequireLines expects that a stripped program is good only if another package has its line information. The field of
 // the request has the same effect as the policy.
 func TestRequireLines(t *testing.T) {
-	t.Parallel()
-	n := startCluster(t, 1)[0]
-	elf := func(name, as string) content {
-		b, err := os.ReadFile(filepath.Join("../internal/symfile/elf/testdata", name))
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		elf := func(name, as string) content {
+			b, err := os.ReadFile(filepath.Join("../internal/symfile/elf/testdata", name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return content{as, b}
 		}
-		return content{as, b}
-	}
-	program := elf("tiny.stripped", "tiny")
-	push := func(key string) (api.PackageStatus, catalog.Finding) {
-		t.Helper()
-		r, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: key, Product: "app", Version: "1", Require: []string{"lines"}})
-		if err != nil || !slices.Equal(catalog.PolicyOf(r.Policy).Deny, []string{validate.CodeNoLines}) {
-			t.Fatalf("open that requires lines = %+v, %v", r, err)
+		program := elf("tiny.stripped", "tiny")
+		push := func(key string) (api.PackageStatus, catalog.Finding) {
+			t.Helper()
+			r, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: key, Product: "app", Version: "1", Require: []string{"lines"}})
+			if err != nil || !slices.Equal(catalog.PolicyOf(r.Policy).Deny, []string{validate.CodeNoLines}) {
+				t.Fatalf("open that requires lines = %+v, %v", r, err)
+			}
+			if _, err := n.c.AddFiles(t.Context(), r.Package, api.AddFilesRequest{Files: []api.FileEntry{program.entry()}}); err != nil {
+				t.Fatal(err)
+			}
+			n.commit(r.Package, program)
+			st := n.await(r.Package)
+			files, err := n.fsm.Files(r.Package, -1, 1)
+			if err != nil || len(files) != 1 || len(files[0].Findings) != 1 {
+				t.Fatalf("%s: files = %+v, %v, want one with one finding", key, files, err)
+			}
+			return st, files[0].Findings[0]
 		}
-		if _, err := n.c.AddFiles(t.Context(), r.Package, api.AddFilesRequest{Files: []api.FileEntry{program.entry()}}); err != nil {
-			t.Fatal(err)
+		if st, f := push("alone"); st.State != catalog.StateFailed || f.Code != validate.CodeNoLines || f.Severity != catalog.Error {
+			t.Errorf("a stripped program alone is %s: %+v, want failed", st.State, f)
 		}
-		n.commit(r.Package, program)
-		st := n.await(r.Package)
-		files, err := n.fsm.Files(r.Package, -1, 1)
-		if err != nil || len(files) != 1 || len(files[0].Findings) != 1 {
-			t.Fatalf("%s: files = %+v, %v, want one with one finding", key, files, err)
+		n.push("names", elf("tiny.symtab", "tiny")) // has a higher rank, and no lines
+		if st, f := push("with names"); st.State != catalog.StateFailed {
+			t.Errorf("a stripped program is %s where only its names are stored: %+v, want failed", st.State, f)
 		}
-		return st, files[0].Findings[0]
-	}
-	if st, f := push("alone"); st.State != catalog.StateFailed || f.Code != validate.CodeNoLines || f.Severity != catalog.Error {
-		t.Errorf("a stripped program alone is %s: %+v, want failed", st.State, f)
-	}
-	n.push("names", elf("tiny.symtab", "tiny")) // has a higher rank, and no lines
-	if st, f := push("with names"); st.State != catalog.StateFailed {
-		t.Errorf("a stripped program is %s where only its names are stored: %+v, want failed", st.State, f)
-	}
-	debug := n.push("debug", elf("tiny.debug", "tiny.debug"))
-	if st, f := push("with lines"); st.State != catalog.StateGood || f.Severity != catalog.Info || !strings.Contains(f.Message, string(debug)) {
-		t.Errorf("a stripped program is %s where its debug file is in package %s: %+v, want good", st.State, debug, f)
-	}
-	_, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "x", Product: "app", Version: "1", Require: []string{"types"}})
-	wantError(t, "open that requires types", err, catalog.ErrInvalid)
+		debug := n.push("debug", elf("tiny.debug", "tiny.debug"))
+		if st, f := push("with lines"); st.State != catalog.StateGood || f.Severity != catalog.Info || !strings.Contains(f.Message, string(debug)) {
+			t.Errorf("a stripped program is %s where its debug file is in package %s: %+v, want good", st.State, debug, f)
+		}
+		_, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "x", Product: "app", Version: "1", Require: []string{"types"}})
+		wantError(t, "open that requires types", err, catalog.ErrInvalid)
+	})
 }

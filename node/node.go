@@ -121,6 +121,7 @@ func New(cfg Config) (n *Node, err error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+	cfg.network = cmp.Or(cfg.network, systemNetwork)
 	n = &Node{cfg: cfg, log: cfg.Logger, started: time.Now(), entered: make(chan struct{}), metrics: prometheus.NewRegistry()}
 	if err := n.openCertificate(); err != nil {
 		return nil, err
@@ -197,14 +198,14 @@ func New(cfg Config) (n *Node, err error) {
 
 // peerDialer returns the dialer for all connections to the peer addresses of other nodes.
 func (n *Node) peerDialer() peerapi.Dialer {
-	return peerapi.Dialer{Cluster: n.ClusterID, Keys: n.keys}
+	return peerapi.Dialer{Cluster: n.ClusterID, Keys: n.keys, DialContext: n.cfg.network.dial}
 }
 
 func (n *Node) listen() (err error) {
-	if n.httpLn, err = net.Listen("tcp", n.cfg.HTTPAddr); err != nil {
+	if n.httpLn, err = n.cfg.network.listen("tcp", n.cfg.HTTPAddr); err != nil {
 		return fmt.Errorf("http-addr: %w", err)
 	}
-	if n.peerLn, err = net.Listen("tcp", n.cfg.PeerAddr); err != nil {
+	if n.peerLn, err = n.cfg.network.listen("tcp", n.cfg.PeerAddr); err != nil {
 		return fmt.Errorf("peer-addr: %w", err)
 	}
 	if n.advertise, err = members.ParseAdvertisement(n.cfg.Advertise); err != nil {
@@ -264,6 +265,7 @@ func (n *Node) gossipConfig() gossip.Config {
 		Seeds:     n.cfg.Join,
 		Known:     func() []string { return n.Seeds() },
 		Keys:      n.keys,
+		Listen:    n.cfg.network.listenGossip,
 		Logger:    repeats.Omit(n.log), // memberlist goes on about whoever is of another cluster
 	}
 }

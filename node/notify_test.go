@@ -2,7 +2,6 @@ package node
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -41,7 +40,7 @@ func testNotify(t *testing.T, nodes []*testNode) {
 
 	var refuses atomic.Bool
 	refuses.Store(true)
-	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	hook := startServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if refuses.Load() {
 			w.WriteHeader(http.StatusGone)
 		}

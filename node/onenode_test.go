@@ -29,43 +29,41 @@ import (
 // TestOneNode runs what concerns a single node on one, since each takes a while to
 // elect itself.
 func TestOneNode(t *testing.T) {
-	t.Parallel()
-	n := startCluster(t, 1)[0]
-	for _, tt := range []struct {
-		name string
-		run  func(*testing.T, *testNode)
-	}{
-		{"push", testPush},
-		{"miss now", testMissNow},
-		{"resume", testResume},
-		{"wrong bytes", testWrongBytes},
-		{"one blob twice", testOneBlobTwice},
-		{"one digest, two lengths", testTwoLengths},
-		{"commit without blobs", testCommitLacking},
-		{"idempotency", testIdempotency},
-		{"gate", testGate},
-		{"list by label", testListByLabel},
-		{"peer port", testPeerPort},
-		{"living name", testLivingName},
-		{"slow uploads", testSlowUploads},
-		{"packed", testPacked},
-		{"packed refused", testPackedRefused},
-		{"other form", testOtherForm},
-		{"archive", testArchive},
-		{"archive refused", testArchiveRefused},
-		{"file keys", testFileKeys},
-		{"stuck", testStuck},
-		{"refused", testRefused},
-		{"API description", testDescription},
-		{"handing over", testHanding},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			in := *n
-			in.t = t
-			tt.run(t, &in)
-		})
-	}
-	testRestart(t, n) // last: it has the packages of the others
+	simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		for _, tt := range []struct {
+			name string
+			run  func(*testing.T, *testNode)
+		}{
+			{"push", testPush},
+			{"miss now", testMissNow},
+			{"resume", testResume},
+			{"wrong bytes", testWrongBytes},
+			{"one blob twice", testOneBlobTwice},
+			{"one digest, two lengths", testTwoLengths},
+			{"commit without blobs", testCommitLacking},
+			{"idempotency", testIdempotency},
+			{"gate", testGate},
+			{"list by label", testListByLabel},
+			{"peer port", testPeerPort},
+			{"living name", testLivingName},
+			{"slow uploads", testSlowUploads},
+			{"packed", testPacked},
+			{"packed refused", testPackedRefused},
+			{"other form", testOtherForm},
+			{"archive", testArchive},
+			{"archive refused", testArchiveRefused},
+			{"file keys", testFileKeys},
+			{"stuck", testStuck},
+			{"refused", testRefused},
+			{"API description", testDescription},
+			{"handing over", testHanding},
+		} {
+			t.Log("step:", tt.name)
+			tt.run(t, n)
+		}
+		testRestart(t, n) // last: it has the packages of the others
+	})
 }
 
 func testPush(t *testing.T, n *testNode) {
@@ -296,7 +294,7 @@ func testIdempotency(t *testing.T, n *testNode) {
 // one that belongs to none may only ask to join.
 func testPeerPort(t *testing.T, n *testNode) {
 	ask := func(cluster catalog.ClusterID) error {
-		c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return cluster }})
+		c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return cluster }})
 		defer c.Close()
 		_, err := c.Status(t.Context(), n.peerAdvertised)
 		return err
@@ -310,13 +308,13 @@ func testPeerPort(t *testing.T, n *testNode) {
 		func() string { return "the log says nothing of the other cluster" })
 	wantError(t, "status asked by a joiner", ask(""), catalog.ErrNotFound)
 
-	raft, err := peerapi.Dialer{Cluster: func() catalog.ClusterID { return "" }}.Dial(t.Context(), n.peerAdvertised, peerapi.KindRaft)
+	raft, err := peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return "" }}.Dial(t.Context(), n.peerAdvertised, peerapi.KindRaft)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer raft.Close()
 	wantClosed(t, "a raft connection of a joiner", raft)
-	stranger, err := net.Dial("tcp", n.peerAdvertised)
+	stranger, err := testNet.DialContext(t.Context(), "tcp", n.peerAdvertised)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -336,7 +334,7 @@ func wantClosed(t *testing.T, what string, conn net.Conn) {
 
 // testLivingName: nobody takes over the name or the address of a member that lives.
 func testLivingName(t *testing.T, n *testNode) {
-	c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return "" }})
+	c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return "" }})
 	defer c.Close()
 	m := catalog.Member{ID: "5b1f8d5e-27ab-4b53-9b7a-0d1f6f3f3a11", Name: n.cfg.Name, PeerAddr: "127.0.0.1:1", HTTPAddr: "127.0.0.1:2", GossipAddr: "127.0.0.1:3"}
 	_, err := c.Join(t.Context(), n.peerAdvertised, peerapi.JoinRequest{Member: m, Fresh: true, Feature: raftfsm.MaxFeature})
@@ -452,98 +450,101 @@ func testRestart(t *testing.T, n *testNode) {
 // TestFoundedOver: a member that lost its disk and was started with --new-cluster does not say that
 // nothing is known. One that has packages stays, whoever knocks.
 func TestFoundedOver(t *testing.T) {
-	t.Parallel()
-	knock := func(n *testNode) {
-		c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }})
-		defer c.Close()
-		_, err := c.Status(t.Context(), n.peerAdvertised)
-		wantError(t, "status asked from another cluster", err, catalog.ErrUnavailable)
-	}
-	n, old := newTestNode(t, "n1"), newTestNode(t, "old")
-	old.start()
-	awaitHealthy(t, old)
-	old.push("a", breakpad(1, 100))
-	old.halt()
-	for _, n := range []*testNode{n, old} {
-		n.cfg.NewCluster = Yes
-		n.start()
-		awaitHealthy(t, n)
-	}
-	for _, n := range []*testNode{n, old} {
-		knock(n)
-		if err := n.end.failed(); err != nil {
-			t.Errorf("%s after one call: %v, want it to run on", n.name, err)
+	simulate(t, func(t *testing.T) {
+		knock := func(n *testNode) {
+			c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }})
+			defer c.Close()
+			_, err := c.Status(t.Context(), n.peerAdvertised)
+			wantError(t, "status asked from another cluster", err, catalog.ErrUnavailable)
 		}
-		if err := n.leader.ConfirmComplete(t.Context()); (err == nil) != (n == old) {
-			t.Errorf("%s vouches for misses after one call: %v, want that of the one with a package alone", n.name, err)
+		n, old := newTestNode(t, "n1"), newTestNode(t, "old")
+		old.start()
+		awaitHealthy(t, old)
+		old.push("a", breakpad(1, 100))
+		old.halt()
+		for _, n := range []*testNode{n, old} {
+			n.cfg.NewCluster = Yes
+			n.start()
+			awaitHealthy(t, n)
 		}
-		n.foreign.mu.Lock()
-		n.foreign.first = n.foreign.first.Add(-foreignAfter)
-		n.foreign.mu.Unlock()
-		knock(n)
-	}
-	if err := n.ends(10 * time.Second); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "--join") {
-		t.Errorf("Run of a second cluster = %v, want ErrConflict that says what to do", err)
-	}
-	if _, err := New(n.cfg); !errors.Is(err, catalog.ErrConflict) {
-		t.Errorf("New after that = %v, want ErrConflict", err)
-	}
-	old.serves(breakpad(1, 100))
+		for _, n := range []*testNode{n, old} {
+			knock(n)
+			if err := n.end.failed(); err != nil {
+				t.Errorf("%s after one call: %v, want it to run on", n.name, err)
+			}
+			if err := n.leader.ConfirmComplete(t.Context()); (err == nil) != (n == old) {
+				t.Errorf("%s vouches for misses after one call: %v, want that of the one with a package alone", n.name, err)
+			}
+			n.foreign.mu.Lock()
+			n.foreign.first = n.foreign.first.Add(-foreignAfter)
+			n.foreign.mu.Unlock()
+			knock(n)
+		}
+		if err := n.ends(10 * time.Second); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "--join") {
+			t.Errorf("Run of a second cluster = %v, want ErrConflict that says what to do", err)
+		}
+		if _, err := New(n.cfg); !errors.Is(err, catalog.ErrConflict) {
+			t.Errorf("New after that = %v, want ErrConflict", err)
+		}
+		old.serves(breakpad(1, 100))
+	})
 }
 
 // TestFoundedJustNow: members of another cluster have time to call before a new one answers for misses.
 func TestFoundedJustNow(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "n1")
-	n.cfg.NewCluster = Yes
-	node, err := New(n.cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer node.Close()
-	if err := node.begin(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := node.vouch(t.Context(), node.leader); !errors.Is(err, lookup.ErrUndecided) {
-		t.Errorf("vouch after the start = %v, want lookup.ErrUndecided", err)
-	}
-	node.started = node.started.Add(-foreignFirst)
-	if err := node.mistaken(); err != nil {
-		t.Errorf("mistaken after %s = %v, want nil", foreignFirst, err)
-	}
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "n1")
+		n.cfg.NewCluster = Yes
+		node, err := New(n.cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer node.Close()
+		if err := node.begin(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := node.vouch(t.Context(), node.leader); !errors.Is(err, lookup.ErrUndecided) {
+			t.Errorf("vouch after the start = %v, want lookup.ErrUndecided", err)
+		}
+		node.started = node.started.Add(-foreignFirst)
+		if err := node.mistaken(); err != nil {
+			t.Errorf("mistaken after %s = %v, want nil", foreignFirst, err)
+		}
+	})
 }
 
 // TestFirstStart: a node that is not to found a cluster and has nobody to join
 // waits, answers, and stops when told to.
 func TestFirstStart(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "alone")
-	n.cfg.NewCluster = No
-	n.start()
-	_, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "k", Product: "p", Version: "1"})
-	wantError(t, "open without a cluster", err, catalog.ErrUnavailable)
-	if status, _ := n.get("/readyz"); status != http.StatusServiceUnavailable {
-		t.Errorf("/readyz without a cluster = %d, want 503", status)
-	}
-	if err := n.c.UseToken(access.NewSecret(access.API)); err != nil { // of the cluster to join
-		t.Fatal(err)
-	}
-	if _, err := n.c.Cluster(t.Context()); err != nil {
-		t.Errorf("a node without a cluster refuses a token: %v", err)
-	}
-	if status, _ := n.get("/t/" + access.NewSecret(access.Debugger) + "/a.pdb/497B72F6390A44FC878E5A2D63B6CC4B1/a.pdb"); status != 0 {
-		t.Errorf("a debugger with a token gets %d from a node without a cluster, want a reset", status)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	if err := n.c.ClusterJoin(ctx, api.ClusterJoinRequest{Addrs: []string{deadAddr(t)}}); err == nil {
-		t.Error("join at an address where nobody is succeeded")
-	}
-	n.halt()
-	if err := n.Close(); err != nil {
-		t.Errorf("Close after Run = %v, want nil", err)
-	}
-	if _, err := n.PeerStatus(t.Context()); err == nil {
-		t.Error("PeerStatus of a closed node succeeded")
-	}
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "alone")
+		n.cfg.NewCluster = No
+		n.start()
+		_, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "k", Product: "p", Version: "1"})
+		wantError(t, "open without a cluster", err, catalog.ErrUnavailable)
+		if status, _ := n.get("/readyz"); status != http.StatusServiceUnavailable {
+			t.Errorf("/readyz without a cluster = %d, want 503", status)
+		}
+		if err := n.c.UseToken(access.NewSecret(access.API)); err != nil { // of the cluster to join
+			t.Fatal(err)
+		}
+		if _, err := n.c.Cluster(t.Context()); err != nil {
+			t.Errorf("a node without a cluster refuses a token: %v", err)
+		}
+		if status, _ := n.get("/t/" + access.NewSecret(access.Debugger) + "/a.pdb/497B72F6390A44FC878E5A2D63B6CC4B1/a.pdb"); status != 0 {
+			t.Errorf("a debugger with a token gets %d from a node without a cluster, want a reset", status)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := n.c.ClusterJoin(ctx, api.ClusterJoinRequest{Addrs: []string{deadAddr(t)}}); err == nil {
+			t.Error("join at an address where nobody is succeeded")
+		}
+		n.halt()
+		if err := n.Close(); err != nil {
+			t.Errorf("Close after Run = %v, want nil", err)
+		}
+		if _, err := n.PeerStatus(t.Context()); err == nil {
+			t.Error("PeerStatus of a closed node succeeded")
+		}
+	})
 }

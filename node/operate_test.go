@@ -21,24 +21,25 @@ import (
 // TestOperators tries what operators ask of a cluster on one of three nodes, while
 // it is healthy and once a node is dead.
 func TestOperators(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	inSteps(t, nodes, []step{
-		{"status", testStatus},
-		{"check", testCheckHealthy},
-		{"transfer", testTransfer},
-		{"maintenance", testMaintenance},
-		{"layout", testLayout},
-		{"repl", testRepl},
-		{"feature", testFeature},
-		{"policy", testPolicy},
-		{"mail", testMail},
-		{"notify", testNotify},
-		{"tokens", testTokens},
-		{"jobs", testJobs},
-		{"alarms", testAlarms},
-		{"damages", testDamages},
-		{"dead", testDeadMember},
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		inSteps(t, nodes, []step{
+			{"status", testStatus},
+			{"check", testCheckHealthy},
+			{"transfer", testTransfer},
+			{"maintenance", testMaintenance},
+			{"layout", testLayout},
+			{"repl", testRepl},
+			{"feature", testFeature},
+			{"policy", testPolicy},
+			{"mail", testMail},
+			{"notify", testNotify},
+			{"tokens", testTokens},
+			{"jobs", testJobs},
+			{"alarms", testAlarms},
+			{"damages", testDamages},
+			{"dead", testDeadMember},
+		})
 	})
 }
 
@@ -434,49 +435,50 @@ func testDeadMember(t *testing.T, nodes []*testNode) {
 // TestFormerLevel: a cluster of the former version goes on at its level until
 // somebody raises it, and says so where that matters.
 func TestFormerLevel(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "n")
-	n.cfg.HTTPAddr, n.cfg.PeerAddr, n.cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
-	writeDeadLog(t, n.cfg)
-	n.start()
-	leaderOf(t, n)
-	ctx := t.Context()
-	if level := n.fsm.FeatureLevel(); level != raftfsm.MinFeature {
-		t.Fatalf("feature level = %d, want that of the log, %d", level, raftfsm.MinFeature)
-	}
-	for what, err := range map[string]error{
-		"create token":  second(n.c.CreateToken(ctx, api.TokenRequest{Label: "x", Role: catalog.RoleReader})),
-		"list tokens":   second(n.c.Tokens(ctx)),
-		"revoke tokens": second(n.c.RevokeTokens(ctx, api.RevokeRequest{Tokens: []string{"x"}})),
-		"access":        second(n.c.Access(ctx)),
-		"job rules":     second(n.c.JobRules(ctx)),
-		"add job rule":  second(n.c.AddJobRule(ctx, api.JobRule{})),
-		"set access":    second(n.c.SetAccess(ctx, api.AccessRequest{Debuggers: api.AccessToken})),
-	} {
-		wantError(t, what+" at the former level", err, catalog.ErrConflict)
-		if err == nil || !strings.Contains(err.Error(), "symkeep cluster feature raise") {
-			t.Errorf("%s at the former level: error %q does not say what to do", what, err)
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "n")
+		n.cfg.HTTPAddr, n.cfg.PeerAddr, n.cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
+		writeDeadLog(t, n.cfg)
+		n.start()
+		leaderOf(t, n)
+		ctx := t.Context()
+		if level := n.fsm.FeatureLevel(); level != raftfsm.MinFeature {
+			t.Fatalf("feature level = %d, want that of the log, %d", level, raftfsm.MinFeature)
 		}
-	}
-	if b, err := raftfsm.Encode(raftfsm.RevokeTokens{}); err != nil {
-		t.Fatal(err)
-	} else if _, err := n.Propose(ctx, b); !errors.Is(err, catalog.ErrConflict) {
-		t.Errorf("a forwarded command above the level: error = %v, want ErrConflict", err)
-	}
-	r, err := n.c.Check(ctx)
-	if got := results(r, "versions"); err != nil || len(got) != 1 || !strings.Contains(got[0], "the cluster uses 4") {
-		t.Errorf("check of versions = %q, %v, want that the level can be raised", got, err)
-	}
-	st, err := n.c.RaiseFeature(ctx, api.FeatureRequest{})
-	if err != nil || st.Level != raftfsm.MinFeature+1 {
-		t.Fatalf("raise = %+v, %v, want level %d", st, err, raftfsm.MinFeature+1)
-	}
-	if _, err := n.c.RaiseFeature(ctx, api.FeatureRequest{Level: raftfsm.FeatureAccess}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := n.c.Tokens(ctx); err != nil {
-		t.Errorf("tokens after the raise: %v", err)
-	}
+		for what, err := range map[string]error{
+			"create token":  second(n.c.CreateToken(ctx, api.TokenRequest{Label: "x", Role: catalog.RoleReader})),
+			"list tokens":   second(n.c.Tokens(ctx)),
+			"revoke tokens": second(n.c.RevokeTokens(ctx, api.RevokeRequest{Tokens: []string{"x"}})),
+			"access":        second(n.c.Access(ctx)),
+			"job rules":     second(n.c.JobRules(ctx)),
+			"add job rule":  second(n.c.AddJobRule(ctx, api.JobRule{})),
+			"set access":    second(n.c.SetAccess(ctx, api.AccessRequest{Debuggers: api.AccessToken})),
+		} {
+			wantError(t, what+" at the former level", err, catalog.ErrConflict)
+			if err == nil || !strings.Contains(err.Error(), "symkeep cluster feature raise") {
+				t.Errorf("%s at the former level: error %q does not say what to do", what, err)
+			}
+		}
+		if b, err := raftfsm.Encode(raftfsm.RevokeTokens{}); err != nil {
+			t.Fatal(err)
+		} else if _, err := n.Propose(ctx, b); !errors.Is(err, catalog.ErrConflict) {
+			t.Errorf("a forwarded command above the level: error = %v, want ErrConflict", err)
+		}
+		r, err := n.c.Check(ctx)
+		if got := results(r, "versions"); err != nil || len(got) != 1 || !strings.Contains(got[0], "the cluster uses 4") {
+			t.Errorf("check of versions = %q, %v, want that the level can be raised", got, err)
+		}
+		st, err := n.c.RaiseFeature(ctx, api.FeatureRequest{})
+		if err != nil || st.Level != raftfsm.MinFeature+1 {
+			t.Fatalf("raise = %+v, %v, want level %d", st, err, raftfsm.MinFeature+1)
+		}
+		if _, err := n.c.RaiseFeature(ctx, api.FeatureRequest{Level: raftfsm.FeatureAccess}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := n.c.Tokens(ctx); err != nil {
+			t.Errorf("tokens after the raise: %v", err)
+		}
+	})
 }
 
 func second[T any](_ T, err error) error { return err }

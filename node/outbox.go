@@ -39,6 +39,7 @@ func loadRelay(cfg Config, log *slog.Logger) (*notify.Relay, error) {
 	if err := r.Load(cfg.SMTPPasswordFile); err != nil {
 		return nil, err
 	}
+	r.Dial = cfg.network.dial
 	log.Info("mail goes out through", "relay", r.String())
 	return r, nil
 }

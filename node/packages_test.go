@@ -29,17 +29,14 @@ func (l *ledger) apply(c raftfsm.Command) raftfsm.Result {
 	return l.Apply(c)
 }
 
-// deadAddr is a loopback address at which nobody listens.
-var deadAddr = clustertest.UnusedAddr
-
 // newLedgerNode returns a node of a cluster of two, the other of which is away,
 // with everything that answering from the catalog takes.
 func newLedgerNode(t *testing.T) (*Node, *ledger) {
 	t.Helper()
 	c := clustertest.New(t)
-	n := &Node{cfg: Config{DataDir: t.TempDir()}, id: &datadir.Identity{Node: clustertest.Self, Cluster: clustertest.ClusterID}, fsm: c.FSM, log: slog.New(slog.DiscardHandler), end: newEnding()}
+	n := &Node{cfg: Config{DataDir: t.TempDir(), network: &network{dial: testNet.DialContext}}, id: &datadir.Identity{Node: clustertest.Self, Cluster: clustertest.ClusterID}, fsm: c.FSM, log: slog.New(slog.DiscardHandler), end: newEnding()}
 	n.gossip = clustertest.Gossip(t)
-	n.peers = peerapi.NewClient(peerapi.Dialer{Cluster: n.ClusterID, Keys: n.keys})
+	n.peers = peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: n.ClusterID, Keys: n.keys})
 	n.runsFor(time.Hour)
 	n.rows.confirmed.Store(true)
 	n.connectParts(c)
@@ -85,19 +82,21 @@ func (l *ledger) good(no int) catalog.PackageID {
 // TestVerdictVisible: a good verdict is called visible only after the wait for
 // every member, not when the server's drain or the client cuts that short.
 func TestVerdictVisible(t *testing.T) {
-	n, l := newLedgerNode(t)
-	id := l.good(1)
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if st, err := n.PackageStatus(ctx, id, time.Second); err != nil || st.State != catalog.StateGood || st.Visible {
-		t.Errorf("PackageStatus with its context ended = state %s, visible %t, %v, want good and not visible", st.State, st.Visible, err)
-	}
-	begun := time.Now()
-	st, err := n.PackageStatus(t.Context(), id, time.Second)
-	if err != nil || !st.Visible || !slices.Equal(st.LeaseOut, []string{"away"}) {
-		t.Errorf("PackageStatus = visible %t, lease out %q, %v, want visible with the lease of %q out", st.Visible, st.LeaseOut, err, "away")
-	}
-	if took := time.Since(begun); took < time.Second {
-		t.Errorf("PackageStatus took %s, want at least the %s that a lease may last", took, time.Second)
-	}
+	simulate(t, func(t *testing.T) {
+		n, l := newLedgerNode(t)
+		id := l.good(1)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if st, err := n.PackageStatus(ctx, id, time.Second); err != nil || st.State != catalog.StateGood || st.Visible {
+			t.Errorf("PackageStatus with its context ended = state %s, visible %t, %v, want good and not visible", st.State, st.Visible, err)
+		}
+		begun := time.Now()
+		st, err := n.PackageStatus(t.Context(), id, time.Second)
+		if err != nil || !st.Visible || !slices.Equal(st.LeaseOut, []string{"away"}) {
+			t.Errorf("PackageStatus = visible %t, lease out %q, %v, want visible with the lease of %q out", st.Visible, st.LeaseOut, err, "away")
+		}
+		if took := time.Since(begun); took < time.Second {
+			t.Errorf("PackageStatus took %s, want at least the %s that a lease may last", took, time.Second)
+		}
+	})
 }

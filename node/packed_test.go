@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -94,9 +95,10 @@ func testPacked(t *testing.T, n *testNode) {
 	if stored, err := os.ReadFile(n.blobs.Path(f.digest())); err != nil || !bytes.Equal(stored, p) {
 		t.Errorf("%d bytes are stored, %v, want the %d that were sent", len(stored), err, len(p))
 	}
-	if st, err = n.c.UploadState(t.Context(), s); err != nil || !st.Complete {
-		t.Errorf("UploadState afterwards = %+v, %v, want complete", st, err)
-	}
+	eventually(t, time.Second, func() bool { // the node records the copy in the background
+		st, err = n.c.UploadState(t.Context(), s)
+		return err == nil && st.Complete
+	}, func() string { return fmt.Sprintf("UploadState afterwards = %+v, %v, want complete", st, err) })
 	n.commitHeld(id)
 	if st := n.await(id); st.State != catalog.StateGood {
 		t.Fatalf("package is %s, want good", st.State)

@@ -16,37 +16,38 @@ import (
 
 // TestRetentionFreesDisk expects that the files of packages that no rule keeps are deleted after their time in the trash.
 func TestRetentionFreesDisk(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "n1")
-	n.start()
-	awaitHealthy(t, n)
-	const pushed, kept = 6, 2
-	var files []content
-	for i := range pushed {
-		files = append(files, breakpad(uint64(i+1), 200<<10))
-		n.push(fmt.Sprintf("build-%d", i), files[i])
-	}
-	before := n.blobBytes()
-	if _, err := n.SetRetention(t.Context(), api.RetentionRequest{Rules: &[]string{fmt.Sprintf("last=%d", kept)}}); err != nil {
-		t.Fatal(err)
-	}
-	if deleted, err := n.ApplyRetention(t.Context()); err != nil || deleted != pushed-kept {
-		t.Fatalf("%d packages deleted, %v, want %d", deleted, err, pushed-kept)
-	}
-	if in := n.blobBytes(); in != before {
-		t.Errorf("%d bytes on the disk while the packages are in the trash, want all %d", in, before)
-	}
-	n.pass(schema.KeepTrashed * time.Millisecond)
-	eventually(t, 30*time.Second, func() bool { return n.fsm.Counts().Packages[catalog.StatePurged] == pushed-kept }, func() string {
-		return "packages stay in the trash"
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "n1")
+		n.start()
+		awaitHealthy(t, n)
+		const pushed, kept = 6, 2
+		var files []content
+		for i := range pushed {
+			files = append(files, breakpad(uint64(i+1), 200<<10))
+			n.push(fmt.Sprintf("build-%d", i), files[i])
+		}
+		before := n.blobBytes()
+		if _, err := n.SetRetention(t.Context(), api.RetentionRequest{Rules: &[]string{fmt.Sprintf("last=%d", kept)}}); err != nil {
+			t.Fatal(err)
+		}
+		if deleted, err := n.ApplyRetention(t.Context()); err != nil || deleted != pushed-kept {
+			t.Fatalf("%d packages deleted, %v, want %d", deleted, err, pushed-kept)
+		}
+		if in := n.blobBytes(); in != before {
+			t.Errorf("%d bytes on the disk while the packages are in the trash, want all %d", in, before)
+		}
+		n.pass(schema.KeepTrashed * time.Millisecond)
+		eventually(t, 30*time.Second, func() bool { return n.fsm.Counts().Packages[catalog.StatePurged] == pushed-kept }, func() string {
+			return "packages stay in the trash"
+		})
+		n.pass(retireGrace + time.Hour)
+		var after int64
+		eventually(t, 30*time.Second, func() bool { after = n.blobBytes(); return after <= before*kept/pushed+1000 }, func() string {
+			return fmt.Sprintf("%d of %d bytes are on the disk, want %d of %d packages", after, before, kept, pushed)
+		})
+		t.Logf("%d KiB before, %d KiB after", before>>10, after>>10)
+		n.serves(files[pushed-1])
 	})
-	n.pass(retireGrace + time.Hour)
-	var after int64
-	eventually(t, 30*time.Second, func() bool { after = n.blobBytes(); return after <= before*kept/pushed+1000 }, func() string {
-		return fmt.Sprintf("%d of %d bytes are on the disk, want %d of %d packages", after, before, kept, pushed)
-	})
-	t.Logf("%d KiB before, %d KiB after", before>>10, after>>10)
-	n.serves(files[pushed-1])
 }
 
 // pass advances cluster time.

@@ -24,52 +24,53 @@ import (
 // that no command reads, the member stops soon after its start. Until then it does not report a key as missing that the
 // other members have.
 func TestRowCheck(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	file := breakpad(71, 100)
-	nodes[0].push("app", file)
-	awaitHealthy(t, nodes...)
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		file := breakpad(71, 100)
+		nodes[0].push("app", file)
+		awaitHealthy(t, nodes...)
 
-	leader, others := leaderOf(t, nodes...)
-	before := leader.fsm.AppliedIndex()
-	others[0].rows.missing.Add(1)
-	var told []string
-	eventually(t, 40*time.Second, func() bool {
-		told = nil
-		for _, n := range nodes {
-			if hs := n.rowDigests(); len(hs) > 0 && hs[0].Index > before {
-				told = append(told, fmt.Sprint(hs[0].Index, " ", hs[0].Hash))
+		leader, others := leaderOf(t, nodes...)
+		before := leader.fsm.AppliedIndex()
+		others[0].rows.missing.Add(1)
+		var told []string
+		eventually(t, 40*time.Second, func() bool {
+			told = nil
+			for _, n := range nodes {
+				if hs := n.rowDigests(); len(hs) > 0 && hs[0].Index > before {
+					told = append(told, fmt.Sprint(hs[0].Index, " ", hs[0].Hash))
+				}
 			}
+			return len(told) == 3 && told[0] == told[1] && told[0] == told[2]
+		}, func() string { return fmt.Sprintf("after a member noticed a missing row, the digests are %q", told) })
+		if as := leader.fsm.Alarms(); len(as) != 0 {
+			t.Errorf("alarms of a whole cluster = %+v", as)
 		}
-		return len(told) == 3 && told[0] == told[1] && told[0] == told[2]
-	}, func() string { return fmt.Sprintf("after a member noticed a missing row, the digests are %q", told) })
-	if as := leader.fsm.Alarms(); len(as) != 0 {
-		t.Errorf("alarms of a whole cluster = %+v", as)
-	}
 
-	victim := others[0]
-	victim.stay()
-	victim.halt()
-	flipVisible(t, victim)
-	victim.start()
-	served := map[int]int{} // answers by status
-	eventually(t, 40*time.Second, func() bool {
-		status, _ := victim.get(file.lookup())
-		served[status]++
-		return victim.stopping.Load()
-	}, func() string { return "a node with a flipped bit goes on" })
-	if served[http.StatusNotFound] > 0 || served[http.StatusOK] == 0 {
-		t.Errorf("a node that has lost the row of a key answers it with %v, by status, until it ends; want what the others have", served)
-	}
-	err := victim.ends(40 * time.Second)
-	if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "rows in this node's catalog file") || !strings.Contains(err.Error(), "2 of 3 members") {
-		t.Fatalf("Run of a node with a flipped bit = %v, want it contradicted by 2 of 3 members", err)
-	}
-	eventually(t, 10*time.Second, func() bool { return standing(leader, victim, catalog.AlarmDiverged) != "" },
-		func() string { return "the others know nothing of the node with a flipped bit" })
-	if _, err := New(victim.cfg); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "--join") {
-		t.Errorf("second start of it = %v, want it refused and told what to do", err)
-	}
+		victim := others[0]
+		victim.stay()
+		victim.halt()
+		flipVisible(t, victim)
+		victim.start()
+		served := map[int]int{} // answers by status
+		eventually(t, 40*time.Second, func() bool {
+			status, _ := victim.get(file.lookup())
+			served[status]++
+			return victim.stopping.Load()
+		}, func() string { return "a node with a flipped bit goes on" })
+		if served[http.StatusNotFound] > 0 || served[http.StatusOK] == 0 {
+			t.Errorf("a node that has lost the row of a key answers it with %v, by status, until it ends; want what the others have", served)
+		}
+		err := victim.ends(40 * time.Second)
+		if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "rows in this node's catalog file") || !strings.Contains(err.Error(), "2 of 3 members") {
+			t.Fatalf("Run of a node with a flipped bit = %v, want it contradicted by 2 of 3 members", err)
+		}
+		eventually(t, 10*time.Second, func() bool { return standing(leader, victim, catalog.AlarmDiverged) != "" },
+			func() string { return "the others know nothing of the node with a flipped bit" })
+		if _, err := New(victim.cfg); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "--join") {
+			t.Errorf("second start of it = %v, want it refused and told what to do", err)
+		}
+	})
 }
 
 // TestUnconfirmedLeader expects that a node that lost a row while it was stopped accepts no client command, even if it leads
@@ -81,26 +82,27 @@ func TestUnconfirmedLeader(t *testing.T) {
 		"members":     func(n *testNode) string { return string(n.id.Node) }, // the node still counts three members, because Raft's configuration lists them, too
 	} {
 		t.Run(bucket, func(t *testing.T) {
-			t.Parallel()
-			nodes := startCluster(t, 3)
-			opened := nodes[0].open("the-key", breakpad(81, 100))
-			awaitHealthy(t, nodes...)
-			for _, n := range nodes {
-				n.stay()
-				n.halt()
-			}
-			one, third, victim := nodes[0], nodes[1], nodes[2]
-			loseRow(t, victim, bucket, []byte(key(third)))
-			one.start()
-			victim.start()
-			testRefusesCommands(t, victim, one, api.OpenRequest{IdempotencyKey: "the-key", Product: "app", Version: "1"})
-			third.start()
-			if err := victim.ends(60 * time.Second); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "2 of 3 members") {
-				t.Errorf("Run of a node that has lost a row = %v, want it contradicted by 2 of 3 members", err)
-			}
-			if got := one.open("the-key", breakpad(81, 100)); got != opened {
-				t.Errorf("opened with the same key afterwards: %s, want %s", got, opened)
-			}
+			simulate(t, func(t *testing.T) {
+				nodes := startCluster(t, 3)
+				opened := nodes[0].open("the-key", breakpad(81, 100))
+				awaitHealthy(t, nodes...)
+				for _, n := range nodes {
+					n.stay()
+					n.halt()
+				}
+				one, third, victim := nodes[0], nodes[1], nodes[2]
+				loseRow(t, victim, bucket, []byte(key(third)))
+				one.start()
+				victim.start()
+				testRefusesCommands(t, victim, one, api.OpenRequest{IdempotencyKey: "the-key", Product: "app", Version: "1"})
+				third.start()
+				if err := victim.ends(60 * time.Second); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "2 of 3 members") {
+					t.Errorf("Run of a node that has lost a row = %v, want it contradicted by 2 of 3 members", err)
+				}
+				if got := one.open("the-key", breakpad(81, 100)); got != opened {
+					t.Errorf("opened with the same key afterwards: %s, want %s", got, opened)
+				}
+			})
 		})
 	}
 }
@@ -115,7 +117,7 @@ func testRefusesCommands(t *testing.T, victim, other *testNode, r api.OpenReques
 	}, func() string { return "leadership does not move to the node that has lost a row" })
 	leaderOf(t, victim)
 	before, refused := victim.fsm.ClusterTime(), map[string]bool{}
-	for until := time.Now().Add(3 * time.Second); time.Now().Before(until); {
+	for until := time.Now().Add(3 * time.Second); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		_, open := victim.OpenPackage(ctx, r)
 		_, admit := victim.AdmitMember(ctx, peerapi.JoinRequest{Member: other.Self(), Feature: raftfsm.MaxFeature})
@@ -145,28 +147,29 @@ func testRefusesCommands(t *testing.T, victim, other *testNode, r api.OpenReques
 // TestUnconfirmedLeaderHandsOver: a leader with unconfirmed rows makes a node with confirmed rows the leader, which accepts
 // commands.
 func TestUnconfirmedLeaderHandsOver(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	nodes[0].open("the-key", breakpad(82, 100))
-	awaitHealthy(t, nodes...)
-	sure, others := leaderOf(t, nodes...)
-	again := others[0]
-	for _, n := range others {
-		n.stay()
-		n.halt()
-	}
-	loseRow(t, again, "idempotency", []byte("the-key")) // with only two members, no majority can show which rows are right
-	again.start()
-	eventually(t, 30*time.Second, func() bool {
-		return again.consensus() != nil && sure.leader.Leads() && sure.transferTo(again) == nil
-	}, func() string { return "leadership does not move to the node that was started again" })
-	eventually(t, 15*time.Second, sure.leader.Leads, func() string { return "the node that was started again still leads" })
-	for i := range 10 {
-		again.open(fmt.Sprint("key ", i))
-	}
-	if again.rows.confirmed.Load() || !sure.leader.Leads() {
-		t.Errorf("rows of the node that was started again are confirmed: %t, the other leads: %t, want false and true", again.rows.confirmed.Load(), sure.leader.Leads())
-	}
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		nodes[0].open("the-key", breakpad(82, 100))
+		awaitHealthy(t, nodes...)
+		sure, others := leaderOf(t, nodes...)
+		again := others[0]
+		for _, n := range others {
+			n.stay()
+			n.halt()
+		}
+		loseRow(t, again, "idempotency", []byte("the-key")) // with only two members, no majority can show which rows are right
+		again.start()
+		eventually(t, 30*time.Second, func() bool {
+			return again.consensus() != nil && sure.leader.Leads() && sure.transferTo(again) == nil
+		}, func() string { return "leadership does not move to the node that was started again" })
+		eventually(t, 15*time.Second, sure.leader.Leads, func() string { return "the node that was started again still leads" })
+		for i := range 10 {
+			again.open(fmt.Sprint("key ", i))
+		}
+		if again.rows.confirmed.Load() || !sure.leader.Leads() {
+			t.Errorf("rows of the node that was started again are confirmed: %t, the other leads: %t, want false and true", again.rows.confirmed.Load(), sure.leader.Leads())
+		}
+	})
 }
 
 // TestCompareDigests expects that an older digest confirms the rows if the other member has skipped the newest one, but not
@@ -199,36 +202,39 @@ func TestCompareDigests(t *testing.T) {
 // TestUndecidedForLimitedTime expects that a leader accepts commands after some minutes, even if no other member could
 // confirm its rows.
 func TestUndecidedForLimitedTime(t *testing.T) {
-	n := &Node{name: "n1", started: time.Now().Add(-time.Hour)}
-	if err := n.undecidedError(); !errors.Is(err, catalog.ErrUnavailable) {
-		t.Errorf("undecidedError of a node that never led = %v, want ErrUnavailable", err)
-	}
-	for led, want := range map[time.Duration]bool{time.Second: true, unconfirmedFor: false} {
-		since := time.Now().Add(-led)
-		n.rows.ledSince.Store(&since)
-		if err := n.undecidedError(); (err != nil) != want {
-			t.Errorf("undecidedError of a node that led %s ago = %v, want an error: %t", led, err, want)
+	simulate(t, func(t *testing.T) {
+		n := &Node{name: "n1", started: time.Now().Add(-time.Hour)}
+		if err := n.undecidedError(); !errors.Is(err, catalog.ErrUnavailable) {
+			t.Errorf("undecidedError of a node that never led = %v, want ErrUnavailable", err)
 		}
-	}
-	if n.unconfirmedError() == nil || n.snapshotError() != nil {
-		t.Errorf("after an hour: unconfirmedError = %v, snapshotError = %v, want only the first", n.unconfirmedError(), n.snapshotError())
-	}
+		for led, want := range map[time.Duration]bool{time.Second: true, unconfirmedFor: false} {
+			since := time.Now().Add(-led)
+			n.rows.ledSince.Store(&since)
+			if err := n.undecidedError(); (err != nil) != want {
+				t.Errorf("undecidedError of a node that led %s ago = %v, want an error: %t", led, err, want)
+			}
+		}
+		if n.unconfirmedError() == nil || n.snapshotError() != nil {
+			t.Errorf("after an hour: unconfirmedError = %v, snapshotError = %v, want only the first", n.unconfirmedError(), n.snapshotError())
+		}
+	})
 }
 
 // TestTwoMembers expects that both of two members continue after a restart without a comparison, because it could not show
 // whose rows are right.
 func TestTwoMembers(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 2)
-	awaitHealthy(t, nodes...)
-	for _, n := range nodes {
-		n.stay()
-		n.halt()
-	}
-	nodes[0].start()
-	eventually(t, 5*time.Second, nodes[0].rows.confirmed.Load, func() string { return "one of two members waits for a comparison" })
-	nodes[1].start()
-	awaitHealthy(t, nodes...)
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 2)
+		awaitHealthy(t, nodes...)
+		for _, n := range nodes {
+			n.stay()
+			n.halt()
+		}
+		nodes[0].start()
+		eventually(t, 5*time.Second, nodes[0].rows.confirmed.Load, func() string { return "one of two members waits for a comparison" })
+		nodes[1].start()
+		awaitHealthy(t, nodes...)
+	})
 }
 
 // transferTo makes Raft transfer leadership to another node, even if that node is not fit to lead.
@@ -278,46 +284,48 @@ func changeBucket(t *testing.T, path, bucket string, change func(*bolt.Bucket) e
 
 // TestCompareDigest expects that only digests of rows at the same log index are compared.
 func TestCompareDigest(t *testing.T) {
-	digest := func(index uint64, hash string) peerapi.CatalogHash {
-		return peerapi.CatalogHash{Index: index, Hash: hash, Content: true}
-	}
-	own := digest(2000, "own")
-	other, older := digest(2000, "other"), digest(1000, "own")
-	rolling := peerapi.CatalogHash{Index: 2000, Hash: "rolling"}
-	const voter, nonvoter = raft.Voter, raft.Nonvoter
-	for _, tt := range []struct {
-		name    string
-		self    raft.ServerSuffrage
-		votes   []raft.ServerSuffrage // whether the other members a, b, c and d have a vote
-		digests []peerapi.CatalogHash // digests of the other members
-		want    rowVerdict            // differs has a part of the expected text
-	}{
-		{"alone", voter, nil, nil, rowVerdict{confirmed: true, unanimous: true}},
-		{"all agree", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, own}, rowVerdict{confirmed: true, unanimous: true}},
-		{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, {}}, rowVerdict{confirmed: true}},
-		{"both are behind", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{older, older}, rowVerdict{}},
-		{"rolling hashes", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{rolling, rolling}, rowVerdict{}},
-		{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differ from the rows of b (1 of 3 members)"}},
-		{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, {}}, rowVerdict{differs: "differ from the rows of a (1 of 3 members)"}},
-		{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "after log index 2000 the rows in this node's catalog file differ from the rows of a, b (2 of 3 members)"}},
-		{"two of five differ", voter, []raft.ServerSuffrage{voter, voter, voter, voter}, []peerapi.CatalogHash{other, other, {}, {}}, rowVerdict{differs: "(2 of 5 members)"}},
-		{"a majority of the voters agrees", voter, []raft.ServerSuffrage{voter, voter, nonvoter, nonvoter}, []peerapi.CatalogHash{own, {}, {}, {}}, rowVerdict{confirmed: true}},
-		{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{own}, rowVerdict{confirmed: true, unanimous: true}},
-		{"a non-voter and the only voter differ", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{other}, rowVerdict{differs: "(1 of 2 members)"}},
-		{"non-voters agree", nonvoter, []raft.ServerSuffrage{voter, nonvoter}, []peerapi.CatalogHash{{}, own}, rowVerdict{}},
-	} {
-		servers, answers := []raft.Server{{ID: "self", Suffrage: tt.self}}, map[catalog.NodeID]peerapi.Status{}
-		for i, vote := range tt.votes {
-			name := string(rune('a' + i))
-			servers = append(servers, raft.Server{ID: raft.ServerID(name), Suffrage: vote})
-			answers[catalog.NodeID(name)] = peerapi.Status{Name: name, Contents: []peerapi.CatalogHash{tt.digests[i]}}
+	simulate(t, func(t *testing.T) {
+		digest := func(index uint64, hash string) peerapi.CatalogHash {
+			return peerapi.CatalogHash{Index: index, Hash: hash, Content: true}
 		}
-		got := compareDigest(own, "self", servers, answers)
-		if !strings.Contains(got.differs, tt.want.differs) || (got.differs == "") != (tt.want.differs == "") {
-			t.Errorf("%s: differs = %q, want %q", tt.name, got.differs, tt.want.differs)
+		own := digest(2000, "own")
+		other, older := digest(2000, "other"), digest(1000, "own")
+		rolling := peerapi.CatalogHash{Index: 2000, Hash: "rolling"}
+		const voter, nonvoter = raft.Voter, raft.Nonvoter
+		for _, tt := range []struct {
+			name    string
+			self    raft.ServerSuffrage
+			votes   []raft.ServerSuffrage // whether the other members a, b, c and d have a vote
+			digests []peerapi.CatalogHash // digests of the other members
+			want    rowVerdict            // differs has a part of the expected text
+		}{
+			{"alone", voter, nil, nil, rowVerdict{confirmed: true, unanimous: true}},
+			{"all agree", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, own}, rowVerdict{confirmed: true, unanimous: true}},
+			{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, {}}, rowVerdict{confirmed: true}},
+			{"both are behind", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{older, older}, rowVerdict{}},
+			{"rolling hashes", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{rolling, rolling}, rowVerdict{}},
+			{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differ from the rows of b (1 of 3 members)"}},
+			{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, {}}, rowVerdict{differs: "differ from the rows of a (1 of 3 members)"}},
+			{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "after log index 2000 the rows in this node's catalog file differ from the rows of a, b (2 of 3 members)"}},
+			{"two of five differ", voter, []raft.ServerSuffrage{voter, voter, voter, voter}, []peerapi.CatalogHash{other, other, {}, {}}, rowVerdict{differs: "(2 of 5 members)"}},
+			{"a majority of the voters agrees", voter, []raft.ServerSuffrage{voter, voter, nonvoter, nonvoter}, []peerapi.CatalogHash{own, {}, {}, {}}, rowVerdict{confirmed: true}},
+			{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{own}, rowVerdict{confirmed: true, unanimous: true}},
+			{"a non-voter and the only voter differ", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{other}, rowVerdict{differs: "(1 of 2 members)"}},
+			{"non-voters agree", nonvoter, []raft.ServerSuffrage{voter, nonvoter}, []peerapi.CatalogHash{{}, own}, rowVerdict{}},
+		} {
+			servers, answers := []raft.Server{{ID: "self", Suffrage: tt.self}}, map[catalog.NodeID]peerapi.Status{}
+			for i, vote := range tt.votes {
+				name := string(rune('a' + i))
+				servers = append(servers, raft.Server{ID: raft.ServerID(name), Suffrage: vote})
+				answers[catalog.NodeID(name)] = peerapi.Status{Name: name, Contents: []peerapi.CatalogHash{tt.digests[i]}}
+			}
+			got := compareDigest(own, "self", servers, answers)
+			if !strings.Contains(got.differs, tt.want.differs) || (got.differs == "") != (tt.want.differs == "") {
+				t.Errorf("%s: differs = %q, want %q", tt.name, got.differs, tt.want.differs)
+			}
+			if got.differs = tt.want.differs; got != tt.want {
+				t.Errorf("%s: compareDigest = %+v, want %+v", tt.name, got, tt.want)
+			}
 		}
-		if got.differs = tt.want.differs; got != tt.want {
-			t.Errorf("%s: compareDigest = %+v, want %+v", tt.name, got, tt.want)
-		}
-	}
+	})
 }

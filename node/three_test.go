@@ -27,18 +27,19 @@ const missPath = "/none.pdb/0123456789ABCDEF0123456789ABCDEF1/none.pdb"
 // go, and a node that comes back at other addresses is a member like before. Then a
 // node leaves for good, and a wiped one comes back.
 func TestThreeNodes(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	inSteps(t, nodes, []step{
-		{"serve", testServe},
-		{"tidings", testTidings},
-		{"mending", testMending},
-		{"no leader", testLeaderStops},
-		{"next leader", testNextLeader},
-		{"any successor", testAnySuccessor},
-		{"copied", testCopied},
-		{"wiped", testWiped},
-		{"leave", testLeave},
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		inSteps(t, nodes, []step{
+			{"serve", testServe},
+			{"tidings", testTidings},
+			{"mending", testMending},
+			{"no leader", testLeaderStops},
+			{"next leader", testNextLeader},
+			{"any successor", testAnySuccessor},
+			{"copied", testCopied},
+			{"wiped", testWiped},
+			{"leave", testLeave},
+		})
 	})
 }
 
@@ -255,36 +256,37 @@ func testLeave(t *testing.T, nodes []*testNode) {
 // TestNoMajority: without a quorum nothing is promised. A push is refused as
 // unavailable, and a miss is no 404.
 func TestNoMajority(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	f := breakpad(1, 100)
-	nodes[0].push("a", f)
-	leader, others := leaderOf(t, nodes...)
-	var stopping sync.WaitGroup
-	for _, n := range others {
-		stopping.Go(n.halt)
-	}
-	stopping.Wait()
-	eventually(t, 10*time.Second, func() bool { return !leader.leader.Leads() && !leader.StillMissing(leader.Version()) },
-		func() string { return "the last of three nodes still leads" })
-	if status, _ := leader.get(missPath); status != 0 {
-		t.Errorf("miss without a quorum = %d, want a reset connection", status)
-	}
-	if status, body := leader.get(f.lookup()); status != 200 || !bytes.Equal(body, f.bytes) {
-		t.Errorf("hit without a quorum = %d, want 200", status)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	_, err := leader.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: "b", Product: "p", Version: "1"})
-	wantError(t, "open without a quorum", err, catalog.ErrUnavailable)
-	begun := time.Now()
-	if status, _ := leader.get(missPath); status != 0 {
-		t.Errorf("another miss without a quorum = %d, want a reset connection", status)
-	}
-	if took := time.Since(begun); took > lookup.Timeout+time.Second {
-		t.Errorf("a miss without a quorum took %s, want at most %s", took, lookup.Timeout)
-	}
-	testLeaderless(t, leader)
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		f := breakpad(1, 100)
+		nodes[0].push("a", f)
+		leader, others := leaderOf(t, nodes...)
+		var stopping sync.WaitGroup
+		for _, n := range others {
+			stopping.Go(n.halt)
+		}
+		stopping.Wait()
+		eventually(t, 10*time.Second, func() bool { return !leader.leader.Leads() && !leader.StillMissing(leader.Version()) },
+			func() string { return "the last of three nodes still leads" })
+		if status, _ := leader.get(missPath); status != 0 {
+			t.Errorf("miss without a quorum = %d, want a reset connection", status)
+		}
+		if status, body := leader.get(f.lookup()); status != 200 || !bytes.Equal(body, f.bytes) {
+			t.Errorf("hit without a quorum = %d, want 200", status)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := leader.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: "b", Product: "p", Version: "1"})
+		wantError(t, "open without a quorum", err, catalog.ErrUnavailable)
+		begun := time.Now()
+		if status, _ := leader.get(missPath); status != 0 {
+			t.Errorf("another miss without a quorum = %d, want a reset connection", status)
+		}
+		if took := time.Since(begun); took > lookup.Timeout+time.Second {
+			t.Errorf("a miss without a quorum took %s, want at most %s", took, lookup.Timeout)
+		}
+		testLeaderless(t, leader)
+	})
 }
 
 // testLeaderless: a node that has heard of no leader for a while says so at once to

@@ -42,11 +42,12 @@ func testTokens(t *testing.T, nodes []*testNode) {
 		wantError(t, fmt.Sprintf("token %+v", r), err, catalog.ErrInvalid)
 	}
 
-	owner, err := api.NewLocalClient(a.cfg.DataDir)
+	owner, err := api.NewClient("http://" + a.localAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer owner.Close()
+	owner.UseDialer(testNet.DialContext)
 	if list, err := owner.Tokens(ctx); err != nil || len(list.Tokens) != 3 {
 		t.Errorf("tokens by the socket in the data directory = %+v, %v, want 3", list, err)
 	}

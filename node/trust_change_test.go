@@ -17,40 +17,40 @@ import (
 // TestSecureRunningCluster gives a running cluster a key, removes the key, adds a key for good, and replaces it. Meanwhile
 // packages are pushed and requested. It expects that no push fails, and that no existing file is reported as missing.
 func TestSecureRunningCluster(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	first := breakpad(500, 100)
-	nodes[0].push("first", first)
-	stop, load := make(chan struct{}), sync.WaitGroup{}
-	end := sync.OnceFunc(func() { close(stop); load.Wait() })
-	t.Cleanup(end)
-	for i, n := range nodes[1:] { // the steps stop the first node from time to time
-		n := *n // a copy, because the steps change the field t of the nodes
-		load.Go(func() {
-			for k := uint64(0); ; k++ {
-				select {
-				case <-stop:
-					return
-				default:
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		first := breakpad(500, 100)
+		nodes[0].push("first", first)
+		stop, load := make(chan struct{}), sync.WaitGroup{}
+		end := sync.OnceFunc(func() { close(stop); load.Wait() })
+		t.Cleanup(end)
+		for i, n := range nodes[1:] { // the steps stop the first node from time to time
+			load.Go(func() {
+				for k := uint64(0); ; k++ {
+					select {
+					case <-stop:
+						return
+					case <-time.After(100 * time.Millisecond): // lets virtual time advance
+					}
+					f := breakpad(1000*uint64(i+1)+k, 100)
+					n.push(fmt.Sprint("load ", i, k), f)
+					n.serves(f)
+					n.serves(first)
 				}
-				f := breakpad(1000*uint64(i+1)+k, 100)
-				n.push(fmt.Sprint("load ", i, k), f)
-				n.serves(f)
-				n.serves(first)
-			}
+			})
+		}
+		inSteps(t, nodes, []step{
+			{"undo", testUndoSecure},
+			{"member away", testSecureWaits},
+			{"rotate", testRotate},
 		})
-	}
-	inSteps(t, nodes, []step{
-		{"undo", testUndoSecure},
-		{"member away", testSecureWaits},
-		{"rotate", testRotate},
+		end()
+		awaitHealthy(t, nodes...)
+		for _, n := range nodes {
+			n.serves(first)
+		}
+		testPlainRefused(t, nodes)
 	})
-	end()
-	awaitHealthy(t, nodes...)
-	for _, n := range nodes {
-		n.serves(first)
-	}
-	testPlainRefused(t, nodes)
 }
 
 // changeKeys repeats a request through one node after the other until the goal is reached.

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"io/fs"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -47,18 +46,19 @@ func startSecure(t *testing.T, k int) []*testNode {
 // TestSecureCluster expects that nodes with the key form a cluster. Other nodes cannot use Raft or /peer/v1, and get an
 // error that says what they need.
 func TestSecureCluster(t *testing.T) {
-	t.Parallel()
-	nodes := startSecure(t, 3)
-	inSteps(t, nodes, []step{
-		{"serve", testServe},
-		{"wrong keys", testWrongKeys},
-		{"plain", testPlainRefused},
-		{"other node", testOtherNode},
-		{"HTTPS", testOwnCertificate},
-		{"no secrets", testNoSecrets},
-		{"no leader", testLeaderStops},
-		{"removed", testRemovedRefused},
-		{"key lost", testKeyLost},
+	simulate(t, func(t *testing.T) {
+		nodes := startSecure(t, 3)
+		inSteps(t, nodes, []step{
+			{"serve", testServe},
+			{"wrong keys", testWrongKeys},
+			{"plain", testPlainRefused},
+			{"other node", testOtherNode},
+			{"HTTPS", testOwnCertificate},
+			{"no secrets", testNoSecrets},
+			{"no leader", testLeaderStops},
+			{"removed", testRemovedRefused},
+			{"key lost", testKeyLost},
+		})
 	})
 }
 
@@ -105,14 +105,14 @@ func testWrongKeys(t *testing.T, nodes []*testNode) {
 func testPlainRefused(t *testing.T, nodes []*testNode) {
 	n := nodes[0]
 	for _, cluster := range []catalog.ClusterID{n.ClusterID(), ""} {
-		c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return cluster }})
+		c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return cluster }})
 		_, err := c.Status(t.Context(), n.peerAdvertised)
 		c.Close()
 		if !errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), "--cluster-key-file") {
 			t.Errorf("status asked without a key = %v, want ErrRefused that names --cluster-key-file", err)
 		}
 	}
-	conn, err := peerapi.Dialer{Cluster: n.ClusterID}.Dial(t.Context(), n.peerAdvertised, peerapi.KindRaft)
+	conn, err := peerapi.Dialer{DialContext: testNet.DialContext, Cluster: n.ClusterID}.Dial(t.Context(), n.peerAdvertised, peerapi.KindRaft)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func testOwnCertificate(t *testing.T, nodes []*testNode) {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
-	c := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+	c := &http.Client{Transport: &http.Transport{DialContext: testNet.DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
 	for _, n := range nodes {
 		resp, err := c.Get("https://" + n.httpAdvertised + "/livez")
 		if err != nil {
@@ -206,7 +206,7 @@ func testRemovedRefused(t *testing.T, nodes []*testNode) {
 	}
 	_, err := gone.peers.Join(t.Context(), leader.addr(), peerapi.JoinRequest{Member: gone.Self(), Feature: raftfsm.MaxFeature})
 	wantError(t, "join of a removed member", err, catalog.ErrConflict)
-	conn, err := peerapi.Dialer{Cluster: gone.ClusterID, Keys: gone.keys}.Dial(t.Context(), leader.addr(), peerapi.KindRaft)
+	conn, err := peerapi.Dialer{DialContext: testNet.DialContext, Cluster: gone.ClusterID, Keys: gone.keys}.Dial(t.Context(), leader.addr(), peerapi.KindRaft)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,47 +239,49 @@ func errText(err error) string {
 // TestStopIfDataLostSecure expects that calls from members of another cluster count although they have another key, see
 // TestStopIfDataLost.
 func TestStopIfDataLostSecure(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "n1")
-	n.cfg.NewCluster, n.cfg.Secure = Yes, true
-	n.start()
-	awaitHealthy(t, n)
-	theirs := func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }
-	keys, err := trust.Load(t.TempDir(), "5b1f8d5e-27ab-4b53-9b7a-0d1f6f3f3a11", theirs)
-	if err == nil {
-		err = keys.Change(trust.Single(trust.NewKey()))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := peerapi.NewClient(peerapi.Dialer{Cluster: theirs, Keys: keys})
-	defer c.Close()
-	_, err = c.Status(t.Context(), n.peerAdvertised)
-	wantError(t, "status asked from another cluster", err, catalog.ErrUnavailable)
-	eventually(t, 5*time.Second, func() bool { return n.leader.ConfirmComplete(t.Context()) != nil }, func() string {
-		return "a new cluster vouches for misses while members of another one look for their own here"
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "n1")
+		n.cfg.NewCluster, n.cfg.Secure = Yes, true
+		n.start()
+		awaitHealthy(t, n)
+		theirs := func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }
+		keys, err := trust.Load(t.TempDir(), "5b1f8d5e-27ab-4b53-9b7a-0d1f6f3f3a11", theirs)
+		if err == nil {
+			err = keys.Change(trust.Single(trust.NewKey()))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: theirs, Keys: keys})
+		defer c.Close()
+		_, err = c.Status(t.Context(), n.peerAdvertised)
+		wantError(t, "status asked from another cluster", err, catalog.ErrUnavailable)
+		eventually(t, 5*time.Second, func() bool { return n.leader.ConfirmComplete(t.Context()) != nil }, func() string {
+			return "a new cluster vouches for misses while members of another one look for their own here"
+		})
 	})
 }
 
 // TestSilentCallers expects that connections on which nothing is sent are closed after the time for a handshake, and do not
 // prevent members from connecting.
 func TestSilentCallers(t *testing.T) {
-	t.Parallel()
-	n := startSecure(t, 1)[0]
-	for range 80 {
-		c, err := net.Dial("tcp", n.peerAdvertised)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		n := startSecure(t, 1)[0]
+		for range 80 {
+			c, err := testNet.DialContext(t.Context(), "tcp", n.peerAdvertised)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
 		}
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: n.ClusterID, Keys: n.keys})
 		defer c.Close()
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-	defer cancel()
-	c := peerapi.NewClient(peerapi.Dialer{Cluster: n.ClusterID, Keys: n.keys})
-	defer c.Close()
-	var err error
-	eventually(t, 12*time.Second, func() bool {
-		_, err = c.Status(ctx, n.addr())
-		return err == nil
-	}, func() string { return "nobody gets in after silent callers: " + errText(err) })
+		var err error
+		eventually(t, 12*time.Second, func() bool {
+			_, err = c.Status(ctx, n.addr())
+			return err == nil
+		}, func() string { return "nobody gets in after silent callers: " + errText(err) })
+	})
 }

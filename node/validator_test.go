@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,42 +22,43 @@ import (
 // TestLostBlobs: packages whose blobs are gone when they are to be validated keep nobody waiting,
 // and a person is told.
 func TestLostBlobs(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "forgetful")
-	n.start()
-	awaitHealthy(t, n)
-	n.pauseRepair(true) // else it finds out before the commit
-	var lost []catalog.PackageID
-	first := breakpad(100, 1000)
-	for i := range 60 {
-		f := breakpad(uint64(100+i), 1000)
-		id := n.open(f.path, f)
-		packed := catalog.Packed{SHA256: f.digest(), Size: 500, Container: catalog.ContainerCab}
-		for _, cmd := range []raftfsm.Command{
-			raftfsm.PutReceipts{Receipts: []catalog.Receipt{{Digest: f.digest(), RawSize: int64(len(f.bytes)), Packed: packed, Holders: []catalog.NodeID{n.id.Node}}}},
-			raftfsm.CommitPackage{Package: id, Files: 1},
-		} {
-			if _, err := n.leader.Propose(t.Context(), cmd); err != nil {
-				t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "forgetful")
+		n.start()
+		awaitHealthy(t, n)
+		n.pauseRepair(true) // else it finds out before the commit
+		var lost []catalog.PackageID
+		first := breakpad(100, 1000)
+		for i := range 60 {
+			f := breakpad(uint64(100+i), 1000)
+			id := n.open(f.path, f)
+			packed := catalog.Packed{SHA256: f.digest(), Size: 500, Container: catalog.ContainerCab}
+			for _, cmd := range []raftfsm.Command{
+				raftfsm.PutReceipts{Receipts: []catalog.Receipt{{Digest: f.digest(), RawSize: int64(len(f.bytes)), Packed: packed, Holders: []catalog.NodeID{n.id.Node}}}},
+				raftfsm.CommitPackage{Package: id, Files: 1},
+			} {
+				if _, err := n.leader.Propose(t.Context(), cmd); err != nil {
+					t.Fatal(err)
+				}
 			}
+			lost = append(lost, id)
 		}
-		lost = append(lost, id)
-	}
-	n.pauseRepair(false)
-	n.push("sound", breakpad(1, 1000))
-	want := fmt.Sprintf("no member has a copy of file %q any more: push it again, then retry the package", first.path)
-	says := func() string {
-		st, err := n.c.Package(t.Context(), lost[0], 0)
-		return fmt.Sprintf("%s: %s, %v", st.State, st.Reason, err)
-	}
-	eventually(t, time.Minute, func() bool { return says() == "stuck: "+want+", <nil>" }, func() string { return "a package without its blob is " + says() })
-	if p, err := (outbox{n.Node}).Package(t.Context(), lost[0]); err != nil || p.Reason != want {
-		t.Errorf("its mail says %q, %v, want %q", p.Reason, err, want)
-	}
-	n.push("again", first)
-	if strings.Contains(says(), "no member") {
-		t.Errorf("once the file is pushed again, the package is %s", says())
-	}
+		n.pauseRepair(false)
+		n.push("sound", breakpad(1, 1000))
+		want := fmt.Sprintf("no member has a copy of file %q any more: push it again, then retry the package", first.path)
+		says := func() string {
+			st, err := n.c.Package(t.Context(), lost[0], 0)
+			return fmt.Sprintf("%s: %s, %v", st.State, st.Reason, err)
+		}
+		eventually(t, time.Minute, func() bool { return says() == "stuck: "+want+", <nil>" }, func() string { return "a package without its blob is " + says() })
+		if p, err := (outbox{n.Node}).Package(t.Context(), lost[0]); err != nil || p.Reason != want {
+			t.Errorf("its mail says %q, %v, want %q", p.Reason, err, want)
+		}
+		n.push("again", first)
+		if strings.Contains(says(), "no member") {
+			t.Errorf("once the file is pushed again, the package is %s", says())
+		}
+	})
 }
 
 // pauseRepair pauses repair, or lets it go on.
@@ -72,65 +72,66 @@ func (n *testNode) pauseRepair(paused bool) {
 // TestLostBlobPushedAgain: what all members have lost is taken again at once, also while repair,
 // which would find out, is paused.
 func TestLostBlobPushedAgain(t *testing.T) {
-	t.Parallel()
-	n := newTestNode(t, "paused")
-	n.start()
-	awaitHealthy(t, n)
-	f := breakpad(1, 1000)
-	n.push("first", f)
-	n.pauseRepair(true)
-	if err := os.Remove(n.blobs.Path(f.digest())); err != nil {
-		t.Fatal(err)
-	}
-	id := n.open("second", f)
-	if r, err := n.c.Commit(t.Context(), id, api.CommitRequest{Files: 1}); err != nil || !slices.Equal(r.Lacking, []catalog.Digest{f.digest()}) {
-		t.Fatalf("commit of a file that is gone = %+v, %v, want it asked for again", r, err)
-	}
-	n.commit(id, f)
-	if st := n.await(id); st.State != catalog.StateGood {
-		t.Errorf("package is %s, want good", st.State)
-	}
-	n.serves(f)
+	simulate(t, func(t *testing.T) {
+		n := newTestNode(t, "paused")
+		n.start()
+		awaitHealthy(t, n)
+		f := breakpad(1, 1000)
+		n.push("first", f)
+		n.pauseRepair(true)
+		if err := os.Remove(n.blobs.Path(f.digest())); err != nil {
+			t.Fatal(err)
+		}
+		id := n.open("second", f)
+		if r, err := n.c.Commit(t.Context(), id, api.CommitRequest{Files: 1}); err != nil || !slices.Equal(r.Lacking, []catalog.Digest{f.digest()}) {
+			t.Fatalf("commit of a file that is gone = %+v, %v, want it asked for again", r, err)
+		}
+		n.commit(id, f)
+		if st := n.await(id); st.State != catalog.StateGood {
+			t.Errorf("package is %s, want good", st.State)
+		}
+		n.serves(f)
+	})
 }
 
 // TestDeadValidatorReturns starts a node on a log that ends with its own claim, as
 // a kill leaves it. The package must not wait until the claim runs out.
 func TestDeadValidatorReturns(t *testing.T) {
-	cfg := DefaultConfig()
-	cfg.DataDir = t.TempDir()
-	cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	cfg.ValidatorCommand = []string{filepath.Join(cfg.DataDir, "no-such-program")}
-	id := writeDeadLog(t, cfg)
+	simulate(t, func(t *testing.T) {
+		cfg := newTestNode(t, "n").cfg
+		cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
+		cfg.ValidatorCommand = []string{filepath.Join(cfg.DataDir, "no-such-program")}
+		id := writeDeadLog(t, cfg)
 
-	n, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	ran := make(chan error, 1)
-	go func() { ran <- n.Run(ctx) }()
-	defer func() {
-		stop()
-		if err := <-ran; err != nil {
-			t.Error(err)
+		n, err := New(cfg)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}()
-	sub := n.fsm.Subscribe()
-	defer sub.Close()
-	limit := time.After(20 * time.Second) // a claim lasts a minute
-	for {
-		if p, err := n.fsm.Package(id); err == nil && (p.Attempts > 0 || p.State == catalog.StateStuck) {
-			return
+		ctx, stop := context.WithCancel(t.Context())
+		ran := make(chan error, 1)
+		go func() { ran <- n.Run(ctx) }()
+		defer func() {
+			stop()
+			if err := <-ran; err != nil {
+				t.Error(err)
+			}
+		}()
+		sub := n.fsm.Subscribe()
+		defer sub.Close()
+		limit := time.After(20 * time.Second) // a claim lasts a minute
+		for {
+			if p, err := n.fsm.Package(id); err == nil && (p.Attempts > 0 || p.State == catalog.StateStuck) {
+				return
+			}
+			select {
+			case <-sub.Ready():
+				sub.Take()
+			case <-limit:
+				p, err := n.fsm.Package(id)
+				t.Fatalf("package = %+v, %v, want the claim of the dead process taken back", p, err)
+			}
 		}
-		select {
-		case <-sub.Ready():
-			sub.Take()
-		case <-limit:
-			p, err := n.fsm.Package(id)
-			t.Fatalf("package = %+v, %v, want the claim of the dead process taken back", p, err)
-		}
-	}
+	})
 }
 
 // writeDeadLog writes the data directory of a one-node cluster that was killed
@@ -181,39 +182,39 @@ func writeDeadLog(t *testing.T, cfg Config) catalog.PackageID {
 // TestFoundingAfterCrash starts a node that noted its cluster and died before its
 // log began: it must found that cluster, not wait for one.
 func TestFoundingAfterCrash(t *testing.T) {
-	cfg := DefaultConfig()
-	cfg.DataDir = t.TempDir()
-	cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	id, err := datadir.Open(cfg.DataDir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cluster, err := id.BeginFounding()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := id.SetCluster(cluster); err != nil {
-		t.Fatal(err)
-	}
+	simulate(t, func(t *testing.T) {
+		cfg := newTestNode(t, "n").cfg
+		cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
+		id, err := datadir.Open(cfg.DataDir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		cluster, err := id.BeginFounding()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := id.SetCluster(cluster); err != nil {
+			t.Fatal(err)
+		}
 
-	n, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	ran := make(chan error, 1)
-	go func() { ran <- n.Run(ctx) }()
-	wait, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	if err := n.fsm.WaitApplied(wait, 3); err != nil || n.fsm.ClusterID() != cluster {
-		t.Errorf("after a crash while founding %s: cluster %q, %v, want it founded", cluster, n.fsm.ClusterID(), err)
-	}
-	stop()
-	if err := <-ran; err != nil {
-		t.Error(err)
-	}
-	if _, err := os.Stat(filepath.Join(cfg.DataDir, "founding")); !os.IsNotExist(err) {
-		t.Errorf("the note of founding is still there: %v", err)
-	}
+		n, err := New(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		ran := make(chan error, 1)
+		go func() { ran <- n.Run(ctx) }()
+		wait, cancel := context.WithTimeout(ctx, 20*time.Second)
+		defer cancel()
+		if err := n.fsm.WaitApplied(wait, 3); err != nil || n.fsm.ClusterID() != cluster {
+			t.Errorf("after a crash while founding %s: cluster %q, %v, want it founded", cluster, n.fsm.ClusterID(), err)
+		}
+		stop()
+		if err := <-ran; err != nil {
+			t.Error(err)
+		}
+		if _, err := os.Stat(filepath.Join(cfg.DataDir, "founding")); !os.IsNotExist(err) {
+			t.Errorf("the note of founding is still there: %v", err)
+		}
+	})
 }

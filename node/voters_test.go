@@ -20,13 +20,14 @@ import (
 // TestFourNodes: the fourth of four nodes waits for its vote, an even number of
 // voters does not stay, a drained member goes, and the vote of a dead one moves.
 func TestFourNodes(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 4)
-	inSteps(t, nodes, []step{
-		{"even", testEvenVoters},
-		{"drain", testDrain},
-		{"dead voter", testDeadVoter},
-		{"removed alive", testRemovedAlive},
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 4)
+		inSteps(t, nodes, []step{
+			{"even", testEvenVoters},
+			{"drain", testDrain},
+			{"dead voter", testDeadVoter},
+			{"removed alive", testRemovedAlive},
+		})
 	})
 }
 

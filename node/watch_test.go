@@ -25,12 +25,13 @@ import (
 // TestWatches: what raft and a catalog cannot mend themselves ends a node of a real
 // cluster with a reason, and the next start goes on, or says what to do.
 func TestWatches(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3)
-	inSteps(t, nodes, []step{
-		{"snapshot loop", testSnapshotLoop},
-		{"hand-over stuck", testTransferStuck},
-		{"diverged", testDiverged},
+	simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		inSteps(t, nodes, []step{
+			{"snapshot loop", testSnapshotLoop},
+			{"hand-over stuck", testTransferStuck},
+			{"diverged", testDiverged},
+		})
 	})
 }
 
@@ -181,65 +182,66 @@ func clearAlarms(t *testing.T, n *testNode) {
 // TestCopiesOutOfReach: a file whose only copies are on dead members can be pushed
 // again.
 func TestCopiesOutOfReach(t *testing.T) {
-	t.Parallel()
-	var nodes []*testNode
-	for i := range 3 {
-		n := newTestNode(t, fmt.Sprint("n", i))
-		n.cfg.Settings.Replicas = 1
-		if i > 0 {
-			n.cfg.Join = []string{nodes[0].gossip.Addr()}
+	simulate(t, func(t *testing.T) {
+		var nodes []*testNode
+		for i := range 3 {
+			n := newTestNode(t, fmt.Sprint("n", i))
+			n.cfg.Settings.Replicas = 1
+			if i > 0 {
+				n.cfg.Join = []string{nodes[0].gossip.Addr()}
+			}
+			n.start()
+			nodes = append(nodes, n)
 		}
-		n.start()
-		nodes = append(nodes, n)
-	}
-	awaitHealthy(t, nodes...)
-	f := breakpad(61, 1000)
-	nodes[0].push("first", f)
-	var row catalog.Blob
-	var copies int
-	owner := nodes[0].repl.Owners(f.digest())
-	eventually(t, 20*time.Second, func() bool { // the node that took the push has the only copy at first, which the owner fetches
-		copies = 0
+		awaitHealthy(t, nodes...)
+		f := breakpad(61, 1000)
+		nodes[0].push("first", f)
+		var row catalog.Blob
+		var copies int
+		owner := nodes[0].repl.Owners(f.digest())
+		eventually(t, 20*time.Second, func() bool { // the node that took the push has the only copy at first, which the owner fetches
+			copies = 0
+			for _, n := range nodes {
+				if n.blobs.Has(f.digest()) {
+					copies++
+				}
+			}
+			var err error
+			row, err = nodes[0].fsm.Blob(f.digest())
+			return err == nil && slices.Equal(row.Holders, owner) && copies == 1
+		}, func() string {
+			return fmt.Sprintf("the blob is held by %v, with %d copies, want one on %v", row.Holders, copies, owner)
+		})
+		var living []*testNode
 		for _, n := range nodes {
-			if n.blobs.Has(f.digest()) {
-				copies++
+			if slices.Contains(row.Holders, n.id.Node) {
+				n.halt()
+			} else {
+				living = append(living, n)
 			}
 		}
-		var err error
-		row, err = nodes[0].fsm.Blob(f.digest())
-		return err == nil && slices.Equal(row.Holders, owner) && copies == 1
-	}, func() string {
-		return fmt.Sprintf("the blob is held by %v, with %d copies, want one on %v", row.Holders, copies, owner)
-	})
-	var living []*testNode
-	for _, n := range nodes {
-		if slices.Contains(row.Holders, n.id.Node) {
+		for _, n := range living { // gossip has never seen the holder then, as after a recovery
 			n.halt()
-		} else {
-			living = append(living, n)
 		}
-	}
-	for _, n := range living { // gossip has never seen the holder then, as after a recovery
-		n.halt()
-	}
-	living[0].start()
-	living[1].cfg.Join = []string{living[0].gossip.Addr()} // each start takes other ports
-	living[1].start()
-	eventually(t, 30*time.Second, func() bool { return !living[0].members.Alive(owner[0]) && !living[1].members.Alive(owner[0]) },
-		func() string { return "the holder does not count as dead" })
-	leader, _ := leaderOf(t, living...)
-	id := leader.open("second", f)
-	r, err := leader.c.Commit(t.Context(), id, api.CommitRequest{Files: 1})
-	if err != nil || !slices.Equal(r.Lacking, []catalog.Digest{f.digest()}) {
-		t.Fatalf("commit while the only copy is out of reach = %+v, %v, want the blob asked for again", r, err)
-	}
-	leader.commit(id, f)
-	if st := leader.await(id); st.State != catalog.StateGood {
-		t.Errorf("package is %s, want good", st.State)
-	}
-	for _, n := range living {
-		n.serves(f)
-	}
+		living[0].start()
+		living[1].cfg.Join = []string{living[0].gossip.Addr()} // each start takes other ports
+		living[1].start()
+		eventually(t, 30*time.Second, func() bool { return !living[0].members.Alive(owner[0]) && !living[1].members.Alive(owner[0]) },
+			func() string { return "the holder does not count as dead" })
+		leader, _ := leaderOf(t, living...)
+		id := leader.open("second", f)
+		r, err := leader.c.Commit(t.Context(), id, api.CommitRequest{Files: 1})
+		if err != nil || !slices.Equal(r.Lacking, []catalog.Digest{f.digest()}) {
+			t.Fatalf("commit while the only copy is out of reach = %+v, %v, want the blob asked for again", r, err)
+		}
+		leader.commit(id, f)
+		if st := leader.await(id); st.State != catalog.StateGood {
+			t.Errorf("package is %s, want good", st.State)
+		}
+		for _, n := range living {
+			n.serves(f)
+		}
+	})
 }
 
 // testDiverged removes a row from the catalog of a node that is down. After its start the node notices that, and stops.
@@ -271,59 +273,63 @@ func testDiverged(t *testing.T, nodes []*testNode) {
 // TestSlowFollowerGoesOn: a follower that is sent snapshot after snapshot ends only
 // if its log contradicts them: a new start mends nothing else.
 func TestSlowFollowerGoesOn(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		term uint64 // of its log at the snapshot's index
-		ends bool
-	}{{"slow", 3, false}, {"contradicts", 2, true}} {
-		n, _ := newLedgerNode(t)
-		n.cfg.DataDir = t.TempDir()
-		n.connectAlarms()
-		store, err := raftstore.Open(n.raftDir(), n.log)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		for _, tt := range []struct {
+			name string
+			term uint64 // of its log at the snapshot's index
+			ends bool
+		}{{"slow", 3, false}, {"contradicts", 2, true}} {
+			n, _ := newLedgerNode(t)
+			n.cfg.DataDir = t.TempDir()
+			n.connectAlarms()
+			store, err := raftstore.Open(n.raftDir(), n.log)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer store.Close()
+			sink, err := store.Snapshots.Create(1, 5, 3, raft.Configuration{}, 1, nil)
+			if err := errors.Join(err, sink.Close(), store.StoreLog(&raft.Log{Index: 5, Term: tt.term})); err != nil {
+				t.Fatal(err)
+			}
+			n.cons = &consensus{store: store}
+			n.restoredAgain(snapshotLoop-1, 5)
+			if err := n.end.failed(); err != nil {
+				t.Errorf("%s: after %d snapshots: %v", tt.name, snapshotLoop-1, err)
+			}
+			n.restoredAgain(snapshotLoop, 5)
+			if err := n.end.failed(); (err != nil) != tt.ends {
+				t.Errorf("%s: after %d snapshots the node ends with %v, want %t", tt.name, snapshotLoop, err, tt.ends)
+			}
 		}
-		defer store.Close()
-		sink, err := store.Snapshots.Create(1, 5, 3, raft.Configuration{}, 1, nil)
-		if err := errors.Join(err, sink.Close(), store.StoreLog(&raft.Log{Index: 5, Term: tt.term})); err != nil {
-			t.Fatal(err)
-		}
-		n.cons = &consensus{store: store}
-		n.restoredAgain(snapshotLoop-1, 5)
-		if err := n.end.failed(); err != nil {
-			t.Errorf("%s: after %d snapshots: %v", tt.name, snapshotLoop-1, err)
-		}
-		n.restoredAgain(snapshotLoop, 5)
-		if err := n.end.failed(); (err != nil) != tt.ends {
-			t.Errorf("%s: after %d snapshots the node ends with %v, want %t", tt.name, snapshotLoop, err, tt.ends)
-		}
-	}
+	})
 }
 
 // TestHangAfterFailure: a disk that fails first and then hangs must not keep the
 // process from ending, and the first reason stands.
 func TestHangAfterFailure(t *testing.T) {
-	n, _ := newLedgerNode(t)
-	var err error
-	for _, ln := range []*net.Listener{&n.httpLn, &n.peerLn} {
-		if *ln, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		n, _ := newLedgerNode(t)
+		var err error
+		for _, ln := range []*net.Listener{&n.httpLn, &n.peerLn} {
+			if *ln, err = testNet.Listen("tcp", "127.0.0.1:0"); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	failed := errors.New("the disk fails")
-	n.fail(failed)
-	n.hang(errors.New("disk hangs"))
-	n.hang(errors.New("disk hangs still"))
-	n.severing.Wait()
-	select {
-	case <-n.end.hung:
-	default:
-		t.Error("Run waits for a disk that hangs after it has failed")
-	}
-	if got := n.end.failed(); got != failed {
-		t.Errorf("the node ends with %v, want %v", got, failed)
-	}
-	if _, err := net.Dial("tcp", n.peerLn.Addr().String()); err == nil {
-		t.Error("a node whose disk hangs still listens")
-	}
+		failed := errors.New("the disk fails")
+		n.fail(failed)
+		n.hang(errors.New("disk hangs"))
+		n.hang(errors.New("disk hangs still"))
+		n.severing.Wait()
+		select {
+		case <-n.end.hung:
+		default:
+			t.Error("Run waits for a disk that hangs after it has failed")
+		}
+		if got := n.end.failed(); got != failed {
+			t.Errorf("the node ends with %v, want %v", got, failed)
+		}
+		if _, err := testNet.DialContext(t.Context(), "tcp", n.peerLn.Addr().String()); err == nil {
+			t.Error("a node whose disk hangs still listens")
+		}
+	})
 }

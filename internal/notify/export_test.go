@@ -17,7 +17,7 @@ func Addresses(s catalog.Settings, p catalog.Package, o catalog.Outcome) (addrs 
 
 // Over makes the relay the other end of conn.
 func (r *Relay) Over(conn net.Conn) {
-	r.dial = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+	r.Dial = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 }
 
 // Wire returns the bytes of the mail for m.

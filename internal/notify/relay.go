@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -12,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wneessen/go-mail"
 )
 
 // ErrBadURL is wrapped by every error about the text of a relay's URL, and where
@@ -35,7 +35,8 @@ type Relay struct {
 	roots    *x509.CertPool
 	password func() string // a function, so that no format verb can reach the text
 
-	dial mail.DialContextFunc // of tests; nil connects by TCP
+	// Dial replaces TCP in tests. With it, smtps does not add TLS.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // ParseURL parses URLForm. smtp uses port 25 by default, 587 with a user; STARTTLS

@@ -161,8 +161,8 @@ func (r *Relay) client(ctx context.Context, l *line) (*mail.Client, error) {
 func (r *Relay) dialer() mail.DialContextFunc {
 	tcp := &net.Dialer{Timeout: connectTimeout}
 	switch {
-	case r.dial != nil:
-		return r.dial
+	case r.Dial != nil:
+		return r.Dial
 	case r.implicit:
 		return (&tls.Dialer{NetDialer: tcp, Config: r.tlsConfig()}).DialContext
 	}

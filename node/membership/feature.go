@@ -61,8 +61,8 @@ func (s *Service) RaiseLevel(ctx context.Context, level int) error {
 	if err := s.cfg.Unconfirmed(); err != nil {
 		return err
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	s.changing.lock()
+	defer s.changing.unlock()
 	if s.fsm.FeatureLevel() >= level {
 		return nil
 	}

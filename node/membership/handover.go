@@ -83,8 +83,8 @@ func (s *Service) HandOver(ctx context.Context, to catalog.NodeID) error {
 	if err != nil {
 		return err
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	s.changing.lock()
+	defer s.changing.unlock()
 	next, err := s.successor(ctx, r, to)
 	if err != nil {
 		return err

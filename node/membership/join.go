@@ -155,8 +155,8 @@ func (s *Service) admitHere(ctx context.Context, req peerapi.JoinRequest) (peera
 	if err := cmp.Or(err, s.cfg.Unconfirmed()); err != nil {
 		return peerapi.JoinResponse{}, err
 	}
-	s.changing.Lock() // one change of the membership at a time
-	defer s.changing.Unlock()
+	s.changing.lock() // one change of the membership at a time
+	defer s.changing.unlock()
 	if _, err := s.fsm.Member(m.ID); err != nil && !req.Fresh {
 		return peerapi.JoinResponse{}, fmt.Errorf("node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory: %w", m.Name, m.ID, catalog.ErrConflict)
 	}

@@ -45,8 +45,8 @@ func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.Keys
 	if !ok {
 		return out, fmt.Errorf("goal %.40q: wanted %s, %s, %s or %s: %w", r.Goal, api.KeysSecure, api.KeysUndo, api.KeysRotate, api.KeysFinish, catalog.ErrInvalid)
 	}
-	s.changing.Lock() // a node that joins gets the present keys
-	defer s.changing.Unlock()
+	s.changing.lock() // a node that joins gets the present keys
+	defer s.changing.unlock()
 	if !s.awaitKeysPause(ctx) {
 		return out, ctx.Err()
 	}

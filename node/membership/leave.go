@@ -152,8 +152,8 @@ func (s *Service) MemberLeaves(ctx context.Context, d peerapi.Departure) error {
 	if err := s.cfg.Unconfirmed(); err != nil {
 		return err
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	s.changing.lock()
+	defer s.changing.unlock()
 	id := d.Node
 	check := func() error {
 		m, err := s.fsm.Member(id)

@@ -63,7 +63,7 @@ type Service struct {
 	keys    *trust.Keys
 	log     *slog.Logger
 
-	changing sync.Mutex // one change of the membership at a time
+	changing turn // one change of the membership at a time
 	leaving  atomic.Bool
 	drains   drainTable
 
@@ -75,11 +75,18 @@ type Service struct {
 	refused error
 }
 
+// A turn is a lock that its holder keeps during calls to other nodes. It is a channel with room for one value, because a
+// goroutine that waits for a sync.Mutex stops the virtual time of tests.
+type turn chan struct{}
+
+func (t turn) lock()   { t <- struct{}{} }
+func (t turn) unlock() { <-t }
+
 // New returns the Service of a node. Call Run.
 func New(cfg Config) *Service {
 	return &Service{
 		cfg: cfg, self: cfg.Self.ID, name: cfg.Self.Name, fsm: cfg.Catalog, members: cfg.Members, leader: cfg.Leader,
-		gossip: cfg.Gossip, peers: cfg.Peers, keys: cfg.Keys, log: cfg.Logger,
+		gossip: cfg.Gossip, peers: cfg.Peers, keys: cfg.Keys, log: cfg.Logger, changing: make(turn, 1),
 	}
 }
 

@@ -35,9 +35,9 @@ func (s *Service) RunVoters(ctx context.Context) error {
 }
 
 func (s *Service) arrangeVoters(ctx context.Context) error {
-	s.changing.Lock()
+	s.changing.lock()
 	err := s.updateServers(ctx, s.leader.Raft())
-	s.changing.Unlock()
+	s.changing.unlock()
 	if err != nil {
 		return err
 	}
@@ -160,8 +160,8 @@ const demoteAfter = 10 * time.Minute
 // can become the fifth. Two voters keep their votes, although each failure stops all writes: with a single voter,
 // acknowledged writes would be in the log of one disk only.
 func (s *Service) BalanceVoters(ctx context.Context, dead time.Duration) error {
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	s.changing.lock()
+	defer s.changing.unlock()
 	r := s.leader.Raft()
 	f := r.GetConfiguration()
 	if err := f.Error(); err != nil {

@@ -174,7 +174,7 @@ func answerError(conn net.Conn, code, message string) {
 	conn.SetDeadline(time.Now().Add(time.Second))
 	body, _ := json.Marshal(api.ErrorBody{Error: &api.Error{Code: code, Message: message}})
 	fmt.Fprintf(conn, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
-	if c, ok := conn.(*net.TCPConn); ok && c.CloseWrite() == nil {
+	if c, ok := conn.(interface{ CloseWrite() error }); ok && c.CloseWrite() == nil {
 		_, _ = io.Copy(io.Discard, io.LimitReader(conn, 64<<10)) // closing with unread bytes would reset the connection, and the answer with it
 	}
 }

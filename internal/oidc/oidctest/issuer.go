@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -30,6 +31,16 @@ type Issuer struct {
 
 // New starts an issuer that stops with the test.
 func New(t testing.TB) *Issuer {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return NewOn(t, ln)
+}
+
+// NewOn is New with a listener of the caller.
+func NewOn(t testing.TB, ln net.Listener) *Issuer {
 	i := &Issuer{}
 	i.Rotate()
 	mux := http.NewServeMux()
@@ -48,7 +59,7 @@ func New(t testing.TB) *Issuer {
 		}}})
 	})
 	i.addLogin(mux)
-	i.Server = httptest.NewUnstartedServer(mux) // started once its handlers can read the field
+	i.Server = &httptest.Server{Listener: ln, Config: &http.Server{Handler: mux}} // started once its handlers can read the field
 	i.Start()
 	t.Cleanup(i.Close)
 	return i

@@ -1,0 +1,18 @@
+package node
+
+import (
+	"net"
+
+	"symkeep/internal/api"
+	"symkeep/internal/gossip"
+)
+
+// A network opens the sockets of a node. Tests replace the sockets of the operating system by a network in memory.
+type network struct {
+	listen       func(network, addr string) (net.Listener, error)
+	listenLocal  func(dataDir string) (net.Listener, error)
+	listenGossip func(addr string) (gossip.Sockets, error) // nil: TCP and UDP
+	dial         api.DialFunc                              // to peers and the mail relay; nil: TCP
+}
+
+var systemNetwork = &network{listen: net.Listen, listenLocal: api.ListenLocal}

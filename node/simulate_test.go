@@ -1,0 +1,111 @@
+package node
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/blobstore"
+	"symkeep/internal/gossip/gossiptest"
+	"symkeep/internal/memnet"
+)
+
+// testNet connects the nodes, clients and servers of all tests in virtual time.
+var testNet memnet.Network
+
+// prepareSimulation runs once, before the first test.
+func prepareSimulation() {
+	// Webhooks, logins and http.Get use the default transport. A connection must not outlast the virtual time of its test.
+	http.DefaultTransport = testNet.Client().Transport
+	// The first header starts the goroutine in which fasthttp updates its date. It never ends, so no test may own it.
+	new(fasthttp.ResponseHeader).Header()
+}
+
+// simulate runs a test in virtual time, beside the other tests. The time advances only while all goroutines of the test wait
+// for a timer, a channel or testNet. It stands still while a node computes, writes to the disk or waits for a child process,
+// so a busy machine cannot cause an election or a timeout.
+//
+// The time also stands still while a goroutine waits for a real socket or a sync.Mutex. If a test hangs, look for these in
+// the stacks that go test prints at its timeout.
+func simulate(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	now := time.Now()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(now)) // virtual time begins in 2000, but files have real times
+		// Goroutines of fasthttp and memberlist end at their next timer after a stop. Any other goroutine fails the test.
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		test(t)
+	})
+}
+
+// simulatedNetwork returns the sockets of a node on testNet. localAddr stands for the socket in its data directory.
+func simulatedNetwork(localAddr string) *network {
+	return &network{
+		listen: testNet.Listen, listenGossip: gossiptest.Listen(&testNet), dial: testNet.DialContext,
+		listenLocal: func(string) (net.Listener, error) {
+			ln, err := testNet.Listen("tcp", localAddr)
+			return localListener{ln}, err
+		},
+	}
+}
+
+// A localListener accepts connections that have no IP address, like a Unix socket.
+type localListener struct{ net.Listener }
+
+func (l localListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return localConn{conn}, err
+}
+
+type localConn struct{ net.Conn }
+
+func (localConn) RemoteAddr() net.Addr { return &net.UnixAddr{Net: "unix"} }
+
+// memoryDir is t.TempDir, but in memory if the system has room there. A node syncs thousands of writes in a minute of virtual
+// time. On a disk, the test would mostly wait for them, and would slow down the tests that run in real time.
+func memoryDir(t *testing.T) string {
+	t.Helper()
+	const shared, needed = "/dev/shm", 1 << 30
+	if _, free, err := (blobstore.OS{}).Usage(shared); err != nil || free < needed {
+		return t.TempDir()
+	}
+	dir, err := os.MkdirTemp(shared, "symkeep-test-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+// listen returns a listener on testNet that ends with the test.
+func listen(t *testing.T) net.Listener {
+	t.Helper()
+	ln, err := testNet.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	return ln
+}
+
+// deadAddr returns an address on testNet at which nobody listens.
+func deadAddr(t *testing.T) string {
+	t.Helper()
+	ln := listen(t)
+	defer ln.Close()
+	return ln.Addr().String()
+}
+
+// startServer is httptest.NewServer on testNet.
+func startServer(t *testing.T, h http.Handler) *httptest.Server {
+	t.Helper()
+	s := &httptest.Server{Listener: listen(t), Config: &http.Server{Handler: h}}
+	s.Start()
+	return s
+}

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -69,7 +68,7 @@ type packing struct {
 // tool runs a packer in a directory.
 func (p *packing) tool(t *testing.T, dir, name string, args ...string) {
 	t.Helper()
-	r := command(t, time.Minute, "env", append([]string{"-C", dir, need(t, name)}, args...)...)
+	r := command(t, "env", append([]string{"-C", dir, need(t, name)}, args...)...)
 	if r.code != 0 {
 		t.Fatalf("%s %v: exit %d: %s%s", name, args, r.code, r.stdout, r.stderr)
 	}
@@ -141,7 +140,7 @@ func (p *packing) curl(t *testing.T, to, from *node) {
 	tool := need(t, "curl")
 	call := func(into any, args ...string) {
 		t.Helper()
-		r := command(t, time.Minute, tool, append([]string{"-sS", "--fail-with-body"}, args...)...)
+		r := command(t, tool, append([]string{"-sS", "--fail-with-body"}, args...)...)
 		if r.code != 0 {
 			t.Fatalf("curl %v: exit %d: %s%s", args, r.code, r.stdout, r.stderr)
 		}

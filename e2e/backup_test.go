@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -86,7 +85,7 @@ func TestBackupRestore(t *testing.T) {
 	}
 	during := 0
 	for _, p := range load {
-		if r := p.wait(t, 2*time.Minute); r.code == 0 {
+		if r := p.wait(t); r.code == 0 {
 			during++
 		}
 	}
@@ -125,12 +124,12 @@ func TestBackupRestore(t *testing.T) {
 		n := fresh.add(fmt.Sprintf("r%d", i+2), "--join", founder.gossip)
 		n.start()
 	}
-	fresh.waitHealthy(3, 60*time.Second)
+	fresh.waitHealthy(3)
 	keys := keysOf(t, before...)
 	checkServed(t, keys, fresh.nodes...)
 	after := mustPush(t, fresh.nodes[2].url(), "after", makePackage(t, c.dir, "after"))
 	checkServed(t, keysOf(t, after), fresh.nodes...)
-	eventually(t, 30*time.Second, "what was being validated is judged", func() error {
+	eventually(t, "what was being validated is judged", func() error {
 		st, err := founder.status()
 		if err == nil && (st.Packages[string(catalog.StateCommitted)] > 0 || st.Packages[string(catalog.StateOpen)] > 0) {
 			err = fmt.Errorf("packages %v", st.Packages)
@@ -149,7 +148,7 @@ func TestFsck(t *testing.T) {
 	n := c.nodes[1]
 	mustRun(t, 4, "in use", "fsck", "--data-dir", n.dir)
 	mustRun(t, 1, "no node-id", "fsck", "--data-dir", c.dir)
-	eventually(t, 20*time.Second, "both copies", func() error {
+	eventually(t, "both copies", func() error {
 		files, err := filepath.Glob(filepath.Join(n.dir, "blobs", "*", "*", "*"))
 		if err == nil && len(files) < 2 {
 			err = fmt.Errorf("%d blobs", len(files))
@@ -185,8 +184,8 @@ func TestFsck(t *testing.T) {
 	}
 	runJSON(t, 1, &r, "fsck", "--data-dir", n.dir, "--repair")
 	n.start()
-	c.waitHealthy(2, 60*time.Second)
-	eventually(t, 30*time.Second, "both copies are back", func() error {
+	c.waitHealthy(2)
+	eventually(t, "both copies are back", func() error {
 		files, err := filepath.Glob(filepath.Join(n.dir, "blobs", "*", "*", "*"))
 		if err == nil && len(files) != 2 {
 			err = fmt.Errorf("%d blobs", len(files))

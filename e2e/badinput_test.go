@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -16,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/internal/peerapi"
 )
 
@@ -78,13 +80,13 @@ func TestUnreachable(t *testing.T) {
 	file := makeSym(t, t.TempDir(), "lonely", 0)
 	begun := time.Now()
 	r := symkeep(t, "push", "--server", "http://"+freeAddr(t)+",http://"+freeAddr(t), "--product", "p", "--version", "1", file.path)
-	if took := time.Since(begun); r.code != 4 || took > busy*5*time.Second || !strings.Contains(r.stderr, "refused") {
-		t.Errorf("push to nobody: exit status %d after %v, want 4 within %d s and why: %s", r.code, took, busy*5, r.stderr)
+	if took := time.Since(begun); r.code != 4 || fulltest.TooSlow(took, 20*time.Second) || !strings.Contains(r.stderr, "refused") {
+		t.Errorf("push to nobody: exit status %d after %v, want 4 within 20 s and why: %s", r.code, took, r.stderr)
 	}
 	for _, args := range [][]string{{"cluster", "status"}, {"package", "list"}, {"find", unknownKey[1:]}} {
 		begun := time.Now()
 		r := symkeep(t, append(args, "--server", "http://"+freeAddr(t))...)
-		if took := time.Since(begun); r.code != 4 || took > 5*time.Second || !strings.Contains(r.stderr, "refused") {
+		if took := time.Since(begun); r.code != 4 || fulltest.TooSlow(took, 5*time.Second) || !strings.Contains(r.stderr, "refused") {
 			t.Errorf("%v to nobody: exit status %d after %v, want 4 within 5 s and why: %s", args, r.code, took, r.stderr)
 		}
 	}
@@ -110,13 +112,7 @@ func TestUnreadable(t *testing.T) {
 		}
 		os.Chmod(path, mode)
 	}
-	// If another test forks now, its child inherits the open file, and prog cannot start: "text file busy".
-	syscall.ForkLock.RLock()
-	err = os.WriteFile(prog, b, 0o755)
-	syscall.ForkLock.RUnlock()
-	if err != nil {
-		t.Fatal(err)
-	}
+	writeProgram(t, prog, b)
 	makeSym(t, build, "open", 0)
 	locked := makeSym(t, build, "locked", 0)
 	closed := makeSym(t, filepath.Join(dir, "closed"), "inside", 0)
@@ -141,6 +137,9 @@ func TestUnreadable(t *testing.T) {
 			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 		}
 		out, _ := cmd.CombinedOutput()
+		if strings.Contains(string(out), "DATA RACE") { // raceEnv names a directory that is closed to this user
+			t.Errorf("push %s: %s", tt.path, out)
+		}
 		if code := cmd.ProcessState.ExitCode(); code != 1 || !strings.Contains(string(out), tt.names) || !strings.Contains(string(out), tt.says) {
 			t.Errorf("push %s: exit status %d, want 1, %q and %q: %s", tt.path, code, tt.names, tt.says, out)
 		}
@@ -206,25 +205,26 @@ func TestTraversal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	statuses := map[string]int{}
+	statuses := map[int]int{}
 	ask := func(dial func() (net.Conn, error), where, method, path string) {
-		answer, err := raw(dial, fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", method, path))
+		var answer string
+		var status int
+		err := retryResets(func() (_ int, err error) {
+			answer, err = raw(dial, fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", method, path))
+			fmt.Sscanf(answer, "HTTP/1.1 %d", &status)
+			return status, err
+		})
 		if err != nil {
-			t.Errorf("%s: %s %q: %v", where, method, path, err)
-			return
-		}
-		status := "none"
-		if len(answer) >= 12 {
-			status = answer[9:12]
+			t.Fatalf("%s: %s %q: %v", where, method, path, err)
 		}
 		statuses[status]++
 		if strings.Contains(answer, "root:") || strings.Contains(answer, strings.TrimSpace(string(secret))) {
 			t.Errorf("%s: %s %q: answer holds what is none of its business: %q", where, method, path, tail([]byte(answer), 300))
 		}
 		switch status {
-		case "404", "400", "405":
+		case 404, 400, 405:
 		default:
-			t.Errorf("%s: %s %q: status %s, want 404 or 400", where, method, path, status)
+			t.Errorf("%s: %s %q: status %d, want 404 or 400", where, method, path, status)
 		}
 	}
 	for _, root := range roots {
@@ -252,16 +252,16 @@ func TestTraversal(t *testing.T) {
 }
 
 // raw sends bytes over a new connection and returns what comes back until its
-// end; a reset is an empty answer.
+// end. A reset is an error only if no answer came before it.
 func raw(dial func() (net.Conn, error), request string) (string, error) {
 	conn, err := dial()
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn.SetDeadline(time.Now().Add(hangLimit))
 	if _, err := conn.Write([]byte(request)); err != nil {
-		return "", nil // closed already
+		return "", err
 	}
 	var answer []byte
 	buf := make([]byte, 64<<10)
@@ -270,6 +270,9 @@ func raw(dial func() (net.Conn, error), request string) (string, error) {
 		answer = append(answer, buf[:k]...)
 		if ne, ok := err.(net.Error); ok && ne.Timeout() {
 			return "", fmt.Errorf("no end after %d bytes", len(answer))
+		}
+		if len(answer) == 0 && errors.Is(err, syscall.ECONNRESET) {
+			return "", err
 		}
 		if err != nil || len(answer) > 1<<20 {
 			return string(answer), nil
@@ -286,7 +289,7 @@ func TestHostileNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), hangLimit)
 	defer cancel()
 	open, err := client.Open(ctx, api.OpenRequest{IdempotencyKey: "k", Product: "p", Version: "1"})
 	if err != nil {
@@ -350,7 +353,7 @@ func TestGarbage(t *testing.T) {
 	}
 	for _, addr := range []string{n.http, n.peer, n.gossip} {
 		for _, b := range bodies {
-			conn, err := net.DialTimeout("tcp", addr, 5*time.Second)
+			conn, err := net.DialTimeout("tcp", addr, hangLimit)
 			if err != nil {
 				t.Fatalf("dial %s: %v", addr, err)
 			}
@@ -375,10 +378,11 @@ func TestGarbage(t *testing.T) {
 	default:
 	}
 	noPanics(t, c)
-	c.waitHealthy(3, 30*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, keysOf(t, res), c.nodes...)
 	checkMiss(t, n)
-	if rss := highWater(n.cmd.Process.Pid); rss > maxRSS {
+	// The race detector multiplies the memory, so only make test checks it.
+	if rss := highWater(n.cmd.Process.Pid); rss > maxRSS && !binVariant.Race {
 		t.Errorf("peak RSS of %s after the garbage: %d bytes, want at most %d", n.name, rss, maxRSS)
 	}
 }

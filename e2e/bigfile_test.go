@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"symkeep/e2e/rig"
 )
 
 func TestBigFile(t *testing.T) {
@@ -20,7 +22,12 @@ func TestBigFile(t *testing.T) {
 	if os.Getenv("SYMKEEP_E2E_HUGE") != "" {
 		size = 6 << 30
 	}
-	c := newCluster(t, 3, nil)
+	program, err := buildVariant(rig.Variant{}) // the race detector multiplies the memory that this test limits
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &cluster{t: t, dir: diskDir(t), bin: program}
+	c.found(3, nil)
 	begun := time.Now()
 	lap := func() time.Duration {
 		d := time.Since(begun).Round(100 * time.Millisecond)
@@ -33,7 +40,7 @@ func TestBigFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	made := lap()
-	p := startPush(t, c.nodes[0].url(), "huge", file)
+	p := startProgram(t, program, "push", "--json", "--server", c.nodes[0].url(), "--product", "huge", "--version", "1.0", file)
 	rss := watchMemory(t, func() map[string]int {
 		roots := map[string]int{"agent": p.cmd.Process.Pid}
 		for _, n := range c.nodes {
@@ -41,7 +48,7 @@ func TestBigFile(t *testing.T) {
 		}
 		return roots
 	})
-	r := p.wait(t, 10*time.Minute)
+	r := p.wait(t)
 	pushed := lap()
 	if r.code != 0 {
 		t.Fatalf("push: exit status %d, want 0\n%s", r.code, tail([]byte(r.stderr+r.stdout), 3000))

@@ -68,7 +68,7 @@ func TestBitRot(t *testing.T) {
 		makeSym(t, dir, fmt.Sprintf("rot%03d", i), size)
 	}
 	res := mustPush(t, urls(c.nodes...), "rot", dir)
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	victim := c.others(c.leader())[0]
 
 	keys := map[string]string{}
@@ -97,7 +97,7 @@ func TestBitRot(t *testing.T) {
 	begun, before := time.Now(), readers.read()
 	readMore := func(n int) {
 		t.Helper()
-		eventually(t, 30*time.Second, fmt.Sprintf("%d reads since the bits were flipped", n), func() error {
+		eventually(t, fmt.Sprintf("%d reads since the bits were flipped", n), func() error {
 			if got := readers.read() - before; got < n {
 				return fmt.Errorf("%d reads", got)
 			}
@@ -106,7 +106,7 @@ func TestBitRot(t *testing.T) {
 	}
 	readMore(asked / 4)
 	mustRun(t, 0, "", "cluster", "repl", "scrub", victim.name, "--server", c.nodes[0].url())
-	eventually(t, 60*time.Second, "every damaged copy is put aside and replaced", func() error {
+	eventually(t, "every damaged copy is put aside and replaced", func() error {
 		bad, aside := 0, 0
 		for _, sum := range sums {
 			if b, err := os.ReadFile(victim.copyOf(sum)); err != nil || hashOf(t, strings.NewReader(string(b))) != whole[sum] {
@@ -129,7 +129,7 @@ func TestBitRot(t *testing.T) {
 
 	// A person is told, and says when the disk has been looked at. A number that is
 	// still growing would raise the alarm again.
-	eventually(t, 30*time.Second, "an alarm about the disk of "+victim.name+" that counts every copy", func() error {
+	eventually(t, "an alarm about the disk of "+victim.name+" that counts every copy", func() error {
 		st, err := c.nodes[0].status()
 		if err != nil {
 			return err
@@ -143,7 +143,7 @@ func TestBitRot(t *testing.T) {
 		return fmt.Errorf("alarms %v", st.Alarms)
 	})
 	mustRun(t, 0, "", "cluster", "alarms", "clear", victim.name, "--server", c.nodes[0].url())
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, keys, c.nodes...)
 	noPanics(t, c)
 }

@@ -11,18 +11,19 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// browse starts headless Chromium, which reaches nothing but this machine, and returns a tab. It ends after the limit.
-func browse(t testing.TB, limit time.Duration) tab {
+// browse starts headless Chromium, which reaches nothing but this machine, and returns a tab.
+func browse(t testing.TB) tab {
 	t.Helper()
 	// chromedp creates and removes the profile directory, because children of Chromium may still write there when it has ended.
 	flags := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(need(t, "chromium", "chromium-browser", "google-chrome")),
+		chromedp.WSURLReadTimeout(hangLimit),
 		chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // it does not start as root otherwise
 	)
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*hangLimit) // for all steps of a test
 	t.Cleanup(cancel)
 	ctx, stop := chromedp.NewExecAllocator(ctx, flags...)
 	t.Cleanup(stop)

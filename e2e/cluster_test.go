@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,48 +20,15 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/e2e/rig"
 	"symkeep/internal/api"
+	"symkeep/internal/fulltest"
 )
-
-// bin is the program under test.
-var bin string
-
-func TestMain(m *testing.M) {
-	os.Exit(runTests(m))
-}
-
-func runTests(m *testing.M) int {
-	if code, ok := rig.Child(); ok {
-		return code
-	}
-	if code, ok := identifyChild(); ok {
-		return code
-	}
-	defer removeFaultBin()
-	bin = os.Getenv("SYMKEEP_BIN")
-	if bin == "" {
-		dir, err := os.MkdirTemp("", "symkeep-e2e")
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		defer os.RemoveAll(dir)
-		bin = filepath.Join(dir, "symkeep")
-		build := exec.Command("go", "build", "-trimpath", "-o", bin, "symkeep/cmd/symkeep")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build: %v\n%s", err, out)
-			return 1
-		}
-	}
-	return m.Run()
-}
 
 // A cluster is some nodes on loopback, each a process.
 type cluster struct {
 	t     testing.TB
 	dir   string
+	bin   string // of all nodes, if it is not the program under test
 	nodes []*node
 }
 
@@ -73,7 +39,8 @@ type node struct {
 	http, peer, gossip string
 	flags              []string // beyond the addresses
 	logPath            string
-	bin                string // the program, if it is another one than that under test
+	bin                string   // the program, if it is another one than that under test
+	env                []string // added to the environment
 
 	cmd  *exec.Cmd
 	done chan struct{} // closed when the process has ended
@@ -84,6 +51,13 @@ type node struct {
 func newCluster(t testing.TB, n int, founder []string, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, dir: diskDir(t)}
+	c.found(n, founder, flags...)
+	return c
+}
+
+// found is newCluster for a cluster that the caller has prepared.
+func (c *cluster) found(n int, founder []string, flags ...string) {
+	c.t.Helper()
 	for i := range n {
 		nd := c.add(fmt.Sprintf("n%d", i+1), flags...)
 		if i == 0 {
@@ -93,8 +67,7 @@ func newCluster(t testing.TB, n int, founder []string, flags ...string) *cluster
 		}
 		nd.start()
 	}
-	c.waitHealthy(n, 60*time.Second)
-	return c
+	c.waitHealthy(n)
 }
 
 // add prepares a node without starting it.
@@ -102,6 +75,7 @@ func (c *cluster) add(name string, flags ...string) *node {
 	n := &node{
 		t: c.t, name: name, dir: filepath.Join(c.dir, name), flags: append([]string(nil), flags...),
 		http: freeAddr(c.t), peer: freeAddr(c.t), gossip: freeAddr(c.t), logPath: filepath.Join(c.dir, name+".log"),
+		bin: c.bin, env: raceEnv(c.t),
 	}
 	c.nodes = append(c.nodes, n)
 	c.t.Cleanup(func() {
@@ -174,6 +148,7 @@ func (n *node) launch() {
 	}
 	defer log.Close()
 	n.cmd = exec.Command(cmp.Or(n.bin, bin), args...)
+	n.cmd.Env = append(os.Environ(), n.env...)
 	n.cmd.Stdout, n.cmd.Stderr = log, log
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := n.cmd.Start(); err != nil {
@@ -190,7 +165,7 @@ func (n *node) launch() {
 func (n *node) start() {
 	n.t.Helper()
 	n.launch()
-	eventually(n.t, 15*time.Second, n.name+" listens", func() error {
+	eventually(n.t, n.name+" listens", func() error {
 		select {
 		case <-n.done:
 			b, _ := os.ReadFile(n.logPath)
@@ -218,11 +193,15 @@ func (n *node) kill() {
 // stop is a requested stop; it returns once the process is gone.
 func (n *node) stop() {
 	n.t.Helper()
+	begun := time.Now()
 	n.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-n.done:
-	case <-time.After(40 * time.Second):
+	case <-time.After(hangLimit):
 		n.t.Fatalf("%s does not stop", n.name)
+	}
+	if took := time.Since(begun); fulltest.TooSlow(took, 40*time.Second) {
+		n.t.Errorf("%s stopped after %v, want at most 40 s", n.name, took)
 	}
 	if !n.cmd.ProcessState.Success() {
 		n.t.Errorf("%s stopped with %v, want success", n.name, n.cmd.ProcessState)
@@ -258,15 +237,15 @@ func (n *node) status() (api.ClusterStatus, error) {
 		return api.ClusterStatus{}, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
 	defer cancel()
 	return client.Cluster(ctx)
 }
 
 // waitHealthy waits until every running node sees want healthy members.
-func (c *cluster) waitHealthy(want int, limit time.Duration) {
+func (c *cluster) waitHealthy(want int) {
 	c.t.Helper()
-	eventually(c.t, limit, fmt.Sprintf("%d nodes healthy", want), func() error {
+	eventually(c.t, fmt.Sprintf("%d nodes healthy", want), func() error {
 		for _, n := range c.running() {
 			st, err := n.status()
 			if err != nil {
@@ -284,7 +263,7 @@ func (c *cluster) waitHealthy(want int, limit time.Duration) {
 func (c *cluster) leader() *node {
 	c.t.Helper()
 	var found *node
-	eventually(c.t, 30*time.Second, "a leader", func() error {
+	eventually(c.t, "a leader", func() error {
 		st, err := c.running()[0].status()
 		if err != nil {
 			return err
@@ -323,14 +302,16 @@ type run struct {
 // symkeep runs the program under test to its end.
 func symkeep(t testing.TB, args ...string) run {
 	t.Helper()
-	return command(t, 3*time.Minute, bin, args...)
+	return command(t, bin, args...)
 }
 
-func command(t testing.TB, limit time.Duration, name string, args ...string) run {
+// command runs a program to its end.
+func command(t testing.TB, name string, args ...string) run {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Env = append(os.Environ(), raceEnv(t)...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
@@ -339,7 +320,7 @@ func command(t testing.TB, limit time.Duration, name string, args ...string) run
 		t.Fatalf("%s %v: %v", name, args, err)
 	}
 	if ctx.Err() != nil {
-		t.Fatalf("%s %v: not done after %v\n%s\n%s", name, args, limit, stdout.String(), stderr.String())
+		t.Fatalf("%s %v: not done after %v\n%s\n%s", name, args, hangLimit, stdout.String(), stderr.String())
 	}
 	return run{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
 }
@@ -367,62 +348,6 @@ func lastResult(t testing.TB, r run) api.Result {
 	return res
 }
 
-// get fetches a path from a node and returns status and body.
-func get(t testing.TB, n *node, path string) (int, []byte) {
-	t.Helper()
-	resp, err := http.Get(n.url() + path)
-	if err != nil {
-		return 0, nil
-	}
-	defer resp.Body.Close()
-	var b bytes.Buffer
-	if _, err := b.ReadFrom(resp.Body); err != nil {
-		t.Fatalf("GET %s%s: %v", n.url(), path, err)
-	}
-	return resp.StatusCode, b.Bytes()
-}
-
-// fatalError ends eventually at once.
-type fatalError struct{ error }
-
-// busy is how many times longer than on an idle machine the tests wait before they fail.
-const busy = 4
-
-// eventually polls f until it returns nil, and fails the test if that takes too long. An idle machine needs less than
-// limit.
-func eventually(t testing.TB, limit time.Duration, what string, f func() error) {
-	t.Helper()
-	deadline := time.Now().Add(busy * limit)
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		var fatal fatalError
-		if time.Now().After(deadline) || errors.As(err, &fatal) {
-			t.Fatalf("%s: not within %v: %v", what, busy*limit, err)
-		}
-		time.Sleep(50 * time.Millisecond) // polling a process; nothing to wait on
-	}
-}
-
-// need returns the path of a program. A test is skipped without it, but not in CI.
-func need(t testing.TB, names ...string) string {
-	t.Helper()
-	for _, name := range names {
-		for _, dir := range []string{"", "/usr/sbin/", "/sbin/"} {
-			if p, err := exec.LookPath(dir + name); err == nil {
-				return p
-			}
-		}
-	}
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%v: not installed, and CI must not skip; scripts/need.sh installs it", names)
-	}
-	t.Skipf("%v: not installed; scripts/need.sh installs it", names)
-	return ""
-}
-
 func tail(b []byte, n int) []byte {
 	if len(b) > n {
 		b = b[len(b)-n:]
@@ -441,6 +366,13 @@ func mustRun(t testing.TB, code int, says string, args ...string) run {
 	return r
 }
 
-var faultDir string
-
-func removeFaultBin() { os.RemoveAll(faultDir) }
+// writeProgram writes an executable file. No other test may fork meanwhile, because its child would inherit the open file,
+// and the program could not start: "text file busy".
+func writeProgram(t testing.TB, path string, content []byte) {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := os.WriteFile(path, content, 0o755); err != nil {
+		t.Fatal(err)
+	}
+}

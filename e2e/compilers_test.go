@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/catalog"
 )
@@ -50,7 +49,7 @@ func TestSweepCompilers(t *testing.T) {
 		for _, flags := range flagSets(compiler) {
 			dir := t.TempDir()
 			args := append(strings.Fields(flags), "-o", filepath.Join(dir, "app"+suffix(compiler)), source)
-			if r := command(t, 2*time.Minute, compiler, args...); r.code != 0 {
+			if r := command(t, compiler, args...); r.code != 0 {
 				skipped++ // this version does not know the flag
 				t.Logf("%s %s: %.120s", compiler, flags, r.stderr)
 				continue

@@ -10,7 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"symkeep/internal/fulltest"
 )
 
 // TestDebuggersWithToken closes a node to debuggers and reads symbols with a token in every place that debuggers have
@@ -44,7 +45,7 @@ func TestDebuggersWithToken(t *testing.T) {
 	debug, id := string(f.read(t, "good", "linux/app.debug")), f.ids["BUILD_ID"]
 	ask := func(cache string, env ...string) run {
 		env = append(env, "DEBUGINFOD_CACHE_PATH="+cache, find, "debuginfo", id)
-		return command(t, time.Minute, "env", env...)
+		return command(t, "env", env...)
 	}
 	for name, env := range map[string][]string{
 		"password":       {"DEBUGINFOD_URLS=" + inUser},
@@ -67,9 +68,7 @@ func TestDebuggersWithToken(t *testing.T) {
 	}
 
 	app := filepath.Join(t.TempDir(), "app") // away from its debug information
-	if err := os.WriteFile(app, f.read(t, "good", "linux/app"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	writeProgram(t, app, f.read(t, "good", "linux/app"))
 	for tool, args := range map[string][]string{
 		"gdb":  gdb(t, "-ex", "list crash_here", app),
 		"lldb": {need(t, "lldb-19", "lldb"), "--no-lldbinit", "-b", "-o", "target create " + app, "-o", "breakpoint set -n crash_here"},
@@ -77,7 +76,7 @@ func TestDebuggersWithToken(t *testing.T) {
 		want := map[string]string{"gdb": "twice(depth)", "lldb": "at app.c:8"}[tool]
 		for url, succeeds := range map[string]bool{n.url(): false, inUser: true, inPath: true} {
 			env := []string{"DEBUGINFOD_URLS=" + url, "DEBUGINFOD_CACHE_PATH=" + t.TempDir(), "HOME=" + t.TempDir()}
-			if r := command(t, time.Minute, "env", append(env, args...)...); strings.Contains(r.stdout, want) != succeeds {
+			if r := command(t, "env", append(env, args...)...); strings.Contains(r.stdout, want) != succeeds {
 				t.Errorf("%s at %s prints %q, want %q: %t\n%s", tool, strings.Replace(url, secret, "skd_...", 1), r.stdout, want, succeeds, r.stderr)
 			}
 		}
@@ -121,7 +120,7 @@ func testEndOfToken(t *testing.T, n *node, path string) {
 					t.Fatalf("token create = exit %d, %s", r.code, r.stderr)
 				}
 				cmd := exec.CommandContext(t.Context(), "curl", "-sS", "--rate", "10/s", "-o", os.DevNull, "-w", "%{stderr}%{http_code} %{num_connects}\n",
-					"-u", "_:"+strings.TrimSpace(r.stdout), n.url()+path+"#[1-300]")
+					"-u", "_:"+strings.TrimSpace(r.stdout), n.url()+path+"#[1-3000]")
 				answers, err := cmd.StderrPipe()
 				if err == nil {
 					err = cmd.Start()
@@ -141,7 +140,7 @@ func testEndOfToken(t *testing.T, n *node, path string) {
 				}
 				cmd.Process.Kill()
 				cmd.Wait()
-				if served < 5 || last != "401 0" {
+				if served == 0 || served < 5 && fulltest.Enabled || last != "401 0" {
 					t.Errorf("after %d files the answer and its new connections are %q, want a 401 on the same connection", served, last)
 				}
 			})

@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestDebuggers pushes to one node of three; every debugger asks all of them, in
@@ -42,7 +41,7 @@ func (d *debugging) llvmPdbutil(t *testing.T) {
 	curl := need(t, "curl")
 	for _, flag := range []string{"--no-compressed", "--compressed"} {
 		file := filepath.Join(t.TempDir(), "app.pdb")
-		r := command(t, time.Minute, curl, "-sSf", flag, "-o", file, "-w", "%{size_download}", d.nodes[2].url()+"/"+d.ids["PDB_KEY"])
+		r := command(t, curl, "-sSf", flag, "-o", file, "-w", "%{size_download}", d.nodes[2].url()+"/"+d.ids["PDB_KEY"])
 		want := d.read(t, "good/windows/app.pdb")
 		if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("curl %s = %d bytes, %v, want the %d that were pushed: %s", flag, len(got), err, len(want), r.stderr)
@@ -50,7 +49,7 @@ func (d *debugging) llvmPdbutil(t *testing.T) {
 		if small := r.stdout != fmt.Sprint(len(want)); small != (flag == "--compressed") {
 			t.Errorf("curl %s transferred %s bytes of %d", flag, r.stdout, len(want))
 		}
-		r = command(t, time.Minute, tool, "dump", "-summary", "-l", file)
+		r = command(t, tool, "dump", "-summary", "-l", file)
 		guid := regexp.MustCompile(`GUID: \{([0-9A-F-]+)\}`).FindStringSubmatch(r.stdout)
 		if len(guid) != 2 || strings.ReplaceAll(guid[1], "-", "") != d.ids["PDB_GUID"] || !strings.Contains(r.stdout, "app.c (MD5") {
 			t.Errorf("llvm-pdbutil of the PDB that curl %s got: want GUID %s and lines of app.c:\n%s", flag, d.ids["PDB_GUID"], r.stdout)
@@ -79,7 +78,7 @@ func (d *debugging) cabinets(t *testing.T) {
 		} {
 			dir := t.TempDir()
 			args := unpack(dir)
-			r := command(t, time.Minute, args[0], args[1:]...)
+			r := command(t, args[0], args[1:]...)
 			if got, err := os.ReadFile(filepath.Join(dir, tt.file)); r.code != 0 || err != nil || !bytes.Equal(got, want) {
 				t.Errorf("%v = exit %d, %d bytes, %v, want the %d that were pushed: %s%s", args, r.code, len(got), err, len(want), r.stdout, r.stderr)
 			}

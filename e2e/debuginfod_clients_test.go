@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
 
 // debuginfodFind asks for everything there is. What is printed is a path in its cache.
@@ -40,7 +39,7 @@ func (d *debugging) unknown(t *testing.T) {
 	tool := need(t, "debuginfod-find")
 	id, dir, rec := strings.Repeat("ab", 20), t.TempDir(), newRecorder(t, d.nodes[1])
 	for range 2 {
-		r := command(t, time.Minute, "env", "DEBUGINFOD_CACHE_PATH="+dir, "DEBUGINFOD_URLS="+rec.url, tool, "debuginfo", id)
+		r := command(t, "env", "DEBUGINFOD_CACHE_PATH="+dir, "DEBUGINFOD_URLS="+rec.url, tool, "debuginfo", id)
 		if r.code == 0 || !strings.Contains(r.stderr, "No such file") {
 			t.Errorf("debuginfod-find debuginfo %s = exit %d, %q, want a miss", id, r.code, r.stderr)
 		}
@@ -56,7 +55,7 @@ func (d *debugging) section(t *testing.T, file, name string) []byte {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "section")
 	in := d.path("good/linux", file)
-	if r := command(t, time.Minute, need(t, "objcopy"), "--dump-section", name+"="+out, in, filepath.Join(t.TempDir(), "copy")); r.code != 0 {
+	if r := command(t, need(t, "objcopy"), "--dump-section", name+"="+out, in, filepath.Join(t.TempDir(), "copy")); r.code != 0 {
 		t.Fatalf("objcopy %s: %s", in, r.stderr)
 	}
 	b, err := os.ReadFile(out)
@@ -131,7 +130,7 @@ func (d *debugging) process(t *testing.T) {
 	}
 	defer app.Wait()
 	defer app.Process.Kill()
-	eventually(t, 30*time.Second, "the program sleeps in main", func() error {
+	eventually(t, "the program sleeps in main", func() error {
 		r := d.run(t, dir, []string{rec.url}, []string{stack, "-s", "-p", strconv.Itoa(app.Process.Pid)})
 		if !strings.Contains(r.stdout, " main") || !strings.Contains(r.stdout, "app.c:16:9") {
 			return fmt.Errorf("eu-stack: exit %d: %s%s", r.code, r.stdout, r.stderr)
@@ -174,17 +173,14 @@ func (d *debugging) llvm(t *testing.T) {
 // delve asks by debuginfod-find.
 func (d *debugging) delve(t *testing.T) {
 	need(t, "debuginfod-find")
-	tool, err := filepath.Abs("../tmp/delve/dlv")
-	if err != nil {
-		t.Fatal(err)
-	}
+	tool := needCached(t, "delve", "dlv")
 	walk, script := d.programs["walk"], filepath.Join(t.TempDir(), "script")
 	if err := os.WriteFile(script, []byte("break main.compute\ncontinue\nargs\nstack\nlist\nexit\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	d.play(t, []session{{
 		name: "breakpoint", program: "walk",
-		args:   []string{need(t, tool), "exec", "./walk", "--allow-non-terminal-interactive=true", "--check-go-version=false", "--init", script},
+		args:   []string{tool, "exec", "./walk", "--allow-non-terminal-interactive=true", "--check-go-version=false", "--init", script},
 		prints: []string{"main.go:7", "n = 14", "main.main", "=>   7:\t\treturn n*3 + len(os.Args)"},
 		gets:   []string{walk.get("debuginfo"), walk.get("source" + d.path("good/go/main.go"))},
 	}})

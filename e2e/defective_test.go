@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -119,9 +120,16 @@ func packageID(t *testing.T, out string) string {
 	return ""
 }
 
-// showPackage is `package show --json`.
+// showPackage returns the result of `package show --json`. It waits until the node has applied the verdict.
 func showPackage(t *testing.T, n *node, id string) (r api.Result) {
 	t.Helper()
+	eventually(t, n.name+" has the verdict of "+id, func() error {
+		st, err := n.packageStatus(t, catalog.PackageID(id))
+		if err == nil && st.VerdictIndex == 0 {
+			err = fmt.Errorf("the package is %s", st.State)
+		}
+		return err
+	})
 	out := symkeep(t, "package", "show", id, "--json", "--server", n.url())
 	if err := json.Unmarshal([]byte(out.stdout), &r); err != nil || string(r.Package) != id {
 		t.Fatalf("package show %s --json: exit %d, %v, package %q: %s%s", id, out.code, err, r.Package, out.stdout, out.stderr)

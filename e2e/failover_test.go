@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -13,9 +12,6 @@ import (
 
 	"symkeep/internal/api"
 )
-
-// long reports whether this is a measuring run, which takes its time.
-func long() bool { return os.Getenv("SYMKEEP_E2E_LONG") != "" }
 
 // durations are measurements of one thing.
 type durations []time.Duration
@@ -52,7 +48,7 @@ func TestFailover(t *testing.T) {
 	}
 	c := newCluster(t, 3, nil)
 	keys := keysOf(t, mustPush(t, urls(c.nodes...), "before", makePackage(t, c.dir, "before")))
-	c.waitHealthy(3, 30*time.Second)
+	c.waitHealthy(3)
 	var writes, pushes durations
 	for round := range rounds {
 		leader := c.leader()
@@ -65,13 +61,13 @@ func TestFailover(t *testing.T) {
 		leader.kill()
 		killed := time.Now()
 		p := startPush(t, urls(rest...), "failover", dir)
-		eventually(t, 30*time.Second, "a write after the leader was killed", func() error {
+		eventually(t, "a write after the leader was killed", func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
 			return rest[round%2].write(ctx, filepath.Base(dir))
 		})
 		writes = append(writes, time.Since(killed))
-		r := p.wait(t, time.Minute)
+		r := p.wait(t)
 		pushes = append(pushes, time.Since(killed))
 		if r.code != 0 {
 			t.Fatalf("push: exit status %d, want 0\n%s", r.code, tail([]byte(r.stderr), 2000))
@@ -84,7 +80,7 @@ func TestFailover(t *testing.T) {
 		}
 		checkServed(t, keysOf(t, good(t, r)), rest...)
 		leader.start()
-		c.waitHealthy(3, 60*time.Second)
+		c.waitHealthy(3)
 	}
 	t.Logf("first write after the kill: %v", writes)
 	t.Logf("a push begun at the kill is good: %v", pushes)

@@ -51,8 +51,8 @@ func (f *fleet) flippedBlob() {
 	f.must(err)
 	f.t.Log(d)
 	f.served(victim) // from others, and it is noticed
-	f.alarm(f.leads(), victim, 30*time.Second, catalog.AlarmBitRot)
-	eventually(f.t, 30*time.Second, "the copy is made anew", func() error {
+	f.alarm(f.leads(), victim, catalog.AlarmBitRot)
+	eventually(f.t, "the copy is made anew", func() error {
 		if _, err := os.Stat(d.Path); err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (f *fleet) flippedBlob() {
 // flippedSnapshot is read by nobody while the catalog is whole.
 func (f *fleet) flippedSnapshot() {
 	victim := f.follower()
-	eventually(f.t, 20*time.Second, "a snapshot", func() error {
+	eventually(f.t, "a snapshot", func() error {
 		f.push(f.Hosts()...)
 		found, err := os.ReadDir(within(victim, "raft", "snapshots"))
 		if err == nil && len(found) == 0 {
@@ -142,7 +142,7 @@ func (f *fleet) rightOrOut(h *rig.Host) {
 	f.t.Helper()
 	begun := time.Now()
 	missing := 0
-	eventually(f.t, 30*time.Second, h.Name+" serves every key, or ends", func() error {
+	eventually(f.t, h.Name+" serves every key, or ends", func() error {
 		if missing = f.neverWrong(h); missing == 0 || !h.Running() {
 			return nil
 		}

@@ -31,8 +31,8 @@ func (f *fleet) blobsFull() {
 	victim := f.follower()
 	rest := f.Others(victim)
 	f.must(victim.Fill(rig.Data, 2<<20))
-	f.sees(rest[0], 20*time.Second, "node "+victim.Name, "refuses pushes", "full")
-	f.alarm(rest[0], victim, 20*time.Second, catalog.AlarmDiskFull)
+	f.sees(rest[0], "node "+victim.Name, "refuses pushes", "full")
+	f.alarm(rest[0], victim, catalog.AlarmDiskFull)
 	product, dir := f.files()
 	r := symkeep(f.t, "push", "--json", "--timeout", "5s", "--server", victim.URL(), "--product", product, "--version", "1", dir)
 	if r.code == 0 || !strings.Contains(r.stderr, "disk space") {
@@ -44,7 +44,7 @@ func (f *fleet) blobsFull() {
 		f.served(h)
 	}
 	f.must(victim.Free(rig.Data))
-	f.calm(rest[0], victim, 20*time.Second, catalog.AlarmDiskFull)
+	f.calm(rest[0], victim, catalog.AlarmDiskFull)
 	f.settle(60 * time.Second)
 	f.within30(victim)
 }
@@ -76,7 +76,7 @@ func (f *fleet) frozen(victim *rig.Host, v rig.Volume) {
 	begun := time.Now()
 	f.must(victim.Freeze(v))
 	f.within30(rest...)
-	eventually(f.t, 40*time.Second, victim.Name+" is no longer counted on", func() error {
+	eventually(f.t, victim.Name+" is no longer counted on", func() error {
 		st, err := f.status(rest[0])
 		if err != nil {
 			return err
@@ -90,7 +90,7 @@ func (f *fleet) frozen(victim *rig.Host, v rig.Volume) {
 		f.t.Logf("after %v: %v %v", since(begun), st.Alarms, st.Reasons)
 		return nil
 	})
-	f.logs(victim, from, 40*time.Second, "disk hangs", "start the node again")
+	f.logs(victim, from, "disk hangs", "start the node again")
 	f.must(victim.Thaw(v))
 	f.gone(victim, 30*time.Second)
 	f.must(victim.Start())
@@ -116,16 +116,16 @@ func (f *fleet) slowSync() {
 	victim := f.leads()
 	rest := f.Others(victim)
 	f.must(victim.Sicken(rig.Sickness{SlowSync: 2500 * time.Millisecond}))
-	f.alarm(rest[0], victim, 30*time.Second, catalog.AlarmDiskSlow)
+	f.alarm(rest[0], victim, catalog.AlarmDiskSlow)
 	f.within30(rest...)
-	eventually(f.t, 30*time.Second, "another node leads", func() error {
+	eventually(f.t, "another node leads", func() error {
 		if now := f.mustLeader(rest[0]); now == victim.Name || now == "" {
 			return fmt.Errorf("leader is %q", now)
 		}
 		return nil
 	})
 	f.must(victim.Sicken(rig.Sickness{}))
-	f.calm(rest[0], victim, 40*time.Second, catalog.AlarmDiskSlow)
+	f.calm(rest[0], victim, catalog.AlarmDiskSlow)
 }
 
 // failingSync fails the fsyncs of one database of the leader: what it was for is
@@ -136,7 +136,7 @@ func (f *fleet) failingSync(only string) {
 	from := mark(victim)
 	f.must(victim.Sicken(rig.Sickness{FailSync: true, Only: only}))
 	f.within30(rest...)
-	f.logs(victim, from, 30*time.Second, "input/output error")
+	f.logs(victim, from, "input/output error")
 	f.served(rest...)
 	f.must(victim.Sicken(rig.Sickness{}))
 	f.must(victim.Restart())
@@ -165,7 +165,7 @@ func (f *fleet) hungSync() {
 	from := mark(victim)
 	f.must(victim.Sicken(rig.Sickness{HangSync: true}))
 	f.within30(rest...)
-	f.logs(victim, from, 40*time.Second, "disk hangs", "start the node again")
+	f.logs(victim, from, "disk hangs", "start the node again")
 	f.gone(victim, 30*time.Second) // while it hangs
 	f.must(victim.Sicken(rig.Sickness{}))
 	f.must(victim.Start())
@@ -185,11 +185,11 @@ func (f *fleet) failingReads() {
 	f.t.Logf("%d keys served without a readable copy in %v", len(f.keys), since(begun))
 	f.must(victim.Sicken(rig.Sickness{}))
 	other := f.Others(victim)[0]
-	f.alarm(other, victim, 20*time.Second, catalog.AlarmSuspectDisk) // stands until a person clears it
+	f.alarm(other, victim, catalog.AlarmSuspectDisk) // stands until a person clears it
 	client, err := other.Client()
 	f.must(err)
 	defer client.Close()
-	eventually(f.t, 30*time.Second, "the alarm is cleared", func() error { // it comes back while more copies are found damaged
+	eventually(f.t, "the alarm is cleared", func() error { // it comes back while more copies are found damaged
 		if err := client.ClearAlarms(f.t.Context(), api.AlarmRequest{Node: victim.Name}); err != nil {
 			return err
 		}

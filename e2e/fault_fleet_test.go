@@ -18,18 +18,6 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// faultBin is symkeep built to be broken. Its directory goes with the tests.
-var faultBin = sync.OnceValues(func() (string, error) {
-	if given := os.Getenv("SYMKEEP_FAULTS_BIN"); given != "" {
-		return given, nil
-	}
-	var err error
-	if faultDir, err = os.MkdirTemp("", "symkeep-faults"); err != nil {
-		return "", err
-	}
-	return rig.Build(context.Background(), faultDir, "faults")
-})
-
 // TestFaults breaks whatever can break, one fault after the other on each of
 // several clusters. They wait for timeouts most of the time, so all of them go on
 // at once, but not beside other tests, because nodes tell a slow disk by the time.
@@ -53,21 +41,15 @@ type fleet struct {
 	made int
 }
 
-// newFleet starts a cluster of cfg.Hosts nodes, and skips the test where there can
-// be no rig, but not in CI.
+// newFleet starts a cluster of cfg.Hosts nodes.
 func newFleet(t *testing.T, cfg rig.Config, before ...func(*rig.Rig) error) *fleet {
 	t.Helper()
-	if err := rig.Supported(); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("%v, and CI must not skip", err)
-		}
-		t.Skip(err)
-	}
-	exe, err := faultBin()
+	needRig(t)
+	exe, err := buildVariant(rig.Variant{Faults: true, Race: binVariant.Race})
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg.Bin, cfg.Dir, cfg.Seed = exe, diskDir(t), 1
+	cfg.Bin, cfg.Dir, cfg.Seed, cfg.Env = exe, diskDir(t), 1, raceEnv(t)
 	r, err := rig.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +73,7 @@ func newFleet(t *testing.T, cfg rig.Config, before ...func(*rig.Rig) error) *fle
 		f.must(prepare(r))
 	}
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), hangLimit)
 	defer cancel()
 	f.must(r.StartCluster(ctx))
 	t.Logf("%d nodes healthy after %v", cfg.Hosts, since(begun))
@@ -147,7 +129,7 @@ func (f *fleet) settle(limit time.Duration) {
 // leads returns the host that leads.
 func (f *fleet) leads() *rig.Host {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(f.t.Context(), hangLimit)
 	defer cancel()
 	h, err := f.Leader(ctx)
 	f.must(err)
@@ -211,10 +193,10 @@ func line(st api.ClusterStatus, h *rig.Host) api.NodeStatus {
 
 // sees waits until a host's status gives a reason that has all these words, and
 // shows it.
-func (f *fleet) sees(h *rig.Host, limit time.Duration, words ...string) {
+func (f *fleet) sees(h *rig.Host, words ...string) {
 	f.t.Helper()
 	begun := time.Now()
-	eventually(f.t, limit, fmt.Sprintf("status of %s tells of %q", h.Name, words), func() error {
+	eventually(f.t, fmt.Sprintf("status of %s tells of %q", h.Name, words), func() error {
 		st, err := f.status(h)
 		if err != nil {
 			return err
@@ -230,10 +212,10 @@ func (f *fleet) sees(h *rig.Host, limit time.Duration, words ...string) {
 }
 
 // alarm waits until an alarm about a host stands, as another one sees it.
-func (f *fleet) alarm(seenBy, about *rig.Host, limit time.Duration, code catalog.AlarmCode) {
+func (f *fleet) alarm(seenBy, about *rig.Host, code catalog.AlarmCode) {
 	f.t.Helper()
 	begun := time.Now()
-	eventually(f.t, limit, fmt.Sprintf("alarm %s about %s", code, about.Name), func() error {
+	eventually(f.t, fmt.Sprintf("alarm %s about %s", code, about.Name), func() error {
 		st, err := f.status(seenBy)
 		if err != nil {
 			return err
@@ -249,9 +231,9 @@ func (f *fleet) alarm(seenBy, about *rig.Host, limit time.Duration, code catalog
 }
 
 // calm waits until no alarm about a host stands any more.
-func (f *fleet) calm(seenBy, about *rig.Host, limit time.Duration, code catalog.AlarmCode) {
+func (f *fleet) calm(seenBy, about *rig.Host, code catalog.AlarmCode) {
 	f.t.Helper()
-	eventually(f.t, limit, fmt.Sprintf("alarm %s about %s is over", code, about.Name), func() error {
+	eventually(f.t, fmt.Sprintf("alarm %s about %s is over", code, about.Name), func() error {
 		st, err := f.status(seenBy)
 		if err != nil {
 			return err
@@ -267,9 +249,9 @@ func (f *fleet) calm(seenBy, about *rig.Host, limit time.Duration, code catalog.
 
 // logs waits until a host logs a line with all these words after an offset, and
 // shows it.
-func (f *fleet) logs(h *rig.Host, from int64, limit time.Duration, words ...string) {
+func (f *fleet) logs(h *rig.Host, from int64, words ...string) {
 	f.t.Helper()
-	eventually(f.t, limit, fmt.Sprintf("log of %s has %q", h.Name, words), func() error {
+	eventually(f.t, fmt.Sprintf("log of %s has %q", h.Name, words), func() error {
 		text, _ := h.Log(from)
 		for l := range strings.Lines(text) {
 			if hasAll(l, words) {

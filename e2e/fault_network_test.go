@@ -54,7 +54,7 @@ func (f *fleet) leaderStopped() {
 	rest := f.Others(leader)
 	f.must(leader.Pause())
 	f.within30(rest...)
-	f.sees(rest[0], 20*time.Second, "node "+leader.Name+" is ")
+	f.sees(rest[0], "node "+leader.Name+" is ")
 	f.must(leader.Resume())
 	f.settle(30 * time.Second)
 	f.served(leader)
@@ -65,8 +65,8 @@ func (f *fleet) leaderCut() {
 	rest := f.Others(leader)
 	f.must(f.Net.Cut(leader))
 	f.within30(rest...)
-	f.sees(rest[0], 20*time.Second, "node "+leader.Name+" is dead")
-	f.sees(leader, 20*time.Second, "there is no leader: packages cannot be pushed")
+	f.sees(rest[0], "node "+leader.Name+" is dead")
+	f.sees(leader, "there is no leader: packages cannot be pushed")
 	if err := wantReset(f.onHost(leader)); err != nil {
 		f.t.Errorf("%s, cut off, about a key it cannot know of: %v", leader.Name, err)
 	}
@@ -83,7 +83,7 @@ func (f *fleet) followerDeaf() {
 		f.must(f.Net.CutOneWay(h, deaf))
 	}
 	f.within30(f.Others(deaf)...)
-	f.sees(leader, 30*time.Second, "node "+deaf.Name+" is ")
+	f.sees(leader, "node "+deaf.Name+" is ")
 	after, err := f.status(leader)
 	f.must(err)
 	if after.Term > before.Term+1 {
@@ -145,8 +145,8 @@ func (f *fleet) noUDP() {
 	f.must(err)
 	f.must(f.Net.DropUDP(victim))
 	f.within30(victim, other)
-	f.logs(other, from, 40*time.Second, "UDP")
-	eventually(f.t, 20*time.Second, "everybody is seen alive, and led as before", func() error {
+	f.logs(other, from, "UDP")
+	eventually(f.t, "everybody is seen alive, and led as before", func() error {
 		for _, h := range f.Hosts() {
 			st, err := f.status(h)
 			if err != nil {
@@ -210,7 +210,7 @@ func (f *fleet) clock() {
 		f.must(leader.SetClock(off))
 		f.within30(leader)
 		other := f.Others(leader)[0]
-		eventually(f.t, 20*time.Second, "status tells of the clock", func() error {
+		eventually(f.t, "status tells of the clock", func() error {
 			st, err := f.status(other)
 			if err != nil {
 				return err
@@ -221,7 +221,7 @@ func (f *fleet) clock() {
 			return nil
 		})
 		if off > 0 {
-			f.alarm(other, other, 100*time.Second, catalog.AlarmClock)
+			f.alarm(other, other, catalog.AlarmClock)
 		}
 		f.must(leader.SetClock(0))
 	}
@@ -238,7 +238,7 @@ func (f *fleet) wiped() {
 	begun := time.Now()
 	f.must(victim.Start())
 	progress, last := "", ""
-	eventually(f.t, 60*time.Second, victim.Name+" is whole again", func() error {
+	eventually(f.t, victim.Name+" is whole again", func() error {
 		st, err := f.status(other)
 		if err != nil {
 			return err
@@ -275,7 +275,7 @@ func (f *fleet) moved() {
 	f.must(victim.Start())
 	f.settle(60 * time.Second)
 	for _, h := range f.Hosts() { // each tells what it has applied
-		eventually(f.t, 30*time.Second, "all know the new address", func() error {
+		eventually(f.t, "all know the new address", func() error {
 			st, err := f.status(h)
 			if err != nil {
 				return err

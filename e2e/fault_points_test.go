@@ -57,7 +57,7 @@ func newMailingFleet(t *testing.T) (f *fleet, mailed func()) {
 	f.must(rig.MailVerdicts(t.Context(), f.leads().URL(), "dev@example.org"))
 	return f, func() {
 		t.Helper()
-		eventually(t, 30*time.Second, "every verdict is mailed", func() error {
+		eventually(t, "every verdict is mailed", func() error {
 			if got := sink.count(); got != f.made {
 				return fmt.Errorf("%d mails of distinct Message-ID about %d packages", got, f.made)
 			}
@@ -88,7 +88,7 @@ func (f *fleet) killJoining(point string) {
 func (f *fleet) dies(point string) {
 	f.t.Helper()
 	var dead *rig.Host
-	eventually(f.t, 30*time.Second, "a node dies at "+point, func() error {
+	eventually(f.t, "a node dies at "+point, func() error {
 		for _, h := range f.Hosts() {
 			if !h.Running() {
 				dead = h
@@ -137,7 +137,7 @@ func (f *fleet) killRestore() {
 	for range 3 {
 		f.push(f.Others(victim)...)
 	}
-	eventually(f.t, 20*time.Second, "the others have snapshots", func() error {
+	eventually(f.t, "the others have snapshots", func() error {
 		for _, h := range f.Others(victim) {
 			if found, err := os.ReadDir(within(h, "raft", "snapshots")); err != nil || len(found) == 0 {
 				return fmt.Errorf("%s: no snapshot: %v", h.Name, err)
@@ -230,7 +230,7 @@ func (f *fleet) killAt(point string) {
 	product, dir := f.files()
 	p := startPush(f.t, rig.URLs(f.Hosts()...), product, dir)
 	var dead []*rig.Host
-	eventually(f.t, 20*time.Second, "a node dies at "+point, func() error {
+	eventually(f.t, "a node dies at "+point, func() error {
 		for _, h := range f.Hosts() {
 			if !h.Running() {
 				dead = append(dead, h)
@@ -257,7 +257,7 @@ func (f *fleet) killAt(point string) {
 			}
 		}
 	}
-	r := p.wait(f.t, time.Minute)
+	r := p.wait(f.t)
 	if r.code != 0 {
 		f.t.Fatalf("push: exit status %d, want 0: the client is to get over the death of a node\n%s", r.code, tail([]byte(r.stderr), 2000))
 	}
@@ -278,7 +278,7 @@ func (f *fleet) stopAt(point string) {
 	begun := time.Now()
 	p := startPush(f.t, rig.URLs(servers...), product, dir)
 	var stopped *rig.Host
-	eventually(f.t, 20*time.Second, "a node stops at "+point, func() error {
+	eventually(f.t, "a node stops at "+point, func() error {
 		for _, h := range servers {
 			if !h.Armed(point) {
 				stopped = h
@@ -290,7 +290,7 @@ func (f *fleet) stopAt(point string) {
 	for _, h := range servers {
 		f.must(h.Disarm())
 	}
-	r := p.wait(f.t, time.Minute)
+	r := p.wait(f.t)
 	took := since(begun)
 	f.t.Logf("%s stopped, which led: %v; the push ended after %v", stopped.Name, stopped == leader, took)
 	if r.code != 0 {
@@ -314,7 +314,7 @@ func (f *fleet) single(h *rig.Host, product string) {
 	client, err := h.Client()
 	f.must(err)
 	defer client.Close()
-	eventually(f.t, 20*time.Second, fmt.Sprintf("%s has one good package of %s", h.Name, product), func() error {
+	eventually(f.t, fmt.Sprintf("%s has one good package of %s", h.Name, product), func() error {
 		page, err := client.Packages(f.t.Context(), api.PackagesQuery{Product: product})
 		if err == nil && len(page.Packages) > 1 {
 			err = fatalError{fmt.Errorf("%d packages: %+v", len(page.Packages), page.Packages)}

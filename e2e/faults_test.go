@@ -33,11 +33,17 @@ func TestKillLeaderDuringPushes(t *testing.T) {
 	}
 	leader := c.leader()
 	rest := c.others(leader)
+	g := newGate(t, rest[0].http)
+	g.open(32 << 10) // stops the first push within its upload, so that at least one push runs when the leader dies
 	for i := range running {
-		running[i] = startPush(t, urls(rest[i%2], rest[1-i%2]), fmt.Sprintf("part%d", i), dirs[i])
+		servers := urls(rest[i%2], rest[1-i%2])
+		if i == 0 {
+			servers = g.url()
+		}
+		running[i] = startPush(t, servers, fmt.Sprintf("part%d", i), dirs[i])
 	}
 	judged := 0
-	eventually(t, 60*time.Second, "some of the packages good", func() error {
+	eventually(t, "some of the packages good", func() error {
 		st, err := rest[0].status()
 		if err != nil {
 			return err
@@ -49,6 +55,7 @@ func TestKillLeaderDuringPushes(t *testing.T) {
 		return nil
 	})
 	leader.kill()
+	g.release()
 	t.Logf("killed the leader %s with %d of %d packages judged", leader.name, judged, pushes)
 	if judged == pushes {
 		t.Errorf("every package was judged before the kill")
@@ -57,7 +64,7 @@ func TestKillLeaderDuringPushes(t *testing.T) {
 	var results []api.Result
 	first := 0
 	for i, p := range running {
-		r := p.wait(t, 2*time.Minute)
+		r := p.wait(t)
 		if r.code == 0 {
 			first++
 			results = append(results, good(t, r))
@@ -69,7 +76,7 @@ func TestKillLeaderDuringPushes(t *testing.T) {
 	keys := keysOf(t, results...)
 	checkServed(t, keys, rest...)
 	leader.start()
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, keys, c.nodes...)
 	t.Logf("%d pushes: %d good at the first try, %d after reruns; %d keys x %d nodes identical",
 		pushes, first, len(results), len(keys), len(c.nodes))
@@ -93,7 +100,7 @@ func TestRestarts(t *testing.T) {
 		}
 		checkServed(t, keys, c.running()...)
 		n.start()
-		c.waitHealthy(3, 60*time.Second)
+		c.waitHealthy(3)
 		checkServed(t, keys, n)
 	}
 	for _, n := range c.nodes {
@@ -103,7 +110,7 @@ func TestRestarts(t *testing.T) {
 	for _, n := range c.nodes {
 		n.start()
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	t.Logf("healthy %v after all three were killed", time.Since(down).Round(10*time.Millisecond))
 	checkServed(t, keys, c.nodes...)
 	for _, n := range c.nodes {
@@ -113,10 +120,10 @@ func TestRestarts(t *testing.T) {
 		n.stop()
 		n.start()
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, keys, c.nodes...)
 	for _, n := range c.nodes {
-		missAgain(t, n)
+		checkMiss(t, n)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 )
@@ -82,16 +81,16 @@ func (e *explaining) leavesNothing(t *testing.T, n *node) {
 		return func() { client.CloseWithError(io.ErrClosedPipe); <-done }
 	}
 	cut := send()
-	eventually(t, 10*time.Second, "a file is received", received(1))
+	eventually(t, "a file is received", received(1))
 	cut()
-	eventually(t, 10*time.Second, "the file of a client that is gone is deleted", received(0))
+	eventually(t, "the file of a client that is gone is deleted", received(0))
 	cut = send()
-	eventually(t, 10*time.Second, "a file is received", received(1))
+	eventually(t, "a file is received", received(1))
 	n.kill()
 	cut()
 	if err := received(1)(); err != nil {
 		t.Fatalf("after kill -9: %v", err)
 	}
 	n.start()
-	eventually(t, 10*time.Second, "the next start deletes what kill -9 left", received(0))
+	eventually(t, "the next start deletes what kill -9 left", received(0))
 }

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -36,7 +35,7 @@ func TestFindPage(t *testing.T) {
 	e.push(t, 0, "shop", "shop")
 	e.push(t, 0, "shop", "old/libshop.so")
 
-	tab := browse(t, 3*time.Minute)
+	tab := browse(t)
 	n := e.nodes[0]
 	tab.do("read a core dump", chromedp.EmulateViewport(1200, 1000), chromedp.Navigate(n.url()+"/ui/find"), chromedp.WaitVisible("#file"),
 		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Read file"]`), chromedp.WaitVisible("#modules table"))
@@ -62,7 +61,7 @@ func (e *explaining) testConnection(t *testing.T, tab tab) {
 		t.Fatal(err)
 	}
 	req.Header.Set("User-Agent", "Microsoft-Symbol-Server/10")
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := retryingTransport{}.RoundTrip(req)
 	if err != nil {
 		t.Fatal(err)
 	}

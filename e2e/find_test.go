@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -11,7 +12,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -67,7 +67,7 @@ func (e *explaining) compile(t *testing.T, path, salt string) {
 
 func (e *explaining) run(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	r := command(t, time.Minute, name, args...)
+	r := command(t, name, args...)
 	if r.code != 0 {
 		t.Fatalf("%s %v: exit %d\n%s", name, args, r.code, r.stderr)
 	}
@@ -106,7 +106,7 @@ func (e *explaining) want(t *testing.T, q string, answer api.Answer, text, next 
 		code = 0
 	}
 	for _, n := range e.nodes {
-		eventually(t, 5*time.Second, "find "+q+" on "+n.name, func() error {
+		eventually(t, "find "+q+" on "+n.name, func() error {
 			r := symkeep(t, "find", "--json", "--server", n.url(), q)
 			var got foundKey
 			line, _, _ := strings.Cut(r.stdout, "\n")
@@ -198,6 +198,14 @@ func (e *explaining) core(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { app.Process.Kill(); app.Wait() }()
+	eventually(t, "the program has loaded libc and sleeps", func() error {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", app.Process.Pid))
+		maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", app.Process.Pid))
+		if err == nil && (!bytes.Contains(stat, []byte(") S ")) || !bytes.Contains(maps, []byte("libc.so"))) {
+			err = fmt.Errorf("stat %s", stat)
+		}
+		return err
+	})
 	e.run(t, "gcore", "-o", filepath.Join(e.dir, "core"), fmt.Sprint(app.Process.Pid))
 	core := filepath.Join(e.dir, fmt.Sprintf("core.%d", app.Process.Pid))
 	answers := map[string]api.Answer{}
@@ -232,7 +240,7 @@ func TestFindMinidumps(t *testing.T) {
 		if strings.HasPrefix(filepath.Base(dump), "microdump") { // text of another kind
 			continue
 		}
-		listed := command(t, time.Minute, filepath.Join(bin, "minidump_dump"), dump).stdout
+		listed := command(t, filepath.Join(bin, "minidump_dump"), dump).stdout
 		asked := map[string]bool{}
 		for _, k := range find(t, c.nodes[0], 1, dump) {
 			if k.Role != "sym" {

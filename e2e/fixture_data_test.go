@@ -9,12 +9,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 const oldData = "../node/testdata/data-08e4caf"
@@ -86,27 +84,6 @@ func expected(t testing.TB) (served map[string]string, missing []string) {
 	return served, missing
 }
 
-// checkMissing fails the test unless every node answers 404. A node that has just started resets the connection until it
-// has compared its catalog with the others.
-func checkMissing(t testing.TB, paths []string, nodes ...*node) {
-	t.Helper()
-	for _, n := range nodes {
-		for _, path := range paths {
-			eventually(t, 20*time.Second, n.name+" answers GET "+path+" with 404", func() error {
-				resp, err := once(n, path)
-				if err != nil {
-					return err
-				}
-				resp.Body.Close()
-				if resp.StatusCode != http.StatusNotFound {
-					return fmt.Errorf("status %d", resp.StatusCode)
-				}
-				return nil
-			})
-		}
-	}
-}
-
 // oldCluster prepares three nodes on the old data directories. All their
 // addresses have changed at once, so each is told where the others are now.
 func oldCluster(t testing.TB) *cluster {
@@ -122,21 +99,21 @@ func oldCluster(t testing.TB) *cluster {
 	return c
 }
 
-// featureLevel returns the level in use, as every running node sees it.
-func (c *cluster) featureLevel() int {
+// waitFeatureLevel waits until every running node uses a feature level. It fails the test at once for a higher one.
+func (c *cluster) waitFeatureLevel(want int) {
 	c.t.Helper()
-	level := 0
-	for i, n := range c.running() {
-		st, err := n.status()
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		if i > 0 && st.Feature != level {
-			c.t.Errorf("%s is at feature level %d, others at %d", n.name, st.Feature, level)
-		}
-		level = st.Feature
+	for _, n := range c.running() {
+		eventually(c.t, fmt.Sprintf("%s uses feature level %d", n.name, want), func() error {
+			st, err := n.status()
+			switch {
+			case err != nil || st.Feature == want:
+				return err
+			case st.Feature > want:
+				return fatalError{fmt.Errorf("level %d", st.Feature)}
+			}
+			return fmt.Errorf("level %d", st.Feature)
+		})
 	}
-	return level
 }
 
 // TestOldData starts this version on the data directories of release 08e4caf, whose nodes were killed during a
@@ -148,12 +125,10 @@ func TestOldData(t *testing.T) {
 	for _, n := range c.nodes {
 		n.start()
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, served, c.nodes...)
 	checkMissing(t, missing, c.nodes...)
-	if level := c.featureLevel(); level != 4 {
-		t.Errorf("feature level %d, want 4 until it is raised", level)
-	}
+	c.waitFeatureLevel(4)
 	push := func(seed string) {
 		t.Helper()
 		for path, sum := range keysOf(t, mustPush(t, urls(c.nodes...), seed, makePackage(t, c.dir, seed))) {
@@ -164,10 +139,8 @@ func TestOldData(t *testing.T) {
 
 	one := c.nodes[0].url()
 	mustRun(t, 0, "", "cluster", "feature", "raise", "--level", "7", "--yes", "--server", one)
-	c.waitHealthy(3, 30*time.Second)
-	if level := c.featureLevel(); level != 7 {
-		t.Errorf("feature level %d after raising it, want 7", level)
-	}
+	c.waitHealthy(3)
+	c.waitFeatureLevel(7)
 	push("level7")
 	mustRun(t, 0, "", "token", "create", "--role", "reader", "new", "--server", one) // a command of level 6
 	for _, n := range c.nodes {
@@ -177,7 +150,7 @@ func TestOldData(t *testing.T) {
 		n.flags = nil // the member table has the addresses now
 		n.start()
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, served, c.nodes...)
 	checkMissing(t, missing, c.nodes...)
 	noPanics(t, c)

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // A fixture is what scripts/fixture.sh compiled: small programs with symbols of
@@ -24,7 +23,7 @@ func newFixture(t testing.TB, salt string) fixture {
 		need(t, names...)
 	}
 	f := fixture{filepath.Join(diskDir(t), "fixture"), map[string]string{}}
-	if r := command(t, 2*time.Minute, "bash", "../scripts/fixture.sh", f.dir, salt); r.code != 0 {
+	if r := command(t, "bash", "../scripts/fixture.sh", f.dir, salt); r.code != 0 {
 		t.Fatalf("fixture.sh: exit %d\n%s", r.code, r.stderr)
 	}
 	for line := range strings.Lines(string(f.read(t, "ids"))) {
@@ -51,21 +50,5 @@ func (f fixture) read(t testing.TB, elems ...string) []byte {
 // dumps.
 func breakpad(t testing.TB) (bin, testdata string) {
 	t.Helper()
-	modules := npmTools(t, "minidump", "breakpad")
-	return filepath.Join(modules, "minidump/bin/linux-x64"), filepath.Join(modules, "breakpad/src/processor/testdata")
-}
-
-// npmTools returns the directory of the npm packages that names stand for in
-// scripts/npmtools.sh. They are fetched once and kept beside the test directories.
-func npmTools(t testing.TB, names ...string) string {
-	t.Helper()
-	need(t, "npm")
-	r := command(t, 5*time.Minute, "sh", append([]string{"../scripts/npmtools.sh", "../tmp/npm"}, names...)...)
-	if r.code != 0 && os.Getenv("CI") == "" {
-		t.Skipf("npmtools.sh: exit %d: %s", r.code, r.stderr)
-	}
-	if r.code != 0 {
-		t.Fatalf("npmtools.sh: exit %d: %s", r.code, r.stderr)
-	}
-	return strings.TrimSpace(r.stdout)
+	return needNPM(t, "minidump/bin/linux-x64"), needNPM(t, "breakpad/src/processor/testdata")
 }

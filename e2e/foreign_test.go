@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/catalog"
 )
@@ -23,7 +22,7 @@ func TestForeignCluster(t *testing.T) {
 	foreign.name = "stranger"
 	foreign.flags = []string{"--join", n.gossip}
 	foreign.start()
-	eventually(t, 30*time.Second, "the stranger leads its own cluster again", func() error {
+	eventually(t, "the stranger leads its own cluster again", func() error {
 		st, err := foreign.status()
 		if err == nil && st.Leader == "" {
 			err = fmt.Errorf("no leader: %v", st.Reasons)

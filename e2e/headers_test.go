@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
-	"time"
 )
 
 // TestAnswers asks as curl does, the library below several debuggers, a node that
@@ -67,21 +67,33 @@ func (a *asking) curl(t *testing.T, path string, flags ...string) answer {
 	return curl(t, a.base+path, flags...)
 }
 
+// curlReceiveError is the exit status of curl for a reset.
+const curlReceiveError = 56
+
 func curl(t *testing.T, url string, flags ...string) answer {
 	t.Helper()
 	dir := t.TempDir()
 	head, body := filepath.Join(dir, "head"), filepath.Join(dir, "body")
 	args := append([]string{"-sS", "--path-as-is", "-D", head, "-o", body}, flags...)
-	if r := command(t, time.Minute, "curl", append(args, url)...); r.code != 0 {
-		t.Fatalf("curl %v %s: exit %d: %s", flags, url, r.code, r.stderr)
-	}
-	h, err := os.ReadFile(head)
+	var resp *http.Response
+	err := retryResets(func() (int, error) {
+		r := command(t, "curl", append(args, url)...)
+		h, err := os.ReadFile(head)
+		switch {
+		case r.code == curlReceiveError && len(h) == 0:
+			return 0, fmt.Errorf("%w: %s", syscall.ECONNRESET, r.stderr)
+		case r.code != 0:
+			return 0, fmt.Errorf("exit %d: %s", r.code, r.stderr)
+		case err != nil:
+			return 0, err
+		}
+		if resp, err = http.ReadResponse(bufio.NewReader(bytes.NewReader(h)), &http.Request{Method: http.MethodHead}); err != nil {
+			return 0, fmt.Errorf("header %q: %w", h, err)
+		}
+		return resp.StatusCode, resp.Body.Close()
+	})
 	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(h)), &http.Request{Method: http.MethodHead})
-	if err != nil {
-		t.Fatalf("curl %v %s: header %q: %v", flags, url, h, err)
+		t.Fatalf("curl %v %s: %v", flags, url, err)
 	}
 	b, err := os.ReadFile(body)
 	if err != nil && !os.IsNotExist(err) {

@@ -36,9 +36,7 @@ func writeCertificate(t testing.TB, dir, name string) certificate {
 // trusts the certificate: elfutils knows no other way. It needs root.
 func (c certificate) trusting(t testing.TB, args ...string) []string {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("a mount namespace needs root")
-	}
+	needRoot(t)
 	const store = "/etc/ssl/certs/ca-certificates.crt"
 	all, err := os.ReadFile(store)
 	if err != nil {
@@ -87,7 +85,7 @@ func TestHTTPS(t *testing.T) {
 	prog, memory := makeELF(t, dir, "late", 64<<10), t.TempDir()
 	ask := func(t *testing.T, way string) run {
 		args := cert.trusting(t, "env", "DEBUGINFOD_CACHE_PATH="+filepath.Join(memory, way), "DEBUGINFOD_URLS="+ways[way], find, "executable", prog.path)
-		return command(t, time.Minute, args[0], args[1:]...)
+		return command(t, args[0], args[1:]...)
 	}
 	each := func(name string, f func(t *testing.T, way string)) {
 		t.Run(name, func(t *testing.T) {
@@ -108,14 +106,13 @@ func TestHTTPS(t *testing.T) {
 		}
 	})
 	// With OpenSSL elfutils remembers what curl calls an empty reply, exit status 52.
-	const failedToReceive = 56
-	r := command(t, time.Minute, need(t, "curl"), "-sS", "--cacert", cert.cert, ways["TLS through haproxy"]+"/buildid/"+strings.Repeat("ab", 20)+"/executable")
-	if r.code != failedToReceive {
-		t.Errorf("curl through haproxy: exit %d, %s; want %d", r.code, r.stderr, failedToReceive)
+	r := command(t, need(t, "curl"), "-sS", "--cacert", cert.cert, ways["TLS through haproxy"]+"/buildid/"+strings.Repeat("ab", 20)+"/executable")
+	if r.code != curlReceiveError {
+		t.Errorf("curl through haproxy: exit %d, %s; want %d", r.code, r.stderr, curlReceiveError)
 	}
 	c.nodes[1].start()
 	c.nodes[2].start()
-	c.waitHealthy(3, 30*time.Second)
+	c.waitHealthy(3)
 	mustPush(t, n.url(), "late", prog.path)
 	each("after the push", func(t *testing.T, way string) {
 		if r := ask(t, way); r.code != 0 {
@@ -126,9 +123,9 @@ func TestHTTPS(t *testing.T) {
 }
 
 func testCertificateChange(t *testing.T, n *node, dir string) {
-	use := func(name string, limit time.Duration) {
+	use := func(name string) {
 		t.Helper()
-		eventually(t, limit, "the certificate "+name+" is served", func() error {
+		eventually(t, "the certificate "+name+" is served", func() error {
 			if got, err := n.served(); err != nil || got != name {
 				return fmt.Errorf("%q, %v", got, err)
 			}
@@ -136,15 +133,15 @@ func testCertificateChange(t *testing.T, n *node, dir string) {
 		})
 	}
 	writeCertificate(t, dir, "second")
-	use("second", 10*time.Second)
+	use("second")
 	writeCertificate(t, dir, "third")
 	n.cmd.Process.Signal(syscall.SIGHUP)
-	use("third", 10*time.Second)
+	use("third")
 	if err := os.WriteFile(filepath.Join(dir, "tls.crt"), []byte("nothing"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	n.waitLog("new TLS certificate refused")
-	use("third", time.Second)
+	use("third")
 	if got := curl(t, n.url()+"/metrics"); !strings.Contains(string(got.body), "\nsymkeep_tls_cert_expiry ") {
 		t.Errorf("GET /metrics = %d without the expiry of the certificate", got.status)
 	}

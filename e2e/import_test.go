@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestImport moves the SymStore of a Windows build into a cluster while the build still adds to it.
@@ -23,28 +22,26 @@ func TestImport(t *testing.T) {
 	n := c.nodes[0]
 	s.add(t, 1, f.ids["PDB_KEY"], "good/windows/app.pdb")
 	following := startSymkeep(t, "import", s.root, "--follow", "--server", n.url())
-	served := func(key string) {
-		eventually(t, time.Minute, "import of "+key, func() error {
-			if status, _ := get(t, n, "/"+key); status != http.StatusOK {
-				return fmt.Errorf("status %d", status)
+	// The node serves a file before the importer gets the verdict and counts the package, so the test waits for the importer.
+	imported := func(transactions int, key string) {
+		t.Helper()
+		eventually(t, "import of "+key, func() error {
+			if said := following.stdout.String(); strings.Count(said, "imported transaction") < transactions {
+				return fmt.Errorf("the importer printed %q and %q", said, following.stderr.String())
 			}
 			return nil
 		})
-	}
-	served(f.ids["PDB_KEY"])
-	s.add(t, 2, f.ids["PE_KEY"], "good/windows/app.exe")
-	served(f.ids["PE_KEY"])
-	// The node serves a file before the importer gets the verdict and counts the package.
-	eventually(t, time.Minute, "the importer reports both packages", func() error {
-		if said := following.stdout.String(); strings.Count(said, " as package ") < 2 {
-			return fmt.Errorf("it printed %q", said)
+		if status, _ := get(t, n, "/"+key); status != http.StatusOK {
+			t.Errorf("GET %s = %d after its import, want 200", key, status)
 		}
-		return nil
-	})
+	}
+	imported(1, f.ids["PDB_KEY"])
+	s.add(t, 2, f.ids["PE_KEY"], "good/windows/app.exe")
+	imported(2, f.ids["PE_KEY"])
 	if err := following.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	if r := following.wait(t, time.Minute); r.code != 0 || !strings.Contains(r.stdout, "done: 2 packages with 2 files") {
+	if r := following.wait(t); r.code != 0 || !strings.Contains(r.stdout, "done: 2 packages with 2 files") {
 		t.Errorf("import --follow = exit %d, want 0 and two packages:\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	keys := map[string]string{}
@@ -72,7 +69,7 @@ func (s oldStore) add(t *testing.T, id int, key, file string) {
 	if err := os.MkdirAll(local, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if r := command(t, time.Minute, need(t, "gcab"), "-c", "-z", "-n", filepath.Join(local, name[:len(name)-1]+"_"), s.path(file)); r.code != 0 {
+	if r := command(t, need(t, "gcab"), "-c", "-z", "-n", filepath.Join(local, name[:len(name)-1]+"_"), s.path(file)); r.code != 0 {
 		t.Fatalf("gcab: exit %d: %s", r.code, r.stderr)
 	}
 	s.record(t, fmt.Sprintf("%010d", id), fmt.Sprintf(`"%s","C:\build\%s"`, strings.ReplaceAll(dir, "/", `\`), name))

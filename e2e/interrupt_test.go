@@ -17,6 +17,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
+	"symkeep/internal/fulltest"
 )
 
 // A gate is a TCP proxy in front of a node that counts what clients send, and
@@ -69,6 +70,14 @@ func (g *gate) open(n int64) {
 	g.mu.Lock()
 	g.left, g.passed = n, 0
 	g.era++
+	g.mu.Unlock()
+	g.more.Broadcast()
+}
+
+// release lets all further bytes pass, of existing connections too.
+func (g *gate) release() {
+	g.mu.Lock()
+	g.left = 1 << 40
 	g.mu.Unlock()
 	g.more.Broadcast()
 }
@@ -157,7 +166,7 @@ func TestInterruptedPush(t *testing.T) {
 
 	const total = bigSize + small*smallSize
 	g.open(1 << 40)
-	r := startPush(t, g.url(), "build", "--uploads", "1", dir).wait(t, 2*time.Minute)
+	r := startPush(t, g.url(), "build", "--uploads", "1", dir).wait(t)
 	if r.code != 0 {
 		t.Fatalf("push: exit status %d, want 0\n%s", r.code, r.stderr)
 	}
@@ -209,7 +218,7 @@ func TestKilledPush(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.open(1 << 40)
-	r := startPush(t, g.url(), "build", dir).wait(t, 2*time.Minute)
+	r := startPush(t, g.url(), "build", dir).wait(t)
 	if r.code != 0 || strings.Contains(r.stdout, string(agent.EventSentRaw)) {
 		t.Fatalf("push: exit status %d, want 0 and nothing sent raw\n%s", r.code, r.stderr+r.stdout)
 	}
@@ -228,7 +237,7 @@ func cutPush(t testing.TB, g *gate, budget int64, dir string, sig syscall.Signal
 	t.Helper()
 	g.open(budget)
 	p := startPush(t, g.url(), "build", "--uploads", "1", dir)
-	eventually(t, time.Minute, "the middle of the upload", func() error {
+	eventually(t, "the middle of the upload", func() error {
 		select {
 		case <-p.ended:
 			return fatalError{fmt.Errorf("push ended with %v: %s", p.cmd.ProcessState, tail(p.stderr.Bytes(), 2000))}
@@ -242,5 +251,10 @@ func cutPush(t testing.TB, g *gate, budget int64, dir string, sig syscall.Signal
 	if err := p.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		t.Fatal(err)
 	}
-	return p.wait(t, 15*time.Second)
+	signaled := time.Now()
+	r := p.wait(t)
+	if took := time.Since(signaled); fulltest.TooSlow(took, 15*time.Second) {
+		t.Errorf("push ended %v after %v, want at most 15 s", took, sig)
+	}
+	return r
 }

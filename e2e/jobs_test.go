@@ -21,7 +21,7 @@ func TestJobs(t *testing.T) {
 	c := newCluster(t, 2, []string{"--new-cluster"})
 	admin := closeAPI(t, c.nodes[0])
 	operator := func(args ...string) run {
-		return command(t, time.Minute, "env", append([]string{"SYMKEEP_TOKEN=" + admin, "SYMKEEP_SERVER=" + c.nodes[1].url(), bin}, args...)...)
+		return command(t, "env", append([]string{"SYMKEEP_TOKEN=" + admin, "SYMKEEP_SERVER=" + c.nodes[1].url(), bin}, args...)...)
 	}
 	issuer, stranger := oidctest.New(t), oidctest.New(t)
 	if r := operator("cluster", "trust", "add", "--github", "42", "--issuer", issuer.URL, "--product", "app", "acme/app"); r.code != 0 || !strings.Contains(r.stdout, "repository_id=42") {
@@ -31,7 +31,7 @@ func TestJobs(t *testing.T) {
 	dir := symFile(t, "a.sym", "0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0", "FUNC 1000 10 0 main\n")
 	pushAs := func(product string, vars ...string) run {
 		args := append(vars, bin, "push", "--server", urls(c.nodes...), "--product", product, "--version", "1.0", dir)
-		return command(t, time.Minute, "env", args...)
+		return command(t, "env", args...)
 	}
 	github := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") == "Bearer of-the-job" {
@@ -74,8 +74,8 @@ func TestJobs(t *testing.T) {
 		t.Errorf("trust list = exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	stranger.Close()
-	r := command(t, time.Minute, "env", "SYMKEEP_ID_TOKEN="+stranger.Token(nil),
-		bin, "push", "--server", urls(c.nodes...), "--timeout", "2s", "--product", "app", "--version", "1.0", dir)
+	r := command(t, "env", "SYMKEEP_ID_TOKEN="+stranger.Token(nil),
+		bin, "push", "--server", urls(c.nodes...), "--timeout", "15s", "--product", "app", "--version", "1.0", dir)
 	if r.code != 4 || !strings.Contains(r.stderr, "issuer "+stranger.URL) {
 		t.Errorf("push while the issuer is down = exit %d, want 4\n%s%s", r.code, r.stdout, r.stderr)
 	}

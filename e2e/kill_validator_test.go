@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 )
 
 func TestKillValidator(t *testing.T) {
@@ -24,7 +25,7 @@ func TestKillValidator(t *testing.T) {
 	defer client.Close()
 	var pkg catalog.PackageID
 	var victim *node
-	for deadline := time.Now().Add(2 * time.Minute); victim == nil; {
+	for deadline := time.Now().Add(hangLimit); victim == nil; {
 		time.Sleep(10 * time.Millisecond) // much shorter than the validation
 		page, err := client.Packages(t.Context(), api.PackagesQuery{})
 		if err != nil || time.Now().After(deadline) {
@@ -40,7 +41,7 @@ func TestKillValidator(t *testing.T) {
 	killed := time.Now()
 	other := c.running()[0]
 	var st api.PackageStatus
-	eventually(t, 10*time.Second, other.name+" has applied the commit", func() (err error) {
+	eventually(t, other.name+" has applied the commit", func() (err error) {
 		if st, err = other.packageStatus(t, pkg); err == nil && st.State == catalog.StateOpen {
 			err = fmt.Errorf("package is %s", st.State)
 		}
@@ -49,9 +50,12 @@ func TestKillValidator(t *testing.T) {
 	if st.State != catalog.StateCommitted {
 		t.Fatalf("package is %q right after its validator %s was killed, want committed", st.State, victim.name)
 	}
-	r := p.wait(t, 120*time.Second)
+	r := p.wait(t)
 	if r.code != 0 {
 		t.Fatalf("push: exit status %d, want 0\n%s", r.code, tail([]byte(r.stderr), 3000))
+	}
+	if took := time.Since(killed); fulltest.TooSlow(took, 2*time.Minute) {
+		t.Errorf("the verdict came %v after the kill, want at most 2 minutes", took)
 	}
 	res := good(t, r)
 	t.Logf("killed %s while it validated; verdict %v later", victim.name, time.Since(killed).Round(10*time.Millisecond))
@@ -60,6 +64,6 @@ func TestKillValidator(t *testing.T) {
 	}
 	checkServed(t, keysOf(t, res), c.running()...)
 	victim.start()
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, keysOf(t, res), victim)
 }

@@ -70,12 +70,7 @@ type pods struct {
 }
 
 func newPods(t *testing.T) *pods {
-	if err := rig.Supported(); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("%v, and CI must not skip", err)
-		}
-		t.Skip(err)
-	}
+	needRig(t)
 	p := &pods{t: t, dir: diskDir(t)}
 	p.readManifest()
 	// The rig has flags of its own for a node. The script starts the node with those of the pod instead, on a machine
@@ -83,7 +78,7 @@ func newPods(t *testing.T) *pods {
 	script := filepath.Join(p.dir, "pod")
 	p.write(script, "#!/bin/sh\nexec unshare --mount sh \"$0.$3\"\n")
 	var err error
-	if p.Rig, err = rig.New(rig.Config{Dir: p.dir, Hosts: 3, Bin: script}); err != nil {
+	if p.Rig, err = rig.New(rig.Config{Dir: p.dir, Hosts: 3, Bin: script, Env: raceEnv(t)}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -169,7 +164,7 @@ func (p *pods) start(i int, args ...string) {
 func (p *pods) await(n int) {
 	p.t.Helper()
 	begun := time.Now()
-	eventually(p.t, time.Minute, strconv.Itoa(n)+" nodes are ready", func() error {
+	eventually(p.t, strconv.Itoa(n)+" nodes are ready", func() error {
 		for _, h := range p.Hosts()[:n] {
 			if !isReady(h) {
 				return fmt.Errorf("%s is not ready", podName(h))
@@ -180,7 +175,7 @@ func (p *pods) await(n int) {
 	ready := since(begun)
 	dir := p.Host(n).DataDir()
 	token := symkeep(p.t, "token", "create", "--role", "reader", "--data-dir", dir, "test")
-	r := command(p.t, time.Minute, "env", "SYMKEEP_TOKEN="+strings.TrimSpace(token.stdout), bin, "cluster", "wait", "--healthy", "--nodes", strconv.Itoa(n),
+	r := command(p.t, "env", "SYMKEEP_TOKEN="+strings.TrimSpace(token.stdout), bin, "cluster", "wait", "--healthy", "--nodes", strconv.Itoa(n),
 		"--timeout", "50s", "--server", "https://"+p.Host(n).Addr()+":8480", "--ca", filepath.Join(dir, "security", "ca.crt"))
 	if r.code != 0 {
 		p.t.Fatalf("cluster wait: exit status %d\n%s%s%s", r.code, token.stderr, r.stdout, r.stderr)

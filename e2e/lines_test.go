@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestRequireLinesOfCompilers builds one program without and with line information by each
@@ -42,7 +41,7 @@ func TestRequireLinesOfCompilers(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if out := command(t, 3*time.Minute, "env", "-C", dir, "CGO_ENABLED=0", "sh", "-c", script); out.code != 0 {
+			if out := command(t, "env", "-C", dir, "CGO_ENABLED=0", "sh", "-c", script); out.code != 0 {
 				t.Fatalf("%s: exit %d\n%s", script, out.code, out.stderr)
 			}
 			r := symkeep(t, "check", "--require", "lines", dir)

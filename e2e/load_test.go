@@ -5,16 +5,18 @@ package e2e
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"symkeep/internal/fulltest"
 )
 
 // A load asks a node, or what stands in front of some, for keys at a steady rate
@@ -48,8 +50,8 @@ func startLoad(t testing.TB, base string, perSecond, missEvery int, keys map[str
 	l := &load{base: base, missEvery: missEvery, want: map[string]string{}}
 	l.last = time.Now()
 	l.add(keys)
-	transport := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 32, DialContext: (&net.Dialer{Timeout: 5 * time.Second}).DialContext}
-	l.client = &http.Client{Timeout: 30 * time.Second, Transport: transport}
+	transport := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 32}
+	l.client = &http.Client{Timeout: hangLimit, Transport: transport}
 	end := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -118,6 +120,9 @@ func (l *load) ask(i int) {
 	begun := time.Now()
 	found, err := l.fetch(path, want)
 	now := time.Now()
+	if err == nil && fulltest.TooSlow(now.Sub(begun), 30*time.Second) {
+		err = errors.New("want an answer within 30 s")
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {

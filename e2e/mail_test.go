@@ -5,7 +5,6 @@ package e2e
 import (
 	"fmt"
 	"testing"
-	"time"
 )
 
 // TestMailSurvives owes mail while the relay is down and while leaders die. Every
@@ -41,7 +40,7 @@ func TestMailSurvives(t *testing.T) {
 
 	// The leader dies right after the verdict, the relay being up.
 	leader.start()
-	c.waitHealthy(3, 30*time.Second)
+	c.waitHealthy(3)
 	leader = c.leader()
 	code, done := push(t, urls(c.others(leader)...), "mail", f.path("good"))
 	leader.kill()
@@ -50,8 +49,8 @@ func TestMailSurvives(t *testing.T) {
 	}
 	box.await(t, done, status.ClusterID)
 	leader.start()
-	c.waitHealthy(3, 30*time.Second)
-	eventually(t, 30*time.Second, "nothing is owed", func() error {
+	c.waitHealthy(3)
+	eventually(t, "nothing is owed", func() error {
 		for _, n := range c.nodes {
 			if st, err := n.status(); err != nil || st.MailQueue != 0 {
 				return fmt.Errorf("%s: %d mails waiting, %v", n.name, st.MailQueue, err)

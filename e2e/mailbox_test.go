@@ -16,7 +16,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/e2e/rig"
 	"symkeep/internal/api"
@@ -49,7 +48,7 @@ func (b *mailbox) script(t *testing.T, args ...string) {
 	t.Helper()
 	// It leaves a daemon behind, so its output goes to a file and not to a pipe.
 	log := filepath.Join(b.dir, "script.log")
-	if r := command(t, time.Minute, "sh", "-c", `log=$1; shift; exec ../scripts/mailserver.sh "$@" >"$log" 2>&1`, "sh", log, b.dir, args[0]); r.code != 0 {
+	if r := command(t, "sh", "-c", `log=$1; shift; exec ../scripts/mailserver.sh "$@" >"$log" 2>&1`, "sh", log, b.dir, args[0]); r.code != 0 {
 		out, _ := os.ReadFile(log)
 		t.Fatalf("mailserver.sh %v: exit %d: %s", args, r.code, out)
 	}
@@ -136,7 +135,7 @@ func mailParts(m *mail.Message) (text, html string, err error) {
 func (b *mailbox) await(t *testing.T, r api.Result, cluster catalog.ClusterID) message {
 	t.Helper()
 	var found []message
-	eventually(t, 60*time.Second, "mail about "+string(r.Package), func() error {
+	eventually(t, "mail about "+string(r.Package), func() error {
 		found = nil
 		for _, m := range b.messages(t) {
 			if strings.Contains(m.text, string(r.Package)) {

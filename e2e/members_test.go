@@ -26,9 +26,9 @@ func TestMembership(t *testing.T) {
 	}
 	mustRun(t, 4, "", "push", "--server", fresh.url(), "--timeout", "2s", "--product", "p", "--version", "1", filepath.Join(c.dir, "before"))
 	mustRun(t, 0, "", "cluster", "join", first.gossip, "--server", fresh.url())
-	c.waitHealthy(4, 60*time.Second)
+	c.waitHealthy(4)
 	checkServed(t, keys, fresh)
-	missAgain(t, fresh)
+	checkMiss(t, fresh)
 	mustRun(t, 1, "belongs to cluster", "cluster", "join", first.gossip, "--server", fresh.url())
 
 	// A name that belongs to a living member is refused.
@@ -36,7 +36,7 @@ func TestMembership(t *testing.T) {
 	twin.dir += "-twin"
 	twin.logPath += "-twin"
 	twin.start()
-	eventually(t, 20*time.Second, "the refusal in the twin's log", func() error {
+	eventually(t, "the refusal in the twin's log", func() error {
 		if !strings.Contains(twin.log(t), "is alive: start the node with another --name") {
 			return fmt.Errorf("log: %s", tail([]byte(twin.log(t)), 500))
 		}
@@ -51,7 +51,7 @@ func TestMembership(t *testing.T) {
 		t.Errorf("n4 is a member: %v, %v, want it to be after a refused removal", ok, err)
 	}
 	mustRun(t, 0, "", "cluster", "leave", "--yes", "--server", fresh.url())
-	eventually(t, 20*time.Second, "n4 gone", func() error {
+	eventually(t, "n4 gone", func() error {
 		ok, err := first.isMember("n4")
 		if err == nil && ok {
 			err = fmt.Errorf("still a member")
@@ -59,13 +59,13 @@ func TestMembership(t *testing.T) {
 		return err
 	})
 	fresh.kill()
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 
 	// A dead member can be removed, and comes back empty.
 	gone := c.others(c.leader())[0]
 	gone.kill()
 	rest := c.running()
-	eventually(t, 30*time.Second, gone.name+" found dead and removed", func() error {
+	eventually(t, gone.name+" found dead and removed", func() error {
 		r := symkeep(t, "cluster", "remove", gone.name, "--yes", "--server", urls(rest...))
 		if r.code != 0 {
 			return fmt.Errorf("exit status %d: %s", r.code, r.stderr)
@@ -77,14 +77,14 @@ func TestMembership(t *testing.T) {
 	}
 	gone.flags = []string{"--join", rest[0].gossip}
 	gone.start()
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, keys, gone)
 
 	// The leader leaves: another one leads, nothing is lost.
 	leader := c.leader()
 	mustRun(t, 0, "", "cluster", "leave", "--yes", "--server", leader.url())
 	leader.kill()
-	c.waitHealthy(2, 60*time.Second)
+	c.waitHealthy(2)
 	mustPush(t, urls(c.running()...), "after", makePackage(t, c.dir, "after"))
 	checkServed(t, keys, c.running()...)
 	noPanics(t, c)
@@ -103,7 +103,7 @@ func TestMovedNodes(t *testing.T) {
 		move(n)
 		begun := time.Now()
 		n.start()
-		c.waitHealthy(3, 90*time.Second)
+		c.waitHealthy(3)
 		st, err := c.others(n)[0].status()
 		if err != nil {
 			t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
@@ -38,7 +37,7 @@ func TestDumpsInLLDB(t *testing.T) {
 		if err := os.WriteFile(path, dump.Bytes(), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		r := command(t, time.Minute, "env", "DEBUGINFOD_URLS="+url, "DEBUGINFOD_CACHE_PATH="+filepath.Join(dir, "cache"),
+		r := command(t, "env", "DEBUGINFOD_URLS="+url, "DEBUGINFOD_CACHE_PATH="+filepath.Join(dir, "cache"),
 			lldb, "--no-lldbinit", "-b", "-c", path, "-o", "image dump sections")
 		if !strings.Contains(r.stdout, tt.section) {
 			t.Errorf("lldb did not find the image %s:\n%s\n%s", tt.name, r.stdout, r.stderr)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestNameOfFounder has nodes wait for a founder whose name they have, too. None
@@ -26,7 +25,7 @@ func TestNameOfFounder(t *testing.T) {
 	for _, n := range namesakes {
 		n.waitLog(`name \"n1\" belongs to member`)
 	}
-	eventually(t, 30*time.Second, "a cluster of the founder alone", func() error {
+	eventually(t, "a cluster of the founder alone", func() error {
 		st, err := founder.status()
 		if err != nil {
 			return err

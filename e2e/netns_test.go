@@ -76,7 +76,7 @@ func (w *network) plug(host int) { w.in(0, "link", "set", fmt.Sprintf("port%d", 
 // from runs a command on a host.
 func (w *network) from(host int, name string, args ...string) run {
 	w.t.Helper()
-	return command(w.t, 2*time.Minute, w.ip, append([]string{"netns", "exec", w.ns(host), name}, args...)...)
+	return command(w.t, w.ip, append([]string{"netns", "exec", w.ns(host), name}, args...)...)
 }
 
 // status asks a host's own node about the cluster.
@@ -90,9 +90,9 @@ func (w *network) status(host int) (api.ClusterStatus, error) {
 	return st, json.Unmarshal([]byte(r.stdout), &st)
 }
 
-func (w *network) waitHealthy(want int, limit time.Duration) {
+func (w *network) waitHealthy(want int) {
 	w.t.Helper()
-	eventually(w.t, limit, "the hosts' cluster is healthy", func() error {
+	eventually(w.t, "the hosts' cluster is healthy", func() error {
 		for host := 1; host <= want; host++ {
 			st, err := w.status(host)
 			if err != nil {
@@ -114,7 +114,7 @@ func (w *network) fetch(curl string, host, node int, path string) (status int, s
 	w.t.Helper()
 	out := filepath.Join(w.t.TempDir(), "out")
 	r := w.from(host, curl, "-sS", "--path-as-is", "--max-time", "60", "-o", out, "-w", "%{http_code}", w.url(node)+path)
-	if r.code == 56 { // failure in receiving network data
+	if r.code == curlReceiveError {
 		return 0, ""
 	}
 	if r.code != 0 {
@@ -130,9 +130,7 @@ func (w *network) fetch(curl string, host, node int, path string) (status int, s
 // TestNamespaces runs each node on a host of its own and cuts the leader off.
 func TestNamespaces(t *testing.T) {
 	t.Parallel()
-	if os.Getuid() != 0 {
-		t.Skip("needs root for network namespaces")
-	}
+	needRoot(t)
 	const hosts = 3
 	curl := need(t, "curl")
 	w := newNetwork(t, hosts)
@@ -153,6 +151,7 @@ func TestNamespaces(t *testing.T) {
 			args = append(args, "--join", w.addr(1)+":8482")
 		}
 		cmd := exec.Command(w.ip, args...) // ip replaces itself by the node
+		cmd.Env = append(os.Environ(), raceEnv(t)...)
 		cmd.Stdout, cmd.Stderr = log, log
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		if err := cmd.Start(); err != nil {
@@ -167,7 +166,7 @@ func TestNamespaces(t *testing.T) {
 			}
 		})
 	}
-	w.waitHealthy(hosts, 60*time.Second)
+	w.waitHealthy(hosts)
 
 	push := func(from, node int, seed string) api.Result {
 		t.Helper()
@@ -189,7 +188,7 @@ func TestNamespaces(t *testing.T) {
 	}
 	before := push(1, 2, "before")
 	check(before, 1, 3)
-	eventually(t, 30*time.Second, "every node holds what was pushed", func() error {
+	eventually(t, "every node holds what was pushed", func() error {
 		for _, digest := range keysOf(t, before) {
 			for host := 1; host <= hosts; host++ {
 				if _, err := os.Stat(filepath.Join(dir, fmt.Sprintf("n%d", host), "blobs", digest[:2], digest[2:4], digest)); err != nil {
@@ -234,7 +233,7 @@ func TestNamespaces(t *testing.T) {
 
 	w.plug(leader)
 	healed := time.Now()
-	w.waitHealthy(hosts, 90*time.Second)
+	w.waitHealthy(hosts)
 	t.Logf("leader n%d cut off: a push was good %v later; healthy %v after it was back", leader,
 		took.Round(10*time.Millisecond), time.Since(healed).Round(10*time.Millisecond))
 	check(during, a, leader)

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // TestNginx: through a cache a push is seen at once, and a debugger that asks while two of
@@ -27,7 +26,7 @@ func TestNginx(t *testing.T) {
 	want := f.read(t, "good", "windows/app.pdb")
 	curl(t, url+pdb).want(t, "GET after the push", http.StatusOK, want)
 	curl(t, url+pdb, "-H", "Range: bytes=5-9").want(t, "a range", http.StatusPartialContent, want[5:10])
-	c.waitHealthy(3, time.Minute)
+	c.waitHealthy(3)
 	c.nodes[1].kill()
 	c.nodes[2].kill()
 	for range 3 {

@@ -118,7 +118,7 @@ func TestNodeLoss(t *testing.T) {
 		}
 	}
 	keys := keysOf(t, mustPush(t, urls(c.nodes...), "read", makePackage(t, c.dir, "read")))
-	c.waitHealthy(5, 10*time.Minute)
+	c.waitHealthy(5)
 	syscall.Sync()
 
 	victim := c.others(c.leader())[0]
@@ -136,7 +136,7 @@ func TestNodeLoss(t *testing.T) {
 		quietFor = 20 * time.Second
 	}
 	load := startLoad(t, rest[0].url(), readsPerSecond, missEvery, keys)
-	for end := time.Now().Add(quietFor); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(quietFor); time.Now().Before(end); time.Sleep(pollEvery) {
 		if _, err := rest[0].status(); err != nil { // asked as often as during the repair
 			t.Fatal(err)
 		}
@@ -148,7 +148,7 @@ func TestNodeLoss(t *testing.T) {
 	begun := time.Now()
 	load = startLoad(t, rest[0].url(), readsPerSecond, missEvery, keys)
 	var steps []string // what was left, as time went by
-	eventually(t, 20*time.Minute, "every blob has three copies again", func() error {
+	eventually(t, "every blob has three copies again", func() error {
 		st, err := rest[0].status()
 		if err != nil {
 			return err
@@ -203,7 +203,7 @@ func TestNodeLoss(t *testing.T) {
 		}
 	}
 	checkCopies(t, c, rest)
-	c.waitHealthy(4, 60*time.Second)
+	c.waitHealthy(4)
 	checkServed(t, keys, rest...)
 	noPanics(t, c)
 }

@@ -18,7 +18,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 	"unicode/utf8"
 
 	"symkeep/internal/api"
@@ -58,7 +57,7 @@ func TestNotifications(t *testing.T) {
 	}
 
 	failed := pushed(3, "mismatch", 1)
-	eventually(t, 30*time.Second, "all but GitHub are told", func() error {
+	eventually(t, "all but GitHub are told", func() error {
 		q, err := c.nodes[0].notifyQueue(t)
 		if err != nil {
 			return err
@@ -75,7 +74,7 @@ func TestNotifications(t *testing.T) {
 	// The leader may send waiting notices in any order, so GitHub gets each status before the next push.
 	awaitGitHub := func(want int) {
 		t.Helper()
-		eventually(t, 60*time.Second, fmt.Sprint("status ", want, " on GitHub"), func() error {
+		eventually(t, fmt.Sprint("status ", want, " on GitHub"), func() error {
 			if got := github.accepted(); len(got) < want {
 				return fmt.Errorf("requests %q", got)
 			}
@@ -87,7 +86,7 @@ func TestNotifications(t *testing.T) {
 	leader.start()
 	awaitGitHub(2)
 	good := pushed(0, "good/linux", 3)
-	eventually(t, 60*time.Second, "nobody waits", func() error {
+	eventually(t, "nobody waits", func() error {
 		q, err := next.notifyQueue(t)
 		if err == nil && len(q.Notices) > 0 {
 			err = fmt.Errorf("%+v", q.Notices)

@@ -217,7 +217,7 @@ func testBroken(t *testing.T, c *cluster) {
 	lead := c.leader()
 	gone := c.others(lead)[0]
 	gone.kill()
-	eventually(t, 30*time.Second, gone.name+" is found dead", func() error {
+	eventually(t, gone.name+" is found dead", func() error {
 		st, err := lead.status()
 		if state := nodeNamed(t, st, gone.name).State; err == nil && state != "dead" {
 			err = fmt.Errorf("it is %s", state)
@@ -236,7 +236,7 @@ func testBroken(t *testing.T, c *cluster) {
 
 	lead.kill()
 	last := c.running()[0]
-	eventually(t, 30*time.Second, "there is no leader", func() error {
+	eventually(t, "there is no leader", func() error {
 		st, err := last.status()
 		if err == nil && st.Leader != "" {
 			err = fmt.Errorf("%s leads", st.Leader)

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestOrigin pushes from a CI job. The package and the audit log say who pushed and from which job.
@@ -21,7 +20,7 @@ func TestOrigin(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	server := []string{"--server", c.nodes[0].url()}
 	const sha, job = "83a20ec058e2fb00e7fa4558c4c6e81e2dcf253d", "https://github.com/octocat/app/actions/runs/1658821493"
-	push := command(t, time.Minute, env, append([]string{
+	push := command(t, env, append([]string{
 		"GITHUB_ACTIONS=true", "GITHUB_SERVER_URL=https://github.com", "GITHUB_REPOSITORY=octocat/app", "GITHUB_RUN_ID=1658821493",
 		"GITHUB_REF=refs/heads/feature/tools", "GITHUB_SHA=" + sha,
 		bin, "push", "--json", "--product", "app", "--version", "1", symFile(t, "a.sym", "0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0", "FUNC 1000 10 0 main\n1000 10 1 0\nFILE 0 a.c\n"),

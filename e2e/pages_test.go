@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
@@ -30,7 +29,7 @@ func TestPages(t *testing.T) {
 	if status, _ := get(t, b, missing); status != 404 {
 		t.Fatalf("GET %s = %d, want 404", missing, status)
 	}
-	tab := browse(t, 6*time.Minute)
+	tab := browse(t)
 	axe := axeCore(t)
 	for _, page := range []struct{ name, path, want string }{
 		{"overview", "/ui/", "Latest"},
@@ -137,12 +136,7 @@ func prefer(theme string) chromedp.Action[chromedp.Void] {
 // axeCore returns the script of axe-core, which checks how accessible a page is.
 func axeCore(t testing.TB) string {
 	t.Helper()
-	need(t, "npm")
-	r := command(t, 2*time.Minute, "../scripts/npmtools.sh", "../tmp/npm", "axe")
-	if r.code != 0 {
-		t.Fatalf("axe-core is not there:\n%s", r.stderr)
-	}
-	script, err := os.ReadFile(filepath.Join(strings.TrimSpace(r.stdout), "axe-core", "axe.min.js"))
+	script, err := os.ReadFile(needNPM(t, "axe-core/axe.min.js"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,7 +173,7 @@ func testKilledNode(t *testing.T, tab tab, serving, other *node) {
 	other.kill()
 	tab.do("a dead node is shown", chromedp.WaitVisible(fmt.Sprintf(`//*[@id="nodes"]//tr[contains(., %q) and (contains(., "dead") or contains(., "suspect"))]`, other.name)))
 	other.start()
-	eventually(t, time.Minute, "the node is back", func() error {
+	eventually(t, "the node is back", func() error {
 		st, err := serving.status()
 		if err == nil && !st.Healthy {
 			err = fmt.Errorf("%v", st.Reasons)

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -108,7 +107,7 @@ func TestPolicies(t *testing.T) {
 	for _, n := range c.nodes {
 		n.start()
 	}
-	c.waitHealthy(3, 30*time.Second)
+	c.waitHealthy(3)
 	same("after a restart")
 
 	// The API says the same as the command, and 400 to what makes no sense.

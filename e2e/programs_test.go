@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // push pushes all programs to one node, with their sources, but for those of Go itself:
@@ -43,7 +42,7 @@ func (d *debugging) crash(t *testing.T) string {
 	t.Helper()
 	dir := d.desk(t, "app")
 	core := filepath.Join(t.TempDir(), "core")
-	r := command(t, time.Minute, need(t, "gdb"), "-nx", "-batch", "-iex", "set debuginfod enabled off",
+	r := command(t, need(t, "gdb"), "-nx", "-batch", "-iex", "set debuginfod enabled off",
 		"-ex", "run crash", "-ex", "generate-core-file "+core, filepath.Join(dir, "app"))
 	if _, err := os.Stat(core); err != nil {
 		t.Fatalf("gdb writes no core: exit %d: %s%s", r.code, r.stdout, r.stderr)
@@ -78,7 +77,7 @@ func (d *debugging) buildGo(t *testing.T) {
 		"go.mod":  "module walk\n\ngo 1.24\n",
 		"main.go": "package main\n\nimport \"os\"\n\n//go:noinline\nfunc compute(n int) int {\n\treturn n*3 + len(os.Args)\n}\n\nfunc main() {\n\tprintln(compute(14))\n}\n",
 	}, `
-go build -o walk .
+go build -trimpath=false -o walk .
 objcopy --only-keep-debug walk walk.debug
 strip -g walk`, "walk")
 }
@@ -96,7 +95,7 @@ func (d *debugging) build(t *testing.T, name string, sources map[string]string, 
 			t.Fatal(err)
 		}
 	}
-	if r := command(t, 2*time.Minute, "env", "-C", dir, "sh", "-euc", script); r.code != 0 {
+	if r := command(t, "env", "-C", dir, "sh", "-euc", script); r.code != 0 {
 		t.Fatalf("%s: exit %d: %s%s", name, r.code, r.stdout, r.stderr)
 	}
 	for _, p := range programs {

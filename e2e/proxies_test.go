@@ -16,7 +16,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // A balancer is haproxy with a configuration that deploy ships, in front of the nodes of a
@@ -156,7 +155,7 @@ func (b *balancer) stats() (map[string]balancerRow, error) {
 // waitUp waits until the backends send requests to so many nodes.
 func (b *balancer) waitUp(nodes int, backends ...string) {
 	b.t.Helper()
-	eventually(b.t, 20*time.Second, fmt.Sprintf("haproxy finds %d nodes well", nodes), func() error {
+	eventually(b.t, fmt.Sprintf("haproxy finds %d nodes well", nodes), func() error {
 		rows, err := b.stats()
 		if err != nil {
 			return err
@@ -200,7 +199,7 @@ func startNginx(t testing.TB, nodes []*node, cert *certificate) (plain, secure s
 		cmd.Process.Kill()
 		cmd.Wait()
 	})
-	eventually(t, 10*time.Second, "nginx answers", func() error {
+	eventually(t, "nginx answers", func() error {
 		resp, err := http.Get("http://" + addr + "/livez")
 		if err == nil {
 			resp.Body.Close()

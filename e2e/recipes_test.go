@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 )
 
 // A recipe is a shell script that makes a package of one source.
@@ -98,7 +97,7 @@ func TestSweepRecipes(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, r.source), []byte(r.text), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			if out := command(t, 3*time.Minute, "env", "-C", dir, "sh", "-c", r.script); out.code != 0 {
+			if out := command(t, "env", "-C", dir, "sh", "-c", r.script); out.code != 0 {
 				t.Fatalf("%s: exit %d\n%s", r.script, out.code, out.stderr)
 			}
 			followed++

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 )
@@ -19,7 +18,7 @@ func TestRecoverLostQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	first := mustPush(t, urls(c.nodes...), "first", makePackage(t, c.dir, "first"))
-	c.waitHealthy(3, 60*time.Second) // a push waits for two copies only, and the survivor needs its own
+	c.waitHealthy(3) // a push waits for two copies only, and the survivor needs its own
 	survivor, back, gone := c.nodes[0], c.nodes[1], c.nodes[2]
 	mustRun(t, 4, "in use", "cluster", "recover", "--data-dir", survivor.dir)
 	survivor.kill()
@@ -37,7 +36,7 @@ func TestRecoverLostQuorum(t *testing.T) {
 	}
 	mustRun(t, 0, "", "fsck", "--data-dir", survivor.dir)
 	survivor.start()
-	eventually(t, 20*time.Second, "the survivor leads", func() error {
+	eventually(t, "the survivor leads", func() error {
 		st, err := survivor.status()
 		if err == nil && st.Leader != p.Node {
 			err = fmt.Errorf("leader %q: %v", st.Leader, st.Reasons)
@@ -45,15 +44,10 @@ func TestRecoverLostQuorum(t *testing.T) {
 		return err
 	})
 	checkServed(t, keysOf(t, first), survivor)
-	eventually(t, 20*time.Second, "the survivor stands for a miss, with nobody to compare its catalog with", func() error {
-		if code, _ := get(t, survivor, "/none.pdb/0123456789ABCDEF0123456789ABCDEF1/none.pdb"); code != 404 {
-			return fmt.Errorf("status %d, want 404", code)
-		}
-		return nil
-	})
+	checkMiss(t, survivor) // although it has no other catalog to compare with
 
 	back.start()
-	eventually(t, 40*time.Second, "the other survivor has caught up", func() error {
+	eventually(t, "the other survivor has caught up", func() error {
 		st, err := survivor.status()
 		if err != nil {
 			return err
@@ -74,19 +68,19 @@ func TestRecoverLostQuorum(t *testing.T) {
 	}
 	second := mustPush(t, urls(back), "second", makePackage(t, c.dir, "second"))
 	checkServed(t, keysOf(t, first, second), survivor, back)
-	eventually(t, 40*time.Second, "the lost member removed", func() error {
+	eventually(t, "the lost member removed", func() error {
 		r := symkeep(t, "cluster", "remove", gone.name, "--yes", "--force", "--server", survivor.url())
 		if r.code != 0 {
 			return fmt.Errorf("exit status %d: %s", r.code, r.stderr)
 		}
 		return nil
 	})
-	c.waitHealthy(2, 40*time.Second)
+	c.waitHealthy(2)
 	survivor.stop()
 	back.kill()
 	back.start() // on what it was sent
 	survivor.start()
-	c.waitHealthy(2, 40*time.Second)
+	c.waitHealthy(2)
 	checkServed(t, keysOf(t, first, second), survivor, back)
 	noPanics(t, c)
 }

@@ -43,7 +43,7 @@ func TestRollingRestart(t *testing.T) {
 					return
 				default:
 				}
-				r, err := tryPush(lb.url(), "roll", dir)
+				r, err := tryPush(t, lb.url(), "roll", dir)
 				if err != nil {
 					t.Errorf("push %d of pusher %d: %v", i, p, err)
 					return
@@ -61,9 +61,9 @@ func TestRollingRestart(t *testing.T) {
 		n.stop()
 		stopped := time.Since(down)
 		n.start()
-		eventually(t, 20*time.Second, n.name+" is ready", n.ready)
+		eventually(t, n.name+" is ready", n.ready)
 		lb.waitUp(3, "debuggers", "builds")
-		c.waitHealthy(3, 30*time.Second)
+		c.waitHealthy(3)
 		t.Logf("%s (leader: %t) stopped within %v, was whole again %v later", n.name, leads,
 			stopped.Round(10*time.Millisecond), (time.Since(down) - stopped).Round(10*time.Millisecond))
 	}

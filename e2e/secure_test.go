@@ -27,7 +27,7 @@ func TestClusterSecure(t *testing.T) {
 			default:
 			}
 			f := makeSym(t, c.dir, fmt.Sprint("secure", k), 0)
-			if _, err := tryPush(all, "app", f.path); err != nil {
+			if _, err := tryPush(t, all, "app", f.path); err != nil {
 				t.Errorf("push %d: %v", k, err)
 			}
 		}
@@ -42,7 +42,7 @@ func TestClusterSecure(t *testing.T) {
 	if r := <-secured; r.code != 0 || !strings.Contains(r.stdout, "--cluster-key-file") {
 		t.Fatalf("cluster secure: exit status %d, want 0 and what new nodes need\n%s\n%s", r.code, r.stdout, r.stderr)
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 
 	key := func(n *node) string {
 		b, err := os.ReadFile(filepath.Join(n.dir, "security", "cluster.key"))
@@ -58,14 +58,14 @@ func TestClusterSecure(t *testing.T) {
 		t.Fatal(err)
 	}
 	rotation := startSymkeep(t, "cluster", "key", "rotate", "--server", strings.ReplaceAll(all, "http:", "https:"), "--ca", authority)
-	eventually(t, time.Minute, "cluster key rotate names the member that is away", func() error {
+	eventually(t, "cluster key rotate names the member that is away", func() error {
 		if said := rotation.stderr.String(); !strings.Contains(said, "waiting: "+away.name+" does not answer") {
 			return fmt.Errorf("it printed %q", said)
 		}
 		return nil
 	})
 	away.start()
-	if r := rotation.wait(t, 3*time.Minute); r.code != 0 {
+	if r := rotation.wait(t); r.code != 0 {
 		t.Errorf("cluster key rotate: exit status %d, want 0\n%s", r.code, r.stderr)
 	}
 	for _, n := range c.nodes {
@@ -80,7 +80,7 @@ func TestClusterSecure(t *testing.T) {
 
 	stranger := c.add("n4", "--join", c.nodes[0].gossip)
 	stranger.start()
-	eventually(t, 10*time.Second, "a node without the key says what it lacks", func() error {
+	eventually(t, "a node without the key says what it lacks", func() error {
 		b, err := os.ReadFile(stranger.logPath)
 		if err == nil && !strings.Contains(string(b), "--cluster-key-file") {
 			err = os.ErrNotExist
@@ -90,5 +90,5 @@ func TestClusterSecure(t *testing.T) {
 	stranger.kill()
 	stranger.flags = append(stranger.flags, "--cluster-key-file", filepath.Join(c.nodes[0].dir, "security", "cluster.key"))
 	stranger.start()
-	c.waitHealthy(4, 60*time.Second)
+	c.waitHealthy(4)
 }

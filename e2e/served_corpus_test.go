@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -204,7 +203,7 @@ func (s *served) take(t *testing.T, c consumer, path string, want []string, push
 		t.Fatal(err)
 	}
 	from := s.node.url() + (&url.URL{Path: "/" + path}).EscapedPath()
-	r := command(t, time.Minute, "env", "-C", dir, "sh", "-c", c.script, "sh", from)
+	r := command(t, "env", "-C", dir, "sh", "-c", c.script, "sh", from)
 	s.asked[c.name]++
 	got := "none"
 	if file := onlyFile(filepath.Join(dir, "out")); file != "" {

@@ -20,6 +20,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 )
 
 // A pushing is a push, or another command, under way.
@@ -59,8 +60,15 @@ func startPush(t testing.TB, server, product string, args ...string) *pushing {
 // startSymkeep starts a command without waiting for it. It is killed with the test.
 func startSymkeep(t testing.TB, args ...string) *pushing {
 	t.Helper()
+	return startProgram(t, bin, args...)
+}
+
+// startProgram is startSymkeep for another build.
+func startProgram(t testing.TB, program string, args ...string) *pushing {
+	t.Helper()
 	p := &pushing{ended: make(chan struct{})}
-	p.cmd = exec.Command(bin, args...)
+	p.cmd = exec.Command(program, args...)
+	p.cmd.Env = append(os.Environ(), raceEnv(t)...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := p.cmd.Start(); err != nil {
@@ -78,14 +86,14 @@ func startSymkeep(t testing.TB, args ...string) *pushing {
 }
 
 // wait returns how the push ended.
-func (p *pushing) wait(t testing.TB, limit time.Duration) run {
+func (p *pushing) wait(t testing.TB) run {
 	t.Helper()
 	select {
 	case <-p.ended:
-	case <-time.After(limit):
+	case <-time.After(hangLimit):
 		p.cmd.Process.Kill()
 		<-p.ended
-		t.Fatalf("push: not done after %v\n%s\n%s", limit, tail(p.stdout.Bytes(), 3000), tail(p.stderr.Bytes(), 3000))
+		t.Fatalf("push: not done after %v\n%s\n%s", hangLimit, tail(p.stdout.Bytes(), 3000), tail(p.stderr.Bytes(), 3000))
 	}
 	return run{p.cmd.ProcessState.ExitCode(), p.stdout.String(), p.stderr.String()}
 }
@@ -127,21 +135,74 @@ func keysOf(t testing.TB, results ...api.Result) map[string]string {
 	return keys
 }
 
+// singleUse reuses no connection, so net/http repeats no request.
+var singleUse = &http.Transport{DisableKeepAlives: true, DisableCompression: true}
+
 // once asks for one path over a connection of its own.
 func once(n *node, path string) (*http.Response, error) {
-	client := &http.Client{Timeout: 3 * time.Minute, Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
-	return client.Get(n.url() + path)
+	return (&http.Client{Timeout: hangLimit, Transport: singleUse}).Get(n.url() + path)
 }
 
-// checkServed fails the test unless every node answers every key, at the first
-// try, with the bytes of that SHA-256.
+// retryResets calls send, which returns a status or an error, until the error is not a reset. A node resets the connection
+// if no leader confirms its catalog in time, and for some seconds after that. In make test-full only a miss may need a retry.
+func retryResets(send func() (status int, err error)) error {
+	for begun, resets := time.Now(), 0; ; resets++ {
+		status, err := send()
+		if err == nil && resets > 0 && status != http.StatusNotFound && fulltest.Enabled {
+			return fmt.Errorf("status %d after %d resets, want it at the first try", status, resets)
+		}
+		if !errors.Is(err, syscall.ECONNRESET) || time.Since(begun) > hangLimit {
+			return err
+		}
+		time.Sleep(pollEvery)
+	}
+}
+
+// A retryingTransport sends each request over a connection of its own, with retryResets. Requests must have no body.
+type retryingTransport struct{}
+
+func (retryingTransport) RoundTrip(req *http.Request) (resp *http.Response, err error) {
+	err = retryResets(func() (int, error) {
+		if resp, err = singleUse.RoundTrip(req); err != nil { //nolint:bodyclose // the caller closes it
+			return 0, err
+		}
+		return resp.StatusCode, nil
+	})
+	if err != nil && resp != nil {
+		resp.Body.Close()
+		resp = nil
+	}
+	return resp, err
+}
+
+// ask is once with retryResets.
+func ask(n *node, path string) (*http.Response, error) {
+	return (&http.Client{Timeout: hangLimit, Transport: retryingTransport{}}).Get(n.url() + path)
+}
+
+// get returns the status and the body with which a node answers a path.
+func get(t testing.TB, n *node, path string) (int, []byte) {
+	t.Helper()
+	resp, err := ask(n, path)
+	if err != nil {
+		t.Fatalf("%s: GET %s: %v", n.name, path, err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatalf("%s: GET %s: %v", n.name, path, err)
+	}
+	return resp.StatusCode, body
+}
+
+// checkServed fails the test unless the first answer of every node to every key has the bytes of that SHA-256.
 func checkServed(t testing.TB, keys map[string]string, nodes ...*node) {
 	t.Helper()
 	var wg sync.WaitGroup
 	for _, n := range nodes {
 		wg.Go(func() {
 			for path, want := range keys {
-				resp, err := once(n, path)
+				resp, err := ask(n, path)
 				if err != nil {
 					t.Errorf("%s: GET %s: %v", n.name, path, err)
 					continue
@@ -164,29 +225,19 @@ const unknownKey = "/nobody.pdb/00112233445566778899AABBCCDDEEFF1/nobody.pdb"
 // checkMiss fails the test unless the node answers an unknown key with 404.
 func checkMiss(t testing.TB, n *node) {
 	t.Helper()
-	resp, err := once(n, unknownKey)
-	if err != nil {
-		t.Errorf("%s: GET of an unknown key: %v, want 404", n.name, err)
-		return
-	}
-	resp.Body.Close()
-	if resp.StatusCode != http.StatusNotFound {
-		t.Errorf("%s: GET of an unknown key: status %d, want 404", n.name, resp.StatusCode)
-	}
+	checkMissing(t, []string{unknownKey}, n)
 }
 
-// missAgain waits until a node answers unknown keys that could not do so a moment
-// ago: its breaker holds for 5 s.
-func missAgain(t testing.TB, n *node) {
+// checkMissing fails the test unless the first answer of every node to every path is 404. A reset is no answer.
+func checkMissing(t testing.TB, paths []string, nodes ...*node) {
 	t.Helper()
-	eventually(t, 10*time.Second, n.name+" answers unknown keys", func() error {
-		resp, err := once(n, unknownKey)
-		if err == nil {
-			resp.Body.Close()
+	for _, n := range nodes {
+		for _, path := range paths {
+			if status, _ := get(t, n, path); status != http.StatusNotFound {
+				t.Fatalf("%s: GET %s: status %d, want 404", n.name, path, status)
+			}
 		}
-		return err
-	})
-	checkMiss(t, n)
+	}
 }
 
 // wantReset returns nil if the node answers an unknown key by a reset of the
@@ -201,7 +252,7 @@ func wantReset(n *node) error {
 		return fmt.Errorf("GET of an unknown key: status %d, want a reset", resp.StatusCode)
 	case !errors.Is(err, syscall.ECONNRESET):
 		return fmt.Errorf("GET of an unknown key: %v, want a reset", err)
-	case took > 6*time.Second:
+	case fulltest.TooSlow(took, 6*time.Second):
 		return fmt.Errorf("GET of an unknown key: reset after %v, want it sooner", took)
 	}
 	return nil
@@ -257,7 +308,7 @@ func (n *node) log(t testing.TB) string {
 // waitLog waits until the node has logged the text.
 func (n *node) waitLog(text string) {
 	n.t.Helper()
-	eventually(n.t, 30*time.Second, fmt.Sprintf("%s logs %q", n.name, text), func() error {
+	eventually(n.t, fmt.Sprintf("%s logs %q", n.name, text), func() error {
 		b, err := os.ReadFile(n.logPath)
 		if err == nil && !strings.Contains(string(b), text) {
 			return fmt.Errorf("not yet")
@@ -267,9 +318,10 @@ func (n *node) waitLog(text string) {
 }
 
 // tryPush is mustPush for goroutines other than the test's own.
-func tryPush(server, product string, paths ...string) (r api.Result, err error) {
+func tryPush(t testing.TB, server, product string, paths ...string) (r api.Result, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.Command(bin, append([]string{"push", "--json", "--server", server, "--product", product, "--version", "1.0"}, paths...)...)
+	cmd.Env = append(os.Environ(), raceEnv(t)...)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil {
 		return r, fmt.Errorf("%w: %s", err, tail(stderr.Bytes(), 2000))

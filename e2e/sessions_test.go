@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -14,7 +15,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 )
 
 // debugging is a machine with stripped programs, and a cluster for the rest of them.
@@ -90,13 +90,16 @@ func (d *debugging) check(t *testing.T, s session, servers ...string) {
 	}
 }
 
+// debuginfodTimeout makes debuginfod clients wait as long as the tests do.
+var debuginfodTimeout = fmt.Sprint("DEBUGINFOD_TIMEOUT=", int(hangLimit.Seconds()))
+
 // run starts a client in dir. The servers are its only source of debug information,
 // and one more is down. That one comes last, because LLVM does not ask the servers
 // behind one that it cannot reach; the others ask all at once.
 func (d *debugging) run(t *testing.T, dir string, servers, args []string) run {
 	t.Helper()
-	return command(t, time.Minute, "env", append([]string{"-C", dir, "HOME=" + dir, "DEBUGINFOD_CACHE_PATH=" + filepath.Join(dir, "cache"),
-		"DEBUGINFOD_URLS=" + strings.Join(append(slices.Clone(servers), "http://"+freeAddr(t)), " "), "DEBUGINFOD_TIMEOUT=20", "TERM=dumb"}, args...)...)
+	return command(t, "env", append([]string{"-C", dir, "HOME=" + dir, "DEBUGINFOD_CACHE_PATH=" + filepath.Join(dir, "cache"),
+		"DEBUGINFOD_URLS=" + strings.Join(append(slices.Clone(servers), "http://"+freeAddr(t)), " "), debuginfodTimeout, "TERM=dumb"}, args...)...)
 }
 
 // desk is a fresh directory with a stripped program and nothing beside it.
@@ -110,9 +113,7 @@ func (d *debugging) desk(t *testing.T, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, name), b, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	writeProgram(t, filepath.Join(dir, name), b)
 	return dir
 }
 
@@ -138,7 +139,7 @@ func newRecorder(t *testing.T, n *node) *recorder {
 	rec := &recorder{}
 	proxy := &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(target) },
-		Transport: &http.Transport{DisableCompression: true},
+		Transport: retryingTransport{},
 		ModifyResponse: func(resp *http.Response) error {
 			rec.mu.Lock()
 			defer rec.mu.Unlock()

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -46,7 +45,7 @@ func TestSMB(t *testing.T) {
 			t.Errorf("smbclient get %s: exit %d: %s%s", path, r.code, r.stdout, r.stderr)
 			continue
 		}
-		r := command(t, time.Minute, need(t, "cabextract"), "-q", "-d", dir, packed)
+		r := command(t, need(t, "cabextract"), "-q", "-d", dir, packed)
 		want := f.read(t, "good/windows", tt.file)
 		if got, err := os.ReadFile(filepath.Join(dir, tt.file)); r.code != 0 || err != nil || !bytes.Equal(got, want) {
 			t.Errorf("cabextract of %s = exit %d, %d bytes, %v, want the %d that were pushed: %s", path, r.code, len(got), err, len(want), r.stderr)
@@ -67,7 +66,7 @@ func TestSMB(t *testing.T) {
 	if code, r := push(t, c.nodes[2].url(), "smb", newFixture(t, "smb again").path("good/windows")); code != 0 {
 		t.Fatalf("push = exit %d, want 0: %+v", code, r)
 	}
-	eventually(t, 20*time.Second, "the package after the failed one", func() error {
+	eventually(t, "the package after the failed one", func() error {
 		if now := keeper.tree(t); len(now) != len(before)+2 {
 			return fmt.Errorf("tree is %v", now)
 		}
@@ -105,7 +104,7 @@ func TestShareAfterKill(t *testing.T) {
 	}
 	want := map[string][]byte{}
 	for i, p := range running {
-		r := p.wait(t, time.Minute)
+		r := p.wait(t)
 		res := lastResult(t, r)
 		if failed := i%3 == 1; failed != (res.Verdict == catalog.Failed) || res.Verdict == "" {
 			t.Fatalf("push %d: exit %d, verdict %q: %s", i, r.code, res.Verdict, r.stderr)
@@ -119,7 +118,7 @@ func TestShareAfterKill(t *testing.T) {
 	}
 	keeper.litter(t)
 	keeper.node.start()
-	eventually(t, 30*time.Second, "the tree is that of the good packages", func() error {
+	eventually(t, "the tree is that of the good packages", func() error {
 		got, missing := keeper.tree(t), slices.Collect(maps.Keys(want))
 		missing = slices.DeleteFunc(missing, func(p string) bool { return slices.Contains(got, p) })
 		if len(missing) > 0 || len(got) != len(want) {
@@ -129,7 +128,7 @@ func TestShareAfterKill(t *testing.T) {
 	})
 	for path, content := range want {
 		dir := t.TempDir()
-		r := command(t, time.Minute, need(t, "cabextract"), "-q", "-d", dir, filepath.Join(keeper.share, path))
+		r := command(t, need(t, "cabextract"), "-q", "-d", dir, filepath.Join(keeper.share, path))
 		got, err := os.ReadFile(filepath.Join(dir, strings.Split(path, "/")[0]))
 		if r.code != 0 || err != nil || !bytes.Equal(got, content) {
 			t.Errorf("%s: cabextract exit %d, %d bytes, %v, want the %d that were pushed", path, r.code, len(got), err, len(content))
@@ -186,7 +185,7 @@ func TestShareRecords(t *testing.T) {
 // symkeep import does, and finds a file for every key.
 func wantTransactions(t *testing.T, keepers []*sharing, products ...string) {
 	t.Helper()
-	eventually(t, 30*time.Second, "the records of both nodes", func() error {
+	eventually(t, "the records of both nodes", func() error {
 		var first map[string]string
 		for _, k := range keepers {
 			if err := k.checkTransactions(products); err != nil {
@@ -274,7 +273,7 @@ func newSharing(t *testing.T, keepers int, founder ...string) (*cluster, []*shar
 		}
 		n.start()
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	return c, list
 }
 
@@ -309,7 +308,7 @@ func (s *sharing) tree(t *testing.T) (paths []string) {
 func (s *sharing) awaitTree(t *testing.T, key string) {
 	t.Helper()
 	file := filepath.Join(s.share, key[:len(key)-1]+"_")
-	eventually(t, 20*time.Second, file, func() error {
+	eventually(t, file, func() error {
 		st, err := os.Stat(file)
 		if err != nil {
 			return err
@@ -376,14 +375,14 @@ func startSMB(t *testing.T, share string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 20*time.Second, "the share directory", func() error {
+	eventually(t, "the share directory", func() error {
 		_, err := os.Stat(filepath.Join(share, "pingme.txt"))
 		return err
 	})
 	dir := t.TempDir()
 	script := func(args ...string) run {
 		// It leaves a daemon behind, so its output goes to a file and not to a pipe.
-		return command(t, time.Minute, "sh", append([]string{"-c", `exec ../scripts/smbserver.sh "$@" >"$1/script.log" 2>&1`, "sh", dir}, args...)...)
+		return command(t, "sh", append([]string{"-c", `exec ../scripts/smbserver.sh "$@" >"$1/script.log" 2>&1`, "sh", dir}, args...)...)
 	}
 	t.Cleanup(func() { script("stop") })
 	if r := script(share, port); r.code != 0 {
@@ -396,5 +395,5 @@ func startSMB(t *testing.T, share string) string {
 // runSMB runs commands of smbclient as a guest.
 func runSMB(t *testing.T, client, port, commands string) run {
 	t.Helper()
-	return command(t, time.Minute, client, "-N", "-p", port, "//127.0.0.1/symbols", "-c", commands)
+	return command(t, client, "-N", "-p", port, "//127.0.0.1/symbols", "-c", commands)
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/catalog"
 )
@@ -130,7 +129,7 @@ func (p *packagedProgram) find(t *testing.T, tool string, n *node) {
 		{[]string{"executable", p.id}, p.program, p.name}, {[]string{"debuginfo", p.id}, p.debug, p.name},
 		{[]string{"source", p.id, p.long}, sources[p.long[1:]], p.name}, {[]string{"source", p.id, p.deep}, sources[p.deep[1:]], ""},
 	} {
-		r := command(t, time.Minute, "env", append([]string{"DEBUGINFOD_CACHE_PATH=" + t.TempDir(), "DEBUGINFOD_URLS=" + n.url(), tool}, want.args...)...)
+		r := command(t, "env", append([]string{"DEBUGINFOD_CACHE_PATH=" + t.TempDir(), "DEBUGINFOD_URLS=" + n.url(), tool}, want.args...)...)
 		path := "/buildid/" + p.id + "/" + want.args[0] + strings.Join(want.args[2:], "")
 		if want.archive == "" && strings.Contains(r.stderr, "Invalid argument") {
 			// The client takes such long paths from elfutils 0.192 on; it sends them like this.

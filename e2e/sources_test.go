@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -45,7 +44,7 @@ func compileOdd(t *testing.T) compiledProgram {
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if r := command(t, time.Minute, "env", "-C", p.src, need(t, "gcc"), "-g", "-Wl,--build-id", "-o", filepath.Join(p.dir, "odd"), oddName); r.code != 0 {
+	if r := command(t, "env", "-C", p.src, need(t, "gcc"), "-g", "-Wl,--build-id", "-o", filepath.Join(p.dir, "odd"), oddName); r.code != 0 {
 		t.Fatalf("gcc: exit %d: %s", r.code, r.stderr)
 	}
 	return p
@@ -114,8 +113,8 @@ type sourceReading struct {
 // run starts a client with an empty cache.
 func (s *sourceReading) run(t *testing.T, name string, args ...string) run {
 	t.Helper()
-	return command(t, time.Minute, "env", append([]string{"-C", s.dir, "HOME=" + t.TempDir(), "DEBUGINFOD_CACHE_PATH=" + t.TempDir(),
-		"DEBUGINFOD_URLS=" + s.node.url(), "DEBUGINFOD_TIMEOUT=20", name}, args...)...)
+	return command(t, "env", append([]string{"-C", s.dir, "HOME=" + t.TempDir(), "DEBUGINFOD_CACHE_PATH=" + t.TempDir(),
+		"DEBUGINFOD_URLS=" + s.node.url(), debuginfodTimeout, name}, args...)...)
 }
 
 // forms asks for the paths that clients are known to send.
@@ -152,7 +151,8 @@ func (s *sourceReading) debuginfodFind(t *testing.T) {
 			t.Errorf("debuginfod-find source %s = exit %d, %q, %v: %s", path, r.code, got, err, r.stderr)
 		}
 	}
-	if r := s.run(t, tool, "source", s.id, "/etc/passwd"); r.code == 0 || !strings.Contains(r.stderr, "No such file") {
+	url := "DEBUGINFOD_URLS=" + newRecorder(t, s.node).url // retries resets
+	if r := s.run(t, url, tool, "source", s.id, "/etc/passwd"); r.code == 0 || !strings.Contains(r.stderr, "No such file") {
 		t.Errorf("debuginfod-find source /etc/passwd = exit %d, %q, want a miss", r.code, r.stderr)
 	}
 }
@@ -182,7 +182,7 @@ func compilePlain(t *testing.T) compiledProgram {
 	if err := os.WriteFile(filepath.Join(dir, "p+1%.c"), []byte(plainSource), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if r := command(t, time.Minute, "env", "-C", dir, "gcc", "-g", "-Wl,--build-id", "-o", "bin/odd", "p+1%.c"); r.code != 0 {
+	if r := command(t, "env", "-C", dir, "gcc", "-g", "-Wl,--build-id", "-o", "bin/odd", "p+1%.c"); r.code != 0 {
 		t.Fatalf("gcc: exit %d: %s", r.code, r.stderr)
 	}
 	return p
@@ -223,7 +223,7 @@ func TestSourceRoots(t *testing.T) {
 		if text != plainSource {
 			break
 		}
-		if r := command(t, time.Minute, "env", "-C", dir, clang, "-g", "-gdwarf-5", "-Wl,--build-id", "-ffile-prefix-map="+dir+"=/usr/src/m", "-o", "bin/odd", "m.c"); r.code != 0 {
+		if r := command(t, "env", "-C", dir, clang, "-g", "-gdwarf-5", "-Wl,--build-id", "-ffile-prefix-map="+dir+"=/usr/src/m", "-o", "bin/odd", "m.c"); r.code != 0 {
 			t.Fatalf("clang: exit %d: %s", r.code, r.stderr)
 		}
 	}

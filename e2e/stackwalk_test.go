@@ -3,14 +3,12 @@
 package e2e
 
 import (
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
 // dumps are crashes of Windows and Linux among Breakpad's own test data, with the symbols
@@ -59,7 +57,7 @@ func (d *debugging) stackwalk(t *testing.T) {
 	for i, tt := range dumps {
 		n, dump, cache := d.nodes[i%len(d.nodes)], filepath.Join(testdata, tt.dump), t.TempDir()
 		fetched := n.fetchSymbols(t, tool, dump, cache)
-		r := command(t, time.Minute, tool, "-m", dump, cache)
+		r := command(t, tool, "-m", dump, cache)
 		if fetched == 0 || !strings.Contains(r.stdout, tt.frames) {
 			t.Errorf("minidump_stackwalk %s with %d fetched files: want frames\n%s\nin\n%s", tt.dump, fetched, tt.frames, tail([]byte(r.stdout), 3000))
 		}
@@ -74,7 +72,7 @@ func (n *node) fetchSymbols(t *testing.T, tool, dump, cache string) (files int) 
 	asked := map[string]bool{}
 	for again := true; again; {
 		again = false
-		r := command(t, time.Minute, tool, dump, cache)
+		r := command(t, tool, dump, cache)
 		for _, m := range noSymbols.FindAllStringSubmatch(r.stdout, -1) {
 			path := m[1] + "/" + m[2] + "/" + strings.TrimSuffix(m[1], ".pdb") + ".sym"
 			if asked[path] {
@@ -92,19 +90,12 @@ func (n *node) fetchSymbols(t *testing.T, tool, dump, cache string) (files int) 
 // download stores what the node answers; false is a miss.
 func (n *node) download(t *testing.T, path, file string) bool {
 	t.Helper()
-	resp, err := http.Get(n.url() + "/" + path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
+	status, body := get(t, n, "/"+path)
 	switch {
-	case err != nil:
-		t.Fatal(err)
-	case resp.StatusCode == http.StatusNotFound && len(body) == 0:
+	case status == http.StatusNotFound && len(body) == 0:
 		return false
-	case resp.StatusCode != http.StatusOK:
-		t.Fatalf("GET /%s = %d, want 200 or an empty 404", path, resp.StatusCode)
+	case status != http.StatusOK:
+		t.Fatalf("GET /%s = %d, want 200 or an empty 404", path, status)
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		t.Fatal(err)

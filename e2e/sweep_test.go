@@ -22,9 +22,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// sweepRoots are where a Debian system and the npm packages of scripts/npmtools.sh keep
-// programs, libraries and debug files.
-var sweepRoots = []string{"/usr/bin", "/usr/lib", "/usr/libexec", "/usr/sbin", "../tmp/npm/node_modules"}
+// sweepRoots are where a Debian system keeps programs, libraries and debug files.
+var sweepRoots = []string{"/usr/bin", "/usr/lib", "/usr/libexec", "/usr/sbin"}
 
 // TestSweep checks every program, library and debug file of this machine, each by
 // itself, and packages as their makers ship them. All are valid, so an error is
@@ -54,9 +53,9 @@ func TestSweep(t *testing.T) {
 // found, so not even the errors of a lone half are allowed.
 func TestSweepPackages(t *testing.T) {
 	for _, dir := range []string{
-		"../tmp/npm/node_modules/node-pty/prebuilds/win32-x64", "../tmp/npm/node_modules/node-pty/prebuilds/win32-arm64",
-		"../tmp/npm/node_modules/@vscode/windows-process-tree/build/Release",
-		"../tmp/npm/node_modules/sodium-native/prebuilds/darwin-arm64",
+		needNPM(t, "node-pty/prebuilds/win32-x64"), needNPM(t, "node-pty/prebuilds/win32-arm64"),
+		needNPM(t, "@vscode/windows-process-tree/build/Release"),
+		needNPM(t, "sodium-native/prebuilds/darwin-arm64"),
 		"/usr/lib/debug", "/usr/lib/x86_64-linux-gnu/gconv", "/usr/lib/gcc/x86_64-linux-gnu",
 	} {
 		if _, err := os.Stat(dir); err != nil {
@@ -81,12 +80,12 @@ func TestSweepPackages(t *testing.T) {
 	}
 }
 
-// sweepFiles lists the regular files below sweepRoots that start like a linked program, a
+// sweepFiles lists the regular files below sweepRoots and in npm packages that start like a linked program, a
 // library or a debug file. Objects and archives of objects are not for debuggers.
 func sweepFiles(t *testing.T) []string {
 	var files []string
 	seen := map[string]bool{}
-	for _, root := range sweepRoots {
+	for _, root := range append(sweepRoots, needNPM(t, ".")) {
 		root, err := filepath.EvalSymlinks(root)
 		if err != nil {
 			continue // this system has no such folder

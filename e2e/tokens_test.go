@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestTokens makes the first token of a secure node on its machine, pushes with others over HTTPS, and looks for
@@ -26,7 +25,7 @@ func TestTokens(t *testing.T) {
 	var written bytes.Buffer // by commands, without the secrets that token create prints
 	run := func(code int, env []string, args ...string) run {
 		t.Helper()
-		r := command(t, time.Minute, "env", append(append(env, bin), args...)...)
+		r := command(t, "env", append(append(env, bin), args...)...)
 		if r.code != code {
 			t.Fatalf("symkeep %s = exit %d, want %d\n%s%s", strings.Join(args, " "), r.code, code, r.stdout, r.stderr)
 		}
@@ -38,7 +37,7 @@ func TestTokens(t *testing.T) {
 		r := run(0, nil, append([]string{"token", "create", "--data-dir", n.dir}, args...)...)
 		return strings.TrimSuffix(r.stdout, "\n")
 	}
-	eventually(t, 30*time.Second, "the owner of the data directory reaches the node", func() error {
+	eventually(t, "the owner of the data directory reaches the node", func() error {
 		if r := symkeep(t, "token", "list", "--data-dir", n.dir); r.code != 0 {
 			return errors.New(r.stderr)
 		}
@@ -78,7 +77,7 @@ func TestTokens(t *testing.T) {
 
 	n.kill() // leaves its socket behind
 	n.start()
-	eventually(t, 30*time.Second, "the node answers on its socket", func() error {
+	eventually(t, "the node answers on its socket", func() error {
 		r := symkeep(t, "token", "list", "--data-dir", n.dir)
 		written.WriteString(r.stdout)
 		if r.code != 0 {

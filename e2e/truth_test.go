@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -35,11 +34,10 @@ type witnesses struct {
 }
 
 func newWitnesses(t testing.TB) *witnesses {
-	modules := npmTools(t, "minidump", "sentry")
 	return &witnesses{
 		readelf: need(t, "readelf"), readobj: need(t, "llvm-readobj-19", "llvm-readobj"), pdbutil: need(t, "llvm-pdbutil-19", "llvm-pdbutil"),
 		dwarfdump: need(t, "llvm-dwarfdump-19", "llvm-dwarfdump"),
-		dumpSyms:  filepath.Join(modules, "minidump/bin/linux-x64/dump_syms"), sentry: filepath.Join(modules, "@sentry/cli-linux-x64/bin/sentry-cli"),
+		dumpSyms:  needNPM(t, "minidump/bin/linux-x64/dump_syms"), sentry: needNPM(t, "@sentry/cli-linux-x64/bin/sentry-cli"),
 	}
 }
 
@@ -148,7 +146,7 @@ func told(f api.ResultFile) string {
 
 // output is what a tool prints; a tool that fails does not understand the file.
 func output(t testing.TB, name string, args ...string) string {
-	r := command(t, time.Minute, name, args...)
+	r := command(t, name, args...)
 	if r.code != 0 {
 		return ""
 	}
@@ -220,7 +218,7 @@ func (w *witnesses) dump(t testing.TB, path string) []string {
 // managed image it takes the stamp of the portable PDB for the age, where Breakpad and
 // symkeep take the age of the record: such an id is left out.
 func (w *witnesses) askSentry(t testing.TB, path string) (claims []string) {
-	r := command(t, time.Minute, w.sentry, "debug-files", "check", "--json", path)
+	r := command(t, w.sentry, "debug-files", "check", "--json", path)
 	var answer struct {
 		Type     string `json:"type"`
 		Variants []struct {

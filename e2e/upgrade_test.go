@@ -34,7 +34,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		n.start()
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	lb := startBalancer(t, c.nodes, nil)
 	base := c.feature()
 	first := mustPush(t, lb.url(), "old", makePackage(t, c.dir, "old"))
@@ -57,7 +57,7 @@ func TestRollingUpgrade(t *testing.T) {
 				return
 			case <-time.After(200 * time.Millisecond): // not all of them at the start
 			}
-			r, err := tryPush(lb.url(), "upgrade", dir)
+			r, err := tryPush(t, lb.url(), "upgrade", dir)
 			if err != nil {
 				t.Errorf("push %d: %v", i, err)
 				return
@@ -75,9 +75,9 @@ func TestRollingUpgrade(t *testing.T) {
 		n.stop()
 		n.bin = program
 		n.start()
-		eventually(t, 20*time.Second, n.name+" is ready", n.ready)
+		eventually(t, n.name+" is ready", n.ready)
 		lb.waitUp(3, "debuggers", "builds")
-		c.waitHealthy(3, 60*time.Second)
+		c.waitHealthy(3)
 		t.Logf("%s is %s", n.name, what)
 	}
 	leader := c.leader()
@@ -92,7 +92,7 @@ func TestRollingUpgrade(t *testing.T) {
 	change(leader, bin, "new") // a new or an old one leads now
 	change(others[1], bin, "new")
 	mustRun(t, 0, "", "cluster", "feature", "raise", "--server", leader.url())
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	if level := c.feature(); level != base+1 {
 		t.Errorf("feature level %d after it was raised, want %d", level, base+1)
 	}
@@ -109,7 +109,7 @@ func TestRollingUpgrade(t *testing.T) {
 			pushed = append(pushed, mustPush(t, lb.url(), "secure", makePackage(t, c.dir, fmt.Sprint("secure", len(pushed)))))
 		}
 	}
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	readers.stop().mustBeRight(t, "debuggers")
 	pushed = append(pushed, mustPush(t, lb.url(), "new", makePackage(t, c.dir, "new")))
 	checkServed(t, keysOf(t, pushed...), c.nodes...)
@@ -126,7 +126,7 @@ func TestRollingUpgrade(t *testing.T) {
 	select {
 	case <-n.done:
 		n.cmd = nil
-	case <-time.After(20 * time.Second):
+	case <-time.After(hangLimit):
 		t.Fatalf("%s runs an old build in a cluster of level %d", n.name, base+1)
 	}
 	if log := n.log(t); !strings.Contains(log, "upgrade this node") && !strings.Contains(log, "run the version that wrote it") {
@@ -134,7 +134,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	n.bin = bin
 	n.start()
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 	checkServed(t, keysOf(t, pushed...), n)
 }
 

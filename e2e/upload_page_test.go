@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/input"
@@ -29,7 +28,7 @@ type uploader struct {
 func TestUploadPage(t *testing.T) {
 	t.Parallel()
 	n := newCluster(t, 1, nil).nodes[0]
-	page := browse(t, 3*time.Minute)
+	page := browse(t)
 	for name, run := range map[string]func(uploader){"good": uploader.good, "failed": uploader.failed, "refused": uploader.refused, "repeated": uploader.repeated} {
 		t.Run(name, func(t *testing.T) { run(uploader{tab{t, page.ctx}, n}) })
 	}

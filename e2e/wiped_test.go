@@ -20,14 +20,14 @@ func TestWipedFollower(t *testing.T) {
 		name := fmt.Sprintf("wipe%d", i)
 		results = append(results, mustPush(t, urls(c.nodes[i%3]), name, makePackage(t, c.dir, name)))
 	}
-	large, limit := int64(128<<20), 30*time.Second
+	large := int64(128 << 20)
 	if long() {
-		large, limit = 2<<30, 5*time.Minute
+		large = 2 << 30
 	}
 	dir, _ := makeIncompressible(t, c.dir, "wipe-large", large)
 	results = append(results, mustPush(t, urls(c.nodes...), "wipe-large", dir))
 	keys := keysOf(t, results...)
-	c.waitHealthy(3, 60*time.Second)
+	c.waitHealthy(3)
 
 	victim := c.others(c.leader())[0]
 	rest := c.others(victim)
@@ -41,9 +41,9 @@ func TestWipedFollower(t *testing.T) {
 	wiped := time.Now()
 	victim.flags = []string{"--join", rest[0].gossip + "," + rest[1].gossip}
 	victim.start()
-	steps := watchMissing(t, rest[0], victim, limit)
+	steps := watchMissing(t, rest[0], victim)
 	took := time.Since(wiped)
-	c.waitHealthy(3, 30*time.Second)
+	c.waitHealthy(3)
 	t.Logf("%s whole again %v after the wipe; bytes missing on the way: %v", victim.name, took.Round(10*time.Millisecond), steps)
 	if len(steps) == 0 {
 		t.Errorf("cluster status never told what %s misses", victim.name)
@@ -64,8 +64,7 @@ func TestWipedFollower(t *testing.T) {
 	for _, n := range rest {
 		n.start()
 	}
-	c.waitHealthy(3, 60*time.Second)
-	missAgain(t, victim)
+	c.waitHealthy(3)
 	for _, n := range c.nodes {
 		checkMiss(t, n)
 	}
@@ -90,9 +89,9 @@ func checkRefillSpeed(t *testing.T, c *cluster, wiped, source *node, took time.D
 
 // watchMissing waits until a node that came back empty holds everything and the
 // cluster is healthy, and returns the bytes it missed, each time they were fewer.
-func watchMissing(t testing.TB, asked, victim *node, limit time.Duration) (steps []int64) {
+func watchMissing(t testing.TB, asked, victim *node) (steps []int64) {
 	t.Helper()
-	eventually(t, limit, victim.name+" is whole again", func() error {
+	eventually(t, victim.name+" is whole again", func() error {
 		st, err := asked.status()
 		if err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 )
@@ -24,7 +23,7 @@ func toolPath(name string) (string, error) {
 			return p, nil
 		}
 	}
-	return "", fmt.Errorf("%s: not installed: scripts/need.sh net installs it", name)
+	return "", fmt.Errorf("%s: not installed: run make needs", name)
 }
 
 // tool runs a program to its end and returns what it printed.
@@ -65,16 +64,4 @@ func Supported() error {
 		}
 	}
 	return nil
-}
-
-// Build builds symkeep into dir, statically, with tags such as "faults", and
-// returns the program's path.
-func Build(ctx context.Context, dir string, tags ...string) (string, error) {
-	bin := filepath.Join(dir, "symkeep")
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-tags", strings.Join(tags, ","), "-o", bin, "symkeep/cmd/symkeep")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("rig: build with tags %v: %w\n%s", tags, err, out)
-	}
-	return bin, nil
 }

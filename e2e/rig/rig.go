@@ -16,7 +16,7 @@ import (
 type Config struct {
 	Dir   string       // on a file system that syncs; logs stay there after Close; without blanks
 	Hosts int          // 1 to 32
-	Bin   string       // symkeep, built with the tag "faults" (see Build)
+	Bin   string       // symkeep, built with Variant.Faults
 	Seed  uint64       // of the choice of what is damaged, and where
 	Disk  Disk         // of every host
 	Disks map[int]Disk // of single hosts, by number

@@ -37,6 +37,7 @@ func (c *client) pushAgent(ctx context.Context) {
 	defer cancel()
 	cmd := exec.CommandContext(rctx, c.bin, "push", "--json", "--server", strings.Join(c.someURLs(), ","),
 		"--product", c.product, "--version", p.version(), "--timeout", "60s", dir)
+	cmd.Env = append(os.Environ(), raceLog(c.dir).Env())
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()

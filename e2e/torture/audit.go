@@ -31,6 +31,8 @@ type audit struct {
 	replicas int
 
 	rows map[string]catalog.Package // by version
+
+	unhealthy bool // the cluster did not finish its repairs in time
 }
 
 // A place is where a node is found.
@@ -75,7 +77,7 @@ func (a *audit) settle(ctx context.Context, limit time.Duration) error {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			a.tally.bug("%d packages are committed and have no verdict %v after the last fault, such as %s in state %s, claim %+v, %d attempts",
+			a.tally.late("%d packages are committed and have no verdict %v after the last fault, such as %s in state %s, claim %+v, %d attempts",
 				len(open), limit, open[0].ID, open[0].State, open[0].Claim, open[0].Attempts)
 			return nil
 		}
@@ -214,7 +216,9 @@ func (a *audit) readOnce(ctx context.Context, web *http.Client, base string, q q
 		}
 		sleep.For(ctx, 500*time.Millisecond)
 	}
-	if status != want {
+	if status == 0 {
+		a.tally.late("audit: GET %s%s: no answer, wanted %d", base, q.file.path(), want)
+	} else if status != want {
 		a.tally.bug("audit: GET %s%s: status %d, wanted %d", base, q.file.path(), status, want)
 	}
 }
@@ -248,7 +252,9 @@ func (a *audit) countCopies(ctx context.Context) error {
 				}
 			}
 			copies.Add(int64(held))
-			if held < want {
+			if held > 0 && held < want && a.unhealthy {
+				a.tally.late("audit: blob %s has only %d of %d copies yet", d, held, want)
+			} else if held < want {
 				a.tally.bug("audit: blob %s has %d copies, wanted %d", d, held, want)
 			}
 			return nil
@@ -309,6 +315,6 @@ func (a *audit) compareHashes(ctx context.Context) error {
 		}
 		sleep.For(ctx, 37*time.Millisecond)
 	}
-	a.tally.bug("audit: the catalogs are never at one index: %v", seen)
+	a.tally.late("audit: the catalogs are never at one index: %v", seen)
 	return nil
 }

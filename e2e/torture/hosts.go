@@ -214,7 +214,7 @@ func (c *crew) replaceDisk(h *host) {
 	h.damaged, h.failed, h.ended = false, 0, 0
 }
 
-// heal ends every fault and waits until the cluster is healthy. It is a violation
+// heal ends every fault and waits until the cluster is healthy. It reports false
 // if that takes longer than the limit.
 func (c *crew) heal(ctx context.Context, limit time.Duration) bool {
 	if err := c.rig.Heal(); err != nil {
@@ -237,7 +237,7 @@ func (c *crew) heal(ctx context.Context, limit time.Duration) bool {
 	}
 	took := time.Since(begun)
 	if err != nil {
-		c.tally.bug("not healthy %v after every fault ended: %v\n%s", took.Round(time.Millisecond), err, c.describe())
+		c.tally.late("not healthy %v after every fault ended: %v\n%s", took.Round(time.Millisecond), err, c.describe())
 		return false
 	}
 	c.tally.say("healthy after %v", took.Round(time.Millisecond))

@@ -190,7 +190,7 @@ func (a *audit) checkMail(ctx context.Context, b *mailbox, limit time.Duration) 
 			continue
 		}
 		if len(lacking) > 0 {
-			a.tally.bug("audit: no mail about %d of %d verdicts, such as %s", len(lacking), verdicts, lacking[0])
+			a.tally.late("audit: no mail about %d of %d verdicts, such as %s", len(lacking), verdicts, lacking[0])
 		}
 		a.tally.add("mails", "of verdicts", mails-twice)
 		a.tally.add("mails", "sent again", twice)

@@ -9,9 +9,12 @@
 //
 // needs root, since the hosts are network namespaces. The seed fixes the number of
 // nodes, their disks, the schedule of faults and what each client chooses; -plan
-// prints that schedule. The exit status is 1 when a promise was broken; then the
-// directory named at the end has the nodes' logs and the histories. Status 2 means
-// that the harness itself could not work.
+// prints that schedule. With -race, the nodes are built with the race detector.
+//
+// The exit status is 1 for lost data, a wrong answer or a data race, and 2 if the
+// harness itself could not work. It is 3 if only time limits were exceeded: repeat
+// the run once on an idle machine, and treat a second 3 as a fault. After 1 and 3,
+// the directory named at the end has the logs of the nodes and the histories.
 package main
 
 import (
@@ -28,12 +31,20 @@ import (
 	"symkeep/e2e/rig"
 )
 
+// Exit statuses.
+const (
+	exitViolation = 1
+	exitHarness   = 2
+	exitTooSlow   = 3
+)
+
 // A config is one run.
 type config struct {
 	seed     uint64
 	duration time.Duration // of the whole run, the audit included; about
 	nodes    int           // 0: the seed chooses
 	bin      string        // symkeep with the tag "faults"; built when empty
+	race     bool          // bin must have the race detector
 	dir      string
 	mail     string // scripts/mailserver.sh
 	from     int    // first phase to run
@@ -48,6 +59,7 @@ func main() {
 	flag.DurationVar(&cfg.duration, "duration", 5*time.Minute, "of the run, the audit included")
 	flag.IntVar(&cfg.nodes, "nodes", 0, "3 or 5; 0 leaves it to the seed")
 	flag.StringVar(&cfg.bin, "bin", "", "symkeep, built with -tags faults; built when empty")
+	flag.BoolVar(&cfg.race, "race", false, "build the nodes with the race detector; with -bin, require it")
 	flag.StringVar(&cfg.dir, "dir", "", "for data and logs, on a file system that syncs (default tmp/torture-SEED)")
 	flag.StringVar(&cfg.mail, "mailserver", "scripts/mailserver.sh", "the script that runs a mail server")
 	flag.IntVar(&cfg.from, "from", 1, "first phase of the schedule to run")
@@ -61,15 +73,13 @@ func main() {
 		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	bugs, err := run(ctx, cfg)
-	switch {
-	case err != nil:
+	t := newTally(os.Stdout)
+	err := run(ctx, cfg, t)
+	stop()
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "torture:", err)
-		os.Exit(2)
-	case bugs > 0:
-		os.Exit(1)
 	}
+	os.Exit(t.exitStatus(err))
 }
 
 // long reports whether there is time for faults that take minutes.
@@ -96,40 +106,64 @@ func (c *config) complete(ctx context.Context) error {
 	if err := os.RemoveAll(c.dir); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(c.dir, 0o755); err != nil {
+	if err := os.MkdirAll(string(raceLog(c.dir)), 0o755); err != nil {
 		return err
 	}
 	if c.bin == "" {
-		c.bin, err = rig.Build(ctx, c.dir, "faults")
+		c.bin, err = rig.Variant{Faults: true, Race: c.race}.Build(ctx, c.dir)
 	}
 	return err
 }
 
-// run tortures one cluster and returns the number of broken promises.
-func run(ctx context.Context, cfg config) (bugs int, err error) {
-	if err := cfg.complete(ctx); err != nil {
-		return 0, err
+// checkProgram returns an error if the program lacks something that the run needs. It says whether the run can find data races.
+func (c config) checkProgram(t *tally) error {
+	v, err := rig.VariantOf(c.bin)
+	switch {
+	case err != nil:
+		return err
+	case !v.Faults:
+		return fmt.Errorf("%s was built without -tags faults", c.bin)
+	case v.Race:
+		t.say("the nodes have the race detector")
+	case c.race:
+		return fmt.Errorf("%s was built without -race", c.bin)
+	default:
+		t.say("the nodes lack the race detector, so this run finds no data race: use -race")
 	}
-	t := newTally(os.Stdout)
+	return nil
+}
+
+// run tortures one cluster, and notes in t what went wrong. It returns only errors of the harness.
+func run(ctx context.Context, cfg config, t *tally) (err error) {
+	if err := cfg.complete(ctx); err != nil {
+		return err
+	}
+	t.begun = time.Now() // without the build
 	t.say("seed %d, %d nodes, %v", cfg.seed, cfg.nodes, cfg.duration)
+	if err := cfg.checkProgram(t); err != nil {
+		return err
+	}
 	r, box, c, err := build(ctx, cfg, t)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer func() { err = errors.Join(err, box.close(), r.Close()) }()
 	w := &workload{site: c, bin: cfg.bin, dir: cfg.dir, product: "torture", ledger: newLedger(), history: newHistory(), tally: t, pool: newPool()}
-	if err := torture(ctx, cfg, c, w, box); err != nil {
-		return 0, err
-	}
+	err = torture(ctx, cfg, c, w, box)
 	c.inspectLogs()
-	report(cfg, t, w.history)
-	return len(t.violations()), nil
+	inspectRaces(cfg.dir, t)
+	if err == nil {
+		report(cfg, t, w.history)
+	}
+	return err
 }
 
 // report says how it was, and keeps the evidence if a promise was broken.
 func report(cfg config, t *tally, h *history) {
 	bad, err := h.check(time.Minute)
-	t.check(err)
+	if err != nil {
+		t.late("%v", err)
+	}
 	for _, b := range bad {
 		path, err := b.draw(cfg.dir)
 		t.bug("%s %s: no order of its %d operations explains the answers: %s %v", b.pkg.label(), b.pkg.id, len(b.ops), path, err)
@@ -137,10 +171,11 @@ func report(cfg config, t *tally, h *history) {
 	}
 	t.say("%d operations in the history", h.len())
 	t.print()
-	if n := len(t.violations()); n > 0 {
+	if bugs, delays := t.violations(), t.exceeded(); len(bugs)+len(delays) > 0 {
 		path := filepath.Join(cfg.dir, "history.txt")
-		t.say("%d VIOLATIONS; evidence in %s, operations in %s %v; run again with -seed %d", n, cfg.dir, path, h.dump(path), cfg.seed)
-		for _, v := range t.violations() {
+		t.say("%d VIOLATIONS, %d time limits exceeded; evidence in %s, operations in %s %v; run again with -seed %d",
+			len(bugs), len(delays), cfg.dir, path, h.dump(path), cfg.seed)
+		for _, v := range append(bugs, delays...) {
 			t.say("  %s", tail(v, 300))
 		}
 		return

@@ -41,7 +41,7 @@ func newLoner(t *testing.T) loner {
 	bin := os.Getenv("SYMKEEP_BIN")
 	if bin == "" {
 		var err error
-		if bin, err = rig.Build(t.Context(), t.TempDir()); err != nil {
+		if bin, err = (rig.Variant{}).Build(t.Context(), t.TempDir()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -70,6 +70,8 @@ func (l loner) start(t *testing.T, bin string, addrs [3]string) {
 	var log bytes.Buffer
 	cmd := exec.Command(bin, "node", "--name", l.name, "--data-dir", l.dir, "--http-addr", addrs[0],
 		"--peer-addr", addrs[1], "--gossip-addr", addrs[2], "--replicas", "1")
+	races := rig.RaceLog(t.TempDir())
+	cmd.Env = append(os.Environ(), races.Env())
 	cmd.Stdout, cmd.Stderr = &log, &log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -78,6 +80,9 @@ func (l loner) start(t *testing.T, bin string, addrs [3]string) {
 	t.Cleanup(func() {
 		cmd.Process.Kill()
 		cmd.Wait()
+		if reports, err := races.Reports(); err != nil || len(reports) > 0 {
+			t.Errorf("the race detector of the node reports %v:\n%s", err, reports)
+		}
 		if t.Failed() {
 			t.Logf("log of the node: %s", tail(log.String(), 3000))
 		}
@@ -227,6 +232,9 @@ func TestMutations(t *testing.T) {
 			}
 			report(config{dir: t.TempDir()}, w.tally, w.history)
 			found := w.tally.violations()
+			if tt.says == "" {
+				found = append(found, w.tally.exceeded()...)
+			}
 			if tt.says == "" && len(found) > 0 || tt.says != "" && !strings.Contains(strings.Join(found, "\n"), tt.says) {
 				t.Errorf("violations %q, want %q\n%s", found, tt.says, tail(out.String(), 3000))
 			}
@@ -266,7 +274,7 @@ func TestAuditMissesBlob(t *testing.T) {
 	if err := a.settle(t.Context(), 10*time.Second); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.countCopies(t.Context()); err != nil || len(w.tally.violations()) > 0 {
+	if err := a.countCopies(t.Context()); err != nil || w.tally.exitStatus(nil) != 0 {
 		t.Fatalf("countCopies = %v, %q, want nothing wrong\n%s", err, w.tally.violations(), out)
 	}
 	removed := 0

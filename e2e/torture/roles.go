@@ -122,7 +122,7 @@ func (c *crew) halt(h *host) error {
 	h.Wait(5 * time.Second)
 	text, _ := h.Log(at)
 	dump := filepath.Join(c.dir, fmt.Sprintf("%s-%d.goroutines", h.Name, pid))
-	c.tally.bug("%s does not stop within %v: %v; its goroutines are in %s %v", h.Name, stopLimit, err, dump,
+	c.tally.late("%s does not stop within %v: %v; its goroutines are in %s %v", h.Name, stopLimit, err, dump,
 		os.WriteFile(dump, []byte(text), 0o644))
 	return h.Host.Kill()
 }

@@ -37,7 +37,7 @@ func build(ctx context.Context, cfg config, t *tally) (r *rig.Rig, box *mailbox,
 	}
 	scale := max(1, int64(cfg.duration/(5*time.Minute)))
 	rc := rig.Config{
-		Dir: filepath.Join(cfg.dir, "hosts"), Hosts: total, Bin: bin, Seed: cfg.seed, Disks: map[int]rig.Disk{},
+		Dir: filepath.Join(cfg.dir, "hosts"), Hosts: total, Bin: bin, Seed: cfg.seed, Disks: map[int]rig.Disk{}, Env: []string{raceLog(cfg.dir).Env()},
 		Flags: []string{"--cache-bytes", "8388608", "--replicas", fmt.Sprint(replicas)},
 	}
 	for i, k := range kinds {
@@ -159,12 +159,13 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 	if err := crowd.Wait(); err != nil {
 		return err
 	}
-	c.heal(ctx, healLimit)
+	healthy := c.heal(ctx, healLimit)
 	c.tally.say("clients are done: %s", c.tally.group("pushes"))
 	a, err := newAudit(ctx, w, c.places(), cfg.seed, replicas)
 	if err != nil {
 		return err
 	}
+	a.unhealthy = !healthy
 	if err := a.run(ctx); err != nil {
 		return err
 	}
@@ -184,7 +185,7 @@ func (c *crew) term(ctx context.Context) (uint64, error) {
 
 // inspectLogs looks for what no node may ever log.
 func (c *crew) inspectLogs() {
-	nevers := []string{"DATA RACE", "fatal error:", "goroutine stack exceeds"}
+	nevers := []string{"fatal error:", "goroutine stack exceeds"}
 	if !slices.ContainsFunc(c.hosts, func(h *host) bool { return h.flipped }) {
 		nevers = append(nevers, "catalogs differ", "catalog-diverged")
 	}
@@ -203,5 +204,17 @@ func (c *crew) inspectLogs() {
 				c.tally.bug("log of %s: %s", h.Name, tail(line, 600))
 			}
 		}
+	}
+}
+
+// raceLog is where the nodes, validators and agents of a run report data races.
+func raceLog(dir string) rig.RaceLog { return rig.RaceLog(filepath.Join(dir, "races")) }
+
+// inspectRaces notes each report of the race detector as a violation.
+func inspectRaces(dir string, t *tally) {
+	reports, err := raceLog(dir).Reports()
+	t.check(err)
+	for _, r := range reports {
+		t.bug("%s\ndata race: see %s", r, raceLog(dir))
 	}
 }

@@ -19,7 +19,8 @@ type tally struct {
 
 	mu     sync.Mutex
 	counts map[string]map[string]int // by group
-	bugs   []string
+	bugs   []string                  // lost data, wrong answers, data races
+	delays []string                  // exceeded time limits
 }
 
 func newTally(out io.Writer) *tally {
@@ -54,11 +55,40 @@ func (t *tally) bug(format string, args ...any) {
 	t.say("VIOLATION %s", text)
 }
 
+// late notes an exceeded time limit. Unlike a violation, it may be due to a busy machine.
+func (t *tally) late(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	t.mu.Lock()
+	t.delays = append(t.delays, text)
+	t.mu.Unlock()
+	t.say("TOO SLOW %s", text)
+}
+
 // check notes err as a violation, if there is one.
 func (t *tally) check(err error) {
 	if err != nil {
 		t.bug("%v", err)
 	}
+}
+
+// exceeded returns the texts that were passed to late.
+func (t *tally) exceeded() []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.delays)
+}
+
+// exitStatus returns the status of a run that ended with err.
+func (t *tally) exitStatus(err error) int {
+	switch {
+	case len(t.violations()) > 0:
+		return exitViolation
+	case err != nil:
+		return exitHarness
+	case len(t.exceeded()) > 0:
+		return exitTooSlow
+	}
+	return 0
 }
 
 // violations returns what bug was told.

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -106,21 +107,18 @@ func TestBitRot(t *testing.T) {
 	}
 	readMore(asked / 4)
 	mustRun(t, 0, "", "cluster", "repl", "scrub", victim.name, "--server", c.nodes[0].url())
-	eventually(t, "every damaged copy is put aside and replaced", func() error {
-		bad, aside := 0, 0
-		for _, sum := range sums {
-			if b, err := os.ReadFile(victim.copyOf(sum)); err != nil || hashOf(t, strings.NewReader(string(b))) != whole[sum] {
-				bad++
+	for _, sum := range sums {
+		eventually(t, "the damaged copy of "+sum+" is quarantined and replaced", func() error {
+			if kept, _ := filepath.Glob(filepath.Join(victim.dir, "quarantine", sum+".*")); len(kept) == 0 {
+				return errors.New("it is not in the quarantine")
 			}
-			if kept, _ := filepath.Glob(filepath.Join(victim.dir, "quarantine", sum+".*")); len(kept) > 0 {
-				aside++
+			b, err := os.ReadFile(victim.copyOf(sum))
+			if err == nil && hashOf(t, bytes.NewReader(b)) != whole[sum] {
+				err = errors.New("the copy differs from the original")
 			}
-		}
-		if bad > 0 || aside < len(sums) {
-			return fmt.Errorf("of %d copies %d are not whole, %d put aside", len(sums), bad, aside)
-		}
-		return nil
-	})
+			return err
+		})
+	}
 	healed := time.Since(begun)
 	readMore(4 * asked)
 	read := readers.stop()

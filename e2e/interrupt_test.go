@@ -142,7 +142,7 @@ func (g *gate) carry(client net.Conn) {
 
 func TestInterruptedPush(t *testing.T) {
 	t.Parallel()
-	const small, smallSize, bigSize = 6, 3 << 20, 40 << 20
+	const small, smallSize, bigSize = 6, 3 << 20, 24 << 20
 	c := newCluster(t, 3, nil)
 	dir := filepath.Join(c.dir, "build")
 	if err := os.Mkdir(dir, 0o755); err != nil {

@@ -6,15 +6,15 @@ import (
 	"os"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/deliver"
 	"symkeep/internal/peerapi"
 	"symkeep/replication"
-	"symkeep/symhttp"
 )
 
 // The HTTP servers read and copy blobs through the methods in this file.
 
 // OpenBlob opens the packed bytes of a blob, from this node or from another member.
-func (n *Node) OpenBlob(ctx context.Context, d catalog.Digest) (symhttp.Blob, error) {
+func (n *Node) OpenBlob(ctx context.Context, d catalog.Digest) (deliver.Blob, error) {
 	b, err := n.repl.Open(ctx, d)
 	if errors.Is(err, catalog.ErrNotFound) {
 		n.rows.missing.Add(1) // the digest usually comes from the catalog, which may have lost the row of the blob
@@ -26,7 +26,7 @@ func (n *Node) OpenBlob(ctx context.Context, d catalog.Digest) (symhttp.Blob, er
 func (n *Node) Suspect(d catalog.Digest, err error) { n.repl.Suspect(d, err) }
 
 // OpenCopy opens this node's own copy of a blob.
-func (n *Node) OpenCopy(_ context.Context, d catalog.Digest) (symhttp.Blob, error) {
+func (n *Node) OpenCopy(_ context.Context, d catalog.Digest) (deliver.Blob, error) {
 	f, e, err := n.blobs.OpenBlob(d)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/deliver"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -38,7 +39,7 @@ func (memoryBlob) Close() error   { return nil }
 func (memoryBlob) File() *os.File { return nil }
 
 // OpenBlob replaces Node.OpenBlob, because this node has no disk.
-func (s *servingShelf) OpenBlob(_ context.Context, d catalog.Digest) (symhttp.Blob, error) {
+func (s *servingShelf) OpenBlob(_ context.Context, d catalog.Digest) (deliver.Blob, error) {
 	return memoryBlob{bytes.NewReader(s.blobs[d])}, nil
 }
 

@@ -20,10 +20,10 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/health"
 	"symkeep/internal/peerapi"
 	"symkeep/node/lookup"
 	"symkeep/raftfsm"
-	"symkeep/symhttp"
 )
 
 // TestOneNode runs what concerns a single node on one, since each takes a while to
@@ -74,7 +74,7 @@ func testPush(t *testing.T, n *testNode) {
 	if status, body := n.get("/none.pdb/0123456789ABCDEF0123456789ABCDEF1/none.pdb"); status != http.StatusNotFound || len(body) > 0 {
 		t.Errorf("miss = %d with %d bytes, want 404 with none", status, len(body))
 	}
-	if checks := n.Ready(t.Context(), "ingest"); slices.ContainsFunc(checks, func(c symhttp.Check) bool { return c.Err != nil }) {
+	if checks := n.Ready(t.Context(), "ingest"); slices.ContainsFunc(checks, func(c health.Check) bool { return c.Err != nil }) {
 		t.Errorf("Ready for ingest = %v, want no error", checks)
 	}
 }

@@ -9,8 +9,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/health"
 	"symkeep/raftfsm"
-	"symkeep/symhttp"
 )
 
 // TestNoStorage expects that all reports say that packages cannot be pushed, and why, if there is a leader but only one
@@ -19,7 +19,7 @@ func TestNoStorage(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 2)
 		leader, others := leaderOf(t, nodes...)
-		ready := func() string { return fmt.Sprint(leader.Ready(t.Context(), symhttp.ForIngest)) }
+		ready := func() string { return fmt.Sprint(leader.Ready(t.Context(), health.ForIngest)) }
 		if got := ready(); strings.Contains(got, "cannot be pushed") {
 			t.Fatalf("readiness of two nodes = %s", got)
 		}

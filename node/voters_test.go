@@ -13,8 +13,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/health"
 	"symkeep/internal/peerapi"
-	"symkeep/symhttp"
 )
 
 // TestFourNodes: the fourth of four nodes waits for its vote, an even number of
@@ -203,8 +203,8 @@ func testRemovedAlive(t *testing.T, nodes []*testNode) {
 	}
 	awaitHealthy(t, leader, others[1], others[2])
 	eventually(t, 20*time.Second, func() bool {
-		return slices.ContainsFunc(goes.Ready(ctx, symhttp.ForServe), func(c symhttp.Check) bool { return c.Name == "member" && errors.Is(c.Err, catalog.ErrConflict) })
-	}, func() string { return fmt.Sprint("the removed node is ready: ", goes.Ready(ctx, symhttp.ForServe)) })
+		return slices.ContainsFunc(goes.Ready(ctx, health.ForServe), func(c health.Check) bool { return c.Name == "member" && errors.Is(c.Err, catalog.ErrConflict) })
+	}, func() string { return fmt.Sprint("the removed node is ready: ", goes.Ready(ctx, health.ForServe)) })
 	if st, err := goes.c.Cluster(ctx); err != nil || st.Healthy || !strings.Contains(st.Reasons[0], "no longer a member") {
 		t.Errorf("status of the removed node = %q, %v, want first that it is no member", st.Reasons, err)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/symhttp"
+	"symkeep/internal/health"
 )
 
 // hangPatience is how long Run waits for its parts once a write has hung, and how
@@ -110,8 +110,8 @@ func (n *Node) sever() {
 
 // Live reports whether the node's own parts work: a supervisor ends a node that
 // does not answer, or that says no.
-func (n *Node) Live(context.Context) []symhttp.Check {
-	return []symhttp.Check{
+func (n *Node) Live(context.Context) []health.Check {
+	return []health.Check{
 		{Name: "node", Err: n.leader.Suspended.Stalled()},
 		{Name: "disk", Err: n.disk.Stalled()},
 		{Name: "catalog", Err: n.guard.Stalled()},

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/upload"
 )
 
 // archiveRoute takes the bytes of an archive as its body, streamed.
@@ -29,7 +30,7 @@ func (a *agents) addArchive(rc *fasthttp.RequestCtx, args []string) (api.Archive
 }
 
 // archiveOf reads what a request announces.
-func archiveOf(rc *fasthttp.RequestCtx, args []string) (ar Archive, err error) {
+func archiveOf(rc *fasthttp.RequestCtx, args []string) (ar upload.Archive, err error) {
 	if ar.Package, err = catalog.ParsePackageID(args[0]); err != nil {
 		return ar, err
 	}

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/subject"
 	"symkeep/internal/symid"
+	"symkeep/internal/upload"
 	"symkeep/symhttp/openapi"
 )
 
@@ -27,13 +28,7 @@ const maxFileKeys = 20_000
 // A FileReader finds the keys in a file that a debugger would request.
 type FileReader interface {
 	// FileKeys receives a file, and deletes it before it returns. The error wraps catalog.ErrInvalid if the file has no keys.
-	FileKeys(ctx context.Context, f UploadedFile, body io.Reader) (subject.Subject, error)
-}
-
-// An UploadedFile describes a file whose keys a client wants to know.
-type UploadedFile struct {
-	Name string // shown to people
-	Size int64  // bytes of the body; -1 if unknown
+	FileKeys(ctx context.Context, f upload.File, body io.Reader) (subject.Subject, error)
 }
 
 var findFileParams = []openapi.Param{queryParam[string]("name", "name of the file, such as crash.dmp")}
@@ -56,9 +51,9 @@ func (a *agents) findFile(rc *fasthttp.RequestCtx, _ []string) (api.FileReport, 
 }
 
 // parseFile reads the query and the header of a request with a file.
-func parseFile(rc *fasthttp.RequestCtx) (UploadedFile, error) {
+func parseFile(rc *fasthttp.RequestCtx) (upload.File, error) {
 	name := strings.ReplaceAll(string(rc.QueryArgs().Peek("name")), `\`, "/")
-	f := UploadedFile{Name: path.Base(name), Size: max(-1, int64(rc.Request.Header.ContentLength()))}
+	f := upload.File{Name: path.Base(name), Size: max(-1, int64(rc.Request.Header.ContentLength()))}
 	if name == "" {
 		f.Name = "file"
 	}

@@ -11,11 +11,12 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/subject"
+	"symkeep/internal/upload"
 	"symkeep/symhttp"
 )
 
 // FileKeys returns a module with two keys for each line of the file.
-func (w *world) FileKeys(_ context.Context, f symhttp.UploadedFile, body io.Reader) (subject.Subject, error) {
+func (w *world) FileKeys(_ context.Context, f upload.File, body io.Reader) (subject.Subject, error) {
 	b, err := io.ReadAll(body)
 	if err != nil {
 		return subject.Subject{}, err

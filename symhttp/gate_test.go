@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/upload"
 	"symkeep/symhttp"
 )
 
@@ -307,12 +308,12 @@ func (c callers) CommitPackage(ctx context.Context, id catalog.PackageID, r api.
 	return c.world.CommitPackage(ctx, id, r)
 }
 
-func (c callers) AddArchive(ctx context.Context, a symhttp.Archive, body io.Reader) (api.ArchiveResponse, error) {
+func (c callers) AddArchive(ctx context.Context, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
 	c.note(ctx, "archive")
 	return c.world.AddArchive(ctx, a, body)
 }
 
-func (c callers) Upload(ctx context.Context, u symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+func (c callers) Upload(ctx context.Context, u upload.Blob, body io.Reader) (catalog.Receipt, error) {
 	c.note(ctx, "upload")
 	return c.world.Upload(ctx, u, body)
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/health"
 )
 
 // probeTimeout bounds a health check: a node that cannot say is not well.
@@ -29,13 +31,13 @@ func (p *probes) livez(rc *fasthttp.RequestCtx) {
 }
 
 func (p *probes) readyz(rc *fasthttp.RequestCtx) {
-	purpose := Purpose(rc.QueryArgs().Peek("for"))
+	purpose := health.Purpose(rc.QueryArgs().Peek("for"))
 	switch purpose {
 	case "":
-		purpose = ForServe
-	case ForServe, ForIngest:
+		purpose = health.ForServe
+	case health.ForServe, health.ForIngest:
 	default:
-		text(rc, http.StatusBadRequest, fmt.Sprintf("for %q: wanted %s or %s\n", clip(string(purpose)), ForServe, ForIngest))
+		text(rc, http.StatusBadRequest, fmt.Sprintf("for %q: wanted %s or %s\n", clip(string(purpose)), health.ForServe, health.ForIngest))
 		return
 	}
 	p.probed.Store(time.Now().UnixNano())
@@ -43,13 +45,13 @@ func (p *probes) readyz(rc *fasthttp.RequestCtx) {
 	defer cancel()
 	checks := p.health.Ready(ctx, purpose)
 	if p.waits.Err() != nil {
-		checks = append(checks, Check{"drain", errDraining})
+		checks = append(checks, health.Check{Name: "drain", Err: errDraining})
 	}
 	report(rc, checks)
 }
 
 // report writes one line per check and a last one: 200 when all passed, else 503.
-func report(rc *fasthttp.RequestCtx, checks []Check) {
+func report(rc *fasthttp.RequestCtx, checks []health.Check) {
 	var b strings.Builder
 	status := http.StatusOK
 	for _, c := range checks {

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/upload"
 	"symkeep/symhttp/conns"
 )
 
@@ -43,7 +44,7 @@ func (s *Server) fail(rc *fasthttp.RequestCtx, err error) {
 	if errors.As(err, &r) {
 		e.Status = r.status
 	}
-	var off *OffsetError
+	var off *upload.OffsetError
 	if errors.As(err, &off) {
 		rc.Response.Header.Set(api.HeaderUploadOffset, strconv.FormatInt(off.Acked, 10))
 	}

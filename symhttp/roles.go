@@ -2,7 +2,6 @@ package symhttp
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/netip"
 	"time"
@@ -11,8 +10,10 @@ import (
 	"symkeep/internal/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/deliver"
+	"symkeep/internal/health"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
+	"symkeep/internal/upload"
 )
 
 // A Node is what the public server asks.
@@ -100,64 +101,22 @@ type Uploads interface {
 	// UploadState returns how much of the blob is acknowledged. It is asked before
 	// the body is read: catalog.ErrNotFound or ErrConflict when the package does
 	// not take the blob, ErrFull when the disk does not.
-	UploadState(ctx context.Context, u Upload) (UploadState, error)
+	UploadState(ctx context.Context, u upload.Blob) (upload.State, error)
 	// Upload appends body, u.Size bytes, at u.Offset. It returns once W members
 	// hold the blob. Bytes that arrived before an error stay acknowledged. An
-	// offset that is not the acknowledged one is an *OffsetError, unless u.Anew.
-	Upload(ctx context.Context, u Upload, body io.Reader) (catalog.Receipt, error)
+	// offset that is not the acknowledged one is an *upload.OffsetError, unless u.Anew.
+	Upload(ctx context.Context, u upload.Blob, body io.Reader) (catalog.Receipt, error)
 }
-
-// An Upload is one request to send bytes of a blob.
-type Upload struct {
-	Package catalog.PackageID
-	Digest  catalog.Digest
-	Offset  int64 // of the first byte of the body
-	Size    int64 // bytes of the body
-	Length  int64 // bytes to send in all; 0 when only the state is asked for
-	Anew    bool  // all of them come, whatever is acknowledged; Offset is 0
-	// Packed is the packed SHA-256 of the packed file whose bytes are sent; zero when
-	// the raw bytes are.
-	Packed catalog.Digest
-}
-
-// An UploadState says how far a blob has come on this node.
-type UploadState struct {
-	Offset  int64            // acknowledged bytes
-	Length  int64            // bytes to send in all, 0 when unknown; equal to Offset once the blob is held
-	Receipt *catalog.Receipt // set when the cluster holds the blob: nothing to send
-}
-
-// An OffsetError refuses an upload that does not start where the acknowledged
-// bytes end. It wraps catalog.ErrConflict.
-type OffsetError struct {
-	Digest       catalog.Digest
-	Found, Acked int64
-}
-
-// Error names both offsets.
-func (e *OffsetError) Error() string {
-	return fmt.Sprintf("blob %s: upload starts at offset %d, wanted the acknowledged %d", e.Digest, e.Found, e.Acked)
-}
-
-// Unwrap returns catalog.ErrConflict.
-func (e *OffsetError) Unwrap() error { return catalog.ErrConflict }
 
 // Archives takes files of packages out of archives.
 type Archives interface {
 	// ArchiveState is asked before the body is read: nil if AddArchive would take
 	// it now, else errors as of UploadState.
-	ArchiveState(ctx context.Context, a Archive) error
+	ArchiveState(ctx context.Context, a upload.Archive) error
 	// AddArchive reads body, a.Size bytes, and makes its members of use files of
 	// the package; all of them or none. What is wrong with the archive wraps
 	// catalog.ErrInvalid. Repeating it changes nothing.
-	AddArchive(ctx context.Context, a Archive, body io.Reader) (api.ArchiveResponse, error)
-}
-
-// An Archive is one request to add what is in an archive.
-type Archive struct {
-	Package catalog.PackageID
-	Name    string // base name; files are named NAME/path
-	Size    int64  // bytes of the body
+	AddArchive(ctx context.Context, a upload.Archive, body io.Reader) (api.ArchiveResponse, error)
 }
 
 // Packages shows packages to people and agents.
@@ -285,23 +244,8 @@ type JobRules interface {
 // Health tells whether the node works. Both return one Check per thing looked at
 // and must not block for more than a moment.
 type Health interface {
-	Live(ctx context.Context) []Check
-	Ready(ctx context.Context, p Purpose) []Check
-}
-
-// A Purpose is what a caller wants a node to be ready for.
-type Purpose string
-
-// Purposes.
-const (
-	ForServe  Purpose = "serve"  // answer debuggers
-	ForIngest Purpose = "ingest" // take a push
-)
-
-// A Check is one line of /livez or /readyz; Err is nil when all is well.
-type Check struct {
-	Name string
-	Err  error
+	Live(ctx context.Context) []health.Check
+	Ready(ctx context.Context, p health.Purpose) []health.Check
 }
 
 // Consensus is what members ask a node about the log.

@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/health"
+	"symkeep/internal/upload"
 	"symkeep/symhttp"
 )
 
@@ -108,7 +110,7 @@ func TestBothFramings(t *testing.T) {
 
 func TestPanic(t *testing.T) {
 	w := newWorld(t)
-	w.upload = func(symhttp.Upload, io.Reader) (catalog.Receipt, error) { panic("staging broke") }
+	w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) { panic("staging broke") }
 	addr := start(t, testConfig(), w.public(t))
 	c := dial(t, addr)
 	c.send(t, request("PUT", blobPath(), "Content-Length: 4")+"blob")
@@ -124,15 +126,15 @@ func TestProbes(t *testing.T) {
 	addr := start(t, testConfig(), w.public(t))
 	for _, tt := range []struct {
 		path    string
-		checks  []symhttp.Check
-		purpose symhttp.Purpose
+		checks  []health.Check
+		purpose health.Purpose
 		status  int
 		body    string
 	}{
-		{"/livez", []symhttp.Check{{Name: "disk"}}, "", 200, "[+] disk ok\nok\n"},
-		{"/readyz", []symhttp.Check{{Name: "fsm"}, {Name: "blobs"}}, symhttp.ForServe, 200, "[+] fsm ok\n[+] blobs ok\nok\n"},
-		{"/readyz?for=serve", nil, symhttp.ForServe, 200, "ok\n"},
-		{"/readyz?for=ingest", []symhttp.Check{{Name: "fsm"}, {Name: "leader", Err: errors.New("none\nfor 5 s")}}, symhttp.ForIngest, 503, "[+] fsm ok\n[-] leader: none; for 5 s\nnot ok\n"},
+		{"/livez", []health.Check{{Name: "disk"}}, "", 200, "[+] disk ok\nok\n"},
+		{"/readyz", []health.Check{{Name: "fsm"}, {Name: "blobs"}}, health.ForServe, 200, "[+] fsm ok\n[+] blobs ok\nok\n"},
+		{"/readyz?for=serve", nil, health.ForServe, 200, "ok\n"},
+		{"/readyz?for=ingest", []health.Check{{Name: "fsm"}, {Name: "leader", Err: errors.New("none\nfor 5 s")}}, health.ForIngest, 503, "[+] fsm ok\n[-] leader: none; for 5 s\nnot ok\n"},
 	} {
 		w.set(func() { w.health = tt.checks })
 		ask(t, addr, "GET", tt.path).want(t, tt.status, []byte(tt.body), map[string]string{"Cache-Control": "no-store"})
@@ -267,7 +269,7 @@ func isTimeout(err error) bool {
 func TestDrain(t *testing.T) {
 	w := newWorld(t)
 	running, finish := make(chan struct{}), make(chan struct{})
-	w.upload = func(symhttp.Upload, io.Reader) (catalog.Receipt, error) {
+	w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) {
 		close(running)
 		<-finish
 		return catalog.Receipt{}, nil
@@ -357,7 +359,7 @@ func TestNotice(t *testing.T) {
 func TestDrainTimeout(t *testing.T) {
 	w := newWorld(t)
 	got := make(chan error, 1)
-	w.upload = func(_ symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+	w.upload = func(_ upload.Blob, body io.Reader) (catalog.Receipt, error) {
 		_, err := io.Copy(io.Discard, body)
 		got <- err
 		return catalog.Receipt{}, err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/upload"
 	"symkeep/symhttp"
 )
 
@@ -215,7 +216,7 @@ type slowState struct {
 	takes time.Duration
 }
 
-func (s slowState) UploadState(ctx context.Context, u symhttp.Upload) (symhttp.UploadState, error) {
+func (s slowState) UploadState(ctx context.Context, u upload.Blob) (upload.State, error) {
 	time.Sleep(s.takes)
 	return s.world.UploadState(ctx, u)
 }
@@ -244,7 +245,7 @@ func TestBusyServer(t *testing.T) {
 	t.Parallel()
 	const limit = 300 * time.Millisecond
 	w := newWorld(t)
-	w.upload = func(u symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+	w.upload = func(u upload.Blob, body io.Reader) (catalog.Receipt, error) {
 		if _, err := io.ReadFull(body, make([]byte, 10)); err != nil {
 			return catalog.Receipt{}, err
 		}

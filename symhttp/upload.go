@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/deliver"
+	"symkeep/internal/upload"
 	"symkeep/symhttp/openapi"
 )
 
@@ -66,7 +67,7 @@ func receiveWaiting[T any](a *agents, rc *fasthttp.RequestCtx, size int64, take 
 }
 
 // uploadOf reads what an upload announces.
-func uploadOf(rc *fasthttp.RequestCtx, args []string) (Upload, error) {
+func uploadOf(rc *fasthttp.RequestCtx, args []string) (upload.Blob, error) {
 	u, err := uploadTarget(rc, args)
 	if err != nil {
 		return u, err
@@ -91,7 +92,7 @@ func uploadOf(rc *fasthttp.RequestCtx, args []string) (Upload, error) {
 	return u, nil
 }
 
-func uploadTarget(rc *fasthttp.RequestCtx, args []string) (u Upload, err error) {
+func uploadTarget(rc *fasthttp.RequestCtx, args []string) (u upload.Blob, err error) {
 	if u.Package, err = catalog.ParsePackageID(args[0]); err != nil {
 		return u, err
 	}
@@ -210,7 +211,7 @@ func (a *agents) early(rc *fasthttp.RequestCtx) bool {
 		rc.Response.Header.Set(api.HeaderUploadOffset, strconv.FormatInt(u.Length, 10))
 		a.reply(rc, http.StatusOK, st.Receipt)
 	case st.Offset != u.Offset && !u.Anew:
-		a.fail(rc, &OffsetError{Digest: u.Digest, Found: u.Offset, Acked: st.Offset})
+		a.fail(rc, &upload.OffsetError{Digest: u.Digest, Found: u.Offset, Acked: st.Offset})
 	default:
 		return false
 	}

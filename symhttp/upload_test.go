@@ -16,7 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/symhttp"
+	"symkeep/internal/upload"
 )
 
 var blobDigest = catalog.Digest(sha256.Sum256([]byte("blob")))
@@ -40,7 +40,7 @@ func TestUpload(t *testing.T) {
 	addr := start(t, testConfig(), w.public(t))
 	content := noise(5<<20+3, 9)
 	for _, offset := range []int64{0, 1 << 20, int64(len(content))} {
-		w.state = symhttp.UploadState{Offset: offset, Length: int64(len(content))}
+		w.state = upload.State{Offset: offset, Length: int64(len(content))}
 		r, err := client(t, addr).Upload(t.Context(), packageID, blobDigest, offset, int64(len(content)), bytes.NewReader(content[offset:]))
 		if err != nil || r.Digest != blobDigest || len(r.Holders) != 2 {
 			t.Errorf("Upload from %d = %+v, %v", offset, r, err)
@@ -61,8 +61,8 @@ func TestUploadPacked(t *testing.T) {
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	packed := catalog.Digest(sha256.Sum256([]byte("packed")))
-	var got []symhttp.Upload
-	w.upload = func(u symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+	var got []upload.Blob
+	w.upload = func(u upload.Blob, body io.Reader) (catalog.Receipt, error) {
 		got = append(got, u)
 		_, err := io.Copy(io.Discard, body)
 		return catalog.Receipt{Digest: u.Digest}, err
@@ -72,20 +72,20 @@ func TestUploadPacked(t *testing.T) {
 		{Package: packageID, Digest: blobDigest, Packed: packed, Size: 70_000},
 		{Package: packageID, Digest: blobDigest, Size: 70_000},
 	} {
-		w.state = symhttp.UploadState{}
+		w.state = upload.State{}
 		if st, err := c.UploadState(t.Context(), s); err != nil || st != (api.UploadState{Packs: true}) {
 			t.Errorf("UploadState = %+v, %v, want that packed files are taken", st, err)
 		}
-		w.state = symhttp.UploadState{Offset: 5, Length: 70_000}
+		w.state = upload.State{Offset: 5, Length: 70_000}
 		if _, err := c.Send(t.Context(), s, 5, bytes.NewReader(make([]byte, 70_000-5))); err != nil {
 			t.Errorf("Send: %v", err)
 		}
-		want := symhttp.Upload{Package: packageID, Digest: blobDigest, Offset: 5, Size: 70_000 - 5, Length: 70_000, Packed: s.Packed}
+		want := upload.Blob{Package: packageID, Digest: blobDigest, Offset: 5, Size: 70_000 - 5, Length: 70_000, Packed: s.Packed}
 		if u := got[len(got)-1]; u != want {
 			t.Errorf("Upload %+v, want %+v", u, want)
 		}
 	}
-	w.state = symhttp.UploadState{}
+	w.state = upload.State{}
 	d := dial(t, addr)
 	d.send(t, request("PUT", blobPath(), "Content-Length: 4", "Upload-Packed: "+packed.String()[1:], "Expect: 100-continue"))
 	if a, err := d.receive("PUT"); err != nil || a.StatusCode != 400 || !strings.Contains(string(a.body), "64 hexadecimal digits") {
@@ -97,14 +97,14 @@ func TestUploadOffset(t *testing.T) {
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	for _, tt := range []struct {
-		state    symhttp.UploadState
+		state    upload.State
 		offset   int64
 		complete bool
 	}{
-		{symhttp.UploadState{}, 0, false},
-		{symhttp.UploadState{Offset: 5}, 5, false},
-		{symhttp.UploadState{Offset: 5, Length: 9}, 5, false},
-		{symhttp.UploadState{Offset: 9, Length: 9}, 9, true},
+		{upload.State{}, 0, false},
+		{upload.State{Offset: 5}, 5, false},
+		{upload.State{Offset: 5, Length: 9}, 5, false},
+		{upload.State{Offset: 9, Length: 9}, 9, true},
 	} {
 		w.state = tt.state
 		offset, complete, err := client(t, addr).UploadOffset(t.Context(), packageID, blobDigest)
@@ -121,7 +121,7 @@ func TestUploadOffset(t *testing.T) {
 // TestHeadIsGet: caching proxies (nginx, Varnish) ask with GET for what they are asked with HEAD.
 func TestHeadIsGet(t *testing.T) {
 	w := newWorld(t)
-	w.state = symhttp.UploadState{Offset: 5, Length: 9}
+	w.state = upload.State{Offset: 5, Length: 9}
 	addr := start(t, testConfig(), w.public(t))
 	for _, path := range []string{blobPath(), "/api/v1/packages", "/livez"} {
 		c := dial(t, addr)
@@ -150,21 +150,21 @@ func TestUploadExpect(t *testing.T) {
 	held := &catalog.Receipt{Digest: blobDigest, RawSize: 4, Holders: []catalog.NodeID{"n3"}}
 	for _, tt := range []struct {
 		name    string
-		state   symhttp.UploadState
+		state   upload.State
 		err     error
 		lines   []string
 		status  int
 		contain string
 		offset  string
 	}{
-		{"go on", symhttp.UploadState{}, nil, nil, 100, "", ""},
-		{"held", symhttp.UploadState{Offset: 4, Length: 4, Receipt: held}, nil, nil, 200, `"holders":["n3"]`, "4"},
-		{"full", symhttp.UploadState{}, catalog.ErrFull, nil, 507, `"code":"full"`, ""},
-		{"unknown package", symhttp.UploadState{}, catalog.ErrNotFound, nil, 404, `"code":"not_found"`, ""},
-		{"closed package", symhttp.UploadState{}, catalog.ErrConflict, nil, 409, `"code":"conflict"`, ""},
-		{"other offset", symhttp.UploadState{Offset: 3}, nil, []string{"Upload-Offset: 0"}, 409, "acknowledged 3", "3"},
-		{"no offset", symhttp.UploadState{Offset: 3}, nil, nil, 100, "", ""},
-		{"bad header", symhttp.UploadState{}, nil, []string{"Upload-Length: 17"}, 400, `"code":"invalid"`, ""},
+		{"go on", upload.State{}, nil, nil, 100, "", ""},
+		{"held", upload.State{Offset: 4, Length: 4, Receipt: held}, nil, nil, 200, `"holders":["n3"]`, "4"},
+		{"full", upload.State{}, catalog.ErrFull, nil, 507, `"code":"full"`, ""},
+		{"unknown package", upload.State{}, catalog.ErrNotFound, nil, 404, `"code":"not_found"`, ""},
+		{"closed package", upload.State{}, catalog.ErrConflict, nil, 409, `"code":"conflict"`, ""},
+		{"other offset", upload.State{Offset: 3}, nil, []string{"Upload-Offset: 0"}, 409, "acknowledged 3", "3"},
+		{"no offset", upload.State{Offset: 3}, nil, nil, 100, "", ""},
+		{"bad header", upload.State{}, nil, []string{"Upload-Length: 17"}, 400, `"code":"invalid"`, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w.set(func() { w.state, w.stateErr = tt.state, tt.err })
@@ -260,8 +260,8 @@ func TestUploadRefused(t *testing.T) {
 // TestUploadConflict: the error of the node names the acknowledged offset.
 func TestUploadConflict(t *testing.T) {
 	w := newWorld(t)
-	w.upload = func(u symhttp.Upload, _ io.Reader) (catalog.Receipt, error) {
-		return catalog.Receipt{}, &symhttp.OffsetError{Digest: u.Digest, Found: u.Offset, Acked: 2}
+	w.upload = func(u upload.Blob, _ io.Reader) (catalog.Receipt, error) {
+		return catalog.Receipt{}, &upload.OffsetError{Digest: u.Digest, Found: u.Offset, Acked: 2}
 	}
 	addr := start(t, testConfig(), w.public(t))
 	c := dial(t, addr)
@@ -286,7 +286,7 @@ func TestUploadCut(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := newWorld(t)
 			got := make(chan error, 1)
-			w.upload = func(_ symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+			w.upload = func(_ upload.Blob, body io.Reader) (catalog.Receipt, error) {
 				n, err := io.Copy(io.Discard, body)
 				if n != 100000 {
 					err = fmt.Errorf("%d bytes", n)
@@ -350,7 +350,7 @@ func TestUploadSlow(t *testing.T) {
 func TestUploadReaderEnds(t *testing.T) {
 	w := newWorld(t)
 	kept := make(chan io.Reader, 1)
-	w.upload = func(u symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+	w.upload = func(u upload.Blob, body io.Reader) (catalog.Receipt, error) {
 		kept <- body
 		return catalog.Receipt{}, nil
 	}
@@ -372,7 +372,7 @@ func TestUploadReaderEnds(t *testing.T) {
 func TestUploadLimit(t *testing.T) {
 	w := newWorld(t)
 	running, finish := make(chan struct{}), make(chan struct{})
-	w.upload = func(symhttp.Upload, io.Reader) (catalog.Receipt, error) {
+	w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) {
 		close(running)
 		<-finish
 		return catalog.Receipt{}, nil

@@ -23,8 +23,11 @@ import (
 	"symkeep/internal/audit"
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/deliver"
+	"symkeep/internal/health"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
+	"symkeep/internal/upload"
 	"symkeep/symhttp"
 )
 
@@ -52,17 +55,17 @@ type world struct {
 	suspects  []catalog.Digest
 	remote    bool                      // blobs have no local file
 	other     map[catalog.Digest]string // another copy, used once a blob is suspect
-	health    []symhttp.Check
-	purpose   symhttp.Purpose
+	health    []health.Check
+	purpose   health.Purpose
 
 	calls    []string // what the API was asked
 	callErr  error
 	answer   api.Answer // to find
 	behind   string
-	state    symhttp.UploadState
+	state    upload.State
 	stateErr error
 	uploaded bytes.Buffer
-	upload   func(u symhttp.Upload, body io.Reader) (catalog.Receipt, error)
+	upload   func(u upload.Blob, body io.Reader) (catalog.Receipt, error)
 	waiting  chan struct{}
 
 	access    catalog.Access
@@ -226,7 +229,7 @@ type file struct {
 	read func(off int64)
 }
 
-func openBlob(path string, local bool) (symhttp.Blob, error) {
+func openBlob(path string, local bool) (deliver.Blob, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", err, catalog.ErrNotFound)
@@ -255,7 +258,7 @@ func (b *file) File() *os.File {
 	return b.f
 }
 
-func (w *world) OpenBlob(_ context.Context, d catalog.Digest) (symhttp.Blob, error) {
+func (w *world) OpenBlob(_ context.Context, d catalog.Digest) (deliver.Blob, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.opens++
@@ -281,11 +284,11 @@ func (w *world) Suspect(d catalog.Digest, _ error) {
 	w.suspects = append(w.suspects, d)
 }
 
-func (w *world) Live(context.Context) []symhttp.Check { return w.checks("") }
+func (w *world) Live(context.Context) []health.Check { return w.checks("") }
 
-func (w *world) Ready(_ context.Context, p symhttp.Purpose) []symhttp.Check { return w.checks(p) }
+func (w *world) Ready(_ context.Context, p health.Purpose) []health.Check { return w.checks(p) }
 
-func (w *world) checks(p symhttp.Purpose) []symhttp.Check {
+func (w *world) checks(p health.Purpose) []health.Check {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.purpose = p
@@ -348,14 +351,14 @@ func (w *world) RenewLease(_ context.Context, id catalog.PackageID) error {
 	return w.called("lease %s", id)
 }
 
-func (w *world) UploadState(_ context.Context, u symhttp.Upload) (symhttp.UploadState, error) {
+func (w *world) UploadState(_ context.Context, u upload.Blob) (upload.State, error) {
 	err := w.called("state %s %s", u.Package, u.Digest)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.state, errors.Join(err, w.stateErr)
 }
 
-func (w *world) Upload(_ context.Context, u symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+func (w *world) Upload(_ context.Context, u upload.Blob, body io.Reader) (catalog.Receipt, error) {
 	w.called("upload %s %s %d+%d of %d", u.Package, u.Digest, u.Offset, u.Size, u.Length)
 	if w.upload != nil {
 		return w.upload(u, body)
@@ -365,14 +368,14 @@ func (w *world) Upload(_ context.Context, u symhttp.Upload, body io.Reader) (cat
 	return catalog.Receipt{Digest: u.Digest, RawSize: u.Length, Holders: []catalog.NodeID{"n1", "n2"}}, err
 }
 
-func (w *world) ArchiveState(_ context.Context, a symhttp.Archive) error {
+func (w *world) ArchiveState(_ context.Context, a upload.Archive) error {
 	err := w.called("archive state %s %s", a.Package, a.Name)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return errors.Join(err, w.stateErr)
 }
 
-func (w *world) AddArchive(_ context.Context, a symhttp.Archive, body io.Reader) (api.ArchiveResponse, error) {
+func (w *world) AddArchive(_ context.Context, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
 	err := w.called("archive %s %s of %d", a.Package, a.Name, a.Size)
 	w.uploaded.Reset()
 	_, rerr := w.uploaded.ReadFrom(body)
@@ -660,7 +663,7 @@ func (w *world) MemberLeaves(_ context.Context, d peerapi.Departure) error {
 	return w.called("leaves %s unless needed %t", d.Node, d.UnlessNeeded)
 }
 
-func (w *world) OpenCopy(_ context.Context, d catalog.Digest) (symhttp.Blob, error) {
+func (w *world) OpenCopy(_ context.Context, d catalog.Digest) (deliver.Blob, error) {
 	return openBlob(w.path(d), true)
 }
 

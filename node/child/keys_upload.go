@@ -15,7 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/spool"
 	"symkeep/internal/subject"
-	"symkeep/symhttp"
+	"symkeep/internal/upload"
 )
 
 const (
@@ -42,7 +42,7 @@ func NewKeyReader(runner Runner, store *blobstore.Store, log *slog.Logger) *KeyR
 
 // FileKeys receives a file and returns its keys. It deletes the file before it returns. The error wraps catalog.ErrInvalid
 // if the file has no keys, or if the child process crashes.
-func (r *KeyReader) FileKeys(ctx context.Context, f symhttp.UploadedFile, body io.Reader) (subject.Subject, error) {
+func (r *KeyReader) FileKeys(ctx context.Context, f upload.File, body io.Reader) (subject.Subject, error) {
 	wait, cancel := context.WithTimeout(ctx, uploadWait)
 	defer cancel()
 	select {
@@ -64,7 +64,7 @@ func (r *KeyReader) FileKeys(ctx context.Context, f symhttp.UploadedFile, body i
 	return s, err
 }
 
-func (r *KeyReader) read(ctx context.Context, dir *spool.Dir, f symhttp.UploadedFile, body io.Reader) (subject.Subject, error) {
+func (r *KeyReader) read(ctx context.Context, dir *spool.Dir, f upload.File, body io.Reader) (subject.Subject, error) {
 	path, size, err := dir.Keep(io.LimitReader(body, api.MaxFindFile+1))
 	if err != nil {
 		switch {

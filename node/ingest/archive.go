@@ -17,8 +17,8 @@ import (
 	"symkeep/internal/container"
 	"symkeep/internal/sleep"
 	"symkeep/internal/spool"
+	"symkeep/internal/upload"
 	"symkeep/internal/validate"
-	"symkeep/symhttp"
 )
 
 const (
@@ -30,7 +30,7 @@ const (
 )
 
 // ArchiveState returns an error if AddArchive would refuse the archive now.
-func (g *Ingester) ArchiveState(ctx context.Context, a symhttp.Archive) error {
+func (g *Ingester) ArchiveState(ctx context.Context, a upload.Archive) error {
 	if _, err := g.openPackage(ctx, a.Package); err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (g *Ingester) ArchiveState(ctx context.Context, a symhttp.Archive) error {
 // AddArchive unpacks an archive into a temporary directory, stores its useful members as blobs, and then adds those to the
 // package. An archive that is refused or incomplete adds no file. If adding the files fails half-way, some of them stay in
 // the package. The commit compares the number of files, so it fails until the archive is sent again.
-func (g *Ingester) AddArchive(ctx context.Context, a symhttp.Archive, body io.Reader) (api.ArchiveResponse, error) {
+func (g *Ingester) AddArchive(ctx context.Context, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
 	wait, cancel := context.WithTimeout(ctx, archiveWait)
 	defer cancel()
 	select {
@@ -87,7 +87,7 @@ func (g *Ingester) AddArchive(ctx context.Context, a symhttp.Archive, body io.Re
 	return out, err
 }
 
-func (g *Ingester) addArchive(ctx context.Context, dir *spool.Dir, a symhttp.Archive, body io.Reader) (api.ArchiveResponse, error) {
+func (g *Ingester) addArchive(ctx context.Context, dir *spool.Dir, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
 	members, err := g.unpack(ctx, dir, a, body)
 	if err != nil {
 		return api.ArchiveResponse{}, err
@@ -108,7 +108,7 @@ func (g *Ingester) addArchive(ctx context.Context, dir *spool.Dir, a symhttp.Arc
 
 // unpack receives an archive. It returns the files in it, and the PDBs that are embedded in them. If the archive is not
 // valid, the error wraps catalog.ErrInvalid.
-func (g *Ingester) unpack(ctx context.Context, dir *spool.Dir, a symhttp.Archive, body io.Reader) ([]spool.File, error) {
+func (g *Ingester) unpack(ctx context.Context, dir *spool.Dir, a upload.Archive, body io.Reader) ([]spool.File, error) {
 	path, size, err := dir.Keep(requestBody{body})
 	if err != nil {
 		return nil, fmt.Errorf("archive %q: %w", a.Name, diskError(err))
@@ -150,7 +150,7 @@ func (b requestBody) Read(p []byte) (int, error) {
 
 // checkMembers returns an error if a package cannot contain some of the files. Without the error, the package would be
 // incomplete, and the client would not notice.
-func checkMembers(a symhttp.Archive, members []spool.File) error {
+func checkMembers(a upload.Archive, members []spool.File) error {
 	var reasons []string
 	for _, m := range members {
 		err := m.Archive
@@ -202,9 +202,9 @@ func (g *Ingester) storeMember(ctx context.Context, id catalog.PackageID, m spoo
 	defer file.Close()
 	var offset int64 // another upload has already sent the bytes before this offset
 	for {
-		u := symhttp.Upload{Package: id, Digest: m.SHA256, Offset: offset, Size: m.Size - offset, Length: m.Size}
+		u := upload.Blob{Package: id, Digest: m.SHA256, Offset: offset, Size: m.Size - offset, Length: m.Size}
 		_, err := g.storeBlob(ctx, u, catalog.File{Path: m.Path, Size: m.Size}, io.NewSectionReader(file, offset, m.Size-offset))
-		var moved *symhttp.OffsetError
+		var moved *upload.OffsetError
 		switch {
 		case ctx.Err() != nil:
 			return err

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/upload"
 	"symkeep/node/cluster/clustertest"
-	"symkeep/symhttp"
 )
 
 // TestArchivesWait expects that an archive waits while maxArchives are received, but not for long.
@@ -22,7 +22,7 @@ func TestArchivesWait(t *testing.T) {
 			g.archives <- struct{}{}
 		}
 		add := func() error {
-			_, err := g.AddArchive(t.Context(), symhttp.Archive{Package: "01ARZ3NDEKTSV4RRFFQ69G5FAV", Name: "a.zip"}, strings.NewReader(""))
+			_, err := g.AddArchive(t.Context(), upload.Archive{Package: "01ARZ3NDEKTSV4RRFFQ69G5FAV", Name: "a.zip"}, strings.NewReader(""))
 			return err
 		}
 		began := time.Now()

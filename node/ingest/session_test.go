@@ -11,7 +11,7 @@ import (
 
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/symhttp"
+	"symkeep/internal/upload"
 )
 
 // newTestIngester returns an Ingester that can receive blobs, but cannot reach a cluster.
@@ -119,7 +119,7 @@ func TestSlowUploadYields(t *testing.T) {
 		g := newTestIngester(blobs)
 		defer g.endIdleSessions(0)
 		f := catalog.File{Path: "a.sym", Size: 40 << 20}
-		u := symhttp.Upload{Digest: catalog.Digest{1}, Size: f.Size, Length: f.Size}
+		u := upload.Blob{Digest: catalog.Digest{1}, Size: f.Size, Length: f.Size}
 		slow := make(chan error)
 		go func() {
 			_, err := g.storeBlob(t.Context(), u, f, slowLine{})
@@ -127,7 +127,7 @@ func TestSlowUploadYields(t *testing.T) {
 		}()
 		synctest.Wait()
 		_, err = g.storeBlob(t.Context(), u, f, slowLine{})
-		var moved *symhttp.OffsetError
+		var moved *upload.OffsetError
 		if !errors.As(err, &moved) || moved.Acked != 10<<20 {
 			t.Errorf("upload beside a slow one = %v, want to be told to go on after 10 MiB", err)
 		}
@@ -148,8 +148,8 @@ func TestUploadAnew(t *testing.T) {
 	defer g.endIdleSessions(0)
 	content := bytes.Repeat([]byte("0123456789\n"), 300_000)
 	f := catalog.File{Path: "a.sym", Size: int64(len(content))}
-	u := symhttp.Upload{Digest: sha256.Sum256(content), Size: f.Size, Length: f.Size}
-	receive := func(u symhttp.Upload, body []byte) error {
+	u := upload.Blob{Digest: sha256.Sum256(content), Size: f.Size, Length: f.Size}
+	receive := func(u upload.Blob, body []byte) error {
 		s, err := g.lockSession(t.Context(), sessionKey{u.Digest, f.Size}, formOf(u, f))
 		if err != nil {
 			return err
@@ -160,7 +160,7 @@ func TestUploadAnew(t *testing.T) {
 	if err := receive(u, content[:2<<20]); !errors.Is(err, catalog.ErrUnavailable) {
 		t.Fatalf("a part = %v, want that the rest is asked for", err)
 	}
-	if err := receive(u, content); !errors.As(err, new(*symhttp.OffsetError)) {
+	if err := receive(u, content); !errors.As(err, new(*upload.OffsetError)) {
 		t.Errorf("all from offset 0 = %v, want where to go on", err)
 	}
 	u.Anew = true

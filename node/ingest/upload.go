@@ -11,35 +11,35 @@ import (
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
+	"symkeep/internal/upload"
 	"symkeep/node/cluster"
-	"symkeep/symhttp"
 )
 
 // UploadState returns how many bytes of a blob this node has acknowledged.
-func (g *Ingester) UploadState(ctx context.Context, u symhttp.Upload) (symhttp.UploadState, error) {
+func (g *Ingester) UploadState(ctx context.Context, u upload.Blob) (upload.State, error) {
 	f, err := g.uploadedFile(ctx, u)
 	if err != nil {
-		return symhttp.UploadState{}, err
+		return upload.State{}, err
 	}
 	if r, ok := g.heldReceipt(u.Digest); ok {
-		return symhttp.UploadState{Offset: r.RawSize, Length: r.RawSize, Receipt: &r}, nil
+		return upload.State{Offset: r.RawSize, Length: r.RawSize, Receipt: &r}, nil
 	}
 	s := g.sessions.find(sessionKey{u.Digest, f.Size})
 	if s == nil || s.form.packed != u.Packed || u.Length > 0 && u.Length != s.form.length {
 		if u.Length > 0 { // the client is about to send this many bytes, so return an error if the disk is full
 			release, err := g.store.Reserve(u.Length)
 			if err != nil {
-				return symhttp.UploadState{}, err
+				return upload.State{}, err
 			}
 			release()
 		}
-		return symhttp.UploadState{Length: formOf(u, f).length}, nil
+		return upload.State{Length: formOf(u, f).length}, nil
 	}
-	return symhttp.UploadState{Offset: s.acked(), Length: s.form.length}, nil
+	return upload.State{Offset: s.acked(), Length: s.form.length}, nil
 }
 
 // formOf returns which bytes of f an upload sends. Only the client knows how long its packed file is.
-func formOf(u symhttp.Upload, f catalog.File) uploadForm {
+func formOf(u upload.Blob, f catalog.File) uploadForm {
 	if u.Packed == (catalog.Digest{}) {
 		return uploadForm{length: f.Size}
 	}
@@ -47,7 +47,7 @@ func formOf(u symhttp.Upload, f catalog.File) uploadForm {
 }
 
 // uploadedFile returns the file of an open package that has the blob, and checks the length of the upload.
-func (g *Ingester) uploadedFile(ctx context.Context, u symhttp.Upload) (catalog.File, error) {
+func (g *Ingester) uploadedFile(ctx context.Context, u upload.Blob) (catalog.File, error) {
 	if _, err := g.openPackage(ctx, u.Package); err != nil {
 		return catalog.File{}, err
 	}
@@ -87,7 +87,7 @@ func (g *Ingester) heldReceipt(d catalog.Digest) (catalog.Receipt, bool) {
 
 // Upload appends body to the blob. When the blob is complete, Upload verifies it, syncs it to the disk, and returns when
 // enough other members have copied it.
-func (g *Ingester) Upload(ctx context.Context, u symhttp.Upload, body io.Reader) (catalog.Receipt, error) {
+func (g *Ingester) Upload(ctx context.Context, u upload.Blob, body io.Reader) (catalog.Receipt, error) {
 	f, err := g.uploadedFile(ctx, u)
 	if err != nil {
 		return catalog.Receipt{}, err
@@ -102,7 +102,7 @@ func (g *Ingester) Upload(ctx context.Context, u symhttp.Upload, body io.Reader)
 }
 
 // storeBlob is Upload for a blob of which the cluster has too few copies.
-func (g *Ingester) storeBlob(ctx context.Context, u symhttp.Upload, f catalog.File, body io.Reader) (catalog.Receipt, error) {
+func (g *Ingester) storeBlob(ctx context.Context, u upload.Blob, f catalog.File, body io.Reader) (catalog.Receipt, error) {
 	if s := g.sessions.find(sessionKey{u.Digest, f.Size}); s != nil && s.form == formOf(u, f) {
 		if err := discardAcked(&u, s.acked(), body); err != nil { // before the lock, because nothing is written
 			return catalog.Receipt{}, err
@@ -133,7 +133,7 @@ func (g *Ingester) storeBlob(ctx context.Context, u symhttp.Upload, f catalog.Fi
 }
 
 // discardAcked reads and discards the bytes that this node already has, if the client sends the blob from the beginning.
-func discardAcked(u *symhttp.Upload, acked int64, body io.Reader) error {
+func discardAcked(u *upload.Blob, acked int64, body io.Reader) error {
 	if !u.Anew || u.Offset >= acked {
 		return nil
 	}
@@ -157,7 +157,7 @@ func (g *Ingester) limitPacking(ctx context.Context, work func() error) error {
 }
 
 // receive returns when this node has stored the whole blob. The caller has locked the session.
-func (g *Ingester) receive(ctx context.Context, s *session, u symhttp.Upload, f catalog.File, body io.Reader) error {
+func (g *Ingester) receive(ctx context.Context, s *session, u upload.Blob, f catalog.File, body io.Reader) error {
 	if g.store.Has(u.Digest) { // another upload completed it during the wait for the lock
 		g.endSession(s)
 		return nil
@@ -167,7 +167,7 @@ func (g *Ingester) receive(ctx context.Context, s *session, u symhttp.Upload, f 
 		return err
 	}
 	if u.Offset != acked {
-		return &symhttp.OffsetError{Digest: u.Digest, Found: u.Offset, Acked: acked}
+		return &upload.OffsetError{Digest: u.Digest, Found: u.Offset, Acked: acked}
 	}
 	if err := g.openWriter(s, f); err != nil {
 		g.endSession(s)
@@ -198,7 +198,7 @@ func (g *Ingester) receive(ctx context.Context, s *session, u symhttp.Upload, f 
 
 // complete verifies a received blob and syncs it to the disk. Syncs are not limited in number, because the disk writes its
 // journal once for all blobs that wait for it.
-func (g *Ingester) complete(ctx context.Context, s *session, u symhttp.Upload, f catalog.File) error {
+func (g *Ingester) complete(ctx context.Context, s *session, u upload.Blob, f catalog.File) error {
 	var info cab.Info
 	err := g.limitPacking(ctx, func() (err error) {
 		info, err = s.writer.Close()

@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/symhttp"
+	"symkeep/internal/health"
 )
 
 // nodeMetrics are gauges that read their values at each scrape.
@@ -107,7 +107,7 @@ func (m *nodeMetrics) Collect(ch chan<- prometheus.Metric) {
 	_, under := r.fsm.UnderReplicated(r.changes.CopiesWithout(), lost.Deleted)
 	set("symkeep_blobs_under", float64(under))
 	ready := 1.0
-	for _, c := range r.Ready(context.Background(), symhttp.ForIngest) {
+	for _, c := range r.Ready(context.Background(), health.ForIngest) {
 		if c.Err != nil {
 			ready = 0
 		}

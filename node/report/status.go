@@ -14,11 +14,11 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
 	"symkeep/internal/gossip"
+	"symkeep/internal/health"
 	"symkeep/internal/peerapi"
 	"symkeep/node/leader"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
-	"symkeep/symhttp"
 )
 
 // PeerStatus describes this node to other members.
@@ -269,23 +269,23 @@ func mergeAlarms(standing []catalog.Alarm, said []peerapi.Status) []catalog.Alar
 }
 
 // Ready returns the checks that say whether clients should use this node for a purpose.
-func (r *Reporter) Ready(ctx context.Context, p symhttp.Purpose) []symhttp.Check {
-	checks := []symhttp.Check{{Name: "stopping", Err: r.cfg.Stopping()}}
+func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
+	checks := []health.Check{{Name: "stopping", Err: r.cfg.Stopping()}}
 	if r.changes.Leaving() { // its catalog is no longer updated
-		return append(checks, symhttp.Check{Name: "member", Err: errors.New("this node left its cluster: stop it")})
+		return append(checks, health.Check{Name: "member", Err: errors.New("this node left its cluster: stop it")})
 	}
 	c := r.leader.Raft()
 	if c == nil {
-		return append(checks, symhttp.Check{Name: "member", Err: leader.ErrNoCluster})
+		return append(checks, health.Check{Name: "member", Err: leader.ErrNoCluster})
 	}
 	_, err := r.fsm.Member(r.self)
 	err = cmp.Or(r.changes.Refused(), err) // the row may remain in the local catalog after the other members have removed it
-	checks = append(checks, symhttp.Check{Name: "member", Err: err}, symhttp.Check{Name: "current", Err: r.cfg.Current(ctx)})
-	if p != symhttp.ForIngest {
+	checks = append(checks, health.Check{Name: "member", Err: err}, health.Check{Name: "current", Err: r.cfg.Current(ctx)})
+	if p != health.ForIngest {
 		return checks
 	}
 	lctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	checks = append(checks, symhttp.Check{Name: "leader", Err: r.leader.ConfirmApplied(lctx)})
-	return append(checks, symhttp.Check{Name: "disk", Err: r.disk.PushError()}, symhttp.Check{Name: api.CheckCopies, Err: r.storageError(ctx)})
+	checks = append(checks, health.Check{Name: "leader", Err: r.leader.ConfirmApplied(lctx)})
+	return append(checks, health.Check{Name: "disk", Err: r.disk.PushError()}, health.Check{Name: api.CheckCopies, Err: r.storageError(ctx)})
 }

@@ -8,12 +8,12 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/fault"
 	"symkeep/raftfsm/backup"
-	"symkeep/symhttp"
+	"symkeep/symhttp/apiv1"
 )
 
 // OpenBackup begins a backup file of this node's catalog, once the leader has
 // confirmed that nothing acknowledged is missing in it.
-func (n *Node) OpenBackup(ctx context.Context) (symhttp.Backup, error) {
+func (n *Node) OpenBackup(ctx context.Context) (apiv1.BackupFile, error) {
 	if err := n.leader.ConfirmApplied(ctx); err != nil {
 		return nil, err
 	}

@@ -12,7 +12,8 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/node/clusterkey"
 	"symkeep/node/members"
-	"symkeep/symhttp"
+	"symkeep/symhttp/debugger"
+	"symkeep/symhttp/gate"
 )
 
 // A Config says how one node runs. DefaultConfig fills it, Validate checks it.
@@ -165,10 +166,10 @@ func (c *Config) Validate() error {
 			bad("join %q: wanted host:port of a member's gossip address", a)
 		}
 	}
-	if err := symhttp.Origins(c.CORSOrigins).Validate(); err != nil {
+	if err := debugger.Origins(c.CORSOrigins).Validate(); err != nil {
 		bad("cors-origin: %v", err)
 	}
-	if _, err := symhttp.ParseProxies(c.TrustProxy); err != nil {
+	if _, err := gate.ParseProxies(c.TrustProxy); err != nil {
 		bad("trust-proxy: %v", err)
 	}
 	if c.LoginIssuer == "" && c.LoginClient+c.LoginSecretFile != "" {

@@ -23,6 +23,8 @@ import (
 	"symkeep/internal/validate"
 	"symkeep/raftfsm"
 	"symkeep/symhttp"
+	"symkeep/symhttp/apiv1"
+	"symkeep/symhttp/debugger"
 )
 
 // A servingShelf is a catalog that serves its files by HTTP.
@@ -46,7 +48,14 @@ func (s *servingShelf) OpenBlob(_ context.Context, d catalog.Digest) (deliver.Bl
 func newServingShelf(t *testing.T) *servingShelf {
 	n, l := newLedgerNodeAt(t, raftfsm.MaxFeature)
 	s := &servingShelf{ledger: l, Node: n, blobs: map[catalog.Digest][]byte{}}
-	server, err := symhttp.NewPublic(symhttp.DefaultConfig("self"), symhttp.Public{Log: slog.New(slog.DiscardHandler), Node: s})
+	server, err := symhttp.NewPublic(symhttp.DefaultConfig("self"), symhttp.Public{Log: slog.New(slog.DiscardHandler), Self: n, Tokens: n, Health: n})
+	if err != nil {
+		t.Fatal(err)
+	}
+	served, err := debugger.Mount(server, debugger.Config{Locator: n, Blobs: s})
+	if err == nil {
+		err = server.Mount(apiv1.Find(n, n, served))
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

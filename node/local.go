@@ -17,9 +17,10 @@ func (n *Node) runLocal(ctx context.Context) error {
 		}
 		return nil
 	}
-	cfg := symhttp.DefaultConfig(n.name)
-	cfg.DrainTimeout, cfg.Audit = n.cfg.DrainTimeout, n.auditLog
-	s, err := symhttp.NewLocal(cfg, n.log, n)
+	s, err := symhttp.NewLocal(n.serverConfig(), n.log, n)
+	if err == nil {
+		err = s.Mount(n.operatorGroups()...)
+	}
 	if err != nil {
 		ln.Close()
 		return err

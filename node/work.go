@@ -2,54 +2,13 @@ package node
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/oidc"
 	"symkeep/internal/sleep"
-	"symkeep/internal/webui"
 	"symkeep/raftfsm"
-	"symkeep/symhttp"
 )
-
-// servers are the three faces of a node.
-type servers struct{ public, peer, join *symhttp.Server }
-
-func (n *Node) newServers() (s servers, err error) {
-	cfg := symhttp.DefaultConfig(n.name)
-	n.RegisterMetrics(n.metrics)
-	cfg.Version, cfg.DrainTimeout = n.cfg.Version, n.cfg.DrainTimeout
-	cfg.Origins, cfg.Audit, cfg.Misses, cfg.Requests = n.cfg.CORSOrigins, n.auditLog, n.Misses(), n.RecentRequests()
-	cfg.Used = n.Used
-	if n.certificate != nil {
-		cfg.Certificate = n.certificate.Certificate
-	} else {
-		cfg.Certificate = n.ownCertificate
-	}
-	if cfg.Proxies, err = symhttp.ParseProxies(n.cfg.TrustProxy); err != nil {
-		return s, err
-	}
-	var signIn *oidc.SignIn
-	if n.cfg.LoginIssuer != "" {
-		if signIn, err = oidc.NewSignIn(n.cfg.LoginIssuer, n.cfg.LoginClient, n.cfg.LoginSecretFile); err != nil {
-			return s, err
-		}
-	}
-	if s.public, err = symhttp.NewPublic(cfg, symhttp.Public{
-		Log: n.log, Node: n, Cache: n.cache, Metrics: n.metrics,
-		Pages: func(c *api.Client) http.Handler { return webui.New(c, n.log, signIn) },
-	}); err != nil {
-		return s, err
-	}
-	if s.peer, err = symhttp.NewPeer(cfg, n.log, n); err != nil {
-		return s, err
-	}
-	s.join, err = symhttp.NewJoin(cfg, n.log, n)
-	return s, err
-}
 
 // runReplication moves blobs once there is a cluster to ask.
 func (n *Node) runReplication(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"symkeep/internal/api"
@@ -229,15 +228,14 @@ func TestFindEnds(t *testing.T) {
 		"section":      "/buildid/" + strings.Repeat("ab", 20) + "/section/.text",
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				w := newWorld(t)
 				w.answer = api.AnswerServed
 				p := w.public(t)
-				p.Node = silentCluster{w}
-				ctx, cancel := context.WithTimeout(t.Context(), symhttp.CallTimeout)
-				defer cancel()
+				p.Locator = silentCluster{w}
+				c := client(t, start(t, testConfig(), p))
 				begun := time.Now()
-				_, err := symhttp.FindAll(ctx, testConfig(), p, api.FindRequest{Queries: slices.Repeat([]api.FindQuery{{Q: query}}, api.MaxFindQueries)})
+				_, err := c.FindAll(t.Context(), slices.Repeat([]api.FindQuery{{Q: query}}, api.MaxFindQueries))
 				if took := time.Since(begun); err != nil || took != symhttp.CallTimeout {
 					t.Errorf("%v after %v, want all answers after %v", err, took, symhttp.CallTimeout)
 				}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -13,28 +12,19 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/audit"
 	"symkeep/internal/catalog"
+	"symkeep/symhttp/gate"
 )
 
-const openPackageAction = "POST /api/v1/packages"
+// An Audit says which requests of a route have a line in the audit log. A request that was refused with 401 or 403 always has one.
+// A request with another status from 400 to 499 never has one, because it has changed nothing.
+type Audit string
 
-// unaudited lists routes that change something, but have no line in the audit log. They are later steps of a
-// push, whose first request has a line.
-var unaudited = []string{
-	"POST /api/v1/packages/*/files", "PUT /api/v1/packages/*/blobs/*", "PUT " + archiveRoute,
-	"POST /api/v1/packages/*/commit", "POST /api/v1/packages/*/lease", "POST /api/v1/blobs",
-}
-
-// loggedBodies lists the routes whose request body is part of the line in the audit log. These bodies contain
-// no secrets. The lines of other routes omit the body.
-var loggedBodies = []string{
-	"POST /api/v1/packages/*/delete", "POST /api/v1/packages/*/purge", "POST /api/v1/packages/*/pin", "POST /api/v1/cluster/retention", "POST /api/v1/tokens", "POST /api/v1/tokens/revoke",
-	"POST /api/v1/cluster/join", "POST /api/v1/cluster/remove", "POST /api/v1/cluster/drain", "POST /api/v1/cluster/maintenance",
-	"POST /api/v1/cluster/transfer-leader", "POST /api/v1/cluster/alarms/clear", "POST /api/v1/cluster/layout/apply",
-	"POST /api/v1/cluster/repl", "POST /api/v1/cluster/policy", "POST /api/v1/cluster/mail", "POST /api/v1/cluster/access",
-	"POST /api/v1/cluster/notify/remove", "POST /api/v1/cluster/notify/retry", "POST /api/v1/cluster/notify/test",
-	"POST /api/v1/cluster/feature", "POST /api/v1/cluster/trust", "POST /api/v1/cluster/trust/remove",
-	"POST /api/v1/missing/ignore",
-}
+// Audit settings.
+const (
+	AuditRefusal Audit = "refusal" // only refused requests: the route changes nothing, or is a later step of a push
+	AuditRequest Audit = "request" // all requests, without the body, which may contain a secret
+	AuditBody    Audit = "body"    // all requests with their JSON body, which must contain no secret
+)
 
 // Limits for texts in the audit log, in bytes.
 const (
@@ -43,22 +33,22 @@ const (
 )
 
 // audit writes a line about an answered request, if its route needs one or the request was refused.
-func (s *Server) audit(rc *fasthttp.RequestCtx, r *tableRoute, args []string) {
+func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 	status := rc.Response.StatusCode()
-	e := audit.Entry{Time: time.Now().UTC(), Action: r.method + " " + r.path, Status: status, Outcome: audit.Done}
+	e := audit.Entry{Time: time.Now().UTC(), Action: r.Method + " " + r.Path, Status: status, Outcome: audit.Done}
 	switch {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		e.Outcome = audit.Refused
-	case !r.audited():
+	case r.Audit == AuditRefusal:
 		return
 	case status >= http.StatusInternalServerError:
 		e.Outcome = audit.Failed
 	case status >= http.StatusBadRequest: // nothing was changed
 		return
 	}
-	e.Origin = access.CallerOf(withCaller(s.base, rc)).Origin
+	e.Origin = access.CallerOf(gate.WithCaller(s.base, rc)).Origin
 	e.Request = requestID(rc)
-	e.Details = details(rc, e.Action)
+	e.Details = details(rc, r)
 	if len(args) > 0 {
 		if id, err := catalog.ParsePackageID(args[0]); err == nil {
 			e.Object = string(id)
@@ -66,14 +56,6 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *tableRoute, args []string) {
 	}
 	describeAnswer(rc, &e)
 	s.cfg.Audit.Write(e)
-}
-
-// audited reports whether a successful request of the route has a line in the audit log.
-func (r *tableRoute) audited() bool {
-	if r.method == "GET" {
-		return r.path == backupRoute
-	}
-	return r.role != reader && r.role != member && !slices.Contains(unaudited, r.method+" "+r.path)
 }
 
 // describeAnswer adds the error in the answer, or the id of a new object. It reads no other field, because an
@@ -101,19 +83,13 @@ func describeAnswer(rc *fasthttp.RequestCtx, e *audit.Entry) {
 type bodyKey struct{}
 
 // details returns the request body for the audit log, or nil if the log must not contain it.
-func details(rc *fasthttp.RequestCtx, action string) json.RawMessage {
+func details(rc *fasthttp.RequestCtx, r *Route) json.RawMessage {
 	body, _ := rc.UserValue(bodyKey{}).([]byte)
-	if action == openPackageAction && body != nil {
-		var r struct {
-			Product string `json:"product"`
-			Version string `json:"version"`
-		}
-		if json.Unmarshal(body, &r) != nil {
-			return nil
-		}
-		body, _ = json.Marshal(r)
-	} else if !slices.Contains(loggedBodies, action) {
+	if r.Audit != AuditBody || body == nil {
 		return nil
+	}
+	if r.AuditPart != nil {
+		body = r.AuditPart(body)
 	}
 	secret := func(k access.Kind) bool { return bytes.Contains(body, []byte(k)) } // a person may have typed it into the wrong field
 	if len(body) > maxDetails || secret(access.API) || secret(access.Debugger) {

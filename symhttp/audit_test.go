@@ -14,11 +14,10 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/audit"
 	"symkeep/internal/catalog"
-	"symkeep/symhttp"
 )
 
 // audited runs a server with an audit log. lines closes the log and returns its lines.
-func audited(t *testing.T, w *world) (addr string, lines func() []string) {
+func audited(t *testing.T, p public) (addr string, lines func() []string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(path, "n1", testLog(t))
@@ -30,7 +29,7 @@ func audited(t *testing.T, w *world) (addr string, lines func() []string) {
 	go func() { ended <- log.Run(ctx) }()
 	cfg := testConfig()
 	cfg.Audit = log
-	return start(t, cfg, w.public(t)), func() []string {
+	return start(t, cfg, p), func() []string {
 		cancel()
 		<-ended
 		b, err := os.ReadFile(path)
@@ -45,7 +44,7 @@ func TestAuditChanges(t *testing.T) {
 	w := newWorld(t)
 	secret := w.grant(access.API, catalog.RoleOperator)
 	token := w.tokens[access.Hash(secret)]
-	addr, lines := audited(t, w)
+	addr, lines := audited(t, w.public(t))
 	who := api.ClientInfo{User: "ann", Host: "build7", Job: "https://ci.example.org/job/7"}
 	pkg := "/api/v1/packages/" + string(packageID)
 	for _, r := range []struct{ method, path, body string }{
@@ -102,7 +101,7 @@ func TestAuditChanges(t *testing.T) {
 
 // TestAuditRefusals: each route that refuses a request writes one line, with the token if there was one.
 func TestAuditRefusals(t *testing.T) {
-	routes := append(symhttp.Routes(newWorld(t)), [3]string{"GET", "/metrics", "reader"})
+	routes := append(apiRoutes(t), [3]string{"GET", "/metrics", "reader"})
 	routes = slices.DeleteFunc(routes, func(r [3]string) bool { return r[2] == "anybody" })
 	for some := range slices.Chunk(routes, 50) { // the log accepts only 60 refusals per minute
 		auditRefusals(t, some)
@@ -119,7 +118,7 @@ func auditRefusals(t *testing.T, routes [][3]string) {
 		row.Expires = row.Created
 		w.tokens[row.Hash] = row
 	})
-	addr, lines := audited(t, w)
+	addr, lines := audited(t, w.public(t))
 	for _, r := range routes {
 		path := strings.NewReplacer("packages/*", "packages/"+string(packageID), "*", strings.Repeat("a", 64)).Replace(r[1])
 		ask(t, addr, r[0], path, "Content-Length: 0")

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
-
-	"symkeep/symhttp"
 )
 
 // BenchmarkAnswer measures the handler alone, without the connection: a small hit that
@@ -17,7 +15,7 @@ import (
 func BenchmarkAnswer(b *testing.B) {
 	w := newWorld(b)
 	w.add(b, "foo.pdb", noise(16<<10, 1), pdbKey)
-	s, err := symhttp.NewPublic(testConfig(), w.public(b))
+	s, err := newPublic(testConfig(), w.public(b))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -64,7 +62,7 @@ func BenchmarkConnection(b *testing.B) {
 
 // requests has a new server answer n requests on one connection, and returns how many deadlines it set.
 func requests(t testing.TB, w *world, path string, n int) (deadlines int) {
-	s, err := symhttp.NewPublic(testConfig(), w.public(t))
+	s, err := newPublic(testConfig(), w.public(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +145,7 @@ func TestFewDeadlines(t *testing.T) {
 func TestHitGarbage(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(16<<10, 1), pdbKey)
-	s, err := symhttp.NewPublic(testConfig(), w.public(t))
+	s, err := newPublic(testConfig(), w.public(t))
 	if err != nil {
 		t.Fatal(err)
 	}

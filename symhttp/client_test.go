@@ -27,7 +27,7 @@ type conn struct {
 
 func dial(t testing.TB, addr string) *conn {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", addr, 5*time.Second)
+	c, err := connect(t.Context(), "tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func dial(t testing.TB, addr string) *conn {
 
 func wrap(t testing.TB, c net.Conn) *conn {
 	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(30 * time.Second))
+	c.SetDeadline(time.Now().Add(hangLimit))
 	return &conn{c, bufio.NewReader(c)}
 }
 

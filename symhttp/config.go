@@ -7,19 +7,19 @@ import (
 	"time"
 
 	"symkeep/internal/audit"
-	"symkeep/internal/catalog"
 	"symkeep/internal/deliver"
-	"symkeep/internal/misses"
-	"symkeep/internal/recent"
 	"symkeep/symhttp/conns"
+	"symkeep/symhttp/gate"
 )
 
+// Time limits of calls into the node.
 const (
-	headerBytes   = 16 << 10         // of the largest head of a request
-	lookupTimeout = 5 * time.Second  // for one key
-	callTimeout   = 30 * time.Second // for one call of /api/v1 and /peer/v1 other than uploads, fetches and waits
-	waitMost      = 60 * time.Second // of ?wait on a package
+	LookupTimeout = 5 * time.Second  // for one key
+	CallTimeout   = 30 * time.Second // for one request of a route, except for uploads, fetches and waits
 )
+
+// headerBytes bounds the head of a request.
+const headerBytes = 16 << 10
 
 // Config holds what may differ between servers. DefaultConfig fills it.
 type Config struct {
@@ -28,27 +28,15 @@ type Config struct {
 	// Version of the program, shown at "/".
 	Version string
 
-	// Origins are those whose pages may read what debuggers read. Default none.
-	Origins Origins
-
 	// Certificate returns the certificate of the public server, which takes HTTP and HTTPS on
 	// one port. Default nil: TLS handshakes are refused.
 	Certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
 	// Proxies are trusted to say who a client is and whether it uses TLS. Default none.
-	Proxies Proxies
+	Proxies gate.Proxies
 
-	// Audit gets a line per change and refused request of /api/v1. Default nil: nothing does.
+	// Audit gets a line per change and refused request of a route. Default nil: there is no audit log.
 	Audit *audit.Log
-
-	// Misses counts the keys that debuggers ask for in vain. Default nil: nothing does.
-	Misses *misses.Counter
-
-	// Used is called with the package of each file that a debugger gets. Default nil.
-	Used func(catalog.PackageID)
-
-	// Requests has the latest requests of debuggers, for people who test their settings. Default nil: nothing does.
-	Requests *recent.Requests
 
 	// MaxConns is the number of open connections, 16 to 65536; more wait in the
 	// kernel's queue. Default 4096, or fewer if the process may open only a few files.
@@ -147,9 +135,6 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("%s %v, wanted more than 0", d.name, d.got))
 		}
 	}
-	if err := c.Origins.Validate(); err != nil {
-		errs = append(errs, err)
-	}
 	if c.NoticeTime < 0 {
 		errs = append(errs, fmt.Errorf("notice time %v, wanted 0 or more", c.NoticeTime))
 	}
@@ -159,4 +144,5 @@ func (c Config) Validate() error {
 	return nil
 }
 
-func (c Config) pace() deliver.Pace { return deliver.Pace{Stall: c.ChunkTimeout, MinRate: c.MinRate} }
+// Pace returns how fast a client has to download.
+func (c Config) Pace() deliver.Pace { return deliver.Pace{Stall: c.ChunkTimeout, MinRate: c.MinRate} }

@@ -36,7 +36,7 @@ func newFiled(t *testing.T, cfg symhttp.Config, ln net.Listener) *filed {
 	f.w.add(t, "app.debug", f.small, dbgKey)
 	p := f.w.public(t)
 	p.Cache = newCache(t, 64<<20)
-	s, err := symhttp.NewPublic(cfg, p)
+	s, err := newPublic(cfg, p)
 	if err != nil {
 		t.Fatal(err)
 	}

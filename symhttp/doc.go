@@ -1,27 +1,37 @@
-// Package symhttp answers all incoming HTTP requests: debuggers, /api/v1, health and metrics on the public address, and /peer/v1
-// on the peer address. It is responsible for status codes, headers, conditions, ranges, encodings and timeouts. It makes no
-// decisions about packages or files: roles.go declares what other packages have to provide.
+// Package symhttp is the HTTP server of a node. It routes requests, turns errors into status codes, limits bodies and time, writes
+// the audit log, and answers /livez, /readyz and /metrics. It makes no decisions about packages or files. HTTP follows RFC 9110 and
+// 9112. All types are safe for concurrent use once the server runs.
 //
-// A debugger gets one of three answers: the file (200, 206, 304), a miss that is certain (404), or a reset connection. In addition
-// there are the statuses 302, 405, 406, 412 and 416, if the request asks for them. Other statuses are not allowed, because some
-// clients remember a 401, 429 or 5xx like a miss, or stop asking this server. They repeat a request after a reset. Only a debugger
-// that needs a token and does not remember a 401 gets this status: see refuseDebugger.
+// Package node mounts everything else. Each [Group] of routes has a path prefix, a way to read a token, and a small interface to the
+// part of the node that does the work. The packages below this one are:
 //
-// The protocols are those of SymSrv, SSQP, Breakpad and debuginfod. HTTP follows RFC 9110 and 9112. All types are safe for
-// concurrent use.
+//   - apiv1: the groups of /api/v1
+//   - peerv1: the groups of /peer/v1
+//   - debugger: all other paths, which belong to debuggers
+//   - gate: tokens, roles and trusted proxies
+//   - conns: connections and TLS
+//   - openapi: the description of /api/v1
 //
-// To add a route of /api/v1:
+// # Adding a route
 //
-//  1. Write the JSON types and the method of the client in internal/api.
-//  2. If the handler needs something from the node, declare the method in an interface of roles.go. Implement it in node or in a
-//     package that Node embeds, and on the fake node of the tests, world in world_test.go.
-//  3. Add a row with method, path, role, handler and summary to a table of routes, such as the table in packages.go. Make the
-//     handler with show if the request has no input, with query for parameters after the "?", or with change for a JSON body. If
-//     the path has the id of a package, use onPackage or changePackage. For other variable elements of a path, add a name to
-//     pathParams in the package openapi.
-//  4. Add a row to docs/api.md, and one to routeRoles in gate_test.go.
-//  5. If the route changes something and its body contains no secret, add it to loggedBodies in audit.go, so that the audit log
-//     shows the body.
-//  6. Tokens may be limited to some products. Routes below /api/v1/packages/* check that. Other routes for pushers have to call
-//     mayChange.
+// A route of /api/v1 needs changes in four files:
+//
+//  1. In internal/api, write the JSON types and the method of the client.
+//  2. In the file of a group, such as apiv1/retention.go, add a method to the interface, and a row with path, role, audit setting,
+//     handler and summary. Make the handler with [Show] if the request has no input, with [Query] for parameters, or with [Change]
+//     for a JSON body. Use [AuditBody] for a change whose body contains no secret, and otherwise [AuditRequest].
+//  3. Implement the method in the part of the node that node/servers.go passes to the group.
+//  4. Write a test. In this package, the test file adds the method to the fake node, world.
+//
+// The route then appears in /api/v1/openapi.json, and the tests of roles, tokens and refusals cover it. A route of /peer/v1 needs the
+// same steps in internal/peerapi and peerv1.
+//
+// A handler describes each * of its path with openapi.InPath. If the first * is the id of a package, use onPackage or changePackage
+// of apiv1, so that the server refuses a pusher whose token is limited to other products. Other routes for pushers have to call
+// gate.AuthorizeProduct.
+//
+// # Adding a group
+//
+// Write a function that takes the group's interface and returns a [Group]. Mount it in node/servers.go, and in newPublic of the
+// tests. A group for another protocol sets its own Prefix and Secret; group_test.go has examples.
 package symhttp

@@ -12,7 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/subject"
 	"symkeep/internal/upload"
-	"symkeep/symhttp"
+	"symkeep/symhttp/apiv1"
 )
 
 // FileKeys returns a module with two keys for each line of the file.
@@ -43,7 +43,7 @@ func TestFindFile(t *testing.T) {
 			t.Errorf("calls = %.100q, want one for the file and two for its keys", calls)
 		}
 	}
-	if _, err := c.FindFile(t.Context(), "log", -1, strings.NewReader(strings.Repeat("a\n", symhttp.MaxFileKeys/2+1))); !errors.Is(err, catalog.ErrInvalid) {
+	if _, err := c.FindFile(t.Context(), "log", -1, strings.NewReader(strings.Repeat("a\n", apiv1.MaxFileKeys/2+1))); !errors.Is(err, catalog.ErrInvalid) {
 		t.Errorf("FindFile of too many keys: %v, want ErrInvalid", err)
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
-	"symkeep/symhttp"
 )
 
 // elfutils returns the User-Agent header of a version of elfutils.
@@ -185,7 +184,7 @@ func TestNoSecretTold(t *testing.T) {
 	var log bytes.Buffer
 	p := w.public(t)
 	p.Log, p.Metrics = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})), prometheus.NewRegistry()
-	s, err := symhttp.NewPublic(testConfig(), p)
+	s, err := newPublic(testConfig(), p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +238,7 @@ func BenchmarkAnswerWithToken(b *testing.B) {
 	w.add(b, "foo.pdb", noise(16<<10, 1), pdbKey)
 	w.access.Debuggers = true
 	secret := w.grant(access.Debugger, catalog.RoleReader)
-	s, err := symhttp.NewPublic(testConfig(), w.public(b))
+	s, err := newPublic(testConfig(), w.public(b))
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -14,103 +14,8 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/upload"
-	"symkeep/symhttp"
+	"symkeep/symhttp/gate"
 )
-
-// routeRoles has every route of /api/v1, and the lowest role that may use it.
-const routeRoles = `
-GET  /api/v1/openapi.json                   reader
-POST /api/v1/packages                       pusher
-GET  /api/v1/packages                       reader
-GET  /api/v1/packages/*                     reader
-POST /api/v1/packages/*/files               pusher
-GET  /api/v1/packages/*/files               reader
-PUT  /api/v1/packages/*/blobs/*             pusher
-GET  /api/v1/packages/*/blobs/*             pusher
-PUT  /api/v1/packages/*/archives/*          pusher
-POST /api/v1/packages/*/commit              pusher
-POST /api/v1/packages/*/lease               pusher
-POST /api/v1/packages/plan                  reader
-POST /api/v1/packages/*/delete              pusher
-POST /api/v1/packages/*/purge               pusher
-POST /api/v1/packages/*/pin                 pusher
-POST /api/v1/packages/*/unpin               pusher
-POST /api/v1/packages/*/undelete            pusher
-POST /api/v1/packages/*/retry               pusher
-GET  /api/v1/find                           reader
-POST /api/v1/find                           reader
-POST /api/v1/find/file                      reader
-GET  /api/v1/debugger-requests              reader
-GET  /api/v1/findings                       reader
-GET  /api/v1/whoami                         reader
-GET  /api/v1/missing                        reader
-GET  /api/v1/statistics                     reader
-GET  /api/v1/usage                          reader
-GET  /api/v1/modules                        reader
-GET  /api/v1/modules/*                      reader
-POST /api/v1/missing/ignore                 operator
-GET  /api/v1/cluster                        reader
-POST /api/v1/cluster/join                   operator
-POST /api/v1/cluster/leave                  operator
-POST /api/v1/cluster/remove                 operator
-POST /api/v1/cluster/drain                  operator
-POST /api/v1/cluster/maintenance            operator
-POST /api/v1/cluster/transfer-leader        operator
-GET  /api/v1/cluster/retention              reader
-POST /api/v1/cluster/retention              operator
-POST /api/v1/cluster/retention/preview      reader
-GET  /api/v1/cluster/audit                  operator
-GET  /api/v1/cluster/check                  reader
-POST /api/v1/cluster/alarms/clear           operator
-GET  /api/v1/cluster/layout                 reader
-POST /api/v1/cluster/layout/plan            reader
-POST /api/v1/cluster/layout/apply           operator
-GET  /api/v1/cluster/repl                   reader
-POST /api/v1/cluster/repl                   operator
-GET  /api/v1/cluster/policy                 reader
-POST /api/v1/cluster/policy                 operator
-GET  /api/v1/cluster/mail                   reader
-POST /api/v1/cluster/mail                   operator
-GET  /api/v1/cluster/notify                 operator
-POST /api/v1/cluster/notify                 operator
-POST /api/v1/cluster/notify/remove          operator
-GET  /api/v1/cluster/notify/queue           reader
-POST /api/v1/cluster/notify/retry           operator
-POST /api/v1/cluster/notify/test            operator
-GET  /api/v1/cluster/access                 reader
-POST /api/v1/cluster/access                 operator
-GET  /api/v1/tokens                         operator
-POST /api/v1/tokens                         operator
-POST /api/v1/tokens/revoke                  operator
-GET  /api/v1/cluster/trust                  operator
-POST /api/v1/cluster/trust                  operator
-POST /api/v1/cluster/trust/remove           operator
-POST /api/v1/token/exchange                 anybody
-GET  /api/v1/cluster/feature                reader
-POST /api/v1/cluster/feature                operator
-POST /api/v1/cluster/keys                   operator
-GET  /api/v1/backup                         operator
-GET  /api/v1/blobs/*                        operator
-POST /api/v1/blobs                          operator
-`
-
-func TestRouteRoles(t *testing.T) {
-	wanted := map[string]string{}
-	for line := range strings.Lines(strings.TrimSpace(routeRoles)) {
-		f := strings.Fields(line)
-		wanted[f[0]+" "+f[1]] = f[2]
-	}
-	for _, r := range symhttp.Routes(newWorld(t)) {
-		name := r[0] + " " + r[1]
-		if r[2] != wanted[name] {
-			t.Errorf("%s is for a %q, want %q: each route is listed in this test", name, r[2], wanted[name])
-		}
-		delete(wanted, name)
-	}
-	for name := range wanted {
-		t.Errorf("%s is no route", name)
-	}
-}
 
 // bearer returns the header line with a secret.
 func bearer(secret string) string { return "Authorization: Bearer " + secret }
@@ -130,7 +35,7 @@ func TestRolesOfRequests(t *testing.T) {
 	}
 	debugger := w.grant(access.Debugger, catalog.RoleReader)
 	addr := start(t, testConfig(), w.public(t))
-	for _, r := range append(symhttp.Routes(w), [3]string{"GET", "/metrics", "reader"}) {
+	for _, r := range append(apiRoutes(t), [3]string{"GET", "/metrics", "reader"}) {
 		path := strings.NewReplacer("packages/*", "packages/"+string(packageID), "*", strings.Repeat("a", 64)).Replace(r[1])
 		send := func(lines ...string) answer { return ask(t, addr, r[0], path, append(lines, "Content-Length: 0")...) }
 		if r[2] == "anybody" {
@@ -245,8 +150,8 @@ func TestForeignProduct(t *testing.T) {
 	}
 	for product, status := range map[string]int{"other": 403, "app": 200, "tool": 200} {
 		w.set(func() { w.product, w.calls = product, nil })
-		for _, r := range symhttp.Routes(w) {
-			if r[2] != "pusher" || r[1] == "/api/v1/packages" {
+		for _, r := range apiRoutes(t) {
+			if r[2] != "pusher" || !strings.HasPrefix(r[1], "/api/v1/packages/*") {
 				continue
 			}
 			path := strings.Replace(r[1], "*", string(packageID), 1)
@@ -329,9 +234,9 @@ func TestCaller(t *testing.T) {
 	secret := w.grant(access.API, catalog.RoleOperator)
 	c := callers{w, map[string]access.Caller{}}
 	cfg := testConfig()
-	cfg.Proxies, _ = symhttp.ParseProxies([]string{"127.0.0.1"})
+	cfg.Proxies, _ = gate.ParseProxies([]string{"127.0.0.1"})
 	p := w.public(t)
-	p.Node = c
+	p.Ingester, p.Packages, p.Membership = c, c, c
 	addr := start(t, cfg, p)
 	one := "/api/v1/packages/" + string(packageID)
 	for call, r := range map[string][2]string{
@@ -366,7 +271,7 @@ func TestPlainHTTP(t *testing.T) {
 	w := newWorld(t)
 	secret := w.grant(access.API, catalog.RoleReader)
 	cfg := testConfig()
-	cfg.Proxies, _ = symhttp.ParseProxies([]string{"127.0.0.0/8", "10.0.0.0/24"})
+	cfg.Proxies, _ = gate.ParseProxies([]string{"127.0.0.0/8", "10.0.0.0/24"})
 	addr := start(t, cfg, w.public(t))
 	for _, tt := range []struct {
 		lines  []string
@@ -390,33 +295,8 @@ func TestPlainHTTP(t *testing.T) {
 		t.Errorf("exchange over plain HTTP = %d %s, want 403", a.StatusCode, a.body)
 	}
 	for _, text := range []string{"", "proxy", "10.0.0.0/33", "10.0.0.1:80"} {
-		if _, err := symhttp.ParseProxies([]string{text}); err == nil {
+		if _, err := gate.ParseProxies([]string{text}); err == nil {
 			t.Errorf("ParseProxies(%q) = nil, want an error", text)
-		}
-	}
-}
-
-func TestFailedLogins(t *testing.T) {
-	login, now := symhttp.Login(), time.Now()
-	for i := range 12 {
-		if waits, _ := login("192.0.2.1", now); waits != (i >= 10) {
-			t.Errorf("failure %d waits: %t", i+1, waits)
-		}
-	}
-	if waits, _ := login("192.0.2.2", now); waits {
-		t.Error("another address waits")
-	}
-	if waits, _ := login("192.0.2.1", now.Add(time.Minute)); waits {
-		t.Error("a minute later it still waits")
-	}
-	for i := range 100_000 {
-		if _, n := login(fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255), now.Add(time.Minute)); n > 5000 {
-			t.Fatalf("%d addresses are remembered", n)
-		}
-	}
-	for i := range 12 {
-		if waits, _ := login(fmt.Sprintf("2001:db8::%x", i+1), now.Add(3*time.Minute)); waits != (i >= 10) {
-			t.Errorf("failure %d of one IPv6 network waits: %t", i+1, waits)
 		}
 	}
 }

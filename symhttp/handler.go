@@ -5,95 +5,83 @@ import (
 	"reflect"
 
 	"symkeep/symhttp/openapi"
-
-	"github.com/valyala/fasthttp"
 )
 
-// A handler answers the requests of a route.
-type handler struct {
-	handle func(rc *fasthttp.RequestCtx, args []string)
+// A Handler answers the requests of a route, and describes them for the OpenAPI document.
+type Handler struct {
+	// Handle answers a request that the server has authorized. If it returns an error, the server answers with the error.
+	Handle func(*Request) error
+	// Early decides on a request with "Expect: 100-continue" before the client sends the body. If it answers or returns an error,
+	// the server closes the connection. If Early is nil, the server only checks the size of a JSON body.
+	Early func(*Request) (answered bool, err error)
+	// AuditPart returns the part of the JSON body that AuditBody logs, or nil for nothing. If it is nil, the log has the whole body.
+	AuditPart func(body []byte) []byte
 	openapi.Call
 }
 
-// queryParam returns a parameter in the query. If T is a slice, the parameter may be repeated.
-func queryParam[T any](name, about string) openapi.Param {
-	return openapi.Param{Name: name, In: "query", About: about, Of: reflect.TypeFor[T]()}
+// Answer returns a handler that sends the result of f as JSON. f reads params from the request.
+func Answer[T any](f func(*Request) (T, error), params ...openapi.Param) Handler {
+	return Handler{Call: openapi.Call{Answer: reflect.TypeFor[T](), Params: params}, Handle: func(rq *Request) error {
+		v, err := f(rq)
+		if err == nil {
+			rq.Reply(v)
+		}
+		return err
+	}}
 }
 
-// headerParam returns a parameter in a header.
-func headerParam[T any](name, about string) openapi.Param {
-	return openapi.Param{Name: name, In: "header", About: about, Of: reflect.TypeFor[T]()}
-}
-
-// required returns p as a parameter that every request must have.
-func required(p openapi.Param) openapi.Param {
-	p.Needed = true
-	return p
-}
-
-// call returns a context for one call into the node. It contains the caller of the request and a time limit.
-func (s *Server) call(rc *fasthttp.RequestCtx) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(withCaller(s.base, rc), callTimeout)
-}
-
-// query returns a handler that sends the result of f. f reads params from the query.
-func query[T any](s *Server, f func(context.Context, *fasthttp.RequestCtx) (T, error), params ...openapi.Param) handler {
-	return handler{Call: openapi.Call{Answer: reflect.TypeFor[T](), Params: params}, handle: func(rc *fasthttp.RequestCtx, _ []string) {
-		ctx, cancel := s.call(rc)
+// Query is Answer for an f that needs the context of Request.Call.
+func Query[T any](f func(context.Context, *Request) (T, error), params ...openapi.Param) Handler {
+	return Answer(func(rq *Request) (T, error) {
+		ctx, cancel := rq.Call()
 		defer cancel()
-		v, err := f(ctx, rc)
-		s.result(rc, v, err)
-	}}
+		return f(ctx, rq)
+	}, params...)
 }
 
-// receiveContent returns a handler for a request whose body is not JSON. It sends the result of f, which
-// reads the body.
-func receiveContent[T any](s *Server, f func(rc *fasthttp.RequestCtx, args []string) (T, error), params ...openapi.Param) handler {
-	return handler{Call: openapi.Call{Request: openapi.Content, Answer: reflect.TypeFor[T](), Params: params}, handle: func(rc *fasthttp.RequestCtx, args []string) {
-		v, err := f(rc, args)
-		s.result(rc, v, err)
-	}}
+// Show returns a handler for a request without input. It sends the result of f.
+func Show[T any](f func(context.Context) (T, error)) Handler {
+	return Query(func(ctx context.Context, _ *Request) (T, error) { return f(ctx) })
 }
 
-// oneByOne makes requests wait for each other. If there are many packages, each of these requests needs a
-// processor for a second.
-func (a *agents) oneByOne(h handler) handler {
-	handle := h.handle
-	h.handle = func(rc *fasthttp.RequestCtx, args []string) {
-		a.scans.Lock()
-		defer a.scans.Unlock()
-		handle(rc, args)
+// Change returns a handler that passes the JSON body to f, and sends the result.
+func Change[R, T any](f func(context.Context, R) (T, error)) Handler {
+	h := Answer(func(rq *Request) (answer T, err error) {
+		var r R
+		if err := rq.ReadJSON(&r); err != nil {
+			return answer, err
+		}
+		ctx, cancel := rq.Call()
+		defer cancel()
+		return f(ctx, r)
+	})
+	h.Request = reflect.TypeFor[R]()
+	return h
+}
+
+// Content is Answer for a request whose body is not JSON. f reads the body with Receive. early is Handler.Early.
+func Content[T any](f func(*Request) (T, error), early func(*Request) (bool, error), params ...openapi.Param) Handler {
+	h := Answer(f, params...)
+	h.Request, h.Early = openapi.Content, early
+	return h
+}
+
+// Done is the JSON answer of calls without a result.
+type Done struct{}
+
+// WithoutResult converts f to a function with the result Done.
+func WithoutResult[R any](f func(context.Context, R) error) func(context.Context, R) (Done, error) {
+	return func(ctx context.Context, r R) (Done, error) { return Done{}, f(ctx, r) }
+}
+
+// OneAtATime returns a handler whose requests wait for each other, and for the requests of all other such handlers of the server.
+// It is for requests that read all packages, which may need a processor for a second.
+func OneAtATime(h Handler) Handler {
+	handle := h.Handle
+	h.Handle = func(rq *Request) error {
+		rq.Server.expensive.Lock()
+		defer rq.Server.expensive.Unlock()
+		return handle(rq)
 	}
 	return h
-}
-
-// withOptional marks the body of a request as optional in the description of the API. Its type is R.
-func withOptional[R any](h handler) handler {
-	h.Request, h.Optional = reflect.TypeFor[R](), true
-	return h
-}
-
-// show returns a handler that sends the result of f.
-func show[T any](s *Server, f func(context.Context) (T, error)) handler {
-	return query(s, func(ctx context.Context, _ *fasthttp.RequestCtx) (T, error) { return f(ctx) })
-}
-
-// change returns a handler that passes the JSON body to f, and sends the result.
-func change[R, T any](s *Server, f func(context.Context, R) (T, error)) handler {
-	return handler{Call: openapi.Call{Request: reflect.TypeFor[R](), Answer: reflect.TypeFor[T]()}, handle: func(rc *fasthttp.RequestCtx, args []string) {
-		var r R
-		if err := s.read(rc, &r); err != nil {
-			s.fail(rc, err)
-			return
-		}
-		show(s, func(ctx context.Context) (T, error) { return f(ctx, r) }).handle(rc, args)
-	}}
-}
-
-// done is the JSON answer of calls without a result.
-type done struct{}
-
-// withoutResult converts f to a function with the result done.
-func withoutResult[R any](f func(context.Context, R) error) func(context.Context, R) (done, error) {
-	return func(ctx context.Context, r R) (done, error) { return done{}, f(ctx, r) }
 }

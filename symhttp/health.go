@@ -18,33 +18,33 @@ const probeTimeout = 5 * time.Second
 
 var errDraining = errors.New("the server is stopping")
 
-// probes answers /livez and /readyz.
-type probes struct {
-	*Server
-	health Health
+// Health reports whether the node works. Both methods return the result of each check, and must not block for long.
+type Health interface {
+	Live(ctx context.Context) []health.Check
+	Ready(ctx context.Context, p health.Purpose) []health.Check
 }
 
-func (p *probes) livez(rc *fasthttp.RequestCtx) {
-	ctx, cancel := context.WithTimeout(p.base, probeTimeout)
+func (s *Server) livez(rc *fasthttp.RequestCtx) {
+	ctx, cancel := context.WithTimeout(s.base, probeTimeout)
 	defer cancel()
-	report(rc, p.health.Live(ctx))
+	report(rc, s.public.health.Live(ctx))
 }
 
-func (p *probes) readyz(rc *fasthttp.RequestCtx) {
+func (s *Server) readyz(rc *fasthttp.RequestCtx) {
 	purpose := health.Purpose(rc.QueryArgs().Peek("for"))
 	switch purpose {
 	case "":
 		purpose = health.ForServe
 	case health.ForServe, health.ForIngest:
 	default:
-		text(rc, http.StatusBadRequest, fmt.Sprintf("for %q: wanted %s or %s\n", clip(string(purpose)), health.ForServe, health.ForIngest))
+		Text(rc, http.StatusBadRequest, fmt.Sprintf("for %q: wanted %s or %s\n", Clip(string(purpose)), health.ForServe, health.ForIngest))
 		return
 	}
-	p.probed.Store(time.Now().UnixNano())
-	ctx, cancel := context.WithTimeout(p.base, probeTimeout)
+	s.probed.Store(time.Now().UnixNano())
+	ctx, cancel := context.WithTimeout(s.base, probeTimeout)
 	defer cancel()
-	checks := p.health.Ready(ctx, purpose)
-	if p.waits.Err() != nil {
+	checks := s.public.health.Ready(ctx, purpose)
+	if s.waits.Err() != nil {
 		checks = append(checks, health.Check{Name: "drain", Err: errDraining})
 	}
 	report(rc, checks)
@@ -68,5 +68,5 @@ func report(rc *fasthttp.RequestCtx, checks []health.Check) {
 		b.WriteString("not ok\n")
 		rc.Response.Header.Set("Retry-After", "1")
 	}
-	text(rc, status, b.String())
+	Text(rc, status, b.String())
 }

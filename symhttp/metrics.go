@@ -4,43 +4,64 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/catalog"
+	"symkeep/symhttp/gate"
 )
 
-// metrics counts what the public server does. Label sets are small and fixed.
+// metrics counts uploads and the requests of routes. Label sets are small and fixed.
 type metrics struct {
-	sentBytes   prometheus.Counter
 	uploads     prometheus.Gauge
 	uploadTotal prometheus.Counter
 	uploadBytes prometheus.Counter
 	calls       *prometheus.CounterVec
-	lookups     lookupCounts
 }
 
-// newMetrics registers the series of the public server.
-func newMetrics(reg *prometheus.Registry) *metrics {
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
-	m := &metrics{
-		sentBytes:   counter("symkeep_http_sent_bytes_total", "Bytes of files announced to debuggers."),
+func newMetrics() *metrics {
+	return &metrics{
 		uploads:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "symkeep_http_uploads", Help: "Uploads running."}),
-		uploadTotal: counter("symkeep_http_uploads_total", "Uploads begun."),
-		uploadBytes: counter("symkeep_http_upload_bytes_total", "Bytes of uploads as they were sent, packed or raw."),
+		uploadTotal: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_uploads_total", Help: "Uploads begun."}),
+		uploadBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_upload_bytes_total", Help: "Bytes of uploads as they were sent, packed or raw."}),
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "symkeep_http_calls_total", Help: "Requests of /api/v1 by method and status."}, []string{"method", "status"}),
 	}
-	reg.MustRegister(m.sentBytes, m.uploads, m.uploadTotal, m.uploadBytes, &m.lookups, m.calls)
-	return m
 }
 
-// call counts one request of /api/v1.
+func (m *metrics) register(reg *prometheus.Registry) {
+	reg.MustRegister(m.uploads, m.uploadTotal, m.uploadBytes, m.calls)
+}
+
+// call counts one request for a group.
 func (m *metrics) call(method string, status int) {
 	m.calls.WithLabelValues(method, strconv.Itoa(status)).Inc()
 }
 
-// sent counts the bytes of an answer, when its header goes out.
-func (m *metrics) sent(n int64) { m.sentBytes.Add(float64(n)) }
-
 func (m *metrics) uploadBegins() { m.uploads.Inc(); m.uploadTotal.Inc() }
 
 func (m *metrics) uploadEnds(read int64) { m.uploads.Dec(); m.uploadBytes.Add(float64(read)) }
+
+// MethodLabel returns the method of a request, or "other" if it is unusual, because clients may send any word.
+func MethodLabel(rc *fasthttp.RequestCtx) string {
+	switch m := string(rc.Method()); m {
+	case "GET", "HEAD", "POST", "PUT", "DELETE":
+		return m
+	}
+	return "other"
+}
+
+// metricsRoute describes /metrics for the audit log.
+var metricsRoute = Route{Method: "GET", Path: "/metrics", Role: catalog.RoleReader, Audit: AuditRefusal}
+
+func (s *Server) showMetrics(rc *fasthttp.RequestCtx, secret string) {
+	err := gate.ErrSecretInPath
+	if secret == "" {
+		err = s.public.gate.Authorize(rc, metricsRoute.Role, gate.HeaderSecret)
+	}
+	if err != nil {
+		s.refuse(rc, err, &metricsRoute, nil)
+		return
+	}
+	s.public.scrape(rc)
+	rc.Response.Header.Set("Cache-Control", "no-store")
+}

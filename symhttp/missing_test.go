@@ -9,14 +9,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/misses"
-	"symkeep/symhttp"
 )
 
 // asker returns a function that sends requests to the handler of a server, and returns the status of the answer.
 func asker(t testing.TB, w *world, m *misses.Counter) func(path string, accept ...string) int {
-	cfg := testConfig()
-	cfg.Misses = m
-	s, err := symhttp.NewPublic(cfg, w.public(t))
+	p := w.public(t)
+	p.Misses = m
+	s, err := newPublic(testConfig(), p)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
-
-	"symkeep/symhttp"
 )
 
 // TestDescription checks that the API description is valid and has a summary for each route.
@@ -28,7 +26,7 @@ func TestDescription(t *testing.T) {
 			described[op.Summary] = method + " " + path
 		}
 	}
-	if routes := symhttp.Routes(w); len(described) != len(routes) {
+	if routes := apiRoutes(t); len(described) != len(routes) {
 		t.Errorf("%d of %d routes are described", len(described), len(routes))
 	}
 }

@@ -3,7 +3,7 @@ package symhttp_test
 import (
 	"testing"
 
-	"symkeep/symhttp"
+	"symkeep/symhttp/debugger"
 )
 
 // TestOtherMethods checks that no path outside /api/ accepts changes.
@@ -28,21 +28,21 @@ func TestOtherMethods(t *testing.T) {
 func TestOrigins(t *testing.T) {
 	const page, other = "https://profiler.firefox.com", "https://example.org"
 	for _, tt := range []struct {
-		allowed symhttp.Origins
+		allowed debugger.Origins
 		origin  string
 		want    string // Access-Control-Allow-Origin
 	}{
 		{nil, page, ""},
-		{symhttp.Origins{"*"}, page, "*"},
-		{symhttp.Origins{other, page}, page, page},
-		{symhttp.Origins{other}, page, ""},
+		{debugger.Origins{"*"}, page, "*"},
+		{debugger.Origins{other, page}, page, page},
+		{debugger.Origins{other}, page, ""},
 	} {
 		w := newWorld(t)
 		content := noise(5000, 1)
 		w.add(t, "foo.pdb", content, pdbKey)
-		cfg := testConfig()
-		cfg.Origins = tt.allowed
-		addr := start(t, cfg, w.public(t))
+		p := w.public(t)
+		p.Origins = tt.allowed
+		addr := start(t, testConfig(), p)
 		exposed := ""
 		if tt.want != "" {
 			exposed = "*"
@@ -86,7 +86,7 @@ func TestOrigins(t *testing.T) {
 	}
 	for origin, good := range map[string]bool{"*": true, page: true, "http://localhost:4000": true, page + "/": false, "profiler.firefox.com": false, "": false,
 		"https://Profiler.Firefox.com": true, "https://*.firefox.com": false} {
-		if err := (symhttp.Origins{origin}).Validate(); (err == nil) != good {
+		if err := (debugger.Origins{origin}).Validate(); (err == nil) != good {
 			t.Errorf("origin %q: %v", origin, err)
 		}
 	}

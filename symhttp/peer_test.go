@@ -39,11 +39,11 @@ func (h handed) Close() error { return nil }
 // startPeer runs the peer and the join server on one address.
 func startPeer(t testing.TB, w *world, cfg symhttp.Config) (addr string) {
 	t.Helper()
-	peer, err := symhttp.NewPeer(cfg, testLog(t), w)
+	peer, err := newPeer(cfg, testLog(t), w)
 	if err != nil {
 		t.Fatal(err)
 	}
-	join, err := symhttp.NewJoin(cfg, testLog(t), w)
+	join, err := newJoin(cfg, testLog(t), w)
 	if err != nil {
 		t.Fatal(err)
 	}

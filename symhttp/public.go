@@ -1,156 +1,162 @@
 package symhttp
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttpadaptor"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
-	"symkeep/internal/deliver"
 	"symkeep/internal/repeats"
+	"symkeep/symhttp/gate"
 )
 
-// Public holds what the public server needs. Log and Node are required.
+// Public holds what the public server needs. Log, Self, Tokens and Health are required.
 type Public struct {
-	Log   *slog.Logger
-	Node  Node
-	Cache *blobstore.Cache // nil: nothing is kept on the disk
+	Log    *slog.Logger
+	Self   Self
+	Tokens gate.Catalog
+	Health Health
 	// Metrics is shown at /metrics; the server adds its own series. nil: only those.
 	Metrics *prometheus.Registry
 	// Pages makes the web UI, which calls /api/v1 through the client. nil: there is none.
 	Pages func(*api.Client) http.Handler
 }
 
-// public routes the requests of the public address.
+// Debuggers answers the requests of the public server that belong to no group, page or probe. It checks their tokens itself. secret
+// is the result of gate.CutSecret.
+type Debuggers interface {
+	// AnswerCached answers a request if it has cached the meaning of the path, and reports whether it did. The server calls it
+	// first, for every request.
+	AnswerCached(rc *fasthttp.RequestCtx, secret string) bool
+	// Answer answers a request with any method. path is the result of RawPath.
+	Answer(rc *fasthttp.RequestCtx, path, secret string)
+}
+
+// public has the parts that only the public server has.
 type public struct {
-	*Server
-	debuggers *debuggers
-	agents    *agents
-	gate      *gate
-	probes    *probes
-	metrics   *metrics
+	gate      *gate.Gate
+	prefixes  []string // of paths that belong to groups
+	debuggers Debuggers
+	health    Health
+	registry  *prometheus.Registry
 	scrape    fasthttp.RequestHandler
 	pages     http.Handler // of the web UI; nil: there is none
 }
 
-// NewPublic returns the server of debuggers, agents and people.
+// NewPublic returns the server of debuggers, agents and people. The caller must call MountDebuggers before Run. Paths below /api/
+// never reach the debuggers, even if no group has them.
 func NewPublic(cfg Config, p Public) (*Server, error) {
-	h, err := newPublic(cfg, p)
+	s, err := newServer(cfg, p.Log, p.Self)
 	if err != nil {
 		return nil, err
 	}
-	return h.Server, nil
-}
-
-func newPublic(cfg Config, p Public) (*public, error) {
-	s, err := newServer(cfg, p.Log, p.Node)
-	if err != nil {
-		return nil, err
+	if p.Tokens == nil || p.Health == nil {
+		return nil, errors.New("http server: no tokens or no health checks")
 	}
 	if p.Metrics == nil {
 		p.Metrics = prometheus.NewRegistry()
 	}
-	m := newMetrics(p.Metrics)
-	quiet := repeats.Omit(p.Log)
-	d := &debuggers{Server: s, locator: p.Node, metrics: m, quiet: quiet, resolved: newResolved(),
-		store: deliver.New(s.base, deliver.Config{Pace: cfg.pace(), ReachTimeout: cfg.ReachTimeout, StreamBytes: cfg.StreamBytes}, p.Node, p.Cache)}
-	g := newGate(cfg, p.Node, p.Node.Version)
-	a := &agents{Server: s, node: p.Node, files: d, metrics: m, gate: g, slots: make(chan struct{}, cfg.MaxUploads)}
-	a.table = a.routes()
-	h := &public{
-		Server:    s,
-		debuggers: d,
-		agents:    a,
-		gate:      g,
-		probes:    &probes{s, p.Node},
-		metrics:   m,
-		scrape:    fasthttpadaptor.NewFastHTTPHandler(promhttp.HandlerFor(p.Metrics, promhttp.HandlerOpts{DisableCompression: true})),
+	s.metrics.register(p.Metrics)
+	s.public = &public{
+		gate:     gate.New(p.Tokens, cfg.Proxies, cfg.ReachTimeout),
+		prefixes: []string{"/api/"},
+		health:   p.Health,
+		registry: p.Metrics,
+		scrape:   fasthttpadaptor.NewFastHTTPHandler(promhttp.HandlerFor(p.Metrics, promhttp.HandlerOpts{DisableCompression: true})),
 	}
 	if p.Pages != nil {
-		h.pages = p.Pages(api.NewInsideClient(insideTransport{a}))
+		s.public.pages = p.Pages(api.NewInsideClient(insideTransport{s}))
 	}
-	s.handle(h.routeAndRecord)
-	s.conns.Public(cfg.Certificate, quiet)
-	s.http.ExpectHandler = a.expect
-	return h, nil
+	s.handle(s.route)
+	s.conns.Public(cfg.Certificate, repeats.Omit(p.Log))
+	s.http.ExpectHandler = s.expect
+	return s, nil
 }
 
-// route picks who answers. The roots are where clients look whether the server is
-// one: Ghidra wants 200 there, symsrv asks for index2.txt and takes 404 as "one
-// folder level".
-func (h *public) route(rc *fasthttp.RequestCtx) {
-	secret := cutSecret(rc)
-	read := rc.IsGet() || rc.IsHead()
-	if r := h.debuggers.known(rc); read && r != nil {
-		if h.authorizeDebugger(rc, secret) {
-			start := time.Now()
-			h.debuggers.answer(rc, r, start)
-			h.finishMiss(rc, r, start)
-		}
+// MountDebuggers sets the handler for debuggers on a public server that does not run yet, and adds its metrics to /metrics.
+func (s *Server) MountDebuggers(d Debuggers, metrics ...prometheus.Collector) {
+	s.public.debuggers = d
+	s.public.registry.MustRegister(metrics...)
+}
+
+// Gate returns the gate of the public server. Other servers check no tokens, and return nil.
+func (s *Server) Gate() *gate.Gate {
+	if s.public == nil {
+		return nil
+	}
+	return s.public.gate
+}
+
+// route answers a request of the public server.
+func (s *Server) route(rc *fasthttp.RequestCtx) {
+	p, secret := s.public, gate.CutSecret(rc)
+	if p.debuggers.AnswerCached(rc, secret) {
 		return
 	}
-	path := rawPath(rc)
-	switch {
-	case strings.HasPrefix(path, "/api/"):
-		err := errSecretInPath
-		if secret == "" {
-			err = sameOrigin(rc)
-		}
-		if err != nil {
-			r, args, _ := h.agents.table.find(string(rc.Method()), path)
-			h.refuse(rc, err, r, args)
-		} else {
-			h.agents.serve(rc, h.agents.table, path)
-		}
-		h.metrics.call(callMethod(rc), rc.Response.StatusCode())
-	case h.pages != nil && isPage(path):
-		h.page(rc, string(rc.Request.Header.RequestURI()))
-	case !read:
-		h.otherMethod(rc, path)
+	switch path := RawPath(rc); {
+	case p.inGroup(path):
+		s.serveGroup(rc, path, secret)
+	case p.pages != nil && IsPage(path):
+		s.page(rc, string(rc.Request.Header.RequestURI()))
+	case path != "/livez" && path != "/readyz" && path != "/metrics":
+		p.debuggers.Answer(rc, path, secret)
+	case !rc.IsGet() && !rc.IsHead():
+		Empty(rc, http.StatusMethodNotAllowed)
+		rc.Response.Header.Set("Allow", ReadMethods)
 	case path == "/livez":
-		h.probes.livez(rc)
+		s.livez(rc)
 	case path == "/readyz":
-		h.probes.readyz(rc)
-	case path == "/metrics":
-		h.showMetrics(rc, secret)
-	case h.pages != nil && path == "/" && fromBrowser(rc): // the pages ask for a login themselves
-		rc.Response.Header.Set("Location", uiRoot)
-		empty(rc, http.StatusSeeOther)
-	case !h.authorizeDebugger(rc, secret): // all that follows is for debuggers
-	case path == "/metadata":
-		h.debuggers.metadata(rc)
-	case isRoot(path):
-		text(rc, http.StatusOK, "symkeep "+h.cfg.Version+"\n")
+		s.readyz(rc)
 	default:
-		start := time.Now()
-		h.finishMiss(rc, h.debuggers.lookup(rc, path, start), start)
+		s.showMetrics(rc, secret)
 	}
 }
 
-// refuse answers a request that no handler gets to see. The audit log has a line of it if there is such a route.
-func (h *public) refuse(rc *fasthttp.RequestCtx, err error, r *tableRoute, args []string) {
-	h.fail(rc, err)
-	if r == nil {
-		return
+// ReadMethods are the methods of debuggers and probes, as the value of a header.
+const ReadMethods = "GET, HEAD"
+
+// inGroup reports whether a path has the prefix of a group.
+func (p *public) inGroup(path string) bool {
+	for _, prefix := range p.prefixes {
+		if strings.HasPrefix(path, prefix) {
+			return true
+		}
 	}
-	if rc.UserValue(callerKey{}) == nil {
-		rc.SetUserValue(callerKey{}, &access.Caller{Origin: h.gate.origin(rc)})
-	}
-	h.audit(rc, r, args)
+	return false
 }
 
-// sameOrigin refuses what a browser sends for a page of another site: nobody is asked who
-// they are, and who reads the web on a machine that reaches the nodes must not delete packages
-// by that.
+// serveGroup is serve for a request from the public network.
+func (s *Server) serveGroup(rc *fasthttp.RequestCtx, path, secret string) {
+	err := gate.ErrSecretInPath
+	if secret == "" {
+		err = sameOrigin(rc)
+	}
+	if err == nil {
+		s.serve(rc, path)
+	} else if r, args, _ := s.find(string(rc.Method()), path); r != nil {
+		s.refuse(rc, err, &r.Route, args)
+	} else {
+		s.Fail(rc, err)
+	}
+	s.metrics.call(MethodLabel(rc), rc.Response.StatusCode())
+}
+
+// refuse answers a request with an error instead of the handler of its route, and writes a line to the audit log.
+func (s *Server) refuse(rc *fasthttp.RequestCtx, err error, r *Route, args []string) {
+	s.Fail(rc, err)
+	s.public.gate.Identify(rc)
+	s.audit(rc, r, args)
+}
+
+// sameOrigin refuses a change that a browser sends for a page of another site. Otherwise that page could delete packages, because
+// the browser adds the visitor's cookie or password, and an open cluster needs no token at all.
 func sameOrigin(rc *fasthttp.RequestCtx) error {
 	r := &http.Request{Method: string(rc.Method()), Host: string(rc.Host()), Header: http.Header{}}
 	for _, name := range []string{"Origin", "Sec-Fetch-Site"} {
@@ -160,38 +166,4 @@ func sameOrigin(rc *fasthttp.RequestCtx) error {
 		return fmt.Errorf("%s request from a page of %q, wanted a page of %q: %w", r.Method, r.Header.Get("Origin"), r.Host, api.ErrRefused)
 	}
 	return nil
-}
-
-// isRoot reports whether the path is one that tells whether a server is there.
-func isRoot(path string) bool {
-	path = strings.Trim(path, "/")
-	if strings.EqualFold(path, "symbols") {
-		return true
-	}
-	if rest, ok := strings.CutPrefix(path, "symbols/"); ok {
-		path = strings.TrimLeft(rest, "/")
-	}
-	return path == "" || path == "pingme.txt"
-}
-
-// callMethod is the method as a label: clients may send any word.
-func callMethod(rc *fasthttp.RequestCtx) string {
-	switch m := string(rc.Method()); m {
-	case "GET", "HEAD", "POST", "PUT", "DELETE":
-		return m
-	}
-	return "other"
-}
-
-func (h *public) showMetrics(rc *fasthttp.RequestCtx, secret string) {
-	err := errSecretInPath
-	if secret == "" {
-		err = h.gate.authorize(rc, reader)
-	}
-	if err != nil {
-		h.refuse(rc, err, &tableRoute{route: route{method: "GET", path: "/metrics", role: reader}}, nil)
-		return
-	}
-	h.scrape(rc)
-	rc.Response.Header.Set("Cache-Control", "no-store")
 }

@@ -26,11 +26,11 @@ func (w *world) OwnRequests(from netip.Addr) []api.DebuggerRequest {
 func TestRememberRequests(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(500, 1), pdbKey)
-	cfg, here := testConfig(), netip.MustParseAddr("127.0.0.1")
-	cfg.Requests = &recent.Requests{}
-	addr := start(t, cfg, w.public(t))
+	p, here := w.public(t), netip.MustParseAddr("127.0.0.1")
+	p.Requests = &recent.Requests{}
+	addr := start(t, testConfig(), p)
 	ask(t, addr, "GET", pdbPath) // nobody watches
-	cfg.Requests.Watch(here, time.Now())
+	p.Requests.Watch(here, time.Now())
 	secret := w.grant(access.Debugger, catalog.RoleReader)
 	for _, path := range []string{pdbPath, pdbPath, "/t/" + secret + "/bar.pdb/1/bar.pdb", "/livez", "/api/v1/find?q=1", "/ui/", "/metrics"} {
 		ask(t, addr, "GET", path, "User-Agent: test/1")
@@ -38,7 +38,7 @@ func TestRememberRequests(t *testing.T) {
 	w.set(func() { w.access.Debuggers, w.version = true, w.version+1 })
 	ask(t, addr, "GET", pdbPath)
 	var got []string
-	for _, q := range cfg.Requests.Watch(here, time.Now()) {
+	for _, q := range p.Requests.Watch(here, time.Now()) {
 		got = append(got, strconv.Itoa(q.Status)+" "+q.Method+" "+q.Path+" "+q.Client)
 	}
 	want := []string{"200 GET " + pdbPath + " test/1", "200 GET " + pdbPath + " test/1", "404 GET /bar.pdb/1/bar.pdb test/1", "401 GET " + pdbPath + " "}

@@ -1,11 +1,13 @@
 package symhttp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,11 +15,21 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/access"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/symhttp/conns"
+	"symkeep/symhttp/gate"
 )
 
-// A Server answers on one listener. Make one with NewPublic, NewPeer or NewJoin;
-// Run it once.
+// Self describes the node that answers. Both results may change while the server runs.
+type Self interface {
+	// ClusterID is empty before the node has a cluster.
+	ClusterID() catalog.ClusterID
+	// AppliedIndex is the log index that local reads reflect.
+	AppliedIndex() uint64
+}
+
+// A Server answers on one listener. Create it with NewPublic, NewPeer or NewLocal, mount its groups, and then call Run once.
 type Server struct {
 	cfg   Config
 	log   *slog.Logger
@@ -25,14 +37,48 @@ type Server struct {
 	http  fasthttp.Server
 	conns *conns.Conns
 
+	routes    []mountedRoute
+	public    *public       // nil: this is not the public server
+	forPeers  bool          // all clients are members of the cluster
+	uploads   chan struct{} // one element for each running upload
+	expensive sync.Mutex    // see OneAtATime
+	metrics   *metrics
+
 	// base ends when running requests are cut, waits when a drain begins: a
 	// client that waits for news can ask another node.
 	base, waits       context.Context
 	cutBase, endWaits context.CancelFunc
 
 	probed atomic.Int64 // when somebody last asked for readiness, Unix nanoseconds
+}
 
-	work []func(context.Context) error // runs beside the listener
+// NewPeer returns a server for connections that the peer port has accepted. It checks no tokens. The connections must be bare
+// *net.TCPConn for sendfile to work.
+func NewPeer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
+	s, err := newServer(cfg, log, self)
+	if err != nil {
+		return nil, err
+	}
+	s.forPeers = true
+	s.handle(func(rc *fasthttp.RequestCtx) { s.serve(rc, RawPath(rc)) })
+	return s, nil
+}
+
+// NewLocal returns the server for the owner of the node's data directory. The owner needs no token to operate
+// the cluster, and so can create the first token or replace a lost one.
+func NewLocal(cfg Config, log *slog.Logger, self Self) (*Server, error) {
+	s, err := newServer(cfg, log, self)
+	if err != nil {
+		return nil, err
+	}
+	s.handle(func(rc *fasthttp.RequestCtx) {
+		client := api.ParseClientInfo(string(rc.Request.Header.Peek(api.HeaderClient)))
+		gate.SetCaller(rc, &access.Caller{Origin: catalog.Origin{
+			User: cmp.Or(client.User, "owner of the data directory"), Host: cmp.Or(client.Host, cfg.Node),
+		}})
+		s.serve(rc, RawPath(rc))
+	})
+	return s, nil
 }
 
 // newServer prepares everything but the routes. TCP keep-alive is left to the
@@ -45,8 +91,8 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 	if log == nil || self == nil {
 		return nil, errors.New("http server: no logger or no node")
 	}
-	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Pace: cfg.pace()})}
-	s.work = append(s.work, s.conns.Watch)
+	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Pace: cfg.Pace()})}
+	s.uploads, s.metrics = make(chan struct{}, cfg.MaxUploads), newMetrics()
 	s.base, s.cutBase = context.WithCancel(context.Background())
 	s.waits, s.endWaits = context.WithCancel(s.base)
 	s.http = fasthttp.Server{
@@ -67,6 +113,15 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 	return s, nil
 }
 
+// Config returns the configuration of the server.
+func (s *Server) Config() Config { return s.cfg }
+
+// Context returns the parent of all contexts of requests. It ends when a stopping server cuts the requests that still run.
+func (s *Server) Context() context.Context { return s.base }
+
+// Log returns the logger of the server.
+func (s *Server) Log() *slog.Logger { return s.log }
+
 // Run serves connections of ln, which it closes, until ctx ends or ln fails. At a
 // requested stop it first fails readiness and goes on serving for
 // Config.NoticeTime if somebody balances load by it, ending each connection with
@@ -75,11 +130,12 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 // behind.
 func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	defer s.cutBase()
+	if s.public != nil && s.public.debuggers == nil {
+		return errors.Join(errors.New("http server: no handler for debuggers"), ln.Close())
+	}
 	limited := s.conns.Limit(ln)
 	g, workCtx := errgroup.WithContext(s.base)
-	for _, w := range s.work {
-		g.Go(func() error { return w(workCtx) })
-	}
+	g.Go(func() error { return s.conns.Watch(workCtx) })
 	served := make(chan error, 1)
 	g.Go(func() error {
 		err := s.http.Serve(limited)

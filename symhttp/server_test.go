@@ -182,24 +182,6 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestLookupSeconds expects each request in all buckets with a higher limit, whatever its result was.
-func TestLookupSeconds(t *testing.T) {
-	reg := prometheus.NewRegistry()
-	reg.MustRegister(symhttp.LookupCounts(0, 3*time.Millisecond, 3*time.Millisecond, time.Minute))
-	all, err := reg.Gather()
-	if err != nil || len(all) != 2 {
-		t.Fatalf("%d metrics, %v, want 2", len(all), err)
-	}
-	h := all[0].GetMetric()[0].GetHistogram()
-	counts := map[float64]uint64{}
-	for _, b := range h.GetBucket() {
-		counts[b.GetUpperBound()] = b.GetCumulativeCount()
-	}
-	if counts[0.0005] != 1 || counts[0.0025] != 1 || counts[0.005] != 3 || counts[10] != 3 || h.GetSampleCount() != 4 || h.GetSampleSum() < 60 || h.GetSampleSum() > 70 {
-		t.Errorf("histogram = %v, want requests of 0 s, 3 ms, 3 ms and 60 s", h)
-	}
-}
-
 // TestConnLimit: over the limit nobody is told 503; the next one waits.
 func TestConnLimit(t *testing.T) {
 	cfg := testConfig()
@@ -276,7 +258,7 @@ func TestDrain(t *testing.T) {
 	}
 	w.waiting = make(chan struct{})
 	cfg := testConfig()
-	s, err := symhttp.NewPublic(cfg, w.public(t))
+	s, err := newPublic(cfg, w.public(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -319,7 +301,7 @@ func TestNotice(t *testing.T) {
 	w.add(t, "foo.pdb", noise(5000, 1), pdbKey)
 	cfg := testConfig()
 	cfg.NoticeTime = time.Hour
-	s, err := symhttp.NewPublic(cfg, w.public(t))
+	s, err := newPublic(cfg, w.public(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -366,7 +348,7 @@ func TestDrainTimeout(t *testing.T) {
 	}
 	cfg := testConfig()
 	cfg.DrainTimeout = 50 * time.Millisecond
-	s, err := symhttp.NewPublic(cfg, w.public(t))
+	s, err := newPublic(cfg, w.public(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -444,7 +426,7 @@ func TestMemoryComesBack(t *testing.T) {
 
 // TestListenerFails: Run reports a listener that breaks.
 func TestListenerFails(t *testing.T) {
-	s, err := symhttp.NewPublic(testConfig(), newWorld(t).public(t))
+	s, err := newPublic(testConfig(), newWorld(t).public(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -463,7 +445,7 @@ func (broken) Accept() (net.Conn, error) { return nil, errBroken }
 
 // TestAcceptErrors: errors of the network and of single connections end no server.
 func TestAcceptErrors(t *testing.T) {
-	s, err := symhttp.NewPublic(testConfig(), newWorld(t).public(t))
+	s, err := newPublic(testConfig(), newWorld(t).public(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -504,7 +486,7 @@ func TestStopBeforeStart(t *testing.T) {
 	cancel()
 	for range 100 { // the stop and the start race
 		w := newWorld(t)
-		s, err := symhttp.NewJoin(testConfig(), testLog(t), w)
+		s, err := newJoin(testConfig(), testLog(t), w)
 		if err != nil {
 			t.Fatal(err)
 		}

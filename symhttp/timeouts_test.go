@@ -227,7 +227,7 @@ func TestSlowContinue(t *testing.T) {
 	const limit = 300 * time.Millisecond
 	w := newWorld(t)
 	p := w.public(t)
-	p.Node = slowState{w, 3 * limit}
+	p.Ingester = slowState{w, 3 * limit}
 	c := dial(t, start(t, limits(func(c *symhttp.Config) { c.ReadTimeout = limit }), p))
 	c.send(t, request("PUT", blobPath(), "Expect: 100-continue", "Content-Length: 4"))
 	if a, err := c.receive("PUT"); err != nil || a.StatusCode != 100 {

@@ -31,6 +31,7 @@ func client(t testing.TB, addr string) *api.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.UseDialer(connect)
 	t.Cleanup(c.Close)
 	return c
 }

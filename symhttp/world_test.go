@@ -29,6 +29,7 @@ import (
 	"symkeep/internal/symid"
 	"symkeep/internal/upload"
 	"symkeep/symhttp"
+	"symkeep/symhttp/apiv1"
 )
 
 const (
@@ -38,6 +39,9 @@ const (
 
 // world is everything the servers ask, in memory, with the blobs in real files.
 type world struct {
+	laterAPIMethods
+	laterPeerMethods
+
 	dir string
 
 	mu        sync.Mutex
@@ -694,7 +698,7 @@ func testConfig() symhttp.Config {
 	return cfg
 }
 
-func (w *world) OpenBackup(context.Context) (symhttp.Backup, error) {
+func (w *world) OpenBackup(context.Context) (apiv1.BackupFile, error) {
 	if err := w.called("backup"); err != nil {
 		return nil, err
 	}
@@ -705,19 +709,15 @@ func (w *world) BlobStates(_ context.Context, ds []catalog.Digest) ([]api.BlobSt
 	return make([]api.BlobState, len(ds)), w.called("states of %d", len(ds))
 }
 
-func (w *world) public(t testing.TB) symhttp.Public {
-	return symhttp.Public{Log: testLog(t), Node: w}
-}
-
 // start runs the public server on a free port until the test ends.
-func start(t testing.TB, cfg symhttp.Config, p symhttp.Public) (addr string) {
+func start(t testing.TB, cfg symhttp.Config, p public) (addr string) {
 	t.Helper()
 	return startAt(t, cfg, p, listen(t))
 }
 
-func startAt(t testing.TB, cfg symhttp.Config, p symhttp.Public, ln net.Listener) (addr string) {
+func startAt(t testing.TB, cfg symhttp.Config, p public, ln net.Listener) (addr string) {
 	t.Helper()
-	s, err := symhttp.NewPublic(cfg, p)
+	s, err := newPublic(cfg, p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -728,15 +728,6 @@ func startAt(t testing.TB, cfg symhttp.Config, p symhttp.Public, ln net.Listener
 		}
 	})
 	return addr
-}
-
-func listen(t testing.TB) net.Listener {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ln
 }
 
 // run runs a server; stop asks it to end and returns what Run returned.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/google/jsonschema-go/jsonschema"
@@ -42,6 +43,32 @@ type Param struct {
 	About  string // description
 	Of     reflect.Type
 	Needed bool // every request must have it
+}
+
+// InPath describes a variable element of a path. The parameters of a Call list these elements in the order of the path.
+func InPath[T any](name, about string) Param {
+	return Param{name, "path", about, reflect.TypeFor[T](), true}
+}
+
+// InQuery describes a parameter in the query. If T is a slice, the parameter may be repeated.
+func InQuery[T any](name, about string) Param {
+	return Param{name, "query", about, reflect.TypeFor[T](), false}
+}
+
+// InHeader describes a parameter in a header.
+func InHeader[T any](name, about string) Param {
+	return Param{name, "header", about, reflect.TypeFor[T](), false}
+}
+
+// Required returns p as a parameter that every request must have.
+func (p Param) Required() Param {
+	p.Needed = true
+	return p
+}
+
+// PathParams returns the parameters that are variable elements of the path.
+func (c Call) PathParams() []Param {
+	return slices.DeleteFunc(slices.Clone(c.Params), func(p Param) bool { return p.In != "path" })
 }
 
 type apiDocument struct {
@@ -109,18 +136,6 @@ type apiMedia struct {
 	Schema *jsonschema.Schema `json:"schema,omitempty"`
 }
 
-// pathParams describes the variable elements of paths. The key is the element in front of the variable element.
-var pathParams = map[string]Param{
-	"packages": inPath[catalog.PackageID]("id", "id of a package"),
-	"blobs":    inPath[catalog.Digest]("digest", "SHA-256 of the unpacked bytes in hexadecimal"),
-	"archives": inPath[string]("name", "name of the archive"),
-	"modules":  inPath[string]("name", "name of a program or library"),
-}
-
-func inPath[T any](name, about string) Param {
-	return Param{name, "path", about, reflect.TypeFor[T](), true}
-}
-
 // Describe returns the document for routes of /api/v1.
 func Describe(version string, routes []Route) (json.RawMessage, error) {
 	s := newSchemas()
@@ -158,7 +173,7 @@ func Describe(version string, routes []Route) (json.RawMessage, error) {
 
 // operation describes a route. In the returned path, variable elements have names, as in /api/v1/packages/{id}.
 func (s *schemas) operation(r Route) (path string, op *operation, err error) {
-	elems, params := strings.Split(r.Path, "/"), []Param{}
+	elems := strings.Split(r.Path, "/")
 	group := elems[3] // after /api/v1/
 	op = &operation{
 		Tags:        []string{strings.TrimSuffix(group, ".json")},
@@ -169,16 +184,14 @@ func (s *schemas) operation(r Route) (path string, op *operation, err error) {
 	if r.Open {
 		op.Description, op.Security = "needs no token", []apiLogin{}
 	}
-	for i, elem := range elems {
-		if elem == "*" {
-			p, ok := pathParams[elems[i-1]]
-			if !ok {
-				return "", nil, fmt.Errorf("pathParams has no name for the element after %s", elems[i-1])
-			}
-			elems[i], params = "{"+p.Name+"}", append(params, p)
+	for _, p := range r.PathParams() {
+		i := slices.Index(elems, "*")
+		if i < 0 {
+			return "", nil, fmt.Errorf("the path has no variable element for the parameter %s", p.Name)
 		}
+		elems[i] = "{" + p.Name + "}"
 	}
-	for _, p := range append(params, r.Params...) {
+	for _, p := range r.Params {
 		schema, err := s.of(p.Of)
 		if err != nil {
 			return "", nil, err

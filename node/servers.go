@@ -1,0 +1,109 @@
+package node
+
+import (
+	"net/http"
+
+	"symkeep/internal/api"
+	"symkeep/internal/oidc"
+	"symkeep/internal/webui"
+	"symkeep/symhttp"
+	"symkeep/symhttp/apiv1"
+	"symkeep/symhttp/debugger"
+	"symkeep/symhttp/gate"
+	"symkeep/symhttp/peerv1"
+)
+
+// servers answer at the public address and the peer address. join gets the connections to the peer address that have no cluster id.
+type servers struct{ public, peer, join *symhttp.Server }
+
+func (n *Node) newServers() (s servers, err error) {
+	n.RegisterMetrics(n.metrics)
+	cfg := n.serverConfig()
+	if n.certificate != nil {
+		cfg.Certificate = n.certificate.Certificate
+	} else {
+		cfg.Certificate = n.ownCertificate
+	}
+	if cfg.Proxies, err = gate.ParseProxies(n.cfg.TrustProxy); err != nil {
+		return s, err
+	}
+	if s.public, err = n.newPublicServer(cfg); err != nil {
+		return s, err
+	}
+	join := peerv1.Join(n.memberChanges)
+	if s.join, err = n.newPeerServer(cfg, join); err != nil {
+		return s, err
+	}
+	s.peer, err = n.newPeerServer(cfg, join,
+		peerv1.Consensus(n.leaderServer),
+		peerv1.Lookup(n.locator),
+		peerv1.Copies(n),
+		peerv1.Members(n.memberChanges),
+		peerv1.Missing(n.missingSymbols),
+		peerv1.Reports(n.reporter),
+	)
+	return s, err
+}
+
+// serverConfig returns the settings that all servers of this node share.
+func (n *Node) serverConfig() symhttp.Config {
+	cfg := symhttp.DefaultConfig(n.name)
+	cfg.Version, cfg.DrainTimeout, cfg.Audit = n.cfg.Version, n.cfg.DrainTimeout, n.auditLog
+	return cfg
+}
+
+// newPublicServer returns the server of debuggers, builds and people.
+func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, err error) {
+	var signIn *oidc.SignIn
+	if n.cfg.LoginIssuer != "" {
+		if signIn, err = oidc.NewSignIn(n.cfg.LoginIssuer, n.cfg.LoginClient, n.cfg.LoginSecretFile); err != nil {
+			return nil, err
+		}
+	}
+	s, err = symhttp.NewPublic(cfg, symhttp.Public{
+		Log: n.log, Self: n, Tokens: n, Health: n, Metrics: n.metrics,
+		Pages: func(c *api.Client) http.Handler { return webui.New(c, n.log, signIn) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	served, err := debugger.Mount(s, debugger.Config{
+		Locator: n.locator, Blobs: n, Cache: n.cache, Origins: n.cfg.CORSOrigins, Misses: n.Misses(), Used: n.Used, Requests: n.RecentRequests(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	groups := []symhttp.Group{
+		apiv1.About(s),
+		apiv1.Push(n.ingester),
+		apiv1.Packages(n.packageTable),
+		apiv1.Modules(n.packageTable),
+		apiv1.Find(n.explainer, n.fileReader, served),
+		apiv1.Missing(n.missingSymbols),
+		apiv1.Statistics(n.packageCounter),
+		apiv1.Status(n.reporter),
+		apiv1.Members(n.memberChanges),
+		apiv1.Backup(n),
+	}
+	return s, s.Mount(append(groups, n.operatorGroups()...)...)
+}
+
+// operatorGroups returns the routes that the socket in the data directory has in common with the public server.
+func (n *Node) operatorGroups() []symhttp.Group {
+	return []symhttp.Group{
+		apiv1.Maintenance(n.memberChanges),
+		apiv1.Checks(n.reporter),
+		apiv1.Policy(n),
+		apiv1.Retention(n.retainer),
+		apiv1.Notifications(n),
+		apiv1.Tokens(n.tokenRegistry),
+	}
+}
+
+func (n *Node) newPeerServer(cfg symhttp.Config, groups ...symhttp.Group) (*symhttp.Server, error) {
+	s, err := symhttp.NewPeer(cfg, n.log, n)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.Mount(groups...)
+}

@@ -1,0 +1,51 @@
+package apiv1
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"sync"
+
+	"symkeep/internal/access"
+	"symkeep/internal/api"
+	"symkeep/internal/validate"
+	"symkeep/symhttp"
+	"symkeep/symhttp/gate"
+	"symkeep/symhttp/openapi"
+)
+
+// About returns the routes that describe the API of a server, the findings and the caller.
+func About(s *symhttp.Server) symhttp.Group {
+	document := sync.OnceValues(func() (json.RawMessage, error) { return describe(s) })
+	return group(
+		symhttp.Get("/api/v1/openapi.json", reader, symhttp.Show(func(context.Context) (json.RawMessage, error) { return document() }), "return this description of the API"),
+		symhttp.Get("/api/v1/findings", reader, symhttp.Show(listFindings), "list the codes of findings"),
+		symhttp.Get("/api/v1/whoami", reader, symhttp.Show(whoami), "show the role and the label of the token in the request"),
+	)
+}
+
+// describe returns the OpenAPI document for the routes of /api/v1 that a server has.
+func describe(s *symhttp.Server) (json.RawMessage, error) {
+	var routes []openapi.Route
+	for _, r := range s.Routes() {
+		if strings.HasPrefix(r.Path, prefix) {
+			routes = append(routes, openapi.Route{Method: r.Method, Path: r.Path, Role: r.Role, Open: r.Role == gate.Anybody, Summary: r.Summary, Call: r.Call})
+		}
+	}
+	return openapi.Describe(s.Config().Version, routes)
+}
+
+// listFindings returns the codes of findings that this version of the program has.
+func listFindings(context.Context) (api.FindingsResponse, error) {
+	return api.FindingsResponse{Findings: validate.Checks()}, nil
+}
+
+// whoami returns the role and the label of the caller. A caller without a token may do everything, because
+// otherwise the request would have been refused.
+func whoami(ctx context.Context) (api.Identity, error) {
+	t := access.CallerOf(ctx).Token
+	if t.Hash.IsZero() {
+		return api.Identity{Role: operator}, nil
+	}
+	return api.Identity{Role: t.Role, Label: t.Label, Products: t.Products, Expires: t.Expires}, nil
+}

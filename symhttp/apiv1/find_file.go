@@ -1,0 +1,80 @@
+package apiv1
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"path"
+	"strings"
+
+	"symkeep/internal/access"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/subject"
+	"symkeep/internal/symid"
+	"symkeep/internal/upload"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+// MaxFileKeys bounds the keys of one file that the server looks up. A large process has about 3,000.
+const MaxFileKeys = 20_000
+
+var findFileParams = []openapi.Param{openapi.InQuery[string]("name", "name of the file, such as crash.dmp")}
+
+// findFile reports which keys in a file are served, or why not. The file is a dump, crash report, log, symbol
+// file or program.
+func (h finder) findFile(rq *symhttp.Request) (api.FileReport, error) {
+	f, err := parseFile(rq)
+	if err != nil {
+		return api.FileReport{}, err
+	}
+	ctx := rq.Context()
+	s, err := symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (subject.Subject, error) {
+		return h.uploaded.FileKeys(ctx, f, body)
+	})
+	if err != nil {
+		return api.FileReport{}, err
+	}
+	return h.reportFile(ctx, f.Name, s)
+}
+
+// earlyFile refuses a file before the client sends it.
+func earlyFile(rq *symhttp.Request) (answered bool, err error) {
+	_, err = parseFile(rq)
+	return false, err
+}
+
+// parseFile reads the query and the header of a request with a file.
+func parseFile(rq *symhttp.Request) (upload.File, error) {
+	name := strings.ReplaceAll(rq.Query("name"), `\`, "/")
+	f := upload.File{Name: path.Base(name), Size: max(-1, int64(rq.Request.Header.ContentLength()))}
+	if name == "" {
+		f.Name = "file"
+	}
+	switch {
+	case len(f.Name) > symid.MaxName:
+		return f, symhttp.Refuse(http.StatusBadRequest, "name of %d bytes: wanted a file name of at most %d", len(f.Name), symid.MaxName)
+	case f.Size == 0:
+		return f, symhttp.Refuse(http.StatusBadRequest, "body is empty, wanted the bytes of a file")
+	case f.Size > api.MaxFindFile:
+		return f, symhttp.Refuse(http.StatusRequestEntityTooLarge, "file of %d bytes, but the server accepts at most %d: `symkeep find FILE` reads it on your machine", f.Size, api.MaxFindFile)
+	}
+	return f, nil
+}
+
+// reportFile looks up the keys of a file in several calls, each with a part of the keys.
+func (h finder) reportFile(ctx context.Context, name string, s subject.Subject) (api.FileReport, error) {
+	if n := len(s.Queries); n > MaxFileKeys {
+		return api.FileReport{}, fmt.Errorf("%s: %d keys, but the server looks up at most %d: `symkeep find FILE` accepts more: %w", name, n, MaxFileKeys, catalog.ErrInvalid)
+	}
+	return s.Report(func(part []api.FindQuery) ([]api.FindResponse, error) {
+		for i := range part {
+			part[i].Q = access.Redact(part[i].Q) // logs contain URLs of debuggers, which may contain a token
+		}
+		call, cancel := context.WithTimeout(ctx, symhttp.CallTimeout)
+		defer cancel()
+		return h.findKeys(call, api.FindRequest{Queries: part, Behind: true})
+	})
+}

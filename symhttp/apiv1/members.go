@@ -1,0 +1,66 @@
+package apiv1
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"symkeep/internal/api"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+// Membership changes which nodes belong to the cluster.
+type Membership interface {
+	JoinCluster(ctx context.Context, r api.ClusterJoinRequest) error
+	LeaveCluster(ctx context.Context) error
+	RemoveMember(ctx context.Context, r api.NodeRequest) error
+	DrainMember(ctx context.Context, r api.NodeRequest) error
+}
+
+// Members returns the routes that add, drain and remove members.
+func Members(node Membership) symhttp.Group {
+	h := members{node}
+	return group(
+		symhttp.Post("/api/v1/cluster/join", operator, symhttp.AuditBody, symhttp.Change(symhttp.WithoutResult(h.joinCluster)), "let a new node join a cluster"),
+		symhttp.Post("/api/v1/cluster/leave", operator, symhttp.AuditRequest, symhttp.Query(h.leaveCluster, leaveParam), "let this node leave its cluster"),
+		symhttp.Post("/api/v1/cluster/remove", operator, symhttp.AuditBody, onMember(node.RemoveMember), "remove a member"),
+		symhttp.Post("/api/v1/cluster/drain", operator, symhttp.AuditBody, onMember(node.DrainMember), "move the copies of a member to other members"),
+	)
+}
+
+type members struct{ node Membership }
+
+// maxJoinAddrs bounds the gossip addresses of one join.
+const maxJoinAddrs = 64
+
+func (h members) joinCluster(ctx context.Context, r api.ClusterJoinRequest) error {
+	if n := len(r.Addrs); n == 0 || n > maxJoinAddrs {
+		return symhttp.Refuse(http.StatusBadRequest, "%d gossip addresses, wanted 1 to %d", n, maxJoinAddrs)
+	}
+	return h.node.JoinCluster(ctx, r)
+}
+
+var leaveParam = openapi.InQuery[string]("node", "name of the node that gets the request, as a safeguard").Required()
+
+// leaveCluster has this node leave, if the request names it.
+func (h members) leaveCluster(ctx context.Context, rq *symhttp.Request) (symhttp.Done, error) {
+	name, self := rq.Query(leaveParam.Name), rq.Server.Config().Node
+	if name == "" {
+		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "no node named: wanted ?node=%s, the name of this node", self)
+	}
+	if name != self {
+		return symhttp.Done{}, fmt.Errorf("this is node %s, but the request says that node %s is to leave: send it to the address of that node: %w", self, symhttp.Clip(name), api.ErrWrongServer)
+	}
+	return symhttp.Done{}, h.node.LeaveCluster(ctx)
+}
+
+// onMember returns a handler for a change of a member. It refuses a request that names no member.
+func onMember(f func(context.Context, api.NodeRequest) error) symhttp.Handler {
+	return symhttp.Change(symhttp.WithoutResult(func(ctx context.Context, r api.NodeRequest) error {
+		if r.Node == "" {
+			return symhttp.Refuse(http.StatusBadRequest, "no node named: wanted the id or the name of a member")
+		}
+		return f(ctx, r)
+	}))
+}

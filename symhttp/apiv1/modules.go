@@ -1,0 +1,68 @@
+package apiv1
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+// A ModuleIndex finds files by their names.
+type ModuleIndex interface {
+	// ListModules returns names of files that begin with a prefix, and ShowModule the files with a name.
+	ListModules(ctx context.Context, prefix string, limit int) (api.ModuleNames, error)
+	ShowModule(ctx context.Context, q api.ModuleQuery) (api.ModulePage, error)
+}
+
+// Modules returns the routes that list the names of files, and the builds of each name.
+func Modules(node ModuleIndex) symhttp.Group {
+	h := modules{node}
+	return group(
+		symhttp.Get("/api/v1/modules", reader, symhttp.Query(h.listModules, modulesParams...), "list names of files"),
+		symhttp.Get("/api/v1/modules/*", reader, symhttp.Query(h.showModule, moduleParams...), "list the builds of a file name, the newest first"),
+	)
+}
+
+type modules struct{ node ModuleIndex }
+
+// maxNames bounds the names in one answer.
+const maxNames = 500
+
+var modulesParams = []openapi.Param{
+	openapi.InQuery[string]("prefix", "beginning of the names"),
+	openapi.InQuery[int]("limit", "1 to 500 names, 20 by default"),
+}
+
+func (h modules) listModules(ctx context.Context, rq *symhttp.Request) (api.ModuleNames, error) {
+	limit, err := rq.Number("limit", 20, 1, maxNames)
+	if err != nil {
+		return api.ModuleNames{}, err
+	}
+	return h.node.ListModules(ctx, rq.Query("prefix"), limit)
+}
+
+var moduleParams = []openapi.Param{
+	openapi.InPath[string]("name", "name of a program or library"),
+	openapi.InQuery[catalog.PackageID]("before", "`next` of the previous page"),
+	openapi.InQuery[int]("limit", "1 to 500 builds, 50 by default"),
+}
+
+func (h modules) showModule(ctx context.Context, rq *symhttp.Request) (page api.ModulePage, err error) {
+	var q api.ModuleQuery
+	if q.Name, err = url.PathUnescape(rq.Args[0]); err != nil {
+		return page, symhttp.Refuse(http.StatusBadRequest, "file name %q: %v", symhttp.Clip(rq.Args[0]), err)
+	}
+	if q.Limit, err = rq.Number("limit", 50, 1, maxPage); err != nil {
+		return page, err
+	}
+	if before := rq.QueryArgs().Peek("before"); len(before) > 0 {
+		if q.Before, err = catalog.ParsePackageID(string(before)); err != nil {
+			return page, err
+		}
+	}
+	return h.node.ShowModule(ctx, q)
+}

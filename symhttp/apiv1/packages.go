@@ -1,0 +1,157 @@
+package apiv1
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+// A PackageTable shows and changes the packages that the cluster has.
+type PackageTable interface {
+	// PackageStatus waits for a verdict for up to wait, or until ctx ends. In both cases it returns the present state and no error.
+	PackageStatus(ctx context.Context, id catalog.PackageID, wait time.Duration) (api.PackageStatus, error)
+	ListPackages(ctx context.Context, q api.PackagesQuery) (api.PackagesPage, error)
+	ListFiles(ctx context.Context, id catalog.PackageID, after, limit int) (api.FilesPage, error)
+	// PlanPackages selects packages for a change, and changes nothing.
+	PlanPackages(ctx context.Context, r api.PlanRequest) (api.PackagesPlan, error)
+	DeletePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
+	UndeletePackage(ctx context.Context, id catalog.PackageID) error
+	RetryPackage(ctx context.Context, id catalog.PackageID) error
+	// PinPackage protects a package from deletion until UnpinPackage.
+	PinPackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
+	UnpinPackage(ctx context.Context, id catalog.PackageID) error
+	// PurgePackage deletes a package so that nobody can restore it.
+	PurgePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
+}
+
+// Packages returns the routes that show, delete, pin and retry packages.
+func Packages(node PackageTable) symhttp.Group {
+	h := packages{node}
+	return group(
+		symhttp.Get("/api/v1/packages", reader, symhttp.Query(h.listPackages, packagesParams...), "list packages, the newest first"),
+		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.packageStatus, waitParam), "show state, verdict and findings of a package"),
+		symhttp.Get("/api/v1/packages/*/files", reader, onPackage(h.listFiles, filesParams...), "list the files of a package with their keys"),
+		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Change(node.PlanPackages)), "show which packages a change would affect, and how much space it would free"),
+		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
+		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withReason(node.PurgePackage), "delete a package and its files for good"),
+		symhttp.Post("/api/v1/packages/*/pin", pusher, symhttp.AuditBody, withReason(node.PinPackage), "pin a package, so that it cannot be deleted"),
+		symhttp.Post("/api/v1/packages/*/unpin", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UnpinPackage)), "unpin a package, so that it can be deleted"),
+		symhttp.Post("/api/v1/packages/*/undelete", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UndeletePackage)), "bring a deleted package back"),
+		symhttp.Post("/api/v1/packages/*/retry", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.RetryPackage)), "validate a failed or stuck package again"),
+	)
+}
+
+type packages struct{ node PackageTable }
+
+// maxWait bounds how long a request waits for a verdict.
+const maxWait = 60 * time.Second
+
+var waitParam = openapi.InQuery[string]("wait", "wait for the verdict up to this duration, such as 30s")
+
+// packageStatus stops waiting for the verdict when the server begins to stop.
+func (h packages) packageStatus(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.PackageStatus, error) {
+	text := rq.Query(waitParam.Name)
+	if text == "" {
+		return h.node.PackageStatus(ctx, id, 0)
+	}
+	wait, err := time.ParseDuration(text)
+	if err != nil || wait < 0 {
+		return api.PackageStatus{}, symhttp.Refuse(http.StatusBadRequest, "wait %q: wanted a duration such as 30s", symhttp.Clip(text))
+	}
+	wait = min(wait, maxWait)
+	ctx, cancel := context.WithTimeout(rq.WaitContext(), wait+symhttp.CallTimeout)
+	defer cancel()
+	return h.node.PackageStatus(ctx, id, wait)
+}
+
+var filesParams = []openapi.Param{
+	openapi.InQuery[int]("after", "`next` of the previous page"),
+	openapi.InQuery[int]("limit", "1 to 500 files, 500 by default"),
+}
+
+func (h packages) listFiles(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.FilesPage, error) {
+	after, err := rq.Number("after", -1, -1, catalog.MaxFiles)
+	if err != nil {
+		return api.FilesPage{}, err
+	}
+	limit, err := rq.Number("limit", api.MaxFilesPerRequest, 1, api.MaxFilesPerRequest)
+	if err != nil {
+		return api.FilesPage{}, err
+	}
+	return h.node.ListFiles(ctx, id, after, limit)
+}
+
+func (h packages) listPackages(ctx context.Context, rq *symhttp.Request) (api.PackagesPage, error) {
+	q, err := packagesQuery(rq)
+	if err != nil {
+		return api.PackagesPage{}, err
+	}
+	return h.node.ListPackages(ctx, q)
+}
+
+var packagesParams = []openapi.Param{
+	openapi.InQuery[string]("product", "packages of this product; * stands for any text, here and in `version`, `label` and `by`"),
+	openapi.InQuery[string]("version", "packages of this version"),
+	openapi.InQuery[catalog.State]("state", "packages in this state: open, committed, good, failed, stuck, trashed, purged or expired"),
+	openapi.InQuery[[]string]("label", "packages with this label, as KEY=VALUE, such as branch=main"),
+	openapi.InQuery[string]("by", "packages that this token, user, user@host or address pushed"),
+	openapi.InQuery[string]("since", "packages pushed since this day, time, or age such as 7d"),
+	openapi.InQuery[string]("until", "packages pushed until this day, time or age; a day includes all its hours in UTC"),
+	openapi.InQuery[int64]("larger_than", "packages whose files have more than this number of bytes"),
+	openapi.InQuery[catalog.PackageID]("before", "`next` of the previous page"),
+	openapi.InQuery[int]("limit", "1 to 500 packages, 50 by default"),
+}
+
+func packagesQuery(rq *symhttp.Request) (api.PackagesQuery, error) {
+	args := rq.QueryArgs()
+	q := api.PackagesQuery{
+		Product: string(args.Peek("product")),
+		Version: string(args.Peek("version")),
+		By:      string(args.Peek("by")),
+	}
+	var err error
+	if since := args.Peek("since"); len(since) > 0 {
+		if q.Since, _, err = api.ParsePeriod(string(since), time.Now()); err != nil {
+			return q, err
+		}
+	}
+	if until := args.Peek("until"); len(until) > 0 {
+		if _, q.Until, err = api.ParsePeriod(string(until), time.Now()); err != nil {
+			return q, err
+		}
+	}
+	if state := args.Peek("state"); len(state) > 0 {
+		if q.State, err = catalog.ParseState(string(state)); err != nil {
+			return q, err
+		}
+	}
+	for _, label := range args.PeekMulti("label") {
+		k, v, ok := strings.Cut(string(label), "=")
+		if _, twice := q.Labels[k]; !ok || k == "" || twice {
+			return q, symhttp.Refuse(http.StatusBadRequest, "label %q: wanted KEY=VALUE, each key once", symhttp.Clip(string(label)))
+		}
+		if q.Labels == nil {
+			q.Labels = map[string]string{}
+		}
+		q.Labels[k] = v
+	}
+	if size := args.Peek("larger_than"); len(size) > 0 {
+		if q.LargerThan, err = strconv.ParseInt(string(size), 10, 64); err != nil || q.LargerThan < 0 {
+			return q, symhttp.Refuse(http.StatusBadRequest, "larger_than %q: wanted a number of bytes", symhttp.Clip(string(size)))
+		}
+	}
+	if before := args.Peek("before"); len(before) > 0 {
+		if q.Before, err = catalog.ParsePackageID(string(before)); err != nil {
+			return q, err
+		}
+	}
+	q.Limit, err = rq.Number("limit", 50, 1, maxPage)
+	return q, err
+}

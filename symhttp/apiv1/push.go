@@ -1,0 +1,89 @@
+package apiv1
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/upload"
+	"symkeep/symhttp"
+	"symkeep/symhttp/gate"
+	"symkeep/symhttp/openapi"
+)
+
+// An Ingester accepts packages and the bytes of their files.
+type Ingester interface {
+	OpenPackage(ctx context.Context, r api.OpenRequest) (api.OpenResponse, error)
+	AddFiles(ctx context.Context, id catalog.PackageID, r api.AddFilesRequest) (api.AddFilesResponse, error)
+	CommitPackage(ctx context.Context, id catalog.PackageID, r api.CommitRequest) (api.CommitResponse, error)
+	RenewLease(ctx context.Context, id catalog.PackageID) error
+	// UploadState returns how much of the blob is acknowledged. The server calls it before it reads the body. The error wraps
+	// catalog.ErrNotFound or ErrConflict if the package does not accept the blob, and ErrFull if the disk is full.
+	UploadState(ctx context.Context, u upload.Blob) (upload.State, error)
+	// Upload appends body, u.Size bytes, at u.Offset. It returns when enough members have stored the blob. Bytes that arrived before
+	// an error stay acknowledged. Any offset but the acknowledged one is an *upload.OffsetError, unless u.Anew is set.
+	Upload(ctx context.Context, u upload.Blob, body io.Reader) (catalog.Receipt, error)
+	// ArchiveState returns nil if AddArchive would accept the archive now. It has the same errors as UploadState.
+	ArchiveState(ctx context.Context, a upload.Archive) error
+	// AddArchive reads body, a.Size bytes, and adds all useful files in it to the package, or none. The error wraps
+	// catalog.ErrInvalid if the archive is at fault. Repeating the call changes nothing.
+	AddArchive(ctx context.Context, a upload.Archive, body io.Reader) (api.ArchiveResponse, error)
+}
+
+// Push returns the routes with which a build pushes a package.
+func Push(node Ingester) symhttp.Group {
+	h := pushes{node}
+	return group(
+		symhttp.Post("/api/v1/packages", pusher, symhttp.AuditBody, h.openPackage(), "open a package"),
+		symhttp.Post("/api/v1/packages/*/files", pusher, symhttp.AuditRefusal, changePackage(h.addFiles), "add files to a package, and return which blobs to upload"),
+		symhttp.Put("/api/v1/packages/*/blobs/*", pusher, symhttp.AuditRefusal, symhttp.Content(h.upload, h.earlyUpload, uploadParams...), "upload the bytes of a file"),
+		symhttp.Get("/api/v1/packages/*/blobs/*", pusher, symhttp.Handler{Handle: h.uploadState, Call: openapi.Call{Params: uploadStateParams}}, "return the offset at which an interrupted upload continues"),
+		symhttp.Put("/api/v1/packages/*/archives/*", pusher, symhttp.AuditRefusal, symhttp.Content(h.addArchive, h.earlyArchive, archiveParams...), "add the files in an archive to a package"),
+		symhttp.Post("/api/v1/packages/*/commit", pusher, symhttp.AuditRefusal, changePackage(h.commitPackage), "commit a package after its files are uploaded"),
+		symhttp.Post("/api/v1/packages/*/lease", pusher, symhttp.AuditRefusal, onPackage(withoutBody(node.RenewLease)), "renew the lease of an open package, so that it does not expire"),
+	)
+}
+
+type pushes struct{ node Ingester }
+
+// openPackage opens a package if the token is valid for its product.
+func (h pushes) openPackage() symhttp.Handler {
+	open := symhttp.Change(func(ctx context.Context, r api.OpenRequest) (api.OpenResponse, error) {
+		if err := gate.AuthorizeProduct(ctx, r.Product); err != nil {
+			return api.OpenResponse{}, err
+		}
+		return h.node.OpenPackage(ctx, r)
+	})
+	open.AuditPart = productAndVersion
+	return open
+}
+
+// productAndVersion returns the fields of an api.OpenRequest that the audit log shows.
+func productAndVersion(body []byte) []byte {
+	var r struct {
+		Product string `json:"product"`
+		Version string `json:"version"`
+	}
+	if json.Unmarshal(body, &r) != nil {
+		return nil
+	}
+	part, _ := json.Marshal(r) // it cannot fail for two strings
+	return part
+}
+
+func (h pushes) addFiles(ctx context.Context, _ *symhttp.Request, id catalog.PackageID, r api.AddFilesRequest) (api.AddFilesResponse, error) {
+	if n := len(r.Files); n > api.MaxFilesPerRequest {
+		return api.AddFilesResponse{}, symhttp.Refuse(http.StatusBadRequest, "%d files in one request, at most %d are accepted", n, api.MaxFilesPerRequest)
+	}
+	return h.node.AddFiles(ctx, id, r)
+}
+
+// commitPackage has more time than other calls.
+func (h pushes) commitPackage(_ context.Context, rq *symhttp.Request, id catalog.PackageID, r api.CommitRequest) (api.CommitResponse, error) {
+	ctx, cancel := context.WithTimeout(rq.Context(), symhttp.CallTimeout+api.CommitTime(r.Files))
+	defer cancel()
+	return h.node.CommitPackage(ctx, id, r)
+}

@@ -1,0 +1,35 @@
+package apiv1
+
+import (
+	"context"
+	"net/netip"
+
+	"symkeep/internal/api"
+	"symkeep/symhttp"
+)
+
+// A StatusReporter shows the state of the cluster, and whether the requests of a debugger reach it.
+type StatusReporter interface {
+	ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
+	// WatchRequests returns the latest requests that debuggers sent from an address to any member, latest
+	// first. All members store further requests from this address for a while.
+	WatchRequests(ctx context.Context, from netip.Addr) (api.DebuggerRequests, error)
+}
+
+// Status returns the routes that show the cluster and the latest requests of debuggers.
+func Status(node StatusReporter) symhttp.Group {
+	h := status{node}
+	return group(
+		symhttp.Get("/api/v1/cluster", reader, symhttp.Show(node.ClusterStatus), "show members, disks, copies and alarms"),
+		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests), "list the latest requests of debuggers from the address of the client"),
+	)
+}
+
+type status struct{ node StatusReporter }
+
+// debuggerRequests returns the requests from the address of the client. People who share an address see each
+// other's requests.
+func (h status) debuggerRequests(ctx context.Context, rq *symhttp.Request) (api.DebuggerRequests, error) {
+	from, _ := rq.Client()
+	return h.node.WatchRequests(ctx, from)
+}

@@ -1,0 +1,64 @@
+package apiv1
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"symkeep/internal/api"
+	"symkeep/symhttp"
+	"symkeep/symhttp/gate"
+)
+
+// A TokenRegistry manages tokens, the rules for CI jobs, and the settings that say which requests need a token.
+type TokenRegistry interface {
+	ShowAccess(ctx context.Context) (api.ClusterAccess, error)
+	// SetAccess returns a catalog.ErrConflict instead of closing the API while no operator has a token.
+	SetAccess(ctx context.Context, r api.AccessRequest) (api.ClusterAccess, error)
+	ListTokens(ctx context.Context) (api.TokensResponse, error)
+	CreateToken(ctx context.Context, r api.TokenRequest) (api.TokenResponse, error)
+	RevokeTokens(ctx context.Context, r api.RevokeRequest) (api.RevokeResponse, error)
+	ListJobRules(ctx context.Context) (api.JobRules, error)
+	AddJobRule(ctx context.Context, r api.JobRule) (api.JobRule, error)
+	RemoveJobRule(ctx context.Context, r api.RemoveJobRuleRequest) (api.JobRule, error)
+	// ExchangeToken answers anybody. The error wraps api.ErrRefused unless a rule accepts the job.
+	ExchangeToken(ctx context.Context, r api.ExchangeRequest) (api.ExchangeResponse, error)
+}
+
+// Tokens returns the routes that decide who may send requests.
+func Tokens(node TokenRegistry) symhttp.Group {
+	return group(
+		symhttp.Get("/api/v1/cluster/access", reader, symhttp.Show(node.ShowAccess), "show which requests need a token"),
+		symhttp.Post("/api/v1/cluster/access", operator, symhttp.AuditBody, symhttp.Change(node.SetAccess), "change which requests need a token"),
+		symhttp.Get("/api/v1/tokens", operator, symhttp.Show(node.ListTokens), "list tokens without their secrets"),
+		symhttp.Post("/api/v1/tokens", operator, symhttp.AuditBody, symhttp.Change(node.CreateToken), "create a token"),
+		symhttp.Post("/api/v1/tokens/revoke", operator, symhttp.AuditBody, symhttp.Change(node.RevokeTokens), "revoke tokens"),
+		symhttp.Get("/api/v1/cluster/trust", operator, symhttp.Show(node.ListJobRules), "list rules for CI jobs"),
+		symhttp.Post("/api/v1/cluster/trust", operator, symhttp.AuditBody, symhttp.Change(node.AddJobRule), "add a rule for CI jobs"),
+		symhttp.Post("/api/v1/cluster/trust/remove", operator, symhttp.AuditBody, symhttp.Change(node.RemoveJobRule), "remove a rule for CI jobs"),
+		symhttp.Post("/api/v1/token/exchange", gate.Anybody, symhttp.AuditRequest, exchangeToken(node), "exchange the OIDC token of a CI job for a token of the cluster"),
+	)
+}
+
+var errPlainExchange = fmt.Errorf("the token of the CI job was sent over plain HTTP, where others can read it: use https://; if a proxy ends TLS, name the proxy with --trust-proxy on the nodes: %w", api.ErrRefused)
+
+// exchangeToken handles the login of a CI job. If too many logins from an address were refused, it delays the answer.
+func exchangeToken(node TokenRegistry) symhttp.Handler {
+	h := symhttp.Change(node.ExchangeToken)
+	exchange := h.Handle
+	h.Handle = func(rq *symhttp.Request) error {
+		g := rq.Server.Gate()
+		from, private := rq.Client()
+		if !private || g == nil { // the server for the owner of the data directory has no gate
+			return errPlainExchange
+		}
+		if err := exchange(rq); err != nil {
+			rq.Server.Fail(rq.RequestCtx, err)
+		}
+		if rq.Response.StatusCode() == http.StatusForbidden {
+			g.LoginFailed(from)
+		}
+		return nil
+	}
+	return h
+}

@@ -1,0 +1,108 @@
+package symhttp
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/catalog"
+)
+
+// chunkBytes is how much of a body has to arrive within Config.ChunkTimeout.
+const chunkBytes = 64 << 10
+
+// Receive passes a body of size bytes to read, and returns the result. It refuses the request if Config.MaxUploads are running.
+// what names the body in that error.
+func Receive[T any](rq *Request, what string, size int64, read func(body io.Reader) (T, error)) (answer T, err error) {
+	uploads := rq.Server.uploads
+	select {
+	case uploads <- struct{}{}:
+		defer func() { <-uploads }()
+	default:
+		return answer, fmt.Errorf("%s: %d uploads are running, and this node accepts no more: %w", what, cap(uploads), catalog.ErrUnavailable)
+	}
+	return ReceiveUnlimited(rq, size, read)
+}
+
+// ReceiveUnlimited is Receive for a read that has its own limit and may wait. It does not count for Config.MaxUploads, so that
+// waiting requests do not block pushes. A size of -1 means that the size is unknown.
+func ReceiveUnlimited[T any](rq *Request, size int64, read func(body io.Reader) (T, error)) (T, error) {
+	s := rq.Server
+	b := newUploadBody(rq.RequestCtx, size, s.cfg.ChunkTimeout)
+	s.metrics.uploadBegins()
+	answer, err := read(b)
+	s.metrics.uploadEnds(b.close())
+	return answer, err
+}
+
+// uploadBody reads exactly the announced bytes of a request, or all if none are announced, and moves the read
+// deadline as they come. It ends with its handler: later reads fail without
+// touching the request.
+type uploadBody struct {
+	timeout time.Duration
+
+	mu    sync.Mutex // held while reading: close waits for a read in flight
+	rc    *fasthttp.RequestCtx
+	r     io.Reader
+	size  int64 // -1: unknown
+	read  int64
+	fresh int64         // bytes of the present chunk that were read
+	left  time.Duration // how long the client may take for the rest of the chunk. The time between two reads does not count
+}
+
+var errBodyClosed = errors.New("the request of this body is over")
+
+func newUploadBody(rc *fasthttp.RequestCtx, size int64, timeout time.Duration) *uploadBody {
+	b := &uploadBody{timeout: timeout, rc: rc, r: rc.RequestBodyStream(), size: size, fresh: chunkBytes}
+	if b.r == nil {
+		b.r = strings.NewReader("")
+	}
+	return b
+}
+
+// Read implements io.Reader. A body that ends early is io.ErrUnexpectedEOF.
+func (b *uploadBody) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case b.rc == nil:
+		return 0, errBodyClosed
+	case b.read == b.size:
+		return 0, io.EOF
+	case b.fresh >= chunkBytes:
+		b.fresh, b.left = 0, b.timeout
+	}
+	begun := time.Now()
+	if err := b.rc.SetReadDeadline(begun.Add(b.left)); err != nil {
+		return 0, err
+	}
+	defer func() { b.left -= time.Since(begun) }()
+	if b.size >= 0 {
+		p = p[:min(int64(len(p)), b.size-b.read)]
+	}
+	n, err := b.r.Read(p)
+	b.read += int64(n)
+	b.fresh += int64(n)
+	if b.size < 0 {
+		return n, err
+	}
+	if err == io.EOF {
+		if err = nil; b.read < b.size {
+			err = fmt.Errorf("body ends after %d of %d bytes: %w", b.read, b.size, io.ErrUnexpectedEOF)
+		}
+	}
+	return n, err
+}
+
+// close returns how many bytes were read.
+func (b *uploadBody) close() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.rc, b.r = nil, nil
+	return b.read
+}

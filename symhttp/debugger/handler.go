@@ -1,0 +1,148 @@
+// Package debugger answers the requests of debuggers, in the protocols of SymSrv, SSQP, Breakpad and debuginfod. It is responsible
+// for status codes, headers, conditions, ranges and encodings. Package symid derives keys from paths, a Locator finds the file of a
+// key, and package deliver sends the bytes.
+//
+// A debugger gets one of three answers: the file (200, 206, 304), a miss that is certain (404), or a reset connection. In addition
+// there are the statuses 302, 405, 406, 412 and 416, if the request asks for them. Other statuses are not allowed, because some
+// clients remember a 401, 429 or 5xx like a miss, or stop asking this server. They repeat a request after a reset. Only a debugger
+// that needs a token and does not remember a 401 gets this status: see access.go.
+//
+// All types are safe for concurrent use.
+package debugger
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/api"
+	"symkeep/internal/blobstore"
+	"symkeep/internal/catalog"
+	"symkeep/internal/deliver"
+	"symkeep/internal/misses"
+	"symkeep/internal/recent"
+	"symkeep/internal/repeats"
+	"symkeep/internal/symid"
+	"symkeep/symhttp"
+	"symkeep/symhttp/gate"
+)
+
+// A Locator finds the file that is served for a key.
+type Locator interface {
+	// Locate returns the served file of the first key that has one. If the error wraps catalog.ErrNotFound, the miss is certain.
+	// After any other error the server resets the connection, because no node can answer now.
+	Locate(ctx context.Context, keys []symid.Key) (catalog.Candidate, error)
+	// LocateNow is Locate without waiting for other nodes. After any error but catalog.ErrNotFound itself, the server calls Locate.
+	LocateNow(keys []symid.Key) (catalog.Candidate, error)
+	// Version names the state of the catalog that LocateNow reads. While it stays the same, so does the file of each key.
+	Version() uint64
+	// StillMissing reports whether a miss that LocateNow returned at a version is still certain.
+	StillMissing(version uint64) bool
+	// Metadata answers the query of that name of debuginfod clients. The error wraps catalog.ErrInvalid for a key or value that
+	// they do not send.
+	Metadata(ctx context.Context, key, value string) (api.Metadata, error)
+}
+
+// Config holds what a Handler needs. Locator and Blobs are required.
+type Config struct {
+	Locator Locator
+	Blobs   deliver.Blobs
+	// Cache stores unpacked files on the disk. Default nil: they are not stored.
+	Cache *blobstore.Cache
+	// Origins lists the websites whose pages may read the answers. Default none.
+	Origins Origins
+	// Misses counts the keys that get 404. Default nil: they are not counted.
+	Misses *misses.Counter
+	// Used is called with the package of each file that a debugger gets. Default nil.
+	Used func(catalog.PackageID)
+	// Requests stores the latest requests for people who test their settings. Default nil: they are not stored.
+	Requests *recent.Requests
+}
+
+// A Handler answers debuggers. It implements symhttp.Debuggers.
+type Handler struct {
+	cfg          Config
+	server       *symhttp.Server
+	base         context.Context // of the server
+	gate         *gate.Gate
+	proxies      gate.Proxies
+	reachTimeout time.Duration
+	quiet        *slog.Logger // for warnings that may occur at every request
+
+	store    *deliver.Store
+	resolved *resolved
+
+	counts    lookupCounts
+	sentBytes prometheus.Counter
+}
+
+// Mount creates the handler for debuggers, and mounts it on a public server.
+func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
+	if cfg.Locator == nil || cfg.Blobs == nil {
+		return nil, errors.New("handler for debuggers: no locator or no blobs")
+	}
+	if err := cfg.Origins.Validate(); err != nil {
+		return nil, err
+	}
+	limits := s.Config()
+	d := &Handler{
+		cfg: cfg, server: s, base: s.Context(), gate: s.Gate(), proxies: limits.Proxies, reachTimeout: limits.ReachTimeout, quiet: repeats.Omit(s.Log()),
+		store:     deliver.New(s.Context(), deliver.Config{Pace: limits.Pace(), ReachTimeout: limits.ReachTimeout, StreamBytes: limits.StreamBytes}, cfg.Blobs, cfg.Cache),
+		resolved:  newResolved(),
+		sentBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_sent_bytes_total", Help: "Bytes of files announced to debuggers."}),
+	}
+	s.MountDebuggers(d, &d.counts, d.sentBytes)
+	return d, nil
+}
+
+// AnswerCached implements symhttp.Debuggers.
+func (d *Handler) AnswerCached(rc *fasthttp.RequestCtx, secret string) bool {
+	r := d.known(rc)
+	if r == nil || !rc.IsGet() && !rc.IsHead() {
+		return false
+	}
+	if d.authorize(rc, secret) {
+		start := time.Now()
+		d.answer(rc, r, start)
+		d.finishMiss(rc, r, start)
+	}
+	d.record(rc)
+	return true
+}
+
+// Answer implements symhttp.Debuggers.
+func (d *Handler) Answer(rc *fasthttp.RequestCtx, path, secret string) {
+	switch {
+	case !rc.IsGet() && !rc.IsHead():
+		d.otherMethod(rc, path)
+	case path == "/" && d.server.RedirectToPages(rc):
+	case !d.authorize(rc, secret):
+	case path == "/metadata":
+		d.metadata(rc)
+	case isRoot(path):
+		symhttp.Text(rc, http.StatusOK, "symkeep "+d.server.Config().Version+"\n")
+	default:
+		start := time.Now()
+		d.finishMiss(rc, d.lookup(rc, path, start), start)
+	}
+	d.record(rc)
+}
+
+// isRoot reports whether clients request the path to find out whether the server runs. Ghidra needs 200 there. index2.txt is not
+// such a path, because symsrv reads a 404 for it as "one level of folders".
+func isRoot(path string) bool {
+	path = strings.Trim(path, "/")
+	if strings.EqualFold(path, "symbols") {
+		return true
+	}
+	if rest, ok := strings.CutPrefix(path, "symbols/"); ok {
+		path = strings.TrimLeft(rest, "/")
+	}
+	return path == "" || path == "pingme.txt"
+}

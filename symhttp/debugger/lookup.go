@@ -1,0 +1,263 @@
+package debugger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/deliver"
+	"symkeep/internal/sleep"
+	"symkeep/internal/symid"
+	"symkeep/symhttp"
+)
+
+// errNobody says that no node can answer for the key now.
+var errNobody = errors.New("nobody can tell")
+
+// lookup serves one debugger request. A path that is not a key is a miss: debuggers
+// probe for file.ptr and index2.txt, and some stop asking a server that answers a
+// miss with anything but 404.
+func (d *Handler) lookup(rc *fasthttp.RequestCtx, path string, start time.Time) *resolution {
+	l, err := symid.ParseLookup(path)
+	r := &resolution{route: routeOf(l, err), lookup: l, symbol: d.cfg.Misses.Symbol(l)}
+	switch {
+	case err != nil:
+		r.missing = true
+	case d.redirectToMSFZ(rc, l):
+		d.answered(rc, r.route, statusOf(http.StatusFound), start)
+		return r
+	default:
+		d.resolve(rc, r)
+	}
+	d.answer(rc, r, start)
+	return r
+}
+
+// answer serves the file that a path leads to.
+func (d *Handler) answer(rc *fasthttp.RequestCtx, r *resolution, start time.Time) {
+	d.answered(rc, r.route, d.serveFile(rc, r, start.Add(d.reachTimeout)), start)
+}
+
+func (d *Handler) answered(rc *fasthttp.RequestCtx, route lookupRoute, result lookupResult, start time.Time) {
+	d.cfg.Origins.allow(rc)
+	d.counts.add(route, result, start)
+}
+
+// metadata tells debuginfod clients which build ids and files there are. It is a miss for
+// queries that they do not know, as for nodes that cannot tell now.
+func (d *Handler) metadata(rc *fasthttp.RequestCtx) {
+	start, q := time.Now(), rc.QueryArgs()
+	defer d.cfg.Origins.allow(rc)
+	ctx, cancel := context.WithTimeout(d.base, d.reachTimeout)
+	defer cancel()
+	m, err := d.cfg.Locator.Metadata(ctx, string(q.Peek("key")), string(q.Peek("value")))
+	if err != nil {
+		if !errors.Is(err, catalog.ErrInvalid) {
+			d.server.Log().Warn("metadata not answered", "err", err)
+		}
+		symhttp.Miss(rc)
+		d.counts.add(routeMetadata, resultMiss, start)
+		return
+	}
+	d.server.Reply(rc, http.StatusOK, m)
+	d.counts.add(routeMetadata, resultHit, start)
+}
+
+// serveFile answers a request and returns the result for metrics. If the bytes cannot be reached, it
+// retries until the time given, beginning with the search for the file.
+func (d *Handler) serveFile(rc *fasthttp.RequestCtx, r *resolution, until time.Time) lookupResult {
+	if r.missing {
+		return missed(rc)
+	}
+	var pause time.Duration // the first retry comes at once: the file of an answer may have been replaced
+	for {
+		result, err := d.try(rc, r, until)
+		switch {
+		case err == nil:
+			return result
+		case isMiss(err):
+			return missed(rc)
+		case errors.Is(err, errNobody):
+			d.quiet.Warn("lookup not answered", "err", err)
+			symhttp.Reset(rc)
+			return resultUnanswered
+		case errors.Is(err, api.ErrLost):
+			d.quiet.Warn("blob lost", "err", err)
+			symhttp.Reset(rc)
+			return resultUnreached
+		}
+		if !sleep.For(d.base, min(pause/2+rand.N(pause/2+1), time.Until(until))) || !time.Now().Before(until) {
+			d.quiet.Warn("blob not reached", "err", err)
+			symhttp.Reset(rc)
+			return resultUnreached
+		}
+		pause = min(max(2*pause, 50*time.Millisecond), time.Second)
+		r = &resolution{route: r.route, lookup: r.lookup}
+	}
+}
+
+// missed answers 404 to a lookup, because this node knows that the cluster has no such file. No other function answers misses of
+// lookups.
+func missed(rc *fasthttp.RequestCtx) lookupResult {
+	symhttp.Miss(rc)
+	return resultMiss
+}
+
+// try answers a request once. An error that is neither a miss nor errNobody may be temporary.
+func (d *Handler) try(rc *fasthttp.RequestCtx, r *resolution, until time.Time) (lookupResult, error) {
+	switch {
+	case r.lookup.Section != "":
+		return d.section(rc, r.lookup, until)
+	case r.lookup.ByCode:
+		return d.byCode(rc, r.lookup, until)
+	}
+	c := r.candidate
+	if !r.found {
+		var err error
+		if c, err = d.locate(r.lookup.Keys, until); err != nil {
+			return 0, err
+		}
+	}
+	a, err := d.store.Open(wanted(rc, r.lookup, c), until)
+	if err != nil {
+		return 0, err
+	}
+	defer a.Close()
+	return d.respond(rc, r.lookup, representation{a, c}, until)
+}
+
+// section serves one ELF section as it is stored: that of the debug file or, if
+// it has none, that of the executable, as elfutils looks for it.
+func (d *Handler) section(rc *fasthttp.RequestCtx, l symid.Lookup, until time.Time) (lookupResult, error) {
+	r, err := d.openSection(l, until)
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	return d.respond(rc, l, r, until)
+}
+
+// openSection finds the section that a lookup asks for.
+func (d *Handler) openSection(l symid.Lookup, until time.Time) (r representation, err error) {
+	for _, artifact := range []symid.Artifact{symid.Debuginfo, symid.Executable} {
+		keys := slices.DeleteFunc(slices.Clone(l.Keys), func(k symid.Key) bool { return k.Artifact != artifact })
+		if len(keys) == 0 {
+			continue
+		}
+		if r.file, err = d.locate(keys, until); err == nil {
+			r.Answer, err = d.store.OpenSection(r.file.Digest, l.Section, until)
+		}
+		if !isMiss(err) {
+			return r, err
+		}
+	}
+	return r, errMiss
+}
+
+// wanted returns the form of the file that a request asks for.
+func wanted(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog.Candidate) deliver.Variant {
+	w := deliver.Variant{Digest: c.Digest}
+	switch ranged := rc.IsGet() && len(rc.Request.Header.Peek("Range")) > 0; {
+	case l.Packed:
+		w.Form, w.Member = deliver.Cabinet, memberName(l, c)
+	case !ranged && acceptsGzip(header(rc, "Accept-Encoding")):
+		w.Form = deliver.Gzip
+	}
+	return w
+}
+
+// errMiss says that the cluster certainly has no file to serve.
+var errMiss = errors.New("miss")
+
+// isMiss reports whether there is no such file, or it does not have what was asked for.
+func isMiss(err error) bool { return errors.Is(err, errMiss) || errors.Is(err, deliver.ErrNoForm) }
+
+// locate asks the cluster for the file to serve.
+func (d *Handler) locate(keys []symid.Key, until time.Time) (catalog.Candidate, error) {
+	ctx, cancel := context.WithTimeout(d.base, min(symhttp.LookupTimeout, time.Until(until)))
+	defer cancel()
+	c, err := d.cfg.Locator.Locate(ctx, keys)
+	switch {
+	case err == nil:
+		return c, nil
+	case errors.Is(err, catalog.ErrNotFound):
+		return c, errMiss
+	}
+	return c, fmt.Errorf("%w: %w", errNobody, err)
+}
+
+// memberName is the file name that the client wants to unpack.
+func memberName(l symid.Lookup, c catalog.Candidate) string {
+	switch k := l.Keys[0]; {
+	case k.Kind == symid.KindBreakpad:
+		return symid.SymStem(k.Name) + ".sym"
+	case k.Name != "":
+		return k.Name
+	}
+	return c.Name
+}
+
+// routeOf returns the route for metrics.
+func routeOf(l symid.Lookup, err error) lookupRoute {
+	switch {
+	case err != nil:
+		return routeNone
+	case l.Source != "":
+		return routeSource
+	case l.Section != "":
+		return routeSection
+	case l.Leaf == "" && l.Keys[0].Artifact == symid.Debuginfo:
+		return routeDebuginfo
+	case l.Leaf == "":
+		return routeExecutable
+	case l.ByCode || l.Keys[0].Kind == symid.KindBreakpad:
+		return routeBreakpad
+	case l.Packed:
+		return routePacked
+	}
+	return routeStore
+}
+
+// fromDebuginfod reports whether the route is one of debuginfod's.
+func fromDebuginfod(l symid.Lookup) bool { return l.Leaf == "" }
+
+// tooLarge reports whether the client refuses files of that size.
+func tooLarge(rc *fasthttp.RequestCtx, size int64) bool {
+	limit, ok := deliver.ParseOffset(string(rc.Request.Header.Peek("X-DEBUGINFOD-MAXSIZE")))
+	return ok && limit > 0 && size > limit
+}
+
+// statusOf returns the result for metrics.
+func statusOf(status int) lookupResult {
+	switch status {
+	case http.StatusNotModified:
+		return resultNotModified
+	case http.StatusPartialContent:
+		return resultPartial
+	case http.StatusNotAcceptable, http.StatusPreconditionFailed, http.StatusRequestedRangeNotSatisfiable:
+		return resultNotAcceptable
+	}
+	return resultHit
+}
+
+// finishMiss counts a request of a debugger that came at a time and was answered with 404. If a person opened the address in a
+// browser, the request does not count, and the answer explains why the symbol is not served. A path that is not a key has a lookup
+// without keys.
+func (d *Handler) finishMiss(rc *fasthttp.RequestCtx, r *resolution, at time.Time) {
+	switch {
+	case rc.Response.StatusCode() != http.StatusNotFound || len(r.lookup.Keys) == 0:
+	case !symhttp.FromBrowser(rc):
+		from, _ := d.proxies.Client(rc)
+		d.cfg.Misses.Add(&r.symbol, from, at)
+	default:
+		d.server.ExplainMiss(rc)
+	}
+}

@@ -1,0 +1,101 @@
+package debugger
+
+import (
+	"hash/maphash"
+	"sync/atomic"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/misses"
+	"symkeep/internal/symid"
+)
+
+const (
+	resolvedMost = 8192 // paths
+	resolvedPath = 512  // bytes of the longest path
+)
+
+// A resolution is what a path means, and the file that one state of the catalog has for it.
+type resolution struct {
+	path    string // empty if it is not in the cache
+	version uint64 // of the catalog
+	missing bool
+	found   bool // candidate is set; if missing is not set either, Locate has to be asked
+	msfz    bool // clients that read compressed PDBs may be redirected to one
+	symbol  misses.Symbol
+
+	route     lookupRoute
+	lookup    symid.Lookup
+	candidate catalog.Candidate
+}
+
+// resolved caches what paths came to. An entry is valid until the catalog changes. A hash gives each path a set of four entries, which
+// fits into one line of the processor's cache and needs no lock.
+type resolved struct {
+	seed maphash.Seed
+	sets [resolvedMost / 4]resolvedSet
+}
+
+type resolvedSet [4]atomic.Pointer[resolution]
+
+func newResolved() *resolved { return &resolved{seed: maphash.MakeSeed()} }
+
+func (r *resolved) set(path []byte) *resolvedSet {
+	return &r.sets[maphash.Bytes(r.seed, path)%uint64(len(r.sets))]
+}
+
+// get returns what a path came to in a state of the catalog that may be past, or nil.
+func (r *resolved) get(path []byte) *resolution {
+	set := r.set(path)
+	for i := range set {
+		if s := set[i].Load(); s != nil && s.path == string(path) {
+			return s
+		}
+	}
+	return nil
+}
+
+// put caches a resolution, which must not change any more. It replaces an entry for the same path, an empty or outdated one, or else
+// the last one of the set.
+func (r *resolved) put(path []byte, s *resolution) {
+	if len(path) > resolvedPath {
+		return
+	}
+	s.path = string(path)
+	set, i := r.set(path), 0
+	for i < len(set)-1 {
+		if old := set[i].Load(); old == nil || old.version != s.version || old.path == s.path {
+			break
+		}
+		i++
+	}
+	set[i].Store(s)
+}
+
+// known returns what the path of a request came to in the present state, or nil.
+func (d *Handler) known(rc *fasthttp.RequestCtx) *resolution {
+	s := d.resolved.get(rc.Request.Header.RequestURI())
+	switch {
+	case s == nil, s.msfz && acceptsMSFZ(&rc.Request.Header):
+		return nil
+	case s.missing && d.cfg.Locator.StillMissing(s.version), !s.missing && d.cfg.Locator.Version() == s.version:
+		return s
+	}
+	return nil
+}
+
+// resolve finds the file of a lookup, or the miss, if this node knows that without asking others.
+func (d *Handler) resolve(rc *fasthttp.RequestCtx, r *resolution) {
+	if r.lookup.Section != "" || r.lookup.ByCode {
+		return // a file has to be read first
+	}
+	r.version = d.cfg.Locator.Version() // before the search, which may see a later state
+	c, err := d.cfg.Locator.LocateNow(r.lookup.Keys)
+	if err != nil && err != catalog.ErrNotFound {
+		return
+	}
+	r.candidate, r.found, r.missing = c, err == nil, err != nil
+	_, r.msfz = msfzKey(r.lookup)
+	d.resolved.put(rc.Request.Header.RequestURI(), r)
+}

@@ -1,0 +1,42 @@
+package gate
+
+import (
+	"context"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/access"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+type callerKey struct{}
+
+// SetCaller stores who sent a request.
+func SetCaller(rc *fasthttp.RequestCtx, who *access.Caller) { rc.SetUserValue(callerKey{}, who) }
+
+// Identify stores the origin of a request as its caller, unless the request has a caller already. The server calls it for requests
+// that it refuses before Authorize.
+func (g *Gate) Identify(rc *fasthttp.RequestCtx) {
+	if rc.UserValue(callerKey{}) == nil {
+		SetCaller(rc, &access.Caller{Origin: g.origin(rc)})
+	}
+}
+
+// WithCaller returns ctx with the caller of a request.
+func WithCaller(ctx context.Context, rc *fasthttp.RequestCtx) context.Context {
+	if who, ok := rc.UserValue(callerKey{}).(*access.Caller); ok {
+		return access.WithCaller(ctx, *who)
+	}
+	return ctx
+}
+
+// origin returns the address of the client, and the user, host and job that the client has sent.
+func (g *Gate) origin(rc *fasthttp.RequestCtx) catalog.Origin {
+	self := api.ParseClientInfo(string(rc.Request.Header.Peek(api.HeaderClient)))
+	o := catalog.Origin{User: self.User, Host: self.Host, Job: self.Job}
+	if from, _ := g.proxies.Client(rc); from.IsValid() {
+		o.Addr = from.String()
+	}
+	return o
+}

@@ -1,0 +1,78 @@
+package gate
+
+import (
+	"bytes"
+	"cmp"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/access"
+	"symkeep/internal/api"
+)
+
+// Debuggers that cannot send a header or a password send their secret in the path, as in /t/skd_.../app.pdb/ID/app.pdb.
+var secretPath = []byte("t/sk")
+
+// ErrSecretInPath refuses a request for the API that has a secret in its path, because paths appear in logs.
+var ErrSecretInPath = unauthorized("only debuggers may send a token in the path: set SYMKEEP_TOKEN, or send the header Authorization: Bearer TOKEN")
+
+type (
+	cutKey   struct{} // user value of a request whose path had a secret
+	tokenKey struct{} // user value of a request with a valid token
+)
+
+// CutSecret removes the secret from the path of a request, and returns it. It must run first, because caches,
+// logs and metrics use the path. It returns an empty text if there is no secret.
+func CutSecret(rc *fasthttp.RequestCtx) string {
+	uri := rc.Request.Header.RequestURI()
+	start := 0
+	if len(uri) > 0 && uri[0] != '/' { // absolute form
+		if i := bytes.Index(uri, []byte("://")); i > 0 {
+			start = i + len("://") + max(0, bytes.IndexByte(uri[i+len("://"):], '/'))
+		}
+	}
+	rest := bytes.TrimLeft(uri[start:], "/")
+	if !bytes.HasPrefix(rest, secretPath) {
+		return ""
+	}
+	rest = rest[len("t/"):]
+	end := bytes.IndexAny(rest, "/?#")
+	if end < 0 {
+		end = len(rest)
+	}
+	secret := string(rest[:end])
+	if !access.IsSecret(secret) {
+		return ""
+	}
+	rc.Request.SetRequestURI(string(uri[:start]) + "/" + string(bytes.TrimPrefix(rest[end:], []byte("/"))))
+	rc.SetUserValue(cutKey{}, true)
+	return secret
+}
+
+// HadSecretInPath reports whether CutSecret has removed a secret from the path of a request.
+func HadSecretInPath(rc *fasthttp.RequestCtx) bool { return rc.UserValue(cutKey{}) != nil }
+
+// AuthorizeDebugger returns an error that wraps api.ErrRefused if a request to read symbols is not allowed. secret is the
+// result of CutSecret.
+func (g *Gate) AuthorizeDebugger(rc *fasthttp.RequestCtx, secret string) error {
+	if strings.HasPrefix(secret, string(access.API)) {
+		return ErrSecretInPath
+	}
+	t, err := g.login(rc, cmp.Or(secret, HeaderSecret(&rc.Request)))
+	if err != nil {
+		return err
+	}
+	if t != nil {
+		rc.SetUserValue(tokenKey{}, t)
+		return nil
+	}
+	a, err := g.access()
+	if err == nil && a.Debuggers {
+		err = api.ErrRefused
+	}
+	return err
+}
+
+// DebuggerHasToken reports whether AuthorizeDebugger has found a valid token in a request.
+func DebuggerHasToken(rc *fasthttp.RequestCtx) bool { return rc.UserValue(tokenKey{}) != nil }

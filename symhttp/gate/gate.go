@@ -1,0 +1,209 @@
+// Package gate decides which requests a node accepts. It reads the token of a request, compares it with the role that the
+// request needs, and records who sent the request. It returns errors and writes no answers. The errors of refused requests wrap
+// api.ErrRefused. All types are safe for concurrent use.
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/access"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+// A Catalog provides the tokens of the cluster, and the settings that say which requests need one.
+type Catalog interface {
+	// Access returns which requests need a token now. The error wraps catalog.ErrUnavailable if this node has
+	// just joined and does not have the settings yet.
+	Access() (catalog.Access, error)
+	// Token returns the token whose secret has a hash, or a catalog.ErrNotFound. The token may have expired.
+	// A node without a cluster returns the zero value, because it has no tokens and nothing to protect.
+	Token(hash catalog.Digest) (catalog.Token, error)
+	// Product returns the product of a package.
+	Product(ctx context.Context, id catalog.PackageID) (string, error)
+	// Version changes whenever the catalog changes.
+	Version() uint64
+}
+
+// Roles that a route may need, but that no token has.
+const (
+	Anybody catalog.Role = "anybody" // the route never needs a token
+	Member  catalog.Role = "member"  // only members of the cluster; the peer port has checked that
+)
+
+// maxCached bounds the tokens that a gate caches.
+const maxCached = 4096
+
+// A Gate checks the tokens of requests.
+type Gate struct {
+	catalog    Catalog
+	proxies    Proxies
+	accessWait time.Duration
+	failures   failures
+
+	mu     sync.RWMutex
+	at     uint64                            // version of the catalog from which cached was read
+	cached map[catalog.Digest]*catalog.Token // the tokens are never changed
+}
+
+// New returns a gate. On a node that has just joined, a request waits up to accessWait for Catalog.Access.
+func New(c Catalog, proxies Proxies, accessWait time.Duration) *Gate {
+	return &Gate{catalog: c, proxies: proxies, accessWait: accessWait, cached: map[catalog.Digest]*catalog.Token{}}
+}
+
+// Authorize returns an error unless the token of a request has the necessary role, or the cluster is open to everybody. It also
+// stores the caller, which WithCaller adds to the context of later calls.
+func (g *Gate) Authorize(rc *fasthttp.RequestCtx, need catalog.Role, readSecret SecretReader) error {
+	who := &access.Caller{Origin: g.origin(rc)}
+	SetCaller(rc, who) // first, because the audit log also has the callers of refused requests
+	if need == Anybody {
+		return nil
+	}
+	secret := readSecret(&rc.Request)
+	t, err := g.login(rc, secret)
+	if v := visitOf(rc); v != nil && secret == "" {
+		t, err = v.token, v.refused
+	}
+	if t != nil {
+		who.Token, who.Origin.Token, who.Origin.Label = *t, t.ID(), t.Label
+	}
+	if err != nil {
+		return err
+	}
+	return g.allow(t, need)
+}
+
+// AuthorizePackage returns an error if the caller in ctx has a token that is limited to other products than the product of a
+// package. id is the text in the request.
+func (g *Gate) AuthorizePackage(ctx context.Context, id string) error {
+	if len(access.CallerOf(ctx).Token.Products) == 0 {
+		return nil
+	}
+	pkg, err := catalog.ParsePackageID(id)
+	if err != nil {
+		return err
+	}
+	product, err := g.catalog.Product(ctx, pkg)
+	if err != nil {
+		return err
+	}
+	return AuthorizeProduct(ctx, product)
+}
+
+// AuthorizeProduct returns an error if the caller in ctx has a token that is limited to other products.
+func AuthorizeProduct(ctx context.Context, product string) error {
+	if t := access.CallerOf(ctx).Token; !t.Hash.IsZero() && !t.MayChange(product) {
+		return forbidden("token %s (%s) is for product %s, not for %q", t.ID(), t.Label, strings.Join(t.Products, ", "), product)
+	}
+	return nil
+}
+
+// allow checks the role of a token. If t is nil, it checks whether the request needs a token.
+func (g *Gate) allow(t *catalog.Token, need catalog.Role) error {
+	switch {
+	case t == nil:
+		a, err := g.access()
+		if err == nil && a.API {
+			err = unauthorized("this request needs a token: set SYMKEEP_TOKEN, or write the token into the URL of the server, as in https://_:TOKEN@symbols")
+		}
+		return err
+	case t.Debugger:
+		return forbidden("token %s (%s) is for debuggers: this request needs a token with the role %s, which begins with %s", t.ID(), t.Label, need, access.API)
+	case !t.Role.Includes(need):
+		return forbidden("token %s (%s) has the role %s: this request needs the role %s", t.ID(), t.Label, t.Role, need)
+	}
+	return nil
+}
+
+const accessEvery = 50 * time.Millisecond
+
+// access returns Catalog.Access. If this node has just joined, it waits until the settings are available.
+func (g *Gate) access() (catalog.Access, error) {
+	a, err := g.catalog.Access()
+	for wait := g.accessWait; wait > 0 && errors.Is(err, catalog.ErrUnavailable); wait -= accessEvery {
+		time.Sleep(accessEvery)
+		a, err = g.catalog.Access()
+	}
+	return a, err
+}
+
+// login returns the token that belongs to the secret in a request, or nil if the request has no secret. An
+// invalid token is an error even if the request needs none, because its owner must notice that it does not
+// work. For an expired token, login returns the token and an error.
+func (g *Gate) login(rc *fasthttp.RequestCtx, secret string) (*catalog.Token, error) {
+	if secret == "" {
+		return nil, nil
+	}
+	from, private := g.proxies.Client(rc)
+	if strings.HasPrefix(secret, string(access.API)) && !private {
+		return nil, unauthorized("the token was sent over plain HTTP, where others can read it: replace the token and use https://; if a proxy ends TLS, name the proxy with --trust-proxy on the nodes")
+	}
+	t, err := g.token(secret)
+	if t != nil && t.Expired(time.Now()) {
+		return t, unauthorized("token %s (%s) expired at %s: set SYMKEEP_TOKEN to a new token", t.ID(), t.Label, t.Expires.UTC().Format(time.RFC3339))
+	}
+	if errors.Is(err, api.ErrRefused) {
+		g.LoginFailed(from)
+	}
+	return t, err
+}
+
+// token returns the token for a secret, or nil if the node has no cluster. It caches the token until the
+// catalog changes.
+func (g *Gate) token(secret string) (*catalog.Token, error) {
+	hash, version := access.Hash(secret), g.catalog.Version() // read the version first, so that the token is at least as new
+	g.mu.RLock()
+	t, same := g.cached[hash], g.at == version
+	g.mu.RUnlock()
+	if t != nil && same {
+		return t, nil
+	}
+	if _, err := access.ParseSecret(secret); err != nil {
+		return nil, unauthorized("the token is misspelt or incomplete: set SYMKEEP_TOKEN to the complete token")
+	}
+	row, err := g.catalog.Token(hash)
+	switch {
+	case errors.Is(err, catalog.ErrNotFound):
+		return nil, unauthorized("the token was revoked or belongs to another cluster: set SYMKEEP_TOKEN to a valid token")
+	case err != nil:
+		return nil, fmt.Errorf("token: %v: %w", err, catalog.ErrUnavailable)
+	case row.Hash.IsZero():
+		return nil, nil
+	}
+	g.cacheToken(hash, version, &row)
+	return &row, nil
+}
+
+func (g *Gate) cacheToken(hash catalog.Digest, version uint64, t *catalog.Token) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.at != version || len(g.cached) >= maxCached {
+		clear(g.cached)
+		g.at = version
+	}
+	g.cached[hash] = t
+}
+
+// A LoginError refuses a request that has no valid token. It wraps api.ErrRefused.
+type LoginError struct{ err error }
+
+// Error says what is wrong with the token, and does not quote its secret.
+func (e *LoginError) Error() string { return e.err.Error() }
+
+// Unwrap returns an error that wraps api.ErrRefused.
+func (e *LoginError) Unwrap() error { return e.err }
+
+// unauthorized refuses a request without a valid token.
+func unauthorized(format string, args ...any) error { return &LoginError{forbidden(format, args...)} }
+
+// forbidden refuses a request whose token does not have the necessary role or product.
+func forbidden(format string, args ...any) error {
+	return fmt.Errorf(format+": %w", append(args, api.ErrRefused)...)
+}

@@ -1,0 +1,185 @@
+package symhttp
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/catalog"
+	"symkeep/symhttp/gate"
+)
+
+// A Group is a set of routes that share a path prefix and a way to send a token.
+type Group struct {
+	// Prefix is the beginning of the paths of all routes, such as /api/v1/. Debuggers get no path that begins with it. Several
+	// groups may have the same prefix.
+	Prefix string
+	// Secret reads the token of a request. Groups for members of the cluster have none.
+	Secret gate.SecretReader
+	Routes []Route
+}
+
+// A Route is one method of a path. An element * of the path matches any single element. The server compares paths without decoding
+// them, so that no element can hide a separator.
+type Route struct {
+	Method, Path string
+	// Role is the lowest role that a token must have, or gate.Anybody or gate.Member. If it is the role of pushers and the first
+	// variable element is a catalog.PackageID, the token must also be valid for the product of that package.
+	Role  catalog.Role
+	Audit Audit
+	Handler
+	Summary string // one line for the description of the API, such as "list packages"
+}
+
+// Get returns a route for GET and HEAD. The audit log has only its refused requests.
+func Get(path string, role catalog.Role, h Handler, summary string) Route {
+	return Route{"GET", path, role, AuditRefusal, h, summary}
+}
+
+// Post returns a route for POST.
+func Post(path string, role catalog.Role, audit Audit, h Handler, summary string) Route {
+	return Route{"POST", path, role, audit, h, summary}
+}
+
+// Put returns a route for PUT.
+func Put(path string, role catalog.Role, audit Audit, h Handler, summary string) Route {
+	return Route{"PUT", path, role, audit, h, summary}
+}
+
+// A mountedRoute is a route of a server.
+type mountedRoute struct {
+	Route
+	elems          []string // of the path
+	secret         gate.SecretReader
+	changesPackage bool // the first variable element is a package, whose product the token must be valid for
+}
+
+// Mount adds groups to a server that does not run yet. If several routes match a request, the first one answers. Mount returns an
+// error for a route that is incomplete, is mounted already, or has a role that this server cannot check.
+func (s *Server) Mount(groups ...Group) error {
+	for _, g := range groups {
+		if len(g.Prefix) < 2 || g.Prefix[0] != '/' {
+			return fmt.Errorf("group with the prefix %q: wanted a path such as /api/v1/", g.Prefix)
+		}
+		for _, r := range g.Routes {
+			if err := s.checkRoute(g, r); err != nil {
+				return fmt.Errorf("route %s %s: %w", r.Method, r.Path, err)
+			}
+			params := r.PathParams()
+			changesPackage := r.Role == catalog.RolePusher && len(params) > 0 && params[0].Of == reflect.TypeFor[catalog.PackageID]()
+			s.routes = append(s.routes, mountedRoute{r, strings.Split(r.Path, "/"), g.Secret, changesPackage})
+		}
+		if s.public != nil && !s.public.inGroup(g.Prefix) {
+			s.public.prefixes = append(s.public.prefixes, g.Prefix)
+		}
+	}
+	return nil
+}
+
+// checkRoute returns why the server cannot mount a route, or nil.
+func (s *Server) checkRoute(g Group, r Route) error {
+	_, roleErr := catalog.ParseRole(string(r.Role))
+	switch variables := strings.Count(r.Path, "/*"); {
+	case !strings.HasPrefix(r.Path, g.Prefix):
+		return fmt.Errorf("wanted a path that begins with %s, the prefix of its group", g.Prefix)
+	case s.forPeers && r.Role != gate.Member:
+		return fmt.Errorf("role %q, wanted %s, because this server checks no tokens", r.Role, gate.Member)
+	case !s.forPeers && r.Role != gate.Anybody && roleErr != nil:
+		return fmt.Errorf("role %q, wanted the role of a token, or %s", r.Role, gate.Anybody)
+	case !s.forPeers && g.Secret == nil:
+		return errors.New("its group has no way to read a token")
+	case r.Audit != AuditRefusal && r.Audit != AuditRequest && r.Audit != AuditBody:
+		return fmt.Errorf("audit setting %q, wanted %s, %s or %s", r.Audit, AuditRefusal, AuditRequest, AuditBody)
+	case r.Handle == nil || r.Summary == "":
+		return errors.New("no handler or no summary")
+	case variables != len(r.PathParams()):
+		return fmt.Errorf("the path has %d variable elements, but the handler describes %d", variables, len(r.PathParams()))
+	case slices.ContainsFunc(s.routes, func(m mountedRoute) bool { return m.Method == r.Method && m.Path == r.Path }):
+		return errors.New("the server has this route already")
+	}
+	return nil
+}
+
+// Routes returns the routes of all mounted groups.
+func (s *Server) Routes() []Route {
+	all := make([]Route, len(s.routes))
+	for i, r := range s.routes {
+		all[i] = r.Route
+	}
+	return all
+}
+
+// serve answers a request with the route that matches it, or else with 404 or 405.
+func (s *Server) serve(rc *fasthttp.RequestCtx, path string) {
+	r, args, allow := s.find(string(rc.Method()), path)
+	switch {
+	case r != nil:
+		rq := &Request{rc, s, args}
+		err := s.authorize(rq, r)
+		if err == nil {
+			err = r.Handle(rq)
+		}
+		if err != nil {
+			s.Fail(rc, err)
+		}
+		s.audit(rc, &r.Route, args)
+	case len(allow) > 0:
+		rc.Response.Header.Set("Allow", strings.Join(allow, ", "))
+		s.Fail(rc, Refuse(http.StatusMethodNotAllowed, "method %s of %s: wanted %s", rc.Method(), Clip(path), strings.Join(allow, " or ")))
+	default:
+		s.Fail(rc, fmt.Errorf("path %q: no such route: %w", Clip(path), catalog.ErrNotFound))
+	}
+}
+
+// authorize returns an error unless the token of a request allows the route. Only the public server checks tokens.
+func (s *Server) authorize(rq *Request, r *mountedRoute) error {
+	if s.public == nil {
+		return nil
+	}
+	if err := s.public.gate.Authorize(rq.RequestCtx, r.Role, r.secret); err != nil || !r.changesPackage {
+		return err
+	}
+	ctx, cancel := rq.Call()
+	defer cancel()
+	return s.public.gate.AuthorizePackage(ctx, rq.Args[0])
+}
+
+// find returns the route of a request and the variable elements of its path. If there is no route, it returns the methods that the
+// path has. HEAD is GET without the body (RFC 9110 section 9.3.2), and some proxies replace one by the other.
+func (s *Server) find(method, path string) (r *mountedRoute, args, allow []string) {
+	if method == "HEAD" {
+		method = "GET"
+	}
+	elems := strings.Split(path, "/")
+	for i := range s.routes {
+		args, ok := s.routes[i].match(elems)
+		switch {
+		case !ok:
+		case s.routes[i].Method == method:
+			return &s.routes[i], args, nil
+		default:
+			allow = append(allow, s.routes[i].Method)
+		}
+	}
+	return nil, nil, slices.Compact(allow)
+}
+
+func (r *mountedRoute) match(elems []string) (args []string, ok bool) {
+	if len(elems) != len(r.elems) {
+		return nil, false
+	}
+	for i, want := range r.elems {
+		switch {
+		case want == "*" && elems[i] != "":
+			args = append(args, elems[i])
+		case want != elems[i]:
+			return nil, false
+		}
+	}
+	return args, true
+}

@@ -1,0 +1,94 @@
+package peerv1
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/deliver"
+	"symkeep/internal/peerapi"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+// A CopyStore has the copies of blobs on this node.
+type CopyStore interface {
+	// OpenCopy opens the copy of this node. It returns a catalog.ErrNotFound if there is none, or if the copy is in quarantine.
+	OpenCopy(ctx context.Context, d catalog.Digest) (deliver.Blob, error)
+	// HaveCopies returns one entry per digest, nil where there is no copy.
+	HaveCopies(ctx context.Context, ds []catalog.Digest) ([]*catalog.Packed, error)
+	// FetchCopy copies a blob from a member. It returns when the copy is verified and durable.
+	FetchCopy(ctx context.Context, d catalog.Digest, r peerapi.FetchRequest) error
+}
+
+// Copies returns the routes that copy blobs between members.
+func Copies(node CopyStore) symhttp.Group {
+	h := copies{node}
+	return group(
+		route("POST", "/peer/v1/have", symhttp.Change(h.have), "return which of the given blobs this node has"),
+		route("GET", "/peer/v1/blobs/*", symhttp.Handler{Handle: h.blob, Call: openapi.Call{Params: []openapi.Param{digestParam}}}, "download the packed bytes of a blob"),
+		route("POST", "/peer/v1/blobs/*/fetch", symhttp.Answer(h.fetch, digestParam), "fetch a blob from another member"),
+	)
+}
+
+type copies struct{ node CopyStore }
+
+var digestParam = openapi.InPath[catalog.Digest]("digest", "SHA-256 of the unpacked bytes in hexadecimal")
+
+func (h copies) have(ctx context.Context, r peerapi.HaveRequest) (peerapi.HaveResponse, error) {
+	if len(r.Digests) > api.MaxHave {
+		return peerapi.HaveResponse{}, symhttp.Refuse(http.StatusBadRequest, "%d digests, at most %d are accepted", len(r.Digests), api.MaxHave)
+	}
+	v, err := h.node.HaveCopies(ctx, r.Digests)
+	return peerapi.HaveResponse{Have: v}, err
+}
+
+func (h copies) fetch(rq *symhttp.Request) (symhttp.Done, error) {
+	d, err := rq.Digest(0)
+	var r peerapi.FetchRequest
+	if err == nil {
+		err = rq.ReadJSON(&r)
+	}
+	if err == nil && (r.Packed.Size <= 0 || r.RawSize <= 0 || r.Source == "") {
+		err = symhttp.Refuse(http.StatusBadRequest, "fetch of blob %s: wanted a source, a raw size and a packed size", d)
+	}
+	if err != nil {
+		return symhttp.Done{}, err
+	}
+	ctx, cancel := context.WithTimeout(rq.Server.Context(), symhttp.CallTimeout+rq.Server.Config().Pace().SendTime(r.Packed.Size))
+	defer cancel()
+	return symhttp.Done{}, h.node.FetchCopy(ctx, d, r)
+}
+
+// blob sends the packed file of a blob, whole or a range, by sendfile. The other member knows its hash and verifies it.
+func (h copies) blob(rq *symhttp.Request) error {
+	d, err := rq.Digest(0)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := rq.Call()
+	defer cancel()
+	b, err := h.node.OpenCopy(ctx, d)
+	if err != nil {
+		return err
+	}
+	part, result := deliver.Span{N: b.Size()}, deliver.RangeWhole
+	if lines := rq.Request.Header.PeekAll("Range"); len(lines) == 1 {
+		part, result = deliver.ParseRange(string(lines[0]), b.Size())
+	}
+	if result == deliver.RangeOut {
+		rq.Response.Header.Set("Content-Range", "bytes */"+strconv.FormatInt(b.Size(), 10))
+		defer b.Close()
+		return symhttp.Refuse(http.StatusRequestedRangeNotSatisfiable, "blob %s: range %q of %d bytes", d, rq.Request.Header.Peek("Range"), b.Size())
+	}
+	rq.SendPacked(b, part)
+	rq.Response.Header.Set("Accept-Ranges", "bytes")
+	if result == deliver.RangePart {
+		rq.SetStatusCode(http.StatusPartialContent)
+		rq.Response.Header.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", part.Off, part.End()-1, b.Size()))
+	}
+	return nil
+}

@@ -1,0 +1,119 @@
+package symhttp_test
+
+import (
+	"log/slog"
+	"testing"
+
+	"symkeep/symhttp"
+	"symkeep/symhttp/apiv1"
+	"symkeep/symhttp/debugger"
+	"symkeep/symhttp/peerv1"
+)
+
+// laterAPIMethods and laterPeerMethods let the world compile if the interface of a group has a method that the world lacks. Such a
+// method panics, and the server answers 500. That is enough for the tests of roles. The test of a route adds the method to the world.
+type (
+	laterAPIMethods struct {
+		apiv1.Ingester
+		apiv1.PackageTable
+		apiv1.ModuleIndex
+		apiv1.Explainer
+		apiv1.FileReader
+		apiv1.MissingSymbols
+		apiv1.PackageCounter
+		apiv1.StatusReporter
+		apiv1.Membership
+		apiv1.BackupSource
+		apiv1.Maintainer
+		apiv1.Checker
+		apiv1.PolicyStore
+		apiv1.Retainer
+		apiv1.Notifier
+		apiv1.TokenRegistry
+	}
+	laterPeerMethods struct {
+		peerv1.Admitter
+		peerv1.Leader
+		peerv1.Locator
+		peerv1.CopyStore
+		peerv1.Membership
+		peerv1.MissCounter
+		peerv1.Reporter
+	}
+)
+
+// public has the parts of a public server that tests replace. The world is all other parts.
+type public struct {
+	symhttp.Public
+	debugger.Config
+	world *world
+
+	Ingester   apiv1.Ingester
+	Packages   apiv1.PackageTable
+	Membership apiv1.Membership
+	More       []symhttp.Group // mounted after the groups of /api/v1
+}
+
+func (w *world) public(t testing.TB) public {
+	return public{
+		Public: symhttp.Public{Log: testLog(t), Self: w, Tokens: w, Health: w},
+		Config: debugger.Config{Locator: w, Blobs: w},
+		world:  w, Ingester: w, Packages: w, Membership: w,
+	}
+}
+
+// newPublic returns a public server with the same groups as the server of a node.
+func newPublic(cfg symhttp.Config, p public) (*symhttp.Server, error) {
+	s, err := symhttp.NewPublic(cfg, p.Public)
+	if err != nil {
+		return nil, err
+	}
+	served, err := debugger.Mount(s, p.Config)
+	if err != nil {
+		return nil, err
+	}
+	w := p.world
+	groups := []symhttp.Group{
+		apiv1.About(s), apiv1.Push(p.Ingester), apiv1.Packages(p.Packages), apiv1.Modules(w), apiv1.Find(w, w, served), apiv1.Missing(w),
+		apiv1.Statistics(w), apiv1.Status(w), apiv1.Members(p.Membership), apiv1.Backup(w),
+		apiv1.Maintenance(w), apiv1.Checks(w), apiv1.Policy(w), apiv1.Retention(w), apiv1.Notifications(w), apiv1.Tokens(w),
+	}
+	return s, s.Mount(append(groups, p.More...)...)
+}
+
+// newJoin returns the server for connections without a cluster id.
+func newJoin(cfg symhttp.Config, log *slog.Logger, w *world) (*symhttp.Server, error) {
+	s, err := symhttp.NewPeer(cfg, log, w)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.Mount(peerv1.Join(w))
+}
+
+// newPeer returns the server for members.
+func newPeer(cfg symhttp.Config, log *slog.Logger, w *world) (*symhttp.Server, error) {
+	s, err := newJoin(cfg, log, w)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.Mount(peerv1.Consensus(w), peerv1.Lookup(w), peerv1.Copies(w), peerv1.Members(w), peerv1.Missing(w), peerv1.Reports(w))
+}
+
+// apiRoutes returns the routes of the public server, each as method, path and role.
+func apiRoutes(t testing.TB) (all [][3]string) {
+	for _, r := range must(newPublic(testConfig(), newWorld(t).public(t))).Routes() {
+		all = append(all, [3]string{r.Method, r.Path, string(r.Role)})
+	}
+	return all
+}
+
+// allRoutes returns the routes of the public server and the server for members, by method and path.
+func allRoutes(t testing.TB) map[string]symhttp.Route {
+	w, all := newWorld(t), map[string]symhttp.Route{}
+	for _, s := range []*symhttp.Server{must(newPublic(testConfig(), w.public(t))), must(newPeer(testConfig(), testLog(t), w))} {
+		for _, r := range s.Routes() {
+			all[r.Method+" "+r.Path] = r
+		}
+	}
+	return all
+}

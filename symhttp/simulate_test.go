@@ -1,0 +1,67 @@
+package symhttp_test
+
+import (
+	"context"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/memnet"
+)
+
+// hangLimit is how long a test waits for an event. It only detects a hang, so it is generous.
+const hangLimit = 2 * time.Minute
+
+var (
+	testNet   memnet.Network // connects the clients and servers of all tests in virtual time
+	simulated sync.Map       // has the testing.TB of each test that runs in virtual time
+)
+
+// simulatedHost is the address of all servers on testNet. Servers on the real network use 127.0.0.1.
+const simulatedHost = "127.0.0.2"
+
+func TestMain(m *testing.M) {
+	// The first header starts the goroutine in which fasthttp updates its date. It never ends, so no test may own it.
+	new(fasthttp.ResponseHeader).Header()
+	m.Run()
+}
+
+// simulate runs a test in virtual time, beside the other tests. Its servers listen on testNet. The time advances only while all
+// goroutines of the test wait for a timer, a channel or testNet, so a busy machine cannot cause a timeout.
+func simulate(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	now := time.Now()
+	synctest.Test(t, func(t *testing.T) {
+		simulated.Store(t, true)
+		time.Sleep(time.Until(now))                   // virtual time begins in 2000, but files have real times
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // goroutines of fasthttp end at their next timer after a stop
+		test(t)
+	})
+}
+
+// listen returns a listener on a free port. For a test in virtual time, it is on testNet.
+func listen(t testing.TB) net.Listener {
+	t.Helper()
+	listen, addr := net.Listen, "127.0.0.1:0"
+	if _, ok := simulated.Load(t); ok {
+		listen, addr = testNet.Listen, simulatedHost+":0"
+	}
+	ln, err := listen("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ln
+}
+
+// connect connects to a listener of listen.
+func connect(ctx context.Context, network, addr string) (net.Conn, error) {
+	if strings.HasPrefix(addr, simulatedHost+":") {
+		return testNet.DialContext(ctx, network, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, network, addr)
+}

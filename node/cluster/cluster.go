@@ -31,7 +31,7 @@ type Client interface {
 	ConfirmComplete(ctx context.Context) error
 	// Alive reports whether a member runs, as far as gossip knows. This node is always alive.
 	Alive(id catalog.NodeID) bool
-	// PeerAddr returns the present address of a member, in the form of api.AddrOf.
+	// PeerAddr returns the present address of a member, in the form of peerapi.AddrOf.
 	PeerAddr(id catalog.NodeID) string
 }
 

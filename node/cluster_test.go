@@ -271,6 +271,7 @@ func (f content) lookup() string {
 // open opens a package and lists files in it.
 func (n *testNode) open(key string, files ...content) catalog.PackageID {
 	n.t.Helper()
+	time.Sleep(time.Millisecond) // the ids of packages that are opened in the same millisecond have a random order
 	r, err := n.c.Open(n.t.Context(), api.OpenRequest{IdempotencyKey: key, Product: "app", Version: "1"})
 	if err != nil {
 		n.t.Fatalf("open through %s: %v", n.cfg.Name, err)

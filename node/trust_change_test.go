@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/fulltest"
 	"symkeep/internal/trust"
 )
 
@@ -21,6 +22,10 @@ func TestSecureRunningCluster(t *testing.T) {
 		nodes := startCluster(t, 3)
 		first := breakpad(500, 100)
 		nodes[0].push("first", first)
+		pause := time.Second // between two pushes; virtual time would stand still without it
+		if fulltest.Enabled {
+			pause /= 10
+		}
 		stop, load := make(chan struct{}), sync.WaitGroup{}
 		end := sync.OnceFunc(func() { close(stop); load.Wait() })
 		t.Cleanup(end)
@@ -30,7 +35,7 @@ func TestSecureRunningCluster(t *testing.T) {
 					select {
 					case <-stop:
 						return
-					case <-time.After(100 * time.Millisecond): // lets virtual time advance
+					case <-time.After(pause):
 					}
 					f := breakpad(1000*uint64(i+1)+k, 100)
 					n.push(fmt.Sprint("load ", i, k), f)

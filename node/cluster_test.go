@@ -24,13 +24,13 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/node/validation/validationtest"
+	"symkeep/node/child/childtest"
 )
 
 // The test program is its own validator child.
 func TestMain(m *testing.M) {
 	prepareSimulation()
-	code := validationtest.Main(m, ValidateChild)
+	code := childtest.Main(m, ValidateChild)
 	if code == 0 {
 		if err := goleak.Find(
 			goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),      // one per process
@@ -68,7 +68,7 @@ func newTestNode(t *testing.T, name string) *testNode {
 	n.cfg = DefaultConfig()
 	n.cfg.DataDir, n.cfg.Name = filepath.Join(dir, "data"), name
 	n.cfg.HTTPAddr, n.cfg.PeerAddr, n.cfg.GossipAddr = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
-	n.cfg.ValidatorCommand = validationtest.Command(t, n.mood)
+	n.cfg.ValidatorCommand = childtest.Command(t, n.mood)
 	n.cfg.DrainTimeout, n.cfg.CacheBytes = 2*time.Second, 1<<20
 	n.cfg.Disk.Ballast = -1
 	n.web = testNet.Client()
@@ -150,7 +150,7 @@ func (n *testNode) halt() {
 	}
 }
 
-// setMood tells the validators of the node what to do, see validationtest.
+// setMood tells the validators of the node what to do, see childtest.
 func (n *testNode) setMood(mood string) {
 	n.t.Helper()
 	if err := os.WriteFile(n.mood, []byte(mood), 0o600); err != nil {

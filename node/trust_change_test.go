@@ -10,8 +10,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/peerapi"
 	"symkeep/internal/fulltest"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/trust"
 )
 

@@ -90,3 +90,17 @@ func TestPathsInPages(t *testing.T) {
 		t.Errorf("%d paths found, want 30 or more: has the pattern missed some?", seen)
 	}
 }
+
+// TestArchitectureListsPackages expects that ARCHITECTURE.md names every Go package, except the parsers and helpers of tests.
+func TestArchitectureListsPackages(t *testing.T) {
+	page, missing := pages(t)["ARCHITECTURE.md"], map[string]bool{}
+	for _, f := range sources(t) {
+		dir := f.dir()
+		if !strings.HasSuffix(dir, "test") && path.Dir(dir) != "internal/symfile" && !strings.Contains(page, "`"+dir+"`") {
+			missing[dir] = true
+		}
+	}
+	for dir := range missing {
+		t.Errorf("ARCHITECTURE.md does not name %s: add it to the table of its purpose", dir)
+	}
+}

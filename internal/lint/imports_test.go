@@ -45,7 +45,7 @@ var doors = map[string][]string{
 	"github.com/hashicorp/memberlist":  {"internal/gossip"},
 	"github.com/hashicorp/raft":        {"raftfsm", "node", "node/cluster", "node/leader", "node/liblog", "node/membership", "node/offline", "node/peernet", "node/raftstore", "node/report", "e2e"}, // tests write logs of their own
 	"github.com/hashicorp/raft-boltdb": {"raftfsm", "node/raftstore"},
-	"github.com/valyala/fasthttp":      {"symhttp", "internal/api", "e2e"},
+	"github.com/valyala/fasthttp":      {"symhttp", "node", "e2e"}, // only the tests of node, to prepare virtual time
 	"github.com/spf13/cobra":           {"cmd", "ops"},
 	"github.com/spf13/pflag":           {"cmd", "ops"},
 	"github.com/wneessen/go-mail":      {"internal/notify"},

@@ -20,27 +20,30 @@ import (
 // TestCommitTime: every file of a package has its holders asked for it, so there is
 // more time for many.
 func TestCommitTime(t *testing.T) {
-	w := newWorld(t)
-	c := client(t, start(t, testConfig(), w.public(t)))
-	for _, tt := range []struct {
-		files int
-		want  time.Duration
-	}{{0, 0}, {60_000, time.Minute}, {1 << 40, catalog.MaxFiles * time.Millisecond}, {-1 << 40, 0}} {
-		begun := time.Now()
-		if _, err := c.Commit(t.Context(), packageID, api.CommitRequest{Files: tt.files}); err != nil {
-			t.Fatal(err)
-		}
-		want := symhttp.CallTimeout + tt.want
-		w.set(func() {
-			if got := w.deadline.Sub(begun); got < want || got > want+10*time.Second {
-				t.Errorf("a commit of %d files has %v, want %v", tt.files, got, want)
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		c := client(t, start(t, testConfig(), w.public(t)))
+		for _, tt := range []struct {
+			files int
+			want  time.Duration
+		}{{0, 0}, {60_000, time.Minute}, {1 << 40, catalog.MaxFiles * time.Millisecond}, {-1 << 40, 0}} {
+			begun := time.Now()
+			if _, err := c.Commit(t.Context(), packageID, api.CommitRequest{Files: tt.files}); err != nil {
+				t.Fatal(err)
 			}
-		})
-	}
+			want := symhttp.CallTimeout + tt.want
+			w.set(func() {
+				if got := w.deadline.Sub(begun); got != want {
+					t.Errorf("a commit of %d files has %v, want %v", tt.files, got, want)
+				}
+			})
+		}
+	})
 }
 
 // TestCalls drives every route with the client that agents and operators use.
 func TestCalls(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	c := client(t, start(t, testConfig(), w.public(t)))
 	ctx := t.Context()
@@ -187,6 +190,7 @@ func TestCalls(t *testing.T) {
 
 // TestFindBehind: who does not know of answers that may be behind gets none that could be wrong.
 func TestFindBehind(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	c := client(t, addr)
@@ -223,6 +227,7 @@ func (silentCluster) Locate(ctx context.Context, _ []symid.Key) (catalog.Candida
 
 // TestFindEnds: many queries together take no longer than their call may.
 func TestFindEnds(t *testing.T) {
+	t.Parallel()
 	for name, query := range map[string]string{
 		"text by code": "/foo.exe/5AB380773000/foo.exe.sym",
 		"section":      "/buildid/" + strings.Repeat("ab", 20) + "/section/.text",
@@ -246,6 +251,7 @@ func TestFindEnds(t *testing.T) {
 
 // TestLeaveOther: a balancer may lead to another node than the one that is to leave, and an empty request names none.
 func TestLeaveOther(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	if a := ask(t, addr, "POST", "/api/v1/cluster/leave", "Content-Length: 0"); a.StatusCode != 400 || len(w.every()) > 0 {
@@ -259,6 +265,7 @@ func TestLeaveOther(t *testing.T) {
 
 // TestOtherSites: a page of another site changes nothing through somebody's browser.
 func TestOtherSites(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	path := "/api/v1/packages/" + string(packageID) + "/lease"
@@ -286,6 +293,7 @@ func TestOtherSites(t *testing.T) {
 }
 
 func TestCallErrors(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	id := string(packageID)
@@ -356,6 +364,7 @@ func TestCallErrors(t *testing.T) {
 }
 
 func TestBodyLimits(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	cfg := testConfig()
 	cfg.JSONBytes = 64 << 10

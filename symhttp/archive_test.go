@@ -36,6 +36,7 @@ func putArchive(t *testing.T, addr, name string, body io.Reader, header ...strin
 }
 
 func TestAddArchive(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	content := noise(3<<20+5, 4)
@@ -52,6 +53,7 @@ func TestAddArchive(t *testing.T) {
 }
 
 func TestAddArchiveRefusals(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	chunked := struct{ io.Reader }{strings.NewReader("zip")} // of unknown length

@@ -41,6 +41,7 @@ func audited(t *testing.T, p public) (addr string, lines func() []string) {
 }
 
 func TestAuditChanges(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	secret := w.grant(access.API, catalog.RoleOperator)
 	token := w.tokens[access.Hash(secret)]
@@ -101,6 +102,7 @@ func TestAuditChanges(t *testing.T) {
 
 // TestAuditRefusals: each route that refuses a request writes one line, with the token if there was one.
 func TestAuditRefusals(t *testing.T) {
+	t.Parallel()
 	routes := append(apiRoutes(t), [3]string{"GET", "/metrics", "reader"})
 	routes = slices.DeleteFunc(routes, func(r [3]string) bool { return r[2] == "anybody" })
 	for some := range slices.Chunk(routes, 50) { // the log accepts only 60 refusals per minute

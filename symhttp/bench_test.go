@@ -135,6 +135,7 @@ func (c *repeatedConn) SetWriteDeadline(t time.Time) error {
 
 // TestFewDeadlines expects that a busy connection does not set deadlines for each request.
 func TestFewDeadlines(t *testing.T) {
+	t.Parallel()
 	if n := requests(t, newWorld(t), exePath, 1000); n > 100 {
 		t.Errorf("1000 requests set %d deadlines, want at most 100", n)
 	}

@@ -9,6 +9,7 @@ import (
 
 // TestTextByCode: who knows an image by its code id alone is told where its text is.
 func TestTextByCode(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	debug := must(symid.ParseDebugID("497B72F6390A44FC878E5A2D63B6CC4B1"))
 	image := func(name, path string, stamp uint32) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/internal/blobstore"
@@ -38,9 +39,9 @@ func newCache(t *testing.T, bytes int64) *blobstore.Cache {
 // eventually fails unless ok comes true.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(hangLimit); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not after 10 s", what)
+			t.Fatalf("%s: not after %v", what, hangLimit)
 		}
 	}
 }
@@ -49,6 +50,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 // and header for header as before. Small parts do not fill it, and a range that covers all of a file does,
 // because some clients ask for every file that way.
 func TestCache(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	elf := elfFile(sect{".debug_info", content})
@@ -93,6 +95,7 @@ func TestCache(t *testing.T) {
 // TestCacheGzip: the gzip form of what this node holds is kept once it was asked for
 // again, and is the same then.
 func TestCacheGzip(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	w.add(t, "foo.pdb", content, pdbKey)
@@ -120,6 +123,7 @@ func TestCacheGzip(t *testing.T) {
 // TestCacheForeign: what other nodes hold is fetched once in each form, and checked
 // before it is kept.
 func TestCacheForeign(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.remote = true
 	content := noise(3<<20, 1)
@@ -148,6 +152,7 @@ func TestCacheForeign(t *testing.T) {
 // TestWhateverCameBefore: an answer depends neither on what was asked for before, nor on where the
 // blob is and what the cache has room for.
 func TestWhateverCameBefore(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "bar.pdb", noise(1<<20+9, 1), pdbKey, symKey)
 	w.add(t, "app", noise(20_000, 2), exeKey)
@@ -169,7 +174,6 @@ func TestWhateverCameBefore(t *testing.T) {
 		return fmt.Sprintf("%d %v and %d bytes %x", a.StatusCode, a.Header, len(a.body), sha256.Sum256(a.body))
 	}
 	cfg := testConfig()
-	cfg.ReachTimeout = 20 * time.Second // the race detector takes its time
 	want := map[string]string{}
 	plain := start(t, cfg, w.public(t))
 	for _, r := range requests {
@@ -200,6 +204,7 @@ func TestWhateverCameBefore(t *testing.T) {
 // TestCacheRepacked: a blob that comes back packed in another way is not answered from what
 // the cache has of the first one.
 func TestCacheRepacked(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"a.pdb", "another.pdb"} {
 		w := newWorld(t)
 		w.remote = true
@@ -221,6 +226,7 @@ func TestCacheRepacked(t *testing.T) {
 // TestCacheTogether: requests for the same cold blob have it unpacked once and all get
 // it, and a blob that turns out damaged is answered whole or not at all.
 func TestCacheTogether(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(5<<20, 1)
 	c := w.add(t, "foo.pdb", content, pdbKey)
@@ -251,39 +257,43 @@ func TestCacheTogether(t *testing.T) {
 // TestCacheLeft: when all clients of a cold blob have gone, the work for them stops, and
 // nothing of it is kept.
 func TestCacheLeft(t *testing.T) {
-	w := newWorld(t)
-	content := noise(24<<20, 1)
-	w.add(t, "foo.pdb", content, pdbKey)
-	var once sync.Once
-	stuck, goOn := make(chan struct{}), make(chan struct{})
-	w.reading = func(off int64) {
-		if off > 1<<20 {
-			once.Do(func() { close(stuck) })
-			<-goOn
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		content := noise(8<<20, 1)
+		w.add(t, "foo.pdb", content, pdbKey)
+		var once sync.Once
+		stuck, goOn := make(chan struct{}), make(chan struct{})
+		w.reading = func(off int64) {
+			if off > 1<<20 {
+				once.Do(func() { close(stuck) })
+				<-goOn
+			}
 		}
-	}
-	p := w.public(t)
-	p.Cache = newCache(t, 64<<20)
-	addr := start(t, testConfig(), p)
-	client := dial(t, addr)
-	client.send(t, request("GET", pdbPath))
-	<-stuck
-	if _, err := client.r.ReadByte(); err != nil {
-		t.Fatal(err)
-	}
-	if err := client.Conn.Close(); err != nil {
-		t.Fatal(err)
-	}
-	close(goOn)
-	eventually(t, "the pour has ended", func() bool { return p.Cache.Pouring() == 0 })
-	if n := p.Cache.Bytes(); n != 0 {
-		t.Errorf("%d bytes are kept of a blob that nobody waited for", n)
-	}
-	ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
+		p := w.public(t)
+		p.Cache = newCache(t, 64<<20)
+		addr := start(t, testConfig(), p)
+		client := dial(t, addr)
+		client.send(t, request("GET", pdbPath))
+		<-stuck
+		if _, err := client.r.ReadByte(); err != nil {
+			t.Fatal(err)
+		}
+		if err := client.Conn.Close(); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait() // until the server has noticed it
+		close(goOn)
+		eventually(t, "the pour has ended", func() bool { return p.Cache.Pouring() == 0 })
+		if n := p.Cache.Bytes(); n != 0 {
+			t.Errorf("%d bytes are kept of a blob that nobody waited for", n)
+		}
+		ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
+	})
 }
 
 // TestCacheTooSmall: what does not fit is answered without it.
 func TestCacheTooSmall(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	w.add(t, "foo.pdb", content, pdbKey)
@@ -301,6 +311,7 @@ func TestCacheTooSmall(t *testing.T) {
 // TestCacheDamaged: a damaged copy is met while it is poured: no other bytes go out, it
 // is reported, and the next copy is the answer.
 func TestCacheDamaged(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	c := w.add(t, "foo.pdb", content, pdbKey)

@@ -9,11 +9,13 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/symhttp"
 )
 
@@ -31,7 +33,11 @@ type filed struct {
 
 func newFiled(t *testing.T, cfg symhttp.Config, ln net.Listener) *filed {
 	t.Helper()
-	f := &filed{w: newWorld(t), content: noise(300<<10, 1), small: noise(60<<10, 2)}
+	size := 300 << 10
+	if isSimulated(t) {
+		size += 2 * memnet.BufferSize // the cabinet has half the size, and must not fit into the connection
+	}
+	f := &filed{w: newWorld(t), content: noise(size, 1), small: noise(60<<10, 2)}
 	f.c = f.w.add(t, "foo.pdb", f.content, pdbKey)
 	f.w.add(t, "app.debug", f.small, dbgKey)
 	p := f.w.public(t)
@@ -48,34 +54,9 @@ func newFiled(t *testing.T, cfg symhttp.Config, ln net.Listener) *filed {
 	return f
 }
 
-// narrow is a listener whose connections have small buffers, and a dialer to it.
-func narrow(t *testing.T) (net.Listener, func(addr string) *conn) {
-	t.Helper()
-	small := func(option int) func(_, _ string, c syscall.RawConn) error {
-		return func(_, _ string, c syscall.RawConn) (err error) {
-			return errors.Join(c.Control(func(fd uintptr) {
-				err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, option, 8<<10)
-			}), err)
-		}
-	}
-	lc := net.ListenConfig{Control: small(syscall.SO_SNDBUF)}
-	ln, err := lc.Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ln, func(addr string) *conn {
-		t.Helper()
-		d := net.Dialer{Control: small(syscall.SO_RCVBUF)}
-		c, err := d.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return wrap(t, c)
-	}
-}
-
 // TestPipeline checks that a client that sends many requests before it reads gets all answers in order.
 func TestPipeline(t *testing.T) {
+	t.Parallel()
 	ln, dial := narrow(t)
 	f := newFiled(t, testConfig(), ln)
 	for _, tt := range []struct {
@@ -105,6 +86,7 @@ func TestPipeline(t *testing.T) {
 
 // TestRepeatSeesChanges checks that equal requests on one connection get answers from the present catalog.
 func TestRepeatSeesChanges(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content, other := noise(16<<10, 1), noise(5000, 7)
 	w.add(t, "foo.pdb", content, pdbKey)
@@ -140,6 +122,7 @@ func TestRepeatSeesChanges(t *testing.T) {
 
 // TestManyConnections sends all kinds of requests on many connections at once.
 func TestManyConnections(t *testing.T) {
+	t.Parallel()
 	f := newFiled(t, testConfig(), listen(t))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
@@ -204,41 +187,57 @@ func wantCut(t *testing.T, c *conn, whole []byte) {
 
 // TestSlowReaderInStop checks that a stopping server waits for an answer that a client is reading.
 func TestSlowReaderInStop(t *testing.T) {
-	cfg := testConfig()
-	cfg.DrainTimeout = 30 * time.Second
-	f, c := stalled(t, cfg, pdbCab)
-	stopped := make(chan error, 1)
-	go func() { stopped <- f.stop() }()
-	time.Sleep(500 * time.Millisecond)
-	if a, err := c.receive("GET"); err != nil || !bytes.Equal(a.body, f.cabinet) {
-		t.Fatalf("%d bytes, %v", len(a.body), err)
-	}
-	if err := <-stopped; err != nil {
-		t.Errorf("Run = %v", err)
-	}
+	simulateAndRepeat(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.DrainTimeout = 30 * time.Second
+		f, c := stalled(t, cfg, pdbCab)
+		stopped := make(chan error, 1)
+		go func() { stopped <- f.stop() }()
+		time.Sleep(500 * time.Millisecond)
+		if a, err := c.receive("GET"); err != nil || !bytes.Equal(a.body, f.cabinet) {
+			t.Fatalf("%d bytes, %v", len(a.body), err)
+		}
+		if err := <-stopped; err != nil {
+			t.Errorf("Run = %v", err)
+		}
+	})
 }
 
 // TestGoneReader checks that a client that reads nothing for too long is disconnected with a RST.
 func TestGoneReader(t *testing.T) {
-	cfg := testConfig()
-	cfg.ChunkTimeout = 500 * time.Millisecond
-	cfg.MinRate = 1 << 20
-	f, c := stalled(t, cfg, pdbCab)
-	time.Sleep(3 * cfg.ChunkTimeout)
-	wantCut(t, c, f.cabinet)
+	simulateAndRepeat(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.ChunkTimeout = 500 * time.Millisecond
+		cfg.MinRate = 1 << 20
+		f, c := stalled(t, cfg, pdbCab)
+		time.Sleep(3 * cfg.ChunkTimeout)
+		wantCut(t, c, f.cabinet)
+	})
 }
 
 // TestGoneReaderOfMemory is TestGoneReader for an answer from memory, which fasthttp writes by itself.
 func TestGoneReaderOfMemory(t *testing.T) {
-	cfg := testConfig()
-	cfg.WriteTimeout = 500 * time.Millisecond
-	f, c := stalled(t, cfg, dbgPath)
-	time.Sleep(2 * cfg.WriteTimeout)
-	wantCut(t, c, f.small)
+	simulateAndRepeat(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.WriteTimeout = 500 * time.Millisecond
+		f, c := stalled(t, cfg, dbgPath)
+		if isSimulated(t) { // the connection has room for some answers, so the server waits in the answer after them
+			fitting := memnet.BufferSize / len(f.small)
+			c.send(t, strings.Repeat(request("GET", dbgPath), fitting))
+			time.Sleep(2 * cfg.WriteTimeout)
+			for range fitting {
+				must(c.receive("GET")).want(t, 200, f.small, nil)
+			}
+		} else {
+			time.Sleep(2 * cfg.WriteTimeout)
+		}
+		wantCut(t, c, f.small)
+	})
 }
 
 // TestFileCut checks that a copy is reported at once if its file ends too early.
 func TestFileCut(t *testing.T) {
+	t.Parallel()
 	f, c := stalled(t, testConfig(), pdbCab)
 	if err := os.Truncate(f.w.path(f.c.Digest), 1000); err != nil {
 		t.Fatal(err)
@@ -249,6 +248,7 @@ func TestFileCut(t *testing.T) {
 
 // TestFileChanged checks that the server sends no byte of a file that has changed since it was verified.
 func TestFileChanged(t *testing.T) {
+	t.Parallel()
 	f := newFiled(t, testConfig(), listen(t))
 	other := t.TempDir() + "/good"
 	pack(t, other, "foo.pdb", f.content)

@@ -12,6 +12,7 @@ var documentedRoute = regexp.MustCompile("(?m)^\\| `([A-Z]+) (/(?:api|peer)/[^`]
 // TestAPIPage compares docs/api.md with the router. Each row must be a route with that role, and each route in routeRoles must have
 // a row. TestDescription covers the other routes. The page has names in capital letters for the parts of a path that differ.
 func TestAPIPage(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../docs/api.md")
 	if err != nil {
 		t.Fatal(err)

@@ -30,6 +30,7 @@ func (w *world) FileKeys(_ context.Context, f upload.File, body io.Reader) (subj
 }
 
 func TestFindFile(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.answer = api.AnswerServed
 	c := client(t, start(t, testConfig(), w.public(t)))
@@ -50,6 +51,7 @@ func TestFindFile(t *testing.T) {
 
 // TestFindFileHeader refuses a file before it is sent.
 func TestFindFileHeader(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	for _, tt := range []struct {

@@ -8,6 +8,7 @@ import (
 
 // TestClientForms has requests of clients that write an id in another form than the file.
 func TestClientForms(t *testing.T) {
+	t.Parallel()
 	buildID := func(s string) symid.BuildID { return must(symid.ParseBuildID(s)) }
 	debugIDOf := func(s string) symid.DebugID { return must(symid.ParseDebugID(s)) }
 	lowered := func(k symid.Key) symid.Key { k, _ = k.Lowered(); return k }

@@ -27,6 +27,7 @@ func elfutils(version string) string {
 // TestClosedToDebuggers checks that every form of a request to read symbols needs a token, and that each
 // client gets an answer that it does not remember.
 func TestClosedToDebuggers(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(50_000, 1)
 	w.add(t, "foo.pdb", content, pdbKey)
@@ -85,6 +86,7 @@ func TestClosedToDebuggers(t *testing.T) {
 // TestClosedToDebuggersFirstPage checks that a person who opens the address of the cluster gets the login
 // page.
 func TestClosedToDebuggersFirstPage(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.access.Debuggers = true
 	p := w.public(t)
@@ -98,58 +100,63 @@ func TestClosedToDebuggersFirstPage(t *testing.T) {
 // TestOpenToDebuggers checks that clients can already send tokens while access is open, and get an error if
 // the token is not valid.
 func TestOpenToDebuggers(t *testing.T) {
-	w := newWorld(t)
-	w.add(t, "foo.pdb", []byte("symbols"), pdbKey)
-	secret := w.grant(access.Debugger, catalog.RoleReader)
-	addr := start(t, testConfig(), w.public(t))
-	for range 3 {
-		ask(t, addr, "GET", pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "public, max-age=86400"})
-		ask(t, addr, "GET", pdbPath, basic("me", "password")).want(t, 200, []byte("symbols"), nil) // a password for a proxy
-		ask(t, addr, "GET", "/t/"+secret+pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "private, max-age=86400"})
-		ask(t, addr, "GET", "/t/"+access.NewSecret(access.Debugger)+pdbPath).want(t, 401, nil, nil)
-	}
-	w.set(func() { w.accessErr = fmt.Errorf("no catalog yet: %w", catalog.ErrUnavailable) })
-	cfg := testConfig()
-	cfg.ReachTimeout = 100 * time.Millisecond
-	wantReset(t, start(t, cfg, w.public(t)), "GET", pdbPath)
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add(t, "foo.pdb", []byte("symbols"), pdbKey)
+		secret := w.grant(access.Debugger, catalog.RoleReader)
+		addr := start(t, testConfig(), w.public(t))
+		for range 3 {
+			ask(t, addr, "GET", pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "public, max-age=86400"})
+			ask(t, addr, "GET", pdbPath, basic("me", "password")).want(t, 200, []byte("symbols"), nil) // a password for a proxy
+			ask(t, addr, "GET", "/t/"+secret+pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "private, max-age=86400"})
+			ask(t, addr, "GET", "/t/"+access.NewSecret(access.Debugger)+pdbPath).want(t, 401, nil, nil)
+		}
+		w.set(func() { w.accessErr = fmt.Errorf("no catalog yet: %w", catalog.ErrUnavailable) })
+		cfg := testConfig()
+		cfg.ReachTimeout = 100 * time.Millisecond
+		wantReset(t, start(t, cfg, w.public(t)), "GET", pdbPath)
+	})
 }
 
 // TestEndOfToken checks that requests on an open connection are refused as soon as their token is revoked or
 // expires.
 func TestEndOfToken(t *testing.T) {
-	w := newWorld(t)
-	w.add(t, "foo.pdb", []byte("symbols"), pdbKey)
-	w.access.Debuggers = true
-	addr := start(t, testConfig(), w.public(t))
-	for name, end := range map[string]func(hash catalog.Digest){
-		"revoked": func(hash catalog.Digest) { w.set(func() { delete(w.tokens, hash) }) },
-		"expired": func(hash catalog.Digest) { time.Sleep(time.Until(w.tokens[hash].Expires)) },
-	} {
-		secret := w.grant(access.Debugger, catalog.RoleReader)
-		hash := access.Hash(secret)
-		w.set(func() {
-			row := w.tokens[hash]
-			row.Expires = time.Now().Add(time.Second)
-			w.tokens[hash] = row
-		})
-		c := dial(t, addr)
-		for i := range 11 {
-			want := 200
-			if i == 10 {
-				end(hash)
-				want = 401
-			}
-			c.send(t, request("GET", pdbPath, bearer(secret)))
-			if a, err := c.receive("GET"); err != nil || a.StatusCode != want {
-				t.Errorf("%s: request %d = %v, %v, want %d", name, i+1, a.Response, err, want)
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add(t, "foo.pdb", []byte("symbols"), pdbKey)
+		w.access.Debuggers = true
+		addr := start(t, testConfig(), w.public(t))
+		for name, end := range map[string]func(hash catalog.Digest){
+			"revoked": func(hash catalog.Digest) { w.set(func() { delete(w.tokens, hash) }) },
+			"expired": func(hash catalog.Digest) { time.Sleep(time.Until(w.tokens[hash].Expires)) },
+		} {
+			secret := w.grant(access.Debugger, catalog.RoleReader)
+			hash := access.Hash(secret)
+			w.set(func() {
+				row := w.tokens[hash]
+				row.Expires = time.Now().Add(time.Second)
+				w.tokens[hash] = row
+			})
+			c := dial(t, addr)
+			for i := range 11 {
+				want := 200
+				if i == 10 {
+					end(hash)
+					want = 401
+				}
+				c.send(t, request("GET", pdbPath, bearer(secret)))
+				if a, err := c.receive("GET"); err != nil || a.StatusCode != want {
+					t.Errorf("%s: request %d = %v, %v, want %d", name, i+1, a.Response, err, want)
+				}
 			}
 		}
-	}
+	})
 }
 
 // TestRedirectKeepsSecret checks that a redirected client still sends its token, and that the answer does not
 // contain it.
 func TestRedirectKeepsSecret(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	baz := symid.BreakpadKey("baz.pdb", debugID)
 	text := []byte("MODULE windows x86_64 497B72F6390A44FC878E5A2D63B6CC4B1 baz.pdb\nINFO CODE_ID 5CF2591C6859000 baz.dll\n")
@@ -177,6 +184,7 @@ func TestRedirectKeepsSecret(t *testing.T) {
 
 // TestNoSecretTold checks that secrets are not in logs, metrics and answers.
 func TestNoSecretTold(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", []byte("symbols"), pdbKey)
 	w.access = catalog.Access{API: true, Debuggers: true}

@@ -26,6 +26,7 @@ func basic(user, password string) string {
 
 // TestRolesOfRequests sends each route a request without a token, and with one of each role.
 func TestRolesOfRequests(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.access.API = true
 	roles := []catalog.Role{catalog.RoleReader, catalog.RolePusher, catalog.RoleOperator}
@@ -75,6 +76,7 @@ func TestRolesOfRequests(t *testing.T) {
 
 // TestCredentials checks where a request may have a secret, and the answer to a secret that is not valid.
 func TestCredentials(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	good := w.grant(access.API, catalog.RoleReader)
 	old := w.grant(access.API, catalog.RoleReader)
@@ -123,18 +125,21 @@ func TestCredentials(t *testing.T) {
 // TestUnknownAccess checks that a node that has just joined refuses all requests until it has the settings
 // for access.
 func TestUnknownAccess(t *testing.T) {
-	w := newWorld(t)
-	w.accessErr = fmt.Errorf("no catalog yet: %w", catalog.ErrUnavailable)
-	cfg := testConfig()
-	cfg.ReachTimeout = 100 * time.Millisecond
-	addr := start(t, cfg, w.public(t))
-	if a := ask(t, addr, "GET", "/api/v1/cluster"); a.StatusCode != 503 {
-		t.Errorf("GET = %d %s, want 503", a.StatusCode, a.body)
-	}
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.accessErr = fmt.Errorf("no catalog yet: %w", catalog.ErrUnavailable)
+		cfg := testConfig()
+		cfg.ReachTimeout = 100 * time.Millisecond
+		addr := start(t, cfg, w.public(t))
+		if a := ask(t, addr, "GET", "/api/v1/cluster"); a.StatusCode != 503 {
+			t.Errorf("GET = %d %s, want 503", a.StatusCode, a.body)
+		}
+	})
 }
 
 // TestForeignProduct checks that a token for one product cannot change packages of other products.
 func TestForeignProduct(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.access.API = true
 	secret := w.grant(access.API, catalog.RolePusher, "app", "tool")
@@ -230,6 +235,7 @@ func (c callers) LeaveCluster(ctx context.Context) error {
 
 // TestCaller checks that calls into the node contain the caller, even if the request needs no token.
 func TestCaller(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	secret := w.grant(access.API, catalog.RoleOperator)
 	c := callers{w, map[string]access.Caller{}}
@@ -268,6 +274,7 @@ func TestCaller(t *testing.T) {
 
 // TestPlainHTTP checks that a token is refused if others could read it on its way.
 func TestPlainHTTP(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	secret := w.grant(access.API, catalog.RoleReader)
 	cfg := testConfig()

@@ -54,6 +54,7 @@ func foreignGroups(w *world) []symhttp.Group {
 // TestForeignGroups checks that groups with their own prefix accept writes, below /api/ and outside of it, and that each group reads
 // the token only in its own way.
 func TestForeignGroups(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.access.API = true
 	pusher, reader := w.grant(access.API, catalog.RolePusher), w.grant(access.API, catalog.RoleReader)
@@ -135,6 +136,7 @@ func sendBody(t *testing.T, addr, method, path, line, body string, expect, accep
 
 // TestMountRefuses checks that no server gets a route whose token it would not check as the route intends.
 func TestMountRefuses(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	for _, tt := range []struct {
 		want   string
@@ -171,6 +173,7 @@ func TestMountRefuses(t *testing.T) {
 
 // TestRunWithoutDebuggers checks that a public server does not start if nothing answers debuggers.
 func TestRunWithoutDebuggers(t *testing.T) {
+	t.Parallel()
 	s := must(symhttp.NewPublic(testConfig(), newWorld(t).public(t).Public))
 	if err := s.Run(t.Context(), listen(t)); err == nil {
 		t.Error("Run = nil, want an error")

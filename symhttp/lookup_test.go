@@ -64,6 +64,7 @@ func (w *world) info(t testing.TB, c catalog.Candidate) cab.Info {
 }
 
 func TestHits(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20+12345, 1)
 	pdb := w.add(t, "Foo.pdb", content, pdbKey)
@@ -158,6 +159,7 @@ func TestHits(t *testing.T) {
 
 // TestHead compares HEAD with GET header by header, for every form of an answer.
 func TestHead(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(1<<20+5, 1), pdbKey)
 	w.add(t, "app", noise(5000, 2), exeKey)
@@ -180,6 +182,7 @@ func TestHead(t *testing.T) {
 // TestExpectNothing: a client that waits to be told to go on, and has nothing to send, gets
 // the file.
 func TestExpectNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(5000, 1)
 	w.add(t, "foo.pdb", content, pdbKey)
@@ -200,6 +203,7 @@ func TestExpectNothing(t *testing.T) {
 
 // TestHeaderNames has names spelled as their specifications do.
 func TestHeaderNames(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "app", noise(5000, 2), exeKey)
 	c := dial(t, start(t, testConfig(), w.public(t)))
@@ -214,6 +218,7 @@ func TestHeaderNames(t *testing.T) {
 
 // TestArchiveHeaders names the archive that a file came in, also when the answer is remembered.
 func TestArchiveHeaders(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.addAt(t, "out/App.deb/usr/bin/app", noise(70000, 2), exeKey)
 	w.addAt(t, "out/bin/app.debug", noise(500, 2), dbgKey)
@@ -232,6 +237,7 @@ func TestArchiveHeaders(t *testing.T) {
 }
 
 func TestGzip(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(2<<20+77, 3)
 	pdb := w.add(t, "foo.pdb", content, pdbKey)
@@ -255,6 +261,7 @@ func TestGzip(t *testing.T) {
 
 // TestGzipThatGrows: bytes that do not shrink are served as they are.
 func TestGzipThatGrows(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := make([]byte, 300000)
 	rand.NewChaCha8([32]byte{1}).Read(content)
@@ -269,6 +276,7 @@ func TestGzipThatGrows(t *testing.T) {
 // TestCabinetUnderAnotherName: the head is rebuilt, the bytes after it are not,
 // and the tag is another one.
 func TestCabinetUnderAnotherName(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(1<<20+99, 4)
 	stored := w.add(t, "app.debug", content, pdbKey, dbgKey, symKey)
@@ -296,6 +304,7 @@ func TestCabinetUnderAnotherName(t *testing.T) {
 
 // TestSources serves a source file by each path that means it, as the file that it is.
 func TestSources(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := []byte(strings.Repeat("int x;\n", 100))
 	stored := w.add(t, "a b+c.c", content, symid.SourceKey(must(symid.ParseBuildID(buildID)), "/srv/a b+c.c"))
@@ -315,6 +324,7 @@ func TestSources(t *testing.T) {
 }
 
 func TestMisses(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(100, 1), pdbKey)
 	addr := start(t, testConfig(), w.public(t))
@@ -347,6 +357,7 @@ func TestMisses(t *testing.T) {
 }
 
 func TestMetadata(t *testing.T) {
+	t.Parallel()
 	addr := start(t, testConfig(), newWorld(t).public(t))
 	a := ask(t, addr, "GET", "/metadata?key=buildid&value=%61%62")
 	const want = `{"results":[{"type":"executable","buildid":"ab","file":"/usr/bin/ls","package":""}],"complete":true}`
@@ -356,6 +367,7 @@ func TestMetadata(t *testing.T) {
 }
 
 func TestRoots(t *testing.T) {
+	t.Parallel()
 	addr := start(t, testConfig(), newWorld(t).public(t))
 	for _, path := range []string{"/", "//", "/pingme.txt", "/symbols", "/symbols/", "/symbols/pingme.txt", "/?x=1"} {
 		ask(t, addr, "GET", path).want(t, 200, []byte("symkeep test\n"), map[string]string{"Location": ""})
@@ -364,6 +376,7 @@ func TestRoots(t *testing.T) {
 
 // TestNobodyCanTell: without an authority there is no answer at all.
 func TestNobodyCanTell(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(100, 1), pdbKey)
 	addr := start(t, testConfig(), w.public(t))
@@ -383,32 +396,35 @@ func TestNobodyCanTell(t *testing.T) {
 // TestUnreachedBytes: a known key waits for its bytes, and no header goes out
 // before they are there.
 func TestUnreachedBytes(t *testing.T) {
-	w := newWorld(t)
-	content := noise(5000, 1)
-	w.add(t, "foo.pdb", content, pdbKey)
-	w.openErr = func(n int) error {
-		if n < 4 {
-			return catalog.ErrUnavailable
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		content := noise(5000, 1)
+		w.add(t, "foo.pdb", content, pdbKey)
+		w.openErr = func(n int) error {
+			if n < 4 {
+				return catalog.ErrUnavailable
+			}
+			return nil
 		}
-		return nil
-	}
-	addr := start(t, testConfig(), w.public(t))
-	ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
-	w.set(func() {
-		if w.opens != 4 {
-			t.Errorf("%d attempts, want 4", w.opens)
-		}
-	})
+		addr := start(t, testConfig(), w.public(t))
+		ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
+		w.set(func() {
+			if w.opens != 4 {
+				t.Errorf("%d attempts, want 4", w.opens)
+			}
+		})
 
-	cfg := testConfig()
-	cfg.ReachTimeout = 1
-	w.set(func() { w.openErr = func(int) error { return catalog.ErrNotFound } }) // retired under our hands
-	addr = start(t, cfg, w.public(t))
-	wantReset(t, addr, "GET", pdbPath)
+		cfg := testConfig()
+		cfg.ReachTimeout = 1
+		w.set(func() { w.openErr = func(int) error { return catalog.ErrNotFound } }) // retired under our hands
+		addr = start(t, cfg, w.public(t))
+		wantReset(t, addr, "GET", pdbPath)
+	})
 }
 
 // TestLostBlob: nobody waits for a file that no member has any more.
 func TestLostBlob(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(100, 1), pdbKey)
 	w.openErr = func(int) error { return fmt.Errorf("blob: %w", api.ErrLost) }
@@ -445,6 +461,7 @@ func flip(t *testing.T, path string, off int64) {
 // TestDamagedStart: where the first group is bad, another copy is asked for
 // before anything is sent.
 func TestDamagedStart(t *testing.T) {
+	t.Parallel()
 	for _, path := range []string{pdbPath, pdbCab} {
 		for _, lines := range [][]string{nil, {"Accept-Encoding: gzip"}, {"Range: bytes=100000-100020"}} {
 			w := newWorld(t)
@@ -471,6 +488,7 @@ func TestDamagedStart(t *testing.T) {
 // TestDamagedMiddleMended: where a later group is bad, the rest comes from another copy, and
 // the first one is not taken for whole.
 func TestDamagedMiddleMended(t *testing.T) {
+	t.Parallel()
 	for _, cached := range []bool{false, true} {
 		for _, path := range []string{pdbPath, pdbCab} {
 			for _, line := range []string{"Accept: */*", "Accept-Encoding: gzip", "Range: bytes=100000-"} {
@@ -502,6 +520,7 @@ func TestDamagedMiddleMended(t *testing.T) {
 // TestDamagedMiddle: once the header is out, a bad group of the only copy ends in a reset,
 // never in an orderly close that looks like a file.
 func TestDamagedMiddle(t *testing.T) {
+	t.Parallel()
 	for _, path := range []string{pdbPath, pdbCab} {
 		for _, line := range []string{"Accept: */*", "Accept-Encoding: gzip"} {
 			w := newWorld(t)
@@ -529,6 +548,7 @@ func TestDamagedMiddle(t *testing.T) {
 // in place with its old time put back, is checked again instead of being sent
 // blindly.
 func TestVerifiedFileChanges(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(t *testing.T, path string){
 		"replaced": func(t *testing.T, path string) {
 			if err := os.WriteFile(path+".tmp", must(os.ReadFile(path)), 0o600); err != nil {
@@ -551,24 +571,27 @@ func TestVerifiedFileChanges(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			pdb := w.add(t, "foo.pdb", noise(2<<20, 1), pdbKey)
-			packed := must(os.ReadFile(w.path(pdb.Digest)))
-			addr := start(t, testConfig(), w.public(t))
-			for range 2 {
-				ask(t, addr, "GET", pdbCab).want(t, 200, packed, nil)
-			}
-			change(t, w.path(pdb.Digest))
-			wantReset(t, addr, "GET", pdbCab)
-			if len(w.suspected()) == 0 {
-				t.Error("no suspect, want the damaged copy")
-			}
+			simulate(t, func(t *testing.T) {
+				w := newWorld(t)
+				pdb := w.add(t, "foo.pdb", noise(2<<20, 1), pdbKey)
+				packed := must(os.ReadFile(w.path(pdb.Digest)))
+				addr := start(t, testConfig(), w.public(t))
+				for range 2 {
+					ask(t, addr, "GET", pdbCab).want(t, 200, packed, nil)
+				}
+				change(t, w.path(pdb.Digest))
+				wantReset(t, addr, "GET", pdbCab)
+				if len(w.suspected()) == 0 {
+					t.Error("no suspect, want the damaged copy")
+				}
+			})
 		})
 	}
 }
 
 // TestRemote: nothing depends on a local file.
 func TestRemote(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	pdb := w.add(t, "foo.pdb", content, pdbKey)

@@ -33,6 +33,7 @@ func asker(t testing.TB, w *world, m *misses.Counter) func(path string, accept .
 
 // TestCountMisses checks that only requests of debuggers are counted whose path is a key and that get 404.
 func TestCountMisses(t *testing.T) {
+	t.Parallel()
 	w, m := newWorld(t), misses.New()
 	w.add(t, "foo.pdb", noise(16<<10, 1), pdbKey)
 	ask := asker(t, w, m)

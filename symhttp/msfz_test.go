@@ -9,6 +9,7 @@ import (
 // TestCompressedPDB checks that only clients that support it are redirected to a PDB in an MSFZ container,
 // whatever other clients have requested before.
 func TestCompressedPDB(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	id := must(symid.ParseDebugID("497B72F6390A44FC878E5A2D63B6CC4B1"))
 	w.add(t, "my foo.pdb", []byte("compressed"), symid.MSFZKey("my foo.pdb", id))

@@ -8,6 +8,7 @@ import (
 
 // TestDescription checks that the API description is valid and has a summary for each route.
 func TestDescription(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := ask(t, start(t, testConfig(), w.public(t)), "GET", "/api/v1/openapi.json")
 	doc, err := openapi3.NewLoader().LoadFromData(a.body)

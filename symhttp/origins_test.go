@@ -8,6 +8,7 @@ import (
 
 // TestOtherMethods checks that no path outside /api/ accepts changes.
 func TestOtherMethods(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(100, 1), pdbKey)
 	addr := start(t, testConfig(), w.public(t))
@@ -26,6 +27,7 @@ func TestOtherMethods(t *testing.T) {
 // TestOrigins reads symbols as a browser does for a page of another site. It repeats requests, so that some
 // answers come from memory.
 func TestOrigins(t *testing.T) {
+	t.Parallel()
 	const page, other = "https://profiler.firefox.com", "https://example.org"
 	for _, tt := range []struct {
 		allowed debugger.Origins

@@ -82,6 +82,7 @@ func startPeer(t testing.TB, w *world, cfg symhttp.Config) (addr string) {
 }
 
 func TestPeerCalls(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := startPeer(t, w, testConfig())
 	c := peerapi.NewClient(peerapi.Dialer{Cluster: func() catalog.ClusterID { return clusterID }})
@@ -146,6 +147,7 @@ func TestPeerCalls(t *testing.T) {
 }
 
 func TestPeerBlob(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	b := w.add(t, "foo.pdb", content)
@@ -182,6 +184,7 @@ func TestPeerBlob(t *testing.T) {
 
 // TestJoinerMayOnlyJoin: a connection without a cluster id reaches one route.
 func TestJoinerMayOnlyJoin(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	b := w.add(t, "foo.pdb", noise(100, 1))
 	addr := startPeer(t, w, testConfig())
@@ -205,6 +208,7 @@ func TestJoinerMayOnlyJoin(t *testing.T) {
 }
 
 func TestPeerRefusals(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	cfg := testConfig()
 	cfg.CommandBytes = 64 << 10

@@ -24,6 +24,7 @@ func (w *world) OwnRequests(from netip.Addr) []api.DebuggerRequest {
 
 // TestRememberRequests checks that only the requests of debuggers are recorded, with their status.
 func TestRememberRequests(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(500, 1), pdbKey)
 	p, here := w.public(t), netip.MustParseAddr("127.0.0.1")
@@ -48,6 +49,7 @@ func TestRememberRequests(t *testing.T) {
 }
 
 func TestDebuggerRequests(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	r, err := client(t, start(t, testConfig(), w.public(t))).DebuggerRequests(t.Context())
 	if err != nil || r.From != "127.0.0.1" || len(r.Requests) != 1 || r.Requests[0].Path != "/127.0.0.1" {

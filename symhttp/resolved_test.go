@@ -9,6 +9,7 @@ import (
 // TestResolved: a path is looked up once for each state of the catalog, hit or miss, and
 // what changes the catalog changes the next answer.
 func TestResolved(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(20_000, 1)
 	c := w.add(t, "foo.pdb", content, pdbKey)

@@ -116,6 +116,7 @@ func pinnedRoutes() map[string][2]string {
 }
 
 func TestRouteRoles(t *testing.T) {
+	t.Parallel()
 	routes := allRoutes(t)
 	for name, want := range pinnedRoutes() {
 		r, ok := routes[name]
@@ -130,6 +131,7 @@ func TestRouteRoles(t *testing.T) {
 // TestRouteRules checks the rules for all routes of /api/v1, whether routeRoles has them or not. Only a route in that table may be
 // open to anybody, or omit changes from the audit log.
 func TestRouteRules(t *testing.T) {
+	t.Parallel()
 	pinned := pinnedRoutes()
 	for name, r := range allRoutes(t) {
 		if _, ok := pinned[name]; ok || r.Role == gate.Member {

@@ -57,6 +57,7 @@ func elfFile(sections ...sect) []byte {
 }
 
 func TestSections(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	info := noise(2<<20+17, 5)
 	debug := w.add(t, "app.debug", elfFile(sect{".text", nil}, sect{".debug_info", info}, sect{".shared", []byte("debug")}), dbgKey)
@@ -93,6 +94,7 @@ func TestSections(t *testing.T) {
 // TestSectionOfWhatIsNoELF: a file under a build id that does not parse has no
 // sections; the other artifact may.
 func TestSectionOfWhatIsNoELF(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "app.debug", noise(3000, 1), dbgKey)
 	addr := start(t, testConfig(), w.public(t))

@@ -21,6 +21,7 @@ import (
 )
 
 func TestConfigReportsEverything(t *testing.T) {
+	t.Parallel()
 	if err := symhttp.DefaultConfig("n1").Validate(); err != nil {
 		t.Errorf("DefaultConfig.Validate() = %v", err)
 	}
@@ -38,6 +39,7 @@ func TestConfigReportsEverything(t *testing.T) {
 // TestKeepAlive: hits, misses, errors and pages follow each other on one
 // connection, asked one by one and all at once.
 func TestKeepAlive(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(1<<20+7, 1)
 	w.add(t, "foo.pdb", content, pdbKey)
@@ -71,6 +73,7 @@ func TestKeepAlive(t *testing.T) {
 }
 
 func TestBadRequests(t *testing.T) {
+	t.Parallel()
 	addr := start(t, testConfig(), newWorld(t).public(t))
 	for _, tt := range []struct {
 		name, text string
@@ -96,6 +99,7 @@ func TestBadRequests(t *testing.T) {
 // TestBothFramings: a request that could be read in two ways is read in one, and
 // nothing else is read from its connection.
 func TestBothFramings(t *testing.T) {
+	t.Parallel()
 	addr := start(t, testConfig(), newWorld(t).public(t))
 	c := dial(t, addr)
 	c.send(t, request("POST", "/api/v1/packages", "Content-Length: 300", "Transfer-Encoding: chunked")+"2\r\n{}\r\n0\r\n\r\n"+request("GET", "/"))
@@ -109,6 +113,7 @@ func TestBothFramings(t *testing.T) {
 }
 
 func TestPanic(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) { panic("staging broke") }
 	addr := start(t, testConfig(), w.public(t))
@@ -122,6 +127,7 @@ func TestPanic(t *testing.T) {
 }
 
 func TestProbes(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	for _, tt := range []struct {
@@ -148,6 +154,7 @@ func TestProbes(t *testing.T) {
 }
 
 func TestMetrics(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(5000, 1), pdbKey)
 	p := w.public(t)
@@ -184,61 +191,65 @@ func TestMetrics(t *testing.T) {
 
 // TestConnLimit: over the limit nobody is told 503; the next one waits.
 func TestConnLimit(t *testing.T) {
-	cfg := testConfig()
-	cfg.MaxConns = 16
-	addr := start(t, cfg, newWorld(t).public(t))
-	var open []*conn
-	for range cfg.MaxConns {
-		c := dial(t, addr)
-		c.send(t, request("GET", "/"))
-		if _, err := c.receive("GET"); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.MaxConns = 16
+		addr := start(t, cfg, newWorld(t).public(t))
+		var open []*conn
+		for range cfg.MaxConns {
+			c := dial(t, addr)
+			c.send(t, request("GET", "/"))
+			if _, err := c.receive("GET"); err != nil {
+				t.Fatal(err)
+			}
+			c.send(t, "GET /") // the beginning of a request
+			open = append(open, c)
 		}
-		c.send(t, "GET /") // the beginning of a request
-		open = append(open, c)
-	}
-	next := dial(t, addr)
-	next.send(t, request("GET", "/"))
-	next.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
-	if n, err := next.Read(make([]byte, 1)); n != 0 || !isTimeout(err) {
-		t.Fatalf("Read over the limit = %d, %v, want to wait", n, err)
-	}
-	open[0].Close()
-	next.SetReadDeadline(time.Now().Add(10 * time.Second))
-	if a, err := next.receive("GET"); err != nil || a.StatusCode != 200 {
-		t.Errorf("answer after one left = %v, %v, want 200", a.Response, err)
-	}
+		next := dial(t, addr)
+		next.send(t, request("GET", "/"))
+		next.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
+		if n, err := next.Read(make([]byte, 1)); n != 0 || !isTimeout(err) {
+			t.Fatalf("Read over the limit = %d, %v, want to wait", n, err)
+		}
+		open[0].Close()
+		next.SetReadDeadline(time.Now().Add(10 * time.Second))
+		if a, err := next.receive("GET"); err != nil || a.StatusCode != 200 {
+			t.Errorf("answer after one left = %v, %v, want 200", a.Response, err)
+		}
+	})
 }
 
 // TestConnLimitIdle: over the limit, who has been idle longest leaves his place to others.
 func TestConnLimitIdle(t *testing.T) {
-	cfg := testConfig()
-	cfg.MaxConns = 16
-	addr := start(t, cfg, newWorld(t).public(t))
-	open := make([]*conn, cfg.MaxConns)
-	for i := range open {
-		open[i] = dial(t, addr)
-		open[i].send(t, request("GET", "/"))
-		if _, err := open[i].receive("GET"); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		cfg := testConfig()
+		cfg.MaxConns = 16
+		addr := start(t, cfg, newWorld(t).public(t))
+		open := make([]*conn, cfg.MaxConns)
+		for i := range open {
+			open[i] = dial(t, addr)
+			open[i].send(t, request("GET", "/"))
+			if _, err := open[i].receive("GET"); err != nil {
+				t.Fatal(err)
+			}
+			if i < 2 {
+				time.Sleep(300 * time.Millisecond) // the server counts quarters of a second
+			}
 		}
-		if i < 2 {
-			time.Sleep(300 * time.Millisecond) // the server counts quarters of a second
+		open[0].send(t, "GET / HT")
+		ask(t, addr, "GET", "/").want(t, 200, []byte("symkeep test\n"), nil)
+		if _, err := open[1].r.ReadByte(); err != io.EOF {
+			t.Errorf("the one that was idle longest: %v, want the end", err)
 		}
-	}
-	open[0].send(t, "GET / HT")
-	ask(t, addr, "GET", "/").want(t, 200, []byte("symkeep test\n"), nil)
-	if _, err := open[1].r.ReadByte(); err != io.EOF {
-		t.Errorf("the one that was idle longest: %v, want the end", err)
-	}
-	open[0].send(t, "TP/1.1\r\nHost: h\r\n\r\n")
-	last := open[len(open)-1]
-	last.send(t, request("GET", "/"))
-	for _, c := range []*conn{open[0], last} {
-		if a, err := c.receive("GET"); err != nil || a.StatusCode != 200 {
-			t.Errorf("one that was idle shorter: %v, %v, want an answer", a.Response, err)
+		open[0].send(t, "TP/1.1\r\nHost: h\r\n\r\n")
+		last := open[len(open)-1]
+		last.send(t, request("GET", "/"))
+		for _, c := range []*conn{open[0], last} {
+			if a, err := c.receive("GET"); err != nil || a.StatusCode != 200 {
+				t.Errorf("one that was idle shorter: %v, %v, want an answer", a.Response, err)
+			}
 		}
-	}
+	})
 }
 
 func isTimeout(err error) bool {
@@ -249,146 +260,154 @@ func isTimeout(err error) bool {
 // TestDrain: a stop ends waits at once, lets uploads finish, closes idle
 // connections, and refuses new ones.
 func TestDrain(t *testing.T) {
-	w := newWorld(t)
-	running, finish := make(chan struct{}), make(chan struct{})
-	w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) {
-		close(running)
-		<-finish
-		return catalog.Receipt{}, nil
-	}
-	w.waiting = make(chan struct{})
-	cfg := testConfig()
-	s, err := newPublic(cfg, w.public(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr, stop := run(t, s, listen(t))
-	idle, waiter, upload := dial(t, addr), dial(t, addr), dial(t, addr)
-	idle.send(t, request("GET", "/"))
-	if _, err := idle.receive("GET"); err != nil {
-		t.Fatal(err)
-	}
-	waiter.send(t, request("GET", "/api/v1/packages/"+string(packageID)+"?wait=60s"))
-	<-w.waiting
-	upload.send(t, request("PUT", blobPath(), "Content-Length: 4")+"blob")
-	<-running
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		running, finish := make(chan struct{}), make(chan struct{})
+		w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) {
+			close(running)
+			<-finish
+			return catalog.Receipt{}, nil
+		}
+		w.waiting = make(chan struct{})
+		cfg := testConfig()
+		s, err := newPublic(cfg, w.public(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		addr, stop := run(t, s, listen(t))
+		idle, waiter, upload := dial(t, addr), dial(t, addr), dial(t, addr)
+		idle.send(t, request("GET", "/"))
+		if _, err := idle.receive("GET"); err != nil {
+			t.Fatal(err)
+		}
+		waiter.send(t, request("GET", "/api/v1/packages/"+string(packageID)+"?wait=60s"))
+		<-w.waiting
+		upload.send(t, request("PUT", blobPath(), "Content-Length: 4")+"blob")
+		<-running
 
-	ended := make(chan error, 1)
-	go func() { ended <- stop() }()
-	if a, err := waiter.receive("GET"); err != nil || a.StatusCode != 200 {
-		t.Errorf("waiter = %v, %v, want the state at once", a.Response, err)
-	}
-	if n, err := idle.Read(make([]byte, 1)); n != 0 || err != io.EOF {
-		t.Errorf("idle connection: Read = %d, %v, want EOF", n, err)
-	}
-	if c, err := net.Dial("tcp", addr); err == nil {
-		c.Close()
-		t.Error("a new connection was accepted")
-	}
-	close(finish)
-	if a, err := upload.receive("PUT"); err != nil || a.StatusCode != 200 || !a.Close {
-		t.Errorf("upload = %v, %v, want 200 and Connection: close", a.Response, err)
-	}
-	if err := <-ended; err != nil {
-		t.Errorf("Run = %v, want nil", err)
-	}
+		ended := make(chan error, 1)
+		go func() { ended <- stop() }()
+		if a, err := waiter.receive("GET"); err != nil || a.StatusCode != 200 {
+			t.Errorf("waiter = %v, %v, want the state at once", a.Response, err)
+		}
+		if n, err := idle.Read(make([]byte, 1)); n != 0 || err != io.EOF {
+			t.Errorf("idle connection: Read = %d, %v, want EOF", n, err)
+		}
+		if c, err := connect(t.Context(), "tcp", addr); err == nil {
+			c.Close()
+			t.Error("a new connection was accepted")
+		}
+		close(finish)
+		if a, err := upload.receive("PUT"); err != nil || a.StatusCode != 200 || !a.Close {
+			t.Errorf("upload = %v, %v, want 200 and Connection: close", a.Response, err)
+		}
+		if err := <-ended; err != nil {
+			t.Errorf("Run = %v, want nil", err)
+		}
+	})
 }
 
 // TestNotice: a server that somebody asks for its readiness fails that first and
 // serves on, one answer per connection, before it stops to listen.
 func TestNotice(t *testing.T) {
-	w := newWorld(t)
-	w.add(t, "foo.pdb", noise(5000, 1), pdbKey)
-	cfg := testConfig()
-	cfg.NoticeTime = time.Hour
-	s, err := newPublic(cfg, w.public(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ln := listen(t)
-	addr, stop := run(t, s, ln)
-	kept := dial(t, addr)
-	kept.send(t, request("GET", "/readyz"))
-	if a, err := kept.receive("GET"); err != nil || a.StatusCode != 200 || a.Close {
-		t.Fatalf("GET /readyz = %v, %v, want 200 and the connection kept", a.Response, err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- stop() }()
-	for { // until the stop has begun
-		if a := ask(t, addr, "GET", "/readyz"); a.StatusCode == 503 {
-			break
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add(t, "foo.pdb", noise(5000, 1), pdbKey)
+		cfg := testConfig()
+		cfg.NoticeTime = time.Hour
+		s, err := newPublic(cfg, w.public(t))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	kept.send(t, request("GET", pdbPath))
-	if a, err := kept.receive("GET"); err != nil || a.StatusCode != 200 || !a.Close || len(a.body) != 5000 {
-		t.Errorf("kept connection: GET = %v, %v, want the file and Connection: close", a.Response, err)
-	}
-	if a := ask(t, addr, "GET", pdbPath); a.StatusCode != 200 || !a.Close {
-		t.Errorf("new connection: GET = %v, want 200 and Connection: close", a.Response)
-	}
-	select {
-	case err := <-ended:
-		t.Fatalf("Run = %v within the notice", err)
-	default:
-	}
-	ln.Close() // the hour need not pass
-	if err := <-ended; err != nil {
-		t.Errorf("Run = %v, want nil", err)
-	}
+		ln := listen(t)
+		addr, stop := run(t, s, ln)
+		kept := dial(t, addr)
+		kept.send(t, request("GET", "/readyz"))
+		if a, err := kept.receive("GET"); err != nil || a.StatusCode != 200 || a.Close {
+			t.Fatalf("GET /readyz = %v, %v, want 200 and the connection kept", a.Response, err)
+		}
+		ended := make(chan error, 1)
+		go func() { ended <- stop() }()
+		for { // until the stop has begun
+			if a := ask(t, addr, "GET", "/readyz"); a.StatusCode == 503 {
+				break
+			}
+		}
+		kept.send(t, request("GET", pdbPath))
+		if a, err := kept.receive("GET"); err != nil || a.StatusCode != 200 || !a.Close || len(a.body) != 5000 {
+			t.Errorf("kept connection: GET = %v, %v, want the file and Connection: close", a.Response, err)
+		}
+		if a := ask(t, addr, "GET", pdbPath); a.StatusCode != 200 || !a.Close {
+			t.Errorf("new connection: GET = %v, want 200 and Connection: close", a.Response)
+		}
+		select {
+		case err := <-ended:
+			t.Fatalf("Run = %v within the notice", err)
+		default:
+		}
+		ln.Close() // the hour need not pass
+		if err := <-ended; err != nil {
+			t.Errorf("Run = %v, want nil", err)
+		}
+	})
 }
 
 // TestDrainTimeout: what does not finish in time is cut, and Run returns.
 func TestDrainTimeout(t *testing.T) {
-	w := newWorld(t)
-	got := make(chan error, 1)
-	w.upload = func(_ upload.Blob, body io.Reader) (catalog.Receipt, error) {
-		_, err := io.Copy(io.Discard, body)
-		got <- err
-		return catalog.Receipt{}, err
-	}
-	cfg := testConfig()
-	cfg.DrainTimeout = 50 * time.Millisecond
-	s, err := newPublic(cfg, w.public(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr, stop := run(t, s, listen(t))
-	c := dial(t, addr)
-	c.send(t, request("PUT", blobPath(), "Content-Length: 100000")+"some")
-	for w.last() == "" { // until the handler runs
-		ask(t, addr, "GET", "/")
-	}
-	if err := stop(); err != nil {
-		t.Errorf("Run = %v, want nil", err)
-	}
-	if err := <-got; err == nil {
-		t.Error("the upload saw no error")
-	}
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		got := make(chan error, 1)
+		w.upload = func(_ upload.Blob, body io.Reader) (catalog.Receipt, error) {
+			_, err := io.Copy(io.Discard, body)
+			got <- err
+			return catalog.Receipt{}, err
+		}
+		cfg := testConfig()
+		cfg.DrainTimeout = 50 * time.Millisecond
+		s, err := newPublic(cfg, w.public(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		addr, stop := run(t, s, listen(t))
+		c := dial(t, addr)
+		c.send(t, request("PUT", blobPath(), "Content-Length: 100000")+"some")
+		for w.last() == "" { // until the handler runs
+			ask(t, addr, "GET", "/")
+		}
+		if err := stop(); err != nil {
+			t.Errorf("Run = %v, want nil", err)
+		}
+		if err := <-got; err == nil {
+			t.Error("the upload saw no error")
+		}
+	})
 }
 
 // TestMemoryIsShared: an answer that finds no memory to unpack waits for it, and
 // gives up like any other that cannot be had.
 func TestMemoryIsShared(t *testing.T) {
-	w := newWorld(t)
-	w.add(t, "foo.pdb", noise(24<<20, 1), pdbKey)
-	cfg := testConfig()
-	cfg.StreamBytes = 16 << 20
-	cfg.ReachTimeout = 300 * time.Millisecond
-	addr := start(t, cfg, w.public(t))
-	slow := useMemory(t, addr)
-	wantReset(t, addr, "GET", pdbPath)
-	ask(t, addr, "HEAD", pdbPath)
-	for _, c := range slow {
-		c.Close()
-	}
-	for range 50 { // the server notices at its next write
-		c := dial(t, addr)
-		c.send(t, request("GET", pdbPath))
-		if a, err := c.receive("GET"); err == nil && len(a.body) == 24<<20 {
-			return
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add(t, "foo.pdb", noise(8<<20, 1), pdbKey)
+		cfg := testConfig()
+		cfg.StreamBytes = 16 << 20
+		cfg.ReachTimeout = 300 * time.Millisecond
+		addr := start(t, cfg, w.public(t))
+		slow := useMemory(t, addr)
+		wantReset(t, addr, "GET", pdbPath)
+		ask(t, addr, "HEAD", pdbPath)
+		for _, c := range slow {
+			c.Close()
 		}
-	}
-	t.Error("the memory never came back")
+		for range 50 { // the server notices at its next write
+			c := dial(t, addr)
+			c.send(t, request("GET", pdbPath))
+			if a, err := c.receive("GET"); err == nil && len(a.body) == 8<<20 {
+				return
+			}
+		}
+		t.Error("the memory never came back")
+	})
 }
 
 // useMemory has clients take all of 16 MiB for answers to pdbPath, which they do not read.
@@ -396,9 +415,6 @@ func useMemory(t *testing.T, addr string) (slow []*conn) {
 	t.Helper()
 	for range 6 { // of 2 MiB and some each: an eighth of all is for unpacking ahead
 		c := dial(t, addr) // takes the header and nothing more, so the answer stays
-		if err := c.Conn.(*net.TCPConn).SetReadBuffer(4 << 10); err != nil {
-			t.Fatal(err)
-		}
 		c.send(t, request("GET", pdbPath))
 		if _, err := c.r.Peek(100); err != nil {
 			t.Fatal(err)
@@ -411,21 +427,28 @@ func useMemory(t *testing.T, addr string) (slow []*conn) {
 // TestMemoryComesBack: who does not read an answer that takes memory is cut, long before the
 // time for all of it is over.
 func TestMemoryComesBack(t *testing.T) {
-	w := newWorld(t)
-	w.add(t, "foo.pdb", noise(24<<20, 1), pdbKey)
-	cfg := testConfig()
-	cfg.StreamBytes = 16 << 20
-	cfg.WriteTimeout, cfg.ChunkTimeout, cfg.MinRate = time.Hour, 300*time.Millisecond, 1<<20
-	addr := start(t, cfg, w.public(t))
-	useMemory(t, addr)
-	eventually(t, "there is memory for the next", func() bool {
-		_, err := attempt(t, addr, "GET", pdbPath, "Range: bytes=0-9")
-		return err == nil
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.add(t, "foo.pdb", noise(8<<20, 1), pdbKey)
+		cfg := testConfig()
+		cfg.StreamBytes = 16 << 20
+		cfg.WriteTimeout, cfg.ChunkTimeout, cfg.MinRate = time.Hour, 300*time.Millisecond, 1<<20
+		addr := start(t, cfg, w.public(t))
+		useMemory(t, addr)
+		begun := time.Now()
+		eventually(t, "there is memory for the next", func() bool {
+			_, err := attempt(t, addr, "GET", pdbPath, "Range: bytes=0-9")
+			return err == nil
+		})
+		if took := time.Since(begun); took < cfg.ChunkTimeout || took > 4*time.Second { // all of the answer may take 8 s
+			t.Errorf("the memory came back after %v, want soon after %v", took, cfg.ChunkTimeout)
+		}
 	})
 }
 
 // TestListenerFails: Run reports a listener that breaks.
 func TestListenerFails(t *testing.T) {
+	t.Parallel()
 	s, err := newPublic(testConfig(), newWorld(t).public(t))
 	if err != nil {
 		t.Fatal(err)
@@ -445,6 +468,7 @@ func (broken) Accept() (net.Conn, error) { return nil, errBroken }
 
 // TestAcceptErrors: errors of the network and of single connections end no server.
 func TestAcceptErrors(t *testing.T) {
+	t.Parallel()
 	s, err := newPublic(testConfig(), newWorld(t).public(t))
 	if err != nil {
 		t.Fatal(err)
@@ -482,28 +506,30 @@ func (f flaky) Accept() (net.Conn, error) {
 // TestStopBeforeStart: a server that is told to stop before it has begun to accept
 // ends, and leaves nobody at its address.
 func TestStopBeforeStart(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	for range 100 { // the stop and the start race
-		w := newWorld(t)
-		s, err := newJoin(testConfig(), testLog(t), w)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ln := listen(t)
-		ended := make(chan error, 1)
-		go func() { ended <- s.Run(ctx, ln) }()
-		select {
-		case err := <-ended:
+	simulate(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		for range 100 { // the stop and the start race
+			w := newWorld(t)
+			s, err := newJoin(testConfig(), testLog(t), w)
 			if err != nil {
-				t.Fatalf("Run with its context ended = %v, want nil", err)
+				t.Fatal(err)
 			}
-		case <-time.After(20 * time.Second):
-			t.Fatal("Run with its context ended does not return")
+			ln := listen(t)
+			ended := make(chan error, 1)
+			go func() { ended <- s.Run(ctx, ln) }()
+			select {
+			case err := <-ended:
+				if err != nil {
+					t.Fatalf("Run with its context ended = %v, want nil", err)
+				}
+			case <-time.After(20 * time.Second):
+				t.Fatal("Run with its context ended does not return")
+			}
+			if conn, err := connect(t.Context(), "tcp", ln.Addr().String()); err == nil {
+				conn.Close()
+				t.Fatal("somebody still accepts at the address of a server that has stopped")
+			}
 		}
-		if conn, err := net.Dial("tcp", ln.Addr().String()); err == nil {
-			conn.Close()
-			t.Fatal("somebody still accepts at the address of a server that has stopped")
-		}
-	}
+	})
 }

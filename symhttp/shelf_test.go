@@ -7,6 +7,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +24,7 @@ func (w *world) opened() int {
 // TestSmallAnswers: what is small is opened once for each of its forms, and answered
 // from memory as it was from the disk.
 func TestSmallAnswers(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(20_000, 1)
 	c := w.add(t, "foo.pdb", content, pdbKey)
@@ -48,32 +50,32 @@ func TestSmallAnswers(t *testing.T) {
 
 // TestColdOnce: requests for the same cold blob wait for one of them.
 func TestColdOnce(t *testing.T) {
-	w := newWorld(t)
-	content := noise(20_000, 1)
-	w.add(t, "foo.pdb", content, pdbKey)
-	begun := make(chan struct{})
-	w.openErr = func(n int) error {
-		if n == 1 {
-			close(begun)
-			time.Sleep(50 * time.Millisecond) // the others arrive; those that do not find the answer
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		content := noise(20_000, 1)
+		w.add(t, "foo.pdb", content, pdbKey)
+		var first atomic.Bool
+		w.reading = func(int64) {
+			if first.CompareAndSwap(false, true) {
+				time.Sleep(50 * time.Millisecond) // the other requests arrive and do not find the answer
+			}
 		}
-		return nil
-	}
-	addr := start(t, testConfig(), w.public(t))
-	var asking sync.WaitGroup
-	for range 20 {
-		asking.Go(func() { ask(t, addr, "GET", pdbPath).want(t, 200, content, nil) })
-	}
-	<-begun
-	asking.Wait()
-	if n := w.opened(); n != 1 {
-		t.Errorf("blob opened %d times for 20 requests at once, want 1", n)
-	}
+		addr := start(t, testConfig(), w.public(t))
+		var asking sync.WaitGroup
+		for range 20 {
+			asking.Go(func() { ask(t, addr, "GET", pdbPath).want(t, 200, content, nil) })
+		}
+		asking.Wait()
+		if n := w.opened(); n != 1 {
+			t.Errorf("blob opened %d times for 20 requests at once, want 1", n)
+		}
+	})
 }
 
 // TestFileAnswers: a cabinet that was sent whole is sent from the open file from then
 // on, until the file is not the one that was checked.
 func TestFileAnswers(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	c := w.add(t, "foo.pdb", content, pdbKey)
@@ -107,6 +109,7 @@ func TestFileAnswers(t *testing.T) {
 // TestStaleAnswer: an answer whose file has changed is made anew, also where others have to be
 // asked for the key.
 func TestStaleAnswer(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	c := w.add(t, "foo.pdb", noise(1<<20, 1), pdbKey)
 	packed := must(os.ReadFile(w.path(c.Digest)))
@@ -124,6 +127,7 @@ func TestStaleAnswer(t *testing.T) {
 // TestForeignNames: a cabinet asked for under another name is the file with another
 // head, from the disk as well.
 func TestForeignNames(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "stored.pdb", noise(2<<20, 3), pdbKey)
 	addr := start(t, testConfig(), w.public(t))
@@ -137,6 +141,7 @@ func TestForeignNames(t *testing.T) {
 
 // TestSlowMiss: where a node may not state a miss by itself, it asks before it does.
 func TestSlowMiss(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.slow = true
 	addr := start(t, testConfig(), w.public(t))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"symkeep/internal/fulltest"
 	"symkeep/internal/memnet"
 )
 
@@ -44,11 +45,25 @@ func simulate(t *testing.T, test func(*testing.T)) {
 	})
 }
 
+// simulateAndRepeat is simulate for a test of how connections end. With the tag slow, it first runs the test alone on real sockets,
+// so that testNet cannot hide a difference to the kernel.
+func simulateAndRepeat(t *testing.T, test func(*testing.T)) {
+	if fulltest.Enabled {
+		t.Run("real time", test)
+	}
+	simulate(t, test)
+}
+
+func isSimulated(t testing.TB) bool {
+	_, ok := simulated.Load(t)
+	return ok
+}
+
 // listen returns a listener on a free port. For a test in virtual time, it is on testNet.
 func listen(t testing.TB) net.Listener {
 	t.Helper()
 	listen, addr := net.Listen, "127.0.0.1:0"
-	if _, ok := simulated.Load(t); ok {
+	if isSimulated(t) {
 		listen, addr = testNet.Listen, simulatedHost+":0"
 	}
 	ln, err := listen("tcp", addr)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"symkeep/internal/fulltest"
 )
 
 // TestSmallParts: a small part of a cached file goes out at once. What is told to wait
@@ -30,7 +32,7 @@ func TestSmallParts(t *testing.T) {
 			}
 			best = min(best, time.Since(begun))
 		}
-		if best > 150*time.Millisecond {
+		if fulltest.TooSlow(best, 150*time.Millisecond) {
 			t.Errorf("range of %d: %v at best, want no wait", n, best)
 		}
 	}

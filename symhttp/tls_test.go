@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -36,8 +37,8 @@ var anyServer = &tls.Config{InsecureSkipVerify: true}
 
 func dialTLS(t testing.TB, addr string) *conn {
 	t.Helper()
-	c, err := tls.Dial("tcp", addr, anyServer)
-	if err != nil {
+	c := tls.Client(dial(t, addr).Conn, anyServer)
+	if err := c.Handshake(); err != nil {
 		t.Fatal(err)
 	}
 	return wrap(t, c)
@@ -46,10 +47,10 @@ func dialTLS(t testing.TB, addr string) *conn {
 // TestBothSchemes checks that HTTP and HTTPS on one port have equal answers: from memory, from files, in
 // parts, and while a file is unpacked for the first time.
 func TestBothSchemes(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	large, small := noise(1200<<10, 1), noise(16<<10, 2)
-	cabinet := packedForm(t, "foo.pdb", large)
-	w.add(t, "foo.pdb", large, pdbKey)
+	cabinet := must(os.ReadFile(w.path(w.add(t, "foo.pdb", large, pdbKey).Digest)))
 	w.add(t, "app.debug", small, dbgKey)
 	p := w.public(t)
 	p.Cache = newCache(t, 64<<20)
@@ -89,6 +90,7 @@ func TestBothSchemes(t *testing.T) {
 
 // TestHandshake checks which clients are accepted.
 func TestHandshake(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	secure := start(t, withCertificate(t, testConfig()), w.public(t))
 	none := start(t, testConfig(), w.public(t))
@@ -120,6 +122,7 @@ func TestHandshake(t *testing.T) {
 
 // TestRefusedHandshake checks that no RST follows the alert, because the client could lose the alert then.
 func TestRefusedHandshake(t *testing.T) {
+	t.Parallel()
 	tcp, err := net.Dial("tcp", start(t, testConfig(), newWorld(t).public(t)))
 	if err != nil {
 		t.Fatal(err)
@@ -161,6 +164,7 @@ func brokenOff(err error) bool {
 // TestResetOverTLS checks that a reset sends a fatal alert and a RST. elfutils treats a close_notify as a
 // miss. OpenSSL treats a FIN as one, which some proxies send instead of the RST.
 func TestResetOverTLS(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.locateErr = catalog.ErrUnavailable
 	addr := start(t, withCertificate(t, testConfig()), w.public(t))
@@ -192,6 +196,7 @@ func TestResetOverTLS(t *testing.T) {
 
 // TestCutOverTLS checks that the connection ends with a RST if an answer cannot be sent completely.
 func TestCutOverTLS(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := noise(3<<20, 1)
 	c := w.add(t, "foo.pdb", content, pdbKey)
@@ -205,12 +210,14 @@ func TestCutOverTLS(t *testing.T) {
 
 // TestHandshakeTime: a client that does not finish its handshake loses the connection.
 func TestHandshakeTime(t *testing.T) {
-	w := newWorld(t)
-	c := dial(t, start(t, withCertificate(t, testConfig()), w.public(t)))
-	begun := time.Now()
-	c.send(t, "\x16\x03\x01\x02\x00")
-	_, err := c.r.ReadByte()
-	if took := time.Since(begun); !errors.Is(err, syscall.ECONNRESET) || took < 4*time.Second || took > 7*time.Second {
-		t.Errorf("ended after %v with %v, want a reset after 5 s", took, err)
-	}
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		c := dial(t, start(t, withCertificate(t, testConfig()), w.public(t)))
+		begun := time.Now()
+		c.send(t, "\x16\x03\x01\x02\x00")
+		_, err := c.r.ReadByte()
+		if took := time.Since(begun); !errors.Is(err, syscall.ECONNRESET) || took != 5*time.Second {
+			t.Errorf("ended after %v with %v, want a reset after 5 s", took, err)
+		}
+	})
 }

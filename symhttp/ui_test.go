@@ -27,6 +27,7 @@ func echoPages(c *api.Client) http.Handler {
 }
 
 func TestPages(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(500, 1), pdbKey)
 	p := w.public(t)
@@ -58,6 +59,7 @@ func TestPages(t *testing.T) {
 
 // A visitor may do what the token in the cookie allows, and no other site can use the cookie.
 func TestPageLogin(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.access.API = true
 	secret := w.grant(access.API, catalog.RolePusher)
@@ -84,6 +86,7 @@ func TestPageLogin(t *testing.T) {
 // TestMissBeforeLogin checks that a person without permission gets the login page instead of the reason for a
 // miss.
 func TestMissBeforeLogin(t *testing.T) {
+	t.Parallel()
 	p := newWorld(t).public(t)
 	p.Pages = func(*api.Client) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

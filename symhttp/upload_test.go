@@ -37,6 +37,7 @@ func client(t testing.TB, addr string) *api.Client {
 }
 
 func TestUpload(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	content := noise(5<<20+3, 9)
@@ -59,6 +60,7 @@ func TestUpload(t *testing.T) {
 // TestUploadPacked: a packed file is told from raw bytes by a header, and its bytes are
 // what is counted.
 func TestUploadPacked(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	packed := catalog.Digest(sha256.Sum256([]byte("packed")))
@@ -95,6 +97,7 @@ func TestUploadPacked(t *testing.T) {
 }
 
 func TestUploadOffset(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	for _, tt := range []struct {
@@ -121,6 +124,7 @@ func TestUploadOffset(t *testing.T) {
 
 // TestHeadIsGet: caching proxies (nginx, Varnish) ask with GET for what they are asked with HEAD.
 func TestHeadIsGet(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.state = upload.State{Offset: 5, Length: 9}
 	addr := start(t, testConfig(), w.public(t))
@@ -146,6 +150,7 @@ func TestHeadIsGet(t *testing.T) {
 // TestUploadExpect: what can be said from the header is said before the body, and
 // the connection closes, since the body may be on its way.
 func TestUploadExpect(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	held := &catalog.Receipt{Digest: blobDigest, RawSize: 4, Holders: []catalog.NodeID{"n3"}}
@@ -197,27 +202,30 @@ func TestUploadExpect(t *testing.T) {
 
 // TestUploadExpectLater: the time between two requests, and that of an upload, is no time in which the client did not read.
 func TestUploadExpectLater(t *testing.T) {
-	w := newWorld(t)
-	cfg := testConfig()
-	cfg.WriteTimeout = 300 * time.Millisecond
-	c := dial(t, start(t, cfg, w.public(t)))
-	c.send(t, request("GET", "/pingme.txt"))
-	if a, err := c.receive("GET"); err != nil || a.StatusCode != 200 {
-		t.Fatalf("first request = %v, %v, want 200", a.Response, err)
-	}
-	time.Sleep(2 * cfg.WriteTimeout)
-	c.send(t, request("PUT", blobPath(), "Content-Length: 4", "Expect: 100-continue"))
-	if a, err := c.receive("PUT"); err != nil || a.StatusCode != 100 {
-		t.Fatalf("head of an upload = %v, %v, want 100", a.Response, err)
-	}
-	time.Sleep(2 * cfg.WriteTimeout)
-	c.send(t, "blob")
-	if a, err := c.receive("PUT"); err != nil || a.StatusCode != 200 {
-		t.Errorf("upload = %v, %v, want 200", a.Response, err)
-	}
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		cfg := testConfig()
+		cfg.WriteTimeout = 300 * time.Millisecond
+		c := dial(t, start(t, cfg, w.public(t)))
+		c.send(t, request("GET", "/pingme.txt"))
+		if a, err := c.receive("GET"); err != nil || a.StatusCode != 200 {
+			t.Fatalf("first request = %v, %v, want 200", a.Response, err)
+		}
+		time.Sleep(2 * cfg.WriteTimeout)
+		c.send(t, request("PUT", blobPath(), "Content-Length: 4", "Expect: 100-continue"))
+		if a, err := c.receive("PUT"); err != nil || a.StatusCode != 100 {
+			t.Fatalf("head of an upload = %v, %v, want 100", a.Response, err)
+		}
+		time.Sleep(2 * cfg.WriteTimeout)
+		c.send(t, "blob")
+		if a, err := c.receive("PUT"); err != nil || a.StatusCode != 200 {
+			t.Errorf("upload = %v, %v, want 200", a.Response, err)
+		}
+	})
 }
 
 func TestUploadRefused(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	addr := start(t, testConfig(), w.public(t))
 	good := blobPath()
@@ -260,6 +268,7 @@ func TestUploadRefused(t *testing.T) {
 
 // TestUploadConflict: the error of the node names the acknowledged offset.
 func TestUploadConflict(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.upload = func(u upload.Blob, _ io.Reader) (catalog.Receipt, error) {
 		return catalog.Receipt{}, &upload.OffsetError{Digest: u.Digest, Found: u.Offset, Acked: 2}
@@ -276,6 +285,7 @@ func TestUploadConflict(t *testing.T) {
 // TestUploadCut: a body that ends early or stands still reaches the node as an
 // error, with all bytes that came, and never as a whole body.
 func TestUploadCut(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name  string
 		close bool
@@ -285,38 +295,40 @@ func TestUploadCut(t *testing.T) {
 		{"stalled", false, errTimeout},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := newWorld(t)
-			got := make(chan error, 1)
-			w.upload = func(_ upload.Blob, body io.Reader) (catalog.Receipt, error) {
-				n, err := io.Copy(io.Discard, body)
-				if n != 100000 {
-					err = fmt.Errorf("%d bytes", n)
+			simulate(t, func(t *testing.T) {
+				w := newWorld(t)
+				got := make(chan error, 1)
+				w.upload = func(_ upload.Blob, body io.Reader) (catalog.Receipt, error) {
+					n, err := io.Copy(io.Discard, body)
+					if n != 100000 {
+						err = fmt.Errorf("%d bytes", n)
+					}
+					got <- err
+					return catalog.Receipt{}, err
 				}
-				got <- err
-				return catalog.Receipt{}, err
-			}
-			cfg := testConfig()
-			cfg.ChunkTimeout = 300 * time.Millisecond
-			addr := start(t, cfg, w.public(t))
-			c := dial(t, addr)
-			c.send(t, request("PUT", blobPath(), "Content-Length: 200000"))
-			if _, err := c.Write(make([]byte, 100000)); err != nil {
-				t.Fatal(err)
-			}
-			if tt.close {
-				c.Close()
-			}
-			err := <-got
-			if tt.want == errTimeout {
-				var timeout interface{ Timeout() bool }
-				if !errors.As(err, &timeout) || !timeout.Timeout() {
-					t.Errorf("error = %v, want a timeout", err)
+				cfg := testConfig()
+				cfg.ChunkTimeout = 300 * time.Millisecond
+				addr := start(t, cfg, w.public(t))
+				c := dial(t, addr)
+				c.send(t, request("PUT", blobPath(), "Content-Length: 200000"))
+				if _, err := c.Write(make([]byte, 100000)); err != nil {
+					t.Fatal(err)
 				}
-				return
-			}
-			if !errors.Is(err, tt.want) {
-				t.Errorf("error = %v, want %v", err, tt.want)
-			}
+				if tt.close {
+					c.Close()
+				}
+				err := <-got
+				if tt.want == errTimeout {
+					var timeout interface{ Timeout() bool }
+					if !errors.As(err, &timeout) || !timeout.Timeout() {
+						t.Errorf("error = %v, want a timeout", err)
+					}
+					return
+				}
+				if !errors.Is(err, tt.want) {
+					t.Errorf("error = %v, want %v", err, tt.want)
+				}
+			})
 		})
 	}
 }
@@ -326,29 +338,32 @@ var errTimeout = errors.New("timeout")
 // TestUploadSlow: an upload may take longer than every timeout as long as bytes
 // keep coming.
 func TestUploadSlow(t *testing.T) {
-	w := newWorld(t)
-	cfg := testConfig()
-	cfg.ReadTimeout, cfg.ChunkTimeout = 200*time.Millisecond, 200*time.Millisecond
-	addr := start(t, cfg, w.public(t))
-	c := dial(t, addr)
-	const parts, size = 8, 128 << 10
-	c.send(t, request("PUT", blobPath(), "Content-Length: "+strconv.Itoa(parts*size)))
-	tick := time.NewTicker(80 * time.Millisecond)
-	defer tick.Stop()
-	for range parts {
-		<-tick.C
-		if _, err := c.Write(make([]byte, size)); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		cfg := testConfig()
+		cfg.ReadTimeout, cfg.ChunkTimeout = 200*time.Millisecond, 200*time.Millisecond
+		addr := start(t, cfg, w.public(t))
+		c := dial(t, addr)
+		const parts, size = 8, 128 << 10
+		c.send(t, request("PUT", blobPath(), "Content-Length: "+strconv.Itoa(parts*size)))
+		tick := time.NewTicker(80 * time.Millisecond)
+		defer tick.Stop()
+		for range parts {
+			<-tick.C
+			if _, err := c.Write(make([]byte, size)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if a, err := c.receive("PUT"); err != nil || a.StatusCode != 200 || w.uploaded.Len() != parts*size {
-		t.Errorf("PUT = %v, %v with %d bytes, want 200 with %d", a.Response, err, w.uploaded.Len(), parts*size)
-	}
+		if a, err := c.receive("PUT"); err != nil || a.StatusCode != 200 || w.uploaded.Len() != parts*size {
+			t.Errorf("PUT = %v, %v with %d bytes, want 200 with %d", a.Response, err, w.uploaded.Len(), parts*size)
+		}
+	})
 }
 
 // TestUploadReaderEnds: whoever keeps the body beyond its request gets an error,
 // not someone else's bytes.
 func TestUploadReaderEnds(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	kept := make(chan io.Reader, 1)
 	w.upload = func(u upload.Blob, body io.Reader) (catalog.Receipt, error) {
@@ -371,6 +386,7 @@ func TestUploadReaderEnds(t *testing.T) {
 }
 
 func TestUploadLimit(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	running, finish := make(chan struct{}), make(chan struct{})
 	w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) {

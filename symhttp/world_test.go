@@ -111,18 +111,14 @@ func (w *world) path(d catalog.Digest) string { return filepath.Join(w.dir, d.St
 
 // packs has what pack has made. Many tests want the same files, and packing is slow under
 // the race detector.
-var packs sync.Map // of []byte, by name and digest
+var packs sync.Map // of func() []byte, by name and digest
 
 // pack writes the packed form of content.
 func pack(t testing.TB, path, name string, content []byte) {
 	t.Helper()
 	id := fmt.Sprintf("%s %x", name, sha256.Sum256(content))
-	packed, known := packs.Load(id)
-	if !known {
-		packed = packedForm(t, name, content)
-		packs.Store(id, packed)
-	}
-	if err := os.WriteFile(path, packed.([]byte), 0o644); err != nil {
+	packed, _ := packs.LoadOrStore(id, sync.OnceValue(func() []byte { return packedForm(t, name, content) }))
+	if err := os.WriteFile(path, packed.(func() []byte)(), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -693,7 +689,7 @@ func testLog(t testing.TB) *slog.Logger {
 func testConfig() symhttp.Config {
 	cfg := symhttp.DefaultConfig("n1")
 	cfg.Version = "test"
-	cfg.ReachTimeout = 2 * time.Second
+	cfg.ReachTimeout = hangLimit / 2 // a test that waits for this limit runs in virtual time
 	cfg.DrainTimeout = 5 * time.Second
 	return cfg
 }
@@ -735,11 +731,12 @@ func run(t testing.TB, s *symhttp.Server, ln net.Listener) (addr string, stop fu
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx, ln) }()
-	t.Cleanup(cancel)
-	return ln.Addr().String(), sync.OnceValue(func() error {
+	stop = sync.OnceValue(func() error {
 		cancel()
 		return <-ended
 	})
+	t.Cleanup(func() { stop() })
+	return ln.Addr().String(), stop
 }
 
 // damage overwrites some bytes of a file, at an offset from its end if that is negative.

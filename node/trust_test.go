@@ -49,8 +49,8 @@ func TestSecureCluster(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		nodes := startSecure(t, 3)
 		inSteps(t, nodes, []step{
+			{"wrong keys", testWrongKeys}, // first, because a blob on the new member would be another reason not to remove it
 			{"serve", testServe},
-			{"wrong keys", testWrongKeys},
 			{"plain", testPlainRefused},
 			{"other node", testOtherNode},
 			{"HTTPS", testOwnCertificate},

@@ -7,3 +7,11 @@ import "time"
 // TooSlow reports whether a step took longer than limit in real time. Without the tag slow it always reports false, because
 // "make test" must pass on a busy machine. A test in virtual time compares the durations itself.
 func TooSlow(took, limit time.Duration) bool { return Enabled && took > limit }
+
+// Rounds returns how many cases a seeded random test tries: full with the tag slow, and quick without it.
+func Rounds(quick, full int) int {
+	if Enabled {
+		return full
+	}
+	return quick
+}

@@ -8,6 +8,8 @@ import (
 // ranks is the one direction of imports: a room may import rooms of a lower rank
 // and its own packages. Rooms of one rank never see each other.
 var ranks = map[string]int{
+	"internal/tooltest": -1, // the tests of every package may import it
+
 	"internal/symid": 0, "internal/fault": 0, "internal/lockfile": 0, "internal/durable": 0,
 	"internal/ci": 0, "internal/health": 0, "internal/sleep": 0, "internal/repeats": 0, "internal/fulltest": 0, "internal/memnet": 0,
 

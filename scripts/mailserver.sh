@@ -28,7 +28,7 @@ if [ "$2" = stop ]; then
 		pid=$(cat "$dir/exim.pid")
 		kill "$pid"
 		n=0
-		while kill -0 "$pid" 2>/dev/null && [ $((n = n + 1)) -le 100 ]; do sleep 0.1; done
+		while kill -0 "$pid" 2>/dev/null && [ $((n = n + 1)) -le 600 ]; do sleep 0.1; done
 	fi
 	rm -f "$dir/exim.pid"
 	exit 0
@@ -123,11 +123,16 @@ if [ "$(id -u)" = 0 ]; then
 		d=$(dirname "$d")
 	done
 fi
-"$exim" -C "$dir/exim.conf" -bd -q10s >"$dir/log/start" 2>&1 ||
-	{ cat "$dir/log/start" >&2; echo "mailserver.sh: exim4 does not start" >&2; exit 1; }
+if [ "$(id -u)" = 0 ]; then
+	"$exim" -C "$dir/exim.conf" -bd -q10s >"$dir/log/start" 2>&1 ||
+		{ cat "$dir/log/start" >&2; echo "mailserver.sh: exim4 does not start" >&2; exit 1; }
+else
+	# For other users exim logs only to standard error, and -bd would close it.
+	"$exim" -C "$dir/exim.conf" -bdf -q10s </dev/null >>"$dir/log/mainlog" 2>&1 &
+fi
 n=0
-until running && printf 'QUIT\r\n' | timeout 2 openssl s_client -quiet -starttls smtp -connect "127.0.0.1:$port" >/dev/null 2>&1; do
-	[ $((n = n + 1)) -le 50 ] || { cat "$dir"/log/* >&2; echo "mailserver.sh: no greeting on port $port" >&2; exit 1; }
+until running && printf 'QUIT\r\n' | timeout 10 openssl s_client -quiet -starttls smtp -connect "127.0.0.1:$port" >/dev/null 2>&1; do
+	[ $((n = n + 1)) -le 600 ] || { cat "$dir"/log/* >&2; echo "mailserver.sh: no greeting on port $port" >&2; exit 1; }
 	sleep 0.1
 done
 echo "mailserver.sh: smtp://127.0.0.1:$port?ca=$dir/cert.pem delivers to $dir/Maildir/new" >&2

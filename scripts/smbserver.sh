@@ -24,7 +24,7 @@ if [ "$2" = stop ]; then
 		pid=$(cat "$dir/smbd.pid")
 		kill "$pid"
 		n=0
-		while kill -0 "$pid" 2>/dev/null && [ $((n = n + 1)) -le 100 ]; do sleep 0.1; done
+		while kill -0 "$pid" 2>/dev/null && [ $((n = n + 1)) -le 600 ]; do sleep 0.1; done
 	fi
 	rm -f "$dir/smbd.pid"
 	exit 0
@@ -47,7 +47,7 @@ smbd -D -s "$dir/smb.conf" -l "$dir" </dev/null >"$dir/start" 2>&1 ||
 	{ cat "$dir/start" >&2; echo "smbserver.sh: smbd does not start" >&2; exit 1; }
 n=0
 until running && smbclient -N -s "$dir/smb.conf" -p "$port" //127.0.0.1/symbols -c ls >"$dir/ls" 2>&1; do
-	[ $((n = n + 1)) -le 50 ] || { cat "$dir/ls" "$dir"/log.* >&2; echo "smbserver.sh: no share on port $port" >&2; exit 1; }
+	[ $((n = n + 1)) -le 600 ] || { cat "$dir/ls" "$dir"/log.* >&2; echo "smbserver.sh: no share on port $port" >&2; exit 1; }
 	sleep 0.1
 done
 echo "smbserver.sh: //127.0.0.1/symbols on port $port shows $share" >&2

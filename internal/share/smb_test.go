@@ -8,23 +8,22 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"symkeep/internal/tooltest"
 )
 
 // TestSMB reads the tree as a Windows debugger does: through smbd, in another
 // case, and cannot write.
 func TestSMB(t *testing.T) {
-	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin")
-	for _, c := range []string{"smbd", "smbclient"} {
-		if _, err := exec.LookPath(c); err != nil {
-			if os.Getenv("CI") != "" {
-				t.Fatal(err)
-			}
-			t.Skip(err, ": scripts/need.sh smb installs it")
-		}
-	}
+	tooltest.Need(t, "smbd")
+	tooltest.Need(t, "smbclient")
 	n := newNode(t)
 	k := pdb("App.pdb", 1)
 	d := n.pack("content", "app.pdb")
+	// The blob store creates files with this mode. An smbd without root reads only files that everybody may read.
+	if err := os.Chmod(n.Path(d), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	n.publish("P", d, k)
 	n.sync()
 
@@ -43,13 +42,13 @@ func TestSMB(t *testing.T) {
 	}
 
 	got := filepath.Join(t.TempDir(), "got")
-	client(`get "APP.PDB\` + strings.ToLower(k.StoreID()) + `\App.Pd_" ` + got)
+	out := client(`get "APP.PDB\` + strings.ToLower(k.StoreID()) + `\App.Pd_" ` + got)
 	want, err := os.ReadFile(n.Path(d))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if b, err := os.ReadFile(got); err != nil || string(b) != string(want) {
-		t.Errorf("read through SMB: %d bytes, %v, want the blob's %d", len(b), err, len(want))
+		t.Errorf("read through SMB: %d bytes, %v, want the blob's %d:\n%s", len(b), err, len(want), out)
 	}
 	if ls := client("ls"); !strings.Contains(ls, "pingme.txt") || !strings.Contains(ls, "app.pdb") || strings.Contains(ls, "symkeep-share") {
 		t.Errorf("ls = %s, want pingme.txt and app.pdb, and no marker", ls)

@@ -46,10 +46,9 @@ test: build ## the check for every change: all tests without the tag slow; needs
 
 test-full: needs ## every test with the race detector, then two minutes of torture; needs root and an idle machine
 	CGO_ENABLED=1 $(BUILD) -race -o tmp/symkeep-race ./cmd/symkeep
-	CGO_ENABLED=1 $(BUILD) -race -tags faults -o tmp/symkeep-race-faults ./cmd/symkeep
 	go build -o tmp/torture ./e2e/torture
 	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh full
-	@scripts/test.sh torture tmp/torture -bin $(CURDIR)/tmp/symkeep-race-faults -seed $(SEED) -duration 2m
+	@scripts/test.sh torture tmp/torture -race -nodes 3 -seed $(SEED) -duration 2m
 
 lint: ## gofmt, go vet, and golangci-lint on code that is newer than the first release
 	@scripts/lint.sh
@@ -66,7 +65,7 @@ corpus: build ## check a folder of symbol files, and serve it: make corpus CORPU
 mutate: ## damage files of the corpus at random, held against other tools: make mutate CORPUS=DIR N=20000 SEED=1 FAMILY=wasm
 	@scripts/need.sh debuggers node truth
 	SYMKEEP_CORPUS=$(CORPUS) SYMKEEP_MUTANTS=$(N) SYMKEEP_SEED=$(SEED) SYMKEEP_FAMILY=$(FAMILY) nice -n 10 \
-	  go test -tags corpus -count 1 -timeout 12h -v -run 'TestMutate$$' ./internal/validate
+	  go test -tags corpus,slow -count 1 -timeout 12h -v -run 'TestMutate$$' ./internal/validate
 
 sweep: build ## check all programs of this machine and of npm packages: no panic, no false error
 	@scripts/need.sh debuggers node truth sweep

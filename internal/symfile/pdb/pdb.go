@@ -1,7 +1,6 @@
 // Package pdb reads program databases: the MSF container, the identity, and what
-// shows whether a PDB is whole and how much it tells. PDB 7.0 is read in full
-// breadth, of PDB 2.0 only the identity. It gives facts and leaves judgement to
-// its caller.
+// shows whether a PDB is whole and how much it tells. It reads only PDB 7.0.
+// It gives facts and leaves judgement to its caller.
 //
 // Opening reads the header, the stream directory and the first bytes of two
 // streams; Modules, CheckModules, CheckTypes, CheckTables and CheckGlobals read the

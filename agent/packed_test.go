@@ -95,6 +95,7 @@ func TestPushPacks(t *testing.T) {
 // TestPushFailsOverToAnOlderNode: the node that takes packed files stops in the middle
 // of one.
 func TestPushFailsOverToAnOlderNode(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{100_000, 6 << 20} {
 		c := agenttest.New(t, 2)
 		content := sym("a", 1, size)

@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -43,7 +42,7 @@ func dial(t *testing.T, urls ...string) []agent.Server {
 
 func config(paths ...string) agent.Config {
 	cfg := agent.DefaultConfig()
-	cfg.Product, cfg.Version, cfg.Paths, cfg.Timeout = "app", "1.2.3", paths, 20*time.Second
+	cfg.Product, cfg.Version, cfg.Paths, cfg.Timeout = "app", "1.2.3", paths, time.Minute
 	cfg.Labels = map[string]string{"branch": "main"}
 	return cfg
 }
@@ -208,6 +207,7 @@ func TestPushTidies(t *testing.T) {
 }
 
 func TestPushErrors(t *testing.T) {
+	t.Parallel()
 	dir := tree(t, map[string]string{"b.sym": string(sym("foo", 1, 0))})
 	fail := func(status error) func(*agenttest.Node, http.ResponseWriter, *http.Request) bool {
 		return func(n *agenttest.Node, w http.ResponseWriter, _ *http.Request) bool {
@@ -341,6 +341,7 @@ func testPushResumes(t *testing.T, cfg agent.Config, cut, want int64) {
 // TestPushBalanced: behind a balancer that goes through its nodes in turn, the one that gets
 // the bytes never is the one that was asked what it has.
 func TestPushBalanced(t *testing.T) {
+	t.Parallel()
 	c := agenttest.New(t, 1)
 	var puts atomic.Int32
 	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
@@ -554,6 +555,7 @@ func TestPushPackageGone(t *testing.T) {
 }
 
 func TestPushOverdue(t *testing.T) {
+	t.Parallel()
 	c := agenttest.New(t, 1)
 	c.Judge = func(catalog.Package) catalog.State { return catalog.StateCommitted }
 	cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))}))
@@ -566,6 +568,7 @@ func TestPushOverdue(t *testing.T) {
 
 // TestPushKnown loses all servers once the package is committed: what is known of it is told.
 func TestPushKnown(t *testing.T) {
+	t.Parallel()
 	dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
 	for _, tt := range []struct{ at, text string }{
 		{"", "is committed, for its verdict see `symkeep package show "},
@@ -585,44 +588,6 @@ func TestPushKnown(t *testing.T) {
 		if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), tt.text) {
 			t.Errorf("Push without answers to GET %q = %v, want ErrUnavailable, %q", tt.at, err, tt.text)
 		}
-	}
-}
-
-// TestPushMemory sends a file that is far larger than the memory it may take: packed,
-// and raw once that is refused.
-func TestPushMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("sends 256 MiB")
-	}
-	c := agenttest.New(t, 1)
-	dir := tree(t, map[string]string{"big.sym": string(sym("big", 1, 0))})
-	if err := os.Truncate(filepath.Join(dir, "big.sym"), 256<<20); err != nil {
-		t.Fatal(err)
-	}
-	var bodies atomic.Int32
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
-		if r.Method != "PUT" {
-			return false
-		}
-		n, err := io.Copy(io.Discard, r.Body)
-		if packed := r.Header.Get(api.HeaderUploadPacked) != ""; err != nil || !packed && n != 256<<20 || packed && n > 1<<20 {
-			t.Errorf("body = %d bytes, %v, want 256 MiB, or below 1 if it is packed: %v", n, err, packed)
-		}
-		bodies.Add(1)
-		n1 := c.Nodes[0]
-		n1.Fail(w, fmt.Errorf("nothing is stored: %w", catalog.ErrInvalid))
-		return true
-	}
-	var before, after runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&before)
-	_, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), reporterFunc(func(agent.Event) {})) // a list of events would grow with the time
-	runtime.ReadMemStats(&after)
-	if err == nil || bodies.Load() != 2 {
-		t.Fatalf("Push = %v after %d bodies, want the error of a server that stores nothing after 2", err, bodies.Load())
-	}
-	if got := after.TotalAlloc - before.TotalAlloc; got > 64<<20 {
-		t.Errorf("Push of 256 MiB allocated %d MiB in total, want less than 64", got>>20)
 	}
 }
 

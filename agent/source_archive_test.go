@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/internal/tooltest"
 )
 
 // packedSources checks a folder of files with their sources and returns the text of each source
@@ -124,10 +125,7 @@ func TestForeignSources(t *testing.T) {
 // TestHeadersOfOtherMachines compiles two programs with one header. The source of one of them is
 // gone, as on any machine but the one that compiled it: then its headers are not taken either.
 func TestHeadersOfOtherMachines(t *testing.T) {
-	gcc, err := exec.LookPath("gcc")
-	if err != nil {
-		t.Skip(err)
-	}
+	gcc := tooltest.Need(t, "gcc")
 	dir := tree(t, map[string]string{"a/a.c": "#include \"../h/h.h\"\nint a(void) { return h(1); }\n", "h/h.h": "static inline int h(int x) { return x; }\n"})
 	lib := filepath.Join(dir, "lib", "a.so")
 	if err := os.Mkdir(filepath.Dir(lib), 0o755); err != nil {

@@ -18,6 +18,7 @@ import (
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 )
 
 // A sleeper is a server whose signs of life are scripted.
@@ -164,20 +165,22 @@ func TestCommitBehindBalancer(t *testing.T) {
 
 // TestPushStopped stops the node that a push has come to, at each of its steps.
 func TestPushStopped(t *testing.T) {
+	t.Parallel()
 	large := sym("large", 1, 8<<20) // more than a connection buffers
 	for _, tt := range []struct {
-		name string
-		at   func(r *http.Request) bool
-		read int64 // bytes of the body until it stops
+		name   string
+		at     func(r *http.Request) bool
+		read   int64 // bytes of the body until it stops
+		upload bool  // whether it stops during the upload
 	}{
-		{"open", func(r *http.Request) bool { return r.Method == "POST" && r.URL.Path == "/api/v1/packages" }, 0},
-		{"add files", func(r *http.Request) bool { return r.Method == "POST" && strings.HasSuffix(r.URL.Path, "/files") }, 0},
-		{"ask for the offset", func(r *http.Request) bool { return r.Method == "HEAD" }, 0},
-		{"upload, nothing read", func(r *http.Request) bool { return r.Method == "PUT" }, 0},
-		{"upload, some read", func(r *http.Request) bool { return r.Method == "PUT" }, 300_000},
-		{"commit", func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") }, 0},
-		{"wait for the verdict", func(r *http.Request) bool { return r.Method == "GET" && r.URL.Query().Has("wait") }, 0},
-		{"read the findings", func(r *http.Request) bool { return r.Method == "GET" && strings.HasSuffix(r.URL.Path, "/files") }, 0},
+		{"open", func(r *http.Request) bool { return r.Method == "POST" && r.URL.Path == "/api/v1/packages" }, 0, false},
+		{"add files", func(r *http.Request) bool { return r.Method == "POST" && strings.HasSuffix(r.URL.Path, "/files") }, 0, false},
+		{"ask for the offset", func(r *http.Request) bool { return r.Method == "HEAD" }, 0, true},
+		{"upload, nothing read", func(r *http.Request) bool { return r.Method == "PUT" }, 0, true},
+		{"upload, some read", func(r *http.Request) bool { return r.Method == "PUT" }, 300_000, true},
+		{"commit", func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") }, 0, false},
+		{"wait for the verdict", func(r *http.Request) bool { return r.Method == "GET" && r.URL.Query().Has("wait") }, 0, false},
+		{"read the findings", func(r *http.Request) bool { return r.Method == "GET" && strings.HasSuffix(r.URL.Path, "/files") }, 0, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -194,7 +197,11 @@ func TestPushStopped(t *testing.T) {
 				}
 				return false
 			}
-			cfg := config(tree(t, map[string]string{"large.sym": string(large), "b.sym": string(sym("b", 2, 100))}))
+			content := large
+			if !tt.upload && !fulltest.Enabled { // packing is expensive, and the size matters only to the upload
+				content = sym("large", 1, 1000)
+			}
+			cfg := config(tree(t, map[string]string{"large.sym": string(content), "b.sym": string(sym("b", 2, 100))}))
 			cfg.Probe, cfg.Timeout = 200*time.Millisecond, 2*time.Minute
 			var told events
 			r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &told)
@@ -257,6 +264,7 @@ func (r resumer) Report(e agent.Event) {
 // TestPushStoppedAlone: the only server is tried again until it goes on, or until
 // the time without progress is over.
 func TestPushStoppedAlone(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name    string
 		retries int32 // until it goes on

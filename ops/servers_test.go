@@ -16,6 +16,7 @@ import (
 	"symkeep/agent/agenttest"
 	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/fulltest"
 	"symkeep/ops"
 )
 
@@ -29,7 +30,7 @@ func TestHungServer(t *testing.T) {
 		root := newRoot(ops.Env{Stdout: io.Discard, Stderr: io.Discard, Now: time.Now})
 		root.SetArgs(append(args, "--server", hangs.URL+","+c.Nodes[0].URL))
 		begun := time.Now()
-		if err := root.ExecuteContext(t.Context()); err != nil || time.Since(begun) > 3*time.Second {
+		if err := root.ExecuteContext(t.Context()); err != nil || fulltest.TooSlow(time.Since(begun), 3*time.Second) {
 			t.Errorf("%q beside a server that hangs = %v after %s, want success within 3s", args, err, time.Since(begun))
 		}
 	}

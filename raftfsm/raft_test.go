@@ -73,7 +73,7 @@ func (p *peer) propose(t *testing.T, c raftfsm.Command) raftfsm.Result {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := p.raft.Apply(b, 10*time.Second)
+	f := p.raft.Apply(b, time.Minute)
 	if err := f.Error(); err != nil {
 		t.Fatal(err)
 	}
@@ -118,11 +118,11 @@ func TestUnderRaft(t *testing.T) {
 	}
 	a.push(t, 50, 60)
 	b.start(t)
-	if err := a.raft.AddNonvoter("n2", "n2", 0, 5*time.Second).Error(); err != nil {
+	if err := a.raft.AddNonvoter("n2", "n2", 0, time.Minute).Error(); err != nil {
 		t.Fatal(err)
 	}
 	index := a.push(t, 60, 70)
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := b.fsm.WaitApplied(ctx, index); err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
 )
@@ -243,10 +244,10 @@ func (c *chance) apply(cmd raftfsm.Command) raftfsm.Result {
 	return r
 }
 
-// A quarter of rapid's usual number of histories takes 12 seconds with the race detector. More: -rapid.checks=1000.
+// Histories are expensive, so the tests draw fewer than rapid's usual 100. More: -rapid.checks=1000.
 // Each run draws the same histories. Others: -rapid.seed=0.
 func init() {
-	if err := errors.Join(flag.Set("rapid.checks", "25"), flag.Set("rapid.seed", "1")); err != nil {
+	if err := errors.Join(flag.Set("rapid.checks", fmt.Sprint(fulltest.Rounds(10, 25))), flag.Set("rapid.seed", "1")); err != nil {
 		panic(err)
 	}
 }

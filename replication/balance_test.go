@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/replication"
 )
 
@@ -133,9 +134,10 @@ func TestBalance(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			most, least, mean, worst := simulate(tt.fleet, tt.draws, tt.want)
+			draws := fulltest.Rounds(1, tt.draws)
+			most, least, mean, worst := simulate(tt.fleet, draws, tt.want)
 			t.Logf("%d draws: fullest %+.1f %%, emptiest %+.1f %%; moved beyond the least: %.1f %% on the average, %.1f %% at worst",
-				tt.draws, 100*most-100, 100*least-100, 100*mean, 100*worst)
+				draws, 100*most-100, 100*least-100, 100*mean, 100*worst)
 			if most > 1+tt.off || least < 1-tt.off {
 				t.Errorf("nodes hold %.3f to %.3f of their share, want at most %.2f off", least, most, tt.off)
 			}

@@ -121,7 +121,7 @@ func cloneRow(b catalog.Blob) catalog.Blob {
 // await waits until the committed catalog satisfies ok.
 func (c *cluster) await(what string, ok func() bool) {
 	c.t.Helper()
-	late := time.After(30 * time.Second)
+	late := time.After(2 * time.Minute)
 	again := time.NewTicker(5 * time.Millisecond) // stores change without a commit
 	defer again.Stop()
 	for !ok() {

@@ -114,7 +114,7 @@ func TestRepairRate(t *testing.T) {
 	if st, err := ns[2].r.Status(); err != nil || st.PulledBytes != 40_000 || st.Running != 1 {
 		t.Fatalf("Status = %+v, %v, want one window of 40000 bytes and no more for hours", st, err)
 	}
-	ctx, cancel := context.WithTimeout(bg, 20*time.Second)
+	ctx, cancel := context.WithTimeout(bg, time.Minute)
 	defer cancel()
 	if _, err := ns[2].r.Accept(ctx, order(e, ns[0].id)); err != nil { // a push joins the transfer
 		t.Fatalf("Accept under a tight limit = %v, want the copy at once", err)

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/replication"
 )
 
@@ -218,7 +219,7 @@ func TestReplicateAroundAStoppedMember(t *testing.T) {
 	if err != nil || len(rc.Holders) != 2 || slices.Contains(rc.Holders, first.id) {
 		t.Fatalf("Replicate = %+v, %v, want the other two to hold it", rc, err)
 	}
-	if took := time.Since(start); took > 6*time.Second {
+	if took := time.Since(start); fulltest.TooSlow(took, 6*time.Second) {
 		t.Errorf("Replicate took %s, want about 2.5 s of patience", took)
 	}
 	// All copies are wanted: the one that stands still is awaited.
@@ -248,7 +249,7 @@ func TestReplicateAroundAStoppedMember(t *testing.T) {
 		if err != nil && !errors.Is(err, catalog.ErrUnavailable) {
 			t.Errorf("Replicate = %v, want success or an ErrUnavailable that a push repeats", err)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("Replicate never ended")
 	}
 }

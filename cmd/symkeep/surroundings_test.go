@@ -45,12 +45,12 @@ func TestSurroundings(t *testing.T) {
 			if err := os.WriteFile(sym, []byte("MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 a\nFUNC 1000 10 0 main\n"), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			push := program(t, t.TempDir(), nil, "push", "--server", s.url, "--product", "p", "--version", "1", "--timeout", "10s", sym)
+			push := program(t, t.TempDir(), nil, "push", "--server", s.url, "--product", "p", "--version", "1", "--timeout", "1m", sym)
 			if out, err := push.CombinedOutput(); err != nil {
 				t.Errorf("push = %v: %s", err, out)
 			}
 			s.node.Process.Signal(syscall.SIGTERM)
-			defer time.AfterFunc(20*time.Second, func() { s.node.Process.Kill() }).Stop()
+			defer time.AfterFunc(time.Minute, func() { s.node.Process.Kill() }).Stop()
 			if err := s.node.Wait(); err != nil {
 				t.Errorf("node ended with %v, want exit status 0", err)
 			}

@@ -45,7 +45,7 @@ func awaitPours(c *blobstore.Cache) {
 func awaitFiles(t *testing.T, s *blobstore.Store, dir string, most int) {
 	t.Helper()
 	for begun := time.Now(); len(left(t, s, dir)) > most; time.Sleep(time.Millisecond) {
-		if time.Since(begun) > 10*time.Second {
+		if time.Since(begun) > time.Minute {
 			t.Fatalf("%s still has the files %q, want %d", dir, left(t, s, dir), most)
 		}
 	}
@@ -206,7 +206,7 @@ func TestCacheYields(t *testing.T) {
 		}
 		ds = append(ds, d)
 	}
-	if _, err := fill(c, raw(3, 2e7)); !errors.Is(err, catalog.ErrFull) {
+	if _, err := fill(c, make([]byte, 2e7)); !errors.Is(err, catalog.ErrFull) {
 		t.Errorf("Pour beyond the mark for copies that others can keep: %v, want ErrFull", err)
 	}
 	c.Shrink(0)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"symkeep/internal/cab"
+	"symkeep/internal/tooltest"
 )
 
 // TestReadersOverCorpus packs every file below SYMKEEP_CORPUS and takes it to
@@ -21,7 +22,7 @@ func TestReadersOverCorpus(t *testing.T) {
 		t.Fatal("SYMKEEP_CORPUS names no folder of symbol files")
 	}
 	for _, reader := range append(cabinetReaders, []string{"gzip"}) {
-		needTool(t, reader[0])
+		tooltest.Need(t, reader[0])
 	}
 	files := 0
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {

@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"symkeep/internal/cab"
+	"symkeep/internal/tooltest"
 )
 
 // inspect feeds a packed file of size bytes to an Inspector that expects what the file
@@ -252,7 +253,7 @@ func (w *bits) align() { w.n = 8 * len(w.b) }
 
 // TestInspectorIsAsStrictAsCabextract: the reason for being strict is real.
 func TestInspectorIsAsStrictAsCabextract(t *testing.T) {
-	needTool(t, "cabextract")
+	tooltest.Need(t, "cabextract")
 	f, info := foreign(t, make([]byte, 9000), frameOf(incompleteTree(), 9000))
 	path := filepath.Join(t.TempDir(), "a.pd_")
 	if err := os.WriteFile(path, f.b, 0o600); err != nil {

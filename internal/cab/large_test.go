@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"symkeep/internal/cab"
+	"symkeep/internal/tooltest"
 )
 
 // largeInput is a stream of size bytes: zeros with a record every 16 MiB, or
@@ -105,7 +106,7 @@ func testLarge(t *testing.T, in largeInput, want cab.Container) {
 
 func runReader(t *testing.T, reader []string, in io.Reader, out hash.Hash) error {
 	t.Helper()
-	needTool(t, reader[0])
+	tooltest.Need(t, reader[0])
 	cmd := exec.CommandContext(t.Context(), reader[0], reader[1:]...)
 	if reader[0] == "gzip" {
 		cmd.Stdin = in

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"symkeep/internal/cab"
+	"symkeep/internal/tooltest"
 )
 
 // cabinetReaders unpack a cabinet into the current directory. cabextract is the
@@ -20,18 +21,6 @@ var cabinetReaders = [][]string{
 	{"gcab", "-x"},
 	{"7z", "x", "-y", "-bd"},
 	{"bsdtar", "-xf"},
-}
-
-// needTool skips without the program, and fails in CI, where all are installed.
-func needTool(t *testing.T, name string) {
-	t.Helper()
-	if _, err := exec.LookPath(name); err == nil {
-		return
-	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("%s is not installed", name)
-	}
-	t.Skipf("%s is not installed", name)
 }
 
 // unpack runs a reader on the cabinet and returns what it makes of the member.
@@ -82,7 +71,7 @@ func TestCabinetReaders(t *testing.T) {
 	}
 	for _, reader := range cabinetReaders {
 		t.Run(reader[0], func(t *testing.T) {
-			needTool(t, reader[0])
+			tooltest.Need(t, reader[0])
 			for _, in := range inputs() {
 				got, err := unpack(t, reader, paths[in.name], "foo.pdb")
 				if err != nil || !bytes.Equal(got, in.data) {
@@ -98,7 +87,7 @@ func TestCabinetReadersWithOtherNames(t *testing.T) {
 	_, r := packFile(t, data, "foo.pdb")
 	for _, reader := range cabinetReaders {
 		t.Run(reader[0], func(t *testing.T) {
-			needTool(t, reader[0])
+			tooltest.Need(t, reader[0])
 			for _, name := range []string{"x", "größe Ω.pdb", "a rather long name of a program database.pdb"} {
 				s, n, err := r.Cabinet(name)
 				if err != nil {
@@ -128,7 +117,7 @@ func gzipTool(ctx context.Context, s io.Reader) ([]byte, error) {
 }
 
 func TestGzipTool(t *testing.T) {
-	needTool(t, "gzip")
+	tooltest.Need(t, "gzip")
 	for _, in := range inputs() {
 		for _, c := range containers {
 			f, _ := packInput(t, c, in)

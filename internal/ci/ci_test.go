@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"symkeep/internal/ci"
+	"symkeep/internal/tooltest"
 )
 
 const sha = "83a20ec058e2fb00e7fa4558c4c6e81e2dcf253d"
@@ -129,9 +130,7 @@ func TestPeople(t *testing.T) {
 
 // TestFindAuthor asks Git, and is no error without a checkout.
 func TestFindAuthor(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("no git")
-	}
+	tooltest.Need(t, "git")
 	t.Chdir(t.TempDir())
 	t.Setenv("GIT_CEILING_DIRECTORIES", filepath.Dir(t.TempDir()))
 	var j ci.Job

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"symkeep/internal/container"
+	"symkeep/internal/tooltest"
 )
 
 func unhex(s string) []byte {
@@ -267,10 +268,7 @@ func TestLZX(t *testing.T) {
 			t.Errorf("member %d differs from %s of %d bytes", i, m.path, len(m.body))
 		}
 	}
-	tool, err := exec.LookPath("cabextract")
-	if err != nil {
-		t.Skip("cabextract is not installed")
-	}
+	tool := tooltest.Need(t, "cabextract")
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "a.cab"), cab, 0o644); err != nil {
 		t.Fatal(err)
@@ -307,13 +305,9 @@ func TestLZXTranslatesCalls(t *testing.T) {
 	if b := []byte(got[0].body); int(binary.LittleEndian.Uint32(b[51:])) != first || int(binary.LittleEndian.Uint32(b[76:])) != second || !bytes.Equal(b[96:], raw[96:]) {
 		t.Errorf("targets %#x and %#x, want %#x and %#x, and the third left alone", binary.LittleEndian.Uint32(b[51:]), binary.LittleEndian.Uint32(b[76:]), first, second)
 	}
-	if tool, err := exec.LookPath("cabextract"); err == nil {
-		dir := t.TempDir()
-		file := filepath.Join(dir, "a.cab")
-		os.WriteFile(file, cab, 0o644)
-		out, err := exec.Command(tool, "-q", "-p", file).Output()
-		if err != nil || string(out) != got[0].body {
-			t.Errorf("cabextract gives other bytes: %v", err)
-		}
+	tool, file := tooltest.Need(t, "cabextract"), filepath.Join(t.TempDir(), "a.cab")
+	os.WriteFile(file, cab, 0o644)
+	if out, err := exec.Command(tool, "-q", "-p", file).Output(); err != nil || string(out) != got[0].body {
+		t.Errorf("cabextract gives other bytes: %v", err)
 	}
 }

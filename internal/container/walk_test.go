@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"symkeep/internal/container"
+	"symkeep/internal/tooltest"
 )
 
 // A member is what a visit saw.
@@ -129,10 +130,7 @@ func gzipOf(t testing.TB, b []byte) []byte {
 // filter runs b through another program; a program that is missing skips the test.
 func filter(t testing.TB, b []byte, name string, args ...string) []byte {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("%s is not installed", name)
-	}
+	path := tooltest.Need(t, name)
 	cmd := exec.Command(path, args...)
 	cmd.Stdin = bytes.NewReader(b)
 	var stderr bytes.Buffer
@@ -147,10 +145,7 @@ func filter(t testing.TB, b []byte, name string, args ...string) []byte {
 // pack writes members below a folder and runs a packer there, which makes out.
 func pack(t testing.TB, members []member, out, name string, args ...string) []byte {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("%s is not installed", name)
-	}
+	path := tooltest.Need(t, name)
 	dir := t.TempDir()
 	for _, m := range members {
 		file := filepath.Join(dir, filepath.FromSlash(m.path))
@@ -468,9 +463,7 @@ ln %{buildroot}/usr/lib/debug/app.pdb %{buildroot}/usr/lib/debug/also.pdb
 %files
 /usr/lib/debug
 `
-	if _, err := exec.LookPath("rpmbuild"); err != nil {
-		t.Skip("rpmbuild is not installed")
-	}
+	tooltest.Need(t, "rpmbuild")
 	for _, payload := range []string{"w6.gzdio", "w3.zstdio", "w6.xzdio", "w9.bzdio"} {
 		b := pack(t, append([]member{{"app.spec", spec}}, want[:2]...), "out.rpm", "sh", "-c",
 			`rpmbuild -bb --define "_topdir $PWD/top" --define "_builddir $PWD" --define "_build_name_fmt out.rpm" `+

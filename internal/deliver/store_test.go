@@ -80,7 +80,7 @@ func newStore(t *testing.T, content []byte, cache *blobstore.Cache) (*deliver.St
 	}
 	d := catalog.Digest(sha256.Sum256(content))
 	b := &blobs{packed: map[catalog.Digest][]byte{d: packed}}
-	cfg := deliver.Config{Pace: deliver.Pace{Stall: time.Minute, MinRate: 1 << 10}, ReachTimeout: time.Second, StreamBytes: 16 << 20}
+	cfg := deliver.Config{Pace: deliver.Pace{Stall: time.Minute, MinRate: 1 << 10}, ReachTimeout: time.Minute, StreamBytes: 16 << 20}
 	return deliver.New(t.Context(), cfg, b, cache), b, d
 }
 
@@ -112,7 +112,7 @@ func soon() time.Time { return time.Now().Add(300 * time.Millisecond) }
 // hold reserves all memory except but bytes. It fails if some of it is in use.
 func hold(t *testing.T, st *deliver.Store, but int64) (release func()) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	release, err := st.HoldMemory(ctx, but)
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"path"
 	"regexp"
 	"testing"
+
+	"symkeep/internal/tooltest"
 )
 
 const alerts = "../../deploy/prometheus/alerts.yml"
@@ -13,17 +15,12 @@ const alerts = "../../deploy/prometheus/alerts.yml"
 // TestAlerts runs the unit tests of the alert rules.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("promtool"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("promtool is not installed, and CI must not skip; scripts/need.sh monitoring installs it")
-		}
-		t.Skip("promtool is not installed; scripts/need.sh monitoring installs it")
-	}
+	promtool := tooltest.Need(t, "promtool")
 	for _, args := range [][]string{
 		{"check", "rules", alerts},
 		{"test", "rules", path.Join(path.Dir(alerts), "alerts_test.yml")},
 	} {
-		if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), promtool, args...).CombinedOutput(); err != nil {
 			t.Errorf("promtool %s: %v\n%s", args, err, out)
 		}
 	}

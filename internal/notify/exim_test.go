@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
+	"symkeep/internal/tooltest"
 )
 
 // An exim is Debian's mail server on a loopback port, with its state in dir.
@@ -21,13 +22,8 @@ type exim struct{ dir, port string }
 
 // newExim prepares one and starts it until the test's end.
 func newExim(t *testing.T) exim {
-	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin")
-	if _, err := exec.LookPath("exim4"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip("no exim4 here, scripts/need.sh mail installs it")
-	}
+	tooltest.Need(t, "exim4")
+	tooltest.Need(t, "openssl")
 	x := exim{t.TempDir(), freePort(t)}
 	x.start(t)
 	t.Cleanup(func() { x.stop(t) })
@@ -127,7 +123,7 @@ func freePort(t *testing.T) string {
 // mailbox waits for the first message in a maildir and returns it.
 func mailbox(t *testing.T, dir string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for tick := time.NewTicker(20 * time.Millisecond); ; {
 		if es, _ := os.ReadDir(dir); len(es) > 0 {

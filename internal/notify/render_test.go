@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/internal/notify"
 )
 
@@ -178,16 +179,17 @@ func TestMailHostile(t *testing.T) {
 
 // A message is short whatever was found, and has the error behind the notes and warnings.
 func TestMailBounds(t *testing.T) {
-	p := catalog.Package{ID: pkgID, Product: "P", Version: "1", State: catalog.StateFailed, Errors: 1, Warnings: 99_999, Infos: 100_000}
-	long := strings.Repeat("x", 4<<10)
+	n := fulltest.Rounds(10_000, 200_000)
+	p := catalog.Package{ID: pkgID, Product: "P", Version: "1", State: catalog.StateFailed, Errors: 1, Warnings: n/2 - 1, Infos: n / 2}
+	long, last := strings.Repeat("x", 4<<10), fmt.Sprintf("f%d: found 5 bytes", n-2)
 	files := func(yield func(catalog.File, error) bool) {
-		for i := range 200_000 {
+		for i := range n {
 			f := catalog.Finding{Code: fmt.Sprint("C", i%300), Severity: catalog.Info, Message: long}
 			if i%2 == 0 {
 				f.Severity = catalog.Warning
 			}
-			if i == 199_998 {
-				f = catalog.Finding{Code: "X-TRUNC", Severity: catalog.Error, Message: "f199998: found 5 bytes"}
+			if i == n-2 {
+				f = catalog.Finding{Code: "X-TRUNC", Severity: catalog.Error, Message: last}
 			}
 			if !yield(catalog.File{No: i, Path: fmt.Sprint("f", i), Findings: []catalog.Finding{f}}, nil) {
 				return
@@ -206,7 +208,7 @@ func TestMailBounds(t *testing.T) {
 	if len(m.Text) > 8<<10 || strings.Count(m.Text, "\n") > 45 || len(m.HTML) > 16<<10 {
 		t.Errorf("mail of %d bytes in %d lines and %d bytes of HTML, want 8 KiB, 45 lines and 16 KiB at most", len(m.Text), strings.Count(m.Text, "\n"), len(m.HTML))
 	}
-	for _, want := range []string{"\n\nerror    X-TRUNC\n         f199998: found 5 bytes\n", " more\n"} {
+	for _, want := range []string{"\n\nerror    X-TRUNC\n         " + last + "\n", " more\n"} {
 		if !strings.Contains(m.Text, want) {
 			t.Errorf("mail lacks %q:\n%s", want, m.Text)
 		}

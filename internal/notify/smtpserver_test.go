@@ -78,7 +78,7 @@ func startServer(t *testing.T, s *server) *server {
 
 func (s *server) serve(c net.Conn) {
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(20 * time.Second))
+	c.SetDeadline(time.Now().Add(2 * time.Minute))
 	s.mu.Lock()
 	s.conns++
 	s.mu.Unlock()

@@ -225,13 +225,13 @@ func TestDismiss(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ln.Close()
+	accepted := make(chan net.Conn, 1)
 	go func() {
+		defer close(accepted)
 		if raw, err := ln.Accept(); err == nil {
 			if _, _, done, err := b.Accept(context.Background(), raw); err == nil {
 				done()
-				b.Dismiss(func(id catalog.NodeID) bool { return id == nodeB })
-				time.Sleep(50 * time.Millisecond)
-				b.Dismiss(func(id catalog.NodeID) bool { return id == nodeA })
+				accepted <- raw
 			}
 		}
 	}()
@@ -244,11 +244,18 @@ func TestDismiss(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+	other, ok := <-accepted
+	if !ok {
+		t.Fatal("the other node did not accept the connection")
+	}
+	defer other.Close()
+	b.Dismiss(func(id catalog.NodeID) bool { return id == nodeB })
 	conn.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("read while another node is dismissed: %v, want a timeout", err)
 	}
-	conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+	b.Dismiss(func(id catalog.NodeID) bool { return id == nodeA })
+	conn.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := raw.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("read after the node was dismissed: %v, want the end of the connection", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 )
 
 // TestNext: in whatever order members follow, and whoever leads meanwhile, all end with the same ring, and any
@@ -24,7 +25,7 @@ func TestNext(t *testing.T) {
 		{"secure again", Single(a), Secure, func(r Ring) bool { return r.accepts(a) }},
 		{"undo nothing", Single(Plain), Undo, func(r Ring) bool { return !r.Secure() }},
 	} {
-		for seed := range uint64(200) {
+		for seed := range uint64(fulltest.Rounds(40, 200)) {
 			rings := converge(t, []Ring{tt.from, tt.from, tt.from}, tt.goal, rand.New(rand.NewPCG(seed, 0)), -1)
 			if !tt.good(rings[0]) {
 				t.Fatalf("%s ends with %s", tt.name, rings[0])
@@ -89,7 +90,7 @@ func TestJoining(t *testing.T) {
 // TestChangedMinds: whatever operators ask for meanwhile, members accept each other's connections, and the cluster can
 // be secured.
 func TestChangedMinds(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range uint64(fulltest.Rounds(50, 500)) {
 		rnd := rand.New(rand.NewPCG(seed, 2))
 		rings := []Ring{Single(Plain), Single(Plain), Single(Plain)}
 		for range 30 {

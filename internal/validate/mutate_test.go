@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/validate"
 )
@@ -97,10 +98,10 @@ func examine(ctx context.Context, m mutant) (rep validate.Report, err error) {
 		}()
 		select {
 		case <-done:
-		case <-time.After(15 * slowCheck):
-			return validate.Report{}, fmt.Errorf("no end within %v:\n%s", 15*slowCheck, stacks())
+		case <-time.After(time.Minute):
+			return validate.Report{}, fmt.Errorf("no end within a minute:\n%s", stacks())
 		}
-		if time.Since(start) < slowCheck {
+		if !fulltest.TooSlow(time.Since(start), slowCheck) {
 			return rep, err
 		}
 	}

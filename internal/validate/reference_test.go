@@ -236,9 +236,9 @@ func (b *bounded) Write(p []byte) (int, error) {
 }
 
 func newReference(t testing.TB) *reference {
-	npm, err := filepath.Abs("../../tmp/npm")
+	cache, err := os.UserCacheDir()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &reference{dir: t.TempDir(), npm: npm, seen: map[string]reading{}}
+	return &reference{dir: t.TempDir(), npm: filepath.Join(cache, "symkeep", "npm"), seen: map[string]reading{}}
 }

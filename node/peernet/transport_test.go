@@ -12,7 +12,7 @@ import (
 
 func newTestTransport(t *testing.T) *raft.NetworkTransport {
 	t.Helper()
-	nt, err := raft.NewTCPTransportWithLogger("127.0.0.1:0", nil, 3, 5*time.Second, liblog.Raft(slog.New(slog.DiscardHandler)))
+	nt, err := raft.NewTCPTransportWithLogger("127.0.0.1:0", nil, 3, time.Minute, liblog.Raft(slog.New(slog.DiscardHandler)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestPipelineIsNeverStuck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the sender waits for a taker of answers")
 	}
 	for i := range sends {
@@ -65,7 +65,7 @@ func TestPipelineIsNeverStuck(t *testing.T) {
 			if f.Response().Term != 9 {
 				t.Fatalf("answer %d has term %d, want 9", i, f.Response().Term)
 			}
-		case <-time.After(20 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatalf("answer %d does not come", i)
 		}
 	}

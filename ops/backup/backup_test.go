@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/ops"
 	"symkeep/ops/backup"
 	"symkeep/raftfsm"
@@ -124,8 +125,10 @@ func TestSaveNewer(t *testing.T) {
 
 // TestKeepLost: a blob that no node has any more holds up no backup, and is not one that the next run could bring.
 func TestKeepLost(t *testing.T) {
+	var asked atomic.Int32
 	answers := func(status int, code string) *api.Client {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			asked.Add(1)
 			w.WriteHeader(status)
 			io.WriteString(w, `{"error":{"code":"`+code+`","message":"no copy"}}`)
 		}))
@@ -139,7 +142,10 @@ func TestKeepLost(t *testing.T) {
 	begun := time.Now()
 	clients := []*api.Client{answers(503, api.CodeUnavailable), answers(410, api.CodeLost)}
 	fetched, gone, missing, err := backup.Keep(t.Context(), t.TempDir(), clients, catalog.Digest{1})
-	if err != nil || fetched != 0 || gone != 1 || missing != 0 || time.Since(begun) > backup.KeepPause {
+	if err != nil || fetched != 0 || gone != 1 || missing != 0 || fulltest.TooSlow(time.Since(begun), backup.KeepPause) {
 		t.Errorf("a lost blob: %d fetched, %d gone, %d missing, %v after %s, want it gone at once", fetched, gone, missing, err, time.Since(begun))
+	}
+	if n := int(asked.Load()); n > len(clients) {
+		t.Errorf("%d requests to %d servers, want no retry", n, len(clients))
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-
 )
 
 // ErrBadURL is wrapped by every error about the text of a relay's URL, and where

@@ -31,4 +31,21 @@ if ! command -v golangci-lint >/dev/null 2>&1; then
 		GOBIN=$prefix/bin CGO_ENABLED=0 go install -ldflags=-s "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$VERSION"
 	fi
 fi
-exec golangci-lint run --allow-serial-runners ./...
+
+# All clones share the cache of golangci-lint, but it stores findings with absolute paths, and drops those of another clone.
+# So every clone is copied to the same path and checked there, one at a time. Without flock, each clone has its own cache.
+if command -v flock >/dev/null 2>&1; then
+	shared=$(scripts/cachedir.sh)/lint-cache
+	mkdir -p "$shared"
+	exec 9>"$shared/lock"
+	flock 9
+	rm -rf "$shared/copy"
+	git clone -q --shared --no-checkout . "$shared/copy"
+	git ls-files -z --cached --others --exclude-standard | tar -c --null -T - --ignore-failed-read | tar -x -C "$shared/copy"
+	cd "$shared/copy"
+	git reset -q
+	export GOLANGCI_LINT_CACHE="$shared/cache"
+else
+	export GOLANGCI_LINT_CACHE="$PWD/tmp/lint-cache"
+fi
+golangci-lint run --allow-serial-runners ./...

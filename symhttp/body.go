@@ -91,7 +91,7 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	if b.size < 0 {
 		return n, err
 	}
-	if err == io.EOF {
+	if errors.Is(err, io.EOF) {
 		if err = nil; b.read < b.size {
 			err = fmt.Errorf("body ends after %d of %d bytes: %w", b.read, b.size, io.ErrUnexpectedEOF)
 		}

@@ -290,7 +290,7 @@ func TestDrain(t *testing.T) {
 		if a, err := waiter.receive("GET"); err != nil || a.StatusCode != 200 {
 			t.Errorf("waiter = %v, %v, want the state at once", a.Response, err)
 		}
-		if n, err := idle.Read(make([]byte, 1)); n != 0 || err != io.EOF {
+		if n, err := idle.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
 			t.Errorf("idle connection: Read = %d, %v, want EOF", n, err)
 		}
 		if c, err := connect(t.Context(), "tcp", addr); err == nil {

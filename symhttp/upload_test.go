@@ -318,7 +318,7 @@ func TestUploadCut(t *testing.T) {
 					c.Close()
 				}
 				err := <-got
-				if tt.want == errTimeout {
+				if errors.Is(tt.want, errTimeout) {
 					var timeout interface{ Timeout() bool }
 					if !errors.As(err, &timeout) || !timeout.Timeout() {
 						t.Errorf("error = %v, want a timeout", err)

@@ -6,7 +6,7 @@
 // checked a short time ago. If a copy turns out to be damaged, the rest of the answer comes from another
 // copy.
 //
-// The package does not know keys, packages or headers, which are the job of symhttp. The caller provides
+// The package does not know keys, packages or headers, which are the job of symhttp/debugger. The caller provides
 // Blobs, which finds the copies. Config.StreamBytes limits the memory for unpacking. All types except Answer
 // and Body are safe for concurrent use.
 package deliver

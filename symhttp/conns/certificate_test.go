@@ -44,6 +44,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 
 // TestCertificateForms reads certificates as people save them.
 func TestCertificateForms(t *testing.T) {
+	t.Parallel()
 	cert, key := makeCertificate(t, "symbols")
 	other, _ := makeCertificate(t, "other")
 	crlf := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("\n"), []byte("\r\n")) }
@@ -113,6 +114,7 @@ func (l *lockedBuffer) String() string {
 
 // TestCertificateChanges replaces the files as mounted secrets are, by a symbolic link.
 func TestCertificateChanges(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	replace := func(name string, cert, key []byte) {
 		t.Helper()
@@ -161,6 +163,7 @@ func TestCertificateChanges(t *testing.T) {
 
 // TestRefusedCertificates: each bad certificate is reported once, and the good one stays in use.
 func TestRefusedCertificates(t *testing.T) {
+	t.Parallel()
 	dir, log := t.TempDir(), &lockedBuffer{}
 	write := func(cert, key []byte) {
 		t.Helper()

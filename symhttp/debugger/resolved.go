@@ -92,7 +92,7 @@ func (d *Handler) resolve(rc *fasthttp.RequestCtx, r *resolution) {
 	}
 	r.version = d.cfg.Locator.Version() // before the search, which may see a later state
 	c, err := d.cfg.Locator.LocateNow(r.lookup.Keys)
-	if err != nil && err != catalog.ErrNotFound {
+	if err != nil && err != catalog.ErrNotFound { //nolint:errorlint // a wrapped miss is not certain: see Locator.LocateNow
 		return
 	}
 	r.candidate, r.found, r.missing = c, err == nil, err != nil

@@ -23,12 +23,13 @@ func browse(t testing.TB) tab {
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // it does not start as root otherwise
 	)
-	ctx, cancel := context.WithTimeout(context.Background(), 2*hangLimit) // for all steps of a test
-	t.Cleanup(cancel)
-	ctx, stop := chromedp.NewExecAllocator(ctx, flags...)
+	ctx, stop := chromedp.NewExecAllocator(context.Background(), flags...)
 	t.Cleanup(stop)
 	ctx, closeTab := chromedp.NewContext(ctx)
 	t.Cleanup(closeTab)
+	if err := chromedp.Do(ctx); err != nil { // the browser ends with the context of the first step
+		t.Fatalf("start the browser: %v", err)
+	}
 	return tab{t, ctx}
 }
 
@@ -38,10 +39,17 @@ type tab struct {
 	ctx context.Context
 }
 
+// step returns the context for one step, which ends after hangLimit.
+func (t tab) step() context.Context {
+	ctx, cancel := context.WithTimeout(t.ctx, hangLimit)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 // do runs steps, and fails the test with the text of the page if one of them does not end.
 func (t tab) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	t.Helper()
-	if err := chromedp.Do(t.ctx, steps...); err != nil {
+	if err := chromedp.Do(t.step(), steps...); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), 5*time.Second)
 		defer cancel()
 		page, _ := chromedp.Run(ctx, chromedp.Text(chromedp.CSS("body")))
@@ -52,7 +60,7 @@ func (t tab) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 // text returns the text of an element.
 func (t tab) text(selector chromedp.CSS) string {
 	t.Helper()
-	text, err := chromedp.Run(t.ctx, chromedp.Text(selector))
+	text, err := chromedp.Run(t.step(), chromedp.Text(selector))
 	if err != nil {
 		t.Fatalf("text of %s: %v", selector, err)
 	}

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"symkeep/e2e/rig"
 	"symkeep/internal/api"
@@ -19,15 +21,24 @@ import (
 )
 
 // TestFaults breaks whatever can break, one fault after the other on each of
-// several clusters. They wait for timeouts most of the time, so all of them go on
-// at once, but not beside other tests, because nodes tell a slow disk by the time.
+// several clusters. They wait for timeouts most of the time, so they run at the same
+// time, but not beside other tests, because nodes detect a slow disk by the time.
 func TestFaults(t *testing.T) {
-	var playing sync.WaitGroup
-	for name, play := range map[string]func(*testing.T){
-		"points": faultPoints, "changes": faultChanges, "links": faultLinks, "weather": faultWeather,
-		"full disk": faultFullDisk, "sick disk": faultSickDisk, "bits": faultBits,
+	var playing errgroup.Group
+	if binVariant.Race {
+		playing.SetLimit(max(3, runtime.GOMAXPROCS(0))) // with the race detector, a cluster needs up to half a processor
+	}
+	for _, c := range []struct {
+		name string
+		play func(*testing.T)
+	}{
+		{"points", faultPoints}, {"sick disk", faultSickDisk}, {"full disk", faultFullDisk}, {"changes", faultChanges},
+		{"weather", faultWeather}, {"bits", faultBits}, {"links", faultLinks},
 	} {
-		playing.Go(func() { t.Run(name, play) })
+		playing.Go(func() error {
+			t.Run(c.name, c.play)
+			return nil
+		})
 	}
 	playing.Wait()
 }

@@ -10,6 +10,7 @@ import (
 	"net/mail"
 	"net/textproto"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -150,7 +151,10 @@ func (f *fleet) killRestore() {
 	f.dies("restore-received")
 }
 
-// A mailSink takes every mail (RFC 5321) and counts each Message-ID.
+// verdictID matches the Message-ID of a mail about a package. A busy machine also causes mails about a slow disk.
+var verdictID = regexp.MustCompile(`^<\d+\.[0-9A-Z]{26}@`)
+
+// A mailSink accepts every mail (RFC 5321) and counts each Message-ID of a verdict.
 type mailSink struct {
 	mu  sync.Mutex
 	ids map[string]int
@@ -203,9 +207,11 @@ func (m *mailSink) serve(c net.Conn) {
 				return
 			}
 			_, _ = io.Copy(io.Discard, msg.Body)
-			m.mu.Lock()
-			m.ids[msg.Header.Get("Message-ID")]++
-			m.mu.Unlock()
+			if id := msg.Header.Get("Message-ID"); verdictID.MatchString(id) {
+				m.mu.Lock()
+				m.ids[id]++
+				m.mu.Unlock()
+			}
 			_ = text.PrintfLine("250 taken")
 		case "QUIT":
 			_ = text.PrintfLine("221 bye")

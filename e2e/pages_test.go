@@ -104,7 +104,7 @@ func (t tab) take(name string) {
 	if dir == "" {
 		return
 	}
-	picture, err := chromedp.Run(t.ctx, chromedp.CaptureScreenshot())
+	picture, err := chromedp.Run(t.step(), chromedp.CaptureScreenshot())
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, name), picture, 0o644)
 	}
@@ -116,7 +116,7 @@ func (t tab) take(name string) {
 // evaluate returns the value of an expression in the page.
 func evaluate[T any](t tab, expression string, opts ...chromedp.EvaluateOption) T {
 	t.Helper()
-	v, err := chromedp.Run(t.ctx, chromedp.Evaluate[T](expression, opts...))
+	v, err := chromedp.Run(t.step(), chromedp.Evaluate[T](expression, opts...))
 	if err != nil {
 		t.Fatalf("%.200s: %v", expression, err)
 	}

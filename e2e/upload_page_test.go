@@ -118,7 +118,7 @@ func (u uploader) refused() {
 // repeated: an upload that broke off continues with the same package.
 func (u uploader) repeated() {
 	u.choose("repeated", map[string]string{"a.so.sym": breakpadText(20, "a.so")})
-	if _, err := chromedp.Run(u.ctx, chromedp.Evaluate[bool](`{
+	if _, err := chromedp.Run(u.step(), chromedp.Evaluate[bool](`{
 		const send = XMLHttpRequest.prototype.send;
 		XMLHttpRequest.prototype.send = function () { XMLHttpRequest.prototype.send = send; this.onerror(); };
 		true

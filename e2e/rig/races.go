@@ -9,7 +9,7 @@ import (
 )
 
 // A RaceLog is an existing directory into which the race detector of other processes writes its reports. A search in the
-// log of a node is not enough, because the node discards the standard error of a validator that has answered.
+// log of a node is not enough, because a node does not copy the standard error of its validators into its log.
 type RaceLog string
 
 // Env returns the variable GORACE, as NAME=VALUE, for a process and its children. It keeps the options of this process.

@@ -55,7 +55,7 @@ func flipBit(t testing.TB, path string) {
 // whole again.
 func TestBitRot(t *testing.T) {
 	t.Parallel()
-	const asked, unasked, readsPerSecond = 100, 20, 200
+	const asked, unasked, readsPerSecond = 100, 20, 100
 	c := newCluster(t, 3, nil)
 	dir := filepath.Join(c.dir, "build")
 	if err := os.Mkdir(dir, 0o755); err != nil {

@@ -75,7 +75,7 @@ func curl(t *testing.T, url string, flags ...string) answer {
 	dir := t.TempDir()
 	head, body := filepath.Join(dir, "head"), filepath.Join(dir, "body")
 	args := append([]string{"-sS", "--path-as-is", "-D", head, "-o", body}, flags...)
-	var resp *http.Response
+	var got answer
 	err := retryResets(func() (int, error) {
 		r := command(t, "curl", append(args, url)...)
 		h, err := os.ReadFile(head)
@@ -87,19 +87,22 @@ func curl(t *testing.T, url string, flags ...string) answer {
 		case err != nil:
 			return 0, err
 		}
-		if resp, err = http.ReadResponse(bufio.NewReader(bytes.NewReader(h)), &http.Request{Method: http.MethodHead}); err != nil {
+		resp, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(h)), &http.Request{Method: http.MethodHead})
+		if err != nil {
 			return 0, fmt.Errorf("header %q: %w", h, err)
 		}
-		return resp.StatusCode, resp.Body.Close()
+		defer resp.Body.Close()
+		got.status, got.header = resp.StatusCode, resp.Header
+		return got.status, nil
 	})
 	if err != nil {
 		t.Fatalf("curl %v %s: %v", flags, url, err)
 	}
-	b, err := os.ReadFile(body)
+	got.body, err = os.ReadFile(body)
 	if err != nil && !os.IsNotExist(err) {
 		t.Fatal(err)
 	}
-	return answer{resp.StatusCode, resp.Header, b}
+	return got
 }
 
 // want checks status and body, and that the length was announced.

@@ -35,9 +35,9 @@ func newMailbox(t *testing.T) *mailbox {
 		t.Fatal(err)
 	}
 	b := &mailbox{t.TempDir(), port}
+	t.Cleanup(func() { b.stop(t) })
 	b.start(t) // makes the certificate and the password
 	b.stop(t)
-	t.Cleanup(func() { b.stop(t) })
 	return b
 }
 

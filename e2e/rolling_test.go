@@ -14,8 +14,8 @@ import (
 // TestRollingRestart restarts every node after the other, as an upgrade does, while
 // debuggers read and builds push through haproxy. Nobody notices: no answer is a
 // 5xx or a false 404, no connection breaks, every push is good at once.
+// It runs alone, because the nodes of a busy machine reset misses.
 func TestRollingRestart(t *testing.T) {
-	t.Parallel()
 	const readsPerSecond, pushers, perPusher = 100, 2, 100
 	c := newCluster(t, 3, nil)
 	lb := startBalancer(t, c.nodes, nil)

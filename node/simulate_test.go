@@ -48,24 +48,9 @@ func simulate(t *testing.T, test func(*testing.T)) {
 func simulatedNetwork(localAddr string) *network {
 	return &network{
 		listen: testNet.Listen, listenGossip: gossiptest.Listen(&testNet), dial: testNet.DialContext,
-		listenLocal: func(string) (net.Listener, error) {
-			ln, err := testNet.Listen("tcp", localAddr)
-			return localListener{ln}, err
-		},
+		listenLocal: func(string) (net.Listener, error) { return testNet.Listen("tcp", localAddr) },
 	}
 }
-
-// A localListener accepts connections that have no IP address, like a Unix socket.
-type localListener struct{ net.Listener }
-
-func (l localListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	return localConn{conn}, err
-}
-
-type localConn struct{ net.Conn }
-
-func (localConn) RemoteAddr() net.Addr { return &net.UnixAddr{Net: "unix"} }
 
 // memoryDir is t.TempDir, but in memory if the system has room there. A node syncs thousands of writes in a minute of virtual
 // time. On a disk, the test would mostly wait for them, and would slow down the tests that run in real time.

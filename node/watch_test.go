@@ -325,7 +325,7 @@ func TestHangAfterFailure(t *testing.T) {
 		default:
 			t.Error("Run waits for a disk that hangs after it has failed")
 		}
-		if got := n.end.failed(); got != failed {
+		if got := n.end.failed(); !errors.Is(got, failed) || got.Error() != failed.Error() {
 			t.Errorf("the node ends with %v, want %v", got, failed)
 		}
 		if _, err := testNet.DialContext(t.Context(), "tcp", n.peerLn.Addr().String()); err == nil {

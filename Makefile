@@ -44,11 +44,11 @@ needs: ## install the programs that tests run (Debian 12, with apt)
 test: build ## the check for every change: all tests without the tag slow; needs no root
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
-test-full: needs ## every test with the race detector, then two minutes of torture; needs root and an idle machine
+test-full: needs ## every test with the race detector, then three minutes of torture; needs root and an idle machine
 	CGO_ENABLED=1 $(BUILD) -race -o tmp/symkeep-race ./cmd/symkeep
 	go build -o tmp/torture ./e2e/torture
 	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh full
-	@scripts/test.sh torture tmp/torture -race -nodes 3 -seed $(SEED) -duration 2m
+	@scripts/test.sh torture tmp/torture -race -nodes 3 -seed $(SEED) -duration 3m
 
 lint: ## gofmt, go vet, and golangci-lint on code that is newer than the first release
 	@scripts/lint.sh

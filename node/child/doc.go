@@ -5,6 +5,6 @@
 // The callers decide what happens with the results.
 //
 // To add a job, write both sides in one file, as in keys.go. Add a field for its request to requestLine, a field for its result
-// to lastAnswer, and a case to runJob. Set End in its request, too: an older program then answers without the result, and does
-// not wait for more lines.
+// to lastAnswer, and a case to runJob. Unlike keys.go, also set End in the request. An older program then answers without the
+// result, and does not wait for more lines.
 package child

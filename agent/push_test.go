@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/agent"
@@ -22,6 +23,7 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/validate"
 )
 
@@ -38,6 +40,16 @@ func dial(t *testing.T, urls ...string) []agent.Server {
 		list = append(list, c)
 	}
 	return list
+}
+
+// simulatedNode returns a cluster of one node and its client, for a test in virtual time.
+func simulatedNode(t *testing.T) (*agenttest.Cluster, []agent.Server) {
+	t.Helper()
+	network := new(memnet.Network)
+	c := agenttest.NewOn(t, 1, network.Listen)
+	servers := dial(t, c.URLs()...)
+	servers[0].(*api.Client).UseDialer(network.DialContext)
+	return c, servers
 }
 
 func config(paths ...string) agent.Config {
@@ -556,39 +568,43 @@ func TestPushPackageGone(t *testing.T) {
 
 func TestPushOverdue(t *testing.T) {
 	t.Parallel()
-	c := agenttest.New(t, 1)
-	c.Judge = func(catalog.Package) catalog.State { return catalog.StateCommitted }
-	cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))}))
-	cfg.Timeout = time.Second
-	r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
-	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "no verdict") || r.Package == "" {
-		t.Errorf("Push = %+v, %v, want ErrUnavailable about the package", r, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, servers := simulatedNode(t)
+		c.Judge = func(catalog.Package) catalog.State { return catalog.StateCommitted }
+		cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))}))
+		cfg.Timeout = time.Second
+		r, err := agent.Push(t.Context(), cfg, servers, &events{})
+		if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "no verdict") || r.Package == "" {
+			t.Errorf("Push = %+v, %v, want ErrUnavailable about the package", r, err)
+		}
+	})
 }
 
 // TestPushKnown loses all servers once the package is committed: what is known of it is told.
 func TestPushKnown(t *testing.T) {
 	t.Parallel()
-	dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
-	for _, tt := range []struct{ at, text string }{
-		{"", "is committed, for its verdict see `symkeep package show "},
-		{"/files", "is good, for its findings see `symkeep package show "},
-	} {
-		c := agenttest.New(t, 1)
-		c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
-			lost := r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/api/v1/packages/") && strings.HasSuffix(r.URL.Path, tt.at)
-			if lost {
-				n.Fail(w, fmt.Errorf("no leader: %w", catalog.ErrUnavailable))
+	synctest.Test(t, func(t *testing.T) {
+		dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
+		for _, tt := range []struct{ at, text string }{
+			{"", "is committed, for its verdict see `symkeep package show "},
+			{"/files", "is good, for its findings see `symkeep package show "},
+		} {
+			c, servers := simulatedNode(t)
+			c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+				lost := r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/api/v1/packages/") && strings.HasSuffix(r.URL.Path, tt.at)
+				if lost {
+					n.Fail(w, fmt.Errorf("no leader: %w", catalog.ErrUnavailable))
+				}
+				return lost
 			}
-			return lost
+			cfg := config(dir)
+			cfg.Timeout = time.Second
+			_, err := agent.Push(t.Context(), cfg, servers, &events{})
+			if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), tt.text) {
+				t.Errorf("Push without answers to GET %q = %v, want ErrUnavailable, %q", tt.at, err, tt.text)
+			}
 		}
-		cfg := config(dir)
-		cfg.Timeout = time.Second
-		_, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
-		if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), tt.text) {
-			t.Errorf("Push without answers to GET %q = %v, want ErrUnavailable, %q", tt.at, err, tt.text)
-		}
-	}
+	})
 }
 
 func TestCheck(t *testing.T) {

@@ -275,33 +275,35 @@ func TestPushStoppedAlone(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			c := agenttest.New(t, 1)
-			var once sync.Once
-			c.Intercept = func(n *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
-				if strings.HasSuffix(r.URL.Path, "/commit") {
-					once.Do(n.Stop)
+			synctest.Test(t, func(t *testing.T) {
+				c, servers := simulatedNode(t)
+				var once sync.Once
+				c.Intercept = func(n *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
+					if strings.HasSuffix(r.URL.Path, "/commit") {
+						once.Do(n.Stop)
+					}
+					return false
 				}
-				return false
-			}
-			cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))}))
-			cfg.Probe, cfg.Timeout = 100*time.Millisecond, 10*time.Second
-			if tt.is != nil {
-				cfg.Timeout = 2 * time.Second
-			}
-			var left atomic.Int32
-			left.Store(tt.retries)
-			begun := time.Now()
-			r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), resumer{c.Nodes[0], &left})
-			took := time.Since(begun)
-			if !errors.Is(err, tt.is) || tt.is == nil && r.Verdict != catalog.Good || tt.is != nil && took < cfg.Timeout {
-				t.Errorf("Push = %+v, %v after %v, want %v", r, err, took, tt.is)
-			}
-			if tt.is != nil && !strings.Contains(fmt.Sprint(err), "no sign of life") {
-				t.Errorf("Push = %v, want to hear of no sign of life", err)
-			}
-			if n := len(c.Packages()); n != 1 {
-				t.Errorf("%d packages were opened, want 1", n)
-			}
+				cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))}))
+				cfg.Probe, cfg.Timeout = 100*time.Millisecond, 10*time.Second
+				if tt.is != nil {
+					cfg.Timeout = 2 * time.Second
+				}
+				var left atomic.Int32
+				left.Store(tt.retries)
+				begun := time.Now()
+				r, err := agent.Push(t.Context(), cfg, servers, resumer{c.Nodes[0], &left})
+				took := time.Since(begun)
+				if !errors.Is(err, tt.is) || tt.is == nil && r.Verdict != catalog.Good || tt.is != nil && took < cfg.Timeout {
+					t.Errorf("Push = %+v, %v after %v, want %v", r, err, took, tt.is)
+				}
+				if tt.is != nil && !strings.Contains(fmt.Sprint(err), "no sign of life") {
+					t.Errorf("Push = %v, want to hear of no sign of life", err)
+				}
+				if n := len(c.Packages()); n != 1 {
+					t.Errorf("%d packages were opened, want 1", n)
+				}
+			})
 		})
 	}
 }

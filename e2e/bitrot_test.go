@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 )
 
 // copyOf returns the path of a node's copy of the blob with that SHA-256.
@@ -55,7 +56,8 @@ func flipBit(t testing.TB, path string) {
 // whole again.
 func TestBitRot(t *testing.T) {
 	t.Parallel()
-	const asked, unasked, readsPerSecond = 100, 20, 100
+	const asked, unasked = 100, 20
+	readsPerSecond := fulltest.Rounds(100, 200)
 	c := newCluster(t, 3, nil)
 	dir := filepath.Join(c.dir, "build")
 	if err := os.Mkdir(dir, 0o755); err != nil {

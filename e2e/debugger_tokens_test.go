@@ -114,6 +114,9 @@ func testEndOfToken(t *testing.T, n *node, path string) {
 	t.Run("end of a token", func(t *testing.T) {
 		for end, flags := range map[string][]string{"revoked": nil, "expired": {"--expires", "10s"}} {
 			t.Run(end, func(t *testing.T) {
+				if end == "expired" && !fulltest.Enabled {
+					t.Skip("on a busy machine the token may expire before curl starts; make test-full runs this test")
+				}
 				t.Parallel()
 				r := symkeep(t, append([]string{"token", "create", "--data-dir", n.dir, "--debugger", end}, flags...)...)
 				if r.code != 0 {

@@ -144,14 +144,15 @@ func once(n *node, path string) (*http.Response, error) {
 }
 
 // retryResets calls send, which returns a status or an error, until the error is not a reset. A node resets the connection
-// if no leader confirms its catalog in time, and for some seconds after that. In make test-full only a miss may need a retry.
+// if no leader confirms its catalog in time, and for some seconds after that. In make test-full only a miss may need a retry,
+// and for at most 40 seconds.
 func retryResets(send func() (status int, err error)) error {
 	for begun, resets := time.Now(), 0; ; resets++ {
 		status, err := send()
 		if err == nil && resets > 0 && status != http.StatusNotFound && fulltest.Enabled {
 			return fmt.Errorf("status %d after %d resets, want it at the first try", status, resets)
 		}
-		if !errors.Is(err, syscall.ECONNRESET) || time.Since(begun) > hangLimit {
+		if took := time.Since(begun); !errors.Is(err, syscall.ECONNRESET) || took > hangLimit || fulltest.TooSlow(took, 40*time.Second) {
 			return err
 		}
 		time.Sleep(pollEvery)

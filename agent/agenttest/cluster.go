@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"hash/crc32"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -68,6 +69,12 @@ type pkg struct {
 // New starts a cluster of n nodes and stops it when the test ends.
 func New(t testing.TB, n int) *Cluster {
 	t.Helper()
+	return NewOn(t, n, net.Listen)
+}
+
+// NewOn is New on another network, such as a memnet.Network.
+func NewOn(t testing.TB, n int, listen func(network, addr string) (net.Listener, error)) *Cluster {
+	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	dir := t.TempDir()
 	c := &Cluster{
@@ -77,7 +84,12 @@ func New(t testing.TB, n int) *Cluster {
 	}
 	for i := range n {
 		node := &Node{Name: fmt.Sprintf("n%d", i+1), cluster: c}
-		node.Server = httptest.NewServer(node)
+		ln, err := listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		node.Server = &httptest.Server{Listener: ln, Config: &http.Server{Handler: node}}
+		node.Start()
 		c.Nodes = append(c.Nodes, node)
 	}
 	c.mu.Lock() // the requests of other processes come from nowhere

@@ -8,7 +8,7 @@ import "time"
 // "make test" must pass on a busy machine. A test in virtual time compares the durations itself.
 func TooSlow(took, limit time.Duration) bool { return Enabled && took > limit }
 
-// Rounds returns how many cases a seeded random test tries: full with the tag slow, and quick without it.
+// Rounds returns how many cases or requests a test tries: full with the tag slow, and quick without it.
 func Rounds(quick, full int) int {
 	if Enabled {
 		return full

@@ -22,7 +22,8 @@ import (
 // node is a Gossip that runs.
 type node struct {
 	*gossip.Gossip
-	stop func()
+	stop     func()
+	patience time.Duration // of await
 }
 
 var testNet memnet.Network
@@ -40,7 +41,9 @@ func simulate(t *testing.T, test func(*testing.T)) {
 func start(t *testing.T, cfg gossip.Config) *node {
 	t.Helper()
 	cfg.Listen = gossiptest.Listen(&testNet)
-	return run(t, cfg)
+	n := run(t, cfg)
+	n.patience = 30 * time.Second // of virtual time
+	return n
 }
 
 // run runs a node on the sockets that cfg names.
@@ -62,7 +65,7 @@ func run(t *testing.T, cfg gossip.Config) *node {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- g.Run(ctx) }()
-	n := &node{Gossip: g, stop: sync.OnceFunc(func() {
+	n := &node{Gossip: g, patience: 2 * time.Minute, stop: sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil {
 			t.Errorf("Run = %v, want nil", err)
@@ -79,7 +82,7 @@ func self(cluster catalog.ClusterID, id catalog.NodeID) gossip.Meta {
 // await waits until the peers of n satisfy ok.
 func (n *node) await(t *testing.T, what string, ok func([]gossip.Peer) bool) {
 	t.Helper()
-	late := time.After(30 * time.Second)
+	late := time.After(n.patience)
 	for {
 		if ok(n.Peers()) {
 			return

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/fulltest"
 	"symkeep/internal/trust/trusttest"
 	"symkeep/symhttp/conns"
 )
@@ -36,8 +37,8 @@ func makeCertificateUntil(t *testing.T, name string, expires time.Time) (cert, k
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	for begun := time.Now(); !ok(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(begun) > 30*time.Second {
-			t.Fatalf("after 30 s it is not so that %s", what)
+		if took := time.Since(begun); took > 2*time.Minute || fulltest.TooSlow(took, 30*time.Second) {
+			t.Fatalf("after %s it is not so that %s", took, what)
 		}
 	}
 }

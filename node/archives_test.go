@@ -50,7 +50,7 @@ func (n *testNode) putArchive(id catalog.PackageID, name string, body []byte) (a
 		n.t.Fatal(err)
 	}
 	req.Header.Set("Expect", "100-continue")
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := n.web.Do(req)
 	if err != nil {
 		n.t.Fatal(err)
 	}

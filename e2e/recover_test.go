@@ -10,10 +10,9 @@ import (
 	"symkeep/internal/api"
 )
 
-// TestRecoverLostQuorum loses two of three nodes, one of them with its disk, and
-// goes on with the third, which is behind: it was down when the others took a
-// package. The one that has its disk comes back later, with a log that goes on
-// otherwise, and takes the survivor's catalog.
+// TestRecoverLostQuorum loses two of three nodes, and the disk of one of them. It recovers the cluster from the third node,
+// which lacks a package because it was down during that push. The node that still has its disk returns later with a
+// different log, and must replace its catalog with the survivor's.
 func TestRecoverLostQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/raftfsm"
 )
 
 // TestAbandonedPush expects that the files of a package are deleted after its lease has expired, including a file that could
 // not be copied to another member. Files that other packages have, too, stay.
 func TestAbandonedPush(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		shared, whole, single, half := breakpad(1, 2000), breakpad(2, 2000), breakpad(3, 2000), breakpad(4, 200<<10)
 		n.push("kept", shared)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 )
 
 func TestConfigValidate(t *testing.T) {
@@ -66,7 +67,7 @@ func TestFoundsCluster(t *testing.T) {
 // TestFailedNodeConfirmsNothing: a node that stops itself may be wrong about all it
 // knows, so it grants itself no lease while its requests end.
 func TestFailedNodeConfirmsNothing(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n, _ := newLedgerNode(t)
 		n.fail(errors.New("catalog diverged"))
 		err := n.leader.ConfirmApplied(t.Context())

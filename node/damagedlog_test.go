@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/node/raftstore"
 )
 
@@ -23,7 +24,7 @@ func flipped(b []byte, bit int) []byte {
 
 // TestDamagedLog expects that a node with a damaged log entry stops when it is started, and that the other nodes continue.
 func TestDamagedLog(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		opened := nodes[0].open("the-key", breakpad(91, 100))
 		awaitHealthy(t, nodes...)
@@ -52,7 +53,7 @@ func TestDamagedLog(t *testing.T) {
 // TestDamagedLogAlone expects that the only node of a cluster continues with a damaged log entry, because no other node has
 // the log.
 func TestDamagedLogAlone(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "n1")
 		n.start()
 		awaitHealthy(t, n)

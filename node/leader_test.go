@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 )
 
 // TestMailUnderWay: a relay that is slow to answer does not hold up the end of a leader's
 // duties, and so not those of its next term; the mail is recorded all the same.
 func TestMailUnderWay(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		r := slowRelay{answer: make(chan struct{})}
 		ln, err := testNet.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

@@ -12,12 +12,13 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/oidc/oidctest"
 )
 
 // TestLogin expects that a person who logs in with an OpenID Connect provider gets the role that a rule allows.
 func TestLogin(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		issuer := oidctest.NewOn(t, listen(t))
 		n := newTestNode(t, "n1")
 		n.cfg.Secure = true // clients need tokens

@@ -6,11 +6,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"symkeep/internal/memnet"
 )
 
 // TestMetadata asks as `debuginfod-find metadata` does, by HTTP.
 func TestMetadata(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		var files []content
 		for path, name := range map[string]string{"out/pkg.deb/usr/lib/Tiny.so.1": "tiny.stripped", "usr/lib/debug/tiny.so.debug": "tiny.debug"} {

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"symkeep/internal/memnet"
 )
 
 var update = flag.Bool("update", false, "rewrite generated files")
@@ -31,7 +33,7 @@ there are those of the Go runtime and of the process (` + "`go_*`, `process_*`" 
 var description = regexp.MustCompile(`^Desc\{fqName: "(symkeep_\w+)", help: "([^"]*)".*, constLabels: \{\}, variableLabels: \{(.*)\}\}$`)
 
 func TestMetricsPage(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		descs := make(chan *prometheus.Desc)
 		go func() {

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/memnet"
 )
 
 // TestMissing expects that a list adds the requests to all nodes, and omits symbols that were pushed since. A restart must
 // not lose any counts.
 func TestMissing(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		f := breakpad(1, 100)
 		older := strings.Replace(f.lookup(), "/lib1.so/", "/lib1.so/0000", 1) // another build of the same module

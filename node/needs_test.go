@@ -9,13 +9,14 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/validate"
 )
 
 // TestNeededFiles expects that a file may need a file of another package, as long as that package is good. This also applies
 // to files that were validated before.
 func TestNeededFiles(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		elf := func(name, as string) content {
 			b, err := os.ReadFile(filepath.Join("../internal/symfile/elf/testdata", name))
@@ -62,7 +63,7 @@ func TestNeededFiles(t *testing.T) {
 // TestRequireLines expects that a stripped program is good only if another package has its line information. The field of
 // the request has the same effect as the policy.
 func TestRequireLines(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		elf := func(name, as string) content {
 			b, err := os.ReadFile(filepath.Join("../internal/symfile/elf/testdata", name))

@@ -21,6 +21,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/health"
+	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
 	"symkeep/node/lookup"
 	"symkeep/raftfsm"
@@ -29,7 +30,7 @@ import (
 // TestOneNode runs what concerns a single node on one, since each takes a while to
 // elect itself.
 func TestOneNode(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		for _, tt := range []struct {
 			name string
@@ -450,7 +451,7 @@ func testRestart(t *testing.T, n *testNode) {
 // TestFoundedOver: a member that lost its disk and was started with --new-cluster does not say that
 // nothing is known. One that has packages stays, whoever knocks.
 func TestFoundedOver(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		knock := func(n *testNode) {
 			c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }})
 			defer c.Close()
@@ -492,7 +493,7 @@ func TestFoundedOver(t *testing.T) {
 
 // TestFoundedJustNow: members of another cluster have time to call before a new one answers for misses.
 func TestFoundedJustNow(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "n1")
 		n.cfg.NewCluster = Yes
 		node, err := New(n.cfg)
@@ -516,7 +517,7 @@ func TestFoundedJustNow(t *testing.T) {
 // TestFirstStart: a node that is not to found a cluster and has nobody to join
 // waits, answers, and stops when told to.
 func TestFirstStart(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "alone")
 		n.cfg.NewCluster = No
 		n.start()

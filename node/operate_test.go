@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
 	"symkeep/node/leader"
 	"symkeep/raftfsm"
@@ -21,7 +22,7 @@ import (
 // TestOperators tries what operators ask of a cluster on one of three nodes, while
 // it is healthy and once a node is dead.
 func TestOperators(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		inSteps(t, nodes, []step{
 			{"status", testStatus},
@@ -435,7 +436,7 @@ func testDeadMember(t *testing.T, nodes []*testNode) {
 // TestFormerLevel: a cluster of the former version goes on at its level until
 // somebody raises it, and says so where that matters.
 func TestFormerLevel(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "n")
 		n.cfg.HTTPAddr, n.cfg.PeerAddr, n.cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
 		writeDeadLog(t, n.cfg)

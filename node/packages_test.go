@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/datadir"
@@ -82,7 +83,7 @@ func (l *ledger) good(no int) catalog.PackageID {
 // TestVerdictVisible: a good verdict is called visible only after the wait for
 // every member, not when the server's drain or the client cuts that short.
 func TestVerdictVisible(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n, l := newLedgerNode(t)
 		id := l.good(1)
 		ctx, cancel := context.WithCancel(t.Context())

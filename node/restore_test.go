@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
 	"symkeep/internal/durable"
+	"symkeep/internal/memnet"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"
@@ -42,7 +43,7 @@ func (n *testNode) saveBackup(path string) {
 // TestRestore makes a new cluster of a backup and an old data directory, of which
 // one blob is damaged and one is gone, after a first try that was interrupted.
 func TestRestore(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		whole, damaged, gone, late := breakpad(201, 3000), breakpad(202, 3000), breakpad(203, 3000), breakpad(204, 3000)
 		id := n.push("whole", whole)
@@ -187,7 +188,7 @@ func leapOver(t *testing.T, dir string) {
 // TestRecover lets a node go on alone, also after a recovery that was interrupted,
 // and from a snapshot when its catalog is gone.
 func TestRecover(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		n.stay()
 		a := breakpad(211, 3000)
@@ -260,7 +261,7 @@ func TestRecover(t *testing.T) {
 
 // TestPackedBlob hands out packed bytes, and nothing of a copy that is damaged.
 func TestPackedBlob(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		f := breakpad(221, 100_000)
 		n.push("p", f)

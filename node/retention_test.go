@@ -10,13 +10,14 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 )
 
 // TestRetentionFreesDisk expects that the files of packages that no rule keeps are deleted after their time in the trash.
 func TestRetentionFreesDisk(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "n1")
 		n.start()
 		awaitHealthy(t, n)

@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
 	"symkeep/raftfsm"
 )
@@ -24,7 +25,7 @@ import (
 // that no command reads, the member stops soon after its start. Until then it does not report a key as missing that the
 // other members have.
 func TestRowCheck(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		file := breakpad(71, 100)
 		nodes[0].push("app", file)
@@ -82,7 +83,7 @@ func TestUnconfirmedLeader(t *testing.T) {
 		"members":     func(n *testNode) string { return string(n.id.Node) }, // the node still counts three members, because Raft's configuration lists them, too
 	} {
 		t.Run(bucket, func(t *testing.T) {
-			simulate(t, func(t *testing.T) {
+			memnet.Simulate(t, func(t *testing.T) {
 				nodes := startCluster(t, 3)
 				opened := nodes[0].open("the-key", breakpad(81, 100))
 				awaitHealthy(t, nodes...)
@@ -147,7 +148,7 @@ func testRefusesCommands(t *testing.T, victim, other *testNode, r api.OpenReques
 // TestUnconfirmedLeaderHandsOver: a leader with unconfirmed rows makes a node with confirmed rows the leader, which accepts
 // commands.
 func TestUnconfirmedLeaderHandsOver(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		nodes[0].open("the-key", breakpad(82, 100))
 		awaitHealthy(t, nodes...)
@@ -202,7 +203,7 @@ func TestCompareDigests(t *testing.T) {
 // TestUndecidedForLimitedTime expects that a leader accepts commands after some minutes, even if no other member could
 // confirm its rows.
 func TestUndecidedForLimitedTime(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := &Node{name: "n1", started: time.Now().Add(-time.Hour)}
 		if err := n.undecidedError(); !errors.Is(err, catalog.ErrUnavailable) {
 			t.Errorf("undecidedError of a node that never led = %v, want ErrUnavailable", err)
@@ -223,7 +224,7 @@ func TestUndecidedForLimitedTime(t *testing.T) {
 // TestTwoMembers expects that both of two members continue after a restart without a comparison, because it could not show
 // whose rows are right.
 func TestTwoMembers(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 2)
 		awaitHealthy(t, nodes...)
 		for _, n := range nodes {
@@ -284,7 +285,7 @@ func changeBucket(t *testing.T, path, bucket string, change func(*bolt.Bucket) e
 
 // TestCompareDigest expects that only digests of rows at the same log index are compared.
 func TestCompareDigest(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		digest := func(index uint64, hash string) peerapi.CatalogHash {
 			return peerapi.CatalogHash{Index: index, Hash: hash, Content: true}
 		}

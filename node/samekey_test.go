@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -19,7 +20,7 @@ import (
 // TestAlteredAfterLink expects that a package may have a program that another package has, too, but that was changed after
 // the link. The first program is still served. A program with other code and the same id fails.
 func TestAlteredAfterLink(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		linked, err := os.ReadFile("../internal/symfile/elf/testdata/tiny.so")
 		if err != nil {
@@ -108,7 +109,7 @@ func TestAlteredAfterLink(t *testing.T) {
 // TestAlteredAtOnce expects that packages with variants of one program are good, even if several nodes validate them at the
 // same time.
 func TestAlteredAtOnce(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		awaitHealthy(t, nodes...)
 		linked, err := os.ReadFile("../internal/symfile/elf/testdata/tiny.so")

@@ -6,8 +6,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -25,23 +23,6 @@ func prepareSimulation() {
 	http.DefaultTransport = testNet.Client().Transport
 	// The first header starts the goroutine in which fasthttp updates its date. It never ends, so no test may own it.
 	new(fasthttp.ResponseHeader).Header()
-}
-
-// simulate runs a test in virtual time, beside the other tests. The time advances only while all goroutines of the test wait
-// for a timer, a channel or testNet. It stands still while a node computes, writes to the disk or waits for a child process,
-// so a busy machine cannot cause an election or a timeout.
-//
-// The time also stands still while a goroutine waits for a real socket or a sync.Mutex. If a test hangs, look for these in
-// the stacks that go test prints at its timeout.
-func simulate(t *testing.T, test func(*testing.T)) {
-	t.Parallel()
-	now := time.Now()
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(now)) // virtual time begins in 2000, but files have real times
-		// Goroutines of fasthttp and memberlist end at their next timer after a stop. Any other goroutine fails the test.
-		t.Cleanup(func() { time.Sleep(time.Minute) })
-		test(t)
-	})
 }
 
 // simulatedNetwork returns the sockets of a node on testNet. localAddr stands for the socket in its data directory.

@@ -10,13 +10,14 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/health"
+	"symkeep/internal/memnet"
 	"symkeep/raftfsm"
 )
 
 // TestNoStorage expects that all reports say that packages cannot be pushed, and why, if there is a leader but only one
 // member can store copies.
 func TestNoStorage(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 2)
 		leader, others := leaderOf(t, nodes...)
 		ready := func() string { return fmt.Sprint(leader.Ready(t.Context(), health.ForIngest)) }
@@ -45,7 +46,7 @@ func TestNoStorage(t *testing.T) {
 
 // TestLostDeleted expects that a lost blob no longer makes the cluster unhealthy when the packages that need it are deleted.
 func TestLostDeleted(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]
 		f := breakpad(1, 100)
 		id := n.push("lost", f)

@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/node/lookup"
 	"symkeep/raftfsm"
 )
@@ -27,7 +28,7 @@ const missPath = "/none.pdb/0123456789ABCDEF0123456789ABCDEF1/none.pdb"
 // go, and a node that comes back at other addresses is a member like before. Then a
 // node leaves for good, and a wiped one comes back.
 func TestThreeNodes(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		inSteps(t, nodes, []step{
 			{"serve", testServe},
@@ -256,7 +257,7 @@ func testLeave(t *testing.T, nodes []*testNode) {
 // TestNoMajority: without a quorum nothing is promised. A push is refused as
 // unavailable, and a miss is no 404.
 func TestNoMajority(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		f := breakpad(1, 100)
 		nodes[0].push("a", f)

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/fulltest"
+	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/trust"
 )
@@ -18,7 +19,7 @@ import (
 // TestSecureRunningCluster gives a running cluster a key, removes the key, adds a key for good, and replaces it. Meanwhile
 // packages are pushed and requested. It expects that no push fails, and that no existing file is reported as missing.
 func TestSecureRunningCluster(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		first := breakpad(500, 100)
 		nodes[0].push("first", first)

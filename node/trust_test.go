@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/trust"
 	"symkeep/raftfsm"
@@ -46,7 +47,7 @@ func startSecure(t *testing.T, k int) []*testNode {
 // TestSecureCluster expects that nodes with the key form a cluster. Other nodes cannot use Raft or /peer/v1, and get an
 // error that says what they need.
 func TestSecureCluster(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startSecure(t, 3)
 		inSteps(t, nodes, []step{
 			{"wrong keys", testWrongKeys}, // first, because a blob on the new member would be another reason not to remove it
@@ -239,7 +240,7 @@ func errText(err error) string {
 // TestStopIfDataLostSecure expects that calls from members of another cluster count although they have another key, see
 // TestStopIfDataLost.
 func TestStopIfDataLostSecure(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "n1")
 		n.cfg.NewCluster, n.cfg.Secure = Yes, true
 		n.start()
@@ -265,7 +266,7 @@ func TestStopIfDataLostSecure(t *testing.T) {
 // TestSilentCallers expects that connections on which nothing is sent are closed after the time for a handshake, and do not
 // prevent members from connecting.
 func TestSilentCallers(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := startSecure(t, 1)[0]
 		for range 80 {
 			c, err := testNet.DialContext(t.Context(), "tcp", n.peerAdvertised)

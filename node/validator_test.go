@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/node/datadir"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
@@ -22,7 +23,7 @@ import (
 // TestLostBlobs: packages whose blobs are gone when they are to be validated keep nobody waiting,
 // and a person is told.
 func TestLostBlobs(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "forgetful")
 		n.start()
 		awaitHealthy(t, n)
@@ -72,7 +73,7 @@ func (n *testNode) pauseRepair(paused bool) {
 // TestLostBlobPushedAgain: what all members have lost is taken again at once, also while repair,
 // which would find out, is paused.
 func TestLostBlobPushedAgain(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n := newTestNode(t, "paused")
 		n.start()
 		awaitHealthy(t, n)
@@ -97,7 +98,7 @@ func TestLostBlobPushedAgain(t *testing.T) {
 // TestDeadValidatorReturns starts a node on a log that ends with its own claim, as
 // a kill leaves it. The package must not wait until the claim runs out.
 func TestDeadValidatorReturns(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		cfg := newTestNode(t, "n").cfg
 		cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
 		cfg.ValidatorCommand = []string{filepath.Join(cfg.DataDir, "no-such-program")}
@@ -182,7 +183,7 @@ func writeDeadLog(t *testing.T, cfg Config) catalog.PackageID {
 // TestFoundingAfterCrash starts a node that noted its cluster and died before its
 // log began: it must found that cluster, not wait for one.
 func TestFoundingAfterCrash(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		cfg := newTestNode(t, "n").cfg
 		cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = deadAddr(t), deadAddr(t), deadAddr(t)
 		id, err := datadir.Open(cfg.DataDir)

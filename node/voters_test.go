@@ -14,13 +14,14 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/health"
+	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
 )
 
 // TestFourNodes: the fourth of four nodes waits for its vote, an even number of
 // voters does not stay, a drained member goes, and the vote of a dead one moves.
 func TestFourNodes(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 4)
 		inSteps(t, nodes, []step{
 			{"even", testEvenVoters},

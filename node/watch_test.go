@@ -18,6 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
 )
@@ -25,7 +26,7 @@ import (
 // TestWatches: what raft and a catalog cannot mend themselves ends a node of a real
 // cluster with a reason, and the next start goes on, or says what to do.
 func TestWatches(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		nodes := startCluster(t, 3)
 		inSteps(t, nodes, []step{
 			{"snapshot loop", testSnapshotLoop},
@@ -182,7 +183,7 @@ func clearAlarms(t *testing.T, n *testNode) {
 // TestCopiesOutOfReach: a file whose only copies are on dead members can be pushed
 // again.
 func TestCopiesOutOfReach(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		var nodes []*testNode
 		for i := range 3 {
 			n := newTestNode(t, fmt.Sprint("n", i))
@@ -273,7 +274,7 @@ func testDiverged(t *testing.T, nodes []*testNode) {
 // TestSlowFollowerGoesOn: a follower that is sent snapshot after snapshot ends only
 // if its log contradicts them: a new start mends nothing else.
 func TestSlowFollowerGoesOn(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		for _, tt := range []struct {
 			name string
 			term uint64 // of its log at the snapshot's index
@@ -307,7 +308,7 @@ func TestSlowFollowerGoesOn(t *testing.T) {
 // TestHangAfterFailure: a disk that fails first and then hangs must not keep the
 // process from ending, and the first reason stands.
 func TestHangAfterFailure(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n, _ := newLedgerNode(t)
 		var err error
 		for _, ln := range []*net.Listener{&n.httpLn, &n.peerLn} {

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/memnet"
 	"symkeep/raftfsm"
 )
 
 // TestDeadForLongUnseen: a member that died before this node started is never seen by
 // its gossip, and its copies must be made anew all the same.
 func TestDeadForLongUnseen(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n, _ := newLedgerNode(t)
 		const patience = catalog.DefaultRepairDelay
 		for _, tt := range []struct {
@@ -33,7 +34,7 @@ func TestDeadForLongUnseen(t *testing.T) {
 // TestDeadForLongBySettings: the cluster's delay counts, and no absence that is
 // announced does.
 func TestDeadForLongBySettings(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		n, l := newLedgerNode(t)
 		n.runsFor(10 * time.Minute)
 		expect := func(what string, want ...catalog.NodeID) {

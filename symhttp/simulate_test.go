@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -32,15 +31,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// simulate runs a test in virtual time, beside the other tests. Its servers listen on testNet. The time advances only while all
-// goroutines of the test wait for a timer, a channel or testNet, so a busy machine cannot cause a timeout.
+// simulate is memnet.Simulate for a test whose servers listen on testNet.
 func simulate(t *testing.T, test func(*testing.T)) {
-	t.Parallel()
-	now := time.Now()
-	synctest.Test(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		simulated.Store(t, true)
-		time.Sleep(time.Until(now))                   // virtual time begins in 2000, but files have real times
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // goroutines of fasthttp end at their next timer after a stop
 		test(t)
 	})
 }

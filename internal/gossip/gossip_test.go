@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -27,15 +26,6 @@ type node struct {
 }
 
 var testNet memnet.Network
-
-// simulate runs a test in virtual time.
-func simulate(t *testing.T, test func(*testing.T)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // the last probes of memberlist end after its Shutdown
-		test(t)
-	})
-}
 
 // start runs a node on testNet.
 func start(t *testing.T, cfg gossip.Config) *node {
@@ -122,7 +112,7 @@ func trio(t *testing.T) (a, b, c *node) {
 }
 
 func TestMetaSpreads(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		a, b, c := trio(t)
 		if err := b.SetMeta(func(m *gossip.Meta) { m.Flags |= gossip.Draining; m.HTTPAddr = "127.0.0.1:99" }); err != nil {
 			t.Fatal(err)
@@ -147,7 +137,7 @@ func TestMetaSpreads(t *testing.T) {
 }
 
 func TestLeaveIsNotDeath(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		a, b, c := trio(t)
 		if err := c.Leave(5 * time.Second); err != nil {
 			t.Fatal(err)
@@ -163,7 +153,7 @@ func TestLeaveIsNotDeath(t *testing.T) {
 
 // TestSuspect also pins the line of memberlist that tells a suspect.
 func TestSuspect(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		a, b, c := trio(t)
 		addr := c.Addr()
 		c.stop()
@@ -208,7 +198,7 @@ func TestRejoinThroughKnown(t *testing.T) {
 }
 
 func TestForeignClusterIsRefused(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		a := start(t, gossip.Config{Self: self(clusterA, nodeA)})
 		b := start(t, gossip.Config{Self: self(clusterB, nodeB)})
 		joiner := start(t, gossip.Config{Self: self("", nodeC)})
@@ -216,7 +206,7 @@ func TestForeignClusterIsRefused(t *testing.T) {
 		if _, err := b.Join(ctx, []string{a.Addr()}); err != nil {
 			t.Fatalf("Join talks to the foreign node, the refusal comes later: %v", err)
 		}
-		// What A has taken in, it hands on to whoever joins it.
+		// A passes its members on to each node that joins it.
 		if _, err := joiner.Join(ctx, []string{a.Addr()}); err != nil {
 			t.Fatal(err)
 		}
@@ -275,7 +265,7 @@ func TestAddresses(t *testing.T) {
 
 // TestReaddress: the others follow a node to another address, and it still sees who dies.
 func TestReaddress(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		a, b, _ := trio(t)
 		c := start(t, gossip.Config{Self: self(clusterA, nodeD), BindAddr: "0.0.0.0:0", Advertise: netip.MustParseAddrPort("127.0.0.1:0"), Seeds: []string{a.Addr()}})
 		a.await(t, "D alive", is(nodeD, gossip.Alive))

@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"symkeep/internal/gossip"
+	"symkeep/internal/memnet"
 )
 
 // TestReach: the two ways to a node are told apart, and another node at the address
 // is not taken for it.
 func TestReach(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		a := start(t, gossip.Config{Self: self(clusterA, nodeA)})
 		b := start(t, gossip.Config{Self: self(clusterA, nodeB)})
 		if err := a.ReachTCP(t.Context(), b.Addr()); err != nil {

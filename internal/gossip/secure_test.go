@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/gossip"
+	"symkeep/internal/memnet"
 	"symkeep/internal/trust"
 )
 
@@ -29,7 +30,7 @@ const patient = time.Second
 // TestSecure: nodes with one key find each other over UDP and TCP. A node with another key or none joins nobody, and is
 // told why at once, also if it knows nothing of keys.
 func TestSecure(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		ring := trust.Single(trust.NewKey())
 		a := start(t, gossip.Config{Self: self(clusterA, nodeA), ProbeInterval: patient, Keys: keysOf(t, nodeA, ring)})
 		b := start(t, gossip.Config{Self: self(clusterA, nodeB), ProbeInterval: patient, Keys: keysOf(t, nodeB, ring), Seeds: []string{a.Addr()}})
@@ -66,7 +67,7 @@ func TestSecure(t *testing.T) {
 // TestSecureWhileRunning: nodes change from plain to a key without losing each other, and work with a node that knows
 // nothing of keys until they refuse it.
 func TestSecureWhileRunning(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		plain := trust.Single(trust.Plain)
 		keys := []*trust.Keys{keysOf(t, nodeA, plain), keysOf(t, nodeB, plain)}
 		a := start(t, gossip.Config{Self: self(clusterA, nodeA), ProbeInterval: patient, Keys: keys[0]})

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"symkeep/internal/gossip"
+	"symkeep/internal/memnet"
 )
 
 // TestWithoutUDP: nodes that reach each other over TCP alone do not suspect each other.
 func TestWithoutUDP(t *testing.T) {
-	simulate(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
 		ln, err := testNet.Listen("tcp", "127.0.0.1:0") // the address of B for others, where no UDP is taken
 		if err != nil {
 			t.Fatal(err)

@@ -23,8 +23,11 @@ const (
 	// pinned, purged at once or marked as used.
 	FeatureRules = 7
 
+	// FeatureNeeds is the level of the files that a package needs from other packages.
+	FeatureNeeds = 8
+
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 7
+	MaxFeature = 8
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

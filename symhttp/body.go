@@ -16,6 +16,9 @@ import (
 // chunkBytes is how much of a body has to arrive within Config.ChunkTimeout.
 const chunkBytes = 64 << 10
 
+// chunked is the length that fasthttp reports for a body with Transfer-Encoding. Proxies may send any body in this way.
+const chunked = -1
+
 // Receive passes a body of size bytes to read, and returns the result. It refuses the request if Config.MaxUploads are running.
 // what names the body in that error.
 func Receive[T any](rq *Request, what string, size int64, read func(body io.Reader) (T, error)) (answer T, err error) {

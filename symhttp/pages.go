@@ -66,7 +66,7 @@ func (s *Server) pageRequest(rc *fasthttp.RequestCtx, target string) (*http.Requ
 	if s.cfg.Proxies.UsesHTTPS(rc) {
 		r.TLS = &tls.ConnectionState{} // pages need it to show the address of the server, and to set cookies
 	}
-	if n := int64(rc.Request.Header.ContentLength()); n > 0 {
+	if n := int64(rc.Request.Header.ContentLength()); n > 0 || n == chunked {
 		r.ContentLength, r.Body = n, io.NopCloser(newUploadBody(rc, n, s.cfg.ChunkTimeout))
 	}
 	return r, nil

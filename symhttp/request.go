@@ -68,16 +68,19 @@ func (rq *Request) Digest(i int) (catalog.Digest, error) {
 	return d, nil
 }
 
+// ErrEmptyBody is the error of ReadJSON for a request without a body. The header of a chunked request does not show that.
+var ErrEmptyBody = Refuse(http.StatusBadRequest, "body is empty, wanted a JSON object")
+
 // ReadJSON decodes a body of at most Config.JSONBytes into v. It ignores unknown fields, and refuses an empty body.
 func (rq *Request) ReadJSON(v any) error {
 	b, err := rq.ReadBody(rq.Server.cfg.JSONBytes)
 	if err != nil {
 		return err
 	}
-	rq.SetUserValue(bodyKey{}, b)
 	if len(bytes.TrimSpace(b)) == 0 {
-		return Refuse(http.StatusBadRequest, "body is empty, wanted a JSON object")
+		return ErrEmptyBody
 	}
+	rq.SetUserValue(bodyKey{}, b)
 	if err := json.Unmarshal(b, v); err != nil {
 		return Refuse(http.StatusBadRequest, "body is not the expected JSON object: %v", err)
 	}

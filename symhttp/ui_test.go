@@ -102,3 +102,21 @@ func TestMissBeforeLogin(t *testing.T) {
 		t.Errorf("miss before the login = %d %q, to %q, want 404 with the login", a.StatusCode, a.body, a.Header.Get("Location"))
 	}
 }
+
+// A proxy may send any body in chunks, also an empty one.
+func TestChunkedBodies(t *testing.T) {
+	t.Parallel()
+	p := newWorld(t).public(t)
+	p.Pages = echoPages
+	addr := start(t, testConfig(), p)
+	for _, tt := range []struct{ path, chunks, want string }{
+		{"/ui/retention", "6\r\nrules=\r\n3\r\nabc\r\n", "page /ui/retention rules=abc"},
+		{"/api/v1/packages/" + string(packageID) + "/delete", "", "{}\n"},
+	} {
+		c := dial(t, addr)
+		c.send(t, request("POST", tt.path, "Transfer-Encoding: chunked")+tt.chunks+"0\r\n\r\n")
+		if a, err := c.receive("POST"); err != nil || string(a.body) != tt.want {
+			t.Errorf("POST %s in chunks = %q, %v, want %q", tt.path, a.body, err, tt.want)
+		}
+	}
+}

@@ -156,14 +156,17 @@ func (u *UI) addressOf(r *http.Request) (url.Values, error) {
 	}
 	for {
 		part, err := parts.NextPart()
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF { //nolint:errorlint // the error about an incomplete form wraps io.EOF
 			return url.Values{}, nil
 		}
 		if err != nil {
-			return nil, &api.Error{Status: http.StatusBadRequest, Message: "the file did not arrive completely: " + err.Error()}
+			return nil, incomplete(err)
 		}
 		body := bufio.NewReaderSize(part, 2*maxQueryText)
 		start, err := body.Peek(maxQueryText + 1)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, incomplete(err)
+		}
 		name := part.FileName()
 		switch text := strings.TrimSpace(string(start)); {
 		case text == "" && err != nil: // an empty field

@@ -90,18 +90,18 @@ func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, Root, http.StatusMovedPermanently)
 		return
 	}
-	if r.Method != http.MethodPost || r.URL.Path != findPath { // this form may have a file of any size, which is not stored
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm) // net/http would write larger forms to temporary files
-	}
 	if clean := path.Clean(r.URL.Path); clean != strings.TrimSuffix(r.URL.Path, "/") { // otherwise the mux would redirect to the clean path
 		http.Error(w, "There is no such page.", http.StatusNotFound)
 		return
 	}
+	if r.Method != http.MethodPost || r.URL.Path != findPath { // submitFind reads its form, which may have a large file
+		if err := readForm(r); err != nil {
+			u.fail(w, r, api.Identity{}, err)
+			return
+		}
+	}
 	u.mux.ServeHTTP(w, r)
 }
-
-// maxForm bounds a form without a file, in bytes.
-const maxForm = 1 << 20
 
 // A request is the request of a visitor for a page.
 type request struct {

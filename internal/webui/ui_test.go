@@ -102,17 +102,6 @@ func TestProse(t *testing.T) {
 	}
 }
 
-// A form without a file is small. The server refuses a larger one, so that it does not write temporary files.
-func TestFormLimit(t *testing.T) {
-	body := strings.NewReader("--x\r\nContent-Disposition: form-data; name=\"f\"; filename=\"f\"\r\n\r\n" + strings.Repeat("a", 3*maxForm))
-	r := httptest.NewRequest("POST", "/ui/login", body)
-	r.Header.Set("Content-Type", "multipart/form-data; boundary=x")
-	New(nil, nil, nil).ServeHTTP(httptest.NewRecorder(), r)
-	if body.Len() < maxForm {
-		t.Errorf("%d bytes of the form are not read, want at least %d", body.Len(), maxForm)
-	}
-}
-
 // TestTableLinks has a page whose path would end at the first #.
 func TestTableLinks(t *testing.T) {
 	page, err := url.ParseRequestURI("/ui/modules/C%23app%3F.dll?limit=5")

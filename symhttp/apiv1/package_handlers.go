@@ -2,6 +2,7 @@ package apiv1
 
 import (
 	"context"
+	"errors"
 	"reflect"
 
 	"symkeep/internal/api"
@@ -47,10 +48,8 @@ func withoutBody(f func(context.Context, catalog.PackageID) error) func(context.
 func withReason(f func(context.Context, catalog.PackageID, api.DeleteRequest) error) symhttp.Handler {
 	h := onPackage(func(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (symhttp.Done, error) {
 		var r api.DeleteRequest
-		if rq.Request.Header.ContentLength() != 0 {
-			if err := rq.ReadJSON(&r); err != nil {
-				return symhttp.Done{}, err
-			}
+		if err := rq.ReadJSON(&r); err != nil && !errors.Is(err, symhttp.ErrEmptyBody) {
+			return symhttp.Done{}, err
 		}
 		return symhttp.Done{}, f(ctx, id, r)
 	})

@@ -19,7 +19,8 @@
 //  1. In internal/api, write the JSON types and the method of the client.
 //  2. In the file of a group, such as apiv1/retention.go, add a method to the interface, and a row with path, role, audit setting,
 //     handler and summary. Make the handler with [Show] if the request has no input, with [Query] for parameters, or with [Change]
-//     for a JSON body. Use [AuditBody] for a change whose body contains no secret, and otherwise [AuditRequest].
+//     for a JSON body. Add [Strict] if a misspelt field would remove a limit.
+//     Use [AuditBody] for a change whose body contains no secret, and otherwise [AuditRequest].
 //  3. Implement the method in the part of the node that node/servers.go passes to the group.
 //  4. Write a test. In this package, the test file adds the method to the fake node, world.
 //

@@ -39,7 +39,7 @@ func (s *Server) answerEarly(rc *fasthttp.RequestCtx) bool {
 		s.serve(rc, path)
 		return true
 	}
-	rq := &Request{rc, s, args}
+	rq := &Request{RequestCtx: rc, Server: s, Args: args}
 	if err := s.authorize(rq, r); err != nil {
 		s.Fail(rc, err)
 		s.audit(rc, &r.Route, args)

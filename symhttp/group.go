@@ -119,7 +119,7 @@ func (s *Server) serve(rc *fasthttp.RequestCtx, path string) {
 	r, args, allow := s.find(string(rc.Method()), path)
 	switch {
 	case r != nil:
-		rq := &Request{rc, s, args}
+		rq := &Request{RequestCtx: rc, Server: s, Args: args}
 		err := s.authorize(rq, r)
 		if err == nil {
 			err = r.Handle(rq)

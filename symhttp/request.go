@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"reflect"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -22,6 +23,8 @@ type Request struct {
 	*fasthttp.RequestCtx
 	Server *Server
 	Args   []string // the elements of the path that match a * of the route, not decoded
+
+	strict []reflect.Type // the structs whose fields the body may have; nil: it may have any field
 }
 
 // Call returns a context for one call into the node. It contains the caller of the request, and ends after CallTimeout.
@@ -71,7 +74,7 @@ func (rq *Request) Digest(i int) (catalog.Digest, error) {
 // ErrEmptyBody is the error of ReadJSON for a request without a body. The header of a chunked request does not show that.
 var ErrEmptyBody = Refuse(http.StatusBadRequest, "body is empty, wanted a JSON object")
 
-// ReadJSON decodes a body of at most Config.JSONBytes into v. It ignores unknown fields, and refuses an empty body.
+// ReadJSON decodes a body of at most Config.JSONBytes into v. It ignores unknown fields, unless the handler is Strict.
 func (rq *Request) ReadJSON(v any) error {
 	b, err := rq.ReadBody(rq.Server.cfg.JSONBytes)
 	if err != nil {
@@ -83,6 +86,9 @@ func (rq *Request) ReadJSON(v any) error {
 	rq.SetUserValue(bodyKey{}, b)
 	if err := json.Unmarshal(b, v); err != nil {
 		return Refuse(http.StatusBadRequest, "body is not the expected JSON object: %v", err)
+	}
+	if rq.strict != nil {
+		return checkFields(b, "", rq.strict...)
 	}
 	return nil
 }

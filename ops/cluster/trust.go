@@ -52,7 +52,7 @@ var (
 )
 
 // parse returns the rule. All errors are usage errors.
-func (r *ruleFlags) parse() (api.JobRule, error) {
+func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 	rule := r.rule
 	var err error
 	if rule.Role, err = catalog.ParseRole(r.role); err != nil {
@@ -84,6 +84,8 @@ func (r *ruleFlags) parse() (api.JobRule, error) {
 	switch {
 	case r.github != "" && r.gitlab != "":
 		return rule, ops.Usage("--github and --gitlab: wanted only one of them")
+	case f.Changed("product") && len(rule.Products) == 0:
+		return rule, ops.Usage("--product is empty: name a product, or omit the flag to allow all products")
 	case rule.Issuer == "":
 		return rule, ops.Usage("no issuer given: pass --github, --gitlab or --issuer")
 	case len(rule.Claims) == 0:
@@ -108,7 +110,7 @@ func trustAdd(env ops.Env) *cobra.Command {
 			"  symkeep cluster trust add --issuer https://agent.buildkite.com --claim organization_id=ORG --claim pipeline_id=PIPELINE --product app --server https://symbols:8480",
 		Args: ops.Args(0, 1, "at most one LABEL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			rule, err := flags.parse()
+			rule, err := flags.parse(cmd.Flags())
 			if err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package apiv1
 
 import (
 	"context"
+	"reflect"
 
 	"symkeep/internal/api"
 	"symkeep/symhttp"
@@ -19,7 +20,7 @@ type Retainer interface {
 func Retention(node Retainer) symhttp.Group {
 	return group(
 		symhttp.Get("/api/v1/cluster/retention", reader, symhttp.Show(node.ShowRetention), "show how long packages are kept"),
-		symhttp.Post("/api/v1/cluster/retention", operator, symhttp.AuditBody, symhttp.Change(node.SetRetention), "change how long packages are kept"),
+		symhttp.Post("/api/v1/cluster/retention", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.SetRetention), reflect.TypeFor[api.Retention]()), "change how long packages are kept"),
 		symhttp.Post("/api/v1/cluster/retention/preview", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Change(node.PreviewRetention)), "show which packages retention rules would delete"),
 	)
 }

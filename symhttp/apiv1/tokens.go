@@ -29,12 +29,12 @@ type TokenRegistry interface {
 func Tokens(node TokenRegistry) symhttp.Group {
 	return group(
 		symhttp.Get("/api/v1/cluster/access", reader, symhttp.Show(node.ShowAccess), "show which requests need a token"),
-		symhttp.Post("/api/v1/cluster/access", operator, symhttp.AuditBody, symhttp.Change(node.SetAccess), "change which requests need a token"),
+		symhttp.Post("/api/v1/cluster/access", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.SetAccess)), "change which requests need a token"),
 		symhttp.Get("/api/v1/tokens", operator, symhttp.Show(node.ListTokens), "list tokens without their secrets"),
-		symhttp.Post("/api/v1/tokens", operator, symhttp.AuditBody, symhttp.Change(node.CreateToken), "create a token"),
+		symhttp.Post("/api/v1/tokens", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.CreateToken)), "create a token"),
 		symhttp.Post("/api/v1/tokens/revoke", operator, symhttp.AuditBody, symhttp.Change(node.RevokeTokens), "revoke tokens"),
 		symhttp.Get("/api/v1/cluster/trust", operator, symhttp.Show(node.ListJobRules), "list rules for CI jobs"),
-		symhttp.Post("/api/v1/cluster/trust", operator, symhttp.AuditBody, symhttp.Change(node.AddJobRule), "add a rule for CI jobs"),
+		symhttp.Post("/api/v1/cluster/trust", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.AddJobRule)), "add a rule for CI jobs"),
 		symhttp.Post("/api/v1/cluster/trust/remove", operator, symhttp.AuditBody, symhttp.Change(node.RemoveJobRule), "remove a rule for CI jobs"),
 		symhttp.Post("/api/v1/token/exchange", gate.Anybody, symhttp.AuditRequest, exchangeToken(node), "exchange the OIDC token of a CI job for a token of the cluster"),
 	)

@@ -1,0 +1,39 @@
+package symhttp_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestUnknownFields(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	addr := start(t, testConfig(), w.public(t))
+	for _, tt := range []struct{ path, body, unknown string }{
+		{"tokens", `{"label":"ci","role":"pusher","product":"app"}`, "product"},
+		{"tokens", `{"product":"app","expires":"90d"}`, `expires\" and \"product`},
+		{"tokens", `{"label":"ci","role":"pusher","expires_at":null}`, "expires_at"},
+		{"tokens", `{"Label":"ci","role":"pusher","products":["app"],"lifetime_ms":5}`, ""},
+		{"cluster/trust", `{"issuer":"https://ci","claim":{"ref":"main"}}`, "claim"},
+		{"cluster/trust", `{"claims":{"any":"name"},"created_at":"2026-01-01T00:00:00Z"}`, ""},
+		{"cluster/access", `{"debugger":"token"}`, "debugger"},
+		{"cluster/retention", `{"rules":["last=1"],"pin_tag":["v*"]}`, "pin_tag"},
+		{"cluster/retention", `{"rules":["last=1"],"pin_tags":["v*"]}`, ""},
+		{"packages/plan", `{"change":"purge","query":{"product":"app","verison":"1"}}`, "query.verison"},
+		{"packages/plan", `{"change":"purge","query":{"product":"app","until":"2026-01-01T00:00:00Z"}}`, ""},
+		{"packages/" + string(packageID) + "/pin", `{"of_a_later_version":1}`, ""},
+	} {
+		before, c := len(w.every()), dial(t, addr)
+		c.send(t, request("POST", "/api/v1/"+tt.path, fmt.Sprint("Content-Length: ", len(tt.body)))+tt.body)
+		a, err := c.receive("POST")
+		switch called := len(w.every()) > before; {
+		case err != nil:
+			t.Fatal(err)
+		case tt.unknown == "" && (a.StatusCode != 200 || !called):
+			t.Errorf("POST %s %s = %d %s, want 200", tt.path, tt.body, a.StatusCode, a.body)
+		case tt.unknown != "" && (a.StatusCode != 400 || called || !strings.Contains(string(a.body), `field \"`+tt.unknown+`\", wanted only `)):
+			t.Errorf("POST %s %s = %d %s, want 400 that names %s", tt.path, tt.body, a.StatusCode, a.body, tt.unknown)
+		}
+	}
+}

@@ -60,6 +60,9 @@ type Config struct {
 	// TrustProxy lists addresses and networks of proxies that say by X-Forwarded-For and
 	// X-Forwarded-Proto who a client is and whether it uses TLS.
 	TrustProxy []string
+	// HostNames lists further names of the cluster, such as symbols.example.org or *.example.org. A browser without a token may
+	// change something only under a name that the node knows.
+	HostNames []string
 
 	// LoginIssuer is the URL of an OpenID Connect provider at which people log in to the web interface; LoginClient is the
 	// id that symkeep has there. Default none: people need a token.
@@ -171,6 +174,11 @@ func (c *Config) Validate() error {
 	}
 	if _, err := gate.ParseProxies(c.TrustProxy); err != nil {
 		bad("trust-proxy: %v", err)
+	}
+	for _, name := range c.HostNames {
+		if err := gate.CheckHostName(name); err != nil {
+			bad("host-name %v", err)
+		}
 	}
 	if c.LoginIssuer == "" && c.LoginClient+c.LoginSecretFile != "" {
 		bad("login-client and login-secret-file without login-issuer: wanted the URL of the provider, too")

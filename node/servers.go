@@ -1,7 +1,9 @@
 package node
 
 import (
+	"net"
 	"net/http"
+	"os"
 
 	"symkeep/internal/api"
 	"symkeep/internal/oidc"
@@ -19,8 +21,9 @@ type servers struct{ public, peer, join *symhttp.Server }
 func (n *Node) newServers() (s servers, err error) {
 	n.RegisterMetrics(n.metrics)
 	cfg := n.serverConfig()
+	cfg.Hosts.Names = n.hostNames()
 	if n.certificate != nil {
-		cfg.Certificate = n.certificate.Certificate
+		cfg.Certificate, cfg.Hosts.InCertificate = n.certificate.Certificate, n.certificate.HasName
 	} else {
 		cfg.Certificate = n.ownCertificate
 	}
@@ -43,6 +46,13 @@ func (n *Node) newServers() (s servers, err error) {
 		peerv1.Reports(n.reporter),
 	)
 	return s, err
+}
+
+// hostNames returns the names that the configuration and the machine have for this node.
+func (n *Node) hostNames() []string {
+	listening, _, _ := net.SplitHostPort(n.cfg.HTTPAddr)
+	machine, _ := os.Hostname()
+	return append([]string{n.advertise.Host, listening, machine}, n.cfg.HostNames...)
 }
 
 // serverConfig returns the settings that all servers of this node share.

@@ -65,7 +65,7 @@ func NewPublic(cfg Config, p Public) (*Server, error) {
 	}
 	s.metrics.register(p.Metrics)
 	s.public = &public{
-		gate:     gate.New(p.Tokens, cfg.Proxies, cfg.ReachTimeout),
+		gate:     gate.New(p.Tokens, cfg.Proxies, cfg.Hosts, cfg.ReachTimeout),
 		prefixes: []string{"/api/"},
 		health:   p.Health,
 		registry: p.Metrics,

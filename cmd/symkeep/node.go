@@ -110,6 +110,7 @@ func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
 	f.StringVar(&cfg.UnpackedShareDir, "share-unpacked-dir", "", "`DIR` for uncompressed files of the latest packages, for clients of a file share that cannot uncompress files")
 	f.Int64Var(&cfg.UnpackedShareBytes, "share-unpacked-bytes", cfg.UnpackedShareBytes, "size limit of --share-unpacked-dir, in bytes")
 	f.StringSliceVar(&cfg.CORSOrigins, "cors-origin", nil, "let web pages of `ORIGIN[,ORIGIN]` read symbols, such as https://profiler.firefox.com, or * for any (default none)")
+	f.StringSliceVar(&cfg.HostNames, "host-name", nil, "further `NAME[,NAME]` under which browsers may change an open cluster, such as symbols.example.org or *.example.org")
 	f.StringSliceVar(&cfg.TrustProxy, "trust-proxy", nil, "trust X-Forwarded-For and X-Forwarded-Proto from proxies at `CIDR[,CIDR]` (default none)")
 	f.StringVar(&cfg.SMTPURL, "smtp-url", "", "mail relay `URL`, "+notify.URLForm)
 	f.StringVar(&cfg.LoginIssuer, "login-issuer", "", "`URL` of the OpenID Connect provider at which people log in to the web interface")

@@ -52,6 +52,11 @@ func (f *CertificateFiles) Certificate(*tls.ClientHelloInfo) (*tls.Certificate, 
 // Expires returns when the certificate in use expires.
 func (f *CertificateFiles) Expires() time.Time { return f.now.Load().Leaf.NotAfter }
 
+// HasName reports whether the certificate in use is valid for a host name.
+func (f *CertificateFiles) HasName(name string) bool {
+	return f.now.Load().Leaf.VerifyHostname(name) == nil
+}
+
 // Reload makes Run read the files now. It returns at once.
 func (f *CertificateFiles) Reload() {
 	select {

@@ -45,6 +45,7 @@ const maxCached = 4096
 type Gate struct {
 	catalog    Catalog
 	proxies    Proxies
+	hosts      Hosts
 	accessWait time.Duration
 	failures   failures
 
@@ -54,8 +55,8 @@ type Gate struct {
 }
 
 // New returns a gate. On a node that has just joined, a request waits up to accessWait for Catalog.Access.
-func New(c Catalog, proxies Proxies, accessWait time.Duration) *Gate {
-	return &Gate{catalog: c, proxies: proxies, accessWait: accessWait, cached: map[catalog.Digest]*catalog.Token{}}
+func New(c Catalog, proxies Proxies, hosts Hosts, accessWait time.Duration) *Gate {
+	return &Gate{catalog: c, proxies: proxies, hosts: hosts, accessWait: accessWait, cached: map[catalog.Digest]*catalog.Token{}}
 }
 
 // Authorize returns an error unless the token of a request has the necessary role, or the cluster is open to everybody. It also
@@ -77,7 +78,10 @@ func (g *Gate) Authorize(rc *fasthttp.RequestCtx, need catalog.Role, readSecret 
 	if err != nil {
 		return err
 	}
-	return g.allow(t, need)
+	if err := g.allow(t, need); err != nil || t != nil || need == catalog.RoleReader {
+		return err
+	}
+	return g.checkHost(rc) // a browser sends no cookie or password of the node under another name, so a token is enough
 }
 
 // AuthorizePackage returns an error if the caller in ctx has a token that is limited to other products than the product of a

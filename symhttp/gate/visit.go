@@ -16,6 +16,8 @@ type visit struct {
 	refused error          // error of the login, for example because the token is not valid
 	from    netip.Addr
 	private bool // nobody else can read the request on its way
+
+	foreignHost error // the result of checkHost
 }
 
 type visitKey struct{}
@@ -23,7 +25,7 @@ type visitKey struct{}
 // BeginVisit logs in the person who requests a page of the web interface, and returns ctx with the result. It returns no error,
 // because the page has to show it: the calls of the page fail instead.
 func (g *Gate) BeginVisit(ctx context.Context, rc *fasthttp.RequestCtx) context.Context {
-	v := &visit{}
+	v := &visit{foreignHost: g.checkHost(rc)}
 	v.from, v.private = g.proxies.Client(rc)
 	v.token, v.refused = g.login(rc, HeaderSecret(&rc.Request))
 	return context.WithValue(ctx, visitKey{}, v)

@@ -1,0 +1,93 @@
+package symhttp_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"symkeep/internal/access"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/symhttp/gate"
+)
+
+// unpinPages answers each request with the result of a change.
+func unpinPages(c *api.Client) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := c.Unpin(r.Context(), packageID); err != nil {
+			w.WriteHeader(http.StatusForbidden)
+			_, _ = io.WriteString(w, err.Error())
+		}
+	})
+}
+
+// postTo sends a request without a body under a host name.
+func postTo(t *testing.T, addr, host, path string, lines ...string) answer {
+	t.Helper()
+	c := dial(t, addr)
+	c.send(t, strings.Replace(request("POST", path, append(lines, "Content-Length: 0")...), "Host: symbols", "Host: "+host, 1))
+	a, err := c.receive("POST")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+func TestHostNames(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	secret := w.grant(access.API, catalog.RolePusher)
+	cfg, p := testConfig(), w.public(t)
+	cfg.Hosts = gate.Hosts{Names: []string{"Symbols.example.org", "*.build.example.org"}, InCertificate: func(name string) bool { return name == "tls.example.org" }}
+	p.Pages = unpinPages
+	addr := start(t, cfg, p)
+	cfg.Proxies, _ = gate.ParseProxies([]string{"127.0.0.0/8"})
+	p = w.public(t)
+	p.Pages = unpinPages
+	behindProxy := start(t, cfg, p)
+
+	for _, path := range []string{"/api/v1/packages/" + string(packageID) + "/unpin", "/ui/unpin"} {
+		accepted := func(addr, host string, lines ...string) {
+			t.Helper()
+			if a := postTo(t, addr, host, path, lines...); a.StatusCode != 200 {
+				t.Errorf("POST %s%s, %q = %d %s, want 200", host, path, lines, a.StatusCode, a.body)
+			}
+		}
+		for _, host := range []string{
+			"10.1.2.3:8480", "[::1]:8480", "[::ffff:10.1.2.3]", "localhost:8480", "symbols", "app.localhost", "symkeep.default.svc.cluster.local",
+			"symbols.example.org", "symbols.example.org.:80", "n1.build.example.org", "tls.example.org",
+		} {
+			accepted(addr, host, "Origin: http://"+host)
+		}
+		for _, host := range []string{"other.example:8480", "other.example.", "localhost.other.example", "127.0.0.1.other.example", "symbols.example.org.other.example", "rebuild.example.org"} {
+			for _, lines := range [][]string{
+				{"Origin: http://" + host},
+				{"Sec-Fetch-Site: same-origin"},
+				{"Origin: http://" + host, "X-Forwarded-For: 10.1.2.3", "X-Forwarded-Proto: https", "X-Forwarded-Host: localhost"},
+			} {
+				before := len(w.every())
+				if a := postTo(t, addr, host, path, lines...); a.StatusCode != 403 || !strings.Contains(string(a.body), "--host-name") || len(w.every()) > before {
+					t.Errorf("POST %s%s, %q = %d %s, want 403 that names the flag, and no change", host, path, lines, a.StatusCode, a.body)
+				}
+			}
+		}
+		const host = "other.example"
+		accepted(addr, host)
+		accepted(addr, host, "Origin: http://"+host, bearer(secret))
+		accepted(addr, host, "Origin: https://"+host)
+		accepted(behindProxy, host, "Origin: http://"+host)
+	}
+	if a := postTo(t, addr, "other.example", "/api/v1/find", "Origin: http://other.example"); a.StatusCode == 403 {
+		t.Errorf("a search under another name = 403 %s, but it changes nothing", a.body)
+	}
+}
+
+func TestCheckHostName(t *testing.T) {
+	t.Parallel()
+	for name, valid := range map[string]bool{"a.example.org": true, "*.example.org": true, "": false, "*": false, "a.example.org:8480": false, "http://a.example.org": false} {
+		if err := gate.CheckHostName(name); (err == nil) != valid {
+			t.Errorf("CheckHostName(%q) = %v, want valid = %t", name, err, valid)
+		}
+	}
+}

@@ -169,9 +169,33 @@ func (p *pass) key(ctx context.Context, k symid.Key) {
 	case why != skipNone:
 		p.skip(why)
 	default:
-		if pl = p.s.tree.form.placeFor(pl, cs[0]); p.settle(ctx, pl, cs[0]) {
-			p.refs(ctx, pl, cs)
+		best := p.s.tree.form.placeFor(pl, cs[0])
+		if p.settle(ctx, best, cs[0]) {
+			p.refs(ctx, best, cs)
+		} else {
+			p.dropDeleted(ctx, best, cs)
 		}
+		if pl != best {
+			p.dropDeleted(ctx, pl, cs)
+		}
+	}
+}
+
+// dropDeleted removes the file at pl unless it belongs to one of the candidates of its key. The file of a deleted package would stay
+// if the next best file cannot be written, or has a name in another case.
+func (p *pass) dropDeleted(ctx context.Context, pl place, cs []catalog.Candidate) {
+	there, err := p.s.tree.root.Lstat(pl.file())
+	if err != nil {
+		return
+	}
+	belongs := func(c catalog.Candidate) bool {
+		if p.s.tree.form == unpacked {
+			return there.ModTime().Equal(c.Package.Time())
+		}
+		return p.s.holds(ctx, pl, c.Digest)
+	}
+	if !slices.ContainsFunc(cs, belongs) && ctx.Err() == nil {
+		p.drop(pl, skipNone)
 	}
 }
 
@@ -286,6 +310,8 @@ func (p *pass) sweepID(ctx context.Context, key symid.Key, pl place) {
 	if gone {
 		p.drop(pl, skipNone)
 		p.s.tree.prune(pl) // a crash may have left it without the file
+	} else if pl != p.s.tree.form.placeFor(pl, cs[0]) {
+		p.dropDeleted(ctx, pl, cs)
 	}
 }
 

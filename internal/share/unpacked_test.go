@@ -194,3 +194,35 @@ func TestUnpackedSmallDisk(t *testing.T) {
 		t.Errorf("%q, want the files of the latest nine or ten packages that fit, %s among them", got, last)
 	}
 }
+
+// The file of a purged package goes, although the next file for its key does not replace it.
+func TestPurgedFileIsNotReplaced(t *testing.T) {
+	for _, tt := range []struct {
+		what, name string
+		most       int64
+		reachable  bool
+	}{
+		{"another case", "app.pdb", 1 << 20, true},
+		{"unpacked, no copy", "App.pdb", 1 << 20, false},
+		{"packed, no copy", "App.pdb", 0, false},
+	} {
+		t.Run(tt.what, func(t *testing.T) {
+			n := newNode(t)
+			next := n.pack("public", tt.name)
+			n.publish(packageAt(1), next, pdb(tt.name, 1))
+			n.publish(packageAt(2), n.pack("secret", "App.pdb"), pdb("App.pdb", 1))
+			s := n.unpackedShare(tt.most, nil)
+			n.run(s, onePass)
+			s.Close()
+			var want []string
+			if tt.reachable {
+				want = []string{unpackedPath(tt.name, 1)}
+			} else {
+				os.Remove(n.Path(next))
+			}
+			n.become(packageAt(2), catalog.StatePurged)
+			n.run(n.unpackedShare(tt.most, nil), func(st share.Stats) bool { return st.Passes > 0 })
+			n.wantTree(want...)
+		})
+	}
+}

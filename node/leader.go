@@ -22,6 +22,7 @@ const (
 	retireEvery    = 10 * time.Second
 	retireGrace    = 24 * time.Hour
 	upkeepRows     = 2000
+	retireBatch    = 500
 )
 
 // runLeadership follows raft's leadership and keeps the leader's duties running
@@ -208,15 +209,20 @@ func (n *Node) sweep(ctx context.Context) error {
 	return nil
 }
 
+// retire retires the blobs whose grace period is over. It does not stop after one batch, because a purge has to end within a minute.
 func (n *Node) retire(ctx context.Context) error {
-	idle, err := n.fsm.RetireCandidates(retireGrace.Milliseconds(), upkeepRows/4)
-	if err != nil || len(idle) == 0 {
-		return err
+	for {
+		idle, err := n.fsm.RetireCandidates(retireGrace.Milliseconds(), retireBatch)
+		if err != nil || len(idle) == 0 {
+			return err
+		}
+		v, _, err := cluster.Value[raftfsm.RetireValue](n.leader.Propose(ctx, raftfsm.RetireBlobs{Blobs: idle}))
+		if err != nil {
+			return err
+		}
+		n.log.Info("retired blobs", "blobs", len(v.Retired))
+		if len(v.Retired) < retireBatch {
+			return nil
+		}
 	}
-	v, _, err := cluster.Value[raftfsm.RetireValue](n.leader.Propose(ctx, raftfsm.RetireBlobs{Blobs: idle}))
-	if err != nil {
-		return err
-	}
-	n.log.Info("retired blobs", "blobs", len(v.Retired))
-	return nil
 }

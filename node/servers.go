@@ -16,7 +16,10 @@ import (
 )
 
 // servers answer at the public address and the peer address. join gets the connections to the peer address that have no cluster id.
-type servers struct{ public, peer, join *symhttp.Server }
+type servers struct {
+	public, peer, join *symhttp.Server
+	debuggers          *debugger.Handler // of public
+}
 
 func (n *Node) newServers() (s servers, err error) {
 	n.RegisterMetrics(n.metrics)
@@ -30,7 +33,7 @@ func (n *Node) newServers() (s servers, err error) {
 	if cfg.Proxies, err = gate.ParseProxies(n.cfg.TrustProxy); err != nil {
 		return s, err
 	}
-	if s.public, err = n.newPublicServer(cfg); err != nil {
+	if s.public, s.debuggers, err = n.newPublicServer(cfg); err != nil {
 		return s, err
 	}
 	join := peerv1.Join(n.memberChanges)
@@ -63,11 +66,11 @@ func (n *Node) serverConfig() symhttp.Config {
 }
 
 // newPublicServer returns the server of debuggers, builds and people.
-func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, err error) {
+func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *debugger.Handler, err error) {
 	var signIn *oidc.SignIn
 	if n.cfg.LoginIssuer != "" {
 		if signIn, err = oidc.NewSignIn(n.cfg.LoginIssuer, n.cfg.LoginClient, n.cfg.LoginSecretFile); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	s, err = symhttp.NewPublic(cfg, symhttp.Public{
@@ -75,13 +78,13 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, err error
 		Pages: func(c *api.Client) http.Handler { return webui.New(c, n.log, signIn) },
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	served, err := debugger.Mount(s, debugger.Config{
+	served, err = debugger.Mount(s, debugger.Config{
 		Locator: n.locator, Blobs: n, Cache: n.cache, Origins: n.cfg.CORSOrigins, Misses: n.Misses(), Used: n.Used, Requests: n.RecentRequests(),
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	groups := []symhttp.Group{
 		apiv1.About(s),
@@ -95,7 +98,7 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, err error
 		apiv1.Members(n.memberChanges),
 		apiv1.Backup(n),
 	}
-	return s, s.Mount(append(groups, n.operatorGroups()...)...)
+	return s, served, s.Mount(append(groups, n.operatorGroups()...)...)
 }
 
 // operatorGroups returns the routes that the socket in the data directory has in common with the public server.

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"container/list"
 	"context"
+	"maps"
 	"os"
+	"slices"
 	"sync"
 
 	"symkeep/internal/cab"
@@ -74,6 +76,18 @@ func (m *memory) forget(d catalog.Digest) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.drop(m.blobs[d])
+}
+
+// erase drops the blobs that retired selects.
+func (m *memory) erase(retired func(catalog.Digest) bool) {
+	m.mu.Lock()
+	digests := slices.Collect(maps.Keys(m.blobs))
+	m.mu.Unlock()
+	for _, d := range digests {
+		if retired(d) {
+			m.forget(d)
+		}
+	}
 }
 
 func (m *memory) drop(el *list.Element) {

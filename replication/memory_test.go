@@ -60,3 +60,15 @@ func TestMemory(t *testing.T) {
 		t.Errorf("%d bytes, %d blobs, %d in order, want at most %d bytes and as many blobs", m.size, len(m.blobs), m.order.Len(), m.limit)
 	}
 }
+
+func TestMemoryErase(t *testing.T) {
+	m := newMemory(1 << 20)
+	retired, data := packedBlob(t, 1, 100)
+	m.put(t.Context(), retired, data)
+	other, data := packedBlob(t, 2, 100)
+	m.put(t.Context(), other, data)
+	m.erase(func(d catalog.Digest) bool { return d == retired.Digest })
+	if m.get(retired) != nil || m.get(other) == nil {
+		t.Errorf("the memory has %d blobs, want only the blob that is not retired", len(m.blobs))
+	}
+}

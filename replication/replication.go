@@ -267,6 +267,16 @@ func (r *Replicator) Suspect(d catalog.Digest, err error) {
 	r.Notify(d)
 }
 
+// Erase removes the blobs that retired selects from the memory and the quarantine. The caller must have confirmed that its catalog
+// is up to date. While the catalog is frozen, the quarantine stays, because a newer catalog may need it.
+func (r *Replicator) Erase(retired func(catalog.Digest) bool) error {
+	r.memory.erase(retired)
+	if r.frozen() {
+		return nil
+	}
+	return r.store.EraseQuarantine(retired)
+}
+
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -66,6 +66,7 @@ type cacheKey struct {
 
 type cached struct {
 	key    cacheKey
+	blob   catalog.Digest
 	file   os.FileInfo // as it was checked
 	filled time.Time
 }
@@ -195,6 +196,35 @@ func (c *Cache) removeDoomed() {
 		_ = os.RemoveAll(path) // else the next start does
 		c.mu.Lock()
 		c.doomed = c.doomed[1:]
+	}
+}
+
+// Erase removes all forms of the blobs that retired selects, and stops making them.
+func (c *Cache) Erase(retired func(catalog.Digest) bool) {
+	blobs := map[cacheKey]catalog.Digest{}
+	c.mu.Lock()
+	for k, el := range c.entries {
+		blobs[k] = el.Value.(*cached).blob
+	}
+	for k, p := range c.pours {
+		blobs[k] = p.src.Blob
+	}
+	c.mu.Unlock()
+	for k, d := range blobs {
+		if retired(d) {
+			c.erase(k)
+		}
+	}
+}
+
+func (c *Cache) erase(k cacheKey) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p, ok := c.pours[k]; ok {
+		p.cancel()
+	}
+	if el, ok := c.entries[k]; ok {
+		c.remove(el)
 	}
 }
 

@@ -660,3 +660,19 @@ func FuzzDecodeEntry(f *testing.F) {
 		}
 	})
 }
+
+func TestEraseStopsPour(t *testing.T) {
+	s, c := openCache(t, 1<<20)
+	src := rawSource([]byte("secret"))
+	src.Blob, src.Write = src.Digest, func(ctx context.Context, _ cab.Lender) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	tap, _, err := c.Pour(src)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tap.Close()
+	c.Erase(func(d catalog.Digest) bool { return d == src.Blob })
+	awaitFiles(t, s, "cache", 0)
+}

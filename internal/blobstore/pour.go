@@ -19,6 +19,7 @@ import (
 
 // A Source makes one form of a blob.
 type Source struct {
+	Blob   catalog.Digest // of the raw bytes
 	Digest catalog.Digest // of the raw bytes for their form, else of the packed file
 	Form   Form
 	Size   int64 // bytes of the form
@@ -201,7 +202,7 @@ func (c *Cache) run(k cacheKey, p *pour) {
 	delete(c.pours, k)
 	c.filling -= p.src.Size
 	if err == nil {
-		c.entries[k] = c.order.PushFront(&cached{k, file, c.now()})
+		c.entries[k] = c.order.PushFront(&cached{k, p.src.Blob, file, c.now()})
 		c.bytes += file.Size()
 		p.space.release()
 	} else if disk := new(fs.PathError); errors.As(err, &disk) || errors.Is(err, catalog.ErrFull) {

@@ -81,8 +81,18 @@ func (s *Store) Quarantined() (n int, bytes int64, err error) {
 // PruneQuarantine removes what was set aside before olderThan, with its reasons,
 // and returns the number of blobs.
 func (s *Store) PruneQuarantine(olderThan time.Time) (removed int, err error) {
+	return s.removeQuarantined(func(e quarantined) bool { return e.at.Before(olderThan) })
+}
+
+// EraseQuarantine removes the copies of the blobs that retired selects, with their reasons.
+func (s *Store) EraseQuarantine(retired func(catalog.Digest) bool) error {
+	_, err := s.removeQuarantined(func(e quarantined) bool { return retired(e.digest) })
+	return err
+}
+
+func (s *Store) removeQuarantined(selected func(quarantined) bool) (removed int, err error) {
 	err = s.walkQuarantine(func(e quarantined) error {
-		if !e.at.Before(olderThan) {
+		if !selected(e) {
 			return nil
 		}
 		if err := s.fs.Remove(s.path("quarantine", e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -99,6 +109,7 @@ func (s *Store) PruneQuarantine(olderThan time.Time) (removed int, err error) {
 // quarantined is a file set aside: a blob or the reason beside one.
 type quarantined struct {
 	os.DirEntry
+	digest catalog.Digest
 	at     time.Time
 	reason bool
 }
@@ -113,14 +124,15 @@ func (s *Store) walkQuarantine(fn func(quarantined) error) error {
 	for _, e := range entries {
 		name, reason := strings.CutSuffix(e.Name(), reasonSuffix)
 		digest, stamp, _ := strings.Cut(name, ".")
-		if _, err := catalog.ParseDigest(digest); err != nil {
+		d, err := catalog.ParseDigest(digest)
+		if err != nil {
 			continue // a local.db that was damaged, or none of ours
 		}
 		ns, err := strconv.ParseInt(stamp, 10, 64)
 		if err != nil {
 			continue
 		}
-		if err := fn(quarantined{e, time.Unix(0, ns), reason}); err != nil {
+		if err := fn(quarantined{e, d, time.Unix(0, ns), reason}); err != nil {
 			return fmt.Errorf("blob store %s: quarantine: %w", s.cfg.Dir, err)
 		}
 	}

@@ -3,6 +3,8 @@ package deliver
 import (
 	"container/list"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -127,13 +129,20 @@ func (c *answerCache) remove(el *list.Element) {
 
 // drop removes all answers for a blob.
 func (c *answerCache) drop(d catalog.Digest) {
+	c.erase(func(other catalog.Digest) bool { return other == d })
+}
+
+// erase removes all answers for the selected blobs. It calls selected without the lock.
+func (c *answerCache) erase(selected func(catalog.Digest) bool) {
+	c.mu.Lock()
+	variants := slices.Collect(maps.Keys(c.cached))
+	c.mu.Unlock()
+	variants = slices.DeleteFunc(variants, func(v Variant) bool { return !selected(v.Digest) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for el := c.order.Front(); el != nil; {
-		next := el.Next()
-		if el.Value.(*cachedAnswer).variant.Digest == d {
+	for _, v := range variants {
+		if el, ok := c.cached[v]; ok {
 			c.remove(el)
 		}
-		el = next
 	}
 }

@@ -90,7 +90,7 @@ func (o *object) throughCache(v Variant, a *Answer) bodyFunc {
 // so. The form has size bytes. The object stays open until the cache has finished.
 func (o *object) fillCache(form blobstore.Form, size int64) (*blobstore.Tap, error) {
 	tap, begun, err := o.st.cache.Pour(blobstore.Source{
-		Digest: o.cacheDigest(form), Form: form, Size: size,
+		Blob: o.digest, Digest: o.cacheDigest(form), Form: form, Size: size,
 		Write: func(ctx context.Context, w cab.Lender) error {
 			defer o.release()
 			return o.writeForm(ctx, form, w)

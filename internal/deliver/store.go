@@ -54,6 +54,14 @@ func (st *Store) Open(v Variant, until time.Time) (*Answer, error) {
 	return st.answers.get(v, func() (*Answer, error) { return st.create(v, until) })
 }
 
+// Erase removes the blobs that retired selects from the memory and from the cache on the disk.
+func (st *Store) Erase(retired func(catalog.Digest) bool) {
+	if st.cache != nil {
+		st.cache.Erase(retired)
+	}
+	st.answers.erase(retired)
+}
+
 // create creates an answer. It reads a small answer into memory. For a larger one it uses a verified file if
 // there is one. Otherwise the bytes are created when they are sent.
 func (st *Store) create(v Variant, until time.Time) (*Answer, error) {

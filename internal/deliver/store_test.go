@@ -227,3 +227,21 @@ func TestCacheDiskFull(t *testing.T) {
 		t.Errorf("from a damaged copy: %v and %d suspects, want ErrCorrupt and the copy", err, b.suspects)
 	}
 }
+
+func TestEraseDropsAnswers(t *testing.T) {
+	st, b, d := newStore(t, []byte("secret"), nil)
+	open := func() error {
+		_, err := st.Open(deliver.Variant{Digest: d, Form: deliver.Raw}, time.Now().Add(time.Minute))
+		return err
+	}
+	if err := open(); err != nil {
+		t.Fatal(err)
+	}
+	clear(b.packed)
+	if st.Erase(func(other catalog.Digest) bool { return other != d }); open() != nil {
+		t.Error("Erase of other blobs dropped the answer")
+	}
+	if st.Erase(func(other catalog.Digest) bool { return other == d }); open() == nil {
+		t.Error("the answer is still in memory after Erase")
+	}
+}

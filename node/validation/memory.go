@@ -1,6 +1,7 @@
 package validation
 
 import (
+	"symkeep/internal/catalog"
 	"symkeep/internal/validate"
 	"symkeep/node/child"
 )
@@ -27,5 +28,12 @@ func (v *Validator) storeResults(files []child.File) func(child.Result) {
 		if err := v.known.Put(f.SHA256, f.Path, l.Entry); err != nil {
 			v.log.Debug("result not stored", "err", err)
 		}
+	}
+}
+
+// Erase removes the stored results for the blobs that retired selects. Results contain names and other texts from the files.
+func (v *Validator) Erase(retired func(catalog.Digest) bool) {
+	if v.known != nil {
+		v.known.Erase(retired)
 	}
 }

@@ -101,6 +101,9 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 	return d, nil
 }
 
+// Erase removes the cached answers and files of the blobs that retired selects.
+func (d *Handler) Erase(retired func(catalog.Digest) bool) { d.store.Erase(retired) }
+
 // AnswerCached implements symhttp.Debuggers.
 func (d *Handler) AnswerCached(rc *fasthttp.RequestCtx, secret string) bool {
 	r := d.known(rc)

@@ -1,7 +1,7 @@
 // Package known keeps small entries in files below one directory, as a bounded cache:
 // what the checks of a file came to, by content and path. Losing an entry costs time
 // and nothing else, so writes are not synced, and what does not read back as it was
-// written is no entry. FORMAT.md specifies version 1.
+// written is no entry. FORMAT.md specifies version 2.
 package known
 
 import (
@@ -12,9 +12,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -78,8 +80,8 @@ func scan(dir string) ([]*file, error) {
 			return err
 		}
 		name := filepath.Base(path)
-		if b, err := hex.DecodeString(name); err != nil || len(b) != sha256.Size {
-			return os.Remove(path) // a write that did not end
+		if _, ok := contentOf(name); !ok {
+			return os.Remove(path) // a write that did not end, or an entry of version 1
 		}
 		found = append(found, &file{name, blocks(info.Size()), info.ModTime()})
 		return nil
@@ -93,10 +95,15 @@ func blocks(n int64) int64 { return (n + block - 1) / block * block }
 
 // nameOf is the name of the entry for content under a path.
 func nameOf(d catalog.Digest, path string) string {
-	h := sha256.New()
-	h.Write(d[:])
-	h.Write([]byte(path))
-	return hex.EncodeToString(h.Sum(nil))
+	sum := sha256.Sum256([]byte(path))
+	return d.String() + "-" + hex.EncodeToString(sum[:16])
+}
+
+// contentOf returns the digest in the name of an entry.
+func contentOf(name string) (d catalog.Digest, ok bool) {
+	digest, _, ok := strings.Cut(name, "-")
+	d, err := catalog.ParseDigest(digest)
+	return d, ok && err == nil
 }
 
 func (s *Store) path(name string) string { return filepath.Join(s.dir, name[:2], name) }
@@ -136,10 +143,7 @@ func (s *Store) Put(d catalog.Digest, path string, entry []byte) error {
 		return fmt.Errorf("known files: %w", err)
 	}
 	s.mu.Lock()
-	if e, ok := s.byName[name]; ok {
-		s.total -= e.Value.(*file).size
-		s.recent.Remove(e)
-	}
+	s.forget(name)
 	f := &file{name: name, size: blocks(int64(len(b)))}
 	s.byName[name] = s.recent.PushFront(f)
 	s.total += f.size
@@ -147,6 +151,23 @@ func (s *Store) Put(d catalog.Digest, path string, entry []byte) error {
 	s.mu.Unlock()
 	s.drop(gone)
 	return nil
+}
+
+// Erase removes the entries for the contents that retired selects.
+func (s *Store) Erase(retired func(catalog.Digest) bool) {
+	s.mu.Lock()
+	names := slices.Collect(maps.Keys(s.byName))
+	s.mu.Unlock()
+	names = slices.DeleteFunc(names, func(name string) bool {
+		d, _ := contentOf(name)
+		return !retired(d)
+	})
+	s.mu.Lock()
+	for _, name := range names {
+		s.forget(name)
+	}
+	s.mu.Unlock()
+	s.drop(names)
 }
 
 // write replaces a file in one step.
@@ -173,14 +194,19 @@ func (s *Store) write(name string, b []byte) error {
 // holds mu, or is alone.
 func (s *Store) excess() (names []string) {
 	for s.total > s.max && s.recent.Len() > 0 {
-		e := s.recent.Back()
-		f := e.Value.(*file)
-		s.recent.Remove(e)
-		delete(s.byName, f.name)
-		s.total -= f.size
-		names = append(names, f.name)
+		name := s.recent.Back().Value.(*file).name
+		s.forget(name)
+		names = append(names, name)
 	}
 	return names
+}
+
+// forget removes an entry from the index, if it is there. The caller holds mu.
+func (s *Store) forget(name string) {
+	if e, ok := s.byName[name]; ok {
+		s.total -= s.recent.Remove(e).(*file).size
+		delete(s.byName, name)
+	}
 }
 
 func (s *Store) drop(names []string) {

@@ -16,6 +16,7 @@ var (
 	WriteWhole = writeWhole
 	LeftAfter  = leftAfter
 	KeepPause  = keepPause
+	Record     = recordBackup
 )
 
 // Keep brings one blob to a folder, and returns how many were brought, are lost in the cluster, and are missing.

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -30,8 +29,11 @@ func pruneCommand(env ops.Env) *cobra.Command {
 		Short: "delete blobs that no backup needs any more",
 		Long: "Reads all backup files that you keep, and deletes the blobs in --blobs that none of them needs.\n" +
 			"To drop a backup, delete its file before you run this command.\n\n" +
-			"The command deletes nothing if it cannot read a FILE, if it finds another backup in the\n" +
-			"directory of a FILE or beside DIR, or while a backup is being saved to DIR.",
+			"A FILE may be compressed. The command deletes nothing if it cannot read a FILE, while a backup\n" +
+			"is being saved to DIR, or if it finds another backup of DIR. It searches beside DIR, beside each\n" +
+			"FILE, where backups were saved, and in subfolders of these.\n\n" +
+			"DIR has a record of each backup, and the plan lists those whose files are gone. If you move a\n" +
+			"backup away, leave an empty file in its place, such as monday.bak.offsite. Then its blobs stay.",
 		Example: "  symkeep backup prune /backup/*.bak --blobs /backup/blobs\n" +
 			"  symkeep backup prune /backup/*.bak --blobs /backup/blobs --yes",
 		Args: ops.Args(1, -1, "all backup files that you keep"),
@@ -68,6 +70,9 @@ type pruning struct {
 	Unneeded      int64  `json:"unneeded"`
 	UnneededBytes int64  `json:"unneeded_bytes"`
 	Deleted       bool   `json:"deleted"`
+
+	Kept    []keptBackup `json:"kept,omitempty"`
+	Dropped []string     `json:"dropped,omitempty"` // files of recorded backups that are gone
 }
 
 func writePruned(w io.Writer, p pruning) error {
@@ -76,7 +81,13 @@ func writePruned(w io.Writer, p pruning) error {
 		verb = "deleted"
 	}
 	_, err := fmt.Fprintf(w, "%s: %s (%s) needed by %s, %s (%s) %s\n", p.Dir, report.Count(p.Needed, "blob"), agent.Size(p.NeededBytes),
-		report.Count(p.Backups, "backup"), report.Count(p.Unneeded, "blob"), agent.Size(p.UnneededBytes), verb)
+		report.Count(p.Backups+len(p.Kept), "backup"), report.Count(p.Unneeded, "blob"), agent.Size(p.UnneededBytes), verb)
+	for _, b := range p.Kept {
+		_, err = fmt.Fprintf(w, "the blobs of %s stay, because %s; to drop this backup, delete %s\n", b.File, b.Why, b.Record)
+	}
+	for _, file := range p.Dropped {
+		_, err = fmt.Fprintf(w, "the backup that was in %s is gone, so its blobs are not needed\n", file)
+	}
 	return err
 }
 
@@ -84,11 +95,17 @@ func prune(ctx context.Context, files []string, dir string, remove bool) (prunin
 	if inside := filepath.Join(dir, "blobs"); isFolder(inside) { // as restore and verify take it
 		dir = inside
 	}
-	dir = filepath.Clean(dir)
-	out := pruning{Dir: dir, Backups: len(files), Deleted: remove}
+	out := pruning{Dir: filepath.Clean(dir), Backups: len(files), Deleted: remove}
+	absolute, err := filepath.Abs(dir)
+	if err == nil {
+		dir, err = realPath(dir)
+	}
+	if err != nil {
+		return out, err
+	}
 	for _, path := range []string{filepath.Join(dir, "epoch"), filepath.Join(filepath.Dir(dir), "node-id")} {
 		if _, err := os.Stat(path); err == nil {
-			return out, ops.Usage("--blobs %s is in the data directory of a node, because %s exists: wanted the directory of `symkeep backup save --blobs`", dir, path)
+			return out, ops.Usage("--blobs %s is in the data directory of a node, because %s exists: wanted the directory of `symkeep backup save --blobs`", out.Dir, path)
 		}
 	}
 	unlock, err := lockBlobs(ctx, dir, forPrune)
@@ -96,21 +113,21 @@ func prune(ctx context.Context, files []string, dir string, remove bool) (prunin
 		return out, err
 	}
 	defer unlock()
-	if err := allNamed(files, dir); err != nil {
-		return out, err
+	needed, err := findNeeds(ctx, files, dir, filepath.Dir(absolute))
+	if err != nil {
+		return out, fmt.Errorf("nothing was deleted: %w", err)
 	}
-	var needed digests
-	for _, file := range files {
-		if err := ctx.Err(); err != nil {
-			return out, err
-		}
-		if _, err := eachBlob(file, needed.add); err != nil {
-			return out, fmt.Errorf("nothing was deleted: %w", err)
-		}
-		needed.sort()
+	out.Kept = needed.kept
+	for _, r := range needed.dropped {
+		out.Dropped = append(out.Dropped, r.File)
 	}
-	return out, eachKept(ctx, dir, func(path string, d catalog.Digest, size int64) error {
-		if needed.has(d) {
+	if remove {
+		if err := needed.updateRecords(); err != nil {
+			return out, fmt.Errorf("no blob was deleted: %w", err)
+		}
+	}
+	err = eachKept(ctx, dir, func(path string, d catalog.Digest, size int64) error {
+		if needed.blobs.has(shortDigest(d)) {
 			out.Needed++
 			out.NeededBytes += size
 			return nil
@@ -122,62 +139,17 @@ func prune(ctx context.Context, files []string, dir string, remove bool) (prunin
 		}
 		return os.Remove(path)
 	})
-}
-
-// allNamed returns an error if a folder has a backup that is not among files: somebody may have forgotten to name it.
-func allNamed(files []string, dir string) error {
-	var named []os.FileInfo
-	folders := []string{filepath.Dir(dir)}
-	for _, file := range files {
-		st, err := os.Stat(file)
-		if err != nil {
-			return err
-		}
-		named = append(named, st)
-		folders = append(folders, filepath.Dir(file))
-	}
-	slices.Sort(folders)
-	for _, folder := range slices.Compact(folders) {
-		entries, err := os.ReadDir(folder)
-		if err != nil {
-			return err
-		}
-		for _, e := range entries {
-			path := filepath.Join(folder, e.Name())
-			st, err := os.Stat(path)
-			if err != nil || !st.Mode().IsRegular() || slices.ContainsFunc(named, func(o os.FileInfo) bool { return os.SameFile(st, o) }) {
-				continue
-			}
-			if is, err := isBackup(path); err != nil {
-				return err
-			} else if is {
-				return ops.Usage("%s is a backup, too: pass it as well, or delete it first", path)
-			}
-		}
-	}
-	return nil
-}
-
-// isBackup reports whether a file begins like a backup.
-func isBackup(path string) (bool, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return false, err
-	}
-	defer f.Close()
-	begin := make([]byte, len(backupfile.Magic))
-	if _, err = io.ReadFull(f, begin); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return false, nil
-	}
-	return bytes.Equal(begin, []byte(backupfile.Magic)), err
+	return out, err
 }
 
 // digests is a set of blobs. It has only the first 8 bytes of each, because there may be many. If a blob that nobody needs
 // begins like another one, it is kept.
 type digests []uint64
 
+func shortDigest(d catalog.Digest) uint64 { return binary.BigEndian.Uint64(d[:]) }
+
 func (s *digests) add(b backupfile.Blob) error {
-	*s = append(*s, binary.BigEndian.Uint64(b.Digest[:]))
+	*s = append(*s, shortDigest(b.Digest))
 	return nil
 }
 
@@ -187,8 +159,8 @@ func (s *digests) sort() {
 	*s = slices.Compact(*s)
 }
 
-func (s digests) has(d catalog.Digest) bool {
-	_, found := slices.BinarySearch(s, binary.BigEndian.Uint64(d[:]))
+func (s digests) has(short uint64) bool {
+	_, found := slices.BinarySearch(s, short)
 	return found
 }
 

@@ -12,9 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/ops"
 	"symkeep/ops/backup"
-	"symkeep/raftfsm"
 	backupfile "symkeep/raftfsm/backup"
-	"symkeep/raftfsm/sample"
 )
 
 // TestPrune: a blob is deleted only if all backups can be read and none needs it.
@@ -25,26 +23,10 @@ func TestPrune(t *testing.T) {
 	needed := map[string]bool{} // by both backups
 	save := func(name string, packages int) (path string, all map[string]bool) {
 		t.Helper()
-		fsm, err := raftfsm.Open(filepath.Join(dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer fsm.Close()
-		if err := sample.Fill(fsm, packages, time.Now()); err != nil {
-			t.Fatal(err)
-		}
-		b, err := backupfile.New(fsm, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer b.Close()
-		var file bytes.Buffer
-		if _, err := b.WriteTo(&file); err != nil {
-			t.Fatal(err)
-		}
-		put(t, filepath.Join(folder, name), file.String())
+		file := sampleBackup(t, packages)
+		put(t, filepath.Join(folder, name), file)
 		all = map[string]bool{}
-		_, err = backupfile.Verify(&file, func(b backupfile.Blob) error {
+		_, err := backupfile.Verify(strings.NewReader(file), func(b backupfile.Blob) error {
 			all[blobstore.PathIn(blobs, b.Digest)], needed[blobstore.PathIn(blobs, b.Digest)] = true, true
 			return nil
 		})

@@ -31,8 +31,8 @@ func saveCommand(env ops.Env) *cobra.Command {
 			"disk.\n\n" +
 			"With --blobs, the command also copies all blobs that the catalog needs, to DIR/ab/cd/DIGEST. It\n" +
 			"skips valid blobs that are already there. So many backups can share one directory, and an\n" +
-			"interrupted backup continues where it stopped. A backup without blobs does not help if the disks\n" +
-			"of the nodes are lost.",
+			"interrupted backup continues where it stopped. DIR/backups records which backups use the\n" +
+			"directory. A backup without blobs does not help if the disks of the nodes are lost.",
 		Example: "  symkeep backup save /backup/symkeep-monday.bak --server https://symbols:8480\n" +
 			"  symkeep backup save /backup/symkeep.bak --blobs /backup/blobs --server https://symbols:8480 --json",
 		Args: ops.Args(1, 1, "one file"),
@@ -73,6 +73,9 @@ func (r *run) save(ctx context.Context, file, dir string) error {
 			return err
 		}
 		defer unlock()
+		if err := recordBackup(ctx, dir, file); err != nil {
+			return fmt.Errorf("the backup is not recorded in %s: %w", dir, err)
+		}
 		keep := &keeper{clients: clients, dir: dir, env: r.env, out: &out}
 		if err := keep.all(ctx, file); err != nil {
 			return err
@@ -91,6 +94,15 @@ func (r *run) save(ctx context.Context, file, dir string) error {
 		}
 		return errors.Join(err, writeLost(w, out, "could not be copied; start the nodes that have them, and run the command again"))
 	})
+}
+
+// recordBackup records in dir that the backup in file uses it.
+func recordBackup(ctx context.Context, dir, file string) error {
+	saved, err := readBackups(ctx, file)
+	if err != nil {
+		return err
+	}
+	return writeRecord(dir, saved[0])
 }
 
 func isFolder(path string) bool {

@@ -32,14 +32,13 @@ var (
 	// textImage is a line such as
 	//
 	//	0x102b9c000 - 0x102ba7fff +com.example.app (1.2 - 3) <8AFA7EF9-...> /Applications/App.app/Contents/MacOS/App
-	textImage = regexp.MustCompile(`0x[0-9a-fA-F]+[ \t]+-[ \t]+(?:0x[0-9a-fA-F]+|\?\?\?)[ \t]+([^<\n]*)<([0-9a-fA-F-]{32,36})>[ \t]*([^\n]*)`)
+	textImage = regexp.MustCompile(`0x[0-9a-fA-F]+[ \t]+\p{Pd}[ \t]+(?:0x[0-9a-fA-F]+|\?\?\?)[ \t]+([^<\n]*)<([0-9a-fA-F\p{Pd}]{32,36})>[ \t]*([^\n]*)`)
 	// appleArch matches an image name in reports of iOS, which ends with the architecture.
 	appleArch = regexp.MustCompile(`^(.+) (arm64\w*|armv\w+|x86_64h?|i386)$`)
 )
 
 // appleImages returns the images in a text. It returns none if the text is not a crash report.
 func appleImages(text string) (images []appleImage) {
-	text = strings.ReplaceAll(text, "\u00a0", " ") // text from a web page may have these
 	const key = `"uuid"`
 	for n, at := 0, strings.Index(text, key); n < maxAppleImages && at >= 0; n++ {
 		if m := jsonImage(text, at); m.UUID != "" && m.Name+m.Path != "" {
@@ -53,7 +52,7 @@ func appleImages(text string) (images []appleImage) {
 	}
 	for _, m := range textImage.FindAllStringSubmatch(text, maxAppleImages) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(m[1], "+"), " (") // remove the version
-		image := appleImage{UUID: m[2], Name: strings.TrimSpace(name), Path: strings.TrimSpace(m[3])}
+		image := appleImage{UUID: plainDashes(m[2]), Name: strings.TrimSpace(name), Path: trimMarkup(m[3])}
 		if a := appleArch.FindStringSubmatch(image.Name); a != nil {
 			image.Name, image.Arch = a[1], a[2]
 		}

@@ -1,16 +1,15 @@
 package subject
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"symkeep/internal/api"
-	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 )
 
@@ -28,10 +27,10 @@ var logIDs = []struct {
 	mark string
 	form *regexp.Regexp
 }{
-	{"@0x", regexp.MustCompile(`(?i)\+0x[0-9a-f]+ ([0-9a-f]{16,})@0x[0-9a-f]+ (?:[.-] )*(?:\S*/)?(\S+)`)}, // eu-unstrip
-	{".build-id/", regexp.MustCompile(`(?i)\.build-id/([0-9a-f]{2}/[0-9a-f]{14,})`)},                      // gdb
-	{"build", regexp.MustCompile(`(?i)\bbuild[ -]?id(?:\[\w+\])?[:=]? *([0-9a-f]{16,})`)},                 // file, readelf
-	{"[", regexp.MustCompile(`(?i)^\[ *\d+\] ([0-9a-f]{8}-[0-9a-f-]{27,}) .*?([^/\\]+?)\s*$`)},            // lldb
+	{"@0x", regexp.MustCompile(`(?i)\+0x[0-9a-f]+\s+([0-9a-f]{16,})@0x[0-9a-f]+\s+(?:[.-]\s+)*(?:\S*/)?(\S+)`)}, // eu-unstrip
+	{".build-id/", regexp.MustCompile(`(?i)\.build-id/([0-9a-f]{2}/[0-9a-f]{14,})`)},                            // gdb
+	{"build", regexp.MustCompile(`(?i)\bbuild[ -]?id(?:\[\w+\])?[:=]?[\s"'‘«]*([0-9a-f]{16,})`)},                // file, readelf
+	{"[", regexp.MustCompile(`(?i)\[\s*\d+\]\s+([0-9a-f]{8}-[0-9a-f-]{27,})\s.*?([^/\\]+?)\s*$`)},               // lldb
 }
 
 // logSubject returns the keys in a log, each once, in the order of the log.
@@ -43,40 +42,76 @@ func logSubject(path string, r io.Reader) (s Subject, err error) {
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", path, err)
 	}
-	text := logText(data)
+	return FromText(path, data)
+}
+
+// FromText returns the keys in a log or crash report, which may have been pasted from a chat or a web page. name is for errors.
+func FromText(name string, data []byte) (s Subject, err error) {
+	text := plainText(data)
 	if images := appleImages(text); len(images) > 0 {
 		return modulesSubject(appleModules(images)), nil
 	}
 	seen := map[string]bool{}
-	for line := range strings.Lines(text) {
-		for _, q := range queriesOf(line) {
+	add := func(queries []api.FindQuery) {
+		for _, q := range queries {
 			if !seen[q.Q] {
 				seen[q.Q] = true
 				s.Queries = append(s.Queries, q)
 			}
 		}
 	}
+	previous := ""
+	for line := range strings.SplitSeq(expandJSON(text), "\n") {
+		add(wrappedQueries(previous, line))
+		add(queriesOf(line))
+		if shown := withoutMarkup(line); shown != line {
+			add(queriesOf(shown))
+		}
+		previous = line
+	}
 	if len(s.Queries) == 0 {
-		return s, fmt.Errorf("%s: no symbol file, executable or dump, and no log or crash report that names a key", path)
+		return s, fmt.Errorf("%s: no symbol file, executable or dump, and no log or crash report that names a key", name)
 	}
 	return s, nil
 }
 
-// logText converts a log to UTF-8, with the line ends of Unix and without a byte order mark. PowerShell and
-// `.logopen /u` write UTF-16.
-func logText(data []byte) string {
-	text, _ := io.ReadAll(symfile.NewTextReader(bytes.NewReader(data))) // reading from memory cannot fail
-	return strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(string(text))
+// wrappedQueries returns the lookup path that a terminal or a mail program has broken into two lines. A path has its name twice, so
+// two unrelated lines hardly ever form one.
+func wrappedQueries(first, second string) []api.FindQuery {
+	from, to := len(first), -1
+	for range 3 { // elements of a path
+		from = max(0, strings.LastIndexAny(first[:from], separators))
+		if next := strings.IndexAny(second[min(to+1, len(second)):], separators); next >= 0 {
+			to += 1 + next
+		} else {
+			to = len(second)
+		}
+	}
+	return pathQueries(first[from:] + second[:to])
 }
 
-// queriesOf returns the keys in a line.
-func queriesOf(line string) (found []api.FindQuery) {
+const separators = `/\`
+
+// pathQueries returns the keys of the lookup paths in a line.
+func pathQueries(line string) (found []api.FindQuery) {
 	parts := strings.FieldsFunc(line, func(r rune) bool { return r == '/' || r == '\\' })
 	for i := 1; i+1 < len(parts); i++ {
 		if k, ok := storeKey(parts[i-1], parts[i], parts[i+1]); ok {
 			found = append(found, api.FindQuery{Q: k.Query()})
 		}
 	}
+	return slices.DeleteFunc(found, isInvalid)
+}
+
+func isInvalid(q api.FindQuery) bool {
+	_, err := symid.ParseQuery(q.Q)
+	return err != nil
+}
+
+// queriesOf returns the keys in a line.
+func queriesOf(line string) []api.FindQuery {
+	found := pathQueries(line)
+	line = plainDashes(line)
 	lower := strings.ToLower(line)
 	for _, ids := range logIDs {
 		if !strings.Contains(lower, ids.mark) {
@@ -85,16 +120,18 @@ func queriesOf(line string) (found []api.FindQuery) {
 		for _, m := range ids.form.FindAllStringSubmatch(line, -1) {
 			q := api.FindQuery{Q: strings.ToLower(strings.NewReplacer("/", "", "-", "").Replace(m[1]))}
 			if len(m) > 2 && len(m[2]) <= symid.MaxName {
-				q.Name = strings.ToValidUTF8(m[2], "")
+				q.Name = trimMarkup(strings.ToValidUTF8(m[2], ""))
 			}
-			found = append(found, q)
+			if !isInvalid(q) {
+				found = append(found, q)
+			}
 		}
 	}
-	return slices.DeleteFunc(found, func(q api.FindQuery) bool {
-		_, err := symid.ParseQuery(q.Q)
-		return err != nil
-	})
+	return found
 }
+
+// trimMarkup removes the marks of a chat from a name at the end of a line.
+func trimMarkup(name string) string { return strings.TrimRight(name, " \t\"`*|") }
 
 const (
 	maxWords = 8 // words that a file name in a line may have
@@ -104,22 +141,57 @@ const (
 // storeKey parses a key of the form name/id/name from three elements of a path in a line. The first element
 // may have other words before the name, and the last one other words after it.
 func storeKey(before, id, after string) (symid.Key, bool) {
-	const ends = " \t\r\n\"'`<>()[]:;,*?|"
-	if len(id) < minID || strings.ContainsAny(id, ends) {
+	if id = plainDashes(id); len(id) < minID || strings.ContainsFunc(id, endsWord) {
 		return symid.Key{}, false
 	}
-	for i, n := len(before), 0; i >= 0 && n < maxWords; n++ {
-		i = strings.LastIndexAny(before[:i], ends)
-		for j, m := 0, 0; j < len(after) && m < maxWords; m++ {
-			next := strings.IndexAny(after[j:], ends)
-			if next < 0 {
-				next = len(after) - j
-			}
-			if l, err := symid.ParseLookup(before[i+1:] + "/" + id + "/" + after[:j+next]); err == nil {
+	leaves := firstWords(after)
+	for _, name := range lastWords(before) {
+		for _, leaf := range leaves {
+			if l, err := symid.ParseLookup(name + "/" + id + "/" + leaf); err == nil {
 				return l.Keys[0], true
 			}
-			j += next + 1
 		}
 	}
 	return symid.Key{}, false
+}
+
+// lastWords returns the ends of a text that may be a name: the last word, the last two words, and so on. After them come the same
+// texts without the decoration in front.
+func lastWords(text string) (names []string) {
+	text = text[max(0, len(text)-maxNameText):]
+	for i := len(text); i > 0 && len(names) < maxWords; {
+		r, n := utf8.DecodeLastRuneInString(text[:i])
+		if endsWord(r) && i < len(text) {
+			names = append(names, text[i:])
+		}
+		if i -= n; i == 0 {
+			names = append(names, text)
+		}
+	}
+	return appendTrimmed(names, strings.TrimLeftFunc)
+}
+
+// firstWords is lastWords for the beginning of a text.
+func firstWords(text string) (names []string) {
+	text = text[:min(len(text), maxNameText)]
+	for i, r := range text + " " {
+		if endsWord(r) && i > 0 {
+			if names = append(names, text[:i]); len(names) == maxWords {
+				break
+			}
+		}
+	}
+	return appendTrimmed(names, strings.TrimRightFunc)
+}
+
+// maxNameText bounds a name in a line, in which each byte may be escaped.
+const maxNameText = 3 * symid.MaxName
+
+func appendTrimmed(names []string, trim func(string, func(rune) bool) string) []string {
+	for _, name := range names {
+		if bare := trim(name, isDecoration); bare != name {
+			names = append(names, bare)
+		}
+	}
+	return names
 }

@@ -1,7 +1,7 @@
 // Package subject finds the keys in a file that a debugger would request. For a symbol file or a program,
 // these are its own keys. For a minidump, an ELF core dump or an Apple crash report, they are the keys of the
-// loaded modules. For a log of a debugger, they are the keys in its text. The package also assigns the
-// answers of the cluster to the modules.
+// loaded modules. For a log of a debugger, they are the keys in its text, even if it was pasted from a
+// chat or a web page. The package also assigns the answers of the cluster to the modules.
 //
 // Dumps may have any size, because they are not loaded into memory. A log is loaded, and may have up to 64
 // MiB. The files are not trusted, so a node reads them in a child process with limited memory.

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/subject"
 	"symkeep/internal/symid"
 )
 
@@ -92,8 +93,8 @@ func (u *UI) findLinked(ctx context.Context, link string, v *findView, p *Page) 
 
 // findText looks up a key, id or URL, or the keys in a line of a log.
 func (u *UI) findText(ctx context.Context, v *findView, p *Page) error {
-	if _, err := symid.ParseQuery(v.Query); err == nil {
-		a, err := u.api.Find(ctx, api.FindQuery{Q: v.Query})
+	if q, ok := subject.PastedQuery(v.Query); ok {
+		a, err := u.api.Find(ctx, api.FindQuery{Q: q})
 		if err != nil {
 			return err
 		}
@@ -116,8 +117,8 @@ var errNoKey = &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, 
 
 // isModuleName reports whether a text is the name of a program or library, and neither a key nor an id.
 func isModuleName(text string) bool {
-	_, err := symid.ParseQuery(text)
-	return err != nil && text != "" && !strings.ContainsAny(text, "/\\\n:") && symid.CheckName(text) == nil
+	_, isQuery := subject.PastedQuery(text)
+	return !isQuery && text != "" && !strings.ContainsAny(text, "/\\\n:") && symid.CheckName(text) == nil
 }
 
 // showFind handles GET. The name of a module leads to the page with its builds.

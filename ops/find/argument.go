@@ -26,9 +26,13 @@ func subjectOf(arg string) (subject.Subject, error) {
 			return s, err
 		}
 	}
+	if q, ok := subject.PastedQuery(arg); ok && (notQuery == nil || err != nil) {
+		return subject.Subject{Queries: []api.FindQuery{{Q: access.Redact(q)}}}, nil
+	}
+	if s, noKey := subject.FromText("", []byte(arg)); noKey == nil && isMissing(err) { // lines of a log
+		return s, nil
+	}
 	switch {
-	case notQuery == nil:
-		return subject.Subject{Queries: []api.FindQuery{{Q: access.Redact(arg)}}}, nil
 	case err == nil && fi.IsDir():
 		return subject.Subject{}, ops.Usage("%s: a folder, wanted a file, a key or an id", arg)
 	case err != nil && !isMissing(err) && strings.ContainsRune(arg, os.PathSeparator):

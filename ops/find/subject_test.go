@@ -38,6 +38,8 @@ func TestFindSubject(t *testing.T) {
 		build:                             "app/5AB380779000/app",
 		"app.pdb/5AB380779000/app.pdb":    "app.pdb/5AB380779000/app.pdb",
 		id:                                id,
+		"“" + id + "”\u200b":              id,
+		"Build\u00a0ID:\u00a0" + id:       id,
 		named:                             named,
 		"x.exe":                           "x.exe/5AB380779000/x.exe",
 		umlaut:                            "Größe.exe/5AB380779000/Größe.exe",

@@ -51,6 +51,9 @@ func (r *remote) lostPackages(ctx context.Context, q api.PackagesQuery, limit in
 		g, gctx := errgroup.WithContext(ctx)
 		g.SetLimit(lostLanes)
 		for i, pkg := range page.Packages {
+			if pkg.State == catalog.StatePurged { // it may still list files
+				continue
+			}
 			g.Go(func() (err error) {
 				lost[i], err = r.hasLost(gctx, pkg.ID, away)
 				return err

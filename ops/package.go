@@ -115,7 +115,9 @@ func packageShow(env Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			r.markLost(cmd.Context(), d.Files)
+			if d.State != catalog.StatePurged {
+				r.markLost(cmd.Context(), d.Files)
+			}
 			write := agent.WriteReport
 			if verbose {
 				write = agent.WriteFullReport

@@ -63,8 +63,8 @@ func (s *state) purge(r *schema.PackageRow) {
 }
 
 // release takes back the references and keys of a package, file by file. A failed
-// one keeps the rows of files with findings, as its record; of others everything
-// goes.
+// one keeps the rows of files with findings, as its record. An imported one keeps
+// paths, sizes and digests, so that the next import skips these files.
 func (s *state) release(r *schema.PackageRow, left *int) {
 	for ; r.Swept < r.Files && *left > 0; r.Swept++ {
 		s.releaseFile(r, r.Swept, left)
@@ -90,6 +90,10 @@ func (s *state) releaseFile(r *schema.PackageRow, no int, left *int) {
 	found, _ := s.tx.Bucket(schema.BucketFindings).Cursor().Seek(schema.FindingPrefix(r.ID, r.Token, no))
 	if r.State == catalog.StateFailed && bytes.HasPrefix(found, schema.FindingPrefix(r.ID, r.Token, no)) {
 		s.putFile(r.ID, no, f)
+		return
+	}
+	if s.head.Feature >= FeatureNeeds && r.Previous == catalog.StateGood && r.Imported() {
+		s.putFile(r.ID, no, &schema.FileRow{Digest: f.Digest, Size: f.Size, Released: true, FileFacts: schema.FileFacts{Path: f.Path}})
 		return
 	}
 	s.delete(schema.BucketFiles, schema.FileKey(r.ID, no))

@@ -23,7 +23,8 @@ const (
 	// pinned, purged at once or marked as used.
 	FeatureRules = 7
 
-	// FeatureNeeds is the level of the files that a package needs from other packages.
+	// FeatureNeeds is the level of the files that a package needs from other packages. From this level on, an
+	// imported package keeps its list of files when it is purged.
 	FeatureNeeds = 8
 
 	// MaxFeature is the highest level that this build understands.

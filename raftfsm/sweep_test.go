@@ -95,6 +95,41 @@ func TestSweepPurged(t *testing.T) {
 	w.check()
 }
 
+// TestPurgedImport keeps the list of files of an imported package from level 8 on, without references and keys.
+func TestPurgedImport(t *testing.T) {
+	for _, tt := range []struct {
+		level int
+		label string
+		kept  bool
+	}{
+		{raftfsm.FeatureRules, catalog.LabelFolder, false},
+		{raftfsm.FeatureNeeds, catalog.LabelFolder, true},
+		{raftfsm.FeatureNeeds, catalog.LabelTransactionHash, true},
+		{raftfsm.FeatureNeeds, catalog.LabelTransaction, false},
+	} {
+		w := newCluster(t)
+		w.ok(raftfsm.RaiseFeature{Level: tt.level})
+		labeled := open(1)
+		labeled.Labels = map[string]string{tt.label: "x"}
+		w.ok(labeled)
+		k := key("a.pdb", 1)
+		w.good(1, 1, 1, k)
+		w.ok(raftfsm.PurgePackage{Package: pkg(1)})
+		w.sweep(10)
+		files, err := w.fsm.Files(pkg(1), -1, 10)
+		if err != nil || (len(files) == 1) != tt.kept {
+			t.Fatalf("%+v: Files = %+v, %v", tt, files, err)
+		}
+		if tt.kept && (files[0].Path != "bin/f0.pdb" || files[0].SHA256 != dig(1) || len(files[0].Keys) > 0) {
+			t.Errorf("%+v: file = %+v, want its path and digest, and no keys", tt, files[0])
+		}
+		if all, err := w.fsm.LookupAll(k.Index(), 10); err != nil || len(all) != 0 || w.blob(1).Refs != 0 {
+			t.Errorf("%+v: LookupAll = %v, %v with %d references, want none", tt, all, err, w.blob(1).Refs)
+		}
+		w.check()
+	}
+}
+
 // TestIdempotencyKey keeps a key until 7 days after the terminal state.
 func TestIdempotencyKey(t *testing.T) {
 	w := newCluster(t)

@@ -20,6 +20,17 @@ const (
 // LabelTransaction has the id of the transaction of a SymStore that a package comes from.
 const LabelTransaction = "symstore-id"
 
+// Labels that import sets. A package has one of them.
+const (
+	LabelTransactionHash = "symstore-hash" // of the transaction and its list of files
+	LabelFolder          = "imported-from" // the store, if the files belong to no transaction
+)
+
+// Imported reports whether import pushed the package.
+func (p Package) Imported() bool {
+	return p.Labels[LabelTransactionHash] != "" || p.Labels[LabelFolder] != ""
+}
+
 var sourceLabels = []string{LabelBranch, LabelTag, LabelCommit, LabelHead, LabelChange, LabelRepo, LabelAuthor, LabelPusher}
 
 // BuildLabels returns the labels that tell apart the builds of one commit, such as os and arch: all that push does not

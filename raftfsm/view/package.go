@@ -45,7 +45,7 @@ func (views Views) Checked(id catalog.PackageID) (int, error) {
 
 // Files returns files of a package with their findings, at most limit. It begins after the file with number
 // after; -1 begins with the first file. If a package failed and its blobs have been deleted, only files with
-// findings are left.
+// findings are left. A purged package has no files, unless it was imported: then their paths, sizes and digests are left.
 func (views Views) Files(id catalog.PackageID, after, limit int) ([]catalog.File, error) {
 	files := []catalog.File{}
 	err := views.read(func(tx *bolt.Tx) error {

@@ -242,3 +242,25 @@ func TestIDs(t *testing.T) {
 		t.Errorf("del of an id with two packages = exit %d, want a choice:\n%s", code, out)
 	}
 }
+
+// TestDelOfImportedTransaction deletes all packages that imports made of one transaction.
+func TestDelOfImportedTransaction(t *testing.T) {
+	s := newShare(t)
+	client, err := api.NewClient(s.c.URLs()[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for _, key := range []string{"first run", "second run"} {
+		r := api.OpenRequest{IdempotencyKey: key, Product: "app", Version: "1", Labels: map[string]string{"symstore-id": "0000000007", "symstore-hash": "ab"}}
+		if _, err := client.Open(t.Context(), r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	code, out := s.symstore(`symstore del /i 0000000007 /s x`)
+	for _, p := range s.c.Packages() {
+		if code != 0 || p.State != catalog.StateTrashed {
+			t.Errorf("del = exit %d, and package %s is %s, want it deleted:\n%s", code, p.ID, p.State, out)
+		}
+	}
+}

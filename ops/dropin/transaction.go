@@ -2,6 +2,7 @@ package dropin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -15,38 +16,55 @@ import (
 	"symkeep/ops"
 )
 
-// del deletes the package of a transaction. Its files stay where other packages have them.
+// del deletes the packages of a transaction. Its files stay where other packages have them.
 func (r *run) del(ctx context.Context, o options) error {
-	id, err := catalog.ParsePackageID(o.id)
-	if err != nil {
-		found, err := r.transaction(ctx, o.id, time.Time{})
-		if err != nil {
-			return err
-		}
-		switch len(found) {
-		case 0:
-			return fmt.Errorf("transaction ID %s is not in the store", o.id)
-		case 1:
-			id = found[0].ID
-		default: // imported from several stores
-			lines := []string{fmt.Sprintf("%d packages have the transaction ID %s: run the command again with one of these options", len(found), o.id)}
-			for _, p := range found {
-				lines = append(lines, fmt.Sprintf("/i %s  %s %s", p.ID, p.Product, p.Version))
-			}
-			return fmt.Errorf("%s", strings.Join(lines, "\n"))
-		}
-	}
-	err = r.servers.Do(ctx, func(ctx context.Context, c *api.Client) error {
-		return c.Delete(ctx, id, api.DeleteRequest{By: r.env.User, Reason: "symstore del"})
-	})
+	ids, err := r.packagesOf(ctx, o.id)
 	if err != nil {
 		return err
 	}
-	if r.json {
-		return agent.WriteJSON(r.out, counts{ID: o.id, Package: string(id)})
+	for _, id := range ids {
+		err = r.servers.Do(ctx, func(ctx context.Context, c *api.Client) error {
+			return c.Delete(ctx, id, api.DeleteRequest{By: r.env.User, Reason: "symstore del"})
+		})
+		if err != nil {
+			return err
+		}
+		if !r.json {
+			r.say("SYMSTORE: Deleted transaction %s, package %s", o.id, id)
+		}
 	}
-	r.say("SYMSTORE: Deleted transaction %s, package %s", o.id, id)
+	if r.json {
+		return agent.WriteJSON(r.out, counts{ID: o.id, Package: string(ids[len(ids)-1])})
+	}
 	return nil
+}
+
+// packagesOf returns the packages that the id of a transaction or of a package means, the newest first. An imported
+// transaction has several packages if some of its files arrived later.
+func (r *run) packagesOf(ctx context.Context, id string) ([]catalog.PackageID, error) {
+	if pkg, err := catalog.ParsePackageID(id); err == nil {
+		return []catalog.PackageID{pkg}, nil
+	}
+	found, err := r.transaction(ctx, id, time.Time{})
+	if err != nil {
+		return nil, err
+	}
+	if len(found) == 0 {
+		return nil, fmt.Errorf("transaction ID %s is not in the store", id)
+	}
+	var ids []catalog.PackageID
+	lines := []string{fmt.Sprintf("%d packages have the transaction ID %s: run the command again with one of these options", len(found), id)}
+	hash := found[0].Labels[catalog.LabelTransactionHash]
+	for i, p := range found {
+		lines = append(lines, fmt.Sprintf("/i %s  %s %s", p.ID, p.Product, p.Version))
+		if i == 0 || hash != "" && p.Labels[catalog.LabelTransactionHash] == hash {
+			ids = append(ids, p.ID)
+		}
+	}
+	if len(ids) < len(found) { // imported from several stores
+		return nil, errors.New(strings.Join(lines, "\n"))
+	}
+	return ids, nil
 }
 
 // query tells for each file whether debuggers get it.

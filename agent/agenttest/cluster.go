@@ -161,6 +161,25 @@ func (c *Cluster) SetState(id catalog.PackageID, s catalog.State) {
 	c.wake()
 }
 
+// Purge deletes a package for good.
+func (c *Cluster) Purge(id catalog.PackageID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.packages[id]
+	if p.State != catalog.StateTrashed && p.State != catalog.StatePurged {
+		p.Previous = p.State
+	}
+	p.State = catalog.StatePurged
+	c.wake()
+}
+
+// ForgetFiles drops the list of files of a package, as a purge does below feature level 8.
+func (c *Cluster) ForgetFiles(id catalog.PackageID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.packages[id].files = nil
+}
+
 func (c *Cluster) path(d catalog.Digest) string { return filepath.Join(c.dir, d.String()) }
 
 // wake tells waiters that something changed. The caller holds mu.

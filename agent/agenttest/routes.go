@@ -143,14 +143,20 @@ func (c *Cluster) addFiles(_ http.ResponseWriter, r *http.Request) (any, error) 
 	if in.First > len(p.files) {
 		return nil, fmt.Errorf("first %d, wanted at most %d: %w", in.First, len(p.files), catalog.ErrInvalid)
 	}
-	p.files = p.files[:in.First]
+	for i, f := range in.Files[:min(len(in.Files), len(p.files)-in.First)] {
+		if old := p.files[in.First+i]; old.Path != f.Path || old.SHA256 != f.SHA256 {
+			return nil, fmt.Errorf("file %d is %q, this request says %q: %w", old.No, old.Path, f.Path, catalog.ErrConflict)
+		}
+	}
 	out := api.AddFilesResponse{Lacking: []catalog.Digest{}}
 	named := map[catalog.Digest]bool{}
-	for _, f := range in.Files {
+	for i, f := range in.Files {
 		if err := catalog.CheckPath(f.Path); err != nil {
 			return nil, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
 		}
-		p.files = append(p.files, catalog.File{No: len(p.files), Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256})
+		if in.First+i == len(p.files) {
+			p.files = append(p.files, catalog.File{No: len(p.files), Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256})
+		}
 		if !c.blobs[f.SHA256] && !named[f.SHA256] {
 			out.Lacking = append(out.Lacking, f.SHA256)
 			named[f.SHA256] = true
@@ -186,7 +192,7 @@ func (c *Cluster) commit(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return out, nil // again: the first answer was lost
 	}
 	if in.Files != len(p.files) {
-		return nil, fmt.Errorf("%d files, wanted %d: %w", in.Files, len(p.files), catalog.ErrInvalid)
+		return nil, fmt.Errorf("%d files, wanted %d: %w", in.Files, len(p.files), catalog.ErrConflict)
 	}
 	for _, f := range p.files {
 		if !c.blobs[f.SHA256] {
@@ -309,7 +315,7 @@ func (c *Cluster) move(to catalog.State) func(http.ResponseWriter, *http.Request
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		p, err := c.lookup(r)
-		if err == nil {
+		if err == nil && p.State != to {
 			p.Previous, p.State = p.State, to
 			c.wake()
 		}

@@ -79,6 +79,9 @@ func TestFiles(t *testing.T) {
 	const files = `"a,b.pdb\F6301B4562FE4B4DB691192733ECE6B71","C:\x, y\a,b.pdb"` + "\r\n" +
 		`"c.pdb\0A","C:\c.pdb` + "\n" + // the Python tool
 		`"d.pdb\0B,"C:\d.pdb"` + "\n" +
+		`"n4\n45.exe\6553F12D4000","C:\w\n45.exe"` + "\r\n" + // two tiers
+		`"a,\a,b.pdb\01","C:\a,b.pdb"` + "\n" + `ab\ab.pdb\01,\\builds\ab.pdb` + "\n" +
+		`"ab\AB12","C:\ab"` + "\n" + `ab\AB12,\\builds\ab` + "\n" + // a name that looks like a tier
 		`canon.dbg\35d9fd51b000,\\builds\canon.dbg` + "\n\nnonsense\n"
 	s, _ := open(t, map[string]string{"000Admin/0000000001": files})
 	var got []symstore.Entry
@@ -94,6 +97,8 @@ func TestFiles(t *testing.T) {
 	hash := read(symstore.Transaction{ID: "0000000001"})
 	want := []symstore.Entry{
 		{"a,b.pdb", "F6301B4562FE4B4DB691192733ECE6B71", `C:\x, y\a,b.pdb`}, {"c.pdb", "0A", `C:\c.pdb`}, {"d.pdb", "0B", `C:\d.pdb`},
+		{"n45.exe", "6553F12D4000", `C:\w\n45.exe`}, {"a,b.pdb", "01", `C:\a,b.pdb`}, {"ab.pdb", "01", `\\builds\ab.pdb`},
+		{"ab", "AB12", `C:\ab`}, {"ab", "AB12", `\\builds\ab`},
 		{"canon.dbg", "35d9fd51b000", `\\builds\canon.dbg`},
 	}
 	if !slices.Equal(got, want) || len(bad) != 1 {
@@ -144,21 +149,63 @@ func TestFind(t *testing.T) {
 	}
 }
 
+// TestFindWhatWalkFinds finds each key wherever a tool or a copy has put it.
+func TestFindWhatWalkFinds(t *testing.T) {
+	for _, marker := range []string{"index2.txt", "pingme.txt"} {
+		root := tree(t, map[string]string{
+			marker: "", "000Admin/lastid.txt": "",
+			"ap/app.pdb/1/app.pdb": "", "app.pdb/2/app.pdb": "", "App.pdb/3/App.pdb": "", "a/a.pdb/4/a.pdb": "",
+			"ap/app.pdb/5/refs.ptr": "", "app.pdb/5/app.pdb": "", "ab/AB6/ab": "",
+		})
+		if err := os.Symlink(tree(t, map[string]string{"7/far.pdb": ""}), filepath.Join(root, "far.pdb")); err != nil {
+			t.Skip(err)
+		}
+		s, err := symstore.Open(root)
+		if err != nil {
+			t.Fatal(err)
+		}
+		bad := func(err error) { t.Error(err) }
+		if list, err := s.Transactions(bad); err != nil || len(list) > 0 {
+			t.Errorf("Transactions() = %v, %v, want none", list, err)
+		}
+		keys := 0
+		err = s.Walk(func(i symstore.Item) error {
+			if !i.Keyed {
+				return nil
+			}
+			keys++
+			elems := strings.Split(strings.ToUpper(i.Path), "/")
+			if got, err := s.Find(elems[0], elems[1]); err != nil || !strings.EqualFold(got.Path, i.Place.Path) {
+				t.Errorf("Find(%s) = %+v, %v, want %s", i.Path, got, err, i.Place.Path)
+			}
+			return nil
+		}, bad)
+		if err != nil || keys != 7 {
+			t.Errorf("Walk() found %d keys, %v, want 7", keys, err)
+		}
+	}
+}
+
 func TestFollow(t *testing.T) {
 	share := tree(t, map[string]string{"x/c.pdb": "", "x/d.pd_": ""})
+	work := tree(t, map[string]string{"out/l.pdb": ""})
 	s, root := open(t, map[string]string{
+		"i.pdb/1/file.ptr": `FILES\I.PDB`, "files/i.pdb": "", "j.pdb/1/file.ptr": filepath.Base(share) + `\x\c.pdb`,
+		"k.pdb/1/file.ptr": `msgs\k.pdb`, "l.pdb/1/file.ptr": `out\l.pdb`, "m.pdb/1/file.ptr": `C:\m.pdb`,
 		"c.pdb/1/file.ptr": `PATH:\\Srv\Share\x\c.pdb`, "d.pdb/1/file.ptr": `\\srv\share\x\d.pdb`, "e.pdb/1/file.ptr": `.\..\..\files\e.pdb`, "files/e.pdb": "",
 		"f.pdb/1/file.ptr": "MSG: ask the archive", "g.pdb/1/file.ptr": `\\builds\g.pdb`, "h.pdb/1/file.ptr": `\\srv\share\h.pdb`,
 	})
 	for name, want := range map[string]string{
 		"c.pdb": filepath.Join(share, "x/c.pdb"), "d.pdb": filepath.Join(share, "x/d.pd_"), "e.pdb": filepath.Join(root, "files/e.pdb"),
+		"i.pdb": filepath.Join(root, "files/i.pdb"), "j.pdb": filepath.Join(share, "x/c.pdb"), "k.pdb": "not found from the folder",
+		"l.pdb": filepath.Join(work, "out/l.pdb"), "m.pdb": `names C:\m.pdb`,
 		"f.pdb": "ask the archive", "g.pdb": "not reachable", "h.pdb": `names \\srv\share\h.pdb`,
 	} {
 		p, err := s.Find(name, "1")
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := p.Follow([]symstore.Mount{{From: `\\srv\share`, To: share}})
+		got, err := p.Follow([]symstore.Mount{{From: `\\srv\share`, To: share}, {From: ".", To: work}})
 		if filepath.IsAbs(want) && (err != nil || got.Path != want || got.Packed != strings.HasSuffix(want, "_")) {
 			t.Errorf("Follow(%q) = %+v, %v, want %s", p.Pointer, got, err, want)
 		}
@@ -212,5 +259,20 @@ func FuzzTransactions(f *testing.F) {
 			_, _ = s.Find(e.Name, e.ID) // must not panic
 			return nil
 		}, bad)
+	})
+}
+
+func FuzzPointer(f *testing.F) {
+	f.Add(`PATH:\\srv\share\a.pdb`)
+	f.Add(`..\2\A.PDB`)
+	f.Fuzz(func(t *testing.T, pointer string) {
+		s, root := open(t, map[string]string{"a.pdb/1/file.ptr": pointer, "a.pdb/2/a.pdb": ""})
+		p, err := s.Find("a.pdb", "1")
+		if err != nil {
+			return
+		}
+		if got, err := p.Follow([]symstore.Mount{{From: `\\srv\share`, To: root}}); err == nil && got.Path == "" {
+			t.Errorf("Follow(%q) = %+v, want a path or an error", pointer, got)
+		}
 	})
 }

@@ -32,27 +32,20 @@ type Entry struct {
 	Source   string // where the file came from
 }
 
-// Latest tells when the list of transactions last changed, and its size. Both are zero if there is no list.
-func (s *Store) Latest() (changed time.Time, size int64) {
-	f, err := s.open("server.txt")
-	if err != nil {
-		return time.Time{}, 0
-	}
-	defer f.Close()
-	fi, err := f.Stat()
-	if err != nil {
-		return time.Time{}, 0
-	}
-	return fi.ModTime(), fi.Size()
-}
-
-// Transactions returns what server.txt lists. Lines that cannot be read are passed to bad.
+// Transactions returns what server.txt lists, or else what history.txt lists. A store without these files has no
+// transactions. Lines that cannot be read are passed to bad.
 func (s *Store) Transactions(bad func(error)) ([]Transaction, error) {
+	if s.admin == "" {
+		return nil, nil
+	}
 	list, _, err := s.log("server.txt", bad)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return list, err
 	}
 	list, deleted, err := s.log("history.txt", bad) // that has both what was added and what was deleted
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
 	var left []Transaction
 	for _, t := range list {
 		if !deleted[t.ID] {
@@ -184,9 +177,18 @@ func (s *Store) Files(t Transaction, visit func(Entry) error, bad func(error)) (
 	}
 }
 
-// parseEntry reads "name\id","path". Old lines have no quotes, and some tools leave out the one after the id.
+// parseEntry reads "name\id","path", and "tier\name\id","path" of a store with two tiers. Old lines have no quotes, and
+// some tools leave out the quote after the id.
 func parseEntry(line string) (Entry, bool) {
-	name, rest, found := strings.Cut(strings.TrimPrefix(line, `"`), `\`)
+	line, quoted := strings.CutPrefix(line, `"`)
+	name, rest, found := strings.Cut(line, `\`)
+	notInName := `",`
+	if quoted {
+		notInName = `"`
+	}
+	if inner, after, ok := strings.Cut(rest, `\`); ok && isTier(name, inner) && !strings.ContainsAny(inner, notInName) {
+		name, rest = inner, after
+	}
 	end := strings.IndexAny(rest, `",`)
 	if end < 0 {
 		end = len(rest)

@@ -1,28 +1,30 @@
 // Package importer holds the command `symkeep import`: it brings the files of an old symbol store into a cluster.
 //
 // Package internal/symstore finds the files, and package agent sends them. This package decides which files form a package,
-// and what was imported before.
+// and what was imported before. It stores nothing itself: each run compares the files of the store with the lists of files
+// of the packages that earlier runs pushed.
 package importer
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
 	"symkeep/internal/symstore"
 	"symkeep/ops"
 )
 
 // Command is `symkeep import`.
 func Command(env ops.Env) *cobra.Command {
-	im := importer{env: env}
+	return command(env, timing{poll: 10 * time.Second, abandoned: 45 * time.Second}) // a push renews its lease every 20 s
+}
+
+func command(env ops.Env, t timing) *cobra.Command {
+	im := importer{env: env, timing: t, out: newOutput(env.Stdout)}
 	var mounts []string
 	var follow bool
 	c := &cobra.Command{
@@ -32,8 +34,8 @@ func Command(env ops.Env) *cobra.Command {
 			"package with its product, version and comment, and with the labels symstore-id and\n" +
 			"symstore-date. Files that belong to no transaction become packages of up to 2,000 files, and so\n" +
 			"do the files of other symbol stores.\n\n" +
-			"You can interrupt the command and run it again. It skips files that are in the cluster, and\n" +
-			"transactions that were deleted there. It does not change DIR.\n\n" +
+			"You can interrupt the command and run it again. It skips files that are in the cluster or were\n" +
+			"deleted there, and imports files that an earlier run left out. It does not change DIR.\n\n" +
 			"If a file is damaged, the command skips it, prints the reason, and exits with status 3.\n" +
 			"Debuggers get all other files by the same path as before.",
 		Example: "  symkeep import /mnt/symbols --server https://symbols:8480\n" +
@@ -52,6 +54,8 @@ func Command(env ops.Env) *cobra.Command {
 			if im.root, err = filepath.Abs(args[0]); err != nil {
 				return err
 			}
+			im.product, im.version = line(cmp.Or(im.product, filepath.Base(im.root))), line(im.version)
+			im.loose = newLedger(&im.servers)
 			if follow {
 				return im.follow(cmd.Context())
 			}
@@ -64,8 +68,8 @@ func Command(env ops.Env) *cobra.Command {
 	f.StringVar(&im.product, "product", "", "`PRODUCT` of files that belong to no transaction (default the name of DIR)")
 	f.StringVar(&im.version, "version", "import", "`VERSION` of files that belong to no transaction")
 	f.StringArrayVar(&mounts, "mount", nil, "`FROM=TO`: read files from TO if file.ptr has them below FROM, such as \\\\server\\share; may be repeated")
-	f.IntVar(&im.parallel, "parallel", 4, "number of packages to push at the same time")
-	ops.JSONFlag(f, &im.json)
+	f.IntVar(&im.parallel, "parallel", 4, "number of transactions to push at the same time")
+	ops.JSONFlag(f, &im.out.json)
 	return c
 }
 
@@ -80,62 +84,29 @@ func parseMounts(texts []string) (mounts []symstore.Mount, err error) {
 	return mounts, nil
 }
 
-// once imports what is there now.
+// An importer is one run of the command.
+type importer struct {
+	env      ops.Env
+	servers  ops.Servers
+	root     string
+	mounts   []symstore.Mount
+	product  string
+	version  string
+	parallel int
+	timing   timing
+
+	out   *output
+	loose *ledger // of files that belong to no transaction
+}
+
+// timing has the periods of an importer. Tests shorten them.
+type timing struct {
+	poll      time.Duration // between two passes of --follow
+	abandoned time.Duration // after which an open package belongs to a dead importer, if its lease is not renewed
+}
+
+// once imports what is in the store now, and prints the totals.
 func (im *importer) once(ctx context.Context) error {
-	err := im.pass(ctx)
-	if printErr := im.summary(); err == nil {
-		err = printErr
-	}
-	if err == nil && im.total.LeftOut+im.total.Problems > 0 {
-		err = &ops.ExitError{Code: ops.ExitVerdict} // each of them was printed
-	}
-	return err
-}
-
-// The store is read again after pollEvery, and after restFactor times as long as the last pass took.
-const (
-	pollEvery  = 10 * time.Second
-	restFactor = 20
-)
-
-// follow imports until ctx ends. Only the first pass must succeed. After later errors, such as a file server that
-// restarts, the next pass tries again.
-func (im *importer) follow(ctx context.Context) error {
-	if err := im.pass(ctx); err != nil {
-		return errors.Join(err, im.summary())
-	}
-	if err := im.summary(); err != nil {
-		return err
-	}
-	im.following = true
-	var took time.Duration
-	for sleep.For(ctx, max(pollEvery, restFactor*took)) {
-		began := time.Now()
-		if !im.settled() {
-			continue
-		}
-		if err := im.pass(ctx); err != nil && ctx.Err() == nil {
-			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; the next try is in %s\n", catalog.Text(err), pollEvery)
-		}
-		took = time.Since(began)
-	}
-	return im.summary()
-}
-
-// settled reports whether there may be something new and nobody writes to the store now: its list of transactions is
-// the same as at the last call, and another one than at the last pass. A store without transactions is always settled.
-func (im *importer) settled() bool {
-	store, err := symstore.Open(im.root)
-	if err != nil || !store.HasTransactions() {
-		return true // the pass tells what is wrong
-	}
-	changed, size := store.Latest()
-	state := fmt.Sprint(changed.UnixNano(), size)
-	before := im.state
-	im.state = state
-	if state != before || state == im.last && im.done != nil {
-		return false
-	}
-	im.last = state
-	return true
+	err := im.pass(ctx, nil)
+	return cmp.Or(err, im.out.summary(), im.out.outcome())
 }

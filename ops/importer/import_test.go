@@ -2,14 +2,18 @@ package importer_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
@@ -41,14 +45,33 @@ func (s *store) write(path string, content []byte) {
 	}
 }
 
-// add writes a transaction of files that are in the store as name/id.
+// put writes the file of the key name/id.
+func (s *store) put(key string, content []byte) {
+	s.t.Helper()
+	s.write(pathOf(key), content)
+}
+
+func pathOf(key string) string {
+	name, _, _ := strings.Cut(key, "/")
+	return key + "/" + name
+}
+
+// putPDB writes a good file, and returns its key.
+func (s *store) putPDB(name string, no byte) string {
+	s.t.Helper()
+	key, content := pdb(name, no)
+	s.put(key, content)
+	return key
+}
+
+// add writes a transaction of files that are in the store as name/id or tier/name/id.
 func (s *store) add(product, version string, keys ...string) {
 	s.t.Helper()
 	s.last++
 	id := fmt.Sprintf("%010d", s.last)
 	var files strings.Builder
 	for _, key := range keys {
-		name, _, _ := strings.Cut(key, "/")
+		name := path.Base(path.Dir(key))
 		fmt.Fprintf(&files, "\"%s\",\"C:\\build\\%s\"\r\n", strings.ReplaceAll(key, "/", `\`), name)
 	}
 	s.write("000Admin/"+id, []byte(files.String()))
@@ -88,34 +111,41 @@ func packed(t testing.TB, name string, content []byte) []byte {
 }
 
 type outcome struct {
-	code                                        int
-	Packages, Files, Present, LeftOut, Problems int
-	why                                         map[string]string // of the files that were left out
-	text                                        string
+	code                                                 int
+	Packages, Files, Present, Deleted, LeftOut, Problems int
+	why                                                  map[string]string // of the files that were left out
+	text                                                 string
 }
 
+// run imports while no other importer runs, so it does not wait for open packages.
 func run(t testing.TB, c *agenttest.Cluster, args ...string) outcome {
 	t.Helper()
+	return runAt(t.Context(), t, c.URLs()[0], time.Millisecond, args...)
+}
+
+func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duration, args ...string) outcome {
+	t.Helper()
 	var out bytes.Buffer
-	cmd := importer.Command(ops.Env{Stdout: &out, Stderr: &out})
+	cmd := importer.CommandWith(ops.Env{Stdout: &out, Stderr: io.Discard}, time.Millisecond, abandoned)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	cmd.SetArgs(append(args, "--json", "--server", c.URLs()[0]))
-	err := cmd.ExecuteContext(t.Context())
+	cmd.SetArgs(slices.Concat(args, []string{"--json", "--server", url}))
+	err := cmd.ExecuteContext(ctx)
 	o := outcome{code: ops.ExitCode(err), why: map[string]string{}, text: out.String() + fmt.Sprint(err)}
 	for line := range strings.Lines(out.String()) {
 		var e struct {
-			Event, Path, Message               string
-			Packages, Files, Present, Problems int
-			LeftOut                            int `json:"left_out"`
+			Event, Path, Message                        string
+			Packages, Files, Present, Deleted, Problems int
+			LeftOut                                     int `json:"left_out"`
 		}
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			t.Fatalf("%s: %v", line, err)
+			t.Errorf("%s: %v", line, err)
 		}
 		switch e.Event {
 		case "left-out":
 			o.why[e.Path] = e.Message
 		case "done":
 			o.Packages, o.Files, o.Present, o.LeftOut, o.Problems = e.Packages, e.Files, e.Present, e.LeftOut, e.Problems
+			o.Deleted = e.Deleted
 		}
 	}
 	return o
@@ -205,8 +235,20 @@ func TestImport(t *testing.T) {
 		}
 	}
 
-	if again := run(t, c, mount...); again.code != 0 || again.Packages != 0 || again.Present != 3 {
-		t.Errorf("second import = exit %d with %s, want nothing imported", again.code, again.text)
+	before := len(c.Packages())
+	if again := run(t, c, mount...); again.code != ops.ExitVerdict || again.LeftOut != 3 || again.Present != 3 || len(c.Packages()) != before {
+		t.Errorf("second import = exit %d with %s, want the same files left out, and no package", again.code, again.text)
+	}
+	for no, key := range []string{cut, bad, gone} {
+		_, content := pdb("", byte(4+no))
+		s.put(key, content)
+	}
+	if got := run(t, c, mount...); got.code != 0 || got.Packages != 1 || got.Files != 3 || got.Present != 2 {
+		t.Errorf("import after a repair = exit %d with %s, want 1 package of 3 files", got.code, got.text)
+	}
+	p := c.Packages()[before]
+	if got := []string{p.Labels["symstore-id"], p.Labels["symstore-date"], p.Product, p.Version}; !slices.Equal(got, []string{"0000000001", "2016-09-06 10:34:01", "app", "1.0"}) {
+		t.Errorf("the package of the repaired files has %q, want the data of their transaction", got)
 	}
 	s.add("app", "1.1", small)
 	if more := run(t, c, mount...); more.code != 0 || more.Packages != 1 || more.Present != 3 {

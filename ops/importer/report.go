@@ -2,12 +2,15 @@ package importer
 
 import (
 	"fmt"
+	"io"
 	"strings"
+	"sync"
 
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/report"
+	"symkeep/ops"
 )
 
 // An event is one line of --json.
@@ -30,26 +33,47 @@ type totals struct {
 	Files    int    `json:"files"`
 	Bytes    int64  `json:"bytes"`
 	Present  int    `json:"present"`  // transactions that were in the cluster
+	Deleted  int    `json:"deleted"`  // files that were deleted in the cluster
 	LeftOut  int    `json:"left_out"` // files
 	Problems int    `json:"problems"` // records and folders of the store that cannot be read
 }
 
-func (im *importer) tell(e event, text string) {
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	im.tellLocked(e, text)
+// An output prints events and counts them. It is safe for concurrent use.
+type output struct {
+	w    io.Writer
+	json bool
+
+	mu      sync.Mutex
+	total   totals
+	told    map[uint64]bool // hashes of events, which retries and later passes do not repeat
+	later   bool            // the first pass is over, which has counted the skipped files
+	stuckIn catalog.PackageID
 }
 
-// tellLocked prints an event. An output that nobody reads does not end the import.
-func (im *importer) tellLocked(e event, text string) {
-	if im.json {
-		_ = agent.WriteJSON(im.env.Stdout, e)
+func newOutput(w io.Writer) *output { return &output{w: w, told: map[uint64]bool{}} }
+
+// tell prints an event, unless it was printed before, and calls count to update the totals. An output that nobody reads
+// does not end the import.
+func (o *output) tell(e event, text string, count func(*totals)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	key := hash(fmt.Sprintln(e))
+	if e.Path == "" {
+		key = hash(text)
+	}
+	if o.told[key] {
 		return
 	}
-	fmt.Fprintln(im.env.Stdout, agent.CleanLine(text))
+	o.told[key] = true
+	count(&o.total)
+	if o.json {
+		_ = agent.WriteJSON(o.w, e)
+		return
+	}
+	fmt.Fprintln(o.w, agent.CleanLine(text))
 }
 
-func (im *importer) imported(b *batch, r api.Result) {
+func (o *output) imported(b *batch, r api.Result) {
 	e := event{Event: "imported", Transaction: b.transaction, Package: r.Package, Product: b.product, Version: b.version}
 	for _, f := range r.Files {
 		if f.Status != api.FileIgnored {
@@ -57,58 +81,99 @@ func (im *importer) imported(b *batch, r api.Result) {
 			e.Bytes += f.Size
 		}
 	}
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	im.total.Packages++
-	im.total.Files += e.Files
-	im.total.Bytes += e.Bytes
-	im.tellLocked(e, fmt.Sprintf("imported %s as package %s: %s %s, %s, %s", b, r.Package, b.product, b.version, report.Count(e.Files, "file"), agent.Size(e.Bytes)))
+	text := fmt.Sprintf("imported %s as package %s: %s %s, %s, %s", b, r.Package, b.product, b.version, report.Count(e.Files, "file"), agent.Size(e.Bytes))
+	o.tell(e, text, func(t *totals) {
+		t.Packages++
+		t.Files += e.Files
+		t.Bytes += e.Bytes
+	})
 }
 
-// leaveOut tells why a file, or the whole batch if path is empty, is not imported.
-func (im *importer) leaveOut(b *batch, path, why string) {
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	n, what := 1, path
-	if path == "" {
-		n, what = len(b.items), "all files"
+// leaveOut tells why a file is not imported.
+func (o *output) leaveOut(b *batch, path, why string) {
+	o.tell(event{Event: "left-out", Transaction: b.transaction, Path: path, Message: why},
+		fmt.Sprintf("left out %s of %s: %s", path, b, why), func(t *totals) { t.LeftOut++ })
+}
+
+// leaveOutAll tells why the remaining files of a batch are not imported.
+func (o *output) leaveOutAll(b *batch, files int, why string) {
+	o.tell(event{Event: "left-out", Transaction: b.transaction, Message: why},
+		fmt.Sprintf("left out all files of %s: %s", b, why), func(t *totals) { t.LeftOut += files })
+}
+
+// stuck tells that a file is not served, because no node could validate its package.
+func (o *output) stuck(b *batch, path string, id catalog.PackageID) {
+	o.leaveOut(b, path, fmt.Sprintf("package %s is stuck", id))
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.stuckIn = id
+}
+
+// note tells about a file that is imported, or about the batch if path is empty.
+func (o *output) note(b *batch, path, text string) {
+	about := b.String()
+	if path != "" {
+		about = path + " of " + about
 	}
-	im.total.LeftOut += n
-	im.tellLocked(event{Event: "left-out", Transaction: b.transaction, Path: path, Message: why}, fmt.Sprintf("left out %s of %s: %s", what, b, why))
-}
-
-// note tells about a file that is imported.
-func (im *importer) note(b *batch, path, text string) {
-	im.tell(event{Event: "note", Transaction: b.transaction, Path: path, Message: text}, fmt.Sprintf("note on %s of %s: %s", path, b, text))
+	o.tell(event{Event: "note", Transaction: b.transaction, Path: path, Message: text}, fmt.Sprintf("note on %s: %s", about, text), func(*totals) {})
 }
 
 // problem tells about a part of the store that cannot be read.
-func (im *importer) problem(err error) {
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	im.total.Problems++
-	im.tellLocked(event{Event: "problem", Message: err.Error()}, "problem: "+err.Error())
+func (o *output) problem(err error) {
+	o.tell(event{Event: "problem", Message: err.Error()}, "problem: "+err.Error(), func(t *totals) { t.Problems++ })
 }
 
-// present counts a transaction that the cluster has.
-func (im *importer) present() {
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	im.total.Present++
+// present counts a transaction that needed no new package.
+func (o *output) present() { o.countSkipped(&o.total.Present) }
+
+// deleted counts a file that somebody has deleted in the cluster.
+func (o *output) deleted() { o.countSkipped(&o.total.Deleted) }
+
+func (o *output) countSkipped(counter *int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.later {
+		*counter++
+	}
+}
+
+// packages returns how many packages were imported.
+func (o *output) packages() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.total.Packages
+}
+
+// endFirstPass stops counting skipped files, because later passes skip the same ones.
+func (o *output) endFirstPass() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.later = true
+}
+
+// beginLastPass forgets what was left out, because somebody may have repaired it since.
+func (o *output) beginLastPass() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.total.LeftOut, o.total.Problems, o.stuckIn = 0, 0, ""
+	clear(o.told)
 }
 
 // summary prints the totals.
-func (im *importer) summary() error {
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	t := im.total
-	if im.json {
+func (o *output) summary() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	t := o.total
+	if o.json {
 		t.Event = "done"
-		return agent.WriteJSON(im.env.Stdout, t)
+		return agent.WriteJSON(o.w, t)
 	}
 	parts := []string{fmt.Sprintf("%s with %s, %s", report.Count(t.Packages, "package"), report.Count(t.Files, "file"), agent.Size(t.Bytes))}
 	if t.Present > 0 {
 		parts = append(parts, report.Count(t.Present, "transaction")+" imported before")
+	}
+	if t.Deleted > 0 {
+		parts = append(parts, report.Count(t.Deleted, "file")+" deleted in the cluster")
 	}
 	if t.LeftOut > 0 {
 		parts = append(parts, report.Count(t.LeftOut, "file")+" left out")
@@ -116,6 +181,19 @@ func (im *importer) summary() error {
 	if t.Problems > 0 {
 		parts = append(parts, report.Count(t.Problems, "part")+" of the store cannot be read")
 	}
-	_, err := fmt.Fprintln(im.env.Stdout, "done: "+strings.Join(parts, "; "))
+	_, err := fmt.Fprintln(o.w, "done: "+strings.Join(parts, "; "))
 	return err
+}
+
+// outcome returns nil if every file of the store is served or was deleted in the cluster.
+func (o *output) outcome() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch {
+	case o.stuckIn != "":
+		return fmt.Errorf("package %s is stuck: see `symkeep package show %[1]s`: %w", o.stuckIn, catalog.ErrUnavailable)
+	case o.total.LeftOut+o.total.Problems > 0:
+		return &ops.ExitError{Code: ops.ExitVerdict} // each of them was printed
+	}
+	return nil
 }

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path"
 	"runtime"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
@@ -18,123 +20,92 @@ import (
 	"symkeep/internal/container"
 	"symkeep/internal/spool"
 	"symkeep/internal/symid"
-	"symkeep/internal/symstore"
 	"symkeep/internal/validate"
 )
 
-// locate finds the files of a transaction in the store.
-func (im *importer) locate(store *symstore.Store, b *batch) []symstore.Item {
-	items, seen := make([]symstore.Item, 0, len(b.entries)), map[string]bool{}
-	for _, e := range b.entries {
-		item := symstore.Item{Path: path.Join(e.Name, e.ID, e.Name), Keyed: true}
-		if folded := symid.Lower(item.Path); seen[folded] { // two source files with one key
-			continue
-		} else {
-			seen[folded] = true
-		}
-		var err error
-		if item.Place, err = store.Find(e.Name, e.ID); err != nil {
-			im.leaveOut(b, item.Path, catalog.Text(err))
-			continue
-		}
-		items = append(items, item)
-	}
-	return items
-}
-
-// stage returns the files to push: those of the store, and unpacked ones in dir. If the content of a file does not tell
-// the key by which the store has it, a symbol index does. Errors are those of this machine.
-func (im *importer) stage(ctx context.Context, dir *spool.Dir, b *batch) ([]agent.GivenFile, error) {
-	staged, foreign := make([]*agent.GivenFile, len(b.items)), make([]bool, len(b.items))
+// stage unpacks files into dir, replaces archives by their members, and returns the files that can be pushed. It does not
+// change the files of the store, apart from the mark that one is unreadable. Errors are those of this machine.
+func (im *importer) stage(ctx context.Context, dir *spool.Dir, b *batch, files []*file) ([]*file, error) {
+	staged := make([][]*file, len(files))
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(2 * runtime.GOMAXPROCS(0))
-	for i, item := range b.items {
-		g.Go(func() (err error) {
-			staged[i], foreign[i], err = im.prepare(gctx, dir, b, item)
-			return err
+	for i, f := range files {
+		g.Go(func() error {
+			if f.err != nil {
+				staged[i] = []*file{f}
+				return nil
+			}
+			var err error
+			switch staged[i], err = prepare(gctx, dir, *f); {
+			case gctx.Err() != nil:
+				return context.Cause(gctx)
+			case errors.Is(err, syscall.ENOSPC):
+				return fmt.Errorf("no room to unpack %s: %w: set TMPDIR (TEMP on Windows) to a folder with more", f.local, syscall.ENOSPC)
+			case err != nil:
+				staged[i], f.unreadable = []*file{{path: f.path, err: err}}, !container.Faulty(err)
+			}
+			return nil
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	var files []agent.GivenFile
-	var index []indexEntry
-	for i, f := range staged {
-		if f == nil {
-			continue
+	return slices.DeleteFunc(slices.Concat(staged...), func(f *file) bool {
+		if f.err != nil && !im.skips(b, f) {
+			im.out.leaveOut(b, f.path, catalog.Text(f.err))
 		}
-		files = append(files, *f)
-		if foreign[i] {
-			im.note(b, f.Path, "the file has another id than this key, or none, but debuggers get it by this key")
-			index = append(index, indexEntry{f.Path, f.Path})
+		return f.err != nil
+	}), nil
+}
+
+// prepare returns a file as it is pushed, or the members of an archive.
+func prepare(ctx context.Context, dir *spool.Dir, f file) (_ []*file, err error) {
+	if f.packed {
+		if f.local, err = unpack(ctx, dir, f.local); err != nil {
+			return nil, err
 		}
 	}
-	if len(index) == 0 {
-		return files, nil
-	}
-	text, err := json.Marshal(index)
+	in, err := os.Open(f.local)
 	if err != nil {
 		return nil, err
 	}
-	local, _, err := dir.Keep(bytes.NewReader(text))
-	return append(files, agent.GivenFile{Path: "symbol_index.json", Local: local, Explicit: true}), err
-}
-
-// An indexEntry gives a key to a file: see internal/symfile/symindex.
-type indexEntry struct {
-	ClientKey string `json:"clientKey"`
-	BlobPath  string `json:"blobPath"`
-}
-
-// prepare returns a file to push, and whether its content tells another key than that of the store. It returns nil for a
-// file that is left out.
-func (im *importer) prepare(ctx context.Context, dir *spool.Dir, b *batch, item symstore.Item) (*agent.GivenFile, bool, error) {
-	place := item.Place
-	if place.Pointer != "" {
-		var err error
-		if place, err = place.Follow(im.mounts); err != nil {
-			if errors.Is(err, symstore.ErrElsewhere) {
-				err = fmt.Errorf("%w: mount that folder, and pass --mount FROM=TO", err)
-			}
-			im.leaveOut(b, item.Path, catalog.Text(err))
-			return nil, false, nil
-		}
-	}
-	f := &agent.GivenFile{Path: item.Path, Local: place.Path, Explicit: item.Keyed}
-	if place.Packed {
-		var err error
-		if f.Local, err = unpack(ctx, dir, place.Path); err != nil {
-			if errors.Is(err, syscall.ENOSPC) {
-				err = fmt.Errorf("no room to unpack %s: %w: set TMPDIR (TEMP on Windows) to a folder with more", place.Path, err)
-				return nil, false, err
-			}
-			if ctx.Err() != nil {
-				return nil, false, context.Cause(ctx)
-			}
-			im.leaveOut(b, item.Path, catalog.Text(err))
-			return nil, false, nil
-		}
-	}
-	return f, item.Keyed && hasOtherKey(f), nil
-}
-
-// hasOtherKey reports whether f has an id, or none, by which debuggers do not get it at its path.
-func hasOtherKey(f *agent.GivenFile) bool {
-	file, err := os.Open(f.Local)
+	defer in.Close()
+	fi, err := in.Stat()
 	if err != nil {
-		return false // the push tells
+		return nil, err
 	}
-	defer file.Close()
-	fi, err := file.Stat()
-	if err != nil || fi.Size() == 0 {
-		return false
+	f.packed, f.size = false, fi.Size()
+	name := path.Base(f.path)
+	id, err := validate.Identify(in, f.size, name)
+	if err != nil {
+		return nil, err
 	}
-	id, err := validate.Identify(file, fi.Size(), path.Base(f.Path))
+	if validate.Opened(name, id) && container.Opens(id.Format) {
+		return expand(ctx, dir, &f, in)
+	}
+	f.foreign = f.keyed && hasOtherKey(f.path, id) && !isDamaged(ctx, &f)
+	return []*file{&f}, nil
+}
+
+// expand returns the members of an archive that debuggers can use. The importer compares and leaves out members one by one.
+func expand(ctx context.Context, dir *spool.Dir, f *file, in io.ReaderAt) ([]*file, error) {
+	members, err := dir.Expand(ctx, in, f.size, f.path, nil)
+	if errors.Is(err, validate.ErrNoSymbols) || container.Faulty(err) {
+		return []*file{f}, nil // the push decides whether that is an error
+	}
+	var files []*file
+	for _, m := range members {
+		if !m.Ignored {
+			files = append(files, &file{path: m.Path, local: m.Local, err: m.Archive, size: m.Size, changed: f.changed, digest: m.SHA256})
+		}
+	}
+	return files, err
+}
+
+// hasOtherKey reports whether a symbol file has an id, or none, by which debuggers do not get it at a path.
+func hasOtherKey(path string, id validate.Identity) bool {
+	lookup, err := symid.ParseLookup(path)
 	if err != nil || id.Class != validate.ClassSymbol {
-		return false
-	}
-	lookup, err := symid.ParseLookup(f.Path)
-	if err != nil {
 		return false
 	}
 	for _, asked := range lookup.Keys {
@@ -146,6 +117,49 @@ func hasOtherKey(f *agent.GivenFile) bool {
 	}
 	return true
 }
+
+// isDamaged reports whether a file has an error that no policy allows. The push leaves it out, so it needs no key.
+func isDamaged(ctx context.Context, f *file) bool {
+	found, err := validate.Findings(ctx, validate.File{
+		Path: f.path, Size: f.size, Explicit: true,
+		Open: func() (validate.ReaderAtCloser, error) { return os.Open(f.local) },
+	})
+	allowed := tolerant().Allow
+	return err != nil || slices.ContainsFunc(found, func(x catalog.Finding) bool {
+		return x.Severity == catalog.Error && !slices.Contains(allowed, x.Code)
+	})
+}
+
+// An indexEntry gives a key to a file: see internal/symfile/symindex.
+type indexEntry struct {
+	ClientKey string `json:"clientKey"`
+	BlobPath  string `json:"blobPath"`
+}
+
+// given returns files as the agent takes them. If the content of a file does not tell the key by which the store has it, a
+// symbol index in dir does.
+func (im *importer) given(dir *spool.Dir, b *batch, files []*file) ([]agent.GivenFile, error) {
+	var list []agent.GivenFile
+	var index []indexEntry
+	for _, f := range files {
+		list = append(list, agent.GivenFile{Path: f.path, Local: f.local, Explicit: f.keyed})
+		if f.foreign {
+			im.out.note(b, f.path, "the file has another id than this key, or none, but debuggers get it by this key")
+			index = append(index, indexEntry{f.path, f.path})
+		}
+	}
+	if len(index) == 0 {
+		return list, nil
+	}
+	text, err := json.Marshal(index)
+	if err != nil {
+		return nil, err
+	}
+	local, _, err := dir.Keep(bytes.NewReader(text))
+	return append(list, agent.GivenFile{Path: indexName, Local: local, Explicit: true}), err
+}
+
+const indexName = "symbol_index.json"
 
 // unpack returns a file in dir with the content of the only member of an archive. A file that is no archive is
 // returned as it is.

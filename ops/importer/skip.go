@@ -1,0 +1,116 @@
+package importer
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/internal/catalog"
+)
+
+// skips reports whether a file must not be pushed, because a package has it, had it until somebody deleted it, or
+// conflicts with it.
+func (im *importer) skips(b *batch, f *file) bool {
+	r := im.holder(b, f)
+	switch {
+	case r == nil:
+		c, ok := b.ledger.conflicts[hashPath(f.path)]
+		if !ok || !c.isContentOf(f) {
+			return false
+		}
+		im.out.leaveOut(b, f.path, c.why)
+	case r.state == catalog.StateStuck:
+		im.out.stuck(b, f.path, r.id)
+	case r.state != catalog.StateGood:
+		im.out.deleted()
+	}
+	return true
+}
+
+// holder returns the package because of which a file is skipped, or nil.
+//
+// Only its own packages count for a transaction. If another transaction has the same file, each needs a reference, because
+// retention deletes them at different times.
+func (im *importer) holder(b *batch, f *file) *record {
+	if b.transaction == "" {
+		if r := b.ledger.find(f, im.isOwn, (*record).isDeleted); r != nil {
+			return r
+		}
+		return b.ledger.findForgotten(func(r *record) bool { return r.folder != "" && im.isOwn(r) && probablyHad(r, f) })
+	}
+	if r := b.ledger.find(f, func(*record) bool { return true }, nil); r != nil {
+		return r
+	}
+	if r := b.ledger.findForgotten(func(r *record) bool { return r.hash == b.labels[catalog.LabelTransactionHash] }); r != nil {
+		return r
+	}
+	// An earlier run may have imported the file as a loose one, because it could not read the transaction.
+	missed := func(r *record) bool { return r.folder != "" && r.isDeleted() && b.existedAt(r.opened) }
+	own := func(r *record) bool { return missed(r) && im.isOwn(r) }
+	if r := im.loose.find(f, own, missed); r != nil {
+		return r
+	}
+	return im.loose.findForgotten(func(r *record) bool { return own(r) && probablyHad(r, f) })
+}
+
+// find returns a package that has a file, and prefers a good one. It searches the packages that own selects, which come
+// from this store, and those that other selects. For the latter only the same content counts.
+func (l *ledger) find(f *file, own, other func(*record) bool) (found *record) {
+	for _, e := range l.files[hashPath(f.path)] {
+		isOwn := own(e.pkg)
+		if !e.pkg.isAccepted() || !isOwn && (other == nil || !other(e.pkg)) {
+			continue
+		}
+		if isOwn && (f.err != nil || f.superseded || f.unchangedSince(e.pkg.opened, e.size)) || e.isContentOf(f) {
+			if found = e.pkg; found.state == catalog.StateGood {
+				break
+			}
+		}
+	}
+	return found
+}
+
+func (c content) isContentOf(f *file) bool {
+	if f.err != nil || f.size != c.size {
+		return false
+	}
+	digest := f.sha256()
+	return c.digest == [8]byte(digest[:])
+}
+
+func (l *ledger) findForgotten(match func(*record) bool) *record {
+	if i := slices.IndexFunc(l.forgotten, match); i >= 0 {
+		return l.forgotten[i]
+	}
+	return nil
+}
+
+// existedAt reports whether the store may have had the transaction at a time. Its date has no time zone.
+func (b *batch) existedAt(t time.Time) bool {
+	const easternmostZone = 14 * time.Hour
+	date, err := time.Parse(time.DateTime, b.labels[labelDate])
+	return err != nil || date.Add(-easternmostZone).Before(t)
+}
+
+// rangeOf returns the comment of a package of loose files: its first and last path.
+func rangeOf(files []*file) string {
+	if len(files) == 1 {
+		return files[0].path
+	}
+	return files[0].path + " to " + files[len(files)-1].path
+}
+
+// probablyHad reports whether a package of loose files had a file, if only its comment and its date are left.
+func probablyHad(r *record, f *file) bool {
+	first, last, isRange := strings.Cut(r.comment, " to ")
+	if !isRange || r.comment == f.path {
+		first, last = r.comment, r.comment
+	}
+	if hasID.MatchString(f.path) && (f.path == first || f.path == last) {
+		return true
+	}
+	return walkOrder(first, f.path) <= 0 && walkOrder(f.path, last) <= 0 && f.existedAt(r.opened)
+}
+
+// walkOrder compares two paths in the order of a walk.
+func walkOrder(a, b string) int { return slices.Compare(strings.Split(a, "/"), strings.Split(b, "/")) }

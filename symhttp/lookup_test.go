@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -602,5 +603,20 @@ func TestRemote(t *testing.T) {
 		ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
 		ask(t, addr, "GET", pdbCab).want(t, 200, packed, nil)
 		ask(t, addr, "GET", pdbCab, "Range: bytes=100-").want(t, 206, packed[100:], nil)
+	}
+}
+
+// TestUses expects that a package counts as used if a debugger gets a file, or may use its cached copy.
+func TestUses(t *testing.T) {
+	w := newWorld(t)
+	w.add(t, "foo.pdb", []byte("content"), pdbKey)
+	var uses atomic.Int32
+	p := w.public(t)
+	p.Used = func(catalog.PackageID) { uses.Add(1) }
+	addr := start(t, testConfig(), p)
+	for header, want := range map[string]int32{"Accept: */*": 1, "If-None-Match: *": 1, `If-Match: "x"`: 0} {
+		if a := ask(t, addr, "GET", pdbPath, header); uses.Swap(0) != want {
+			t.Errorf("%s with the status %d: want %d uses", header, a.StatusCode, want)
+		}
 	}
 }

@@ -55,10 +55,10 @@ func (d *Handler) respond(rc *fasthttp.RequestCtx, l symid.Lookup, r representat
 	case status < 300:
 		rc.Response.Header.SetContentLength(int(part.N)) // HEAD
 	}
+	if d.cfg.Used != nil && (send || status == http.StatusNotModified) {
+		d.cfg.Used(r.file.Package)
+	}
 	if send {
-		if d.cfg.Used != nil {
-			d.cfg.Used(r.file.Package)
-		}
 		d.sentBytes.Add(float64(part.N))
 	}
 	return statusOf(status), nil

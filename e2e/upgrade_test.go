@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/raftfsm"
 )
 
 // TestRollingUpgrade replaces the nodes of a cluster of an earlier build one by one,
@@ -38,6 +39,10 @@ func TestRollingUpgrade(t *testing.T) {
 	lb := startBalancer(t, c.nodes, nil)
 	base := c.feature()
 	first := mustPush(t, lb.url(), "old", makePackage(t, c.dir, "old"))
+	const rule = "product=* branch=main last=1000 days=30"
+	if base >= raftfsm.FeatureRules {
+		mustRun(t, 0, "", "retention", "set", rule, "--server", lb.url())
+	}
 	readers := startLoad(t, lb.url(), 50, 4, keysOf(t, first))
 
 	const packages = 60
@@ -93,8 +98,16 @@ func TestRollingUpgrade(t *testing.T) {
 	change(others[1], bin, "new")
 	mustRun(t, 0, "", "cluster", "feature", "raise", "--server", leader.url())
 	c.waitHealthy(3)
-	if level := c.feature(); level != base+1 {
-		t.Errorf("feature level %d after it was raised, want %d", level, base+1)
+	if level := c.feature(); level != raftfsm.MaxFeature {
+		t.Errorf("feature level %d after it was raised, want %d", level, raftfsm.MaxFeature)
+	}
+	if base >= raftfsm.FeatureRules {
+		eventually(t, "the stored rule has a next round", func() error {
+			if out := mustRun(t, 0, "", "retention", "show", "--server", lb.url()).stdout; !strings.Contains(out, rule) || !strings.Contains(out, "next round") {
+				return fmt.Errorf("retention show prints %q", out)
+			}
+			return nil
+		})
 	}
 	end()
 	secured := make(chan run, 1)
@@ -127,7 +140,7 @@ func TestRollingUpgrade(t *testing.T) {
 	case <-n.done:
 		n.cmd = nil
 	case <-time.After(hangLimit):
-		t.Fatalf("%s runs an old build in a cluster of level %d", n.name, base+1)
+		t.Fatalf("%s runs an old build in a cluster of level %d", n.name, raftfsm.MaxFeature)
 	}
 	if log := n.log(t); !strings.Contains(log, "upgrade this node") && !strings.Contains(log, "run the version that wrote it") {
 		t.Errorf("log of %s does not say what to do: %s", n.name, tail([]byte(log), 500))

@@ -271,8 +271,13 @@ func (f content) lookup() string {
 // open opens a package and lists files in it.
 func (n *testNode) open(key string, files ...content) catalog.PackageID {
 	n.t.Helper()
+	return n.openAs(api.OpenRequest{IdempotencyKey: key, Product: "app", Version: "1"}, files...)
+}
+
+func (n *testNode) openAs(req api.OpenRequest, files ...content) catalog.PackageID {
+	n.t.Helper()
 	time.Sleep(time.Millisecond) // the ids of packages that are opened in the same millisecond have a random order
-	r, err := n.c.Open(n.t.Context(), api.OpenRequest{IdempotencyKey: key, Product: "app", Version: "1"})
+	r, err := n.c.Open(n.t.Context(), req)
 	if err != nil {
 		n.t.Fatalf("open through %s: %v", n.cfg.Name, err)
 	}
@@ -331,7 +336,12 @@ func (n *testNode) await(id catalog.PackageID) api.PackageStatus {
 // push takes a package to a good verdict.
 func (n *testNode) push(key string, files ...content) catalog.PackageID {
 	n.t.Helper()
-	id := n.open(key, files...)
+	return n.finish(n.open(key, files...), files...)
+}
+
+// finish takes an open package to a good verdict.
+func (n *testNode) finish(id catalog.PackageID, files ...content) catalog.PackageID {
+	n.t.Helper()
 	n.commit(id, files...)
 	if st := n.await(id); st.State != catalog.StateGood || !st.Visible {
 		n.t.Fatalf("package %s through %s is %s, visible %t (%s), want good and visible", id, n.cfg.Name, st.State, st.Visible, st.Reason)

@@ -55,7 +55,7 @@ func (n *Node) connectParts(c cluster.Client) {
 		Catalog: n.fsm, Cluster: c, Logger: n.log, Joined: n.leader.Joined, Leads: n.leader.Leads,
 		AwaitAll: func(ctx context.Context, index uint64) { n.AwaitVisible(ctx, index) },
 	})
-	n.retainer = retention.New(n.fsm, c, n.log)
+	n.retainer = retention.New(n.fsm, c, n.auditLog, n.log)
 	runner := child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory}
 	n.validator = validation.New(validation.Config{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Replicator: n.repl, Logger: n.log,

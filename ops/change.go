@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,7 +42,7 @@ func packagePin(env Env) *cobra.Command {
 }
 
 func packageUnpin(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangeUnpin, "remove the protection of pinned packages",
+	return changeCommand(env, api.ChangeUnpin, "remove the protection of pinned packages, also if a Git tag pins them",
 		[2]string{"", "--product app --version '1.*'"}, withoutReason((*api.Client).Unpin))
 }
 
@@ -54,7 +55,6 @@ func packageUndelete(env Env) *cobra.Command {
 // the end of a call with an id, and the filters of another one.
 func changeCommand(env Env, what api.Change, short string, examples [2]string, change changeFunc) *cobra.Command {
 	var s selection
-	var yes bool
 	b := batch{env: env, what: what, change: change, reason: api.DeleteRequest{By: env.User}}
 	example := func(args, more string) string {
 		return strings.TrimRight("  symkeep package "+string(what)+" "+args+" --server https://symbols:8480 "+more, " ")
@@ -82,8 +82,8 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 			if err := printPlan(env, what, plan); err != nil || len(plan.Packages) == 0 {
 				return err
 			}
-			if what.Deletes() && !yes {
-				return ErrNeedsYes
+			if err := b.confirm(cmd.Context(), plan); err != nil {
+				return err
 			}
 			return b.selected(cmd.Context(), plan.Packages)
 		},
@@ -93,9 +93,12 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 	if what == api.ChangeDelete || what == api.ChangePurge || what == api.ChangePin {
 		c.Flags().StringVar(&b.reason.Reason, "reason", "", "reason to record with the package")
 	}
-	if what.Deletes() {
-		c.Flags().BoolVar(&yes, "yes", false, "delete the packages that the filters select; without it, the command only prints the plan")
-	} else {
+	switch what {
+	case api.ChangeDelete:
+		c.Flags().BoolVar(&b.yes, "yes", false, "delete the packages that the filters select; without it, the command only prints the plan")
+	case api.ChangePurge:
+		c.Flags().BoolVar(&b.yes, "yes", false, "do not ask on a terminal; in a script, purge the packages that the filters select instead of printing the plan")
+	default:
 		AcceptYes(c.Flags())
 	}
 	return c
@@ -134,6 +137,49 @@ type batch struct {
 	what   api.Change
 	change changeFunc
 	reason api.DeleteRequest
+	yes    bool
+}
+
+// asks reports whether the command asks a person before it changes packages.
+func (b *batch) asks() bool { return b.what == api.ChangePurge && !b.yes && b.env.Terminal != nil }
+
+// confirm returns nil if the command may carry out a plan that it has printed.
+func (b *batch) confirm(ctx context.Context, plan api.PackagesPlan) error {
+	switch {
+	case b.asks():
+		return b.env.confirm(ctx, "Purge "+report.Count(len(plan.Packages), "package")+"? Nobody can undo this.")
+	case b.what.Deletes() && !b.yes:
+		return ErrNeedsYes
+	}
+	return nil
+}
+
+// announce prints what a deletion of named packages costs, and asks a person before a purge.
+func (b *batch) announce(ctx context.Context, ids []catalog.PackageID) error {
+	plan, err := Send(ctx, &b.Servers, (*api.Client).PlanPackages, api.PlanRequest{Change: b.what, Packages: ids})
+	if !b.asks() {
+		if err != nil && !isRefusal(err) {
+			return err
+		}
+		for _, line := range report.Losses(plan) {
+			report.Wrap(b.env.Stderr, "warning: ", line)
+		}
+		return nil
+	}
+	if err != nil || len(plan.Packages) == 0 { // then each package is refused with its reason, or is purged already
+		return err
+	}
+	if err := printPlan(b.env, b.what, plan); err != nil {
+		return err
+	}
+	return b.confirm(ctx, plan)
+}
+
+// isRefusal reports whether a server has refused a request. A server of a former version makes no plans, and a deletion itself
+// explains better than its plan why it is refused.
+func isRefusal(err error) bool {
+	var answer *api.Error
+	return errors.As(err, &answer) && answer.Status < http.StatusInternalServerError
 }
 
 // named changes the packages of a command line, and ends at an error. Nothing is changed if one of the ids is none.
@@ -141,6 +187,11 @@ func (b *batch) named(ctx context.Context, args []string) error {
 	ids, err := packageIDs(args)
 	if err != nil {
 		return err
+	}
+	if b.what.Deletes() {
+		if err := b.announce(ctx, ids); err != nil {
+			return err
+		}
 	}
 	for _, id := range ids {
 		if err := b.one(ctx, id); err != nil {

@@ -14,10 +14,11 @@ import (
 
 // An Env is what commands need of their surroundings.
 type Env struct {
-	Stdout io.Writer
-	Stderr io.Writer
-	User   string           // who deletes, for the record; may be empty
-	Now    func() time.Time // for rates and estimates
+	Stdout   io.Writer
+	Stderr   io.Writer
+	Terminal io.Reader        // standard input, if a person can answer a question on standard error; otherwise nil
+	User     string           // who deletes, for the record; may be empty
+	Now      func() time.Time // for rates and estimates
 
 	Offline Offline
 }

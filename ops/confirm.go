@@ -1,6 +1,12 @@
 package ops
 
 import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/report"
@@ -19,6 +25,25 @@ func AcceptYes(f *pflag.FlagSet) {
 
 // ErrNeedsYes is the usage error of a command that printed its plan and changed nothing, because --yes was missing.
 var ErrNeedsYes = Usage("nothing was changed: repeat with --yes to do it")
+
+// confirm asks the person at the terminal. The answer is no unless it is y or yes.
+func (e Env) confirm(ctx context.Context, question string) error {
+	fmt.Fprintf(e.Stderr, "%s [y/N] ", question)
+	answer := make(chan string, 1)
+	go func() { // a read from a terminal cannot be cancelled, so this may end only with the program
+		line, _ := bufio.NewReader(e.Terminal).ReadString('\n')
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case a := <-answer:
+		if a != "y" && a != "yes" {
+			return errors.New("nothing was changed")
+		}
+		return nil
+	}
+}
 
 // PrintPlan writes to standard error what a command is about to do, with or without --yes.
 func (e Env) PrintPlan(lines ...string) {

@@ -61,26 +61,40 @@ func packageList(env Env) *cobra.Command {
 
 // listPackages prints JSON as it comes, so that a long list needs no memory.
 func listPackages(ctx context.Context, each eachPackage, p Printer, q api.PackagesQuery, limit int) error {
-	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "FILES", "SIZE", "ERRORS", "WARNINGS", "OPENED"}}
+	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "FILES", "SIZE", "ERRORS", "WARNINGS", "OPENED", "PUSHED BY", "BUILT", "PINNED"}}
 	var broken error
-	origins := false
 	err := each(ctx, q, limit, func(pkg catalog.Package) {
 		if p.JSON {
 			broken = cmp.Or(broken, agent.WriteJSON(p.Env.Stdout, pkg))
 			return
 		}
-		by := shortOrigin(pkg.Origin)
-		origins = origins || by != ""
+		built, pinned := "", ""
+		if !pkg.BuiltAt.IsZero() {
+			built = report.Stamp(pkg.BuiltAt)
+		}
+		if pkg.Pin != "" {
+			pinned = "pinned"
+		}
 		rows = append(rows, []string{string(pkg.ID), string(pkg.State), pkg.Product, pkg.Version, strconv.Itoa(pkg.Files),
-			agent.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), report.Stamp(pkg.OpenedAt), by})
+			agent.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), report.Stamp(pkg.OpenedAt), shortOrigin(pkg.Origin), built, pinned})
 	})
 	if err = cmp.Or(err, broken); err != nil || p.JSON {
 		return err
 	}
-	if origins {
-		rows[0] = append(rows[0], "PUSHED BY")
+	return report.Table(p.Env.Stdout, withoutEmptyColumns(rows, 3))
+}
+
+// withoutEmptyColumns removes those of the last n columns that have only a heading.
+func withoutEmptyColumns(rows [][]string, n int) [][]string {
+	for column := len(rows[0]) - 1; n > 0; column, n = column-1, n-1 {
+		if slices.ContainsFunc(rows[1:], func(row []string) bool { return row[column] != "" }) {
+			continue
+		}
+		for i := range rows {
+			rows[i] = slices.Delete(rows[i], column, column+1)
+		}
 	}
-	return report.Table(p.Env.Stdout, rows)
+	return rows
 }
 
 // maxBy is the length of a column PUSHED BY.
@@ -147,6 +161,8 @@ type shown struct {
 	OpenedAt    string            `json:"opened_at"`
 	CommittedAt string            `json:"committed_at,omitempty"`
 	VerdictAt   string            `json:"verdict_at,omitempty"`
+	BuiltAt     string            `json:"built_at,omitempty"`
+	Pin         string            `json:"pin,omitempty"`
 	Origin      *catalog.Origin   `json:"origin,omitempty"` // who pushed it
 }
 
@@ -181,7 +197,7 @@ func newShown(st api.PackageStatus) shown {
 		Result:  api.Result{Package: st.ID, Verdict: agent.VerdictOf(st.Package), State: st.State, Findings: []catalog.Finding{}, Files: []api.ResultFile{}, Policy: st.Policy, Judged: st.Judged},
 		Product: st.Product, Version: st.Version, Labels: st.Labels, Comment: st.Comment, Bytes: st.Bytes, Reason: st.Reason,
 		Checked: st.Checked, Errors: st.Errors, Warnings: st.Warnings, OpenedAt: rfc3339(st.OpenedAt),
-		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), Origin: st.Origin,
+		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), BuiltAt: rfc3339(st.BuiltAt), Pin: st.Pin, Origin: st.Origin,
 	}
 	d.Findings = append(d.Findings, st.Findings...)
 	return d
@@ -198,8 +214,8 @@ func rfc3339(t time.Time) string {
 func (d shown) writeHead(w io.Writer) error {
 	rows := [][]string{
 		{"package", string(d.Package)}, {"product", d.Product}, {"version", d.Version}, {"state", string(d.State)},
-		{"opened", d.OpenedAt}, {"committed", d.CommittedAt}, {"verdict", d.VerdictAt},
-		{"comment", d.Comment}, {"reason", d.Reason},
+		{"built", d.BuiltAt}, {"opened", d.OpenedAt}, {"committed", d.CommittedAt}, {"verdict", d.VerdictAt},
+		{"comment", d.Comment}, {"reason", d.Reason}, {"pin", d.Pin},
 		{"policy of push", catalog.PolicyOf(d.Policy).String()}, {"policy applied", catalog.PolicyOf(d.Judged).String()},
 	}
 	if d.Origin != nil {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,11 +17,11 @@ import (
 
 const retentionHelp = "A rule is text such as \"product=app branch=main last=50 days=90 used=30\". The first rule that\n" +
 	"matches the product and branch of a package applies. * stands for any text. This rule keeps a\n" +
-	"package if it is one of the 50 newest of its product and branch, if its verdict is younger than\n" +
-	"90 days, or if a debugger has used it in the last 30 days. \"product=app forever\" keeps\n" +
-	"everything.\n\n" +
-	"Pinned packages, packages with a Git tag that --pin-tags matches, and packages to which no rule\n" +
-	"applies are always kept."
+	"package if it belongs to one of the 50 newest builds of its product and branch, if its verdict is\n" +
+	"younger than 90 days, or if a debugger has used it in the last 30 days. A build is all packages\n" +
+	"with the same version and commit. \"product='My App',tools forever\" keeps two products whole.\n\n" +
+	"Pinned packages, packages with a Git tag that --pin-tags matches, packages with a file that a\n" +
+	"kept package needs, and packages to which no rule applies are always kept."
 
 func retentionCommand(env Env) *cobra.Command {
 	return Group("retention", "set how long packages are kept", retentionShow(env), retentionSet(env), retentionPreview(env))
@@ -29,7 +30,7 @@ func retentionCommand(env Env) *cobra.Command {
 func retentionShow(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
-		Use: "show", Short: "show the retention rules", Args: Args(0, 0, ""),
+		Use: "show", Short: "show the retention rules, and the last and the next round", Args: Args(0, 0, ""),
 		Example: "  symkeep retention show --server https://symbols:8480",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Retention)
@@ -44,18 +45,26 @@ func retentionShow(env Env) *cobra.Command {
 }
 
 func printRetention(env Env, json bool, v api.Retention) error {
+	defer printWarnings(env, v)
 	if json {
 		return agent.WriteJSON(env.Stdout, v)
 	}
-	if len(v.Rules) == 0 {
-		_, err := fmt.Fprintln(env.Stdout, "no rules: every package is kept")
-		return err
+	lines := []string{"no rules: every package is kept"}
+	if len(v.Rules) > 0 {
+		lines = nil
+		for i, rule := range v.Rules {
+			lines = append(lines, fmt.Sprintf("%d. %s", i+1, rule))
+		}
+		lines = append(lines, fmt.Sprintf("packages with these Git tags are always kept: %q", v.PinTags))
 	}
-	for i, rule := range v.Rules {
-		fmt.Fprintf(env.Stdout, "%d. %s\n", i+1, rule)
-	}
-	_, err := fmt.Fprintf(env.Stdout, "packages with these Git tags are always kept: %q\n", v.PinTags)
+	_, err := fmt.Fprintln(env.Stdout, strings.Join(append(lines, report.Rounds(v.RetentionRounds)...), "\n"))
 	return err
+}
+
+func printWarnings(env Env, v api.Retention) {
+	for _, w := range v.Warnings {
+		report.Wrap(env.Stderr, "warning: ", w)
+	}
 }
 
 // retentionFlags are the rules of a command line.
@@ -68,18 +77,24 @@ func (f *retentionFlags) add(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.pinTags, "pin-tags", nil, "keep packages whose Git tag matches one of `PATTERNS`; \"\" for none (default v*)")
 }
 
-func (f *retentionFlags) request(cmd *cobra.Command, rules []string) (api.RetentionRequest, error) {
+// request sends the rules in their plain form, because a server of a former version would take a list or quotes for a name.
+func (f *retentionFlags) request(cmd *cobra.Command, typed []string) (api.RetentionRequest, error) {
 	var r api.RetentionRequest
-	for _, rule := range rules {
-		if _, err := catalog.ParseRetentionRule(rule); err != nil {
+	rules := []string{}
+	for _, text := range typed {
+		parsed, err := catalog.ParseRetentionRules(text)
+		if err != nil {
 			return r, Usage("%w", err)
+		}
+		for _, rule := range parsed {
+			rules = append(rules, rule.String())
 		}
 	}
 	if len(rules) > 0 || f.none {
 		r.Rules = &rules
 	}
 	if cmd.Flags().Changed("pin-tags") {
-		r.PinTags = &f.pinTags
+		r.PinTags = new(catalog.ParsePinTags(f.pinTags))
 	}
 	return r, nil
 }
@@ -135,6 +150,7 @@ func retentionPreview(env Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer printWarnings(env, v.Retention)
 			if r.json {
 				return agent.WriteJSON(env.Stdout, v)
 			}

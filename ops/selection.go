@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ type selection struct {
 	labels                   []string
 	state, by                string
 	since, until, olderThan  string
+	builtBefore              string
 	largerThan               SizeFlag
 	lost                     bool
 }
@@ -37,6 +39,7 @@ func (s *selection) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.since, "since", "", "only pushed since this `TIME`: 2026-05-17, 2026-05-17T08:30:00Z, or an age such as 7d")
 	f.StringVar(&s.until, "until", "", "only pushed until this `TIME`; a day counts to its end, in UTC")
 	f.StringVar(&s.olderThan, "older-than", "", "only pushed longer ago than this `AGE`, such as 90d, or before this day")
+	f.StringVar(&s.builtBefore, "built-before", "", "only built before this `TIME`; the date of the transaction counts for imported packages, and the date of the push for others")
 	f.Var(&s.largerThan, "larger-than", "only packages whose files have more than this `SIZE`, such as 500MiB")
 	f.BoolVar(&s.lost, "lost", false, "only packages with files that no running node has; slow, because it checks the files of every package")
 }
@@ -104,20 +107,32 @@ func (s *selection) period(q *api.PackagesQuery, now time.Time) error {
 			return Usage("--until: %w", err)
 		}
 	}
-	if s.olderThan == "" {
-		return nil
+	if q.BuiltBefore, err = pastTime("--built-before", s.builtBefore, now); err != nil || s.olderThan == "" {
+		return err
 	}
-	limit, _, err := api.ParsePeriod(s.olderThan, now)
-	switch {
-	case err != nil:
-		return Usage("--older-than: %w", err)
-	case !limit.Before(now):
-		return Usage("--older-than %s selects every package, wanted an age such as 90d", s.olderThan)
-	case q.Until.IsZero() || limit.Before(q.Until):
+	limit, err := pastTime("--older-than", s.olderThan, now)
+	if err == nil && (q.Until.IsZero() || limit.Before(q.Until)) {
 		q.Until = limit
 	}
-	return nil
+	return err
 }
+
+// pastTime reads the value of a flag that selects old packages. An empty value results in the zero time.
+func pastTime(flag, value string, now time.Time) (time.Time, error) {
+	if value == "" {
+		return time.Time{}, nil
+	}
+	limit, _, err := api.ParsePeriod(value, now)
+	switch {
+	case err != nil:
+		return limit, Usage("%s: %w", flag, err)
+	case !limit.Before(now):
+		return limit, Usage("%s %s selects every package, wanted an age such as 90d", flag, value)
+	}
+	return limit, nil
+}
+
+var errNoBuiltBefore = errors.New("the server ignores --built-before, because it runs a former version: upgrade it")
 
 // Labels reads the values of --label flags, KEY=VALUE each. Errors are of usage.
 func Labels(flags []string) (map[string]string, error) {
@@ -159,7 +174,11 @@ func (s *selection) plan(ctx context.Context, r *remote, change api.Change) (api
 	if err := req.Validate(); err != nil {
 		return api.PackagesPlan{}, Usage("%w", err)
 	}
-	return Send(ctx, &r.Servers, (*api.Client).PlanPackages, req)
+	plan, err := Send(ctx, &r.Servers, (*api.Client).PlanPackages, req)
+	if err == nil && !plan.BuiltBefore.Equal(q.BuiltBefore) {
+		return api.PackagesPlan{}, errNoBuiltBefore
+	}
+	return plan, err
 }
 
 // packages is an eachPackage.
@@ -169,6 +188,9 @@ func (r *remote) packages(ctx context.Context, q api.PackagesQuery, limit int, f
 	for p, err := range r.EachPackage(ctx, q) {
 		if err != nil {
 			return err
+		}
+		if !q.BuiltBefore.IsZero() && !p.Built().Before(q.BuiltBefore) {
+			return errNoBuiltBefore
 		}
 		f(p)
 		if found++; found == limit {

@@ -18,12 +18,15 @@ func (c DeletePackage) apply(s *state) (any, error) {
 	if err := checkWho(c.By, c.Reason); err != nil {
 		return nil, err
 	}
+	if c.Rules != "" && c.Rules != s.head.Settings.RetentionSum() {
+		return nil, fmt.Errorf("package %s: not deleted, because the retention rules have changed: %w", c.Package, catalog.ErrConflict)
+	}
 	switch r.State {
 	case catalog.StateTrashed, catalog.StatePurged:
 		return nil, nil
 	case catalog.StateGood, catalog.StateFailed, catalog.StateStuck:
-		if r.Pin != "" {
-			return nil, fmt.Errorf("package %s: %s: unpin it first with symkeep package unpin: %w", c.Package, r.Pin, catalog.ErrConflict)
+		if err := catalog.CheckUnpinned(r.ID, r.Pin); err != nil {
+			return nil, err
 		}
 	case catalog.StateOpen:
 		left := time.Duration(max(0, r.Lease-s.head.Clock)) * time.Millisecond
@@ -59,15 +62,25 @@ func (c PinPackage) apply(s *state) (any, error) {
 	}
 	pin := ""
 	if c.Pinned {
-		if r.State != catalog.StateGood && r.State != catalog.StateFailed && r.State != catalog.StateStuck {
+		if !r.State.Decided() {
 			return nil, fmt.Errorf("package %s: %s, only a good, failed or stuck one can be pinned: %w", c.Package, r.State, catalog.ErrConflict)
 		}
 		pin = who("pinned", c.By, c.Reason)
 	}
-	if r.Pin != pin {
-		r.Pin = pin
+	unpinned := !c.Pinned && s.head.Feature >= FeatureNeeds && (r.Unpinned || s.head.Settings.PinsTag(r.Labels[catalog.LabelTag]))
+	if r.Pin != pin || r.Unpinned != unpinned {
+		r.Pin, r.Unpinned = pin, unpinned
 		s.putPackage(r)
+		s.emitPackage(PackagePinned, r.ID)
 	}
+	return nil, nil
+}
+
+func (c PutRounds) apply(s *state) (any, error) {
+	if err := catalog.CheckText("reason", c.Rounds.Stopped, catalog.MaxText); err != nil {
+		return nil, err
+	}
+	s.head.Rounds = c.Rounds
 	return nil, nil
 }
 

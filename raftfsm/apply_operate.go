@@ -19,6 +19,12 @@ func Requires(c Command) int {
 		access = true
 	case PinPackage, PurgePackage, MarkPackagesUsed, RetryNotices:
 		rules = true
+	case PutRounds:
+		return FeatureNeeds
+	case DeletePackage:
+		if c.Rules != "" {
+			return FeatureNeeds
+		}
 	case CreateCluster:
 		return requiredBy(c.Settings)
 	case PutSettings:

@@ -83,9 +83,19 @@ type DeletePackage struct {
 	By      string            `json:"by,omitempty"`
 	Reason  string            `json:"reason,omitempty"`
 	At      time.Time         `json:"at"`
+
+	// Rules is the Settings.RetentionSum of the rules that delete the package. If they have changed, the command is
+	// refused with ErrConflict. Level 8.
+	Rules string `json:"rules,omitempty"`
 }
 
-// PinPackage keeps a package from being deleted until somebody takes the pin away.
+// PutRounds records the last and the next round of retention. Level 8.
+type PutRounds struct {
+	Rounds catalog.RetentionRounds `json:"rounds"`
+}
+
+// PinPackage keeps a package from being deleted until somebody takes the pin away. From level 8 on, this also lifts the pin of
+// a Git tag.
 type PinPackage struct {
 	Package catalog.PackageID `json:"package"`
 	Pinned  bool              `json:"pinned"`

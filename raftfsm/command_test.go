@@ -90,6 +90,12 @@ var samplesRules = []raftfsm.Command{
 	raftfsm.MarkPackagesUsed{Packages: []catalog.PackageID{pkg(1), pkg(2)}},
 }
 
+// samplesNeeds has the commands with fields that came with level 8.
+var samplesNeeds = []raftfsm.Command{
+	raftfsm.DeletePackage{Package: pkg(1), By: "retention", Reason: "old", At: at, Rules: "0123456789abcdef"},
+	raftfsm.PutRounds{Rounds: catalog.RetentionRounds{Last: at, Deleted: 3, Stopped: "the rules were changed", Next: at.Add(24 * time.Hour)}},
+}
+
 var notifyRules = []catalog.NotifyRule{
 	{Name: "app", Product: "app*", Branch: "main", On: []catalog.Outcome{catalog.OutcomeFailed, catalog.OutcomeFixed}, To: []string{catalog.TargetAuthor, "app@example.com"}, Domains: []string{"*.example.com"}},
 	{Name: "status", On: []catalog.Outcome{catalog.OutcomeGood, catalog.OutcomeFailed}, To: []string{catalog.TargetGitHub},
@@ -130,7 +136,7 @@ func ptr[T any](v T) *T { return &v }
 // to one: these files are kept forever.
 func TestCommandGolden(t *testing.T) {
 	seen := map[byte]bool{}
-	for _, c := range slices.Concat(samples, samplesRules) {
+	for _, c := range slices.Concat(samples, samplesRules, samplesNeeds) {
 		seen[raftfsm.KindOf(c)] = true
 	}
 	for _, c := range samples {
@@ -155,6 +161,12 @@ func TestCommandGolden(t *testing.T) {
 			t.Errorf("Requires(%T%+v) = %d, want %d", c, c, need, raftfsm.FeatureRules)
 		}
 		commandGolden(t, c, "-level7")
+	}
+	for _, c := range samplesNeeds {
+		if need := raftfsm.Requires(c); need != raftfsm.FeatureNeeds {
+			t.Errorf("Requires(%T%+v) = %d, want %d", c, c, need, raftfsm.FeatureNeeds)
+		}
+		commandGolden(t, c, "-level8")
 	}
 }
 

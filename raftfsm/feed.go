@@ -20,9 +20,10 @@ const (
 	PackageTrashed   EventType = "package-trashed"
 	PackageUndeleted EventType = "package-undeleted"
 	PackagePurged    EventType = "package-purged"
-	BlobHolders      EventType = "blob-holders" // receipts came or copies went
-	BlobIdle         EventType = "blob-idle"    // the last reference went
-	BlobRetired      EventType = "blob-retired" // copies may be unlinked
+	PackagePinned    EventType = "package-pinned" // or unpinned
+	BlobHolders      EventType = "blob-holders"   // receipts came or copies went
+	BlobIdle         EventType = "blob-idle"      // the last reference went
+	BlobRetired      EventType = "blob-retired"   // copies may be unlinked
 	MembersChanged   EventType = "members"
 	SettingsChanged  EventType = "settings"
 	NoticeChanged    EventType = "notice"

@@ -51,6 +51,24 @@ func TestPinAndPurge(t *testing.T) {
 	w.check()
 }
 
+// TestUnpinTag expects that PinPackage lifts the pin of a tag from level 8 on. Below it, the row must stay as former versions
+// leave it.
+func TestUnpinTag(t *testing.T) {
+	w := newCluster(t)
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
+	w.ok(raftfsm.OpenPackage{ID: pkg(1), IdempotencyKey: "1", Product: "app", Version: "1", Labels: map[string]string{catalog.LabelTag: "v1"}, LeaseMillis: 1000})
+	for _, tt := range []struct {
+		level int
+		want  bool
+	}{{raftfsm.FeatureRules, false}, {raftfsm.FeatureNeeds, true}} {
+		w.ok(raftfsm.RaiseFeature{Level: tt.level})
+		w.ok(raftfsm.PinPackage{Package: pkg(1)})
+		if p, err := w.fsm.Package(pkg(1)); err != nil || p.Unpinned != tt.want {
+			t.Errorf("level %d: unpinned = %t, %v, want %t", tt.level, p.Unpinned, err, tt.want)
+		}
+	}
+}
+
 func TestPackagesUsed(t *testing.T) {
 	w := newCluster(t)
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})

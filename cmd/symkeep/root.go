@@ -40,7 +40,7 @@ func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)
 	root.PersistentFlags().String("config", "", "YAML `FILE` with values of flags")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return applySettings(cmd, lookup) }
 
-	env := ops.Env{Stdout: stdout, Stderr: stderr, User: currentUser(), Now: time.Now, Offline: offlineCommands{}}
+	env := ops.Env{Stdout: stdout, Stderr: stderr, Terminal: terminal(stderr), User: currentUser(), Now: time.Now, Offline: offlineCommands{}}
 	root.AddCommand(newNodeCommand(), newValidateCommand(), newCourierCommand(), newPushCommand(env, lookup), newCheckCommand(env), newVersionCommand(env))
 	root.AddCommand(ops.Commands(env)...)
 	root.AddCommand(cluster.Command(env), find.Command(env), backup.Command(env), importer.Command(env), dropin.Command(env, ciLabels(lookup)))

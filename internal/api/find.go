@@ -40,7 +40,7 @@ const (
 	AnswerServed      Answer = "served"
 	AnswerUnreachable Answer = "unreachable" // it would be served, but the members that hold the bytes do not answer
 	AnswerLost        Answer = "lost"        // it would be served, but no member holds the bytes
-	AnswerPartial     Answer = "partial"     // of a bare id only the executable is served
+	AnswerPartial     Answer = "partial"     // of a bare id only the executable is served, or the served file needs a file that is gone
 	AnswerPending     Answer = "pending"     // in a package without a verdict
 	AnswerStuck       Answer = "stuck"       // in a package that nobody could validate
 	AnswerInterrupted Answer = "interrupted" // in a package that was left open: its push has fallen silent
@@ -80,6 +80,8 @@ type FoundFile struct {
 	Holders   []string          `json:"holders,omitempty"` // names of members with a copy
 	// Unreachable says that this one would answer the key, but none of its holders runs.
 	Unreachable bool `json:"unreachable,omitempty"`
+	// Lacks is the key of a file that the served file needs, and that is not served.
+	Lacks string `json:"lacks,omitempty"`
 
 	Quality []catalog.Quality `json:"quality,omitempty"` // what a debugger gets from it
 	Reason  string            `json:"reason,omitempty"`  // why the package is stuck or was deleted, and by whom

@@ -25,6 +25,7 @@ type ModuleBuild struct {
 	Labels   map[string]string `json:"labels,omitempty"`
 	State    catalog.State     `json:"state"`
 	OpenedAt time.Time         `json:"opened_at"`
+	BuiltAt  time.Time         `json:"built_at,omitzero"` // as in catalog.Package
 }
 
 // A ModuleQuery selects a page of the files with a name.

@@ -123,16 +123,17 @@ type PackagesPage struct {
 // PackagesQuery narrows a listing; empty fields match everything. In Product, Version, By and the values of Labels, * stands
 // for any text.
 type PackagesQuery struct {
-	Product    string            `json:"product,omitempty"`
-	Version    string            `json:"version,omitempty"`
-	Labels     map[string]string `json:"labels,omitempty"` // all of them
-	State      catalog.State     `json:"state,omitempty"`
-	By         string            `json:"by,omitempty"`          // who pushed it: name or id of the token, user, user@host or address; case does not count
-	Since      time.Time         `json:"since,omitzero"`        // opened then or later
-	Until      time.Time         `json:"until,omitzero"`        // opened before
-	LargerThan int64             `json:"larger_than,omitempty"` // bytes of all files
-	Before     catalog.PackageID `json:"before,omitempty"`
-	Limit      int               `json:"limit,omitempty"` // 0 means 50; at most 500
+	Product     string            `json:"product,omitempty"`
+	Version     string            `json:"version,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"` // all of them
+	State       catalog.State     `json:"state,omitempty"`
+	By          string            `json:"by,omitempty"`          // who pushed it: name or id of the token, user, user@host or address; case does not count
+	Since       time.Time         `json:"since,omitzero"`        // opened then or later
+	Until       time.Time         `json:"until,omitzero"`        // opened before
+	BuiltBefore time.Time         `json:"built_before,omitzero"` // catalog.Package.Built is before
+	LargerThan  int64             `json:"larger_than,omitempty"` // bytes of all files
+	Before      catalog.PackageID `json:"before,omitempty"`
+	Limit       int               `json:"limit,omitempty"` // 0 means 50; at most 500
 }
 
 // Narrows reports whether the query leaves out packages because of what they are. Patterns that any text matches do not.
@@ -142,7 +143,7 @@ func (q PackagesQuery) Narrows() bool {
 			return true
 		}
 	}
-	return len(q.Labels) > 0 || q.State != "" || !q.Since.IsZero() || !q.Until.IsZero() || q.LargerThan > 0
+	return len(q.Labels) > 0 || q.State != "" || !q.Since.IsZero() || !q.Until.IsZero() || !q.BuiltBefore.IsZero() || q.LargerThan > 0
 }
 
 // DeleteRequest is POST /api/v1/packages/ID/delete.

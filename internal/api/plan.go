@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"symkeep/internal/catalog"
 )
@@ -25,7 +26,7 @@ func (c Change) Deletes() bool { return c == ChangeDelete || c == ChangePurge }
 
 // Affects reports whether the change is possible for a package and would change it.
 func (c Change) Affects(p catalog.Package) bool {
-	decided := p.State == catalog.StateGood || p.State == catalog.StateFailed || p.State == catalog.StateStuck
+	decided := p.State.Decided()
 	switch c {
 	case ChangeDelete:
 		return decided
@@ -87,6 +88,22 @@ type PackagesPlan struct {
 	Forbidden int                 `json:"forbidden,omitempty"`    // packages of products that the caller may not change
 	Freed     int64               `json:"freed_bytes,omitempty"`  // bytes that a deletion frees on the disk of each node with a copy
 	Shared    int64               `json:"shared_bytes,omitempty"` // bytes that are not freed, because other packages have the same files
+
+	Harmed int    `json:"harmed,omitempty"` // good packages that stay, and would lose a file that they need
+	Losses []Loss `json:"losses,omitempty"` // the first PlannedListed of them
+
+	// BuiltBefore repeats this filter of the query, so that a client notices if a former version ignores it.
+	BuiltBefore time.Time `json:"built_before,omitzero"`
+}
+
+// A Loss says that a package would lose a file, because only deleted packages have it. The package may lose more files.
+type Loss struct {
+	Package catalog.PackageID `json:"package"`
+	Product string            `json:"product"`
+	Version string            `json:"version"`
+	File    string            `json:"file"`              // base name
+	Sources bool              `json:"sources,omitempty"` // the source files of this file are lost
+	From    catalog.PackageID `json:"from"`              // package that has the file
 }
 
 // PlanPackages returns the effect of a change.

@@ -8,8 +8,11 @@ import (
 
 // Retention answers GET /api/v1/cluster/retention. It has the rules that decide how long packages are stored.
 type Retention struct {
-	Rules   []string `json:"rules"`    // in the form of catalog.ParseRetentionRule; the first rule that applies decides
+	Rules   []string `json:"rules"`    // in the form of catalog.ParseRetentionRules; the first rule that applies decides
 	PinTags []string `json:"pin_tags"` // patterns of Git tags whose packages are never deleted
+
+	Warnings []string `json:"warnings,omitempty"` // about rules that probably do not do what their author means
+	catalog.RetentionRounds
 }
 
 // RetentionRequest is the body of POST /api/v1/cluster/retention, which replaces the settings that are not

@@ -94,6 +94,9 @@ const (
 	StateExpired   State = "expired"
 )
 
+// Decided reports whether the validation of a package has ended and nobody has deleted it: it is good, failed or stuck.
+func (s State) Decided() bool { return s == StateGood || s == StateFailed || s == StateStuck }
+
 // ParseState reads the name of a state. The error wraps ErrInvalid and quotes the
 // input, clipped.
 func ParseState(s string) (State, error) {
@@ -153,8 +156,12 @@ type Package struct {
 	Infos    int       `json:"infos"`
 	Findings []Finding `json:"findings,omitempty"` // package-level only
 
-	Pin  string      `json:"pin,omitempty"`  // who keeps the package from being deleted, and why; since feature level 7
-	Used ClusterTime `json:"used,omitempty"` // about when a debugger last fetched a file; since feature level 7
+	// BuiltAt is the TransactionTime of an imported package. Only answers of the API have it.
+	BuiltAt time.Time `json:"built_at,omitzero"`
+
+	Pin      string      `json:"pin,omitempty"`      // who pinned the package, and why; since feature level 7. In answers of the API: Settings.PinOf
+	Unpinned bool        `json:"unpinned,omitempty"` // somebody lifted the pin of its tag; since feature level 8
+	Used     ClusterTime `json:"used,omitempty"`     // about when a debugger last fetched a file; since feature level 7
 
 	Origin *Origin `json:"origin,omitempty"` // who pushed it; since feature level 6
 

@@ -2,10 +2,11 @@ package catalog
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 )
 
 // A RetentionRule says how long packages are kept. The first rule that applies to a package decides: the package is deleted
@@ -14,7 +15,7 @@ type RetentionRule struct {
 	Product string `json:"product,omitempty"` // as in MatchPattern; empty: all
 	Branch  string `json:"branch,omitempty"`  // of the label branch, likewise
 
-	Last    int  `json:"last,omitempty"`      // keep the newest packages of each product and branch, this many
+	Last    int  `json:"last,omitempty"`      // keep the newest builds of each product and branch, this many
 	Days    int  `json:"days,omitempty"`      // keep a package for so long after its verdict
 	Used    int  `json:"used_days,omitempty"` // keep a package if a debugger has fetched a file of it within so many days
 	Forever bool `json:"forever,omitempty"`
@@ -35,63 +36,9 @@ func (r RetentionRule) Applies(product, branch string) bool {
 	return fits(r.Product, product) && fits(r.Branch, branch)
 }
 
-// ParseRetentionRule reads what String writes: fields of the form NAME=VALUE, and forever.
-func ParseRetentionRule(text string) (RetentionRule, error) {
-	var r RetentionRule
-	seen := map[string]bool{}
-	for _, field := range strings.Fields(text) {
-		name, value, _ := strings.Cut(field, "=")
-		if seen[name] {
-			return r, fmt.Errorf("retention rule %.80q: %s is there twice: %w", text, name, ErrInvalid)
-		}
-		seen[name] = true
-		var number *int
-		switch {
-		case name == "product" && value != "":
-			r.Product = value
-			continue
-		case name == "branch" && value != "":
-			r.Branch = value
-			continue
-		case field == "forever":
-			r.Forever = true
-			continue
-		case name == "last":
-			number = &r.Last
-		case name == "days":
-			number = &r.Days
-		case name == "used":
-			number = &r.Used
-		default:
-			return r, fmt.Errorf("retention rule %.80q: %.40q is unknown, wanted product=, branch=, last=, days=, used= or forever: %w", text, field, ErrInvalid)
-		}
-		n, err := strconv.Atoi(value)
-		if err != nil || n < 1 {
-			return r, fmt.Errorf("retention rule %.80q: %s=%.20q, wanted a number from 1: %w", text, name, value, ErrInvalid)
-		}
-		*number = n
-	}
-	return r, r.Validate()
-}
-
-// String returns the rule as people write it.
-func (r RetentionRule) String() string {
-	var fields []string
-	for _, f := range []struct {
-		name, text string
-		number     int
-	}{{"product", r.Product, 0}, {"branch", r.Branch, 0}, {"last", "", r.Last}, {"days", "", r.Days}, {"used", "", r.Used}} {
-		if f.number > 0 {
-			f.text = strconv.Itoa(f.number)
-		}
-		if f.text != "" {
-			fields = append(fields, f.name+"="+f.text)
-		}
-	}
-	if r.Forever {
-		fields = append(fields, "forever")
-	}
-	return strings.Join(fields, " ")
+// Hides reports whether r applies to every package that the later rule applies to, so that the later rule never decides.
+func (r RetentionRule) Hides(later RetentionRule) bool {
+	return r.Applies(cmp.Or(later.Product, "*"), cmp.Or(later.Branch, "*")) // only a * of r can match a * of the later rule
 }
 
 // Validate refuses a rule that would delete every package at once. Errors wrap ErrInvalid.
@@ -102,7 +49,7 @@ func (r RetentionRule) Validate() error {
 	case r.Forever && r.Last+r.Days+r.Used > 0:
 		return fmt.Errorf("retention rule %q: forever and a limit exclude each other: %w", r, ErrInvalid)
 	case r.Last < 0 || r.Last > maxRetentionLast || min(r.Days, r.Used) < 0 || max(r.Days, r.Used) > MaxRetentionDays:
-		return fmt.Errorf("retention rule %q: wanted up to %d packages and %d days: %w", r, maxRetentionLast, MaxRetentionDays, ErrInvalid)
+		return fmt.Errorf("retention rule %q: wanted up to %d builds and %d days: %w", r, maxRetentionLast, MaxRetentionDays, ErrInvalid)
 	}
 	return cmp.Or(CheckText("product of a retention rule", r.Product, maxPattern), CheckText("branch of a retention rule", r.Branch, maxPattern))
 }
@@ -125,12 +72,38 @@ func checkRetention(rules []RetentionRule, tags []string) error {
 	return nil
 }
 
-// PinOf says who pinned a package, or which tag it was built from that pins it. It is empty if the package may be deleted.
+// RetentionSum returns a checksum of the rules and the tags of pinned packages.
+func (s Settings) RetentionSum() string {
+	h := sha256.New()
+	for _, r := range s.Retention {
+		fmt.Fprintf(h, "%q %q %d %d %d %t\n", r.Product, r.Branch, r.Last, r.Days, r.Used, r.Forever)
+	}
+	fmt.Fprintf(h, "%q", s.PinTags)
+	return fmt.Sprintf("%x", h.Sum(nil)[:8])
+}
+
+// RetentionRounds has the last and the next round in which the leader applies the rules. The times are for display only.
+type RetentionRounds struct {
+	Last    time.Time `json:"last_round,omitzero"`    // when it began
+	Deleted int       `json:"last_deleted,omitempty"` // number of packages
+	Stopped string    `json:"last_stopped,omitempty"` // why it ended early
+	Next    time.Time `json:"next_round,omitzero"`
+}
+
+// PinOf says who pinned a package, or which of its Git tags pins it. It is empty if the package may be deleted.
 func (s Settings) PinOf(p Package) string {
-	if tag := p.Labels[LabelTag]; p.Pin == "" && s.PinsTag(tag) {
+	if tag := p.Labels[LabelTag]; p.Pin == "" && !p.Unpinned && p.State.Decided() && s.PinsTag(tag) {
 		return "pinned by its tag " + tag
 	}
 	return p.Pin
+}
+
+// CheckUnpinned returns an error that wraps ErrConflict if a package is pinned.
+func CheckUnpinned(id PackageID, pin string) error {
+	if pin != "" {
+		return fmt.Errorf("package %s: %s: unpin it first with symkeep package unpin: %w", id, pin, ErrConflict)
+	}
+	return nil
 }
 
 // PinsTag reports whether packages that were built from a tag are pinned.
@@ -139,5 +112,7 @@ func (s Settings) PinsTag(tag string) bool {
 	if tags == nil {
 		tags = DefaultPinTags
 	}
-	return tag != "" && slices.ContainsFunc(tags, func(pattern string) bool { return pattern != "" && MatchPattern(pattern, tag) })
+	return tag != "" && slices.ContainsFunc(tags, func(pattern string) bool {
+		return MatchPattern(strings.TrimSpace(pattern), tag) // former versions stored the blank after a comma
+	})
 }

@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"symkeep/internal/catalog"
@@ -9,21 +10,77 @@ import (
 
 func TestParseRetentionRule(t *testing.T) {
 	for text, want := range map[string]catalog.RetentionRule{
-		"branch=main last=20 days=90 used=30": {Branch: "main", Last: 20, Days: 90, Used: 30},
-		"product=app* forever":                {Product: "app*", Forever: true},
-		"days=1":                              {Days: 1},
+		"branch=main last=20 days=90 used=30":   {Branch: "main", Last: 20, Days: 90, Used: 30},
+		"product=app* forever":                  {Product: "app*", Forever: true},
+		`product="My Game" branch="a,b" days=1`: {Product: "My Game", Branch: "a,b", Days: 1},
+		`product="""app""" forever`:             {Product: `"app"`, Forever: true},
+		"days=1":                                {Days: 1},
 	} {
-		got, err := catalog.ParseRetentionRule(text)
-		if err != nil || got != want {
-			t.Errorf("ParseRetentionRule(%q) = %+v, %v, want %+v", text, got, err, want)
+		got, err := catalog.ParseRetentionRules(text)
+		if err != nil || len(got) != 1 || got[0] != want {
+			t.Errorf("ParseRetentionRules(%q) = %+v, %v, want %+v", text, got, err, want)
 		}
-		if got.String() != text {
-			t.Errorf("String = %q, want %q", got, text)
+		if want.String() != text {
+			t.Errorf("String = %q, want %q", want, text)
 		}
 	}
-	for _, text := range []string{"", "branch=main", "last=0", "last=-1", "last=x", "days=1 days=2", "keep=3", "forever days=2", "days=40000", "product= days=1", "forever=1 days=1"} {
-		if r, err := catalog.ParseRetentionRule(text); !errors.Is(err, catalog.ErrInvalid) {
-			t.Errorf("ParseRetentionRule(%q) = %+v, %v, want ErrInvalid", text, r, err)
+	for _, text := range []string{"", "branch=main", "last=0", "last=-1", "last=x", "days=1 days=2", "keep=3", "forever days=2", "days=40000", "product= days=1", "forever=1 days=1",
+		"product=My Game forever", `product="app forever`, "last=14d", "days=3m", "days=1.5", "days=", "product=, forever", "product='' forever", "days=99999999999"} {
+		if r, err := catalog.ParseRetentionRules(text); !errors.Is(err, catalog.ErrInvalid) {
+			t.Errorf("ParseRetentionRules(%q) = %+v, %v, want ErrInvalid", text, r, err)
+		}
+	}
+}
+
+// typedRules maps rules as people type them to their plain form.
+var typedRules = map[string]string{
+	"product=app,lib forever":                      "[product=app forever product=lib forever]",
+	"product = app , lib, forever":                 "[product=app forever product=lib forever]",
+	"product=app, last=3, days=14d;":               "[product=app last=3 days=14]",
+	`product="app" branch=main,'my branch' last=1`: `[product=app branch=main last=1 product=app branch="my branch" last=1]`,
+	"product=“My Game” used=2w":                    `[product="My Game" used=14]`,
+	"\ufeffBranch=Main\u00a0DAYS = '30 days'\r\n":  "[branch=Main days=30]",
+	"days=30 days used=1 week":                     "[days=30 used=7]",
+	"product=forever forever":                      "[product=forever forever]",
+	"product=Bob's days=1":                         "[product=Bob's days=1]",
+}
+
+func TestTypedRules(t *testing.T) {
+	for text, want := range typedRules {
+		if got, err := catalog.ParseRetentionRules(text); err != nil || fmt.Sprint(got) != want {
+			t.Errorf("ParseRetentionRules(%q) = %v, %v, want %s", text, got, err, want)
+		}
+	}
+}
+
+// FuzzRetentionRules expects that the parser reads the plain form of each rule as the same rule.
+func FuzzRetentionRules(f *testing.F) {
+	for text := range typedRules {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		rules, _ := catalog.ParseRetentionRules(text)
+		for _, r := range rules {
+			if again, err := catalog.ParseRetentionRules(r.String()); err != nil || len(again) != 1 || again[0] != r {
+				t.Errorf("ParseRetentionRules(%q) = %#v, %v, want %#v", r, again, err, r)
+			}
+		}
+	})
+}
+
+func TestHides(t *testing.T) {
+	for _, tt := range []struct {
+		first, later catalog.RetentionRule
+		want         bool
+	}{
+		{catalog.RetentionRule{}, catalog.RetentionRule{Product: "app"}, true},
+		{catalog.RetentionRule{Product: "*"}, catalog.RetentionRule{}, true},
+		{catalog.RetentionRule{Branch: "rel*"}, catalog.RetentionRule{Product: "app", Branch: "release/*"}, true},
+		{catalog.RetentionRule{Branch: "release/1"}, catalog.RetentionRule{Branch: "release/*"}, false},
+		{catalog.RetentionRule{Product: "app"}, catalog.RetentionRule{Branch: "main"}, false},
+	} {
+		if got := tt.first.Hides(tt.later); got != tt.want {
+			t.Errorf("%q hides %q: %t, want %t", tt.first, tt.later, got, tt.want)
 		}
 	}
 }
@@ -36,6 +93,7 @@ func TestPinsTag(t *testing.T) {
 	}{
 		{nil, "v1.2", true}, {nil, "nightly", false}, {nil, "", false},
 		{[]string{"release-*"}, "v1.2", false}, {[]string{"release-*"}, "release-7", true}, {[]string{""}, "v1", false},
+		{[]string{"v*", " rel-*"}, "rel-7", true},
 	} {
 		if got := (catalog.Settings{PinTags: tt.tags}).PinsTag(tt.tag); got != tt.want {
 			t.Errorf("tags %q pin %q: %t, want %t", tt.tags, tt.tag, got, tt.want)

@@ -47,12 +47,47 @@ func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 			lines = append(lines, Size(p.Shared)+" stay, because other packages have the same files")
 		}
 	}
+	lines = append(lines, Losses(p)...)
 	if p.Pinned > 0 {
 		first := p.Kept[0]
 		lines = append(lines, fmt.Sprintf("not %s, such as %s, %s %s: %s", Count(p.Pinned, "pinned package"), first.ID, first.Product, first.Version, first.Pin))
 	}
 	if p.Forbidden > 0 {
 		lines = append(lines, fmt.Sprintf("not %s of products that your token may not change", Count(p.Forbidden, "package")))
+	}
+	return lines
+}
+
+// Losses returns a line for each package that would lose a file by a deletion.
+func Losses(p api.PackagesPlan) (lines []string) {
+	for _, l := range p.Losses {
+		lines = append(lines, fmt.Sprintf("package %s, %s %s, loses %s, which it needs from %s", l.Package, l.Product, l.Version, NeededFile(l.File, l.Sources), l.From))
+	}
+	if more := p.Harmed - len(p.Losses); more > 0 {
+		lines = append(lines, fmt.Sprintf("%s lose a file that they need", Count(more, "more package")))
+	}
+	return lines
+}
+
+// NeededFile names a file that a package needs, or the sources of this file.
+func NeededFile(name string, sources bool) string {
+	if sources {
+		return "the source code of " + name
+	}
+	return name
+}
+
+// Rounds returns a line about the last round of retention, and one about the next round, as far as they are known.
+func Rounds(r catalog.RetentionRounds) (lines []string) {
+	if !r.Last.IsZero() {
+		line := fmt.Sprintf("last round: %s, deleted %s", Stamp(r.Last), Count(r.Deleted, "package"))
+		if r.Stopped != "" {
+			line += ", then stopped: " + r.Stopped
+		}
+		lines = append(lines, line)
+	}
+	if !r.Next.IsZero() {
+		lines = append(lines, "next round: "+Stamp(r.Next))
 	}
 	return lines
 }

@@ -19,19 +19,24 @@ type deletePlan struct {
 	Lines    []string // the text that the command line prints, too
 	IDs      string   // ids of the packages, separated by blanks. Only these are deleted
 	Packages int
-	Unlisted int    // packages that the table does not list
+	Unlisted int // packages that the table does not list
+	Reason   string
 	Action   string // address of the form
 	Back     string // address of the list
 }
 
-// planDelete shows which packages match the filters and would be deleted.
+// planDelete shows what would be deleted: the packages that match the filters, or the one named package.
 func (u *UI) planDelete(r request) (*Page, error) {
 	_, q, err := packagesQuery(r)
 	if err != nil {
 		return nil, err
 	}
 	q.Limit = maxDelete
-	plan, err := u.api.PlanPackages(r.Context(), api.PlanRequest{Change: api.ChangeDelete, Query: q})
+	req := api.PlanRequest{Change: api.ChangeDelete, Query: q}
+	if id := r.param("package"); id != "" {
+		req.Packages = []catalog.PackageID{catalog.PackageID(id)}
+	}
+	plan, err := u.api.PlanPackages(r.Context(), req)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +51,7 @@ func (u *UI) planDelete(r request) (*Page, error) {
 	}
 	return &Page{Title: "Delete packages", Template: "delete", Tables: []*Table{t}, Content: deletePlan{
 		Lines: report.ChangePlan(api.ChangeDelete, plan), IDs: strings.Join(ids, " "), Packages: len(ids), Unlisted: len(ids) - len(plan.Listed),
-		Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery,
+		Reason: r.param("reason"), Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery,
 	}}, nil
 }
 

@@ -21,7 +21,7 @@ func modulePath(file string) string { return "/ui/modules/" + url.PathEscape(sym
 
 func (u *UI) module(r request) (*Page, error) {
 	v := moduleView{Name: r.PathValue("name")}
-	t := &Table{ID: "builds", Caption: "Builds", Columns: []string{"Product", "Version", "State", "Branch", "Kind", "Architecture", "Ids", "Size", "Pushed"},
+	t := &Table{ID: "builds", Caption: "Builds", Columns: []string{"Product", "Version", "State", "Branch", "Kind", "Architecture", "Ids", "Size", "Built", "Pushed"},
 		Empty: "No package has a file with this name."}
 	q := api.ModuleQuery{Name: v.Name, Before: catalog.PackageID(r.param("before")), Limit: 50}
 	rows := q.Limit
@@ -77,5 +77,5 @@ func buildRow(b api.ModuleBuild) []Cell {
 	}
 	link := packagePath(b.Package)
 	return []Cell{text(b.Product).withLink(link), text(b.Version).withLink(link), state(b.State), text(b.Labels[catalog.LabelBranch]), text(string(b.File.Kind)), text(b.File.Arch),
-		id, bytesCell(b.File.Size), stamp(b.OpenedAt)}
+		id, bytesCell(b.File.Size), stamp(b.BuiltAt), stamp(b.OpenedAt)}
 }

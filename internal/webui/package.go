@@ -192,6 +192,10 @@ func fileRow(f catalog.File, good bool) []Cell {
 
 func (u *UI) deletePackage(r request) (string, error) {
 	id := catalog.PackageID(r.PathValue("id"))
+	plan, err := u.api.PlanPackages(r.Context(), api.PlanRequest{Change: api.ChangeDelete, Packages: []catalog.PackageID{id}})
+	if err != nil || plan.Harmed > 0 { // the visitor has to see and confirm what other packages lose
+		return "/ui/packages/delete?" + url.Values{"package": {string(id)}, "reason": {r.param("reason")}}.Encode(), err
+	}
 	return packagePath(id), u.api.Delete(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
 }
 

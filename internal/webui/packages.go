@@ -15,7 +15,7 @@ import (
 // A packageFilter is the content of the page with the list of packages: the fields of its form.
 type packageFilter struct {
 	Product, Version, Branch, By string
-	Since, Until                 string // days
+	Since, Until, Built          string // days
 	Larger                       string // MiB
 	State                        catalog.State
 	Retry                        string // address of the page that validates failed packages again; empty if none is listed
@@ -68,7 +68,7 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 		day  *string
 		time *time.Time
 		end  bool
-	}{{"since", &f.Since, &q.Since, false}, {"until", &f.Until, &q.Until, true}} {
+	}{{"since", &f.Since, &q.Since, false}, {"until", &f.Until, &q.Until, true}, {"built", &f.Built, &q.BuiltBefore, false}} {
 		text := r.param(p.name)
 		if text == "" {
 			continue
@@ -122,7 +122,7 @@ func (u *UI) packageTable(r request, q api.PackagesQuery) (*Table, error) {
 }
 
 // packageColumns are the columns of packageRow.
-var packageColumns = []string{"Product", "Version", "State", "Branch", "Pushed by", "Files", "Size", "Errors", "Warnings", "Pushed"}
+var packageColumns = []string{"Product", "Version", "State", "Branch", "Pushed by", "Files", "Size", "Errors", "Warnings", "Built", "Pushed"}
 
 func packageRow(p catalog.Package) []Cell {
 	link := packagePath(p.ID)
@@ -130,8 +130,12 @@ func packageRow(p catalog.Package) []Cell {
 	if p.Origin != nil {
 		by = text(p.Origin.Who())
 	}
-	return []Cell{text(p.Product).withLink(link), text(p.Version).withLink(link), state(p.State), text(p.Labels[catalog.LabelBranch]), by,
-		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.OpenedAt)}
+	status := state(p.State)
+	if p.Pin != "" {
+		status.Text, status.Data = status.Text+", pinned", status.Text
+	}
+	return []Cell{text(p.Product).withLink(link), text(p.Version).withLink(link), status, text(p.Labels[catalog.LabelBranch]), by,
+		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.BuiltAt), stamp(p.OpenedAt)}
 }
 
 // packagesOf returns the address of the list with the packages of a product.

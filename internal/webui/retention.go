@@ -1,17 +1,20 @@
 package webui
 
 import (
+	"net/http"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/report"
 )
 
 // A retentionView is the content of the page about how long packages are kept.
 type retentionView struct {
 	api.RetentionPreview
-	Text  string // the rules, one in a line
-	Tried bool   // the visitor tries other rules than those of the cluster
+	Text   string // the rules, one in a line
+	Tried  bool   // the visitor tries other rules than those of the cluster, and may save them
+	Rounds []string
 }
 
 // retention shows which packages the rules would delete now. The visitor can also try other rules.
@@ -47,13 +50,17 @@ func (u *UI) retention(r request) (*Page, error) {
 			text(d.Product).withLink(packagePath(d.Package)), text(d.Version), text(d.Branch), decision, text(d.Why), text(d.Rule),
 		})
 	}
-	v := retentionView{preview, strings.Join(preview.Rules, "\n"), tried}
+	v := retentionView{preview, strings.Join(preview.Rules, "\n"), tried, report.Rounds(preview.RetentionRounds)}
 	return &Page{Title: "Retention", Template: "retention", Tables: []*Table{counts, packages}, Content: v}, nil
 }
 
 // setRetention replaces the rules of the cluster.
 func (u *UI) setRetention(r request) (string, error) {
-	_, err := u.api.SetRetention(r.Context(), api.RetentionRequest{Rules: rulesOf(r.FormValue("rules"))})
+	rules := rulesOf(r.PostFormValue("rules"))
+	if !r.PostForm.Has("rules") { // only an empty field removes the rules
+		return "", &api.Error{Status: http.StatusBadRequest, Message: "The form has no field for the rules, so nothing was changed."}
+	}
+	_, err := u.api.SetRetention(r.Context(), api.RetentionRequest{Rules: rules})
 	return "/ui/retention", err
 }
 

@@ -69,6 +69,9 @@ func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]ap
 		if err := f.lookUp(q); err != nil {
 			return nil, err
 		}
+		if err := f.findLacking(q); err != nil {
+			return nil, err
+		}
 	}
 	if err := f.findWaiting(all); err != nil {
 		return nil, err
@@ -112,6 +115,8 @@ type question struct {
 	keys  []symid.Key
 	best  map[symid.IndexKey]api.Answer // the best answer for each path, by its first key; missing: no file has any of its keys
 	out   api.FindResponse
+
+	lacking *question // about a file that the served file needs, and that is not served
 
 	foundAnswers   []api.Answer // the answer that follows from each file of out.Found
 	waitingAnswers []api.Answer // the answer that follows from each file of out.Waiting

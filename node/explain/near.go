@@ -32,7 +32,7 @@ func (q *question) names() []string {
 func (f *finder) findWaiting(all []*question) error {
 	wanted := map[string][]*question{}
 	for _, q := range all {
-		if q.out.Answer == api.AnswerServed {
+		if q.out.Answer == api.AnswerServed || q.lacking != nil {
 			continue
 		}
 		for _, name := range q.names() {

@@ -43,6 +43,9 @@ func (q *question) reason(f *finder) string {
 	case api.AnswerLost:
 		return fmt.Sprintf("lost: it is in %s, but no member of the cluster has a copy", where)
 	case api.AnswerPartial:
+		if q.lacking != nil {
+			return fmt.Sprintf("the file in %s, needs %s, which debuggers do not get: %s", where, q.lacking.out.Query, q.lacking.out.Text)
+		}
 		return fmt.Sprintf("only the executable is served, from %s; no package has debug information with this id", where)
 	case api.AnswerPending:
 		return fmt.Sprintf("not served yet: it is in %s, which is %s", where, progress(found.Candidate.State))
@@ -122,6 +125,9 @@ func (q *question) advice(f *finder) string {
 	case api.AnswerLost:
 		return "start the members that had a copy, or push the same files again"
 	case api.AnswerPartial:
+		if q.lacking != nil {
+			return q.lacking.out.Next
+		}
 		return "push the unstripped file or its .debug as well"
 	case api.AnswerPending:
 		wait := fmt.Sprintf("wait for the verdict: symkeep package show %s", id)

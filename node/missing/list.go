@@ -94,7 +94,7 @@ func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (missi
 		return nil, "", err
 	}
 	for i, a := range answers {
-		if a.Answer == api.AnswerServed {
+		if a.Answer == api.AnswerServed || a.Answer == api.AnswerPartial {
 			continue // it was pushed a moment ago
 		}
 		found[i].Answer, found[i].Text, found[i].Next, found[i].Near = a.Answer, a.Text, a.Next, a.Near

@@ -50,9 +50,7 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 			return api.PackageStatus{}, err
 		}
 	}
-	p.IdempotencyKey = "" // only the agent that opened the package may know the key
-	p.Reason = explain.PackageReason(s.fsm, p)
-	st := api.PackageStatus{Package: p}
+	st := api.PackageStatus{Package: s.shown(p)}
 	switch p.State {
 	case catalog.StateCommitted:
 		if st.Checked, err = s.checkedFiles(ctx, p); err != nil {
@@ -65,6 +63,13 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 		}
 	}
 	return st, nil
+}
+
+// shown returns a row of the catalog as the API shows it.
+func (s *Service) shown(p catalog.Package) catalog.Package {
+	p.IdempotencyKey = "" // only the agent that opened the package may know the key
+	p.Reason, p.Pin, p.BuiltAt = explain.PackageReason(s.fsm, p), s.fsm.Settings().PinOf(p), p.TransactionTime()
+	return p
 }
 
 // awaitVerdict returns the package when it has a verdict. If the time is over or ctx ends first, it returns the package
@@ -142,7 +147,7 @@ func (s *Service) ListPackages(ctx context.Context, q api.PackagesQuery) (api.Pa
 		ps, next = ps[:limit], ps[limit-1].ID
 	}
 	for i := range ps {
-		ps[i].IdempotencyKey, ps[i].Reason = "", explain.PackageReason(s.fsm, ps[i])
+		ps[i] = s.shown(ps[i])
 	}
 	return api.PackagesPage{Packages: ps, Next: string(next)}, nil
 }
@@ -164,7 +169,7 @@ func (s *Service) ShowModule(ctx context.Context, q api.ModuleQuery) (api.Module
 		for _, b := range found {
 			p := b.Package
 			page.Builds = append(page.Builds, api.ModuleBuild{File: b.File, Package: p.ID, Product: p.Product, Version: p.Version,
-				Labels: p.Labels, State: p.State, OpenedAt: p.OpenedAt})
+				Labels: p.Labels, State: p.State, OpenedAt: p.OpenedAt, BuiltAt: p.TransactionTime()})
 		}
 		next, page.Next = end, string(end)
 		if next == "" || len(page.Builds) >= limit || time.Since(began) > listTime || ctx.Err() != nil {
@@ -201,6 +206,9 @@ func (s *Service) ListFiles(ctx context.Context, id catalog.PackageID, after, li
 
 // DeletePackage hides a package from debuggers. When it returns, no running member serves the package any more.
 func (s *Service) DeletePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error {
+	if err := s.checkUnpinned(ctx, id); err != nil {
+		return err
+	}
 	return s.change(ctx, raftfsm.DeletePackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason, At: fault.Now().UTC()})
 }
 

@@ -7,7 +7,6 @@ import (
 	"symkeep/internal/access"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/node/explain"
 	"symkeep/raftfsm/view"
 )
 
@@ -21,7 +20,7 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 		request:  r,
 		settings: s.fsm.Settings(),
 		token:    access.CallerOf(ctx).Token,
-		plan:     api.PackagesPlan{Packages: []catalog.PackageID{}, Listed: []catalog.Package{}, Kept: []catalog.Package{}},
+		plan:     api.PackagesPlan{Packages: []catalog.PackageID{}, Listed: []catalog.Package{}, Kept: []catalog.Package{}, BuiltBefore: r.Query.BuiltBefore},
 	}
 	if p.request.Query.Limit == 0 {
 		p.request.Query.Limit = api.MaxPlanned
@@ -31,7 +30,7 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	}
 	for _, listed := range [][]catalog.Package{p.plan.Listed, p.plan.Kept} {
 		for i := range listed {
-			listed[i].IdempotencyKey, listed[i].Reason = "", explain.PackageReason(s.fsm, listed[i])
+			listed[i] = s.shown(listed[i])
 		}
 	}
 	if !r.Change.Deletes() || len(p.plan.Packages) == 0 {
@@ -41,9 +40,30 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	for _, id := range p.plan.Packages {
 		gone[id] = true
 	}
-	freed, shared, err := s.fsm.Freed(ctx, func(id catalog.PackageID) bool { return gone[id] })
-	p.plan.Freed, p.plan.Shared = freed.Bytes, shared.Bytes
+	err := s.addEffects(ctx, &p.plan, func(id catalog.PackageID) bool { return gone[id] })
 	return p.plan, err
+}
+
+// addEffects adds the space that a deletion frees, and the files that other packages lose.
+func (s *Service) addEffects(ctx context.Context, plan *api.PackagesPlan, gone func(catalog.PackageID) bool) error {
+	freed, shared, err := s.fsm.Freed(ctx, gone)
+	if err != nil {
+		return err
+	}
+	needs, err := s.fsm.Needs(ctx, gone)
+	if err != nil {
+		return err
+	}
+	losses := needs.Losses()
+	plan.Freed, plan.Shared, plan.Harmed = freed.Bytes, shared.Bytes, len(losses)
+	for _, l := range losses[:min(len(losses), api.PlannedListed)] {
+		p, err := s.fsm.Package(l.Package)
+		if err != nil {
+			return err
+		}
+		plan.Losses = append(plan.Losses, api.Loss{Package: p.ID, Product: p.Product, Version: p.Version, File: l.Name, Sources: l.Sources, From: l.Provider})
+	}
+	return nil
 }
 
 // addSelected adds the packages that the request names or selects to the plan, the newest first, until the plan is full.
@@ -81,6 +101,9 @@ type planner struct {
 // add adds a package to the plan if it belongs there. It returns false if the plan is full.
 func (p *planner) add(pkg catalog.Package) bool {
 	plan, change := &p.plan, p.request.Change
+	if change != api.ChangePin { // a pin by hand adds a reason, and stays if the patterns of tags change
+		pkg.Pin = p.settings.PinOf(pkg)
+	}
 	if !change.Affects(pkg) {
 		return true
 	}
@@ -88,7 +111,7 @@ func (p *planner) add(pkg catalog.Package) bool {
 		plan.Forbidden++
 		return true
 	}
-	if pkg.Pin = p.settings.PinOf(pkg); change.Deletes() && pkg.Pin != "" {
+	if change.Deletes() && pkg.Pin != "" {
 		if plan.Pinned++; len(plan.Kept) < api.PlannedListed {
 			plan.Kept = append(plan.Kept, pkg)
 		}
@@ -108,5 +131,5 @@ func (p *planner) add(pkg catalog.Package) bool {
 // filterOf returns the conditions of a query that the catalog checks.
 func filterOf(q api.PackagesQuery) view.PackageFilter {
 	return view.PackageFilter{Product: q.Product, Version: q.Version, State: q.State, Labels: q.Labels, By: q.By,
-		Since: q.Since, Until: q.Until, LargerThan: q.LargerThan}
+		Since: q.Since, Until: q.Until, BuiltBefore: q.BuiltBefore, LargerThan: q.LargerThan}
 }

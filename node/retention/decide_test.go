@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"slices"
@@ -17,13 +18,60 @@ const day = catalog.ClusterTime(24 * 3600 * 1000)
 func rules(t testing.TB, texts ...string) (out []catalog.RetentionRule) {
 	t.Helper()
 	for _, text := range texts {
-		r, err := catalog.ParseRetentionRule(text)
+		r, err := catalog.ParseRetentionRules(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		out = append(out, r)
+		out = append(out, r...)
 	}
 	return out
+}
+
+// decisions applies settings to good packages, of which the first was pushed last. A package without a version is a build of its own.
+func decisions(e evaluator, packages ...catalog.Package) (out []decision) {
+	for i, p := range packages {
+		p.ID, p.State = catalog.NewPackageID(time.Date(2026, 1, 1, 0, 0, -i, 0, time.UTC)), catalog.StateGood
+		p.Version = cmp.Or(p.Version, string(p.ID))
+		e.add(p)
+	}
+	e.decideAll()
+	for _, entry := range e.entries {
+		out = append(out, entry.decision)
+	}
+	return out
+}
+
+// TestLastCountsBuilds expects that last=2 keeps all packages of the two builds with the latest dates.
+func TestLastCountsBuilds(t *testing.T) {
+	pkg := func(version string, labels ...string) catalog.Package {
+		p := catalog.Package{Product: "app", Version: version, Labels: map[string]string{}}
+		for pair := range slices.Chunk(labels, 2) {
+			p.Labels[pair[0]] = pair[1]
+		}
+		return p
+	}
+	imported := func(version, date, id string) catalog.Package {
+		return pkg(version, catalog.LabelTransactionDate, date, catalog.LabelTransaction, id)
+	}
+	for name, tt := range map[string]struct {
+		packages []catalog.Package
+		deleted  []int
+	}{
+		"platforms": {[]catalog.Package{pkg("3", "os", "a"), pkg("2", "os", "a"), pkg("3", "os", "b"), pkg("1", "os", "a"), pkg("2", "os", "b")}, []int{3}},
+		"commits":   {[]catalog.Package{pkg("1", "commit", "c"), pkg("1", "commit", "b"), pkg("1", "commit", "a"), pkg("1", "commit", "c")}, []int{2}},
+		"branches":  {[]catalog.Package{pkg("3"), pkg("2"), pkg("1", "branch", "dev"), pkg("1")}, []int{3}},
+		"import after a push": {[]catalog.Package{
+			imported("2011", "2011-05-17 08:30:00", "1"), imported("2012", "2012-05-17 08:30:00", "2"), pkg("2026")}, []int{0}},
+		"transactions of one second": {[]catalog.Package{
+			imported("a", "2011-05-17 08:30:00", "1"), imported("c", "2011-05-17 08:30:00", "3"), imported("b", "2011-05-17 08:30:00", "2")}, []int{0}},
+		"date in the future": {[]catalog.Package{pkg("3"), pkg("2"), imported("1", "2099-05-17 08:30:00", "1")}, []int{2}},
+	} {
+		for i, d := range decisions(evaluator{settings: catalog.Settings{Retention: rules(t, "last=2")}}, tt.packages...) {
+			if d.delete != slices.Contains(tt.deleted, i) {
+				t.Errorf("%s: package %d: %+v, want to delete %v", name, i, d, tt.deleted)
+			}
+		}
+	}
 }
 
 func TestDecide(t *testing.T) {
@@ -40,7 +88,8 @@ func TestDecide(t *testing.T) {
 	}
 	tag := func(tag string) func(*catalog.Package) { return func(p *catalog.Package) { p.Labels["tag"] = tag } }
 	tool := func(p *catalog.Package) { p.Product, p.Labels = "tool", nil }
-	j := NewEvaluator(catalog.Settings{Retention: rules(t, "branch=release/* forever", "branch=main last=2 days=30 used=60", "product=app days=10", "product=tool used=20")}, now, 0)
+	settings := catalog.Settings{Retention: rules(t, "branch=release/* forever", "branch=main last=2 days=30 used=60", "product=app days=10", "product=tool used=20")}
+	var newer []catalog.Package
 	for i, tt := range []struct {
 		p      catalog.Package
 		delete bool
@@ -62,7 +111,8 @@ func TestDecide(t *testing.T) {
 		{pkg("main", 19, -1, tool), false, 3}, // is kept because it may still be used
 		{pkg("main", 20, -1, tool), true, 3},
 	} {
-		if d := j.Decide(tt.p); d.Delete != tt.delete || d.Rule != tt.rule || d.Why == "" {
+		newer = append(newer, tt.p)
+		if d := decisions(evaluator{settings: settings, now: now}, newer...)[i]; d.delete != tt.delete || d.rule != tt.rule || d.why == "" {
 			t.Errorf("package %d: %+v, want delete %t by rule %d", i, d, tt.delete, tt.rule)
 		}
 	}
@@ -72,7 +122,7 @@ func TestDecide(t *testing.T) {
 func TestDecideBeforeUsesAreKnown(t *testing.T) {
 	old := catalog.Package{Product: "app", Terminal: day}
 	for since, want := range map[catalog.ClusterTime]bool{971 * day: false, 970 * day: true} {
-		if d := NewEvaluator(catalog.Settings{Retention: rules(t, "used=30")}, 1000*day, since).Decide(old); d.Delete != want {
+		if d := decisions(evaluator{settings: catalog.Settings{Retention: rules(t, "used=30")}, now: 1000 * day, usesSince: since}, old)[0]; d.delete != want {
 			t.Errorf("uses known since day %d: %+v, want delete %t", since/day, d, want)
 		}
 	}
@@ -104,19 +154,20 @@ func TestDecideKeepsPromises(t *testing.T) {
 		}), 0, 40).Draw(t, "packages")
 		slices.SortFunc(packages, func(a, b catalog.Package) int { return int(b.Terminal - a.Terminal) })
 
-		judge, later := NewEvaluator(catalog.Settings{Retention: []catalog.RetentionRule{rule}}, now, 0), NewEvaluator(catalog.Settings{Retention: []catalog.RetentionRule{rule}}, now+10*day, 0)
+		settings := catalog.Settings{Retention: []catalog.RetentionRule{rule}}
+		today, later := decisions(evaluator{settings: settings, now: now}, packages...), decisions(evaluator{settings: settings, now: now + 10*day}, packages...)
 		seen := map[string]int{}
 		for i, p := range packages {
 			of := p.Product + "/" + p.Labels["branch"]
-			d := judge.Decide(p)
+			d := today[i]
 			number := seen[of]
 			seen[of]++
 			promised := !rule.Applies(p.Product, p.Labels["branch"]) || number < rule.Last ||
 				now-p.Terminal < catalog.ClusterTime(rule.Days)*day || p.Used > 0 && rule.Used > 0 && now-p.Used < catalog.ClusterTime(rule.Used)*day
-			if promised && d.Delete {
-				t.Fatalf("package %d of %d is deleted by %q: %s", i, len(packages), rule, d.Why)
+			if promised && d.delete {
+				t.Fatalf("package %d of %d is deleted by %q: %s", i, len(packages), rule, d.why)
 			}
-			if in10Days := later.Decide(p); d.Delete && !in10Days.Delete {
+			if d.delete && !later[i].delete {
 				t.Fatalf("package %d is kept again ten days later", i)
 			}
 		}
@@ -124,7 +175,7 @@ func TestDecideKeepsPromises(t *testing.T) {
 }
 
 func TestAges(t *testing.T) {
-	j := NewEvaluator(catalog.Settings{}, 5, 0)
+	j := evaluator{now: 5}
 	if got := j.since(10); got != 0 {
 		t.Errorf("age of a package from the future = %s, want 0", got)
 	}

@@ -22,7 +22,7 @@ func serviceOf(t testing.TB, packages int) (*Service, *clustertest.Cluster) {
 	if err := sample.Fill(c.FSM, packages, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	return New(c.FSM, c, slog.New(slog.DiscardHandler)), c
+	return New(c.FSM, c, nil, slog.New(slog.DiscardHandler)), c
 }
 
 // TestApply expects that the rules delete exactly the packages in the preview.

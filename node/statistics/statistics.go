@@ -130,26 +130,24 @@ type count struct {
 func (c *Counter) count(ctx context.Context) (*count, error) {
 	n := &count{began: time.Now().UTC(), verdicts: map[string]map[catalog.State]int{}, products: []api.ProductUse{}}
 	var use api.ProductUse // sums of the present product
+	var newest time.Time   // date of its newest build
 	err := c.newThrottle().each(ctx, func(u view.Usage) error {
 		if u.Product != use.Product {
 			n.addProduct(use)
 			use = api.ProductUse{Product: u.Product}
 		}
-		add(&use, u)
+		if built := u.Built(); use.Latest == "" || !built.Before(newest) {
+			use.Latest, use.Version, use.At, newest = u.ID, u.Version, u.OpenedAt, built
+		}
+		if u.IsStored() {
+			use.Packages++
+			use.Bytes += u.Bytes
+		}
 		n.addVerdict(u)
 		return nil
 	})
 	n.addProduct(use)
 	return n, err
-}
-
-// add adds a package to the sums of its product. It is called in the order of the package ids, the newest last.
-func add(use *api.ProductUse, u view.Usage) {
-	use.Latest, use.Version, use.At = u.ID, u.Version, u.OpenedAt
-	if u.IsStored() {
-		use.Packages++
-		use.Bytes += u.Bytes
-	}
 }
 
 // addProduct inserts a product into the list. If the list is too long, the smallest product is added to others.

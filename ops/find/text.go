@@ -229,6 +229,8 @@ func writeFile(s *strings.Builder, a api.FindResponse, f api.FoundFile) {
 		state = "unreachable"
 	case f.Candidate.State == catalog.StateGood && len(f.Holders) == 0:
 		state = "lost"
+	case f.Lacks != "":
+		state = "incomplete"
 	case f.Served:
 		state = "served"
 	case f.Candidate.State == catalog.StateGood:

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -65,6 +66,18 @@ func DecodeFile(v []byte) *FileRow {
 		panic(fmt.Sprintf("raftfsm: file row: %v", err))
 	}
 	return r
+}
+
+// PeekReport returns parts of the report in a file row, many times faster than DecodeFile: the kind, the first debug id, and
+// the JSON list of qualities without its brackets. No text in a row can be mistaken for a field, because its quotation marks
+// have a backslash.
+func PeekReport(v []byte) (kind, debugID, quality []byte) {
+	between := func(begin, end string) []byte {
+		_, rest, _ := bytes.Cut(v[FileHeadLen:], []byte(begin))
+		value, _, _ := bytes.Cut(rest, []byte(end))
+		return value
+	}
+	return between(`kind":"`, `"`), between(`debug_id":"`, `"`), between(`quality":[`, `]`)
 }
 
 // file converts the row of file no to a catalog.File without findings.

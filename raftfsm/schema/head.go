@@ -42,6 +42,8 @@ type Head struct {
 
 	UsesSince catalog.ClusterTime `json:"uses_since,omitempty"` // MarkPackagesUsed exists since then; feature level 7
 
+	Rounds catalog.RetentionRounds `json:"rounds,omitzero"` // feature level 8
+
 	Members  []Member `json:"-"` // in the order of their numbers; stored in their own bucket
 	Departed int      `json:"-"` // members whose holder entries are not swept yet
 

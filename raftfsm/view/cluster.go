@@ -18,6 +18,9 @@ func (views Views) ClusterTime() catalog.ClusterTime { return views.head().Clock
 // UsesSince returns the cluster time since which the catalog records which packages debuggers use.
 func (views Views) UsesSince() catalog.ClusterTime { return views.head().UsesSince }
 
+// RetentionRounds returns the last and the next round of retention.
+func (views Views) RetentionRounds() catalog.RetentionRounds { return views.head().Rounds }
+
 // FeatureLevel returns the feature level in use.
 func (views Views) FeatureLevel() int { return views.head().Feature }
 

@@ -27,43 +27,19 @@ func (s *Space) add(b *schema.BlobRow) {
 // the blobs that no other package has. shared is the space of their other blobs. Freed reads the references
 // of all packages in several short transactions, so it may or may not include changes that happen meanwhile.
 func (views Views) Freed(ctx context.Context, gone func(catalog.PackageID) bool) (freed, shared Space, err error) {
-	after := []byte{}
-	for after != nil {
-		if err := ctx.Err(); err != nil {
-			return freed, shared, err
-		}
-		err := views.read(func(tx *bolt.Tx) error {
-			after = countFreed(tx, after, gone, &freed, &shared)
-			return nil
-		})
-		if err != nil {
-			return freed, shared, err
-		}
-	}
-	return freed, shared, nil
-}
-
-// countFreed reads references from a key on. It stops at the end of a blob after schema.MaxScan references.
-// It returns the next key, or nil at the end.
-func countFreed(tx *bolt.Tx, from []byte, gone func(catalog.PackageID) bool, freed, shared *Space) []byte {
-	c := tx.Bucket(schema.BucketRefs).Cursor()
-	k, _ := c.Seek(from)
-	for n := 0; k != nil; {
-		if n >= schema.MaxScan {
-			return bytes.Clone(k)
-		}
+	err = views.eachStep(ctx, schema.BucketRefs, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
 		blob, some, all := catalog.Digest(k), false, true
-		for ; k != nil && bytes.HasPrefix(k, blob[:]); k, _ = c.Next() {
+		for ; bytes.HasPrefix(k, blob[:]); k, v = c.Next() {
 			deleted := gone(catalog.PackageID(k[len(blob) : len(blob)+schema.PackageLen]))
 			some, all = some || deleted, all && deleted
-			n++
 		}
 		switch {
 		case some && all:
-			freed.add(schema.BlobByDigest(tx, blob))
+			freed.add(schema.BlobByDigest(c.Bucket().Tx(), blob))
 		case some:
-			shared.add(schema.BlobByDigest(tx, blob))
+			shared.add(schema.BlobByDigest(c.Bucket().Tx(), blob))
 		}
-	}
-	return nil
+		return k, v
+	})
+	return freed, shared, err
 }

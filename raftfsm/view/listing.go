@@ -22,14 +22,15 @@ const (
 
 // A PackageFilter narrows a listing; empty fields match everything. In texts, * stands for any text.
 type PackageFilter struct {
-	Product    string
-	Version    string
-	State      catalog.State
-	Labels     map[string]string
-	By         string    // name or id of the token, user, user@host or address of the push; case is ignored
-	Since      time.Time // opened then or later
-	Until      time.Time // opened before
-	LargerThan int64     // bytes of all files; 0 means any size
+	Product     string
+	Version     string
+	State       catalog.State
+	Labels      map[string]string
+	By          string    // name or id of the token, user, user@host or address of the push; case is ignored
+	Since       time.Time // opened then or later
+	Until       time.Time // opened before
+	BuiltBefore time.Time // catalog.Package.Built is before
+	LargerThan  int64     // bytes of all files; 0 means any size
 }
 
 // Packages lists packages without findings, newest first. The page begins with the first package whose id is

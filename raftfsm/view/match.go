@@ -82,6 +82,9 @@ func (m *matcher) match(row []byte) *schema.PackageRow {
 		f.State != "" && r.State != f.State || f.LargerThan > 0 && r.Bytes <= f.LargerThan || f.By != "" && !m.pushedBy(r.Origin) {
 		return nil
 	}
+	if !f.BuiltBefore.IsZero() && !r.Built().Before(f.BuiltBefore) {
+		return nil
+	}
 	for k, p := range m.labels {
 		if v, ok := r.Labels[k]; !ok || !p.Match(v) {
 			return nil

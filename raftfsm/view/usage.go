@@ -25,7 +25,16 @@ type Usage struct {
 	Released    bool              `json:"released"` // its files are not stored any more
 	Labels      struct {
 		Branch string `json:"branch"`
+		Date   string `json:"symstore-date"` // catalog.LabelTransactionDate
 	} `json:"labels"`
+}
+
+// Built does the same as catalog.Package.Built.
+func (u Usage) Built() time.Time {
+	if u.Labels.Date == "" {
+		return u.ID.Time()
+	}
+	return catalog.Package{ID: u.ID, Labels: map[string]string{catalog.LabelTransactionDate: u.Labels.Date}}.Built()
 }
 
 // IsStored reports whether the package has files.

@@ -104,6 +104,7 @@ var packagesParams = []openapi.Param{
 	openapi.InQuery[string]("by", "packages that this token, user, user@host or address pushed"),
 	openapi.InQuery[string]("since", "packages pushed since this day, time, or age such as 7d"),
 	openapi.InQuery[string]("until", "packages pushed until this day, time or age; a day includes all its hours in UTC"),
+	openapi.InQuery[string]("built_before", "packages built before this day, time or age: imported packages by `built_at`, others by their push"),
 	openapi.InQuery[int64]("larger_than", "packages whose files have more than this number of bytes"),
 	openapi.InQuery[catalog.PackageID]("before", "`next` of the previous page"),
 	openapi.InQuery[int]("limit", "1 to 500 packages, 50 by default"),
@@ -124,6 +125,11 @@ func packagesQuery(rq *symhttp.Request) (api.PackagesQuery, error) {
 	}
 	if until := args.Peek("until"); len(until) > 0 {
 		if _, q.Until, err = api.ParsePeriod(string(until), time.Now()); err != nil {
+			return q, err
+		}
+	}
+	if built := args.Peek("built_before"); len(built) > 0 {
+		if q.BuiltBefore, _, err = api.ParsePeriod(string(built), time.Now()); err != nil {
 			return q, err
 		}
 	}

@@ -1,0 +1,242 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// maxRuleText bounds the text of a retention rule, in bytes.
+const maxRuleText = 8 << 10
+
+// ParseRetentionRules reads one rule as people type it: fields of the form NAME=VALUE, and forever. A name with blanks needs
+// quotes. A list of products or branches results in one rule for each of them, which has the same effect. It also reads what
+// RetentionRule.String writes. Errors wrap ErrInvalid.
+func ParseRetentionRules(text string) ([]RetentionRule, error) {
+	if len(text) > maxRuleText {
+		return nil, fmt.Errorf("retention rule %.40q: %d bytes, at most %d are accepted: %w", text, len(text), maxRuleText, ErrInvalid)
+	}
+	p := ruleParser{rest: invisible.Replace(text), products: []string{""}, branches: []string{""}}
+	if err := p.parse(); err != nil {
+		return nil, fmt.Errorf("retention rule %.80q: %w: %w", text, err, ErrInvalid)
+	}
+	if n := len(p.products) * len(p.branches); n > MaxRetentionRules {
+		return nil, fmt.Errorf("retention rule %.80q: its lists result in %d rules, at most %d are accepted: %w", text, n, MaxRetentionRules, ErrInvalid)
+	}
+	var rules []RetentionRule
+	for _, p.rule.Product = range p.products {
+		for _, p.rule.Branch = range p.branches {
+			if err := p.rule.Validate(); err != nil {
+				return nil, err
+			}
+			rules = append(rules, p.rule)
+		}
+	}
+	return rules, nil
+}
+
+// invisible removes the byte order mark and the zero-width space, which come with copied text.
+var invisible = strings.NewReplacer("\ufeff", "", "\u200b", "")
+
+// A ruleParser reads the text of one rule.
+type ruleParser struct {
+	rest               string
+	rule               RetentionRule
+	products, branches []string
+}
+
+var (
+	ruleField  = regexp.MustCompile(`^(?i)(?:(product|branch|last|days|used)[\s\pZ]*=|(forever)(?:$|[\s\pZ,;]))`)
+	ruleNumber = regexp.MustCompile(`^(?i)(\d{1,9})(?:[\s\pZ]*(d|days?|w|weeks?))?(?:$|[\s\pZ,;])`)
+)
+
+func (p *ruleParser) parse() error {
+	var seen []string
+	for {
+		p.rest = strings.TrimLeftFunc(p.rest, isSeparator)
+		if p.rest == "" {
+			return nil
+		}
+		m := ruleField.FindStringSubmatch(p.rest)
+		if m == nil {
+			return p.unknownField(seen)
+		}
+		name := strings.ToLower(m[1] + m[2])
+		if slices.Contains(seen, name) {
+			return fmt.Errorf("%s is there twice", name)
+		}
+		seen, p.rest = append(seen, name), strings.TrimLeftFunc(p.rest[len(m[0]):], unicode.IsSpace)
+		if err := p.parseValue(name); err != nil {
+			return err
+		}
+	}
+}
+
+func (p *ruleParser) unknownField(seen []string) error {
+	hint := ""
+	if n := len(seen); n > 0 && (seen[n-1] == "product" || seen[n-1] == "branch") {
+		hint = fmt.Sprintf("; put a name with blanks in quotes, as in %s='My App'", seen[n-1])
+	}
+	return fmt.Errorf("%.40q is unknown, wanted product=, branch=, last=, days=, used= or forever%s", p.word(), hint)
+}
+
+func (p *ruleParser) parseValue(name string) (err error) {
+	switch name {
+	case "product":
+		p.products, err = p.names(name)
+	case "branch":
+		p.branches, err = p.names(name)
+	case "last":
+		p.rule.Last, err = p.number(name)
+	case "days":
+		p.rule.Days, err = p.number(name)
+	case "used":
+		p.rule.Used, err = p.number(name)
+	default:
+		p.rule.Forever = true
+	}
+	return err
+}
+
+// names reads names that are separated by commas. A comma may also precede the next field.
+func (p *ruleParser) names(field string) (names []string, err error) {
+	for more := true; more && p.rest != "" && !p.atField(len(names) > 0); {
+		name, err := p.value()
+		if err != nil {
+			return nil, err
+		}
+		if name = strings.TrimSpace(name); name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+		p.rest, more = strings.CutPrefix(strings.TrimLeftFunc(p.rest, unicode.IsSpace), ",")
+		p.rest = strings.TrimLeftFunc(p.rest, unicode.IsSpace)
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%s= has no name; leave it out if the rule is for all", field)
+	}
+	return names, nil
+}
+
+// atField reports whether the next field begins here. The first name of a list may be "forever".
+func (p *ruleParser) atField(afterName bool) bool {
+	m := ruleField.FindStringSubmatch(p.rest)
+	return m != nil && (afterName || m[2] == "")
+}
+
+func (p *ruleParser) number(field string) (int, error) {
+	text := p.rest
+	if m := ruleNumber.FindString(p.rest); m != "" {
+		p.rest = p.rest[len(m):]
+	} else if quoted, err := p.value(); err == nil {
+		text = quoted
+	}
+	m := ruleNumber.FindStringSubmatch(text)
+	if m != nil && (m[2] == "" || field != "last") {
+		n, _ := strconv.Atoi(m[1])
+		if strings.HasPrefix(strings.ToLower(m[2]), "w") {
+			n *= 7
+		}
+		if n > 0 {
+			return n, nil
+		}
+	}
+	if field == "last" {
+		return 0, fmt.Errorf("last=%.20q, wanted a number of builds from 1; days= keeps packages for a time", text)
+	}
+	return 0, fmt.Errorf("%s=%.20q, wanted a number of days from 1, such as 14, 14d or 2w", field, text)
+}
+
+// Quotation marks, including those of word processors. The marks of one kind close each other.
+const (
+	doubleQuotes = `"“”„`
+	singleQuotes = `'‘’‚`
+)
+
+// value reads a word, or a text in quotes. Inside the quotes, two quotation marks stand for one.
+func (p *ruleParser) value() (string, error) {
+	first, size := utf8.DecodeRuneInString(p.rest)
+	closing := string(first)
+	switch {
+	case first == '"' || first == '\'':
+	case strings.ContainsRune(doubleQuotes, first):
+		closing = doubleQuotes
+	case strings.ContainsRune(singleQuotes, first):
+		closing = singleQuotes
+	default:
+		return p.word(), nil
+	}
+	var text strings.Builder
+	for rest := p.rest[size:]; ; {
+		end := strings.IndexAny(rest, closing)
+		if end < 0 {
+			return "", errors.New("a quotation mark is not closed")
+		}
+		_, size := utf8.DecodeRuneInString(rest[end:])
+		mark := rest[end : end+size]
+		text.WriteString(rest[:end])
+		var doubled bool
+		if rest, doubled = strings.CutPrefix(rest[end+size:], mark); !doubled {
+			p.rest = rest
+			return text.String(), nil
+		}
+		text.WriteString(mark)
+	}
+}
+
+// word reads the text up to the next separator.
+func (p *ruleParser) word() string {
+	end := strings.IndexFunc(p.rest, isSeparator)
+	if end < 0 {
+		end = len(p.rest)
+	}
+	word := p.rest[:end]
+	p.rest = p.rest[end:]
+	return word
+}
+
+func isSeparator(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' }
+
+// String returns the rule as people write it.
+func (r RetentionRule) String() string {
+	var fields []string
+	for _, f := range []struct {
+		name, text string
+		number     int
+	}{{"product", quoteName(r.Product), 0}, {"branch", quoteName(r.Branch), 0}, {"last", "", r.Last}, {"days", "", r.Days}, {"used", "", r.Used}} {
+		if f.number > 0 {
+			f.text = strconv.Itoa(f.number)
+		}
+		if f.text != "" {
+			fields = append(fields, f.name+"="+f.text)
+		}
+	}
+	if r.Forever {
+		fields = append(fields, "forever")
+	}
+	return strings.Join(fields, " ")
+}
+
+// quoteName puts a name in quotes if ParseRetentionRules needs them.
+func quoteName(name string) string {
+	first, _ := utf8.DecodeRuneInString(name)
+	if strings.ContainsFunc(name, isSeparator) || strings.ContainsRune(doubleQuotes+singleQuotes, first) || strings.Contains(name, "=") {
+		return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+	}
+	return name
+}
+
+// ParsePinTags reads patterns of Git tags as people type them. A tag has no blanks, so blanks and commas separate patterns.
+func ParsePinTags(texts []string) []string {
+	patterns := []string{}
+	for _, word := range strings.FieldsFunc(invisible.Replace(strings.Join(texts, ",")), isSeparator) {
+		if word = strings.Trim(word, doubleQuotes+singleQuotes); word != "" {
+			patterns = append(patterns, word)
+		}
+	}
+	return patterns
+}

@@ -1,0 +1,57 @@
+package symid
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"strings"
+)
+
+// A Module stands for the result of one link: a program or library, with its debug files. Keys of the same link have a Module in
+// common. It is a hash that differs between processes, so it must not be stored.
+type Module uint64
+
+var moduleSeed = maphash.MakeSeed()
+
+// Module returns the module with this debug id.
+func (d DebugID) Module() Module {
+	if d.Age == PortableAge {
+		d.Age = 1 // the age in the record of the image
+	}
+	// A build id becomes a GUID in the byte order of its file, which a key does not tell.
+	if swapped := GUIDFromLE(d.GUID[:]); string(swapped[:]) < string(d.GUID[:]) {
+		d.GUID = swapped
+	}
+	return Module(maphash.Comparable(moduleSeed, d))
+}
+
+// AppendModules appends the modules that a file with this key may belong to. The key of a PE image does not lead to its PDB, so
+// callers add the module of the image's debug id. ofPE says that the file is a PE image, whose build id is a GUID and an age.
+func (k Key) AppendModules(to []Module, ofPE bool) []Module {
+	switch k.Kind {
+	case KindPDB, KindBreakpad:
+		return append(to, k.debugID().Module())
+	case KindBuildID, KindMachO, KindWasm:
+		if ofPE && len(k.ID) == 20 {
+			return append(to, k.debugID().Module())
+		}
+		return append(to, BuildID(k.ID).DebugID(binary.BigEndian).Module())
+	case KindPE:
+		if strings.HasPrefix(k.ID, "\x00\x00\x00\x00") { // without a timestamp, unrelated images share an id
+			return append(to, Module(maphash.String(moduleSeed, string(k.Index()))))
+		}
+		return append(to, Module(maphash.String(moduleSeed, k.ID)))
+	case KindStore:
+		for _, own := range k.meant() {
+			to = own.AppendModules(to, false)
+		}
+	}
+	return to
+}
+
+// meant returns keys for everything that the id of a KindStore key can mean.
+func (k Key) meant() []Key {
+	if plain, ok := Uncompressed(k); ok {
+		return []Key{plain}
+	}
+	return storeKeys(k.Name, strings.TrimPrefix(k.ID, codePrefix))
+}

@@ -1,0 +1,50 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/report"
+	"symkeep/raftfsm/view"
+)
+
+// A plan has the decisions about all good packages. The preview shows it, and a round carries it out.
+type plan struct {
+	entries []*entry // the latest push first
+	byID    map[catalog.PackageID]*entry
+	needs   *view.Needs
+}
+
+// makePlan applies the rules, and then keeps the packages that other kept packages need.
+func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*plan, error) {
+	e := evaluator{settings: settings, now: s.fsm.ClusterTime(), usesSince: s.fsm.UsesSince()}
+	for p, err := range s.fsm.EachPackage(ctx, view.PackageFilter{State: catalog.StateGood}, "") {
+		if err != nil {
+			return nil, err
+		}
+		e.add(p)
+	}
+	e.decideAll()
+	p := &plan{entries: e.entries, byID: make(map[catalog.PackageID]*entry, len(e.entries))}
+	for _, entry := range p.entries {
+		p.byID[entry.id] = entry
+	}
+	var err error
+	if p.needs, err = s.fsm.Needs(ctx, p.deletes); err != nil {
+		return nil, err
+	}
+	for id, need := range p.needs.Providers() {
+		by := "package " + string(need.Package)
+		if user := p.byID[need.Package]; user != nil { // it may have become good a moment ago
+			by += fmt.Sprintf(", %s %s,", user.product, user.version)
+		}
+		p.byID[id].delete, p.byID[id].why = false, by+" needs "+report.NeededFile(need.Name, need.Sources)
+	}
+	return p, nil
+}
+
+func (p *plan) deletes(id catalog.PackageID) bool {
+	e := p.byID[id]
+	return e != nil && e.delete
+}

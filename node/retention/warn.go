@@ -1,0 +1,80 @@
+package retention
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm/view"
+)
+
+const (
+	largeBuild     = 50 // packages; a build with more probably has a version that never changes
+	maxLargeBuilds = 5  // that a preview warns about
+)
+
+// ruleWarnings describes the rules that decide nothing.
+func (s *Service) ruleWarnings(ctx context.Context, rules []catalog.RetentionRule) (warnings []string, err error) {
+	for i, r := range rules {
+		var text string
+		if hiding := slices.IndexFunc(rules[:i], func(earlier catalog.RetentionRule) bool { return earlier.Hides(r) }); hiding >= 0 {
+			text = fmt.Sprintf("can never apply, because rule %d (%s) matches the same packages first; change their order, or join them", hiding+1, rules[hiding])
+		} else if text, err = s.mismatch(ctx, r); err != nil {
+			return nil, err
+		}
+		if text != "" {
+			warnings = append(warnings, fmt.Sprintf("rule %d (%s) %s", i+1, r, text))
+		}
+	}
+	return warnings, nil
+}
+
+// mismatch says why a rule applies to no good package. It returns "" if the rule applies to one, or is meant for all.
+func (s *Service) mismatch(ctx context.Context, r catalog.RetentionRule) (string, error) {
+	const advice = "; check the spelling and the letter case"
+	filter := view.PackageFilter{State: catalog.StateGood, Product: r.Product}
+	if strings.Trim(r.Product, "*") != "" {
+		if found, err := s.anyPackage(ctx, filter); err != nil || !found {
+			return "matches no product" + advice, err
+		}
+	}
+	if strings.Trim(r.Branch, "*") != "" {
+		filter.Labels = map[string]string{catalog.LabelBranch: r.Branch}
+		if found, err := s.anyPackage(ctx, filter); err != nil || !found {
+			return "matches no package, because none has this branch" + advice, err
+		}
+	}
+	return "", nil
+}
+
+func (s *Service) anyPackage(ctx context.Context, filter view.PackageFilter) (bool, error) {
+	for before := catalog.PackageID(""); ; {
+		page, next, err := s.fsm.Packages(filter, before, 1)
+		if err = cmp.Or(err, ctx.Err()); err != nil || len(page) > 0 || next == "" {
+			return len(page) > 0, err
+		}
+		before = next
+	}
+}
+
+// buildWarnings describes the builds with so many packages that last=N probably keeps more than its author means.
+func (p *plan) buildWarnings(rules []catalog.RetentionRule) (warnings []string) {
+	sizes := map[build]int{}
+	var large []build
+	for _, e := range p.entries {
+		if e.rule < 0 || rules[e.rule].Last == 0 {
+			continue
+		}
+		if sizes[e.build]++; sizes[e.build] == largeBuild+1 {
+			large = append(large, e.build)
+		}
+	}
+	for _, b := range large[:min(len(large), maxLargeBuilds)] {
+		warnings = append(warnings, fmt.Sprintf("%d packages of %s %s count as one build, because they have the same branch, version and commit; "+
+			"last= keeps or deletes them together, so push each build with its own version or commit label", sizes[b], b.product, b.version))
+	}
+	return warnings
+}

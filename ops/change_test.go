@@ -1,0 +1,58 @@
+package ops_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"symkeep/agent/agenttest"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/ops"
+)
+
+// TestDeleteSaysWhatIsLost expects that delete and purge name the packages that lose a file, and that purge asks on a terminal.
+func TestDeleteSaysWhatIsLost(t *testing.T) {
+	const id, loss = "01JD3Z8QGQ4T6V2W8XN5RAYE7B", "app 1.0, loses app.debug"
+	var changed atomic.Bool
+	c := agenttest.New(t, 1)
+	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, "/plan") {
+			return json.NewEncoder(w).Encode(api.PackagesPlan{Packages: []catalog.PackageID{id}, Harmed: 1,
+				Losses: []api.Loss{{Package: "01JD3Z8QGQ4T6V2W8XN5RAYE7C", Product: "app", Version: "1.0", File: "app.debug", From: id}}}) == nil
+		}
+		if r.Method == http.MethodPost {
+			changed.Store(true)
+		}
+		return json.NewEncoder(w).Encode(api.PackageStatus{}) == nil
+	}
+	for _, tt := range []struct {
+		args     string
+		terminal io.Reader
+		says     string
+		changes  bool
+	}{
+		{"delete " + id, strings.NewReader(""), loss, true},
+		{"purge " + id, nil, loss, true},
+		{"purge " + id, strings.NewReader("\n"), "[y/N]", false},
+		{"purge " + id, strings.NewReader("Yes\r\n"), loss, true},
+		{"purge --yes " + id, strings.NewReader(""), loss, true},
+		{"purge --product app", nil, loss, false},
+		{"purge --product app", strings.NewReader("y\n"), "[y/N]", true},
+		{"purge --yes --built-before 2015-01-01", nil, "", false}, // this server ignores the filter
+	} {
+		var stderr bytes.Buffer
+		changed.Store(false)
+		root := newRoot(ops.Env{Stdout: io.Discard, Stderr: &stderr, Terminal: tt.terminal, Now: time.Now})
+		root.SetArgs(strings.Fields("package " + tt.args + " --server " + c.Nodes[0].URL))
+		err := root.ExecuteContext(t.Context())
+		if changed.Load() != tt.changes || (err == nil) != tt.changes || !strings.Contains(stderr.String(), tt.says) {
+			t.Errorf("%s = %v, changed: %t\n%s\nwant a change: %t, and %q", tt.args, err, changed.Load(), &stderr, tt.changes, tt.says)
+		}
+	}
+}

@@ -1,0 +1,233 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+)
+
+// A Need says that a package needs a file of another package.
+type Need struct {
+	Package  catalog.PackageID
+	Provider catalog.PackageID
+	Name     string // base name of the file in the provider
+	Sources  bool   // the package needs the source files of this file
+}
+
+// Needs has the files that good packages need, and that debuggers would no longer get if some packages were deleted.
+//
+// A package needs all files of its modules (symid.Module), their sources, and its dwz files. A file is not lost if a package that
+// stays serves the same key with as much debug information.
+type Needs struct {
+	packages []*goodPackage // oldest first
+	byID     map[catalog.PackageID]*goodPackage
+	wants    []want         // by module
+	atRisk   []symid.Module // of all risks, also if no package wants them; sorted
+}
+
+// A goodPackage has the facts about a package that Needs uses.
+type goodPackage struct {
+	id             catalog.PackageID
+	token, verdict uint64
+	doomed         bool
+	missingSources int
+	files          []fileSummary // by number, without source files
+	needs          []*risk
+	provides       *risk // the latest risk for which it is a provider
+}
+
+// A want says that a package has a file of a module, or a link to one.
+type want struct {
+	module symid.Module
+	pkg    *goodPackage
+}
+
+// A risk is a file, or its sources, that only doomed packages provide. Any one provider is enough.
+type risk struct {
+	name      string
+	sources   bool
+	providers []*goodPackage // the best first
+}
+
+// Needs finds out what the good packages would lose if the cluster deleted those for which doomed returns true. It reads the whole
+// catalog in several short transactions, and ignores packages that become good meanwhile: see Affected.
+func (views Views) Needs(ctx context.Context, doomed func(catalog.PackageID) bool) (*Needs, error) {
+	n := &Needs{byID: map[catalog.PackageID]*goodPackage{}}
+	if err := n.readPackages(ctx, views, doomed); err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(n.packages, func(p *goodPackage) bool { return p.doomed }) {
+		return n, nil
+	}
+	if err := n.readFiles(ctx, views); err != nil {
+		return nil, err
+	}
+	if err := n.readFindings(ctx, views); err != nil {
+		return nil, err
+	}
+	if err := n.eachKey(ctx, views, n.addWants); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(n.wants, func(a, b want) int { return cmp.Compare(a.module, b.module) })
+	if err := n.eachKey(ctx, views, n.addRisks); err != nil {
+		return nil, err
+	}
+	slices.Sort(n.atRisk)
+	for _, p := range n.packages { // a file with one provider comes first, because this provider may have other files, too
+		slices.SortStableFunc(p.needs, func(a, b *risk) int { return len(a.providers) - len(b.providers) })
+	}
+	n.wants = nil
+	return n, nil
+}
+
+func (n *Needs) addWants(key symid.Key, offers []offer) {
+	var room [4]symid.Module
+	for _, o := range offers {
+		for _, m := range o.appendModules(room[:0], key) {
+			n.wants = append(n.wants, want{m, o.pkg})
+		}
+	}
+}
+
+// addRisks records what debuggers would no longer get for one key.
+func (n *Needs) addRisks(key symid.Key, offers []offer) {
+	if !slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.doomed }) {
+		return
+	}
+	slices.SortFunc(offers, func(a, b offer) int { // the order of better
+		return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.pkg.verdict, b.pkg.verdict))
+	})
+	wanted := offers[0].quality &^ hasSources
+	if key.Kind == symid.KindBuildID && key.Artifact == symid.Executable && wanted&hasLines != 0 {
+		n.addRisk(key, fileProviders(offers, 0), false) // the debug information of this program has its own key
+		return
+	}
+	n.addRisk(key, fileProviders(offers, wanted), false)
+	n.addRisk(key, sourceProviders(offers), true)
+}
+
+// fileProviders returns the doomed offers with the wanted qualities, unless the offer that debuggers would get instead has them.
+func fileProviders(offers []offer, wanted qualities) (providers []offer) {
+	for _, o := range offers {
+		enough := o.quality&wanted == wanted
+		switch {
+		case o.pkg.doomed && enough:
+			providers = append(providers, o)
+		case o.pkg.doomed:
+		case enough:
+			return nil
+		default:
+			return providers
+		}
+	}
+	return providers
+}
+
+// sourceProviders returns the offers whose packages lack the fewest source files, unless one of these packages stays. The catalog
+// does not record which source files belong to which program, so it cannot compare them one by one.
+func sourceProviders(offers []offer) (providers []offer) {
+	for _, o := range offers {
+		switch {
+		case o.quality&hasSources == 0:
+		case len(providers) == 0 || o.pkg.missingSources < providers[0].pkg.missingSources:
+			providers = append(providers[:0], o)
+		case o.pkg.missingSources == providers[0].pkg.missingSources:
+			providers = append(providers, o)
+		}
+	}
+	if slices.ContainsFunc(providers, func(o offer) bool { return !o.pkg.doomed }) {
+		return nil
+	}
+	return providers
+}
+
+// addRisk adds a risk to the needs of each package that wants the module of the file.
+func (n *Needs) addRisk(key symid.Key, providers []offer, sources bool) {
+	if len(providers) == 0 {
+		return
+	}
+	r := &risk{name: string(providers[0].name), sources: sources}
+	for _, o := range providers {
+		r.providers, o.pkg.provides = append(r.providers, o.pkg), r
+	}
+	first := len(n.atRisk)
+	n.atRisk = providers[0].appendModules(n.atRisk, key)
+	for _, m := range n.atRisk[first:] {
+		i, _ := slices.BinarySearchFunc(n.wants, m, func(w want, m symid.Module) int { return cmp.Compare(w.module, m) })
+		for ; i < len(n.wants) && n.wants[i].module == m; i++ {
+			if p := n.wants[i].pkg; p.provides != r && (len(p.needs) == 0 || p.needs[len(p.needs)-1] != r) {
+				p.needs = append(p.needs, r)
+			}
+		}
+	}
+}
+
+func (r *risk) need(by *goodPackage) Need {
+	return Need{Package: by.id, Provider: r.providers[0].id, Name: r.name, Sources: r.sources}
+}
+
+// Losses returns one lost file for each package that stays and would lose something, the newest package first.
+func (n *Needs) Losses() (losses []Need) {
+	for _, p := range slices.Backward(n.packages) {
+		if !p.doomed && len(p.needs) > 0 {
+			losses = append(losses, p.needs[0].need(p))
+		}
+	}
+	return losses
+}
+
+// Providers returns the doomed packages that have to stay, so that no package that stays loses anything. This includes the needs of
+// the providers themselves.
+func (n *Needs) Providers() map[catalog.PackageID]Need {
+	saved := map[catalog.PackageID]Need{}
+	isSaved := func(p *goodPackage) bool { _, ok := saved[p.id]; return ok }
+	covered := map[*risk]bool{}
+	queue := slices.DeleteFunc(slices.Clone(n.packages), func(p *goodPackage) bool { return p.doomed })
+	for ; len(queue) > 0; queue = queue[1:] {
+		for _, r := range queue[0].needs {
+			if best := r.providers[0]; !covered[r] && !slices.ContainsFunc(r.providers, isSaved) {
+				saved[best.id], queue = r.need(queue[0]), append(queue, best)
+			}
+			covered[r] = true
+		}
+	}
+	return saved
+}
+
+// Affected reports whether a package that became good after Needs began may need a file of a doomed package.
+func (views Views) Affected(n *Needs, id catalog.PackageID) (bool, error) {
+	for after := -1; ; {
+		files, err := views.Files(id, after, eachPage)
+		if err != nil || len(files) == 0 {
+			return false, err
+		}
+		for _, f := range files {
+			after = f.No
+			for _, m := range modulesOf(f) {
+				if _, found := slices.BinarySearch(n.atRisk, m); found {
+					return true, nil
+				}
+			}
+		}
+	}
+}
+
+// modulesOf returns the modules that a package wants because of one file.
+func modulesOf(f catalog.File) (modules []symid.Module) {
+	keys := f.Keys
+	for _, finding := range f.Findings {
+		keys = append(keys, finding.NeededKeys()...)
+	}
+	for _, k := range keys {
+		modules = k.AppendModules(modules, f.Kind == catalog.KindPE)
+	}
+	for _, ids := range f.IDs {
+		if id, err := symid.ParseDebugID(ids.DebugID); err == nil {
+			modules = append(modules, id.Module())
+		}
+	}
+	return modules
+}

@@ -1,0 +1,172 @@
+package view
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"runtime"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/raftfsm/schema"
+)
+
+// This file reads the rows that Needs uses. It decodes JSON only for a few findings, because a catalog has millions of rows.
+
+// qualities is a set of catalog.Quality.
+type qualities uint8
+
+const (
+	hasPublic qualities = 1 << iota
+	hasLines
+	hasTypes
+	hasSources
+)
+
+// qualityNames has the text of each bit of qualities.
+var qualityNames = [][]byte{[]byte(catalog.QualityPublic), []byte(catalog.QualityLines), []byte(catalog.QualityTypes), []byte(catalog.QualitySources)}
+
+// A fileSummary has the facts about a file that its candidate rows lack.
+type fileSummary struct {
+	no      int32
+	quality qualities
+	isPE    bool
+	pdb     symid.Module // of the PDB that a PE image names, or 0
+}
+
+// An offer is a file of a good package that has a key.
+type offer struct {
+	fileSummary
+	pkg  *goodPackage
+	rank int
+	name []byte // valid only during the transaction
+}
+
+func (o offer) appendModules(to []symid.Module, key symid.Key) []symid.Module {
+	if o.pdb != 0 && key.Kind == symid.KindPE {
+		to = append(to, o.pdb)
+	}
+	return key.AppendModules(to, o.isPE)
+}
+
+func (n *Needs) readPackages(ctx context.Context, views Views, doomed func(catalog.PackageID) bool) error {
+	return views.eachRow(ctx, schema.BucketVisible, func(k, v []byte) {
+		id := catalog.PackageID(k)
+		p := &goodPackage{id: id, token: binary.BigEndian.Uint64(v), verdict: binary.BigEndian.Uint64(v[8:]), doomed: doomed(id)}
+		n.packages, n.byID[id] = append(n.packages, p), p
+	})
+}
+
+func (n *Needs) readFiles(ctx context.Context, views Views) error {
+	return views.eachRow(ctx, schema.BucketFiles, func(k, v []byte) {
+		p := n.byID[catalog.PackageID(k[:schema.PackageLen])]
+		if p == nil {
+			return
+		}
+		kind, debugID, quality := schema.PeekReport(v)
+		if string(kind) == string(catalog.KindSource) {
+			return
+		}
+		f := fileSummary{no: int32(schema.FileNo(k)), isPE: string(kind) == string(catalog.KindPE)}
+		for bit, name := range qualityNames {
+			if bytes.Contains(quality, name) {
+				f.quality |= 1 << bit
+			}
+		}
+		if f.isPE && len(debugID) > 0 {
+			if id, err := symid.ParseDebugID(string(debugID)); err == nil {
+				f.pdb = id.Module()
+			}
+		}
+		p.files = append(p.files, f)
+	})
+}
+
+// readFindings adds the links to dwz files, and the numbers of missing source files.
+func (n *Needs) readFindings(ctx context.Context, views Views) error {
+	altLink, noSource := []byte(`{"code":"`+catalog.CodeAltLink), []byte(`{"code":"`+catalog.CodeNoSource)
+	return views.eachRow(ctx, schema.BucketFindings, func(k, v []byte) {
+		if !bytes.HasPrefix(v, altLink) && !bytes.HasPrefix(v, noSource) {
+			return
+		}
+		p := n.byID[catalog.PackageID(k[:schema.PackageLen])]
+		if p == nil || p.token != binary.BigEndian.Uint64(k[schema.PackageLen:]) {
+			return
+		}
+		f := schema.DecodeFinding(v)
+		p.missingSources += f.MissingSources()
+		for _, key := range f.NeededKeys() {
+			for _, m := range key.AppendModules(nil, false) {
+				n.wants = append(n.wants, want{m, p})
+			}
+		}
+	})
+}
+
+// eachKey calls visit with the offers for each key, except for the keys of source files.
+func (n *Needs) eachKey(ctx context.Context, views Views, visit func(symid.Key, []offer)) error {
+	var offers []offer
+	return views.eachStep(ctx, schema.BucketCandidates, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+		if schema.OfSource(k) {
+			return c.Next()
+		}
+		prefix := k[:len(k)-schema.CandidateTail]
+		for offers = offers[:0]; bytes.HasPrefix(k, prefix); k, v = c.Next() {
+			if o, ok := n.offerOf(k[len(prefix):], v); ok {
+				offers = append(offers, o)
+			}
+		}
+		if key, err := symid.ParseIndexKey(symid.IndexKey(prefix[2:])); err == nil && len(offers) > 0 {
+			visit(key, offers)
+		}
+		return k, v
+	})
+}
+
+// offerOf reads a candidate row, of whose key it gets the part after the index key. It returns false if the row is not served.
+func (n *Needs) offerOf(tail, v []byte) (offer, bool) {
+	file := tail[len(tail)-schema.PackageLen-4:]
+	p := n.byID[catalog.PackageID(file[:schema.PackageLen])]
+	if p == nil || p.token != binary.BigEndian.Uint64(v) {
+		return offer{}, false
+	}
+	i, found := slices.BinarySearchFunc(p.files, int32(schema.FileNo(file)), func(f fileSummary, no int32) int { return cmp.Compare(f.no, no) })
+	if !found {
+		return offer{}, false // a source file, under its checksum
+	}
+	return offer{fileSummary: p.files[i], pkg: p, rank: int(^binary.BigEndian.Uint32(tail)), name: v[8:]}, true
+}
+
+// eachRow calls visit for all rows of a bucket.
+func (views Views) eachRow(ctx context.Context, bucket []byte, visit func(k, v []byte)) error {
+	return views.eachStep(ctx, bucket, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+		visit(k, v)
+		return c.Next()
+	})
+}
+
+// eachStep reads a bucket in several short transactions. step reads one or more rows, and returns the next row.
+func (views Views) eachStep(ctx context.Context, bucket []byte, step func(c *bolt.Cursor, k, v []byte) (nextKey, nextValue []byte)) error {
+	for from := []byte{}; from != nil; runtime.Gosched() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		err := views.read(func(tx *bolt.Tx) error {
+			c := tx.Bucket(bucket).Cursor()
+			k, v := c.Seek(from)
+			for steps := 0; k != nil && steps < listedRows; steps++ {
+				k, v = step(c, k, v)
+			}
+			from = bytes.Clone(k)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -87,7 +87,8 @@ func (h *history) addFile() storedFile {
 	if h.rand.Float64() < h.tiered {
 		f.folder = strings.TrimSuffix(name[:2], ".") + "/" + key
 	}
-	onDisk, in, at := f.folder, h.store, ""
+	var at string
+	onDisk, in := f.folder, h.store
 	if h.rand.IntN(4) == 0 {
 		onDisk = strings.ToLower(onDisk)
 	}

@@ -56,6 +56,8 @@ type Config struct {
 	// ReadTimeout limits how long the server waits for the first byte of a client, for the head of a request, and for a body that is
 	// no upload. Default 30 s.
 	ReadTimeout time.Duration
+	// HandshakeTimeout limits the time from the first byte of a TLS client to the end of the handshake. Default 5 s.
+	HandshakeTimeout time.Duration
 	// ChunkTimeout limits how long a client may take for 64 KiB of an upload, and how long a download may stand still. A download from
 	// a file on this node may stand still for longer, by its size divided by MinRate. Default 30 s.
 	ChunkTimeout time.Duration
@@ -102,6 +104,8 @@ func DefaultConfig(node string) Config {
 		StreamBytes:  288 << 20,
 		NoticeTime:   2 * time.Second,
 		DrainTimeout: 30 * time.Second,
+
+		HandshakeTimeout: 5 * time.Second,
 	}
 }
 
@@ -132,7 +136,7 @@ func (c Config) Validate() error {
 	}{
 		{"read timeout", c.ReadTimeout}, {"chunk timeout", c.ChunkTimeout}, {"idle timeout", c.IdleTimeout},
 		{"write timeout", c.WriteTimeout}, {"reach timeout", c.ReachTimeout},
-		{"drain timeout", c.DrainTimeout},
+		{"drain timeout", c.DrainTimeout}, {"handshake timeout", c.HandshakeTimeout},
 	} {
 		if d.got <= 0 {
 			errs = append(errs, fmt.Errorf("%s %v, wanted more than 0", d.name, d.got))

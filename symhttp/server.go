@@ -91,7 +91,7 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 	if log == nil || self == nil {
 		return nil, errors.New("http server: no logger or no node")
 	}
-	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Pace: cfg.Pace()})}
+	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Handshake: cfg.HandshakeTimeout, Pace: cfg.Pace()})}
 	s.uploads, s.metrics = make(chan struct{}, cfg.MaxUploads), newMetrics()
 	s.base, s.cutBase = context.WithCancel(context.Background())
 	s.waits, s.endWaits = context.WithCancel(s.base)

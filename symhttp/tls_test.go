@@ -29,7 +29,16 @@ func withCertificate(t testing.TB, cfg symhttp.Config) symhttp.Config {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !isSimulated(t) {
+		cfg.HandshakeTimeout = hangLimit // a busy machine may need longer than the default
+	}
 	cfg.Certificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &pair, nil }
+	return cfg
+}
+
+func withoutCertificate() symhttp.Config {
+	cfg := testConfig()
+	cfg.HandshakeTimeout = hangLimit
 	return cfg
 }
 
@@ -93,7 +102,7 @@ func TestHandshake(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	secure := start(t, withCertificate(t, testConfig()), w.public(t))
-	none := start(t, testConfig(), w.public(t))
+	none := start(t, withoutCertificate(), w.public(t))
 	for _, tt := range []struct {
 		name, addr string
 		config     *tls.Config
@@ -123,7 +132,7 @@ func TestHandshake(t *testing.T) {
 // TestRefusedHandshake checks that no RST follows the alert, because the client could lose the alert then.
 func TestRefusedHandshake(t *testing.T) {
 	t.Parallel()
-	tcp, err := net.Dial("tcp", start(t, testConfig(), newWorld(t).public(t)))
+	tcp, err := net.Dial("tcp", start(t, withoutCertificate(), newWorld(t).public(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 type Config struct {
 	MaxOpen           int           // connections at the same time
 	Read, Write, Idle time.Duration // ReadTimeout, WriteTimeout and IdleTimeout of symhttp.Config
+	Handshake         time.Duration // HandshakeTimeout of symhttp.Config
 	Pace              deliver.Pace  // for long answers
 }
 

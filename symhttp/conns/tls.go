@@ -14,8 +14,6 @@ const (
 	// recordHandshake is the first byte that a TLS client sends, and no HTTP client does.
 	// Source: RFC 8446 section 5.1.
 	recordHandshake = 0x16
-	// handshakeTimeout limits the time from the first byte of a client to the end of the handshake.
-	handshakeTimeout = 5 * time.Second
 	// alertTimeout limits how long the server tries to send an alert before it closes a connection.
 	alertTimeout = 100 * time.Millisecond
 )
@@ -42,7 +40,7 @@ func (c *Conn) startTLS(first []byte) error {
 	out := &recordConn{Conn: c.Conn, first: first}
 	l := &tlsLayer{tls.Server(out, c.server.tls), out}
 	c.secure.Store(l)
-	timer := time.AfterFunc(handshakeTimeout, c.reset)
+	timer := time.AfterFunc(c.server.cfg.Handshake, c.reset)
 	defer timer.Stop()
 	return l.Handshake()
 }

@@ -147,7 +147,7 @@ func (b *batch) asks() bool { return b.what == api.ChangePurge && !b.yes && b.en
 func (b *batch) confirm(ctx context.Context, plan api.PackagesPlan) error {
 	switch {
 	case b.asks():
-		return b.env.confirm(ctx, "Purge "+report.Count(len(plan.Packages), "package")+"? Nobody can undo this.")
+		return b.env.confirm(ctx, "Purge "+report.Count(len(plan.Packages), "package")+"?")
 	case b.what.Deletes() && !b.yes:
 		return ErrNeedsYes
 	}

@@ -19,7 +19,7 @@ const retentionHelp = "A rule is text such as \"product=app branch=main last=50 
 	"matches the product and branch of a package applies. * stands for any text. This rule keeps a\n" +
 	"package if it belongs to one of the 50 newest builds of its product and branch, if its verdict is\n" +
 	"younger than 90 days, or if a debugger has used it in the last 30 days. A build is all packages\n" +
-	"with the same version and commit. \"product='My App',tools forever\" keeps two products whole.\n\n" +
+	"with the same version and commit. \"product='My App',tools forever\" keeps all packages of both.\n\n" +
 	"Pinned packages, packages with a Git tag that --pin-tags matches, packages with a file that a\n" +
 	"kept package needs, and packages to which no rule applies are always kept."
 

@@ -96,13 +96,14 @@ type PackagesPlan struct {
 	BuiltBefore time.Time `json:"built_before,omitzero"`
 }
 
-// A Loss says that a package would lose a file, because only deleted packages have it. The package may lose more files.
+// A Loss says that a package would lose a file, because only deleted packages have it.
 type Loss struct {
 	Package catalog.PackageID `json:"package"`
 	Product string            `json:"product"`
 	Version string            `json:"version"`
 	File    string            `json:"file"`              // base name
 	Sources bool              `json:"sources,omitempty"` // the source files of this file are lost
+	More    bool              `json:"more,omitempty"`    // the package loses other files, too
 	From    catalog.PackageID `json:"from"`              // package that has the file
 }
 

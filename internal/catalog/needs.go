@@ -2,8 +2,6 @@ package catalog
 
 import (
 	"regexp"
-	"strconv"
-	"strings"
 
 	"symkeep/internal/symid"
 )
@@ -22,28 +20,24 @@ var (
 	missingDWZ     = regexp.MustCompile(` with build id ([0-9a-f]+), which is not in the package`)
 )
 
-// NeededKeys returns the keys of files that the finding says a file needs from other packages: its dwz file, and the debug
-// files that other packages had at the time of the verdict.
-func (f Finding) NeededKeys() (keys []symid.Key) {
+// NeededPaths returns the lookup paths of files that the finding says a file needs from other packages: its dwz file, and the
+// debug files that other packages had at the time of the verdict.
+func (f Finding) NeededPaths() (paths []string) {
 	if m := missingDWZ.FindStringSubmatch(f.Message); m != nil && f.Code == CodeAltLink {
-		if id, err := symid.ParseBuildID(m[1]); err == nil {
-			keys = append(keys, symid.BuildIDKey(id, symid.Debuginfo, ""))
-		}
+		paths = append(paths, "buildid/"+m[1]+"/debuginfo")
 	}
 	for _, m := range foundElsewhere.FindAllStringSubmatch(f.Message, -1) {
-		if l, err := symid.ParseLookup(m[1]); err == nil {
-			keys = append(keys, l.Keys[0])
+		paths = append(paths, m[1])
+	}
+	return paths
+}
+
+// NeededKeys returns all keys that the NeededPaths can mean.
+func (f Finding) NeededKeys() (keys []symid.Key) {
+	for _, path := range f.NeededPaths() {
+		if l, err := symid.ParseLookup(path); err == nil {
+			keys = append(keys, l.Keys...)
 		}
 	}
 	return keys
-}
-
-// MissingSources returns how many source files a finding of CodeNoSource counts, and 0 for other findings.
-func (f Finding) MissingSources() int {
-	if f.Code != CodeNoSource {
-		return 0
-	}
-	number, _, _ := strings.Cut(f.Message, " ")
-	n, _ := strconv.Atoi(number)
-	return n
 }

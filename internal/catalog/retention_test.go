@@ -25,7 +25,8 @@ func TestParseRetentionRule(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "branch=main", "last=0", "last=-1", "last=x", "days=1 days=2", "keep=3", "forever days=2", "days=40000", "product= days=1", "forever=1 days=1",
-		"product=My Game forever", `product="app forever`, "last=14d", "days=3m", "days=1.5", "days=", "product=, forever", "product='' forever", "days=99999999999"} {
+		"product=My Game forever", `product="app forever`, "last=14d", "days=3m", "days=1.5", "days=", "product=, forever", "product='' forever", "days=99999999999",
+		`days="6 months"`, `last="1,000"`, "last=1,000", "last=1; days=30"} {
 		if r, err := catalog.ParseRetentionRules(text); !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("ParseRetentionRules(%q) = %+v, %v, want ErrInvalid", text, r, err)
 		}
@@ -36,7 +37,7 @@ func TestParseRetentionRule(t *testing.T) {
 var typedRules = map[string]string{
 	"product=app,lib forever":                      "[product=app forever product=lib forever]",
 	"product = app , lib, forever":                 "[product=app forever product=lib forever]",
-	"product=app, last=3, days=14d;":               "[product=app last=3 days=14]",
+	"product=app, last=3, days=14d,":               "[product=app last=3 days=14]",
 	`product="app" branch=main,'my branch' last=1`: `[product=app branch=main last=1 product=app branch="my branch" last=1]`,
 	"product=“My Game” used=2w":                    `[product="My Game" used=14]`,
 	"\ufeffBranch=Main\u00a0DAYS = '30 days'\r\n":  "[branch=Main days=30]",

@@ -51,8 +51,8 @@ type ruleParser struct {
 }
 
 var (
-	ruleField  = regexp.MustCompile(`^(?i)(?:(product|branch|last|days|used)[\s\pZ]*=|(forever)(?:$|[\s\pZ,;]))`)
-	ruleNumber = regexp.MustCompile(`^(?i)(\d{1,9})(?:[\s\pZ]*(d|days?|w|weeks?))?(?:$|[\s\pZ,;])`)
+	ruleField  = regexp.MustCompile(`^(?i)(?:(product|branch|last|days|used)[\s\pZ]*=|(forever)(?:$|[\s\pZ,]))`)
+	ruleNumber = regexp.MustCompile(`^(?i)(\d{1,9})(?:[\s\pZ]*(d|days?|w|weeks?))?(?:$|[\s\pZ,])`)
 )
 
 func (p *ruleParser) parse() error {
@@ -129,14 +129,12 @@ func (p *ruleParser) atField(afterName bool) bool {
 }
 
 func (p *ruleParser) number(field string) (int, error) {
-	text := p.rest
-	if m := ruleNumber.FindString(p.rest); m != "" {
-		p.rest = p.rest[len(m):]
-	} else if quoted, err := p.value(); err == nil {
-		text = quoted
+	text := ruleNumber.FindString(p.rest)
+	if p.rest = p.rest[len(text):]; text == "" {
+		text, _ = p.value()
 	}
 	m := ruleNumber.FindStringSubmatch(text)
-	if m != nil && (m[2] == "" || field != "last") {
+	if m != nil && m[0] == text && (m[2] == "" || field != "last") {
 		n, _ := strconv.Atoi(m[1])
 		if strings.HasPrefix(strings.ToLower(m[2]), "w") {
 			n *= 7
@@ -199,7 +197,7 @@ func (p *ruleParser) word() string {
 	return word
 }
 
-func isSeparator(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' }
+func isSeparator(r rune) bool { return unicode.IsSpace(r) || r == ',' }
 
 // String returns the rule as people write it.
 func (r RetentionRule) String() string {

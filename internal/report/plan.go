@@ -61,7 +61,11 @@ func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 // Losses returns a line for each package that would lose a file by a deletion.
 func Losses(p api.PackagesPlan) (lines []string) {
 	for _, l := range p.Losses {
-		lines = append(lines, fmt.Sprintf("package %s, %s %s, loses %s, which it needs from %s", l.Package, l.Product, l.Version, NeededFile(l.File, l.Sources), l.From))
+		line := fmt.Sprintf("package %s, %s %s, loses %s, which it needs from %s", l.Package, l.Product, l.Version, NeededFile(l.File, l.Sources), l.From)
+		if l.More {
+			line += ", and other files"
+		}
+		lines = append(lines, line)
 	}
 	if more := p.Harmed - len(p.Losses); more > 0 {
 		lines = append(lines, fmt.Sprintf("%s lose a file that they need", Count(more, "more package")))

@@ -3,6 +3,7 @@ package symid
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"path"
 	"strings"
 )
 
@@ -36,16 +37,24 @@ func (k Key) AppendModules(to []Module, ofPE bool) []Module {
 		}
 		return append(to, BuildID(k.ID).DebugID(binary.BigEndian).Module())
 	case KindPE:
-		if strings.HasPrefix(k.ID, "\x00\x00\x00\x00") { // without a timestamp, unrelated images share an id
-			return append(to, Module(maphash.String(moduleSeed, string(k.Index()))))
-		}
-		return append(to, Module(maphash.String(moduleSeed, k.ID)))
+		stem := strings.TrimSuffix(k.Name, path.Ext(k.Name)) // with a fixed timestamp, unrelated images share an id
+		return append(to, Module(maphash.String(moduleSeed, k.ID+Fold(stem))))
 	case KindStore:
 		for _, own := range k.meant() {
-			to = own.AppendModules(to, false)
+			if to = own.AppendModules(to, false); !strings.HasPrefix(k.ID, codePrefix) {
+				to = own.AppendAssigned(to)
+			}
 		}
 	}
 	return to
+}
+
+// AppendAssigned appends the module of the files that a symbol index assigns to a PE image, whatever their names are.
+func (k Key) AppendAssigned(to []Module) []Module {
+	if k.Kind != KindPE {
+		return to
+	}
+	return append(to, Module(maphash.String(moduleSeed, k.ID)))
 }
 
 // meant returns keys for everything that the id of a KindStore key can mean.

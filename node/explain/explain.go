@@ -69,7 +69,7 @@ func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]ap
 		if err := f.lookUp(q); err != nil {
 			return nil, err
 		}
-		if err := f.findLacking(q); err != nil {
+		if err := f.findLacking(q, neededDepth); err != nil {
 			return nil, err
 		}
 	}

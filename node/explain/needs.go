@@ -8,10 +8,14 @@ import (
 	"symkeep/internal/symid"
 )
 
-// findLacking turns the answer "served" into "partial" if the served file needs another file that is gone.
-func (f *finder) findLacking(q *question) error {
+// neededDepth is the length of the longest chain of needed files: a program needs its debug file, which needs a dwz file.
+const neededDepth = 2
+
+// findLacking turns the answer "served" into "partial" if the served file needs another file that is gone. It follows chains of
+// depth files.
+func (f *finder) findLacking(q *question, depth int) error {
 	at := slices.Index(q.foundAnswers, api.AnswerServed)
-	if q.out.Answer != api.AnswerServed || at < 0 {
+	if q.out.Answer != api.AnswerServed || at < 0 || depth == 0 {
 		return nil
 	}
 	served := &q.out.Found[at]
@@ -19,27 +23,48 @@ func (f *finder) findLacking(q *question) error {
 	if err != nil {
 		return err
 	}
-	var recorded []symid.Key
+	var recorded []string
 	for _, finding := range file.Findings {
-		recorded = append(recorded, finding.NeededKeys()...)
+		recorded = append(recorded, finding.NeededPaths()...)
 	}
 	companions, err := f.debugKeys(file)
 	if err != nil {
 		return err
 	}
-	for i, k := range slices.Concat(recorded, companions) {
-		needed := newQuestion(api.FindQuery{Q: shownPath(k)}, symid.Query{Keys: []symid.Key{k}})
-		if err := f.lookUp(needed); err != nil {
+	paths := slices.Clone(recorded)
+	for _, k := range companions {
+		paths = append(paths, shownPath(k))
+	}
+	for i, path := range paths {
+		lacking, err := f.lookUpNeeded(path, depth)
+		if err != nil {
 			return err
 		}
 		// Many programs never had a debug file. That is no loss.
-		if a := needed.out.Answer; a == api.AnswerDeleted || a != api.AnswerServed && i < len(recorded) {
-			needed.explain(f)
-			q.out.Answer, q.lacking, served.Lacks = api.AnswerPartial, needed, needed.out.Query
+		if lacking != nil && (i < len(recorded) || lacking.out.Answer == api.AnswerDeleted || lacking.out.Query != path) {
+			q.out.Answer, q.lacking, served.Lacks = api.AnswerPartial, lacking, lacking.out.Query
 			return nil
 		}
 	}
 	return nil
+}
+
+// lookUpNeeded returns the question about a path if it is not served, or about a file that its file lacks. Otherwise it returns nil.
+func (f *finder) lookUpNeeded(path string, depth int) (*question, error) {
+	parsed, err := symid.ParseQuery(path)
+	if err != nil {
+		return nil, nil //nolint:nilerr // a finding may be cut short, and then names no file
+	}
+	q := newQuestion(api.FindQuery{Q: path}, parsed)
+	if err := f.lookUp(q); err != nil {
+		return nil, err
+	}
+	if q.out.Answer != api.AnswerServed {
+		q.explain(f)
+		return q, nil
+	}
+	err = f.findLacking(q, depth-1)
+	return q.lacking, err
 }
 
 // debugKeys returns the keys under which debuggers request the debug information of a program that has none itself.

@@ -138,7 +138,7 @@ func (q *question) advice(f *finder) string {
 	case api.AnswerStuck:
 		return fmt.Sprintf("see why: symkeep package show %s, then: symkeep package retry %s", id, id)
 	case api.AnswerDeleted:
-		if file, _ := q.fileOfAnswer(); file.KnownUntil.After(f.now) {
+		if file, _ := q.fileOfAnswer(); file.KnownUntil.After(f.now) && file.Candidate.State != catalog.StatePurged {
 			return fmt.Sprintf("run symkeep package undelete %s to bring it back, or push the files again", id)
 		}
 		return "push the files again"

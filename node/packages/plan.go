@@ -61,7 +61,7 @@ func (s *Service) addEffects(ctx context.Context, plan *api.PackagesPlan, gone f
 		if err != nil {
 			return err
 		}
-		plan.Losses = append(plan.Losses, api.Loss{Package: p.ID, Product: p.Product, Version: p.Version, File: l.Name, Sources: l.Sources, From: l.Provider})
+		plan.Losses = append(plan.Losses, api.Loss{Package: p.ID, Product: p.Product, Version: p.Version, File: l.Name, Sources: l.Sources, More: l.More, From: l.Provider})
 	}
 	return nil
 }

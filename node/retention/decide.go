@@ -30,6 +30,7 @@ type entry struct {
 	build
 	id            catalog.PackageID
 	built         time.Time
+	undated       bool   // imported without the date of its build
 	transaction   string // orders imported packages of the same second
 	pin           string
 	verdict, used catalog.ClusterTime
@@ -48,7 +49,8 @@ type evaluator struct {
 func (e *evaluator) add(p catalog.Package) {
 	e.entries = append(e.entries, &entry{
 		build: build{line{p.Product, p.Labels[catalog.LabelBranch]}, p.Version, p.Labels[catalog.LabelCommit]},
-		id:    p.ID, built: p.Built(), transaction: p.Labels[catalog.LabelTransaction], pin: e.settings.PinOf(p), verdict: p.Terminal, used: p.Used,
+		id:    p.ID, built: p.Built(), undated: p.Imported() && p.TransactionTime().IsZero(),
+		transaction: p.Labels[catalog.LabelTransaction], pin: e.settings.PinOf(p), verdict: p.Terminal, used: p.Used,
 	})
 }
 
@@ -60,7 +62,7 @@ func (e *evaluator) decideAll() {
 	})
 	builds, newer := map[line]int{}, map[build]int{}
 	for _, p := range newestFirst {
-		if _, seen := newer[p.build]; !seen {
+		if _, seen := newer[p.build]; !seen && !p.undated {
 			newer[p.build] = builds[p.line]
 			builds[p.line]++
 		}
@@ -88,6 +90,8 @@ func (e *evaluator) keeps(r catalog.RetentionRule, p *entry, newer int) (why str
 	switch {
 	case r.Forever:
 		return "kept forever", true
+	case r.Last > 0 && p.undated:
+		return "imported without the date of its build, so it may be among the newest", true
 	case newer < r.Last:
 		return fmt.Sprintf("build %d of the %d newest", newer+1, r.Last), true
 	case r.Days > 0 && age < days(r.Days):

@@ -64,7 +64,8 @@ func TestLastCountsBuilds(t *testing.T) {
 			imported("2011", "2011-05-17 08:30:00", "1"), imported("2012", "2012-05-17 08:30:00", "2"), pkg("2026")}, []int{0}},
 		"transactions of one second": {[]catalog.Package{
 			imported("a", "2011-05-17 08:30:00", "1"), imported("c", "2011-05-17 08:30:00", "3"), imported("b", "2011-05-17 08:30:00", "2")}, []int{0}},
-		"date in the future": {[]catalog.Package{pkg("3"), pkg("2"), imported("1", "2099-05-17 08:30:00", "1")}, []int{2}},
+		"import without a date": {[]catalog.Package{pkg("import", "imported-from", "/mnt"), pkg("3"), pkg("2"), pkg("1"), pkg("old", "imported-from", "/mnt")}, []int{3}},
+		"date in the future":    {[]catalog.Package{pkg("3"), pkg("2"), imported("1", "2099-05-17 08:30:00", "1")}, []int{2}},
 	} {
 		for i, d := range decisions(evaluator{settings: catalog.Settings{Retention: rules(t, "last=2")}}, tt.packages...) {
 			if d.delete != slices.Contains(tt.deleted, i) {

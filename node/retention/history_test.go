@@ -125,14 +125,28 @@ func peModule(t testing.TB, name string) *module {
 	raw, _ := hex.DecodeString(id)
 	debugID := symid.DebugID{GUID: symid.GUIDFromLE(raw), Age: 1}
 	image := fixture(t, dir+"app.exe", name+".exe", old, id)
-	header := image.bytes[bytes.Index(image.bytes, []byte("PE\x00\x00")):]
-	copy(header[8:12], raw) // the timestamp
+	copy(timestampOf(image), raw)
 	text, textPath := breakpadOf("windows", "app.pdb", debugID)
 	m := &module{
 		files: map[string]file{"stripped": image, "debug": fixture(t, dir+"app.pdb", "app.pdb", old, id), "text": text},
 		paths: []string{symid.PDBKey("app.pdb", debugID).Paths()[0], textPath},
 	}
 	m.paths = append(m.paths, check(t, []file{image}).Files[0].Keys[0].Key.Paths()[0])
+	return m
+}
+
+func timestampOf(image file) []byte {
+	return image.bytes[bytes.Index(image.bytes, []byte("PE\x00\x00")):][8:12]
+}
+
+// twoSources returns a program with the source files "source" and "second".
+func twoSources(t testing.TB, name string) *module {
+	m, id := elfModule(t, name), idOf(name, 20)
+	m.files = map[string]file{
+		"whole":  fixture(t, "symfile/elf/testdata/tiny.ko", name+".ko", "7f6206e2ef8ec0a25292e15f93bcf5eb39d00c88", id),
+		"source": m.files["source"], "second": {name: validate.SourcePath("/src/other.c"), source: "/src/other.c", bytes: []byte("int other;")},
+	}
+	m.paths = append(m.paths, buildIDPaths(id, "source/src/other.c")...)
 	return m
 }
 

@@ -18,6 +18,8 @@ import (
 // release needs.
 func TestNeededPackages(t *testing.T) {
 	elf, other, pe, mac, dwp, dwz := elfModule(t, "app"), elfModule(t, "other"), peModule(t, "app"), machOModule(t, "app"), dwpModule(t, "split"), dwzModule(t, "a", "common")
+	two, twin := twoSources(t, "two"), peModule(t, "twin")
+	copy(timestampOf(twin.files["stripped"]), timestampOf(pe.files["stripped"]))
 	for name, tt := range map[string]struct {
 		nightlies [][]part
 		release   part
@@ -31,6 +33,11 @@ func TestNeededPackages(t *testing.T) {
 		"release is complete":   {[][]part{{{elf, "whole"}}, {{elf, "stripped debug"}}}, part{elf, "stripped debug"}, nil, ""},
 		"sources":               {[][]part{{{elf, "debug"}}, {{elf, "debug source"}}}, part{elf, "stripped debug"}, []int{1}, "needs the source code of app.debug"},
 		"release has sources":   {[][]part{{{elf, "debug source"}}}, part{elf, "debug source"}, nil, ""},
+		"dwz file is missing":   {[][]part{{{elf, "debug"}}}, part{dwzModule(t, "app", "missing"), "whole"}, []int{0}, ""},
+		"more sources":          {[][]part{{{two, "whole source second"}}}, part{two, "whole source"}, []int{0}, "source code"},
+		"other sources":         {[][]part{{{two, "whole second"}}}, part{two, "whole source"}, []int{0}, "source code"},
+		"same sources":          {[][]part{{{two, "whole source"}}}, part{two, "whole source"}, nil, ""},
+		"same timestamp":        {[][]part{{{twin, "stripped"}}}, part{pe, "stripped debug"}, nil, ""},
 		"PDB":                   {[][]part{{{pe, "debug"}}, {{peModule(t, "next"), "debug"}}}, part{pe, "stripped"}, []int{0}, "needs app.pdb"},
 		"image of a PDB":        {[][]part{{{pe, "stripped"}}}, part{pe, "debug"}, []int{0}, "needs app.exe"},
 		"Breakpad text":         {[][]part{{{pe, "text"}}}, part{pe, "stripped debug"}, []int{0}, "needs app.sym"},
@@ -104,6 +111,7 @@ func randomParts(t *testing.T) (parts []part) {
 		add(elfModule(t, name), "stripped", "debug", "whole", "text", "stripped debug", "debug source")
 		add(peModule(t, name), "stripped", "debug", "text", "stripped debug")
 		add(machOModule(t, name+"mac"), "stripped", "debug", "text", "stripped debug")
+		add(twoSources(t, name+"two"), "whole", "whole source", "whole second", "whole source second")
 		add(dwpModule(t, name+"split"), "whole", "whole dwp")
 		common := fmt.Sprint("common", i/2)
 		m := dwzModule(t, name+"dwz", common)
@@ -114,6 +122,10 @@ func randomParts(t *testing.T) (parts []part) {
 		add(commons[common], "debug")
 	}
 	return parts
+}
+
+func (p part) hasSources() bool {
+	return strings.Contains(p.roles, "source") || strings.Contains(p.roles, "second")
 }
 
 func pick[T any](rnd *rand.Rand, from []T) T { return from[rnd.IntN(len(from))] }
@@ -138,7 +150,7 @@ func (h randomHistory) pushOne() {
 	}
 	parts := []part{pick(h.rnd, h.parts)}
 	// The sources of one program would also be served for the other, so a package with sources has only one module.
-	if more := pick(h.rnd, h.parts); h.rnd.IntN(2) == 0 && more.module != parts[0].module && !strings.Contains(more.roles+parts[0].roles, "source") {
+	if more := pick(h.rnd, h.parts); h.rnd.IntN(2) == 0 && more.module != parts[0].module && !more.hasSources() && !parts[0].hasSources() {
 		parts = append(parts, more)
 	}
 	h.push(fmt.Sprint(len(h.modules)/2), labels, parts...)

@@ -14,6 +14,7 @@ type plan struct {
 	entries []*entry // the latest push first
 	byID    map[catalog.PackageID]*entry
 	needs   *view.Needs
+	needed  int // packages that stay only because kept packages need them
 }
 
 // makePlan applies the rules, and then keeps the packages that other kept packages need.
@@ -35,6 +36,7 @@ func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*pla
 		return nil, err
 	}
 	for id, need := range p.needs.Providers() {
+		p.needed++
 		by := "package " + string(need.Package)
 		if user := p.byID[need.Package]; user != nil { // it may have become good a moment ago
 			by += fmt.Sprintf(", %s %s,", user.product, user.version)

@@ -120,7 +120,7 @@ func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) 
 	if err != nil {
 		return out, err
 	}
-	out.Warnings = append(out.Warnings, p.buildWarnings(settings.Retention)...)
+	out.Warnings = append(out.Warnings, p.warnings(settings.Retention)...)
 	p.fill(&out, limit)
 	if out.Delete == 0 {
 		return out, nil

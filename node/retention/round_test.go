@@ -149,7 +149,7 @@ func TestWarnings(t *testing.T) {
 func TestWarningAboutLargeBuild(t *testing.T) {
 	for size, want := range map[int]int{largeBuild: 0, largeBuild + 1: 1, 3 * largeBuild: 1} {
 		p := plan{entries: slices.Repeat([]*entry{{build: build{version: "nightly"}}}, size)}
-		if got := p.buildWarnings(rules(t, "last=5")); len(got) != want {
+		if got := p.warnings(rules(t, "last=5")); len(got) != want {
 			t.Errorf("a build of %d packages has the warnings %q, want %d", size, got, want)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 const (
 	largeBuild     = 50 // packages; a build with more probably has a version that never changes
+	manyNeeded     = 50 // packages that stay because of needs; more are probably a chain in which each build needs the previous one
 	maxLargeBuilds = 5  // that a preview warns about
 )
 
@@ -60,8 +61,12 @@ func (s *Service) anyPackage(ctx context.Context, filter view.PackageFilter) (bo
 	}
 }
 
-// buildWarnings describes the builds with so many packages that last=N probably keeps more than its author means.
-func (p *plan) buildWarnings(rules []catalog.RetentionRule) (warnings []string) {
+// warnings describes why the rules probably keep more than their author means.
+func (p *plan) warnings(rules []catalog.RetentionRule) (warnings []string) {
+	if p.needed > manyNeeded {
+		warnings = append(warnings, fmt.Sprintf("%d packages stay only because other packages need their files; "+
+			"push each program with its debug files, even if it has not changed: the cluster stores equal files once", p.needed))
+	}
 	sizes := map[build]int{}
 	var large []build
 	for _, e := range p.entries {

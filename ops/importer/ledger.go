@@ -45,7 +45,7 @@ func recordOf(p catalog.Package) record {
 // the hash.
 func seriesOf(product, version string, labels map[string]string) string {
 	if id := labels[catalog.LabelTransaction]; id != "" {
-		return strings.Join([]string{id, labels[labelDate], product, version}, "\n")
+		return strings.Join([]string{id, labels[catalog.LabelTransactionDate], product, version}, "\n")
 	}
 	return looseSeries(product)
 }

@@ -15,9 +15,6 @@ import (
 	"symkeep/ops"
 )
 
-// labelDate has the date of a transaction, on the clock of the machine that added it.
-const labelDate = "symstore-date"
-
 // Bounds of a package of files that belong to no transaction.
 const (
 	partFiles = 2000
@@ -138,7 +135,7 @@ func keyOf(e symstore.Entry) string { return e.Name + "/" + e.ID + "/" + e.Name 
 func transactionBatch(t symstore.Transaction) *batch {
 	b := &batch{
 		transaction: t.ID, product: line(t.Product), version: line(t.Version), comment: t.Comment,
-		labels: map[string]string{catalog.LabelTransaction: line(t.ID), labelDate: line(t.Time)},
+		labels: map[string]string{catalog.LabelTransaction: line(t.ID), catalog.LabelTransactionDate: line(t.Time)},
 	}
 	if strings.TrimSpace(t.Version) == "" {
 		b.version = line(t.Time) // packages need one

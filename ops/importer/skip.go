@@ -88,7 +88,7 @@ func (l *ledger) findForgotten(match func(*record) bool) *record {
 // existedAt reports whether the store may have had the transaction at a time. Its date has no time zone.
 func (b *batch) existedAt(t time.Time) bool {
 	const easternmostZone = 14 * time.Hour
-	date, err := time.Parse(time.DateTime, b.labels[labelDate])
+	date, err := time.Parse(time.DateTime, b.labels[catalog.LabelTransactionDate])
 	return err != nil || date.Add(-easternmostZone).Before(t)
 }
 

@@ -69,15 +69,20 @@ func DecodeFile(v []byte) *FileRow {
 }
 
 // PeekReport returns parts of the report in a file row, many times faster than DecodeFile: the kind, the first debug id, and
-// the JSON list of qualities without its brackets. No text in a row can be mistaken for a field, because its quotation marks
-// have a backslash.
+// the JSON list of qualities without its brackets.
 func PeekReport(v []byte) (kind, debugID, quality []byte) {
-	between := func(begin, end string) []byte {
-		_, rest, _ := bytes.Cut(v[FileHeadLen:], []byte(begin))
-		value, _, _ := bytes.Cut(rest, []byte(end))
-		return value
-	}
-	return between(`kind":"`, `"`), between(`debug_id":"`, `"`), between(`quality":[`, `]`)
+	return between(v, `kind":"`, `"`), between(v, `debug_id":"`, `"`), between(v, `quality":[`, `]`)
+}
+
+// PeekSource returns the path of a source file in its row, with the escapes of JSON.
+func PeekSource(v []byte) []byte { return between(v, `source":"`, `","token":`) }
+
+// between returns a part of the JSON in a file row. No text in the row can be mistaken for a field, because its quotation marks have
+// a backslash.
+func between(v []byte, begin, end string) []byte {
+	_, rest, _ := bytes.Cut(v[FileHeadLen:], []byte(begin))
+	value, _, _ := bytes.Cut(rest, []byte(end))
+	return value
 }
 
 // file converts the row of file no to a catalog.File without findings.

@@ -15,6 +15,7 @@ type Need struct {
 	Provider catalog.PackageID
 	Name     string // base name of the file in the provider
 	Sources  bool   // the package needs the source files of this file
+	More     bool   // set by Losses if the package loses other files, too
 }
 
 // Needs has the files that good packages need, and that debuggers would no longer get if some packages were deleted.
@@ -33,7 +34,8 @@ type goodPackage struct {
 	id             catalog.PackageID
 	token, verdict uint64
 	doomed         bool
-	missingSources int
+	sources        *sourceSet    // nil if it has no source files
+	lacksSources   bool          // it has some source files, but not all that its debug information names
 	files          []fileSummary // by number, without source files
 	needs          []*risk
 	provides       *risk // the latest risk for which it is a provider
@@ -86,7 +88,7 @@ func (views Views) Needs(ctx context.Context, doomed func(catalog.PackageID) boo
 func (n *Needs) addWants(key symid.Key, offers []offer) {
 	var room [4]symid.Module
 	for _, o := range offers {
-		for _, m := range o.appendModules(room[:0], key) {
+		for _, m := range key.AppendAssigned(o.appendModules(room[:0], key)) {
 			n.wants = append(n.wants, want{m, o.pkg})
 		}
 	}
@@ -100,13 +102,18 @@ func (n *Needs) addRisks(key symid.Key, offers []offer) {
 	slices.SortFunc(offers, func(a, b offer) int { // the order of better
 		return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.pkg.verdict, b.pkg.verdict))
 	})
-	wanted := offers[0].quality &^ hasSources
+	wanted := offers[0].quality // with hasSources, the file itself may contain sources or their URLs
+	if offers[0].pkg.sources != nil {
+		wanted &^= hasSources
+	}
 	if key.Kind == symid.KindBuildID && key.Artifact == symid.Executable && wanted&hasLines != 0 {
 		n.addRisk(key, fileProviders(offers, 0), false) // the debug information of this program has its own key
 		return
 	}
 	n.addRisk(key, fileProviders(offers, wanted), false)
-	n.addRisk(key, sourceProviders(offers), true)
+	for _, providers := range sourceProviders(offers) {
+		n.addRisk(key, providers, true)
+	}
 }
 
 // fileProviders returns the doomed offers with the wanted qualities, unless the offer that debuggers would get instead has them.
@@ -122,24 +129,6 @@ func fileProviders(offers []offer, wanted qualities) (providers []offer) {
 		default:
 			return providers
 		}
-	}
-	return providers
-}
-
-// sourceProviders returns the offers whose packages lack the fewest source files, unless one of these packages stays. The catalog
-// does not record which source files belong to which program, so it cannot compare them one by one.
-func sourceProviders(offers []offer) (providers []offer) {
-	for _, o := range offers {
-		switch {
-		case o.quality&hasSources == 0:
-		case len(providers) == 0 || o.pkg.missingSources < providers[0].pkg.missingSources:
-			providers = append(providers[:0], o)
-		case o.pkg.missingSources == providers[0].pkg.missingSources:
-			providers = append(providers, o)
-		}
-	}
-	if slices.ContainsFunc(providers, func(o offer) bool { return !o.pkg.doomed }) {
-		return nil
 	}
 	return providers
 }
@@ -172,9 +161,13 @@ func (r *risk) need(by *goodPackage) Need {
 // Losses returns one lost file for each package that stays and would lose something, the newest package first.
 func (n *Needs) Losses() (losses []Need) {
 	for _, p := range slices.Backward(n.packages) {
-		if !p.doomed && len(p.needs) > 0 {
-			losses = append(losses, p.needs[0].need(p))
+		if p.doomed || len(p.needs) == 0 {
+			continue
 		}
+		first := max(0, slices.IndexFunc(p.needs, func(r *risk) bool { return !r.sources }))
+		loss := p.needs[first].need(p)
+		loss.More = slices.ContainsFunc(p.needs, func(r *risk) bool { return r.name != loss.Name || r.sources != loss.Sources })
+		losses = append(losses, loss)
 	}
 	return losses
 }
@@ -222,7 +215,7 @@ func modulesOf(f catalog.File) (modules []symid.Module) {
 		keys = append(keys, finding.NeededKeys()...)
 	}
 	for _, k := range keys {
-		modules = k.AppendModules(modules, f.Kind == catalog.KindPE)
+		modules = k.AppendAssigned(k.AppendModules(modules, f.Kind == catalog.KindPE))
 	}
 	for _, ids := range f.IDs {
 		if id, err := symid.ParseDebugID(ids.DebugID); err == nil {

@@ -38,6 +38,14 @@ type fileSummary struct {
 	pdb     symid.Module // of the PDB that a PE image names, or 0
 }
 
+// file returns the summary of a file, or nil for a source file.
+func (p *goodPackage) file(no int) *fileSummary {
+	if i, found := slices.BinarySearchFunc(p.files, no, func(f fileSummary, no int) int { return cmp.Compare(int(f.no), no) }); found {
+		return &p.files[i]
+	}
+	return nil
+}
+
 // An offer is a file of a good package that has a key.
 type offer struct {
 	fileSummary
@@ -62,6 +70,8 @@ func (n *Needs) readPackages(ctx context.Context, views Views, doomed func(catal
 }
 
 func (n *Needs) readFiles(ctx context.Context, views Views) error {
+	sources := newSourceSets()
+	defer sources.endPackage()
 	return views.eachRow(ctx, schema.BucketFiles, func(k, v []byte) {
 		p := n.byID[catalog.PackageID(k[:schema.PackageLen])]
 		if p == nil {
@@ -69,6 +79,7 @@ func (n *Needs) readFiles(ctx context.Context, views Views) error {
 		}
 		kind, debugID, quality := schema.PeekReport(v)
 		if string(kind) == string(catalog.KindSource) {
+			sources.add(p, schema.PeekSource(v))
 			return
 		}
 		f := fileSummary{no: int32(schema.FileNo(k)), isPE: string(kind) == string(catalog.KindPE)}
@@ -86,25 +97,33 @@ func (n *Needs) readFiles(ctx context.Context, views Views) error {
 	})
 }
 
-// readFindings adds the links to dwz files, and the numbers of missing source files.
+// readFindings adds the links to dwz files, and marks the packages that lack source files.
 func (n *Needs) readFindings(ctx context.Context, views Views) error {
 	altLink, noSource := []byte(`{"code":"`+catalog.CodeAltLink), []byte(`{"code":"`+catalog.CodeNoSource)
-	return views.eachRow(ctx, schema.BucketFindings, func(k, v []byte) {
-		if !bytes.HasPrefix(v, altLink) && !bytes.HasPrefix(v, noSource) {
-			return
+	return views.eachStep(ctx, schema.BucketFindings, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+		switch p := n.byID[catalog.PackageID(k[:schema.PackageLen])]; {
+		case p == nil || p.token != binary.BigEndian.Uint64(k[schema.PackageLen:]):
+		case bytes.HasPrefix(v, noSource):
+			p.lacksSources = true
+		case bytes.HasPrefix(v, altLink):
+			n.addLink(c.Bucket().Tx(), p, int(binary.BigEndian.Uint32(k[schema.PackageLen+8:]))-1, schema.DecodeFinding(v))
 		}
-		p := n.byID[catalog.PackageID(k[:schema.PackageLen])]
-		if p == nil || p.token != binary.BigEndian.Uint64(k[schema.PackageLen:]) {
-			return
-		}
-		f := schema.DecodeFinding(v)
-		p.missingSources += f.MissingSources()
-		for _, key := range f.NeededKeys() {
-			for _, m := range key.AppendModules(nil, false) {
-				n.wants = append(n.wants, want{m, p})
-			}
-		}
+		return c.Next()
 	})
+}
+
+// addLink adds the link from a file to its dwz file. If no package serves the dwz file, debuggers cannot use the file.
+func (n *Needs) addLink(tx *bolt.Tx, p *goodPackage, no int, link catalog.Finding) {
+	served := false
+	for _, key := range link.NeededKeys() {
+		for _, m := range key.AppendModules(nil, false) {
+			n.wants = append(n.wants, want{m, p})
+		}
+		served = served || len(Candidates(tx, key.Index())) > 0
+	}
+	if f := p.file(no); f != nil && !served {
+		f.quality &^= hasLines | hasTypes
+	}
 }
 
 // eachKey calls visit with the offers for each key, except for the keys of source files.
@@ -134,11 +153,11 @@ func (n *Needs) offerOf(tail, v []byte) (offer, bool) {
 	if p == nil || p.token != binary.BigEndian.Uint64(v) {
 		return offer{}, false
 	}
-	i, found := slices.BinarySearchFunc(p.files, int32(schema.FileNo(file)), func(f fileSummary, no int32) int { return cmp.Compare(f.no, no) })
-	if !found {
+	f := p.file(schema.FileNo(file))
+	if f == nil {
 		return offer{}, false // a source file, under its checksum
 	}
-	return offer{fileSummary: p.files[i], pkg: p, rank: int(^binary.BigEndian.Uint32(tail)), name: v[8:]}, true
+	return offer{fileSummary: *f, pkg: p, rank: int(^binary.BigEndian.Uint32(tail)), name: v[8:]}, true
 }
 
 // eachRow calls visit for all rows of a bucket.

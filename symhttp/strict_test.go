@@ -20,7 +20,7 @@ func TestUnknownFields(t *testing.T) {
 		{"cluster/access", `{"debugger":"token"}`, "debugger"},
 		{"cluster/retention", `{"rules":["last=1"],"pin_tag":["v*"]}`, "pin_tag"},
 		{"cluster/retention", `{"rules":["last=1"],"pin_tags":["v*"]}`, ""},
-		{"packages/plan", `{"change":"purge","query":{"product":"app","verison":"1"}}`, "query.verison"},
+		{"packages/plan", `{"change":"purge","query":{"product":"app","versions":"1"}}`, "query.versions"},
 		{"packages/plan", `{"change":"purge","query":{"product":"app","until":"2026-01-01T00:00:00Z"}}`, ""},
 		{"packages/" + string(packageID) + "/pin", `{"of_a_later_version":1}`, ""},
 	} {

@@ -1,5 +1,5 @@
-// Package ci reads which job of a CI system this process runs in, from the environment variables that GitHub
-// Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity and Buildkite document.
+// Package ci reads which job of a CI system this process runs in, from the environment variables and files that
+// GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity and Buildkite document.
 package ci
 
 import (
@@ -11,7 +11,7 @@ import (
 // A Job is what a CI system says about the job that it runs. Every field may be empty.
 type Job struct {
 	URL    string // page of the job, or of its build
-	Branch string // that was built; of a pull request its source branch
+	Branch string // that was built; of a pull request its source branch, as OWNER:BRANCH if it is in a fork
 	Tag    string // that was built
 	Commit string // that was checked out; of a pull request often its merge with the target branch
 	Change string // number of the pull request or merge request
@@ -44,57 +44,35 @@ func (j Job) Labels() map[string]string {
 	return labels
 }
 
-// setRef sets what a full name of git says: refs/heads/main, refs/tags/v1 or refs/pull/7/merge. The branch
-// of a pull request is source, which may have a full name too.
-func (j *Job) setRef(ref, source string) {
-	branch, isBranch := strings.CutPrefix(ref, "refs/heads/")
-	tag, isTag := strings.CutPrefix(ref, "refs/tags/")
-	change, isChange := strings.CutPrefix(ref, "refs/pull/")
-	switch {
-	case isBranch:
-		j.Branch = branch
-	case isTag:
-		j.Tag = tag
-	case isChange:
-		j.Change, _, _ = strings.Cut(change, "/")
-		j.Branch = strings.TrimPrefix(source, "refs/heads/")
-	}
-}
-
-// github follows docs.github.com, "Variables reference". GITHUB_HEAD_REF counts for refs/pull only: a job for
-// pull_request_target has it too, and builds the target branch.
-func github(getenv func(string) string) Job {
-	if getenv("GITHUB_ACTIONS") != "true" {
-		return Job{}
-	}
-	e := readEvent(getenv("GITHUB_EVENT_PATH"))
-	j := Job{Commit: getenv("GITHUB_SHA"), Repo: getenv("GITHUB_REPOSITORY"), Author: e.HeadCommit.Author.Email, Pusher: e.Pusher.Email}
-	j.setRef(getenv("GITHUB_REF"), getenv("GITHUB_HEAD_REF"))
-	if j.Change != "" && e.PullRequest.Head.SHA != j.Commit {
-		j.Head = e.PullRequest.Head.SHA
-	}
-	server, repository, run := getenv("GITHUB_SERVER_URL"), getenv("GITHUB_REPOSITORY"), getenv("GITHUB_RUN_ID")
-	if server != "" && repository != "" && run != "" {
-		j.URL = server + "/" + repository + "/actions/runs/" + run
-	}
-	return j
-}
-
 // gitlab follows docs.gitlab.com, "Predefined CI/CD variables reference". CI_COMMIT_BRANCH is missing in
 // pipelines for tags and merge requests.
 func gitlab(getenv func(string) string) Job {
 	if getenv("GITLAB_CI") != "true" {
 		return Job{}
 	}
-	return Job{
+	j := Job{
 		URL:    cmp.Or(getenv("CI_JOB_URL"), getenv("CI_PIPELINE_URL")),
-		Branch: cmp.Or(getenv("CI_MERGE_REQUEST_SOURCE_BRANCH_NAME"), getenv("CI_EXTERNAL_PULL_REQUEST_SOURCE_BRANCH_NAME"), getenv("CI_COMMIT_BRANCH")),
+		Branch: getenv("CI_COMMIT_BRANCH"),
 		Tag:    getenv("CI_COMMIT_TAG"),
 		Commit: getenv("CI_COMMIT_SHA"),
-		Change: cmp.Or(getenv("CI_MERGE_REQUEST_IID"), getenv("CI_EXTERNAL_PULL_REQUEST_IID")),
 		Head:   getenv("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), // set only if Commit is a merge
 		Repo:   getenv("CI_PROJECT_PATH"), Author: address(getenv("CI_COMMIT_AUTHOR")), Pusher: getenv("GITLAB_USER_EMAIL"),
 	}
+	if number := getenv("CI_MERGE_REQUEST_IID"); number != "" {
+		// The pipeline may run in the fork, so CI_PROJECT_PATH is not always the target.
+		from, into := getenv("CI_MERGE_REQUEST_SOURCE_PROJECT_PATH"), cmp.Or(getenv("CI_MERGE_REQUEST_PROJECT_PATH"), j.Repo)
+		j.setPull(pull{
+			number: number, source: getenv("CI_MERGE_REQUEST_SOURCE_BRANCH_NAME"), target: getenv("CI_MERGE_REQUEST_TARGET_BRANCH_NAME"), owner: ownerOf(from),
+			fork: differ(from, into) || differ(getenv("CI_MERGE_REQUEST_SOURCE_PROJECT_ID"), getenv("CI_MERGE_REQUEST_PROJECT_ID")),
+		})
+	} else if number := getenv("CI_EXTERNAL_PULL_REQUEST_IID"); number != "" {
+		from := getenv("CI_EXTERNAL_PULL_REQUEST_SOURCE_REPOSITORY")
+		j.setPull(pull{
+			number: number, source: getenv("CI_EXTERNAL_PULL_REQUEST_SOURCE_BRANCH_NAME"), target: getenv("CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME"),
+			owner: ownerOf(from), fork: differ(from, getenv("CI_EXTERNAL_PULL_REQUEST_TARGET_REPOSITORY")),
+		})
+	}
+	return j
 }
 
 // azure follows learn.microsoft.com, "Use predefined variables". BUILD_SOURCEBRANCHNAME is no help: it is the
@@ -108,12 +86,15 @@ func azure(getenv func(string) string) Job {
 		j.Repo = getenv("BUILD_REPOSITORY_NAME")
 	}
 	ref := getenv("BUILD_SOURCEBRANCH")
-	j.setRef(ref, getenv("SYSTEM_PULLREQUEST_SOURCEBRANCH"))
-	if j.Change != "" { // GitHub's number, which is not the id that Azure has for it
-		j.Change = cmp.Or(getenv("SYSTEM_PULLREQUEST_PULLREQUESTNUMBER"), j.Change)
+	if !strings.Contains(ref, ";") { // a shelveset of TFVC has a semicolon
+		j.setRef(ref)
 	}
-	if !strings.HasPrefix(ref, "refs/") && !strings.Contains(ref, ";") { // TFVC; a shelveset has a semicolon
-		j.Branch = ref
+	if id := cmp.Or(j.Change, getenv("SYSTEM_PULLREQUEST_PULLREQUESTID")); id != "" {
+		j.setPull(pull{
+			number: cmp.Or(getenv("SYSTEM_PULLREQUEST_PULLREQUESTNUMBER"), id), // GitHub's number differs from the id that Azure has for it
+			source: getenv("SYSTEM_PULLREQUEST_SOURCEBRANCH"), target: getenv("SYSTEM_PULLREQUEST_TARGETBRANCH"),
+			fork: strings.EqualFold(getenv("SYSTEM_PULLREQUEST_ISFORK"), "true"),
+		})
 	}
 	server := cmp.Or(getenv("SYSTEM_COLLECTIONURI"), getenv("SYSTEM_TEAMFOUNDATIONCOLLECTIONURI"))
 	project, build := getenv("SYSTEM_TEAMPROJECT"), getenv("BUILD_BUILDID")
@@ -130,52 +111,18 @@ func buildkite(getenv func(string) string) Job {
 		return Job{}
 	}
 	j := Job{
-		URL: getenv("BUILDKITE_BUILD_URL"), Branch: getenv("BUILDKITE_BRANCH"), Tag: getenv("BUILDKITE_TAG"),
-		Commit: getenv("BUILDKITE_COMMIT"), Change: getenv("BUILDKITE_PULL_REQUEST"), Repo: repoOf(getenv("BUILDKITE_REPO")),
+		URL: getenv("BUILDKITE_BUILD_URL"), Tag: getenv("BUILDKITE_TAG"), Commit: getenv("BUILDKITE_COMMIT"), Repo: repoOf(getenv("BUILDKITE_REPO")),
 		Author: getenv("BUILDKITE_BUILD_AUTHOR_EMAIL"), Pusher: getenv("BUILDKITE_BUILD_CREATOR_EMAIL"),
 	}
-	if j.Branch == j.Tag {
-		j.Branch = ""
+	if branch := getenv("BUILDKITE_BRANCH"); branch != j.Tag {
+		j.setRef(branch)
 	}
 	if j.Commit == "HEAD" {
 		j.Commit = ""
 	}
-	if j.Change == "false" {
-		j.Change = ""
-	}
-	return j
-}
-
-// teamcity follows jetbrains.com/help/teamcity, "List of Predefined Build Parameters". The branch is a parameter
-// that is no environment variable.
-func teamcity(getenv func(string) string) Job {
-	if getenv("TEAMCITY_VERSION") == "" {
-		return Job{}
-	}
-	return Job{URL: getenv("BUILD_URL"), Commit: getenv("BUILD_VCS_NUMBER")}
-}
-
-// jenkins follows the page /env-vars.html of every Jenkins. Its agents have JENKINS_URL outside of builds too.
-// BRANCH_NAME is set by multibranch projects: for a tag it is the tag, for a pull request it is PR-7.
-func jenkins(getenv func(string) string) Job {
-	if getenv("JENKINS_URL") == "" || getenv("BUILD_URL") == "" {
-		return Job{}
-	}
-	j := Job{
-		URL: getenv("BUILD_URL"), Tag: getenv("TAG_NAME"), Commit: getenv("GIT_COMMIT"), Change: getenv("CHANGE_ID"),
-		Repo: repoOf(getenv("GIT_URL")), Author: getenv("CHANGE_AUTHOR_EMAIL"),
-	}
-	switch branch := getenv("GIT_BRANCH"); {
-	case j.Tag != "":
-	case j.Change != "":
-		j.Branch = getenv("CHANGE_BRANCH")
-	case getenv("BRANCH_NAME") != "":
-		j.Branch = getenv("BRANCH_NAME")
-	case strings.HasPrefix(branch, "refs/tags/"):
-		j.Tag = strings.TrimPrefix(branch, "refs/tags/")
-	case branch != "detached":
-		branch = strings.TrimPrefix(strings.TrimPrefix(branch, "refs/heads/"), "refs/remotes/")
-		j.Branch = strings.TrimPrefix(branch, "origin/")
+	if number := getenv("BUILDKITE_PULL_REQUEST"); number != "" && number != "false" {
+		from := repoOf(getenv("BUILDKITE_PULL_REQUEST_REPO"))
+		j.setPull(pull{number: number, source: j.Branch, target: getenv("BUILDKITE_PULL_REQUEST_BASE_BRANCH"), owner: ownerOf(from), fork: differ(from, j.Repo)})
 	}
 	return j
 }

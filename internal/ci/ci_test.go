@@ -2,7 +2,6 @@ package ci_test
 
 import (
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -82,13 +81,7 @@ func TestDetect(t *testing.T) {
 
 // TestPeople finds the repository, the author and the person who started the job.
 func TestPeople(t *testing.T) {
-	event := func(text string) string {
-		path := filepath.Join(t.TempDir(), "event.json")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
+	event := func(text string) string { return writeFile(t, "event.json", text) }
 	github := env{"GITHUB_ACTIONS": "true", "GITHUB_REPOSITORY": "octocat/app", "GITHUB_SHA": sha}
 	const head = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 	for name, tt := range map[string]struct {

@@ -3,19 +3,13 @@ package ci
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"io"
 	"net/url"
-	"os"
 	"os/exec"
 	"strings"
 	"time"
 )
 
-const (
-	gitTimeout = 5 * time.Second
-	maxEvent   = 25 << 20 // bytes: GitHub sends no larger payload
-)
+const gitTimeout = 5 * time.Second
 
 // FindAuthor sets Author by the Git checkout in the current directory, unless the CI system named it. Without Git, a
 // checkout or the commit it stays empty.
@@ -37,33 +31,6 @@ func authorOf(ctx context.Context, commit string) string {
 		return ""
 	}
 	return strings.TrimSpace(string(out))
-}
-
-// An event is the part of GitHub's webhook payloads push and pull_request that a Job needs.
-type event struct {
-	HeadCommit struct {
-		Author struct{ Email string }
-	} `json:"head_commit"`
-	Pusher      struct{ Email string }
-	PullRequest struct {
-		Head struct{ SHA string }
-	} `json:"pull_request"`
-}
-
-// readEvent reads the payload of the event that started a job. What cannot be read is empty.
-func readEvent(path string) (e event) {
-	if path == "" {
-		return event{}
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return event{}
-	}
-	defer file.Close()
-	if json.NewDecoder(io.LimitReader(file, maxEvent)).Decode(&e) != nil {
-		return event{}
-	}
-	return e
 }
 
 // address returns a@example.org of "Ann <a@example.org>".

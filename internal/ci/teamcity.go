@@ -1,0 +1,92 @@
+package ci
+
+import (
+	"cmp"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+)
+
+const maxProperties = 16 << 20 // bytes that are read of a file with parameters
+
+// teamcity follows jetbrains.com/help/teamcity, "List of Predefined Build Parameters". The branch is no environment variable.
+// It is in the file of the configuration parameters, which the file of the system properties names.
+func teamcity(getenv func(string) string) Job {
+	if getenv("TEAMCITY_VERSION") == "" {
+		return Job{}
+	}
+	j := Job{URL: getenv("BUILD_URL"), Commit: getenv("BUILD_VCS_NUMBER")}
+	system := readProperties(getenv("TEAMCITY_BUILD_PROPERTIES_FILE"))
+	params := readProperties(system["teamcity.configuration.properties.file"])
+	j.setRef(teamcityRef(params))
+	if number := cmp.Or(params["teamcity.pullRequest.number"], j.Change); number != "" {
+		source := params["teamcity.pullRequest.source.branch"] // not set for a fork
+		j.setPull(pull{number: number, source: source, target: params["teamcity.pullRequest.target.branch"], fork: source == ""})
+	}
+	return j
+}
+
+// teamcityRef returns the name of what was built, for setRef. The logical name of the branch does not say whether it is a tag,
+// but each VCS root has the full name. If there are several roots, the logical name selects one.
+func teamcityRef(params map[string]string) string {
+	logical := params["teamcity.build.branch"]
+	if logical == "<default>" {
+		logical = ""
+	}
+	var refs []string
+	for name, ref := range params {
+		if strings.HasPrefix(name, "teamcity.build.vcs.branch.") {
+			refs = append(refs, ref)
+		}
+	}
+	slices.Sort(refs)
+	if refs = slices.Compact(refs); len(refs) == 1 {
+		return refs[0]
+	}
+	if i := slices.IndexFunc(refs, func(ref string) bool { return strings.HasSuffix(ref, "/"+logical) }); i >= 0 {
+		return refs[i]
+	}
+	return logical
+}
+
+// readProperties reads a file that java.util.Properties.store wrote: it has NAME=VALUE on each line. If the file cannot be read,
+// the result is empty.
+func readProperties(path string) map[string]string {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, maxProperties))
+	if err != nil {
+		return nil
+	}
+	properties := map[string]string{}
+	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
+		if name, value, ok := strings.Cut(line, "="); ok && strings.HasPrefix(name, "teamcity.") {
+			properties[strings.TrimSpace(name)] = unescape(strings.TrimSpace(value))
+		}
+	}
+	return properties
+}
+
+// unescape decodes the value of a property. A backslash is followed by a literal character, or by u and a UTF-16 code unit.
+func unescape(value string) string {
+	var units []uint16
+	for {
+		plain, rest, _ := strings.Cut(value, `\`)
+		units = append(units, utf16.Encode([]rune(plain))...)
+		if rest == "" {
+			return string(utf16.Decode(units))
+		}
+		value = rest
+		if unit, err := strconv.ParseUint(rest[1:min(5, len(rest))], 16, 16); rest[0] == 'u' && len(rest) >= 5 && err == nil {
+			units, value = append(units, uint16(unit)), rest[5:]
+		} else if rest[0] == '\\' {
+			units, value = append(units, '\\'), rest[1:]
+		}
+	}
+}

@@ -54,7 +54,16 @@ func (b *Budget) Take(bytes int64) error { return b.add(&b.read, int(bytes)) }
 // Name counts the name that a caller keeps of a member. Names may be up to 1 MiB long
 // each, and cost an archive next to nothing.
 func (b *Budget) Name(name string) error {
-	if b.names += int64(len(name)); b.names > b.limits.Names {
+	b.names += int64(len(name))
+	return b.Crowded()
+}
+
+// Crowded returns a *LimitError if the archive has too many members or too long names so far.
+func (b *Budget) Crowded() error {
+	switch {
+	case b.members > b.limits.Members:
+		return &LimitError{"files in the archive", int64(b.limits.Members), int64(b.members)}
+	case b.names > b.limits.Names:
 		return &LimitError{"bytes of names in the archive", b.limits.Names, b.names}
 	}
 	return nil
@@ -71,16 +80,19 @@ func (b *Budget) enter() error {
 func (b *Budget) leave() { b.depth-- }
 
 func (b *Budget) member() error {
-	if b.members++; b.members > b.limits.Members {
-		return &LimitError{"files in the archive", int64(b.limits.Members), int64(b.members)}
-	}
-	return nil
+	b.members++
+	return b.Crowded()
 }
 
 // add counts n bytes on one of the two counters.
 func (b *Budget) add(counter *int64, n int) error {
 	*counter += int64(n)
-	switch total := *counter; {
+	return b.check(*counter)
+}
+
+// check returns a *LimitError if so many unpacked bytes are too many.
+func (b *Budget) check(total int64) error {
+	switch {
 	case total > b.limits.Bytes:
 		return &LimitError{"unpacked bytes", b.limits.Bytes, total}
 	case total > b.limits.RatioFrom && total/max(b.packed, 1) >= b.limits.Ratio:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path"
 	"strings"
 
@@ -84,9 +85,13 @@ func init() {
 // An error of visit ends the walk and is returned as it is. Faulty tells errors of
 // the content from all others.
 func Walk(ctx context.Context, src Source, b *Budget, visit func(Member) error) error {
-	w := &walk{ctx: ctx, budget: b, visit: visit, in: &input{r: src.ReaderAt}, size: src.Size, name: src.Name}
-	defer b.leave()
-	if err := b.enter(); err != nil {
+	return (&walk{ctx: ctx, budget: b, visit: visit}).run(src)
+}
+
+func (w *walk) run(src Source) error {
+	w.in, w.size, w.name = &input{r: src.ReaderAt}, src.Size, src.Name
+	defer w.budget.leave()
+	if err := w.budget.enter(); err != nil {
 		return err
 	}
 	f, err := symfile.Sniff(w.in, src.Size)
@@ -101,8 +106,8 @@ func Walk(ctx context.Context, src Source, b *Budget, visit func(Member) error) 
 	switch {
 	case w.visitErr != nil:
 		return w.visitErr
-	case ctx.Err() != nil:
-		return ctx.Err()
+	case w.ctx.Err() != nil:
+		return w.ctx.Err()
 	case w.in.err != nil:
 		return w.in.err
 	}
@@ -119,6 +124,7 @@ type walk struct {
 	name     string
 	format   symfile.Format
 	links    bool // the archive may hold hard links
+	skim     bool // see Skim
 	visitErr error
 }
 
@@ -177,6 +183,9 @@ type content struct {
 // Read implements io.Reader.
 func (c *content) Read(p []byte) (int, error) {
 	if err := c.w.ctx.Err(); err != nil {
+		return 0, err
+	}
+	if err := c.w.budget.check(c.w.budget.read + min(max(c.left, 0), math.MaxInt64/2)); err != nil { // the size in the header is enough to refuse
 		return 0, err
 	}
 	n, err := c.r.Read(p)

@@ -21,6 +21,9 @@ func (w *walk) tarFile() error { return w.tar(bufio.NewReaderSize(w.section(0), 
 
 // tar visits the members of a tar in any of its forms.
 func (w *walk) tar(r io.Reader) error {
+	if w.skim {
+		return w.skimTar(r)
+	}
 	w.links = true
 	t := tar.NewReader(r)
 	for first := true; ; first = false {

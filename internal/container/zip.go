@@ -3,13 +3,17 @@ package container
 import (
 	"archive/zip"
 	"bufio"
+	"bytes"
 	"compress/bzip2"
+	"encoding/binary"
 	"errors"
 	"io"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/therootcompany/xz"
+
+	"symkeep/internal/symfile"
 )
 
 // zipDirectory bounds the directory of a zip, which is held in memory as a few
@@ -25,6 +29,9 @@ const (
 )
 
 func (w *walk) zip() error {
+	if size := w.zipDirectorySize(); size > zipDirectory && size < w.size {
+		return &LimitError{"bytes of the zip directory", zipDirectory, size}
+	}
 	in := &bounded{in: w.in, left: zipDirectory}
 	z, err := zip.NewReader(in, w.size)
 	if err != nil {
@@ -50,6 +57,27 @@ func (w *walk) zip() error {
 		}
 	}
 	return nil
+}
+
+// zipDirectorySize returns the size of the directory as the end of the zip declares it, or 0 (APPNOTE.TXT, sections 4.3.14 to
+// 4.3.16). Reading a directory up to the limit would take 200 MB.
+func (w *walk) zipDirectorySize() int64 {
+	const end, locator, record, maxComment = 22, 20, 56, 1 << 16
+	le := binary.LittleEndian
+	tail := make([]byte, min(w.size, locator+end+maxComment))
+	n, _ := w.in.ReadAt(tail, w.size-int64(len(tail)))
+	at := bytes.LastIndex(tail[:n], []byte("PK\x05\x06"))
+	if at < locator || at+end > n {
+		return 0
+	}
+	if l := tail[at-locator:]; bytes.HasPrefix(l, []byte("PK\x06\x07")) {
+		b, err := symfile.Read(w.in, w.size, int64(le.Uint64(l[8:])), record, "end of the zip64 directory", ErrDamaged)
+		if err != nil || !bytes.HasPrefix(b, []byte("PK\x06\x06")) {
+			return 0
+		}
+		return int64(le.Uint64(b[40:]))
+	}
+	return int64(le.Uint32(tail[at+12:]))
 }
 
 func (w *walk) zipMember(f *zip.File, name string) error {

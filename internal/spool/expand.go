@@ -46,7 +46,8 @@ type File struct {
 // error that container.Faulty recognises is the archive's fault; then there are no
 // files. Any other is one of r, of ctx or of the disk.
 func (d *Dir) Expand(ctx context.Context, r io.ReaderAt, size int64, path string, skip func(path string) bool) ([]File, error) {
-	e := &expansion{d: d, ctx: ctx, skip: skip, budget: container.NewBudget(d.limits, size), byPath: map[string]int{}, linked: map[string]Answered{}}
+	e := &expansion{d: d, ctx: ctx, skip: skip, budget: container.NewBudget(d.limits, size), byPath: map[string]int{}, linked: map[string]Answered{}, ahead: map[string]bool{}}
+	e.survey = func() error { return (&survey{e: e, budget: container.NewBudget(d.limits, size)}).walk(r, size, path) }
 	err := e.open(r, size, path)
 	if err != nil {
 		clear(e.linked)
@@ -77,6 +78,11 @@ type expansion struct {
 	byPath map[string]int      // index in files
 	useful int                 // members that were not ignored, those skipped or replaced since included
 	linked map[string]Answered // by Local: keys of bytes that hard links name, which stay until Close; nil if all their names are skipped
+
+	survey  func() error    // counts the members of the outermost archive
+	visited int             // members so far
+	refusal error           // of survey; it refuses the outermost archive
+	ahead   map[string]bool // answers of skip that survey asked for
 }
 
 // skips reports whether path is left out. It does not ask again about a second member with
@@ -85,7 +91,16 @@ func (e *expansion) skips(path string) bool {
 	if i, twice := e.byPath[path]; twice {
 		return e.files[i].skipped
 	}
+	if skipped, asked := e.ahead[path]; asked {
+		return skipped
+	}
 	return e.skip != nil && e.skip(path)
+}
+
+// skipsAhead is skips for a member that the expansion may not have reached yet.
+func (e *expansion) skipsAhead(path string) bool {
+	e.ahead[path] = e.skips(path)
+	return e.ahead[path]
 }
 
 // drop gives back the disk of a file, unless hard links share it.
@@ -102,6 +117,11 @@ func (e *expansion) open(r io.ReaderAt, size int64, path string) error {
 		archive, path := path, path+"/"+m.Path
 		if err := e.budget.Name(path); err != nil {
 			return err
+		}
+		if e.visited++; e.visited == e.d.surveyAfter {
+			if e.refusal = e.survey(); e.refusal != nil {
+				return e.refusal
+			}
 		}
 		var f *File
 		var err error
@@ -301,7 +321,7 @@ func (e *expansion) nested(f *File) (*File, error) {
 	err = e.open(file, f.Size, f.Path)
 	file.Close()
 	switch {
-	case container.Faulty(err):
+	case container.Faulty(err) && e.refusal == nil:
 		f.Archive = err
 		return f, nil
 	case err != nil:

@@ -34,6 +34,8 @@ type Dir struct {
 	room   Room
 	limits container.Limits
 
+	surveyAfter int // tests lower it
+
 	mu       sync.Mutex
 	path     string
 	lock     *os.File // tells other processes that path is in use; nil before it is
@@ -46,7 +48,7 @@ type Dir struct {
 // New returns a Dir below parent; an empty parent is the system's directory for
 // temporary files. A nil room asks nobody for space.
 func New(parent string, room Room) *Dir {
-	return &Dir{parent: parent, room: room, limits: container.DefaultLimits()}
+	return &Dir{parent: parent, room: room, limits: container.DefaultLimits(), surveyAfter: surveyAfter}
 }
 
 // Close removes everything. No file of the Dir may be used afterwards.

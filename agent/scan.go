@@ -229,6 +229,12 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 	if f.Identity, err = validate.Identify(file, f.Size, validate.ServedName(f.Path, catalog.Digest{})); err != nil {
 		return err
 	}
+	if f.Size > catalog.MaxFileBytes { // hashing it would take hours
+		if f.Ignored = validate.Ignored(f.subject(0), f.Identity); f.Ignored {
+			return nil
+		}
+		return fmt.Errorf("%d bytes, a file may have at most %d (4 TiB): leave it out with --exclude: %w", f.Size, catalog.MaxFileBytes, ErrUsage)
+	}
 	if opens(f) {
 		if s.members[no], err = s.expand(ctx, file, no); err != nil {
 			return err

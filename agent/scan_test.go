@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -395,5 +396,32 @@ func TestScanRefusesEqualPaths(t *testing.T) {
 	_, err := scan(t, t.Context(), []string{"a", "../a"}, 0, &events{})
 	if !errors.Is(err, agent.ErrUsage) || !strings.Contains(err.Error(), `would both be "a/f.sym"`) {
 		t.Errorf("Scan = %v, want an ErrUsage that names a/f.sym", err)
+	}
+}
+
+// TestScanTooLarge would take hours if the scan read the sparse files.
+func TestScanTooLarge(t *testing.T) {
+	root := t.TempDir()
+	for name, size := range map[string]int64{"a.sym": 100, "disk.img": catalog.MaxFileBytes + 1, "large/b.sym": catalog.MaxFileBytes + 1} {
+		path := filepath.Join(root, name)
+		text := sym("a", 1, 100)
+		if name == "disk.img" {
+			text = []byte("data")
+		}
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if runtime.GOOS != "linux" || os.Truncate(path, size) != nil {
+			t.Skip("the file system has no sparse files of this size")
+		}
+	}
+	if _, err := scan(t, t.Context(), []string{root}, 0, &events{}); !errors.Is(err, agent.ErrUsage) || !strings.Contains(err.Error(), "b.sym") {
+		t.Errorf("Scan = %v, want an error that names b.sym", err)
+	}
+	if err := os.RemoveAll(filepath.Join(root, "large")); err != nil {
+		t.Fatal(err)
+	}
+	if files, err := scan(t, t.Context(), []string{root}, 0, &events{}); err != nil || len(files) != 2 || !files[1].Ignored {
+		t.Errorf("Scan beside a large file of no use = %+v, %v, want it ignored", files, err)
 	}
 }

@@ -62,6 +62,13 @@ func TestTransactions(t *testing.T) {
 }
 
 // TestTransactionsOfHistory leaves out what was deleted, and names lines that are none.
+func TestLongLine(t *testing.T) {
+	s, _ := open(t, map[string]string{"000Admin/server.txt": strings.Repeat("x", 1<<19)})
+	if _, err := s.Transactions(func(error) {}); err == nil || !strings.Contains(err.Error(), "server.txt: a line is longer than the limit of 262144 bytes") {
+		t.Errorf("Transactions = %v, want an error that names the file and the limit", err)
+	}
+}
+
 func TestTransactionsOfHistory(t *testing.T) {
 	s, _ := open(t, map[string]string{"000Admin/history.txt": "0000000001,add,file,08/10/2020,18:50:24,\"a\",\"\",\"\",\nwhat\n" +
 		"0000000002,add,file,08/10/2020,18:52:31,\"b\",\"\",\"\",\n\n0000000003,del,0000000001"})

@@ -201,12 +201,15 @@ func parseEntry(line string) (Entry, bool) {
 const maxLine = 256 << 10
 
 // lines reads a text file of a store line by line.
-type lines struct{ in *bufio.Scanner }
+type lines struct {
+	in   *bufio.Scanner
+	name string
+}
 
-func newLines(r io.Reader) lines {
-	in := bufio.NewScanner(symfile.NewTextReader(r))
+func newLines(f *os.File) lines {
+	in := bufio.NewScanner(symfile.NewTextReader(f))
 	in.Buffer(nil, maxLine)
-	return lines{in}
+	return lines{in, f.Name()}
 }
 
 // next returns a line in UTF-8 without its end, or io.EOF.
@@ -214,7 +217,9 @@ func (l lines) next() (string, error) {
 	if l.in.Scan() {
 		return container.UTF8Name(strings.TrimRight(l.in.Text(), "\r")), nil
 	}
-	if err := l.in.Err(); err != nil {
+	if err := l.in.Err(); errors.Is(err, bufio.ErrTooLong) {
+		return "", fmt.Errorf("%s: a line is longer than the limit of %d bytes, so the file is damaged: restore it or remove the line", l.name, maxLine)
+	} else if err != nil {
 		return "", err
 	}
 	return "", io.EOF

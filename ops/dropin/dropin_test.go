@@ -151,6 +151,7 @@ func TestOptions(t *testing.T) {
 
 func TestWrongOptions(t *testing.T) {
 	s := newShare(t)
+	s.write("long.txt", []byte("\n"+strings.Repeat("x", 1<<17)))
 	for line, want := range map[string]string{
 		`symstore`:                                  "wanted add, query or del",
 		`symstore move`:                             `unknown command "move"`,
@@ -161,6 +162,8 @@ func TestWrongOptions(t *testing.T) {
 		`symstore add /f x /s y /t app /z PUB`:      "option /z is not supported",
 		`symstore add /f no-such-file /s y /t app`:  "no such file",
 		`symstore add /f x /s y /t app --no-such-x`: "unknown flag: --no-such-x",
+
+		`symstore add /s y /t app /f @` + filepath.Join(s.root, "long.txt"): "long.txt line 2: longer than the limit of 65536 bytes",
 	} {
 		if code, out := s.symstore(line); code != ops.ExitUsage || !strings.Contains(out, want) {
 			t.Errorf("%s = exit %d, want 2 and %q in:\n%s", line, code, want, out)

@@ -49,12 +49,16 @@ func eachLine(file string, f func(string) error) error {
 	}
 	defer in.Close()
 	lines := bufio.NewScanner(symfile.NewTextReader(in))
-	for lines.Scan() {
+	no := 1
+	for ; lines.Scan(); no++ {
 		if line := strings.Trim(strings.TrimSpace(lines.Text()), `"`); line != "" {
 			if err := f(container.UTF8Name(line)); err != nil {
 				return err
 			}
 		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return &ops.ExitError{Code: ops.ExitUsage, Err: fmt.Errorf("%s line %d: longer than the limit of %d bytes, wanted one entry on each line", file, no, bufio.MaxScanTokenSize)}
 	}
 	return lines.Err()
 }

@@ -79,21 +79,16 @@ func newFSM(path string, db *bolt.DB, h *schema.Head) *FSM {
 	return f
 }
 
-// mmapSize is address space, not memory. A file that outgrows its mapping waits for
-// every reader, and whoever wants to read next waits for that: a snapshot is a slow
-// reader, and a backup as slow as who fetches it. So this is more than a catalog takes.
-const mmapSize = 64 << 30
-
 // openDB opens the file with the freelist kept on disk, so that the time to open
 // does not grow with the file, and with every commit synced.
 func openDB(path string) (*bolt.DB, error) {
 	options := &bolt.Options{Timeout: time.Second, FreelistType: bolt.FreelistMapType}
 	if runtime.GOOS != "windows" { // there the file itself would get that size
-		options.InitialMmapSize = mmapSize
+		options.InitialMmapSize = mappingSize()
 	}
 	db, err := bolt.Open(path, 0o600, options)
 	if err != nil {
-		return nil, fmt.Errorf("catalog %s: %w", path, err)
+		return nil, fmt.Errorf("catalog %s: %w", path, explainMapping(err))
 	}
 	return db, nil
 }

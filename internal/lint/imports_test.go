@@ -10,7 +10,7 @@ import (
 var ranks = map[string]int{
 	"internal/tooltest": -1, // the tests of every package may import it
 
-	"internal/symid": 0, "internal/fault": 0, "internal/lockfile": 0, "internal/durable": 0,
+	"internal/symid": 0, "internal/fault": 0, "internal/lockfile": 0, "internal/addrspace": 0, "internal/durable": 0,
 	"internal/ci": 0, "internal/health": 0, "internal/sleep": 0, "internal/repeats": 0, "internal/fulltest": 0, "internal/memnet": 0,
 
 	"internal/symfile": 1, "internal/cab": 1, "internal/catalog": 1, "internal/misses": 1,

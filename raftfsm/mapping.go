@@ -1,0 +1,26 @@
+package raftfsm
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"symkeep/internal/addrspace"
+)
+
+// mmapSize is address space, not memory. A file that outgrows its mapping waits for
+// every reader, and whoever wants to read next waits for that: a snapshot is a slow
+// reader, and a backup as slow as who fetches it. So this is more than a catalog takes.
+const mmapSize = 64 << 30
+
+// mappingSize returns the size of the first mapping of a catalog. Under a limit of address space it is an eighth of the limit,
+// because a restore maps two catalogs, bbolt rounds up, and the heap needs the rest.
+func mappingSize() int { return int(min(mmapSize, addrspace.Limit()/8)) }
+
+// explainMapping adds the remedy to an error of a mapping that exceeds the limit of address space.
+func explainMapping(err error) error {
+	if limit := addrspace.Limit(); limit != addrspace.Unlimited && errors.Is(err, syscall.ENOMEM) {
+		return fmt.Errorf("%w: the address space is limited to %d MiB, a node needs 4 GiB and twice the size of its catalog: raise ulimit -v or LimitAS", err, limit>>20)
+	}
+	return err
+}

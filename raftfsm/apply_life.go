@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -136,9 +137,10 @@ func (c UndeletePackage) apply(s *state) (any, error) {
 		return nil, fmt.Errorf("package %s: was deleted too long ago, it is being purged: %w", c.Package, catalog.ErrConflict)
 	}
 	if r.Previous == catalog.StateGood {
-		if err := s.contradicted(r.ID); err != nil {
+		if err := cmp.Or(s.checkRestorer(r, c.LimitedTo), s.contradicted(r)); err != nil {
 			return nil, err
 		}
+		s.protectOwners(r, catalog.Policy{})
 	}
 	r.State, r.Previous, r.TrashedAt = r.Previous, "", 0
 	r.Reason, r.PreviousReason = r.PreviousReason, ""
@@ -149,8 +151,8 @@ func (c UndeletePackage) apply(s *state) (any, error) {
 
 // contradicted returns the conflict of the first key under which a good package
 // serves other bytes than this one would, at an equal rank; nil if there is none.
-func (s *state) contradicted(id catalog.PackageID) error {
-	c := s.tx.Bucket(schema.BucketFiles).Cursor()
+func (s *state) contradicted(r *schema.PackageRow) error {
+	id, c := r.ID, s.tx.Bucket(schema.BucketFiles).Cursor()
 	for k, v := c.Seek([]byte(id)); k != nil && bytes.HasPrefix(k, []byte(id)); k, v = c.Next() {
 		f := schema.DecodeFile(v)
 		if f.Report == nil {
@@ -161,7 +163,7 @@ func (s *state) contradicted(id catalog.PackageID) error {
 				continue // no other package has it
 			}
 			for _, d := range s.otherBytes(key.Key.Index(), key.Rank, f.Digest) {
-				if other, ok := s.goodOwner(key.Key.Index(), key.Rank, d); ok && !s.mayShare(key.Key, *f.Report, other) {
+				if other, ok := s.goodOwner(r, key.Key.Index(), key.Rank, d); ok && !s.mayShare(key.Key, *f.Report, other) {
 					return fmt.Errorf("package %s: %q has sha256 %s under key %s, package %s, which is good, has sha256 %s; delete package %s first: %w",
 						id, f.Path, f.Digest, key.Key.Paths()[0], other.Pkg, d, other.Pkg, catalog.ErrConflict)
 				}
@@ -186,6 +188,9 @@ func (c RetryPackage) apply(s *state) (any, error) {
 		return nil, fmt.Errorf("package %s: %s, only a stuck or failed one can be retried: %w", c.Package, r.State, catalog.ErrConflict)
 	case r.Released || r.Swept > 0 || s.head.Clock >= r.ReleaseDue():
 		return nil, fmt.Errorf("package %s: its blobs are no longer kept; push it again: %w", c.Package, catalog.ErrConflict)
+	}
+	if err := s.limit(r, c.LimitedTo); err != nil {
+		return nil, err
 	}
 	r.State, r.Reason, r.Attempts = catalog.StateCommitted, "", 0
 	r.Token, r.VerdictIndex, r.Terminal = 0, 0, 0

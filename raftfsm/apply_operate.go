@@ -13,6 +13,9 @@ import (
 // is refused with ErrConflict, and members of an earlier version could not decode it: a leader proposes
 // nothing above the level in use.
 func Requires(c Command) int {
+	if len(limitOf(c)) > 0 {
+		return FeatureNeeds
+	}
 	rules, access := false, false
 	switch c := c.(type) {
 	case PutToken, RevokeTokens, MarkTokensUsed, PutJobRule, RemoveJobRule:

@@ -137,6 +137,9 @@ func (c AddFiles) apply(s *state) (any, error) {
 	if err := c.check(s, r); err != nil {
 		return nil, err
 	}
+	if err := s.limit(r, c.LimitedTo); err != nil {
+		return nil, err
+	}
 	value := AddFilesValue{Lacking: []catalog.Digest{}}
 	seen := map[catalog.Digest]bool{}
 	for i, f := range c.Files {

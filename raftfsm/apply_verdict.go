@@ -136,12 +136,15 @@ func (c RecordVerdict) apply(s *state) (any, error) {
 	have := schema.CountPrefix(s.tx.Bucket(schema.BucketFindings), schema.FindingPrefix(r.ID, c.Token, -1))
 	s.addFindings(r, c.Token, -1, have, c.Findings)
 	r.Conflicts = s.conflicts(r)
+	r.Token, r.Claim, r.Attempts = c.Token, nil, 0
+	r.VerdictIndex, r.VerdictAt, r.Terminal = s.index, c.At, s.head.Clock
+	if r.Errors == 0 {
+		s.protectOwners(r, catalog.PolicyOf(c.Policy))
+	}
 	r.State = catalog.StateGood
 	if r.Errors > 0 {
 		r.State = catalog.StateFailed
 	}
-	r.Token, r.Claim, r.Attempts = c.Token, nil, 0
-	r.VerdictIndex, r.VerdictAt, r.Terminal = s.index, c.At, s.head.Clock
 	r.Judged = catalog.PolicyOf(c.Policy).Ref()
 	s.putPackage(r)
 	s.emitPackage(PackageVerdict, r.ID)
@@ -196,7 +199,7 @@ func (s *state) overtaker(r *schema.PackageRow, seen uint64) catalog.PackageID {
 	for _, k := range schema.PrefixKeys(s.tx.Bucket(schema.BucketSuspects), []byte(r.ID), []byte(r.ID), catalog.MaxFiles*catalog.MaxFileKeys) {
 		rank, key := suspectOf(k)
 		for _, d := range s.otherBytes(key, rank, schema.FileByNo(s.tx, r.ID, schema.FileNo(k)).Digest) {
-			if owner, ok := s.goodOwner(key, rank, d); ok && owner.Pkg != r.ID {
+			if owner, ok := s.goodOwner(r, key, rank, d); ok && owner.Pkg != r.ID {
 				if other, err := s.row(owner.Pkg); err == nil && other.VerdictIndex > seen {
 					return owner.Pkg
 				}
@@ -218,7 +221,7 @@ func (s *state) conflict(r *schema.PackageRow, no int, suspect []byte) *catalog.
 	carried := f.Report.Keys[at].Key
 	var shared *catalog.Finding
 	for _, d := range s.otherBytes(key, rank, f.Digest) {
-		other, ok := s.goodOwner(key, rank, d)
+		other, ok := s.goodOwner(r, key, rank, d)
 		if !ok || other.Pkg == r.ID {
 			continue
 		}
@@ -232,7 +235,7 @@ func (s *state) conflict(r *schema.PackageRow, no int, suspect []byte) *catalog.
 				"key %s: package %s has another file with the same id: debuggers get that file", carried.Paths()[0], other.Pkg)}
 		}
 	}
-	if f := s.usurped(carried, f.Digest); f != nil {
+	if f := s.usurped(r, carried, f.Digest); f != nil {
 		return f
 	}
 	return shared
@@ -256,14 +259,15 @@ func (s *state) mayShare(k symid.Key, r catalog.FileReport, other schema.Candida
 	return f.Report != nil && catalog.MayShareKey(k, r, *f.Report)
 }
 
-// goodOwner returns the first candidate of a good package that has a digest under a key at a rank.
-func (s *state) goodOwner(key symid.IndexKey, rank int, d catalog.Digest) (schema.CandidateKey, bool) {
+// goodOwner returns the first candidate of a good package that has a digest under a key at a rank. It skips packages
+// that are separated from r.
+func (s *state) goodOwner(r *schema.PackageRow, key symid.IndexKey, rank int, d catalog.Digest) (schema.CandidateKey, bool) {
 	prefix := append(schema.RankPrefix(key, rank), d[:]...)
 	n := len(schema.KeyPrefix(key))
 	c := s.tx.Bucket(schema.BucketCandidates).Cursor()
 	for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); k, v = c.Next() {
 		owner := schema.DecodeCandidate(k, n)
-		if token, _, ok := schema.Visible(s.tx, []byte(owner.Pkg)); ok && token == binary.BigEndian.Uint64(v) {
+		if token, _, ok := schema.Visible(s.tx, []byte(owner.Pkg)); ok && token == binary.BigEndian.Uint64(v) && !s.separated(r, owner.Pkg) {
 			return owner, true
 		}
 	}
@@ -272,9 +276,9 @@ func (s *state) goodOwner(key symid.IndexKey, rank int, d catalog.Digest) (schem
 
 // usurped returns the finding on a file that is assigned what another one is by its
 // own id, or nil.
-func (s *state) usurped(assigned symid.Key, d catalog.Digest) *catalog.Finding {
+func (s *state) usurped(r *schema.PackageRow, assigned symid.Key, d catalog.Digest) *catalog.Finding {
 	_, c, ok := schema.Owner(s.tx, assigned, d)
-	if !ok {
+	if !ok || s.separated(r, c.Package) {
 		return nil
 	}
 	return &catalog.Finding{Code: codeConflict, Severity: catalog.Error, Message: fmt.Sprintf(

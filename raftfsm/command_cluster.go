@@ -24,7 +24,8 @@ const (
 	FeatureRules = 7
 
 	// FeatureNeeds is the level of the files that a package needs from other packages. From this level on, an
-	// imported package keeps its list of files when it is purged.
+	// imported package keeps its list of files when it is purged. A package also stores the limit of the token that
+	// pushed it, and cannot change what debuggers get for other products.
 	FeatureNeeds = 8
 
 	// MaxFeature is the highest level that this build understands.

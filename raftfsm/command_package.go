@@ -33,6 +33,8 @@ type AddFiles struct {
 	Package catalog.PackageID `json:"package"`
 	First   int               `json:"first"`
 	Files   []FileEntry       `json:"files"`
+
+	LimitedTo catalog.Limit `json:"limited_to,omitempty"` // of the token that sent the request; level 8
 }
 
 // A FileEntry is what the agent says of one file.
@@ -122,10 +124,12 @@ const MaxUsedPackages = 1000
 // UndeletePackage gives a trashed package the state it had. One that is not
 // trashed but could be is success; a purged one is ErrConflict. So is
 // one that was good if a package that is good now serves other bytes under one of its
-// keys, at an equal rank.
+// keys, at an equal rank, or if it would hide a file of a product that LimitedTo excludes.
 type UndeletePackage struct {
 	Package catalog.PackageID `json:"package"`
 	By      string            `json:"by,omitempty"`
+
+	LimitedTo catalog.Limit `json:"limited_to,omitempty"` // of the token that sent the request; level 8
 }
 
 // RetryPackage sends a stuck package, or a failed one whose blobs are kept, to
@@ -133,4 +137,6 @@ type UndeletePackage struct {
 type RetryPackage struct {
 	Package catalog.PackageID `json:"package"`
 	By      string            `json:"by,omitempty"`
+
+	LimitedTo catalog.Limit `json:"limited_to,omitempty"` // of the token that sent the request; level 8
 }

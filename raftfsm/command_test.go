@@ -92,6 +92,9 @@ var samplesRules = []raftfsm.Command{
 
 // samplesNeeds has the commands with fields that came with level 8.
 var samplesNeeds = []raftfsm.Command{
+	raftfsm.AddFiles{Package: pkg(1), Files: []raftfsm.FileEntry{listing("app.pdb", 1)}, LimitedTo: catalog.Limit{"app"}},
+	raftfsm.UndeletePackage{Package: pkg(1), LimitedTo: catalog.Limit{"app"}},
+	raftfsm.RetryPackage{Package: pkg(1), LimitedTo: catalog.Limit{"app"}},
 	raftfsm.DeletePackage{Package: pkg(1), By: "retention", Reason: "old", At: at, Rules: "0123456789abcdef"},
 	raftfsm.PutRounds{Rounds: catalog.RetentionRounds{Last: at, Deleted: 3, Stopped: "the rules were changed", Next: at.Add(24 * time.Hour)}},
 }

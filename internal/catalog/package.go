@@ -165,6 +165,8 @@ type Package struct {
 
 	Origin *Origin `json:"origin,omitempty"` // who pushed it; since feature level 6
 
+	LimitedTo Limit `json:"limited_to,omitempty"` // of the tokens that pushed it; since feature level 8
+
 	// Policies; nil where there is none.
 	Policy *Policy `json:"policy,omitempty"` // asked for by the push
 	Judged *Policy `json:"judged,omitempty"` // what held for the verdict: that of the push under that of the cluster

@@ -27,6 +27,7 @@ var Codes = []Code{
 	{"GEN-CASE", catalog.Warning, "two names differ only in case", "Push only one of the two files"},
 	{"GEN-DUP", catalog.Warning, "the package has the same file twice, or two forms of the output of one link", "Leave one of them out, because debuggers get only one"},
 	{"GEN-CONFLICT", catalog.Error, "two files with different content have the same key", "Link again so that each build has its own id, do not patch ids, and push only the final form of a file that is signed or source-indexed"},
+	{"GEN-OWNER", catalog.Warning, "not served: the id of a file belongs to a product that the token may not change", "Leave the file out, or push it with a token for both products"},
 	{"GEN-SAME-ID", catalog.Warning, "two different programs have the same id", "Give each build its own id: a new timestamp or /Brepro (PE), --build-id=sha1 (ELF)"},
 	{"GEN-OBJ", catalog.Error, "the file is an object file or a library for the linker", "Push the linked program or library instead, because debuggers never request this file"},
 	{"GEN-CORE", catalog.Error, "the file is a crash dump", "Leave it out, because the server stores symbols and no dumps"},

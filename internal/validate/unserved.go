@@ -11,9 +11,10 @@ import (
 // served, and the rest of the package is good.
 var notServed = []string{"GEN-EMPTY", "ELF-NOID", "ELF-ID0", "MO-NOUUID", "MO-UUID0", "WASM-NOID", "PDB-GUID0", "PDB-V2", "PPDB-ID0"}
 
-// NotServed reports whether one of these findings says that the file is not served.
+// NotServed reports whether one of these findings says that the file is not served. The catalog adds GEN-OWNER with the
+// verdict.
 func NotServed(findings []catalog.Finding) bool {
-	return slices.ContainsFunc(findings, func(f catalog.Finding) bool { return slices.Contains(notServed, f.Code) })
+	return slices.ContainsFunc(findings, func(f catalog.Finding) bool { return f.Code == "GEN-OWNER" || slices.Contains(notServed, f.Code) })
 }
 
 // unserved reports whether s has a finding of notServed and no key.

@@ -132,7 +132,7 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 		return api.AddFilesResponse{}, err
 	}
 	out := api.AddFilesResponse{Lacking: []catalog.Digest{}}
-	cmd := raftfsm.AddFiles{Package: id, First: r.First}
+	cmd := raftfsm.AddFiles{Package: id, First: r.First, LimitedTo: cluster.LimitOf(ctx, g.fsm)}
 	size := 0
 	flush := func() error {
 		if len(cmd.Files) == 0 {

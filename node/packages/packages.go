@@ -214,7 +214,7 @@ func (s *Service) DeletePackage(ctx context.Context, id catalog.PackageID, r api
 
 // UndeletePackage restores a deleted package.
 func (s *Service) UndeletePackage(ctx context.Context, id catalog.PackageID) error {
-	if err := s.change(ctx, raftfsm.UndeletePackage{Package: id, By: changedBy(ctx, "")}); err != nil {
+	if err := s.change(ctx, raftfsm.UndeletePackage{Package: id, By: changedBy(ctx, ""), LimitedTo: cluster.LimitOf(ctx, s.fsm)}); err != nil {
 		return err
 	}
 	if len(s.fsm.Settings().Retention) == 0 {
@@ -234,7 +234,7 @@ func (s *Service) change(ctx context.Context, cmd raftfsm.Command) error {
 
 // RetryPackage puts a stuck or failed package back into the queue for validation.
 func (s *Service) RetryPackage(ctx context.Context, id catalog.PackageID) error {
-	_, err := s.cluster.Propose(ctx, raftfsm.RetryPackage{Package: id, By: changedBy(ctx, "")})
+	_, err := s.cluster.Propose(ctx, raftfsm.RetryPackage{Package: id, By: changedBy(ctx, ""), LimitedTo: cluster.LimitOf(ctx, s.fsm)})
 	return err
 }
 

@@ -19,8 +19,8 @@ import (
 //
 // To find such files, demoteAltered has a child process check the altered files together with the served ones, as if all
 // were in one package. If the policy denies GEN-SAME-ID, the package fails instead.
-func (v *Validator) demoteAltered(ctx context.Context, files []child.File, report *validate.Report, policy catalog.Policy) error {
-	altered, served, err := v.findConflicts(files, report)
+func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files []child.File, report *validate.Report, policy catalog.Policy) error {
+	altered, served, err := v.findConflicts(p, files, report)
 	if err != nil || len(altered) == 0 {
 		return err
 	}
@@ -76,7 +76,7 @@ func (v *Validator) demoteAltered(ctx context.Context, files []child.File, repor
 
 // findConflicts returns the files that may have been altered after the link, by index, and the files of good packages that
 // are served under the same keys.
-func (v *Validator) findConflicts(files []child.File, report *validate.Report) (altered []int, served []catalog.Candidate, err error) {
+func (v *Validator) findConflicts(p catalog.Package, files []child.File, report *validate.Report) (altered []int, served []catalog.Candidate, err error) {
 	seen := map[catalog.Digest]bool{}
 	for i, r := range report.Files {
 		if !validate.MayGiveWay(r) {
@@ -84,7 +84,7 @@ func (v *Validator) findConflicts(files []child.File, report *validate.Report) (
 		}
 		conflict := false
 		for _, k := range r.Keys {
-			found, err := v.conflictsWith(k, files[i].SHA256)
+			found, err := v.conflictsWith(p, k, files[i].SHA256)
 			if err != nil {
 				return nil, nil, err
 			}
@@ -103,13 +103,20 @@ func (v *Validator) findConflicts(files []child.File, report *validate.Report) (
 	return altered, served, nil
 }
 
-// conflictsWith returns the files of good packages that have the same key and rank, but other bytes.
-func (v *Validator) conflictsWith(k catalog.RankedKey, digest catalog.Digest) ([]catalog.Candidate, error) {
+// conflictsWith returns the files of good packages that have the same key and rank, but other bytes. It omits packages
+// that are separated from p, because the catalog decides between those.
+func (v *Validator) conflictsWith(p catalog.Package, k catalog.RankedKey, digest catalog.Digest) ([]catalog.Candidate, error) {
 	if k.Rank == validate.RankShared {
 		return nil, nil
 	}
 	found, err := v.fsm.Lookup(k.Key.Index())
-	return slices.DeleteFunc(found, func(c catalog.Candidate) bool { return c.Digest == digest || c.Rank != k.Rank }), err
+	return slices.DeleteFunc(found, func(c catalog.Candidate) bool {
+		if c.Digest == digest || c.Rank != k.Rank {
+			return true
+		}
+		other, err := v.fsm.Package(c.Package)
+		return err == nil && p.Separated(other)
+	}), err
 }
 
 // errLost says that no member has a copy of a served file, so it cannot be compared.

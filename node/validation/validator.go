@@ -272,7 +272,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	if err := v.findNeeded(files, &report); err != nil { // before demoteAltered, because it compares ranks
 		return verdict, err
 	}
-	if err := v.demoteAltered(ctx, files, &report, policy); err != nil {
+	if err := v.demoteAltered(ctx, p, files, &report, policy); err != nil {
 		return verdict, err
 	}
 	if err := v.recordReports(ctx, p.ID, token, report.Files); err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -69,6 +70,14 @@ func Visible(tx *bolt.Tx, id []byte) (token, index uint64, ok bool) {
 		return 0, 0, false
 	}
 	return binary.BigEndian.Uint64(v), binary.BigEndian.Uint64(v[8:]), true
+}
+
+// LimitOf returns the limit of a good package. It is faster than reading the row of the package.
+func LimitOf(tx *bolt.Tx, id catalog.PackageID) catalog.Limit {
+	if v := tx.Bucket(BucketVisible).Get([]byte(id)); len(v) > 16 {
+		return strings.Split(string(v[16:]), "\x00")
+	}
+	return nil
 }
 
 // Candidate returns the file of a candidate row. v is the value of the row.

@@ -40,6 +40,8 @@ type Head struct {
 
 	Tokens int `json:"tokens,omitempty"` // number of rows
 
+	Limited bool `json:"limited,omitempty"` // a package has or had a limit; feature level 8
+
 	UsesSince catalog.ClusterTime `json:"uses_since,omitempty"` // MarkPackagesUsed exists since then; feature level 7
 
 	Rounds catalog.RetentionRounds `json:"rounds,omitzero"` // feature level 8

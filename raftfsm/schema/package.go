@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -93,7 +94,7 @@ func (r *PackageRow) IndexEntries() []IndexEntry {
 		}
 	case catalog.StateGood:
 		v := binary.BigEndian.AppendUint64(nil, r.Token)
-		add(BucketVisible, id, binary.BigEndian.AppendUint64(v, r.VerdictIndex))
+		add(BucketVisible, id, append(binary.BigEndian.AppendUint64(v, r.VerdictIndex), strings.Join(r.LimitedTo, "\x00")...))
 	case catalog.StateTrashed:
 		sweep(r.TrashedAt+KeepTrashed, SweepPurge)
 	}

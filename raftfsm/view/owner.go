@@ -1,0 +1,266 @@
+package view
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/raftfsm/schema"
+)
+
+// Apply uses this file, so other results need a new feature level. FORMAT.md has the rules, under "Limited tokens".
+
+// NoRank is the Rank of a Demotion that removes the key.
+const NoRank = -1
+
+// A Demotion says that a file must not be served under a key, because the token that pushed it must not change another product.
+type Demotion struct {
+	Package catalog.PackageID
+	File    int
+	Key     catalog.RankedKey // as the file has it now
+	Rank    int               // the new rank, or NoRank
+
+	Owner     *catalog.Package // has precedence
+	OwnerFile int
+}
+
+// Demotions returns what has to change before p becomes good, in p and in the good packages. p has the log index of its verdict.
+func Demotions(tx *bolt.Tx, p *catalog.Package) []Demotion {
+	d := demoter{tx: tx, p: p, packages: map[catalog.PackageID]*catalog.Package{}, demoted: map[string]bool{}}
+	var sources []fileKey
+	c := tx.Bucket(schema.BucketFiles).Cursor()
+	for k, v := c.Seek([]byte(p.ID)); bytes.HasPrefix(k, []byte(p.ID)); k, v = c.Next() {
+		f := schema.DecodeFile(v)
+		if f.Report == nil {
+			continue
+		}
+		for _, key := range f.Report.Keys {
+			if k := (fileKey{key, schema.FileNo(k), f.Digest}); key.Key.Kind != symid.KindSource {
+				d.check(k, f.Report.Keys)
+			} else if len(p.LimitedTo) > 0 {
+				sources = append(sources, k)
+			}
+		}
+	}
+	for _, k := range sources {
+		d.checkSource(k)
+	}
+	return d.result
+}
+
+// A fileKey is a key of a file of the package that becomes good.
+type fileKey struct {
+	catalog.RankedKey
+	no     int
+	digest catalog.Digest
+}
+
+// A goodRow is a candidate row of a good package.
+type goodRow struct {
+	catalog.Candidate
+	key symid.IndexKey
+}
+
+type demoter struct {
+	tx       *bolt.Tx
+	p        *catalog.Package
+	packages map[catalog.PackageID]*catalog.Package // cache
+	programs []*catalog.Package                     // packages of excluded products from which p has a copy of a program
+	demoted  map[string]bool                        // candidate rows of other packages in result
+	result   []Demotion
+}
+
+// check compares one key of a file with the good packages. all are the keys of the file.
+func (d *demoter) check(k fileKey, all []catalog.RankedKey) {
+	if row, ok := d.served(k); ok {
+		if program := k.Key.Kind == symid.KindBuildID || k.Key.Kind == symid.KindMachO; program && d.excludes(row) {
+			if p := d.packageOf(row); !slices.Contains(d.programs, p) {
+				d.programs = append(d.programs, p)
+			}
+		}
+		return
+	}
+	first, known := d.firstOfModule(k.Key, all)
+	if known && d.excludes(first) && first.VerdictIndex < d.p.VerdictIndex {
+		d.demoteOwn(k, NoRank, first)
+		return
+	}
+	owns := known && !d.excludes(first)
+	var losers []goodRow
+	for _, row := range d.rivals(k) {
+		limited := schema.LimitOf(d.tx, row.Package).Excludes(d.p.Product)
+		switch {
+		case d.excludes(row) && (!limited || !owns):
+			if rank, ok := below(k.Key.Index(), k.Rank, row.key, row.Rank); ok {
+				d.demoteOwn(k, rank, row)
+				return
+			}
+		case limited:
+			losers = append(losers, row)
+		}
+	}
+	for _, row := range losers {
+		d.demoteOther(row, k)
+	}
+}
+
+// served returns a row of a good package that has the same bytes under the key, at the highest rank. Then the file changes nothing.
+func (d *demoter) served(k fileKey) (goodRow, bool) {
+	top := 0
+	for row := range d.rows(schema.KeyPrefix(k.Key.Index())) {
+		if top = max(top, row.Rank); row.Rank < top {
+			break
+		}
+		if row.Digest == k.digest {
+			return row, true
+		}
+	}
+	return goodRow{}, false
+}
+
+// firstOfModule returns the file with the earliest verdict that belongs to the same module as a key. The product of this file owns
+// the module. The owner does not matter to a package without a limit.
+func (d *demoter) firstOfModule(key symid.Key, all []catalog.RankedKey) (first goodRow, found bool) {
+	if len(d.p.LimitedTo) == 0 {
+		return goodRow{}, false
+	}
+	keys := key.Module()
+	if utf8.RuneCountInString(key.Name) != len(key.Name) { // the file has a second key, see symid.Key.Lowered
+		for _, other := range all {
+			if other.Key.Kind == key.Kind && other.Key.ID == key.ID {
+				keys = append(keys, other.Key)
+			}
+		}
+	}
+	var prefixes [][]byte
+	for _, k := range distinct(keys) {
+		prefixes = append(prefixes, schema.KeyPrefix(k.Index()))
+	}
+	for _, start := range key.BuildIDStarts() {
+		for _, size := range []int{8, 16, 20, 32} { // of the build ids that linkers compute
+			prefix := schema.KeyPrefix(symid.BuildIDKey(symid.BuildID(strings.Repeat("\x00", size)), symid.Executable, "").Index())
+			prefixes = append(prefixes, append(prefix[:3], start[:min(size, len(start))]...))
+		}
+	}
+	for _, prefix := range prefixes {
+		for row := range d.rows(prefix) {
+			if !found || row.VerdictIndex < first.VerdictIndex {
+				first, found = row, true
+			}
+		}
+	}
+	return first, found
+}
+
+// rivals returns the files with other bytes that a request for a key may get. It omits a file from a limited token that is only a
+// copy of a file of p's own product.
+func (d *demoter) rivals(k fileKey) (rows []goodRow) {
+	for _, alias := range distinct(k.Key.Aliases()) {
+		for row := range d.rows(schema.KeyPrefix(alias.Index())) {
+			if row.Digest != k.digest && (k.Key.Kind != symid.KindStore || alias.Means(row.Name)) {
+				rows = append(rows, row)
+			}
+		}
+	}
+	limited := func(row goodRow) bool { return schema.LimitOf(d.tx, row.Package).Excludes(d.p.Product) }
+	if !slices.ContainsFunc(rows, limited) {
+		return rows
+	}
+	ours := map[catalog.Digest]bool{}
+	for _, row := range rows {
+		ours[row.Digest] = ours[row.Digest] || !limited(row) && d.packageOf(row).Product == d.p.Product
+	}
+	return slices.DeleteFunc(rows, func(row goodRow) bool { return ours[row.Digest] && limited(row) })
+}
+
+// checkSource finds a source file that differs from the file that the owner of one of p's programs has. It keeps its key for the
+// other programs of p, because lookupSource skips it for the owner's program.
+func (d *demoter) checkSource(k fileKey) {
+	for _, owner := range d.programs {
+		for row := range d.rows(schema.KeyPrefix(schema.StoredKey(owner.ID, k.Key))) {
+			if row.Digest != k.digest {
+				d.demoteOwn(k, k.Rank, row)
+				return
+			}
+		}
+	}
+}
+
+// below returns the rank at which a file no longer hides the winner, and false if it does not hide it now. Rank 0 is preferred
+// to NoRank, because the file is served again when the winner is deleted.
+func below(key symid.IndexKey, rank int, winner symid.IndexKey, winnerRank int) (int, bool) {
+	if key != winner || winnerRank == 0 {
+		return NoRank, true
+	}
+	return 0, rank > 0
+}
+
+func (d *demoter) demoteOwn(k fileKey, rank int, winner goodRow) {
+	d.result = append(d.result, Demotion{Package: d.p.ID, File: k.no, Key: k.RankedKey, Rank: rank, Owner: d.packageOf(winner), OwnerFile: winner.File})
+}
+
+func (d *demoter) demoteOther(row goodRow, winner fileKey) {
+	id := string(schema.FileKey(row.Package, row.File)) + string(row.key)
+	rank, ok := below(row.key, row.Rank, winner.Key.Index(), winner.Rank)
+	if !ok || d.demoted[id] {
+		return
+	}
+	d.demoted[id] = true
+	keys := schema.FileByNo(d.tx, row.Package, row.File).Report.Keys
+	key := keys[slices.IndexFunc(keys, func(k catalog.RankedKey) bool { return k.Key.Index() == row.key })]
+	d.result = append(d.result, Demotion{Package: row.Package, File: row.File, Key: key, Rank: rank, Owner: d.p, OwnerFile: winner.no})
+}
+
+// excludes reports whether p must not change the product of a row.
+func (d *demoter) excludes(row goodRow) bool {
+	return len(d.p.LimitedTo) > 0 && d.p.LimitedTo.Excludes(d.packageOf(row).Product)
+}
+
+func (d *demoter) packageOf(row goodRow) *catalog.Package {
+	if d.packages[row.Package] == nil {
+		d.packages[row.Package] = visiblePackage(d.tx, row.Package)
+	}
+	return d.packages[row.Package]
+}
+
+// visiblePackage reads a package that is in the bucket of visible packages, and so has a row.
+func visiblePackage(tx *bolt.Tx, id catalog.PackageID) *catalog.Package {
+	return &schema.DecodePackage(tx.Bucket(schema.BucketPackages).Get([]byte(id))).Package
+}
+
+// rows returns the candidate rows of good packages that begin with a prefix.
+func (d *demoter) rows(prefix []byte) iter.Seq[goodRow] {
+	return func(yield func(goodRow) bool) {
+		c := d.tx.Bucket(schema.BucketCandidates).Cursor()
+		for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); {
+			n := len(k) - schema.CandidateTail
+			row := schema.DecodeCandidate(k, n)
+			token, index, good := schema.Visible(d.tx, []byte(row.Pkg))
+			if !good { // a package may have thousands of copies of a file
+				k, v = c.Seek(append(bytes.Clone(k[:len(k)-4]), 0xff))
+				continue
+			}
+			if token == binary.BigEndian.Uint64(v) && !yield(goodRow{row.Candidate(v, index, catalog.StateGood), symid.IndexKey(k[2:n])}) {
+				return
+			}
+			k, v = c.Next()
+		}
+	}
+}
+
+// distinct removes the keys that have the same stored form as an earlier one.
+func distinct(keys []symid.Key) []symid.Key {
+	seen := make(map[symid.IndexKey]bool, len(keys))
+	return slices.DeleteFunc(keys, func(k symid.Key) bool {
+		known := seen[k.Index()]
+		seen[k.Index()] = true
+		return known
+	})
+}

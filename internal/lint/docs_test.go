@@ -77,7 +77,7 @@ func TestPathsInPages(t *testing.T) {
 	for _, p := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md"} {
 		for _, m := range code.FindAllStringSubmatch(all[p], -1) {
 			first, _, slash := strings.Cut(m[1], "/")
-			if _, err := os.Stat("../../" + first); !slash || first == "" || err != nil && path.Ext(m[1]) != ".go" {
+			if _, err := os.Stat("../../" + first); !slash || first == "" || first == "tmp" || err != nil && path.Ext(m[1]) != ".go" {
 				continue // no path of the repository
 			}
 			seen++

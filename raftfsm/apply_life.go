@@ -68,7 +68,7 @@ func (c PinPackage) apply(s *state) (any, error) {
 		}
 		pin = who("pinned", c.By, c.Reason)
 	}
-	unpinned := !c.Pinned && s.head.Feature >= FeatureNeeds && (r.Unpinned || s.head.Settings.PinsTag(r.Labels[catalog.LabelTag]))
+	unpinned := !c.Pinned && s.head.Feature >= FeatureOwners && (r.Unpinned || s.head.Settings.PinsTag(r.Labels[catalog.LabelTag]))
 	if r.Pin != pin || r.Unpinned != unpinned {
 		r.Pin, r.Unpinned = pin, unpinned
 		s.putPackage(r)

@@ -14,7 +14,7 @@ import (
 // nothing above the level in use.
 func Requires(c Command) int {
 	if len(limitOf(c)) > 0 {
-		return FeatureNeeds
+		return FeatureOwners
 	}
 	rules, access := false, false
 	switch c := c.(type) {
@@ -23,10 +23,10 @@ func Requires(c Command) int {
 	case PinPackage, PurgePackage, MarkPackagesUsed, RetryNotices:
 		rules = true
 	case PutRounds:
-		return FeatureNeeds
+		return FeatureOwners
 	case DeletePackage:
 		if c.Rules != "" {
-			return FeatureNeeds
+			return FeatureOwners
 		}
 	case CreateCluster:
 		return requiredBy(c.Settings)

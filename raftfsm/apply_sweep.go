@@ -92,7 +92,7 @@ func (s *state) releaseFile(r *schema.PackageRow, no int, left *int) {
 		s.putFile(r.ID, no, f)
 		return
 	}
-	if s.head.Feature >= FeatureNeeds && r.Previous == catalog.StateGood && r.Imported() {
+	if s.head.Feature >= FeatureOwners && r.Previous == catalog.StateGood && r.Imported() {
 		s.putFile(r.ID, no, &schema.FileRow{Digest: f.Digest, Size: f.Size, Released: true, FileFacts: schema.FileFacts{Path: f.Path}})
 		return
 	}

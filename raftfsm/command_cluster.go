@@ -23,10 +23,10 @@ const (
 	// pinned, purged at once or marked as used.
 	FeatureRules = 7
 
-	// FeatureNeeds is the level of the files that a package needs from other packages. From this level on, an
-	// imported package keeps its list of files when it is purged. A package also stores the limit of the token that
-	// pushed it, and cannot change what debuggers get for other products.
-	FeatureNeeds = 8
+	// FeatureOwners is the level from which on a package stores the limit of the token that pushed it, and cannot change what
+	// debuggers get for other products. It also brings the record of retention rounds, unpinned tags, and the lists of files
+	// of purged imports.
+	FeatureOwners = 8
 
 	// MaxFeature is the highest level that this build understands.
 	MaxFeature = 8

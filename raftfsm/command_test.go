@@ -90,8 +90,8 @@ var samplesRules = []raftfsm.Command{
 	raftfsm.MarkPackagesUsed{Packages: []catalog.PackageID{pkg(1), pkg(2)}},
 }
 
-// samplesNeeds has the commands with fields that came with level 8.
-var samplesNeeds = []raftfsm.Command{
+// samplesOwners has the commands with fields that came with level 8.
+var samplesOwners = []raftfsm.Command{
 	raftfsm.AddFiles{Package: pkg(1), Files: []raftfsm.FileEntry{listing("app.pdb", 1)}, LimitedTo: catalog.Limit{"app"}},
 	raftfsm.UndeletePackage{Package: pkg(1), LimitedTo: catalog.Limit{"app"}},
 	raftfsm.RetryPackage{Package: pkg(1), LimitedTo: catalog.Limit{"app"}},
@@ -139,7 +139,7 @@ func ptr[T any](v T) *T { return &v }
 // to one: these files are kept forever.
 func TestCommandGolden(t *testing.T) {
 	seen := map[byte]bool{}
-	for _, c := range slices.Concat(samples, samplesRules, samplesNeeds) {
+	for _, c := range slices.Concat(samples, samplesRules, samplesOwners) {
 		seen[raftfsm.KindOf(c)] = true
 	}
 	for _, c := range samples {
@@ -165,9 +165,9 @@ func TestCommandGolden(t *testing.T) {
 		}
 		commandGolden(t, c, "-level7")
 	}
-	for _, c := range samplesNeeds {
-		if need := raftfsm.Requires(c); need != raftfsm.FeatureNeeds {
-			t.Errorf("Requires(%T%+v) = %d, want %d", c, c, need, raftfsm.FeatureNeeds)
+	for _, c := range samplesOwners {
+		if need := raftfsm.Requires(c); need != raftfsm.FeatureOwners {
+			t.Errorf("Requires(%T%+v) = %d, want %d", c, c, need, raftfsm.FeatureOwners)
 		}
 		commandGolden(t, c, "-level8")
 	}

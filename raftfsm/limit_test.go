@@ -32,7 +32,7 @@ type keyed struct {
 
 func newLimitedCluster(t testing.TB) *world {
 	w := newCluster(t)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureNeeds})
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureOwners})
 	return w
 }
 

@@ -60,7 +60,7 @@ func TestUnpinTag(t *testing.T) {
 	for _, tt := range []struct {
 		level int
 		want  bool
-	}{{raftfsm.FeatureRules, false}, {raftfsm.FeatureNeeds, true}} {
+	}{{raftfsm.FeatureRules, false}, {raftfsm.FeatureOwners, true}} {
 		w.ok(raftfsm.RaiseFeature{Level: tt.level})
 		w.ok(raftfsm.PinPackage{Package: pkg(1)})
 		if p, err := w.fsm.Package(pkg(1)); err != nil || p.Unpinned != tt.want {

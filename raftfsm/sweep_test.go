@@ -103,9 +103,9 @@ func TestPurgedImport(t *testing.T) {
 		kept  bool
 	}{
 		{raftfsm.FeatureRules, catalog.LabelFolder, false},
-		{raftfsm.FeatureNeeds, catalog.LabelFolder, true},
-		{raftfsm.FeatureNeeds, catalog.LabelTransactionHash, true},
-		{raftfsm.FeatureNeeds, catalog.LabelTransaction, false},
+		{raftfsm.FeatureOwners, catalog.LabelFolder, true},
+		{raftfsm.FeatureOwners, catalog.LabelTransactionHash, true},
+		{raftfsm.FeatureOwners, catalog.LabelTransaction, false},
 	} {
 		w := newCluster(t)
 		w.ok(raftfsm.RaiseFeature{Level: tt.level})

@@ -48,7 +48,7 @@ func inCatalog(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 // recordRounds tells all members about the rounds, if there are rules. After an error, the next call retries.
 func (s *Service) recordRounds(ctx context.Context, rounds catalog.RetentionRounds) {
-	if s.fsm.FeatureLevel() >= raftfsm.FeatureNeeds && s.fsm.RetentionRounds() != rounds && len(s.fsm.Settings().Retention) > 0 {
+	if s.fsm.FeatureLevel() >= raftfsm.FeatureOwners && s.fsm.RetentionRounds() != rounds && len(s.fsm.Settings().Retention) > 0 {
 		_, _ = s.cluster.Propose(ctx, raftfsm.PutRounds{Rounds: rounds})
 	}
 }
@@ -157,7 +157,7 @@ func (r *round) checkEvent(p *plan, event raftfsm.Event) error {
 func (r *round) deletePackage(ctx context.Context, e *entry) error {
 	rule := r.settings.Retention[e.rule].String()
 	cmd := raftfsm.DeletePackage{Package: e.id, By: deletedBy, Reason: fmt.Sprintf("%s (rule %s)", e.why, rule), At: time.Now().UTC()}
-	if r.fsm.FeatureLevel() >= raftfsm.FeatureNeeds {
+	if r.fsm.FeatureLevel() >= raftfsm.FeatureOwners {
 		cmd.Rules = r.settings.RetentionSum()
 	}
 	_, err := r.cluster.Propose(ctx, cmd)

@@ -33,6 +33,7 @@ type Needs struct {
 type goodPackage struct {
 	id             catalog.PackageID
 	token, verdict uint64
+	limit          string // catalog.Limit, as the bucket of visible packages has it
 	doomed         bool
 	sources        *sourceSet    // nil if it has no source files
 	lacksSources   bool          // it has some source files, but not all that its debug information names

@@ -64,7 +64,7 @@ func (o offer) appendModules(to []symid.Module, key symid.Key) []symid.Module {
 func (n *Needs) readPackages(ctx context.Context, views Views, doomed func(catalog.PackageID) bool) error {
 	return views.eachRow(ctx, schema.BucketVisible, func(k, v []byte) {
 		id := catalog.PackageID(k)
-		p := &goodPackage{id: id, token: binary.BigEndian.Uint64(v), verdict: binary.BigEndian.Uint64(v[8:]), doomed: doomed(id)}
+		p := &goodPackage{id: id, token: binary.BigEndian.Uint64(v), verdict: binary.BigEndian.Uint64(v[8:]), limit: string(v[16:]), doomed: doomed(id)}
 		n.packages, n.byID[id] = append(n.packages, p), p
 	})
 }

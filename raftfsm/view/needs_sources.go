@@ -49,11 +49,13 @@ func (s *sourceSets) endPackage() {
 // every path that they do not have counts as needed.
 func sourceProviders(offers []offer) (groups [][]offer) {
 	var doomed, staying []offer
+	mixed := slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.limit != offers[0].pkg.limit })
 	for _, o := range offers {
 		switch {
 		case o.quality&hasSources == 0:
 		case o.pkg.doomed:
 			doomed = append(doomed, o)
+		case mixed && o.pkg.limit != "": // lookupSource may skip its sources, because another product owns the program
 		case o.pkg.hasAllSources():
 			return nil
 		default:

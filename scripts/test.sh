@@ -35,11 +35,7 @@ run() {
 group() {
 	case $1 in
 	e2e) [ "$(go env GOOS)" != linux ] || run e2e -timeout 30m -parallel 8 ./e2e ;;
-	concurrent)
-		# The detector makes compression many times slower. The full run checks internal/cab for races.
-		CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" -gcflags=symkeep/internal/cab=-race=false \
-			$(packages | grep -E "$concurrent")
-		;;
+	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $(packages | grep -E "$concurrent") ;;
 	others)
 		renice -n 5 -p $$ >/dev/null || true # so that this group ends last
 		run others -timeout 30m -parallel 4 $(packages | grep -Ev -e "$concurrent" -e '^symkeep/e2e$')

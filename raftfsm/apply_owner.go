@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"symkeep/internal/catalog"
@@ -75,6 +76,20 @@ func (s *state) protectOwners(r *schema.PackageRow, policy catalog.Policy) {
 				"key %s: package %s of product %q has another file with the same id: debuggers now get this file", keyText(d.Key.Key), other.ID, other.Product)})
 		}
 		s.demote(d)
+	}
+	if r.VerdictIndex == s.index {
+		s.putSeniority(r)
+	}
+}
+
+// putSeniority stores since when the product of r has each of its programs.
+func (s *state) putSeniority(r *schema.PackageRow) {
+	since := view.Seniority(s.tx, &r.Package)
+	for _, no := range slices.Sorted(maps.Keys(since)) {
+		if f := schema.FileByNo(s.tx, r.ID, no); f.Since != since[no] {
+			f.Since = since[no]
+			s.putFile(r.ID, no, f)
+		}
 	}
 }
 

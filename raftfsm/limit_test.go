@@ -223,6 +223,19 @@ func TestLimitedSources(t *testing.T) {
 	w.wantAnswer(sourcePath, 4)
 }
 
+// TestSourcesOutliveFirstPackage deletes old builds of an unchanged program, of which another product has a copy.
+func TestSourcesOutliveFirstPackage(t *testing.T) {
+	w := newLimitedCluster(t)
+	for n := 1; n < 9; n += 2 {
+		w.pushAs(appTeam, n, keyed{1, 30, appImage}, keyed{4, 30, appSource})
+		w.pushAs(otherTeam, n+1, keyed{1, 30, appImage}, keyed{3, 30, appSource})
+		if n > 1 {
+			w.ok(raftfsm.DeletePackage{Package: pkg(n - 2)})
+		}
+		w.wantAnswer(sourcePath, 4)
+	}
+}
+
 func TestLimitedUndeleteAndRetry(t *testing.T) {
 	otherAdmin, path := pusher{"other", nil}, appPDB.Paths()[0]
 	w := newLimitedCluster(t)

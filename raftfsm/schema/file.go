@@ -26,6 +26,7 @@ type FileFacts struct {
 	Source string              `json:"source,omitempty"` // as in FileEntry
 	Token  uint64              `json:"token,omitempty"`  // claim under which Report was written
 	Report *catalog.FileReport `json:"report,omitempty"`
+	Since  uint64              `json:"since,omitempty"` // of a program: log index since which its product has it, if that is before the verdict; level 8
 }
 
 // FileHeadLen is the length of the part before the JSON part of a file row, in bytes.

@@ -35,18 +35,11 @@ type Demotion struct {
 func Demotions(tx *bolt.Tx, p *catalog.Package) []Demotion {
 	d := demoter{tx: tx, p: p, packages: map[catalog.PackageID]*catalog.Package{}, demoted: map[string]bool{}}
 	var sources []fileKey
-	c := tx.Bucket(schema.BucketFiles).Cursor()
-	for k, v := c.Seek([]byte(p.ID)); bytes.HasPrefix(k, []byte(p.ID)); k, v = c.Next() {
-		f := schema.DecodeFile(v)
-		if f.Report == nil {
-			continue
-		}
-		for _, key := range f.Report.Keys {
-			if k := (fileKey{key, schema.FileNo(k), f.Digest}); key.Key.Kind != symid.KindSource {
-				d.check(k, f.Report.Keys)
-			} else if len(p.LimitedTo) > 0 {
-				sources = append(sources, k)
-			}
+	for k, all := range d.keys() {
+		if k.Key.Kind != symid.KindSource {
+			d.check(k, all)
+		} else if len(p.LimitedTo) > 0 {
+			sources = append(sources, k)
 		}
 	}
 	for _, k := range sources {
@@ -75,6 +68,24 @@ type demoter struct {
 	programs []*catalog.Package                     // packages of excluded products from which p has a copy of a program
 	demoted  map[string]bool                        // candidate rows of other packages in result
 	result   []Demotion
+}
+
+// keys returns each key of the files of p, with all keys of its file.
+func (d *demoter) keys() iter.Seq2[fileKey, []catalog.RankedKey] {
+	return func(yield func(fileKey, []catalog.RankedKey) bool) {
+		c := d.tx.Bucket(schema.BucketFiles).Cursor()
+		for k, v := c.Seek([]byte(d.p.ID)); bytes.HasPrefix(k, []byte(d.p.ID)); k, v = c.Next() {
+			f := schema.DecodeFile(v)
+			if f.Report == nil {
+				continue
+			}
+			for _, key := range f.Report.Keys {
+				if !yield(fileKey{key, schema.FileNo(k), f.Digest}, f.Report.Keys) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // check compares one key of a file with the good packages. all are the keys of the file.

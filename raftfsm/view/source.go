@@ -2,8 +2,11 @@ package view
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
+	"strings"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -20,28 +23,32 @@ func lookupSource(tx *bolt.Tx, key symid.IndexKey) (found []catalog.Candidate) {
 		return nil
 	}
 	seen := map[catalog.PackageID]bool{}
-	var owner catalog.PackageID // of the program: the package with the earliest verdict
-	var since uint64
+	earliest := map[string]catalog.Candidate{} // copy of the program, for each limit of a token
 	c := tx.Bucket(schema.BucketCandidates).Cursor()
 	for _, program := range programs(asked) {
 		prefix := schema.KeyPrefix(program.Index())
 		for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); k, v = c.Next() {
-			id := schema.DecodeCandidate(k, len(prefix)).Pkg
+			row := schema.DecodeCandidate(k, len(prefix))
+			id := row.Pkg
 			token, index, ok := schema.Visible(tx, []byte(id))
 			if !ok || token != binary.BigEndian.Uint64(v) || seen[id] {
 				continue
 			}
 			seen[id] = true
-			if owner == "" || index < since {
-				owner, since = id, index
+			limit := strings.Join(schema.LimitOf(tx, id), "\x00")
+			if first, ok := earliest[limit]; !ok || index < first.VerdictIndex {
+				earliest[limit] = row.Candidate(v, index, catalog.StateGood)
 			}
 			found = append(found, lookupRows(tx, schema.StoredKey(id, asked))...)
 		}
 	}
-	if len(seen) > 1 {
-		return withinLimits(tx, found, owner)
+	if len(earliest) < 2 {
+		return found
 	}
-	return found
+	owner := slices.MinFunc(slices.Collect(maps.Values(earliest)), func(a, b catalog.Candidate) int {
+		return cmp.Or(cmp.Compare(since(tx, a), since(tx, b)), better(a, b))
+	})
+	return withinLimits(tx, found, owner.Package)
 }
 
 // withinLimits removes the source files from tokens that must not change the owner of the program. Otherwise a copy of the
@@ -56,6 +63,39 @@ func withinLimits(tx *bolt.Tx, files []catalog.Candidate, owner catalog.PackageI
 	return slices.DeleteFunc(files, func(c catalog.Candidate) bool {
 		return slices.ContainsFunc(products, schema.LimitOf(tx, c.Package).Excludes)
 	})
+}
+
+// since returns the log index since which the product of a program has it.
+func since(tx *bolt.Tx, program catalog.Candidate) uint64 {
+	return cmp.Or(schema.FileByNo(tx, program.Package, program.File).Since, program.VerdictIndex)
+}
+
+// Seniority returns schema.FileFacts.Since for each program of p, by file number, if p has source files. Without it, a product
+// would lose the sources of an unchanged program when its first package is deleted, and another product has a copy. Apply uses
+// this function, so other results need a new feature level.
+func Seniority(tx *bolt.Tx, p *catalog.Package) map[int]uint64 {
+	d := demoter{tx: tx, p: p, packages: map[catalog.PackageID]*catalog.Package{}}
+	keys, sources := map[int]symid.Key{}, false
+	for k := range d.keys() {
+		if k.Key.Kind == symid.KindBuildID || k.Key.Kind == symid.KindMachO {
+			keys[k.no] = k.Key
+		}
+		sources = sources || k.Key.Kind == symid.KindSource
+	}
+	if !sources {
+		return nil
+	}
+	indexes := map[int]uint64{}
+	for no, key := range keys {
+		indexes[no] = 0
+		for row := range d.rows(schema.KeyPrefix(key.Index())) {
+			if d.packageOf(row).Product == p.Product {
+				indexes[no] = since(tx, row.Candidate)
+				break
+			}
+		}
+	}
+	return indexes
 }
 
 // programs returns the keys of the programs that the build id of a source key may belong to.

@@ -60,7 +60,7 @@ func TestLimitedToken(t *testing.T) {
 		own := content{"a.exe", image.Bytes()}
 		n.push("later", own)
 		if status, body := n.get("/" + files[0].Keys[0].Paths()[0]); status != http.StatusOK || !bytes.Equal(body, own.bytes) {
-			t.Errorf("GET of the image = %d, want that of the token without a limit", status)
+			t.Errorf("GET of the image = %d, want the file from the token without a limit", status)
 		}
 	})
 }

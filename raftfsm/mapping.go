@@ -8,9 +8,8 @@ import (
 	"symkeep/internal/addrspace"
 )
 
-// mmapSize is address space, not memory. A file that outgrows its mapping waits for
-// every reader, and whoever wants to read next waits for that: a snapshot is a slow
-// reader, and a backup as slow as who fetches it. So this is more than a catalog takes.
+// mmapSize is address space, not memory. It is larger than any catalog, because bbolt waits for all readers before it enlarges the
+// mapping, and new readers wait meanwhile. A snapshot or a backup may read for a long time.
 const mmapSize = 64 << 30
 
 // mappingSize returns the size of the first mapping of a catalog. Under a limit of address space it is an eighth of the limit,

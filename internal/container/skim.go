@@ -24,7 +24,7 @@ const (
 // skimTar visits the members of a tar. Source: POSIX, pax, "ustar Interchange Format" and "pax Extended Header".
 func (w *walk) skimTar(r io.Reader) error {
 	var head [tarBlock]byte
-	var name, paxSize string // from the headers before that of the member
+	var name, paxSize string // from the extended headers in front of the member's header
 	body := &io.LimitedReader{R: r}
 	for {
 		if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -101,9 +101,10 @@ func dwzModule(t testing.TB, name, common string) *module {
 
 func dwpModule(t testing.TB, name string) *module {
 	const dir, old = "symfile/elf/testdata/", "6e36cc79881f76669f0ee063210c42085bf861c0"
-	id := idOf(name, 20)
+	const oldUnit = "e5ea86664468f204"
+	id, unit := idOf(name, 20), oldUnit[:2]+idOf(name+" unit", 7) // the first byte selects the slot in the index of the dwp file
 	return &module{
-		files: map[string]file{"whole": fixture(t, dir+"split5.so", name, old, id), "dwp": fixture(t, dir+"split5.dwp", name+".dwp")},
+		files: map[string]file{"whole": fixture(t, dir+"split5.so", name, old, id, oldUnit, unit), "dwp": fixture(t, dir+"split5.dwp", name+".dwp", oldUnit, unit)},
 		paths: append(buildIDPaths(id, "executable"), symid.StoreKey(name+".dwp", id).Paths()[0]),
 	}
 }

@@ -77,7 +77,7 @@ func TestNeededPackages(t *testing.T) {
 // TestRandomHistories pushes, imports, pins and deletes at random. Whatever a debugger could get for a kept package before a
 // round, it must get afterwards. The plan for a deletion must name exactly the packages that lose something.
 func TestRandomHistories(t *testing.T) {
-	for seed := range fulltest.Rounds(6, 200) {
+	for seed := range fulltest.Rounds(6, 60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
 				h := randomHistory{newHistory(t), rand.New(rand.NewPCG(uint64(seed), 1)), randomParts(t)}

@@ -122,8 +122,8 @@ func TestReleaseNeedsNightly(t *testing.T) {
 		find := func(want api.Answer) {
 			t.Helper()
 			for _, q := range []string{"buildid/73a9d786065a824045e602818939a32deb15d8a7/executable", "buildid/8d9f2054250df54bbebc79b4945378ea12fc1e74/debuginfo"} {
-				if got, err := n.explainer.FindKeys(ctx, []api.FindQuery{{Q: q}}); err != nil || got[0].Answer != want {
-					t.Errorf("find %s = %+v, %v, want %s", q, got, err, want)
+				if got, err := n.explainer.FindKeys(ctx, []api.FindQuery{{Q: q}}); err != nil || got[0].Answer != want || len(got[0].Near) > 0 {
+					t.Errorf("find %s = %+v, %v, want %s and no near miss", q, got, err, want)
 				}
 			}
 		}

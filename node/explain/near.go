@@ -93,7 +93,7 @@ func (f *finder) addWaiting(q *question, w view.Waiting) {
 
 // findSimilar adds keys of the catalog that are similar to the requested ones, the most similar first.
 func (f *finder) findSimilar(q *question) error {
-	if q.out.Answer == api.AnswerServed {
+	if q.out.Answer == api.AnswerServed || q.lacking != nil {
 		return nil
 	}
 	near := &similarKeys{f: f, q: q, seen: map[symid.IndexKey]bool{}}

@@ -28,7 +28,8 @@ if [ "$2" = stop ]; then
 		pid=$(cat "$dir/exim.pid")
 		kill "$pid"
 		n=0
-		while kill -0 "$pid" 2>/dev/null && [ $((n = n + 1)) -le 600 ]; do sleep 0.1; done
+		# Deliveries are processes of their own, which may still write to the mailbox after the daemon has ended.
+		while { kill -0 "$pid" || pgrep -f -- "-C $dir/"; } >/dev/null 2>&1 && [ $((n = n + 1)) -le 600 ]; do sleep 0.1; done
 	fi
 	rm -f "$dir/exim.pid"
 	exit 0

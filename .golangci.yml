@@ -33,5 +33,5 @@ linters:
     rules:
       - path: _test\.go # an ignored error shows in what the test compares
         linters: [errcheck]
-      - source: '^\s+report\.Wrap\(' # prints like fmt.Fprintln, whose errors do not count either
+      - source: '^\s+render\.Wrap\(' # prints like fmt.Fprintln, whose errors do not count either
         linters: [errcheck]

@@ -73,7 +73,7 @@ fuzz: ## run every fuzz target for FUZZTIME each: make fuzz FUZZTIME=5m TARGETS=
 corpus: build ## check a folder of symbol files, and serve it: make corpus CORPUS=DIR; prints expected against found
 	@scripts/need.sh cab curl debuggers node truth
 	SYMKEEP_CORPUS=$(CORPUS) go test -tags corpus -count 1 -v -run Corpus ./internal/validate
-	SYMKEEP_CORPUS=$(CORPUS) go test -tags corpus -count 1 -run Corpus ./internal/cab
+	SYMKEEP_CORPUS=$(CORPUS) go test -tags corpus -count 1 -run Corpus ./internal/store/cab
 	SYMKEEP_CORPUS=$(CORPUS) SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -tags corpus -count 1 -v -timeout 20m -run 'Test(Truth|Served|Indexed)Corpus' ./e2e
 
 mutate: ## damage files of the corpus at random, held against other tools: make mutate CORPUS=DIR N=20000 SEED=1 FAMILY=wasm
@@ -97,7 +97,7 @@ ifneq ($(if $(PARTS),$(filter failover,$(BENCH_PARTS)),all),)
 endif
 
 microbench: ## the benchmarks of single packages
-	go test -run '^$$' -bench . -benchtime 1s ./internal/cab ./internal/symid ./raftfsm ./replication
+	go test -run '^$$' -bench . -benchtime 1s ./internal/store/cab ./internal/symid ./raftfsm ./replication
 
 peers: build ## measure symkeep beside other tools on the same files, checks and identification: make peers CORPUS=DIR ROUNDS=5
 	@scripts/need.sh debuggers node truth

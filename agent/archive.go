@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"symkeep/internal/container"
+	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )

@@ -19,7 +19,7 @@ import (
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/container/containertest"
+	"symkeep/internal/files/container/containertest"
 )
 
 // zipped packs files, in the order of their names.

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/agent"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
 )
 
 // BenchmarkScan scans a folder of 10,000 files: found, identified, hashed. Its peer
@@ -32,7 +32,7 @@ func BenchmarkScan(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	members := spool.New(b.TempDir(), nil)
+	members := extract.New(b.TempDir(), nil)
 	defer members.Close()
 	var scan, read time.Duration
 	for b.Loop() {
@@ -62,7 +62,7 @@ func BenchmarkScanCold(b *testing.B) {
 	if dir == "" {
 		b.Skip("SYMKEEP_BENCH_SCAN names no folder")
 	}
-	members := spool.New(b.TempDir(), nil)
+	members := extract.New(b.TempDir(), nil)
 	defer members.Close()
 	var paths []string
 	bytes := int64(0)

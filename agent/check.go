@@ -5,7 +5,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )
@@ -14,7 +14,7 @@ import (
 // result is that of Push without a package. Of cfg only Paths, Exclude, Policy, Sources and
 // Workers count: what is found is weighed by that policy alone.
 func Check(ctx context.Context, cfg Config, report Reporter) (api.Result, error) {
-	dir := spool.New("", nil)
+	dir := extract.New("", nil)
 	defer dir.Close()
 	var sources *api.ResultSources
 	files, err := Scan(ctx, cfg, dir, report)

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"os"
 
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
 )
 
 // addEmbedded puts the portable PDBs that managed images carry behind those, as files
 // of their own, unless a file of the scan answers the same key.
 func (s *scanner) addEmbedded(ctx context.Context) error {
-	known := spool.Answered{}
+	known := extract.Answered{}
 	for _, f := range s.files {
 		known.Note(f.Identity)
 	}

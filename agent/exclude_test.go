@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"symkeep/agent"
-	"symkeep/internal/container/containertest"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/container/containertest"
+	"symkeep/internal/files/extract"
 )
 
 func TestExclude(t *testing.T) {
@@ -63,7 +63,7 @@ func TestExclude(t *testing.T) {
 
 func excluding(t *testing.T, report agent.Reporter, globs []string, paths ...string) ([]agent.File, error) {
 	t.Helper()
-	dir := spool.New(t.TempDir(), nil)
+	dir := extract.New(t.TempDir(), nil)
 	t.Cleanup(func() { dir.Close() })
 	return agent.Scan(t.Context(), agent.Config{Paths: paths, Exclude: globs}, dir, report)
 }

@@ -7,7 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/walk"
+	"symkeep/internal/files/walk"
 )
 
 // A GivenFile is a file to push under a path of the caller's choice. Paths have to differ.

@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"sync"
 
-	"symkeep/internal/cab"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
 )
 

@@ -9,8 +9,8 @@ import (
 	"symkeep/agent"
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 // packedSize returns how large the packed file of content is.

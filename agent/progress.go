@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // progress is how far the present phase of a push or check is.
@@ -57,7 +57,7 @@ func (p *progress) text(now time.Time) string {
 	took := now.Sub(p.begun)
 	text := fmt.Sprintf("%s of %s", Size(p.done), Size(p.total))
 	if p.phase == EventValidating {
-		text = fmt.Sprintf("%s of %s", report.Number(p.done), report.Count(p.total, "file"))
+		text = fmt.Sprintf("%s of %s", render.Number(p.done), render.Count(p.total, "file"))
 	}
 	switch {
 	case took <= time.Second:
@@ -71,7 +71,7 @@ func (p *progress) text(now time.Time) string {
 		text += ", " + Size(int64(rate)) + "/s"
 	}
 	if p.phase == EventUploading && p.of > 1 {
-		text += fmt.Sprintf(", %s of %s", report.Number(p.files), report.Count(p.of, "file"))
+		text += fmt.Sprintf(", %s of %s", render.Number(p.files), render.Count(p.of, "file"))
 	}
 	return text
 }

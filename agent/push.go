@@ -16,8 +16,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/sys/sleep"
 )
 
 // An Ingester takes a package.
@@ -162,7 +162,7 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 	if _, err := cfg.Sources.server(); err != nil { // before a long scan
 		return api.Result{}, err
 	}
-	dir := spool.New("", nil)
+	dir := extract.New("", nil)
 	defer dir.Close()
 	files, err := Scan(ctx, cfg, dir, report)
 	if err != nil {
@@ -226,7 +226,7 @@ type push struct {
 	id      catalog.PackageID
 	sent    map[catalog.Digest]bool // uploaded by this push
 	uploads transfer
-	dir     *spool.Dir          // of packed files and of members of archives
+	dir     *extract.Dir        // of packed files and of members of archives
 	room    *semaphore.Weighted // of packed files, in bytes
 	takes   takes
 

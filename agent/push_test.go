@@ -20,10 +20,10 @@ import (
 
 	"symkeep/agent"
 	"symkeep/agent/agenttest"
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/validate"
 )
 

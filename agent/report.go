@@ -9,7 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/validate"
 )
 
@@ -21,7 +21,7 @@ const (
 // WriteReport prints a result for people: a summary of the files, the findings by code with the errors
 // last, and the verdict. WriteFullReport prints every file and every finding.
 func WriteReport(w io.Writer, r api.Result) error {
-	found, complete := findingsOf(r).Lines(reportRoom, report.ErrorsLast)
+	found, complete := findingsOf(r).Lines(reportRoom, render.ErrorsLast)
 	lines := filesLines(r)
 	if !complete {
 		lines = append(lines, "note     --verbose lists every file and finding")
@@ -31,7 +31,7 @@ func WriteReport(w io.Writer, r api.Result) error {
 
 // WriteErrors prints the errors of a result and the verdict.
 func WriteErrors(w io.Writer, r api.Result) error {
-	lines, _ := findingsOf(r, catalog.Error).Lines(reportRoom, report.ErrorsLast)
+	lines, _ := findingsOf(r, catalog.Error).Lines(reportRoom, render.ErrorsLast)
 	return writeLines(w, append(lines, verdictLine(r)))
 }
 
@@ -44,8 +44,8 @@ func writeLines(w io.Writer, lines []string) error {
 }
 
 // findingsOf collects the findings about what was pushed, all or those of some severities.
-func findingsOf(r api.Result, only ...catalog.Severity) *report.Findings {
-	all := &report.Findings{}
+func findingsOf(r api.Result, only ...catalog.Severity) *render.Findings {
+	all := &render.Findings{}
 	add := func(path string, findings []catalog.Finding) {
 		for _, f := range findings {
 			if len(only) == 0 || slices.Contains(only, f.Severity) {
@@ -92,15 +92,15 @@ func filesLines(r api.Result) []string {
 	slices.SortStableFunc(kinds, func(a, b count) int { return cmp.Compare(b.files, a.files) })
 	var texts []string
 	for _, k := range kinds {
-		texts = append(texts, fmt.Sprintf("%s %s, %s", report.Number(k.files), k.kind, Size(k.bytes)))
+		texts = append(texts, fmt.Sprintf("%s %s, %s", render.Number(k.files), k.kind, Size(k.bytes)))
 	}
 	text := strings.Join(texts, "; ")
 	if len(kinds) != 1 {
-		text = strings.TrimSuffix(report.Number(total.files)+", "+Size(total.bytes)+": "+text, ": ")
+		text = strings.TrimSuffix(render.Number(total.files)+", "+Size(total.bytes)+": "+text, ": ")
 	}
 	lines := []string{"files    " + text}
 	if told := r.Sources; told != nil {
-		lines = append(lines, "sources  "+report.CleanLine(sourcesText(told.Files, told.Bytes, told.Note, told.Reasons)))
+		lines = append(lines, "sources  "+render.CleanLine(sourcesText(told.Files, told.Bytes, told.Note, told.Reasons)))
 	} else if sources.files > 0 {
 		lines = append(lines, "sources  "+sourcesText(sources.files, sources.bytes, "", ""))
 	}
@@ -118,8 +118,8 @@ func ignoredLine(paths []string) string {
 	if len(paths) > maxIgnored {
 		more = ", ..."
 	}
-	text := fmt.Sprintf("%s of no use to a debugger: %s%s", report.Count(len(paths), "file"), strings.Join(paths[:min(len(paths), maxIgnored)], ", "), more)
-	return "ignored  " + report.CleanLine(text)
+	text := fmt.Sprintf("%s of no use to a debugger: %s%s", render.Count(len(paths), "file"), strings.Join(paths[:min(len(paths), maxIgnored)], ", "), more)
+	return "ignored  " + render.CleanLine(text)
 }
 
 // verdictLine is the last line of a report. Scripts read the package from it.
@@ -142,13 +142,13 @@ func verdictLine(r api.Result) string {
 	if r.Package != "" {
 		line += ", package " + string(r.Package)
 	}
-	line += fmt.Sprintf(": %s, %s in %s", report.Count(all.Count(catalog.Error), "error"), report.Count(all.Count(catalog.Warning), "warning"),
-		report.Count(len(r.Files)-status[api.FileIgnored], "file"))
+	line += fmt.Sprintf(": %s, %s in %s", render.Count(all.Count(catalog.Error), "error"), render.Count(all.Count(catalog.Warning), "warning"),
+		render.Count(len(r.Files)-status[api.FileIgnored], "file"))
 	if notServed > 0 {
-		line += fmt.Sprintf(", %s of them not served", report.Number(notServed))
+		line += fmt.Sprintf(", %s of them not served", render.Number(notServed))
 	}
 	if status[api.FileUploaded]+status[api.FileDeduplicated] > 0 {
-		line += fmt.Sprintf("; %s uploaded, %s stored already", report.Number(status[api.FileUploaded]), report.Number(status[api.FileDeduplicated]))
+		line += fmt.Sprintf("; %s uploaded, %s stored already", render.Number(status[api.FileUploaded]), render.Number(status[api.FileDeduplicated]))
 	}
 	return line
 }

@@ -7,7 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // WriteFullReport prints a result with every file, then every finding with its whole message, errors
@@ -29,7 +29,7 @@ func WriteFullReport(w io.Writer, r api.Result) error {
 		fmt.Fprintf(s, "%-8s %s\n", "sources", CleanLine(sourcesText(told.Files, told.Bytes, told.Note, told.Reasons)))
 	}
 	if len(ignored) > 0 {
-		fmt.Fprintf(s, "%-8s %s of no use to a debugger: %s\n", "ignored", report.Count(len(ignored), "file"), strings.Join(ignored, ", "))
+		fmt.Fprintf(s, "%-8s %s of no use to a debugger: %s\n", "ignored", render.Count(len(ignored), "file"), strings.Join(ignored, ", "))
 	}
 	if p := catalog.PolicyOf(r.Judged); !p.IsZero() {
 		fmt.Fprintf(s, "%-8s %s\n", "policy", p)

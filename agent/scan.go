@@ -18,9 +18,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/files/walk"
 	"symkeep/internal/validate"
-	"symkeep/internal/walk"
 )
 
 // ErrUsage is wrapped by errors that the caller's arguments cause.
@@ -114,7 +114,7 @@ func (f *File) subject(no int) validate.File {
 //
 // An archive is replaced by its members, and a managed image is followed by the
 // portable PDB inside it; dir keeps both: the files must not be used once it is closed.
-func Scan(ctx context.Context, cfg Config, dir *spool.Dir, report Reporter) ([]File, error) {
+func Scan(ctx context.Context, cfg Config, dir *extract.Dir, report Reporter) ([]File, error) {
 	exclude, err := walk.NewExclusion(cfg.Exclude)
 	if err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func Scan(ctx context.Context, cfg Config, dir *spool.Dir, report Reporter) ([]F
 // A scanner reads files.
 type scanner struct {
 	report  Reporter
-	dir     *spool.Dir
+	dir     *extract.Dir
 	exclude *walk.Exclusion
 	found   []walk.File
 

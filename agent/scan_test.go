@@ -18,7 +18,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/catalog"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )
@@ -82,7 +82,7 @@ func tree(t *testing.T, files map[string]string) string {
 // scan is Scan with a place for what archives hold.
 func scan(t *testing.T, ctx context.Context, paths []string, workers int, report agent.Reporter) ([]agent.File, error) {
 	t.Helper()
-	dir := spool.New(t.TempDir(), nil)
+	dir := extract.New(t.TempDir(), nil)
 	t.Cleanup(func() { dir.Close() })
 	return agent.Scan(ctx, agent.Config{Paths: paths, Workers: workers}, dir, report)
 }

@@ -13,7 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // ErrOtherCluster says that a server belongs to another cluster than the one the

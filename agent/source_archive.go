@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symfile/dwarf"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -75,7 +75,7 @@ func (c *collector) wish(f *File, source string, s dwarf.SourceFile, why reason)
 func (f *File) archive() string { return strings.TrimSuffix(f.Path, "/"+f.inside) }
 
 // searchArchives takes source files out of the archives among files.
-func (c *collector) searchArchives(files []File, dir *spool.Dir) error {
+func (c *collector) searchArchives(files []File, dir *extract.Dir) error {
 	if len(c.wishes) == 0 {
 		return nil
 	}
@@ -172,13 +172,13 @@ func (p *packedSources) find(archive, inside string) (found []fulfils) {
 }
 
 // search offers the members of an archive on this machine to the wishes.
-func (p *packedSources) search(f *File, dir *spool.Dir) error {
+func (p *packedSources) search(f *File, dir *extract.Dir) error {
 	file, err := f.open()
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	members, err := dir.Pick(p.ctx, file, f.Size, f.Path, spool.Choice{
+	members, err := dir.Pick(p.ctx, file, f.Size, f.Path, extract.Choice{
 		Want: func(archive, inside string) bool {
 			return !p.pushed[archive+"/"+inside] && len(p.find(archive, inside)) > 0
 		},

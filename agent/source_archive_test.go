@@ -16,7 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
-	"symkeep/internal/tooltest"
+	"symkeep/internal/testenv/tooltest"
 )
 
 // packedSources checks a folder of files with their sources and returns the text of each source

@@ -11,9 +11,9 @@ import (
 	"syscall"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
-	"symkeep/internal/spool"
-	"symkeep/internal/srcindex"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/files/srcindex"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/pdb"
 	"symkeep/internal/symid"
@@ -36,7 +36,7 @@ func (s *Sources) server() (string, error) {
 type indexer struct {
 	ctx     context.Context //nolint:containedctx // of one call of indexSources
 	server  string
-	dir     *spool.Dir
+	dir     *extract.Dir
 	sources map[string]*File               // by path of symid.CleanSource
 	sums    map[[2]string]*[sha1.Size]byte // by path and checksum; nil if the pushed file is another one
 
@@ -46,7 +46,7 @@ type indexer struct {
 
 // indexSources adds an index of the source files to the native PDBs in files, and returns a note for the user. If server is empty, it
 // changes nothing, and the note says whether an index would help.
-func indexSources(ctx context.Context, files, sources []File, server string, dir *spool.Dir) (note string, err error) {
+func indexSources(ctx context.Context, files, sources []File, server string, dir *extract.Dir) (note string, err error) {
 	x := indexer{ctx: ctx, server: server, dir: dir, sources: map[string]*File{}, sums: map[[2]string]*[sha1.Size]byte{}}
 	for i := range sources {
 		x.sources[sources[i].Source] = &sources[i]
@@ -69,7 +69,7 @@ func indexSources(ctx context.Context, files, sources []File, server string, dir
 	if server == "" {
 		return "", nil
 	}
-	note = fmt.Sprintf("%s indexed for %s", report.Count(x.indexed, "PDB"), server)
+	note = fmt.Sprintf("%s indexed for %s", render.Count(x.indexed, "PDB"), server)
 	if n := x.skipped.Len(); n > 0 {
 		note += fmt.Sprintf(", %d not, such as %s", n, &x.skipped)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symfile/dwarf"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -46,7 +46,7 @@ func ParseSourceRoot(text string) (SourceRoot, error) {
 // addSources adds the source files that debug information in files names, each once. One that is not
 // there, or cannot be taken, fails nothing: the report and the result say how many those are. A
 // member of an archive that was ignored so far becomes such a file.
-func addSources(ctx context.Context, files []File, from *Sources, dir *spool.Dir, report Reporter) ([]File, *api.ResultSources, error) {
+func addSources(ctx context.Context, files []File, from *Sources, dir *extract.Dir, report Reporter) ([]File, *api.ResultSources, error) {
 	if from == nil {
 		return files, nil, nil
 	}

@@ -10,7 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // maxPairLines bounds the lines about pairs, which a large build has thousands of.
@@ -40,10 +40,10 @@ func (n *narrator) line(e Event) string {
 	text := CleanLine(n.text(e))
 	if e.Event == EventScanned && !n.verbose {
 		if n.archives > 0 {
-			text += "; " + report.Count(n.archives, "archive") + " unpacked"
+			text += "; " + render.Count(n.archives, "archive") + " unpacked"
 		}
 		if more := n.skipped[EventSkipped] - maxSkipped; more > 0 {
-			text += "; " + report.Number(more) + " more skipped"
+			text += "; " + render.Number(more) + " more skipped"
 		}
 	}
 	return text
@@ -71,11 +71,11 @@ func (n *narrator) aboutFile(e Event) bool {
 const foundRoom = 5
 
 func foundText(failures []api.Failure) string {
-	var all report.Findings
+	var all render.Findings
 	for _, f := range failures {
 		all.Add(f.Path, catalog.Finding{Code: f.Code, Severity: catalog.Error, Message: f.Message})
 	}
-	lines, _ := all.Lines(foundRoom, report.ErrorsFirst)
+	lines, _ := all.Lines(foundRoom, render.ErrorsFirst)
 	return strings.Join(lines, "\n") + "\nthe push continues, so that the failed package is recorded; with --fail-fast it stops here"
 }
 
@@ -86,11 +86,11 @@ func (n *narrator) text(e Event) string {
 	case EventLeftOut:
 		return fmt.Sprintf("left out %s: %s", e.Path, e.Message)
 	case EventUnpacked:
-		return fmt.Sprintf("unpacked %s: %s, %s; %d ignored", e.Path, report.Count(e.Files, "file"), Size(e.Bytes), e.Ignored)
+		return fmt.Sprintf("unpacked %s: %s, %s; %d ignored", e.Path, render.Count(e.Files, "file"), Size(e.Bytes), e.Ignored)
 	case EventScanned:
-		line := fmt.Sprintf("scanned %s, %s; %s ignored", report.Count(e.Files, "file"), Size(e.Bytes), report.Number(e.Ignored))
+		line := fmt.Sprintf("scanned %s, %s; %s ignored", render.Count(e.Files, "file"), Size(e.Bytes), render.Number(e.Ignored))
 		if e.Excluded > 0 {
-			line += fmt.Sprintf(", %s excluded", report.Number(e.Excluded))
+			line += fmt.Sprintf(", %s excluded", render.Number(e.Excluded))
 		}
 		return line
 	case EventUnmatched:
@@ -107,7 +107,7 @@ func (n *narrator) text(e Event) string {
 		if e.Blobs == 0 {
 			return "nothing to upload: the cluster has every file already"
 		}
-		return fmt.Sprintf("uploading %s of %s, %s", report.Number(e.Blobs), report.Count(e.Files, "file"), Size(e.Bytes))
+		return fmt.Sprintf("uploading %s of %s, %s", render.Number(e.Blobs), render.Count(e.Files, "file"), Size(e.Bytes))
 	case EventSentRaw:
 		return fmt.Sprintf("sending %s unpacked: %s", e.Path, e.Message)
 	case EventUploaded:
@@ -119,7 +119,7 @@ func (n *narrator) text(e Event) string {
 				n.retry = map[[2]string]bool{}
 			}
 			n.retry[kind] = true
-			return "trying again: " + report.ErrorText(e.Message)
+			return "trying again: " + render.ErrorText(e.Message)
 		}
 	case EventCommitted:
 		return fmt.Sprintf("committed package %s", e.Package)
@@ -136,7 +136,7 @@ func (n *narrator) text(e Event) string {
 
 // sourcesText says how many source files go with a package, and what is to be known of them.
 func sourcesText(files int, bytes int64, note, left string) string {
-	text := report.Count(files, "file") + ", " + Size(bytes)
+	text := render.Count(files, "file") + ", " + Size(bytes)
 	if note != "" {
 		text += "; " + note
 	}

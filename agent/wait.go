@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // A Watcher shows what became of a package.

@@ -18,7 +18,7 @@ import (
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // A sleeper is a server whose signs of life are scripted.

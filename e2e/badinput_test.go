@@ -17,8 +17,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // TestUsage covers what the command line alone shows to be wrong: exit status 2,

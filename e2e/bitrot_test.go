@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // copyOf returns the path of a node's copy of the blob with that SHA-256.

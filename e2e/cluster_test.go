@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // A cluster is some nodes on loopback, each a process.

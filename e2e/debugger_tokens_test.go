@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // TestDebuggersWithToken closes a node to debuggers and reads symbols with a token in every place that debuggers have

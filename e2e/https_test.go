@@ -14,14 +14,14 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/trust/trusttest"
+	"symkeep/internal/auth/nodeauth/nodeauthtest"
 )
 
 // writeCertificate writes a new certificate with that name, instead of one that is there.
 func writeCertificate(t testing.TB, dir, name string) certificate {
 	t.Helper()
 	c := certificate{filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"), filepath.Join(dir, "both.pem")}
-	certPEM, keyPEM, err := trusttest.Certificate(name, time.Now().Add(time.Hour))
+	certPEM, keyPEM, err := nodeauthtest.Certificate(name, time.Now().Add(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // A gate is a TCP proxy in front of a node that counts what clients send, and

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
-	"symkeep/internal/oidc/oidctest"
 )
 
 // TestJobs pushes as a CI job without a stored secret. The issuer and the endpoint where GitHub's jobs get their token

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // A load asks a node, or what stands in front of some, for keys at a steady rate

@@ -15,7 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // hostileName is text that a page must show as it is.

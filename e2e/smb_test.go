@@ -18,7 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/symstore"
+	"symkeep/internal/files/symstore"
 )
 
 // TestSMB reads a node's share tree as a Windows debugger does, through smbd, after

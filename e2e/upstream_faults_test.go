@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"symkeep/e2e/rig"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/validate"
 )
 

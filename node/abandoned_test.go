@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
 

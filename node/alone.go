@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // aloneAttempts bounds how often a node asks itself to stand for election: raft's own

@@ -14,12 +14,12 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/container"
-	"symkeep/internal/container/containertest"
+	"symkeep/internal/files/container"
+	"symkeep/internal/files/container/containertest"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
-	"symkeep/internal/upload"
 )
 
 // archiveOf packs files into a zip.

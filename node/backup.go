@@ -6,7 +6,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm/backup"
 	"symkeep/symhttp/apiv1"
 )

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/serve/deliver"
 	"symkeep/replication"
 )
 

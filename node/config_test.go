@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 func TestConfigValidate(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/raftstore"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestDeadAlarm expects an alarm for a node that stays dead without maintenance, even if there is no leader.

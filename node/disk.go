@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/diskwatch"
 	"symkeep/node/report"
 	"symkeep/raftfsm"

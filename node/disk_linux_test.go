@@ -18,9 +18,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/container/containertest"
+	"symkeep/internal/files/container/containertest"
+	"symkeep/internal/store/blobstore"
 )
 
 // ownDisk mounts a file system of that many MiB for one test. Without the rights it

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestDownloadFile expects the bytes of exactly the requested file, as long as its package is good.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // copies returns the files of a node that contain blobs or were made from them.

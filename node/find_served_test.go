@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
+	"symkeep/internal/serve/deliver"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"

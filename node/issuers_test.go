@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
-	"symkeep/internal/oidc/oidctest"
 )
 
 // testJobs adds a rule for CI jobs on one node, and lets a job log in on another node.

@@ -7,10 +7,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/fault"
-	"symkeep/internal/gossip"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
+	"symkeep/node/internal/gossip"
 	"symkeep/raftfsm"
 )
 

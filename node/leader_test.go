@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestMailUnderWay: a relay that is slow to answer does not hold up the end of a leader's

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
 	"symkeep/internal/symfile/symfiletest"
-	"symkeep/internal/upload"
+	"symkeep/internal/testenv/memnet"
 )
 
 // pushLimited pushes a file in an archive, with a token that is limited to one product.

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
-	"symkeep/internal/oidc/oidctest"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestLogin expects that a person who logs in with an OpenID Connect provider gets the role that a rule allows.

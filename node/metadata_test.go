@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestMetadata asks as `debuginfod-find metadata` does, by HTTP.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 var update = flag.Bool("update", false, "rewrite generated files")

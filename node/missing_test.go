@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestMissing expects that a list adds the requests to all nodes, and omits symbols that were pushed since. A restart must

@@ -9,7 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/validate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net"
 
 	"symkeep/internal/api"
-	"symkeep/internal/gossip"
+	"symkeep/node/internal/gossip"
 )
 
 // A network opens the sockets of a node. Tests replace the sockets of the operating system by a network in memory.

@@ -23,20 +23,20 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
-	"symkeep/internal/blobstore"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/auth/nodeauth"
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/gossip"
 	"symkeep/internal/notify"
-	"symkeep/internal/oidc"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/repeats"
-	"symkeep/internal/trust"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/quietlog"
 	"symkeep/node/chunks"
 	"symkeep/node/cluster"
 	"symkeep/node/clusterkey"
 	"symkeep/node/datadir"
 	"symkeep/node/diskwatch"
+	"symkeep/node/internal/gossip"
 	"symkeep/node/leader"
 	"symkeep/node/lookup"
 	"symkeep/node/members"
@@ -73,7 +73,7 @@ type Node struct {
 	cfg     Config
 	log     *slog.Logger
 	id      *datadir.Identity
-	keys    *trust.Keys
+	keys    *nodeauth.Keys
 	name    string
 	started time.Time
 	metrics *prometheus.Registry
@@ -180,7 +180,7 @@ func New(cfg Config) (n *Node, err error) {
 	n.connectLeader()
 	n.connectAlarms()
 	n.listener = peernet.NewListener(peernet.Config{
-		Listener: n.peerLn, Cluster: n.ClusterID, Keys: n.keys, Logger: repeats.Omit(n.log),
+		Listener: n.peerLn, Cluster: n.ClusterID, Keys: n.keys, Logger: quietlog.Omit(n.log),
 		OtherCluster: n.foundedOver, WasRemoved: n.wasRemoved,
 	})
 	c := n.leader
@@ -288,7 +288,7 @@ func (n *Node) gossipConfig() gossip.Config {
 		Known:     func() []string { return n.Seeds() },
 		Keys:      n.keys,
 		Listen:    n.cfg.network.listenGossip,
-		Logger:    repeats.Omit(n.log), // memberlist goes on about whoever is of another cluster
+		Logger:    quietlog.Omit(n.log), // memberlist goes on about whoever is of another cluster
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
 	"symkeep/node/cluster"

@@ -17,12 +17,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/api/health"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/health"
-	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/lookup"
 	"symkeep/raftfsm"
 )

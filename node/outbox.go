@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
 	"symkeep/internal/notify"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/explain"
 	"symkeep/raftfsm"
 )

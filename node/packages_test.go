@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/datadir"
 	"symkeep/node/explain"

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 // packedAs packs bytes under a name, as an agent does.

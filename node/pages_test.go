@@ -14,7 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // A visitor uses the web interface of a node without scripts.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/validate"
 	"symkeep/node/cluster"

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/leader"
 	"symkeep/node/liblog"
 	"symkeep/node/peernet"

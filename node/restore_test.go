@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
-	"symkeep/internal/memnet"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/durable"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"

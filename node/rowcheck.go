@@ -13,7 +13,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
 )

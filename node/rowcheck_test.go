@@ -16,8 +16,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
 

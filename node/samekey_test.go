@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/validate"
 )
 

@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
-	"symkeep/internal/sourcebundle/bundletest"
+	"symkeep/internal/files/sourcebundle/bundletest"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
 

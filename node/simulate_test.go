@@ -9,9 +9,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/gossip/gossiptest"
-	"symkeep/internal/memnet"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/internal/gossip/gossiptest"
 )
 
 // testNet connects the nodes, clients and servers of all tests in virtual time.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
-	"symkeep/internal/health"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
 

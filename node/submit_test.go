@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 )
 
 // submit makes a package of files, and returns it with its verdict.

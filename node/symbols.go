@@ -5,7 +5,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
+	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symid"
 	"symkeep/node/child"
 	"symkeep/node/stacks"

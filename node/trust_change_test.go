@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
-	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/trust"
+	"symkeep/internal/testenv/fulltest"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestSecureRunningCluster gives a running cluster a key, removes the key, adds a key for good, and replaces it. Meanwhile
@@ -87,7 +87,7 @@ func testUndoSecure(t *testing.T, nodes []*testNode) {
 	}, func() string { return "no node uses a key" })
 	changeKeys(t, nodes, api.KeysUndo)
 	for _, n := range nodes {
-		if got := n.keys.Ring(); !got.State().Equal(trust.Single(trust.Plain).State()) {
+		if got := n.keys.Ring(); !got.State().Equal(nodeauth.Single(nodeauth.Plain).State()) {
 			t.Errorf("%s connects %s after the change was undone, want plain", n.cfg.Name, got)
 		}
 	}
@@ -128,15 +128,15 @@ func testSecureWaits(t *testing.T, nodes []*testNode) {
 }
 
 // interruptStep makes the leader change its own keys, and lose leadership before it has sent them to another member.
-func interruptStep(t *testing.T, nodes []*testNode, goal trust.Goal) {
+func interruptStep(t *testing.T, nodes []*testNode, goal nodeauth.Goal) {
 	t.Helper()
 	leader, others := leaderOf(t, nodes...)
-	var states []trust.State
+	var states []nodeauth.State
 	for _, n := range others {
 		states = append(states, n.keys.Ring().State())
 	}
 	own := leader.keys.Ring()
-	next, done, err := trust.Next(own, states, goal)
+	next, done, err := nodeauth.Next(own, states, goal)
 	if err != nil || done {
 		t.Fatalf("step of the leader = %s, %t, %v, want other keys", next, done, err)
 	}
@@ -152,7 +152,7 @@ func interruptStep(t *testing.T, nodes []*testNode, goal trust.Goal) {
 // key file of a member. In each step the leader changes before the step is complete.
 func testRotate(t *testing.T, nodes []*testNode) {
 	old := nodes[1].keys.InUse()
-	interruptStep(t, nodes, trust.Rotate)
+	interruptStep(t, nodes, nodeauth.Rotate)
 	eventually(t, 20*time.Second, func() bool {
 		state := nodes[0].keys.Ring().State()
 		begun := len(state.Keys) == 2 && !slices.ContainsFunc(nodes, func(n *testNode) bool { return !n.keys.Ring().State().Equal(state) })
@@ -167,12 +167,12 @@ func testRotate(t *testing.T, nodes []*testNode) {
 	eventually(t, 30*time.Second, func() bool { return joiner.ClusterID() != "" }, func() string { return "nobody can join during a rotation" })
 	all := append(nodes[:len(nodes):len(nodes)], joiner)
 	awaitHealthy(t, all...)
-	interruptStep(t, all, trust.Finish)
+	interruptStep(t, all, nodeauth.Finish)
 	eventually(t, 20*time.Second, func() bool {
 		out, err := nodes[1].ChangeKeys(t.Context(), api.KeysRequest{Goal: api.KeysFinish})
 		return err == nil && len(out.Missing) == 0
 	}, func() string { return "the next leader does not go on" })
-	interruptStep(t, all, trust.Finish)
+	interruptStep(t, all, nodeauth.Finish)
 	changeKeys(t, all, api.KeysFinish)
 	for _, n := range all {
 		if got := n.keys.Ring().State(); len(got.Keys) != 1 || got.Keys[0] == old || got.Keys[0] != nodes[1].keys.InUse() {

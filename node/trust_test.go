@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/trust"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
 
@@ -67,7 +67,7 @@ func TestSecureCluster(t *testing.T) {
 // a member does so, too.
 func testWrongKeys(t *testing.T, nodes []*testNode) {
 	other := filepath.Join(t.TempDir(), "other.key")
-	if err := os.WriteFile(other, []byte(trust.Single(trust.NewKey()).Secret()), 0o600); err != nil {
+	if err := os.WriteFile(other, []byte(nodeauth.Single(nodeauth.NewKey()).Secret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, file := range []string{"", other} {
@@ -123,7 +123,7 @@ func testPlainRefused(t *testing.T, nodes []*testNode) {
 
 // testOwnCertificate expects that clients that trust the certificate authority of the cluster can use HTTPS with each node.
 func testOwnCertificate(t *testing.T, nodes []*testNode) {
-	pem, err := os.ReadFile(filepath.Join(filepath.Dir(nodes[0].keys.Path()), trust.AuthorityFile))
+	pem, err := os.ReadFile(filepath.Join(filepath.Dir(nodes[0].keys.Path()), nodeauth.AuthorityFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,9 +246,9 @@ func TestStopIfDataLostSecure(t *testing.T) {
 		n.start()
 		awaitHealthy(t, n)
 		theirs := func() catalog.ClusterID { return "7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e" }
-		keys, err := trust.Load(t.TempDir(), "5b1f8d5e-27ab-4b53-9b7a-0d1f6f3f3a11", theirs)
+		keys, err := nodeauth.Load(t.TempDir(), "5b1f8d5e-27ab-4b53-9b7a-0d1f6f3f3a11", theirs)
 		if err == nil {
-			err = keys.Change(trust.Single(trust.NewKey()))
+			err = keys.Change(nodeauth.Single(nodeauth.NewKey()))
 		}
 		if err != nil {
 			t.Fatal(err)

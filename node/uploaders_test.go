@@ -16,7 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )

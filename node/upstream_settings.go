@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/node/cluster"
 	"symkeep/node/leader"

@@ -9,7 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestUpstreamsForOperators adds an upstream as an operator does, and follows it through find, the list of missing symbols, the status

@@ -18,9 +18,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
-	"symkeep/internal/sleep"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/sleep"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
 	"symkeep/raftfsm"

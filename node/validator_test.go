@@ -14,7 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/datadir"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"

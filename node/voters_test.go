@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
-	"symkeep/internal/health"
-	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/testenv/memnet"
 )
 
 // TestFourNodes: the fourth of four nodes waits for its vote, an even number of

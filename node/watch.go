@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/health"
+	"symkeep/internal/api/health"
 )
 
 // hangPatience is how long Run waits for its parts once a write has hung, and how

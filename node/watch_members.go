@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // memberLogPoll is how often this node looks who is alive.

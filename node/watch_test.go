@@ -18,7 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
 

@@ -14,7 +14,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A changeFunc changes one package. The request says who asks for it and why.
@@ -107,21 +107,21 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 
 // printPlan tells on standard error which packages a change affects.
 func printPlan(env Env, what api.Change, p api.PackagesPlan) error {
-	lines := report.ChangePlan(what, p)
+	lines := render.ChangePlan(what, p)
 	env.PrintPlan(lines[0])
 	if len(p.Listed) > 0 {
 		const indent = "      "
 		var table bytes.Buffer
-		w, now := report.Like(env.Stderr, &table, len(indent)), time.Now()
+		w, now := render.Like(env.Stderr, &table, len(indent)), time.Now()
 		rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "BRANCH", "SIZE", "OPENED"}}
 		for _, pkg := range p.Listed {
-			rows = append(rows, []string{report.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, pkg.Labels[catalog.LabelBranch],
-				agent.Size(pkg.Bytes), report.When(w, pkg.OpenedAt, now)})
+			rows = append(rows, []string{render.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, pkg.Labels[catalog.LabelBranch],
+				agent.Size(pkg.Bytes), render.When(w, pkg.OpenedAt, now)})
 		}
 		if more := len(p.Packages) - len(p.Listed); more > 0 {
-			rows = append(rows, []string{"and " + report.Number(more) + " more"})
+			rows = append(rows, []string{"and " + render.Number(more) + " more"})
 		}
-		if err := report.Table(w, rows, "SIZE", "STATE"); err != nil {
+		if err := render.Table(w, rows, "SIZE", "STATE"); err != nil {
 			return err
 		}
 		for line := range strings.Lines(table.String()) {
@@ -129,7 +129,7 @@ func printPlan(env Env, what api.Change, p api.PackagesPlan) error {
 		}
 	}
 	for _, line := range lines[1:] {
-		report.Wrap(env.Stderr, "      ", line)
+		render.Wrap(env.Stderr, "      ", line)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (b *batch) asks() bool { return b.what == api.ChangePurge && !b.yes && b.en
 func (b *batch) confirm(ctx context.Context, plan api.PackagesPlan) error {
 	switch {
 	case b.asks():
-		return b.env.confirm(ctx, "Purge "+report.Count(len(plan.Packages), "package")+"?")
+		return b.env.confirm(ctx, "Purge "+render.Count(len(plan.Packages), "package")+"?")
 	case b.what.Deletes() && !b.yes:
 		return ErrNeedsYes
 	}
@@ -165,8 +165,8 @@ func (b *batch) announce(ctx context.Context, ids []catalog.PackageID) error {
 		if err != nil && !isRefusal(err) {
 			return err
 		}
-		for _, line := range report.Losses(plan) {
-			report.Wrap(b.env.Stderr, "warning: ", line)
+		for _, line := range render.Losses(plan) {
+			render.Wrap(b.env.Stderr, "warning: ", line)
 		}
 		return nil
 	}
@@ -211,7 +211,7 @@ func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
 	changed, failed := 0, 0
 	defer func() {
 		if !b.json {
-			fmt.Fprintf(b.env.Stdout, "%s: %s of %s, %s failed\n", b.what, report.Number(changed), report.Count(len(ids), "package"), report.Number(failed))
+			fmt.Fprintf(b.env.Stdout, "%s: %s of %s, %s failed\n", b.what, render.Number(changed), render.Count(len(ids), "package"), render.Number(failed))
 		}
 	}()
 	for _, id := range ids {
@@ -221,7 +221,7 @@ func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
 			changed++
 		case errors.Is(err, catalog.ErrConflict), errors.Is(err, catalog.ErrNotFound):
 			failed++
-			report.Wrap(b.env.Stderr, "", report.ErrorText(catalog.Text(err)))
+			render.Wrap(b.env.Stderr, "", render.ErrorText(catalog.Text(err)))
 		default:
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // YesFlag adds --yes to a command that otherwise only prints its plan.
@@ -52,6 +52,6 @@ func (e Env) PrintPlan(lines ...string) {
 		if i == 0 {
 			head = "plan: "
 		}
-		report.Wrap(e.Stderr, head, line)
+		render.Wrap(e.Stderr, head, line)
 	}
 }

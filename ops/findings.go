@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/validate"
 )
 
@@ -51,7 +51,7 @@ func (p Printer) printChecks(checks []catalog.Check) error {
 	if p.JSON {
 		return nil
 	}
-	return report.Table(p.Env.Stdout, rows)
+	return render.Table(p.Env.Stdout, rows)
 }
 
 func explain(w io.Writer, c catalog.Check) error {
@@ -66,5 +66,5 @@ func explain(w io.Writer, c catalog.Check) error {
 	if c.Advice != "" {
 		rows = append(rows, []string{"what to do", c.Advice})
 	}
-	return report.Table(w, append(rows, []string{"policy", policy}))
+	return render.Table(w, append(rows, []string{"policy", policy}))
 }

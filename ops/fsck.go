@@ -8,7 +8,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 func fsckCommand(env Env) *cobra.Command {
@@ -64,14 +64,14 @@ func writeFsck(w io.Writer, r api.FsckReport) error {
 		}
 	}
 	if r.More > 0 {
-		fmt.Fprintf(w, "and %s more\n", report.Count(int64(r.More), "problem"))
+		fmt.Fprintf(w, "and %s more\n", render.Count(int64(r.More), "problem"))
 	}
 	state := "clean"
 	if !r.OK {
 		state = "PROBLEMS, see above"
 	}
 	_, err := fmt.Fprintf(w, "node %s of cluster %s: catalog at index %d, log up to %d; %s (%s) read, %s damaged, %s missing, %s unknown to the catalog\n%s\n",
-		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), report.Count(r.Blobs, "blob"), agent.Size(r.Bytes),
+		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), render.Count(r.Blobs, "blob"), agent.Size(r.Bytes),
 		count(r.Damaged), count(r.Missing), count(r.Orphans), state)
 	return err
 }

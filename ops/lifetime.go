@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A lifetime is the value of a flag such as 90d. Zero means without end.
@@ -46,7 +46,7 @@ func (l *lifetime) String() string {
 	if l.Duration == 0 {
 		return ""
 	}
-	return report.Duration(l.Duration)
+	return render.Duration(l.Duration)
 }
 
 // Type implements pflag.Value.

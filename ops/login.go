@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
-	"symkeep/internal/trust"
+	"symkeep/internal/render"
 )
 
 func loginCommand(env Env) *cobra.Command {
@@ -47,7 +47,7 @@ func loginCommand(env Env) *cobra.Command {
 				return err
 			}
 			if cmd.Flags().Changed("server") && slices.ContainsFunc(other, func(s string) bool { return !l.next.covers(s) }) {
-				return report.Wrap(env.Stderr, "note: ", "SYMKEEP_SERVER or the file of --config names another server, which takes precedence over this login")
+				return render.Wrap(env.Stderr, "note: ", "SYMKEEP_SERVER or the file of --config names another server, which takes precedence over this login")
 			}
 			return nil
 		},
@@ -81,7 +81,7 @@ func (l *loggingIn) run(ctx context.Context) (err error) {
 	case l.env.LoginFile == "":
 		return errors.New("this user has no configuration folder: set SYMKEEP_CONFIG_DIR to a folder for the login")
 	case l.fingerprint != "":
-		if l.fingerprint, err = trust.ParseFingerprint(l.fingerprint); err != nil {
+		if l.fingerprint, err = nodeauth.ParseFingerprint(l.fingerprint); err != nil {
 			return Usage("%w", err)
 		}
 	}
@@ -135,31 +135,31 @@ func (l *loggingIn) chooseAuthority(ctx context.Context) (fingerprint string, er
 	case shown.Certificate == nil:
 		return "", nil
 	}
-	fingerprint = trust.Fingerprint(shown.Certificate)
+	fingerprint = nodeauth.Fingerprint(shown.Certificate)
 	switch {
 	case l.fingerprint != "" && l.fingerprint != fingerprint:
 		return "", &ExitError{ExitRefused, fmt.Errorf("the authority of the server has the fingerprint %s, wanted %s: check the URL, and the fingerprint in the log of a node", fingerprint, l.fingerprint)}
 	case shown.Trusted || l.next.Authority != "":
 		return fingerprint, nil
-	case l.renews() && l.fingerprint == "" && strings.Contains(l.login.Authority, string(trust.PEM(shown.Certificate))):
+	case l.renews() && l.fingerprint == "" && strings.Contains(l.login.Authority, string(nodeauth.PEM(shown.Certificate))):
 		l.next.Authority = l.login.Authority
 		return fingerprint, nil
 	case l.fingerprint == "":
 		err = l.confirmAuthority(ctx, shown.Certificate)
 	}
-	l.next.Authority = string(trust.PEM(shown.Certificate))
+	l.next.Authority = string(nodeauth.PEM(shown.Certificate))
 	return fingerprint, err
 }
 
 func (l *loggingIn) confirmAuthority(ctx context.Context, cert *x509.Certificate) error {
 	if l.env.Terminal == nil {
-		return Usage("this machine does not trust the authority of the server: compare its fingerprint with the log of a node, and repeat with --fingerprint %s", trust.Fingerprint(cert))
+		return Usage("this machine does not trust the authority of the server: compare its fingerprint with the log of a node, and repeat with --fingerprint %s", nodeauth.Fingerprint(cert))
 	}
 	if l.renews() && l.login.Authority != "" {
 		fmt.Fprintln(l.env.Stderr, "The authority has changed since your last login. Expect this only if the\ncluster has a new key.")
 	}
 	fmt.Fprintf(l.env.Stderr, "This machine does not know the authority of the server:\n\n  name         %s\n  fingerprint  %s\n\n"+
-		"Compare the fingerprint with the log of a node, or ask an operator.\n", report.CleanLine(cert.Subject.CommonName), trust.Fingerprint(cert))
+		"Compare the fingerprint with the log of a node, or ask an operator.\n", render.CleanLine(cert.Subject.CommonName), nodeauth.Fingerprint(cert))
 	return l.env.confirm(ctx, "Trust this authority for this server?")
 }
 
@@ -215,7 +215,7 @@ func (r loginResult) writeText(w io.Writer) error {
 	if r.Fingerprint != "" {
 		text += "fingerprint  " + r.Fingerprint + "\n"
 	}
-	_, err := io.WriteString(w, report.Clean(text+"stored in    "+r.File+"\n"))
+	_, err := io.WriteString(w, render.Clean(text+"stored in    "+r.File+"\n"))
 	return err
 }
 

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"symkeep/internal/durable"
 	"symkeep/internal/symfile"
+	"symkeep/internal/sys/durable"
 )
 
 // A Login is what `symkeep login` stores. The zero value means that the user is not logged in.

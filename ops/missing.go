@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 func missingCommand(env Env) *cobra.Command {
@@ -84,10 +84,10 @@ func (d *day) Type() string { return "day" }
 
 func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 	if len(m.Silent) > 0 {
-		fmt.Fprintf(p.Env.Stderr, "these nodes did not answer, so requests to them are missing: %s\n", report.CleanLine(strings.Join(m.Silent, ", ")))
+		fmt.Fprintf(p.Env.Stderr, "these nodes did not answer, so requests to them are missing: %s\n", render.CleanLine(strings.Join(m.Silent, ", ")))
 	}
 	if m.Behind != "" {
-		fmt.Fprintf(p.Env.Stderr, "this answer may be outdated: %s\n", report.CleanLine(m.Behind))
+		fmt.Fprintf(p.Env.Stderr, "this answer may be outdated: %s\n", render.CleanLine(m.Behind))
 	}
 	return p.Print(m, func(w io.Writer) error {
 		if len(m.Missing) == 0 {
@@ -101,7 +101,7 @@ func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 			return err
 		}
 		if rest := m.Total - len(m.Missing); rest > 0 {
-			_, err := fmt.Fprintf(w, "and %s more: use a higher --limit, or --module\n", report.Number(rest))
+			_, err := fmt.Fprintf(w, "and %s more: use a higher --limit, or --module\n", render.Number(rest))
 			return err
 		}
 		return nil
@@ -111,7 +111,7 @@ func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 func nothingMissing(m api.MissingSymbols, q api.MissingQuery) string {
 	text := "nothing is missing: the cluster has all symbols that debuggers asked for"
 	if q.Name != "" {
-		text = "no missing symbol has a name like " + report.CleanLine(q.Name)
+		text = "no missing symbol has a name like " + render.CleanLine(q.Name)
 	} else if len(m.Days) > 0 {
 		text += " since " + m.Days[0].Day
 	}
@@ -126,13 +126,13 @@ func writeMissing(w io.Writer, title string, all []api.MissingSymbol, own bool) 
 	rows := [][]string{{title, "FILE", "ID", "COUNT", "LAST", "WHY"}}
 	for _, m := range all {
 		if m.Own == own {
-			rows = append(rows, []string{report.Short(report.OrDash(m.Module), 40), string(m.Role), m.ID, report.Number(m.Count), m.Last.UTC().Format(time.DateOnly), whyMissing(m)})
+			rows = append(rows, []string{render.Short(render.OrDash(m.Module), 40), string(m.Role), m.ID, render.Number(m.Count), m.Last.UTC().Format(time.DateOnly), whyMissing(m)})
 		}
 	}
 	if len(rows) == 1 {
 		return nil
 	}
-	return report.Table(w, rows, "LAST", "ID")
+	return render.Table(w, rows, "LAST", "ID")
 }
 
 // whyMissing is the answer, or the nearest miss if the key was never seen, and then the answer of the upstreams.
@@ -140,9 +140,9 @@ func whyMissing(m api.MissingSymbol) string {
 	why := string(m.Answer)
 	if m.Answer == api.AnswerNeverSeen && len(m.Near) > 0 {
 		n := m.Near[0]
-		why = fmt.Sprintf("%s in %s %s", n.Relation, report.Short(n.Product, 20), report.Short(n.Version, 20))
+		why = fmt.Sprintf("%s in %s %s", n.Relation, render.Short(n.Product, 20), render.Short(n.Version, 20))
 	}
-	if upstreams := report.UpstreamCell(m.Upstreams); upstreams != "" {
+	if upstreams := render.UpstreamCell(m.Upstreams); upstreams != "" {
 		why += "; " + upstreams
 	}
 	return why
@@ -193,5 +193,5 @@ func (r *remote) ignoreModules(ctx context.Context, env Env, req api.IgnoreReque
 	case len(out.Ignored) == 0:
 		return Printer{env, r.json}.Line(out, "no names are ignored")
 	}
-	return Printer{env, r.json}.Line(out, "ignored: %s", report.CleanLine(strings.Join(out.Ignored, ", ")))
+	return Printer{env, r.json}.Line(out, "ignored: %s", render.CleanLine(strings.Join(out.Ignored, ", ")))
 }

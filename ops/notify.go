@@ -13,7 +13,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 func notifyCommand(env Env) *cobra.Command {
@@ -56,7 +56,7 @@ func (r *remote) printNotifyRules(env Env, rules api.NotifyRules, err error) err
 			if x.API != "" {
 				to += " at " + x.API
 			}
-			rows = append(rows, []string{x.Name, orAll(x.Product), orAll(x.Branch), strings.Join(on, ", "), to, report.OrDash(strings.Join(x.Repos, ", ")), report.OrDash(x.Secret)})
+			rows = append(rows, []string{x.Name, orAll(x.Product), orAll(x.Branch), strings.Join(on, ", "), to, render.OrDash(strings.Join(x.Repos, ", ")), render.OrDash(x.Secret)})
 		}
 		if len(rules.Default) > 0 {
 			rows = append(rows, []string{"(no rule)", "others", "others", "failed, fixed, stuck", strings.Join(rules.Default, ", "), "-", "-"})
@@ -65,7 +65,7 @@ func (r *remote) printNotifyRules(env Env, rules api.NotifyRules, err error) err
 			_, err := fmt.Fprintln(w, "nobody is notified about packages")
 			return err
 		}
-		return report.Table(w, rows)
+		return render.Table(w, rows)
 	})
 }
 
@@ -246,9 +246,9 @@ func (r *remote) printQueue(env Env, queue api.NotifyQueue) error {
 			if x.State == catalog.NoticeDropped {
 				state = "failed"
 			}
-			rows = append(rows, []string{strconv.FormatUint(x.ID, 10), x.About, report.When(w, x.At, time.Now()), state, report.OrDash(strings.Join(x.Told, ", ")), report.OrDash(x.Error)})
+			rows = append(rows, []string{strconv.FormatUint(x.ID, 10), x.About, render.When(w, x.At, time.Now()), state, render.OrDash(strings.Join(x.Told, ", ")), render.OrDash(x.Error)})
 		}
-		return report.Table(w, rows)
+		return render.Table(w, rows)
 	})
 }
 
@@ -275,7 +275,7 @@ func notifyRetry(env Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return Printer{env, r.json}.Line(answer, "%s sent now: `symkeep notify queue` lists what does not arrive", report.Count(answer.Retried, "notification"))
+			return Printer{env, r.json}.Line(answer, "%s sent now: `symkeep notify queue` lists what does not arrive", render.Count(answer.Retried, "notification"))
 		},
 	}
 	r.flags(c.Flags())

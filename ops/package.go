@@ -16,7 +16,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 func packageCommand(env Env) *cobra.Command {
@@ -71,22 +71,22 @@ func listPackages(ctx context.Context, each eachPackage, p Printer, q api.Packag
 			return
 		}
 		branch, built, pinned := "", "", ""
-		if report.Columns(w) > 0 { // scripts count the columns
-			branch = report.Short(pkg.Labels[catalog.LabelBranch], maxBranch)
+		if render.Columns(w) > 0 { // scripts count the columns
+			branch = render.Short(pkg.Labels[catalog.LabelBranch], maxBranch)
 		}
 		if !pkg.BuiltAt.IsZero() {
-			built = report.When(w, pkg.BuiltAt, now)
+			built = render.When(w, pkg.BuiltAt, now)
 		}
 		if pkg.Pin != "" {
 			pinned = "pinned"
 		}
-		rows = append(rows, []string{report.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, branch, strconv.Itoa(pkg.Files),
-			agent.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), report.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned})
+		rows = append(rows, []string{render.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, branch, strconv.Itoa(pkg.Files),
+			agent.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), render.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned})
 	})
 	if err = cmp.Or(err, broken); err != nil || p.JSON {
 		return err
 	}
-	return report.Table(w, withoutEmptyColumns(rows, "BRANCH", "PUSHED BY", "BUILT", "PINNED"), "PUSHED BY", "FILES", "WARNINGS", "ERRORS", "SIZE", "BUILT", "BRANCH")
+	return render.Table(w, withoutEmptyColumns(rows, "BRANCH", "PUSHED BY", "BUILT", "PINNED"), "PUSHED BY", "FILES", "WARNINGS", "ERRORS", "SIZE", "BUILT", "BRANCH")
 }
 
 // withoutEmptyColumns removes those of the named columns that have only their title.
@@ -244,5 +244,5 @@ func (d shown) writeHead(w io.Writer) error {
 			filled = append(filled, r)
 		}
 	}
-	return report.Table(w, filled)
+	return render.Table(w, filled)
 }

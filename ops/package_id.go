@@ -7,7 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const (
@@ -47,7 +47,7 @@ func (s *Servers) packageID(ctx context.Context, arg string) (catalog.PackageID,
 	}
 	var names []string
 	for _, p := range found {
-		names = append(names, report.CleanLine(fmt.Sprintf("%s (%s %s)", p.ID, p.Product, p.Version)))
+		names = append(names, render.CleanLine(fmt.Sprintf("%s (%s %s)", p.ID, p.Product, p.Version)))
 	}
 	if len(names) > maxListed {
 		names[maxListed] = "and more"
@@ -96,7 +96,7 @@ func (s *Servers) newestPackage(ctx context.Context, env Env, product, version s
 			return "", err
 		}
 		if id != "" {
-			return id, report.Wrap(env.Stderr, "note: ", "this is the newest of several packages; `symkeep package list` with --product and --version lists all")
+			return id, render.Wrap(env.Stderr, "note: ", "this is the newest of several packages; `symkeep package list` with --product and --version lists all")
 		}
 		id = p.ID
 	}

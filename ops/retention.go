@@ -12,7 +12,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const retentionHelp = "A rule is text such as \"product=app branch=main last=50 days=90 used=30\". The first rule that\n" +
@@ -57,13 +57,13 @@ func printRetention(env Env, json bool, v api.Retention) error {
 		}
 		lines = append(lines, fmt.Sprintf("packages with these Git tags are always kept: %q", v.PinTags))
 	}
-	_, err := fmt.Fprintln(env.Stdout, strings.Join(append(lines, report.Rounds(v.RetentionRounds)...), "\n"))
+	_, err := fmt.Fprintln(env.Stdout, strings.Join(append(lines, render.Rounds(v.RetentionRounds)...), "\n"))
 	return err
 }
 
 func printWarnings(env Env, v api.Retention) {
 	for _, w := range v.Warnings {
-		report.Wrap(env.Stderr, "warning: ", w)
+		render.Wrap(env.Stderr, "warning: ", w)
 	}
 }
 
@@ -172,18 +172,18 @@ func writePreview(w io.Writer, v api.RetentionPreview) error {
 		}
 		counts = append(counts, []string{rule, strconv.Itoa(c.Keep), strconv.Itoa(c.Delete)})
 	}
-	if err := report.Table(w, counts); err != nil {
+	if err := render.Table(w, counts); err != nil {
 		return err
 	}
 	fmt.Fprintf(w, "\n%d of %s would be deleted. That frees %s on each disk with a copy; %s stay, because other packages have the same files.\n\n",
-		v.Delete, report.Count(v.Packages, "good package"), report.Size(v.Freed), report.Size(v.Shared))
+		v.Delete, render.Count(v.Packages, "good package"), render.Size(v.Freed), render.Size(v.Shared))
 	rows := [][]string{{"PACKAGE", "PRODUCT", "VERSION", "BRANCH", "", "WHY"}}
 	for _, d := range v.Listed {
 		what := "keep"
 		if d.Delete {
 			what = "delete"
 		}
-		rows = append(rows, []string{report.PackageID(w, d.Package), d.Product, d.Version, d.Branch, what, d.Why})
+		rows = append(rows, []string{render.PackageID(w, d.Package), d.Product, d.Version, d.Branch, what, d.Why})
 	}
-	return report.Table(w, rows)
+	return render.Table(w, rows)
 }

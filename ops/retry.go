@@ -15,7 +15,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/raftfsm/schema"
 )
 
@@ -107,7 +107,7 @@ func (t *retrial) run(ctx context.Context, q api.PackagesQuery) error {
 	if err != nil {
 		return err
 	}
-	t.out.Env.PrintPlan(report.RetryPlan(kept, old)...)
+	t.out.Env.PrintPlan(render.RetryPlan(kept, old)...)
 	t.results = map[outcome]int{gone: old}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(retryLanes)
@@ -179,7 +179,7 @@ func (t *retrial) tell(o outcome, p retried) error {
 	return t.out.Print(p, func(w io.Writer) error {
 		line := fmt.Sprintf("%-8s package %s, %s %s", p.State, p.ID, p.Product, p.Version)
 		if o == rejected {
-			line += ": " + report.Count(p.Errors, "error") + ", see `symkeep package show " + string(p.ID) + "`"
+			line += ": " + render.Count(p.Errors, "error") + ", see `symkeep package show " + string(p.ID) + "`"
 		}
 		if p.Problem != "" {
 			line += ": " + p.Problem
@@ -192,7 +192,7 @@ func (t *retrial) tell(o outcome, p retried) error {
 func (t *retrial) summary() error {
 	if !t.out.JSON {
 		_, err := fmt.Fprintf(t.out.Env.Stdout, "%s good now, %s failed again, %s no longer stored, %s without a verdict\n",
-			report.Number(t.results[passed]), report.Number(t.results[rejected]), report.Number(t.results[gone]), report.Number(t.results[undecided]))
+			render.Number(t.results[passed]), render.Number(t.results[rejected]), render.Number(t.results[gone]), render.Number(t.results[undecided]))
 		if err != nil {
 			return err
 		}

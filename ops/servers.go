@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/agent"
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/symfile"
 )
 

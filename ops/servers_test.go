@@ -14,9 +14,9 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"symkeep/agent/agenttest"
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/ops"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
-	"symkeep/internal/sleep"
+	"symkeep/internal/render"
+	"symkeep/internal/sys/sleep"
 )
 
 // pollEvery is how often a command that waits looks again.
@@ -60,7 +60,7 @@ func (t *Timeout) Wait(ctx context.Context, f func(context.Context) (done bool, 
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			return &ExitError{ExitUnavailable, fmt.Errorf("gave up after %s: %s", report.Duration(t.limit), last)}
+			return &ExitError{ExitUnavailable, fmt.Errorf("gave up after %s: %s", render.Duration(t.limit), last)}
 		}
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/agent"
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 func tokenCommand(env Env) *cobra.Command {
@@ -71,7 +71,7 @@ func (r *remote) createToken(ctx context.Context, env Env, req api.TokenRequest)
 	if err != nil {
 		return err
 	}
-	report.Wrap(env.Stderr, "", fmt.Sprintf("token %s (%s): %s, %s; store the secret now, because it cannot be shown again", t.ID, t.Label, grantText(t.Token), expiryText(t.Token)))
+	render.Wrap(env.Stderr, "", fmt.Sprintf("token %s (%s): %s, %s; store the secret now, because it cannot be shown again", t.ID, t.Label, grantText(t.Token), expiryText(t.Token)))
 	return Printer{env, r.json}.Line(t, "%s", t.Secret)
 }
 
@@ -90,9 +90,9 @@ func expiryText(t api.Token) string {
 	case t.Expires.IsZero():
 		return "valid until it is revoked"
 	case t.Expired:
-		return "expired " + report.Stamp(t.Expires)
+		return "expired " + render.Stamp(t.Expires)
 	}
-	return "valid until " + report.Stamp(t.Expires)
+	return "valid until " + render.Stamp(t.Expires)
 }
 
 func tokenList(env Env) *cobra.Command {
@@ -131,11 +131,11 @@ func (r *remote) writeTokens(env Env, tokens []api.Token) error {
 		expires := "never"
 		switch {
 		case t.Expired:
-			expires = "expired " + report.When(w, t.Expires, now)
+			expires = "expired " + render.When(w, t.Expires, now)
 		case !t.Expires.IsZero():
-			expires = report.When(w, t.Expires, now)
+			expires = render.When(w, t.Expires, now)
 		}
-		rows = append(rows, []string{t.ID, t.Label, grantText(t), report.When(w, t.Created, now), report.When(w, t.Used, now), expires, report.OrDash(t.Creator)})
+		rows = append(rows, []string{t.ID, t.Label, grantText(t), render.When(w, t.Created, now), render.When(w, t.Used, now), expires, render.OrDash(t.Creator)})
 	}
 	switch {
 	case r.json:
@@ -144,7 +144,7 @@ func (r *remote) writeTokens(env Env, tokens []api.Token) error {
 		_, err := fmt.Fprintln(env.Stdout, "there is no token")
 		return err
 	}
-	return report.Table(w, rows, "CREATOR", "CREATED")
+	return render.Table(w, rows, "CREATOR", "CREATED")
 }
 
 func tokenRevoke(env Env) *cobra.Command {
@@ -193,12 +193,12 @@ func writeRevoked(w io.Writer, out api.RevokeResponse) error {
 	operator := false
 	for _, t := range out.Revoked {
 		operator = operator || t.Role == catalog.RoleOperator
-		if err := report.Wrap(w, "", fmt.Sprintf("revoked token %s (%s)", t.ID, t.Label)); err != nil {
+		if err := render.Wrap(w, "", fmt.Sprintf("revoked token %s (%s)", t.ID, t.Label)); err != nil {
 			return err
 		}
 	}
 	if operator && out.Operators == 0 {
-		return report.Wrap(w, "", "no operator has a token any more: to create one, run `symkeep token create --data-dir DIR --role operator LABEL` on a node")
+		return render.Wrap(w, "", "no operator has a token any more: to create one, run `symkeep token create --data-dir DIR --role operator LABEL` on a node")
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 func usageCommand(env Env) *cobra.Command {
@@ -67,29 +67,29 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	}
 	rows := [][]string{append(head, "PACKAGES", "STORED", "AS PUSHED")}
 	for _, p := range parts[:min(limit, len(parts))] {
-		row := []string{report.Short(report.OrDash(p.Product), 40)}
+		row := []string{render.Short(render.OrDash(p.Product), 40)}
 		switch by {
 		case "branch":
-			row = append(row, report.Short(report.OrDash(p.Branch), 40))
+			row = append(row, render.Short(render.OrDash(p.Branch), 40))
 		case "month":
 			row = []string{p.Month}
 		}
-		rows = append(rows, append(row, report.Number(p.Packages), report.Size(p.Stored), report.Size(p.Pushed)))
+		rows = append(rows, append(row, render.Number(p.Packages), render.Size(p.Stored), render.Size(p.Pushed)))
 	}
-	if err := report.Table(w, rows); err != nil {
+	if err := render.Table(w, rows); err != nil {
 		return err
 	}
 	if rest := len(parts) - limit; rest > 0 {
-		fmt.Fprintf(w, "and %s more: use a higher --limit\n", report.Number(rest))
+		fmt.Fprintf(w, "and %s more: use a higher --limit\n", render.Number(rest))
 	}
 	fmt.Fprintf(w, "\npushed %s; storing equal files only once saves %s, and compression saves %s\n",
-		report.Size(u.Pushed), report.Size(u.Pushed-u.Unique), report.Size(max(u.Unique-u.Stored, 0)))
-	_, err := fmt.Fprintf(w, "stored %s, or %s with all copies\n", report.Size(u.Stored), report.Size(u.Copies))
+		render.Size(u.Pushed), render.Size(u.Pushed-u.Unique), render.Size(max(u.Unique-u.Stored, 0)))
+	_, err := fmt.Fprintf(w, "stored %s, or %s with all copies\n", render.Size(u.Stored), render.Size(u.Copies))
 	if u.Deleted > 0 {
-		_, err = fmt.Fprintf(w, "deleted packages use %s of this, until 14 days after their deletion\n", report.Size(u.Deleted))
+		_, err = fmt.Fprintf(w, "deleted packages use %s of this, until 14 days after their deletion\n", render.Size(u.Deleted))
 	}
 	if age := time.Since(u.At); age > time.Minute {
-		_, err = fmt.Fprintf(w, "counted %s ago\n", report.Count(int(age.Minutes()), "minute"))
+		_, err = fmt.Fprintf(w, "counted %s ago\n", render.Count(int(age.Minutes()), "minute"))
 	}
 	return err
 }
@@ -97,10 +97,10 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 // writeDisks says how full each disk is, and when it will be full.
 func writeDisks(w io.Writer, u api.Usage, now time.Time) (err error) {
 	for _, d := range u.Disks {
-		_, err = fmt.Fprintf(w, "disk of %s: %.0f %% used, %s free%s\n", report.CleanLine(d.Node), 100*d.Share, report.Size(d.Avail), forecast(d.Growth, now))
+		_, err = fmt.Fprintf(w, "disk of %s: %.0f %% used, %s free%s\n", render.CleanLine(d.Node), 100*d.Share, render.Size(d.Avail), forecast(d.Growth, now))
 	}
 	if len(u.Silent) > 0 {
-		_, err = fmt.Fprintf(w, "no answer from %s\n", report.CleanLine(strings.Join(u.Silent, ", ")))
+		_, err = fmt.Fprintf(w, "no answer from %s\n", render.CleanLine(strings.Join(u.Silent, ", ")))
 	}
 	return err
 }
@@ -112,11 +112,11 @@ func forecast(g *api.DiskGrowth, now time.Time) string {
 	case g.PerDay <= 0:
 		return fmt.Sprintf("; no growth in the last %d days", g.Days)
 	}
-	text := fmt.Sprintf("; growth of %s a day in the last %d days", report.Size(g.PerDay), g.Days)
+	text := fmt.Sprintf("; growth of %s a day in the last %d days", render.Size(g.PerDay), g.Days)
 	if !g.FullAt.IsZero() {
 		text += ", so the node will refuse pushes from " + g.FullAt.Format(time.DateOnly)
 		if days := int(g.FullAt.Sub(now).Hours() / 24); days > 0 {
-			text += ", in " + report.Count(days, "day")
+			text += ", in " + render.Count(days, "day")
 		}
 	}
 	return text

@@ -11,7 +11,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"symkeep/internal/durable"
+	"symkeep/internal/sys/durable"
 )
 
 const (

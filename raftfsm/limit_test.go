@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/raftfsm"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"syscall"
 
-	"symkeep/internal/addrspace"
+	"symkeep/internal/sys/addrspace"
 )
 
 // mmapSize is address space, not memory. It is larger than any catalog, because bbolt waits for all readers before it enlarges the

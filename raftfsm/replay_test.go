@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/raftfsm"
 )
 

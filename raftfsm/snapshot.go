@@ -17,8 +17,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm/schema"
 )
 

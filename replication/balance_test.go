@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/replication"
 )
 

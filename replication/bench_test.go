@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
 	"symkeep/replication"
 )
 

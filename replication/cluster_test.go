@@ -21,10 +21,10 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
 	"symkeep/replication"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 )
 
 // verifiedLately is how old a verification may be for a receipt or a verdict to rest on it.

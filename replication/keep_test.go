@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/replication"
 )
 

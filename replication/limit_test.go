@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/replication"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"sync"
 
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 // memorySize bounds the bytes kept, of blobs that are a block at most.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"symkeep/internal/cab/cabtest"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab/cabtest"
 )
 
 // packedBlob returns the packed bytes of so many random ones, and their row.

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/fault"
 )
 
 // repairWindow is how many bytes repair asks of a peer at a time. The peer sends them

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
 	"symkeep/replication"
 )
 

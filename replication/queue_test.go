@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
 	"symkeep/replication"
 )
 

@@ -27,10 +27,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/fault"
 )
 
 // A Catalog is what replication reads of the committed state, as this node has

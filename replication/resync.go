@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/fault"
 )
 
 const (

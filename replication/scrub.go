@@ -8,9 +8,9 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/sleep"
 )
 
 const (

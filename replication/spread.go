@@ -11,7 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // slowest is the transfer rate, in bytes per second, below which a peer that was

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/replication"
 )
 

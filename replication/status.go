@@ -3,8 +3,8 @@ package replication
 import (
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 )
 
 // Status is what status pages and metrics show.

@@ -14,10 +14,10 @@ events=$PWD/tmp/test
 export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressions=\"$PWD/node/testdata/races.txt\""
 
 # The quick run uses the race detector only for these packages, whose goroutines share memory.
-concurrent='^symkeep/(node|symhttp|replication|agent|internal/(blobstore|deliver|gossip|memnet|notify|trust))(/|$)'
+concurrent='^symkeep/(node|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|diskcache)|testenv/memnet))(/|$)'
 
 # These packages start first, so that no processor waits for one of them at the end.
-longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/cab'
+longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
 
 # packages prints the packages that have tests, the longest first.
 packages() {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/symhttp/gate"
 )

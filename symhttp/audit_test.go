@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 )
 

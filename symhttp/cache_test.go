@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
 )
 
 // newCache opens a cache of so many bytes.

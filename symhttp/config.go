@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"symkeep/internal/audit"
-	"symkeep/internal/deliver"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp/conns"
 	"symkeep/symhttp/gate"
 )

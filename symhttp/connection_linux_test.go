@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/symhttp"
 )
 

@@ -9,21 +9,21 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
-	"symkeep/internal/upload"
+	"symkeep/internal/crash/dumps"
 	"symkeep/symhttp/apiv1"
 )
 
 // FileKeys returns a module with two keys for each line of the file.
-func (w *world) FileKeys(_ context.Context, f upload.File, body io.Reader) (subject.Subject, error) {
+func (w *world) FileKeys(_ context.Context, f upload.File, body io.Reader) (dumps.Subject, error) {
 	b, err := io.ReadAll(body)
 	if err != nil {
-		return subject.Subject{}, err
+		return dumps.Subject{}, err
 	}
-	s := subject.Subject{Modules: []subject.Module{}}
+	s := dumps.Subject{Modules: []dumps.Module{}}
 	for name := range strings.Lines(string(b)) {
-		s.Modules = append(s.Modules, subject.Module{Name: name, Roles: []api.KeyRole{api.KeyImage, api.KeySym}})
+		s.Modules = append(s.Modules, dumps.Module{Name: name, Roles: []api.KeyRole{api.KeyImage, api.KeySym}})
 		s.Queries = append(s.Queries, api.FindQuery{Q: "i/1/i"}, api.FindQuery{Q: "s/1/s"})
 	}
 	return s, w.called("file %s %d", f.Name, f.Size)

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/symhttp/gate"

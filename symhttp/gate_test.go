@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 	"symkeep/symhttp/gate"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/access"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"

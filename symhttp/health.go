@@ -10,7 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/health"
+	"symkeep/internal/api/health"
 )
 
 // probeTimeout bounds a health check: a node that cannot say is not well.

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/misses"
+	"symkeep/internal/serve/misses"
 )
 
 // asker returns a function that sends requests to the handler of a server, and returns the status of the answer.

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
-	"symkeep/internal/trust"
 	"symkeep/symhttp"
 )
 
@@ -124,7 +124,7 @@ func TestPeerCalls(t *testing.T) {
 			return r.Done, err
 		}, "step keys secure", "true"},
 		{func() (any, error) {
-			return nil, c.ChangeKeys(ctx, addr, peerapi.KeysChange{From: trust.State{Keys: []string{"plain"}}, Keys: "new"})
+			return nil, c.ChangeKeys(ctx, addr, peerapi.KeysChange{From: nodeauth.State{Keys: []string{"plain"}}, Keys: "new"})
 		}, "take keys new from plain", "<nil>"},
 		{func() (any, error) { return nil, c.RaiseFeature(ctx, addr, api.FeatureRequest{Level: 2}) }, "level 2", "<nil>"},
 		{func() (any, error) { return nil, c.Leave(ctx, addr, peerapi.Departure{Node: node}) }, "leaves " + string(node) + " unless needed false", "<nil>"},

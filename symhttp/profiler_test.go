@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"symkeep/internal/access"
-	"symkeep/internal/addrmap"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symid"
 	"symkeep/symhttp/debugger"
 	"symkeep/symhttp/profiler"

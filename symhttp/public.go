@@ -14,7 +14,7 @@ import (
 	"github.com/valyala/fasthttp/fasthttpadaptor"
 
 	"symkeep/internal/api"
-	"symkeep/internal/repeats"
+	"symkeep/internal/sys/quietlog"
 	"symkeep/symhttp/gate"
 )
 
@@ -78,7 +78,7 @@ func NewPublic(cfg Config, p Public) (*Server, error) {
 		s.public.pages = p.Pages(api.NewInsideClient(insideTransport{s}))
 	}
 	s.handle(s.route)
-	s.conns.Public(cfg.Certificate, repeats.Omit(p.Log))
+	s.conns.Public(cfg.Certificate, quietlog.Omit(p.Log))
 	s.http.ExpectHandler = s.expect
 	return s, nil
 }

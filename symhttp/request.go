@@ -14,7 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp/gate"
 )
 

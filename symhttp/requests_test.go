@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/recent"
+	"symkeep/internal/serve/requestlog"
 )
 
 func (w *world) WatchRequests(_ context.Context, from netip.Addr) (api.DebuggerRequests, error) {
@@ -28,7 +28,7 @@ func TestRememberRequests(t *testing.T) {
 	w := newWorld(t)
 	w.add(t, "foo.pdb", noise(500, 1), pdbKey)
 	p, here := w.public(t), netip.MustParseAddr("127.0.0.1")
-	p.Requests = &recent.Requests{}
+	p.Requests = &requestlog.Requests{}
 	addr := start(t, testConfig(), p)
 	ask(t, addr, "GET", pdbPath) // nobody watches
 	p.Requests.Watch(here, time.Now())

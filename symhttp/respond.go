@@ -14,8 +14,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 	"symkeep/symhttp/conns"
 	"symkeep/symhttp/gate"
 )

@@ -14,9 +14,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"symkeep/internal/api/health"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/health"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 )
 

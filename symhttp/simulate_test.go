@@ -10,8 +10,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/fulltest"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/fulltest"
+	"symkeep/internal/testenv/memnet"
 )
 
 // hangLimit is how long a test waits for an event. It only detects a hang, so it is generous.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // TestSmallParts: a small part of a cached file goes out at once. What is told to wait

@@ -13,7 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 )
 
 // Stacks returns one empty stack for each thread.
@@ -22,17 +22,17 @@ func (w *world) Stacks(_ context.Context, c *api.Crash) (api.Stacks, error) {
 }
 
 // FileCrash finds a crash, a damaged crash and keys in a file that has these words.
-func (w *world) FileCrash(_ context.Context, f api.CrashFile, body io.Reader) (subject.Content, error) {
+func (w *world) FileCrash(_ context.Context, f api.CrashFile, body io.Reader) (dumps.Content, error) {
 	b, err := io.ReadAll(body)
-	c := subject.Content{NoCrash: "no crash", Other: true}
+	c := dumps.Content{NoCrash: "no crash", Other: true}
 	switch {
 	case strings.Contains(string(b), "crash"):
-		c = subject.Content{Crash: &api.Crash{Threads: make([]api.CrashThread, 1)}}
+		c = dumps.Content{Crash: &api.Crash{Threads: make([]api.CrashThread, 1)}}
 	case strings.Contains(string(b), "damaged"):
-		c = subject.Content{NoCrash: "damaged"}
+		c = dumps.Content{NoCrash: "damaged"}
 	}
 	if f.Find && strings.Contains(string(b), "keys") {
-		c.Keys = &subject.Subject{Queries: []api.FindQuery{{Q: "i/1/i"}}}
+		c.Keys = &dumps.Subject{Queries: []api.FindQuery{{Q: "i/1/i"}}}
 	} else if f.Find {
 		c.NoKeys = "no keys"
 	}

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
-	"symkeep/internal/upload"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 )

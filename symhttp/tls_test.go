@@ -13,15 +13,15 @@ import (
 	"testing"
 	"time"
 
+	"symkeep/internal/auth/nodeauth/nodeauthtest"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust/trusttest"
 	"symkeep/symhttp"
 )
 
 // withCertificate returns a configuration that serves HTTPS.
 func withCertificate(t testing.TB, cfg symhttp.Config) symhttp.Config {
 	t.Helper()
-	cert, key, err := trusttest.Certificate("symbols", time.Now().Add(time.Hour))
+	cert, key, err := nodeauthtest.Certificate("symbols", time.Now().Add(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}

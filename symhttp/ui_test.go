@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 )
 

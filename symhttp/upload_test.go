@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 )
 
 var blobDigest = catalog.Digest(sha256.Sum256([]byte("blob")))

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 )
 

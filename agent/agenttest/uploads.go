@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 // staged returns the file that collects a blob, in the form that the request is about,

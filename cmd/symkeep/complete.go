@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -57,7 +57,7 @@ func completion(source valueSource, lookup func(string) (string, bool)) cobra.Co
 		done := typed[:strings.LastIndex(typed, ",")+1]
 		typed = typed[len(done):]
 		for _, v := range source(ctx, completing{ops.ServersOf(c.Flags()), c.Flags(), typed}) {
-			offer := strings.TrimSuffix(done+report.CleanLine(v.text)+"\t"+report.CleanLine(v.about), "\t")
+			offer := strings.TrimSuffix(done+render.CleanLine(v.text)+"\t"+render.CleanLine(v.about), "\t")
 			if v.text != "" && strings.HasPrefix(strings.ToLower(v.text), strings.ToLower(typed)) && !slices.Contains(offers, offer) {
 				offers = append(offers, offer)
 			}

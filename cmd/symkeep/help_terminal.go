@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -35,7 +35,7 @@ func terminalHelp(c *cobra.Command, _ []string) {
 	writeProse(w, cmp.Or(c.Long, c.Short))
 	fmt.Fprintln(w, "\nUsage:")
 	if c.Runnable() && !c.DisableFlagsInUseLine { // a command made by ops.Group does nothing by itself
-		report.Wrap(w, "  "+c.CommandPath()+" ", strings.TrimSpace(strings.TrimPrefix(c.UseLine(), c.CommandPath())))
+		render.Wrap(w, "  "+c.CommandPath()+" ", strings.TrimSpace(strings.TrimPrefix(c.UseLine(), c.CommandPath())))
 	}
 	if c.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "  %s COMMAND [--help]\n", c.CommandPath())
@@ -70,7 +70,7 @@ func writeProse(w io.Writer, text string) {
 		if strings.Contains("\n"+paragraph, "\n ") {
 			fmt.Fprintln(w, paragraph)
 		} else {
-			report.Wrap(w, "", paragraph)
+			render.Wrap(w, "", paragraph)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func writeGroups(w io.Writer, rows map[string][]string, before []group, kind str
 		}
 		const indent = "  "
 		var b bytes.Buffer
-		_ = report.Table(report.Like(w, &b, len(indent)), table) // a buffer does not fail
+		_ = render.Table(render.Like(w, &b, len(indent)), table) // a buffer does not fail
 		fmt.Fprintf(w, "\n%s:\n", g.title)
 		for line := range strings.Lines(b.String()) {
 			fmt.Fprint(w, indent, line)

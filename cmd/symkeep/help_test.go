@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -18,7 +18,7 @@ func TestHelpOnTerminal(t *testing.T) {
 	var check func(c *cobra.Command)
 	check = func(c *cobra.Command) {
 		var out bytes.Buffer
-		c.SetOut(report.Terminal{Writer: &out, Columns: 80})
+		c.SetOut(render.Terminal{Writer: &out, Columns: 80})
 		terminalHelp(c, nil)
 		help := out.String()
 		for line := range strings.SplitSeq(help, "\n") {
@@ -73,7 +73,7 @@ func TestHelpGroups(t *testing.T) {
 func TestHelpWithoutCommand(t *testing.T) {
 	var screen, pipe, errs bytes.Buffer
 	lookup := func(string) (string, bool) { return "", false }
-	if status := run(t.Context(), []string{}, report.Terminal{Writer: &screen, Columns: 80}, &errs, lookup); status != ops.ExitUsage || errs.Len() > 0 || !strings.Contains(screen.String(), "\nPush symbols:\n  push ") {
+	if status := run(t.Context(), []string{}, render.Terminal{Writer: &screen, Columns: 80}, &errs, lookup); status != ops.ExitUsage || errs.Len() > 0 || !strings.Contains(screen.String(), "\nPush symbols:\n  push ") {
 		t.Errorf("on a terminal: exit status %d, %s%s, want %d and the help", status, &screen, &errs, ops.ExitUsage)
 	}
 	if status := run(t.Context(), []string{}, &pipe, &errs, lookup); status != ops.ExitUsage || pipe.Len() > 0 {

@@ -7,10 +7,10 @@ import (
 	"os/user"
 	"slices"
 
+	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/ci"
-	"symkeep/internal/oidc"
 )
 
 // ciJob returns the CI job that this process runs in.

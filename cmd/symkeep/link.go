@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"symkeep/agent"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A packageLink passes on the events of a push, and derives from them the address of the package in the web interface.
@@ -27,7 +27,7 @@ func (l *packageLink) Report(e agent.Event) {
 // write prints the address if there is a package and w is a terminal. Scripts expect the verdict in the last line.
 func (l *packageLink) write(w io.Writer) error {
 	e := l.opened.Load()
-	if e == nil || report.Columns(w) == 0 {
+	if e == nil || render.Columns(w) == 0 {
 		return nil
 	}
 	u, err := url.Parse(e.Server)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/internal/oidc"
+	"symkeep/internal/auth/oidc"
 	"symkeep/ops"
 )
 

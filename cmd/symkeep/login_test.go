@@ -16,26 +16,26 @@ import (
 	"sync"
 	"testing"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 	"symkeep/ops"
 )
 
 // A guardedServer has the certificates of a node, accepts one token, and records the tokens that it gets.
 type guardedServer struct {
 	*httptest.Server
-	keys  *trust.Keys
+	keys  *nodeauth.Keys
 	token string
 
 	mu  sync.Mutex
 	got []string
 }
 
-func newGuardedServer(t *testing.T, ring trust.Ring) *guardedServer {
+func newGuardedServer(t *testing.T, ring nodeauth.Ring) *guardedServer {
 	t.Helper()
-	keys, err := trust.Load(t.TempDir(), "n1", func() catalog.ClusterID { return "c1" })
+	keys, err := nodeauth.Load(t.TempDir(), "n1", func() catalog.ClusterID { return "c1" })
 	if err == nil {
 		err = keys.Change(ring)
 	}
@@ -73,7 +73,7 @@ func (s *guardedServer) hasSeen(token string) bool {
 }
 
 func (s *guardedServer) caFile() string {
-	return filepath.Join(filepath.Dir(s.keys.Path()), trust.AuthorityFile)
+	return filepath.Join(filepath.Dir(s.keys.Path()), nodeauth.AuthorityFile)
 }
 
 // A person runs commands with a configuration folder of their own.
@@ -107,7 +107,7 @@ func (p person) logIn(s *guardedServer) {
 }
 
 func TestLoginAndLogout(t *testing.T) {
-	s, p := newGuardedServer(t, trust.Single(trust.NewKey())), newPerson(t)
+	s, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
 	p.run(ops.ExitUsage, "symkeep login URL", "token", "list")
 	p.logIn(s)
 	for path, want := range map[string]os.FileMode{p.dir: 0o700, p.file(): 0o600} {
@@ -128,8 +128,8 @@ func TestLoginAndLogout(t *testing.T) {
 
 // TestLoginRefused expects that a failed login stores nothing, and that an authority that nobody has confirmed gets no token.
 func TestLoginRefused(t *testing.T) {
-	s, p := newGuardedServer(t, trust.Single(trust.NewKey())), newPerson(t)
-	other := newGuardedServer(t, trust.Single(trust.NewKey()))
+	s, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
+	other := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey()))
 	token := "SYMKEEP_TOKEN=" + s.token
 	p.run(ops.ExitUsage, "no URL given", "login")
 	p.run(ops.ExitUsage, "repeat with --fingerprint "+s.keys.Fingerprint(), token, "login", s.URL)
@@ -149,7 +149,7 @@ func TestLoginRefused(t *testing.T) {
 
 // TestLoginStaysWithItsServer uses a second server with the same authority, so that only the URL protects the token.
 func TestLoginStaysWithItsServer(t *testing.T) {
-	ring := trust.Single(trust.NewKey())
+	ring := nodeauth.Single(nodeauth.NewKey())
 	s, other, p := newGuardedServer(t, ring), newGuardedServer(t, ring), newPerson(t)
 	p.logIn(s)
 	p.run(ops.ExitFailure, "not trusted", "token", "list", "--server", other.URL)
@@ -165,8 +165,8 @@ func TestLoginStaysWithItsServer(t *testing.T) {
 }
 
 func TestPrecedenceOverLogin(t *testing.T) {
-	s, p := newGuardedServer(t, trust.Single(trust.NewKey())), newPerson(t)
-	other := newGuardedServer(t, trust.Single(trust.NewKey()))
+	s, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
+	other := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey()))
 	p.logIn(s)
 	config := filepath.Join(t.TempDir(), "symkeep.yaml")
 	if err := os.WriteFile(config, []byte("server: "+deadServer), 0o600); err != nil {
@@ -182,7 +182,7 @@ func TestPrecedenceOverLogin(t *testing.T) {
 
 // TestLoginAgain has the cluster change its key, and the user pipe in a token as PowerShell does.
 func TestLoginAgain(t *testing.T) {
-	s, p := newGuardedServer(t, trust.Single(trust.NewKey())), newPerson(t)
+	s, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
 	logIn := func(stdin string) {
 		t.Helper()
 		cmd := program(t, t.TempDir(), []string{"SYMKEEP_CONFIG_DIR=" + p.dir}, "login", s.URL+"/ui/", "--fingerprint", s.keys.Fingerprint())
@@ -193,7 +193,7 @@ func TestLoginAgain(t *testing.T) {
 		p.run(0, "there is no token", "token", "list")
 	}
 	logIn("\ufeff" + s.token + "\r\n")
-	if err := s.keys.Change(trust.Single(trust.NewKey())); err != nil {
+	if err := s.keys.Change(nodeauth.Single(nodeauth.NewKey())); err != nil {
 		t.Fatal(err)
 	}
 	p.run(ops.ExitFailure, "symkeep login", "token", "list")
@@ -202,7 +202,7 @@ func TestLoginAgain(t *testing.T) {
 }
 
 func TestDamagedLogin(t *testing.T) {
-	s, p := newGuardedServer(t, trust.Single(trust.NewKey())), newPerson(t)
+	s, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
 	damage := func() {
 		t.Helper()
 		p.logIn(s)

@@ -16,11 +16,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/agent"
+	"symkeep/cmd/symkeep/internal/ci"
+	"symkeep/cmd/symkeep/internal/cmdline"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/ci"
-	"symkeep/internal/cmdline"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -48,7 +48,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, lookup fu
 	}
 	prefix := cmd.CommandPath() + ":"
 	if hasColour(stderr, lookup) {
-		prefix = report.Alarm(prefix)
+		prefix = render.Alarm(prefix)
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", prefix, ci.DetectLog(getenv(lookup)).Defuse(agent.Clean(message(cmd, err, code))))
 	return code
@@ -57,7 +57,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, lookup fu
 // message is the text of an error; a usage error is one line that says where to
 // read on.
 func message(cmd *cobra.Command, err error, code int) string {
-	text := report.ErrorText(catalog.Text(err))
+	text := render.ErrorText(catalog.Text(err))
 	if errors.Is(err, context.Canceled) {
 		text = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted")
 	}

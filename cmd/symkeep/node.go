@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"symkeep/internal/audit"
-	"symkeep/internal/blobstore"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
+	"symkeep/internal/store/blobstore"
 	"symkeep/node"
 	"symkeep/ops"
 )

@@ -15,11 +15,11 @@ import (
 	"golang.org/x/term"
 
 	"symkeep/agent"
+	"symkeep/cmd/symkeep/internal/ci"
+	"symkeep/cmd/symkeep/internal/diagnostic"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/ci"
-	"symkeep/internal/diagnostic"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -130,7 +130,7 @@ func (o *output) reporter(env ops.Env) (agent.Reporter, func()) {
 	if o.json {
 		return agent.NewJSONLines(env.Stdout, time.Now), func() {}
 	}
-	screen, _ := env.Stderr.(report.Terminal)
+	screen, _ := env.Stderr.(render.Terminal)
 	if f, ok := screen.Writer.(*os.File); ok && enableEscapes(f) {
 		bars := agent.NewBars(f, func() int { return columns(f) }, time.Now)
 		bars.Verbose = o.verbose

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/internal/ci"
-	"symkeep/internal/report"
+	"symkeep/cmd/symkeep/internal/ci"
+	"symkeep/internal/render"
 	"symkeep/ops"
 	"symkeep/ops/backup"
 	"symkeep/ops/cluster"
@@ -39,7 +39,7 @@ func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(ops.FlagError)
 	root.SetUsageTemplate(usageTemplate(root))
-	if report.Columns(root.OutOrStdout()) > 0 {
+	if render.Columns(root.OutOrStdout()) > 0 {
 		useTerminalHelp(root)
 	}
 	root.Version = buildVersion()

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/term"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile"
 )
 
@@ -34,10 +34,10 @@ func terminal(stderr io.Writer) io.Reader {
 	return nil
 }
 
-// measured returns w, or a report.Terminal if w is a terminal.
+// measured returns w, or a render.Terminal if w is a terminal.
 func measured(w io.Writer) io.Writer {
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		return report.Terminal{Writer: f, Columns: columns(f)}
+		return render.Terminal{Writer: f, Columns: columns(f)}
 	}
 	return w
 }
@@ -45,7 +45,7 @@ func measured(w io.Writer) io.Writer {
 // painted is measured, and also colours severities, states and verdicts if w has colour.
 func painted(w io.Writer, lookup func(string) (string, bool)) io.Writer {
 	if f, ok := w.(*os.File); ok && hasColour(f, lookup) {
-		return report.Terminal{Writer: report.NewPainter(f), Columns: columns(f), Colour: true}
+		return render.Terminal{Writer: render.NewPainter(f), Columns: columns(f), Colour: true}
 	}
 	return measured(w)
 }

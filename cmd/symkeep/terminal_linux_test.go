@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"symkeep/agent/agenttest"
-	"symkeep/internal/trust"
+	"symkeep/internal/auth/nodeauth"
 )
 
 // A screen is a pseudo terminal of 80 columns on which the program runs.
@@ -97,7 +97,7 @@ func (s *screen) end(status int) string {
 
 func TestLoginOnTerminal(t *testing.T) {
 	t.Parallel()
-	server, p := newGuardedServer(t, trust.Single(trust.NewKey())), newPerson(t)
+	server, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
 	start := func(answer string) *screen {
 		s := onScreen(t, program(t, t.TempDir(), []string{"SYMKEEP_CONFIG_DIR=" + p.dir}, "login", server.URL))
 		s.await(server.keys.Fingerprint())

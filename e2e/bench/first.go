@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"symkeep/internal/cab"
+	"symkeep/internal/store/cab"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"github.com/klauspost/compress/flate"
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/cab"
+	"symkeep/internal/store/cab"
 )
 
 const (

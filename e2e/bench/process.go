@@ -18,7 +18,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // patience is how long a server may take to come up, and to stop.

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"symkeep/internal/trust/trusttest"
+	"symkeep/internal/auth/nodeauth/nodeauthtest"
 )
 
 // A keyPair is a certificate and its key, in PEM files.
@@ -26,7 +26,7 @@ type keyPair struct{ cert, key string }
 // makeKeyPair writes a certificate with a P-256 key.
 func makeKeyPair(dir string) (keyPair, error) {
 	p := keyPair{filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")}
-	cert, key, err := trusttest.Certificate("bench", time.Now().Add(24*time.Hour))
+	cert, key, err := nodeauthtest.Certificate("bench", time.Now().Add(24*time.Hour))
 	return p, errors.Join(err, os.WriteFile(p.cert, cert, 0o644), os.WriteFile(p.key, key, 0o600))
 }
 

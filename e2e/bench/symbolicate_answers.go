@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/addrmap/addrmaptest"
+	"symkeep/internal/crash/addrmap/addrmaptest"
 )
 
 // askSamply sends one request to a new samply. It returns the time until the answer, and the processor time.

@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"symkeep/internal/addrmap"
-	"symkeep/internal/addrmap/addrmaptest"
+	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/crash/addrmap/addrmaptest"
 )
 
 // makeSymCache is a program in Python that writes the index of symbolic.

@@ -21,7 +21,7 @@ type Host struct {
 	number int
 	moves  int
 	dir    string // of everything of this host
-	faults string // directory of internal/fault
+	faults string // directory of internal/sys/fault
 	flags  []string
 	found  bool // the next start founds the cluster
 	disk   disk
@@ -134,7 +134,7 @@ func (h *Host) Wipe() error {
 func (h *Host) Readdress() error { return h.rig.Net.readdress(h) }
 
 // ArmKill makes the node kill itself when it next comes to a point of
-// internal/fault.
+// internal/sys/fault.
 func (h *Host) ArmKill(point string) error { return h.arm("kill-" + point) }
 
 // ArmStop makes the node stop, as with SIGSTOP, when it next comes to the point.
@@ -166,7 +166,7 @@ func (h *Host) Disarm() error {
 	return errors.Join(errs...)
 }
 
-// SetNumber changes a number that internal/fault lets tests change, from the
+// SetNumber changes a number that internal/sys/fault lets tests change, from the
 // node's next start on: "snapshot-threshold" (log entries), "snapshot-interval-ms",
 // "trailing-logs". Heal does not set it back.
 func (h *Host) SetNumber(name string, value uint64) error {

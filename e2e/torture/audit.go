@@ -15,11 +15,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
-	"symkeep/internal/trust"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/sleep"
 )
 
 // An audit is the last look at a cluster that is healthy and that nobody uses any
@@ -45,7 +45,7 @@ func newAudit(ctx context.Context, w *workload, nodes []place, seed uint64, repl
 		return nil, err
 	}
 	cluster := func() catalog.ClusterID { return st.ClusterID }
-	keys, err := trust.Load(keyDir(w.dir), st.AnsweredBy, cluster) // whoever has the key can pass for any member
+	keys, err := nodeauth.Load(keyDir(w.dir), st.AnsweredBy, cluster) // whoever has the key can pass for any member
 	a.peers = peerapi.NewClient(peerapi.Dialer{Cluster: cluster, Keys: keys})
 	return a, err
 }

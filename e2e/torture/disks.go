@@ -12,7 +12,7 @@ import (
 	"symkeep/e2e/rig"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // injectDisk breaks the disk of one member: what two copies are kept for.

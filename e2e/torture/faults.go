@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/e2e/rig"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // run does the faults of a phase, each at its time, and returns when the last one

@@ -14,8 +14,8 @@ import (
 
 	"symkeep/e2e/rig"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 )
 
 // A host is one machine of the rig, with what the harness wants of it.
@@ -119,7 +119,7 @@ func (c *crew) joinFlags(h *host) []string {
 		}
 	}
 	flags := []string{"--join", strings.Join(addrs, ",")}
-	if key := filepath.Join(keyDir(c.dir), trust.KeyFile); exists(key) {
+	if key := filepath.Join(keyDir(c.dir), nodeauth.KeyFile); exists(key) {
 		flags = append(flags, "--cluster-key-file", key)
 	}
 	return append(append(flags, h.advertise()...), c.flags...)

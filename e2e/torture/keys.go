@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 )
 
 // keyDir is where the operator keeps a copy of the cluster key, for nodes that join and for the audit.
@@ -45,12 +45,12 @@ func (c *crew) changeKeys(ctx context.Context, goal string) error {
 	if err != nil {
 		return err
 	}
-	key, err := os.ReadFile(filepath.Join(c.members()[0].DataDir(), "security", trust.KeyFile))
+	key, err := os.ReadFile(filepath.Join(c.members()[0].DataDir(), "security", nodeauth.KeyFile))
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(keyDir(c.dir), 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(keyDir(c.dir), trust.KeyFile), key, 0o600)
+	return os.WriteFile(filepath.Join(keyDir(c.dir), nodeauth.KeyFile), key, 0o600)
 }

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // A mailbox is a real mail server on the harness's loopback and a door to it from

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // Every other host advertises its name instead of its address. The nodes look names

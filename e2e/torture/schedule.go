@@ -72,7 +72,7 @@ var brief = []kind{killOne, killOne, killLeader, killMost, killAll, flap, killPo
 var grave = []kind{fullBlobs, fullRaft, slowSync, failSync, hangSync, freeze, flipBlob, flipRaft, flipFSM, flipSnapshot, wipe,
 	readdress, move, joinSpare, drainUndo, drainRemove, leaveAgain, roll, transfer, rotateKey}
 
-// points are the named moments at which a node can die, see internal/fault.
+// points are the named moments at which a node can die, see internal/sys/fault.
 var points = []string{"fsm-before-apply", "fsm-after-apply", "snapshot-persisted", "restore-received", "blob-synced",
 	"blob-renamed", "blob-indexed", "pull-half", "copy-removed", "upload-before-replicate", "upload-after-replicate",
 	"commit-before-propose", "commit-after-propose", "claim-taken", "verdict-before-propose", "verdict-after-propose",

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 )
 
 // AuditPage answers GET /api/v1/cluster/audit. It has the newest entries of the audit logs of all nodes,

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // TestRedirect: a proxy's redirect is told rather than followed, which would turn a

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"strings"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 )
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/oidc"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // A JobToken returns a new OIDC token for the CI job of this process. The error is oidc.ErrNoJob if the

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/oidc"
 )
 
 // A door is a server that requires a token, and exchanges the tokens of CI jobs.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 )
 
 // TestBaseWithoutSecret checks that the URL of a server in texts has no token, because logs contain these

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 // UploadTakes is what a node of this build says in HeaderUploadTakes.

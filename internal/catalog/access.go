@@ -81,7 +81,7 @@ type Token struct {
 	Debugger bool   `json:"debugger,omitempty"` // a secret for debuggers, which reads symbols and nothing else
 	Grant
 	Label   string    `json:"label"`             // says who uses it
-	Creator string    `json:"creator,omitempty"` // as Caller.String of internal/access
+	Creator string    `json:"creator,omitempty"` // as Caller.String of internal/auth/access
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"` // zero: never
 	Used    time.Time `json:"used,omitzero"`    // last use, to the hour or so

@@ -2,7 +2,7 @@ package catalog
 
 import "slices"
 
-// A Container is the stored form of a blob, see internal/cab.
+// A Container is the stored form of a blob, see internal/store/cab.
 type Container string
 
 // Containers.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // A result is the outcome of one delivery.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"symkeep/internal/notify"
-	"symkeep/internal/tooltest"
+	"symkeep/internal/testenv/tooltest"
 )
 
 // dovecotConf lets Dovecot check logins, and pass the mail to exim. SCRAM cannot work for the user bot, because Dovecot

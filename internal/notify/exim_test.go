@@ -14,7 +14,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
-	"symkeep/internal/tooltest"
+	"symkeep/internal/testenv/tooltest"
 )
 
 // An exim is Debian's mail server on a loopback port, with its state in dir.

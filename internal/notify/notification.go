@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const (
@@ -36,7 +36,7 @@ type Notification struct {
 	Test    bool // the message is a test
 
 	invented bool             // the package of the test does not exist
-	found    *report.Findings // errors and warnings
+	found    *render.Findings // errors and warnings
 	listed   []listed
 }
 
@@ -49,7 +49,7 @@ type listed struct {
 // NewNotification collects the findings of p. It reads files until it has all findings, and returns the
 // errors of files. Files without findings may be missing.
 func NewNotification(p catalog.Package, files iter.Seq2[catalog.File, error], c Cluster, n catalog.Notice, o catalog.Outcome) (*Notification, error) {
-	s := &Notification{Package: p, Outcome: o, Notice: n, Cluster: c, found: &report.Findings{}}
+	s := &Notification{Package: p, Outcome: o, Notice: n, Cluster: c, found: &render.Findings{}}
 	s.add("", p.Findings)
 	left := p.Errors + p.Warnings + p.Infos - len(p.Findings)
 	if left <= 0 {
@@ -106,7 +106,7 @@ func (s *Notification) id() string {
 func (s *Notification) title() string {
 	t := fmt.Sprintf("%s: %s %s", s.Outcome, clip(oneLine(s.Package.Product), maxSubjectText), clip(oneLine(s.Package.Version), maxSubjectText))
 	if s.Outcome == catalog.OutcomeFailed {
-		t += fmt.Sprintf(" (%s)", report.Count(s.Package.Errors, "error"))
+		t += fmt.Sprintf(" (%s)", render.Count(s.Package.Errors, "error"))
 	}
 	if s.Test {
 		return "[test] " + t

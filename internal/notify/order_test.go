@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // GitHub and GitLab show the status that arrived last: docs.github.com, "Get the combined status for a specific reference",

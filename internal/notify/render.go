@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const maxFact = 1024 // bytes
@@ -41,13 +41,13 @@ func (s *Notification) content() content {
 		return c
 	}
 	c.Meaning, c.Link, c.LinkText, c.Command = s.meaning(), s.link(), "Open the package", s.command()
-	lines, _ := s.found.Lines(maxLines, report.ErrorsFirst)
+	lines, _ := s.found.Lines(maxLines, render.ErrorsFirst)
 	for _, l := range lines {
 		c.Findings = append(c.Findings, oneLine(l))
 	}
 	p := s.Package
 	if p.Infos > 0 {
-		c.Findings = append(c.Findings, report.Count(p.Infos, "info")+" not shown")
+		c.Findings = append(c.Findings, render.Count(p.Infos, "info")+" not shown")
 	}
 	var job, pusher, policy string
 	if p.Origin != nil {
@@ -59,8 +59,8 @@ func (s *Notification) content() content {
 	c.Build = facts(fact{"Branch", p.Labels[catalog.LabelBranch]}, fact{"Commit", p.Labels[catalog.LabelCommit]}, fact{jobFact, job})
 	c.Details = facts(
 		fact{"Package", string(p.ID)},
-		fact{"Files", fmt.Sprintf("%s, %s", report.Number(p.Files), report.Size(p.Bytes))},
-		fact{"Findings", fmt.Sprintf("%s, %s, %s", report.Count(p.Errors, "error"), report.Count(p.Warnings, "warning"), report.Count(p.Infos, "info"))},
+		fact{"Files", fmt.Sprintf("%s, %s", render.Number(p.Files), render.Size(p.Bytes))},
+		fact{"Findings", fmt.Sprintf("%s, %s, %s", render.Count(p.Errors, "error"), render.Count(p.Warnings, "warning"), render.Count(p.Infos, "info"))},
 		fact{"Policy", policy},
 		fact{"Pushed by", pusher},
 		fact{"Comment", p.Comment},
@@ -77,7 +77,7 @@ func (c content) text() string {
 		b.line("\n%s", next)
 	}
 	for _, f := range c.Build {
-		b.line("%-*s%s", report.Indent, f.Name+":", f.Text)
+		b.line("%-*s%s", render.Indent, f.Name+":", f.Text)
 	}
 	if len(c.Findings) > 0 {
 		b.line("\n%s", strings.Join(c.Findings, "\n"))

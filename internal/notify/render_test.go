@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
 	"symkeep/internal/notify"
+	"symkeep/internal/testenv/fulltest"
 )
 
 const (

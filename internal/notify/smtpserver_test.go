@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/trust/trusttest"
+	"symkeep/internal/auth/nodeauth/nodeauthtest"
 )
 
 // A server is a small SMTP server (RFC 5321) with STARTTLS and AUTH (RFC 4954) on a
@@ -252,7 +252,7 @@ func address(arg string) string {
 // certificate makes a self-signed one for 127.0.0.1.
 func certificate(t *testing.T) (tls.Certificate, []byte) {
 	t.Helper()
-	cert, key, err := trusttest.Certificate("test", time.Now().Add(time.Hour))
+	cert, key, err := nodeauthtest.Certificate("test", time.Now().Add(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // Commit statuses follow docs.github.com, "REST API endpoints for commit statuses", and docs.gitlab.com, "Commits API",
@@ -136,9 +136,9 @@ func (s *Notification) summary() string {
 	case s.Outcome == catalog.OutcomeStuck:
 		return clip("No verdict: "+fourBytes.ReplaceAllString(oneLine(p.Reason), "\uFFFD"), maxSummary-len(clipped))
 	case s.Outcome == catalog.OutcomeFailed:
-		return clip(fmt.Sprintf("%s: %s", report.Count(p.Errors, "error"), s.codes(catalog.Error)), maxSummary-len(clipped))
+		return clip(fmt.Sprintf("%s: %s", render.Count(p.Errors, "error"), s.codes(catalog.Error)), maxSummary-len(clipped))
 	case p.Warnings > 0:
-		return clip(fmt.Sprintf("%s, %s: %s", report.Count(p.Files, "file"), report.Count(p.Warnings, "warning"), s.codes(catalog.Warning)), maxSummary-len(clipped))
+		return clip(fmt.Sprintf("%s, %s: %s", render.Count(p.Files, "file"), render.Count(p.Warnings, "warning"), s.codes(catalog.Warning)), maxSummary-len(clipped))
 	}
-	return report.Count(p.Files, "file") + ", no warnings"
+	return render.Count(p.Files, "file") + ", no warnings"
 }

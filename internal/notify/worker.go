@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/repeats"
+	"symkeep/internal/sys/quietlog"
 )
 
 // An Outbox is what the worker needs of the replicated state.
@@ -132,7 +132,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer d.stop(ctx)
 	look := time.NewTimer(w.cfg.Poll) // the leader before may still be recording what it sent
 	defer look.Stop()
-	quiet := repeats.Omit(w.Log)
+	quiet := quietlog.Omit(w.Log)
 	for {
 		select {
 		case <-ctx.Done():

@@ -8,17 +8,17 @@ import (
 	"syscall"
 	"testing"
 
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/trust"
 )
 
 // TestAbandonedCommand checks that the connection is reset if a caller cancels a command, so that the kernel
 // does not deliver it later.
 func TestAbandonedCommand(t *testing.T) {
-	for name, ring := range map[string]trust.Ring{"plain": trust.Single(trust.Plain), "TLS": trust.Single(trust.NewKey())} {
+	for name, ring := range map[string]nodeauth.Ring{"plain": nodeauth.Single(nodeauth.Plain), "TLS": nodeauth.Single(nodeauth.NewKey())} {
 		t.Run(name, func(t *testing.T) {
-			keys, err := trust.Load(t.TempDir(), "node", func() catalog.ClusterID { return ours })
+			keys, err := nodeauth.Load(t.TempDir(), "node", func() catalog.ClusterID { return ours })
 			if err == nil {
 				err = keys.Change(ring)
 			}
@@ -30,7 +30,7 @@ func TestAbandonedCommand(t *testing.T) {
 	}
 }
 
-func abandonCommand(t *testing.T, keys *trust.Keys) {
+func abandonCommand(t *testing.T, keys *nodeauth.Keys) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

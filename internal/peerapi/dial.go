@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 )
 
 const dialTimeout = 5 * time.Second
@@ -17,7 +17,7 @@ const dialTimeout = 5 * time.Second
 // A Dialer opens connections to the peer addresses of members.
 type Dialer struct {
 	Cluster     func() catalog.ClusterID // called for each connection; returns an empty id until the node has joined a cluster
-	Keys        *trust.Keys              // authenticate the connections; nil means plain connections
+	Keys        *nodeauth.Keys           // authenticate the connections; nil means plain connections
 	DialContext api.DialFunc             // nil means TCP
 }
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/testenv/memnet"
 )
 
 func ourCluster() catalog.ClusterID { return ours }

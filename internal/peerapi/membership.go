@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 )
 
 // JoinRequest is the body of POST /peer/v1/join, the only route that a connection without a cluster id may use. If the node is
@@ -23,7 +23,7 @@ type JoinResponse struct {
 	ClusterID catalog.ClusterID `json:"cluster_id"`
 	Leader    catalog.NodeID    `json:"leader"`
 	Peers     []catalog.Member  `json:"peers"`
-	Keys      string            `json:"keys,omitempty"` // for a fresh node that supports keys: the secret text of the leader's trust.Ring
+	Keys      string            `json:"keys,omitempty"` // for a fresh node that supports keys: the secret text of the leader's nodeauth.Ring
 }
 
 // A Departure is the query of POST /peer/v1/leave. It names a member that leaves the cluster permanently.
@@ -34,8 +34,8 @@ type Departure struct {
 
 // KeysChange is the body of POST /peer/v1/keys. It replaces the keys of a member, which must have the keys From.
 type KeysChange struct {
-	From trust.State `json:"from"`
-	Keys string      `json:"keys"` // the secret text of a trust.Ring
+	From nodeauth.State `json:"from"`
+	Keys string         `json:"keys"` // the secret text of a nodeauth.Ring
 }
 
 // Join asks a member to add this node to the cluster, or to update its addresses.

@@ -7,10 +7,10 @@ import (
 	"strconv"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/misses"
-	"symkeep/internal/trust"
+	"symkeep/internal/serve/misses"
 )
 
 // Status answers GET /peer/v1/status. It describes the node that answers.
@@ -43,7 +43,7 @@ type Status struct {
 	Repl        *api.ReplStatus `json:"repl,omitempty"`
 	Alarms      []catalog.Alarm `json:"alarms,omitempty"` // current ones; the catalog has those that were raised and not cleared
 
-	Keys trust.State `json:"keys,omitzero"` // cluster keys of the node; versions without keys omit it
+	Keys nodeauth.State `json:"keys,omitzero"` // cluster keys of the node; versions without keys omit it
 
 	// Checking has the number of checked files for each package that the node validates.
 	Checking map[catalog.PackageID]int `json:"checking,omitempty"`

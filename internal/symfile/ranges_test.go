@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symfile"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // TestRanges compares the set with a list of flags. The ranges are aligned, so no gap is padding.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/container"
+	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/tooltest"
+	"symkeep/internal/testenv/tooltest"
 	"symkeep/internal/validate"
 )
 

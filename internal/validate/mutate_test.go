@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symfile/symfiletest"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/validate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
-	"symkeep/internal/report"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/render"
 )
 
 const (
@@ -76,7 +76,7 @@ func ownAction(e audit.Entry) string {
 // describeEntry returns what somebody did or tried, and the other fields of the request or its error.
 func describeEntry(e audit.Entry) (what, details string) {
 	if e.Outcome == audit.Missing {
-		return "The log has lost " + report.Count(e.Missing, "line") + " here", ""
+		return "The log has lost " + render.Count(e.Missing, "line") + " here", ""
 	}
 	if e.Outcome == audit.Done && e.Change != "" {
 		return e.Change, ""
@@ -105,7 +105,7 @@ func describeEntry(e audit.Entry) (what, details string) {
 func describeField(name, value string) string {
 	ms, err := strconv.ParseInt(value, 10, 64)
 	if short, isDuration := strings.CutSuffix(name, "_ms"); isDuration && err == nil {
-		name, value = short, report.Duration(time.Duration(ms)*time.Millisecond)
+		name, value = short, render.Duration(time.Duration(ms)*time.Millisecond)
 	}
 	return strings.ReplaceAll(name, "_", " ") + ": " + value
 }

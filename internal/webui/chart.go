@@ -3,7 +3,7 @@ package webui
 import (
 	"fmt"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A Chart shows numbers per day as bars. The template "chart" renders it.
@@ -92,7 +92,7 @@ func (c Chart) Title(day int) string {
 		if i > 0 {
 			text += ","
 		}
-		text += " " + report.Number(v) + " " + c.Series[i]
+		text += " " + render.Number(v) + " " + c.Series[i]
 	}
 	return text
 }
@@ -110,7 +110,7 @@ func (c Chart) Summary() string {
 	}
 	text := c.Caption + ":"
 	for i, name := range c.Series {
-		text += fmt.Sprintf(" %s %s,", report.Number(totals[i]), name)
+		text += fmt.Sprintf(" %s %s,", render.Number(totals[i]), name)
 	}
 	if busiest.Name == "" {
 		return text + " on no day"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const clusterPath = "/ui/cluster"
@@ -133,13 +133,13 @@ func nodeState(n api.NodeStatus) Cell {
 		c.Mark = "bad"
 	}
 	if !n.Running() && n.LastContact >= 0 {
-		c.Note = "last seen " + report.Duration(time.Duration(n.LastContact)*time.Millisecond) + " ago"
+		c.Note = "last seen " + render.Duration(time.Duration(n.LastContact)*time.Millisecond) + " ago"
 	}
 	if n.Maintenance > 0 {
 		c.Note = "maintenance"
 	}
 	if n.Drain != nil {
-		c.Note = fmt.Sprintf("%s left to copy", report.Size(n.Drain.Bytes))
+		c.Note = fmt.Sprintf("%s left to copy", render.Size(n.Drain.Bytes))
 	}
 	return c
 }
@@ -158,14 +158,14 @@ func alarmTable(st api.ClusterStatus) *Table {
 
 func settings(st api.ClusterStatus, mail api.ClusterMail) []setting {
 	all := []setting{
-		{"Copies of each file", report.Number(st.Replicas), "symkeep cluster layout apply --replicas N"},
+		{"Copies of each file", render.Number(st.Replicas), "symkeep cluster layout apply --replicas N"},
 		{"Mail about verdicts and alarms", cmp.Or(strings.Join(mail.To, ", "), "not set"), "symkeep cluster mail set --from SENDER --to ADDRESS"},
 		{"Access to the API", cmp.Or(st.Access.API, api.AccessOpen), "symkeep cluster access --api token"},
 		{"Access of debuggers", cmp.Or(st.Access.Debuggers, api.AccessOpen), "symkeep cluster access --debuggers token"},
-		{"Upstream servers", report.Number(len(st.Upstreams)), "symkeep upstream add --help"},
+		{"Upstream servers", render.Number(len(st.Upstreams)), "symkeep upstream add --help"},
 		{"Address in mails", cmp.Or(mail.URL, "not set"), "symkeep cluster url set URL"},
 	}
-	level := setting{Name: "Feature level", Value: report.Number(st.Feature)}
+	level := setting{Name: "Feature level", Value: render.Number(st.Feature)}
 	if !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return n.Feature <= st.Feature }) {
 		level.Command = "symkeep cluster feature raise"
 	}

@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // maxDelete bounds the packages that one form deletes, so that the browser gets an answer soon.
@@ -49,7 +49,7 @@ func (u *UI) planDelete(r request) (*Page, error) {
 		tables = append(tables, plannedTable(r, "pinned", "Pinned packages, which stay", plan.Kept, plan.Pinned))
 	}
 	return &Page{Title: "Delete packages", Template: "delete", Tables: tables, Content: deletePlan{
-		PackagesPlan: plan, Warnings: report.Losses(plan), IDs: strings.Join(ids, " "),
+		PackagesPlan: plan, Warnings: render.Losses(plan), IDs: strings.Join(ids, " "),
 		Reason: r.param("reason"), Action: r.URL.RequestURI(), Back: listOf(r),
 	}}, nil
 }
@@ -59,7 +59,7 @@ func plannedTable(r request, id, caption string, listed []catalog.Package, total
 	t := packageTable(r, listed)
 	t.ID, t.Caption = id, caption
 	if total > len(listed) {
-		t.Caption += fmt.Sprintf(": the first %d of %s", len(listed), report.Number(total))
+		t.Caption += fmt.Sprintf(": the first %d of %s", len(listed), render.Number(total))
 	}
 	return t
 }
@@ -80,9 +80,9 @@ func (u *UI) deletePackages(r request) (outcome, error) {
 		return u.api.Delete(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
 	})
 	o := outcome{Next: listOf(r), Back: withParams(r.URL, url.Values{"reason": {r.param("reason")}})}
-	o.Text, o.Undo = "Deleted "+report.Count(len(deleted), "package")+".", strings.Join(deleted, " ")
+	o.Text, o.Undo = "Deleted "+render.Count(len(deleted), "package")+".", strings.Join(deleted, " ")
 	if skipped > 0 {
-		o.Text += " Skipped " + report.Count(skipped, "package") + " that somebody has pinned or deleted since."
+		o.Text += " Skipped " + render.Count(skipped, "package") + " that somebody has pinned or deleted since."
 	}
 	return o, err
 }
@@ -91,9 +91,9 @@ func (u *UI) deletePackages(r request) (outcome, error) {
 func (u *UI) undeletePackages(r request) (outcome, error) {
 	restored, skipped, err := changeEach(r, func(id catalog.PackageID) error { return u.api.Undelete(r.Context(), id) })
 	o := outcome{Next: localPath(r.param("next"))}
-	o.Text = "Brought " + report.Count(len(restored), "package") + " back."
+	o.Text = "Brought " + render.Count(len(restored), "package") + " back."
 	if skipped > 0 {
-		o.Text += " Skipped " + report.Count(skipped, "package") + " that somebody has purged or brought back since."
+		o.Text += " Skipped " + render.Count(skipped, "package") + " that somebody has purged or brought back since."
 	}
 	if err != nil {
 		o.Undo = strings.Join(strings.Fields(r.FormValue("packages"))[len(restored)+skipped:], " ")

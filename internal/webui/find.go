@@ -15,7 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 )
 
 const findPath = "/ui/find"
@@ -141,7 +141,7 @@ func (v *findView) show(found api.FileStacks, l fileLink, choice buildChoice, p 
 
 // findText looks up a key, id or URL, or the keys or frames in a line of a log.
 func (u *UI) findText(r request, v *findView, p *Page) error {
-	if q, ok := subject.PastedQuery(v.Query); ok {
+	if q, ok := dumps.PastedQuery(v.Query); ok {
 		a, err := u.api.Find(r.Context(), api.FindQuery{Q: q})
 		if err != nil {
 			return err

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 )
 
@@ -23,7 +23,7 @@ type crashView struct {
 	Reason, System string
 	Threads        []threadView
 	LeftOut        bool         // some threads or frames are not shown
-	Gaps           []report.Gap // of the visitor's own modules
+	Gaps           []render.Gap // of the visitor's own modules
 	Behind         string       // reason why the stacks may be out of date
 	Choice         *buildForm   // nil if all modules of the visitor have ids
 
@@ -33,14 +33,14 @@ type crashView struct {
 
 // A threadView is a stack, and the threads that have it.
 type threadView struct {
-	report.Thread
+	render.Thread
 	Top  string // the function that a folded thread shows
 	Rows []callView
 }
 
 // A callView is one row of a stack.
 type callView struct {
-	report.Call
+	render.Call
 	Folder, Base string // the parts of its location
 	Lines        []sourceLine
 	Open         bool // its lines are unfolded
@@ -96,9 +96,9 @@ func hasPlainOffsets(c *api.Crash) bool {
 }
 
 func newCrashView(stacks api.Stacks) *crashView {
-	c := report.NewCrash(stacks)
+	c := render.NewCrash(stacks)
 	v := &crashView{Reason: c.Reason, System: strings.TrimSpace(stacks.System.OS + " " + stacks.System.CPU), Behind: stacks.Behind}
-	own := slices.DeleteFunc(c.Gaps, func(g report.Gap) bool { return g.Vendor })
+	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor })
 	v.Gaps = own[:min(len(own), maxGaps)]
 	var hasLines, hasSources bool
 	rows := 0
@@ -117,7 +117,7 @@ func newCrashView(stacks api.Stacks) *crashView {
 	return v
 }
 
-func newThreadView(t report.Thread) threadView {
+func newThreadView(t render.Thread) threadView {
 	v, excerpts := threadView{Thread: t}, 0
 	for _, c := range t.Calls {
 		row := callView{Call: c, Base: symid.BaseName(c.Location())}
@@ -144,7 +144,7 @@ func sourceLines(p api.Place) (lines []sourceLine) {
 // gapTables lists the modules in the stacks that lack files. It is for crashes that have no list of all their modules.
 func gapTables(stacks api.Stacks) []*Table {
 	var own, vendor []lookup
-	for _, g := range report.NewCrash(stacks).Gaps {
+	for _, g := range render.NewCrash(stacks).Gaps {
 		if g.Vendor {
 			vendor = append(vendor, lookup{g.Lookup})
 		} else {
@@ -160,18 +160,18 @@ func newBuildForm(l fileLink, stacks api.Stacks, choice buildChoice) *buildForm 
 		return nil
 	}
 	f := &buildForm{buildChoice: choice, File: l.encode(), Offsets: hasPlainOffsets(l.Crash)}
-	var nameless []report.Lookup
+	var nameless []render.Lookup
 	for _, m := range l.Crash.Modules {
 		if len(m.Keys) == 0 && !m.System && !m.Vendor {
-			nameless = append(nameless, report.Lookup{Name: m.Name})
+			nameless = append(nameless, render.Lookup{Name: m.Name})
 		}
 	}
-	if f.Modules = report.Names(nameless); nameless == nil {
+	if f.Modules = render.Names(nameless); nameless == nil {
 		return nil
 	}
 	f.Done = choice.Product+choice.Version != ""
 	for _, m := range stacks.Modules {
-		if m.MissingSymbols && slices.Contains(nameless, report.Lookup{Name: m.Filename}) {
+		if m.MissingSymbols && slices.Contains(nameless, render.Lookup{Name: m.Filename}) {
 			f.Done = false
 		}
 		for _, b := range m.Builds {

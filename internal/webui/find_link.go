@@ -14,7 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 )
 
 // A fileLink contains the keys and the frames of an uploaded file, but no answers. It is part of the address of the result.
@@ -22,7 +22,7 @@ import (
 // not have to store anything about the file.
 type fileLink struct {
 	Name    string // of the file; empty for a pasted text
-	Subject subject.Subject
+	Subject dumps.Subject
 	LeftOut int // modules that do not fit into the address
 
 	Crash     *api.Crash // without registers and memory; nil if the file has no stacks
@@ -45,7 +45,7 @@ func linkOf(name string, found api.FileStacks) fileLink {
 	l := fileLink{Name: name, NoStacks: found.NoStacks}
 	var report api.FileReport
 	if found.Find != nil {
-		report, l.Subject = *found.Find, subject.Of(*found.Find)
+		report, l.Subject = *found.Find, dumps.Of(*found.Find)
 	}
 	l.Crash, l.CutStacks = firstFrames(found.Crash, maxLinkFrames)
 	if len(l.encode()) > maxLink && report.Modules != nil {
@@ -72,7 +72,7 @@ func linkOf(name string, found api.FileStacks) fileLink {
 func (l *fileLink) cut(report api.FileReport, to []api.ModuleReport) {
 	l.LeftOut = len(report.Modules) - len(to)
 	report.Modules = to
-	l.Subject = subject.Of(report)
+	l.Subject = dumps.Of(report)
 }
 
 // firstFrames returns a crash with at most n frames and n threads, and only the modules of these frames. The crashing thread gets its
@@ -226,7 +226,7 @@ func (l *fileLink) add(kind, text string) bool {
 		if s.Modules == nil && len(s.Queries) > 0 {
 			return false
 		}
-		s.Modules = append(s.Modules, subject.Module{Name: text})
+		s.Modules = append(s.Modules, dumps.Module{Name: text})
 		return true
 	case "q":
 		s.Queries = append(s.Queries, api.FindQuery{Q: text})

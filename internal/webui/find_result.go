@@ -8,14 +8,14 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 )
 
 // A lookup is one row of a table: a module or a key, with its answer.
-type lookup struct{ report.Lookup }
+type lookup struct{ render.Lookup }
 
-func lookups(of []report.Lookup) (rows []lookup) {
+func lookups(of []render.Lookup) (rows []lookup) {
 	for _, l := range of {
 		rows = append(rows, lookup{l})
 	}
@@ -25,11 +25,11 @@ func lookups(of []report.Lookup) (rows []lookup) {
 // moduleResult explains the report about a dump. It lists the visitor's own modules first, beginning with
 // those that lack symbols.
 func moduleResult(rep api.FileReport) (*findResult, []*Table) {
-	dump := report.NewDump(rep.Modules)
+	dump := render.NewDump(rep.Modules)
 	complete, lacking, vendor := lookups(dump.Complete), lookups(dump.Lacking), lookups(dump.Vendor)
 	total := len(complete) + len(lacking)
 	r := &findResult{What: dump.Sentence(), Behind: rep.Behind(), key: firstKey(rep)}
-	for _, text := range report.UpstreamsOfDump(rep.Modules) {
+	for _, text := range render.UpstreamsOfDump(rep.Modules) {
 		r.Upstreams = append(r.Upstreams, sentence(text))
 	}
 	switch {
@@ -72,14 +72,14 @@ func moduleTables(caption string, own, vendor []lookup) (tables []*Table) {
 func keysResult(rep api.FileReport) (*findResult, []*Table) {
 	var served, lacking []lookup
 	for _, k := range rep.Keys {
-		l := lookup{report.Lookup{Name: strings.TrimSpace(k.Query + " " + k.Module), Key: k.FindResponse}}
+		l := lookup{render.Lookup{Name: strings.TrimSpace(k.Query + " " + k.Module), Key: k.FindResponse}}
 		if k.IsServed() {
 			served = append(served, l)
 		} else {
 			lacking = append(lacking, l)
 		}
 	}
-	r := &findResult{Mark: "good", Behind: rep.Behind(), key: firstKey(rep), What: fmt.Sprintf("Nothing is missing. This server has %d of %s.", len(served), report.Count(len(served), "symbol file")),
+	r := &findResult{Mark: "good", Behind: rep.Behind(), key: firstKey(rep), What: fmt.Sprintf("Nothing is missing. This server has %d of %s.", len(served), render.Count(len(served), "symbol file")),
 		Next: "If your debugger does not show the symbols, check its settings."}
 	for _, l := range served {
 		r.note(l.Key)
@@ -87,7 +87,7 @@ func keysResult(rep api.FileReport) (*findResult, []*Table) {
 	if len(lacking) > 0 {
 		r.Mark = "bad"
 		r.explain(lacking)
-		r.What = fmt.Sprintf("%d of %s %s missing.", len(lacking), report.Count(len(rep.Keys), "symbol file"), plural(len(lacking), "is", "are"))
+		r.What = fmt.Sprintf("%d of %s %s missing.", len(lacking), render.Count(len(rep.Keys), "symbol file"), plural(len(lacking), "is", "are"))
 		if len(rep.Keys) == 1 {
 			r.What = "This server does not have " + nameOf(lacking[0].Key.Query) + "."
 		}
@@ -97,7 +97,7 @@ func keysResult(rep api.FileReport) (*findResult, []*Table) {
 
 // keyResult explains the answer for one key.
 func keyResult(a api.FindResponse) (*findResult, []*Table) {
-	l := lookup{report.Lookup{Name: nameOf(a.Query), Key: &a}}
+	l := lookup{render.Lookup{Name: nameOf(a.Query), Key: &a}}
 	r := &findResult{Mark: l.state().Mark, What: "This server does not have " + l.Name + ".", Why: l.reason(), Next: l.advice(), Behind: a.Behind, key: strings.Join(a.Keys, " ")}
 	if a.IsServed() {
 		r.What, r.Next = "Nothing is missing. This server has "+l.Name+".", "If your debugger does not show the symbols, restart it, because it may remember an earlier miss. Then check its settings."
@@ -132,7 +132,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 	if len(a.Near) > 0 {
 		t := &Table{ID: "near", Caption: "Similar symbols", Columns: []string{"Key", "Difference", "Package", "State"}}
 		for _, n := range a.Near {
-			t.Rows = append(t.Rows, []Cell{text(n.Key).withLink(keyPath(n.Key)), text(report.Difference(n.Relation)), packageLink(n.Package, n.Product, n.Version), state(n.State)})
+			t.Rows = append(t.Rows, []Cell{text(n.Key).withLink(keyPath(n.Key)), text(render.Difference(n.Relation)), packageLink(n.Package, n.Product, n.Version), state(n.State)})
 		}
 		tables = append(tables, t)
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render"
 )
 
 // keyOf returns an answer for a module.
@@ -29,7 +29,7 @@ func TestLink(t *testing.T) {
 	log := api.FileReport{Keys: []api.KeyAnswer{{FindResponse: &api.FindResponse{Query: "a/1/a"}}, {Module: "b", FindResponse: &api.FindResponse{Query: "abcdef0123"}}}}
 	for name, r := range map[string]api.FileReport{"dump": dump, "log": log} {
 		l, err := parseLink(linkOf(name, api.FileStacks{Find: &r}).encode())
-		want := subject.Of(r)
+		want := dumps.Of(r)
 		if len(want.Modules) > 0 {
 			want.Modules[0].Name = "a?b.dll"
 			want.Queries[0].Name, want.Queries[1].Name = "a?b.dll", "a?b.dll"
@@ -133,7 +133,7 @@ func TestServerSettings(t *testing.T) {
 }
 
 func TestCommon(t *testing.T) {
-	of := lookups([]report.Lookup{{}, {}, {Problem: "b"}, {Problem: "a"}})
+	of := lookups([]render.Lookup{{}, {}, {Problem: "b"}, {Problem: "a"}})
 	for range 50 { // the order of a map differs each time
 		if most, others := common(of, func(l lookup) string { return l.Problem }); most != "a" || !others {
 			t.Fatalf("common = %q, %t, want a and others", most, others)

@@ -11,7 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 //go:embed templates
@@ -88,15 +88,15 @@ func (v view) MayPush() bool { return v.Who.Role.Includes(catalog.RolePusher) }
 func (v view) MayOperate() bool { return v.Who.Role.Includes(catalog.RoleOperator) }
 
 var templateFuncs = template.FuncMap{
-	"count":    func(n int, noun string) string { return report.Count(n, noun) },
-	"number":   func(n int) string { return report.Number(n) },
-	"size":     report.Size,
+	"count":    func(n int, noun string) string { return render.Count(n, noun) },
+	"number":   func(n int) string { return render.Number(n) },
+	"size":     render.Size,
 	"when":     when,
 	"sentence": sentence,
-	"stamp":    report.Stamp,
+	"stamp":    render.Stamp,
 	"asset":    assetPath,
 	"prose":    prose,
-	"names":    report.FirstNames,
+	"names":    render.FirstNames,
 }
 
 // prose returns HTML in which text between backticks is formatted as code.

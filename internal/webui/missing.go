@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A missingView is the content of the page with the symbols that debuggers requested and no package has.
@@ -72,7 +72,7 @@ func missingTables(r request, all []api.MissingSymbol) []*Table {
 		others.Columns = own.Columns
 	}
 	for _, m := range all {
-		l := lookup{report.Lookup{Name: cmp.Or(m.Module, "unknown"), Role: m.Role, Key: &api.FindResponse{Query: m.Key, Answer: m.Answer, Text: m.Text, Next: m.Next, Note: m.Note, Near: m.Near, Upstreams: m.Upstreams}}}
+		l := lookup{render.Lookup{Name: cmp.Or(m.Module, "unknown"), Role: m.Role, Key: &api.FindResponse{Query: m.Key, Answer: m.Answer, Text: m.Text, Next: m.Next, Note: m.Note, Near: m.Near, Upstreams: m.Upstreams}}}
 		t := others
 		if m.Own {
 			t = own

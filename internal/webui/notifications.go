@@ -6,7 +6,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const notificationsPath = "/ui/notifications"
@@ -66,5 +66,5 @@ func queueTable(notices []api.QueuedNotice) *Table {
 
 func (u *UI) retryNotifications(r request) (outcome, error) {
 	got, err := u.api.RetryNotices(r.Context(), api.NotifyRetryRequest{})
-	return outcome{Next: notificationsPath, notice: notice{Text: "The cluster retries " + report.Count(got.Retried, "notification") + " now."}}, err
+	return outcome{Next: notificationsPath, notice: notice{Text: "The cluster retries " + render.Count(got.Retried, "notification") + " now."}}, err
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // An overviewView is the content of the first page.
@@ -103,7 +103,7 @@ func diskUse(nodes []api.NodeStatus) string {
 	if fullest.Name == "" {
 		return ""
 	}
-	return fmt.Sprintf("the fullest disk is on %s, with %.0f %% used and %s free", fullest.Name, 100*fullest.Disk.Share, report.Size(fullest.Disk.Avail))
+	return fmt.Sprintf("the fullest disk is on %s, with %.0f %% used and %s free", fullest.Name, 100*fullest.Disk.Share, render.Size(fullest.Disk.Avail))
 }
 
 func verdictChart(days []api.DayVerdicts) Chart {

@@ -7,7 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // findingsTime bounds the search for findings in the files of a large package.
@@ -74,7 +74,7 @@ func (u *UI) packagePage(r request) (*Page, error) {
 
 // A findingGroup has the findings with one code.
 type findingGroup struct {
-	report.Group
+	render.Group
 	More int // files that Found does not name
 }
 
@@ -83,7 +83,7 @@ func (g findingGroup) Badge() Cell { return severity(g.Severity) }
 
 // addFindings adds the findings of a package to its view, grouped by code. For an export it adds every finding to a table.
 func (u *UI) addFindings(r request, v *packageView, t *Table) error {
-	var all report.Findings
+	var all render.Findings
 	add := func(path string, findings []catalog.Finding) {
 		all.AddAll(path, findings)
 		for _, f := range findings {

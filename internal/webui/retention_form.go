@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A ruleRow has the fields of one retention rule, as the visitor has typed them.
@@ -100,7 +100,7 @@ func (r *ruleRow) rule() string {
 			fields = append(fields, f[0]+"="+quotedList(f[1]))
 		}
 	}
-	days := fmt.Sprintf("a number of days from 1 to %s, such as 14 or 2w", report.Number(catalog.MaxRetentionDays))
+	days := fmt.Sprintf("a number of days from 1 to %s, such as 14 or 2w", render.Number(catalog.MaxRetentionDays))
 	for _, f := range []struct{ name, value, wanted string }{{"last", r.Last, "a number of builds, such as 50"}, {"days", r.Days, days}, {"used", r.Used, days}} {
 		if f.value == "" {
 			continue
@@ -168,7 +168,7 @@ func (r ruleRow) Words() string {
 	}
 	for _, f := range [][2]string{{r.Days, "packages younger than "}, {r.Used, "packages used within "}} {
 		if n, err := strconv.Atoi(f[0]); err == nil {
-			kept = append(kept, f[1]+report.Count(n, "day"))
+			kept = append(kept, f[1]+render.Count(n, "day"))
 		}
 	}
 	return scope + ": keep " + strings.Join(kept, ", and ") + ". Delete the others."

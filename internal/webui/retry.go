@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // maxRetry bounds the packages that one form validates again, so that new packages do not have to wait for
@@ -73,6 +73,6 @@ func (u *UI) retryPackages(r request) (outcome, error) {
 			return o, err
 		}
 	}
-	o.Text = "The nodes validate " + report.Count(len(packages), "package") + " again."
+	o.Text = "The nodes validate " + render.Count(len(packages), "package") + " again."
 	return o, nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 )
 
 const (
@@ -31,7 +31,7 @@ func (u *UI) search(r request) (*Page, error) {
 	if words == "" || len(words) > maxSearchText || strings.Contains(words, "\n") || r.param("file") != "" {
 		return u.find(r)
 	}
-	key, isKey := subject.PastedQuery(words)
+	key, isKey := dumps.PastedQuery(words)
 	if isKey && strings.ContainsAny(key, `/\`) {
 		return u.find(r)
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"symkeep/internal/api"
-	"symkeep/internal/oidc"
+	"symkeep/internal/auth/oidc"
 )
 
 // attemptCookie is the cookie with the state of a login, while the visitor is at the provider.

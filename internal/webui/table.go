@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A Table is a list with a permalink and exports.
@@ -51,12 +51,12 @@ func text(s string) Cell { return Cell{Text: s} }
 
 // number returns a cell with a number.
 func number(n int) Cell {
-	return Cell{Text: report.Number(n), Data: strconv.Itoa(n), Number: true}
+	return Cell{Text: render.Number(n), Data: strconv.Itoa(n), Number: true}
 }
 
 // bytesCell returns a cell with a number of bytes.
 func bytesCell(n int64) Cell {
-	return Cell{Text: report.Size(n), Data: strconv.FormatInt(n, 10), Number: true}
+	return Cell{Text: render.Size(n), Data: strconv.FormatInt(n, 10), Number: true}
 }
 
 // unknownNumber is the cell for a number that this node cannot know.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/oidc"
 )
 
 // Root is the path of the first page. The paths of all other pages begin with it.

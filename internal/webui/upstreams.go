@@ -1,7 +1,7 @@
 package webui
 
 import (
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/upstream"
 )
 
@@ -13,7 +13,7 @@ func upstreamTable(states []upstream.State) *Table {
 		Minor: []string{"Misses", "Failures"}}
 	for _, s := range states {
 		t.Rows = append(t.Rows, []Cell{text(s.Name), {Text: string(s.Health), Mark: healthMarks[s.Health]}, number(int(s.Files)), bytesCell(s.Bytes),
-			number(int(s.Misses)), number(int(s.Failures)), {Text: sentence(report.UpstreamProblem(s)), Data: s.Reason, Prose: true}})
+			number(int(s.Misses)), number(int(s.Failures)), {Text: sentence(render.UpstreamProblem(s)), Data: s.Reason, Prose: true}})
 	}
 	return t
 }

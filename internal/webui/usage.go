@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // A usageView is the content of the page about disk use.
@@ -32,7 +32,7 @@ func (u *UI) usage(r request) (*Page, error) {
 	for _, d := range use.Disks {
 		row := []Cell{text(d.Node), bytesCell(d.Used), bytesCell(d.Avail), text("not known yet"), {}}
 		if g := d.Growth; g != nil {
-			row[3] = text(report.Size(max(g.PerDay, 0)) + ", in the last " + report.Count(g.Days, "day"))
+			row[3] = text(render.Size(max(g.PerDay, 0)) + ", in the last " + render.Count(g.Days, "day"))
 			if !g.FullAt.IsZero() {
 				row[4] = text(g.FullAt.Format(time.DateOnly))
 			}

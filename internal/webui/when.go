@@ -5,7 +5,7 @@ import (
 	"html/template"
 	"time"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const day = 24 * time.Hour
@@ -13,7 +13,7 @@ const day = 24 * time.Hour
 // when returns HTML that shows how long ago a time was. Its tooltip has the exact time.
 func when(t time.Time) template.HTML {
 	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, //nolint:gosec // no part comes from users
-		t.UTC().Format(time.RFC3339), report.Stamp(t), relative(time.Since(t))))
+		t.UTC().Format(time.RFC3339), render.Stamp(t), relative(time.Since(t))))
 }
 
 // relative describes the time that is age before now, such as "5 minutes ago" or "in 3 days".
@@ -40,5 +40,5 @@ func relative(age time.Duration) string {
 }
 
 func inUnits(d, unit time.Duration, name string) string {
-	return report.Count(int64(d.Round(unit)/unit), name)
+	return render.Count(int64(d.Round(unit)/unit), name)
 }

@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"symkeep/internal/api"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 )
 
 // A crashRequest names an uploaded file whose stacks the child should read.
@@ -19,16 +19,16 @@ type crashRequest struct {
 }
 
 // readCrash reads the stacks in a file, in a child process. The error wraps ErrDied if the process gave no valid answer.
-func (r Runner) readCrash(ctx context.Context, c crashRequest) (subject.Content, error) {
+func (r Runner) readCrash(ctx context.Context, c crashRequest) (dumps.Content, error) {
 	r.Memory = min(r.Memory, keysMemory)
 	j := c.File.job()
 	j.request, j.maxAnswer = []requestLine{{Crash: &c, End: true}}, answerBase+api.MaxCrashBody
 	last, err := r.run(ctx, j)
 	switch {
 	case err != nil:
-		return subject.Content{}, err
+		return dumps.Content{}, err
 	case last.Content == nil:
-		return subject.Content{}, fmt.Errorf("%w: an answer without stacks", ErrDied)
+		return dumps.Content{}, fmt.Errorf("%w: an answer without stacks", ErrDied)
 	}
 	return *last.Content, nil
 }
@@ -40,12 +40,12 @@ func answerCrash(c crashRequest) (lastAnswer, error) {
 		return lastAnswer{}, err
 	}
 	defer f.Close()
-	var out subject.Content
-	switch crash, err := subject.ReadCrash(f, c.File.Size, c.File.Name, subject.Offsets(c.ReturnAddresses)); {
+	var out dumps.Content
+	switch crash, err := dumps.ReadCrash(f, c.File.Size, c.File.Name, dumps.Offsets(c.ReturnAddresses)); {
 	case errors.As(err, new(*fs.PathError)): // the disk has failed, not the file
 		return lastAnswer{}, err
 	case err != nil:
-		out.NoCrash, out.Other = err.Error(), errors.Is(err, subject.ErrNoFrames)
+		out.NoCrash, out.Other = err.Error(), errors.Is(err, dumps.ErrNoFrames)
 	default:
 		out.Crash = &crash
 	}

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/cab"
-	"symkeep/internal/container"
+	"symkeep/internal/files/container"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/blobstore"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/addrmap/build"
+	"symkeep/internal/crash/addrmap/build"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symid"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/cab"
+	"symkeep/internal/store/cab"
 	"symkeep/node/child/childtest"
 )
 

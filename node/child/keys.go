@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 )
 
 // Limits of a child that reads the keys of a file. The largest log needs half of this memory.
@@ -27,14 +27,14 @@ type keysRequest struct {
 
 // readKeys reads the keys in a file, in a child process. The error wraps catalog.ErrInvalid if the file has no keys, and
 // ErrDied if the process gave no valid answer.
-func (r Runner) readKeys(ctx context.Context, k keysRequest) (subject.Subject, error) {
+func (r Runner) readKeys(ctx context.Context, k keysRequest) (dumps.Subject, error) {
 	r.Memory = min(r.Memory, keysMemory)
 	last, err := r.run(ctx, k.job())
 	switch {
 	case err != nil:
-		return subject.Subject{}, err
+		return dumps.Subject{}, err
 	case last.Subject == nil:
-		return subject.Subject{}, fmt.Errorf("%s: %w", last.NoKeys, catalog.ErrInvalid)
+		return dumps.Subject{}, fmt.Errorf("%s: %w", last.NoKeys, catalog.ErrInvalid)
 	}
 	return *last.Subject, nil
 }
@@ -55,7 +55,7 @@ func answerKeys(k keysRequest) (lastAnswer, error) {
 		return lastAnswer{}, err
 	}
 	defer f.Close()
-	s, err := subject.Read(f, k.Size, k.Name)
+	s, err := dumps.Read(f, k.Size, k.Name)
 	switch {
 	case errors.As(err, new(*fs.PathError)): // the disk has failed, not the file
 		return lastAnswer{}, err

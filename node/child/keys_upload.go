@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/spool"
-	"symkeep/internal/subject"
-	"symkeep/internal/upload"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/store/blobstore"
 )
 
 const (
@@ -42,7 +42,7 @@ func NewKeyReader(runner Runner, store *blobstore.Store, log *slog.Logger) *KeyR
 
 // FileKeys receives a file and returns its keys. It deletes the file before it returns. The error wraps catalog.ErrInvalid
 // if the file has no keys, or if the child process crashes.
-func (r *KeyReader) FileKeys(ctx context.Context, f upload.File, body io.Reader) (s subject.Subject, err error) {
+func (r *KeyReader) FileKeys(ctx context.Context, f upload.File, body io.Reader) (s dumps.Subject, err error) {
 	err = r.receive(ctx, f, body, "find", func(k keysRequest) (err error) {
 		s, err = r.runner.readKeys(ctx, k)
 		return err
@@ -51,7 +51,7 @@ func (r *KeyReader) FileKeys(ctx context.Context, f upload.File, body io.Reader)
 }
 
 // FileCrash is FileKeys for the stacks of a crash. A file without stacks is no error.
-func (r *KeyReader) FileCrash(ctx context.Context, f api.CrashFile, body io.Reader) (c subject.Content, err error) {
+func (r *KeyReader) FileCrash(ctx context.Context, f api.CrashFile, body io.Reader) (c dumps.Content, err error) {
 	err = r.receive(ctx, upload.File{Name: f.Name, Size: f.Size}, body, "symbolicate", func(k keysRequest) (err error) {
 		c, err = r.runner.readCrash(ctx, crashRequest{File: k, ReturnAddresses: f.ReturnAddresses, Keys: f.Find})
 		return err
@@ -74,7 +74,7 @@ func (r *KeyReader) receive(ctx context.Context, f upload.File, body io.Reader, 
 		return err
 	}
 	release()
-	dir := spool.New(filepath.Join(r.store.Dir(), "tmp"), r.store.Reserve)
+	dir := extract.New(filepath.Join(r.store.Dir(), "tmp"), r.store.Reserve)
 	defer func() {
 		if err := dir.Close(); err != nil {
 			r.log.Error("uploaded file not removed", "err", err)

@@ -8,8 +8,8 @@ import (
 	"os"
 	"sync"
 
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/validate"
 )
 

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // runningProgram leads to the program of the process that opens it, even if the file of the program was moved or removed. It

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/validate"
 	"symkeep/node/child/childtest"
 )

@@ -2,7 +2,7 @@ package child
 
 import (
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 	"symkeep/internal/validate"
 )
 
@@ -42,10 +42,10 @@ type lastAnswer struct {
 	Findings []catalog.Finding `json:"findings,omitempty"` // on the package as a whole
 	Needs    []validate.Need   `json:"needs,omitempty"`
 
-	Subject *subject.Subject `json:"subject,omitempty"` // keys in the file of a keysRequest
-	NoKeys  string           `json:"useless,omitempty"` // why that file has no keys
+	Subject *dumps.Subject `json:"subject,omitempty"` // keys in the file of a keysRequest
+	NoKeys  string         `json:"useless,omitempty"` // why that file has no keys
 
-	Content *subject.Content `json:"content,omitempty"` // of the file of a crashRequest
+	Content *dumps.Content `json:"content,omitempty"` // of the file of a crashRequest
 
 	Fetched *fetchedAnswer `json:"fetched,omitempty"`
 	Index   *indexAnswer   `json:"index,omitempty"`

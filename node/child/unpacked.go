@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"symkeep/internal/cab"
+	"symkeep/internal/store/cab"
 )
 
 // recentGroups is the number of groups that an unpackedFile has in memory.

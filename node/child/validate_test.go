@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
 )
 

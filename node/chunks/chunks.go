@@ -18,12 +18,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"symkeep/internal/access"
-	"symkeep/internal/blobstore"
+	"symkeep/internal/api/upload"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
-	"symkeep/internal/upload"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
 )

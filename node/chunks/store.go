@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 )
 
 // maxExpected limits the chunks that unfinished uploads announce to one node. As many more may arrive unannounced.

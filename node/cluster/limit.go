@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm"
 )

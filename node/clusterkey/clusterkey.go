@@ -1,7 +1,7 @@
 // Package clusterkey chooses the cluster key with which a node starts: the key in its data directory, the key that its
 // configuration names, a new key, or none.
 //
-// Package internal/trust uses the key. Package node/membership changes the key of a running cluster.
+// Package internal/auth/nodeauth uses the key. Package node/membership changes the key of a running cluster.
 package clusterkey
 
 import (
@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 )
 
 // A Config has the flags of a node on which the cluster key depends.
@@ -39,7 +39,7 @@ func (c Config) Reachable() bool {
 // Check returns an error if this node needs a cluster key to join its first cluster and the configuration names none, or if
 // that key is not valid. It changes nothing.
 func (c Config) Check() error {
-	for _, name := range []string{"cluster-id", filepath.Join("security", trust.KeyFile)} {
+	for _, name := range []string{"cluster-id", filepath.Join("security", nodeauth.KeyFile)} {
 		if _, err := os.Stat(filepath.Join(c.DataDir, name)); err == nil {
 			return nil // Open decides
 		}
@@ -53,7 +53,7 @@ func (c Config) Check() error {
 }
 
 // configuredKey returns the key that the configuration names, or nil if it names none.
-func (c Config) configuredKey() (*trust.Ring, error) {
+func (c Config) configuredKey() (*nodeauth.Ring, error) {
 	var text io.Reader = strings.NewReader(c.Text)
 	from := "SYMKEEP_CLUSTER_KEY"
 	if c.File != "" {
@@ -66,9 +66,9 @@ func (c Config) configuredKey() (*trust.Ring, error) {
 	} else if c.Text == "" {
 		return nil, nil
 	}
-	r, err := trust.ReadRing(text)
+	r, err := nodeauth.ReadRing(text)
 	if err == nil && !r.Newest().Secure() {
-		err = trust.ErrBadKey
+		err = nodeauth.ErrBadKey
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", from, err)
@@ -91,12 +91,12 @@ type Node struct {
 // Open reads the keys in the data directory. If the node has not been in a cluster, Open stores the key that the
 // configuration names. If there is none and the node founds a cluster that other hosts can reach, it creates a new key.
 // Errors about flags wrap catalog.ErrInvalid.
-func Open(c Config, n Node, log *slog.Logger) (*trust.Keys, error) {
+func Open(c Config, n Node, log *slog.Logger) (*nodeauth.Keys, error) {
 	dir, err := filepath.Abs(filepath.Join(c.DataDir, "security"))
 	if err != nil {
 		return nil, err
 	}
-	keys, err := trust.Load(dir, n.ID, n.Cluster)
+	keys, err := nodeauth.Load(dir, n.ID, n.Cluster)
 	if err != nil {
 		return nil, fmt.Errorf("%w; restore the file, or copy it from another member", err)
 	}
@@ -121,7 +121,7 @@ func Open(c Config, n Node, log *slog.Logger) (*trust.Keys, error) {
 	case !c.Reachable() && !c.Secure:
 		return keys, nil
 	}
-	if err := keys.Change(trust.Single(trust.NewKey())); err != nil {
+	if err := keys.Change(nodeauth.Single(nodeauth.NewKey())); err != nil {
 		return nil, err
 	}
 	log.Info("made a cluster key: copy this file to every node that is to join, and name the copy there with --cluster-key-file", "path", keys.Path())
@@ -130,7 +130,7 @@ func Open(c Config, n Node, log *slog.Logger) (*trust.Keys, error) {
 
 // checkMember returns an error or logs a message if the flags of a node that has been in a cluster do not fit its keys. It
 // does not change the keys.
-func (c Config) checkMember(keys *trust.Keys, log *slog.Logger) error {
+func (c Config) checkMember(keys *nodeauth.Keys, log *slog.Logger) error {
 	switch {
 	case keys.Ring().Secure():
 		if c.Insecure {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 	"symkeep/node/clusterkey"
 )
 
@@ -18,7 +18,7 @@ import (
 func newKeyFile(t *testing.T, before, after string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "cluster.key")
-	if err := os.WriteFile(path, []byte(before+strings.TrimSpace(trust.Single(trust.NewKey()).Secret())+after+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(before+strings.TrimSpace(nodeauth.Single(nodeauth.NewKey()).Secret())+after+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -104,7 +104,7 @@ func TestMember(t *testing.T) {
 // TestOutdatedAuthorityFile starts a member whose ca.crt is missing, or has only the authority that earlier versions wrote.
 func TestOutdatedAuthorityFile(t *testing.T) {
 	c := clusterkey.Config{DataDir: t.TempDir(), Secure: true, Founds: true}
-	path := filepath.Join(c.DataDir, "security", trust.AuthorityFile)
+	path := filepath.Join(c.DataDir, "security", nodeauth.AuthorityFile)
 	start := func(n clusterkey.Node) []byte {
 		t.Helper()
 		n.Cluster = func() catalog.ClusterID { return "" }

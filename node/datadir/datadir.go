@@ -1,8 +1,8 @@
 // Package datadir reads and writes the small files of a data directory that say which node it belongs to, which cluster that
 // node is in, and whether a node may start on it: node-id, cluster-id, founding, restoring and diverged.
 //
-// Other packages own the remaining files: raftfsm the catalog, node/raftstore the Raft log, internal/blobstore the blobs,
-// and internal/trust the cluster key. An open catalog is locked, so only one process at a time can use a data directory.
+// Other packages own the remaining files: raftfsm the catalog, node/raftstore the Raft log, internal/store/blobstore the blobs,
+// and internal/auth/nodeauth the cluster key. An open catalog is locked, so only one process at a time can use a data directory.
 package datadir
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
+	"symkeep/internal/sys/durable"
 )
 
 const (

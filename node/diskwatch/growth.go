@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
-	"symkeep/internal/durable"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/durable"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/blobstore"
+	"symkeep/internal/store/blobstore"
 )
 
 func TestGrowth(t *testing.T) {

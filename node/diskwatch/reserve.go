@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"symkeep/internal/blobstore"
+	"symkeep/internal/store/blobstore"
 )
 
 const maxReserve = 128 << 20

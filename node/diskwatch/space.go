@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 )
 
 // Status describes how full and how fast the disk of the data directory is. If the file system does not answer, the disk

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/node/diskwatch"
 )
 

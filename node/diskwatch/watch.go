@@ -3,7 +3,7 @@
 // which is deleted when the disk is full, so that the raft log and the catalog can still grow for a while.
 //
 // Package node decides what to do about a bad disk: raise an alarm, hand over leadership, or stop. Package
-// internal/blobstore manages the space for blobs. A Watch is safe for concurrent use.
+// internal/store/blobstore manages the space for blobs. A Watch is safe for concurrent use.
 package diskwatch
 
 import (
@@ -17,9 +17,9 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/durable"
-	"symkeep/internal/sleep"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/suspend"
 )
 

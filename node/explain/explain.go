@@ -1,6 +1,6 @@
 // Package explain says why a key is served or not, and why a package has no verdict. It reads the local catalog, and asks
 // the other members only whether they run, and what upstreams have answered. Package raftfsm decides which file debuggers get for a key. Package
-// internal/subject finds the keys in dumps and logs.
+// internal/crash/dumps finds the keys in dumps and logs.
 package explain
 
 import (

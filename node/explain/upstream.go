@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 )
@@ -64,10 +64,10 @@ func (q *question) upstreamLookup() (symid.Lookup, bool) {
 
 // explainUpstreams adds to the text of an answer why no upstream serves the key.
 func (q *question) explainUpstreams() {
-	if text := report.UpstreamAnswers(q.out.Upstreams); text != "" {
+	if text := render.UpstreamAnswers(q.out.Upstreams); text != "" {
 		q.out.Text += "; " + text
 	}
-	if advice := report.UpstreamAdvice(q.out.Upstreams); advice != "" && q.out.IsUnknownBuild() && q.out.Behind == "" {
+	if advice := render.UpstreamAdvice(q.out.Upstreams); advice != "" && q.out.IsUnknownBuild() && q.out.Behind == "" {
 		q.out.Next = advice
 	}
 }

@@ -14,11 +14,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/container"
-	"symkeep/internal/sleep"
-	"symkeep/internal/spool"
-	"symkeep/internal/upload"
+	"symkeep/internal/files/container"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
 )
 
@@ -85,7 +85,7 @@ func (g *Ingester) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	}
 }
 
-func (g *Ingester) newSpool() *spool.Dir { return spool.New(g.tmpDir(), g.store.Reserve) }
+func (g *Ingester) newSpool() *extract.Dir { return extract.New(g.tmpDir(), g.store.Reserve) }
 
 // tmpDir returns the directory that the blob store empties when the node starts.
 func (g *Ingester) tmpDir() string { return filepath.Join(g.store.Dir(), "tmp") }
@@ -106,7 +106,7 @@ func (g *Ingester) whileRenewing(ctx context.Context, id catalog.PackageID, work
 	return work(ctx)
 }
 
-func (g *Ingester) addArchive(ctx context.Context, dir *spool.Dir, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
+func (g *Ingester) addArchive(ctx context.Context, dir *extract.Dir, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
 	members, err := g.unpack(ctx, dir, a, body)
 	if err != nil {
 		return api.ArchiveResponse{}, err
@@ -126,7 +126,7 @@ func (g *Ingester) addArchive(ctx context.Context, dir *spool.Dir, a upload.Arch
 }
 
 // unpack receives an archive, and returns the result of expand.
-func (g *Ingester) unpack(ctx context.Context, dir *spool.Dir, a upload.Archive, body io.Reader) ([]spool.File, error) {
+func (g *Ingester) unpack(ctx context.Context, dir *extract.Dir, a upload.Archive, body io.Reader) ([]extract.File, error) {
 	path, size, err := dir.Keep(requestBody{body})
 	if err != nil {
 		return nil, fmt.Errorf("archive %q: %w", a.Name, diskError(err))
@@ -141,7 +141,7 @@ func (g *Ingester) unpack(ctx context.Context, dir *spool.Dir, a upload.Archive,
 
 // expand returns the files in an archive, and the PDBs that are embedded in them. If the archive is not valid, the error wraps
 // catalog.ErrInvalid.
-func expand(ctx context.Context, dir *spool.Dir, name string, archive *io.SectionReader) ([]spool.File, error) {
+func expand(ctx context.Context, dir *extract.Dir, name string, archive *io.SectionReader) ([]extract.File, error) {
 	members, err := dir.Expand(ctx, archive, archive.Size(), name, nil)
 	if err == nil {
 		members, err = dir.AddEmbedded(ctx, members, archive.Size())
@@ -184,7 +184,7 @@ func (b requestBody) Read(p []byte) (int, error) {
 
 // checkMembers returns an error if a package cannot contain some of the files. Without the error, the package would be
 // incomplete, and the client would not notice.
-func checkMembers(name string, members []spool.File) error {
+func checkMembers(name string, members []extract.File) error {
 	var reasons []string
 	for _, m := range members {
 		err := m.Archive
@@ -210,7 +210,7 @@ func checkMembers(name string, members []spool.File) error {
 }
 
 // storeMembers stores a blob for every useful file. It returns which of the blobs the cluster already had.
-func (g *Ingester) storeMembers(ctx context.Context, id catalog.PackageID, members []spool.File) (held map[catalog.Digest]bool, err error) {
+func (g *Ingester) storeMembers(ctx context.Context, id catalog.PackageID, members []extract.File) (held map[catalog.Digest]bool, err error) {
 	held = map[catalog.Digest]bool{}
 	seen := map[catalog.Digest]bool{}
 	group, gctx := errgroup.WithContext(ctx)
@@ -228,7 +228,7 @@ func (g *Ingester) storeMembers(ctx context.Context, id catalog.PackageID, membe
 }
 
 // storeMember stores one blob. If an agent is sending the same blob, storeMember continues after the bytes of the agent.
-func (g *Ingester) storeMember(ctx context.Context, id catalog.PackageID, m spool.File) error {
+func (g *Ingester) storeMember(ctx context.Context, id catalog.PackageID, m extract.File) error {
 	file, err := os.Open(m.Local)
 	if err != nil {
 		return err
@@ -254,8 +254,8 @@ func (g *Ingester) storeMember(ctx context.Context, id catalog.PackageID, m spoo
 }
 
 // addMembers adds the useful members to the package, unless it has them. It returns how many files the package has.
-func (g *Ingester) addMembers(ctx context.Context, id catalog.PackageID, members []spool.File) (int, error) {
-	byDigest := map[catalog.Digest]spool.File{}
+func (g *Ingester) addMembers(ctx context.Context, id catalog.PackageID, members []extract.File) (int, error) {
+	byDigest := map[catalog.Digest]extract.File{}
 	for _, m := range members {
 		if !m.Ignored {
 			byDigest[m.SHA256] = m
@@ -275,7 +275,7 @@ func (g *Ingester) addMembers(ctx context.Context, id catalog.PackageID, members
 }
 
 // missingMembers returns the useful files that the package does not have yet, and how many files it has.
-func (g *Ingester) missingMembers(ctx context.Context, id catalog.PackageID, members []spool.File) (first int, fresh []api.FileEntry, err error) {
+func (g *Ingester) missingMembers(ctx context.Context, id catalog.PackageID, members []extract.File) (first int, fresh []api.FileEntry, err error) {
 	if err := g.cluster.ConfirmApplied(ctx); err != nil {
 		return 0, nil, err
 	}
@@ -310,7 +310,7 @@ func (g *Ingester) missingMembers(ctx context.Context, id catalog.PackageID, mem
 
 // addFilesFrom adds files to the package. The first one gets the number first. If a blob was retired after storeMembers,
 // addFilesFrom stores it again.
-func (g *Ingester) addFilesFrom(ctx context.Context, id catalog.PackageID, first int, fresh []api.FileEntry, byDigest map[catalog.Digest]spool.File) error {
+func (g *Ingester) addFilesFrom(ctx context.Context, id catalog.PackageID, first int, fresh []api.FileEntry, byDigest map[catalog.Digest]extract.File) error {
 	for len(fresh) > 0 {
 		k := min(len(fresh), api.MaxFilesPerRequest)
 		r, err := g.AddFiles(ctx, id, api.AddFilesRequest{First: first, Files: fresh[:k]})
@@ -329,7 +329,7 @@ func (g *Ingester) addFilesFrom(ctx context.Context, id catalog.PackageID, first
 	return nil
 }
 
-func archiveResponse(id catalog.PackageID, total int, members []spool.File, held map[catalog.Digest]bool) api.ArchiveResponse {
+func archiveResponse(id catalog.PackageID, total int, members []extract.File, held map[catalog.Digest]bool) api.ArchiveResponse {
 	out := api.ArchiveResponse{Package: id, Files: total, Members: []api.ArchiveMember{}}
 	for _, m := range members {
 		status := api.FileUploaded
@@ -348,7 +348,7 @@ func archiveResponse(id catalog.PackageID, total int, members []spool.File, held
 	return out
 }
 
-func kindOf(m spool.File) catalog.FileKind {
+func kindOf(m extract.File) catalog.FileKind {
 	if m.Identity.Kind == "" {
 		return catalog.KindUnknown
 	}

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 	"symkeep/node/cluster/clustertest"
 )
 

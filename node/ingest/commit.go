@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
 )

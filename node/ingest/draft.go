@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )
@@ -18,9 +18,9 @@ import (
 // A draft implements upload.Draft.
 type draft struct {
 	g       *Ingester
-	dir     *spool.Dir
+	dir     *extract.Dir
 	kept    []*os.File
-	files   []spool.File
+	files   []extract.File
 	digests map[string]catalog.Digest // of files, by path
 	endTurn func()                    // nil until the draft has its turn
 
@@ -65,7 +65,7 @@ func (d *draft) Add(ctx context.Context, path string, r io.Reader) error {
 	if err := f.Identify(); err != nil {
 		return diskError(err)
 	}
-	files, err := d.dir.AddEmbedded(ctx, []spool.File{f}, f.Size)
+	files, err := d.dir.AddEmbedded(ctx, []extract.File{f}, f.Size)
 	if err != nil {
 		return fmt.Errorf("file %q: %w", path, unpackError(err))
 	}
@@ -81,7 +81,7 @@ func (d *draft) AddArchive(ctx context.Context, name string, archive *io.Section
 	if err != nil {
 		return err
 	}
-	return d.add(slices.DeleteFunc(members, func(m spool.File) bool { return m.Ignored })...)
+	return d.add(slices.DeleteFunc(members, func(m extract.File) bool { return m.Ignored })...)
 }
 
 // AddSource implements upload.Draft.
@@ -108,7 +108,7 @@ func (d *draft) AddSource(source string, r io.Reader) error {
 }
 
 // receiveFile writes a file of 1 to limit bytes to the disk.
-func (d *draft) receiveFile(path string, r io.Reader, limit int64) (f spool.File, err error) {
+func (d *draft) receiveFile(path string, r io.Reader, limit int64) (f extract.File, err error) {
 	hash := sha256.New()
 	if f.Local, f.Size, err = d.receive(io.TeeReader(r, hash), limit); err != nil {
 		return f, fmt.Errorf("file %q: %w", path, err)
@@ -139,7 +139,7 @@ func (d *draft) awaitTurn(ctx context.Context) (err error) {
 }
 
 // add lists files, each path once.
-func (d *draft) add(files ...spool.File) error {
+func (d *draft) add(files ...extract.File) error {
 	if n := len(d.files) + len(files); n > catalog.MaxFiles {
 		return fmt.Errorf("%d files, at most %d are accepted: %w", n, catalog.MaxFiles, catalog.ErrInvalid)
 	}

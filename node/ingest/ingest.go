@@ -1,7 +1,7 @@
 // Package ingest accepts the files of packages: it opens a package, receives its files as uploads or in archives, has other
 // members copy them, and commits the package when enough members have every file.
 //
-// Package internal/cab defines the packed form of files, internal/blobstore stores them on this node's disk, and replication
+// Package internal/store/cab defines the packed form of files, internal/store/blobstore stores them on this node's disk, and replication
 // copies them to other members. Package node/validation checks their content later.
 package ingest
 
@@ -13,12 +13,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/fault"
 	"symkeep/internal/validate"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"

@@ -3,7 +3,7 @@ package ingest
 import (
 	"testing"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/raftfsm"

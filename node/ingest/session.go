@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 )
 
 // Limits of the uploads on one node.

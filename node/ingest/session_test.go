@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"symkeep/internal/blobstore"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
+	"symkeep/internal/store/blobstore"
 )
 
 // newTestIngester returns an Ingester that can receive blobs, but cannot reach a cluster.

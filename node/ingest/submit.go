@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/spool"
-	"symkeep/internal/upload"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/sys/fault"
 )
 
 // commitRounds limits the attempts to commit a draft, if copies of its blobs disappear in the meantime.
@@ -103,7 +103,7 @@ func (g *Ingester) lastWithKey(ctx context.Context, product, key string) (last c
 }
 
 // commitFiles stores files, adds them to an open package, and commits it.
-func (g *Ingester) commitFiles(ctx context.Context, id catalog.PackageID, files []spool.File) error {
+func (g *Ingester) commitFiles(ctx context.Context, id catalog.PackageID, files []extract.File) error {
 	if _, err := g.storeMembers(ctx, id, files); err != nil {
 		return err
 	}

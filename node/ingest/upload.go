@@ -8,10 +8,10 @@ import (
 	"syscall"
 	"time"
 
-	"symkeep/internal/cab"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/upload"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/cluster"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
 )
 

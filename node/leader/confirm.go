@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 const (

@@ -21,7 +21,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
 	"symkeep/node/members"
 	"symkeep/node/suspend"

@@ -17,12 +17,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/repeats"
+	"symkeep/internal/sys/quietlog"
 )
 
 // Raft returns a logger for the raft library, which omits repeated lines. Raft recovers from every network failure, so these
 // lines become warnings. Lines about its normal work get the debug level.
-func Raft(log *slog.Logger) hclog.Logger { return &raftLogger{log: repeats.Omit(log)} }
+func Raft(log *slog.Logger) hclog.Logger { return &raftLogger{log: quietlog.Omit(log)} }
 
 type raftLogger struct {
 	log  *slog.Logger
@@ -63,7 +63,7 @@ func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 			all[i] = fmt.Sprintf(fmt.Sprint(v[0]), v[1:]...)
 		case raft.Server:
 			joins = v.Suffrage == raft.Nonvoter
-		case time.Duration: // repeats.Omit ignores numbers
+		case time.Duration: // quietlog.Omit ignores numbers
 		case fmt.Stringer:
 			all[i] = v.String()
 		}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/gossip"
 	"symkeep/internal/peerapi"
+	"symkeep/node/internal/gossip"
 	"symkeep/raftfsm"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"symkeep/internal/repeats"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/quietlog"
+	"symkeep/internal/sys/sleep"
 )
 
 // Gossip announces an address, not a name. So a node has to know the address at which others reach it. The host name is no
@@ -36,7 +36,7 @@ type OwnAddress struct {
 // FindOwnAddress finds the address of a node that advertises host and gossips on bound. others returns gossip addresses of
 // other nodes.
 func FindOwnAddress(ctx context.Context, host, bound string, others func() []string, log *slog.Logger) (*OwnAddress, error) {
-	a := &OwnAddress{host: host, bound: bound, others: others, log: repeats.Omit(log)}
+	a := &OwnAddress{host: host, bound: bound, others: others, log: quietlog.Omit(log)}
 	return a, a.find(ctx)
 }
 

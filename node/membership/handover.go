@@ -10,10 +10,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/leader"
 )
 

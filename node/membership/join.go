@@ -11,11 +11,11 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/gossip"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/repeats"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/quietlog"
+	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/gossip"
 	"symkeep/node/leader"
 	"symkeep/raftfsm"
 )
@@ -28,7 +28,7 @@ const (
 
 // Run makes this node a member, and updates its row in the member table when its addresses change, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	log := repeats.Omit(s.log)
+	log := quietlog.Omit(s.log)
 	for {
 		err := s.requestMembership(ctx)
 		if errors.Is(err, api.ErrElsewhere) { // if two nodes vote with the same id, there could be two leaders

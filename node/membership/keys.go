@@ -7,23 +7,23 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
-	"symkeep/internal/trust"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/members"
 )
 
 // This file changes the cluster key of a running cluster. In each step, the leader asks all members which keys they have,
-// computes the next keys with trust.Next, and sends them to the members. The progress is not stored anywhere else, so any
+// computes the next keys with nodeauth.Next, and sends them to the members. The progress is not stored anywhere else, so any
 // leader can continue the change.
 
 // keysPause is the shortest time between two steps. Connections that were being opened with the keys of the previous step
 // are complete then.
 const keysPause = 2 * time.Second
 
-var keyGoals = map[string]trust.Goal{
-	api.KeysSecure: trust.Secure, api.KeysUndo: trust.Undo, api.KeysRotate: trust.Rotate, api.KeysFinish: trust.Finish,
+var keyGoals = map[string]nodeauth.Goal{
+	api.KeysSecure: nodeauth.Secure, api.KeysUndo: nodeauth.Undo, api.KeysRotate: nodeauth.Rotate, api.KeysFinish: nodeauth.Finish,
 }
 
 // ChangeKeys makes the leader do the next step towards a goal.
@@ -57,7 +57,7 @@ func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.Keys
 		return out, err
 	}
 	var others []members.Answer[peerapi.Status]
-	var states []trust.State
+	var states []nodeauth.State
 	for a := range members.Ask(ctx, s.members.Others(), s.members.Status) {
 		switch {
 		case a.Err != nil:
@@ -90,11 +90,11 @@ func (s *Service) awaitKeysPause(ctx context.Context) bool {
 	return sleep.For(ctx, rest)
 }
 
-// nextKeys computes the keys that every member should have next, see trust.Next, and changes the keys of this node.
-func (s *Service) nextKeys(others []trust.State, goal trust.Goal) (next trust.Ring, done bool, err error) {
+// nextKeys computes the keys that every member should have next, see nodeauth.Next, and changes the keys of this node.
+func (s *Service) nextKeys(others []nodeauth.State, goal nodeauth.Goal) (next nodeauth.Ring, done bool, err error) {
 	s.keysMu.Lock()
 	defer s.keysMu.Unlock()
-	next, done, err = trust.Next(s.keys.Ring(), others, goal)
+	next, done, err = nodeauth.Next(s.keys.Ring(), others, goal)
 	if err != nil || done {
 		return next, done, err
 	}
@@ -103,11 +103,11 @@ func (s *Service) nextKeys(others []trust.State, goal trust.Goal) (next trust.Ri
 
 // sendKeys sends the next keys to all members that have different keys. It returns a text for each member that did not
 // change its keys.
-func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[peerapi.Status], next trust.Ring) (missing []string) {
+func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[peerapi.Status], next nodeauth.Ring) (missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, configTimeout)
 	defer cancel()
 	var changing []catalog.Member
-	from := map[catalog.NodeID]trust.State{}
+	from := map[catalog.NodeID]nodeauth.State{}
 	for _, a := range answers {
 		if !a.Value.Keys.Equal(next.State()) {
 			changing, from[a.Member.ID] = append(changing, a.Member), a.Value.Keys
@@ -126,7 +126,7 @@ func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[peerapi
 // TakeKeys changes the keys of this node at the request of the leader. Errors wrap catalog.ErrConflict if this node has
 // other keys than the leader expects.
 func (s *Service) TakeKeys(_ context.Context, r peerapi.KeysChange) error {
-	next, err := trust.ParseRing(r.Keys)
+	next, err := nodeauth.ParseRing(r.Keys)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (s *Service) adoptKeys(text string) error {
 	if text == "" {
 		return nil // the leader runs a former version
 	}
-	next, err := trust.ParseRing(text)
+	next, err := nodeauth.ParseRing(text)
 	if err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ func (s *Service) adoptKeys(text string) error {
 }
 
 // setKeys changes the keys of this node, unless it already has them. The caller has locked keysMu.
-func (s *Service) setKeys(next trust.Ring) error {
+func (s *Service) setKeys(next nodeauth.Ring) error {
 	if next.State().Equal(s.keys.Ring().State()) {
 		return nil
 	}

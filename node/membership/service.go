@@ -17,11 +17,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/gossip"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/trust"
+	"symkeep/internal/sys/fault"
+	"symkeep/node/internal/gossip"
 	"symkeep/node/leader"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
@@ -36,7 +36,7 @@ type Config struct {
 	Leader  *leader.Link
 	Gossip  *gossip.Gossip
 	Peers   *peerapi.Client
-	Keys    *trust.Keys
+	Keys    *nodeauth.Keys
 	Logger  *slog.Logger
 
 	LeaseTime    time.Duration                 // a member that receives no commits for this time sends no 404 any more
@@ -60,7 +60,7 @@ type Service struct {
 	leader  *leader.Link
 	gossip  *gossip.Gossip
 	peers   *peerapi.Client
-	keys    *trust.Keys
+	keys    *nodeauth.Keys
 	log     *slog.Logger
 
 	changing turn // one change of the membership at a time

@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/repeats"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/quietlog"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/members"
 )
 
@@ -25,7 +25,7 @@ const (
 // node leads. This also corrects the difference that remains if a process dies between the change of the table and the
 // change of the configuration.
 func (s *Service) RunVoters(ctx context.Context) error {
-	log := repeats.Omit(s.log)
+	log := quietlog.Omit(s.log)
 	for sleep.For(ctx, memberPoll) {
 		if err := s.arrangeVoters(ctx); err != nil && ctx.Err() == nil {
 			log.Warn("voters not arranged", "err", err)

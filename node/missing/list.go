@@ -10,8 +10,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/misses"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/serve/misses"
 	"symkeep/node/members"
 )
 

@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"time"
 
-	"symkeep/internal/misses"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/serve/misses"
 	"symkeep/internal/symid"
 	"symkeep/node/cluster"
 	"symkeep/node/explain"

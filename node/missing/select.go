@@ -6,7 +6,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/misses"
+	"symkeep/internal/serve/misses"
 	"symkeep/internal/symid"
 )
 

@@ -1,7 +1,7 @@
 // Package offline has the commands of operators for the data directory of a stopped node: Fsck checks and repairs it,
 // Recover makes its node the only voter after a majority was lost, and Restore creates it from a backup.
 //
-// The files themselves belong to node/datadir, node/raftstore, raftfsm and internal/blobstore. Package ops prints the
+// The files themselves belong to node/datadir, node/raftstore, raftfsm and internal/store/blobstore. Package ops prints the
 // results.
 package offline
 
@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/node/datadir"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"

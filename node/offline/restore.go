@@ -18,7 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
+	"symkeep/internal/sys/durable"
 	"symkeep/node/datadir"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"

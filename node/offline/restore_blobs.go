@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/durable"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"
 )

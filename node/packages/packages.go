@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/cluster"
 	"symkeep/node/explain"
 	"symkeep/node/lookup"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 )
 

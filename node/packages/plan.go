@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm/view"
 )

@@ -2,7 +2,7 @@
 // passes each of them to Raft, to the /peer/v1 API, or to the API for nodes that join. A Stream and a Transport connect Raft
 // to other nodes.
 //
-// Package symhttp implements the APIs. Keys and certificates belong to internal/trust, and the first bytes of a connection
+// Package symhttp implements the APIs. Keys and certificates belong to internal/auth/nodeauth, and the first bytes of a connection
 // to internal/api. All types are safe for concurrent use.
 package peernet
 
@@ -20,17 +20,17 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
-	"symkeep/internal/trust"
+	"symkeep/internal/sys/sleep"
 )
 
 // A Config has the parts of the node that a Listener needs.
 type Config struct {
 	Listener net.Listener
 	Cluster  func() catalog.ClusterID // returns the cluster of this node, empty before it is in one
-	Keys     *trust.Keys
+	Keys     *nodeauth.Keys
 	Logger   *slog.Logger
 
 	// OtherCluster is called when another node expects a member of another cluster at this address. It may be nil.
@@ -92,19 +92,19 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 	defer stop()
 	conn, caller, done, err := l.cfg.Keys.Accept(ctx, raw)
 	defer done()
-	if l.wantsOtherCluster(caller, raw) || err != nil && !errors.Is(err, trust.ErrPlain) {
-		if errors.Is(err, trust.ErrKey) {
+	if l.wantsOtherCluster(caller, raw) || err != nil && !errors.Is(err, nodeauth.ErrPlain) {
+		if errors.Is(err, nodeauth.ErrKey) {
 			l.cfg.Logger.Warn("refused peer connection", "err", err)
 		}
 		raw.Close()
 		return
 	}
-	plain := err // trust.ErrPlain if the cluster has a key and the other node does not
+	plain := err // nodeauth.ErrPlain if the cluster has a key and the other node does not
 	kind, joins, err := peerapi.ReadPreamble(conn, l.cfg.Cluster())
 	if err == nil && plain != nil {
 		l.cfg.Logger.Warn("refused peer connection", "peer", raw.RemoteAddr().String(), "err", plain)
 		if kind == peerapi.KindHTTP {
-			refuseWithoutKey(trust.Bare(conn))
+			refuseWithoutKey(nodeauth.Bare(conn))
 		}
 		raw.Close()
 		return
@@ -130,12 +130,12 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 		q = l.Raft
 	}
 	done()
-	q.put(trust.Bare(conn))
+	q.put(nodeauth.Bare(conn))
 }
 
 // wantsOtherCluster reports whether the other node expects a member of another cluster. Nodes name the cluster before they
 // authenticate, because the key of another cluster would be refused here.
-func (l *Listener) wantsOtherCluster(caller trust.Caller, conn net.Conn) bool {
+func (l *Listener) wantsOtherCluster(caller nodeauth.Caller, conn net.Conn) bool {
 	ours := l.cfg.Cluster()
 	if caller.Named == "" || ours == "" || caller.Named == string(ours) {
 		return false
@@ -165,7 +165,7 @@ func (l *Listener) refuse(conn net.Conn, err error) {
 func refuseWithoutKey(conn net.Conn) {
 	conn.SetDeadline(time.Now().Add(time.Second))
 	if _, err := http.ReadRequest(bufio.NewReader(io.LimitReader(conn, 64<<10))); err == nil {
-		answerError(conn, api.CodeRefused, trust.ErrPlain.Error())
+		answerError(conn, api.CodeRefused, nodeauth.ErrPlain.Error())
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/trust"
 	"symkeep/node/peernet"
 )
 
@@ -38,7 +38,7 @@ func TestPeerAddressAsServer(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	alone := func() catalog.ClusterID { return "" }
-	keys, err := trust.Load(t.TempDir(), "", alone)
+	keys, err := nodeauth.Load(t.TempDir(), "", alone)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/durable"
+	"symkeep/internal/sys/durable"
 	"symkeep/raftfsm/schema"
 )
 

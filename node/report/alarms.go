@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
-	"symkeep/internal/fault"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
 )

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/leader"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // Limits for the difference between the wall clocks of a member and of the leader.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // deadAlarmAfter is how long a member may be dead without an alarm. A restart of its process takes less.

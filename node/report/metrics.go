@@ -6,9 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"symkeep/internal/blobstore"
+	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
-	"symkeep/internal/health"
+	"symkeep/internal/store/blobstore"
 )
 
 // nodeMetrics are gauges that read their values at each scrape.

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/members"
 )
 

@@ -10,15 +10,15 @@ import (
 	"github.com/google/uuid"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
-	"symkeep/internal/blobstore"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
-	"symkeep/internal/gossip"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/recent"
-	"symkeep/internal/trust"
+	"symkeep/internal/serve/requestlog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/upstream"
 	"symkeep/node/diskwatch"
+	"symkeep/node/internal/gossip"
 	"symkeep/node/leader"
 	"symkeep/node/members"
 	"symkeep/node/membership"
@@ -41,7 +41,7 @@ type Config struct {
 	Membership *membership.Service
 	Gossip     *gossip.Gossip
 	Peers      *peerapi.Client
-	Keys       *trust.Keys
+	Keys       *nodeauth.Keys
 	Replicator *replication.Replicator
 	Blobs      *blobstore.Store
 	Cache      *blobstore.Cache
@@ -75,7 +75,7 @@ type Reporter struct {
 	changes *membership.Service
 	gossip  *gossip.Gossip
 	peers   *peerapi.Client
-	keys    *trust.Keys
+	keys    *nodeauth.Keys
 	repl    *replication.Replicator
 	blobs   *blobstore.Store
 	cache   *blobstore.Cache
@@ -83,7 +83,7 @@ type Reporter struct {
 	alarms  *Alarms
 	log     *slog.Logger
 
-	requests recent.Requests // latest requests of debuggers to this node
+	requests requestlog.Requests // latest requests of debuggers to this node
 }
 
 // New returns the Reporter of a node.

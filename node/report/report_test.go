@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/node/cluster/clustertest"

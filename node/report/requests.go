@@ -9,12 +9,12 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/recent"
+	"symkeep/internal/serve/requestlog"
 	"symkeep/node/members"
 )
 
 // RecentRequests returns the list in which the public server records the latest requests of debuggers to this node.
-func (r *Reporter) RecentRequests() *recent.Requests { return &r.requests }
+func (r *Reporter) RecentRequests() *requestlog.Requests { return &r.requests }
 
 // WatchRequests returns the latest requests of debuggers from an address to any member. It also makes all members record
 // further requests from this address for a while.

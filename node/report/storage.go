@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/node/members"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/fulltest"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
 

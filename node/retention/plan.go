@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/raftfsm/view"
 )
 
@@ -41,7 +41,7 @@ func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*pla
 		if user := p.byID[need.Package]; user != nil { // it may have become good a moment ago
 			by += fmt.Sprintf(", %s %s,", user.product, user.version)
 		}
-		p.byID[id].delete, p.byID[id].why = false, by+" needs "+report.NeededFile(need.Name, need.Sources)
+		p.byID[id].delete, p.byID[id].why = false, by+" needs "+render.NeededFile(need.Name, need.Sources)
 	}
 	return p, nil
 }

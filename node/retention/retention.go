@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 	"symkeep/raftfsm"
 )
 

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
-	"symkeep/internal/memnet"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
 )

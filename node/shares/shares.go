@@ -1,7 +1,7 @@
 // Package shares maintains the directory trees for file shares on one node: the SymStore tree of hard links, and the tree of
 // unpacked files. It connects them to the catalog and to the blobs.
 //
-// Package internal/share decides what is in a tree, and updates it.
+// Package internal/serve/share decides what is in a tree, and updates it.
 package shares
 
 import (
@@ -17,11 +17,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/share"
-	"symkeep/internal/sleep"
+	"symkeep/internal/serve/share"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/node/shares"
 )

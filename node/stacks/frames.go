@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"symkeep/internal/api"
-	"symkeep/internal/unwind"
+	"symkeep/internal/crash/unwind"
 )
 
 const (

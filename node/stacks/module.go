@@ -11,10 +11,10 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/unwind"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
-	"symkeep/internal/unwind"
 )
 
 // parallelOpens is the number of modules that one request opens at the same time.
@@ -116,7 +116,7 @@ func (u unwinding) Has() unwind.Files {
 func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behind string, err error) {
 	all = make([]api.StackModule, len(j.modules))
 	var lacking []int
-	var asked subject.Subject
+	var asked dumps.Subject
 	for i, m := range j.modules {
 		found := m.files != nil && m.files.Found()
 		all[i] = api.StackModule{Filename: m.Name, Base: m.Base, End: m.Base + m.Size, LoadedSymbols: m.reached && found, MissingSymbols: m.reached && !found}

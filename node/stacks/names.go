@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile"
 )
 

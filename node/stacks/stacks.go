@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/raftfsm/view"
 )

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/node/stacks"
 )
@@ -123,7 +123,7 @@ func crashWith(names ...string) api.Crash {
 
 // gaps returns what people read about the modules that lack files.
 func gaps(s api.Stacks) (texts []string) {
-	for _, g := range report.NewCrash(s).Gaps {
+	for _, g := range render.NewCrash(s).Gaps {
 		texts = append(texts, fmt.Sprintf("%s: %s: %s%s", g.Name, g.Effect(), g.Reason(), strings.Join(append([]string{""}, g.Builds...), "; ")))
 	}
 	return texts
@@ -159,7 +159,7 @@ func TestListedFrames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c := report.NewCrash(s).Threads[0].Calls[0]; c.Name()+" "+c.Location()+" "+c.Address != tt.want {
+		if c := render.NewCrash(s).Threads[0].Calls[0]; c.Name()+" "+c.Location()+" "+c.Address != tt.want {
 			t.Errorf("frame %+v = %+v, want %s", tt.frame, c, tt.want)
 		}
 	}
@@ -203,7 +203,7 @@ func TestFramesThatCountFromFunctions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c := report.NewCrash(s).Threads[0].Calls[0]; !strings.HasPrefix(fmt.Sprint(c.Address, " ", c.Marks()), tt.want) {
+		if c := render.NewCrash(s).Threads[0].Calls[0]; !strings.HasPrefix(fmt.Sprint(c.Address, " ", c.Marks()), tt.want) {
 			t.Errorf("frame %+v = %s %s, want %s", tt.frame, c.Address, c.Marks(), tt.want)
 		}
 	}
@@ -331,6 +331,6 @@ func FuzzStacks(f *testing.F) {
 		if err != nil && !errors.Is(err, catalog.ErrInvalid) {
 			t.Fatal(err)
 		}
-		report.NewCrash(s)
+		render.NewCrash(s)
 	})
 }

@@ -15,7 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )

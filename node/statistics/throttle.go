@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )

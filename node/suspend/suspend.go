@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 const (

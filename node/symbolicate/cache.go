@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symid"
 )
 

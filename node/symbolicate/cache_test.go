@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile/debuginfo"
 	"symkeep/internal/symid"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"

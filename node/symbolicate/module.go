@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile/cfi"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile/debuginfo"
 )
 

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/serve/deliver"
 	"symkeep/node/child"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/symid"
 	"symkeep/node/child"
 	"symkeep/raftfsm"

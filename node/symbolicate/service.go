@@ -15,12 +15,12 @@ import (
 	"runtime"
 	"sync"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/repeats"
+	"symkeep/internal/serve/deliver"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/quietlog"
 	"symkeep/internal/upstream"
 	"symkeep/node/child"
 	"symkeep/raftfsm"
@@ -96,7 +96,7 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{
-		cfg: cfg, quiet: repeats.Omit(cfg.Logger), cache: c, metrics: newMetrics(c),
+		cfg: cfg, quiet: quietlog.Omit(cfg.Logger), cache: c, metrics: newMetrics(c),
 		builds: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)), smallBuild: make(chan struct{}, 1),
 		flights: map[flightID]*flight{}, failures: map[name]failure{},
 	}

@@ -7,9 +7,9 @@ import (
 	"io"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 )

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
 

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/fault"
 )
 
 const (

@@ -1,7 +1,7 @@
 // Package tokens manages the tokens of people and builds, the rules by which CI jobs get tokens, and the setting which
 // requests need a token.
 //
-// The catalog of raftfsm stores the tokens and the rules. Package internal/access creates the secrets, and internal/oidc
+// The catalog of raftfsm stores the tokens and the rules. Package internal/auth/access creates the secrets, and internal/auth/oidc
 // verifies the tokens of CI systems. For each request, symhttp compares the token with the role that the route needs.
 package tokens
 
@@ -12,9 +12,9 @@ import (
 	"log/slog"
 	"time"
 
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/oidc"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
 )

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/oidc"
+	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
 

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
+	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
 

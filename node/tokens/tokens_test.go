@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/raftfsm"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/sleep"
 	"symkeep/raftfsm"
 )
 

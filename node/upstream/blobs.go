@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
+	"symkeep/internal/serve/deliver"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
 )
 
 // Time limits of one read from another node, which has at most a group of a packed file.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/durable"
 	"symkeep/internal/upstream"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 var (

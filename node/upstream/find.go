@@ -12,8 +12,8 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/sleep"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
 )
 

@@ -19,11 +19,11 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/repeats"
-	"symkeep/internal/sleep"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/quietlog"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
 	"symkeep/node/child"
 	"symkeep/node/members"
@@ -96,7 +96,7 @@ func Open(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{
-		cfg: cfg, quiet: repeats.Omit(cfg.Logger), cache: c, changed: make(chan struct{}),
+		cfg: cfg, quiet: quietlog.Omit(cfg.Logger), cache: c, changed: make(chan struct{}),
 		small: make(chan struct{}, smallChecks), large: make(chan struct{}, largeChecks),
 	}
 	s.base, s.stop = context.WithCancel(context.Background())

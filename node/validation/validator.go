@@ -20,11 +20,11 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/sleep"
-	"symkeep/internal/validate/known"
+	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/child"
 	"symkeep/node/cluster"
+	"symkeep/node/internal/verdictcache"
 	"symkeep/raftfsm"
 	"symkeep/replication"
 )
@@ -56,7 +56,7 @@ type Validator struct {
 	fsm     *raftfsm.FSM
 	cluster cluster.Client
 	log     *slog.Logger
-	known   *known.Store // nil: every file is read
+	known   *verdictcache.Store // nil: every file is read
 	checked progress
 
 	verdicts *prometheus.CounterVec
@@ -71,7 +71,7 @@ func New(cfg Config) *Validator {
 	v.verdicts.WithLabelValues(string(catalog.Good)) // from zero, so that Prometheus sees the first verdict as an increase
 	v.verdicts.WithLabelValues(string(catalog.Failed))
 	var err error
-	if v.known, err = known.Open(cfg.KnownDir, knownBytes); err != nil {
+	if v.known, err = verdictcache.Open(cfg.KnownDir, knownBytes); err != nil {
 		v.log.Warn("every file is validated afresh", "err", err)
 	}
 	return v

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"symkeep/internal/container"
+	"symkeep/internal/files/container"
 	"symkeep/internal/symfile"
 	backupfile "symkeep/raftfsm/backup"
 )

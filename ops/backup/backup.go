@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )
@@ -73,7 +73,7 @@ func writeLost(w io.Writer, out result, what string) error {
 		return nil
 	}
 	n := max(out.Missing+out.Damaged+out.NotHeld, int64(len(out.Lost)))
-	_, err := fmt.Fprintf(w, "%s %s:\n", report.Count(n, "blob"), what)
+	_, err := fmt.Fprintf(w, "%s %s:\n", render.Count(n, "blob"), what)
 	for _, d := range out.Lost[:min(20, len(out.Lost))] {
 		_, err = fmt.Fprintf(w, "  %s\n", d)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/ops"
 	"symkeep/ops/backup"
 	"symkeep/raftfsm"

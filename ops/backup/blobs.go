@@ -16,10 +16,10 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/sleep"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )

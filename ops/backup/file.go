@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/durable"
+	"symkeep/internal/sys/durable"
 )
 
 // leftAfter is the age at which a temporary file is taken for that of a process that

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/lockfile"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/lockfile"
+	"symkeep/internal/sys/sleep"
 )
 
 // lockName is a file in a directory of blobs. Several backups may be saved there at the same time, but not while blobs are

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/blobstore"
+	"symkeep/internal/store/blobstore"
 	"symkeep/ops"
 	"symkeep/ops/backup"
 	"symkeep/raftfsm"

@@ -9,7 +9,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -75,20 +75,20 @@ func needFolders(dirs []string) error {
 func writeRestored(w io.Writer, r api.RestoreResult) error {
 	b := r.Blobs
 	fmt.Fprintf(w, "%s is node %s of the new cluster %s\n", r.DataDir, r.Node, r.ClusterID)
-	fmt.Fprintf(w, "catalog of cluster %s at index %d, saved %s\n", r.From, r.Index, report.Stamp(r.Created))
+	fmt.Fprintf(w, "catalog of cluster %s at index %d, saved %s\n", r.From, r.Index, render.Stamp(r.Created))
 	fmt.Fprintf(w, "blobs: %d of %d (%s), %d linked, %d copied, %d already there; %d missing, %d damaged\n",
 		b.Linked+b.Copied+b.There, b.Wanted, agent.Size(b.Bytes), b.Linked, b.Copied, b.There, b.Missing, b.Damaged)
 	for _, d := range b.Lost[:min(20, len(b.Lost))] {
 		fmt.Fprintf(w, "  missing or damaged: blob %s\n", d)
 	}
 	_, err := fmt.Fprintf(w, "%d of %d good packages have all files; %s expired, %s to validate again, %s dropped\n",
-		r.Servable, r.Packages, report.Count(int64(r.Expired), "upload"), report.Count(int64(r.Requeued), "package"), report.Count(int64(r.Notices), "mail"))
+		r.Servable, r.Packages, render.Count(int64(r.Expired), "upload"), render.Count(int64(r.Requeued), "package"), render.Count(int64(r.Notices), "mail"))
 	for _, id := range r.Lacking {
 		_, err = fmt.Fprintf(w, "  incomplete: package %s\n", id)
 	}
 	if lack := r.Packages - r.Servable; lack > 0 {
 		_, err = fmt.Fprintf(w, "INCOMPLETE: files of %s are missing: push these builds again, or empty %s and restore with all --blobs\n",
-			report.Count(lack, "good package"), r.DataDir)
+			render.Count(lack, "good package"), r.DataDir)
 	}
 	return err
 }

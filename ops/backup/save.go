@@ -14,7 +14,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 	"symkeep/raftfsm"
 	backupfile "symkeep/raftfsm/backup"
@@ -84,13 +84,13 @@ func (r *run) save(ctx context.Context, file, dir string) error {
 	out.OK = len(out.Lost) == 0
 	return r.finish(out, func(w io.Writer) error {
 		fmt.Fprintf(w, "%s: catalog of cluster %s at index %d, %s; it needs %s, %s\n", file, out.ClusterID, out.Index,
-			agent.Size(out.Bytes), report.Count(out.Blobs, "blob"), agent.Size(out.BlobBytes))
+			agent.Size(out.Bytes), render.Count(out.Blobs, "blob"), agent.Size(out.BlobBytes))
 		if dir == "" {
 			return nil
 		}
-		_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, report.Count(out.Fetched, "blob"), agent.Size(out.FetchedBytes), out.There)
+		_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, render.Count(out.Fetched, "blob"), agent.Size(out.FetchedBytes), out.There)
 		if out.Gone > 0 {
-			fmt.Fprintf(w, "%s cannot be saved, because no node has a copy any more: `symkeep package list --lost` names the packages to push again\n", report.Count(out.Gone, "blob"))
+			fmt.Fprintf(w, "%s cannot be saved, because no node has a copy any more: `symkeep package list --lost` names the packages to push again\n", render.Count(out.Gone, "blob"))
 		}
 		return errors.Join(err, writeLost(w, out, "could not be copied; start the nodes that have them, and run the command again"))
 	})

@@ -12,7 +12,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -54,7 +54,7 @@ func (r *remote) printAlarms(env ops.Env, v view, alarms []catalog.Alarm, none s
 	}
 	v.Alarms = alarms
 	var text strings.Builder
-	b := report.Like(env.Stdout, &text, 0)
+	b := render.Like(env.Stdout, &text, 0)
 	writeAlarms(b, v)
 	_, err := io.WriteString(env.Stdout, text.String())
 	return err
@@ -64,9 +64,9 @@ func writeAlarms(w io.Writer, v view) {
 	for _, a := range v.Alarms {
 		since := ""
 		if !a.At.IsZero() {
-			since = " since " + report.Stamp(a.At)
+			since = " since " + render.Stamp(a.At)
 		}
-		report.Wrap(w, "", fmt.Sprintf("alarm %s on %s%s: %s", a.Code, report.OrDash(v.name(a.Node)), since, a.Text))
+		render.Wrap(w, "", fmt.Sprintf("alarm %s on %s%s: %s", a.Code, render.OrDash(v.name(a.Node)), since, a.Text))
 	}
 }
 
@@ -101,7 +101,7 @@ func alarmsClear(env ops.Env) *cobra.Command {
 				return err
 			}
 			if !r.json && len(matching) > 0 {
-				fmt.Fprintf(env.Stdout, "cleared %s:\n", report.Count(len(matching), "alarm"))
+				fmt.Fprintf(env.Stdout, "cleared %s:\n", render.Count(len(matching), "alarm"))
 			}
 			return r.printAlarms(env, before, matching, "there are no active alarms")
 		},

@@ -9,7 +9,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -36,7 +36,7 @@ func auditCommand(env ops.Env) *cobra.Command {
 						return err
 					}
 				}
-				rows = append(rows, []string{report.Stamp(e.Time), e.Node, e.Origin.String(), e.Action, cmp.Or(e.Object, "-"),
+				rows = append(rows, []string{render.Stamp(e.Time), e.Node, e.Origin.String(), e.Action, cmp.Or(e.Object, "-"),
 					string(e.Outcome) + " " + strconv.Itoa(e.Status)})
 			}
 			for node, why := range page.Unasked {
@@ -45,7 +45,7 @@ func auditCommand(env ops.Env) *cobra.Command {
 			if r.json {
 				return nil
 			}
-			return report.Table(env.Stdout, rows)
+			return render.Table(env.Stdout, rows)
 		},
 	}
 	r.flags(c.Flags())

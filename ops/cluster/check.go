@@ -10,7 +10,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -49,11 +49,11 @@ func writeCheck(w io.Writer, rep api.CheckReport) error {
 	})
 	name, node := len("CHECK"), len("NODE")
 	for _, c := range checks {
-		name, node = max(name, len(c.Check)), max(node, len(report.OrDash(c.Node)))
+		name, node = max(name, len(c.Check)), max(node, len(render.OrDash(c.Node)))
 	}
 	b := &strings.Builder{}
 	line := func(level, check, on, text string) {
-		report.Wrap(report.Like(w, b, 0), fmt.Sprintf("%-7s  %-*s  %-*s  ", level, name, agent.CleanLine(check), node, agent.CleanLine(on)), text)
+		render.Wrap(render.Like(w, b, 0), fmt.Sprintf("%-7s  %-*s  %-*s  ", level, name, agent.CleanLine(check), node, agent.CleanLine(on)), text)
 	}
 	line("LEVEL", "CHECK", "NODE", "FOUND")
 	for _, c := range checks {
@@ -61,9 +61,9 @@ func writeCheck(w io.Writer, rep api.CheckReport) error {
 		if c.Do != "" {
 			text += ": " + c.Do
 		}
-		line(c.Level, c.Check, report.OrDash(c.Node), text)
+		line(c.Level, c.Check, render.OrDash(c.Node), text)
 	}
-	fmt.Fprintf(b, "\n%s, %s, %s\n", report.Count(len(checks), "check"), report.Count(countLevel(rep, api.CheckWarning), "warning"), report.Count(countLevel(rep, api.CheckError), "error"))
+	fmt.Fprintf(b, "\n%s, %s, %s\n", render.Count(len(checks), "check"), render.Count(countLevel(rep, api.CheckWarning), "warning"), render.Count(countLevel(rep, api.CheckError), "error"))
 	_, err := io.WriteString(w, b.String())
 	return err
 }

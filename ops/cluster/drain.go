@@ -10,7 +10,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -98,7 +98,7 @@ func (r *remote) planDrain(ctx context.Context, env ops.Env, n api.NodeStatus) {
 	p, err := r.planLayout(ctx, api.LayoutRequest{Drain: []string{string(n.ID)}})
 	if err == nil {
 		env.PrintPlan(fmt.Sprintf("drain %s: other members make %s (%s); it serves requests until you remove it",
-			n.Name, report.Count(p.MoveBlobs, "copy"), agent.Size(p.MoveBytes)))
+			n.Name, render.Count(p.MoveBlobs, "copy"), agent.Size(p.MoveBytes)))
 	}
 }
 
@@ -170,5 +170,5 @@ func drainText(name string, d api.DrainProgress) string {
 	if d.Finished {
 		return fmt.Sprintf("%s is drained, so its copies are not needed any more: run `symkeep cluster remove %s --yes`, then stop the node", name, name)
 	}
-	return fmt.Sprintf("%s is draining: it has %s (%s), and other members still have to copy %d of them", name, report.Count(d.Blobs, "copy"), agent.Size(d.Bytes), d.Needed)
+	return fmt.Sprintf("%s is draining: it has %s (%s), and other members still have to copy %d of them", name, render.Count(d.Blobs, "copy"), agent.Size(d.Bytes), d.Needed)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -71,7 +71,7 @@ func writeFeature(w io.Writer, st api.FeatureStatus) error {
 		}
 		rows = append(rows, []string{name, level})
 	}
-	if err := report.Table(w, rows); err != nil {
+	if err := render.Table(w, rows); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("level %d is in use", st.Level)

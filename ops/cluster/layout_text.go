@@ -9,7 +9,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 func writeLayout(w io.Writer, p api.LayoutPlan) error {
@@ -22,12 +22,12 @@ func writeLayout(w io.Writer, p api.LayoutPlan) error {
 		if n.Weight == 0 {
 			complete = "-"
 		}
-		rows = append(rows, []string{n.Name, report.OrDash(n.Zone), weightText(n.Weight), percent(n.Share), agent.Size(n.Bytes), complete})
+		rows = append(rows, []string{n.Name, render.OrDash(n.Zone), weightText(n.Weight), percent(n.Share), agent.Size(n.Bytes), complete})
 	}
-	if err := report.Table(w, rows); err != nil {
+	if err := render.Table(w, rows); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("layout %d, %s; %s, %s packed, replicas not counted", p.Base, report.Count(p.Replicas, "replica"), report.Count(p.Blobs, "blob"), agent.Size(p.Bytes))
+	text := fmt.Sprintf("layout %d, %s; %s, %s packed, replicas not counted", p.Base, render.Count(p.Replicas, "replica"), render.Count(p.Blobs, "blob"), agent.Size(p.Bytes))
 	if len(p.Kept) > 0 {
 		var kept []string
 		for _, v := range p.Kept {
@@ -42,19 +42,19 @@ func writeLayout(w io.Writer, p api.LayoutPlan) error {
 func writePlan(w io.Writer, p api.LayoutPlan) error {
 	rows := [][]string{{"NAME", "ZONE", "WEIGHT", "SHARE", "BYTES", "FETCHES"}}
 	for _, n := range p.Nodes {
-		rows = append(rows, []string{n.Name, report.OrDash(n.Zone), arrow(weightText(n.Weight), weightText(n.NewWeight)),
+		rows = append(rows, []string{n.Name, render.OrDash(n.Zone), arrow(weightText(n.Weight), weightText(n.NewWeight)),
 			arrow(percent(n.Share), percent(n.NewShare)), arrow(agent.Size(n.Bytes), agent.Size(n.NewBytes)), agent.Size(n.InBytes)})
 	}
-	if err := report.Table(w, rows); err != nil {
+	if err := render.Table(w, rows); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("current layout %d; with %s: %s (%s) to move, the minimum for these shares is %s; %d of %d partitions change owners",
-		p.Base, report.Count(p.Replicas, "replica"), report.Count(p.MoveBlobs, "copy"), agent.Size(p.MoveBytes), agent.Size(p.LeastBytes), p.Partitions, catalog.Partitions)
+		p.Base, render.Count(p.Replicas, "replica"), render.Count(p.MoveBlobs, "copy"), agent.Size(p.MoveBytes), agent.Size(p.LeastBytes), p.Partitions, catalog.Partitions)
 	if p.LostBlobs > 0 {
-		text += fmt.Sprintf("; LOST: %s, because no other member has a copy", report.Count(p.LostBlobs, "blob"))
+		text += fmt.Sprintf("; LOST: %s, because no other member has a copy", render.Count(p.LostBlobs, "blob"))
 	}
 	fmt.Fprintln(w)
-	return report.Wrap(w, "", text)
+	return render.Wrap(w, "", text)
 }
 
 func arrow(before, after string) string {

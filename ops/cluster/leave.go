@@ -10,7 +10,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -68,7 +68,7 @@ func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, 
 		return n, 0, fmt.Errorf("%s is the only member of cluster %s: stop it instead", n.Name, v.ClusterID)
 	}
 	lines := []string{fmt.Sprintf("%s (%s, %s, at %s) leaves cluster %s of %s for good, and its process ends",
-		n.Name, n.ID, n.Role, v.from, v.ClusterID, report.Count(len(v.Nodes), "node"))}
+		n.Name, n.ID, n.Role, v.from, v.ClusterID, render.Count(len(v.Nodes), "node"))}
 	move, err := r.planLayout(ctx, api.LayoutRequest{Remove: []string{string(n.ID)}})
 	switch {
 	case ctx.Err() != nil:
@@ -76,7 +76,7 @@ func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, 
 	case err != nil:
 		lines = append(lines, fmt.Sprintf("no server can tell how much other members have to copy first: %v", err))
 	case move.MoveBlobs > 0:
-		lines = append(lines, fmt.Sprintf("it is drained first: other members make %s (%s)", report.Count(move.MoveBlobs, "copy"), agent.Size(move.MoveBytes)))
+		lines = append(lines, fmt.Sprintf("it is drained first: other members make %s (%s)", render.Count(move.MoveBlobs, "copy"), agent.Size(move.MoveBytes)))
 	}
 	env.PrintPlan(append(lines, votesText(v, n), "it can join again only with an empty data directory",
 		"before the change, the cluster is "+summary(v.ClusterStatus))...)

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 	"symkeep/raftfsm"
 )
@@ -34,9 +34,9 @@ func maintenanceOn(env ops.Env) *cobra.Command {
 		Args:    ops.Args(1, 1, "one node name or id"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if length < time.Second || length > maxMaintenance {
-				return ops.Usage("--for %s, wanted 1s to %s", length, report.Duration(maxMaintenance))
+				return ops.Usage("--for %s, wanted 1s to %s", length, render.Duration(maxMaintenance))
 			}
-			done := fmt.Sprintf("%s is in maintenance for %s; `symkeep cluster maintenance off %s` ends it", args[0], report.Duration(length), args[0])
+			done := fmt.Sprintf("%s is in maintenance for %s; `symkeep cluster maintenance off %s` ends it", args[0], render.Duration(length), args[0])
 			return r.change(cmd.Context(), env, done, func(ctx context.Context, c *api.Client) error {
 				return c.Maintenance(ctx, api.NodeRequest{Node: args[0], For: length.Milliseconds()})
 			})
@@ -89,7 +89,7 @@ func transferLeaderCommand(env ops.Env) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("there is a new leader, but the state of the cluster is unknown: %w", err)
 			}
-			return r.tell(env, v, fmt.Sprintf("%s leads, term %d", report.OrDash(v.name(v.Leader)), v.Term))
+			return r.tell(env, v, fmt.Sprintf("%s leads, term %d", render.OrDash(v.name(v.Leader)), v.Term))
 		},
 	}
 	r.flags(c.Flags())

@@ -12,7 +12,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -57,9 +57,9 @@ func writeMembers(w io.Writer, v view) error {
 		if !n.JoinedAt.IsZero() {
 			joined = n.JoinedAt.UTC().Format(time.DateOnly)
 		}
-		rows = append(rows, []string{n.Name, string(n.ID), report.Short(report.OrDash(n.Zone), 12), strconv.Itoa(n.Weight), feature, joined, addresses(n)})
+		rows = append(rows, []string{n.Name, string(n.ID), render.Short(render.OrDash(n.Zone), 12), strconv.Itoa(n.Weight), feature, joined, addresses(n)})
 	}
-	return report.Table(w, rows, "JOINED", "FEATURE", "WEIGHT")
+	return render.Table(w, rows, "JOINED", "FEATURE", "WEIGHT")
 }
 
 // addresses formats the three addresses of a node. It writes the host only once if all have the same, as nearly always.
@@ -68,7 +68,7 @@ func addresses(n api.NodeStatus) string {
 	for _, addr := range []string{n.HTTPAddr, n.PeerAddr, n.GossipAddr} {
 		h, p, err := net.SplitHostPort(addr)
 		if err != nil || host != "" && h != host {
-			return strings.Join([]string{report.OrDash(n.HTTPAddr), report.OrDash(n.PeerAddr), report.OrDash(n.GossipAddr)}, " ")
+			return strings.Join([]string{render.OrDash(n.HTTPAddr), render.OrDash(n.PeerAddr), render.OrDash(n.GossipAddr)}, " ")
 		}
 		host, ports = h, append(ports, p)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -86,6 +86,6 @@ func recoveryText(p api.RecoverPlan) []string {
 	return append(lines,
 		fmt.Sprintf("its log ends at term %d, index %d: compare this with every other surviving node, and choose the node with the highest term, then the highest index", p.LastTerm, p.LastIndex),
 		fmt.Sprintf("its catalog is at index %d, and its newest snapshot at %d; %s after them will count as committed",
-			p.Applied, p.Snapshot, report.Count(int64(p.Pending), "log entry")),
+			p.Applied, p.Snapshot, render.Count(int64(p.Pending), "log entry")),
 		"LOST: everything that the other members committed after that, and blobs that only they have")
 }

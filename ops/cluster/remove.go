@@ -8,7 +8,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -54,7 +54,7 @@ func (r *remote) planRemove(ctx context.Context, env ops.Env, node string) (api.
 		return n, err
 	}
 	lines := []string{fmt.Sprintf("remove %s (%s, %s, %s) from cluster %s of %s",
-		n.Name, n.ID, n.Role, stateHeard(n), v.ClusterID, report.Count(len(v.Nodes), "node"))}
+		n.Name, n.ID, n.Role, stateHeard(n), v.ClusterID, render.Count(len(v.Nodes), "node"))}
 	p, err := r.planLayout(ctx, api.LayoutRequest{Remove: []string{string(n.ID)}})
 	if ctx.Err() != nil {
 		return n, ctx.Err()
@@ -84,7 +84,7 @@ func lossText(p api.LayoutPlan, err error) string {
 		return fmt.Sprintf("no server can tell which blobs would be lost: %v", err)
 	case p.LostBlobs > 0:
 		return fmt.Sprintf("LOST: %s, because no other member has a copy; if you can still reach the node, drain it first; other members make new copies (%s)",
-			report.Count(p.LostBlobs, "blob"), agent.Size(p.MoveBytes))
+			render.Count(p.LostBlobs, "blob"), agent.Size(p.MoveBytes))
 	}
 	return fmt.Sprintf("nothing is lost, because other members have all its blobs, too; they make new copies (%s)", agent.Size(p.MoveBytes))
 }
@@ -108,7 +108,7 @@ func votesText(v view, gone api.NodeStatus) string {
 	if voters == 0 && waiting > 0 && gone.Running() { // the only voter gives another node a vote before it leaves
 		voters, alive, waiting = 1, 1, waiting-1
 	}
-	others := report.Count(len(v.Nodes)-1, "node")
+	others := render.Count(len(v.Nodes)-1, "node")
 	if alive < voters/2+1 {
 		return fmt.Sprintf("of the other %s, %d vote, %d of them alive: this is no majority, so the node cannot be removed", others, voters, alive)
 	}

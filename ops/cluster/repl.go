@@ -15,7 +15,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -121,7 +121,7 @@ func replSetRate(env ops.Env) *cobra.Command {
 	f := c.Flags()
 	f.Var(&repair, "repair", "`BYTES` per second, such as 50MiB; 0 for no limit")
 	f.Var(&scrub, "scrub", "`BYTES` per second, such as 10MiB; with 0 each node chooses its own limit")
-	f.DurationVar(&delay, "delay", 0, fmt.Sprintf("time after which the copies of a missing member are replaced, such as 15m; 0 for the default, %s", report.Duration(catalog.DefaultRepairDelay)))
+	f.DurationVar(&delay, "delay", 0, fmt.Sprintf("time after which the copies of a missing member are replaced, such as 15m; 0 for the default, %s", render.Duration(catalog.DefaultRepairDelay)))
 	return c
 }
 
@@ -141,23 +141,23 @@ func writeRepl(w io.Writer, resp api.ReplResponse) error {
 			scrub = fmt.Sprintf("%d of %d", n.Scrub.Done, n.Scrub.Total)
 		}
 		if n.Scrub.FinishedMS > 0 {
-			last = report.Stamp(time.UnixMilli(n.Scrub.FinishedMS))
+			last = render.Stamp(time.UnixMilli(n.Scrub.FinishedMS))
 		}
 		rows = append(rows, []string{n.Name, strconv.Itoa(n.Queue), strconv.Itoa(n.Running), missing, strconv.Itoa(n.Orphans),
 			agent.Size(n.PulledBytes), scrub, last, strconv.FormatInt(n.Scrub.Damaged, 10), strconv.Itoa(n.Scrub.Quarantined)})
 	}
-	if err := report.Table(w, rows, "PULLED", "ORPHANS", "LAST ROUND", "RUNNING"); err != nil {
+	if err := render.Table(w, rows, "PULLED", "ORPHANS", "LAST ROUND", "RUNNING"); err != nil {
 		return err
 	}
 	var text strings.Builder
-	b := report.Like(w, &text, 0)
+	b := render.Like(w, &text, 0)
 	fmt.Fprintln(b)
 	for _, n := range resp.Nodes {
 		if n.Err != "" {
-			report.Wrap(b, "", fmt.Sprintf("%s: %s", n.Name, n.Err))
+			render.Wrap(b, "", fmt.Sprintf("%s: %s", n.Name, n.Err))
 		}
 		for _, digest := range slices.Sorted(maps.Keys(n.Errors)) {
-			report.Wrap(b, "", fmt.Sprintf("%s: blob %s: %s", n.Name, digest, n.Errors[digest]))
+			render.Wrap(b, "", fmt.Sprintf("%s: blob %s: %s", n.Name, digest, n.Errors[digest]))
 		}
 	}
 	state := "repair is on"
@@ -171,7 +171,7 @@ func writeRepl(w io.Writer, resp api.ReplResponse) error {
 }
 
 func delayText(ms int64) string {
-	return report.Duration(catalog.Settings{RepairDelay: ms}.RepairAfter())
+	return render.Duration(catalog.Settings{RepairDelay: ms}.RepairAfter())
 }
 
 // limit formats the rate limit of each node. If it is 0, limit returns the text none.

@@ -16,7 +16,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -86,7 +86,7 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 		return err
 	}
 	return r.printer(env).Print(last, func(w io.Writer) error {
-		report.Wrap(w, "", done)
+		render.Wrap(w, "", done)
 		return nil
 	})
 }

@@ -12,8 +12,8 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
-	"symkeep/internal/sleep"
+	"symkeep/internal/render"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
 	"symkeep/ops"
 )
@@ -72,10 +72,10 @@ func (r *remote) watch(ctx context.Context, env ops.Env, every time.Duration) er
 		case err != nil && !ops.IsTemporary(err):
 			return err
 		case err != nil:
-			fmt.Fprintf(env.Stderr, "%s %s\n", report.Stamp(env.Now()), agent.CleanLine(report.ErrorText(err.Error())))
+			fmt.Fprintf(env.Stderr, "%s %s\n", render.Stamp(env.Now()), agent.CleanLine(render.ErrorText(err.Error())))
 		default:
 			err := r.printer(env).Print(v.ClusterStatus, func(w io.Writer) error {
-				fmt.Fprintln(w, report.Stamp(env.Now()))
+				fmt.Fprintln(w, render.Stamp(env.Now()))
 				if err := writeStatus(w, v); err != nil {
 					return err
 				}
@@ -98,29 +98,29 @@ func writeStatus(w io.Writer, v view) error {
 	for _, n := range v.Nodes {
 		rows = append(rows, statusRow(n, n.ID == v.Leader))
 	}
-	if err := report.Table(w, rows, "QUEUE", "ZONE", "VERSION", "LAG"); err != nil {
+	if err := render.Table(w, rows, "QUEUE", "ZONE", "VERSION", "LAG"); err != nil {
 		return err
 	}
 	var lines strings.Builder
-	b := report.Like(w, &lines, 0)
+	b := render.Like(w, &lines, 0)
 	for _, n := range v.Nodes {
 		writeUnderWay(b, n)
 	}
 	writeAlarms(b, v)
 	fmt.Fprintln(b)
-	report.Wrap(b, "", fmt.Sprintf("cluster %s, term %d, commit %d, feature level %d; seen from %s", v.ClusterID, v.Term, v.Commit, v.Feature, v.from))
+	render.Wrap(b, "", fmt.Sprintf("cluster %s, term %d, commit %d, feature level %d; seen from %s", v.ClusterID, v.Term, v.Commit, v.Feature, v.from))
 	short := fmt.Sprintf("%d of them with too few copies", v.Under)
 	if v.Lost > 0 {
 		short += fmt.Sprintf(" and %d without a copy on a running node", v.Lost)
 	}
-	report.Wrap(b, "", fmt.Sprintf("%s, %s; layout %d, %s; %s waiting",
-		report.Count(v.Blobs, "blob"), short, v.Layout, report.Count(v.Replicas, "replica"), report.Count(v.MailQueue, "notification")))
+	render.Wrap(b, "", fmt.Sprintf("%s, %s; layout %d, %s; %s waiting",
+		render.Count(v.Blobs, "blob"), short, v.Layout, render.Count(v.Replicas, "replica"), render.Count(v.MailQueue, "notification")))
 	if text := accessText(v.Access); text != "" {
-		report.Wrap(b, "", text)
+		render.Wrap(b, "", text)
 	}
 	writeUpstreams(b, v.Upstreams)
 	for _, text := range unusual(v.ClusterStatus) {
-		report.Wrap(b, "", text)
+		render.Wrap(b, "", text)
 	}
 	fmt.Fprintln(b, agent.CleanLine(summary(v.ClusterStatus)))
 	_, err := io.WriteString(w, lines.String())
@@ -150,25 +150,25 @@ func statusRow(n api.NodeStatus, leads bool) []string {
 	if leads {
 		leader = "yes"
 	}
-	return []string{n.Name, n.Role, n.State, leader, report.Short(report.OrDash(n.Zone), 12), report.Short(report.OrDash(n.Version), 16), lag, seen, disk, missing, queue}
+	return []string{n.Name, n.Role, n.State, leader, render.Short(render.OrDash(n.Zone), 12), render.Short(render.OrDash(n.Version), 16), lag, seen, disk, missing, queue}
 }
 
 // writeUnderWay prints the drain, the maintenance and the problems of a node.
 func writeUnderWay(w io.Writer, n api.NodeStatus) {
 	if n.Drain != nil {
-		report.Wrap(w, "", drainText(n.Name, *n.Drain))
+		render.Wrap(w, "", drainText(n.Name, *n.Drain))
 	}
 	if n.Maintenance > 0 {
-		report.Wrap(w, "", fmt.Sprintf("%s is in maintenance for another %s: until then, other members do not replace its copies", n.Name, spanMS(n.Maintenance)))
+		render.Wrap(w, "", fmt.Sprintf("%s is in maintenance for another %s: until then, other members do not replace its copies", n.Name, spanMS(n.Maintenance)))
 	}
 	if n.Running() && !n.Synced {
-		report.Wrap(w, "", fmt.Sprintf("%s does not have all its copies yet; until then it does not increase the number of failures that the cluster tolerates", n.Name))
+		render.Wrap(w, "", fmt.Sprintf("%s does not have all its copies yet; until then it does not increase the number of failures that the cluster tolerates", n.Name))
 	}
 	if n.Quarantined > 0 {
-		report.Wrap(w, "", fmt.Sprintf("%s has %s in quarantine: see `symkeep cluster repl status`", n.Name, report.Count(n.Quarantined, "damaged copy")))
+		render.Wrap(w, "", fmt.Sprintf("%s has %s in quarantine: see `symkeep cluster repl status`", n.Name, render.Count(n.Quarantined, "damaged copy")))
 	}
 	if skew := max(n.Clock, -n.Clock); skew >= 2000 {
-		report.Wrap(w, "", fmt.Sprintf("the clock of %s is off by %s", n.Name, spanMS(n.Clock)))
+		render.Wrap(w, "", fmt.Sprintf("the clock of %s is off by %s", n.Name, spanMS(n.Clock)))
 	}
 }
 
@@ -179,11 +179,11 @@ func writeUpstreams(w io.Writer, all []upstream.State) {
 		states = append(states, s.Name+" "+string(s.Health))
 	}
 	if states != nil {
-		report.Wrap(w, "upstreams: ", strings.Join(states, ", "))
+		render.Wrap(w, "upstreams: ", strings.Join(states, ", "))
 	}
 	for _, s := range all {
-		if problem := report.UpstreamProblem(s); problem != "" {
-			report.Wrap(w, "", problem)
+		if problem := render.UpstreamProblem(s); problem != "" {
+			render.Wrap(w, "", problem)
 		}
 	}
 }
@@ -191,7 +191,7 @@ func writeUpstreams(w io.Writer, all []upstream.State) {
 // unusual returns the lines of a status that are printed only if something differs from normal operation.
 func unusual(st api.ClusterStatus) (lines []string) {
 	if st.Moving > 0 {
-		lines = append(lines, fmt.Sprintf("members are still moving copies from %s", report.Count(st.Moving, "earlier layout")))
+		lines = append(lines, fmt.Sprintf("members are still moving copies from %s", render.Count(st.Moving, "earlier layout")))
 	}
 	if st.Paused {
 		lines = append(lines, "repair is paused: run `symkeep cluster repl resume` to continue")
@@ -207,7 +207,7 @@ func unusual(st api.ClusterStatus) (lines []string) {
 
 // summary says in one line whether the cluster is healthy, and how many failures it tolerates.
 func summary(st api.ClusterStatus) string {
-	failures := "tolerates " + report.Count(st.Tolerates, "failure")
+	failures := "tolerates " + render.Count(st.Tolerates, "failure")
 	if st.Healthy {
 		return "healthy: " + failures
 	}
@@ -218,4 +218,4 @@ func summary(st api.ClusterStatus) string {
 	return "not healthy: " + why + "; " + failures
 }
 
-func spanMS(ms int64) string { return report.Duration(time.Duration(ms) * time.Millisecond) }
+func spanMS(ms int64) string { return render.Duration(time.Duration(ms) * time.Millisecond) }

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/internal/oidc"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -170,7 +170,7 @@ func (r *remote) printJobRules(env ops.Env, rules []api.JobRule, err error) erro
 	rows := [][]string{{"ID", "ISSUER", "AUDIENCE", "CLAIMS", "ROLE", "PRODUCTS", "LABEL"}}
 	for _, rule := range rules {
 		if rule.Warning != "" {
-			report.Wrap(env.Stderr, "warning: ", rule.Warning)
+			render.Wrap(env.Stderr, "warning: ", rule.Warning)
 		}
 		if r.json {
 			if err := r.printer(env).Print(rule, nil); err != nil {
@@ -186,7 +186,7 @@ func (r *remote) printJobRules(env ops.Env, rules []api.JobRule, err error) erro
 		_, err := fmt.Fprintln(env.Stdout, "there are no rules, so each CI job needs a stored token")
 		return err
 	}
-	return report.Table(env.Stdout, rows)
+	return render.Table(env.Stdout, rows)
 }
 
 func ruleRow(r api.JobRule) []string {
@@ -198,5 +198,5 @@ func ruleRow(r api.JobRule) []string {
 	if products == "" {
 		products = "all"
 	}
-	return []string{r.ID, r.Issuer, r.Audience, strings.Join(claims, " "), string(r.Role), products, report.OrDash(r.Label)}
+	return []string{r.ID, r.Issuer, r.Audience, strings.Join(claims, " "), string(r.Role), products, render.OrDash(r.Label)}
 }

@@ -11,7 +11,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -64,7 +64,7 @@ func (g goal) lacks(st api.ClusterStatus) []string {
 	}
 	if g.nodes > 0 {
 		if len(st.Nodes) != g.nodes {
-			why = append(why, fmt.Sprintf("%s, wanted %d", report.Count(len(st.Nodes), "member"), g.nodes))
+			why = append(why, fmt.Sprintf("%s, wanted %d", render.Count(len(st.Nodes), "member"), g.nodes))
 		}
 		for _, n := range st.Nodes {
 			if !n.Running() && !g.healthy { // otherwise st.Reasons has it

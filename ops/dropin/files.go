@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"symkeep/agent"
-	"symkeep/internal/container"
+	"symkeep/internal/files/container"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/ops"

@@ -11,10 +11,10 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/walk"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
-	"symkeep/internal/walk"
 	"symkeep/ops"
 )
 

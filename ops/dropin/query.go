@@ -7,7 +7,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 	"symkeep/internal/validate"
 	"symkeep/ops"
 )
@@ -66,7 +66,7 @@ func keysOf(local string) ([]api.FindQuery, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := subject.Read(f, fi.Size(), local)
+	s, err := dumps.Read(f, fi.Size(), local)
 	if err != nil {
 		return nil, nil // a file without an id
 	}

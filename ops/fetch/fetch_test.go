@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/ops"
 )
 

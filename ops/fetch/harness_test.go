@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/memnet"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/ops"
 )
 

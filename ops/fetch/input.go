@@ -11,11 +11,11 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/files/walk"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
-	"symkeep/internal/walk"
 	"symkeep/ops"
 )
 
@@ -112,7 +112,7 @@ func (in *input) readDump(f *file) error {
 		return err
 	}
 	defer r.Close()
-	s, err := subject.Read(r, f.size, f.path)
+	s, err := dumps.Read(r, f.size, f.path)
 	switch {
 	case err != nil && (f.Class == validate.ClassDump || f.Class == validate.ClassCompressed):
 		return err
@@ -136,7 +136,7 @@ func (in *input) add(m *module) *module {
 	return in.byID[id]
 }
 
-func dumpModule(from subject.Module, format symfile.Format) *module {
+func dumpModule(from dumps.Module, format symfile.Format) *module {
 	m := &module{Name: from.Name, System: from.System, origin: from.Path, problem: from.Problem}
 	for i, k := range from.Keys {
 		switch role := from.Roles[i]; {

@@ -13,7 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 	"symkeep/ops"
@@ -252,5 +252,5 @@ func lackOf(as role, err error) lack {
 	case errors.Is(err, catalog.ErrNotFound):
 		return lack{Role: as, Reason: "not on the server"}
 	}
-	return lack{Role: as, Reason: report.ErrorText(catalog.Text(err)), Retry: ops.IsTemporary(err)}
+	return lack{Role: as, Reason: render.ErrorText(catalog.Text(err)), Retry: ops.IsTemporary(err)}
 }

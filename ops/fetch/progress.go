@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 const (
@@ -43,12 +43,12 @@ func (p *progress) await(name string) (done func()) {
 
 func (p *progress) text(took time.Duration) string {
 	received := p.received.Load()
-	text := fmt.Sprintf("fetching: %s of %s, %s, %s/s", report.Number(p.done.Load()), report.Count(p.modules, "module"),
-		report.Size(received), report.Size(int64(float64(received)/took.Seconds())))
+	text := fmt.Sprintf("fetching: %s of %s, %s, %s/s", render.Number(p.done.Load()), render.Count(p.modules, "module"),
+		render.Size(received), render.Size(int64(float64(received)/took.Seconds())))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.awaited) > 0 {
-		text += "; waiting for an upstream to send " + report.CleanLine(p.awaited[0])
+		text += "; waiting for an upstream to send " + render.CleanLine(p.awaited[0])
 	}
 	return text
 }
@@ -57,7 +57,7 @@ func (p *progress) text(took time.Duration) string {
 // old consoles of Windows lack.
 func (p *progress) show(w io.Writer) (stop func()) {
 	every, format := lineEvery, "%s\n"
-	width := report.Columns(w) - 1
+	width := render.Columns(w) - 1
 	if width > 0 {
 		every, format = redrawEvery, fmt.Sprintf("\r%%-%d.%[1]ds\r", width)
 	}

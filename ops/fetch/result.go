@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"symkeep/agent"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -79,14 +79,14 @@ func (r result) writeText(w io.Writer, s summary, lacking []*module) error {
 		for _, m := range lacking {
 			rows = append(rows, lackRows(m)...)
 		}
-		if err := report.Table(w, rows); err != nil {
+		if err := render.Table(w, rows); err != nil {
 			return err
 		}
 		fmt.Fprintln(w)
 	}
 	err := writeSettings(w, r.in, r.folder)
-	text := fmt.Sprintf("%s of %s complete; downloaded %s, %s", report.Number(s.Complete), report.Count(s.Modules, "module"),
-		report.Count(s.Downloaded, "file"), report.Size(s.Bytes))
+	text := fmt.Sprintf("%s of %s complete; downloaded %s, %s", render.Number(s.Complete), render.Count(s.Modules, "module"),
+		render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
 	switch {
 	case slices.ContainsFunc(lacking, (*module).mayRetry):
 		text += "\nnext: run the command again to retry the failed downloads"

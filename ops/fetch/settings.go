@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 )
 
@@ -49,7 +49,7 @@ func writeSettings(w io.Writer, in *input, dir *folder) error {
 		return err
 	}
 	defer fmt.Fprintln(w)
-	return report.Table(w, rows)
+	return render.Table(w, rows)
 }
 
 // namesFolders returns the folder in which the modules of the dumps have their names, and a table with the folder of each dump. The

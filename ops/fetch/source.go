@@ -15,9 +15,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
-	"symkeep/internal/sleep"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/sleep"
 	"symkeep/ops"
 )
 
@@ -113,7 +113,7 @@ func (s *source) ask(ctx context.Context, c call) error {
 		case errors.Is(err, api.ErrRefused):
 			return &fatalError{err}
 		case late && s.patience > 0 && time.Since(begun) >= s.patience:
-			return fmt.Errorf("the server still waits for an upstream after %s: %w", report.Duration(s.patience), catalog.ErrUnavailable)
+			return fmt.Errorf("the server still waits for an upstream after %s: %w", render.Duration(s.patience), catalog.ErrUnavailable)
 		case late:
 			defer s.progress.await(cmp.Or(c.key.Name, c.key.Paths()[0]))()
 			continue
@@ -173,7 +173,7 @@ func (s *source) try(ctx context.Context, client *api.Client, c call) (late bool
 		err = c.read(resp, &watchedBody{resp.Body, stall, s.progress})
 	}
 	if err != nil && ctx.Err() != nil {
-		return false, fmt.Errorf("%s: no data for %s: %w", client.Base(), report.Duration(stallLimit), catalog.ErrUnavailable)
+		return false, fmt.Errorf("%s: no data for %s: %w", client.Base(), render.Duration(stallLimit), catalog.ErrUnavailable)
 	}
 	return resp == nil && time.Since(begun) >= lateAnswer, err
 }

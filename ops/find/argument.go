@@ -9,18 +9,18 @@ import (
 	"strings"
 	"syscall"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/subject"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/files/walk"
 	"symkeep/internal/symid"
-	"symkeep/internal/walk"
 	"symkeep/ops"
 )
 
 // subjectOf reads an argument, which may be a key and the path of a file at once, as in a
 // symbol cache. A long id makes it a key. Otherwise the file is read, because builds are kept
 // in folders such as app/20261222/app, and only if it tells nothing the text is a key.
-func subjectOf(arg string) (subject.Subject, error) {
+func subjectOf(arg string) (dumps.Subject, error) {
 	query, notQuery := symid.ParseQuery(arg)
 	fi, err := os.Stat(arg)
 	if err != nil && strings.ContainsAny(arg, "*?[") {
@@ -33,19 +33,19 @@ func subjectOf(arg string) (subject.Subject, error) {
 			return s, err
 		}
 	}
-	if q, ok := subject.PastedQuery(arg); ok && (notQuery == nil || err != nil) {
-		return subject.Subject{Queries: []api.FindQuery{{Q: access.Redact(q)}}}, nil
+	if q, ok := dumps.PastedQuery(arg); ok && (notQuery == nil || err != nil) {
+		return dumps.Subject{Queries: []api.FindQuery{{Q: access.Redact(q)}}}, nil
 	}
-	if s, noKey := subject.FromText("", []byte(arg)); noKey == nil && isMissing(err) { // lines of a log
+	if s, noKey := dumps.FromText("", []byte(arg)); noKey == nil && isMissing(err) { // lines of a log
 		return s, nil
 	}
 	switch {
 	case err == nil && fi.IsDir():
-		return subject.Subject{}, ops.Usage("%s: a folder, wanted a file, a key or an id", arg)
+		return dumps.Subject{}, ops.Usage("%s: a folder, wanted a file, a key or an id", arg)
 	case err != nil && !isMissing(err) && strings.ContainsRune(arg, os.PathSeparator):
-		return subject.Subject{}, err
+		return dumps.Subject{}, err
 	}
-	return subject.Subject{}, ops.Usage("\"%s\": no such file, and neither a key (name/id/name, buildid/HEX/debuginfo) nor an id in hex", arg)
+	return dumps.Subject{}, ops.Usage("\"%s\": no such file, and neither a key (name/id/name, buildid/HEX/debuginfo) nor an id in hex", arg)
 }
 
 // matching returns the files that a pattern names, as for push.
@@ -55,7 +55,7 @@ func matching(pattern string) ([]walk.File, error) {
 
 // subjectOfFiles joins the keys of the files that a pattern matches. It skips files without keys, unless their names
 // are those of symbol files.
-func subjectOfFiles(pattern string, files []walk.File) (all subject.Subject, err error) {
+func subjectOfFiles(pattern string, files []walk.File) (all dumps.Subject, err error) {
 	dumps, others := 0, 0
 	for _, f := range files {
 		s, err := subjectOfFile(f.Local)
@@ -80,17 +80,17 @@ func subjectOfFiles(pattern string, files []walk.File) (all subject.Subject, err
 	return all, nil
 }
 
-func subjectOfFile(path string) (subject.Subject, error) {
+func subjectOfFile(path string) (dumps.Subject, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return subject.Subject{}, err
+		return dumps.Subject{}, err
 	}
 	defer f.Close()
 	fi, err := f.Stat()
 	if err != nil {
-		return subject.Subject{}, err
+		return dumps.Subject{}, err
 	}
-	return subject.Read(f, fi.Size(), path)
+	return dumps.Read(f, fi.Size(), path)
 }
 
 // hasLongID reports whether a query is a lookup path whose id is too long to be a date or a

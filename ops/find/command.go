@@ -14,8 +14,8 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -79,7 +79,7 @@ type search struct {
 
 // run asks for all keys of a subject, prints the answers, and returns an error that
 // says so by its exit status if anything is missing.
-func (f *search) run(ctx context.Context, s subject.Subject) error {
+func (f *search) run(ctx context.Context, s dumps.Subject) error {
 	rep, err := s.Report(func(part []api.FindQuery) ([]api.FindResponse, error) { return f.ask(ctx, part) })
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (f *search) run(ctx context.Context, s subject.Subject) error {
 	switch {
 	case f.json:
 		write = o.writeJSON
-	case rep.Modules != nil && !f.verbose && report.Columns(f.env.Stdout) > 0:
+	case rep.Modules != nil && !f.verbose && render.Columns(f.env.Stdout) > 0:
 		write = o.writeDump
 	}
 	if err := write(f.env.Stdout); err != nil {

@@ -6,38 +6,38 @@ import (
 	"io"
 	"slices"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // writeDump writes the report about a dump for a terminal: one row per module, and no keys. The conclusion comes last, because a
 // terminal shows the end of a long text.
 func (o overview) writeDump(w io.Writer) error {
-	d := report.NewDump(o.report.Modules)
+	d := render.NewDump(o.report.Modules)
 	own, vendor := slices.Concat(d.Complete, d.Lacking), d.Vendor
 	if o.missing {
 		own, vendor = d.Lacking, nil
 	}
 	vendorRows := [][]string{{"SYSTEM MODULE", "STATE"}}
 	for _, l := range vendor {
-		vendorRows = append(vendorRows, []string{report.Undirected(l.Name), l.VendorState()})
+		vendorRows = append(vendorRows, []string{render.Undirected(l.Name), l.VendorState()})
 	}
 	ownRows := [][]string{{"MODULE", "STATE", "DETAILS"}}
 	for _, l := range own {
 		details := l.Reason()
 		if id, product, version := l.Package(); details == "" && id != "" {
-			details = fmt.Sprintf("%s %s, package %s", product, version, report.PackageID(w, id))
+			details = fmt.Sprintf("%s %s, package %s", product, version, render.PackageID(w, id))
 		}
-		ownRows = append(ownRows, []string{report.Undirected(l.Name), l.State(), report.Undirected(details)})
+		ownRows = append(ownRows, []string{render.Undirected(l.Name), l.State(), render.Undirected(details)})
 	}
 	var err error
 	for _, rows := range [][][]string{vendorRows, ownRows} {
 		if len(rows) > 1 {
-			err = cmp.Or(err, report.Table(w, rows))
+			err = cmp.Or(err, render.Table(w, rows))
 			fmt.Fprintln(w)
 		}
 	}
-	for _, text := range report.UpstreamsOfDump(o.report.Modules) {
-		err = cmp.Or(err, report.Wrap(w, "", report.Undirected(text)))
+	for _, text := range render.UpstreamsOfDump(o.report.Modules) {
+		err = cmp.Or(err, render.Wrap(w, "", render.Undirected(text)))
 	}
-	return cmp.Or(err, report.Wrap(w, "", report.Undirected(d.Sentence())), report.WriteAdvice(w, d.Lacking))
+	return cmp.Or(err, render.Wrap(w, "", render.Undirected(d.Sentence())), render.WriteAdvice(w, d.Lacking))
 }

@@ -15,7 +15,7 @@ import (
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/ops"
@@ -165,7 +165,7 @@ next: kernel32.dll: push the files of the build that you debug
 `
 	for flag, want := range map[string]string{"--verbose=false": short, "--verbose": piped} {
 		var out bytes.Buffer
-		c := find.Command(ops.Env{Stdout: report.Terminal{Writer: &out, Columns: 80}, Stderr: &out})
+		c := find.Command(ops.Env{Stdout: render.Terminal{Writer: &out, Columns: 80}, Stderr: &out})
 		c.SilenceErrors, c.SilenceUsage = true, true
 		c.SetArgs([]string{file, "--server", url, flag})
 		if code := ops.ExitCode(c.ExecuteContext(t.Context())); code != ops.ExitFailure || out.String() != want {

@@ -9,7 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -19,7 +19,7 @@ const maxBuilds = 20
 // buildsOf returns the newest files of the cluster with a name, if a person has typed a name. For a script it returns none,
 // because there the name means a local file, which is missing.
 func (f *search) buildsOf(ctx context.Context, name string) (page api.ModulePage) {
-	if f.json || report.Columns(f.env.Stdout) == 0 || name == "" || strings.ContainsAny(name, "/\\*?\n") {
+	if f.json || render.Columns(f.env.Stdout) == 0 || name == "" || strings.ContainsAny(name, "/\\*?\n") {
 		return page
 	}
 	page, _ = ops.Send(ctx, &f.servers, (*api.Client).Module, api.ModuleQuery{Name: name, Limit: maxBuilds}) // the caller has a better error
@@ -34,14 +34,14 @@ func (f *search) writeBuilds(name string, page api.ModulePage) error {
 		for _, id := range b.File.IDs {
 			ids = append(ids, cmp.Or(id.BuildID, id.DebugID, id.CodeID))
 		}
-		rows = append(rows, []string{report.PackageID(w, b.Package), string(b.State), b.Product, b.Version, b.File.Arch, report.When(w, b.OpenedAt, now), strings.Join(ids, " ")})
+		rows = append(rows, []string{render.PackageID(w, b.Package), string(b.State), b.Product, b.Version, b.File.Arch, render.When(w, b.OpenedAt, now), strings.Join(ids, " ")})
 		for _, p := range b.Also {
-			rows = append(rows, []string{report.PackageID(w, p.Package), string(catalog.StateGood), p.Product, p.Version, b.File.Arch, "-", "the same file"})
+			rows = append(rows, []string{render.PackageID(w, p.Package), string(catalog.StateGood), p.Product, p.Version, b.File.Arch, "-", "the same file"})
 		}
 	}
 	builds := "the builds"
 	if page.Next != "" {
 		builds = "the newest builds"
 	}
-	return cmp.Or(report.Wrap(w, "", fmt.Sprintf("This folder has no file %s. These are %s of it in the cluster:", name, builds)), report.Table(w, rows, "ID"))
+	return cmp.Or(render.Wrap(w, "", fmt.Sprintf("This folder has no file %s. These are %s of it in the cluster:", name, builds)), render.Table(w, rows, "ID"))
 }

@@ -10,7 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 	"symkeep/ops/find"
 )
@@ -28,7 +28,7 @@ func TestFindName(t *testing.T) {
 	defer server.Close()
 	for name, want := range map[string]int{"pty.pdb": ops.ExitOK, "other.pdb": ops.ExitUsage} {
 		var out bytes.Buffer
-		c := find.Command(ops.Env{Stdout: report.Terminal{Writer: &out, Columns: 80}})
+		c := find.Command(ops.Env{Stdout: render.Terminal{Writer: &out, Columns: 80}})
 		c.SilenceErrors, c.SilenceUsage = true, true
 		c.SetArgs([]string{name, "--server", server.URL})
 		code := ops.ExitCode(c.ExecuteContext(t.Context()))

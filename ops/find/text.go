@@ -9,7 +9,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // writeText writes the report for people: each key with what is known of it, or a
@@ -29,7 +29,7 @@ func (o overview) writeText(w io.Writer) error {
 // addLine adds one line. Names in dumps and logs may hold line ends, and what follows one would
 // look like a line of the report.
 func addLine(s *strings.Builder, format string, args ...any) {
-	s.WriteString(agent.CleanLine(report.Undirected(fmt.Sprintf(format, args...))) + "\n")
+	s.WriteString(agent.CleanLine(render.Undirected(fmt.Sprintf(format, args...))) + "\n")
 }
 
 func (o overview) writeModules(w io.Writer) error {
@@ -46,13 +46,13 @@ func (o overview) writeModules(w io.Writer) error {
 		writeLacks(s, m)
 	}
 	writeProblems(s, own)
-	for _, text := range report.UpstreamsOfDump(o.report.Modules) {
+	for _, text := range render.UpstreamsOfDump(o.report.Modules) {
 		addLine(s, "%s", text)
 	}
 	sum := o.report.Summary
-	addLine(s, "complete: %d of %s%s", sum.Complete, report.Count(sum.Modules, "module"), counts(sum))
+	addLine(s, "complete: %d of %s%s", sum.Complete, render.Count(sum.Modules, "module"), counts(sum))
 	if sum.System > 0 {
-		addLine(s, "of the system: %d of %s complete", sum.SystemComplete, report.Count(sum.System, "module"))
+		addLine(s, "of the system: %d of %s complete", sum.SystemComplete, render.Count(sum.System, "module"))
 	}
 	_, err := io.WriteString(w, s.String())
 	return err
@@ -65,7 +65,7 @@ func writeTable(w io.Writer, title string, modules []api.ModuleReport, system bo
 		if m.System != system {
 			continue
 		}
-		row := []string{report.Undirected(m.Module)}
+		row := []string{render.Undirected(m.Module)}
 		for _, r := range []api.KeyRole{api.KeyImage, api.KeyDebug, api.KeySym} {
 			row = append(row, cell(m.Best(r)))
 		}
@@ -74,7 +74,7 @@ func writeTable(w io.Writer, title string, modules []api.ModuleReport, system bo
 	if len(rows) == 1 {
 		return nil
 	}
-	return report.Table(w, rows)
+	return render.Table(w, rows)
 }
 
 // cell is an answer in a word.
@@ -156,7 +156,7 @@ func counts(sum api.FindSummary) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return "; of " + report.Count(sum.Keys, "key") + " " + strings.Join(parts, ", ")
+	return "; of " + render.Count(sum.Keys, "key") + " " + strings.Join(parts, ", ")
 }
 
 func writeFound(w io.Writer, k api.KeyAnswer) error {
@@ -236,7 +236,7 @@ func writeFile(s *strings.Builder, a api.FindResponse, f api.FoundFile) {
 	if f.Key != "" && f.Key != a.Query {
 		addLine(s, "    key %s", f.Key)
 	}
-	addLine(s, "    sha256 %s, verdict %s", f.Digest, report.Stamp(f.At))
+	addLine(s, "    sha256 %s, verdict %s", f.Digest, render.Stamp(f.At))
 	if len(f.Quality) > 0 {
 		addLine(s, "    provides %s", catalog.QualityText(f.Quality))
 	}
@@ -244,7 +244,7 @@ func writeFile(s *strings.Builder, a api.FindResponse, f api.FoundFile) {
 		addLine(s, "    on %s", strings.Join(f.Holders, ", "))
 	}
 	if !f.DeletedAt.IsZero() {
-		addLine(s, "    %s on %s, on record until %s", f.Reason, report.Stamp(f.DeletedAt), report.Stamp(f.KnownUntil))
+		addLine(s, "    %s on %s, on record until %s", f.Reason, render.Stamp(f.DeletedAt), render.Stamp(f.KnownUntil))
 	}
 	for _, x := range f.Findings {
 		addLine(s, "    %s %s: %s", x.Severity, x.Label(), x.Message)

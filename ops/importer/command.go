@@ -1,6 +1,6 @@
 // Package importer holds the command `symkeep import`: it brings the files of an old symbol store into a cluster.
 //
-// Package internal/symstore finds the files, and package agent sends them. This package decides which files form a package,
+// Package internal/files/symstore finds the files, and package agent sends them. This package decides which files form a package,
 // and what was imported before. It stores nothing itself: each run compares the files of the store with the lists of files
 // of the packages that earlier runs pushed.
 package importer
@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/internal/symstore"
+	"symkeep/internal/files/symstore"
 	"symkeep/ops"
 )
 

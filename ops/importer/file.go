@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/symstore"
+	"symkeep/internal/files/symstore"
 )
 
 // A file is one file of the store, or a member of an archive there.

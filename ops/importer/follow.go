@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
-	"symkeep/internal/sleep"
+	"symkeep/internal/render"
+	"symkeep/internal/sys/sleep"
 )
 
 // After a scan of the whole store, --follow only looks for new transactions for restFactor times as long as the scan took.
@@ -33,7 +33,7 @@ func (im *importer) follow(ctx context.Context) error {
 		m.quick = began.Before(nextScan)
 		err := im.pass(ctx, m)
 		if err != nil && ctx.Err() == nil {
-			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; the next try is in %s\n", report.ErrorText(catalog.Text(err)), im.timing.poll)
+			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; the next try is in %s\n", render.ErrorText(catalog.Text(err)), im.timing.poll)
 		}
 		if err == nil && !m.quick {
 			if im.out.packages() == before { // otherwise the time includes pushes

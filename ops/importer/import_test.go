@@ -17,8 +17,8 @@ import (
 
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/ops"

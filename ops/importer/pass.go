@@ -11,7 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/symstore"
+	"symkeep/internal/files/symstore"
 	"symkeep/ops"
 )
 

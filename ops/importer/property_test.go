@@ -19,8 +19,8 @@ import (
 
 	"symkeep/agent/agenttest"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // TestRandomHistories checks the promises of import for random stores, with damage, repairs, deletions in the cluster,

@@ -14,8 +14,8 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
 )
 
@@ -54,7 +54,7 @@ func (im *importer) deliver(ctx context.Context, b *batch) error {
 	if err := im.awaitSeries(ctx, b, catalog.StateCommitted); err != nil {
 		return err
 	}
-	dir := spool.New("", nil)
+	dir := extract.New("", nil)
 	defer dir.Close()
 	skips := func(f *file) bool { return im.skips(b, f) }
 	files, err := im.stage(ctx, dir, b, slices.DeleteFunc(slices.Clone(b.files), skips))
@@ -112,7 +112,7 @@ func distinct(files []*file) (first, repeated []*file) {
 }
 
 // push pushes files as the package that follows head in the series. It also returns the files that it did not leave out.
-func (im *importer) push(ctx context.Context, dir *spool.Dir, b *batch, files []*file, head *record) (api.Result, []*file, error) {
+func (im *importer) push(ctx context.Context, dir *extract.Dir, b *batch, files []*file, head *record) (api.Result, []*file, error) {
 	cfg := agent.DefaultConfig()
 	cfg.Product, cfg.Version, cfg.Labels, cfg.Comment = b.product, b.version, b.labels, clean(b.comment, catalog.MaxComment)
 	cfg.LeaveOut, cfg.Policy = true, tolerant()

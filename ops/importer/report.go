@@ -9,7 +9,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -81,7 +81,7 @@ func (o *output) imported(b *batch, r api.Result) {
 			e.Bytes += f.Size
 		}
 	}
-	text := fmt.Sprintf("imported %s as package %s: %s %s, %s, %s", b, r.Package, b.product, b.version, report.Count(e.Files, "file"), agent.Size(e.Bytes))
+	text := fmt.Sprintf("imported %s as package %s: %s %s, %s, %s", b, r.Package, b.product, b.version, render.Count(e.Files, "file"), agent.Size(e.Bytes))
 	o.tell(e, text, func(t *totals) {
 		t.Packages++
 		t.Files += e.Files
@@ -168,18 +168,18 @@ func (o *output) summary() error {
 		t.Event = "done"
 		return agent.WriteJSON(o.w, t)
 	}
-	parts := []string{fmt.Sprintf("%s with %s, %s", report.Count(t.Packages, "package"), report.Count(t.Files, "file"), agent.Size(t.Bytes))}
+	parts := []string{fmt.Sprintf("%s with %s, %s", render.Count(t.Packages, "package"), render.Count(t.Files, "file"), agent.Size(t.Bytes))}
 	if t.Present > 0 {
-		parts = append(parts, report.Count(t.Present, "transaction")+" imported before")
+		parts = append(parts, render.Count(t.Present, "transaction")+" imported before")
 	}
 	if t.Deleted > 0 {
-		parts = append(parts, report.Count(t.Deleted, "file")+" deleted in the cluster")
+		parts = append(parts, render.Count(t.Deleted, "file")+" deleted in the cluster")
 	}
 	if t.LeftOut > 0 {
-		parts = append(parts, report.Count(t.LeftOut, "file")+" left out")
+		parts = append(parts, render.Count(t.LeftOut, "file")+" left out")
 	}
 	if t.Problems > 0 {
-		parts = append(parts, report.Count(t.Problems, "part")+" of the store cannot be read")
+		parts = append(parts, render.Count(t.Problems, "part")+" of the store cannot be read")
 	}
 	_, err := fmt.Fprintln(o.w, "done: "+strings.Join(parts, "; "))
 	return err

@@ -10,7 +10,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sleep"
+	"symkeep/internal/sys/sleep"
 )
 
 // Importers do not know of each other. They make no duplicates because the idempotency key of a package follows from its

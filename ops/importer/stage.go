@@ -17,15 +17,15 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/catalog"
-	"symkeep/internal/container"
-	"symkeep/internal/spool"
+	"symkeep/internal/files/container"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )
 
 // stage unpacks files into dir, replaces archives by their members, and returns the files that can be pushed. It does not
 // change the files of the store, apart from the mark that one is unreadable. Errors are those of this machine.
-func (im *importer) stage(ctx context.Context, dir *spool.Dir, b *batch, files []*file) ([]*file, error) {
+func (im *importer) stage(ctx context.Context, dir *extract.Dir, b *batch, files []*file) ([]*file, error) {
 	staged := make([][]*file, len(files))
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(2 * runtime.GOMAXPROCS(0))
@@ -59,7 +59,7 @@ func (im *importer) stage(ctx context.Context, dir *spool.Dir, b *batch, files [
 }
 
 // prepare returns a file as it is pushed, or the members of an archive.
-func prepare(ctx context.Context, dir *spool.Dir, f file) (_ []*file, err error) {
+func prepare(ctx context.Context, dir *extract.Dir, f file) (_ []*file, err error) {
 	if f.packed {
 		if f.local, err = unpack(ctx, dir, f.local); err != nil {
 			return nil, err
@@ -88,7 +88,7 @@ func prepare(ctx context.Context, dir *spool.Dir, f file) (_ []*file, err error)
 }
 
 // expand returns the members of an archive that debuggers can use. The importer compares and leaves out members one by one.
-func expand(ctx context.Context, dir *spool.Dir, f *file, in io.ReaderAt) ([]*file, error) {
+func expand(ctx context.Context, dir *extract.Dir, f *file, in io.ReaderAt) ([]*file, error) {
 	members, err := dir.Expand(ctx, in, f.size, f.path, nil)
 	if errors.Is(err, validate.ErrNoSymbols) || container.Faulty(err) {
 		return []*file{f}, nil // the push decides whether that is an error
@@ -138,7 +138,7 @@ type indexEntry struct {
 
 // given returns files as the agent takes them. If the content of a file does not tell the key by which the store has it, a
 // symbol index in dir does.
-func (im *importer) given(dir *spool.Dir, b *batch, files []*file) ([]agent.GivenFile, error) {
+func (im *importer) given(dir *extract.Dir, b *batch, files []*file) ([]agent.GivenFile, error) {
 	var list []agent.GivenFile
 	var index []indexEntry
 	for _, f := range files {
@@ -163,7 +163,7 @@ const indexName = "symbol_index.json"
 
 // unpack returns a file in dir with the content of the only member of an archive. A file that is no archive is
 // returned as it is.
-func unpack(ctx context.Context, dir *spool.Dir, local string) (string, error) {
+func unpack(ctx context.Context, dir *extract.Dir, local string) (string, error) {
 	file, err := os.Open(local)
 	if err != nil {
 		return "", err

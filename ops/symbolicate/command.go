@@ -14,8 +14,8 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -48,7 +48,7 @@ func Command(env ops.Env) *cobra.Command {
 			if _, err := o.servers.Clients(); err != nil { // before the user pastes a text
 				return err
 			}
-			crash, err := readCrash(cmd.Context(), args[0], subject.Offsets(o.returnAddresses))
+			crash, err := readCrash(cmd.Context(), args[0], dumps.Offsets(o.returnAddresses))
 			if err != nil {
 				return err
 			}
@@ -88,7 +88,7 @@ type options struct {
 func (o *options) run(ctx context.Context, crash api.Crash) error {
 	stacks, err := o.ask(ctx, crash)
 	for n := 1; err == nil && stacks.Pending && n < maxRequests; n++ {
-		fmt.Fprintf(o.env.Stderr, "waiting for the node: %s\n", report.CleanLine(stacks.Behind))
+		fmt.Fprintf(o.env.Stderr, "waiting for the node: %s\n", render.CleanLine(stacks.Behind))
 		stacks, err = o.ask(ctx, crash)
 	}
 	if err != nil {
@@ -97,13 +97,13 @@ func (o *options) run(ctx context.Context, crash api.Crash) error {
 	if o.json {
 		err = agent.WriteJSON(o.env.Stdout, stacks)
 	} else {
-		err = writeCrash(o.env.Stdout, report.NewCrash(*stacks))
+		err = writeCrash(o.env.Stdout, render.NewCrash(*stacks))
 	}
 	if err != nil {
 		return err
 	}
 	if stacks.Behind != "" {
-		fmt.Fprintf(o.env.Stderr, "this answer may be outdated: %s\n", report.CleanLine(stacks.Behind))
+		fmt.Fprintf(o.env.Stderr, "this answer may be outdated: %s\n", render.CleanLine(stacks.Behind))
 	}
 	switch {
 	case isComplete(stacks.Modules):

@@ -10,12 +10,12 @@ import (
 	"os"
 
 	"symkeep/internal/api"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 	"symkeep/ops"
 )
 
 // readCrash reads the crash in a file, or on standard input if path is a dash.
-func readCrash(ctx context.Context, path string, offsets subject.Offsets) (api.Crash, error) {
+func readCrash(ctx context.Context, path string, offsets dumps.Offsets) (api.Crash, error) {
 	f, name := os.Stdin, "standard input"
 	if path != "-" {
 		file, err := os.Open(path)
@@ -35,13 +35,13 @@ func readCrash(ctx context.Context, path string, offsets subject.Offsets) (api.C
 	case info.IsDir():
 		return api.Crash{}, ops.Usage("%s: a folder, wanted a dump or a crash report", name)
 	case info.Mode().IsRegular():
-		return subject.ReadCrash(f, info.Size(), name, offsets)
+		return dumps.ReadCrash(f, info.Size(), name, offsets)
 	}
 	return readPiped(ctx, f, name, offsets)
 }
 
 // readPiped reads a crash from a pipe or a terminal. It uses a temporary file, because a dump may be larger than the memory.
-func readPiped(ctx context.Context, pipe io.Reader, name string, offsets subject.Offsets) (api.Crash, error) {
+func readPiped(ctx context.Context, pipe io.Reader, name string, offsets dumps.Offsets) (api.Crash, error) {
 	tmp, err := os.CreateTemp("", "symkeep-crash-")
 	if err != nil {
 		return api.Crash{}, err
@@ -68,10 +68,10 @@ func readPiped(ctx context.Context, pipe io.Reader, name string, offsets subject
 	if size == 0 {
 		return api.Crash{}, fmt.Errorf("%s: empty, wanted a dump or a crash report: if a program prints the crash, add 2>&1 in front of the pipe", name)
 	}
-	return subject.ReadCrash(tmp, size, name, offsets)
+	return dumps.ReadCrash(tmp, size, name, offsets)
 }
 
-// copyCrash copies a whole dump. Of other input, which may be endless, it copies only enough for subject.ReadCrash to refuse it.
+// copyCrash copies a whole dump. Of other input, which may be endless, it copies only enough for dumps.ReadCrash to refuse it.
 func copyCrash(w io.Writer, pipe io.Reader) (int64, error) {
 	r := bufio.NewReader(pipe)
 	magic, err := r.Peek(4)
@@ -81,5 +81,5 @@ func copyCrash(w io.Writer, pipe io.Reader) (int64, error) {
 	case string(magic) == "MDMP" || string(magic) == "\x7fELF":
 		return io.Copy(w, r)
 	}
-	return io.Copy(w, io.LimitReader(r, subject.MaxText+1))
+	return io.Copy(w, io.LimitReader(r, dumps.MaxText+1))
 }

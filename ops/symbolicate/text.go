@@ -6,11 +6,11 @@ import (
 	"io"
 	"strings"
 
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 )
 
 // writeCrash writes a crash for people. Each call has one line, so that grep works.
-func writeCrash(w io.Writer, c report.Crash) error {
+func writeCrash(w io.Writer, c render.Crash) error {
 	out := bufio.NewWriter(w)
 	if c.Reason != "" {
 		writeLine(out, "crash: "+c.Reason)
@@ -29,10 +29,10 @@ func writeCrash(w io.Writer, c report.Crash) error {
 
 // writeLine writes one line. Names in dumps may contain line ends and commands for terminals.
 func writeLine(w io.Writer, text string) {
-	io.WriteString(w, report.CleanLine(report.Undirected(text))+"\n")
+	io.WriteString(w, render.CleanLine(render.Undirected(text))+"\n")
 }
 
-func writeThread(w io.Writer, t report.Thread) {
+func writeThread(w io.Writer, t render.Thread) {
 	if t.Crashed {
 		t.Title += ", crashed"
 	}
@@ -52,7 +52,7 @@ func writeThread(w io.Writer, t report.Thread) {
 }
 
 // describe returns a text such as "main at /src/app.c:35 (app+0x1234) [scanned: may be wrong]".
-func describe(c report.Call) string {
+func describe(c render.Call) string {
 	text := c.Name()
 	if location := c.Location(); location != "" {
 		text += " at " + location
@@ -71,12 +71,12 @@ func describe(c report.Call) string {
 }
 
 // writeGaps writes a row for each module that lacks a file, and then what to do.
-func writeGaps(w io.Writer, gaps []report.Gap) error {
+func writeGaps(w io.Writer, gaps []render.Gap) error {
 	if len(gaps) == 0 {
 		return nil
 	}
 	rows := [][]string{{"MODULE", "EFFECT", "WHY"}}
-	var own []report.Lookup
+	var own []render.Lookup
 	for _, g := range gaps {
 		why := g.Reason()
 		if g.Vendor {
@@ -84,10 +84,10 @@ func writeGaps(w io.Writer, gaps []report.Gap) error {
 		} else {
 			own = append(own, g.Lookup)
 		}
-		rows = append(rows, []string{report.Undirected(g.Name), g.Effect(), report.Undirected(why)})
+		rows = append(rows, []string{render.Undirected(g.Name), g.Effect(), render.Undirected(why)})
 	}
 	writeLine(w, "")
-	if err := report.Table(w, rows); err != nil {
+	if err := render.Table(w, rows); err != nil {
 		return err
 	}
 	for _, g := range gaps {
@@ -98,5 +98,5 @@ func writeGaps(w io.Writer, gaps []report.Gap) error {
 			writeLine(w, "  "+b)
 		}
 	}
-	return report.WriteAdvice(w, own)
+	return render.WriteAdvice(w, own)
 }

@@ -11,7 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile"
 	"symkeep/ops"
 )
@@ -120,10 +120,10 @@ func readAuthority(path string) (string, error) {
 func writeAdded(w io.Writer, u catalog.Upstream) error {
 	fmt.Fprintf(w, "upstream %s is added: %s (%s)\n", u.Name, u.URL, u.Protocol)
 	for _, line := range u.Details() {
-		report.Wrap(w, "  ", line)
+		render.Wrap(w, "  ", line)
 	}
 	if u.Protocol != catalog.ProtocolDebuginfod && len(u.Only)+len(u.Offers)+len(u.Never) == 0 {
-		report.Wrap(w, "note: ", "this server will see the names of your programs whose symbols were never pushed; --never blocks names")
+		render.Wrap(w, "note: ", "this server will see the names of your programs whose symbols were never pushed; --never blocks names")
 	}
-	return report.Wrap(w, "next: ", "symkeep upstream test "+u.Name)
+	return render.Wrap(w, "next: ", "symkeep upstream test "+u.Name)
 }

@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/internal/upstream"
 	"symkeep/ops"
 )
@@ -45,31 +45,31 @@ func writeList(w io.Writer, list api.Upstreams) error {
 	}
 	for _, u := range list.Upstreams {
 		s := states[u.Name]
-		rows = append(rows, []string{u.Name, string(s.Health), report.Number(int(s.Files)), report.Size(s.Bytes), string(u.Protocol), u.URL})
+		rows = append(rows, []string{u.Name, string(s.Health), render.Number(int(s.Files)), render.Size(s.Bytes), string(u.Protocol), u.URL})
 	}
-	if err := report.Table(w, rows, "PROTOCOL", "SIZE"); err != nil {
+	if err := render.Table(w, rows, "PROTOCOL", "SIZE"); err != nil {
 		return err
 	}
 	for _, u := range list.Upstreams {
 		if details := u.Details(); len(details) > 0 {
-			fmt.Fprintf(w, "\n%s\n", report.CleanLine(u.Name))
+			fmt.Fprintf(w, "\n%s\n", render.CleanLine(u.Name))
 			for _, line := range details {
-				report.Wrap(w, "  ", line)
+				render.Wrap(w, "  ", line)
 			}
 		}
 	}
 	for _, s := range list.States {
-		if problem := report.UpstreamProblem(s); problem != "" {
+		if problem := render.UpstreamProblem(s); problem != "" {
 			fmt.Fprintln(w)
-			report.Wrap(w, "", problem)
+			render.Wrap(w, "", problem)
 		}
 	}
 	if list.CollectingNames {
-		return report.Wrap(w, "note: ", "the cluster is still collecting the private names of its packages, and treats every name as private until then")
+		return render.Wrap(w, "note: ", "the cluster is still collecting the private names of its packages, and treats every name as private until then")
 	}
 	return nil
 }
 
 func writeNone(w io.Writer) error {
-	return report.Wrap(w, "", "the cluster has no upstream: `symkeep upstream add` knows "+catalog.PresetNames())
+	return render.Wrap(w, "", "the cluster has no upstream: `symkeep upstream add` knows "+catalog.PresetNames())
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -48,13 +48,13 @@ func writeTests(w io.Writer, answer api.UpstreamTests) error {
 		return writeNone(w)
 	}
 	for _, u := range answer.Upstreams {
-		fmt.Fprintln(w, report.CleanLine(u.Name+" at "+u.URL))
+		fmt.Fprintln(w, render.CleanLine(u.Name+" at "+u.URL))
 		for _, t := range u.Nodes {
 			text := "ok, answers in " + (time.Duration(t.TookMS) * time.Millisecond).String()
 			if t.Error != "" {
 				text = "failed: " + t.Error
 			}
-			report.Wrap(w, "  from "+report.CleanLine(t.Node)+": ", text)
+			render.Wrap(w, "  from "+render.CleanLine(t.Node)+": ", text)
 		}
 	}
 	if answer.File != nil {
@@ -70,17 +70,17 @@ func writeTests(w io.Writer, answer api.UpstreamTests) error {
 
 // writeFile writes the steps of the request for a key.
 func writeFile(w io.Writer, f *api.FindResponse) {
-	fmt.Fprintln(w, report.CleanLine(f.Query))
+	fmt.Fprintln(w, render.CleanLine(f.Query))
 	if f.Answer != api.AnswerUpstream && len(f.Upstreams) == 0 {
-		report.Wrap(w, "  packages: ", f.Text)
-		report.Wrap(w, "  upstreams: ", "not asked")
+		render.Wrap(w, "  packages: ", f.Text)
+		render.Wrap(w, "  upstreams: ", "not asked")
 		return
 	}
-	report.Wrap(w, "  packages: ", "none serves it")
+	render.Wrap(w, "  packages: ", "none serves it")
 	for _, a := range f.Upstreams {
-		report.Wrap(w, "  ", "upstream "+a.Upstream+" "+report.UpstreamAnswer(a))
+		render.Wrap(w, "  ", "upstream "+a.Upstream+" "+render.UpstreamAnswer(a))
 	}
 	if f.Answer == api.AnswerUpstream {
-		report.Wrap(w, "  ", f.Text)
+		render.Wrap(w, "  ", f.Text)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/validate"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"

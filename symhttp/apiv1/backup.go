@@ -8,9 +8,9 @@ import (
 	"net/http"
 
 	"symkeep/internal/api"
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
+	"symkeep/internal/serve/deliver"
+	"symkeep/internal/store/cab"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )

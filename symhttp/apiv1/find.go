@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"slices"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 	"symkeep/internal/symid"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -26,7 +26,7 @@ type Explainer interface {
 // A FileReader finds the keys in a file that a debugger would request.
 type FileReader interface {
 	// FileKeys receives a file, and deletes it before it returns. The error wraps catalog.ErrInvalid if the file has no keys.
-	FileKeys(ctx context.Context, f upload.File, body io.Reader) (subject.Subject, error)
+	FileKeys(ctx context.Context, f upload.File, body io.Reader) (dumps.Subject, error)
 }
 
 // ServedFiles answers the parts of a query that depend on the content of a served file. *debugger.Handler implements it.

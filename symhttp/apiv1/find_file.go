@@ -8,12 +8,12 @@ import (
 	"path"
 	"strings"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 	"symkeep/internal/symid"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -31,7 +31,7 @@ func (h finder) findFile(rq *symhttp.Request) (api.FileReport, error) {
 		return api.FileReport{}, err
 	}
 	ctx := rq.Context()
-	s, err := symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (subject.Subject, error) {
+	s, err := symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (dumps.Subject, error) {
 		return h.uploaded.FileKeys(ctx, f, body)
 	})
 	if err != nil {
@@ -65,7 +65,7 @@ func parseFile(rq *symhttp.Request, command string) (upload.File, error) {
 }
 
 // reportFile looks up the keys of a file in several calls, each with a part of the keys.
-func (h finder) reportFile(ctx context.Context, name string, s subject.Subject) (api.FileReport, error) {
+func (h finder) reportFile(ctx context.Context, name string, s dumps.Subject) (api.FileReport, error) {
 	if n := len(s.Queries); n > MaxFileKeys {
 		return api.FileReport{}, fmt.Errorf("%s: %d keys, but the server looks up at most %d: `symkeep find FILE` accepts more: %w", name, n, MaxFileKeys, catalog.ErrInvalid)
 	}

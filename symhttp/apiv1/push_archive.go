@@ -7,9 +7,9 @@ import (
 	"net/url"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )

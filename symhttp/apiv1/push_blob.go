@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
-	"symkeep/internal/upload"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )

@@ -15,7 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/subject"
+	"symkeep/internal/crash/dumps"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -29,7 +29,7 @@ type Symbolicator interface {
 // A CrashReader extracts the registers, stacks and modules from a file.
 type CrashReader interface {
 	// FileCrash receives a file, and deletes it before it returns.
-	FileCrash(ctx context.Context, f api.CrashFile, body io.Reader) (subject.Content, error)
+	FileCrash(ctx context.Context, f api.CrashFile, body io.Reader) (dumps.Content, error)
 }
 
 // Limits of the requests that run at the same time. A request weighs as much as its crash has bytes.
@@ -187,7 +187,7 @@ func (h *crashes) symbolicateFile(rq *symhttp.Request) (out api.FileStacks, err 
 		return out, err
 	}
 	ctx := rq.Context()
-	c, err := symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (subject.Content, error) { return h.uploaded.FileCrash(ctx, f, body) })
+	c, err := symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (dumps.Content, error) { return h.uploaded.FileCrash(ctx, f, body) })
 	if err != nil {
 		return out, err
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 )

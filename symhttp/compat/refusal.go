@@ -6,9 +6,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
-	"symkeep/internal/report"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/render"
 	"symkeep/symhttp/gate"
 )
 
@@ -24,9 +24,9 @@ func Secret(req *fasthttp.Request, key []byte) string {
 // Explain returns an error as one line for the user of an uploader. tokenAdvice says how this uploader gets a token, and replaces
 // the advice for the commands of symkeep.
 func Explain(e *api.Error, tokenAdvice string) string {
-	text := report.ErrorText(e.Message)
+	text := render.ErrorText(e.Message)
 	if reason, _, found := strings.Cut(text, ": set SYMKEEP_TOKEN"); found && e.Status == http.StatusUnauthorized {
 		text = reason + ": " + tokenAdvice
 	}
-	return report.CleanLine(text)
+	return render.CleanLine(text)
 }

@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/report"
+	"symkeep/internal/render"
 	"symkeep/symhttp"
 )
 
@@ -21,7 +21,7 @@ const (
 // A Verdict is the result of an upload, as text for clients that know nothing about findings.
 type Verdict struct {
 	Package catalog.Package
-	groups  []report.Group // errors first
+	groups  []render.Group // errors first
 }
 
 // AwaitVerdict returns when a package is good, failed or stuck. All nodes then serve a good package. The error wraps
@@ -36,7 +36,7 @@ func AwaitVerdict(rq *symhttp.Request, node Node, id catalog.PackageID) (Verdict
 	}
 	ctx, cancel := rq.Call()
 	defer cancel()
-	var findings report.Findings
+	var findings render.Findings
 	findings.AddAll("", st.Findings)
 	for after := -1; ; {
 		page, err := node.ListFiles(ctx, id, after, api.MaxFilesPerRequest)
@@ -71,13 +71,13 @@ func (v Verdict) Summary() string {
 	case !v.Good() && p.Reason != "":
 		text += ": " + p.Reason
 	}
-	return report.CleanLine(text)
+	return render.CleanLine(text)
 }
 
 // Findings returns one line for each code of an error or warning, errors first. A line names the first file and has the advice. The
 // lines contain no control characters.
 func (v Verdict) Findings() []string {
-	groups := slices.DeleteFunc(slices.Clone(v.groups), func(g report.Group) bool { return g.Severity == catalog.Info })
+	groups := slices.DeleteFunc(slices.Clone(v.groups), func(g render.Group) bool { return g.Severity == catalog.Info })
 	var lines []string
 	for i, g := range groups {
 		if i == maxLines {
@@ -87,7 +87,7 @@ func (v Verdict) Findings() []string {
 		if g.Files > 1 {
 			line += fmt.Sprintf(" (and %d more)", g.Files-1)
 		}
-		lines = append(lines, report.CleanLine(strings.TrimSpace(line+". "+g.Advice)))
+		lines = append(lines, render.CleanLine(strings.TrimSpace(line+". "+g.Advice)))
 	}
 	return lines
 }

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"symkeep/internal/auth/nodeauth/nodeauthtest"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fulltest"
-	"symkeep/internal/trust/trusttest"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/symhttp/conns"
 )
 
@@ -26,7 +26,7 @@ func makeCertificate(t *testing.T, name string) (cert, key []byte) {
 
 func makeCertificateUntil(t *testing.T, name string, expires time.Time) (cert, key []byte) {
 	t.Helper()
-	cert, key, err := trusttest.Certificate(name, expires)
+	cert, key, err := nodeauthtest.Certificate(name, expires)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/deliver"
+	"symkeep/internal/serve/deliver"
 )
 
 // A Config has the limits for the connections of a server.

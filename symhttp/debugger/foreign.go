@@ -9,9 +9,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
-	"symkeep/internal/sleep"
+	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
 	"symkeep/symhttp"
 )

@@ -23,13 +23,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api"
-	"symkeep/internal/blobstore"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
-	"symkeep/internal/misses"
-	"symkeep/internal/recent"
-	"symkeep/internal/repeats"
+	"symkeep/internal/serve/deliver"
+	"symkeep/internal/serve/misses"
+	"symkeep/internal/serve/requestlog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/quietlog"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 	"symkeep/symhttp/profiler"
@@ -68,7 +68,7 @@ type Config struct {
 	// Used is called with the package of each file that a debugger gets. Default nil.
 	Used func(catalog.PackageID)
 	// Requests stores the latest requests for people who test their settings. Default nil: they are not stored.
-	Requests *recent.Requests
+	Requests *requestlog.Requests
 }
 
 // A Handler answers debuggers. It implements symhttp.Debuggers.
@@ -100,7 +100,7 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 	limits := s.Config()
 	sending := deliver.Config{Pace: limits.Pace(), ReachTimeout: limits.ReachTimeout, StreamBytes: limits.StreamBytes}
 	d := &Handler{
-		cfg: cfg, server: s, base: s.Context(), gate: s.Gate(), proxies: limits.Proxies, reachTimeout: limits.ReachTimeout, quiet: repeats.Omit(s.Log()),
+		cfg: cfg, server: s, base: s.Context(), gate: s.Gate(), proxies: limits.Proxies, reachTimeout: limits.ReachTimeout, quiet: quietlog.Omit(s.Log()),
 		store:     deliver.New(s.Context(), sending, cfg.Blobs, cfg.Cache),
 		foreign:   deliver.New(s.Context(), sending, cfg.Upstreams, cfg.Cache),
 		resolved:  newResolved(),

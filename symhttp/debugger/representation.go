@@ -9,7 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
+	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symid"
 	"symkeep/symhttp"
 )

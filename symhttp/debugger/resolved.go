@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/misses"
+	"symkeep/internal/serve/misses"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 )

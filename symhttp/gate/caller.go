@@ -5,8 +5,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 )
 
 // Debuggers that cannot send a header or a password send their secret in the path, as in /t/skd_.../app.pdb/ID/app.pdb.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/access"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/symhttp/conns"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/access"
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 )
 
 // A SecretReader returns the secret of the token in a request, or an empty text if there is none. Each protocol has its own place

@@ -8,8 +8,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )

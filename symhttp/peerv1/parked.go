@@ -5,8 +5,8 @@ import (
 	"os"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/deliver"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )

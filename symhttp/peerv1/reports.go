@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"symkeep/internal/api"
-	"symkeep/internal/audit"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/symhttp"

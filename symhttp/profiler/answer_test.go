@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/internal/addrmap"
-	"symkeep/internal/fulltest"
+	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // A fakeModule has the locations of a function.

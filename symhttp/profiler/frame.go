@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"strconv"
 
-	"symkeep/internal/addrmap"
+	"symkeep/internal/crash/addrmap"
 )
 
 // This file encodes JSON by hand, because an answer has up to 700 MB, and package json would need most of the time of a request.

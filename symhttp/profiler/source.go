@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"symkeep/internal/addrmap"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/symhttp"
 )
 

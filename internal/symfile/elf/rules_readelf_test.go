@@ -16,7 +16,7 @@ import (
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symfile/symfiletest"
-	"symkeep/internal/tooltest"
+	"symkeep/internal/testenv/tooltest"
 )
 
 var undefinedRegister = regexp.MustCompile(`\w+=\? ?`)

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symfile/pdb"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // checkCopy adds a stream to a PDB, checks that nothing else changed, and returns the copy. It returns nil if the PDB is not writable.

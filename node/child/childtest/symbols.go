@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"symkeep/internal/cab"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 // A Blob is a packed file on the disk.

@@ -15,10 +15,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/gossip"
-	"symkeep/internal/gossip/gossiptest"
-	"symkeep/internal/memnet"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/internal/gossip"
+	"symkeep/node/internal/gossip/gossiptest"
 	"symkeep/raftfsm"
 )
 

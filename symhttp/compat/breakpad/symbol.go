@@ -12,10 +12,10 @@ import (
 	"regexp"
 	"strings"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/breakpad"
 	"symkeep/internal/symid"
-	"symkeep/internal/upload"
 )
 
 // A symbol is what a client says about its file. Any field may be empty.

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )

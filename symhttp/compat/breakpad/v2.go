@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )

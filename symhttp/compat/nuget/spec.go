@@ -17,7 +17,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/container"
+	"symkeep/internal/files/container"
 	"symkeep/internal/symfile"
 )
 

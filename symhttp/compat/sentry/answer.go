@@ -3,7 +3,7 @@ package sentry
 import (
 	"fmt"
 
-	"symkeep/internal/upload"
+	"symkeep/internal/api/upload"
 	"symkeep/symhttp/compat"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/fault"
-	"symkeep/internal/upload"
+	"symkeep/internal/sys/fault"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 	"symkeep/symhttp/gate"

@@ -9,8 +9,8 @@ import (
 	"hash"
 	"io"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/upload"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )

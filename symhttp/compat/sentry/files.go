@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/container"
-	"symkeep/internal/sourcebundle"
-	"symkeep/internal/upload"
+	"symkeep/internal/files/container"
+	"symkeep/internal/files/sourcebundle"
 )
 
 // onlyForSentry are the beginnings of files that the client sends beside debug files, and that no debugger requests: the line

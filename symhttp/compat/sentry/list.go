@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"slices"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
-	"symkeep/internal/upload"
 )
 
 // maxList limits the body of a request to assemble, in bytes.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
-	"symkeep/internal/upload"
 )
 
 func sumOf(text string) upload.SHA1 { return sha1.Sum([]byte(text)) }

@@ -8,12 +8,12 @@ import (
 	"os"
 	"testing"
 
-	"symkeep/internal/fulltest"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/dwarf"
 	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/symfiletest"
+	"symkeep/internal/testenv/fulltest"
 )
 
 var fuzzedSections = []string{"info", "abbrev", "line", "str", "line_str", "str_offsets", "addr", "ranges", "rnglists",

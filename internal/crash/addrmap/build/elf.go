@@ -1,0 +1,39 @@
+package build
+
+import (
+	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/symfile/elf"
+)
+
+func readELF(in Input, w *addrmap.Writer) error {
+	f, err := elf.Parse(in.File, in.File.Size())
+	if err != nil {
+		return err
+	}
+	if f.Type == elf.TypeRel {
+		return errRelocatable
+	}
+	w.Base = elfBase(f)
+	if err := addELFDWARF(in, f, w); err != nil {
+		return err
+	}
+	if err := addGoOfELF(f, w); err != nil {
+		return err
+	}
+	damaged, err := f.Rules(w.Base, w)
+	if w.Damaged += damaged; err != nil {
+		return err
+	}
+	return f.CodeSymbols(w.Base, w)
+}
+
+// elfBase returns the address of the first PT_LOAD segment.
+func elfBase(f *elf.File) uint64 {
+	const load = 1
+	for _, s := range f.Segments {
+		if s.Type == load {
+			return s.Addr
+		}
+	}
+	return 0
+}

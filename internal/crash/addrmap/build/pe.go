@@ -1,0 +1,31 @@
+package build
+
+import (
+	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/symfile/dwarf/functions"
+	"symkeep/internal/symfile/pe"
+)
+
+func readPE(in Input, w *addrmap.Writer) error {
+	f, err := pe.Open(in.File, in.File.Size())
+	if err != nil {
+		return err
+	}
+	w.Base = f.ImageBase
+	if err := addDWARF(in, functions.Module{File: f, Code: f.Code()}, w); err != nil {
+		return err
+	}
+	if err := addGoOfPE(f, w); err != nil {
+		return err
+	}
+	if err := f.CodeSymbols(w); err != nil {
+		return err
+	}
+	damaged, err := f.Rules(w)
+	if w.Damaged += damaged; err != nil {
+		return err
+	}
+	damaged, err = f.DWARFRules(w)
+	w.Damaged += damaged
+	return err
+}

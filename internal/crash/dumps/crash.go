@@ -1,0 +1,169 @@
+package dumps
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"symkeep/internal/api"
+	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/cfi"
+	"symkeep/internal/symfile/elf"
+	"symkeep/internal/symfile/minidump"
+	"symkeep/internal/validate"
+)
+
+// MaxText bounds a crash as text, in bytes.
+const MaxText = maxLog
+
+// Content has the results of ReadCrash and Read for an uploaded file, with their errors as text.
+type Content struct {
+	Crash   *api.Crash `json:"crash,omitempty"`
+	NoCrash string     `json:"no_crash,omitempty"`
+	Other   bool       `json:"other,omitempty"` // the error wraps ErrNoFrames
+	Keys    *Subject   `json:"keys,omitempty"`
+	NoKeys  string     `json:"no_keys,omitempty"`
+}
+
+// ReadCrash returns the crash in a dump or text of size bytes. Of a dump it reads only the registers, the stacks and the list of
+// modules. name is for errors. The error wraps ErrNoFrames for a file of another kind.
+func ReadCrash(r io.ReaderAt, size int64, name string, offsets Offsets) (c api.Crash, err error) {
+	id, err := validate.Identify(r, size, "")
+	switch {
+	case err != nil:
+	case id.Class == validate.ClassDump && id.Format == symfile.Minidump:
+		if c, err = minidumpCrash(r, size); errors.Is(err, minidump.ErrHeader) {
+			err = fmt.Errorf("%w: copy it again, or get another dump", err)
+		}
+	case id.Class == validate.ClassDump && id.Format == symfile.ELF:
+		if c, err = coreCrash(r, size); errors.Is(err, elf.ErrTruncated) {
+			err = cutCore(err)
+		}
+	case id.Format == symfile.ELF && hasCoreType(r):
+		_, cause := elf.Parse(r, size)
+		err = cutCore(cause)
+	case id.Class == validate.ClassDump:
+		err = errors.New("a core dump of another system: wanted a minidump or an ELF core dump")
+	case id.Class == validate.ClassCompressed || startsWith(r, lz4Magic):
+		err = errors.New("compressed: unpack it first")
+	case startsWith(r, "PAGEDUMP") || startsWith(r, "PAGEDU64"):
+		err = errors.New("a dump of the Windows kernel, wanted a minidump of a process: open it in WinDbg")
+	case startsWith(r, "USERDUMP") || startsWith(r, "USERDU64"):
+		err = errors.New("a dump in the old format of `.dump /f`, wanted a minidump: open it in WinDbg, and save it with `.dump /ma`")
+	case id.Class == validate.ClassContainer:
+		err = noCrashError("an archive, wanted a dump or a crash report: unpack it first")
+	case id.Class == validate.ClassSymbol || id.Class == validate.ClassObject:
+		err = noCrashError("a program or symbol file, wanted a dump or a crash report: `symkeep push` uploads symbols")
+	case size == 0:
+		err = noCrashError("empty, wanted a dump or a crash report")
+	case size > MaxText:
+		err = errors.New("no dump, and more than 64 MiB of text: cut out the part with the crash")
+	default:
+		var text []byte
+		if text, err = io.ReadAll(io.NewSectionReader(r, 0, size)); err == nil {
+			return CrashFromText(name, text, offsets)
+		}
+	}
+	if err != nil {
+		return api.Crash{}, fmt.Errorf("%s: %w", name, err)
+	}
+	return c, nil
+}
+
+func cutCore(cause error) error {
+	return fmt.Errorf("a core dump that is cut off or damaged: %v: copy it again, or check `ulimit -c` and the free space where it was written", cause)
+}
+
+// A noCrashError is ErrNoFrames with a text that says what the file is.
+type noCrashError string
+
+func (e noCrashError) Error() string { return string(e) }
+func (noCrashError) Unwrap() error   { return ErrNoFrames }
+
+// lz4Magic starts the core dumps of older versions of systemd.
+const lz4Magic = "\x04\x22\x4d\x18"
+
+func startsWith(r io.ReaderAt, magic string) bool {
+	b := make([]byte, len(magic))
+	n, _ := r.ReadAt(b, 0) // the next read reports an error of the disk
+	return string(b[:n]) == magic
+}
+
+// hasCoreType reports whether the header of a little-endian ELF file says that it is a core dump. Identify needs more than the header.
+func hasCoreType(r io.ReaderAt) bool {
+	var kind [2]byte
+	_, err := r.ReadAt(kind[:], 16)
+	return err == nil && kind == [2]byte{byte(elf.TypeCore), 0}
+}
+
+// systemNames has the names of rust-minidump for systems.
+var systemNames = map[minidump.OS]string{minidump.Windows: "Windows NT", minidump.Linux: "Linux", minidump.Android: "Android", minidump.MacOS: "Mac OS X", minidump.IOS: "iOS"}
+
+func minidumpCrash(r io.ReaderAt, size int64) (api.Crash, error) {
+	d, err := minidump.Parse(r, size)
+	if err != nil {
+		return api.Crash{}, err
+	}
+	p, err := minidump.Process(r, size)
+	if err != nil {
+		return api.Crash{}, err
+	}
+	memory, err := minidump.Memory(r, size)
+	if err != nil {
+		return api.Crash{}, err
+	}
+	var modules []api.CrashModule
+	for _, from := range d.Modules {
+		modules = append(modules, minidumpModule(d, from).loadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize)))
+	}
+	return dumpCrash(systemNames[d.OS], p, modules, memory)
+}
+
+func coreCrash(r io.ReaderAt, size int64) (api.Crash, error) {
+	core, err := elf.Parse(r, size)
+	if err != nil {
+		return api.Crash{}, err
+	}
+	p, err := core.Process()
+	if err != nil {
+		return api.Crash{}, err
+	}
+	images, err := core.CoreImages()
+	if err != nil {
+		return api.Crash{}, err
+	}
+	var modules []api.CrashModule
+	for _, from := range images {
+		m := mappedModule(from.Mapped).loadedAt(api.Hex(from.Start), api.Hex(from.Size))
+		m.CodeStart, m.CodeEnd = api.Hex(from.Code.Start), api.Hex(from.Code.End)
+		modules = append(modules, m)
+	}
+	return dumpCrash(systemNames[minidump.Linux], p, modules, core.CoreMemory())
+}
+
+// loadedAt returns the module for a Crash.
+func (m module) loadedAt(base, size api.Hex) api.CrashModule {
+	out := api.CrashModule{Name: shorten(m.name), Base: base, Size: min(size, ^base), System: m.system || vdso[m.name], Vendor: m.vendor, Problem: m.problem}
+	for _, k := range m.keys {
+		out.Keys = append(out.Keys, api.ModuleKey{Role: k.role, Q: k.key.Query()})
+	}
+	return out
+}
+
+// dumpCrash returns the crash of a process. It reads the stacks from memory, by address.
+func dumpCrash(system string, p *cfi.Process, modules []api.CrashModule, memory io.ReaderAt) (c api.Crash, err error) {
+	switch {
+	case len(p.Threads) == 0:
+		return c, errors.New("the dump has no threads")
+	case cfi.ArchOf(p.Arch) == nil:
+		return c, fmt.Errorf("a dump of the processor %q, wanted x86, x64 or arm64: `symkeep fetch` downloads its symbols for a debugger", p.Arch)
+	case len(p.Threads) > api.MaxCrashThreads || len(modules) > api.MaxCrashModules:
+		return c, fmt.Errorf("%d threads and %d modules, wanted at most %d and %d", len(p.Threads), len(modules), api.MaxCrashThreads, api.MaxCrashModules)
+	}
+	c = api.Crash{System: api.SystemInfo{OS: system, CPU: cpuNames[p.Arch]}, Modules: modules}
+	if p.Crashing >= 0 {
+		c.Info = api.CrashInfo{Type: p.Reason, Address: new(api.Hex(p.Address)), Thread: new(p.Crashing)}
+	}
+	c.Threads, err = readThreads(p, memory)
+	return c, err
+}

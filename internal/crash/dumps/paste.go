@@ -1,0 +1,237 @@
+package dumps
+
+import (
+	"bytes"
+	"encoding/json"
+	"html"
+	"io"
+	"mime/quotedprintable"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"symkeep/internal/symfile"
+	"symkeep/internal/symid"
+)
+
+// This file undoes what terminals, mail programs, chats and web pages do to a text before people pass it to find.
+
+// PastedQuery returns the key, id or URL in a text without the quotes and invisible characters that came with it. If the text is
+// something else, it returns the text and false.
+func PastedQuery(text string) (query string, ok bool) {
+	plain := strings.TrimSpace(plainText([]byte(text)))
+	bare := strings.TrimFunc(plain, func(r rune) bool { return endsWord(r) || r == '.' })
+	for _, q := range []string{plain, bare, plainDashes(bare), text} {
+		if _, err := symid.ParseQuery(q); err == nil && !strings.Contains(q, "\n") {
+			return q, true
+		}
+	}
+	return text, false
+}
+
+var (
+	lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n",
+		"\xff\xfe", "", "\xfe\xff", "", "\x00", "", // UTF-32, or UTF-16 that PowerShell has appended to other text
+		"\u00c2\u00a0", " ") // a no-break space that was encoded twice
+	terminalCode = regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]_][^\x07\x1b\n]*(?:\x07|\x1b\\)|\(B)`) // ECMA-48, sections 5.4 and 5.6
+	entity       = regexp.MustCompile(`&(?:amp;)*#?\w{1,31};`)
+	htmlMark     = regexp.MustCompile(`<(?:/[\w:]+>|(?i:w?br)\b)`)
+	blockTag     = regexp.MustCompile(`</?(?i:br|p|div|pre|li|tr|blockquote)(?:\s[^<>]*)?/?>`)
+	cellTag      = regexp.MustCompile(`</?(?i:td|th)(?:\s[^<>]*)?>`)
+	inlineTag    = regexp.MustCompile(`</?(?i:a|b|i|u|em|strong|span|font|code|tt|mark|wbr|o:p)(?:\s[^<>]*)?/?>`)
+	linkTarget   = regexp.MustCompile(`href="([^"<>]*)"`)
+	quoteMarks   = regexp.MustCompile(`\n(?: ?>)+ ?`)
+)
+
+// plainText converts a text to UTF-8 with the line ends of Unix, and removes colors, HTML, RTF and the quotation marks of mails.
+// PowerShell and `.logopen /u` write UTF-16.
+func plainText(data []byte) string {
+	data = asUTF8(data)
+	if bytes.HasPrefix(data, []byte(`{\rtf1`)) {
+		data = rtfToken.ReplaceAllFunc(data, rtfText)
+	} else if isQuotedPrintable(data) {
+		if decoded, err := io.ReadAll(quotedprintable.NewReader(bytes.NewReader(data))); err == nil {
+			data = decoded
+		}
+	}
+	text := replace(lineEnds.Replace(string(data)), terminalCode, "")
+	if entity.MatchString(text) {
+		text = entity.ReplaceAllStringFunc(text, func(e string) string {
+			return html.UnescapeString(strings.ReplaceAll(html.UnescapeString(e), "amp;", ""))
+		})
+	}
+	var links strings.Builder // the text of a link may be shortened
+	for _, m := range linkTarget.FindAllStringSubmatch(text, maxLinks) {
+		links.WriteString("\n" + m[1])
+	}
+	if htmlMark.MatchString(text) { // otherwise <P> or <B> is a part of a function's name
+		text = replace(replace(replace(text, blockTag, "\n"), cellTag, " "), inlineTag, "")
+	}
+	return replace("\n"+plainCharacters(text+links.String()), quoteMarks, "\n")[1:]
+}
+
+const maxLinks = 100_000
+
+var (
+	mailEscape = regexp.MustCompile(`=(?:3D|09|(?:20)?\r?\n)`)
+	bareEquals = regexp.MustCompile(`=[0-9A-F]?[^0-9A-F\r\n]`)
+)
+
+// isQuotedPrintable reports whether a text is a mail in this encoding, or a part of one. RFC 2045, section 6.7.
+func isQuotedPrintable(data []byte) bool {
+	return bytes.Contains(data, []byte(": quoted-printable")) || bytes.Contains(data, []byte("=C2=A0")) ||
+		mailEscape.Match(data) && !bareEquals.Match(data)
+}
+
+// rtfToken matches everything in RTF but plain characters. TextEdit and WordPad save texts in this format.
+var rtfToken = regexp.MustCompile(`(?s)\\(?:[a-z]+(?:-?\d+)? ?|'[0-9a-fA-F]{2}|.)|[{}\r\n]`)
+
+// rtfText returns the characters for a match of rtfToken.
+func rtfText(token []byte) []byte {
+	switch word := strings.TrimSuffix(string(token), " "); {
+	case word == `\par`, word == `\pard`, word == `\line`, word == `\u8232`, word == "\\\n", word == "\\\r":
+		return []byte{'\n'}
+	case word == `\tab`, word == `\~`:
+		return []byte{'\t'}
+	case word == `\\`, word == `\{`, word == `\}`:
+		return token[1:]
+	case strings.HasPrefix(word, `\'`):
+		return []byte{byte(parseHex(word[2:]))} // plainCharacters reads it as Windows-1252
+	}
+	return nil
+}
+
+// asUTF8 decodes UTF-16, and removes a byte order mark.
+func asUTF8(data []byte) []byte {
+	data, _ = io.ReadAll(symfile.NewTextReader(bytes.NewReader(data))) // reading from memory cannot fail
+	return data
+}
+
+// replace is ReplaceAllString, but copies no text without a match.
+func replace(text string, form *regexp.Regexp, with string) string {
+	if !form.MatchString(text) {
+		return text
+	}
+	return form.ReplaceAllString(text, with)
+}
+
+// plainCharacters replaces blanks, line ends and double quotes by those of ASCII, and removes invisible characters. It reads bytes
+// that are not UTF-8 as Windows-1252. Other characters stay, because file names may have them.
+func plainCharacters(text string) string {
+	var b strings.Builder
+	b.Grow(len(text))
+	for last := ' '; text != ""; {
+		r, n := utf8.DecodeRuneInString(text)
+		if r == utf8.RuneError && n == 1 {
+			r = charmap.Windows1252.DecodeByte(text[0])
+		}
+		text = text[n:]
+		switch {
+		case r < utf8.RuneSelf:
+		case strings.ContainsRune("\u3000\u200c\u200d", r) && last >= utf8.RuneSelf && unicode.IsLetter(last): // as in Japanese or Persian names
+		case strings.ContainsRune("\u0085\u2028\u2029", r):
+			r = '\n'
+		case unicode.IsSpace(r) || r == '\u2800':
+			r = ' '
+		case unicode.In(r, unicode.Cf, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point):
+			continue
+		case strings.ContainsRune("“”„‟", r):
+			r = '"'
+		case r == '\u2010' || r == '\u2011': // these look exactly like a hyphen
+			r = '-'
+		}
+		b.WriteRune(r)
+		last = r
+	}
+	return b.String()
+}
+
+// plainDashes replaces typographic dashes. It is not for file names.
+func plainDashes(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r >= utf8.RuneSelf && unicode.Is(unicode.Pd, r) || r == '\u2212' {
+			return '-'
+		}
+		return r
+	}, text)
+}
+
+// jsonValue matches a string with an escape, after the name of a field.
+var jsonValue = regexp.MustCompile(`": ?"[^"\\\n]*(?:\\.[^"\\\n]*)+"`)
+
+// expandJSON replaces the strings in a JSON text by their lines. Exports of chats, tickets and log servers have this form.
+func expandJSON(text string) string {
+	if !jsonValue.MatchString(text) {
+		return text
+	}
+	return jsonValue.ReplaceAllStringFunc(text, func(field string) string {
+		var value string
+		if json.Unmarshal([]byte(field[2:]), &value) != nil {
+			return field
+		}
+		return `": ` + plainText([]byte(value)) + "\n"
+	})
+}
+
+// logRecord matches a line of a log in JSON, as Docker and journalctl write it: the fields before the message, the message, and the rest.
+var logRecord = newForm(`":`, `^(.*?[{,] ?)"(?i:log|message|msg)": ?("(?:[^"\\]|\\.)*")(.*\})$`)
+
+// withoutRecords replaces each record of a log in JSON by its message, unless another field may have frames.
+func withoutRecords(text string) string {
+	var b strings.Builder
+	b.Grow(len(text))
+	for line := range strings.SplitSeq(text, "\n") {
+		var message string
+		m := logRecord.match(line)
+		if m != nil && !strings.Contains(m[1]+m[3], "0x") && !strings.Contains(m[1]+m[3], `\n`) && json.Unmarshal([]byte(m[2]), &message) == nil {
+			line = strings.TrimSuffix(plainText([]byte(message)), "\n")
+		}
+		b.WriteString(line)
+		b.WriteByte('\n')
+	}
+	return b.String()
+}
+
+// cellEdge matches the cells of a CSV file up to the start of a cell with several lines, or from its end on.
+var cellEdge = regexp.MustCompile(`^(?:(?:"[^"]*"|[^",;]*)[,;])*"|"(?:[,;].*)?$`)
+
+// withoutCellEdge removes the other cells from the first and the last line of a cell.
+func withoutCellEdge(line string) string {
+	if strings.Count(line, `"`)%2 == 0 {
+		return line
+	}
+	return cellEdge.ReplaceAllString(line, "")
+}
+
+var (
+	slackLink      = regexp.MustCompile(`<https?://[^<>|\s]*\|([^<>]*)>`)
+	markdownLink   = regexp.MustCompile(`\[([^\[\]]*)\]\(https?://[^()\s]*\)`)
+	markdownEscape = regexp.MustCompile(`\\([[:punct:]])`)
+	markup         = strings.NewReplacer("*", "", "`", "", "~~", "", "¥", `\`, "₩", `\`, // Japanese and Korean fonts show a backslash in this way
+		"%2F", "/", "%2f", "/", "%5C", `\`, "%5c", `\`) // mail filters put a URL into the query of their own URL
+)
+
+// withoutMarkup returns a line as a chat would show it. A line of a log may look like markup too, as in C:\sym\_app.pdb, so the
+// caller has to search both forms.
+func withoutMarkup(line string) string {
+	if strings.Contains(line, "%2F") || strings.Contains(line, "%2f") {
+		line = strings.ReplaceAll(line, "%25", "%")
+	}
+	line = replace(replace(strings.ReplaceAll(line, "**", ""), slackLink, "$1"), markdownLink, "$1")
+	return markup.Replace(replace(line, markdownEscape, "$1"))
+}
+
+// endsWord reports whether a character may stand between a key and other words.
+func endsWord(r rune) bool {
+	if r < utf8.RuneSelf {
+		return r <= ' ' || strings.IndexByte("\"'`<>()[]{}:;,*?|=&#", byte(r)) >= 0
+	}
+	return unicode.In(r, unicode.P, unicode.S, unicode.Z)
+}
+
+// isDecoration reports whether a character may touch a key, such as the full stop of a sentence, the mark for italics, or a word of
+// a language that is written without blanks.
+func isDecoration(r rune) bool { return r >= utf8.RuneSelf || strings.ContainsRune(".!_~+-", r) }

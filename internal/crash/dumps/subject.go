@@ -1,0 +1,112 @@
+// Package dumps finds the keys in a file that a debugger would request. For a symbol file or a program,
+// these are its own keys. For a minidump, an ELF core dump or an Apple crash report, they are the keys of the
+// loaded modules. For a log of a debugger, they are the keys in its text, even if it was pasted from a
+// chat or a web page. The package also assigns the answers of the cluster to the modules.
+//
+// Dumps may have any size, because they are not loaded into memory. A log is loaded, and may have up to 64
+// MiB. The files are not trusted, so a node reads them in a child process with limited memory.
+package dumps
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/elf"
+	"symkeep/internal/symfile/minidump"
+	"symkeep/internal/symid"
+	"symkeep/internal/validate"
+)
+
+// A Subject has the keys that a file contains.
+type Subject struct {
+	Queries []api.FindQuery `json:"queries"`
+	// Modules has the modules of a dump or crash report, in the order of their queries. It is nil for other files.
+	Modules []Module `json:"modules"`
+}
+
+// A Module is an image that a process had loaded.
+type Module struct {
+	Name    string        `json:"name"` // base name
+	Arch    string        `json:"arch,omitempty"`
+	System  bool          `json:"system,omitempty"`  // part of macOS or iOS, so only Apple has the symbols
+	Vendor  bool          `json:"vendor,omitempty"`  // its folder or name belongs to the system or a runtime
+	Roles   []api.KeyRole `json:"roles,omitempty"`   // one for each of its queries
+	Problem string        `json:"problem,omitempty"` // why it has no queries
+
+	// Only the process that has read the file knows the following.
+	Keys []symid.Key `json:"-"` // one for each of its queries
+	Path string      `json:"-"` // on the machine that wrote the dump; empty if unknown
+}
+
+// Read returns the keys in a file. path is the name of the file in errors and keys; Read does not open it.
+func Read(f *os.File, size int64, path string) (s Subject, err error) {
+	id, err := validate.Identify(f, size, validate.ServedName(filepath.ToSlash(path), catalog.Digest{}))
+	if err != nil {
+		return s, fmt.Errorf("%s: %w", path, err)
+	}
+	switch {
+	case id.Class == validate.ClassDump && id.Format == symfile.Minidump:
+		var d *minidump.Dump
+		if d, err = minidump.Parse(f, size); err == nil {
+			return modulesSubject(append(minidumpModules(d), minidumpAssemblies(f, size, d)...)), nil
+		}
+	case id.Class == validate.ClassDump && id.Format == symfile.ELF:
+		var ms []module
+		if ms, err = coreModules(f, size); err == nil {
+			return modulesSubject(ms), nil
+		}
+	case id.Class == validate.ClassDump:
+		err = errors.New("a core dump of another system: wanted a minidump or an ELF core dump")
+	case id.Class == validate.ClassCompressed:
+		err = errors.New("compressed: unpack it first")
+	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a JSON file may be a crash report
+		return logSubject(path, f)
+	default:
+		return ownKeys(path, id)
+	}
+	return s, fmt.Errorf("%s: %w", path, err)
+}
+
+// ownKeys returns the keys of a symbol file or program, each with the path that people should see. It omits
+// shared keys, for which nodes may serve another file, and other spellings of the same name.
+func ownKeys(path string, id validate.Identity) (Subject, error) {
+	var s Subject
+	for i, k := range id.Keys {
+		respelled := slices.ContainsFunc(id.Keys[:i], func(earlier catalog.RankedKey) bool {
+			low, ok := earlier.Key.Lowered()
+			return ok && low.Index() == k.Key.Index()
+		})
+		if k.Rank == validate.RankShared || respelled {
+			continue
+		}
+		s.Queries = append(s.Queries, api.FindQuery{Q: k.Key.Query(), Name: symid.BaseName(path)})
+	}
+	if len(s.Queries) == 0 {
+		return s, fmt.Errorf("%s: no key: debuggers cannot ask for it: see `symkeep check %s`", path, path)
+	}
+	return s, nil
+}
+
+// coreModules returns the modules of an ELF core dump.
+func coreModules(f *os.File, size int64) ([]module, error) {
+	core, err := elf.Parse(f, size)
+	if err != nil {
+		return nil, err
+	}
+	mapped, err := core.Core()
+	if err != nil {
+		return nil, err
+	}
+	var ms []module
+	for _, m := range mapped {
+		ms = append(ms, mappedModule(m))
+	}
+	managed, err := coreAssemblies(core)
+	return append(ms, managed...), err
+}

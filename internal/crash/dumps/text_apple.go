@@ -1,0 +1,191 @@
+package dumps
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+)
+
+// This file reads the stacks in Apple's crash reports: the text of a .crash file, and the JSON of an .ips file. A "translated report"
+// has both. apple.go names the sources.
+
+var (
+	//	4   My App      	0x0000000100052d10 0x10004c000 + 27920
+	//	5   UIKit       	0x000000018cb8d418 -[UIApplication sendEvent:] + 96 (UIApplication.m:12)
+	appleFrame = newForm("0x", `(?:^|\s)(\d{1,6})\s+(\S.*?)\s+0x(HEX)(?:\s+(.*?)(?: \+ (\d{1,18})(?: [(\[].*)?)?)?$`)
+	// appleNumber matches the padded number of a frame and the name of its image, after an unknown prefix that has a number too.
+	appleNumber = newForm("  ", `(?:^|\s)(\d{1,3})  +(\S.*)`)
+	// appleAddresses matches the last exception backtrace of older reports.
+	appleAddresses = newForm("(0x", `^\(((?:0xHEX ?)+)\)$`)
+	appleRange     = newForm("<", `0x(HEX)\s+\p{Pd}\s+0x(HEX)`)
+	appleThread    = newForm("Thread ", `^(Thread \d+)(?:( name)|( Crashed))?::?\s*(.*)$`)
+	appleBacktrace = newForm(" Backtrace", `^(Last Exception Backtrace|Application Specific Backtrace \d+):$`)
+	appleField     = newForm(":", `^(?:\S+: )?(Exception Type|Exception Subtype|Exception Codes|Code Type|OS Version):\s+(.+)`)
+	appleAddress   = newForm(" at 0x", ` at 0x(HEX)`)
+)
+
+func (t *crashText) appleFrame(line string) bool {
+	if m := appleAddresses.match(line); m != nil && t.next.Name == api.LastException {
+		for address := range strings.FieldsSeq(m[1]) {
+			f := api.CrashFrame{Module: -1, Offset: parseHex(address[2:]), Return: true}
+			t.add(noNumber, f)
+			t.placeLater(f.Offset, "")
+		}
+		return true
+	}
+	if !strings.Contains(line, " + ") && !t.open && t.next.Name == "" { // many lines of logs have a number and an address
+		return false
+	}
+	m := appleFrame.match(line)
+	if m == nil || len(m[3]) < 8 || m[4] == "" || m[5] == "" && m[0] != line { // not "write of size 4 at 0x7f001234 by main thread"
+		return false
+	}
+	if strings.HasSuffix(line, "[inlined]") { // the next line has the same address
+		t.inlined++
+		return true
+	}
+	if n := appleNumber.match(m[2]); n != nil {
+		m[1], m[2] = n[1], n[2]
+	}
+	number, name, address, from := int(parseDecimal(m[1])), m[2], parseHex(m[3]), m[4]
+	f := api.CrashFrame{Module: -1, Offset: api.Hex(parseDecimal(m[5])), Return: t.isCaller(number) || strings.Contains(t.next.Name, " Backtrace")}
+	isBase := strings.HasPrefix(from, "0x") || from == name
+	if !isBase && from != "???" {
+		f.Function = from
+	}
+	switch {
+	case m[5] == "" || name == "???" || f.Offset > address || from == "<redacted>":
+		f.Offset, name = address, ""
+	case !isBase:
+		f.Symbol = from
+	}
+	t.add(number, f)
+	t.placeLater(address, name)
+	return true
+}
+
+func (t *crashText) appleHeading(line string) {
+	if m := appleThread.match(line); m != nil {
+		name := m[1]
+		if m[4] != "" {
+			name += ": " + m[4]
+		} else if strings.HasPrefix(t.next.Name, name+": ") { // iOS has the name in a line of its own
+			name = t.next.Name
+		}
+		t.start(name, 0)
+		t.crashes = m[3] != ""
+	} else if m := appleBacktrace.match(line); m != nil {
+		t.start(m[1], 0)
+	} else if m := appleField.match(line); m != nil {
+		t.appleField(m[1], m[2])
+	} else if m := appleRange.match(line); m != nil {
+		for _, image := range appleModules(appleImages(line)) {
+			t.addImage(image, parseHex(m[1]), parseHex(m[2]))
+		}
+	}
+}
+
+func (t *crashText) appleField(name, value string) {
+	switch c := &t.crash; name {
+	case "Exception Type":
+		c.Info.Type = cmp.Or(c.Info.Type, shorten(value))
+	case "Code Type":
+		cpu, _, _ := strings.Cut(value, " ")
+		c.System.CPU = cpuNames[strings.ToLower(cpu)]
+	case "OS Version":
+		if c.System.OS = "iOS"; strings.HasPrefix(strings.ToLower(value), "mac") {
+			c.System.OS = "Mac OS X"
+		}
+	default:
+		if m := appleAddress.match(value); m != nil && c.Info.Address == nil {
+			c.Info.Address = new(parseHex(m[1]))
+		}
+	}
+}
+
+type ipsThread struct {
+	ID        uint64     `json:"id"`
+	Name      string     `json:"name"`
+	Queue     string     `json:"queue"`
+	Triggered bool       `json:"triggered"`
+	Frames    []ipsFrame `json:"frames"`
+}
+
+type ipsFrame struct {
+	Image  *int   `json:"imageIndex"`
+	Offset uint64 `json:"imageOffset"`
+	Symbol string `json:"symbol"`
+	Inline bool   `json:"inline"` // the next frame has the same address
+}
+
+type ipsImage struct {
+	appleImage
+	Base uint64 `json:"base"`
+}
+
+// parseIPS returns the stacks in the JSON of a report, or nil if the text lacks its threads or its images.
+func parseIPS(text string) *crashText {
+	images := ipsField[[]ipsImage](text, "usedImages")
+	if len(images) == 0 {
+		return nil
+	}
+	t := newCrashText()
+	modules := make([]int, len(images)) // indexes in the crash
+	for i, image := range images {
+		modules[i] = -1
+		if image.Name+image.Path != "" && t.tooLarge() == nil { // an image without a name stands for addresses outside all images
+			modules[i] = t.moduleIndex(appleModules([]appleImage{image.appleImage})[0], api.Hex(image.Base), api.Hex(image.Size))
+		}
+	}
+	addFrames := func(frames []ipsFrame, isCaller bool) {
+		for _, from := range slices.DeleteFunc(frames, func(f ipsFrame) bool { return f.Inline }) {
+			f := api.CrashFrame{Module: -1, Offset: api.Hex(from.Offset), Return: isCaller, Function: from.Symbol}
+			if i := from.Image; i != nil && *i >= 0 && *i < len(images) {
+				f.Module = modules[*i]
+			}
+			t.add(noNumber, f)
+			isCaller = true
+		}
+	}
+	for _, thread := range ipsField[[]ipsThread](text, "threads") {
+		t.start(cmp.Or(thread.Name, thread.Queue), thread.ID)
+		t.crashes = thread.Triggered
+		if addFrames(thread.Frames, false); !t.open { // a thread without frames keeps its number
+			t.crash.Threads = append(t.crash.Threads, t.next)
+		}
+	}
+	if t.frames == 0 {
+		return nil
+	}
+	t.start(api.LastException, 0)
+	t.crashes = false
+	addFrames(ipsField[[]ipsFrame](text, "lastExceptionBacktrace"), true)
+
+	exception := ipsField[struct{ Type, Signal, Subtype string }](text, "exception")
+	if exception.Signal != "" {
+		exception.Type += " (" + exception.Signal + ")"
+	}
+	t.appleField("Exception Type", exception.Type)
+	t.appleField("Exception Subtype", exception.Subtype)
+	t.appleField("Code Type", ipsField[string](text, "cpuType"))
+	t.appleField("OS Version", ipsField[struct{ Train string }](text, "osVersion").Train)
+	return t
+}
+
+// ipsField returns the value of the first field with a name, or the zero value if it is missing or damaged. It does not need the rest
+// of the report, because forms and tickets cut off long texts.
+func ipsField[T any](text, name string) (value T) {
+	_, rest, _ := strings.Cut(text, `"`+name+`"`)
+	rest, ok := strings.CutPrefix(strings.TrimSpace(rest), ":")
+	var decoded T
+	if ok && json.NewDecoder(strings.NewReader(rest[:min(len(rest), maxIPSField)])).Decode(&decoded) == nil {
+		return decoded
+	}
+	return value
+}
+
+// maxIPSField bounds the memory for the decoded threads. It is in bytes of JSON.
+const maxIPSField = 8 << 20

@@ -1,0 +1,53 @@
+package walk
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"symkeep/internal/files/container"
+)
+
+// maxNamed is how many names an error lists.
+const maxNamed = 10
+
+// name gives every file its path inside the package: relative to its PATH
+// argument. Where two arguments hold the same path, both files get the argument
+// in front, such as x64/app.dll and arm64/app.dll; if that is not enough the push
+// is refused.
+func name(files []File) error {
+	count := map[string]int{}
+	for _, f := range files {
+		count[f.rel]++
+	}
+	seen := map[string]string{}
+	var clashes []error
+	for i, f := range files {
+		path := f.rel
+		if count[path] > 1 {
+			path = strings.TrimPrefix(argPrefix(f)+"/"+path, "/")
+		}
+		if other, ok := seen[path]; ok && len(clashes) < maxNamed {
+			clashes = append(clashes, fmt.Errorf("%s and %s would both be %q in the package: push a folder that holds both, or push them separately: %w",
+				other, f.Local, path, ErrUsage))
+		}
+		files[i].Path, seen[path] = path, f.Local
+	}
+	return errors.Join(clashes...)
+}
+
+// argPrefix is the folder that a PATH argument names, without what leads out of
+// the current one.
+func argPrefix(f File) string {
+	dir := f.arg
+	if f.Explicit {
+		dir = filepath.Dir(f.arg)
+	}
+	dir = filepath.ToSlash(filepath.Clean(strings.TrimPrefix(dir, filepath.VolumeName(dir))))
+	segs := strings.FieldsFunc(dir, func(r rune) bool { return r == '/' })
+	for len(segs) > 0 && (segs[0] == ".." || segs[0] == ".") {
+		segs = segs[1:]
+	}
+	return container.UTF8Name(strings.Join(segs, "/"))
+}

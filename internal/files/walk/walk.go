@@ -1,0 +1,249 @@
+// Package walk finds the files that the arguments of a command name: files, folders and patterns, without the files that
+// are excluded. It does not open the files.
+package walk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"symkeep/internal/files/container"
+	"symkeep/internal/symid"
+	"symkeep/internal/validate"
+)
+
+// ErrUsage is wrapped by errors that the caller's arguments cause.
+var ErrUsage = errors.New("wrong arguments")
+
+// A File is a file that an argument names.
+type File struct {
+	Local    string // as the system opens it
+	Path     string // inside the package, see name
+	Explicit bool   // the argument is the file itself
+
+	rel  string // relative to the PATH argument, slash-separated
+	arg  string // the PATH argument
+	root string // absolute path of the folder to which rel is relative
+}
+
+// A walker collects files below PATH arguments. A directory is read in the order
+// of names. A symbolic link to a file counts as the file, once; one to a directory
+// is not followed, so that there are no loops and no way out of a build tree.
+type walker struct {
+	skipped func(path, why string)
+	exclude *Exclusion
+	only    *glob // of the PATH that is read now; nil if it has no wildcards
+	files   []File
+	links   []File          // to be resolved once all real files are known
+	byReal  map[string]int  // canonical local path -> index in files
+	without map[string]bool // canonical local paths of what is excluded
+}
+
+// Files returns the files that paths name, in the order of the arguments and then of the names. It calls skipped for
+// entries of folders that are not files, such as pipes. An argument that names nothing is an ErrUsage.
+func Files(paths []string, exclude *Exclusion, skipped func(path, why string)) ([]File, error) {
+	if len(paths) == 0 {
+		return nil, fmt.Errorf("no PATH given, wanted files or folders: %w", ErrUsage)
+	}
+	w := &walker{skipped: skipped, exclude: exclude, byReal: map[string]int{}, without: map[string]bool{}}
+	for _, p := range paths {
+		var err error
+		if folder, pattern := splitPattern(p); pattern != nil {
+			err = w.matching(folder, pattern)
+		} else {
+			err = w.argument(p)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, l := range w.links {
+		if err := w.link(l); err != nil {
+			return nil, err
+		}
+	}
+	return w.files, name(w.files)
+}
+
+func (w *walker) argument(arg string) error {
+	if strings.TrimSpace(arg) == "" {
+		return fmt.Errorf("PATH is empty, wanted a file or folder: %w", ErrUsage)
+	}
+	fi, err := os.Stat(arg)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s: no such file or folder: %w", arg, ErrUsage)
+	case err != nil:
+		return err
+	case !fi.IsDir() && !fi.Mode().IsRegular():
+		return fmt.Errorf("%s: %s, wanted a file or folder: %w", arg, modeName(fi.Mode()), ErrUsage)
+	}
+	real, err := canonical(arg)
+	if err != nil {
+		return err
+	}
+	if fi.IsDir() {
+		return w.dir(arg, real, "", arg)
+	}
+	abs, err := filepath.Abs(arg) // for the name of an argument such as ".." or "."
+	if err != nil {
+		return err
+	}
+	f := File{Local: arg, rel: container.UTF8Name(filepath.Base(abs)), arg: arg, root: absolute(filepath.Dir(abs)), Explicit: true}
+	switch {
+	case !w.exclude.has(f.root, f.rel):
+		w.add(f, real)
+	case filepath.Base(abs) == filepath.Base(real): // else only a link to the file is excluded
+		w.without[real] = true
+	}
+	return nil
+}
+
+// canonical returns the absolute path of what local leads to.
+func canonical(local string) (string, error) {
+	real, err := filepath.EvalSymlinks(local)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Abs(real)
+}
+
+// dir reads one directory. real is its canonical path, rel its path inside arg.
+func (w *walker) dir(local, real, rel, arg string) error {
+	entries, err := os.ReadDir(local)
+	if err != nil {
+		return Unreadable(err)
+	}
+	root := absolute(arg)
+	for _, e := range entries {
+		f := File{Local: filepath.Join(local, e.Name()), rel: joinRel(rel, container.UTF8Name(e.Name())), arg: arg, root: root}
+		entryReal := filepath.Join(real, e.Name())
+		path := f.rel
+		if e.IsDir() {
+			path += "/"
+		}
+		linked := w.follows(f, e)
+		if w.only != nil && !w.only.match(path) && !((e.IsDir() || linked) && w.only.reaches(f.rel)) {
+			continue
+		}
+		if w.exclude.has(root, path) {
+			w.without[entryReal] = true
+			continue
+		}
+		switch mode := e.Type(); {
+		case linked:
+			target, err := canonical(f.Local)
+			if err == nil {
+				err = w.dir(f.Local, target, f.rel, arg)
+			}
+			if err != nil {
+				return err
+			}
+		case mode.IsDir():
+			if err := w.dir(f.Local, entryReal, f.rel, arg); err != nil {
+				return err
+			}
+		case mode.IsRegular():
+			w.add(f, entryReal)
+		case isLink(mode):
+			w.links = append(w.links, f)
+		default:
+			w.skipped(f.rel, modeName(mode))
+		}
+	}
+	return nil
+}
+
+// Unreadable says what to do about a file or folder that cannot be read.
+func Unreadable(err error) error {
+	return fmt.Errorf("%w; nothing was uploaded: make it readable or leave it out with --exclude", err)
+}
+
+// link resolves a symbolic link that a directory held. One to something excluded is passed
+// over, as is one that leads nowhere, unless its name says that a symbol file is missing.
+func (w *walker) link(f File) error {
+	fi, err := os.Stat(f.Local)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENOTDIR):
+		if IsSymbolName(f.rel) && !linkerName(f.rel) {
+			return fmt.Errorf("%s: a link to nothing under the name of a symbol file; nothing was uploaded: repair or remove it", f.Local)
+		}
+		w.skipped(f.rel, "a link to nothing")
+		return nil
+	case err != nil:
+		return Unreadable(err)
+	case fi.IsDir():
+		w.skipped(f.rel, "a link to a folder: name the folder on the command line to scan it")
+		return nil
+	case !fi.Mode().IsRegular():
+		w.skipped(f.rel, modeName(fi.Mode()))
+		return nil
+	}
+	real, err := canonical(f.Local)
+	if err != nil {
+		return err
+	}
+	if !w.excluded(real) {
+		w.add(f, real)
+	}
+	return nil
+}
+
+// excluded reports whether a canonical path is that of something excluded, or below it.
+func (w *walker) excluded(real string) bool {
+	for !w.without[real] {
+		parent := filepath.Dir(real)
+		if parent == real {
+			return false
+		}
+		real = parent
+	}
+	return true
+}
+
+func (w *walker) add(f File, real string) {
+	if i, ok := w.byReal[real]; ok {
+		w.files[i].Explicit = w.files[i].Explicit || f.Explicit
+		return
+	}
+	w.byReal[real] = len(w.files)
+	w.files = append(w.files, f)
+}
+
+// isLink reports whether an entry of a folder may lead elsewhere. Go reports a junction of Windows as irregular.
+func isLink(m fs.FileMode) bool { return m&(fs.ModeSymlink|fs.ModeIrregular) != 0 }
+
+func joinRel(rel, name string) string {
+	if rel == "" {
+		return name
+	}
+	return rel + "/" + name
+}
+
+// IsSymbolName reports whether a scan takes the file seriously by its name alone.
+func IsSymbolName(rel string) bool {
+	return !validate.Ignored(validate.File{Path: symid.BaseName(rel)}, validate.Identity{Class: validate.ClassUnknown})
+}
+
+// linkerName reports whether rel is that of a shared library, for which a link need not lead
+// anywhere: packages for developers hold libx.so without the library.
+func linkerName(rel string) bool {
+	name := symid.Fold(symid.BaseName(rel))
+	return strings.HasSuffix(name, ".dylib") || strings.HasSuffix(strings.TrimRight(name, ".0123456789"), ".so") // libx.so.1.2
+}
+
+func modeName(m fs.FileMode) string {
+	switch {
+	case m&fs.ModeNamedPipe != 0:
+		return "a pipe"
+	case m&fs.ModeSocket != 0:
+		return "a socket"
+	case m&fs.ModeDevice != 0:
+		return "a device"
+	}
+	return "not a regular file"
+}

@@ -1,0 +1,251 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"symkeep/internal/api"
+)
+
+// A Crash has the stacks of a crash, as the page Find and the command `symkeep symbolicate` show them. Its texts come from a dump
+// and from symbol files, so they may contain any character.
+type Crash struct {
+	Reason  string   // such as "SIGSEGV / SEGV_MAPERR at 0x0"; empty if the file records none
+	Threads []Thread // the crashing thread first
+	Gaps    []Gap    // modules of the system last
+}
+
+// A Thread is a stack, and the threads that have it.
+type Thread struct {
+	Title     string // such as `thread 3 "worker" (id 4711), and 12 more with the same stack`
+	Crashed   bool
+	Calls     []Call // the innermost first
+	Truncated bool   // outer frames may be missing
+}
+
+// A Call is one row of a stack: a frame, or a call that was inlined into the frame of the next rows.
+type Call struct {
+	Frame     int
+	api.Place        // its function is empty if it is unknown
+	Address   string // such as app+0x1234; empty if a report has only the function
+	Inlined   bool
+	Scanned   bool     // the frame is a guess
+	Folded    []string // other functions that the frame may be
+	Problem   string   // why the frame has no line
+	// Repeats is set in the last row before frames that are left out, such as "frames 4 to 1,023 repeat frames 2 to 3".
+	Repeats string
+}
+
+// A Gap is a module that a stack reaches, and that lacks a file.
+type Gap struct {
+	Lookup
+	Vendor     bool     // part of the system or a runtime, so nobody is expected to push it
+	HasSymbols bool     // its frames have names, but lines, unwind rules or some names are missing
+	Builds     []string // such as "app 1.2.3, package 01JD3Z...", if the crash has no id of the module
+}
+
+// NewCrash arranges stacks for people.
+func NewCrash(s api.Stacks) Crash {
+	c := Crash{Reason: s.Info.Type, Threads: groupThreads(s), Gaps: gaps(s.Modules)}
+	if s.Info.Address != nil && c.Reason != "" {
+		c.Reason += " at " + s.Info.Address.String()
+	}
+	return c
+}
+
+// Name returns the function of a call, or its address if the function is unknown.
+func (c Call) Name() string { return cmp.Or(c.Function, c.Address) }
+
+// Location returns the file and line of a call, or an empty text.
+func (c Call) Location() string {
+	if c.File == "" || c.Line == 0 {
+		return c.File
+	}
+	return c.File + ":" + strconv.FormatUint(uint64(c.Line), 10)
+}
+
+// Marks returns what a reader has to know about a call, in a few words each.
+func (c Call) Marks() (marks []string) {
+	if c.Inlined {
+		marks = append(marks, "inlined")
+	}
+	if c.Scanned {
+		marks = append(marks, "scanned: may be wrong")
+	}
+	if len(c.Folded) > 0 {
+		marks = append(marks, "folded: may also be "+FirstNames(c.Folded))
+	}
+	if c.Problem != "" {
+		marks = append(marks, "no line: "+c.Problem)
+	}
+	return marks
+}
+
+// groupThreads returns one Thread for each different stack. The crashing thread is never grouped with others.
+func groupThreads(s api.Stacks) (threads []Thread) {
+	var others []int // for each of threads, the number of further threads with its stack
+	add := func(i int) {
+		t := s.Threads[i]
+		threads, others = append(threads, Thread{Title: threadTitle(i, t), Calls: calls(t.Frames), Truncated: t.Truncated}), append(others, 0)
+	}
+	crashed := -1
+	if i := s.Info.Thread; i != nil && *i >= 0 && *i < len(s.Threads) {
+		crashed = *i
+		add(crashed)
+		threads[0].Crashed = true
+	}
+	thrower := slices.IndexFunc(s.Threads, func(t api.Stack) bool { return t.Name == api.LastException })
+	if thrower >= 0 && thrower != crashed {
+		add(thrower)
+	}
+	groups := map[string]int{}
+	for i, t := range s.Threads {
+		if i == crashed || i == thrower {
+			continue
+		}
+		var key []byte
+		for _, f := range t.Frames {
+			key = fmt.Appendf(key, "%v", identify(f))
+		}
+		if g, ok := groups[string(key)]; ok {
+			others[g]++
+			continue
+		}
+		groups[string(key)] = len(threads)
+		add(i)
+	}
+	for i, n := range others {
+		if n > 0 {
+			threads[i].Title += ", and " + Number(n) + " more with the same stack"
+		}
+	}
+	return threads
+}
+
+func threadTitle(index int, t api.Stack) string {
+	if t.ID == 0 && t.Name != "" { // the heading in a report, such as "freed by thread T0 here"
+		return t.Name
+	}
+	title := "thread " + strconv.Itoa(index)
+	if t.Name != "" {
+		title += ` "` + t.Name + `"`
+	}
+	if t.ID != 0 {
+		title += fmt.Sprintf(" (id %d)", t.ID)
+	}
+	return title
+}
+
+// A frameID is equal for frames that look the same.
+type frameID struct {
+	module, function string
+	offset           api.Hex
+	scanned          bool
+}
+
+func identify(f api.Frame) frameID {
+	id := frameID{f.Module, f.Function, f.Offset, f.Trust == api.TrustScan}
+	if offset := cmp.Or(f.ModuleOffset, f.FunctionOffset); offset != nil {
+		id.offset = *offset
+	}
+	return id
+}
+
+// calls returns the rows of a stack. It leaves out the repetitions of a deep recursion.
+func calls(frames []api.Frame) (rows []Call) {
+	ids := make([]frameID, len(frames))
+	for i, f := range frames {
+		ids[i] = identify(f)
+	}
+	for i := 0; i < len(frames); i++ {
+		f := frames[i]
+		row := Call{Frame: f.Frame, Address: address(f), Inlined: true, Scanned: ids[i].scanned}
+		for _, row.Place = range f.Inlines {
+			rows = append(rows, row)
+		}
+		row.Place, row.Inlined, row.Folded, row.Problem = f.Place, false, f.Folded, f.Problem
+		if period, n := repetition(ids, i+1); n > 0 {
+			row.Repeats = frameRange(i+1, i+n) + " repeat " + frameRange(i+1-period, i)
+			i += n
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func address(f api.Frame) string {
+	switch {
+	case f.ModuleOffset != nil:
+		return f.Module + "+" + f.ModuleOffset.String()
+	case f.FunctionOffset != nil: // the report counts from a symbol that the cluster does not know
+		return f.Module + "!" + f.Function + "+" + f.FunctionOffset.String()
+	case f.Offset == 0 && f.Function != "": // the report has only a name
+		return ""
+	}
+	return f.Offset.String()
+}
+
+// Limits of the search for a recursion, in frames.
+const (
+	maxPeriod   = 32 // of one round
+	minRepeated = 8  // shorter repetitions are easier to read in full
+)
+
+// repetition returns how many frames from start on repeat the last period frames before start, in at least two whole rounds.
+func repetition(ids []frameID, start int) (period, n int) {
+	for period = 1; period <= min(start, maxPeriod); period++ {
+		for n = 0; start+n < len(ids) && ids[start+n] == ids[start+n-period]; {
+			n++
+		}
+		if n -= n % period; n >= max(minRepeated, 2*period) {
+			return period, n
+		}
+	}
+	return 0, 0
+}
+
+func frameRange(first, last int) string {
+	if first == last {
+		return fmt.Sprintf("frame %d", first)
+	}
+	return fmt.Sprintf("frames %d to %d", first, last)
+}
+
+// gaps returns the modules that lack a file.
+func gaps(modules []api.StackModule) []Gap {
+	var own, vendor []Gap
+	for _, m := range modules {
+		if m.Why == nil {
+			continue
+		}
+		g := Gap{Lookup: Lookup{Name: m.Filename, Problem: m.Why.Problem}, Vendor: m.Why.System || m.Why.Vendor, HasSymbols: m.LoadedSymbols}
+		if g.Problem == "" {
+			g.Role, g.Key = decisive(m.Why)
+		}
+		for _, b := range m.Builds {
+			g.Builds = append(g.Builds, strings.Join(strings.Fields(fmt.Sprintf("%s %s %s %s", b.Product, b.Version, b.File.Path, b.File.Arch)), " ")+", package "+string(b.Package))
+		}
+		if g.Vendor {
+			vendor = append(vendor, g)
+		} else {
+			own = append(own, g)
+		}
+	}
+	return slices.Concat(own, vendor)
+}
+
+// Effect says how the missing file affects the stacks.
+func (g Gap) Effect() string {
+	switch {
+	case !g.HasSymbols:
+		return "no symbols"
+	case g.Problem != "":
+		return "incomplete symbols"
+	case g.Role == api.KeyImage:
+		return "callers may be wrong"
+	}
+	return "no files and lines"
+}

@@ -1,0 +1,108 @@
+package render
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"symkeep/internal/api"
+)
+
+// A Dump has one Lookup for each module of a crash dump.
+type Dump struct {
+	Lacking, Complete []Lookup
+	Vendor            []Lookup // of the system or a runtime, so nobody is expected to push them
+}
+
+// NewDump sorts modules by what the user can do about them.
+func NewDump(modules []api.ModuleReport) (d Dump) {
+	for i := range modules {
+		m := &modules[i]
+		l := Lookup{Name: m.Module, Problem: m.Problem}
+		l.Role, l.Key = decisive(m)
+		switch {
+		case m.System || m.Vendor:
+			d.Vendor = append(d.Vendor, l)
+		case m.Complete:
+			d.Complete = append(d.Complete, l)
+		default:
+			d.Lacking = append(d.Lacking, l)
+		}
+	}
+	return d
+}
+
+// decisive returns the answer that best explains the state of a module: why it lacks symbols, or that it has
+// them. A debugger needs the debug information and the program, and stack walkers need only the Breakpad
+// file.
+func decisive(m *api.ModuleReport) (role api.KeyRole, best *api.FindResponse) {
+	for _, r := range []api.KeyRole{api.KeyDebug, api.KeyImage, api.KeySym} {
+		a := m.Best(r)
+		if a == nil || a.IsServed() != m.Complete {
+			continue
+		}
+		if best == nil || r == api.KeyImage && !isKnown(best) && isKnown(a) {
+			role, best = r, a
+		}
+	}
+	return role, best
+}
+
+// isKnown reports whether the cluster has, or had, the file or a similar one.
+func isKnown(a *api.FindResponse) bool { return a.Answer != api.AnswerNeverSeen || len(a.Near) > 0 }
+
+// Sentence says which modules lack symbols.
+func (d Dump) Sentence() string {
+	lacking, total := len(d.Lacking), len(d.Lacking)+len(d.Complete)
+	switch {
+	case total == 0:
+		return "All modules of this file come with the system or a runtime, and their vendors have the symbols."
+	case lacking == 0:
+		return "Nothing is missing. This server has the symbols of " + Count(total, "module") + "."
+	case total == 1:
+		return d.Lacking[0].Name + " has no symbols here."
+	case lacking == 1:
+		return fmt.Sprintf("1 of %s has no symbols here: %s.", Count(total, "module"), d.Lacking[0].Name)
+	}
+	return fmt.Sprintf("%d of %s have no symbols here: %s.", lacking, Count(total, "module"), Names(d.Lacking))
+}
+
+// Names lists the names of the first lookups, and counts the others.
+func Names(of []Lookup) string {
+	var all []string
+	for _, l := range of {
+		all = append(all, l.Name)
+	}
+	return FirstNames(all)
+}
+
+// FirstNames lists the first names, and counts the others.
+func FirstNames(all []string) string {
+	const most = 3
+	if more := len(all) - most; more > 1 {
+		return strings.Join(all[:most], ", ") + fmt.Sprintf(" and %d more", more)
+	}
+	return strings.Join(all, ", ")
+}
+
+// WriteAdvice writes each advice once. If it does not apply to all modules, it names those to which it does.
+func WriteAdvice(w io.Writer, lacking []Lookup) error {
+	var advices []string
+	modules := map[string][]Lookup{}
+	for _, l := range lacking {
+		advice := l.Advice()
+		if advice != "" && modules[advice] == nil {
+			advices = append(advices, advice)
+		}
+		modules[advice] = append(modules[advice], l)
+	}
+	for _, advice := range advices {
+		if len(modules) > 1 {
+			advice = Names(modules[advice]) + ": " + advice
+		}
+		if err := Wrap(w, "next: ", Undirected(advice)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

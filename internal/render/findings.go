@@ -1,0 +1,149 @@
+// Package render formats findings for people, in the output of commands and in mails. It groups the findings
+// by code. Each group has the advice once, and the names of the first files, so that the findings of 10,000
+// files fit on a screen. Callers write the text before and after the findings.
+package render
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/internal/validate"
+)
+
+const (
+	maxNames = 10  // files that a group names
+	maxFound = 600 // bytes of the text about one file; a conflict with another package needs 400, and ends with the advice
+)
+
+// Findings groups findings by severity and code. Its memory does not grow with their number. The
+// zero value is ready for use.
+type Findings struct {
+	groups []*group
+}
+
+// A group has the findings with one code and one severity.
+type group struct {
+	severity catalog.Severity
+	label    string // the code, and what a policy did
+	check    catalog.Check
+	advice   string
+	findings int
+	files    int    // for findings about the package: number of findings
+	last     string // path of the last finding
+	named    []named
+}
+
+// A named file is listed with its first finding.
+type named struct{ path, found string }
+
+// checks has the findings that this version supports, by code.
+var checks = func() map[string]catalog.Check {
+	m := map[string]catalog.Check{}
+	for _, c := range validate.Checks() {
+		m[c.Code] = c
+	}
+	return m
+}()
+
+// Add adds a finding about the file at path, or about the package if path is empty. The caller must add all
+// findings of one file before the next file.
+func (a *Findings) Add(path string, f catalog.Finding) {
+	label := f.Label()
+	i := slices.IndexFunc(a.groups, func(g *group) bool { return g.severity == f.Severity && g.label == label })
+	if i < 0 {
+		i = len(a.groups)
+		a.groups = append(a.groups, &group{severity: f.Severity, label: label, check: checks[f.Code]})
+	}
+	g := a.groups[i]
+	if g.findings++; g.findings > 1 && g.last == path && path != "" {
+		return
+	}
+	g.files++
+	g.last = path
+	if len(g.named) < maxNames {
+		found, advice := split(path, f)
+		g.advice = cmp.Or(g.advice, advice)
+		g.named = append(g.named, named{CleanLine(path), clip(CleanLine(found), maxFound)})
+	}
+}
+
+// AddAll adds all findings about one file.
+func (a *Findings) AddAll(path string, findings []catalog.Finding) {
+	for _, f := range findings {
+		a.Add(path, f)
+	}
+}
+
+// Count returns how many findings of a severity there are.
+func (a *Findings) Count(s catalog.Severity) int {
+	n := 0
+	for _, g := range a.groups {
+		if g.severity == s {
+			n += g.findings
+		}
+	}
+	return n
+}
+
+// split splits the message of a finding into the text about the file at path, without its name, and the
+// advice, which may be empty. Another version may have written the message with another advice. Then split
+// returns the last sentence as the advice.
+func split(path string, f catalog.Finding) (found, advice string) {
+	found = strings.TrimSpace(f.Message)
+	if path != "" {
+		found = strings.TrimPrefix(found, symid.BaseName(path)+": ")
+	}
+	if known := checks[f.Code].Advice; known != "" {
+		if rest, ok := strings.CutSuffix(found, ". "+known+"."); ok {
+			return rest, known + "."
+		}
+	}
+	i := strings.LastIndex(found, ". ")
+	if i < 0 || !strings.HasSuffix(found, ".") || strings.HasSuffix(found, "...") {
+		return found, ""
+	}
+	return found[:i], found[i+2:]
+}
+
+// byImportance returns the groups sorted by severity, errors first, and then by the number of files.
+func (a *Findings) byImportance() []*group {
+	return slices.SortedStableFunc(slices.Values(a.groups), func(x, y *group) int {
+		return cmp.Or(cmp.Compare(weight(y.severity), weight(x.severity)), cmp.Compare(y.files, x.files), cmp.Compare(x.label, y.label))
+	})
+}
+
+func weight(s catalog.Severity) int {
+	switch s {
+	case catalog.Error:
+		return 2
+	case catalog.Warning:
+		return 1
+	}
+	return 0
+}
+
+// A Group has the findings with one code and one severity.
+type Group struct {
+	Severity catalog.Severity
+	Label    string   // the code, and what a policy did
+	Summary  string   // what the code means
+	Found    []string // texts about the first files, which begin with the path
+	Files    int      // number of files with such findings
+	Advice   string
+}
+
+// Groups returns the findings by code: errors first, then those with the most files.
+func (a *Findings) Groups() (groups []Group) {
+	for _, g := range a.byImportance() {
+		out := Group{Severity: g.severity, Label: g.label, Files: g.files, Advice: cmp.Or(g.advice, g.check.Advice)}
+		out.Summary, _, _ = strings.Cut(g.check.Summary, "; ")
+		for _, n := range g.named {
+			out.Found = append(out.Found, strings.TrimPrefix(n.path+": "+n.found, ": "))
+		}
+		groups = append(groups, out)
+	}
+	return groups
+}

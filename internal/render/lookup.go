@@ -1,0 +1,118 @@
+package render
+
+import (
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+// A Lookup is a module or a key with its answer, as the page Find and the command `symkeep find` show it. Its texts begin in
+// lower case, like the texts of the API.
+type Lookup struct {
+	Name    string
+	Key     *api.FindResponse // nil if the module has no key
+	Role    api.KeyRole
+	Problem string // reason why the module has no key
+}
+
+// State returns the answer in one or two words.
+func (l Lookup) State() string {
+	switch a := l.Key; {
+	case a == nil:
+		return "unknown"
+	case a.Answer == api.AnswerUpstream:
+		return "served by " + a.Upstream
+	case a.IsServed():
+		return "served"
+	case a.Answer == api.AnswerNeverSeen && len(a.Near) > 0:
+		return "near miss"
+	case a.Answer == api.AnswerNeverSeen || a.Answer == "": // old nodes send no answer
+		return "missing"
+	default:
+		return string(a.Answer)
+	}
+}
+
+// VendorState is State for a module of the system, which can only come from an upstream.
+func (l Lookup) VendorState() string {
+	if l.Key != nil && UpstreamCell(l.Key.Upstreams) != "" {
+		return UpstreamCell(l.Key.Upstreams)
+	}
+	return l.State()
+}
+
+// Difference describes how a similar key differs.
+func Difference(r api.Relation) string {
+	return map[api.Relation]string{
+		api.OtherArtifact: "the program or the debug information of the same build",
+		api.OtherForm:     "the same build in another format",
+		api.OtherName:     "the same file under another name",
+		api.OtherAge:      "another link of the same program",
+		api.OtherID:       "another build",
+	}[r]
+}
+
+// Reason returns the reason why the file is not served.
+func (l Lookup) Reason() string {
+	a := l.Key
+	switch {
+	case a == nil:
+		return l.Problem
+	case a.IsServed():
+		return ""
+	case a.Answer != api.AnswerNeverSeen || a.Note != "":
+		return a.Text
+	case len(a.Upstreams) > 0:
+		return l.notPushed() + "; " + UpstreamAnswers(a.Upstreams)
+	}
+	return l.notPushed()
+}
+
+// notPushed says what was pushed instead of a file that no package has.
+func (l Lookup) notPushed() string {
+	if len(l.Key.Near) == 0 {
+		return "nobody pushed it"
+	}
+	switch near := l.Key.Near[0]; near.Relation {
+	case api.OtherID:
+		return "another build was pushed, but not this one"
+	case api.OtherArtifact:
+		if l.Role == api.KeyImage {
+			return "the debug information was pushed, but not the program itself"
+		}
+		return "the program was pushed, but not its debug information"
+	case api.OtherAge:
+		return "the PDB that was pushed comes from another link of this program"
+	default:
+		return "only a similar file was pushed: " + Difference(near.Relation)
+	}
+}
+
+// Advice returns what to do if the file is not served.
+func (l Lookup) Advice() string {
+	switch {
+	case l.Key == nil || l.Key.IsServed():
+		return ""
+	case l.Key.IsUnknownBuild() && UpstreamAdvice(l.Key.Upstreams) != "":
+		return UpstreamAdvice(l.Key.Upstreams)
+	case l.Key.Answer == api.AnswerNeverSeen && (len(l.Key.Near) == 0 || l.Key.Near[0].Relation == api.OtherID):
+		return "push the files of the build that you debug"
+	}
+	return l.Key.Next
+}
+
+// Package returns the package that the answer is about. The id is empty if there is none.
+func (l Lookup) Package() (id catalog.PackageID, product, version string) {
+	switch a := l.Key; {
+	case a == nil, a.Answer == api.AnswerUpstream:
+	case len(a.Found) > 0:
+		f := a.Found[max(0, slices.IndexFunc(a.Found, func(f api.FoundFile) bool { return f.Served }))]
+		return f.Candidate.Package, f.Product, f.Version
+	case len(a.Waiting) > 0:
+		return a.Waiting[0].Package, a.Waiting[0].Product, a.Waiting[0].Version
+	case len(a.Near) > 0:
+		return a.Near[0].Package, a.Near[0].Product, a.Near[0].Version
+	}
+	return "", "", ""
+}

@@ -1,0 +1,97 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+// plannedLines is the number of packages that a plan lists.
+const plannedLines = 20
+
+// RetryPlan returns a text about validating failed packages again. old is the number of other packages whose
+// files are not stored any more, because they failed too long ago.
+func RetryPlan(packages []catalog.Package, old int) []string {
+	kind := "failed package"
+	if slices.ContainsFunc(packages, func(p catalog.Package) bool { return p.State == catalog.StateStuck }) {
+		kind = "failed or stuck package"
+	}
+	lines := []string{"validate " + Count(len(packages), kind) + " again"}
+	for _, p := range packages[:min(len(packages), plannedLines)] {
+		lines = append(lines, fmt.Sprintf("%s  %s %s, %s", p.ID, p.Product, p.Version, Count(p.Errors, "error")))
+	}
+	if more := len(packages) - plannedLines; more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more", more))
+	}
+	if old > 0 {
+		lines = append(lines, fmt.Sprintf("not %s that failed more than 14 days ago: the files are no longer stored, push those builds again", Count(old, "package")))
+	}
+	return lines
+}
+
+// ChangePlan returns a text about the effect of a change. The first line has the number of packages.
+func ChangePlan(change api.Change, p api.PackagesPlan) []string {
+	lines := []string{string(change) + " " + Count(len(p.Packages), "package")}
+	if p.More {
+		lines = append(lines, "these are the newest that match, so repeat this for the others")
+	}
+	if change.Deletes() && len(p.Packages) > 0 {
+		when := "14 days later"
+		if change == api.ChangePurge {
+			when = "within a minute, and nobody can bring the packages back"
+		}
+		lines = append(lines, fmt.Sprintf("this frees %s on each disk with a copy, %s", Size(p.Freed), when))
+		if p.Shared > 0 {
+			lines = append(lines, Size(p.Shared)+" stay, because other packages have the same files")
+		}
+	}
+	lines = append(lines, Losses(p)...)
+	if p.Pinned > 0 {
+		first := p.Kept[0]
+		lines = append(lines, fmt.Sprintf("not %s, such as %s, %s %s: %s", Count(p.Pinned, "pinned package"), first.ID, first.Product, first.Version, first.Pin))
+	}
+	if p.Forbidden > 0 {
+		lines = append(lines, fmt.Sprintf("not %s of products that your token may not change", Count(p.Forbidden, "package")))
+	}
+	return lines
+}
+
+// Losses returns a line for each package that would lose a file by a deletion.
+func Losses(p api.PackagesPlan) (lines []string) {
+	for _, l := range p.Losses {
+		line := fmt.Sprintf("package %s, %s %s, loses %s, which it needs from %s", l.Package, l.Product, l.Version, NeededFile(l.File, l.Sources), l.From)
+		if l.More {
+			line += ", and other files"
+		}
+		lines = append(lines, line)
+	}
+	if more := p.Harmed - len(p.Losses); more > 0 {
+		lines = append(lines, fmt.Sprintf("%s lose a file that they need", Count(more, "more package")))
+	}
+	return lines
+}
+
+// NeededFile names a file that a package needs, or the sources of this file.
+func NeededFile(name string, sources bool) string {
+	if sources {
+		return "the source code of " + name
+	}
+	return name
+}
+
+// Rounds returns a line about the last round of retention, and one about the next round, as far as they are known.
+func Rounds(r catalog.RetentionRounds) (lines []string) {
+	if !r.Last.IsZero() {
+		line := fmt.Sprintf("last round: %s, deleted %s", Stamp(r.Last), Count(r.Deleted, "package"))
+		if r.Stopped != "" {
+			line += ", then stopped: " + r.Stopped
+		}
+		lines = append(lines, line)
+	}
+	if !r.Next.IsZero() {
+		lines = append(lines, "next round: "+Stamp(r.Next))
+	}
+	return lines
+}

@@ -1,0 +1,156 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// lineWidth is the width at which Wrap breaks lines. Tables are not wider if their names have a usual length.
+const lineWidth = 120
+
+// Clean replaces control characters, which could change the terminal.
+func Clean(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r < 0x20 && r != '\n' && r != '\t' || r >= 0x7f && r <= 0x9f || r == '\u2028' || r == '\u2029' {
+			return '?'
+		}
+		return r
+	}, s)
+}
+
+// CleanLine does the same as Clean, and also replaces line ends and tabs.
+func CleanLine(s string) string {
+	return blanks.Replace(Clean(s))
+}
+
+var blanks = strings.NewReplacer("\n", " ", "\t", " ")
+
+// Undirected replaces the marks that change the direction of text, because they would move the rest of a line.
+func Undirected(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Bidi_Control, r) {
+			return '?'
+		}
+		return r
+	}, text)
+}
+
+// Size formats a number of bytes, in units of 1024.
+func Size(n int64) string {
+	if n < 1<<10 {
+		return fmt.Sprintf("%d B", n)
+	}
+	v, units := float64(n)/(1<<10), "KMGTP"
+	for v >= 999.5 && len(units) > 1 {
+		v, units = v/(1<<10), units[1:]
+	}
+	if v < 10 {
+		return fmt.Sprintf("%.1f %ciB", v, units[0])
+	}
+	return fmt.Sprintf("%.0f %ciB", v, units[0])
+}
+
+// Number formats a number with commas between thousands: 1,666.
+func Number[N int | int64](n N) string {
+	s := strconv.FormatInt(int64(n), 10)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// Count formats a number with a noun: 1 blob, 2 keys, 1,666 files. It also forms plurals such as entries.
+func Count[N int | int64](n N, noun string) string {
+	switch {
+	case n == 1:
+	case strings.HasSuffix(noun, "y") && !strings.HasSuffix(noun, "ey") && !strings.HasSuffix(noun, "ay"):
+		noun = strings.TrimSuffix(noun, "y") + "ies"
+	default:
+		noun += "s"
+	}
+	return Number(n) + " " + noun
+}
+
+// clip shortens text to n bytes without splitting a character.
+func clip(s string, n int) string {
+	if len(s) <= n {
+		return s
+	}
+	return strings.ToValidUTF8(s[:n], "") + "..."
+}
+
+// Duration formats a duration with its two largest units: 350ms, 12s, 3m10s, 5h2m, 3d4h.
+func Duration(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d < 0:
+		return "-" + Duration(-d)
+	case d < time.Second:
+		return fmt.Sprintf("%dms", d.Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%ds", d/time.Second)
+	case d < time.Hour:
+		return units(d, time.Minute, "m", time.Second, "s")
+	case d < day:
+		return units(d, time.Hour, "h", time.Minute, "m")
+	}
+	return units(d, day, "d", time.Hour, "h")
+}
+
+func units(d, big time.Duration, bigName string, small time.Duration, smallName string) string {
+	text := fmt.Sprintf("%d%s", d/big, bigName)
+	if rest := d % big / small; rest > 0 {
+		text += fmt.Sprintf("%d%s", rest, smallName)
+	}
+	return text
+}
+
+// OrDash returns s, or a dash if s is empty.
+func OrDash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}
+
+// Short returns only the beginning and the end of s if it has more than limit bytes.
+func Short(s string, limit int) string {
+	if len(s) <= limit {
+		return s
+	}
+	half := (limit - 2) / 2
+	return strings.ToValidUTF8(s[:half]+".."+s[len(s)-half:], "?")
+}
+
+// Wrap writes text in lines of at most 120 characters, or fewer on a narrow Terminal, unless a word is longer. The first line
+// begins with head, and the others with the same number of blanks.
+func Wrap(w io.Writer, head, text string) error {
+	indent := utf8.RuneCountInString(head)
+	room := min(lineWidth, cmp.Or(Columns(w), lineWidth)) - indent
+	lines := strings.Join(breakLines(CleanLine(text), room, utf8.RuneCountInString), "\n"+strings.Repeat(" ", indent))
+	_, err := fmt.Fprintln(w, strings.TrimRight(head+lines, " "))
+	return err
+}
+
+// breakLines breaks a text at blanks into at least one line. A line is wider than room only if it is one word.
+func breakLines(text string, room int, measure func(string) int) (lines []string) {
+	line, at := "", 0
+	for i, word := range strings.Split(text, " ") {
+		n := measure(word)
+		switch {
+		case i == 0:
+		case at+1+n > room:
+			lines, line, at = append(lines, line), "", 0
+		default:
+			line, at = line+" ", at+1
+		}
+		line, at = line+word, at+n
+	}
+	return append(lines, line)
+}

@@ -1,0 +1,193 @@
+package misses
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"log/slog"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"symkeep/internal/symid"
+	"symkeep/internal/sys/durable"
+)
+
+const (
+	fileName  = "misses"
+	asideName = "misses.unread" // a file that this version cannot read
+	magic     = "SYMKMIS"       // followed by the version
+	version   = '1'
+	headLen   = len(magic) + 1 + crc32.Size
+)
+
+// MaxFileBytes bounds a file that Open reads. Save never writes so much, because the names and ids of keys
+// are limited.
+const MaxFileBytes = 16 << 20
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Open returns a Counter with the counts that Save wrote to a directory. If the file is damaged or of a newer version, it
+// renames the file and starts with no counts.
+func Open(dir string, log *slog.Logger) *Counter {
+	c := New()
+	all, err := read(filepath.Join(dir, fileName))
+	switch {
+	case err == nil:
+		c.restore(all)
+	case !errors.Is(err, fs.ErrNotExist):
+		aside := filepath.Join(dir, asideName)
+		err = errors.Join(err, os.Rename(filepath.Join(dir, fileName), aside))
+		log.Warn("counts of missing symbols cannot be read: the file was renamed, counting begins anew", "file", aside, "err", err)
+	}
+	return c
+}
+
+func read(path string) ([]Miss, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, MaxFileBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	return Decode(b)
+}
+
+// Save writes the counts to a directory. A crash leaves the old file or the new one.
+func (c *Counter) Save(dir string, now time.Time) error {
+	return durable.WriteFile(dir, fileName, Encode(c.All(now)))
+}
+
+// restore adds saved counts to an empty Counter.
+func (c *Counter) restore(all []Miss) {
+	slices.SortFunc(all, func(a, b Miss) int { return a.Last.Compare(b.Last) }) // the order in which new keys are replaced
+	for _, m := range all {
+		e := &entry{hash: c.hash(m.Key), key: m.Key, named: m.Key.Name != "", first: m.First.Unix(), last: m.Last.Unix(), inherited: m.inherited}
+		copy(e.counts[:], m.Counts)
+		s := &c.shards[e.hash%shardCount]
+		switch {
+		case s.entries[e.hash] != nil:
+		case e.weight(e.last) > 1:
+			s.promote(e, e.last)
+		default:
+			s.insert(e)
+		}
+	}
+}
+
+// Encode returns the content of a file with the counts.
+func Encode(all []Miss) []byte {
+	b := make([]byte, headLen, headLen+64*len(all))
+	for _, m := range all {
+		b = append(b, byte(m.Key.Kind), byte(m.Key.Artifact)) // values below 128 are the same as varints
+		b = appendText(b, m.Key.ID)
+		b = appendText(b, m.Key.Name)
+		b = binary.AppendUvarint(b, uint64(m.First.Unix()))
+		b = binary.AppendUvarint(b, uint64(m.Last.Unix()))
+		b = binary.AppendUvarint(b, uint64(m.inherited))
+		b = append(b, byte(len(m.Counts)))
+		for _, n := range m.Counts {
+			b = binary.AppendUvarint(b, uint64(n))
+		}
+	}
+	copy(b, magic+string(version))
+	binary.BigEndian.PutUint32(b[len(magic)+1:], crc32.Checksum(b[headLen:], castagnoli))
+	return b
+}
+
+func appendText(b []byte, s string) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
+}
+
+// Decode decodes the output of Encode.
+func Decode(b []byte) ([]Miss, error) {
+	switch {
+	case len(b) < headLen || len(b) > MaxFileBytes || string(b[:len(magic)]) != magic:
+		return nil, fmt.Errorf("file of %d bytes: wanted %d to %d that begin with %s", len(b), headLen, MaxFileBytes, magic)
+	case b[len(magic)] != version:
+		return nil, fmt.Errorf("format version %q, wanted %q: another version of symkeep wrote the file", b[len(magic)], version)
+	case binary.BigEndian.Uint32(b[len(magic)+1:]) != crc32.Checksum(b[headLen:], castagnoli):
+		return nil, errors.New("wrong checksum: the file is damaged")
+	}
+	r := reader{rest: b[headLen:]}
+	var all []Miss
+	for len(r.rest) > 0 {
+		m := r.miss()
+		if r.err == nil {
+			r.err = check(m)
+		}
+		if r.err == nil && len(all) == MaxKeys {
+			r.err = fmt.Errorf("more than %d keys", MaxKeys)
+		}
+		if r.err != nil {
+			return nil, fmt.Errorf("key %d: %w", len(all), r.err)
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}
+
+func check(m Miss) error {
+	if m.Key.Name != "" {
+		if err := symid.CheckName(m.Key.Name); err != nil {
+			return err
+		}
+	}
+	if m.Last.Before(m.First) {
+		return fmt.Errorf("first request at %s, last one at %s", m.First, m.Last)
+	}
+	return m.Key.Valid()
+}
+
+// A reader decodes entries. After an error it returns zero values.
+type reader struct {
+	rest []byte
+	err  error
+}
+
+func (r *reader) miss() (m Miss) {
+	m.Key = symid.Key{Kind: symid.Kind(r.number(math.MaxUint8)), Artifact: symid.Artifact(r.number(math.MaxUint8)), ID: r.text(), Name: r.text()}
+	m.First, m.Last = at(int64(r.number(maxTime))), at(int64(r.number(maxTime)))
+	m.inherited = uint32(r.number(math.MaxUint32))
+	m.Counts = make([]uint16, r.number(Days))
+	for i := range m.Counts {
+		m.Counts[i] = uint16(r.number(math.MaxUint16))
+	}
+	return m
+}
+
+// maxTime is in the year 9999, the last year in which JSON can express a time.
+const maxTime = 253402300799
+
+// number reads a number of at most limit.
+func (r *reader) number(limit uint64) uint64 {
+	v, n := binary.Uvarint(r.rest)
+	switch {
+	case r.err != nil:
+		return 0
+	case n <= 0 || v > limit:
+		r.err = fmt.Errorf("number %d, wanted at most %d", v, limit)
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+func (r *reader) text() string {
+	n := r.number(uint64(len(r.rest)))
+	if n > uint64(len(r.rest)) {
+		r.err = errors.New("the text has no end")
+		return ""
+	}
+	s := string(r.rest[:n])
+	r.rest = r.rest[n:]
+	return s
+}

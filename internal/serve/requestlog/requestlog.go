@@ -1,0 +1,97 @@
+// Package requestlog stores the latest requests of debuggers while people test the settings of their debugger. It
+// only stores requests from the addresses of these people, in memory. It deletes them if nobody has asked for
+// them for half a minute.
+package requestlog
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"symkeep/internal/api"
+)
+
+const (
+	watchTime    = 30 * time.Second // how long requests are stored after a call of Watch
+	maxRequests  = 50               // from one address
+	maxAddresses = 256              // watched at the same time
+)
+
+// Requests has the latest requests to one node. A nil Requests has none and stores none.
+type Requests struct {
+	watching atomic.Bool
+
+	mu      sync.Mutex
+	watched map[netip.Addr]*watch
+}
+
+type watch struct {
+	until    time.Time
+	requests []api.DebuggerRequest // the latest one last
+}
+
+// Watching reports whether somebody watches any address, so that Add must be called. It is fast, because it
+// only reads an atomic value.
+func (r *Requests) Watching() bool { return r != nil && r.watching.Load() }
+
+// Add stores a request if somebody watches its address.
+func (r *Requests) Add(from netip.Addr, q api.DebuggerRequest) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.removeExpired(q.Time)
+	w := r.watched[normalize(from)]
+	if w == nil {
+		return
+	}
+	if len(w.requests) == maxRequests {
+		w.requests = slices.Delete(w.requests, 0, 1)
+	}
+	w.requests = append(w.requests, q)
+}
+
+// Watch returns the latest requests from an address, latest last. It also makes Add store further requests
+// from this address for half a minute.
+func (r *Requests) Watch(from netip.Addr, now time.Time) []api.DebuggerRequest {
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.removeExpired(now)
+	from = normalize(from)
+	w := r.watched[from]
+	if w == nil {
+		if len(r.watched) >= maxAddresses {
+			return nil
+		}
+		if r.watched == nil {
+			r.watched = map[netip.Addr]*watch{}
+		}
+		w = &watch{}
+		r.watched[from] = w
+	}
+	w.until = now.Add(watchTime)
+	r.watching.Store(true)
+	return slices.Clone(w.requests)
+}
+
+// removeExpired removes the addresses that nobody watches any more. The caller holds r.mu.
+func (r *Requests) removeExpired(now time.Time) {
+	for from, w := range r.watched {
+		if now.After(w.until) {
+			delete(r.watched, from)
+		}
+	}
+	r.watching.Store(len(r.watched) > 0)
+}
+
+// normalize returns one address for all loopback addresses, because a browser may use another one than a
+// debugger.
+func normalize(a netip.Addr) netip.Addr {
+	if a = a.Unmap().WithZone(""); a.IsLoopback() || !a.IsValid() {
+		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	return a
+}

@@ -1,0 +1,41 @@
+package requestlog_test
+
+import (
+	"net/netip"
+	"strconv"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/serve/requestlog"
+)
+
+func TestRequests(t *testing.T) {
+	var r requestlog.Requests
+	now := time.Unix(1_800_000_000, 0)
+	here, there := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("10.0.0.1")
+	if r.Watching() || (*requestlog.Requests)(nil).Watching() {
+		t.Error("requests are remembered although nobody asked for them")
+	}
+	if got := r.Watch(netip.MustParseAddr("::1"), now); len(got) != 0 || !r.Watching() {
+		t.Errorf("first Watch = %v, Watching %t", got, r.Watching())
+	}
+	for i := range 60 {
+		r.Add(here, api.DebuggerRequest{Time: now, Path: strconv.Itoa(i)})
+		r.Add(there, api.DebuggerRequest{Time: now, Path: "other"})
+	}
+	if got := r.Watch(here, now); len(got) != 50 || got[0].Path != "10" || got[49].Path != "59" {
+		t.Errorf("%d requests are remembered, want the last 50 of the loopback", len(got))
+	}
+	if got := r.Watch(there, now); len(got) != 0 {
+		t.Errorf("requests from an address that nobody watched: %v", got)
+	}
+	now = now.Add(31 * time.Second)
+	r.Add(here, api.DebuggerRequest{Time: now})
+	if r.Watching() {
+		t.Error("requests are remembered although nobody asks any more")
+	}
+	if got := r.Watch(here, now); len(got) != 0 {
+		t.Errorf("after half a minute there are still %d requests", len(got))
+	}
+}

@@ -1,0 +1,106 @@
+package lint_test
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	fence   = regexp.MustCompile("(?ms)^```.*?^```$")
+	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	code    = regexp.MustCompile("`([^`\n]+)`")
+	notSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+)
+
+// pages returns the text of every Markdown file by its path, without the blocks of code.
+func pages(t *testing.T) map[string]string {
+	t.Helper()
+	root, all := os.DirFS("../../.."), map[string]string{}
+	err := fs.WalkDir(root, ".", func(p string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case e.IsDir() && p != "." && notOurs(e.Name()):
+			return fs.SkipDir
+		case e.IsDir() || path.Ext(p) != ".md":
+			return nil
+		}
+		text, err := fs.ReadFile(root, p)
+		all[p] = fence.ReplaceAllString(string(text), "")
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// anchors returns what links to the headings of a page end in, as GitHub makes it.
+func anchors(page string) map[string]bool {
+	all := map[string]bool{}
+	for _, m := range heading.FindAllStringSubmatch(page, -1) {
+		all[strings.ReplaceAll(notSlug.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")] = true
+	}
+	return all
+}
+
+// Links between pages lead to files and headings that exist.
+func TestLinks(t *testing.T) {
+	all := pages(t)
+	for p, text := range all {
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
+			if strings.Contains(m[1], "://") {
+				continue
+			}
+			file, anchor, _ := strings.Cut(m[1], "#")
+			to := p
+			if file != "" {
+				to = path.Join(path.Dir(p), file)
+			}
+			if _, err := os.Stat("../../../" + to); err != nil {
+				t.Errorf("%s: link %s: %v", p, m[1], err)
+			} else if anchor != "" && !anchors(all[to])[anchor] {
+				t.Errorf("%s: link %s: %s has no such heading", p, m[1], to)
+			}
+		}
+	}
+}
+
+// The pages for developers name files and directories that exist. A path may be a pattern.
+func TestPathsInPages(t *testing.T) {
+	all, seen := pages(t), 0
+	for _, p := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md"} {
+		for _, m := range code.FindAllStringSubmatch(all[p], -1) {
+			first, _, slash := strings.Cut(m[1], "/")
+			if _, err := os.Stat("../../../" + first); !slash || first == "" || first == "tmp" || err != nil && path.Ext(m[1]) != ".go" {
+				continue // no path of the repository
+			}
+			seen++
+			if found, err := fs.Glob(os.DirFS("../../.."), strings.TrimSuffix(m[1], "/")); err != nil || len(found) == 0 {
+				t.Errorf("%s: %s does not exist: name the file or package that has this task now", p, m[1])
+			}
+		}
+	}
+	if seen < 30 {
+		t.Errorf("%d paths found, want 30 or more: has the pattern missed some?", seen)
+	}
+}
+
+// TestArchitectureListsPackages expects that ARCHITECTURE.md names every Go package, except the parsers and helpers of tests.
+func TestArchitectureListsPackages(t *testing.T) {
+	page, missing := pages(t)["ARCHITECTURE.md"], map[string]bool{}
+	for _, f := range sources(t) {
+		dir := f.dir()
+		if !strings.HasSuffix(dir, "test") && path.Dir(dir) != "internal/symfile" && !strings.Contains(page, "`"+dir+"`") {
+			missing[dir] = true
+		}
+	}
+	for dir := range missing {
+		t.Errorf("ARCHITECTURE.md does not name %s: add it to the table of its purpose", dir)
+	}
+}

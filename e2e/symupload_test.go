@@ -72,7 +72,7 @@ func TestSymUpload(t *testing.T) {
 		{"debug_only", "app", "linux/app.debug", "buildid/" + f.ids["BUILD_ID"] + "/debuginfo"},
 		{"elf", "app", "linux/app", "buildid/" + f.ids["BUILD_ID"] + "/executable"},
 		{"pe", "app.exe", "windows/app.exe", f.ids["PE_KEY"]},
-		{"pdb", "app.exe", "windows/app.pdb", f.ids["PDB_KEY"]},
+		{"pdb", "app.pyd", "windows/app.pdb", f.ids["PDB_KEY"]},
 	} {
 		v2(0, sent, "-t", tt.kind, "-c", tt.module, "-i", "0", f.path("good", tt.file), s.url+path)
 		s.wantServed("/"+tt.key, f.read(t, "good", tt.file))

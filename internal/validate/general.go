@@ -14,11 +14,10 @@ import (
 	"symkeep/internal/symid"
 )
 
-// symbolExts are the extensions of executables and symbol files, folded. Those of split DWARF
+// symbolExts are the extensions of executables and symbol files, folded, besides Windows images. Those of split DWARF
 // that is not packed are none: gcc writes .dwo files without content where it was told -g0.
 var symbolExts = map[string]bool{
-	".pdb": true, ".dll": true, ".exe": true, ".sys": true, ".ocx": true, ".efi": true, ".node": true, ".drv": true,
-	".cpl": true, ".scr": true, ".ax": true, ".pd_": true, ".dl_": true, ".ex_": true, ".sy_": true,
+	".pdb": true, ".pd_": true, ".dl_": true, ".ex_": true, ".sy_": true,
 	".so": true, ".debug": true, ".dbg": true, ".dwp": true, ".ko": true, ".sym": true,
 	".dylib": true, ".dsym": true, ".wasm": true,
 }
@@ -47,7 +46,7 @@ func symbolName(name string) bool {
 		return false // of a JDK: a zip with what the classes of older ones have
 	}
 	name = symid.Fold(name)
-	if symbolExts[path.Ext(name)] {
+	if _, image := symid.CutImageExtension(name); image || symbolExts[path.Ext(name)] {
 		return true
 	}
 	_, version, ok := strings.Cut(name, ".so.") // libfoo.so.1.2

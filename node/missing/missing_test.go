@@ -76,6 +76,18 @@ func (s *shelf) list(q api.MissingQuery) string {
 	return strings.Join(lines, "\n")
 }
 
+// TestImagesOfOwnPDB expects that an image with any extension of Windows is own if its PDB was pushed.
+func TestImagesOfOwnPDB(t *testing.T) {
+	s := newShelf(t, 7)
+	s.CommitGood("x.pdb", symid.PDBKey("x.pdb", symid.DebugID{GUID: symid.GUID{1}, Age: 1}))
+	for _, name := range []string{"x.pyd", "x.ocx", "x.node", "x.scr"} {
+		s.miss(name+"/5AB380779000/"+name, 1, time.Now())
+		if got, want := s.list(api.MissingQuery{Name: name}), name+" image 5AB380779000 1 own"; got != want {
+			t.Errorf("missing = %q, want %q", got, want)
+		}
+	}
+}
+
 func TestListMissing(t *testing.T) {
 	s, now := newShelf(t, 7), time.Now()
 	pdb := symid.PDBKey("App.pdb", symid.DebugID{GUID: symid.GUID{1}, Age: 1})

@@ -1,6 +1,7 @@
 package missing
 
 import (
+	"path"
 	"strings"
 
 	"symkeep/internal/api"
@@ -50,10 +51,8 @@ func (o *ownNames) has(name string) (bool, error) {
 		return own, nil
 	}
 	names := []string{name}
-	for _, ext := range []string{".pdb", ".exe", ".dll", ".sys"} {
-		if stem, ok := strings.CutSuffix(name, ext); ok {
-			names = []string{name, stem + ".pdb", stem + ".exe", stem + ".dll", stem + ".sys"}
-		}
+	if stem, ok := symid.CutImageExtension(name); ok || path.Ext(name) == ".pdb" {
+		names = symid.WindowsNames(strings.TrimSuffix(stem, ".pdb"))
 	}
 	own, err := o.fsm.HasName(names...)
 	o.known[name] = own

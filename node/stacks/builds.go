@@ -117,27 +117,22 @@ func (j *job) newestBuilds(names []string) (builds []build, err error) {
 	return builds, nil
 }
 
-var imageExtensions = []string{".exe", ".dll", ".sys", ".pyd", ".node", ".ocx"}
-
 // fileNames returns the names in the catalog that the files of a module may have. Windows debuggers omit the extension, and
 // loaders know a library by the name of a link to it.
 func (j *job) fileNames(module string) (known []string, err error) {
 	name := symid.Fold(module)
 	names := []string{name}
-	switch ext := path.Ext(name); {
-	case slices.Contains(imageExtensions, ext):
-		names = append(names, strings.TrimSuffix(name, ext)+".pdb")
-	case ext == ".so" || strings.Contains(name, ".so."):
+	switch stem, isImage := symid.CutImageExtension(name); {
+	case isImage:
+		names = append(names, stem+".pdb")
+	case path.Ext(name) == ".so" || strings.Contains(name, ".so."):
 		longer, err := j.Catalog.ModuleNames(name+".", maxSonames)
 		if err != nil {
 			return nil, err
 		}
 		names = append(names, slices.DeleteFunc(longer, func(n string) bool { return strings.Trim(n[len(name):], ".0123456789") != "" })...)
 	default:
-		for _, ext := range imageExtensions {
-			names = append(names, name+ext)
-		}
-		names = append(names, name+".pdb")
+		names = append(names, symid.WindowsNames(name)...)
 		respelled, err := j.respelledNames(name)
 		if err != nil {
 			return nil, err
@@ -171,7 +166,8 @@ func (j *job) respelledNames(module string) ([]string, error) {
 	withoutBase := baseSuffix.ReplaceAllString(module, "")
 	return slices.DeleteFunc(names, func(name string) bool {
 		ext := path.Ext(name)
-		stem, isImage := strings.Map(asInWinDbg, strings.TrimSuffix(name, ext)), slices.Contains(imageExtensions, ext)
+		stem := strings.Map(asInWinDbg, strings.TrimSuffix(name, ext))
+		_, isImage := symid.CutImageExtension(name)
 		fits := stem == module && (isImage || ext == ".pdb") || isImage && stem+"_"+ext[1:] == module || ext == ".dll" && stem == withoutBase
 		return !fits || name == module+ext
 	}), err

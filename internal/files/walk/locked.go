@@ -24,7 +24,7 @@ func Locked(err error) bool {
 // otherExts are extensions of archives, and of programs that IsSymbolName does not know.
 var otherExts = []string{
 	".zip", ".nupkg", ".snupkg", ".vsix", ".apk", ".aab", ".msix", ".msixsym", ".appx", ".appxsym", ".whl", ".cab", ".deb", ".ddeb", ".rpm",
-	".tar", ".tgz", ".gz", ".xz", ".zst", ".bz2", ".pyd", ".xll", ".winmd", ".com", ".elf",
+	".tar", ".tgz", ".gz", ".xz", ".zst", ".bz2", ".com", ".elf",
 }
 
 // MayHaveSymbols reports whether a file is named like a symbol file, a program or an archive. The name is all

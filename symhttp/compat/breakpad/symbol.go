@@ -84,8 +84,8 @@ func (s *symbol) fileName() string {
 		return symid.SymStem(name) + ".sym"
 	case extension == wanted:
 		return name
-	case s.kind == "PDB" && (extension == ".exe" || extension == ".dll" || extension == ".sys"):
-		name = name[:len(name)-len(extension)]
+	case s.kind == "PDB":
+		name, _ = symid.CutImageExtension(name)
 	}
 	return name + wanted
 }

@@ -19,6 +19,11 @@ var completions = map[string]string{
 	`{"symbol_id":{"debug_id":"AB0","debug_file":"lib\/Caf\u00e9"},"symbol_upload_type":"DSYM","use_async_processing":"true"}`:    "Café",
 	`{ symbol_id: {debug_file: "app.exe", debug_id: "AB0" }, symbol_upload_type: "PE" }`:                                          "app.exe",
 	`{ symbol_id: {debug_file: "my.app.EXE", debug_id: "AB0" }, symbol_upload_type: "PDB" }`:                                      "my.app.pdb",
+	`{ symbol_id: {debug_file: "x.pyd", debug_id: "AB0" }, symbol_upload_type: "PDB" }`:                                           "x.pdb",
+	`{ symbol_id: {debug_file: "x.OCX", debug_id: "AB0" }, symbol_upload_type: "PDB" }`:                                           "x.pdb",
+	`{ symbol_id: {debug_file: "x.node", debug_id: "AB0" }, symbol_upload_type: "PDB" }`:                                          "x.pdb",
+	`{ symbol_id: {debug_file: "x.scr", debug_id: "AB0" }, symbol_upload_type: "PDB" }`:                                           "x.pdb",
+	`{ symbol_id: {debug_file: "Acme.Tool", debug_id: "AB0" }, symbol_upload_type: "PDB" }`:                                       "Acme.Tool.pdb",
 	`{ symbol_id: {debug_file: "App.PDB", debug_id: "AB0" }, symbol_upload_type: "pdb" }`:                                         "App.PDB",
 	`{ symbol_id: {debug_file: "libapp.so", debug_id: "AB0" }, symbol_upload_type: "DEBUG_ONLY" }`:                                "libapp.so.debug",
 }

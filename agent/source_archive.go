@@ -10,7 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/extract"
-	"symkeep/internal/symfile/dwarf"
+	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )
@@ -54,7 +54,7 @@ func (o *offer) beats(other *offer) bool {
 }
 
 // wish notes a source file that f names and that is not taken from this machine.
-func (c *collector) wish(f *File, source string, s dwarf.SourceFile, why reason) {
+func (c *collector) wish(f *File, source string, s functions.SourceFile, why reason) {
 	w := c.wishes[source]
 	if w == nil {
 		if c.wishBytes += len(s.Path) + len(source); c.wishBytes > maxWishBytes {

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/symfile/dwarf"
+	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symid"
 )
 
@@ -31,7 +31,7 @@ var (
 // a file that came in an archive, or code whose own source is not here, was compiled elsewhere, and
 // a header under the same path, such as /usr/include/stdio.h, is another one there. A checksum
 // is proof enough.
-func (c *collector) permit(f *File, s dwarf.SourceFile) (reason, bool) {
+func (c *collector) permit(f *File, s functions.SourceFile) (reason, bool) {
 	switch {
 	case c.rooted(s.Path):
 		return 0, true
@@ -57,7 +57,7 @@ func (c *collector) compiledHere(unit string) bool {
 }
 
 // evidence tells apart the cases in which permit may answer differently for one name.
-func (c *collector) evidence(f *File, s dwarf.SourceFile) string {
+func (c *collector) evidence(f *File, s functions.SourceFile) string {
 	switch {
 	case f.outer != nil:
 		return "archived "
@@ -154,7 +154,7 @@ func (f *File) text() ([]byte, error) {
 }
 
 // admit hashes the text of a source file, unless it is none to be taken. sum is the checksum of what
-// the compiler read, as in dwarf.SourceFile.
+// the compiler read, as in functions.SourceFile.
 func (f *File) admit(text []byte, sum string) (reason, bool) {
 	if bytes.IndexByte(text[:min(len(text), textHead)], 0) >= 0 && !isUTF16(text) {
 		return unfit, false

@@ -11,7 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/extract"
-	"symkeep/internal/symfile/dwarf"
+	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )
@@ -176,7 +176,7 @@ func (c *collector) collect(f *File) error {
 		}
 		common = &c.common
 	}
-	err = validate.SourceFiles(io.NewSectionReader(file, 0, f.Size), common, f.Identity.Format, func(s dwarf.SourceFile) error {
+	err = validate.SourceFiles(io.NewSectionReader(file, 0, f.Size), common, f.Identity.Format, func(s functions.SourceFile) error {
 		if !c.seen.Add(c.evidence(f, s) + s.Path + "\x00" + s.Sum) {
 			return nil
 		}
@@ -205,7 +205,7 @@ func (c *collector) sharedBy(f *File) *File {
 
 // take takes a source file that f names from this machine if that is permitted, or else notes
 // that it has to come from an archive.
-func (c *collector) take(f *File, s dwarf.SourceFile) {
+func (c *collector) take(f *File, s functions.SourceFile) {
 	source := symid.CleanSource(s.Path)
 	if c.taken[source] || c.edited[source] && s.Sum == "" {
 		return
@@ -238,7 +238,7 @@ func (c *collector) add(f File) {
 }
 
 // read finds a source file on this machine and reads it. The reason is of use without ok only.
-func (c *collector) read(f *File, s dwarf.SourceFile) (why reason, ok bool) {
+func (c *collector) read(f *File, s functions.SourceFile) (why reason, ok bool) {
 	if f.Local, ok = c.local(s.Path); !ok {
 		return notFound, false
 	}

@@ -57,7 +57,7 @@ func (n *Node) connectParts(c cluster.Client) {
 		AwaitAll: func(ctx context.Context, index uint64) { n.AwaitVisible(ctx, index) },
 	})
 	n.retainer = retention.New(n.fsm, c, n.auditLog, n.log)
-	runner := child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory}
+	runner := n.childRunner()
 	n.validator = validation.New(validation.Config{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Replicator: n.repl, Logger: n.log,
 		Child: runner, KnownDir: filepath.Join(n.cfg.DataDir, "known"),
@@ -130,4 +130,9 @@ func (n *Node) refusesCommand(cmd raftfsm.Command) error {
 		}
 	}
 	return n.roomFor(cmd)
+}
+
+// childRunner returns the runner of all child processes. A node in a container may write only to its data directory.
+func (n *Node) childRunner() child.Runner {
+	return child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, TempDir: filepath.Join(n.cfg.DataDir, "tmp")}
 }

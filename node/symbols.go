@@ -7,7 +7,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symid"
-	"symkeep/node/child"
 	"symkeep/node/stacks"
 	"symkeep/node/symbolicate"
 	"symkeep/replication"
@@ -19,7 +18,7 @@ func (n *Node) openSymbols() (*symbolicate.Service, error) {
 	return symbolicate.New(symbolicate.Config{
 		Self: n.id.Node, Catalog: n.fsm, Locator: n.locator, Blobs: blobStorage{n.repl}, Upstreams: n.upstreams, Members: n.members, Peers: n.peers,
 		Store: n.blobs, CacheBytes: n.cfg.IndexCacheBytes, Used: n.Used, Logger: n.log,
-		Child: child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory},
+		Child: n.childRunner(),
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"symkeep/internal/notify"
 	protocol "symkeep/internal/upstream"
-	"symkeep/node/child"
 	"symkeep/node/upstream"
 )
 
@@ -13,7 +12,7 @@ import (
 func (n *Node) openUpstreams() (*upstream.Service, error) {
 	return upstream.Open(upstream.Config{
 		Self: n.id.Node, Catalog: n.fsm, Members: n.members, Peers: n.peers, Store: n.blobs, CacheBytes: n.cfg.UpstreamCacheBytes, Logger: n.log,
-		Child:       child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory},
+		Child:       n.childRunner(),
 		Environment: protocol.Environment{UserAgent: "symkeep", Dial: n.cfg.network.dial, Secret: n.upstreamSecret},
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/dwarf"
+	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symfile/macho"
 )
 
@@ -52,9 +53,9 @@ func (t *lineTables) measure() measurement {
 	if sl, ok := t.image.(*macho.Slice); ok {
 		m.arch = sl.Arch()
 	}
-	_ = dwarf.UnitsWithLines(t.image, func(name string, table uint64) bool {
+	functions.UnitsWithLines(t.image, func(name string, table uint64) bool {
 		switch {
-		case name == "": // a unit of types shares the table of a unit with a name
+		case name == "": // another unit of the table may have a name
 			return true
 		case runtimeSource(name):
 			m.runtime += t.sizes[table]

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/dwarf"
+	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/macho"
 	"symkeep/internal/symfile/pdb"
@@ -27,10 +28,10 @@ import (
 var SourceIdentity = Identity{Class: ClassSource, Kind: catalog.KindSource}
 
 // SourceFiles calls visit for every source file that the DWARF of a file names, as
-// dwarf.SourceFiles does, or that a PDB names, but for names that compilers make up. r is a file of that format;
+// functions.SourceFiles does, or that a PDB names, but for names that compilers make up. r is a file of that format;
 // others have none. common is the file that its RefAltLink leads to, or nil. What is damaged
 // names nothing. The error is visit's, or one of the readers'.
-func SourceFiles(r *io.SectionReader, common *Common, format symfile.Format, visit func(dwarf.SourceFile) error) error {
+func SourceFiles(r *io.SectionReader, common *Common, format symfile.Format, visit func(functions.SourceFile) error) error {
 	return sourceFiles(newInput(context.Background(), r, r.Size()), common, format, visit)
 }
 
@@ -41,7 +42,7 @@ type Common struct {
 	path  string
 	file  io.Closer // nil: none is open
 	in    *input
-	texts io.ReaderAt
+	texts *functions.Common // nil: the file is no ELF file
 }
 
 // Open makes c the file f, in place of the one before.
@@ -56,13 +57,16 @@ func (c *Common) Open(f File) error {
 	}
 	*c = Common{path: f.Path, file: r, in: newInput(context.Background(), r, f.Size)}
 	for _, e := range dwarfFiles(c.in, symfile.ELF) {
-		c.texts, _ = dwarf.Texts(e) // damaged, unless the input failed
+		c.texts = functions.OpenCommon(e)
 	}
 	return c.in.failure()
 }
 
 // Close closes the file, if one is open.
 func (c *Common) Close() {
+	if c.texts != nil {
+		c.texts.Close()
+	}
 	if c.file != nil {
 		c.file.Close()
 	}
@@ -70,12 +74,12 @@ func (c *Common) Close() {
 }
 
 // sourceFiles is SourceFiles for an input.
-func sourceFiles(in *input, common *Common, format symfile.Format, visit func(dwarf.SourceFile) error) error {
+func sourceFiles(in *input, common *Common, format symfile.Format, visit func(functions.SourceFile) error) error {
 	if common == nil {
 		common = &Common{in: &input{}}
 	}
 	var wrong error
-	named := func(s dwarf.SourceFile) error {
+	named := func(s functions.SourceFile) error {
 		if generatedByGo(s.Unit) { // the file is gone, also on the machine that compiled it
 			s.Unit = s.Path
 		}
@@ -85,10 +89,10 @@ func sourceFiles(in *input, common *Common, format symfile.Format, visit func(dw
 		return wrong
 	}
 	// Other errors are those of damage, or what the inputs remember.
-	_ = pdbSources(in, format, func(name, sum string) error { return named(dwarf.SourceFile{Path: name, Sum: sum}) })
+	_ = pdbSources(in, format, func(name, sum string) error { return named(functions.SourceFile{Path: name, Sum: sum}) })
 	for _, f := range dwarfFiles(in, format) {
 		if wrong == nil {
-			_ = dwarf.SourceFiles(f, common.texts, named)
+			wrong = functions.SourceFiles(f, common.texts, named)
 		}
 	}
 	if wrong != nil {
@@ -167,7 +171,7 @@ func generatedByGo(p string) bool {
 
 // ofToolchain reports whether a source file belongs to a library that came compiled with the toolchain. Nobody who builds
 // a program has these files under their paths, so no package lacks them.
-func ofToolchain(f dwarf.SourceFile) bool {
+func ofToolchain(f functions.SourceFile) bool {
 	return runtimeSource(f.Unit) || runtimeSource(f.Path) || strings.HasPrefix(f.Unit, "/_/GOROOT/")
 }
 
@@ -234,7 +238,7 @@ func checkSources(p *pkg) error {
 				common = &last
 			}
 		}
-		if err := p.namedSources(s, common, func(f dwarf.SourceFile) {
+		if err := p.namedSources(s, common, func(f functions.SourceFile) {
 			path := symid.CleanSource(f.Path)
 			if stored[path] == nil {
 				if !isPDB(s.Format) && !ofToolchain(f) { // debuggers on Windows do not ask for sources
@@ -263,13 +267,13 @@ func checkSources(p *pkg) error {
 
 // namedSources calls visit for each source file that s names. common is what dwz
 // moved out of s, or nil.
-func (p *pkg) namedSources(s *subject, common *Common, visit func(dwarf.SourceFile)) error {
+func (p *pkg) namedSources(s *subject, common *Common, visit func(functions.SourceFile)) error {
 	in, c, err := p.open(s)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := sourceFiles(in, common, s.Format, func(f dwarf.SourceFile) error {
+	if err := sourceFiles(in, common, s.Format, func(f functions.SourceFile) error {
 		visit(f)
 		return nil
 	}); err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
-	"symkeep/internal/symfile/dwarf"
+	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 )
@@ -28,7 +28,7 @@ func source(path, text string) validate.File {
 func tiny(t *testing.T) (validate.File, string) {
 	b := parserData(t, "elf", "tiny.so")
 	var all []string
-	err := validate.SourceFiles(io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), nil, symfile.ELF, func(s dwarf.SourceFile) error {
+	err := validate.SourceFiles(io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), nil, symfile.ELF, func(s functions.SourceFile) error {
 		all = append(all, symid.CleanSource(s.Path))
 		return nil
 	})

@@ -39,6 +39,7 @@ var ErrDied = errors.New("validator died")
 type Runner struct {
 	Command []string // starts a process that calls Main
 	Memory  int64    // bytes of resident memory that each process may use
+	TempDir string   // for temporary files; "" is the directory of the system
 }
 
 // A job has the request to one child, and the limits for its answer.
@@ -61,6 +62,9 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 		cmd.Path = runningProgram // an upgrade may have moved or replaced the file
 	}
 	cmd.Env = append(os.Environ(), memoryEnv+"="+strconv.FormatInt(r.Memory, 10))
+	if r.TempDir != "" {
+		cmd.Env = append(cmd.Env, "TMPDIR="+r.TempDir, "TMP="+r.TempDir) // Windows reads TMP
+	}
 	cmd.WaitDelay = 5 * time.Second
 	var stderr tailBuffer
 	cmd.Stderr = &stderr

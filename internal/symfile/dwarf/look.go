@@ -59,10 +59,25 @@ func (w *walker) namesDWO(u *unit, code uint64) (bool, error) {
 	}
 	defer r.close()
 	r.skip(u.abbrevOff)
-	for _, a := range declared(r, code) {
-		if a.attr == attrDWOName || a.attr == attrGNUDWOName {
-			return true, nil
+	is := declaresDWO(r, code)
+	return is, r.err
+}
+
+// declaresDWO reads abbreviations up to the one with code, and reports whether it has the name of another file.
+func declaresDWO(r *reader, code uint64) bool {
+	for have := r.uleb(); have != 0 && r.ok(); have = r.uleb() {
+		r.uleb() // tag
+		r.u8()
+		found := false
+		for attr, form := r.uleb(), r.uleb(); attr|form != 0 && r.ok(); attr, form = r.uleb(), r.uleb() {
+			if form == 0x21 { // implicit_const: its value is here
+				r.uleb()
+			}
+			found = found || attr == attrDWOName || attr == attrGNUDWOName
+		}
+		if have == code {
+			return found && r.ok()
 		}
 	}
-	return false, r.err
+	return false
 }

@@ -314,12 +314,5 @@ func FuzzWalk(f *testing.F) {
 			t.Fatal(err)
 		}
 		dwarf.PackageIDs(s)
-		texts, err := dwarf.Texts(s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := dwarf.SourceFiles(s, texts, func(dwarf.SourceFile) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
 	})
 }

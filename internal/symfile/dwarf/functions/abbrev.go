@@ -17,6 +17,7 @@ type kind uint8
 const (
 	otherKind     kind = iota
 	unitKind           // a unit that may have code
+	partialKind        // a unit with entries that dwz has moved out of other units
 	namespaceKind      // also a module
 	typeKind           // a type that may have functions as members
 	abstractKind       // a function without code: a declaration, or the origin of inlined calls
@@ -28,6 +29,8 @@ func kindOf(tag uint64) kind {
 	switch tag {
 	case 0x11, 0x4a: // compile_unit, skeleton_unit
 		return unitKind
+	case 0x3c: // partial_unit
+		return partialKind
 	case 0x1e, 0x39: // module, namespace
 		return namespaceKind
 	case 0x02, 0x04, 0x13, 0x17, 0x38: // class_type, enumeration_type, structure_type, union_type, interface_type

@@ -51,17 +51,18 @@ func newFile(r *reader, src dwarf.File, suffix string) *file {
 // section returns a section, and unpacks it at its first use. It is empty if the file does not have it.
 func (f *file) section(id sectionID) *section {
 	if f.sections[id] == nil {
-		f.load(id)
+		f.load(id, f.src.DebugSections(sectionNames[id]+f.suffix))
 	}
 	return f.sections[id]
 }
 
-func (f *file) load(id sectionID) {
+// load makes the first of all the section id of f.
+func (f *file) load(id sectionID, all []dwarf.Section) {
 	st := &f.r.store
 	s := &section{store: st, bigEndian: f.src.ByteOrder() == binary.BigEndian}
 	f.sections[id] = s
-	if all := f.src.DebugSections(sectionNames[id] + f.suffix); len(all) > 0 && st.err == nil {
-		st.fail(st.load(s, all[0]))
+	if len(all) > 0 && st.err == nil {
+		st.fail(st.load(s, id, all[0]))
 	}
 }
 
@@ -128,7 +129,7 @@ func (f *file) abbrevTable(off uint64, sh shape) abbrevTable {
 
 // cache makes room for n more bytes in the caches of the files. Units that are in use stay valid.
 func (r *reader) cache(n int) {
-	if r.cached += n; r.cached <= maxCached {
+	if r.cached += n; r.cached <= r.maxCached {
 		return
 	}
 	r.cached = n

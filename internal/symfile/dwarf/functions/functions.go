@@ -1,5 +1,6 @@
 // Package functions reads functions, their lines and their inlined calls from DWARF 2 to 5, in the 32-bit and 64-bit format and
 // in both byte orders. It follows references into other units, into the common file of dwz, and into a package of split DWARF.
+// It also lists the source files, so that they are pushed under the paths that stacks show.
 //
 // It reads one unit at a time. Large sections are read as streams or from a temporary file, and all caches are bounded, so memory
 // depends on the largest unit and not on the file. A call of Read uses one goroutine, and calls do not share anything.
@@ -56,6 +57,7 @@ func read(m Module, sink debuginfo.Sink, pages uint64) (damaged int, err error) 
 		}
 	}
 	count()
+	r.store.verify()
 	r.store.close()
 	return damaged, r.store.err
 }
@@ -70,9 +72,9 @@ type reader struct {
 	main, common, dwp *file // the last two may be nil
 	splitUnits        map[uint64]dwarf.SplitUnit
 
-	cached  int  // bytes in the caches of the files
-	damaged bool // the current unit, or data that it refers to
-	names   nameCache
+	cached, maxCached int  // bytes in the caches of the files
+	damaged           bool // the current unit, or data that it refers to
+	names             nameCache
 
 	// These are reused for each unit or function.
 	abbrevs  abbrevReader
@@ -86,7 +88,7 @@ type reader struct {
 
 func newReader(m Module, sink debuginfo.Sink, pages uint64) *reader {
 	r := &reader{sink: sink, unreadable: m.Unreadable, code: newCode(m.Base, m.Code), store: store{dir: m.TempDir, pages: pages, steps: freeSteps}}
-	r.main = newFile(r, m.File, "")
+	r.main, r.maxCached = newFile(r, m.File, ""), maxCached
 	if m.Common != nil {
 		r.common = newFile(r, m.Common, "")
 	}

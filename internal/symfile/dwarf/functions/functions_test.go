@@ -133,17 +133,37 @@ func TestFoldedFunctionsGetTheirOwnLines(t *testing.T) {
 		"c@10 10-20 | 10 /src/main.c:31", "b@10 10-20 | 10 /src/inc/lib.h:50", "a@10 10-20 | 10 /src/main.c:20")
 }
 
+// TestPaths expects the same path for the lines of a file and in the list of source files.
 func TestPaths(t *testing.T) {
-	for folder, want := range map[string]string{"": "inc/lib.h", "/": "/inc/lib.h", `C:\src`: `C:\src\inc\lib.h`, `C:/src\x`: `C:/src\x/inc/lib.h`} {
-		f := newFile(usual)
-		f.addUnit(entry(tagUnit, inline(atCompDir, folder), f.lines([]row{{0x1010, 2, 1}, {0x1020}})))
-		expect(t, module(f), 0, "?@10 10-20 | 10 "+want+":1")
-	}
-	for _, absolute := range []string{"/in", `D:\`} {
-		f := newFile(usual)
-		f.unit(langC, f.lines([]row{{0x1010, 2, 1}, {0x1020}}))
-		f.sections["line"] = bytes.Replace(f.sections["line"], []byte("inc"), []byte(absolute), 1)
-		expect(t, module(f), 0, "?@10 10-20 | 10 "+strings.Replace(absolute, "/in", "/in/", 1)+"lib.h:1")
+	for _, tt := range []struct {
+		version              int
+		unit, first, include string // the folder of the unit; in the line table, folder 0 of DWARF 5 and folder 1
+		want                 string
+	}{
+		{4, "", "", "inc", "inc/lib.h"},
+		{4, "/", "", "inc", "/inc/lib.h"},
+		{4, ".", "", "inc", "./inc/lib.h"},
+		{4, `C:\src`, "", "inc", `C:\src\inc\lib.h`},
+		{4, `C:/src\x`, "", "inc", `C:/src\x/inc/lib.h`},
+		{4, `rel\x`, "", "inc", `rel\x/inc/lib.h`},
+		{4, "/src", "", "/in", "/in/lib.h"},
+		{4, "/src", "", `D:\`, `D:\lib.h`},
+		{5, "/src", "/src", "inc", "/src/inc/lib.h"},
+		{5, "/src", "/src", "/in", "/in/lib.h"},
+		{5, "/other", "/src", "inc", "/src/inc/lib.h"},
+		{5, "", "/src", "inc", "/src/inc/lib.h"},
+		{5, "/src", "./ab", "inc", "/src/inc/lib.h"},
+		{5, "./ab", "./ab", "inc", "./ab/inc/lib.h"},
+		{5, "", "./ab", "inc", "./ab/inc/lib.h"},
+	} {
+		f := newFile(format{tt.version, 8, 4, usual.order})
+		f.addUnit(entry(tagUnit, inline(atCompDir, tt.unit), f.lines([]row{{0x1010, 2, 1}, {0x1020}})))
+		f.sections["line"] = []byte(strings.NewReplacer("/src", tt.first, "inc", tt.include).Replace(string(f.sections["line"])))
+		expect(t, module(f), 0, "?@10 10-20 | 10 "+tt.want+":1")
+		got := unitsOf(t, f, nil)
+		if _, ok := got[tt.want]; !ok || len(got) != 2 {
+			t.Errorf("%+v: SourceFiles = %q, want this file and main.c", tt, got)
+		}
 	}
 }
 
@@ -259,7 +279,7 @@ func TestLimits(t *testing.T) {
 
 func TestRepetitiveFile(t *testing.T) {
 	f := newFile(usual)
-	table := f.offset(atStmtList, f.add("line", f.length(1<<18), make([]byte, 1<<18)))
+	table := f.table("\x00\x00\x00\x00", make([]byte, 1<<18)...)
 	for range 200 {
 		f.unit(langC, table)
 	}

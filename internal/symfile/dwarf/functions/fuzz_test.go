@@ -3,6 +3,7 @@ package functions_test
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -80,7 +81,9 @@ func (in input) read() error {
 	}
 	m := functions.Module{File: f, Common: f, Package: f, Base: 0x100, Code: []symfile.Range{{Start: 0x100, End: 1 << 40}}}
 	_, err := functions.Read(m, new(symfiletest.Recorder))
-	return err
+	common := functions.OpenCommon(f)
+	defer common.Close()
+	return errors.Join(err, functions.SourceFiles(f, common, func(functions.SourceFile) error { return nil }))
 }
 
 func TestRandomDamageIsNoError(t *testing.T) {

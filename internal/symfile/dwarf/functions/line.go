@@ -41,22 +41,28 @@ type sequence struct {
 
 // read replaces t with the line table of u. If the table is damaged, t has the sequences in front of the damage.
 func (t *lineTable) read(u *unit) {
-	r := u.file.r
-	*t = lineTable{r: r, unit: u, lineHeader: lineHeader{folders: t.folders[:0], files: t.files[:0]},
+	if c := t.readFiles(u); c.s != nil {
+		if c.ok() && t.r.store.spend(c.end-c.offset()) {
+			t.run(&c)
+		}
+		t.r.damaged = t.r.damaged || !c.ok()
+		t.sortSequences()
+	}
+}
+
+// readFiles replaces t with the header of the line table of u. It returns a cursor at the program, or the zero cursor if u has no table.
+func (t *lineTable) readFiles(u *unit) (c cursor) {
+	*t = lineTable{r: u.file.r, unit: u, lineHeader: lineHeader{folders: t.folders[:0], files: t.files[:0]},
 		rows: t.rows[:0], sequences: t.sequences[:0], folded: t.folded[:0]}
 	if u.lines.class != constant {
-		return
+		return c
 	}
 	s := u.file.section(lineSection)
-	c := s.cursor(u.lines.n, s.size)
-	if offSize := c.length(); c.ok() && r.store.spend(c.end-c.offset()) {
+	c = s.cursor(u.lines.n, s.size)
+	if offSize := c.length(); c.ok() {
 		t.readHeader(&c, shape{addrSize: u.addrSize, offSize: offSize})
-		t.run(&c)
 	}
-	if !c.ok() {
-		r.damaged = true
-	}
-	t.sortSequences()
+	return c
 }
 
 // run runs the line number program. DWARF 5, section 6.2.5.

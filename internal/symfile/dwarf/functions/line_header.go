@@ -2,6 +2,7 @@ package functions
 
 import (
 	"bytes"
+	"crypto/md5"
 
 	"symkeep/internal/symfile/debuginfo"
 )
@@ -26,6 +27,7 @@ type source struct {
 	name   value
 	in     sectionID // the section that name was read from
 	folder uint64
+	sumAt  uint64 // the offset of the MD5 in the line section, or 0
 	joined bool
 	path   debuginfo.Text // valid if joined
 }
@@ -55,7 +57,8 @@ func (t *lineTable) readHeader(c *cursor, sh shape) {
 	default:
 		c.fail()
 	}
-	if used := c.offset() - start; c.ok() && used <= size && t.lineRange > 0 && t.opcodeBase > 0 {
+	used := c.offset() - start
+	if t.r.store.spend(used) && c.ok() && used <= size && t.lineRange > 0 && t.opcodeBase > 0 {
 		c.skip(size - used)
 	} else {
 		t.files = t.files[:0]
@@ -65,7 +68,7 @@ func (t *lineTable) readHeader(c *cursor, sh shape) {
 
 // readSources appends the folders or the files of DWARF 5.
 func readSources(c *cursor, sh shape, sources []source) []source {
-	const pathContent, folderContent = 1, 2
+	const pathContent, folderContent, md5Content = 1, 2, 5
 	type column struct {
 		content uint64
 		form    form
@@ -81,11 +84,16 @@ func readSources(c *cursor, sh shape, sources []source) []source {
 	for ; count > 0 && c.ok(); count-- {
 		s := source{in: lineSection}
 		for _, col := range columns {
+			at := c.offset()
 			switch v := c.value(col.form, sh); col.content {
 			case pathContent:
 				s.name = v
 			case folderContent:
 				s.folder = v.n
+			case md5Content:
+				if col.form.size == md5.Size {
+					s.sumAt = at
+				}
 			}
 		}
 		sources = append(sources, s)
@@ -120,46 +128,83 @@ func (t *lineTable) path(number uint64) debuginfo.Text {
 	}
 	f := &t.files[number]
 	if !f.joined {
-		f.path, f.joined = t.join(f), true
+		f.joined = true
+		if path := t.join(f); len(path) > 0 {
+			f.path = t.r.sink.Path(path)
+		}
 	}
 	return f.path
 }
 
-// join joins the folder of the compilation, the folder of f and its name.
-func (t *lineTable) join(f *source) debuginfo.Text {
-	path := t.r.text[:0]
-	if f.folder != 0 {
-		path = t.appendPart(path, source{name: t.unit.folder, in: infoSection})
+// join joins the folder of the compilation, the folder of f and its name. The next use of reader.text overwrites the result.
+//
+// The catalog stores source files under these paths, and nodes compare them with the paths that older programs push. So the rule must
+// not change.
+func (t *lineTable) join(f *source) []byte {
+	u, path := t.unit, t.r.text[:0]
+	// DWARF 5 repeats the folder of the compilation as folder 0. If that copy is relative, the folder in the unit replaces it.
+	if len(t.folders) > 0 {
+		path = u.appendPart(path, t.folders[0])
 	}
-	if f.folder < uint64(len(t.folders)) {
-		path = t.appendPart(path, t.folders[f.folder])
+	if !isAbsolute(path) {
+		if folder := u.appendText(path[len(path):], u.folder, infoSection); len(folder) > 0 {
+			path = append(path[:0], folder...)
+		}
 	}
-	t.r.text = t.appendPart(path, *f)
-	if f.name.class == absent || len(t.r.text) == 0 {
-		return 0
+	if f.folder > 0 && f.folder < uint64(len(t.folders)) {
+		path = u.appendPart(path, t.folders[f.folder])
 	}
-	return t.r.sink.Path(t.r.text[:min(len(t.r.text), debuginfo.MaxText)])
+	t.r.text = u.appendFile(path, *f)
+	return t.r.text[:min(len(t.r.text), debuginfo.MaxText)]
+}
+
+// sum returns the MD5 of f, or "".
+func (t *lineTable) sum(f *source) string {
+	var sum [md5.Size]byte
+	c := t.unit.file.section(lineSection).cursor(f.sumAt, f.sumAt+md5.Size)
+	for i := 0; i < len(sum) && f.sumAt > 0; i++ {
+		sum[i] = c.u8()
+	}
+	if sum == [md5.Size]byte{} { // assemblers write zeros if only some files have a sum
+		return ""
+	}
+	return string(sum[:])
+}
+
+// appendFile is appendPart for the last part. The result is empty if s has no name.
+func (u *unit) appendFile(path []byte, s source) []byte {
+	if len(u.appendText(path[len(path):], s.name, s.in)) == 0 {
+		return path[:0]
+	}
+	return u.appendPart(path, s)
 }
 
 // appendPart appends the name of s to a path, with the separator that the path uses. An absolute name replaces the path.
-func (t *lineTable) appendPart(path []byte, s source) []byte {
-	before := len(path)
-	if before > 0 && !isSeparator(path[before-1]) {
-		separator := byte('/')
-		if bytes.IndexByte(path, '/') < 0 && bytes.IndexByte(path, '\\') >= 0 {
-			separator = '\\'
-		}
+func (u *unit) appendPart(path []byte, s source) []byte {
+	before, separator := len(path), byte('/')
+	if isAbsolute(path) && bytes.IndexByte(path, '/') < 0 && bytes.IndexByte(path, '\\') >= 0 {
+		separator = '\\'
+	}
+	if before > 0 && path[before-1] != separator {
 		path = append(path, separator)
 	}
 	start := len(path)
-	path = t.unit.appendText(path, s.name, s.in)
+	path = u.appendText(path, s.name, s.in)
 	switch part := path[start:]; {
 	case len(part) == 0:
 		return path[:before]
-	case isSeparator(part[0]) || len(part) > 2 && part[1] == ':' && isSeparator(part[2]):
+	case isAbsolute(part):
 		return append(path[:0], part...)
 	}
 	return path
+}
+
+// isAbsolute reports whether a path starts at a root of POSIX or of Windows.
+func isAbsolute(path []byte) bool {
+	if len(path) >= 2 && path[1] == ':' && (len(path) == 2 || isSeparator(path[2])) {
+		return true
+	}
+	return len(path) > 0 && isSeparator(path[0])
 }
 
 func isSeparator(c byte) bool { return c == '/' || c == '\\' }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 
 	"symkeep/internal/symfile/dwarf"
@@ -15,6 +16,7 @@ const (
 	cachedPages = 512 // of each large section
 
 	maxUnpacked = 32 << 30 // bytes of all sections
+	maxWhole    = 64 << 20 // bytes of a compressed section that a sparse store unpacks into memory
 
 	// Many units or entries may refer to the same bytes. So that the time cannot grow with the square of the size, the reader
 	// counts its steps, which are about the bytes that it reads.
@@ -22,12 +24,16 @@ const (
 	stepsPerByte = 64
 )
 
-var errRepetitive = errors.New("the DWARF refers to the same data far more often than a compiler does")
+var (
+	errRepetitive = errors.New("the DWARF refers to the same data far more often than a compiler does")
+	errTemp       = errors.New("temporary file for a large debug section")
+)
 
 // A store holds the unpacked sections of all files, and the error that ends the reading.
 type store struct {
 	dir      string
 	pages    uint64 // that each section may keep in memory
+	sparse   bool   // the reader skips most bytes, so copying a section costs more than it saves
 	large    []*section
 	temp     *os.File
 	tempSize int64
@@ -43,6 +49,14 @@ func (st *store) fail(err error) {
 	}
 }
 
+// ownError returns the error that has ended the reading, unless it came from a section.
+func (st *store) ownError() error {
+	if errors.Is(st.err, errRepetitive) || errors.Is(st.err, errTemp) {
+		return st.err
+	}
+	return nil
+}
+
 // spend counts n steps, and reports whether the reading may continue.
 func (st *store) spend(n uint64) bool {
 	if st.steps -= int64(min(n, maxUnpacked)); st.steps < 0 {
@@ -52,62 +66,85 @@ func (st *store) spend(n uint64) bool {
 }
 
 // load opens src as s. It unpacks a small section at once, and a large one while it is read. After an error, s stays empty.
-// A section of up to twice the size of its cache counts as small, because the temporary file would save little memory.
-func (st *store) load(s *section, src dwarf.Section) error {
+func (st *store) load(s *section, id sectionID, src dwarf.Section) (err error) {
 	if src.Size > maxUnpacked-st.unpacked {
 		return fmt.Errorf("section %s: %d bytes, wanted at most %d in all debug sections", src.Name, src.Size, uint64(maxUnpacked))
 	}
-	body, err := src.Open()
+	small := 2 * st.pages * pageSize // up to twice the size of the cache, the temporary file would save little memory
+	if st.sparse && id != infoSection && id != lineSection {
+		small = maxWhole // the reader jumps around in these sections
+	}
+	switch {
+	case st.sparse && src.At != nil:
+		s.cache, s.at = make([]page, min(st.pages, 1+src.Size/pageSize)), src.At
+	case src.Size <= small:
+		s.whole, err = readWhole(src)
+	default:
+		if s.stream, err = src.Open(); err == nil {
+			s.cache, s.open = make([]page, st.pages), src.Open
+			st.large = append(st.large, s)
+		}
+	}
 	if err != nil {
 		return err
 	}
-	if src.Size <= 2*st.pages*pageSize {
-		s.whole = make([]byte, src.Size)
-		if _, err = io.ReadFull(body, s.whole); err != nil {
-			body.Close()
-			return err
-		}
-		if err := finish(body); err != nil {
-			return err
-		}
-	} else {
-		s.cache, s.open, s.stream = make([]page, st.pages), src.Open, body
-		st.large = append(st.large, s)
-	}
-	s.size = src.Size
+	s.size, s.unrelocated = src.Size, src.Unrelocated
 	st.unpacked += src.Size
 	st.steps += stepsPerByte * int64(src.Size)
 	return nil
 }
 
-// finish reads the rest of a section, which compares its checksum, and closes it.
-func finish(body io.ReadCloser) error {
+func readWhole(src dwarf.Section) ([]byte, error) {
+	body, err := src.Open()
+	if err != nil {
+		return nil, err
+	}
 	defer body.Close()
+	whole := make([]byte, src.Size)
+	if _, err = io.ReadFull(body, whole); err != nil {
+		return nil, err
+	}
+	return whole, finish(body)
+}
+
+// finish reads the rest of a section, which compares its checksum.
+func finish(body io.Reader) error {
 	_, err := io.Copy(io.Discard, body)
 	return err
 }
 
-func (st *store) copyToTemp(body io.Reader, size int64) (err error) {
+// copyToTemp appends a section to the temporary file, and returns the copy.
+func (st *store) copyToTemp(body io.Reader, size int64) (_ io.ReaderAt, err error) {
 	if st.temp == nil {
 		if st.temp, err = os.CreateTemp(st.dir, "dwarf"); err != nil {
-			return err
+			return nil, fmt.Errorf("%w: %w", errTemp, err)
 		}
 		os.Remove(st.temp.Name()) // so that a killed process leaves nothing. Windows refuses this, and close removes the file
 	}
-	n, err := io.Copy(io.NewOffsetWriter(st.temp, st.tempSize), body)
+	start := st.tempSize
+	n, err := io.Copy(io.NewOffsetWriter(st.temp, start), body)
 	st.tempSize += n
-	if err == nil && n != size {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == st.temp.Name() {
+		err = fmt.Errorf("%w: %w", errTemp, err)
+	} else if err == nil && n != size {
 		err = io.ErrUnexpectedEOF
 	}
-	return err
+	return io.NewSectionReader(st.temp, start, size), err
 }
 
-// close verifies the sections that were read as streams, and removes the temporary file.
-func (st *store) close() {
+// verify reads the rest of the sections that were read as streams.
+func (st *store) verify() {
 	for _, s := range st.large {
 		if s.stream != nil && st.err == nil {
 			st.fail(finish(s.stream))
-		} else if s.stream != nil {
+		}
+	}
+}
+
+// close closes the streams, and removes the temporary file.
+func (st *store) close() {
+	for _, s := range st.large {
+		if s.stream != nil {
 			s.stream.Close()
 		}
 	}
@@ -120,17 +157,18 @@ func (st *store) close() {
 // A section is the unpacked content of a debug section. A small one is in memory. A large one is read as a stream while the reader
 // moves forward, as it does in most files. After the first long jump, it is read from the temporary file.
 type section struct {
-	store     *store
-	size      uint64
-	bigEndian bool
+	store       *store
+	size        uint64
+	bigEndian   bool
+	unrelocated bool
 
 	whole []byte
 	cache []page // nil if the section is in whole. Each page has one possible place
 
-	open    func() (io.ReadCloser, error)
-	stream  io.ReadCloser // nil if the section is in the temporary file
-	next    uint64        // the start of the next page of stream
-	tempOff int64
+	open   func() (io.ReadCloser, error)
+	stream io.ReadCloser // nil if the section is read from at
+	next   uint64        // the start of the next page of stream
+	at     io.ReaderAt   // the file, or the temporary file
 }
 
 type page struct {
@@ -164,13 +202,14 @@ func (s *section) pageAt(off uint64) *page { return &s.cache[off/pageSize%uint64
 
 // readPage reads the page at start into the cache.
 func (s *section) readPage(start uint64) error {
-	if s.stream != nil && (start < s.next || start-s.next > uint64(len(s.cache))*pageSize/2) {
+	if s.stream != nil && (start < s.next || !s.store.sparse && start-s.next > uint64(len(s.cache))*pageSize/2) {
 		if err := s.endStream(); err != nil {
 			return err
 		}
 	}
 	if s.stream == nil {
-		_, err := s.store.temp.ReadAt(s.newPage(start), s.tempOff+int64(start))
+		data := s.newPage(start)
+		_, err := io.ReadFull(io.NewSectionReader(s.at, int64(start), int64(len(data))), data)
 		return err
 	}
 	for ; s.next <= start; s.next += pageSize {
@@ -203,11 +242,12 @@ func (s *section) endStream() error {
 		return nil
 	}
 	s.stream.Close()
-	s.stream, s.tempOff = nil, s.store.tempSize
+	s.stream = nil
 	body, err := s.open()
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	return s.store.copyToTemp(body, int64(s.size))
+	s.at, err = s.store.copyToTemp(body, int64(s.size))
+	return err
 }

@@ -22,12 +22,14 @@ type unit struct {
 	abbrevs         abbrevTable
 	outline         outline // nil before its first use
 
-	compiled      bool // it is a compilation unit or a skeleton. Other units have no code
-	language      uint64
-	base          uint64 // the address that lists of ranges count from
-	lines, folder value
-	dwoID         value
-	split         bool // it is in the package
+	compiled     bool // it is a compilation unit or a skeleton. Other units have no code
+	partial      bool
+	language     uint64
+	base         uint64 // the address that lists of ranges count from
+	name, folder value
+	lines        value
+	dwoID        value
+	split        bool // it is in the package
 
 	strOffsetsBase, addrBase, rnglistsBase uint64
 	// rangesBase is added to the offsets of lists of ranges in a split unit. Before DWARF 5, the skeleton has the number.
@@ -73,8 +75,8 @@ func (u *unit) readRoot() bool {
 		return false
 	}
 	v := &e.values
-	u.compiled, u.language = e.kind == unitKind, v[languageField].n
-	u.lines, u.folder = v[stmtListField], v[compDirField]
+	u.compiled, u.partial, u.language = e.kind == unitKind, e.kind == partialKind, v[languageField].n
+	u.name, u.folder, u.lines = v[nameField], v[compDirField], v[stmtListField]
 	u.strOffsetsBase, u.addrBase = v[strOffsetsBaseField].n, v[addrBaseField].n
 	u.rnglistsBase, u.rangesBase = v[rnglistsBaseField].n, v[rangesBaseField].n
 	u.base, _ = u.address(v[lowField])
@@ -177,6 +179,6 @@ func (u *unit) appendText(dst []byte, v value, in sectionID) []byte {
 	}
 	before := len(dst)
 	dst = f.section(in).appendText(dst, v.n)
-	f.r.store.spend(uint64(len(dst)-before) / 8)
+	u.file.r.store.spend(uint64(len(dst)-before) / 8)
 	return dst
 }

@@ -1,4 +1,4 @@
-package dwarf
+package functions
 
 import (
 	"cmp"

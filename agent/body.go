@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"sync"
-	"time"
 
 	"symkeep/internal/catalog"
 )
@@ -132,26 +131,4 @@ func (b *body) failure() error {
 func (b *body) Close() error {
 	b.disk.Close()
 	return nil
-}
-
-// A watchdog ends an attempt that does not move.
-type watchdog struct {
-	context.Context
-	cancel context.CancelFunc
-	timer  *time.Timer
-}
-
-func newWatchdog(ctx context.Context, patience time.Duration) *watchdog {
-	w := &watchdog{}
-	w.Context, w.cancel = context.WithCancel(ctx)
-	w.timer = time.AfterFunc(patience, w.cancel)
-	return w
-}
-
-// feed gives the attempt more time.
-func (w *watchdog) feed(patience time.Duration) { w.timer.Reset(patience) }
-
-func (w *watchdog) stop() {
-	w.timer.Stop()
-	w.cancel()
 }

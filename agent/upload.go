@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/watchdog"
 )
 
 const (
@@ -256,8 +257,8 @@ func (u *upload) state(ctx context.Context, s Server, what api.Sending) (api.Upl
 
 // put makes one attempt. It ends early when nothing moves.
 func (u *upload) put(ctx context.Context, s Server, offset int64) error {
-	dog := newWatchdog(ctx, min(stallTimeout, u.cfg.Timeout))
-	defer dog.stop()
+	attempt, dog := watchdog.Start(ctx, min(stallTimeout, u.cfg.Timeout))
+	defer dog.Stop()
 	f, what := u.file, u.sending()
 	sending := false // the bytes before offset are only read
 	moved := func(pos int64) {
@@ -268,7 +269,7 @@ func (u *upload) put(ctx context.Context, s Server, offset int64) error {
 		if pos == what.Size {
 			patience += time.Duration(f.Size/settleRate) * time.Second
 		}
-		dog.feed(min(patience, u.cfg.Timeout))
+		dog.Reset(min(patience, u.cfg.Timeout))
 		raw := scale(pos, what.Size, f.Size)
 		done, total, advanced := u.uploads.reach(f, raw)
 		if advanced {
@@ -285,11 +286,11 @@ func (u *upload) put(ctx context.Context, s Server, offset int64) error {
 		moved(0)
 	}
 	sending = true
-	_, err = s.Send(dog, what, offset, b)
+	_, err = s.Send(attempt, what, offset, b)
 	if broken := b.failure(); broken != nil {
 		return broken
 	}
-	return late(ctx, dog, s, err)
+	return late(ctx, attempt, s, err)
 }
 
 // scale turns a position within size bytes into one within others.

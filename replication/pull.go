@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/watchdog"
 )
 
 // repairWindow is how many bytes repair asks of a peer at a time. The peer sends them
@@ -284,23 +285,20 @@ func (r *Replicator) window(ctx context.Context, st *blobstore.Staging, t transf
 			return 0, err
 		}
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stall := time.AfterFunc(r.toBegin(), cancel)
-	defer stall.Stop()
+	ctx, dog := watchdog.Start(ctx, r.toBegin())
+	defer dog.Stop()
 	body, total, err := r.cfg.Peers.Blob(ctx, r.cfg.PeerAddr(src), w.Digest, offset, n)
 	if err != nil {
-		return 0, err
+		return 0, dog.Explain(err)
 	}
 	defer body.Close()
-	stall.Reset(r.cfg.Stall)
 	if total != w.Packed.Size {
 		return 0, errOtherCopy
 	}
-	moving := &movingReader{r: body, timer: stall, every: r.cfg.Stall, after: r.pacing(t)}
+	paced := dog.Reader(body, r.cfg.Stall, r.pacing(t))
 	buf := copyBuffers.Get().(*[piece]byte)
 	defer copyBuffers.Put(buf)
-	copied, err := io.CopyBuffer(io.NewOffsetWriter(st, offset), io.LimitReader(moving, n), buf[:])
+	copied, err := io.CopyBuffer(io.NewOffsetWriter(st, offset), io.LimitReader(paced, n), buf[:])
 	if err == nil && copied < n {
 		err = fmt.Errorf("%d of %d bytes from offset %d: %w", copied, n, offset, io.ErrUnexpectedEOF)
 	}
@@ -310,24 +308,6 @@ func (r *Replicator) window(ctx context.Context, st *blobstore.Staging, t transf
 // copyBuffers hold one piece of a transfer each: larger reads cost fewer calls of the
 // system, and a transfer of its own buffer would keep the collector busy.
 var copyBuffers = sync.Pool{New: func() any { return new([piece]byte) }}
-
-// movingReader puts the stall timer off whenever bytes arrive, and keeps to the pace.
-type movingReader struct {
-	r     io.Reader
-	timer *time.Timer
-	every time.Duration
-	after func(n int)
-}
-
-// Read implements io.Reader.
-func (m *movingReader) Read(p []byte) (int, error) {
-	n, err := m.r.Read(p)
-	m.after(n)
-	if n > 0 {
-		m.timer.Reset(m.every)
-	}
-	return n, err
-}
 
 // check verifies the staged bytes to be the packed form.
 func (r *Replicator) check(ctx context.Context, st *blobstore.Staging, t transfer) (cab.Info, error) {

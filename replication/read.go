@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/watchdog"
 )
 
 const (
@@ -369,19 +370,17 @@ func (b *remoteBlob) fetch(no int64, sources []catalog.NodeID) ([]byte, error) {
 
 // readFrom fills buf from one member's copy.
 func (r *Replicator) readFrom(ctx context.Context, src catalog.NodeID, row catalog.Blob, buf []byte, off int64) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stall := time.AfterFunc(r.toBegin(), cancel)
-	defer stall.Stop()
+	ctx, dog := watchdog.Start(ctx, r.toBegin())
+	defer dog.Stop()
 	body, total, err := r.cfg.Peers.Blob(ctx, r.cfg.PeerAddr(src), row.Digest, off, int64(len(buf)))
 	if err != nil {
-		return err
+		return dog.Explain(err)
 	}
 	defer body.Close()
-	stall.Reset(r.cfg.Stall)
+	dog.Reset(r.cfg.Stall)
 	if total != row.Packed.Size {
 		return errOtherCopy
 	}
 	_, err = io.ReadFull(body, buf)
-	return err
+	return dog.Explain(err)
 }

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/serve/deliver"
+	"symkeep/internal/sys/watchdog"
 	"symkeep/node/child"
 )
 
@@ -87,13 +88,11 @@ func (s *Service) awaitPeer(ctx context.Context, addr string, j peerapi.IndexJob
 }
 
 func (s *Service) download(ctx context.Context, addr string, n name, path string) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stall := time.AfterFunc(peerTimeout, cancel)
-	defer stall.Stop()
+	ctx, dog := watchdog.Start(ctx, peerTimeout)
+	defer dog.Stop()
 	body, size, err := s.cfg.Peers.Index(ctx, addr, n.id())
 	if err != nil {
-		return err
+		return dog.Explain(err)
 	}
 	defer body.Close()
 	free, err := s.cfg.Store.Reserve(size)
@@ -106,8 +105,8 @@ func (s *Service) download(ctx context.Context, addr string, n name, path string
 		return err
 	}
 	for ; size > 0 && err == nil; size -= copyPart {
-		stall.Reset(peerTimeout)
+		dog.Reset(peerTimeout)
 		_, err = io.CopyN(out, body, min(size, copyPart))
 	}
-	return errors.Join(err, out.Close())
+	return errors.Join(dog.Explain(err), out.Close())
 }

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/watchdog"
 )
 
 // Time limits of one read from another node, which has at most a group of a packed file.
@@ -189,19 +190,17 @@ func (r remoteFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (r remoteFile) read(p []byte, off int64) error {
-	ctx, cancel := context.WithCancel(r.s.base)
-	defer cancel()
-	limit := time.AfterFunc(readBegins, cancel)
-	defer limit.Stop()
+	ctx, dog := watchdog.Start(r.s.base, readBegins)
+	defer dog.Stop()
 	body, size, err := r.s.cfg.Peers.UpstreamFile(ctx, r.s.cfg.Members.PeerAddr(r.at.node), r.at.id, off, int64(len(p)))
 	if err != nil {
-		return err
+		return dog.Explain(err)
 	}
 	defer body.Close()
 	if size != r.at.size {
 		return errors.New("the node has replaced the file")
 	}
-	limit.Reset(readEnds)
+	dog.Reset(readEnds)
 	_, err = io.ReadFull(body, p)
-	return err
+	return dog.Explain(err)
 }

@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/sys/watchdog"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )
@@ -147,15 +148,15 @@ func (k *keeper) bring(ctx context.Context, b backupfile.Blob) (size int64, err 
 }
 
 func (k *keeper) from(ctx context.Context, c *api.Client, d catalog.Digest) (size int64, err error) {
-	ctx, alive, stop := watchStall(ctx)
-	defer stop()
+	ctx, dog := watchdog.Start(ctx, stallTime)
+	defer dog.Stop()
 	body, size, err := c.Blob(ctx, d)
 	if err != nil {
-		return 0, err
+		return 0, stallAsUnavailable(dog.Explain(err))
 	}
 	defer body.Close()
 	return size, writeWhole(k.path(d), func(f *os.File) error {
-		if n, err := io.Copy(f, alive(body)); err != nil || n != size {
+		if n, err := io.Copy(f, markErrors{dog.Reader(body, stallTime, nil)}); err != nil || n != size {
 			return errors.Join(err, fmt.Errorf("blob %s: %d of %d bytes: %w", d, n, size, catalog.ErrUnavailable))
 		}
 		_, err := blobstore.VerifyFile(ctx, f, d)

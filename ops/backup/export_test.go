@@ -16,6 +16,7 @@ var (
 	WriteWhole = writeWhole
 	LeftAfter  = leftAfter
 	KeepPause  = keepPause
+	SaveFrom   = saveFrom
 	Record     = recordBackup
 )
 

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/watchdog"
 )
 
 // leftAfter is the age at which a temporary file is taken for that of a process that
@@ -52,30 +52,21 @@ func writeWhole(path string, write func(f *os.File) error) error {
 // stallTime is how long a server may send nothing.
 const stallTime = 30 * time.Second
 
-var errStalled = fmt.Errorf("the server has sent nothing for %s: %w", stallTime, catalog.ErrUnavailable)
-
-// watchStall returns a context that ends when a body, read through alive, gives
-// nothing for stallTime.
-func watchStall(ctx context.Context) (_ context.Context, alive func(io.Reader) io.Reader, stop func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	t := time.AfterFunc(stallTime, func() { cancel(errStalled) })
-	alive = func(r io.Reader) io.Reader { return aliveReader{r, t, ctx} }
-	return ctx, alive, func() { t.Stop(); cancel(nil) }
+// stallAsUnavailable makes the error of a stall wrap catalog.ErrUnavailable, so that the caller tries the next server.
+func stallAsUnavailable(err error) error {
+	if errors.Is(err, watchdog.ErrStalled) {
+		return fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
+	}
+	return err
 }
 
-type aliveReader struct {
-	io.Reader
-	t   *time.Timer
-	ctx context.Context
-}
+// markErrors marks the errors of a download, so that callers can distinguish them from errors of the disk.
+type markErrors struct{ body io.Reader }
 
 // Read implements io.Reader.
-func (a aliveReader) Read(p []byte) (int, error) {
-	n, err := a.Reader.Read(p)
-	a.t.Reset(stallTime)
-	if cause := context.Cause(a.ctx); err != nil && cause != nil {
-		err = cause
-	} else if err != nil && !errors.Is(err, io.EOF) {
+func (m markErrors) Read(p []byte) (int, error) {
+	n, err := m.body.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
 		err = fmt.Errorf("the answer ended too early: %v: %w", err, catalog.ErrUnavailable)
 	}
 	return n, err

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/watchdog"
 	"symkeep/ops"
 	"symkeep/raftfsm"
 	backupfile "symkeep/raftfsm/backup"
@@ -123,15 +124,15 @@ func (r *run) saveCatalog(ctx context.Context, file string) (info backupfile.Inf
 }
 
 func saveFrom(ctx context.Context, c *api.Client, file string) (info backupfile.Info, err error) {
-	ctx, alive, stop := watchStall(ctx)
-	defer stop()
+	ctx, dog := watchdog.Start(ctx, stallTime)
+	defer dog.Stop()
 	body, _, err := c.Backup(ctx)
 	if err != nil {
-		return info, err
+		return info, stallAsUnavailable(dog.Explain(err))
 	}
 	defer body.Close()
 	err = writeWhole(file, func(f *os.File) error {
-		info, err = backupfile.Verify(io.TeeReader(alive(body), f), nil)
+		info, err = backupfile.Verify(io.TeeReader(markErrors{dog.Reader(body, stallTime, nil)}, f), nil)
 		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // cut on the way: another server may do better
 			err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
 		}

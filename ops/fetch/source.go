@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/sys/watchdog"
 	"symkeep/ops"
 )
 
@@ -162,35 +163,18 @@ func (s *source) connect(ctx context.Context) error {
 
 // try sends one request. late reports that the server has probably given up waiting for an upstream.
 func (s *source) try(ctx context.Context, client *api.Client, c call) (late bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stall := time.AfterFunc(stallLimit, cancel)
-	defer stall.Stop()
+	ctx, dog := watchdog.Start(ctx, stallLimit)
+	defer dog.Stop()
 	begun := time.Now()
 	resp, err := client.Symbol(ctx, c.method, c.key.Paths()[0], c.header)
 	if err == nil {
 		defer resp.Body.Close()
-		err = c.read(resp, &watchedBody{resp.Body, stall, s.progress})
+		err = c.read(resp, dog.Reader(resp.Body, stallLimit, func(n int) { s.progress.received.Add(int64(n)) }))
 	}
-	if err != nil && ctx.Err() != nil {
+	if errors.Is(dog.Explain(err), watchdog.ErrStalled) {
 		return false, fmt.Errorf("%s: no data for %s: %w", client.Base(), render.Duration(stallLimit), catalog.ErrUnavailable)
 	}
 	return resp == nil && time.Since(begun) >= lateAnswer, err
-}
-
-// A watchedBody counts its bytes, and restarts a timer whenever some arrive.
-type watchedBody struct {
-	body     io.Reader
-	stall    *time.Timer
-	progress *progress
-}
-
-// Read implements io.Reader.
-func (b *watchedBody) Read(p []byte) (int, error) {
-	n, err := b.body.Read(p)
-	b.stall.Reset(stallLimit)
-	b.progress.received.Add(int64(n))
-	return n, err
 }
 
 // markErrors marks the errors of a download, so that callers of io.Copy can distinguish them from errors of the disk.

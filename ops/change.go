@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -116,7 +115,7 @@ func printPlan(env Env, what api.Change, p api.PackagesPlan) error {
 		rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "BRANCH", "SIZE", "OPENED"}}
 		for _, pkg := range p.Listed {
 			rows = append(rows, []string{render.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, pkg.Labels[catalog.LabelBranch],
-				agent.Size(pkg.Bytes), render.When(w, pkg.OpenedAt, now)})
+				render.Size(pkg.Bytes), render.When(w, pkg.OpenedAt, now)})
 		}
 		if more := len(p.Packages) - len(p.Listed); more > 0 {
 			rows = append(rows, []string{"and " + render.Number(more) + " more"})
@@ -243,5 +242,5 @@ func (b *batch) one(ctx context.Context, id catalog.PackageID) error {
 	if err != nil {
 		return err
 	}
-	return Printer{b.env, b.json}.Line(st.Package, "%s", agent.Clean(fmt.Sprintf("package %s: %s %s is %s", st.ID, st.Product, st.Version, st.State)))
+	return Printer{b.env, b.json}.Line(st.Package, "%s", render.Clean(fmt.Sprintf("package %s: %s %s is %s", st.ID, st.Product, st.Version, st.State)))
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"symkeep/agent"
+	"symkeep/internal/render"
 )
 
 // An Env is what commands need of their surroundings.
@@ -107,7 +107,7 @@ type Printer struct {
 // Print writes v as JSON, or else calls text.
 func (p Printer) Print(v any, text func(w io.Writer) error) error {
 	if p.JSON {
-		return agent.WriteJSON(p.Env.Stdout, v)
+		return render.WriteJSON(p.Env.Stdout, v)
 	}
 	return text(p.Env.Stdout)
 }

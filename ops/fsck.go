@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 )
@@ -59,7 +58,7 @@ func writeFsck(w io.Writer, r api.FsckReport) error {
 		if p.Repaired {
 			then = "repaired"
 		}
-		if _, err := fmt.Fprintf(w, "%s: %s\n  %s\n", what, agent.Clean(p.Found), agent.Clean(then)); err != nil {
+		if _, err := fmt.Fprintf(w, "%s: %s\n  %s\n", what, render.Clean(p.Found), render.Clean(then)); err != nil {
 			return err
 		}
 	}
@@ -71,7 +70,7 @@ func writeFsck(w io.Writer, r api.FsckReport) error {
 		state = "PROBLEMS, see above"
 	}
 	_, err := fmt.Fprintf(w, "node %s of cluster %s: catalog at index %d, log up to %d; %s (%s) read, %s damaged, %s missing, %s unknown to the catalog\n%s\n",
-		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), render.Count(r.Blobs, "blob"), agent.Size(r.Bytes),
+		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), render.Count(r.Blobs, "blob"), render.Size(r.Bytes),
 		count(r.Damaged), count(r.Missing), count(r.Orphans), state)
 	return err
 }

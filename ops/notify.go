@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -201,7 +200,7 @@ func (r *remote) printTest(env Env, answer api.NotifyTestResponse) error {
 			if x.Error != "" {
 				result = x.Error
 			}
-			if _, err := fmt.Fprintln(w, agent.Clean(fmt.Sprintf("%s: %s: %s", answer.Node, x.Target, result))); err != nil {
+			if _, err := fmt.Fprintln(w, render.Clean(fmt.Sprintf("%s: %s: %s", answer.Node, x.Target, result))); err != nil {
 				return err
 			}
 		}

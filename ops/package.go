@@ -67,7 +67,7 @@ func listPackages(ctx context.Context, each eachPackage, p Printer, q api.Packag
 	var broken error
 	err := each(ctx, q, limit, func(pkg catalog.Package) {
 		if p.JSON {
-			broken = cmp.Or(broken, agent.WriteJSON(w, pkg))
+			broken = cmp.Or(broken, render.WriteJSON(w, pkg))
 			return
 		}
 		branch, built, pinned := "", "", ""
@@ -81,7 +81,7 @@ func listPackages(ctx context.Context, each eachPackage, p Printer, q api.Packag
 			pinned = "pinned"
 		}
 		rows = append(rows, []string{render.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, branch, strconv.Itoa(pkg.Files),
-			agent.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), render.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned})
+			render.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), render.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned})
 	})
 	if err = cmp.Or(err, broken); err != nil || p.JSON {
 		return err

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -47,7 +46,7 @@ func retentionShow(env Env) *cobra.Command {
 func printRetention(env Env, json bool, v api.Retention) error {
 	defer printWarnings(env, v)
 	if json {
-		return agent.WriteJSON(env.Stdout, v)
+		return render.WriteJSON(env.Stdout, v)
 	}
 	lines := []string{"no rules: every package is kept"}
 	if len(v.Rules) > 0 {
@@ -152,7 +151,7 @@ func retentionPreview(env Env) *cobra.Command {
 			}
 			defer printWarnings(env, v.Retention)
 			if r.json {
-				return agent.WriteJSON(env.Stdout, v)
+				return render.WriteJSON(env.Stdout, v)
 			}
 			return writePreview(env.Stdout, v)
 		},

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -184,7 +183,7 @@ func (t *retrial) tell(o outcome, p retried) error {
 		if p.Problem != "" {
 			line += ": " + p.Problem
 		}
-		_, err := fmt.Fprintln(w, agent.CleanLine(line))
+		_, err := fmt.Fprintln(w, render.CleanLine(line))
 		return err
 	})
 }

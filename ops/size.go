@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"symkeep/agent"
+	"symkeep/internal/render"
 )
 
 // sizeUnits are the factors of a size, by lower-case suffix. KiB and K count in
@@ -44,7 +44,7 @@ func (f *SizeFlag) String() string {
 	if f.Bytes == nil {
 		return ""
 	}
-	return agent.Size(*f.Bytes)
+	return render.Size(*f.Bytes)
 }
 
 // Set implements pflag.Value.

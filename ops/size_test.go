@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"symkeep/agent"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -60,7 +60,7 @@ func FuzzParseSize(f *testing.F) {
 			t.Fatalf("ParseSize(%q) = %d, want 0 or more", s, n)
 		}
 		// What is printed is read as the same, but for its two digits.
-		again, err := ops.ParseSize(agent.Size(n))
+		again, err := ops.ParseSize(render.Size(n))
 		if err != nil || math.Abs(float64(again-n)) > float64(n)/18+1 {
 			t.Fatalf("ParseSize(Size(%d)) = %d, %v, want nearly the same", n, again, err)
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
@@ -123,7 +122,7 @@ func (r *remote) writeTokens(env Env, tokens []api.Token) error {
 	rows := [][]string{{"ID", "LABEL", "ALLOWS", "CREATED", "USED", "EXPIRES", "CREATOR"}}
 	for _, t := range tokens {
 		if r.json {
-			if err := agent.WriteJSON(env.Stdout, t); err != nil {
+			if err := render.WriteJSON(env.Stdout, t); err != nil {
 				return err
 			}
 			continue

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/symhttp/conns"
 	"symkeep/symhttp/gate"
 )
@@ -162,9 +163,4 @@ func RawPath(rc *fasthttp.RequestCtx) string {
 }
 
 // Clip shortens a text from a request, so that a message can quote it.
-func Clip(s string) string {
-	if len(s) > 80 {
-		return s[:80] + "..."
-	}
-	return s
-}
+func Clip(s string) string { return render.Clip(s, 80) }

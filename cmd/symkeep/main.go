@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/cmd/symkeep/internal/cmdline"
 	"symkeep/internal/api"
@@ -50,7 +49,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, lookup fu
 	if hasColour(stderr, lookup) {
 		prefix = render.Alarm(prefix)
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", prefix, ci.DetectLog(getenv(lookup)).Defuse(agent.Clean(message(cmd, err, code))))
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", prefix, ci.DetectLog(getenv(lookup)).Defuse(render.Clean(message(cmd, err, code))))
 	return code
 }
 

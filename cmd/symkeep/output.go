@@ -62,7 +62,7 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 	finish()
 	if err != nil {
 		if o.json {
-			_ = agent.WriteJSON(env.Stdout, agent.Event{Event: agent.EventError, Package: r.Package, Message: catalog.Text(err)}) // standard error has it too
+			_ = render.WriteJSON(env.Stdout, agent.Event{Event: agent.EventError, Package: r.Package, Message: catalog.Text(err)}) // standard error has it too
 		}
 		return err
 	}
@@ -111,7 +111,7 @@ func (o *output) diagnostics(r api.Result) []diagnostic.Diagnostic {
 func (o *output) write(env ops.Env, r api.Result) error {
 	switch {
 	case o.json:
-		return agent.WriteJSON(env.Stdout, r)
+		return render.WriteJSON(env.Stdout, r)
 	case o.readers.Format.ForTool():
 		return agent.WriteVerdict(env.Stdout, r)
 	case o.verbose:

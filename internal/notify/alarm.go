@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 const maxAlarmText = 16 << 10 // bytes
@@ -99,15 +100,15 @@ var advice = map[catalog.AlarmCode][]string{
 // that of the node the alarm is about. From and To are left to the caller.
 func RenderAlarm(name string, c Cluster, n catalog.Notice) Message {
 	a := n.Alarm
-	name = clip(oneLine(name), maxSubjectText)
-	code := clip(oneLine(string(a.Code)), maxSubjectText)
+	name = render.Clip(oneLine(name), maxSubjectText)
+	code := render.Clip(oneLine(string(a.Code)), maxSubjectText)
 	b := &body{}
 	b.line("alarm:    %s", code)
 	b.line("node:     %s (%s)", name, oneLine(string(a.Node)))
 	b.line("raised:   %s", n.At.UTC().Format(time.RFC3339))
 	b.line("cluster:  %s", oneLine(string(c.ID)))
 	b.line("")
-	b.line("%s", clip(oneLine(a.Text), maxAlarmText))
+	b.line("%s", render.Clip(oneLine(a.Text), maxAlarmText))
 	b.line("")
 	if lines := advice[a.Code]; len(lines) > 0 {
 		for _, l := range lines {

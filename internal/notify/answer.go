@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"symkeep/internal/render"
 )
 
 // Rate limits follow RFC 9110, 10.2.3, docs.github.com, "Rate limits for the REST API", and docs.gitlab.com, "User and IP
@@ -48,7 +50,7 @@ var rateLimit = regexp.MustCompile(`(?i)rate limit|abuse detection`)
 
 // answerError returns the error of client.post for a status of 400 or more.
 func answerError(host string, resp response) error {
-	a := &Answer{Status: resp.status, Text: clip(strings.TrimSpace(oneLine(resp.text)), shownAnswer)}
+	a := &Answer{Status: resp.status, Text: render.Clip(strings.TrimSpace(oneLine(resp.text)), shownAnswer)}
 	err := fmt.Errorf("%s: %w", host, a)
 	h := resp.header
 	remaining := cmp.Or(h.Get("X-RateLimit-Remaining"), h.Get("RateLimit-Remaining"))

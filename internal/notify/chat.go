@@ -4,9 +4,10 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
-const maxChatText = 2000 - len(clipped) // bytes; Discord refuses more than 2000 characters
+const maxChatText = 2000 - len(render.Ellipsis) // bytes; Discord refuses more than 2000 characters
 
 // A textMessage is the body in catalog.FormatText.
 type textMessage struct {

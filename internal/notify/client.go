@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"symkeep/internal/render"
 )
 
 const (
@@ -120,7 +122,7 @@ func redirectTarget(from *url.URL, resp response) (*url.URL, error) {
 	case to.Scheme == from.Scheme && portOf(to) == portOf(from), from.Scheme == "http" && to.Scheme == "https":
 		return to, nil
 	}
-	return nil, fmt.Errorf("a redirect to %s is not followed", clip(oneLine(to.Scheme+"://"+to.Host), shownAnswer))
+	return nil, fmt.Errorf("a redirect to %s is not followed", render.Clip(oneLine(to.Scheme+"://"+to.Host), shownAnswer))
 }
 
 func portOf(u *url.URL) string {

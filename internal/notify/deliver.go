@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -106,7 +107,7 @@ func (w *Worker) outcomeOfRound(j job, results []result, rest map[channel]time.T
 	for channel, after := range rest {
 		waits[channel] = after
 	}
-	m.Error = clip(strings.Join(append(errs, lost...), "; "), maxErrorText)
+	m.Error = render.Clip(strings.Join(append(errs, lost...), "; "), maxErrorText)
 	switch {
 	case len(waits) > 0:
 		m.State = catalog.NoticePending
@@ -120,7 +121,7 @@ func (w *Worker) outcomeOfRound(j job, results []result, rest map[channel]time.T
 			w.Log.Warn("notification refused, will retry", "seq", n.Seq, "package", n.Package, "attempt", m.Attempts, "delay", delay, "err", m.Error)
 		}
 	case j.err != nil:
-		m.State, m.Error = catalog.NoticeDropped, clip(j.err.Error(), maxErrorText)
+		m.State, m.Error = catalog.NoticeDropped, render.Clip(j.err.Error(), maxErrorText)
 		w.Log.Error("notification given up", "seq", n.Seq, "package", n.Package, "err", j.err)
 	case len(lost) > 0 || slices.ContainsFunc(m.Told, func(t string) bool { return strings.HasPrefix(t, catalog.GivenUp) }):
 		m.State = catalog.NoticeDropped

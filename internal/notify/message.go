@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/wneessen/go-mail"
 )
@@ -86,17 +85,4 @@ func idText(s string) string {
 		}
 		return '_'
 	}, s)
-}
-
-const clipped = "..." // behind a text that was cut
-
-// clip cuts s to at most n bytes at a character's border and says so.
-func clip(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n] + clipped
 }

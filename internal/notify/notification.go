@@ -104,7 +104,7 @@ func (s *Notification) id() string {
 
 // title returns one line with outcome, product and version.
 func (s *Notification) title() string {
-	t := fmt.Sprintf("%s: %s %s", s.Outcome, clip(oneLine(s.Package.Product), maxSubjectText), clip(oneLine(s.Package.Version), maxSubjectText))
+	t := fmt.Sprintf("%s: %s %s", s.Outcome, render.Clip(oneLine(s.Package.Product), maxSubjectText), render.Clip(oneLine(s.Package.Version), maxSubjectText))
 	if s.Outcome == catalog.OutcomeFailed {
 		t += fmt.Sprintf(" (%s)", render.Count(s.Package.Errors, "error"))
 	}
@@ -119,7 +119,7 @@ func (s *Notification) meaning() string {
 	p := s.Package
 	switch {
 	case s.Outcome == catalog.OutcomeStuck:
-		return fmt.Sprintf("There is no verdict: %s. Debuggers get no files of this package.", clip(oneLine(p.Reason), maxReason))
+		return fmt.Sprintf("There is no verdict: %s. Debuggers get no files of this package.", render.Clip(oneLine(p.Reason), maxReason))
 	case s.Outcome == catalog.OutcomeFailed:
 		return "Debuggers get no files of this package. Correct the errors and push the build again."
 	case p.State != catalog.StateGood:

@@ -20,6 +20,8 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 	"golang.org/x/oauth2/jwt"
+
+	"symkeep/internal/render"
 )
 
 // The sources are learn.microsoft.com/exchange/client-developer/legacy-protocols/how-to-authenticate-an-imap-pop-smtp-application-by-using-oauth
@@ -199,7 +201,7 @@ func tokenError(err error, secret string) error {
 	}
 	_ = json.Unmarshal(answer.Body, &body) // the status is enough
 	text := strings.ReplaceAll(answer.Response.Status+" "+body.Code+" "+body.Description, secret, "SECRET")
-	text = clip(strings.TrimSpace(oneLine(text)), shownTokenAnswer)
+	text = render.Clip(strings.TrimSpace(oneLine(text)), shownTokenAnswer)
 	if status := answer.Response.StatusCode; status >= http.StatusInternalServerError || status == http.StatusTooManyRequests {
 		return errors.New(text)
 	}

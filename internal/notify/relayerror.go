@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"symkeep/internal/render"
 )
 
 // Errors wrap the step of the conversation that failed, if the advice depends on it.
@@ -74,7 +76,7 @@ type advisedError struct {
 }
 
 func (e *advisedError) Error() string {
-	return clip(e.cause.Error(), shownRelayAnswer) + ": " + e.advice
+	return render.Clip(e.cause.Error(), shownRelayAnswer) + ": " + e.advice
 }
 func (e *advisedError) Unwrap() error { return e.cause }
 

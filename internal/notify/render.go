@@ -94,7 +94,7 @@ const jobFact = "CI job"
 func facts(rows ...fact) (filled []fact) {
 	for _, f := range rows {
 		if f.Text != "" {
-			filled = append(filled, fact{f.Name, clip(oneLine(f.Text), maxFact)})
+			filled = append(filled, fact{f.Name, render.Clip(oneLine(f.Text), maxFact)})
 		}
 	}
 	return filled
@@ -103,7 +103,7 @@ func facts(rows ...fact) (filled []fact) {
 // IsLink reports whether the fact is the complete web address of a CI job. The pusher chooses this address, so the mail
 // shows it in full, and does not link it if a user name could disguise the host.
 func (f fact) IsLink() bool {
-	if f.Name != jobFact || strings.HasSuffix(f.Text, clipped) {
+	if f.Name != jobFact || strings.HasSuffix(f.Text, render.Ellipsis) {
 		return false
 	}
 	u, err := url.Parse(f.Text)

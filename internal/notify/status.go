@@ -123,7 +123,7 @@ func statusName(p catalog.Package) string {
 	if len(builds) > 0 {
 		name += " (" + strings.Join(builds, ", ") + ")"
 	}
-	return clip(name, maxContext)
+	return render.Clip(name, maxContext)
 }
 
 // fourBytes matches the characters that GitHub refuses in a description, such as emoji.
@@ -134,11 +134,12 @@ func (s *Notification) summary() string {
 	p := s.Package
 	switch {
 	case s.Outcome == catalog.OutcomeStuck:
-		return clip("No verdict: "+fourBytes.ReplaceAllString(oneLine(p.Reason), "\uFFFD"), maxSummary-len(clipped))
+		return render.Clip("No verdict: "+fourBytes.ReplaceAllString(oneLine(p.Reason), "\uFFFD"), maxSummary-len(render.Ellipsis))
 	case s.Outcome == catalog.OutcomeFailed:
-		return clip(fmt.Sprintf("%s: %s", render.Count(p.Errors, "error"), s.codes(catalog.Error)), maxSummary-len(clipped))
+		return render.Clip(fmt.Sprintf("%s: %s", render.Count(p.Errors, "error"), s.codes(catalog.Error)), maxSummary-len(render.Ellipsis))
 	case p.Warnings > 0:
-		return clip(fmt.Sprintf("%s, %s: %s", render.Count(p.Files, "file"), render.Count(p.Warnings, "warning"), s.codes(catalog.Warning)), maxSummary-len(clipped))
+		text := fmt.Sprintf("%s, %s: %s", render.Count(p.Files, "file"), render.Count(p.Warnings, "warning"), s.codes(catalog.Warning))
+		return render.Clip(text, maxSummary-len(render.Ellipsis))
 	}
 	return render.Count(p.Files, "file") + ", no warnings"
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 // Headers of a request to a webhook.
@@ -67,7 +68,7 @@ func (s *Notification) Event() Event {
 		e.Verdict = catalog.Failed
 	}
 	for _, f := range s.listed {
-		e.Findings = append(e.Findings, EventFinding{f.path, f.Code, f.Severity, clip(f.Message, maxReason)})
+		e.Findings = append(e.Findings, EventFinding{f.path, f.Code, f.Severity, render.Clip(f.Message, maxReason)})
 	}
 	return e
 }
@@ -94,7 +95,7 @@ func (c client) callWebhook(ctx context.Context, s *Notification, r catalog.Noti
 func (s *Notification) webhookBody(format catalog.WebhookFormat) ([]byte, error) {
 	switch format {
 	case catalog.FormatText:
-		return json.Marshal(textMessage{clip(s.chat(), maxChatText)})
+		return json.Marshal(textMessage{render.Clip(s.chat(), maxChatText)})
 	case catalog.FormatTeams:
 		return json.Marshal(s.teamsMessage())
 	}

@@ -66,7 +66,7 @@ func (a *Findings) Add(path string, f catalog.Finding) {
 	if len(g.named) < maxNames {
 		found, advice := split(path, f)
 		g.advice = cmp.Or(g.advice, advice)
-		g.named = append(g.named, named{CleanLine(path), clip(CleanLine(found), maxFound)})
+		g.named = append(g.named, named{CleanLine(path), Clip(CleanLine(found), maxFound)})
 	}
 }
 

@@ -77,12 +77,19 @@ func Count[N int | int64](n N, noun string) string {
 	return Number(n) + " " + noun
 }
 
-// clip shortens text to n bytes without splitting a character.
-func clip(s string, n int) string {
+// Ellipsis ends a text that Clip has cut.
+const Ellipsis = "..."
+
+// Clip returns s if it has at most n bytes. Otherwise it cuts s to n bytes, or fewer to avoid splitting a character, and appends
+// Ellipsis.
+func Clip(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}
-	return strings.ToValidUTF8(s[:n], "") + "..."
+	for n > 0 && !utf8.RuneStart(s[n]) {
+		n--
+	}
+	return s[:n] + Ellipsis
 }
 
 // Duration formats a duration with its two largest units: 350ms, 12s, 3m10s, 5h2m, 3d4h.

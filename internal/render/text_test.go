@@ -60,3 +60,11 @@ func TestWrap(t *testing.T) {
 		t.Errorf("%d words in %d lines, want 64 in 3", got, len(lines))
 	}
 }
+
+func TestClip(t *testing.T) {
+	for in, want := range map[string]string{"": "", "abcd": "abcd", "abcde": "abcd...", "abcä": "abc...", "a😀": "a...", "ääa": "ää..."} {
+		if got := render.Clip(in, 4); got != want {
+			t.Errorf("Clip(%q, 4) = %q, want %q", in, got, want)
+		}
+	}
+}

@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/sleep"
@@ -106,11 +106,11 @@ func (k *keeper) one(ctx context.Context, b backupfile.Blob) error {
 		k.out.lose(b.Digest)
 	}
 	if err != nil && len(k.clients) > 0 && !errors.Is(err, api.ErrLost) {
-		fmt.Fprintf(k.env.Stderr, "blob %s: %s\n", b.Digest, agent.Clean(err.Error()))
+		fmt.Fprintf(k.env.Stderr, "blob %s: %s\n", b.Digest, render.Clean(err.Error()))
 	}
 	if now := k.env.Now(); now.Sub(k.told) >= progressEvery {
 		k.told = now
-		fmt.Fprintf(k.env.Stderr, "%d of %d blobs saved, %s copied\n", k.out.There+k.out.Fetched, k.out.Blobs, agent.Size(k.out.FetchedBytes))
+		fmt.Fprintf(k.env.Stderr, "%d of %d blobs saved, %s copied\n", k.out.There+k.out.Fetched, k.out.Blobs, render.Size(k.out.FetchedBytes))
 	}
 	return nil
 }

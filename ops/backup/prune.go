@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
@@ -80,8 +79,8 @@ func writePruned(w io.Writer, p pruning) error {
 	if p.Deleted {
 		verb = "deleted"
 	}
-	_, err := fmt.Fprintf(w, "%s: %s (%s) needed by %s, %s (%s) %s\n", p.Dir, render.Count(p.Needed, "blob"), agent.Size(p.NeededBytes),
-		render.Count(p.Backups+len(p.Kept), "backup"), render.Count(p.Unneeded, "blob"), agent.Size(p.UnneededBytes), verb)
+	_, err := fmt.Fprintf(w, "%s: %s (%s) needed by %s, %s (%s) %s\n", p.Dir, render.Count(p.Needed, "blob"), render.Size(p.NeededBytes),
+		render.Count(p.Backups+len(p.Kept), "backup"), render.Count(p.Unneeded, "blob"), render.Size(p.UnneededBytes), verb)
 	for _, b := range p.Kept {
 		_, err = fmt.Fprintf(w, "the blobs of %s stay, because %s; to drop this backup, delete %s\n", b.File, b.Why, b.Record)
 	}

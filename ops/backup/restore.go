@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -77,7 +76,7 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 	fmt.Fprintf(w, "%s is node %s of the new cluster %s\n", r.DataDir, r.Node, r.ClusterID)
 	fmt.Fprintf(w, "catalog of cluster %s at index %d, saved %s\n", r.From, r.Index, render.Stamp(r.Created))
 	fmt.Fprintf(w, "blobs: %d of %d (%s), %d linked, %d copied, %d already there; %d missing, %d damaged\n",
-		b.Linked+b.Copied+b.There, b.Wanted, agent.Size(b.Bytes), b.Linked, b.Copied, b.There, b.Missing, b.Damaged)
+		b.Linked+b.Copied+b.There, b.Wanted, render.Size(b.Bytes), b.Linked, b.Copied, b.There, b.Missing, b.Damaged)
 	for _, d := range b.Lost[:min(20, len(b.Lost))] {
 		fmt.Fprintf(w, "  missing or damaged: blob %s\n", d)
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -85,11 +84,11 @@ func (r *run) save(ctx context.Context, file, dir string) error {
 	out.OK = len(out.Lost) == 0
 	return r.finish(out, func(w io.Writer) error {
 		fmt.Fprintf(w, "%s: catalog of cluster %s at index %d, %s; it needs %s, %s\n", file, out.ClusterID, out.Index,
-			agent.Size(out.Bytes), render.Count(out.Blobs, "blob"), agent.Size(out.BlobBytes))
+			render.Size(out.Bytes), render.Count(out.Blobs, "blob"), render.Size(out.BlobBytes))
 		if dir == "" {
 			return nil
 		}
-		_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, render.Count(out.Fetched, "blob"), agent.Size(out.FetchedBytes), out.There)
+		_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, render.Count(out.Fetched, "blob"), render.Size(out.FetchedBytes), out.There)
 		if out.Gone > 0 {
 			fmt.Fprintf(w, "%s cannot be saved, because no node has a copy any more: `symkeep package list --lost` names the packages to push again\n", render.Count(out.Gone, "blob"))
 		}

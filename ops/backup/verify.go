@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -66,7 +65,7 @@ func (r *run) verify(ctx context.Context, file, dir string) error {
 	out.OK = len(out.Lost) == 0
 	return r.finish(out, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w, "%s is valid: catalog of cluster %s at index %d, saved %s; it needs %s, %s\n", file, out.ClusterID, out.Index,
-			render.Stamp(out.Created), render.Count(out.Blobs, "blob"), agent.Size(out.BlobBytes))
+			render.Stamp(out.Created), render.Count(out.Blobs, "blob"), render.Size(out.BlobBytes))
 		if dir != "" {
 			fmt.Fprintf(w, "%s: %d valid, %d missing, %d damaged\n", dir, out.There, out.Missing, out.Damaged)
 		}

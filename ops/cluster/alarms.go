@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -42,7 +41,7 @@ func alarmsCommand(env ops.Env) *cobra.Command {
 func (r *remote) printAlarms(env ops.Env, v view, alarms []catalog.Alarm, none string) error {
 	if r.json {
 		for _, a := range alarms {
-			if err := agent.WriteJSON(env.Stdout, a); err != nil {
+			if err := render.WriteJSON(env.Stdout, a); err != nil {
 				return err
 			}
 		}

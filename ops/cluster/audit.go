@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -32,7 +31,7 @@ func auditCommand(env ops.Env) *cobra.Command {
 			rows := [][]string{{"TIME", "NODE", "WHO", "ACTION", "OBJECT", "OUTCOME"}}
 			for _, e := range page.Entries {
 				if r.json {
-					if err := agent.WriteJSON(env.Stdout, e); err != nil {
+					if err := render.WriteJSON(env.Stdout, e); err != nil {
 						return err
 					}
 				}
@@ -40,7 +39,7 @@ func auditCommand(env ops.Env) *cobra.Command {
 					string(e.Outcome) + " " + strconv.Itoa(e.Status)})
 			}
 			for node, why := range page.Unasked {
-				fmt.Fprintf(env.Stderr, "the entries of %s are missing: %s\n", node, agent.CleanLine(why))
+				fmt.Fprintf(env.Stderr, "the entries of %s are missing: %s\n", node, render.CleanLine(why))
 			}
 			if r.json {
 				return nil

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -53,7 +52,7 @@ func writeCheck(w io.Writer, rep api.CheckReport) error {
 	}
 	b := &strings.Builder{}
 	line := func(level, check, on, text string) {
-		render.Wrap(render.Like(w, b, 0), fmt.Sprintf("%-7s  %-*s  %-*s  ", level, name, agent.CleanLine(check), node, agent.CleanLine(on)), text)
+		render.Wrap(render.Like(w, b, 0), fmt.Sprintf("%-7s  %-*s  %-*s  ", level, name, render.CleanLine(check), node, render.CleanLine(on)), text)
 	}
 	line("LEVEL", "CHECK", "NODE", "FOUND")
 	for _, c := range checks {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -98,7 +97,7 @@ func (r *remote) planDrain(ctx context.Context, env ops.Env, n api.NodeStatus) {
 	p, err := r.planLayout(ctx, api.LayoutRequest{Drain: []string{string(n.ID)}})
 	if err == nil {
 		env.PrintPlan(fmt.Sprintf("drain %s: other members make %s (%s); it serves requests until you remove it",
-			n.Name, render.Count(p.MoveBlobs, "copy"), agent.Size(p.MoveBytes)))
+			n.Name, render.Count(p.MoveBlobs, "copy"), render.Size(p.MoveBytes)))
 	}
 }
 
@@ -153,7 +152,7 @@ func (d *drainProgress) estimate(first int64, took time.Duration) {
 // print writes the progress to standard error. The last line goes to standard output, because it is the result.
 func (d *drainProgress) print(env ops.Env, json bool) error {
 	if json {
-		return agent.WriteJSON(env.Stdout, d)
+		return render.WriteJSON(env.Stdout, d)
 	}
 	w := env.Stderr
 	text := drainText(d.Name, d.DrainProgress)
@@ -162,7 +161,7 @@ func (d *drainProgress) print(env ops.Env, json bool) error {
 	} else if d.Rate > 0 {
 		text += fmt.Sprintf("; %.1f copies per second, about %s left", d.Rate, spanMS(max(d.ETA, 1000)))
 	}
-	_, err := fmt.Fprintln(w, agent.CleanLine(text))
+	_, err := fmt.Fprintln(w, render.CleanLine(text))
 	return err
 }
 
@@ -170,5 +169,5 @@ func drainText(name string, d api.DrainProgress) string {
 	if d.Finished {
 		return fmt.Sprintf("%s is drained, so its copies are not needed any more: run `symkeep cluster remove %s --yes`, then stop the node", name, name)
 	}
-	return fmt.Sprintf("%s is draining: it has %s (%s), and other members still have to copy %d of them", name, render.Count(d.Blobs, "copy"), agent.Size(d.Bytes), d.Needed)
+	return fmt.Sprintf("%s is draining: it has %s (%s), and other members still have to copy %d of them", name, render.Count(d.Blobs, "copy"), render.Size(d.Bytes), d.Needed)
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -22,12 +21,12 @@ func writeLayout(w io.Writer, p api.LayoutPlan) error {
 		if n.Weight == 0 {
 			complete = "-"
 		}
-		rows = append(rows, []string{n.Name, render.OrDash(n.Zone), weightText(n.Weight), percent(n.Share), agent.Size(n.Bytes), complete})
+		rows = append(rows, []string{n.Name, render.OrDash(n.Zone), weightText(n.Weight), percent(n.Share), render.Size(n.Bytes), complete})
 	}
 	if err := render.Table(w, rows); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("layout %d, %s; %s, %s packed, replicas not counted", p.Base, render.Count(p.Replicas, "replica"), render.Count(p.Blobs, "blob"), agent.Size(p.Bytes))
+	text := fmt.Sprintf("layout %d, %s; %s, %s packed, replicas not counted", p.Base, render.Count(p.Replicas, "replica"), render.Count(p.Blobs, "blob"), render.Size(p.Bytes))
 	if len(p.Kept) > 0 {
 		var kept []string
 		for _, v := range p.Kept {
@@ -43,13 +42,13 @@ func writePlan(w io.Writer, p api.LayoutPlan) error {
 	rows := [][]string{{"NAME", "ZONE", "WEIGHT", "SHARE", "BYTES", "FETCHES"}}
 	for _, n := range p.Nodes {
 		rows = append(rows, []string{n.Name, render.OrDash(n.Zone), arrow(weightText(n.Weight), weightText(n.NewWeight)),
-			arrow(percent(n.Share), percent(n.NewShare)), arrow(agent.Size(n.Bytes), agent.Size(n.NewBytes)), agent.Size(n.InBytes)})
+			arrow(percent(n.Share), percent(n.NewShare)), arrow(render.Size(n.Bytes), render.Size(n.NewBytes)), render.Size(n.InBytes)})
 	}
 	if err := render.Table(w, rows); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("current layout %d; with %s: %s (%s) to move, the minimum for these shares is %s; %d of %d partitions change owners",
-		p.Base, render.Count(p.Replicas, "replica"), render.Count(p.MoveBlobs, "copy"), agent.Size(p.MoveBytes), agent.Size(p.LeastBytes), p.Partitions, catalog.Partitions)
+		p.Base, render.Count(p.Replicas, "replica"), render.Count(p.MoveBlobs, "copy"), render.Size(p.MoveBytes), render.Size(p.LeastBytes), p.Partitions, catalog.Partitions)
 	if p.LostBlobs > 0 {
 		text += fmt.Sprintf("; LOST: %s, because no other member has a copy", render.Count(p.LostBlobs, "blob"))
 	}

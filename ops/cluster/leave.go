@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -76,7 +75,7 @@ func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, 
 	case err != nil:
 		lines = append(lines, fmt.Sprintf("no server can tell how much other members have to copy first: %v", err))
 	case move.MoveBlobs > 0:
-		lines = append(lines, fmt.Sprintf("it is drained first: other members make %s (%s)", render.Count(move.MoveBlobs, "copy"), agent.Size(move.MoveBytes)))
+		lines = append(lines, fmt.Sprintf("it is drained first: other members make %s (%s)", render.Count(move.MoveBlobs, "copy"), render.Size(move.MoveBytes)))
 	}
 	env.PrintPlan(append(lines, votesText(v, n), "it can join again only with an empty data directory",
 		"before the change, the cluster is "+summary(v.ClusterStatus))...)

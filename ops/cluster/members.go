@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -36,7 +35,7 @@ func membersCommand(env ops.Env) *cobra.Command {
 				return writeMembers(env.Stdout, v)
 			}
 			for _, n := range v.Nodes {
-				if err := agent.WriteJSON(env.Stdout, n); err != nil {
+				if err := render.WriteJSON(env.Stdout, n); err != nil {
 					return err
 				}
 			}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -80,7 +80,7 @@ func (r *remote) change(ctx context.Context, env ops.Env, done string, f func(co
 // tell prints the text done and the state of the cluster.
 func (r *remote) tell(env ops.Env, v view, done string) error {
 	return r.printer(env).Print(v.ClusterStatus, func(w io.Writer) error {
-		if _, err := fmt.Fprintf(w, "%s\n\n", agent.Clean(done)); err != nil {
+		if _, err := fmt.Fprintf(w, "%s\n\n", render.Clean(done)); err != nil {
 			return err
 		}
 		return writeStatus(w, v)

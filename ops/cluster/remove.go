@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -84,9 +83,9 @@ func lossText(p api.LayoutPlan, err error) string {
 		return fmt.Sprintf("no server can tell which blobs would be lost: %v", err)
 	case p.LostBlobs > 0:
 		return fmt.Sprintf("LOST: %s, because no other member has a copy; if you can still reach the node, drain it first; other members make new copies (%s)",
-			render.Count(p.LostBlobs, "blob"), agent.Size(p.MoveBytes))
+			render.Count(p.LostBlobs, "blob"), render.Size(p.MoveBytes))
 	}
-	return fmt.Sprintf("nothing is lost, because other members have all its blobs, too; they make new copies (%s)", agent.Size(p.MoveBytes))
+	return fmt.Sprintf("nothing is lost, because other members have all its blobs, too; they make new copies (%s)", render.Size(p.MoveBytes))
 }
 
 // votesText says how many nodes vote after a member is gone. By then the leader has given votes to waiting nodes, or has

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -134,7 +133,7 @@ func writeRepl(w io.Writer, resp api.ReplResponse) error {
 		}
 		missing := strconv.Itoa(n.Missing)
 		if n.MissBytes > 0 {
-			missing += ", " + agent.Size(n.MissBytes)
+			missing += ", " + render.Size(n.MissBytes)
 		}
 		scrub, last := "-", "-"
 		if n.Scrub.Running {
@@ -144,7 +143,7 @@ func writeRepl(w io.Writer, resp api.ReplResponse) error {
 			last = render.Stamp(time.UnixMilli(n.Scrub.FinishedMS))
 		}
 		rows = append(rows, []string{n.Name, strconv.Itoa(n.Queue), strconv.Itoa(n.Running), missing, strconv.Itoa(n.Orphans),
-			agent.Size(n.PulledBytes), scrub, last, strconv.FormatInt(n.Scrub.Damaged, 10), strconv.Itoa(n.Scrub.Quarantined)})
+			render.Size(n.PulledBytes), scrub, last, strconv.FormatInt(n.Scrub.Damaged, 10), strconv.Itoa(n.Scrub.Quarantined)})
 	}
 	if err := render.Table(w, rows, "PULLED", "ORPHANS", "LAST ROUND", "RUNNING"); err != nil {
 		return err
@@ -179,5 +178,5 @@ func limit(bytes int64, none string) string {
 	if bytes == 0 {
 		return none
 	}
-	return agent.Size(bytes) + "/s per node"
+	return render.Size(bytes) + "/s per node"
 }

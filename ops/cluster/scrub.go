@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -79,7 +79,7 @@ func unasked(resp api.ReplResponse) error {
 	if len(why) == 0 {
 		return nil
 	}
-	return &ops.ExitError{Code: ops.ExitFailure, Err: fmt.Errorf("these nodes did not receive the request to scrub: %s; repeat the command for them when they answer again", agent.CleanLine(strings.Join(why, "; ")))}
+	return &ops.ExitError{Code: ops.ExitFailure, Err: fmt.Errorf("these nodes did not receive the request to scrub: %s; repeat the command for them when they answer again", render.CleanLine(strings.Join(why, "; ")))}
 }
 
 // waitScrubbed waits until each node in asked has ended the scrub that was requested. If an earlier scrub is still running,
@@ -99,7 +99,7 @@ func (r *remote) waitScrubbed(ctx context.Context, env ops.Env, before api.ReplR
 		now = resp
 		why := strings.Join(unscrubbed(resp, old, asked), "; ")
 		if why != told && why != "" {
-			fmt.Fprintf(env.Stderr, "waiting: %s\n", agent.CleanLine(why))
+			fmt.Fprintf(env.Stderr, "waiting: %s\n", render.CleanLine(why))
 			told = why
 		}
 		return why == "", why, nil

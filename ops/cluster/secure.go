@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -77,7 +76,7 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 			goal = api.KeysFinish // every member has the new key now; KeysRotate would start another change
 		}
 		if text != said {
-			fmt.Fprintln(env.Stderr, agent.CleanLine(text))
+			fmt.Fprintln(env.Stderr, render.CleanLine(text))
 			said = text
 		}
 		return last.Done, text, nil

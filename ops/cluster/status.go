@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
@@ -72,7 +71,7 @@ func (r *remote) watch(ctx context.Context, env ops.Env, every time.Duration) er
 		case err != nil && !ops.IsTemporary(err):
 			return err
 		case err != nil:
-			fmt.Fprintf(env.Stderr, "%s %s\n", render.Stamp(env.Now()), agent.CleanLine(render.ErrorText(err.Error())))
+			fmt.Fprintf(env.Stderr, "%s %s\n", render.Stamp(env.Now()), render.CleanLine(render.ErrorText(err.Error())))
 		default:
 			err := r.printer(env).Print(v.ClusterStatus, func(w io.Writer) error {
 				fmt.Fprintln(w, render.Stamp(env.Now()))
@@ -122,7 +121,7 @@ func writeStatus(w io.Writer, v view) error {
 	for _, text := range unusual(v.ClusterStatus) {
 		render.Wrap(b, "", text)
 	}
-	fmt.Fprintln(b, agent.CleanLine(summary(v.ClusterStatus)))
+	fmt.Fprintln(b, render.CleanLine(summary(v.ClusterStatus)))
 	_, err := io.WriteString(w, lines.String())
 	return err
 }
@@ -140,7 +139,7 @@ func statusRow(n api.NodeStatus, leads bool) []string {
 	if n.AppliedIndex > 0 || n.Running() {
 		lag, missing, queue = strconv.FormatUint(n.Lag, 10), strconv.Itoa(n.Missing), strconv.Itoa(n.Queue)
 		if n.MissBytes > 0 {
-			missing += ", " + agent.Size(n.MissBytes)
+			missing += ", " + render.Size(n.MissBytes)
 		}
 	}
 	if n.Disk.Level != "" {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -86,7 +85,7 @@ func (r *remote) wait(ctx context.Context, env ops.Env, g goal, timeout *ops.Tim
 	told := ""
 	tell := func(text string) {
 		if text != told {
-			fmt.Fprintf(env.Stderr, "waiting: %s\n", agent.CleanLine(text))
+			fmt.Fprintf(env.Stderr, "waiting: %s\n", render.CleanLine(text))
 			told = text
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"symkeep/agent"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/ops"
 )
@@ -151,7 +151,7 @@ type counts struct {
 func (r *run) print(o options, c counts) error {
 	r.sayNotes()
 	if r.json {
-		return agent.WriteJSON(r.out, c)
+		return render.WriteJSON(r.out, c)
 	}
 	what := "files"
 	if o.pointers {
@@ -177,6 +177,6 @@ func (r *run) sayNotes() {
 // say writes a line, unless the output is JSON.
 func (r *run) say(format string, args ...any) {
 	if !r.json {
-		fmt.Fprintln(r.out, agent.CleanLine(fmt.Sprintf(format, args...)))
+		fmt.Fprintln(r.out, render.CleanLine(fmt.Sprintf(format, args...)))
 	}
 }

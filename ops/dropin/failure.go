@@ -12,6 +12,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 )
 
@@ -49,7 +50,7 @@ func (r *run) recordFailure(ctx context.Context, cfg agent.Config, left []fileEr
 			name = fmt.Sprint("file ", i+1, notSent)
 		}
 		cfg.Files = append(cfg.Files, agent.GivenFile{Path: name, Local: standIn.Name(), Explicit: true})
-		reasons = append(reasons, agent.CleanLine(f.String()))
+		reasons = append(reasons, render.CleanLine(f.String()))
 	}
 	comment := "A zero byte stands for each file that could not be sent. " + strings.Join(reasons, "; ")
 	cfg.Comment = strings.ToValidUTF8(comment[:min(len(comment), catalog.MaxComment)], "")

@@ -5,9 +5,9 @@ import (
 	"os"
 	"slices"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render"
 	"symkeep/internal/validate"
 	"symkeep/ops"
 )
@@ -42,7 +42,7 @@ func (r *run) query(ctx context.Context, o options) error {
 		r.say("SYMSTORE: %s is not stored: %s", f.Local, why)
 	}
 	if r.json {
-		if err := agent.WriteJSON(r.out, c); err != nil {
+		if err := render.WriteJSON(r.out, c); err != nil {
 			return err
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 // noTransaction is the id that add prints if it stores nothing. Scripts expect an id, and may pass it to del.
@@ -86,7 +86,7 @@ func (r *run) del(ctx context.Context, o options) error {
 		}
 	}
 	if r.json {
-		return agent.WriteJSON(r.out, counts{ID: o.id, Package: string(ids[len(ids)-1])})
+		return render.WriteJSON(r.out, counts{ID: o.id, Package: string(ids[len(ids)-1])})
 	}
 	return nil
 }

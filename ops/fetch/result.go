@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 
-	"symkeep/agent"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -60,11 +59,11 @@ func (r result) print(p ops.Printer) error {
 
 func (r result) writeJSON(w io.Writer, s summary) error {
 	for _, m := range r.in.modules {
-		if err := agent.WriteJSON(w, m); err != nil {
+		if err := render.WriteJSON(w, m); err != nil {
 			return err
 		}
 	}
-	return agent.WriteJSON(w, struct {
+	return render.WriteJSON(w, struct {
 		Summary summary `json:"summary"`
 	}{s})
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/render"
@@ -97,7 +96,7 @@ func (f *search) run(ctx context.Context, s dumps.Subject) error {
 	}
 	behind := rep.Behind()
 	if behind != "" {
-		fmt.Fprintf(f.env.Stderr, "this answer may be outdated: %s\n", agent.CleanLine(behind))
+		fmt.Fprintf(f.env.Stderr, "this answer may be outdated: %s\n", render.CleanLine(behind))
 	}
 	switch {
 	case rep.Summary.IsComplete():

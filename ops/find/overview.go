@@ -4,8 +4,8 @@ import (
 	"io"
 	"slices"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
+	"symkeep/internal/render"
 )
 
 // An overview is what one run of the command prints.
@@ -44,11 +44,11 @@ func (o overview) keys() []api.KeyAnswer {
 // writeJSON writes an object per key, one per module that has none, and the summary.
 func (o overview) writeJSON(w io.Writer) error {
 	for _, k := range o.keys() {
-		if err := agent.WriteJSON(w, k); err != nil {
+		if err := render.WriteJSON(w, k); err != nil {
 			return err
 		}
 	}
-	return agent.WriteJSON(w, struct {
+	return render.WriteJSON(w, struct {
 		Summary api.FindSummary `json:"summary"`
 	}{o.report.Summary})
 }

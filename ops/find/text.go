@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -29,7 +28,7 @@ func (o overview) writeText(w io.Writer) error {
 // addLine adds one line. Names in dumps and logs may hold line ends, and what follows one would
 // look like a line of the report.
 func addLine(s *strings.Builder, format string, args ...any) {
-	s.WriteString(agent.CleanLine(render.Undirected(fmt.Sprintf(format, args...))) + "\n")
+	s.WriteString(render.CleanLine(render.Undirected(fmt.Sprintf(format, args...))) + "\n")
 }
 
 func (o overview) writeModules(w io.Writer) error {

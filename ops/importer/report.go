@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -67,10 +66,10 @@ func (o *output) tell(e event, text string, count func(*totals)) {
 	o.told[key] = true
 	count(&o.total)
 	if o.json {
-		_ = agent.WriteJSON(o.w, e)
+		_ = render.WriteJSON(o.w, e)
 		return
 	}
-	fmt.Fprintln(o.w, agent.CleanLine(text))
+	fmt.Fprintln(o.w, render.CleanLine(text))
 }
 
 func (o *output) imported(b *batch, r api.Result) {
@@ -81,7 +80,7 @@ func (o *output) imported(b *batch, r api.Result) {
 			e.Bytes += f.Size
 		}
 	}
-	text := fmt.Sprintf("imported %s as package %s: %s %s, %s, %s", b, r.Package, b.product, b.version, render.Count(e.Files, "file"), agent.Size(e.Bytes))
+	text := fmt.Sprintf("imported %s as package %s: %s %s, %s, %s", b, r.Package, b.product, b.version, render.Count(e.Files, "file"), render.Size(e.Bytes))
 	o.tell(e, text, func(t *totals) {
 		t.Packages++
 		t.Files += e.Files
@@ -166,9 +165,9 @@ func (o *output) summary() error {
 	t := o.total
 	if o.json {
 		t.Event = "done"
-		return agent.WriteJSON(o.w, t)
+		return render.WriteJSON(o.w, t)
 	}
-	parts := []string{fmt.Sprintf("%s with %s, %s", render.Count(t.Packages, "package"), render.Count(t.Files, "file"), agent.Size(t.Bytes))}
+	parts := []string{fmt.Sprintf("%s with %s, %s", render.Count(t.Packages, "package"), render.Count(t.Files, "file"), render.Size(t.Bytes))}
 	if t.Present > 0 {
 		parts = append(parts, render.Count(t.Present, "transaction")+" imported before")
 	}

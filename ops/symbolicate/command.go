@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/render"
@@ -95,7 +94,7 @@ func (o *options) run(ctx context.Context, crash api.Crash) error {
 		return err
 	}
 	if o.json {
-		err = agent.WriteJSON(o.env.Stdout, stacks)
+		err = render.WriteJSON(o.env.Stdout, stacks)
 	} else {
 		err = writeCrash(o.env.Stdout, render.NewCrash(*stacks))
 	}

@@ -84,3 +84,20 @@ func hasStatus(err error, status int) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Status == status
 }
+
+// A Download passes the errors of Body through BrokenDownload, so that callers of io.Copy can distinguish them from errors of the disk.
+type Download struct{ Body io.Reader }
+
+// Read implements io.Reader.
+func (d Download) Read(p []byte) (int, error) {
+	n, err := d.Body.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = BrokenDownload(err)
+	}
+	return n, err
+}
+
+// BrokenDownload returns the error for a body that cannot be read. It wraps catalog.ErrUnavailable, because a retry may succeed.
+func BrokenDownload(cause error) error {
+	return fmt.Errorf("the download was cut or damaged: %v: %w", cause, catalog.ErrUnavailable)
+}

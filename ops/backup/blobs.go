@@ -156,7 +156,7 @@ func (k *keeper) from(ctx context.Context, c *api.Client, d catalog.Digest) (siz
 	}
 	defer body.Close()
 	return size, writeWhole(k.path(d), func(f *os.File) error {
-		if n, err := io.Copy(f, markErrors{dog.Reader(body, stallTime, nil)}); err != nil || n != size {
+		if n, err := io.Copy(f, api.Download{Body: dog.Reader(body, stallTime, nil)}); err != nil || n != size {
 			return errors.Join(err, fmt.Errorf("blob %s: %d of %d bytes: %w", d, n, size, catalog.ErrUnavailable))
 		}
 		_, err := blobstore.VerifyFile(ctx, f, d)

@@ -3,7 +3,6 @@ package backup
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -58,16 +57,4 @@ func stallAsUnavailable(err error) error {
 		return fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
 	}
 	return err
-}
-
-// markErrors marks the errors of a download, so that callers can distinguish them from errors of the disk.
-type markErrors struct{ body io.Reader }
-
-// Read implements io.Reader.
-func (m markErrors) Read(p []byte) (int, error) {
-	n, err := m.body.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = fmt.Errorf("the answer ended too early: %v: %w", err, catalog.ErrUnavailable)
-	}
-	return n, err
 }

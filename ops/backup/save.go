@@ -131,7 +131,7 @@ func saveFrom(ctx context.Context, c *api.Client, file string) (info backupfile.
 	}
 	defer body.Close()
 	err = writeWhole(file, func(f *os.File) error {
-		info, err = backupfile.Verify(io.TeeReader(markErrors{dog.Reader(body, stallTime, nil)}, f), nil)
+		info, err = backupfile.Verify(io.TeeReader(api.Download{Body: dog.Reader(body, stallTime, nil)}, f), nil)
 		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // cut on the way: another server may do better
 			err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
 		}

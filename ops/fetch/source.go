@@ -62,11 +62,11 @@ func (s *source) download(ctx context.Context, k symid.Key, checksum string, sto
 		if resp.Header.Get("Content-Encoding") == "gzip" {
 			z, err := gzip.NewReader(body)
 			if err != nil {
-				return brokenDownload(err)
+				return api.BrokenDownload(err)
 			}
 			body = z
 		}
-		return store(markErrors{body})
+		return store(api.Download{Body: body})
 	}})
 }
 
@@ -175,20 +175,4 @@ func (s *source) try(ctx context.Context, client *api.Client, c call) (late bool
 		return false, fmt.Errorf("%s: no data for %s: %w", client.Base(), render.Duration(stallLimit), catalog.ErrUnavailable)
 	}
 	return resp == nil && time.Since(begun) >= lateAnswer, err
-}
-
-// markErrors marks the errors of a download, so that callers of io.Copy can distinguish them from errors of the disk.
-type markErrors struct{ body io.Reader }
-
-// Read implements io.Reader.
-func (m markErrors) Read(p []byte) (int, error) {
-	n, err := m.body.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = brokenDownload(err)
-	}
-	return n, err
-}
-
-func brokenDownload(cause error) error {
-	return fmt.Errorf("the download was cut or damaged: %v: %w", cause, catalog.ErrUnavailable)
 }

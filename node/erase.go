@@ -34,6 +34,7 @@ func (n *Node) runErase(ctx context.Context, debuggers *debugger.Handler) error 
 		debuggers.Erase(n.isRetired)
 		n.validator.Erase(n.isRetired)
 		n.symbols.Erase(n.isRetired)
+		n.upstreams.Erase(n.isRetired)
 		if n.leader.ConfirmApplied(ctx) != nil { // the quarantine is no cache, and somebody may have pushed the blob again
 			continue
 		}

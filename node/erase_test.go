@@ -18,7 +18,7 @@ import (
 
 // copies returns the files of a node that contain blobs or were made from them.
 func (n *testNode) copies() (paths []string) {
-	for _, dir := range []string{"blobs", "cache", "indexes", "known", "quarantine"} {
+	for _, dir := range []string{"blobs", "cache", "indexes", "known", "quarantine", "upstream"} {
 		filepath.WalkDir(filepath.Join(n.cfg.DataDir, dir), func(_ string, e fs.DirEntry, err error) error {
 			if err == nil && !e.IsDir() && e.Name() != "epoch" {
 				paths = append(paths, dir+"/"+e.Name())
@@ -60,6 +60,11 @@ func TestPurgeErasesAllCopies(t *testing.T) {
 		nodes := startCluster(t, 3)
 		leader, others := leaderOf(t, nodes...)
 		secret, other, down := breakpad(1, 200<<10), breakpad(2, 200<<10), others[0]
+		v, remove := addVendor(t, nodes, symbolStore)
+		defer remove()
+		v.offer(secret.lookup(), secret.bytes)
+		down.serves(secret)
+		v.handle(secret.lookup(), http.NotFound)
 		id := down.push("secret", secret)
 		for _, n := range nodes {
 			eventually(t, time.Minute, func() bool { return n.blobs.Has(secret.digest()) }, func() string { return "a copy is missing" })
@@ -70,7 +75,7 @@ func TestPurgeErasesAllCopies(t *testing.T) {
 			purged[n] = n.copies()
 		}
 		all := strings.Join(slices.Concat(purged[leader], purged[down], purged[others[1]]), " ")
-		for _, part := range []string{"blobs/", ".raw", ".gz", "indexes/", "known/", "quarantine/"} {
+		for _, part := range []string{"blobs/", ".raw", ".gz", "indexes/", "known/", "quarantine/", "upstream/"} {
 			if !strings.Contains(all, part) {
 				t.Fatalf("the nodes have %s, want a file with %s", all, part)
 			}
@@ -94,6 +99,9 @@ func TestPurgeErasesAllCopies(t *testing.T) {
 		erased(others[1])
 		down.start()
 		erased(down)
+		for _, n := range nodes {
+			n.misses(secret.lookup())
+		}
 		if got := leader.copies(); !slices.Equal(got, kept) {
 			t.Errorf("the leader has %q, want the files of the other package: %q", got, kept)
 		}

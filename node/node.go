@@ -207,7 +207,7 @@ func New(cfg Config) (n *Node, err error) {
 	if n.symbols, err = n.openSymbols(); err != nil {
 		return n, err
 	}
-	n.blobs.SetCaches(n.cache, n.symbols.Cache(), n.upstreams.Cache()) // the cheapest to fill comes first
+	n.blobs.SetCaches(n.cache, n.validator.Cache(), n.symbols.Cache(), n.upstreams.Cache()) // the cheapest to fill comes first
 	n.connectChunks()
 	n.connectReports()
 	n.shares, err = shares.New(shares.Config{

@@ -2,15 +2,14 @@ package replication
 
 import (
 	"bytes"
-	"container/list"
 	"context"
-	"maps"
 	"os"
 	"slices"
 	"sync"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/lru"
 )
 
 // memorySize bounds the bytes kept, of blobs that are a block at most.
@@ -23,9 +22,7 @@ type memory struct {
 	limit int
 
 	mu    sync.Mutex
-	size  int
-	blobs map[catalog.Digest]*list.Element
-	order *list.List // of *kept, latest use first
+	blobs lru.Map[catalog.Digest, kept]
 }
 
 type kept struct {
@@ -35,7 +32,7 @@ type kept struct {
 }
 
 func newMemory(limit int) *memory {
-	return &memory{limit: limit, blobs: make(map[catalog.Digest]*list.Element), order: list.New()}
+	return &memory{limit: limit}
 }
 
 // get returns the packed bytes of a blob in that form, or nil. They must not be
@@ -43,12 +40,10 @@ func newMemory(limit int) *memory {
 func (m *memory) get(row catalog.Blob) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	el, ok := m.blobs[row.Digest]
-	if !ok || el.Value.(*kept).packed != row.Packed {
-		return nil
+	if k, ok := m.blobs.Get(row.Digest); ok && k.packed == row.Packed {
+		return k.data
 	}
-	m.order.MoveToFront(el)
-	return el.Value.(*kept).data
+	return nil
 }
 
 // put keeps data instead of what was used least lately. It is an error if that is not the
@@ -63,11 +58,8 @@ func (m *memory) put(ctx context.Context, row catalog.Blob, data []byte) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.drop(m.blobs[row.Digest])
-	m.blobs[row.Digest] = m.order.PushFront(&kept{row.Digest, row.Packed, data})
-	for m.size += len(data); m.size > m.limit; {
-		m.drop(m.order.Back())
-	}
+	m.blobs.Put(row.Digest, kept{row.Digest, row.Packed, data}, int64(len(data)))
+	m.blobs.Trim(int64(m.limit))
 	return nil
 }
 
@@ -75,28 +67,19 @@ func (m *memory) put(ctx context.Context, row catalog.Blob, data []byte) error {
 func (m *memory) forget(d catalog.Digest) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.drop(m.blobs[d])
+	m.blobs.Delete(d)
 }
 
 // erase drops the blobs that retired selects.
 func (m *memory) erase(retired func(catalog.Digest) bool) {
 	m.mu.Lock()
-	digests := slices.Collect(maps.Keys(m.blobs))
+	all := slices.Collect(m.blobs.Values())
 	m.mu.Unlock()
-	for _, d := range digests {
-		if retired(d) {
-			m.forget(d)
+	for _, k := range all {
+		if retired(k.digest) {
+			m.forget(k.digest)
 		}
 	}
-}
-
-func (m *memory) drop(el *list.Element) {
-	if el == nil {
-		return
-	}
-	k := m.order.Remove(el).(*kept)
-	delete(m.blobs, k.digest)
-	m.size -= len(k.data)
 }
 
 // keptBlob is one that is in memory.

@@ -56,8 +56,8 @@ func TestMemory(t *testing.T) {
 	m.forget(rows[3].Digest)
 	m.put(ctx, rows[3], datas[3])
 	has(false, false, true, true)
-	if m.size > m.limit || len(m.blobs) != m.order.Len() {
-		t.Errorf("%d bytes, %d blobs, %d in order, want at most %d bytes and as many blobs", m.size, len(m.blobs), m.order.Len(), m.limit)
+	if int(m.blobs.Cost()) > m.limit {
+		t.Errorf("%d bytes, want at most %d", m.blobs.Cost(), m.limit)
 	}
 }
 
@@ -69,6 +69,6 @@ func TestMemoryErase(t *testing.T) {
 	m.put(t.Context(), other, data)
 	m.erase(func(d catalog.Digest) bool { return d == retired.Digest })
 	if m.get(retired) != nil || m.get(other) == nil {
-		t.Errorf("the memory has %d blobs, want only the blob that is not retired", len(m.blobs))
+		t.Errorf("the memory has %d blobs, want only the blob that is not retired", m.blobs.Len())
 	}
 }

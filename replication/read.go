@@ -2,7 +2,6 @@ package replication
 
 import (
 	"bytes"
-	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/lru"
 	"symkeep/internal/sys/watchdog"
 )
 
@@ -130,8 +130,7 @@ type remoteBlob struct {
 
 	mu      sync.Mutex
 	sources []catalog.NodeID // the one that answered last comes first
-	blocks  map[int64]*list.Element
-	order   *list.List // of *block, latest use first
+	blocks  lru.Map[int64, *block]
 }
 
 // block is a part of the packed bytes; data and err are set before done is closed.
@@ -242,7 +241,7 @@ func without(nodes []catalog.NodeID, id catalog.NodeID) []catalog.NodeID {
 }
 
 func (r *Replicator) newRemote(ctx context.Context, row catalog.Blob, sources []catalog.NodeID) *remoteBlob {
-	b := &remoteBlob{r: r, row: row, sources: sources, blocks: make(map[int64]*list.Element), order: list.New()}
+	b := &remoteBlob{r: r, row: row, sources: sources}
 	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return b
 }
@@ -311,20 +310,14 @@ func (b *remoteBlob) ReadAt(p []byte, off int64) (int, error) {
 // block returns a block, fetching it if nobody has or is doing so.
 func (b *remoteBlob) block(no int64) ([]byte, error) {
 	b.mu.Lock()
-	if el, ok := b.blocks[no]; ok {
-		b.order.MoveToFront(el)
+	if bl, ok := b.blocks.Get(no); ok {
 		b.mu.Unlock()
-		bl := el.Value.(*block)
 		<-bl.done
 		return bl.data, bl.err
 	}
 	bl := &block{no: no, done: make(chan struct{})}
-	b.blocks[no] = b.order.PushFront(bl)
-	if b.order.Len() > readBlocks {
-		old := b.order.Back()
-		b.order.Remove(old)
-		delete(b.blocks, old.Value.(*block).no)
-	}
+	b.blocks.Put(no, bl, 1)
+	b.blocks.Trim(readBlocks)
 	sources := b.sources
 	b.mu.Unlock()
 
@@ -339,9 +332,8 @@ func (b *remoteBlob) block(no int64) ([]byte, error) {
 func (b *remoteBlob) forget(bl *block) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if el, ok := b.blocks[bl.no]; ok && el.Value.(*block) == bl {
-		b.order.Remove(el)
-		delete(b.blocks, bl.no)
+	if kept, _ := b.blocks.Peek(bl.no); kept == bl {
+		b.blocks.Delete(bl.no)
 	}
 }
 

@@ -39,7 +39,7 @@ func mustOpenCache(t *testing.T, dir string, limit int64) *cache {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.close)
+	t.Cleanup(func() { c.closeOldest(0) })
 	return c
 }
 
@@ -47,12 +47,13 @@ func mustOpenCache(t *testing.T, dir string, limit int64) *cache {
 func wantFiles(t *testing.T, c *cache, want ...byte) {
 	t.Helper()
 	var got []byte
-	for _, info := range oldestFirst(c.dir) {
+	files, _ := os.ReadDir(c.Path(&entry{Folder: currentFolder}))
+	for _, info := range files {
 		n, _ := parseName(info.Name())
 		got = append(got, n.file[0])
 	}
-	if slices.Sort(got); !bytes.Equal(got, want) || c.usage().files != int64(len(want)) {
-		t.Errorf("the cache has the files %v and %+v, want %v", got, c.usage(), want)
+	if slices.Sort(got); !bytes.Equal(got, want) || c.Usage(currentFolder).Files != int64(len(want)) {
+		t.Errorf("the cache has the files %v and %+v, want %v", got, c.Usage(currentFolder), want)
 	}
 }
 
@@ -84,10 +85,10 @@ func TestRestart(t *testing.T) {
 	linked := name{file: catalog.Digest{3}, link: "\x00id", dwz: catalog.Digest{9}}
 	for i, n := range []name{nameNo(2), nameNo(1), linked, nameNo(4)} {
 		addIndex(t, c, n).release()
-		os.Chtimes(c.path(n), time.Time{}, time.Unix(int64(1e9+i), 0))
+		os.Chtimes(c.Path(c.Get(n.id())), time.Time{}, time.Unix(int64(1e9+i), 0))
 	}
-	c.close()
-	os.Truncate(c.path(nameNo(4)), 10)
+	c.closeOldest(0)
+	os.Truncate(c.Path(c.Get(nameNo(4).id())), 10)
 	other := filepath.Join(dir, "0")
 	os.Mkdir(other, 0o700)
 
@@ -103,7 +104,7 @@ func TestRestart(t *testing.T) {
 		t.Error("open returns a truncated index")
 	}
 	wantFiles(t, c, 1, 3)
-	c.erase(func(d catalog.Digest) bool { return d == linked.dwz || d.IsZero() })
+	(&Service{cache: c}).Erase(func(d catalog.Digest) bool { return d == linked.dwz || d.IsZero() })
 	wantFiles(t, c, 1)
 }
 

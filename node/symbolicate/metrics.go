@@ -23,9 +23,9 @@ func newMetrics(c *cache) metrics {
 		}, []string{"result"}),
 		seconds: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_index_build_seconds_total", Help: "Time that this node needed for the indexes that it built."}),
 		files: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "symkeep_index_cache_files", Help: "Indexes in the cache of this node."},
-			func() float64 { return float64(c.usage().files) }),
+			func() float64 { return float64(c.Usage(currentFolder).Files) }),
 		bytes: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "symkeep_index_cache_bytes", Help: "Bytes of the indexes in the cache of this node."},
-			func() float64 { return float64(c.usage().bytes) }),
+			func() float64 { return float64(c.Bytes()) }),
 	}
 	for _, result := range []string{resultBuilt, resultCopied, resultFailed, resultDamaged} {
 		m.results.WithLabelValues(result)

@@ -157,7 +157,7 @@ func read[T any](ctx context.Context, s *Service, p *part, f func(*index) (T, er
 		if err == nil {
 			return v, nil
 		}
-		s.cache.remove(p.index.entry)
+		s.cache.Remove(p.index.entry)
 		s.metrics.count(resultDamaged)
 		s.quiet.Warn("damaged index deleted", "blob", p.Digest, "err", err)
 		var x *index

@@ -158,7 +158,7 @@ func (s *Service) store(j peerapi.IndexJob, path string) (*index, error) {
 	}
 	for _, f := range j.Files() {
 		if b, err := s.cfg.Catalog.Blob(f.Digest); f.Upstream == nil && err == nil && b.Retired {
-			s.cache.remove(x.entry)
+			s.cache.Remove(x.entry)
 		}
 	}
 	return x, nil

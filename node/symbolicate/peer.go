@@ -43,11 +43,11 @@ func (s *Service) PrepareIndex(ctx context.Context, j peerapi.IndexJob) (peerapi
 
 // OpenIndex opens a file of the cache for another node. The error wraps catalog.ErrNotFound if there is none.
 func (s *Service) OpenIndex(_ context.Context, id catalog.Digest) (deliver.Blob, error) {
-	f, size, err := s.cache.openFile(id)
+	f, e, err := s.cache.OpenFile(id)
 	if err != nil {
 		return nil, err
 	}
-	return deliver.FileBlob(f, size), nil
+	return deliver.FileBlob(f, e.Size), nil
 }
 
 // copyFrom lets another node build an index, and copies it into the cache.

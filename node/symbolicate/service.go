@@ -111,12 +111,14 @@ func (s *Service) Run(ctx context.Context) error {
 	s.stop()
 	s.mu.Unlock()
 	s.tasks.Wait()
-	s.cache.close()
+	s.cache.closeOldest(0)
 	return nil
 }
 
 // Erase deletes the indexes that were made from a blob that retired selects.
-func (s *Service) Erase(retired func(catalog.Digest) bool) { s.cache.erase(retired) }
+func (s *Service) Erase(retired func(catalog.Digest) bool) {
+	s.cache.Erase(func(e *entry) bool { return e.Value.madeFrom(retired) })
+}
 
 // Cache returns the cache of indexes, for the store that shares the disk with it.
 func (s *Service) Cache() blobstore.Evictable { return s.cache }

@@ -128,25 +128,25 @@ func (s *Service) Suspect(d catalog.Digest, _ error) {
 
 // OpenFile opens a file in the cache of this node. The error wraps catalog.ErrNotFound if there is none.
 func (s *Service) OpenFile(_ context.Context, id catalog.Digest) (deliver.Blob, error) {
-	f, e, err := s.cache.open(id)
+	f, e, err := s.cache.OpenFile(id)
 	if err != nil {
 		return nil, err
 	}
-	return localFile{f, e.PackedSize}, nil
+	return localFile{f, e.Size}, nil
 }
 
 // VerifyFile deletes a file from the cache of this node if it is damaged.
 func (s *Service) VerifyFile(ctx context.Context, id catalog.Digest) error {
 	_, err, _ := s.checks.Do(string(id[:]), func() (any, error) {
-		f, e, err := s.cache.open(id)
+		f, e, err := s.cache.OpenFile(id)
 		if err != nil {
 			return nil, err
 		}
-		_, err = blobstore.VerifyFile(ctx, f, e.Digest)
+		_, err = blobstore.VerifyFile(ctx, f, e.Value.Digest)
 		f.Close()
 		if err != nil && ctx.Err() == nil {
-			s.cfg.Logger.Warn("damaged file from an upstream deleted", "upstream", e.Upstream, "blob", e.Digest, "err", err)
-			s.cache.remove(e)
+			s.cfg.Logger.Warn("damaged file from an upstream deleted", "upstream", e.Value.Upstream, "blob", e.Value.Digest, "err", err)
+			s.cache.Remove(e)
 		}
 		return nil, ctx.Err()
 	})

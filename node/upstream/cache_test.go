@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -49,16 +50,13 @@ func mustOpen(t *testing.T, dir string, files int64) *cache {
 }
 
 // wantFiles checks the entries and the disk, without counting as a use.
-func wantFiles(t *testing.T, when string, c *cache, want ...byte) {
+func wantFiles(t *testing.T, when, dir string, c *cache, want ...byte) {
 	t.Helper()
-	onDisk, _ := filepath.Glob(filepath.Join(c.dir, "*", "*-*"))
-	if len(c.entries) != len(want) || len(onDisk) != len(want) || c.Bytes()/fileBytes != int64(len(want)) {
-		t.Fatalf("%s: %d entries of %d bytes and %d files, want %v", when, len(c.entries), c.Bytes(), len(onDisk), want)
-	}
-	for _, n := range want {
-		if c.entries[fileID{n}] == nil {
-			t.Fatalf("%s: file %d is missing, want %v", when, n, want)
-		}
+	var got []byte
+	c.Erase(func(e *entry) bool { got = append(got, e.Key[0]); return false })
+	onDisk, _ := filepath.Glob(filepath.Join(dir, "*", "*-*"))
+	if !bytes.Equal(got, want) || len(onDisk) != len(want) {
+		t.Fatalf("%s: entries %v and %d files, want %v", when, got, len(onDisk), want)
 	}
 }
 
@@ -68,41 +66,30 @@ func TestCache(t *testing.T) {
 		t.Error("a file larger than the cache was added")
 	}
 	c := mustOpen(t, dir, 4)
-	add := func(folder string, n byte) {
-		t.Helper()
-		if err := addFile(t, c, folder, n); err != nil {
+	for n, folder := range []string{vendor, vendor, vendor, other, vendor} {
+		if err := addFile(t, c, folder, byte(n)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for n := range byte(4) {
-		add(vendor, n)
-	}
-	c.get(fileID{0})
-	add(vendor, 4)
-	wantFiles(t, "above the limit", c, 0, 2, 3, 4)
-	add(vendor, 4)
-	add(other, 3)
-	wantFiles(t, "after replacing files", c, 0, 2, 3, 4)
+	wantFiles(t, "above the limit", dir, c, 1, 2, 3, 4)
 
 	os.WriteFile(filepath.Join(dir, vendor, "notes.txt"), nil, 0o600)
+	os.Mkdir(filepath.Join(dir, "lost+found"), 0o700)
 	c = mustOpen(t, dir, 3)
-	wantFiles(t, "after a start with a lower limit", c, 2, 3, 4)
-	if e := c.get(fileID{4}); e.Upstream != "vendor-sdk" || e.Fetched.Unix() != 1e9+4 {
-		t.Errorf("entry after a start = %+v, want the upstream and the time of the fetch", e)
+	wantFiles(t, "after a start with a lower limit", dir, c, 2, 3, 4)
+	last := c.Get(fileID{4}).Value
+	if last.Upstream != "vendor-sdk" || last.Fetched.Unix() != 1e9+4 {
+		t.Errorf("entry after a start = %+v, want the upstream and the time of the fetch", last)
 	}
-	c.Shrink(1)
-	wantFiles(t, "after a request for space", c, 3, 4)
 	if err := c.keepOnly([]string{vendor}); err != nil {
 		t.Fatal(err)
 	}
-	wantFiles(t, "after an upstream was removed", c, 4)
-
-	os.RemoveAll(dir)
-	if _, _, err := c.open(fileID{4}); !errors.Is(err, catalog.ErrNotFound) {
-		t.Errorf("open of a deleted file = %v, want ErrNotFound", err)
+	wantFiles(t, "after an upstream was removed", dir, c, 2, 4)
+	if _, err := os.Stat(filepath.Join(dir, "lost+found")); err != nil {
+		t.Errorf("a folder of another form: %v, want it ignored", err)
 	}
-	add(vendor, 5)
-	wantFiles(t, "after the directory was deleted", c, 5)
+	(&Service{cache: c}).Erase(func(d catalog.Digest) bool { return d == last.Digest })
+	wantFiles(t, "after a purge", dir, c, 2)
 }
 
 // TestFolderOf pins the name of FORMAT.md, which later versions must find again.

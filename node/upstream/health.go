@@ -131,8 +131,8 @@ func (s *Service) LocalStates(context.Context) ([]upstream.State, error) { retur
 func (s *Service) localStates() []upstream.State {
 	states := []upstream.State{}
 	for _, srv := range s.servers() {
-		u := s.cache.usage(srv.folder)
-		st := upstream.State{Name: srv.Name, Hits: srv.hits.Load(), Misses: srv.misses.Load(), Failures: srv.failures.Load(), Files: u.files, Bytes: u.bytes}
+		u := s.cache.Usage(srv.folder)
+		st := upstream.State{Name: srv.Name, Hits: srv.hits.Load(), Misses: srv.misses.Load(), Failures: srv.failures.Load(), Files: u.Files, Bytes: u.Bytes}
 		var cause error
 		if st.Health, cause = srv.breaker.State(); cause != nil {
 			st.Reason, st.Nodes = cause.Error(), []string{s.name()}

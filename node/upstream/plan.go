@@ -63,9 +63,9 @@ func (p plan) asks() (folders []string) {
 
 // cached returns the file in the cache of this node, if it is from an upstream that may be asked. Otherwise it returns nil.
 func (s *Service) cached(p plan) *upstream.File {
-	e := s.cache.get(p.file)
-	if e == nil || !slices.ContainsFunc(p.choices, func(c choice) bool { return c.skip == "" && c.server.folder == e.folder }) {
+	e := s.cache.Get(p.file)
+	if e == nil || !slices.ContainsFunc(p.choices, func(c choice) bool { return c.skip == "" && c.server.folder == e.Folder }) {
 		return nil
 	}
-	return &e.File
+	return &e.Value
 }

@@ -175,6 +175,11 @@ func (s *Service) newServer(u catalog.Upstream) *server {
 // Cache returns the cached files, for the store that shares the disk with them.
 func (s *Service) Cache() blobstore.Evictable { return s.cache }
 
+// Erase deletes the cached files that have the content of a blob that retired selects.
+func (s *Service) Erase(retired func(catalog.Digest) bool) {
+	s.cache.Erase(func(e *entry) bool { return retired(e.Value.Digest) })
+}
+
 // freeBytes returns how many more bytes the disk has for a cache. It is negative if the disk is too full.
 func (s *Service) freeBytes() int64 {
 	sp, err := s.cfg.Store.Space()

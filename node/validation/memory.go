@@ -2,6 +2,7 @@ package validation
 
 import (
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/validate"
 	"symkeep/node/child"
 )
@@ -12,7 +13,7 @@ const knownBytes = 256 << 20
 // addStoredResults adds the stored results for the files to a request.
 func (v *Validator) addStoredResults(files []child.File) {
 	for i := range files {
-		if f := &files[i]; v.known != nil && f.Size >= validate.MinRemembered {
+		if f := &files[i]; f.Size >= validate.MinRemembered {
 			f.Known = v.known.Get(f.SHA256, f.Path)
 		}
 	}
@@ -21,7 +22,7 @@ func (v *Validator) addStoredResults(files []child.File) {
 // storeResults returns a function that stores the result of a child for one of the files.
 func (v *Validator) storeResults(files []child.File) func(child.Result) {
 	return func(l child.Result) {
-		if v.known == nil || l.No < 0 || l.No >= len(files) || len(l.Entry) > validate.MaxRemembered {
+		if l.No < 0 || l.No >= len(files) || len(l.Entry) > validate.MaxRemembered {
 			return
 		}
 		f := files[l.No]
@@ -32,8 +33,7 @@ func (v *Validator) storeResults(files []child.File) func(child.Result) {
 }
 
 // Erase removes the stored results for the blobs that retired selects. Results contain names and other texts from the files.
-func (v *Validator) Erase(retired func(catalog.Digest) bool) {
-	if v.known != nil {
-		v.known.Erase(retired)
-	}
-}
+func (v *Validator) Erase(retired func(catalog.Digest) bool) { v.known.Erase(retired) }
+
+// Cache returns the stored results, for the store that shares the disk with them.
+func (v *Validator) Cache() blobstore.Evictable { return v.known }

@@ -56,7 +56,7 @@ type Validator struct {
 	fsm     *raftfsm.FSM
 	cluster cluster.Client
 	log     *slog.Logger
-	known   *verdictcache.Store // nil: every file is read
+	known   *verdictcache.Store
 	checked progress
 
 	verdicts *prometheus.CounterVec

@@ -1,14 +1,13 @@
 package deliver
 
 import (
-	"container/list"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/lru"
 )
 
 const (
@@ -22,9 +21,7 @@ type answerCache struct {
 	now func() time.Time
 
 	mu      sync.Mutex
-	cached  map[Variant]*list.Element
-	order   *list.List // of *cachedAnswer, latest use first
-	bytes   int
+	cached  lru.Map[Variant, cachedAnswer]
 	pending map[Variant]*pendingAnswer
 }
 
@@ -42,7 +39,7 @@ type pendingAnswer struct {
 }
 
 func newAnswerCache(now func() time.Time) *answerCache {
-	return &answerCache{now: now, cached: map[Variant]*list.Element{}, order: list.New(), pending: map[Variant]*pendingAnswer{}}
+	return &answerCache{now: now, pending: map[Variant]*pendingAnswer{}}
 }
 
 // errNotCreated is the error for waiting requests if the request that creates the answer panics.
@@ -88,16 +85,11 @@ func (c *answerCache) finish(v Variant, m *pendingAnswer) {
 
 // find returns the cached answer for v, or nil. The caller holds c.mu.
 func (c *answerCache) find(v Variant) *Answer {
-	el, ok := c.cached[v]
-	if !ok {
+	e, ok := c.cached.Get(v)
+	if ok && c.now().After(e.until) {
+		c.cached.Delete(v)
 		return nil
 	}
-	e := el.Value.(*cachedAnswer)
-	if c.now().After(e.until) {
-		c.remove(el)
-		return nil
-	}
-	c.order.MoveToFront(el)
 	return e.a
 }
 
@@ -111,20 +103,8 @@ func (c *answerCache) put(v Variant, a *Answer) {
 // add adds an answer, and removes the answers with the oldest use if the cache is too large. The caller holds
 // c.mu.
 func (c *answerCache) add(v Variant, a *Answer) {
-	if el, ok := c.cached[v]; ok {
-		c.remove(el)
-	}
-	c.cached[v] = c.order.PushFront(&cachedAnswer{v, a, c.now().Add(a.keepFor)})
-	for c.bytes += entryBytes + len(a.Data); c.bytes > maxAnswerBytes; {
-		c.remove(c.order.Back())
-	}
-}
-
-// remove removes an answer. The caller holds c.mu.
-func (c *answerCache) remove(el *list.Element) {
-	e := c.order.Remove(el).(*cachedAnswer)
-	delete(c.cached, e.variant)
-	c.bytes -= entryBytes + len(e.a.Data)
+	c.cached.Put(v, cachedAnswer{v, a, c.now().Add(a.keepFor)}, int64(entryBytes+len(a.Data)))
+	c.cached.Trim(maxAnswerBytes)
 }
 
 // drop removes all answers for a blob.
@@ -135,14 +115,12 @@ func (c *answerCache) drop(d catalog.Digest) {
 // erase removes all answers for the selected blobs. It calls selected without the lock.
 func (c *answerCache) erase(selected func(catalog.Digest) bool) {
 	c.mu.Lock()
-	variants := slices.Collect(maps.Keys(c.cached))
+	all := slices.Collect(c.cached.Values())
 	c.mu.Unlock()
-	variants = slices.DeleteFunc(variants, func(v Variant) bool { return !selected(v.Digest) })
+	all = slices.DeleteFunc(all, func(e cachedAnswer) bool { return !selected(e.variant.Digest) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, v := range variants {
-		if el, ok := c.cached[v]; ok {
-			c.remove(el)
-		}
+	for _, e := range all {
+		c.cached.Delete(e.variant)
 	}
 }

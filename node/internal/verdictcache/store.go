@@ -6,21 +6,18 @@ package verdictcache
 
 import (
 	"bytes"
-	"container/list"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/diskcache"
 )
 
 // magic starts every file.
@@ -32,62 +29,28 @@ const block = 4 << 10
 // headLen is the length of magic and checksum.
 const headLen = len(magic) + sha256.Size
 
-// A Store is safe for concurrent use. One process uses a directory at a time.
+// A Store is safe for concurrent use. One process uses a directory at a time. The key of a file is its name, and the value is the
+// digest of the content that was checked.
 type Store struct {
-	dir string
-	max int64 // bytes of disk
-
-	mu     sync.Mutex
-	byName map[string]*list.Element
-	recent *list.List // of *file, the latest used in front
-	total  int64
+	files *diskcache.Cache[string, catalog.Digest]
+	dir   string
 }
 
-type file struct {
-	name string
-	size int64 // of disk
-	used time.Time
-}
-
-// Open reads which entries are below dir, which it makes, and removes the oldest that
-// exceed max bytes of disk. Files that are no entries are removed, too.
-func Open(dir string, max int64) (*Store, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("known files: %w", err)
+// Open reads which entries are below dir, and removes the oldest that exceed limit bytes of disk. Files that are no entries are
+// removed, too. After an error the store is empty, and can still be used.
+func Open(dir string, limit int64) (*Store, error) {
+	parse := func(folder string, file fs.FileInfo) (string, catalog.Digest, bool) {
+		d, ok := contentOf(file.Name())
+		if !ok {
+			os.Remove(filepath.Join(dir, folder, file.Name())) // a write that did not end, or an entry of version 1
+		}
+		return file.Name(), d, ok
 	}
-	s := &Store{dir: dir, max: max, byName: map[string]*list.Element{}, recent: list.New()}
-	found, err := scan(dir)
+	files, err := diskcache.Open(diskcache.Config[string, catalog.Digest]{Dir: dir, Limit: limit, Cost: blocks, Parse: parse})
 	if err != nil {
-		return nil, fmt.Errorf("known files: %w", err)
+		err = fmt.Errorf("known files: %w", err)
 	}
-	for _, f := range found {
-		s.byName[f.name] = s.recent.PushFront(f)
-		s.total += f.size
-	}
-	s.drop(s.excess())
-	return s, nil
-}
-
-// scan lists the entries below dir, the oldest first.
-func scan(dir string) ([]*file, error) {
-	var found []*file
-	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return err
-		}
-		info, err := e.Info()
-		if err != nil {
-			return err
-		}
-		name := filepath.Base(path)
-		if _, ok := contentOf(name); !ok {
-			return os.Remove(path) // a write that did not end, or an entry of version 1
-		}
-		found = append(found, &file{name, blocks(info.Size()), info.ModTime()})
-		return nil
-	})
-	slices.SortFunc(found, func(a, b *file) int { return a.used.Compare(b.used) })
-	return found, err
+	return &Store{files, dir}, err
 }
 
 // blocks is what a file of n bytes takes of the disk.
@@ -106,21 +69,13 @@ func contentOf(name string) (d catalog.Digest, ok bool) {
 	return d, ok && err == nil
 }
 
-func (s *Store) path(name string) string { return filepath.Join(s.dir, name[:2], name) }
-
 // Get returns the entry for content under a path, nil if there is none.
 func (s *Store) Get(d catalog.Digest, path string) []byte {
-	name := nameOf(d, path)
-	s.mu.Lock()
-	e, ok := s.byName[name]
-	if ok {
-		s.recent.MoveToFront(e)
-	}
-	s.mu.Unlock()
-	if !ok {
+	e := s.files.Get(nameOf(d, path))
+	if e == nil {
 		return nil
 	}
-	b, err := os.ReadFile(s.path(name))
+	b, err := os.ReadFile(s.files.Path(e))
 	if err != nil || len(b) < headLen || string(b[:len(magic)]) != magic {
 		return nil
 	}
@@ -128,61 +83,25 @@ func (s *Store) Get(d catalog.Digest, path string) []byte {
 	if sum := sha256.Sum256(entry); !bytes.Equal(sum[:], b[len(magic):headLen]) {
 		return nil
 	}
-	now := time.Now()
-	os.Chtimes(s.path(name), now, now) // the order survives a restart; without it an entry only seems older
+	s.files.Touch(e)
 	return entry
 }
 
 // Put keeps an entry in the place of any other for the same content and path, and
 // removes those that were not used for longest where there are too many bytes.
 func (s *Store) Put(d catalog.Digest, path string, entry []byte) error {
-	name := nameOf(d, path)
-	sum := sha256.Sum256(entry)
-	b := slices.Concat([]byte(magic), sum[:], entry)
-	if err := s.write(name, b); err != nil {
-		return fmt.Errorf("known files: %w", err)
-	}
-	s.mu.Lock()
-	s.forget(name)
-	f := &file{name: name, size: blocks(int64(len(b)))}
-	s.byName[name] = s.recent.PushFront(f)
-	s.total += f.size
-	gone := s.excess()
-	s.mu.Unlock()
-	s.drop(gone)
-	return nil
-}
-
-// Erase removes the entries for the contents that retired selects.
-func (s *Store) Erase(retired func(catalog.Digest) bool) {
-	s.mu.Lock()
-	names := slices.Collect(maps.Keys(s.byName))
-	s.mu.Unlock()
-	names = slices.DeleteFunc(names, func(name string) bool {
-		d, _ := contentOf(name)
-		return !retired(d)
-	})
-	s.mu.Lock()
-	for _, name := range names {
-		s.forget(name)
-	}
-	s.mu.Unlock()
-	s.drop(names)
-}
-
-// write replaces a file in one step.
-func (s *Store) write(name string, b []byte) error {
-	dir := filepath.Dir(s.path(name))
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	name, sum := nameOf(d, path), sha256.Sum256(entry)
+	folder := filepath.Join(s.dir, name[:2])
+	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err
 	}
-	tmp, err := os.CreateTemp(dir, "new-*")
+	tmp, err := os.CreateTemp(folder, "new-*")
 	if err != nil {
 		return err
 	}
-	_, err = tmp.Write(b)
+	_, err = tmp.Write(slices.Concat([]byte(magic), sum[:], entry))
 	if err = errors.Join(err, tmp.Close()); err == nil {
-		err = os.Rename(tmp.Name(), s.path(name))
+		err = s.files.Add(tmp.Name(), name[:2], name, nil)
 	}
 	if err != nil {
 		os.Remove(tmp.Name())
@@ -190,27 +109,13 @@ func (s *Store) write(name string, b []byte) error {
 	return err
 }
 
-// excess forgets entries until the rest fits, and returns their names. The caller
-// holds mu, or is alone.
-func (s *Store) excess() (names []string) {
-	for s.total > s.max && s.recent.Len() > 0 {
-		name := s.recent.Back().Value.(*file).name
-		s.forget(name)
-		names = append(names, name)
-	}
-	return names
+// Erase removes the entries for the contents that retired selects.
+func (s *Store) Erase(retired func(catalog.Digest) bool) {
+	s.files.Erase(func(e *diskcache.Entry[string, catalog.Digest]) bool { return retired(e.Value) })
 }
 
-// forget removes an entry from the index, if it is there. The caller holds mu.
-func (s *Store) forget(name string) {
-	if e, ok := s.byName[name]; ok {
-		s.total -= s.recent.Remove(e).(*file).size
-		delete(s.byName, name)
-	}
-}
+// Bytes returns the size of all entries.
+func (s *Store) Bytes() int64 { return s.files.Bytes() }
 
-func (s *Store) drop(names []string) {
-	for _, name := range names {
-		os.Remove(s.path(name)) // one that stays is found at the next start
-	}
-}
+// Shrink removes entries with at least n bytes, or all entries.
+func (s *Store) Shrink(n int64) { s.files.Shrink(n) }

@@ -89,7 +89,7 @@ func TestRollingUpgrade(t *testing.T) {
 	others := c.others(leader)
 	change(others[0], bin, "new")
 	r := symkeep(t, "cluster", "feature", "raise", "--server", others[0].url())
-	if r.code == 0 {
+	if r.code == 0 && base < raftfsm.MaxFeature {
 		t.Error("the feature level was raised with old nodes in the cluster")
 	}
 	change(others[0], old, "old again")
@@ -131,6 +131,9 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Logf("%d pushes good; debuggers: %v", len(pushed), readers.stop())
 	noPanics(t, c)
 
+	if base == raftfsm.MaxFeature {
+		return
+	}
 	// What is raised stays raised: an older build stops at the catalog, or at the first entry of the
 	// log that it does not know, and the new one goes on from there.
 	n := others[0]

@@ -91,16 +91,24 @@ func TestPathsInPages(t *testing.T) {
 	}
 }
 
-// TestArchitectureListsPackages expects that ARCHITECTURE.md names every Go package, except the parsers and helpers of tests.
-func TestArchitectureListsPackages(t *testing.T) {
-	page, missing := pages(t)["ARCHITECTURE.md"], map[string]bool{}
-	for _, f := range sources(t) {
-		dir := f.dir()
-		if !strings.HasSuffix(dir, "test") && path.Dir(dir) != "internal/symfile" && !strings.Contains(page, "`"+dir+"`") {
-			missing[dir] = true
+// maxInternal is how many entries the folder internal may have, so that a reader can survey it.
+const maxInternal = 18
+
+// TestArchitectureListsFolders expects that ARCHITECTURE.md names every entry of internal, and every part of a node.
+func TestArchitectureListsFolders(t *testing.T) {
+	page := pages(t)["ARCHITECTURE.md"]
+	for _, dir := range []string{"internal", "node", "node/internal"} {
+		entries, err := os.ReadDir("../../../" + dir)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	for dir := range missing {
-		t.Errorf("ARCHITECTURE.md does not name %s: add it to the table of its purpose", dir)
+		if dir == "internal" && len(entries) > maxInternal {
+			t.Errorf("internal has %d entries, want at most %d: put the new package into the folder of its purpose", len(entries), maxInternal)
+		}
+		for _, e := range entries {
+			if e.IsDir() && !notOurs(e.Name()) && !strings.Contains(page, e.Name()+"`") {
+				t.Errorf("ARCHITECTURE.md does not name %s/%s: add it to the table of its folder", dir, e.Name())
+			}
+		}
 	}
 }

@@ -88,36 +88,26 @@ type RevokeResponse struct {
 
 // Access returns which requests need a token.
 func (c *Client) Access(ctx context.Context) (ClusterAccess, error) {
-	var out ClusterAccess
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/access", nil, &out)
-	return out, err
+	return get[ClusterAccess](ctx, c, "/api/v1/cluster/access")
 }
 
 // SetAccess changes which requests need a token.
 func (c *Client) SetAccess(ctx context.Context, r AccessRequest) (ClusterAccess, error) {
-	var out ClusterAccess
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/access", r, &out)
-	return out, err
+	return post[ClusterAccess](ctx, c, "/api/v1/cluster/access", r)
 }
 
 // CreateToken creates a token. Only the answer has the secret, so if the answer is lost, revoke the token and
 // create another one.
 func (c *Client) CreateToken(ctx context.Context, r TokenRequest) (TokenResponse, error) {
-	var out TokenResponse
-	_, err := c.call(ctx, "POST", "/api/v1/tokens", r, &out)
-	return out, err
+	return post[TokenResponse](ctx, c, "/api/v1/tokens", r)
 }
 
 // Tokens lists the tokens of the cluster.
 func (c *Client) Tokens(ctx context.Context) (TokensResponse, error) {
-	var out TokensResponse
-	_, err := c.call(ctx, "GET", "/api/v1/tokens", nil, &out)
-	return out, err
+	return get[TokensResponse](ctx, c, "/api/v1/tokens")
 }
 
 // RevokeTokens revokes tokens. If one of them does not exist, it revokes none.
 func (c *Client) RevokeTokens(ctx context.Context, r RevokeRequest) (RevokeResponse, error) {
-	var out RevokeResponse
-	_, err := c.call(ctx, "POST", "/api/v1/tokens/revoke", r, &out)
-	return out, err
+	return post[RevokeResponse](ctx, c, "/api/v1/tokens/revoke", r)
 }

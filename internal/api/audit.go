@@ -19,7 +19,5 @@ const MaxAudit = 1000
 
 // Audit returns the newest changes and refused requests, at most limit.
 func (c *Client) Audit(ctx context.Context, limit int) (AuditPage, error) {
-	var out AuditPage
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/audit?limit="+strconv.Itoa(limit), nil, &out)
-	return out, err
+	return get[AuditPage](ctx, c, "/api/v1/cluster/audit?limit="+strconv.Itoa(limit))
 }

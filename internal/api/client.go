@@ -93,15 +93,13 @@ func (c *Client) Open(ctx context.Context, r OpenRequest) (OpenResponse, error) 
 
 // AddFiles announces files and returns which blobs the cluster lacks.
 func (c *Client) AddFiles(ctx context.Context, id catalog.PackageID, r AddFilesRequest) (AddFilesResponse, error) {
-	var out AddFilesResponse
-	_, err := c.call(ctx, "POST", packagePath(id, "/files"), r, &out)
+	out, err := post[AddFilesResponse](ctx, c, packagePath(id, "/files"), r)
 	return out, c.explain(ctx, err)
 }
 
 // Commit makes the package ready for validation.
 func (c *Client) Commit(ctx context.Context, id catalog.PackageID, r CommitRequest) (CommitResponse, error) {
-	var out CommitResponse
-	_, err := c.call(ctx, "POST", packagePath(id, "/commit"), r, &out)
+	out, err := post[CommitResponse](ctx, c, packagePath(id, "/commit"), r)
 	return out, c.explain(ctx, err)
 }
 
@@ -114,20 +112,16 @@ func (c *Client) RenewLease(ctx context.Context, id catalog.PackageID) error {
 // Package returns the state of a package. With a wait it is held on the server
 // until there is a verdict or the wait is over.
 func (c *Client) Package(ctx context.Context, id catalog.PackageID, wait time.Duration) (PackageStatus, error) {
-	var out PackageStatus
 	path := packagePath(id, "")
 	if wait > 0 {
 		path += "?wait=" + wait.String()
 	}
-	_, err := c.call(ctx, "GET", path, nil, &out)
-	return out, err
+	return get[PackageStatus](ctx, c, path)
 }
 
 // Files returns one page of a package's files after the given number; -1 starts.
 func (c *Client) Files(ctx context.Context, id catalog.PackageID, after int) (FilesPage, error) {
-	var out FilesPage
-	_, err := c.call(ctx, "GET", packagePath(id, "/files?after="+strconv.Itoa(after)), nil, &out)
-	return out, err
+	return get[FilesPage](ctx, c, packagePath(id, "/files?after="+strconv.Itoa(after)))
 }
 
 // Packages lists packages, newest first.
@@ -152,9 +146,7 @@ func (c *Client) Packages(ctx context.Context, q PackagesQuery) (PackagesPage, e
 	if q.Limit > 0 {
 		v.Set("limit", strconv.Itoa(q.Limit))
 	}
-	var out PackagesPage
-	_, err := c.call(ctx, "GET", "/api/v1/packages?"+v.Encode(), nil, &out)
-	return out, err
+	return get[PackagesPage](ctx, c, "/api/v1/packages?"+v.Encode())
 }
 
 // Delete hides a package; its keys stop being served on every node.
@@ -195,8 +187,7 @@ func (c *Client) Retry(ctx context.Context, id catalog.PackageID) error {
 
 // FindAll answers up to MaxFindQueries queries in one request.
 func (c *Client) FindAll(ctx context.Context, queries []FindQuery) ([]FindResponse, error) {
-	var out FindAnswers
-	_, err := c.call(ctx, "POST", "/api/v1/find", FindRequest{queries, true}, &out)
+	out, err := post[FindAnswers](ctx, c, "/api/v1/find", FindRequest{queries, true})
 	if err == nil && len(out.Answers) != len(queries) {
 		err = fmt.Errorf("%s: %d answers to %d queries: %w", c.base, len(out.Answers), len(queries), catalog.ErrUnavailable)
 	}
@@ -206,13 +197,11 @@ func (c *Client) FindAll(ctx context.Context, queries []FindQuery) ([]FindRespon
 // Find tells who has a key, or why nobody does. The query is one that
 // symid.ParseQuery reads.
 func (c *Client) Find(ctx context.Context, query FindQuery) (FindResponse, error) {
-	var out FindResponse
 	v := url.Values{"q": {query.Q}, "behind": {"true"}}
 	if query.Name != "" {
 		v.Set("name", query.Name)
 	}
-	_, err := c.call(ctx, "GET", "/api/v1/find?"+v.Encode(), nil, &out)
-	return out, err
+	return get[FindResponse](ctx, c, "/api/v1/find?"+v.Encode())
 }
 
 // Cluster returns the state of the cluster as this server sees it.
@@ -248,6 +237,18 @@ func (c *Client) ClusterRemove(ctx context.Context, r NodeRequest) error {
 func (c *Client) ClusterDrain(ctx context.Context, r NodeRequest) error {
 	_, err := c.call(ctx, "POST", "/api/v1/cluster/drain", r, nil)
 	return err
+}
+
+// get sends a GET request and returns the decoded answer.
+func get[Answer any](ctx context.Context, c *Client, path string) (out Answer, err error) {
+	_, err = c.call(ctx, "GET", path, nil, &out)
+	return out, err
+}
+
+// post sends a request as JSON and returns the decoded answer.
+func post[Answer any](ctx context.Context, c *Client, path string, request any) (out Answer, err error) {
+	_, err = c.call(ctx, "POST", path, request, &out)
+	return out, err
 }
 
 func packagePath(id catalog.PackageID, rest string) string {

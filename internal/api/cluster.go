@@ -45,9 +45,7 @@ type RunningCopies struct {
 
 // Copies counts the copies on running members, which may take seconds in a large cluster.
 func (c *Client) Copies(ctx context.Context) (RunningCopies, error) {
-	var out RunningCopies
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/copies", nil, &out)
-	return out, err
+	return get[RunningCopies](ctx, c, "/api/v1/cluster/copies")
 }
 
 // A NodeStatus is one member of a ClusterStatus.

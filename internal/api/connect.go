@@ -13,9 +13,7 @@ type ClientSettings struct {
 
 // ClientSettings returns the settings as the node knows them. It needs no leader.
 func (c *Client) ClientSettings(ctx context.Context) (ClientSettings, error) {
-	var out ClientSettings
-	_, err := c.call(ctx, "GET", "/api/v1/connect", nil, &out)
-	return out, err
+	return get[ClientSettings](ctx, c, "/api/v1/connect")
 }
 
 // DebuggerRequests answers GET /api/v1/debugger-requests. It has the latest requests that debuggers sent from
@@ -38,7 +36,5 @@ type DebuggerRequest struct {
 
 // DebuggerRequests returns the latest requests of debuggers on this machine, latest first.
 func (c *Client) DebuggerRequests(ctx context.Context) (DebuggerRequests, error) {
-	var out DebuggerRequests
-	_, err := c.call(ctx, "GET", "/api/v1/debugger-requests", nil, &out)
-	return out, err
+	return get[DebuggerRequests](ctx, c, "/api/v1/debugger-requests")
 }

@@ -35,23 +35,17 @@ func (p ClusterPolicy) Policy() catalog.Policy { return catalog.Policy{Allow: p.
 
 // Findings lists the codes that the server's build knows.
 func (c *Client) Findings(ctx context.Context) (FindingsResponse, error) {
-	var out FindingsResponse
-	_, err := c.call(ctx, "GET", "/api/v1/findings", nil, &out)
-	return out, err
+	return get[FindingsResponse](ctx, c, "/api/v1/findings")
 }
 
 // Policy returns the policy for every package.
 func (c *Client) Policy(ctx context.Context) (ClusterPolicy, error) {
-	var out ClusterPolicy
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/policy", nil, &out)
-	return out, err
+	return get[ClusterPolicy](ctx, c, "/api/v1/cluster/policy")
 }
 
 // SetPolicy changes the policy for every package that is validated from now on. An
 // error that wraps catalog.ErrInvalid names codes that do not exist or cannot be
 // allowed.
 func (c *Client) SetPolicy(ctx context.Context, r PolicyRequest) (ClusterPolicy, error) {
-	var out ClusterPolicy
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/policy", r, &out)
-	return out, err
+	return post[ClusterPolicy](ctx, c, "/api/v1/cluster/policy", r)
 }

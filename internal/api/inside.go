@@ -29,9 +29,7 @@ type Identity struct {
 
 // Identity returns the permissions of this client.
 func (c *Client) Identity(ctx context.Context) (Identity, error) {
-	var out Identity
-	_, err := c.call(ctx, "GET", "/api/v1/whoami", nil, &out)
-	return out, err
+	return get[Identity](ctx, c, "/api/v1/whoami")
 }
 
 // IdentityOf returns the permissions of a token.

@@ -27,7 +27,5 @@ type KeysProgress struct {
 
 // ChangeKeys runs the next step of a change of the cluster key.
 func (c *Client) ChangeKeys(ctx context.Context, r KeysRequest) (KeysProgress, error) {
-	var out KeysProgress
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/keys", r, &out)
-	return out, err
+	return post[KeysProgress](ctx, c, "/api/v1/cluster/keys", r)
 }

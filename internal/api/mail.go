@@ -20,15 +20,11 @@ type MailRequest struct {
 
 // Mail returns who is told.
 func (c *Client) Mail(ctx context.Context) (ClusterMail, error) {
-	var out ClusterMail
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/mail", nil, &out)
-	return out, err
+	return get[ClusterMail](ctx, c, "/api/v1/cluster/mail")
 }
 
 // SetMail changes who is told, of what waits to be sent too. An error that wraps
 // catalog.ErrInvalid names what is no address.
 func (c *Client) SetMail(ctx context.Context, r MailRequest) (ClusterMail, error) {
-	var out ClusterMail
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/mail", r, &out)
-	return out, err
+	return post[ClusterMail](ctx, c, "/api/v1/cluster/mail", r)
 }

@@ -96,14 +96,10 @@ func (c *Client) Missing(ctx context.Context, q MissingQuery) (MissingSymbols, e
 	if q.Ignored {
 		v.Set("ignored", "true")
 	}
-	var out MissingSymbols
-	_, err := c.call(ctx, "GET", "/api/v1/missing?"+v.Encode(), nil, &out)
-	return out, err
+	return get[MissingSymbols](ctx, c, "/api/v1/missing?"+v.Encode())
 }
 
 // IgnoreModules changes which names are omitted from the missing symbols.
 func (c *Client) IgnoreModules(ctx context.Context, r IgnoreRequest) (IgnoredModules, error) {
-	var out IgnoredModules
-	_, err := c.call(ctx, "POST", "/api/v1/missing/ignore", r, &out)
-	return out, err
+	return post[IgnoredModules](ctx, c, "/api/v1/missing/ignore", r)
 }

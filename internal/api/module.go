@@ -52,9 +52,7 @@ func (c *Client) Module(ctx context.Context, q ModuleQuery) (ModulePage, error) 
 	if q.Limit > 0 {
 		v.Set("limit", strconv.Itoa(q.Limit))
 	}
-	var out ModulePage
-	_, err := c.call(ctx, "GET", "/api/v1/modules/"+url.PathEscape(q.Name)+"?"+v.Encode(), nil, &out)
-	return out, err
+	return get[ModulePage](ctx, c, "/api/v1/modules/"+url.PathEscape(q.Name)+"?"+v.Encode())
 }
 
 // ModuleNames answers GET /api/v1/modules. It has the names of files that begin with a prefix, in lower case.
@@ -68,9 +66,7 @@ func (c *Client) ModuleNames(ctx context.Context, prefix string, limit int) (Mod
 	if limit > 0 {
 		v.Set("limit", strconv.Itoa(limit))
 	}
-	var out ModuleNames
-	_, err := c.call(ctx, "GET", "/api/v1/modules?"+v.Encode(), nil, &out)
-	return out, err
+	return get[ModuleNames](ctx, c, "/api/v1/modules?"+v.Encode())
 }
 
 // FileMatches answers GET /api/v1/files. It has the files that match the text of a search, in any case.
@@ -81,7 +77,5 @@ type FileMatches struct {
 
 // SearchFiles searches for names and ids of files, and returns at most limit of each.
 func (c *Client) SearchFiles(ctx context.Context, text string, limit int) (FileMatches, error) {
-	var out FileMatches
-	_, err := c.call(ctx, "GET", "/api/v1/files?"+url.Values{"search": {text}, "limit": {strconv.Itoa(limit)}}.Encode(), nil, &out)
-	return out, err
+	return get[FileMatches](ctx, c, "/api/v1/files?"+url.Values{"search": {text}, "limit": {strconv.Itoa(limit)}}.Encode())
 }

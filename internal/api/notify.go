@@ -17,17 +17,13 @@ type NotifyRules struct {
 
 // NotifyRules returns the rules for notifications.
 func (c *Client) NotifyRules(ctx context.Context) (NotifyRules, error) {
-	var out NotifyRules
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/notify", nil, &out)
-	return out, err
+	return get[NotifyRules](ctx, c, "/api/v1/cluster/notify")
 }
 
 // SetNotifyRule adds a rule, or replaces the rule with the same name. The server replaces empty fields by
 // defaults. The result has all rules.
 func (c *Client) SetNotifyRule(ctx context.Context, r catalog.NotifyRule) (NotifyRules, error) {
-	var out NotifyRules
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/notify", r, &out)
-	return out, err
+	return post[NotifyRules](ctx, c, "/api/v1/cluster/notify", r)
 }
 
 // RemoveNotifyRuleRequest is the body of POST /api/v1/cluster/notify/remove.
@@ -37,9 +33,7 @@ type RemoveNotifyRuleRequest struct {
 
 // RemoveNotifyRule removes a rule, and returns the remaining rules.
 func (c *Client) RemoveNotifyRule(ctx context.Context, r RemoveNotifyRuleRequest) (NotifyRules, error) {
-	var out NotifyRules
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/notify/remove", r, &out)
-	return out, err
+	return post[NotifyRules](ctx, c, "/api/v1/cluster/notify/remove", r)
 }
 
 // NotifyQueue answers GET /api/v1/cluster/notify/queue.
@@ -62,9 +56,7 @@ type QueuedNotice struct {
 
 // NotifyQueue returns the notifications that at least one recipient did not get.
 func (c *Client) NotifyQueue(ctx context.Context) (NotifyQueue, error) {
-	var out NotifyQueue
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/notify/queue", nil, &out)
-	return out, err
+	return get[NotifyQueue](ctx, c, "/api/v1/cluster/notify/queue")
 }
 
 // NotifyRetryRequest is the body of POST /api/v1/cluster/notify/retry.
@@ -79,9 +71,7 @@ type NotifyRetryResponse struct {
 
 // RetryNotices makes the cluster send notifications now.
 func (c *Client) RetryNotices(ctx context.Context, r NotifyRetryRequest) (NotifyRetryResponse, error) {
-	var out NotifyRetryResponse
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/notify/retry", r, &out)
-	return out, err
+	return post[NotifyRetryResponse](ctx, c, "/api/v1/cluster/notify/retry", r)
 }
 
 // NotifyTestRequest is the body of POST /api/v1/cluster/notify/test. The node that gets the request sends
@@ -105,7 +95,5 @@ type NotifyTestResult struct {
 
 // TestNotify makes a node send test messages.
 func (c *Client) TestNotify(ctx context.Context, r NotifyTestRequest) (NotifyTestResponse, error) {
-	var out NotifyTestResponse
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/notify/test", r, &out)
-	return out, err
+	return post[NotifyTestResponse](ctx, c, "/api/v1/cluster/notify/test", r)
 }

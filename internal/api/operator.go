@@ -16,61 +16,45 @@ func (c *Client) TransferLeader(ctx context.Context, r NodeRequest) error {
 
 // Check asks what would go wrong next.
 func (c *Client) Check(ctx context.Context) (CheckReport, error) {
-	var out CheckReport
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/check", nil, &out)
-	return out, err
+	return get[CheckReport](ctx, c, "/api/v1/cluster/check")
 }
 
 // Layout returns where copies belong now, as a plan that changes nothing.
 func (c *Client) Layout(ctx context.Context) (LayoutPlan, error) {
-	var out LayoutPlan
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/layout", nil, &out)
-	return out, err
+	return get[LayoutPlan](ctx, c, "/api/v1/cluster/layout")
 }
 
 // PlanLayout computes what a change of the layout would move.
 func (c *Client) PlanLayout(ctx context.Context, r LayoutRequest) (LayoutPlan, error) {
-	var out LayoutPlan
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/layout/plan", r, &out)
-	return out, err
+	return post[LayoutPlan](ctx, c, "/api/v1/cluster/layout/plan", r)
 }
 
 // ApplyLayout changes the layout. The answer is the plan that was applied, with the
 // new version as its base. An error that wraps catalog.ErrConflict says that the
 // layout is no longer the one that was planned on.
 func (c *Client) ApplyLayout(ctx context.Context, r LayoutRequest) (LayoutPlan, error) {
-	var out LayoutPlan
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/layout/apply", r, &out)
-	return out, err
+	return post[LayoutPlan](ctx, c, "/api/v1/cluster/layout/apply", r)
 }
 
 // Repl returns how repair and scrub are doing on every member.
 func (c *Client) Repl(ctx context.Context) (ReplResponse, error) {
-	var out ReplResponse
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/repl", nil, &out)
-	return out, err
+	return get[ReplResponse](ctx, c, "/api/v1/cluster/repl")
 }
 
 // SetRepl changes how repair and scrub go, and returns what came of it.
 func (c *Client) SetRepl(ctx context.Context, r ReplRequest) (ReplResponse, error) {
-	var out ReplResponse
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/repl", r, &out)
-	return out, err
+	return post[ReplResponse](ctx, c, "/api/v1/cluster/repl", r)
 }
 
 // Feature returns the feature level in use and what each member understands.
 func (c *Client) Feature(ctx context.Context) (FeatureStatus, error) {
-	var out FeatureStatus
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/feature", nil, &out)
-	return out, err
+	return get[FeatureStatus](ctx, c, "/api/v1/cluster/feature")
 }
 
 // RaiseFeature raises the feature level, by one if r names none. An error that
 // wraps catalog.ErrConflict says which member does not understand it.
 func (c *Client) RaiseFeature(ctx context.Context, r FeatureRequest) (FeatureStatus, error) {
-	var out FeatureStatus
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/feature", r, &out)
-	return out, err
+	return post[FeatureStatus](ctx, c, "/api/v1/cluster/feature", r)
 }
 
 // ClearAlarms ends the standing alarms that match.

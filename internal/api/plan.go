@@ -109,7 +109,5 @@ type Loss struct {
 
 // PlanPackages returns the effect of a change.
 func (c *Client) PlanPackages(ctx context.Context, r PlanRequest) (PackagesPlan, error) {
-	var out PackagesPlan
-	_, err := c.call(ctx, "POST", "/api/v1/packages/plan", r, &out)
-	return out, err
+	return post[PackagesPlan](ctx, c, "/api/v1/packages/plan", r)
 }

@@ -19,7 +19,5 @@ type ProgramsResponse struct {
 
 // Programs returns the builds of symkeep that the node offers. It needs no token.
 func (c *Client) Programs(ctx context.Context) (ProgramsResponse, error) {
-	var out ProgramsResponse
-	_, err := c.call(ctx, "GET", "/api/v1/programs", nil, &out)
-	return out, err
+	return get[ProgramsResponse](ctx, c, "/api/v1/programs")
 }

@@ -57,21 +57,15 @@ type RetentionDecision struct {
 
 // Retention returns the rules that decide how long packages are stored.
 func (c *Client) Retention(ctx context.Context) (Retention, error) {
-	var out Retention
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/retention", nil, &out)
-	return out, err
+	return get[Retention](ctx, c, "/api/v1/cluster/retention")
 }
 
 // SetRetention changes the rules that decide how long packages are stored.
 func (c *Client) SetRetention(ctx context.Context, r RetentionRequest) (Retention, error) {
-	var out Retention
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/retention", r, &out)
-	return out, err
+	return post[Retention](ctx, c, "/api/v1/cluster/retention", r)
 }
 
 // PreviewRetention returns which packages rules would delete now.
 func (c *Client) PreviewRetention(ctx context.Context, r RetentionRequest) (RetentionPreview, error) {
-	var out RetentionPreview
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/retention/preview", r, &out)
-	return out, err
+	return post[RetentionPreview](ctx, c, "/api/v1/cluster/retention/preview", r)
 }

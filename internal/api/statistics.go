@@ -37,7 +37,5 @@ type ProductUse struct {
 
 // Statistics returns sums over all packages.
 func (c *Client) Statistics(ctx context.Context) (Statistics, error) {
-	var out Statistics
-	_, err := c.call(ctx, "GET", "/api/v1/statistics", nil, &out)
-	return out, err
+	return get[Statistics](ctx, c, "/api/v1/statistics")
 }

@@ -22,9 +22,7 @@ const symbolicatePath = "/api/v1/symbolicate"
 
 // Symbolicate returns the stacks of a crash, with functions, files and lines.
 func (c *Client) Symbolicate(ctx context.Context, crash Crash) (Stacks, error) {
-	var out Stacks
-	_, err := c.call(ctx, "POST", symbolicatePath, crash, &out)
-	return out, err
+	return post[Stacks](ctx, c, symbolicatePath, crash)
 }
 
 // A CrashFile has the parameters of POST /api/v1/symbolicate/file, whose body is a dump or a crash as text.

@@ -57,29 +57,21 @@ type ExchangeResponse struct {
 
 // JobRules lists the rules for CI jobs.
 func (c *Client) JobRules(ctx context.Context) (JobRules, error) {
-	var out JobRules
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/trust", nil, &out)
-	return out, err
+	return get[JobRules](ctx, c, "/api/v1/cluster/trust")
 }
 
 // AddJobRule adds a rule for CI jobs. If the same rule exists, only its label changes.
 func (c *Client) AddJobRule(ctx context.Context, r JobRule) (JobRule, error) {
-	var out JobRule
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/trust", r, &out)
-	return out, err
+	return post[JobRule](ctx, c, "/api/v1/cluster/trust", r)
 }
 
 // RemoveJobRule removes a rule for CI jobs, and returns it. Tokens that jobs have already got through the
 // rule stay valid until they expire.
 func (c *Client) RemoveJobRule(ctx context.Context, r RemoveJobRuleRequest) (JobRule, error) {
-	var out JobRule
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/trust/remove", r, &out)
-	return out, err
+	return post[JobRule](ctx, c, "/api/v1/cluster/trust/remove", r)
 }
 
 // ExchangeToken exchanges the OIDC token of a CI job for a token of the cluster.
 func (c *Client) ExchangeToken(ctx context.Context, r ExchangeRequest) (ExchangeResponse, error) {
-	var out ExchangeResponse
-	_, err := c.call(ctx, "POST", exchangePath, r, &out)
-	return out, err
+	return post[ExchangeResponse](ctx, c, exchangePath, r)
 }

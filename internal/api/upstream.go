@@ -56,28 +56,20 @@ func (t UpstreamTest) Failed() bool {
 
 // Upstreams returns the servers that nodes ask for files that no package has.
 func (c *Client) Upstreams(ctx context.Context) (Upstreams, error) {
-	var out Upstreams
-	_, err := c.call(ctx, "GET", "/api/v1/cluster/upstreams", nil, &out)
-	return out, err
+	return get[Upstreams](ctx, c, "/api/v1/cluster/upstreams")
 }
 
 // AddUpstream adds an upstream, and returns the new list.
 func (c *Client) AddUpstream(ctx context.Context, r AddUpstreamRequest) (Upstreams, error) {
-	var out Upstreams
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/upstreams", r, &out)
-	return out, err
+	return post[Upstreams](ctx, c, "/api/v1/cluster/upstreams", r)
 }
 
 // RemoveUpstream removes an upstream, and returns the new list.
 func (c *Client) RemoveUpstream(ctx context.Context, r RemoveUpstreamRequest) (Upstreams, error) {
-	var out Upstreams
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/upstreams/remove", r, &out)
-	return out, err
+	return post[Upstreams](ctx, c, "/api/v1/cluster/upstreams/remove", r)
 }
 
 // TestUpstreams has every running node send a request to upstreams.
 func (c *Client) TestUpstreams(ctx context.Context, r TestUpstreamsRequest) (UpstreamTests, error) {
-	var out UpstreamTests
-	_, err := c.call(ctx, "POST", "/api/v1/cluster/upstreams/test", r, &out)
-	return out, err
+	return post[UpstreamTests](ctx, c, "/api/v1/cluster/upstreams/test", r)
 }

@@ -47,7 +47,5 @@ type DiskGrowth struct {
 
 // Usage returns what uses disk space.
 func (c *Client) Usage(ctx context.Context) (Usage, error) {
-	var out Usage
-	_, err := c.call(ctx, "GET", "/api/v1/usage", nil, &out)
-	return out, err
+	return get[Usage](ctx, c, "/api/v1/usage")
 }

@@ -84,7 +84,6 @@ func (c *Client) Fetch(ctx context.Context, addr string, d catalog.Digest, r Fet
 // Lookup asks the leader or a node with a lease for the files that have one of the keys. If the answer is empty, the caller
 // may send 404.
 func (c *Client) Lookup(ctx context.Context, addr string, keys []symid.IndexKey) (LookupResponse, error) {
-	var out LookupResponse
 	path := "/peer/v1/lookup?"
 	for i, k := range keys {
 		if i > 0 {
@@ -92,8 +91,7 @@ func (c *Client) Lookup(ctx context.Context, addr string, keys []symid.IndexKey)
 		}
 		path += "key=" + hex.EncodeToString([]byte(k))
 	}
-	err := c.at(addr).Call(ctx, "GET", path, nil, &out)
-	return out, err
+	return get[LookupResponse](ctx, c.at(addr), path)
 }
 
 // Scrub makes a node start to verify all of its copies.

@@ -50,6 +50,18 @@ func (c *Client) at(addr string) *api.Endpoint {
 	return api.NewEndpoint("http://"+hostPort, pooled{c.transport, poolOf(addr, c.dialer.Keys.InUse())})
 }
 
+// get sends a GET request and returns the decoded answer.
+func get[Answer any](ctx context.Context, member *api.Endpoint, path string) (out Answer, err error) {
+	err = member.Call(ctx, "GET", path, nil, &out)
+	return out, err
+}
+
+// post sends a request as api.Endpoint.Call does, and returns the decoded answer.
+func post[Answer any](ctx context.Context, member *api.Endpoint, path string, request any) (out Answer, err error) {
+	err = member.Call(ctx, "POST", path, request, &out)
+	return out, err
+}
+
 // resetOnClose makes Close discard unsent bytes. Otherwise the kernel could deliver a command after the caller has cancelled
 // and retried it, and a late delete would undo an undelete.
 func resetOnClose(conn net.Conn) {

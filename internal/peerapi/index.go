@@ -38,9 +38,8 @@ type IndexState struct {
 }
 
 // PrepareIndex makes a node build an index unless it has it. The node answers within some seconds, even if the build is still running.
-func (c *Client) PrepareIndex(ctx context.Context, addr string, j IndexJob) (out IndexState, err error) {
-	err = c.at(addr).Call(ctx, "POST", "/peer/v1/indexes", j, &out)
-	return out, err
+func (c *Client) PrepareIndex(ctx context.Context, addr string, j IndexJob) (IndexState, error) {
+	return post[IndexState](ctx, c.at(addr), "/peer/v1/indexes", j)
 }
 
 // Index streams an index of size bytes from the cache of a node. id is the SHA-256 of its name. The caller closes the body.

@@ -16,15 +16,12 @@ type ReadIndexResponse struct {
 // Propose sends an encoded command to the leader and returns its encoded result. If the error does not wrap api.ErrNotLeader,
 // the leader may have applied the command.
 func (c *Client) Propose(ctx context.Context, addr string, command []byte) (json.RawMessage, error) {
-	var out json.RawMessage
-	err := c.at(addr).Call(ctx, "POST", "/peer/v1/propose", command, &out)
-	return out, err
+	return post[json.RawMessage](ctx, c.at(addr), "/peer/v1/propose", command)
 }
 
 // ReadIndex asks the leader for the log index that a node must have applied before it reads the catalog.
 func (c *Client) ReadIndex(ctx context.Context, addr string) (uint64, error) {
-	var out ReadIndexResponse
-	err := c.at(addr).Call(ctx, "POST", "/peer/v1/read-index", nil, &out)
+	out, err := post[ReadIndexResponse](ctx, c.at(addr), "/peer/v1/read-index", nil)
 	return out.Index, err
 }
 

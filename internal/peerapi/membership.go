@@ -40,9 +40,7 @@ type KeysChange struct {
 
 // Join asks a member to add this node to the cluster, or to update its addresses.
 func (c *Client) Join(ctx context.Context, addr string, r JoinRequest) (JoinResponse, error) {
-	var out JoinResponse
-	err := c.at(addr).Call(ctx, "POST", "/peer/v1/join", r, &out)
-	return out, err
+	return post[JoinResponse](ctx, c.at(addr), "/peer/v1/join", r)
 }
 
 // Leave asks the leader to remove a member permanently.
@@ -62,7 +60,5 @@ func (c *Client) ChangeKeys(ctx context.Context, addr string, r KeysChange) erro
 // StepKeys makes the leader run the next step of a change of the cluster key. The error wraps api.ErrNotLeader if the node is
 // not the leader.
 func (c *Client) StepKeys(ctx context.Context, addr string, r api.KeysRequest) (api.KeysProgress, error) {
-	var out api.KeysProgress
-	err := c.at(addr).Call(ctx, "POST", "/peer/v1/keys/step", r, &out)
-	return out, err
+	return post[api.KeysProgress](ctx, c.at(addr), "/peer/v1/keys/step", r)
 }

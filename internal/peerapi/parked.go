@@ -14,8 +14,7 @@ type ParkedResponse struct {
 
 // HasParkedFile asks a node whether it has the parked file of a package.
 func (c *Client) HasParkedFile(ctx context.Context, addr string, id catalog.PackageID) (bool, error) {
-	var out ParkedResponse
-	err := c.at(addr).Call(ctx, "GET", "/peer/v1/parked/"+string(id), nil, &out)
+	out, err := get[ParkedResponse](ctx, c.at(addr), "/peer/v1/parked/"+string(id))
 	return out.Parked, err
 }
 

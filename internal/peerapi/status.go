@@ -83,9 +83,7 @@ type Misses struct {
 
 // Status returns the status of a node.
 func (c *Client) Status(ctx context.Context, addr string) (Status, error) {
-	var out Status
-	err := c.at(addr).Call(ctx, "GET", "/peer/v1/status", nil, &out)
-	return out, err
+	return get[Status](ctx, c.at(addr), "/peer/v1/status")
 }
 
 // Check makes a node check itself and its connections to the members in ask.
@@ -94,28 +92,21 @@ func (c *Client) Check(ctx context.Context, addr string, ask []catalog.NodeID) (
 	for _, id := range ask {
 		q.Add("ask", string(id))
 	}
-	var out Check
-	err := c.at(addr).Call(ctx, "GET", "/peer/v1/check?"+q.Encode(), nil, &out)
-	return out, err
+	return get[Check](ctx, c.at(addr), "/peer/v1/check?"+q.Encode())
 }
 
 // Audit returns the newest entries in the audit log of one member.
 func (c *Client) Audit(ctx context.Context, addr string, limit int) ([]audit.Entry, error) {
-	var out []audit.Entry
-	err := c.at(addr).Call(ctx, "GET", "/peer/v1/audit?limit="+strconv.Itoa(limit), nil, &out)
-	return out, err
+	return get[[]audit.Entry](ctx, c.at(addr), "/peer/v1/audit?limit="+strconv.Itoa(limit))
 }
 
 // DebuggerRequests returns the latest requests that debuggers sent from an address to one member.
 func (c *Client) DebuggerRequests(ctx context.Context, addr string, from netip.Addr) ([]api.DebuggerRequest, error) {
-	var out []api.DebuggerRequest
-	err := c.at(addr).Call(ctx, "GET", "/peer/v1/debugger-requests?from="+url.QueryEscape(from.String()), nil, &out)
-	return out, err
+	return get[[]api.DebuggerRequest](ctx, c.at(addr), "/peer/v1/debugger-requests?from="+url.QueryEscape(from.String()))
 }
 
 // Misses returns how often debuggers asked one node for symbols that the cluster does not have.
 func (c *Client) Misses(ctx context.Context, addr string) ([]misses.Miss, error) {
-	var out Misses
-	err := c.at(addr).Call(ctx, "GET", "/peer/v1/missing", nil, &out)
+	out, err := get[Misses](ctx, c.at(addr), "/peer/v1/missing")
 	return out.Misses, err
 }

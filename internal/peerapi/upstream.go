@@ -32,9 +32,8 @@ type UpstreamNotice struct {
 }
 
 // FindUpstream sends a query to the home node of its key.
-func (c *Client) FindUpstream(ctx context.Context, addr string, q UpstreamQuery) (out UpstreamResult, err error) {
-	err = c.at(addr).Call(ctx, "POST", "/peer/v1/upstreams/find", q, &out)
-	return out, err
+func (c *Client) FindUpstream(ctx context.Context, addr string, q UpstreamQuery) (UpstreamResult, error) {
+	return post[UpstreamResult](ctx, c.at(addr), "/peer/v1/upstreams/find", q)
 }
 
 // UpstreamFile is Blob for a file in the cache of a node. id is the hash of its key, as in node/upstream/FORMAT.md.
@@ -48,9 +47,8 @@ func (c *Client) VerifyUpstreamFile(ctx context.Context, addr string, id catalog
 }
 
 // UpstreamStates returns the states of all upstreams on one node.
-func (c *Client) UpstreamStates(ctx context.Context, addr string) (out []upstream.State, err error) {
-	err = c.at(addr).Call(ctx, "GET", "/peer/v1/upstreams", nil, &out)
-	return out, err
+func (c *Client) UpstreamStates(ctx context.Context, addr string) ([]upstream.State, error) {
+	return get[[]upstream.State](ctx, c.at(addr), "/peer/v1/upstreams")
 }
 
 // UpstreamDown tells a node that the sender has opened the breaker of an upstream.
@@ -59,7 +57,6 @@ func (c *Client) UpstreamDown(ctx context.Context, addr string, n UpstreamNotice
 }
 
 // ProbeUpstream makes a node send a probe to an upstream.
-func (c *Client) ProbeUpstream(ctx context.Context, addr string, n UpstreamNotice) (out upstream.Test, err error) {
-	err = c.at(addr).Call(ctx, "POST", "/peer/v1/upstreams/probe", n, &out)
-	return out, err
+func (c *Client) ProbeUpstream(ctx context.Context, addr string, n UpstreamNotice) (upstream.Test, error) {
+	return post[upstream.Test](ctx, c.at(addr), "/peer/v1/upstreams/probe", n)
 }

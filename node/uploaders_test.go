@@ -185,6 +185,8 @@ func (u *uploader) testBreakpadV2() {
 	u.send("PUT", withoutGrant, nil, good.bytes, 403)
 	u.send("PUT", strings.Replace(put, "App", "Other", 1), nil, good.bytes, 404)
 	u.send("POST", complete, nil, completion, 409, "its file was not sent")
+	u.send("PUT", put, nil, damaged(good).bytes, 200)
+	u.sent-- // the same node replaces the file
 	u.send("PUT", put, nil, good.bytes, 200)
 	for range 2 {
 		u.send("POST", complete, nil, completion, 200, `"result": "OK"`)

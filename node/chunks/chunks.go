@@ -3,8 +3,8 @@
 // A chunk stays on the node that has received it, and has no other copy. The node that assembles the files fetches the chunks from
 // there. If a node with chunks restarts, the client has to send them again.
 //
-// Every upload has an open package, and each node learns which chunks this package needs. A node removes a chunk when the catalog
-// shows that no open package needs it. So an abandoned upload ends with the lease of its package.
+// Every upload has an open package, and each node learns which chunks this package needs. Package node/internal/unfinished removes
+// the chunks that no open package needs.
 package chunks
 
 import (
@@ -15,7 +15,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"time"
 
 	"symkeep/internal/api/upload"
@@ -23,14 +22,12 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
-	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/unfinished"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
 )
 
 const (
-	sweepEvery   = 5 * time.Second
-	renewEvery   = 5 * time.Minute  // the lease of a package whose chunks still arrive
 	askTimeout   = 10 * time.Second // for a member to say which chunks it has
 	fetchTimeout = 2 * time.Minute  // for one chunk of another member
 )
@@ -52,48 +49,25 @@ type Config struct {
 // A Service stores the chunks of one node and finds those of the others. It is safe for concurrent use.
 type Service struct {
 	cfg   Config
-	store *store
+	store *unfinished.Store
 }
 
 // New returns a Service. Call Run.
 func New(cfg Config) *Service {
-	return &Service{cfg, newStore(filepath.Join(cfg.Store.Dir(), "tmp"), cfg.Store.Reserve)}
+	return &Service{cfg, unfinished.New(unfinished.Config{
+		Catalog: cfg.Catalog, Disk: cfg.Store, Prefix: "chunk-", MaxBytes: upload.MaxChunkedBytes, Logger: cfg.Logger, RenewLease: cfg.RenewLease,
+	})}
 }
 
 // Run removes chunks that are no longer needed, and renews the leases of running uploads, until ctx ends. Then it removes all chunks.
-func (s *Service) Run(ctx context.Context) error {
-	for sleep.For(ctx, sweepEvery) {
-		s.remove(s.store.sweep(s.stateOf))
-		for _, id := range s.store.dueForRenewal() {
-			if err := s.cfg.RenewLease(ctx, id); err != nil && ctx.Err() == nil {
-				s.cfg.Logger.Warn("lease not renewed", "package", string(id), "err", err)
-			}
-		}
-	}
-	s.remove(s.store.detachAll())
-	return nil
-}
-
-// stateOf returns the state of a package, or an empty text if this node does not know the package.
-func (s *Service) stateOf(id catalog.PackageID) catalog.State {
-	p, _ := s.cfg.Catalog.Package(id)
-	return p.State
-}
-
-func (s *Service) remove(paths []string) {
-	for _, path := range paths {
-		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-			s.cfg.Logger.Error("chunk not removed", "err", err)
-		}
-	}
-}
+func (s *Service) Run(ctx context.Context) error { return s.store.Run(ctx) }
 
 // PutChunk stores a chunk for the caller in ctx. r has to fail if it has more than upload.ChunkSize bytes, or not those of sum.
 func (s *Service) PutChunk(ctx context.Context, sum upload.SHA1, r io.Reader) error {
 	if err := s.cfg.Refuses(); err != nil {
 		return err
 	}
-	return s.store.put(nameOf(ctx, sum), r)
+	return s.store.Put(nameOf(ctx, sum), r)
 }
 
 // nameOf returns the name of a chunk of the caller in ctx. Each token has its own chunks, so that it can neither read the bytes of
@@ -135,13 +109,13 @@ func (s *Service) FindChunks(ctx context.Context, id catalog.PackageID, sums []u
 
 // ExpectChunks records that a package needs chunks, and reports which of them this node has.
 func (s *Service) ExpectChunks(_ context.Context, r peerapi.ChunksRequest) (peerapi.ChunksResponse, error) {
-	have, err := s.store.expect(r.Package, r.Chunks)
+	have, err := s.store.Expect(r.Package, r.Chunks...)
 	return peerapi.ChunksResponse{Have: have}, err
 }
 
 // OpenChunk opens a chunk of this node for another member. The error wraps catalog.ErrNotFound if there is none.
 func (s *Service) OpenChunk(name catalog.Digest) (file *os.File, size int64, err error) {
-	return s.store.open(name)
+	return s.store.Open(name)
 }
 
 // located implements upload.Chunks.
@@ -165,7 +139,7 @@ func (l located) Has(sum upload.SHA1) bool { return l.holders[sum] != "" }
 func (l located) Open(ctx context.Context, sum upload.SHA1) (r io.ReadCloser, err error) {
 	holder, name := l.holders[sum], nameOf(ctx, sum)
 	if holder == l.cfg.Self {
-		r, _, err = l.store.open(name)
+		r, _, err = l.store.Open(name)
 	} else {
 		r, err = l.fetch(ctx, holder, name)
 	}

@@ -85,10 +85,10 @@ func (g *Ingester) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	}
 }
 
-func (g *Ingester) newSpool() *extract.Dir { return extract.New(g.tmpDir(), g.store.Reserve) }
-
-// tmpDir returns the directory that the blob store empties when the node starts.
-func (g *Ingester) tmpDir() string { return filepath.Join(g.store.Dir(), "tmp") }
+// newSpool returns a directory below tmp, which the blob store empties when the node starts.
+func (g *Ingester) newSpool() *extract.Dir {
+	return extract.New(filepath.Join(g.store.Dir(), "tmp"), g.store.Reserve)
+}
 
 // whileRenewing calls work, and renews the lease of an open package until work returns.
 func (g *Ingester) whileRenewing(ctx context.Context, id catalog.PackageID, work func(context.Context) error) error {

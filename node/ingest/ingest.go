@@ -21,6 +21,7 @@ import (
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/validate"
 	"symkeep/node/cluster"
+	"symkeep/node/internal/unfinished"
 	"symkeep/raftfsm"
 	"symkeep/replication"
 )
@@ -47,6 +48,7 @@ type Ingester struct {
 	log      *slog.Logger
 	refuses  func() error
 	sessions *sessionTable
+	parked   *unfinished.Store
 	receipts chan catalog.Receipt
 
 	packing  chan struct{} // capacity maxPacking
@@ -55,11 +57,15 @@ type Ingester struct {
 
 // New returns an Ingester. Call Run.
 func New(cfg Config) *Ingester {
-	return &Ingester{
+	g := &Ingester{
 		fsm: cfg.Catalog, cluster: cfg.Cluster, store: cfg.Store, repl: cfg.Replicator, peers: cfg.Peers, log: cfg.Logger, refuses: cfg.Refuses,
 		sessions: newSessionTable(), receipts: make(chan catalog.Receipt, receiptQueue),
 		packing: make(chan struct{}, maxPacking), archives: make(chan struct{}, maxArchives),
 	}
+	g.parked = unfinished.New(unfinished.Config{
+		Catalog: cfg.Catalog, Disk: cfg.Store, Prefix: "parked-", MaxBytes: catalog.MaxFileBytes, Logger: cfg.Logger, RenewLease: g.RenewLease,
+	})
+	return g
 }
 
 // Run records copies and removes abandoned uploads until ctx ends. Then it removes all incomplete uploads.
@@ -67,7 +73,7 @@ func (g *Ingester) Run(ctx context.Context) error {
 	var work errgroup.Group
 	work.Go(func() error { return g.runSessions(ctx) })
 	work.Go(func() error { return g.runReceipts(ctx) })
-	work.Go(func() error { return g.runParked(ctx) })
+	work.Go(func() error { return g.parked.Run(ctx) })
 	return work.Wait()
 }
 

@@ -50,11 +50,11 @@ func (c *Client) Have(ctx context.Context, addr string, digests []catalog.Digest
 // Blob streams at most n packed bytes of a blob from offset on, or the rest if n is negative. The caller closes the body.
 // total is the packed size of the blob.
 func (c *Client) Blob(ctx context.Context, addr string, d catalog.Digest, offset, n int64) (body io.ReadCloser, total int64, err error) {
-	return c.packed(ctx, addr, "/peer/v1/blobs/"+d.String(), offset, n)
+	return c.download(ctx, addr, "/peer/v1/blobs/"+d.String(), offset, n)
 }
 
-// packed is Blob for the packed file at a path.
-func (c *Client) packed(ctx context.Context, addr, path string, offset, n int64) (body io.ReadCloser, total int64, err error) {
+// download is Blob for the file at a path.
+func (c *Client) download(ctx context.Context, addr, path string, offset, n int64) (body io.ReadCloser, total int64, err error) {
 	header := http.Header{}
 	if n >= 0 {
 		header.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+n-1))

@@ -40,9 +40,6 @@ func (c *Client) ExpectChunks(ctx context.Context, addr string, r ChunksRequest)
 
 // Chunk streams a chunk from a node. The caller closes the body.
 func (c *Client) Chunk(ctx context.Context, addr string, name catalog.Digest) (io.ReadCloser, error) {
-	resp, err := c.at(addr).Get(ctx, "/peer/v1/chunks/"+name.String(), nil)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
+	body, _, err := c.download(ctx, addr, "/peer/v1/chunks/"+name.String(), 0, -1)
+	return body, err
 }

@@ -44,5 +44,5 @@ func (c *Client) PrepareIndex(ctx context.Context, addr string, j IndexJob) (Ind
 
 // Index streams an index of size bytes from the cache of a node. id is the SHA-256 of its name. The caller closes the body.
 func (c *Client) Index(ctx context.Context, addr string, id catalog.Digest) (body io.ReadCloser, size int64, err error) {
-	return c.packed(ctx, addr, "/peer/v1/indexes/"+id.String(), 0, -1)
+	return c.download(ctx, addr, "/peer/v1/indexes/"+id.String(), 0, -1)
 }

@@ -20,9 +20,6 @@ func (c *Client) HasParkedFile(ctx context.Context, addr string, id catalog.Pack
 
 // ParkedFile streams the parked file of a package from a node. The caller closes the body.
 func (c *Client) ParkedFile(ctx context.Context, addr string, id catalog.PackageID) (io.ReadCloser, error) {
-	resp, err := c.at(addr).Get(ctx, "/peer/v1/parked/"+string(id)+"/file", nil)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
+	body, _, err := c.download(ctx, addr, "/peer/v1/parked/"+string(id)+"/file", 0, -1)
+	return body, err
 }

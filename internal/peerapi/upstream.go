@@ -38,7 +38,7 @@ func (c *Client) FindUpstream(ctx context.Context, addr string, q UpstreamQuery)
 
 // UpstreamFile is Blob for a file in the cache of a node. id is the hash of its key, as in node/upstream/FORMAT.md.
 func (c *Client) UpstreamFile(ctx context.Context, addr string, id catalog.Digest, offset, n int64) (body io.ReadCloser, total int64, err error) {
-	return c.packed(ctx, addr, "/peer/v1/upstreams/files/"+id.String(), offset, n)
+	return c.download(ctx, addr, "/peer/v1/upstreams/files/"+id.String(), offset, n)
 }
 
 // VerifyUpstreamFile makes a node verify a file in its cache, and delete the file if it is damaged.

@@ -6,7 +6,6 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -21,20 +20,9 @@ type ChunkStore interface {
 
 // Chunks returns the routes with which a member collects the chunks of an upload.
 func Chunks(node ChunkStore) symhttp.Group {
-	send := func(rq *symhttp.Request) error {
-		name, err := rq.Digest(0)
-		if err != nil {
-			return err
-		}
-		file, size, err := node.OpenChunk(name)
-		if err == nil {
-			rq.SendPacked(deliver.FileBlob(file, size), deliver.Span{N: size})
-		}
-		return err
-	}
 	name := openapi.InPath[catalog.Digest]("name", "name of the chunk in hexadecimal")
 	return group(
 		route("POST", "/peer/v1/chunks", symhttp.Change(node.ExpectChunks), "announce the chunks of an upload, and return which of them this node has"),
-		route("GET", "/peer/v1/chunks/*", symhttp.Handler{Handle: send, Call: openapi.Call{Params: []openapi.Param{name}}}, "download a chunk"),
+		route("GET", "/peer/v1/chunks/*", download(digestOf, asBlob(node.OpenChunk), name), "download a chunk"),
 	)
 }

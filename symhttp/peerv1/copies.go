@@ -2,9 +2,7 @@ package peerv1
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"strconv"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -29,7 +27,7 @@ func Copies(node CopyStore) symhttp.Group {
 	h := copies{node}
 	return group(
 		route("POST", "/peer/v1/have", symhttp.Change(h.have), "return which of the given blobs this node has"),
-		route("GET", "/peer/v1/blobs/*", packedFile(node.OpenCopy, digestParam), "download the packed bytes of a blob"),
+		route("GET", "/peer/v1/blobs/*", download(digestOf, node.OpenCopy, digestParam), "download the packed bytes of a blob"),
 		route("POST", "/peer/v1/blobs/*/fetch", symhttp.Answer(h.fetch, digestParam), "fetch a blob from another member"),
 	)
 }
@@ -61,41 +59,4 @@ func (h copies) fetch(rq *symhttp.Request) (symhttp.Done, error) {
 	ctx, cancel := context.WithTimeout(rq.Server.Context(), symhttp.CallTimeout+rq.Server.Config().Pace().SendTime(r.Packed.Size))
 	defer cancel()
 	return symhttp.Done{}, h.node.FetchCopy(ctx, d, r)
-}
-
-// An opener opens the packed file that a digest names.
-type opener func(context.Context, catalog.Digest) (deliver.Blob, error)
-
-// packedFile returns a handler that sends a packed file, whole or a range, by sendfile. The other member verifies the bytes.
-func packedFile(open opener, digest openapi.Param) symhttp.Handler {
-	return symhttp.Handler{Handle: open.send, Call: openapi.Call{Params: []openapi.Param{digest}}}
-}
-
-func (open opener) send(rq *symhttp.Request) error {
-	d, err := rq.Digest(0)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := rq.Call()
-	defer cancel()
-	b, err := open(ctx, d)
-	if err != nil {
-		return err
-	}
-	part, result := deliver.Span{N: b.Size()}, deliver.RangeWhole
-	if lines := rq.Request.Header.PeekAll("Range"); len(lines) == 1 {
-		part, result = deliver.ParseRange(string(lines[0]), b.Size())
-	}
-	if result == deliver.RangeOut {
-		rq.Response.Header.Set("Content-Range", "bytes */"+strconv.FormatInt(b.Size(), 10))
-		defer b.Close()
-		return symhttp.Refuse(http.StatusRequestedRangeNotSatisfiable, "blob %s: range %q of %d bytes", d, rq.Request.Header.Peek("Range"), b.Size())
-	}
-	rq.SendPacked(b, part)
-	rq.Response.Header.Set("Accept-Ranges", "bytes")
-	if result == deliver.RangePart {
-		rq.SetStatusCode(http.StatusPartialContent)
-		rq.Response.Header.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", part.Off, part.End()-1, b.Size()))
-	}
-	return nil
 }

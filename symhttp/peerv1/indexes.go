@@ -21,6 +21,6 @@ func Indexes(node IndexCache) symhttp.Group {
 	id := openapi.InPath[catalog.Digest]("id", "SHA-256 of the name of the index in hexadecimal")
 	return group(
 		route("POST", "/peer/v1/indexes", symhttp.Change(node.PrepareIndex), "build an index unless this node has it"),
-		route("GET", "/peer/v1/indexes/*", packedFile(node.OpenIndex, id), "download an index"),
+		route("GET", "/peer/v1/indexes/*", download(digestOf, node.OpenIndex, id), "download an index"),
 	)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"symkeep/internal/catalog"
@@ -35,13 +36,16 @@ func (d *Dir) Embedded(r io.ReaderAt, size int64, file string) (*File, error) {
 // Together they may unpack to what the archive may; else the error is one that
 // container.Faulty recognises.
 func (d *Dir) AddEmbedded(ctx context.Context, members []File, size int64) ([]File, error) {
+	if !slices.ContainsFunc(members, func(m File) bool { return m.Identity.Embedded }) {
+		return members, nil
+	}
 	known, paths := Answered{}, map[string]bool{}
 	for _, m := range members {
 		known.Note(m.Identity)
 		paths[m.Path] = true
 	}
 	budget := container.NewBudget(d.limits, size)
-	var files []File
+	files := make([]File, 0, len(members))
 	for i := range members {
 		m := &members[i]
 		files = append(files, *m)

@@ -48,7 +48,14 @@ type File struct {
 // files. Any other is one of r, of ctx or of the disk.
 func (d *Dir) Expand(ctx context.Context, r io.ReaderAt, size int64, path string, skip func(path string) bool) ([]File, error) {
 	e := &expansion{d: d, ctx: ctx, skip: skip, budget: container.NewBudget(d.limits, size), byPath: map[string]int{}, linked: map[string]Answered{}, ahead: map[string]bool{}}
-	e.survey = func() error { return (&survey{e: e, budget: container.NewBudget(d.limits, size)}).walk(r, size, path) }
+	e.survey = func() error {
+		s := &survey{e: e, budget: container.NewBudget(d.limits, size)}
+		if err := s.walk(r, size, path); err != nil {
+			return err
+		}
+		e.files = slices.Grow(e.files, max(s.members-len(e.files), 0)) // append would copy a long list many times
+		return nil
+	}
 	err := e.open(r, size, path)
 	if err != nil {
 		clear(e.linked)
@@ -79,6 +86,7 @@ type expansion struct {
 	byPath map[string]int      // index in files
 	useful int                 // members that were not ignored, those skipped or replaced since included
 	linked map[string]Answered // by Local: keys of bytes that hard links name, which stay until Close; nil if all their names are skipped
+	buf    [32 << 10]byte      // for hashing; a buffer for each member would be most of the work for small members
 
 	survey  func() error    // counts the members of the outermost archive
 	visited int             // members so far
@@ -257,7 +265,7 @@ func useless(path string, head []byte) bool {
 func (e *expansion) pass(m container.Member, path string, head []byte) (*File, error) {
 	h := sha256.New()
 	h.Write(head)
-	n, err := io.Copy(h, m.Reader)
+	n, err := io.CopyBuffer(h, m.Reader, e.buf[:])
 	if err != nil {
 		return nil, err
 	}

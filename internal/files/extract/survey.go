@@ -19,9 +19,10 @@ const surveyAfter = 10_000
 
 // A survey counts the members of an archive and of the archives inside, and keeps nothing of them.
 type survey struct {
-	e      *expansion
-	budget *container.Budget
-	head   [symfile.SniffLen]byte
+	e       *expansion
+	budget  *container.Budget
+	members int
+	head    [symfile.SniffLen]byte
 }
 
 // walk returns an error if the archive has too many members or too long names. Other faults of the archive are left to the
@@ -29,6 +30,7 @@ type survey struct {
 func (s *survey) walk(r io.ReaderAt, size int64, archive string) error {
 	src := container.Source{ReaderAt: r, Size: size, Name: symid.BaseName(archive)}
 	err := container.Skim(s.e.ctx, src, s.budget, func(m container.Member) error {
+		s.members++
 		path := archive + "/" + m.Path
 		if err := s.budget.Name(path); err != nil || m.Reader == nil || m.Size == 0 {
 			return err

@@ -104,6 +104,28 @@ func TestSources(t *testing.T) {
 	})
 }
 
+// TestSourcesOfSplitDWARF pushes programs whose own units are only skeletons, with their .dwp files.
+func TestSourcesOfSplitDWARF(t *testing.T) {
+	t.Parallel()
+	need(t, "gcc")
+	n := newCluster(t, 1, nil).nodes[0]
+	for version, tool := range map[string]string{"4": "dwp", "5": "llvm-dwp-19"} { // GNU dwp cannot read DWARF 5
+		t.Run("DWARF "+version, func(t *testing.T) {
+			dwp := need(t, tool)
+			p := compileOdd(t)
+			const build = `gcc -g -gdwarf-"$1" -gsplit-dwarf -c "$2" -o odd.o && gcc -Wl,--build-id odd.o -o "$3" && "$4" -o "$3.dwp" odd.dwo && rm odd.dwo`
+			if r := command(t, "env", "-C", p.src, "sh", "-c", build, "sh", version, oddName, filepath.Join(p.dir, "odd"), dwp); r.code != 0 {
+				t.Fatalf("build: exit %d: %s", r.code, r.stderr)
+			}
+			p.pushSources(t, n.url())
+			if err := os.RemoveAll(p.src); err != nil {
+				t.Fatal(err)
+			}
+			(&sourceReading{p, n}).forms(t)
+		})
+	}
+}
+
 // sourceReading is a machine with a program, no sources, and a node.
 type sourceReading struct {
 	compiledProgram

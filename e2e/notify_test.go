@@ -173,6 +173,64 @@ func TestStatusOfMergedResults(t *testing.T) {
 	}
 }
 
+// TestStatusOfCutPDB adds a build with a truncated PDB through symstore. The sound files make a good package, which must not set
+// the status to success, and neither must a later call for other files of the build.
+func TestStatusOfCutPDB(t *testing.T) {
+	t.Parallel()
+	f, dir, secrets := newFixture(t, "cut"), t.TempDir(), filepath.Join(t.TempDir(), "secrets")
+	write := func(path string, content []byte) {
+		t.Helper()
+		if err := os.WriteFile(path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(secrets, []byte("github github-token\n"))
+	write(filepath.Join(dir, "app.exe"), f.read(t, "good", "windows", "app.exe"))
+	github := newReceiver(t, func(r *http.Request, body []byte) (string, int, string) {
+		what, status, text := acceptGitHub(r, body)
+		var s statusRequest
+		_ = json.Unmarshal(body, &s) // acceptGitHub has refused other bodies
+		return fmt.Sprintf("%s [%s] %s", what, s.Context, s.Description), status, text
+	})
+	n := newCluster(t, 1, nil, "--notify-secrets", secrets).nodes[0]
+	mustRun(t, 0, "", "notify", "set", "github", "--github", "example/*", "--api", github.URL, "--secret", "github", "--server", n.url())
+
+	pdb := f.read(t, "good", "windows", "app.pdb")
+	cut := pdb[:len(pdb)/2]
+	failure, success := "failure "+commitNo(1)+" [symkeep: app] 1 error: PDB-TRUNC", "success "+commitNo(1)+" [symkeep: app] 2 files, no warnings"
+	var want []string
+	for _, tt := range []struct {
+		pdb      []byte
+		files    string
+		code     int
+		statuses []string
+	}{
+		{cut, "*.*", 1, []string{failure}},
+		{pdb, "*.*", 0, []string{success}},
+		{cut, "*.pdb", 1, []string{failure}},
+		{cut, "*.exe", 0, nil},
+		{pdb, "*.*", 0, []string{success}},
+	} {
+		write(filepath.Join(dir, "app.pdb"), tt.pdb)
+		r := command(t, "env", "GITHUB_ACTIONS=true", "GITHUB_REPOSITORY=example/app", "GITHUB_REF=refs/heads/main", "GITHUB_SHA="+commitNo(1), "GITHUB_EVENT_PATH=",
+			bin, "symstore", "--server", n.url(), "add", "/s", "store", "/t", "app", "/v", "1", "/f", filepath.Join(dir, tt.files))
+		if r.code != tt.code {
+			t.Fatalf("symstore add %s = exit %d, want %d\n%s%s", tt.files, r.code, tt.code, r.stdout, r.stderr)
+		}
+		want = append(want, tt.statuses...)
+		eventually(t, "all statuses are sent", func() error {
+			q, err := n.notifyQueue(t)
+			if got := github.accepted(); err == nil && (len(q.Notices) > 0 || len(got) < len(want)) {
+				err = fmt.Errorf("statuses %q, queue %+v", got, q.Notices)
+			}
+			return err
+		})
+		if got := github.accepted(); !slices.Equal(got, want) {
+			t.Fatalf("statuses after symstore add %s = %q, want %q", tt.files, got, want)
+		}
+	}
+}
+
 func commitNo(n int) string { return fmt.Sprintf("%040x", n) }
 
 func (n *node) notifyQueue(t *testing.T) (api.NotifyQueue, error) {

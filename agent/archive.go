@@ -35,7 +35,7 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 		return nil, err
 	}
 	outer := *f
-	files := []File{} // not nil, or the archive stands for itself
+	files := make([]File, 0, len(found)) // not nil, or the archive stands for itself
 	e := Event{Event: EventUnpacked, Path: f.Path}
 	for _, m := range found {
 		file := File{Path: m.Path, Local: m.Local, Size: m.Size, SHA256: m.SHA256, Ignored: m.Ignored, Identity: m.Identity, Archive: m.Archive, Findings: m.Findings, outer: &outer, inside: m.Inside}
@@ -63,7 +63,11 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 // replaceArchives puts the members of archives in their place, and nothing in that of
 // skipped files. An archive of which nothing came stays, before its ignored members.
 func (s *scanner) replaceArchives() {
-	var files []File
+	count := len(s.files)
+	for i := range s.files {
+		count += len(s.members[i])
+	}
+	files := make([]File, 0, count) // append would copy a long list many times
 	for i, f := range s.files {
 		if s.skipped[i] == "" && s.members[i] == nil || f.Archive != nil {
 			files = append(files, f)

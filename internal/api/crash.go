@@ -13,6 +13,9 @@ type Crash struct {
 	Modules []CrashModule `json:"modules"`
 	Threads []CrashThread `json:"threads"`
 
+	// Notes say what the file lacks, and how to get it, such as "the log has no base address of app.dll".
+	Notes []string `json:"notes,omitempty"`
+
 	// Product and Version select the build of modules without an id.
 	Product string `json:"product,omitempty"`
 	Version string `json:"version,omitempty"`
@@ -58,6 +61,8 @@ type CrashThread struct {
 	ID     uint64       `json:"id,omitempty"`
 	Name   string       `json:"name,omitempty"`
 	Frames []CrashFrame `json:"frames,omitempty"`
+	// Incomplete says why Frames is not the whole stack.
+	Incomplete string `json:"incomplete,omitempty"`
 
 	Registers map[string]Hex `json:"registers,omitempty"` // named as by rust-minidump
 	StackAt   Hex            `json:"stack_at,omitempty"`  // the address of Stack
@@ -76,7 +81,7 @@ const LastException = "Last Exception Backtrace"
 func (c Crash) WithFrames(s *Stacks) *Crash {
 	c.Threads = nil
 	for _, stack := range s.Threads {
-		t := CrashThread{ID: stack.ID, Name: stack.Name}
+		t := CrashThread{ID: stack.ID, Name: stack.Name, Incomplete: stack.Incomplete}
 		for _, f := range stack.Frames {
 			t.Frames = append(t.Frames, f.Origin)
 		}
@@ -95,8 +100,16 @@ type CrashFrame struct {
 	Linked bool `json:"linked,omitempty"`
 	// Return marks a return address. It follows the call, so the node looks up the byte before it.
 	Return bool `json:"return,omitempty"`
-	// Function is the name in the report. It is shown if the cluster has no symbols.
+	// Either says that the report does not tell whether Offset is a return address. Return has the more likely meaning.
+	Either bool `json:"either,omitempty"`
+	// Function, File and Line are in the report. They are shown if the cluster has no symbols.
 	Function string `json:"function,omitempty"`
+	File     string `json:"file,omitempty"`
+	Line     uint32 `json:"line,omitempty"`
+	// Text is a line within the stack that could not be read. The frame then has no module and no offset.
+	Text string `json:"text,omitempty"`
+	// Guess says why the frame may be wrong.
+	Guess string `json:"guess,omitempty"`
 	// Scanned says that an earlier answer had the frame with TrustScan.
 	Scanned bool `json:"scanned,omitempty"`
 }

@@ -16,6 +16,7 @@ const (
 	MaxCrashText  = 16 << 10 // bytes of any other text
 	maxModuleKeys = 16
 	maxRegisters  = 256
+	MaxCrashNotes = 32
 )
 
 // StackBytes returns the size of the stacks of all threads.
@@ -42,6 +43,8 @@ func (c *Crash) validate() error {
 		within("context", c.Context, 0, MaxContext),
 		within("bytes of product or version", max(len(c.Product), len(c.Version)), 0, catalog.MaxText),
 		within("bytes of os or cpu_arch", max(len(c.System.OS), len(c.System.CPU)), 0, MaxCrashName),
+		within("notes", len(c.Notes), 0, MaxCrashNotes),
+		within("bytes of a note", longest(c.Notes...), 0, MaxCrashText),
 		within("bytes of type", len(c.Info.Type), 0, MaxCrashText),
 	)
 	if err == nil && c.Info.Thread != nil {
@@ -96,12 +99,21 @@ func (t CrashThread) validate(modules int) error {
 		return errors.New("the stack ends above 64 bits")
 	}
 	for i, f := range t.Frames {
-		err := cmp.Or(within("module", f.Module, -1, modules-1), within("bytes of symbol or function", max(len(f.Symbol), len(f.Function)), 0, MaxCrashText))
+		err := cmp.Or(within("module", f.Module, -1, modules-1),
+			within("bytes of symbol or function", longest(f.Symbol, f.Function), 0, MaxCrashText),
+			within("bytes of file, text or guess", longest(f.File, f.Text, f.Guess), 0, MaxCrashText))
 		if err != nil {
 			return fmt.Errorf("frame %d: %w", i, err)
 		}
 	}
-	return cmp.Or(within("registers", len(t.Registers), 0, maxRegisters), within("bytes of name", len(t.Name), 0, MaxCrashName))
+	return cmp.Or(within("registers", len(t.Registers), 0, maxRegisters), within("bytes of name or incomplete", longest(t.Name, t.Incomplete), 0, MaxCrashName))
+}
+
+func longest(texts ...string) (n int) {
+	for _, text := range texts {
+		n = max(n, len(text))
+	}
+	return n
 }
 
 func within(what string, n, lo, hi int) error {

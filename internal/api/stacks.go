@@ -1,7 +1,6 @@
 package api
 
-// Stacks answers a Crash. It follows the JSON of rust-minidump's minidump-stackwalk. The fields folded, source, truncated, why,
-// builds and behind are additions.
+// Stacks answers a Crash. It follows the JSON of rust-minidump's minidump-stackwalk. docs/api.md lists the additions.
 type Stacks struct {
 	Status      string          `json:"status"` // always OK
 	System      SystemInfo      `json:"system_info"`
@@ -10,6 +9,10 @@ type Stacks struct {
 	ThreadCount int             `json:"thread_count"`
 	Threads     []Stack         `json:"threads"`
 	Modules     []StackModule   `json:"modules"`
+	// Certain is true if it is true for all threads.
+	Certain bool `json:"certain"`
+	// Notes are those of the Crash.
+	Notes []string `json:"notes,omitempty"`
 	// Behind says why a retry may find symbols that are missing now, such as that there is no leader.
 	Behind string `json:"behind,omitempty"`
 	// Pending is true if the symbols of a module were not ready in time. The node still prepares them, so a retry may find them.
@@ -28,7 +31,10 @@ type Stack struct {
 	Name       string  `json:"thread_name,omitempty"`
 	FrameCount int     `json:"frame_count"`
 	Frames     []Frame `json:"frames"`
-	Truncated  bool    `json:"truncated,omitempty"` // outer frames may be missing, because of a limit or an incomplete dump
+	Truncated  bool    `json:"truncated,omitempty"`  // frames may be missing
+	Incomplete string  `json:"incomplete,omitempty"` // why, if Truncated is true
+	// Certain is true if the stack is whole, and Frame.Certain is true for all its frames.
+	Certain bool `json:"certain"`
 }
 
 // Trust says how a frame was found.
@@ -57,8 +63,19 @@ type Frame struct {
 	MissingSymbols bool     `json:"missing_symbols"`
 	// Problem says why a frame that counts from a function has no line, although its module has lines.
 	Problem string `json:"problem,omitempty"`
+	// Guess says why the frame may not be in the stack, or may not be called by the next frame.
+	Guess string `json:"guess,omitempty"`
+	// Other is the innermost place if the address has the other meaning of CrashFrame.Either. It is nil if both agree.
+	Other *Place `json:"other,omitempty"`
+	// Text is a line of the report that could not be read. The frame then has nothing else.
+	Text string `json:"text,omitempty"`
 
 	Origin CrashFrame `json:"-"` // see Crash.WithFrames
+}
+
+// Certain reports whether the frame has no mark of doubt. A frame without symbols is certain, because its address is right.
+func (f *Frame) Certain() bool {
+	return f.Guess == "" && f.Other == nil && f.Text == "" && f.Problem == "" && len(f.Folded) == 0
 }
 
 // A Place is a line in a function.

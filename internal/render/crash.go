@@ -16,14 +16,15 @@ type Crash struct {
 	Reason  string   // such as "SIGSEGV / SEGV_MAPERR at 0x0"; empty if the file records none
 	Threads []Thread // the crashing thread first
 	Gaps    []Gap    // modules of the system last
+	Notes   []string // what the file lacks
 }
 
 // A Thread is a stack, and the threads that have it.
 type Thread struct {
-	Title     string // such as `thread 3 "worker" (id 4711), and 12 more with the same stack`
-	Crashed   bool
-	Calls     []Call // the innermost first
-	Truncated bool   // outer frames may be missing
+	Title   string // such as `thread 3 "worker" (id 4711), and 12 more with the same stack`
+	Crashed bool
+	Calls   []Call // the innermost first
+	Notice  string // such as "outer frames may be missing: ..."; empty if the stack is whole
 }
 
 // A Call is one row of a stack: a frame, or a call that was inlined into the frame of the next rows.
@@ -32,7 +33,10 @@ type Call struct {
 	api.Place        // its function is empty if it is unknown
 	Address   string // such as app+0x1234; empty if a report has only the function
 	Inlined   bool
-	Scanned   bool     // the frame is a guess
+	Scanned   bool     // the frame was found by a scan of the stack
+	Guess     string   // why the frame may be wrong
+	Other     string   // such as "audit at shop.c:9", if the address may have another meaning
+	Text      string   // a line of the report that could not be read
 	Folded    []string // other functions that the frame may be
 	Problem   string   // why the frame has no line
 	// Repeats is set in the last row before frames that are left out, such as "frames 4 to 1,023 repeat frames 2 to 3".
@@ -49,7 +53,7 @@ type Gap struct {
 
 // NewCrash arranges stacks for people.
 func NewCrash(s api.Stacks) Crash {
-	c := Crash{Reason: s.Info.Type, Threads: groupThreads(s), Gaps: gaps(s.Modules)}
+	c := Crash{Reason: s.Info.Type, Threads: groupThreads(s), Gaps: gaps(s.Modules), Notes: s.Notes}
 	if s.Info.Address != nil && c.Reason != "" {
 		c.Reason += " at " + s.Info.Address.String()
 	}
@@ -57,7 +61,7 @@ func NewCrash(s api.Stacks) Crash {
 }
 
 // Name returns the function of a call, or its address if the function is unknown.
-func (c Call) Name() string { return cmp.Or(c.Function, c.Address) }
+func (c Call) Name() string { return cmp.Or(c.Text, c.Function, c.Address) }
 
 // Location returns the file and line of a call, or an empty text.
 func (c Call) Location() string {
@@ -74,6 +78,14 @@ func (c Call) Marks() (marks []string) {
 	}
 	if c.Scanned {
 		marks = append(marks, "scanned: may be wrong")
+	} else if c.Guess != "" {
+		marks = append(marks, "guess: "+c.Guess)
+	}
+	if c.Other != "" {
+		marks = append(marks, "guess: may also be "+c.Other)
+	}
+	if c.Text != "" {
+		marks = append(marks, "not understood")
 	}
 	if len(c.Folded) > 0 {
 		marks = append(marks, "folded: may also be "+FirstNames(c.Folded))
@@ -89,7 +101,7 @@ func groupThreads(s api.Stacks) (threads []Thread) {
 	var others []int // for each of threads, the number of further threads with its stack
 	add := func(i int) {
 		t := s.Threads[i]
-		threads, others = append(threads, Thread{Title: threadTitle(i, t), Calls: calls(t.Frames), Truncated: t.Truncated}), append(others, 0)
+		threads, others = append(threads, Thread{Title: threadTitle(i, t), Calls: calls(t.Frames), Notice: notice(t)}), append(others, 0)
 	}
 	crashed := -1
 	if i := s.Info.Thread; i != nil && *i >= 0 && *i < len(s.Threads) {
@@ -106,7 +118,7 @@ func groupThreads(s api.Stacks) (threads []Thread) {
 		if i == crashed || i == thrower {
 			continue
 		}
-		var key []byte
+		key := []byte(notice(t))
 		for _, f := range t.Frames {
 			key = fmt.Appendf(key, "%v", identify(f))
 		}
@@ -123,6 +135,16 @@ func groupThreads(s api.Stacks) (threads []Thread) {
 		}
 	}
 	return threads
+}
+
+func notice(t api.Stack) string {
+	switch {
+	case t.Incomplete != "":
+		return "outer frames may be missing: " + t.Incomplete
+	case t.Truncated:
+		return "outer frames may be missing"
+	}
+	return ""
 }
 
 func threadTitle(index int, t api.Stack) string {
@@ -142,12 +164,13 @@ func threadTitle(index int, t api.Stack) string {
 // A frameID is equal for frames that look the same.
 type frameID struct {
 	module, function string
+	text, guess      string
 	offset           api.Hex
 	scanned          bool
 }
 
 func identify(f api.Frame) frameID {
-	id := frameID{f.Module, f.Function, f.Offset, f.Trust == api.TrustScan}
+	id := frameID{f.Module, f.Function, f.Text, f.Guess, f.Offset, f.Trust == api.TrustScan}
 	if offset := cmp.Or(f.ModuleOffset, f.FunctionOffset); offset != nil {
 		id.offset = *offset
 	}
@@ -162,7 +185,10 @@ func calls(frames []api.Frame) (rows []Call) {
 	}
 	for i := 0; i < len(frames); i++ {
 		f := frames[i]
-		row := Call{Frame: f.Frame, Address: address(f), Inlined: true, Scanned: ids[i].scanned}
+		row := Call{Frame: f.Frame, Address: address(f), Inlined: true, Scanned: ids[i].scanned, Guess: f.Guess, Text: f.Text}
+		if f.Other != nil {
+			row.Other = strings.TrimSuffix(f.Other.Function+" at "+Call{Place: *f.Other}.Location(), " at ")
+		}
 		for _, row.Place = range f.Inlines {
 			rows = append(rows, row)
 		}
@@ -182,7 +208,7 @@ func address(f api.Frame) string {
 		return f.Module + "+" + f.ModuleOffset.String()
 	case f.FunctionOffset != nil: // the report counts from a symbol that the cluster does not know
 		return f.Module + "!" + f.Function + "+" + f.FunctionOffset.String()
-	case f.Offset == 0 && f.Function != "": // the report has only a name
+	case f.Offset == 0 && f.Function+f.Text != "": // the report has only a name
 		return ""
 	}
 	return f.Offset.String()

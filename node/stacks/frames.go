@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/unwind"
 )
 
@@ -25,9 +26,10 @@ type call struct {
 func (j *job) threads(ctx context.Context) ([]api.Stack, error) {
 	order := make([]int, 0, len(j.crash.Threads))
 	for i := range j.crash.Threads {
-		if order = append(order, i); j.isCrashing(i) {
-			copy(order[1:], order)
-			order[0] = i
+		if j.isCrashing(i) {
+			order = slices.Insert(order, 0, i)
+		} else {
+			order = append(order, i)
 		}
 	}
 	stacks, left := make([]api.Stack, len(order)), len(order)
@@ -76,7 +78,7 @@ func (j *job) calls(ctx context.Context, threads []int) ([][]call, error) {
 			calls[n] = append(calls[n], c)
 		}
 		for _, f := range walked[n] {
-			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost}
+			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Guess: f.Guess, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost}
 			if f.Module >= 0 {
 				c.Offset -= j.modules[f.Module].Base
 			}
@@ -109,21 +111,35 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		}
 	}
 	s.FrameCount = len(s.Frames)
-	s.Truncated = s.FrameCount < len(calls) || endsEarly(t, calls)
+	s.Incomplete = cmp.Or(t.Incomplete, whyIncomplete(t, calls))
+	if s.FrameCount < len(calls) {
+		s.Incomplete = "the answer has no room for more frames"
+	}
+	s.Truncated = s.Incomplete != ""
+	s.Certain = !s.Truncated && !slices.ContainsFunc(s.Frames, func(f api.Frame) bool { return !f.Certain() })
 	return s, nil
 }
 
-// endsEarly reports whether the walk of a thread may have ended at a limit, or at the end of an incomplete stack.
-func endsEarly(t api.CrashThread, calls []call) bool {
-	if len(t.Frames) > 0 || len(calls) == 0 || calls[len(calls)-1].outermost {
-		return false
+// whyIncomplete says why the walk of a thread may have ended before its outermost frame.
+func whyIncomplete(t api.CrashThread, calls []call) string {
+	switch {
+	case len(t.Frames) > 0 || len(calls) == 0 || calls[len(calls)-1].outermost:
+		return ""
+	case len(calls) == unwind.MaxFrames:
+		return "the answer has no room for more frames"
+	case t.Cut || len(t.Stack)+len(t.Interrupted) == 0:
+		return "the dump lacks the outer part of the stack"
 	}
-	return t.Cut || len(t.Stack)+len(t.Interrupted) == 0 || len(calls) == unwind.MaxFrames
+	return ""
 }
 
 // frame names a call.
 func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
-	f := api.Frame{Trust: c.trust, Offset: c.Offset, Place: api.Place{Function: cmp.Or(c.Function, c.Symbol)}, MissingSymbols: true, Origin: c.CrashFrame}
+	f := api.Frame{Trust: c.trust, Offset: c.Offset, Guess: c.Guess, Text: c.Text, MissingSymbols: true, Origin: c.CrashFrame}
+	f.Place = api.Place{Function: cmp.Or(c.Function, c.Symbol), File: c.File, Line: c.Line}
+	if c.trust == api.TrustScan && f.Guess == "" { // an address of the page Find from an older node
+		f.Guess = "a value on the stack looks like a return address"
+	}
 	if c.Module < 0 {
 		return f, nil
 	}
@@ -141,10 +157,7 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	if m.files == nil {
 		return f, nil
 	}
-	at := uint64(offset)
-	if c.Return && at > 0 {
-		at--
-	}
+	at := instruction(offset, c.Return)
 	if c.trust != api.TrustPrewalked && !m.files.HasRules() && !m.lacksRules {
 		rule, err := m.files.Rule(ctx, at)
 		if err != nil {
@@ -153,14 +166,42 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 		m.lacksRules = rule == nil
 	}
 	l, err := m.files.Lookup(ctx, at)
-	f.File, f.Line, f.Folded = l.File, l.Line, l.Folded
+	f.Folded = l.Folded
+	if l.File != "" {
+		f.File, f.Line = l.File, l.Line
+	}
 	if l.Function != "" {
 		f.Function, f.FunctionOffset, f.MissingSymbols = l.Function, new(offset-api.Hex(l.Entry)), false
 	}
 	for _, in := range l.Inlines {
 		f.Inlines = append(f.Inlines, api.Place{Function: in.Function, File: in.File, Line: in.Line})
 	}
+	if c.Either && err == nil {
+		f.Other, err = m.otherPlace(ctx, l, instruction(offset, !c.Return))
+	}
 	return f, err
+}
+
+// instruction returns an offset within the instruction that a frame stands for.
+func instruction(offset api.Hex, isReturn bool) uint64 {
+	if isReturn && offset > 0 {
+		return uint64(offset) - 1
+	}
+	return uint64(offset)
+}
+
+// otherPlace returns the innermost place of an instruction, or nil if it has the location l.
+func (m *module) otherPlace(ctx context.Context, l addrmap.Location, at uint64) (*api.Place, error) {
+	other, err := m.files.Lookup(ctx, at)
+	same := other.Function == l.Function && other.File == l.File && other.Line == l.Line && slices.Equal(other.Inlines, l.Inlines)
+	switch {
+	case err != nil || same || other.Function == "":
+		return nil, err
+	case len(other.Inlines) > 0:
+		in := other.Inlines[0]
+		return &api.Place{Function: in.Function, File: in.File, Line: in.Line}, nil
+	}
+	return &api.Place{Function: other.Function, File: other.File, Line: other.Line}, nil
 }
 
 // offsetOf returns the offset of a frame from the base of the module. If the frame counts from a symbol whose start is unknown, it
@@ -181,7 +222,10 @@ func (m *module) offsetOf(ctx context.Context, f api.CrashFrame) (offset api.Hex
 // jsonSize returns an upper bound for the bytes of a frame in an answer.
 func jsonSize(f api.Frame) int {
 	const ofFrame, ofPlace = 220, 50 // names of fields and numbers
-	size := ofFrame + textSize(f.Module, f.Function, f.File, f.Problem) + textSize(f.Folded...)
+	size := ofFrame + textSize(f.Module, f.Function, f.File, f.Problem, f.Guess, f.Text) + textSize(f.Folded...)
+	if f.Other != nil {
+		size += ofPlace + textSize(f.Other.Function, f.Other.File)
+	}
 	for _, p := range f.Inlines {
 		size += ofPlace + textSize(p.Function, p.File)
 	}

@@ -96,7 +96,8 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	if err != nil {
 		return api.Stacks{}, err
 	}
-	out := api.Stacks{Status: "OK", System: crash.System, Info: crash.Info, ThreadCount: len(threads), Threads: threads}
+	out := api.Stacks{Status: "OK", System: crash.System, Info: crash.Info, ThreadCount: len(threads), Threads: threads, Notes: crash.Notes}
+	out.Certain = !slices.ContainsFunc(threads, func(s api.Stack) bool { return !s.Certain })
 	if i := crash.Info.Thread; i != nil {
 		out.Crashing = &api.CrashingThread{Index: *i, Stack: threads[*i]}
 	}

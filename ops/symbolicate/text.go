@@ -21,6 +21,12 @@ func writeCrash(w io.Writer, c render.Crash) error {
 		}
 		writeThread(out, t)
 	}
+	for i, note := range c.Notes {
+		if i == 0 {
+			writeLine(out, "")
+		}
+		writeLine(out, "note: "+note)
+	}
 	if err := out.Flush(); err != nil {
 		return err
 	}
@@ -44,8 +50,8 @@ func writeThread(w io.Writer, t render.Thread) {
 		}
 	}
 	switch {
-	case t.Truncated:
-		writeLine(w, "       outer frames may be missing")
+	case t.Notice != "":
+		writeLine(w, "       "+t.Notice)
 	case len(t.Calls) == 0:
 		writeLine(w, "       the file has no stack of this thread")
 	}

@@ -39,6 +39,8 @@ type Frame struct {
 	Trust   api.Trust
 	// Return marks a return address. It follows the call, so look up the byte before it.
 	Return bool
+	// Guess says why the frame may be wrong, or why frames may be missing in front of it. It is empty if the frame is certain.
+	Guess string
 	// Outermost says that the rule of the frame gives it no caller, so the stack is complete.
 	Outermost bool
 }

@@ -30,8 +30,9 @@ type CrashFile struct {
 	Name string // for errors
 	Size int64  // bytes, or -1 if unknown
 
-	Product, Version string // as in Crash
-	Context          int    // as in Crash
+	Product, Version string   // as in Crash
+	Context          int      // as in Crash
+	Modules          []string // for Crash.NameModules
 	// ReturnAddresses says that lines such as app.dll+0x1234 have return addresses. Other forms of text define this themselves.
 	ReturnAddresses bool
 	// Find also asks for the report of FindFile. The request then fails only if the file is no crash and has no keys.
@@ -52,7 +53,7 @@ type FileStacks struct {
 func (c *Client) SymbolicateFile(ctx context.Context, f CrashFile, body io.Reader) (out FileStacks, err error) {
 	v := url.Values{
 		"name": {f.Name}, "product": {f.Product}, "version": {f.Version}, "context": {strconv.Itoa(f.Context)},
-		"return_addresses": {strconv.FormatBool(f.ReturnAddresses)}, "find": {strconv.FormatBool(f.Find)},
+		"return_addresses": {strconv.FormatBool(f.ReturnAddresses)}, "find": {strconv.FormatBool(f.Find)}, "module": f.Modules,
 	}
 	req, err := c.request(ctx, "POST", symbolicatePath+"/file?"+v.Encode(), io.NopCloser(body))
 	if err != nil {

@@ -46,9 +46,10 @@ type Call struct {
 // A Gap is a module that a stack reaches, and that lacks a file.
 type Gap struct {
 	Lookup
-	Vendor     bool     // part of the system or a runtime, so nobody is expected to push it
-	HasSymbols bool     // its frames have names, but lines, unwind rules or some names are missing
-	Builds     []string // such as "app 1.2.3, package 01JD3Z...", if the crash has no id of the module
+	Vendor      bool     // part of the system or a runtime, so nobody is expected to push it
+	HasSymbols  bool     // its frames have names, but lines, unwind rules or some names are missing
+	UnknownName bool     // the crash has no id of this own module, and no package has a file with its name
+	Builds      []string // such as "app 1.2.3, package 01JD3Z...", if the crash has no id of the module
 }
 
 // NewCrash arranges stacks for people.
@@ -248,6 +249,7 @@ func gaps(modules []api.StackModule) []Gap {
 			continue
 		}
 		g := Gap{Lookup: Lookup{Name: m.Filename, Problem: m.Why.Problem}, Vendor: m.Why.System || m.Why.Vendor, HasSymbols: m.LoadedSymbols}
+		g.UnknownName = !g.Vendor && strings.HasSuffix(g.Problem, api.NoFileOfName)
 		if g.Problem == "" {
 			g.Role, g.Key = decisive(m.Why)
 		}

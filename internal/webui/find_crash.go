@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"symkeep/internal/api"
@@ -27,8 +28,10 @@ type crashView struct {
 	Behind         string       // reason why the stacks may be out of date
 	Choice         *buildForm   // nil if all modules of the visitor have ids
 
-	Inlined, Scanned, Folded bool // the marks that the page has to explain
-	NoSources                bool // frames have lines, but no package has their source files
+	Notes []string // what the file lacks
+
+	Inlined, Scanned, Guess, Folded, Unread bool // the marks that the page has to explain
+	NoSources                               bool // frames have lines, but no package has their source files
 }
 
 // A threadView is a stack, and the threads that have it.
@@ -58,23 +61,44 @@ type buildForm struct {
 	File    string // the link of the crash
 	Modules string // names
 	Builds  []Link
-	Done    bool // the choice has selected a build for each of the modules
-	Offsets bool // the crash does not say whether its offsets are return addresses
+	Unknown []fileChoice // modules whose names the cluster does not know, or for which the visitor has named a file
+	Done    bool         // the choice has selected a build for each of the modules
+	Offsets bool         // the crash does not say whether its offsets are return addresses
 }
 
 // A buildChoice has the values of a buildForm.
 type buildChoice struct {
 	Product, Version string
 	Returns          bool
+	files            map[int]string // the names of pushed files, by the index of the module
 }
 
+// A fileChoice asks which file a module is.
+type fileChoice struct{ Module, Field, File string }
+
+// fileField begins the name of the field for the file of a module. The index of the module follows.
+const fileField = "file-of-"
+
 func choiceOf(r request) buildChoice {
-	return buildChoice{r.param("product"), r.param("version"), r.param("returns") != ""}
+	b := buildChoice{r.param("product"), r.param("version"), r.param("returns") != "", map[int]string{}}
+	for field := range r.URL.Query() {
+		number, isFile := strings.CutPrefix(field, fileField)
+		if i, err := strconv.Atoi(number); isFile && err == nil && r.param(field) != "" {
+			b.files[i] = r.param(field)
+		}
+	}
+	return b
 }
 
 // apply returns a copy of a crash with the choice.
 func (b buildChoice) apply(c api.Crash) api.Crash {
 	c.Product, c.Version, c.Context = b.Product, b.Version, sourceContext
+	c.Modules = slices.Clone(c.Modules)
+	for i, m := range c.Modules {
+		if file := b.files[i]; file != "" && len(m.Keys) == 0 {
+			c.Modules[i] = m.Renamed(file)
+		}
+	}
 	if b.Returns && hasPlainOffsets(&c) {
 		c.Threads = slices.Clone(c.Threads)
 		for i := range c.Threads {
@@ -97,7 +121,7 @@ func hasPlainOffsets(c *api.Crash) bool {
 
 func newCrashView(stacks api.Stacks) *crashView {
 	c := render.NewCrash(stacks)
-	v := &crashView{Reason: c.Reason, System: strings.TrimSpace(stacks.System.OS + " " + stacks.System.CPU), Behind: stacks.Behind}
+	v := &crashView{Reason: c.Reason, System: strings.TrimSpace(stacks.System.OS + " " + stacks.System.CPU), Behind: stacks.Behind, Notes: c.Notes}
 	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor })
 	v.Gaps = own[:min(len(own), maxGaps)]
 	var hasLines, hasSources bool
@@ -110,6 +134,7 @@ func newCrashView(stacks api.Stacks) *crashView {
 		v.Threads = append(v.Threads, newThreadView(t))
 		for _, call := range t.Calls {
 			v.Inlined, v.Scanned, v.Folded = v.Inlined || call.Inlined, v.Scanned || call.Scanned, v.Folded || len(call.Folded) > 0
+			v.Guess, v.Unread = v.Guess || call.Guess != "" && !call.Scanned || call.Other != "", v.Unread || call.Text != ""
 			hasLines, hasSources = hasLines || call.Line > 0, hasSources || call.Source != nil
 		}
 	}
@@ -170,14 +195,21 @@ func newBuildForm(l fileLink, stacks api.Stacks, choice buildChoice) *buildForm 
 		return nil
 	}
 	f.Done = choice.Product+choice.Version != ""
-	for _, m := range stacks.Modules {
-		if m.MissingSymbols && slices.Contains(nameless, render.Lookup{Name: m.Filename}) {
-			f.Done = false
+	for i, m := range stacks.Modules[:min(len(stacks.Modules), len(l.Crash.Modules))] {
+		name := l.Crash.Modules[i].Name
+		if slices.Contains(nameless, render.Lookup{Name: name}) {
+			f.Done = f.Done && !m.MissingSymbols
+			if choice.files[i] != "" || m.Why != nil && strings.HasSuffix(m.Why.Problem, api.NoFileOfName) || strings.Contains(name, " ") {
+				f.Unknown = append(f.Unknown, fileChoice{name, fileField + strconv.Itoa(i), choice.files[i]})
+			}
 		}
 		for _, b := range m.Builds {
 			query := url.Values{"file": {f.File}, "product": {b.Product}, "version": {b.Version}}
 			if choice.Returns {
 				query.Set("returns", "on")
+			}
+			for module, file := range choice.files {
+				query.Set(fileField+strconv.Itoa(module), file)
 			}
 			link := Link{strings.TrimSpace(b.Product + " " + b.Version), findPath + "?" + query.Encode()}
 			if len(f.Builds) < searchRows && !slices.Contains(f.Builds, link) {

@@ -78,6 +78,28 @@ func TestCrashPage(t *testing.T) {
 	wantPage(t, f.visit("GET", findPath+"?q=lib%2B0x20"), 200, ">Stacks</h1>", "outer")
 }
 
+// TestDoubtsOnPage expects every doubt of an answer on the page, and a field for a module whose name is unknown.
+func TestDoubtsOnPage(t *testing.T) {
+	f := crashAPI()
+	stacks := api.Stacks{
+		Notes: []string{"the log lacks a base" + evil},
+		Threads: []api.Stack{{Truncated: true, Incomplete: "the stack is smashed", Frames: []api.Frame{
+			{Place: api.Place{Function: "a"}, Other: &api.Place{Function: "other" + evil, File: "a.c", Line: 3}},
+			{Text: "garbled" + evil},
+			{Place: api.Place{Function: "b"}, Guess: "no rule led here" + evil},
+		}}},
+		Modules: []api.StackModule{{Filename: "lib" + evil, MissingSymbols: true, Why: &api.ModuleReport{Problem: api.NoFileOfName}}},
+	}
+	f.answers["POST /api/v1/symbolicate"] = stacks
+	address := attribute(t, f.drop("crash.txt"), `data-address="(.*?)"`)
+	wantPage(t, f.visit("GET", address), 200, `name="file-of-0" value=""`, "The log lacks a base", ">guess<", "may also be other", "at a.c:3", "garbled",
+		">not understood<", "no rule led here", "Outer frames may be missing: the stack is smashed.", "Nothing proves this frame")
+	wantPage(t, f.visit("GET", address+"&file-of-0=libreal.so&file-of-9=x"), 200, `name="file-of-0" value="libreal.so"`)
+	if got := f.asked[len(f.asked)-1]; !strings.Contains(got, `"name":"libreal.so"`) {
+		t.Errorf("request after the choice of a file = %s, want its name", got)
+	}
+}
+
 func TestDumpWithoutStacks(t *testing.T) {
 	f := crashAPI()
 	modules := api.FileReport{Modules: []api.ModuleReport{{Module: "app.exe", Problem: "it has no id"}}}

@@ -81,7 +81,7 @@ func firstFrames(all *api.Crash, n int) (_ *api.Crash, cut bool) {
 	if all == nil {
 		return nil, false
 	}
-	c := &api.Crash{System: all.System, Info: all.Info}
+	c := &api.Crash{System: all.System, Info: all.Info, Notes: all.Notes}
 	indexes := map[int]int{-1: -1}
 	shorten := func(t api.CrashThread) api.CrashThread {
 		frames := slices.Clone(t.Frames[:min(len(t.Frames), n)])
@@ -91,8 +91,11 @@ func firstFrames(all *api.Crash, n int) (_ *api.Crash, cut bool) {
 			}
 			frames[i].Module = indexes[f.Module]
 		}
-		n, cut = n-max(1, len(frames)), cut || len(frames) < len(t.Frames)
-		return api.CrashThread{ID: t.ID, Name: t.Name, Frames: frames}
+		if len(frames) < len(t.Frames) {
+			cut, t.Incomplete = true, "the address of this page has no room for more frames"
+		}
+		n -= max(1, len(frames))
+		return api.CrashThread{ID: t.ID, Name: t.Name, Frames: frames, Incomplete: t.Incomplete}
 	}
 	crashed, first := -1, api.CrashThread{}
 	if all.Info.Thread != nil {

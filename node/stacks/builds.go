@@ -59,6 +59,10 @@ func (j *job) identify(ctx context.Context, m *module) error {
 		return err
 	}
 	names, err := j.fileNames(m.Name)
+	if program, _, isTitle := strings.Cut(m.Name, " "); isTitle && len(names) == 0 && err == nil {
+		names, err = j.fileNames(program) // a process may replace its name by a title, which mostly begins with the name
+		m.guess = fmt.Sprintf("the module may be another program than %s; confirm it with --module", program)
+	}
 	if err != nil {
 		return err
 	}
@@ -95,7 +99,7 @@ func whyNoBuild(c *api.Crash, packages, fit, listed int) string {
 	case packages > maxPackages:
 		return fmt.Sprintf("more than %d packages fit %q", maxPackages, selection)
 	case listed == 0:
-		return "no good package has a file with its name"
+		return api.NoFileOfName
 	case selection == "":
 		return "no product and version are given"
 	case fit == 0:

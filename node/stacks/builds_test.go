@@ -86,6 +86,7 @@ func TestModulesWithoutID(t *testing.T) {
 		{"web_view_7ff61a2b0000", "5", "", "", "000000091000 "},
 		{"_ssl", "5", "", "", "0000000a1000 "},
 		{"libz.so.1", "3", "", "", "0000000000000004 "},
+		{"libz.so.1 worker 3", "3", "", "", "0000000000000004 "},
 		{"app.exe", "2", "", "", noID + `2 builds of it fit "2"; shop 2 64/app.pdb x64, package P2; shop 2 32/app.pdb x86, package P2`},
 		{"libz.so.1", "1", "", "", noID + `no build of it fits "1"; shop 3 libz.so.1.2 x64, package P3`},
 		{"libz.so.1", "", "", "", noID + "no product and version are given; shop 3 libz.so.1.2 x64, package P3"},
@@ -102,6 +103,9 @@ func TestModulesWithoutID(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%+v: got %q", tt, got)
+		}
+		if isTitle := strings.Contains(tt.module, " "); s.Certain == isTitle {
+			t.Errorf("%+v: certain = %t, want a guess only for a title", tt, s.Certain)
 		}
 	}
 }

@@ -116,7 +116,7 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		s.Incomplete = "the answer has no room for more frames"
 	}
 	s.Truncated = s.Incomplete != ""
-	s.Certain = !s.Truncated && !slices.ContainsFunc(s.Frames, func(f api.Frame) bool { return !f.Certain() })
+	s.Certain = s.FrameCount > 0 && !s.Truncated && !slices.ContainsFunc(s.Frames, func(f api.Frame) bool { return !f.Certain() })
 	return s, nil
 }
 
@@ -145,6 +145,9 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	}
 	m := j.open(ctx, c.Module)
 	f.Module, m.reached = m.Name, true
+	if m.files != nil {
+		f.Guess = cmp.Or(f.Guess, m.guess)
+	}
 	offset, problem, err := m.offsetOf(ctx, c.CrashFrame)
 	if problem != "" || err != nil {
 		f.Offset, f.FunctionOffset = 0, &c.Offset

@@ -29,6 +29,7 @@ type module struct {
 	pending     bool   // it is unavailable because the time was over
 	builds      []api.ModuleBuild
 	arch        string // of its build, if it has no id
+	guess       string // why its files may belong to another module
 
 	reached    bool // it has a frame
 	lacksRules bool // the caller of one of its frames is a guess, because its image is missing

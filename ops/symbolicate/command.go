@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -54,6 +56,9 @@ func Command(env ops.Env) *cobra.Command {
 			if lacksStack(crash) {
 				fmt.Fprintln(env.Stderr, "the dump lacks the stack of the crashing thread: it may be cut off, for example by `ulimit -c` or a full disk")
 			}
+			if err := crash.NameModules(o.modules); err != nil {
+				return ops.Usage("--%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalid.Error()))
+			}
 			crash.Product, crash.Version = o.product, o.version
 			return o.run(cmd.Context(), crash)
 		},
@@ -63,6 +68,7 @@ func Command(env ops.Env) *cobra.Command {
 	ops.JSONFlag(f, &o.json)
 	f.StringVar(&o.product, "product", "", "`NAME` of the product that crashed, for modules without an id")
 	f.StringVar(&o.version, "version", "", "`VERSION` that crashed, for modules without an id")
+	f.StringArrayVar(&o.modules, "module", nil, "`NAME=FILE`: the module NAME in a crash without ids is the pushed file FILE; may be repeated")
 	f.BoolVar(&o.returnAddresses, "return-addresses", false, "lines such as app.dll+0x1234 have return addresses: show the line of the call, not the line after it")
 	return c
 }
@@ -80,6 +86,7 @@ type options struct {
 	env                   ops.Env
 	servers               ops.Servers
 	product, version      string
+	modules               []string
 	json, returnAddresses bool
 }
 

@@ -37,6 +37,24 @@ func run(t *testing.T, answers ...api.Stacks) (status int, output string) {
 	return ops.ExitCode(c.ExecuteContext(t.Context())), out.String()
 }
 
+func TestDoubts(t *testing.T) {
+	_, got := run(t, api.Stacks{
+		Notes: []string{"the log lacks a base"},
+		Threads: []api.Stack{{Truncated: true, Incomplete: "the stack is smashed", Frames: []api.Frame{
+			{Place: api.Place{Function: "a"}, Other: &api.Place{Function: "other", File: "a.c", Line: 3}},
+			{Frame: 1, Text: "garbled \x1b[2J"},
+			{Frame: 2, Place: api.Place{Function: "b"}, Guess: "no rule led here"},
+		}}},
+		Modules: []api.StackModule{{Filename: "jni1.so", Why: &api.ModuleReport{Problem: api.NoFileOfName}}},
+	})
+	for _, want := range []string{"#0   a [guess: may also be other at a.c:3]\n", "#1   garbled ", " [not understood]\n", "#2   b [guess: no rule led here]\n",
+		"outer frames may be missing: the stack is smashed\n", "note: the log lacks a base\n", "pushed jni1.so under another name"} {
+		if !strings.Contains(got, want) || strings.Contains(got, "\x1b") {
+			t.Errorf("output lacks %q, or has an escape:\n%s", want, got)
+		}
+	}
+}
+
 func TestText(t *testing.T) {
 	neverSeen := []api.RoleAnswer{{Role: api.KeyDebug, FindResponse: api.FindResponse{Answer: api.AnswerNeverSeen}}}
 	_, got := run(t, api.Stacks{

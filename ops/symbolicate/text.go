@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"symkeep/internal/render"
@@ -103,6 +104,9 @@ func writeGaps(w io.Writer, gaps []render.Gap) error {
 		for _, b := range g.Builds {
 			writeLine(w, "  "+b)
 		}
+	}
+	if i := slices.IndexFunc(gaps, func(g render.Gap) bool { return g.UnknownName }); i >= 0 {
+		writeLine(w, "if you have pushed "+gaps[i].Name+" under another name, say so with --module NAME=FILE")
 	}
 	return render.WriteAdvice(w, own)
 }

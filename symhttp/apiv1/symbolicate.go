@@ -176,6 +176,7 @@ var crashFileParams = []openapi.Param{
 	findFileParams[0],
 	openapi.InQuery[string]("product", "selects the build of modules without an id"),
 	openapi.InQuery[string]("version", "selects the build of modules without an id"),
+	openapi.InQuery[string]("module", "NAME=FILE says which pushed file a module without an id is; may be repeated"),
 	openapi.InQuery[int]("context", "lines of source before and after the line of each frame"),
 	openapi.InQuery[bool]("return_addresses", "lines such as app.dll+0x1234 have return addresses"),
 	openapi.InQuery[bool]("find", "add the answer of /api/v1/find/file, and accept a file without stacks"),
@@ -206,6 +207,9 @@ func (h *crashes) symbolicateFile(rq *symhttp.Request) (out api.FileStacks, err 
 	}
 	if c.Crash == nil {
 		return out, nil
+	}
+	if err := c.Crash.NameModules(f.Modules); err != nil {
+		return out, err
 	}
 	c.Crash.Product, c.Crash.Version, c.Crash.Context = f.Product, f.Version, f.Context
 	switch out.Stacks, err = h.stacksOfFile(ctx, rq, c.Crash); {
@@ -243,6 +247,9 @@ func parseCrashFile(rq *symhttp.Request) (api.CrashFile, error) {
 	}
 	f := api.CrashFile{Name: file.Name, Size: file.Size, Product: rq.Query("product"), Version: rq.Query("version"),
 		ReturnAddresses: rq.QueryArgs().GetBool("return_addresses"), Find: rq.QueryArgs().GetBool("find")}
+	for _, choice := range rq.QueryArgs().PeekMulti("module") {
+		f.Modules = append(f.Modules, string(choice))
+	}
 	f.Context, err = rq.Number("context", 0, 0, api.MaxContext)
 	return f, err
 }

@@ -1,0 +1,58 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+)
+
+// maxNamed is how many modules an error of NameModules lists.
+const maxNamed = 10
+
+// NameModules says which files the modules without an id are. Each choice has the form NAME=FILE, where NAME is the name in the crash
+// and FILE the name in the package. The error wraps catalog.ErrInvalid.
+func (c *Crash) NameModules(choices []string) error {
+	named := slices.Clone(c.Modules)
+	for _, choice := range choices {
+		at := strings.LastIndex(choice, "=") // a process title may have the sign, too
+		if at <= 0 || symid.BaseName(choice[at+1:]) == "" {
+			return fmt.Errorf("module %.200q: wanted NAME=FILE, the name in the crash and the name of the pushed file: %w", choice, catalog.ErrInvalid)
+		}
+		name, found := choice[:at], false
+		for i, m := range c.Modules {
+			if len(m.Keys) == 0 && (strings.EqualFold(m.Name, name) || strings.EqualFold(m.Name, symid.BaseName(name))) {
+				named[i], found = m.Renamed(choice[at+1:]), true
+			}
+		}
+		if !found {
+			return fmt.Errorf("module %.200q: the crash has no such module without an id%s: %w", name, c.listWithoutID(), catalog.ErrInvalid)
+		}
+	}
+	c.Modules = named
+	return nil
+}
+
+// Renamed returns the module with the name of a file that the user has pushed.
+func (m CrashModule) Renamed(file string) CrashModule {
+	m.Name, m.System, m.Vendor = symid.BaseName(file), false, false
+	return m
+}
+
+func (c *Crash) listWithoutID() string {
+	var names []string
+	for _, m := range c.Modules {
+		if len(m.Keys) == 0 && len(names) < maxNamed {
+			names = append(names, fmt.Sprintf("%.200q", m.Name))
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return ", wanted one like " + strings.Join(names, ", ")
+}
+
+// NoFileOfName ends the problem of a module without an id whose name the cluster does not know.
+const NoFileOfName = "no good package has a file with its name"

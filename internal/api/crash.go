@@ -45,6 +45,8 @@ type CrashModule struct {
 	System  bool        `json:"system,omitempty"` // as in ModuleReport
 	Vendor  bool        `json:"vendor,omitempty"`
 	Problem string      `json:"problem,omitempty"` // why it has no keys
+	// Timestamp is from the header of a Windows image. It selects the build of a module without keys. 0 if the report does not tell.
+	Timestamp uint32 `json:"timestamp,omitempty"`
 	// CodeStart and CodeEnd are the offsets between which all its executable memory lies. Both are 0 if the dump does not tell.
 	CodeStart Hex `json:"code_start,omitempty"`
 	CodeEnd   Hex `json:"code_end,omitempty"`

@@ -31,6 +31,7 @@ type build struct {
 	id    string
 	first api.ModuleBuild
 	keys  []api.ModuleKey
+	stamp uint32 // of its Windows image, or 0 if no file tells
 }
 
 // selectPackages returns the good packages with the product and version of a crash, or one more than maxPackages of them.
@@ -75,6 +76,9 @@ func (j *job) identify(ctx context.Context, m *module) error {
 			}
 			fit = addBuilds(fit, files, j.crash.System)
 		}
+	}
+	if m.Timestamp != 0 {
+		return j.identifyByStamp(ctx, m, names, fit, len(packages))
 	}
 	if len(fit) == 1 && len(packages) <= maxPackages && (j.crash.Version != "" || fit[0].first.Version == "") {
 		m.Keys, m.Problem, m.arch = fit[0].keys, "", fit[0].first.File.Arch
@@ -200,6 +204,7 @@ func addBuilds(builds []build, files []view.Build, system api.SystemInfo) []buil
 				first := api.ModuleBuild{File: file, Package: p.ID, Product: p.Product, Version: p.Version, State: p.State, OpenedAt: p.OpenedAt}
 				at, builds = len(builds), append(builds, build{id: id, first: first})
 			}
+			builds[at].stamp = cmp.Or(builds[at].stamp, stampOf(f.File))
 			for _, k := range keys {
 				if !slices.Contains(builds[at].keys, k) {
 					builds[at].keys = append(builds[at].keys, k)

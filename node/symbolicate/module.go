@@ -7,6 +7,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/calls"
 	"symkeep/internal/symfile/cfi"
 )
 
@@ -100,6 +102,20 @@ func (m *Module) Rule(ctx context.Context, offset uint64) (cfi.Rule, error) {
 		}
 	}
 	return nil, nil
+}
+
+// HasCalls reports whether the module has a file with its code, so that Sites knows all calls.
+func (m *Module) HasCalls() bool { return slices.ContainsFunc(m.parts, (*part).hasCalls) }
+
+func (p *part) hasCalls() bool { return p.index.Info().Calls }
+
+// Sites returns the calls and possible tail calls that end within a range of offsets.
+func (m *Module) Sites(ctx context.Context, ends symfile.Range) ([]calls.Site, error) {
+	i := slices.IndexFunc(m.parts, (*part).hasCalls)
+	if i < 0 {
+		return nil, nil
+	}
+	return read(ctx, m.s, m.parts[i], func(x *index) ([]calls.Site, error) { return x.Sites(ends) })
 }
 
 // Candidates returns the functions with a name in all files, as addrmap.Index.Candidates does, so it may repeat a function.

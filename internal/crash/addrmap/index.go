@@ -17,7 +17,7 @@ import (
 
 // Version is the version of the format. It also changes if the same file would give a better index, so a cache of indexes has
 // it in their names.
-const Version = 4
+const Version = 5
 
 // ErrDamaged is wrapped by the errors about the content of an index. The caller should delete the index and build it again.
 var ErrDamaged = errors.New("damaged index")
@@ -35,6 +35,7 @@ const (
 	textTable
 	nameTable
 	ruleTable
+	siteTable
 	tableCount
 )
 
@@ -62,7 +63,8 @@ type Info struct {
 	Lines     bool
 	Symbols   bool // that name code which no function covers
 	Rules     bool
-	RuleBytes int64 // the size of the pages with rules
+	Calls     bool  // the file had the code, so that Sites knows all calls
+	RuleBytes int64 // the size of the pages that only unwinding needs: rules and calls
 	Damaged   int   // how many parts of the file, such as units or modules, were left out because they are damaged
 }
 
@@ -124,12 +126,12 @@ func (x *Index) decodeDirectory(directory string, end int64) bool {
 				return false
 			}
 			x.tables[t][i] = slot{first: first, offset: offset, size: int(size), sum: uint32(d.number())}
-			offset += int64(size)
+			if offset += int64(size); t >= ruleTable {
+				x.info.RuleBytes += int64(size)
+			}
 		}
 	}
-	if rules := x.tables[ruleTable]; len(rules) > 0 {
-		x.info.Rules, x.info.RuleBytes = true, offset-rules[0].offset
-	}
+	x.info.Rules, x.info.Calls = len(x.tables[ruleTable]) > 0, len(x.tables[siteTable]) > 0
 	return !d.failed && d.left() == 0 && offset == end
 }
 

@@ -21,6 +21,7 @@ type Writer struct {
 	nameless []part
 	symbols  []debuginfo.Symbol
 	rules    rules
+	sites    sites
 	has      uint64
 }
 
@@ -103,6 +104,7 @@ func (w *Writer) Finish(out io.Writer) error {
 	w.texts.write(pages)
 	w.writeNames(pages)
 	w.rules.write(pages)
+	w.sites.write(pages)
 	return pages.close()
 }
 

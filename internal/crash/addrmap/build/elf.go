@@ -24,7 +24,14 @@ func readELF(in Input, w *addrmap.Writer) error {
 	if w.Damaged += damaged; err != nil {
 		return err
 	}
-	return f.CodeSymbols(w.Base, w)
+	if err := f.CodeSymbols(w.Base, w); err != nil {
+		return err
+	}
+	code, err := f.Calls(w.Base)
+	if err != nil {
+		return err
+	}
+	return w.AddCalls(code)
 }
 
 // elfBase returns the address of the first PT_LOAD segment.

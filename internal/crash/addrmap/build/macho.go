@@ -29,7 +29,10 @@ func readMachO(in Input, w *addrmap.Writer) error {
 	if w.Damaged += damaged; err != nil {
 		return err
 	}
-	return s.CodeSymbols(w.Base, w)
+	if err := s.CodeSymbols(w.Base, w); err != nil {
+		return err
+	}
+	return w.AddCalls(s.Calls(w.Base))
 }
 
 func sliceOf(f *macho.File, uuid symid.GUID) (*macho.Slice, error) {

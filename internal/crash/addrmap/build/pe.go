@@ -26,6 +26,8 @@ func readPE(in Input, w *addrmap.Writer) error {
 		return err
 	}
 	damaged, err = f.DWARFRules(w)
-	w.Damaged += damaged
-	return err
+	if w.Damaged += damaged; err != nil {
+		return err
+	}
+	return w.AddCalls(f.Calls())
 }

@@ -3,6 +3,7 @@ package stacks
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
@@ -20,6 +21,7 @@ type call struct {
 	api.CrashFrame
 	trust     api.Trust
 	outermost bool
+	damaged   bool
 }
 
 // threads returns the stacks of all threads. It begins with the crashing thread, so that no limit of the answer affects it.
@@ -78,7 +80,7 @@ func (j *job) calls(ctx context.Context, threads []int) ([][]call, error) {
 			calls[n] = append(calls[n], c)
 		}
 		for _, f := range walked[n] {
-			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Guess: f.Guess, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost}
+			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Guess: f.Guess, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost, f.Damaged}
 			if f.Module >= 0 {
 				c.Offset -= j.modules[f.Module].Base
 			}
@@ -111,7 +113,7 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		}
 	}
 	s.FrameCount = len(s.Frames)
-	s.Incomplete = cmp.Or(t.Incomplete, whyIncomplete(t, calls))
+	s.Incomplete = cmp.Or(t.Incomplete, j.whyIncomplete(t, calls))
 	if s.FrameCount < len(calls) {
 		s.Incomplete = "the answer has no room for more frames"
 	}
@@ -120,17 +122,28 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 	return s, nil
 }
 
-// whyIncomplete says why the walk of a thread may have ended before its outermost frame.
-func whyIncomplete(t api.CrashThread, calls []call) string {
+// whyIncomplete says why the walk of a thread may have lost frames, or may have ended before its outermost frame.
+func (j *job) whyIncomplete(t api.CrashThread, calls []call) string {
 	switch {
-	case len(t.Frames) > 0 || len(calls) == 0 || calls[len(calls)-1].outermost:
+	case len(t.Frames) > 0 || len(t.Registers)+len(t.Stack) == 0:
+		return ""
+	case len(calls) == 0:
+		return "the dump lacks the registers of the thread"
+	}
+	last := calls[len(calls)-1]
+	switch damaged := slices.IndexFunc(calls, func(c call) bool { return c.damaged }); {
+	case damaged >= 0:
+		return fmt.Sprintf("frame %d has no valid return address, so the program has probably overwritten its stack", damaged)
+	case last.outermost:
 		return ""
 	case len(calls) == unwind.MaxFrames:
 		return "the answer has no room for more frames"
 	case t.Cut || len(t.Stack)+len(t.Interrupted) == 0:
 		return "the dump lacks the outer part of the stack"
+	case last.Module < 0:
+		return "the last frame is in no module, so it has no unwind rule"
 	}
-	return ""
+	return fmt.Sprintf("no unwind rule of %.200s leads to the caller of the last frame", j.modules[last.Module].Name)
 }
 
 // frame names a call.

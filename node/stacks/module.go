@@ -12,7 +12,6 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
-	"symkeep/internal/crash/unwind"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
 )
@@ -94,23 +93,6 @@ func (j *job) closeModules() {
 			m.files.Close()
 		}
 	}
-}
-
-// unwinding adapts the files of a module to one call of unwind.Walk, with the context of that call.
-type unwinding struct {
-	ctx   context.Context
-	files Module
-}
-
-func (u unwinding) Rule(offset uint64) (cfi.Rule, error) { return u.files.Rule(u.ctx, offset) }
-
-func (u unwinding) Function(offset uint64) (start uint64, ok bool, err error) {
-	l, err := u.files.Lookup(u.ctx, offset)
-	return l.Entry, l.Function != "", err
-}
-
-func (u unwinding) Has() unwind.Files {
-	return unwind.Files{Debug: u.files.HasLines(), Image: u.files.HasRules()}
 }
 
 // describeModules returns all modules for the answer, and why a retry may find more symbols.

@@ -278,14 +278,19 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestIncompleteStack says that frames may be missing if the sender or the dump has cut a stack.
+// TestIncompleteStack says why frames may be missing if a walk ends before the outermost frame.
 func TestIncompleteStack(t *testing.T) {
 	crash := crashWith("app")
 	crash.Threads = slices.Repeat([]api.CrashThread{chain(0x100110, 0x100120)}, 3)
 	crash.Threads[1].Cut, crash.Threads[2].Stack = true, nil
 	s, err := cluster{}.stacks(t, crash)
-	if err != nil || s.Threads[0].Truncated || !s.Threads[1].Truncated || !s.Threads[2].Truncated {
-		t.Errorf("threads = %+v, %v, want all but the first truncated", s.Threads, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"no unwind rule of app", "the dump lacks", "the dump lacks"} {
+		if got := s.Threads[i]; !got.Truncated || got.Certain || !strings.HasPrefix(got.Incomplete, want) {
+			t.Errorf("thread %d is incomplete because %q, want %q", i, got.Incomplete, want)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package unwind
 
 import (
 	"cmp"
+	"iter"
 
 	"symkeep/internal/api"
 	"symkeep/internal/symfile/cfi"
@@ -30,18 +31,33 @@ func (w *walker) byFramePointer(f *frame) *frame {
 	caller.Set(w.arch.PC, ret&w.addressMask)
 	caller.Set(w.arch.SP, record+2*w.arch.Word)
 	caller.doubt = max(0, f.doubt-1)
+	if w.contradictsCalls(f, caller) {
+		return nil
+	}
 	if f.doubt > 0 || w.mayBelongToCaller(f, record) {
-		return cmp.Or(w.scan(f, record, inFunction), caller)
+		return cmp.Or(w.firstUnchecked(f, record, inFunction), caller)
 	}
 	return caller
 }
 
-// startsThread reports whether f is the function with which Windows starts a thread on x86 or arm64. It has a small frame with an
-// empty record. The stack above it has addresses of code that a scan would take for callers.
+// contradictsCalls reports whether the calls of the modules show a frame between f and the caller in a record, or refute that caller.
+func (w *walker) contradictsCalls(f, caller *frame) bool {
+	if w.keepsFramePointers() && f.doubt == 0 && w.fit(f, caller) != impossible {
+		return false
+	}
+	next := w.anchorOf(f)
+	if next != nil && w.sp(next) <= w.sp(caller) {
+		return w.sp(next) < w.sp(caller)
+	}
+	return !w.keepsFramePointers() && w.has(w.instruction(caller)).Calls
+}
+
+// startsThread reports whether f is the function with which a system that keeps frame pointers starts a thread. It has a small
+// frame with an empty record. The stack above it has addresses of code that a scan would take for callers.
 func (w *walker) startsThread(f *frame) bool {
 	const maxFrame = 64
 	record, known := f.Value(w.arch.FP)
-	if !w.windows || w.arch == cfi.X64 || !known || f.Interrupted || record-w.sp(f) > maxFrame {
+	if !w.keepsFramePointers() || !w.inThreadLibrary(f) || !known || f.Interrupted || record-w.sp(f) > maxFrame {
 		return false
 	}
 	next, _ := w.word(record)
@@ -92,34 +108,50 @@ func (w *walker) mayBelongToCaller(f *frame, record uint64) bool {
 	return false
 }
 
-// withLostFP returns f with a guess of its frame pointer, if a scan has lost it. Either the functions in between have not changed
-// the register, or one of them has saved it. The guess must point to a record.
-func (w *walker) withLostFP(f *frame) *frame {
+// lostFPs yields f with each guess of its frame pointer, if a scan has lost it. Either the functions in between have not changed
+// the register, or one of them has saved it. A guess must point to a record.
+func (w *walker) lostFPs(f *frame) iter.Seq[*frame] {
 	const wordsPerStep = 32
-	if _, known := f.Value(w.arch.FP); known {
-		return f
-	}
-	sp, fp := w.sp(f), w.lastFP
-	for words := uint64(2); fp < sp || !w.isRecord(fp); words++ {
-		distance := words * w.arch.Word
-		if distance > maxSlack || sp-distance < w.lastFPAt || words%wordsPerStep == 0 && !w.spend() {
-			return f
+	return func(yield func(*frame) bool) {
+		if _, known := f.Value(w.arch.FP); known {
+			yield(f)
+			return
 		}
-		fp, _ = w.word(sp - distance)
+		sp, fp := w.sp(f), w.lastFP
+		for words := uint64(2); ; words++ {
+			if fp >= sp && w.isRecord(fp) {
+				guess := *f
+				if guess.Set(w.arch.FP, fp); !yield(&guess) {
+					return
+				}
+			}
+			distance := words * w.arch.Word
+			if distance > maxSlack || sp-distance < w.lastFPAt || words%wordsPerStep == 0 && !w.spend() {
+				return
+			}
+			fp, _ = w.word(sp - distance)
+		}
 	}
-	guess := *f
-	guess.Set(w.arch.FP, fp)
-	return &guess
 }
 
-// byRuleWithLostFP applies a rule with a guessed frame pointer. It returns nil if that does not help.
-func (w *walker) byRuleWithLostFP(f *frame, rule cfi.Rule) *frame {
-	caller, _ := w.apply(w.withLostFP(f), rule)
-	if caller == nil || w.codeAt(w.instruction(caller)) == nil {
-		return nil
+// withLostFP returns the first result of lostFPs, or else f.
+func (w *walker) withLostFP(f *frame) *frame {
+	for guess := range w.lostFPs(f) {
+		return guess
 	}
-	caller.trust = api.TrustFramePointer
-	return w.orRival(f, caller)
+	return f
+}
+
+// byRuleWithLostFP applies a rule with the first guess of the frame pointer that leads to a possible caller, or returns nil.
+func (w *walker) byRuleWithLostFP(f *frame, rule cfi.Rule) *frame {
+	for guess := range w.lostFPs(f) {
+		caller, _ := w.apply(guess, rule)
+		if caller != nil && w.codeAt(w.instruction(caller)) != nil && w.fit(f, caller) != impossible {
+			caller.trust = api.TrustFramePointer
+			return caller
+		}
+	}
+	return nil
 }
 
 // byRuleWithLooseSP applies a rule of arm64 that needs the exact stack pointer. If the function has a frame record, the rule
@@ -146,7 +178,7 @@ func (w *walker) byRuleWithLooseSP(f *frame, rule cfi.Rule) *frame {
 		}
 	}
 	for sp := (w.sp(f) + 15) &^ 15; sp-w.sp(f) < maxSlack && w.spend(); sp += 16 {
-		if caller := try(sp, api.TrustScan); caller != nil && w.weigh(caller) > refuted {
+		if caller := try(sp, api.TrustScan); caller != nil && w.fit(f, caller) != impossible && w.weigh(caller) > refuted {
 			return caller
 		}
 	}

@@ -2,13 +2,17 @@ package unwind
 
 import (
 	"cmp"
+	"errors"
 	"math/bits"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/calls"
 	"symkeep/internal/symfile/cfi"
 )
 
@@ -17,6 +21,9 @@ const (
 	lastAddress    = 1 << 48 // programs get higher addresses only if they ask for them
 	minAddressBits = 36      // iOS has the smallest address space of the systems for arm64
 )
+
+// threadLibraries matches the modules with which systems start threads.
+var threadLibraries = regexp.MustCompile(`(?i)^(?:ntdll\.dll|kernel32\.dll|dyld|libdyld\.dylib|libsystem_pthread\.dylib|lib(?:c|pthread)[-.\d]*\.so[.\d]*|ld-musl-.*)$`)
 
 // A process answers questions about addresses of code, and loads modules when an answer needs them. After an error of a module,
 // it answers as if it had no files, and the walk ends.
@@ -27,20 +34,23 @@ type process struct {
 	modules        []*module // by address
 	load           func(int) (Module, error)
 	err            error
-	work           int // steps that guesses have taken
+	work           int                       // steps that guesses have taken
+	tails          map[uint64][]calls.Callee // the results of tailCalls, by the address of the function
 }
 
 type module struct {
-	index       int
-	image, code symfile.Range
-	vdso        bool
-	loaded      bool
-	files       Module // nil if the cluster has none
+	index         int
+	image, code   symfile.Range
+	name          string
+	vdso          bool
+	startsThreads bool
+	loaded        bool
+	files         Module // nil if the cluster has none
 }
 
 func newProcess(crash *api.Crash, load func(int) (Module, error)) *process {
 	os := crash.System.OS
-	p := &process{arch: cfi.ArchOf(crash.System.CPU), load: load, addressMask: ^uint64(0),
+	p := &process{arch: cfi.ArchOf(crash.System.CPU), load: load, addressMask: ^uint64(0), tails: map[uint64][]calls.Callee{},
 		windows: strings.HasPrefix(os, "Windows"), apple: strings.HasPrefix(os, "Mac") || os == "iOS"}
 	highest := uint64(0)
 	for i, m := range crash.Modules {
@@ -52,7 +62,8 @@ func newProcess(crash *api.Crash, load func(int) (Module, error)) *process {
 		if m.CodeEnd > m.CodeStart {
 			code = symfile.RangeAt(uint64(m.Base+m.CodeStart), uint64(m.CodeEnd-m.CodeStart))
 		}
-		p.modules = append(p.modules, &module{index: i, image: image, code: code, vdso: m.Name == "[vdso]" || strings.HasPrefix(m.Name, "linux-gate.so")})
+		p.modules = append(p.modules, &module{index: i, image: image, code: code, name: m.Name, startsThreads: threadLibraries.MatchString(m.Name),
+			vdso: m.Name == "[vdso]" || strings.HasPrefix(m.Name, "linux-gate.so")})
 		highest = max(highest, image.End-1)
 	}
 	slices.SortStableFunc(p.modules, func(a, b *module) int { return cmp.Compare(a.image.Start, b.image.Start) })
@@ -114,24 +125,38 @@ func (p *process) ruleAt(addr uint64) (rule cfi.Rule) {
 	return rule
 }
 
-// functionAt returns the address at which the function that covers addr starts, or 0.
-func (p *process) functionAt(addr uint64) uint64 {
-	files, offset := p.filesAt(addr)
-	if files == nil {
-		return 0
+// locate returns the function that covers addr, with offsets in its module.
+func (p *process) locate(addr uint64) (l addrmap.Location) {
+	if files, offset := p.filesAt(addr); files != nil {
+		l, p.err = files.Lookup(offset)
 	}
-	start, ok, err := files.Function(offset)
-	if p.err = err; !ok {
-		return 0
-	}
-	return addr - offset + start
+	return l
 }
 
-// IsReturn reports whether v may follow a call. It must lie in the code of a module, and in a function if those are known.
+// functionAt returns the address at which the function that covers addr starts, or 0.
+func (p *process) functionAt(addr uint64) uint64 {
+	if l := p.locate(addr); l.Function != "" {
+		return p.codeAt(addr).image.Start + l.Entry
+	}
+	return 0
+}
+
+// hasNoCaller reports whether the rule for addr says that its function starts a thread.
+func (p *process) hasNoCaller(addr uint64) bool {
+	_, err := p.ruleAt(addr).Caller(p.arch, &cfi.Frame{}, addresses{})
+	return errors.Is(err, cfi.ErrOutermost)
+}
+
+// IsReturn reports whether v may follow a call. It must lie in the code of a module. As far as they are known, it must also follow
+// one of its calls, or lie in one of its functions.
 func (p *process) IsReturn(v uint64) bool {
 	call := v&p.addressMask - 1
 	if p.codeAt(call) == nil || p.arch == cfi.ARM64 && v%4 != 0 {
 		return false
+	}
+	if p.has(call).Calls {
+		_, ok := p.callAt(call + 1)
+		return ok || p.hasNoCaller(call) // runtimes fake the outermost call
 	}
 	// Compilers for Windows pad a call that ends a function, so the start of a function is only a pointer to it.
 	if p.windows && p.functionAt(call+1) == call+1 {

@@ -1,7 +1,9 @@
 package unwind
 
 import (
+	"cmp"
 	"errors"
+	"iter"
 
 	"symkeep/internal/api"
 	"symkeep/internal/symfile/cfi"
@@ -12,6 +14,7 @@ const (
 	maxWork       = 16 * maxThreadWork // the same for all threads
 	lookahead     = 32                 // callers that can refute a guess
 	doubtfulSteps = 3                  // longer chains of remnants rarely survive
+	lastSlot      = ^uint64(0)
 )
 
 // An evidence says how much speaks for a guessed frame.
@@ -19,30 +22,52 @@ type evidence int
 
 const (
 	refuted    evidence = iota
+	unexpected          // its callers end in another module, which probably does not call that function
 	noFiles             // the cluster has no files of its module
 	inFunction          // it is in a function
 	confirmed           // its rule leads to another return address
+	rooted              // the rules lead on to main, to the outermost frame, or further than remnants do
 )
 
-// scan returns the frame of the first value on the stack of f, below the address end, that looks like a return address and
-// has at least the wanted evidence. It returns nil if there is none.
-func (w *walker) scan(f *frame, end uint64, wanted evidence) *frame {
-	for slot := w.firstSlot(f); slot < end && w.err == nil && w.work < w.workLimit; slot += w.arch.Word {
-		ret, ok := w.word(slot)
-		if !ok {
-			break
+// byScan returns the next value on the stack that is probably a return address, or nil.
+func (w *walker) byScan(f *frame) *frame {
+	next, end := w.anchorOf(f), lastSlot
+	if next != nil {
+		end = w.sp(next) - w.arch.Word
+	}
+	return cmp.Or(w.firstUnchecked(f, end, noFiles), next)
+}
+
+// candidates yields a frame for each value on the stack of f, below the address end, that looks like a return address.
+func (w *walker) candidates(f *frame, end uint64) iter.Seq[*frame] {
+	const wordsPerStep = 256
+	return func(yield func(*frame) bool) {
+		for slot := w.firstSlot(f); slot < end && w.err == nil && w.work < w.workLimit; slot += w.arch.Word {
+			ret, ok := w.word(slot)
+			if !ok || slot%(wordsPerStep*w.arch.Word) == 0 && !w.spend() {
+				return
+			}
+			ret &= w.addressMask
+			sp := slot + w.arch.Word
+			signal := ret >= firstAddress && w.signalAt(sp) != nil
+			if !signal && (w.codeAt(ret-1) == nil || !w.spend() || !w.fitsCall(f, ret, sp) || !w.IsReturn(ret) || w.isFunctionPointer(ret)) {
+				continue
+			}
+			c := &frame{trust: api.TrustScan, looseSP: w.arch == cfi.ARM64 && !signal, doubt: doubtfulSteps, signal: signal}
+			c.Set(w.arch.PC, ret)
+			if c.Set(w.arch.SP, sp); !yield(c) {
+				return
+			}
 		}
-		ret &= w.addressMask
-		sp := slot + w.arch.Word
-		signal := ret >= firstAddress && w.signalAt(sp) != nil
-		if !signal && (w.codeAt(ret-1) == nil || !w.spend() || !w.fitsCall(f, ret, sp)) {
-			continue
-		}
-		caller := &frame{trust: api.TrustScan, looseSP: w.arch == cfi.ARM64 && !signal, doubt: doubtfulSteps}
-		caller.Set(w.arch.PC, ret)
-		caller.Set(w.arch.SP, sp)
-		if signal || !w.isFunctionPointer(ret) && w.weigh(caller) >= wanted {
-			return caller
+	}
+}
+
+// firstUnchecked returns the first candidate below the address end that is in a module with unknown calls, and has at least the
+// wanted evidence. It returns nil if there is none.
+func (w *walker) firstUnchecked(f *frame, end uint64, wanted evidence) *frame {
+	for c := range w.candidates(f, end) {
+		if c.signal || !w.has(w.instruction(c)).Calls && w.weigh(c) >= wanted {
+			return c
 		}
 	}
 	return nil
@@ -50,16 +75,15 @@ func (w *walker) scan(f *frame, end uint64, wanted evidence) *frame {
 
 // orRival returns the caller by the rule of f, unless f is doubtful and a scan finds another frame before it. Remnants of earlier
 // calls can form a chain that joins the real one, and passes its innermost function. It is better to show both than to lose that
-// function.
+// function. If the calls of the module are known, they have refuted such a chain.
 func (w *walker) orRival(f, caller *frame) *frame {
-	if f.doubt == 0 {
+	if f.doubt == 0 || caller == nil || w.has(w.instruction(f)).Calls {
 		return caller
 	}
 	caller.doubt = f.doubt - 1
-	end := w.sp(caller) - w.arch.Word
-	for rival := w.scan(f, end, confirmed); rival != nil; rival = w.scan(rival, end, confirmed) {
+	for rival := range w.candidates(f, w.sp(caller)-w.arch.Word) {
 		// A rival in the same function is the remnant of one of its own calls.
-		if start := w.functionAt(w.instruction(rival)); start != 0 && start != w.functionAt(w.instruction(f)) {
+		if start := w.functionAt(w.instruction(rival)); start != 0 && start != w.functionAt(w.instruction(f)) && w.weigh(rival) >= confirmed {
 			return rival
 		}
 	}
@@ -101,12 +125,13 @@ func (w *walker) fitsCall(f *frame, ret, sp uint64) bool {
 // isFunctionPointer reports whether v is more likely a pointer to a function than the address after a call that ends the function
 // before. Calls that never return, such as those of abort, are the innermost ones in their module.
 func (w *walker) isFunctionPointer(v uint64) bool {
-	return w.visited[w.codeAt(v)] && w.functionAt(v) == v
+	return !w.has(v-1).Calls && w.visited[w.codeAt(v)] && w.functionAt(v) == v
 }
 
 // weigh follows the rules from a guessed frame, as far as there are any. They refute most remnants of earlier calls, because later
-// calls have overwritten the frames of their callers.
+// calls have overwritten the frames of their callers, or have gone to other functions.
 func (w *walker) weigh(f *frame) evidence {
+	const longChain = 3
 	switch {
 	case !w.IsReturn(w.pc(f)):
 		return refuted
@@ -114,16 +139,15 @@ func (w *walker) weigh(f *frame) evidence {
 		return noFiles
 	}
 	found := inFunction
-	for depth := 0; depth < lookahead && w.spend(); depth++ {
+	for depth := range lookahead {
 		rule := w.ruleAt(w.instruction(f))
-		if rule == nil {
-			break
+		if rule == nil || !w.spend() {
+			return found
 		}
-		caller, err := w.apply(f, rule)
-		if depth == 0 && errors.Is(err, cfi.ErrUnknown) && !f.looseSP {
-			caller, err = w.apply(w.withLostFP(f), rule)
-		}
+		caller, err := w.probe(f, rule)
 		switch {
+		case errors.Is(err, cfi.ErrOutermost):
+			return rooted
 		case err != nil:
 			return found
 		case caller == nil:
@@ -131,19 +155,54 @@ func (w *walker) weigh(f *frame) evidence {
 		case caller.Interrupted || w.signalAt(w.sp(caller)) != nil:
 			return confirmed
 		case !w.IsReturn(w.pc(caller)):
-			if depth > 0 && w.isRoot(caller) {
-				return inFunction
-			}
+			return w.weighEnd(f, caller, depth)
+		case w.fit(f, caller) == impossible:
 			return refuted
+		case w.isMain(caller) && w.fit(f, caller) == exact:
+			return rooted
+		case depth < longChain && !w.has(w.instruction(caller)).Calls && w.isInternal(f):
+			return unexpected
 		}
 		f, found = caller, confirmed
 	}
-	return found
+	return rooted
 }
 
-// isRoot reports whether a chain of rules may end at f, which is in no function. Windows starts a thread with the return
-// address 0, and generated code has no rules, but usually a frame pointer.
-func (w *walker) isRoot(f *frame) bool {
-	fp, known := f.Value(w.arch.FP)
-	return w.windows && w.pc(f) == 0 || w.mayBeGenerated(w.pc(f)) && (!known || w.isRecord(fp))
+// probe is apply for a guessed frame, which may lack its frame pointer.
+func (w *walker) probe(f *frame, rule cfi.Rule) (*frame, error) {
+	caller, err := w.apply(f, rule)
+	if _, known := f.Value(w.arch.FP); known || f.looseSP || !errors.Is(err, cfi.ErrUnknown) {
+		return caller, err
+	}
+	if caller = w.byRuleWithLostFP(f, rule); caller != nil {
+		return caller, nil
+	}
+	_, withAllMemory := rule.Caller(w.arch, &f.Frame, addresses{})
+	if withAllMemory != nil && w.has(w.instruction(f)).Calls && !w.windows { // Windows also uses other registers, and no records
+		return nil, nil
+	}
+	return nil, err
+}
+
+// weighEnd judges a chain of rules that has led from f to a caller without a return address, after depth other steps. Windows starts
+// a thread with the return address 0. Generated code has no rules, but usually frame pointers.
+func (w *walker) weighEnd(f, caller *frame, depth int) evidence {
+	fp, known := w.withLostFP(caller).Value(w.arch.FP)
+	next, _ := w.word(fp + w.arch.Word)
+	switch {
+	case w.pc(caller) == 0 && w.hasStartName(f):
+		return rooted
+	case w.pc(caller) == 0 && w.windows && depth > 0 && w.inThreadLibrary(f):
+		return inFunction
+	case !w.mayBeGenerated(w.pc(caller)):
+		return refuted
+	case known && w.isRecord(fp) && w.mayBeGenerated(next):
+		return inFunction
+	case depth > 0 && (!known || w.isRecord(fp)):
+		if w.has(w.instruction(f)).Calls {
+			return unexpected
+		}
+		return inFunction
+	}
+	return refuted
 }

@@ -1,6 +1,8 @@
 package unwind
 
 import (
+	"slices"
+
 	"symkeep/internal/api"
 	"symkeep/internal/symfile/cfi"
 )
@@ -13,6 +15,22 @@ func (w *walker) keepsFramePointers() bool {
 
 // alignsCalls reports whether the ABI wants a return address on the stack to end at a multiple of 16.
 func (w *walker) alignsCalls() bool { return w.arch == cfi.X64 || w.arch == cfi.X86 && !w.windows }
+
+// startNames are the functions with which systems start a thread. Some have no rule that says so.
+var startNames = []string{"_start", "RtlUserThreadStart", "_RtlUserThreadStart"}
+
+func (w *walker) hasStartName(f *frame) bool {
+	return slices.Contains(startNames, w.locate(w.instruction(f)).Function)
+}
+
+// inThreadLibrary reports whether the return address 0 may be the mark of the system for the outermost frame. Elsewhere, it is more
+// likely that the program has overwritten its stack with zeros.
+func (w *walker) inThreadLibrary(f *frame) bool {
+	m := w.codeAt(w.instruction(f))
+	return m != nil && m.startsThreads
+}
+
+func (w *walker) isMain(f *frame) bool { return w.locate(w.instruction(f)).Function == "main" }
 
 // systemCall is the rule of __kernel_vsyscall while the kernel runs. All waiting threads of x86 are in this function of the vDSO.
 var systemCall = new(cfi.Builder).Restore(cfi.EBP, cfi.ESP, 0).Restore(cfi.EIP, cfi.ESP, 12).Current(cfi.ESP, 16).Set(cfi.ESP).Rule()
@@ -55,9 +73,13 @@ func (w *walker) byLeaf(f *frame) *frame {
 		plausible = w.IsReturn(ret)
 	case w.arch == cfi.ARM64:
 		caller.looseSP = true
-		plausible = !w.hasCalled(f, ret) && w.IsReturn(ret)
+		plausible = !w.hasCalled(f, ret) && w.IsReturn(ret) && w.fit(f, caller) != impossible
 	case w.codeAt(pc) == nil || w.alignsCalls() && w.sp(caller)%16 == 0:
-		plausible = w.weigh(caller) > refuted
+		if w.has(ret - 1).Calls { // the callers may be overwritten, because f may be a function such as memcpy
+			plausible = w.IsReturn(ret) && w.fit(f, caller) != impossible
+		} else {
+			plausible = w.weigh(caller) > refuted
+		}
 	}
 	if !plausible {
 		return nil

@@ -1,7 +1,8 @@
 // Package unwind computes the frames of threads from their registers and stacks, on x86, x64 and arm64.
 //
 // It finds the caller of a frame in the first of these ways that gives a plausible result: by the rule of the module, by the
-// layout that the system defines for signal frames and leaf functions, by the frame pointer, and by a scan of the stack.
+// layout that the system defines for signal frames and leaf functions, by the frame pointer, and by a scan of the stack. It checks
+// a guess against the call before its address (calls.go, anchor.go), and says which frames remain guesses (guess.go).
 // Registers and stacks come from clients, so the work for each thread is bounded, whatever they contain.
 package unwind
 
@@ -10,6 +11,9 @@ import (
 	"fmt"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/calls"
 	"symkeep/internal/symfile/cfi"
 )
 
@@ -20,8 +24,10 @@ const MaxFrames = 1024
 type Module interface {
 	// Rule returns the rule for the instruction at offset, or nil. The rules of the image come before those of the debug file.
 	Rule(offset uint64) (cfi.Rule, error)
-	// Function returns the offset at which the function or symbol that covers offset starts, and false if none does.
-	Function(offset uint64) (start uint64, ok bool, err error)
+	// Lookup returns the function or symbol that covers offset. It has no name if none does.
+	Lookup(offset uint64) (addrmap.Location, error)
+	// Sites returns the calls and possible tail calls that end within a range.
+	Sites(ends symfile.Range) ([]calls.Site, error)
 	// Has says which files the indexes were made of.
 	Has() Files
 }
@@ -30,6 +36,7 @@ type Module interface {
 type Files struct {
 	Debug bool // a debug file or Breakpad file, so that all functions are known
 	Image bool // the image or a Breakpad file with rules, so that all rules are known
+	Calls bool // the image, so that all calls are known
 }
 
 // A Frame is a call that has not returned.
@@ -41,8 +48,10 @@ type Frame struct {
 	Return bool
 	// Guess says why the frame may be wrong, or why frames may be missing in front of it. It is empty if the frame is certain.
 	Guess string
-	// Outermost says that the rule of the frame gives it no caller, so the stack is complete.
+	// Outermost says that the frame has started the thread, so the stack is complete.
 	Outermost bool
+	// Damaged says that the rule of the frame leads to no return address, for example after an overflow of a buffer.
+	Damaged bool
 }
 
 // Walk returns the frames of the threads of the crash that have registers, by the index of the thread, the innermost frame first.

@@ -11,7 +11,10 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/unwind"
+	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/calls"
 	"symkeep/internal/symfile/cfi"
 )
 
@@ -28,6 +31,7 @@ const (
 type module struct {
 	files unwind.Files
 	rules map[uint64]*cfi.Builder // by the start of the function
+	sites []calls.Site
 }
 
 func (m module) Has() unwind.Files { return m.files }
@@ -39,9 +43,16 @@ func (m module) Rule(offset uint64) (cfi.Rule, error) {
 	return nil, nil
 }
 
-// Function leaves out the function at 0x1e00.
-func (m module) Function(offset uint64) (uint64, bool, error) {
-	return offset &^ 0xff, offset&^0xff != 0x1e00, nil
+// Lookup leaves out the function at 0x1e00.
+func (m module) Lookup(offset uint64) (l addrmap.Location, _ error) {
+	if start := offset &^ 0xff; start != 0x1e00 {
+		l = addrmap.Location{Function: fmt.Sprintf("f%x", start), File: "a.c", Entry: start, Size: 0x100}
+	}
+	return l, nil
+}
+
+func (m module) Sites(ends symfile.Range) ([]calls.Site, error) {
+	return slices.DeleteFunc(slices.Clone(m.sites), func(s calls.Site) bool { return s.End < ends.Start || s.End >= ends.End }), nil
 }
 
 func rule() *cfi.Builder { return new(cfi.Builder) }
@@ -56,7 +67,7 @@ func framed(a *cfi.Arch) *cfi.Builder {
 }
 
 func withRules(rules map[uint64]*cfi.Builder) unwind.Module {
-	return module{unwind.Files{Debug: true, Image: true}, rules}
+	return module{files: unwind.Files{Debug: true, Image: true}, rules: rules}
 }
 
 var (
@@ -90,7 +101,7 @@ func (s scene) crash() *api.Crash {
 	for _, base := range []api.Hex{app, libc, other, vdso} {
 		c.Modules = append(c.Modules, api.CrashModule{Base: base, Size: 0x3000, CodeStart: 0x1000, CodeEnd: 0x2000})
 	}
-	c.Modules[3].Name = "[vdso]"
+	c.Modules[1].Name, c.Modules[3].Name = "libc.so.6", "[vdso]"
 	word := cfi.ArchOf(s.cpu).Word
 	t := api.CrashThread{Registers: s.registers, StackAt: stack, Stack: memory(s.stack, 2048, word)}
 	if s.alt != nil {
@@ -134,9 +145,9 @@ func TestWalk(t *testing.T) {
 			app:       withRules(rules{0x1000: sized(x64, 16), 0x1f00: sized(x64, 8), 0x1100: outermost}),
 			registers: regs{"rip": app + 0x1010, "rsp": stack}, stack: words{8: app + 0x1f00, 16: app + 0x1110}},
 			"401010! context, 401f00! cfi, 401110 cfi"},
-		"a return address of zero": {scene{os: windows, cpu: "amd64", app: withRules(rules{0x1000: sized(x64, 16)}),
-			registers: regs{"rip": app + 0x1010, "rsp": stack}, stack: words{24: app + 0x1110}},
-			"401010! context"},
+		"a return address of zero": {scene{os: windows, cpu: "amd64", libc: withRules(rules{0x1000: sized(x64, 16)}),
+			registers: regs{"rip": libc + 0x1010, "rsp": stack}, stack: words{24: app + 0x1110}},
+			"501010! context"},
 		"a rule that does not move the stack pointer": {scene{os: linux, cpu: "amd64",
 			app:       withRules(rules{0x1000: rule().Const(app+0x1020).Set(cfi.RIP).Current(cfi.RSP, 0).Set(cfi.RSP)}),
 			registers: regs{"rip": app + 0x1010, "rsp": stack}},
@@ -191,7 +202,7 @@ func TestWalk(t *testing.T) {
 			app:       withRules(rules{0x1000: sized(x64, 16), 0x1100: sized(x64, 32), 0x1200: outermost}),
 			registers: regs{"rip": libc + 0x1010, "rsp": stack},
 			stack:     words{8: app + 0x1110, 40: app + 0x1120, 56: app + 0x1020, 72: app + 0x1210}},
-			"501010! context, 401110 scan, 401120 scan, 401020 scan, 401210 cfi"},
+			"501010! context, 401110 scan, 401120 cfi, 401020 scan, 401210 cfi"},
 		"only an outer function has a frame pointer": {scene{os: linux, cpu: "amd64", app: debugOnly,
 			registers: regs{"rip": app + 0x1010, "rsp": stack, "rbp": stack + 48}, stack: words{24: app + 0x1110, 56: app + 0x1210}},
 			"401010! context, 401110 scan, 401210 frame_pointer"},
@@ -295,7 +306,8 @@ func FuzzWalk(f *testing.F) {
 		s.registers = regs{a.Name(a.PC): libc + 0x1010, a.Name(a.SP): api.Hex(sp), a.Name(a.FP): api.Hex(fp)}
 		crash := s.crash()
 		crash.Threads[0].StackAt, crash.Threads[0].Stack = api.Hex(sp&^0xff), data
-		modules := []unwind.Module{withRules(rules{0x1100: rule().Append(code), 0x1200: framed(a)}), nil, debugOnly, nil}
+		modules := []unwind.Module{withRules(rules{0x1100: rule().Append(code), 0x1200: framed(a)}), nil, debugOnly,
+			withCalls(rules{0x1000: rule().Append(code), 0x1100: framed(a)}, call(0x1010, calls.Fatal), callOf(0x1110, 0x1000), call(0x1120, calls.Import))}
 		stacks, err := unwind.Walk(t.Context(), crash, func(i int) (unwind.Module, error) { return modules[i], nil })
 		if err != nil || len(stacks[0]) == 0 || len(stacks[0]) > unwind.MaxFrames {
 			t.Errorf("Walk() = %d frames, %v", len(stacks[0]), err)

@@ -23,6 +23,12 @@ type frame struct {
 	atEntry bool
 	// doubt is the number of further steps in which the walk may still be following remnants of earlier calls.
 	doubt int
+	// signal says that a scan has found a signal frame at SP.
+	signal bool
+	// damaged says that the rule of the frame leads to no return address.
+	damaged bool
+	guess   string // why the step to this frame may be wrong
+	guessed bool   // this step or an earlier one may be wrong
 }
 
 // A region is memory that the dump has.
@@ -39,7 +45,9 @@ type walker struct {
 	lastFP    uint64           // the frame pointer in the last frame that had one
 	lastFPAt  uint64           // the stack pointer in that frame
 	workLimit int              // the value of work at which this thread stops to guess
-	outermost bool             // a rule has ended the walk
+	outermost bool             // the walk has reached the start of the thread
+	pastMain  bool             // the walk has reached the function main
+	anchor    anchor
 }
 
 func newWalker(p *process, t *api.CrashThread) *walker {
@@ -58,15 +66,18 @@ func (w *walker) walk(ctx context.Context, registers map[string]api.Hex) []Frame
 		return nil
 	}
 	var frames []Frame
+	var trail []*frame
 	for switches := 0; switches <= maxSwitches && w.err == nil && ctx.Err() == nil; {
-		if frames = w.record(frames, f); len(frames) == MaxFrames {
+		if frames, trail = w.record(frames, f), append(trail, f); len(frames) == MaxFrames {
 			break
 		}
 		caller := w.caller(f)
+		frames[len(frames)-1].Outermost, frames[len(frames)-1].Damaged = w.outermost, f.damaged
 		if caller == nil {
-			frames[len(frames)-1].Outermost = w.outermost
 			break
 		}
+		caller.guess = cmp.Or(caller.guess, w.whyGuess(f, caller))
+		caller.guessed = f.guessed || w.spreadsDoubt(caller)
 		if w.sp(caller) < w.sp(f) {
 			switches++
 		}
@@ -75,6 +86,7 @@ func (w *walker) walk(ctx context.Context, registers map[string]api.Hex) []Frame
 		}
 		f = caller
 	}
+	w.markGuesses(frames, trail)
 	return frames
 }
 
@@ -91,26 +103,8 @@ func (w *walker) record(frames []Frame, f *frame) []Frame {
 	if fp, ok := f.Value(w.arch.FP); ok {
 		w.lastFP, w.lastFPAt = fp&w.addressMask, w.sp(f)
 	}
-	frames = append(frames, found)
-	distrustDeadEnd(frames)
-	return frames
-}
-
-// distrustDeadEnd marks frames as guesses if they lie between two scans within one module. The first scan has then found
-// either remnants of earlier calls, or code that gives no means to tell.
-func distrustDeadEnd(frames []Frame) {
-	last := len(frames) - 1
-	if frames[last].Trust != api.TrustScan {
-		return
-	}
-	for i := last - 1; i >= 0 && frames[i].Module == frames[last].Module; i-- {
-		if frames[i].Trust == api.TrustScan {
-			for ; i < last; i++ {
-				frames[i].Trust = api.TrustScan
-			}
-			return
-		}
-	}
+	w.pastMain = w.pastMain || w.isMain(f)
+	return append(frames, found)
 }
 
 // caller returns the frame that called f, or nil.
@@ -123,22 +117,26 @@ func (w *walker) caller(f *frame) *frame {
 		if caller != nil {
 			return caller
 		}
+	} else if w.outermost = w.hasStartName(f); w.outermost {
+		return nil
 	} else if caller := cmp.Or(w.bySystemCall(f), w.byLeaf(f)); caller != nil {
 		return caller
 	}
 	if caller := w.bySignal(f); caller != nil {
+		f.damaged = false
 		return caller
 	}
-	if w.startsThread(f) {
+	if w.outermost = w.startsThread(f); w.outermost {
 		return nil
 	}
 	if caller := w.byFramePointer(f); caller != nil {
 		return caller
 	}
 	if fp, _ := f.Value(w.arch.FP); fp == 0 && f.trust == api.TrustFramePointer && f.doubt == 0 && w.keepsFramePointers() {
+		w.outermost = w.inThreadLibrary(f)
 		return nil // the end of the chain
 	}
-	return w.scan(f, ^uint64(0), noFiles)
+	return w.byScan(f)
 }
 
 // byRule returns the caller by the rule of f, or nil if the result is not plausible.
@@ -148,7 +146,7 @@ func (w *walker) byRule(f *frame, rule cfi.Rule) (*frame, error) {
 		if f.looseSP {
 			return w.byRuleWithLooseSP(f, rule), nil
 		}
-		return w.byRuleWithLostFP(f, rule), nil
+		return w.orRival(f, w.byRuleWithLostFP(f, rule)), nil
 	}
 	if caller == nil || caller.Interrupted {
 		return caller, err
@@ -157,15 +155,14 @@ func (w *walker) byRule(f *frame, rule cfi.Rule) (*frame, error) {
 	case w.codeAt(pc-1) != nil:
 		caller.atEntry = w.has(pc-1).Debug && w.functionAt(pc-1) == 0 && w.functionAt(pc) == pc
 		return w.orRival(f, caller), nil
-	case pc == 0 && f.doubt > 0: // f may be a remnant
-		return nil, nil
+	case pc == 0 && (w.hasStartName(f) || w.inThreadLibrary(f) && !f.guessed):
+		return nil, cfi.ErrOutermost
 	case w.windows && w.arch == cfi.X86: // frame data depends on the size of parameters, which is often unknown
 		return nil, nil
-	case pc == 0:
-		return nil, cfi.ErrOutermost
 	case w.mayBeGenerated(pc):
 		return caller, nil
 	}
+	f.damaged = true
 	return nil, nil
 }
 

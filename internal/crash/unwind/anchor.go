@@ -1,0 +1,68 @@
+package unwind
+
+import "cmp"
+
+// An anchor is the result of a search for the next frame that the calls of its module confirm. The frames up to it are in modules
+// whose calls are unknown, so no guess of them may pass it.
+type anchor struct {
+	frame    *frame // nil if there is none
+	from     uint64 // the stack pointer at which the search has begun
+	searched bool
+}
+
+// anchorOf returns the anchor above f, or nil. The frames on the way to an anchor share one search.
+func (w *walker) anchorOf(f *frame) *frame {
+	a := &w.anchor
+	onTheWay := a.searched && !f.Interrupted && w.sp(f) >= a.from && (a.frame == nil || w.sp(f) < w.sp(a.frame))
+	if !onTheWay {
+		*a = anchor{w.findAnchor(f), w.sp(f), true}
+	}
+	return a.frame
+}
+
+// findAnchor returns the first value on the stack whose call may have led to f, and whose callers the rules confirm. Most other
+// return addresses are remnants of earlier calls.
+func (w *walker) findAnchor(f *frame) *frame {
+	var between, overwritten, unlikely *frame
+	for c := range w.candidates(f, lastSlot) {
+		if c.signal {
+			return c
+		}
+		if !w.has(w.instruction(c)).Calls {
+			between = c
+			continue
+		}
+		fits := f.damaged || w.fit(f, c) != impossible || between != nil && w.fit(between, c) != impossible
+		switch evidence := w.weigh(c); {
+		case w.pastMain && evidence != rooted: // constructors have left remnants there
+		case !fits:
+			if evidence == rooted { // a frame is missing, probably because its return address is overwritten
+				return cmp.Or(overwritten, c)
+			}
+		case w.isFatal(c):
+			return c
+		case evidence == refuted:
+			overwritten = c
+		case evidence == unexpected:
+			unlikely = cmp.Or(unlikely, c)
+		default:
+			return cmp.Or(w.fatalAbove(c), c)
+		}
+	}
+	return unlikely
+}
+
+// fatalAbove returns a call of a function such as abort that lies a little above f, or nil. Then f is a remnant in the frames of
+// that function, unless it belongs to a signal handler.
+func (w *walker) fatalAbove(f *frame) *frame {
+	const fatalFrames = 2 << 10 // bytes
+	for c := range w.candidates(f, w.sp(f)+fatalFrames) {
+		if c.signal {
+			break
+		}
+		if w.isFatal(c) && w.weigh(c) > unexpected {
+			return c
+		}
+	}
+	return nil
+}

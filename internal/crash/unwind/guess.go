@@ -1,0 +1,109 @@
+package unwind
+
+import (
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/symfile/cfi"
+)
+
+// Reasons for Frame.Guess.
+const (
+	guessScanned   = "a value on the stack looks like a return address"
+	guessByRecord  = "the frame pointer may have skipped a function"
+	guessNoModule  = "the return address is in no module"
+	guessNoCall    = "no call precedes the return address"
+	guessOtherCall = "it calls another function than the frame before"
+	guessInherited = "it follows from a guessed frame"
+)
+
+// whyGuess says why the step from f to caller may be wrong, even if f is right.
+func (w *walker) whyGuess(f, caller *frame) string {
+	at := w.instruction(caller)
+	switch {
+	case w.isNullCall(f, caller):
+		return ""
+	case caller.trust == api.TrustScan:
+		return guessScanned
+	case caller.trust == api.TrustFramePointer && !w.skipsNothing(f, caller):
+		return guessByRecord
+	case caller.trust == api.TrustFramePointer || caller.Interrupted || caller.atEntry || w.signalAt(w.sp(caller)) != nil:
+		return ""
+	// The rule is right, but the program may have overwritten the words that it reads.
+	case w.codeAt(at) == nil:
+		return guessNoModule
+	case w.has(at).Calls && !w.IsReturn(w.pc(caller)):
+		return guessNoCall
+	case w.codeAt(at) == w.codeAt(w.instruction(f)) && w.callsOther(f, caller):
+		return guessOtherCall
+	}
+	return ""
+}
+
+// callsOther reports whether caller names a function that cannot lead to the function of f. Assembly code may run on into the next
+// function, and the runtime of Go fakes calls, so only the frames of compiled C and its relatives count.
+func (w *walker) callsOther(f, caller *frame) bool {
+	if call, _ := w.callAt(w.pc(caller)); !call.Kind.HasTarget() || w.fit(f, caller) != impossible {
+		return false
+	}
+	l := w.locate(w.instruction(f))
+	return l.File != "" && !slices.ContainsFunc([]string{".s", ".asm", ".go"}, func(ext string) bool { return strings.HasSuffix(strings.ToLower(l.File), ext) })
+}
+
+// isNullCall reports whether caller has called a null pointer. After a return to that address, the stack is aligned differently.
+func (w *walker) isNullCall(f, caller *frame) bool {
+	if !f.Interrupted || w.pc(f) >= firstAddress || !w.alignsCalls() || w.sp(caller) != w.sp(f)+w.arch.Word || w.sp(caller)%16 != 0 {
+		return false
+	}
+	_, isCall := w.callAt(w.pc(caller))
+	return isCall && w.fit(f, caller) != impossible
+}
+
+// skipsNothing reports whether the frame record or link register that has led to caller belongs to f. An interrupted function may
+// not have written its record yet. Apple requires a record of all others, but its trampoline for signals hides the interrupted one.
+func (w *walker) skipsNothing(f, caller *frame) bool {
+	if lr, _ := f.Value(cfi.LR); f.Interrupted && (w.arch != cfi.ARM64 || lr&w.addressMask != w.pc(caller)) {
+		return false
+	}
+	fit, m := w.fit(f, caller), w.codeAt(w.instruction(f))
+	return fit == exact || fit == possible && w.apple && !f.Interrupted && m != nil && m.name != "libsystem_platform.dylib"
+}
+
+// spreadsDoubt reports whether the callers of f are guesses because f is one. If the ABI reserves the frame pointer, a record may
+// belong to another function than expected, but it is a record.
+func (w *walker) spreadsDoubt(f *frame) bool {
+	return f.guess != "" && (f.guess != guessByRecord || !w.apple && w.arch != cfi.ARM64)
+}
+
+// markGuesses sets the reasons of the frames, which are made from trail. A frame that follows from a guess is a guess, until a
+// call proves that it has not returned.
+func (w *walker) markGuesses(frames []Frame, trail []*frame) {
+	proven, doubtful := len(trail), false
+	if w.outermost && trail[len(trail)-1].guessed {
+		proven = w.firstProven(trail)
+	}
+	for i, f := range trail {
+		if doubtful && f.guess == "" && (i >= proven || w.isFatal(trail[i-1]) && w.fit(trail[i-1], f) == exact) {
+			doubtful = false
+		}
+		if frames[i].Guess = f.guess; doubtful && f.guess == "" {
+			frames[i].Guess = guessInherited
+		}
+		doubtful = doubtful || w.spreadsDoubt(f)
+	}
+}
+
+// firstProven returns the index of the innermost frame that the outermost one proves. If a frame is right and names the function
+// that it calls, the rule of that function tells where its return address is. A pointer may have led to another function before.
+func (w *walker) firstProven(trail []*frame) int {
+	i, starting := len(trail)-1, true
+	for ; i > 0 && trail[i].guess == ""; i-- {
+		m := w.codeAt(w.instruction(trail[i]))
+		starting = starting && (i == len(trail)-1 || m != nil && m.startsThreads) // these frames call only one function of the program
+		if !starting && w.fit(trail[i-1], trail[i]) != exact {
+			return i
+		}
+	}
+	return i + 1
+}

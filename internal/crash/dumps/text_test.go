@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +14,8 @@ import (
 )
 
 // describe returns one line for the system and the reason of a crash, and one for each stack. A frame has the form
-// module!symbol+offset=function, then L if it is linked, and R if it is a return address.
+// module!symbol+offset=function, then L if it is linked, R if it is a return address, E if it may be either, and G if it is a guess.
+// A line that was not understood is in braces, and a stack that is not whole ends with dots.
 func describe(c api.Crash) string {
 	var b strings.Builder
 	b.WriteString(strings.TrimSpace(fmt.Sprintf("%s %s %s", c.System.OS, c.System.CPU, c.Info.Type)))
@@ -28,6 +30,10 @@ func describe(c api.Crash) string {
 		fmt.Fprintf(&b, "[%d %s]", t.ID, t.Name)
 		for _, f := range t.Frames {
 			b.WriteString(" ")
+			if f.Text != "" {
+				b.WriteString("{" + f.Text + "}")
+				continue
+			}
 			if f.Module >= 0 {
 				m := c.Modules[f.Module]
 				b.WriteString(m.Name)
@@ -43,6 +49,10 @@ func describe(c api.Crash) string {
 				b.WriteString("=" + f.Function)
 			}
 			b.WriteString(map[bool]string{true: ":L"}[f.Linked] + map[bool]string{true: ":R"}[f.Return])
+			b.WriteString(map[bool]string{true: ":E"}[f.Either] + map[bool]string{true: ":G"}[f.Guess != ""])
+		}
+		if t.Incomplete != "" {
+			b.WriteString(" ...")
 		}
 	}
 	return b.String()
@@ -117,13 +127,22 @@ backtrace:
 [17946 main] libapp.so#+0x10:L`
 )
 
-var crashTexts = map[string]struct{ text, want string }{
+// A sample is a text and the result of describe.
+type sample struct{ text, want string }
+
+// addSamples lets the test file of a form add its samples. They also become seeds of the fuzz target.
+func addSamples(samples map[string]sample) bool {
+	maps.Copy(crashTexts, samples)
+	return true
+}
+
+var crashTexts = map[string]sample{
 	"Apple text": {appleText, `iOS arm64 EXC_BAD_ACCESS (SIGSEGV) at 0x10
 [0 Last Exception Backtrace] CoreFoundation#+0x1084=__exceptionPreprocess:R My App#+0x200:R
 [0 Thread 0: Dispatch queue: com.apple.main-thread] CoreFoundation#+0x10=-[NSRunLoop run]
 *[0 Thread 1] My App#+0x100=send() +0x4000:R My App#+0x300:R`},
 	"Apple text without images": {"Thread 4:\n3 App 0x0000000104a00200 0x104a00000 + 512\n4 App 0x0000000104a00300 main + 12\n", `
-[0 Thread 4] App+0x200:R App!main+0xc:R`},
+[0 Thread 4] App+0x200:R:E App!main+0xc:R ...`},
 	"two Apple reports": {"Last Exception Backtrace:\n(0x104a00010 0x104a00020)\n" + plainReport +
 		"Thread 0 Crashed:\n0 Other 0x104a00030 0x104a00000 + 48\n" + strings.NewReplacer("My App", "Other", "1111", "9999").Replace(plainReport), `
 [0 Last Exception Backtrace] My App#+0x10:R My App#+0x20:R
@@ -132,7 +151,7 @@ var crashTexts = map[string]struct{ text, want string }{
 	"Apple JSON, cut off":   {appleJSON[:strings.Index(appleJSON, "the end")], appleJSONStacks},
 	"translated report":     {"Translated Report (Full Report Below)\n" + appleText + "Full Report\n" + appleJSON, appleJSONStacks},
 	"tombstone":             {tombstone, tombstoneStacks},
-	"logcat":                {aroundLines("10-28 19:29:47.079 17333 17333 F DEBUG   : ", "\n10-28 19:29:47.080   502   502 W Other: text")(tombstone), tombstoneStacks},
+	"logcat":                {aroundLines("10-28 19:29:47.079 17333 17333 F DEBUG   : ", "\n10-28 19:29:47.080   502   502 W Other: text")(tombstone), strings.NewReplacer(":L l", ":L {text} l", ":L +", ":L {text} +").Replace(tombstoneStacks)},
 	"logcat of old Android": {aroundLines("I/DEBUG   (  119): ", "")(tombstone), tombstoneStacks},
 	"Android Studio":        {aroundLines("2024-01-02 10:00:00.123  9001-9001  DEBUG     crash_dump64     A  ", "")(tombstone), tombstoneStacks},
 	"AddressSanitizer": {`==12==ERROR: AddressSanitizer: heap-use-after-free on address 0x502000000010 at pc 0x55d1c0001235 bp 0x7ffd sp 0x7ffd
@@ -176,7 +195,7 @@ second:
 ./fixed[0x401300]
 [0x7f0000004000]
 `, `Linux
-[0 ] app+0x1234:L:R libc.so.6+0x3c050:L:R lib++.so!_Z4sendv+0x0 libc.so.6+0x29d90:L:R libc.so.6!__libc_start_main+0x85:R
+[0 ] app+0x1234:L:R libc.so.6+0x3c050:L lib++.so!_Z4sendv+0x0 libc.so.6+0x29d90:L:R libc.so.6!__libc_start_main+0x85:R
 [0 ] fixed+0x401234:L:R fixed+0x401300:L:R +0x7f0000004000:R`},
 	"WinDbg": {"FAULTING_IP: app+0x1234\n # Child-SP          RetAddr               Call Site\n" +
 		"00 (Inline Function) --------`--------     app!pack+0x4\n" +
@@ -205,20 +224,20 @@ second:
 [3120 ] app+0x10
 *[16 worker] app+0x20`},
 	"WinDbg's analysis":                      {"0012ff70 00401234 app+0x10\nSTACK_TEXT:  \n0022ff70 00401234 app+0x20\n", "Windows NT\n[0 ] app+0x10\n*[0 ] app+0x20"},
-	"glibc without the handler":              {"/lib/libc.so.6(+0x3c050)[0x7f000003c050]\n./app(+0x10)[0x1010]\n", "Linux\n*[0 ] libc.so.6+0x3c050:L:R app+0x10:L"},
-	"name like a prefix of grep":             {"7-zip.dll+0x10\n7-zip.dll+0x20\n", "\n*[0 ] 7-zip.dll+0x10 7-zip.dll+0x20"},
-	"hexadecimal numbers":                    {"09 app+0x10\n0a app+0x20\n10 app+0x30\n", "\n*[0 ] app+0x10 app+0x20 app+0x30"},
+	"glibc without the handler":              {"/lib/libc.so.6(+0x3c050)[0x7f000003c050]\n./app(+0x10)[0x1010]\n", "Linux\n*[0 ] libc.so.6+0x3c050:L app+0x10:L"},
+	"name like a prefix of grep":             {"7-zip.dll+0x10\n7-zip.dll+0x20\n", "\n*[0 ] 7-zip.dll+0x10 7-zip.dll+0x20:E"},
+	"hexadecimal numbers":                    {"09 app+0x10\n0a app+0x20\n10 app+0x30\n", "\n*[0 ] app+0x10:R:E app+0x20:R app+0x30:R:E ..."},
 	"tombstone without the name of the code": {"signal 11 (SIGSEGV), code 1, fault addr 0x30\n#00 pc 00000010  libapp.so\n", "Android  SIGSEGV at 0x30\n*[0 ] libapp.so+0x10:L"},
 	"mixed forms": {"app+0x10\n./app(+0x20) [0x1020]\nSee app+0x30.\n#01: ???[app +0x40]\n**#00 pc 50 app (???) (BuildId: " + buildID + ") <- here**", `Android
 [0 ] app+0x10 app+0x20:L:R
 [0 ] app+0x40
 [0 ] app#+0x50:L`},
 	"fix-stacks": {"#01: ???[/opt/fire fox/libxul.so +0x1234]\n#02: Run()[libxul.so +0x20]\n#01: ???[C:\\app.exe +0x30]\n", `
-[0 ] libxul.so+0x1234 libxul.so+0x20=Run()
+[0 ] libxul.so+0x1234 libxul.so+0x20=Run():R
 [0 ] app.exe+0x30`},
 	"offsets": {"It crashes at app.dll+0x1234, I think.\nC  [libnet.so+0x10]  send+0x4\nC:\\My App\\My App.exe + 0X1F\napp!main+0x1a, libstdc++.so.6+0x2\n\nlibc+++0x3\n" +
 		"do_exit+0x12/0x40\napp.dll:token 0x6000001+0x5\n<main+0x12>", `
-[0 ] app.dll+0x1234 libnet.so+0x10 My App.exe+0x1f app!main+0x1a libstdc++.so.6+0x2
+[0 ] app.dll+0x1234 libnet.so+0x10:E My App.exe+0x1f:E app!main+0x1a:E libstdc++.so.6+0x2:E
 [0 ] libc+++0x3`},
 }
 
@@ -333,7 +352,7 @@ func TestLogInJSON(t *testing.T) {
 			}
 		}
 	}
-	if got, want := stacksIn(`{"msg":"crashed","stack":"a+0x1\na+0x2"}`), "\n*[0 ] a+0x1 a+0x2"; got != want {
+	if got, want := stacksIn(`{"msg":"crashed","stack":"a+0x1\na+0x2"}`), "\n*[0 ] a+0x1 a+0x2:E"; got != want {
 		t.Errorf("stack in another field = %q, want %q", got, want)
 	}
 }
@@ -344,7 +363,9 @@ func TestReturnAddressesStay(t *testing.T) {
 		c, _ := dumps.CrashFromText("crash", []byte(text), dumps.ExactOffsets)
 		for _, thread := range c.Threads {
 			for _, f := range thread.Frames {
-				all = append(all, fmt.Sprint(f.Offset, f.Return))
+				if f.Text == "" {
+					all = append(all, fmt.Sprint(f.Offset, f.Return))
+				}
 			}
 		}
 		return all

@@ -3,6 +3,8 @@ package dumps
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +13,19 @@ import (
 
 // This file reads the stacks in Apple's crash reports: the text of a .crash file, and the JSON of an .ips file. A "translated report"
 // has both. apple.go names the sources.
+
+var _ = register(&form{
+	recognize: hasLine(appleFrame, appleAddresses),
+	rank:      rankLoose,
+	reader:    func(t *crashText) reader { return &appleReader{t} },
+	address:   callersReturn,
+	damaged:   regexp.MustCompile(`^\d{1,3}  +\S.*\s0x`),
+	limits:    []int{512},
+})
+
+var _ = register(&form{recognize: containsAny(`"imageOffset"`), document: readIPS, address: callersReturn})
+
+type appleReader struct{ *crashText }
 
 var (
 	//	4   My App      	0x0000000100052d10 0x10004c000 + 27920
@@ -27,16 +42,16 @@ var (
 	appleAddress   = newForm(" at 0x", ` at 0x(HEX)`)
 )
 
-func (t *crashText) appleFrame(line string) bool {
+func (t *appleReader) frame(line string) bool {
 	if m := appleAddresses.match(line); m != nil && t.next.Name == api.LastException {
 		for address := range strings.FieldsSeq(m[1]) {
-			f := api.CrashFrame{Module: -1, Offset: parseHex(address[2:]), Return: true}
-			t.add(noNumber, f)
+			f := api.CrashFrame{Module: -1, Offset: parseHex(address[2:])}
+			t.addAs(allReturn, noNumber, f)
 			t.placeLater(f.Offset, "")
 		}
 		return true
 	}
-	if !strings.Contains(line, " + ") && !t.open && t.next.Name == "" { // many lines of logs have a number and an address
+	if !strings.Contains(line, " + ") && !t.within() && t.next.Name == "" { // many lines of logs have a number and an address
 		return false
 	}
 	m := appleFrame.match(line)
@@ -51,7 +66,7 @@ func (t *crashText) appleFrame(line string) bool {
 		m[1], m[2] = n[1], n[2]
 	}
 	number, name, address, from := int(parseDecimal(m[1])), m[2], parseHex(m[3]), m[4]
-	f := api.CrashFrame{Module: -1, Offset: api.Hex(parseDecimal(m[5])), Return: t.isCaller(number) || strings.Contains(t.next.Name, " Backtrace")}
+	f := api.CrashFrame{Module: -1, Offset: api.Hex(parseDecimal(m[5]))}
 	isBase := strings.HasPrefix(from, "0x") || from == name
 	if !isBase && from != "???" {
 		f.Function = from
@@ -62,12 +77,16 @@ func (t *crashText) appleFrame(line string) bool {
 	case !isBase:
 		f.Symbol = from
 	}
-	t.add(number, f)
+	if strings.Contains(t.next.Name, " Backtrace") {
+		t.addAs(allReturn, number, f)
+	} else {
+		t.add(number, f)
+	}
 	t.placeLater(address, name)
 	return true
 }
 
-func (t *crashText) appleHeading(line string) {
+func (t *appleReader) context(line string) bool {
 	if m := appleThread.match(line); m != nil {
 		name := m[1]
 		if m[4] != "" {
@@ -85,7 +104,10 @@ func (t *crashText) appleHeading(line string) {
 		for _, image := range appleModules(appleImages(line)) {
 			t.addImage(image, parseHex(m[1]), parseHex(m[2]))
 		}
+	} else {
+		return false
 	}
+	return true
 }
 
 func (t *crashText) appleField(name, value string) {
@@ -126,13 +148,19 @@ type ipsImage struct {
 	Base uint64 `json:"base"`
 }
 
-// parseIPS returns the stacks in the JSON of a report, or nil if the text lacks its threads or its images.
-func parseIPS(text string) *crashText {
-	images := ipsField[[]ipsImage](text, "usedImages")
-	if len(images) == 0 {
-		return nil
+// readIPS reads the JSON of a report.
+func readIPS(t *crashText, p pasted) error {
+	for _, text := range p.asJSON() {
+		images, threads := ipsField[[]ipsImage](text, "usedImages"), ipsField[[]ipsThread](text, "threads")
+		if len(images) > 0 && slices.ContainsFunc(threads, func(t ipsThread) bool { return len(t.Frames) > 0 }) {
+			t.addIPS(text, images, threads)
+			return nil
+		}
 	}
-	t := newCrashText()
+	return errors.New(`an Apple crash report that is cut off or damaged: wanted the whole .ips file, with "threads" and "usedImages"`)
+}
+
+func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) {
 	modules := make([]int, len(images)) // indexes in the crash
 	for i, image := range images {
 		modules[i] = -1
@@ -140,29 +168,26 @@ func parseIPS(text string) *crashText {
 			modules[i] = t.moduleIndex(appleModules([]appleImage{image.appleImage})[0], api.Hex(image.Base), api.Hex(image.Size))
 		}
 	}
-	addFrames := func(frames []ipsFrame, isCaller bool) {
+	addFrames := func(frames []ipsFrame, address meaning) {
 		for _, from := range slices.DeleteFunc(frames, func(f ipsFrame) bool { return f.Inline }) {
-			f := api.CrashFrame{Module: -1, Offset: api.Hex(from.Offset), Return: isCaller, Function: from.Symbol}
+			f := api.CrashFrame{Module: -1, Offset: api.Hex(from.Offset), Function: from.Symbol}
 			if i := from.Image; i != nil && *i >= 0 && *i < len(images) {
 				f.Module = modules[*i]
 			}
-			t.add(noNumber, f)
-			isCaller = true
+			t.addAs(address, noNumber, f)
 		}
 	}
-	for _, thread := range ipsField[[]ipsThread](text, "threads") {
+	for _, thread := range threads {
 		t.start(cmp.Or(thread.Name, thread.Queue), thread.ID)
 		t.crashes = thread.Triggered
-		if addFrames(thread.Frames, false); !t.open { // a thread without frames keeps its number
+		addFrames(thread.Frames, callersReturn)
+		if !t.open { // a thread without frames keeps its number
 			t.crash.Threads = append(t.crash.Threads, t.next)
 		}
 	}
-	if t.frames == 0 {
-		return nil
-	}
 	t.start(api.LastException, 0)
 	t.crashes = false
-	addFrames(ipsField[[]ipsFrame](text, "lastExceptionBacktrace"), true)
+	addFrames(ipsField[[]ipsFrame](text, "lastExceptionBacktrace"), allReturn)
 
 	exception := ipsField[struct{ Type, Signal, Subtype string }](text, "exception")
 	if exception.Signal != "" {
@@ -172,7 +197,6 @@ func parseIPS(text string) *crashText {
 	t.appleField("Exception Subtype", exception.Subtype)
 	t.appleField("Code Type", ipsField[string](text, "cpuType"))
 	t.appleField("OS Version", ipsField[struct{ Train string }](text, "osVersion").Train)
-	return t
 }
 
 // ipsField returns the value of the first field with a name, or the zero value if it is missing or damaged. It does not need the rest

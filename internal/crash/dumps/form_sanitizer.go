@@ -1,0 +1,88 @@
+package dumps
+
+import (
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/symfile/minidump"
+	"symkeep/internal/symid"
+)
+
+// The reports of AddressSanitizer and its relatives. They correct the addresses of callers, and recent versions print a build id in each
+// frame.
+//
+// Source: google/sanitizers, "SanitizerCommonFlags" (stack_trace_format).
+
+var _ = register(&form{
+	recognize: containsAny("#"),
+	address:   exact,
+	limits:    []int{30, 255, 256}, // malloc_context_size, and the size of the buffer
+	reader:    func(t *crashText) reader { return &sanitizerReader{crashText: t} },
+})
+
+type sanitizerReader struct {
+	*crashText
+	innermost string // the first function that was printed for the address of the last frame
+}
+
+var (
+	//	#1 0x55d1c0a in main (/opt/app+0x1234) (BuildId: 0123abcd)
+	//	#1 main app.c:9 (app:arm64+0x100001234)
+	sanitizerFrame = newForm("+0x", `#(\d{1,6})\s+(?:0x(HEX)\s+(?:in )?)?(?:(.*?) )??\(((?:[^()]|\([^()]*\))+?)(:(?:arm|x86_64|i386)\w*)?\+0x(HEX)\)$`)
+	//	#1 0x55d1c0a in main /src/app.c:9:3
+	//	#2 0x7f00  (<unknown module>)
+	sanitizerOther = newForm("#", `#(\d{1,6}) 0x(HEX)\s+(?:in (.+)|\(<unknown module>\))`)
+	sanitizerCause = newForm("Sanitizer: ", `(?:ERROR|WARNING): (\w+Sanitizer: .+?)(?: on (?:unknown )?(?:address )?(?:0x(HEX))?| \(|:|$)`)
+	undefinedCause = newForm("runtime error: ", `:\d+: (runtime error: .+)`)
+)
+
+func (t *sanitizerReader) frame(line string) bool {
+	line, id := cutBuildID(line)
+	m := sanitizerFrame.match(line)
+	if m == nil {
+		if m = sanitizerOther.match(line); m != nil {
+			t.addSanitized(m[1], api.CrashFrame{Module: -1, Offset: parseHex(m[2]), Function: m[3]})
+		}
+		return m != nil
+	}
+	address, path, isMachO, offset := parseHex(m[2]), m[4], m[5] != "", parseHex(m[6])
+	from, base := elfModule(path, id), api.Hex(0)
+	switch {
+	case isMachO:
+		from = module{name: from.name, path: path, system: appleImage{Path: path}.ofSystem()}
+		if uuid, err := symid.ParseGUID(id[:min(len(id), 32)]); err == nil { // some versions print more bytes
+			from.addUUID(minidump.CodeView{Record: minidump.RSDS, GUID: uuid})
+		}
+	case address > offset && !strings.Contains(path, `\`):
+		base = address - offset
+	}
+	function := strings.TrimSpace(strings.ReplaceAll(m[3], "<null>", ""))
+	t.addSanitized(m[1], api.CrashFrame{Module: t.moduleIndex(from, base, 0), Offset: offset, Linked: true, Function: function})
+	return true
+}
+
+// addSanitized adds a frame of a sanitizer. A sanitizer that had symbols prints an address once for each inlined call.
+func (t *sanitizerReader) addSanitized(digits string, f api.CrashFrame) {
+	number := int(parseDecimal(digits))
+	stack := t.stack(number)
+	if n := len(stack); n > 0 && f.Module >= 0 && stack[n-1].Module == f.Module && stack[n-1].Offset == f.Offset && f.Function != t.innermost && number == t.number+1 {
+		stack[n-1].Function, t.number = shorten(f.Function), number
+		return
+	}
+	if stack == nil && number == 0 && !strings.Contains(t.above, "==") { // such as "freed by thread T0 here:"
+		t.next.Name = shorten(strings.TrimSuffix(t.above, ":"))
+	}
+	t.innermost = f.Function
+	t.add(number, f)
+}
+
+func (t *sanitizerReader) context(line string) bool {
+	if m := sanitizerCause.match(line); m != nil {
+		t.setReason(m[1], m[2])
+	} else if m := undefinedCause.match(line); m != nil {
+		t.setReason(m[1], "")
+	} else {
+		return false
+	}
+	return true
+}

@@ -1,0 +1,48 @@
+package dumps
+
+import (
+	"strings"
+
+	"symkeep/internal/symid"
+)
+
+// This file has the ways to name a module that several forms share.
+
+// namedModule returns the index of a module of which only a path or name is known.
+func (t *crashText) namedModule(path string) int {
+	return t.moduleIndex(module{name: symid.BaseName(path), path: path, vendor: isVendorModule(path)}, 0, 0)
+}
+
+// elfModule returns the module with a path and a build id, which may be empty.
+func elfModule(path, buildID string) module {
+	name := symid.BaseName(path)
+	if _, library, ok := strings.Cut(name, ".apk!"); ok {
+		name = library
+	}
+	m := module{name: name, path: path, vendor: isVendorModule(path)}
+	if id, err := symid.ParseBuildID(buildID); err == nil {
+		m.addBuildID(id)
+	}
+	return m
+}
+
+// cutBuildID splits a line of a tombstone or a sanitizer in front of its build id, which may be missing.
+func cutBuildID(line string) (frame, id string) {
+	frame, id, _ = strings.Cut(line, "(BuildId: ")
+	id, _, _ = strings.Cut(id, ")")
+	return strings.TrimSpace(frame), id
+}
+
+// lastPath returns the path or file name at the end of a text. Only a path may contain blanks.
+func lastPath(text string) string {
+	if first := strings.IndexAny(text, separators); first >= 0 {
+		if later := strings.LastIndex(text, " /"); later >= 0 {
+			return text[later+1:]
+		}
+		return text[strings.LastIndexAny(text[:first], wordMarks)+1:]
+	}
+	return text[strings.LastIndexAny(text, wordMarks+":")+1:]
+}
+
+// wordMarks has the characters that may stand in front of a file name.
+const wordMarks = " \t\"'`*([<=,"

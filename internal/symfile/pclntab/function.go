@@ -63,8 +63,8 @@ func (r *functionReader) findTrees() {
 }
 
 // code returns the code of function i, with the padding after it.
-func (r *functionReader) code(i uint64) symfile.Range {
-	return symfile.Range{Start: r.entry(i), End: r.entry(i + 1)}
+func (t *table) code(i uint64) symfile.Range {
+	return symfile.Range{Start: t.entry(i), End: t.entry(i + 1)}
 }
 
 // decode makes i the current function, and reports whether its record is consistent.

@@ -1,6 +1,6 @@
-// Package pclntab reads the table by which the runtime of Go prints stacks. It has the functions, lines and inlined calls of all
-// Go code, and strip cannot remove it. The package reads the tables of Go 1.16 and later, from the sections of a program in any
-// format.
+// Package pclntab reads the table by which the runtime of Go prints stacks. It has the functions, lines, inlined calls and sizes
+// of frames of all Go code, and strip cannot remove it. The package reads the tables of Go 1.16 and later, from the sections of a
+// program in any format.
 //
 // Sources: Go, src/runtime/symtab.go (pcHeader, moduledata), runtime2.go (_func) and symtabinl.go (inlinedCall).
 package pclntab
@@ -35,18 +35,29 @@ type Section struct {
 // maxData bounds the memory for the sections of data.
 const maxData = 512 << 20
 
-// Functions passes the functions of Go code to sink, and returns the number of those that it skipped because they are damaged. If
-// it finds no table that it knows, it passes on nothing. It holds the data of the program in memory. Errors come from p or sink.
-func Functions(p Program, sink debuginfo.Sink) (damaged int, err error) {
+// A Table is the table of a program. It holds the data of the program in memory.
+type Table struct {
+	table *table
+	base  uint64
+}
+
+// Find returns the table of a program, or nil if it has none that the package knows. Errors come from p.
+func Find(p Program) (*Table, error) {
 	m, err := load(p)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	t, err := m.findTable(p.Pointers)
 	if t == nil {
-		return 0, err
+		return nil, err
 	}
-	r := functionReader{table: t, sink: sink, base: p.Base, names: map[uint32]debuginfo.Text{}, paths: map[uint32]debuginfo.Text{}}
+	return &Table{t, p.Base}, nil
+}
+
+// Functions passes the functions of Go code to sink, and returns the number of those that it skipped because they are damaged.
+// Errors come from sink.
+func (t *Table) Functions(sink debuginfo.Sink) (damaged int, err error) {
+	r := functionReader{table: t.table, sink: sink, base: t.base, names: map[uint32]debuginfo.Text{}, paths: map[uint32]debuginfo.Text{}}
 	return r.readAll()
 }
 

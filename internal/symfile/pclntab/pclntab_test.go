@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symfile/pclntab"
 	"symkeep/internal/symfile/symfiletest"
 )
@@ -42,14 +43,27 @@ func program(treesWord int) []byte {
 	return b
 }
 
-func read(t *testing.T, b []byte, pointers func(set func(addr, value uint64)) error) (functions []string, damaged int) {
+func find(t *testing.T, b []byte, pointers func(set func(addr, value uint64)) error) *pclntab.Table {
 	t.Helper()
 	section := func(b []byte) *io.SectionReader { return io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))) }
-	var got symfiletest.Recorder
-	damaged, err := pclntab.Functions(pclntab.Program{Base: base, Order: binary.LittleEndian, Pointers: pointers, Sections: []pclntab.Section{
+	table, err := pclntab.Find(pclntab.Program{Base: base, Order: binary.LittleEndian, Pointers: pointers, Sections: []pclntab.Section{
 		{Addr: code, Content: section(make([]byte, 0x100)), Code: true},
 		{Addr: data, Content: section(b)},
-	}}, &got)
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return table
+}
+
+func read(t *testing.T, b []byte, pointers func(set func(addr, value uint64)) error) (functions []string, damaged int) {
+	t.Helper()
+	table := find(t, b, pointers)
+	if table == nil {
+		return nil, 0
+	}
+	var got symfiletest.Recorder
+	damaged, err := table.Functions(&got)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,9 +95,42 @@ func TestFunctions(t *testing.T) {
 	}
 }
 
+// withFrame returns a program whose function has a frame of 32 bytes after its first instruction, and has the flags.
+func withFrame(flags byte) []byte {
+	b := program(40)
+	copy(b[values+20:], []byte{2, 4, 64, 8, 0})
+	b[funcs+28], b[funcs+53] = 20, flags
+	return b
+}
+
+func TestRules(t *testing.T) {
+	const writesSP = 2
+	for _, tt := range []struct {
+		arch        *cfi.Arch
+		flags       byte
+		entry, body string
+	}{
+		{cfi.X64, 0, "rsp=rsp+8 rip=[rsp]", "rbp=[rsp+24] rsp=rsp+40 rip=[rsp+32]"},
+		{cfi.X86, 0, "esp=esp+4 ebp=? eip=[esp]", "esp=esp+36 ebp=? eip=[esp+32]"},
+		{cfi.ARM64, 0, "pc=lr", "fp=[sp-8] sp=sp+32 pc=[sp]"},
+		{cfi.X64, writesSP, cfi.ErrUnknown.Error(), cfi.ErrUnknown.Error()},
+	} {
+		got := symfiletest.Rules{Arch: tt.arch}
+		covered, err := find(t, withFrame(tt.flags), nil).Rules(tt.arch, &got)
+		if err != nil || covered.Size() != 12 || got.At(0x1020) != tt.entry || got.At(0x102b) != tt.body {
+			t.Errorf("rules %q and %q for %d bytes, %v, want %q and %q for 12", got.At(0x1020), got.At(0x102b), covered.Size(), err, tt.entry, tt.body)
+		}
+	}
+}
+
 func FuzzFunctions(f *testing.F) {
 	for _, magic := range []byte{0xf1, 0xf0, 0xfa} {
-		f.Add(append([]byte{magic}, program(40)[1:]...))
+		f.Add(append([]byte{magic}, withFrame(0)[1:]...))
 	}
-	f.Fuzz(func(t *testing.T, b []byte) { read(t, b, nil) })
+	f.Fuzz(func(t *testing.T, b []byte) {
+		read(t, b, nil)
+		if table := find(t, b, nil); table != nil {
+			table.Rules(cfi.X64, new(symfiletest.Rules))
+		}
+	})
 }

@@ -110,6 +110,7 @@ func (t *table) record(i uint64) []byte {
 // Fields of the record of a function.
 const (
 	funcName        = 0
+	funcFrameSizes  = 12
 	funcFiles       = 16
 	funcLines       = 20
 	funcValuesCount = 24

@@ -17,10 +17,11 @@ func readELF(in Input, w *addrmap.Writer) error {
 	if err := addELFDWARF(in, f, w); err != nil {
 		return err
 	}
-	if err := addGoOfELF(f, w); err != nil {
+	rules, err := addGoOfELF(f, w)
+	if err != nil {
 		return err
 	}
-	damaged, err := f.Rules(w.Base, w)
+	damaged, err := f.Rules(w.Base, rules)
 	if w.Damaged += damaged; err != nil {
 		return err
 	}

@@ -22,10 +22,11 @@ func readMachO(in Input, w *addrmap.Writer) error {
 	if err := addDWARF(in, functions.Module{File: s, Code: s.Code()}, w); err != nil {
 		return err
 	}
-	if err := addGoOfMachO(in, s, w); err != nil {
+	rules, err := addGoOfMachO(in, s, w)
+	if err != nil {
 		return err
 	}
-	damaged, err := s.Rules(w.Base, w)
+	damaged, err := s.Rules(w.Base, rules)
 	if w.Damaged += damaged; err != nil {
 		return err
 	}

@@ -15,17 +15,18 @@ func readPE(in Input, w *addrmap.Writer) error {
 	if err := addDWARF(in, functions.Module{File: f, Code: f.Code()}, w); err != nil {
 		return err
 	}
-	if err := addGoOfPE(f, w); err != nil {
+	rules, err := addGoOfPE(f, w)
+	if err != nil {
 		return err
 	}
 	if err := f.CodeSymbols(w); err != nil {
 		return err
 	}
-	damaged, err := f.Rules(w)
+	damaged, err := f.Rules(rules)
 	if w.Damaged += damaged; err != nil {
 		return err
 	}
-	damaged, err = f.DWARFRules(w)
+	damaged, err = f.DWARFRules(rules)
 	if w.Damaged += damaged; err != nil {
 		return err
 	}

@@ -73,6 +73,24 @@ type CrashThread struct {
 	// Interrupted is the stack of the code that a signal interrupted, if the handler runs on an alternate stack.
 	InterruptedAt Hex    `json:"interrupted_at,omitempty"`
 	Interrupted   []byte `json:"interrupted,omitempty"`
+	// Go is set if the runtime of Go knows the thread.
+	Go *GoThread `json:"go,omitempty"`
+}
+
+// A GoThread says where a thread has switched between the stack of its goroutine and the system stack, on which C code and parts of
+// Go's runtime run.
+type GoThread struct {
+	G    Hex `json:"g,omitempty"`   // the address of the runtime's record of the goroutine; 0 if the thread runs none
+	Low  Hex `json:"low,omitempty"` // Low and High are the bounds of the stack of the goroutine
+	High Hex `json:"high,omitempty"`
+	// PC, SP and LR are the registers with which the goroutine has last left its stack.
+	PC       Hex `json:"pc,omitempty"`
+	SP       Hex `json:"sp,omitempty"`
+	LR       Hex `json:"lr,omitempty"`
+	SystemSP Hex `json:"system_sp,omitempty"` // where the thread has last left the system stack
+	// Stack is the stack that the thread has left.
+	StackAt Hex    `json:"stack_at,omitempty"`
+	Stack   []byte `json:"stack,omitempty"`
 }
 
 // LastException is the name of the stack that threw the exception, in a report of Apple. The crashing thread then only aborts.

@@ -23,6 +23,9 @@ const (
 func (c *Crash) StackBytes() (n int) {
 	for _, t := range c.Threads {
 		n += len(t.Stack) + len(t.Interrupted)
+		if t.Go != nil {
+			n += len(t.Go.Stack)
+		}
 	}
 	return n
 }
@@ -95,7 +98,8 @@ func (t CrashThread) validate(modules int) error {
 	switch {
 	case len(t.Frames) > 0 && len(t.Registers) > 0:
 		return errors.New("frames and registers, wanted only one of them")
-	case t.StackAt+Hex(len(t.Stack)) < t.StackAt || t.InterruptedAt+Hex(len(t.Interrupted)) < t.InterruptedAt:
+	case t.StackAt+Hex(len(t.Stack)) < t.StackAt || t.InterruptedAt+Hex(len(t.Interrupted)) < t.InterruptedAt,
+		t.Go != nil && t.Go.StackAt+Hex(len(t.Go.Stack)) < t.Go.StackAt:
 		return errors.New("the stack ends above 64 bits")
 	}
 	for i, f := range t.Frames {

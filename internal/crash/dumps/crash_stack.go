@@ -32,6 +32,15 @@ func readThreads(p *cfi.Process, memory io.ReaderAt) (threads []api.CrashThread,
 		if t.InterruptedAt, t.Interrupted, err = readStack(memory, from.Interrupted.Start, interrupted); err != nil {
 			return nil, err
 		}
+		if g := from.Go; g != nil {
+			t.Go = &api.GoThread{G: api.Hex(g.G), Low: api.Hex(g.Bounds.Start), High: api.Hex(g.Bounds.End),
+				PC: api.Hex(g.PC), SP: api.Hex(g.SP), LR: api.Hex(g.LR), SystemSP: api.Hex(g.SystemSP)}
+			size := goStackSize(p, i, share)
+			t.Cut = t.Cut || size < g.Stack.Size()
+			if t.Go.StackAt, t.Go.Stack, err = readStack(memory, g.Stack.Start, size); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return threads, nil
 }
@@ -42,7 +51,7 @@ func stackShare(p *cfi.Process) uint64 {
 		total := uint64(0)
 		for i := range p.Threads {
 			stack, interrupted := stackSizes(p, i, uint64(share)+1)
-			total += stack + interrupted
+			total += stack + interrupted + goStackSize(p, i, uint64(share)+1)
 		}
 		return total > api.MaxCrashStack
 	}))
@@ -56,6 +65,17 @@ func stackSizes(p *cfi.Process, thread int, share uint64) (stack, interrupted ui
 	t := p.Threads[thread]
 	interrupted = min(t.Interrupted.Size(), share-min(t.Stack.Size(), share/2))
 	return min(t.Stack.Size(), share-interrupted), interrupted
+}
+
+// goStackSize returns how many bytes to read of the stack that a thread of Go has left.
+func goStackSize(p *cfi.Process, thread int, share uint64) uint64 {
+	if thread == p.Crashing {
+		share = maxOtherStack
+	}
+	if g := p.Threads[thread].Go; g != nil {
+		return min(g.Stack.Size(), share)
+	}
+	return 0
 }
 
 func readStack(memory io.ReaderAt, at, size uint64) (api.Hex, []byte, error) {

@@ -43,7 +43,18 @@ type Thread struct {
 	Stack     symfile.Range // the part of its stack that the dump has, from the stack pointer or its red zone on
 	// Interrupted has the same for the code that a signal interrupted, if the handler runs on an alternate stack.
 	Interrupted symfile.Range
-	Cut         bool // the dump ends before one of the stacks does
+	Cut         bool      // the dump ends before one of the stacks does
+	Go          *GoThread // nil if the thread has not run Go code, or if the dump does not tell
+}
+
+// A GoThread is what the runtime of Go knows of a thread. The thread switches between the stack of its goroutine and the system
+// stack, on which C code and parts of the runtime run.
+type GoThread struct {
+	G          uint64        // the address of the runtime's record of the goroutine; 0 if the thread runs none
+	Bounds     symfile.Range // of the stack of the goroutine
+	PC, SP, LR uint64        // where the goroutine has last left its stack
+	SystemSP   uint64        // where the thread has last left the system stack
+	Stack      symfile.Range // the part of the stack that the thread has left, as far as the dump has it
 }
 
 // A Process is what a dump says about the threads of a process.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sort"
 	"strings"
 
 	"symkeep/internal/symfile"
@@ -25,6 +26,7 @@ const (
 	maxImages        = 100_000
 	maxImageSegments = 1024
 	segExecutable    = 1          // PF_X
+	segWritable      = 2          // PF_W
 	noteFile         = 0x46494c45 // NT_FILE, "FILE"
 )
 
@@ -33,20 +35,25 @@ type Mapped struct {
 	Path     string // as the kernel knew it, without " (deleted)"
 	Start    uint64 // address of its first byte
 	BuildIDs []symid.BuildID
+	GoID     bool // the linker of Go has made it
 	Absent   bool // its first page or its notes were not dumped: there may be an id
 }
 
 // Core returns the ELF files that the process had mapped when it was dumped, by the
 // note that lists mapped files (NT_FILE, linux/fs/binfmt_elf.c; gdb writes it too) and
-// by the first pages of those files, which Linux dumps by default. Each file and id
-// is listed once. Nothing else of the dump is read, so its size does not matter.
+// by the first pages of those files, which Linux dumps by default. It adds the images
+// that the note lacks. Each file and id is listed once. The size of the dump does not matter.
 // Errors wrap ErrCore, ErrNote or are the reader's.
 func (f *File) Core() ([]Mapped, error) {
 	c, areas, err := f.openCore()
 	if err != nil {
 		return nil, err
 	}
-	return c.images(areas)
+	loaded, err := c.loaded(areas)
+	if err != nil {
+		return nil, err
+	}
+	return c.images(areas, loaded)
 }
 
 // openCore returns a reader of the memory of the process, and its mapped files.
@@ -60,12 +67,13 @@ func (f *File) openCore() (*coreReader, []mapping, error) {
 	}
 	c := &coreReader{f: f}
 	for _, s := range f.Segments {
-		if s.Type == segLoad && s.FileSize > 0 && s.Addr+s.FileSize > s.Addr {
-			c.loads = append(c.loads, s)
+		if s.Type == segLoad && s.Addr+max(s.FileSize, s.MemSize) > s.Addr {
+			c.areas = append(c.areas, s)
 		}
 	}
-	slices.SortFunc(c.loads, func(a, b Segment) int { return cmp.Compare(a.Addr, b.Addr) })
-	return c, areas, nil
+	slices.SortFunc(c.areas, func(a, b Segment) int { return cmp.Compare(a.Addr, b.Addr) })
+	c.loads = slices.DeleteFunc(slices.Clone(c.areas), func(s Segment) bool { return s.FileSize == 0 })
+	return c, slices.DeleteFunc(areas, mapping.isAnonymous), nil
 }
 
 // A mapping is one row of NT_FILE.
@@ -75,11 +83,17 @@ type mapping struct {
 	off        uint64 // in the file, in bytes
 }
 
-// mappings reads the first NT_FILE note: u count, u page size, count rows of start, end
+// isAnonymous reports whether the path only stands for huge pages or shared memory, into which a program may have moved its code.
+func (m mapping) isAnonymous() bool {
+	name := strings.TrimSuffix(symid.BaseName(m.path), " (deleted)")
+	return name == "anon_hugepage" || strings.HasPrefix(name, "libhugetlbfs.tmp.") || strings.HasPrefix(m.path, "/dev/zero")
+}
+
+// mappings reads the first NT_FILE note, if there is one: u count, u page size, count rows of start, end
 // and offset in pages, each as wide as an address; then count names, each with a NUL.
 func (f *File) mappings() ([]mapping, error) {
 	desc, off, err := f.fileNote()
-	if err != nil {
+	if err != nil || desc == nil {
 		return nil, err
 	}
 	word := int(f.wordSize())
@@ -109,7 +123,7 @@ func (f *File) mappings() ([]mapping, error) {
 	return rows, nil
 }
 
-// fileNote returns the content of the NT_FILE note and its place.
+// fileNote returns the content of the NT_FILE note and its place. qemu writes none, and neither does Linux if the list is too long.
 func (f *File) fileNote() ([]byte, int64, error) {
 	var list coreNote
 	err := f.eachCoreNote(func(n coreNote) error {
@@ -119,10 +133,8 @@ func (f *File) fileNote() ([]byte, int64, error) {
 		return nil
 	})
 	switch {
-	case list.size == 0 && err != nil: // damage in later notes does not affect the list
+	case list.size == 0: // damage in later notes does not affect the list
 		return nil, 0, err
-	case list.size == 0:
-		return nil, 0, coreError(0, "no list of mapped files (NT_FILE)", "one, as Linux since 3.7 and gdb write it")
 	case list.size > maxFileNote:
 		return nil, 0, coreError(list.off, fmt.Sprintf("a list of mapped files of %d bytes", list.size), fmt.Sprintf("at most %d", maxFileNote))
 	}
@@ -137,7 +149,13 @@ func coreError(off int64, found, want string) error {
 // A coreReader reads memory of the process.
 type coreReader struct {
 	f     *File
-	loads []Segment // with content, by address
+	areas []Segment // all memory, by address
+	loads []Segment // the areas with content
+}
+
+// areasFrom returns the areas that end after addr.
+func (c *coreReader) areasFrom(addr uint64) []Segment {
+	return c.areas[sort.Search(len(c.areas), func(i int) bool { return c.areas[i].Addr+c.areas[i].MemSize > addr }):]
 }
 
 // byFile yields each mapping of the start of a file, with the mappings of the same file that follow it.
@@ -156,10 +174,15 @@ func byFile(rows []mapping) iter.Seq[[]mapping] {
 	}
 }
 
-// images lists each file and id once.
-func (c *coreReader) images(rows []mapping) ([]Mapped, error) {
+// images lists each file and id of rows and loaded once.
+func (c *coreReader) images(rows []mapping, loaded []Loaded) ([]Mapped, error) {
 	var found []Mapped
 	seen := map[string]bool{}
+	add := func(m Mapped) {
+		if key := fmt.Sprintf("%s\x00%x", m.Path, m.BuildIDs); !seen[key] {
+			seen[key], found = true, append(found, m)
+		}
+	}
 	for own := range byFile(rows) {
 		if len(found) == maxImages {
 			break
@@ -168,9 +191,13 @@ func (c *coreReader) images(rows []mapping) ([]Mapped, error) {
 		if err != nil {
 			return nil, err
 		}
-		if key := fmt.Sprintf("%s\x00%x", m.Path, m.BuildIDs); ok && !seen[key] {
-			seen[key] = true
-			found = append(found, m)
+		if ok {
+			add(m)
+		}
+	}
+	for _, l := range loaded {
+		if l.Path != vdsoPath {
+			add(l.Mapped)
 		}
 	}
 	return found, nil
@@ -196,6 +223,9 @@ func (c *coreReader) image(rows []mapping) (Mapped, []Segment, bool, error) {
 	if err == nil {
 		id, err = g.Identity()
 	}
+	if err == nil && len(id.BuildIDs) == 0 {
+		id.BuildIDs, err = g.strayBuildID()
+	}
 	switch {
 	case errors.Is(err, errAbsent):
 		m.Absent = true
@@ -205,14 +235,33 @@ func (c *coreReader) image(rows []mapping) (Mapped, []Segment, bool, error) {
 	case err != nil:
 		return m, nil, false, err
 	}
-	m.BuildIDs = id.BuildIDs
+	m.BuildIDs, m.GoID = id.BuildIDs, id.GoID
 	return m, g.Segments, true, nil
+}
+
+// strayBuildID searches the first page for a build id. The linker of Go puts its note there, but outside of PT_NOTE.
+func (f *File) strayBuildID() ([]symid.BuildID, error) {
+	page := make([]byte, min(f.size, minPage))
+	n, err := f.r.ReadAt(page, 0)
+	if err != nil && !errors.Is(err, errAbsent) {
+		return nil, err
+	}
+	for b := page[:n]; len(b) >= 16; b = b[4:] {
+		size := f.Order.Uint32(b[4:])
+		if f.Order.Uint32(b) == 4 && f.Order.Uint32(b[8:]) == 3 && string(b[12:16]) == "GNU\x00" && size > 0 && size <= uint32(min(len(b)-16, maxBuildID)) {
+			return []symid.BuildID{symid.BuildID(b[16 : 16+size])}, nil
+		}
+	}
+	return nil, nil
 }
 
 // code returns the addresses between which the executable mappings lie.
 func (c *coreReader) code(rows []mapping) (code symfile.Range) {
-	for _, s := range c.f.Segments {
-		if s.Type == segLoad && s.Flags&segExecutable != 0 && rows[0].start <= s.Addr && s.Addr < rows[len(rows)-1].end {
+	for _, s := range c.areasFrom(rows[0].start) {
+		if s.Addr >= rows[len(rows)-1].end {
+			break
+		}
+		if s.Flags&segExecutable != 0 && rows[0].start <= s.Addr {
 			code = symfile.Range{Start: cmp.Or(code.Start, s.Addr), End: s.Addr + s.MemSize}
 		}
 	}

@@ -194,6 +194,7 @@ func FuzzCore(f *testing.F) {
 	o := binary.LittleEndian
 	f.Add(coreFile(2, o, 4096, piece{path: "/bin/app", addr: 0x10000, data: noted(2, o, "appappap"), size: 8192, code: true}))
 	f.Add(coreFile(1, binary.BigEndian, 1, piece{path: "/a", addr: 0x10000, data: noted(1, binary.BigEndian, "appappap")}, piece{path: "/b", addr: 0x20000, size: 10}))
+	f.Add(withoutList())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		file, err := elf.Parse(bytes.NewReader(b), int64(len(b)))
 		if err != nil {

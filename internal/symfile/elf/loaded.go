@@ -22,12 +22,37 @@ func (f *File) CoreImages() ([]Loaded, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.loaded(rows)
+}
+
+const vdsoPath = "[vdso]"
+
+// loaded returns the images by address.
+func (c *coreReader) loaded(files []mapping) ([]Loaded, error) {
 	vdso, err := c.vdso()
 	if err != nil {
 		return nil, err
 	}
-	rows = append(rows, vdso...)
+	rows := slices.Concat(files, vdso)
 	sort.SliceStable(rows, func(i, j int) bool { return rows[i].start < rows[j].start })
+	listed, err := c.listed(rows)
+	if err != nil {
+		return nil, err
+	}
+	unlisted, err := c.unlisted(listed, rows)
+	if err == nil && len(files) == 0 && len(unlisted) == 0 {
+		err = coreError(0, "neither a list of mapped files (NT_FILE) nor a program in its memory", "one of them")
+	}
+	if err != nil {
+		return nil, err
+	}
+	images := append(listed, unlisted...)
+	sort.SliceStable(images, func(i, j int) bool { return images[i].Start < images[j].Start })
+	return images, nil
+}
+
+// listed returns the images whose start is in rows.
+func (c *coreReader) listed(rows []mapping) ([]Loaded, error) {
 	var images []Loaded
 	var end uint64
 	var before []mapping // the last file that was no image
@@ -46,7 +71,7 @@ func (f *File) CoreImages() ([]Loaded, error) {
 		image := Loaded{Mapped: m}
 		if len(segments) == 0 {
 			image.layOutByMappings(before, own, c.code(own))
-		} else if !image.layOut(segments, rows) {
+		} else if !isMapped(image.layOut(segments), rows) {
 			continue
 		}
 		if images, end = append(images, image), image.Start+image.Size; len(images) == maxImages {
@@ -56,11 +81,11 @@ func (f *File) CoreImages() ([]Loaded, error) {
 	return images, nil
 }
 
-// layOut takes the extent of the image from its program headers. It reports whether its last segment is mapped where they say.
-func (l *Loaded) layOut(segments []Segment, rows []mapping) bool {
+// layOut takes the extent of the image from its program headers. It returns the last segment with content, at its address in the process.
+func (l *Loaded) layOut(segments []Segment) Segment {
 	segments = slices.DeleteFunc(segments, func(s Segment) bool { return s.Type != segLoad })
 	if len(segments) == 0 {
-		return false
+		return Segment{}
 	}
 	first, last := segments[0], segments[0]
 	l.Start += first.Offset
@@ -78,9 +103,22 @@ func (l *Loaded) layOut(segments []Segment, rows []mapping) bool {
 		}
 		l.Code.End = max(l.Code.End, r.End)
 	}
-	addr := l.Start + last.Addr - first.Addr
+	last.Addr += l.Start - first.Addr
+	return last
+}
+
+// isMapped reports whether a segment is mapped where its header says.
+func isMapped(s Segment, rows []mapping) bool {
+	row, ok := rowAt(rows, s.Addr)
+	return ok && s.Type == segLoad && row.off+s.Addr-row.start == s.Offset
+}
+
+func rowAt(rows []mapping, addr uint64) (mapping, bool) {
 	i := sort.Search(len(rows), func(i int) bool { return rows[i].end > addr })
-	return i < len(rows) && rows[i].start <= addr && rows[i].off+addr-rows[i].start == last.Offset
+	if i == len(rows) || rows[i].start > addr {
+		return mapping{}, false
+	}
+	return rows[i], true
 }
 
 // layOutByMappings takes the extent of an image without program headers from its mappings, and from the addresses of its code.
@@ -100,7 +138,7 @@ func (c *coreReader) vdso() (rows []mapping, err error) {
 	const header = 33 // AT_SYSINFO_EHDR
 	start, err := c.f.auxiliary(header)
 	if i := slices.IndexFunc(c.loads, func(s Segment) bool { return s.Addr == start }); i >= 0 && start != 0 {
-		rows = []mapping{{path: "[vdso]", start: start, end: start + c.loads[i].FileSize}}
+		rows = []mapping{{path: vdsoPath, start: start, end: start + c.loads[i].FileSize}}
 	}
 	return rows, err
 }

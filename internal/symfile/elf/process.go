@@ -206,33 +206,70 @@ func (f *File) findStacks(p *cfi.Process, arch *cfi.Arch, pointers []uint64) err
 	if err != nil {
 		return err
 	}
-	areas, memory := f.writableMemory(), f.CoreMemory()
-	buf, left := make([]byte, maxHandler), uint64(maxSearched)
-	held := func(r symfile.Range) symfile.Range { return symfile.RangeAt(r.Start, memory.Held(r.Start, r.Size())) }
-	for i := range p.Threads {
-		t := &p.Threads[i]
-		tops := []uint64{mainTop, pointers[i]} // C libraries put the data of a thread at the top of its stack
-		stack, interrupted := stackIn(areas, t.Registers[arch.Name(arch.SP)], tops), symfile.Range{}
-		top := buf[:memory.Held(stack.Start, min(stack.Size(), maxHandler, left))]
-		left -= uint64(len(top))
-		if _, err := memory.ReadAt(top, int64(stack.Start)); err != nil {
-			return err
-		}
-		if at, sp, ok := leavesStack(arch, stack.Start, top); ok {
-			stack.End, interrupted = min(stack.End, at+maxSignalFrame), stackIn(areas, sp, tops)
-		}
-		t.Stack, t.Interrupted = held(stack), held(interrupted)
-		t.Cut = t.Stack != stack || t.Interrupted != interrupted
+	s := stackFinder{peeker: f.newPeeker(), arch: arch, areas: f.writableMemory(), left: maxSearched}
+	// C libraries put the data of a thread at the top of its stack.
+	areaOf := func(thread int) func(uint64) symfile.Range {
+		return func(sp uint64) symfile.Range { return stackIn(s.areas, sp, []uint64{mainTop, pointers[thread]}) }
 	}
-	return nil
+	for i := range p.Threads {
+		s.setStacks(&p.Threads[i], areaOf(i))
+	}
+	goThreads, err := f.findGoThreads(p.Threads, arch)
+	if err != nil {
+		return err
+	}
+	s.left = maxSearched
+	for i, g := range goThreads {
+		if g != nil {
+			s.setGoStacks(&p.Threads[i], g, areaOf(i))
+		}
+	}
+	return s.err
+}
+
+// A stackFinder finds the memory that threads use as stacks.
+type stackFinder struct {
+	*peeker
+	arch  *cfi.Arch
+	areas []symfile.Range
+	left  uint64 // bytes that it may still search for signal frames
+}
+
+// setStacks sets the stacks of t, with a function that returns the memory in use at a stack pointer. It returns the stack pointer
+// outside of the stack of signal handlers.
+func (s *stackFinder) setStacks(t *cfi.Thread, inUse func(sp uint64) symfile.Range) uint64 {
+	sp := t.Registers[s.arch.Name(s.arch.SP)]
+	stack, interrupted := inUse(sp), symfile.Range{}
+	top := s.bytes(stack.Start, min(stack.Size(), maxHandler, s.left))
+	s.left -= uint64(len(top))
+	if at, outer, ok := leavesStack(s.arch, stack, top); ok {
+		stack.End, interrupted, sp = min(stack.End, at+maxSignalFrame), inUse(outer), outer
+	}
+	t.Stack, t.Interrupted = s.held(stack), s.held(interrupted)
+	t.Cut = t.Stack != stack || t.Interrupted != interrupted
+	return sp
+}
+
+// setGoStacks limits the stacks of t to the bounds that the runtime of Go knows, and adds the stack that the thread has left.
+func (s *stackFinder) setGoStacks(t *cfi.Thread, g *goThread, area func(sp uint64) symfile.Range) {
+	inUse := func(sp uint64) symfile.Range { return g.inUse(sp, area(sp)) }
+	sp := s.setStacks(t, inUse)
+	t.Go = new(g.GoThread)
+	if other := g.otherSP(sp); other != 0 {
+		t.Go.Stack = s.held(inUse(other))
+		t.Cut = t.Cut || t.Go.Stack != inUse(other)
+	}
+}
+
+func (s *stackFinder) held(r symfile.Range) symfile.Range {
+	return symfile.RangeAt(r.Start, s.memory.Held(r.Start, r.Size()))
 }
 
 // writableMemory returns the memory that can be a stack, by address. The dump may lack its content.
 func (f *File) writableMemory() []symfile.Range {
-	const writable = 2
 	var areas []symfile.Range
 	for _, s := range f.Segments {
-		if s.Type == segLoad && s.Flags&writable != 0 {
+		if s.Type == segLoad && s.Flags&segWritable != 0 {
 			areas = append(areas, symfile.RangeAt(s.Addr, s.MemSize))
 		}
 	}
@@ -258,12 +295,13 @@ func stackIn(areas []symfile.Range, sp uint64, tops []uint64) symfile.Range {
 	return stack
 }
 
-// leavesStack finds the first signal frame in the stack at start that has interrupted code on another stack. It returns the
+// leavesStack finds the first signal frame in the top of a stack that has interrupted code on another stack. It returns the
 // address of that frame, and the stack pointer of the code.
-func leavesStack(arch *cfi.Arch, start uint64, stack []byte) (at, sp uint64, ok bool) {
-	for at = alignUp(start, arch.Word); at-start < uint64(len(stack)); at += arch.Word {
-		if interrupted := arch.SignalFrame(at, stack[at-start:]); interrupted != nil {
-			if sp, _ = interrupted.Value(arch.SP); sp < at || sp-at > maxSignalFrame {
+func leavesStack(arch *cfi.Arch, stack symfile.Range, top []byte) (at, sp uint64, ok bool) {
+	start := stack.Start
+	for at = alignUp(start, arch.Word); at-start < uint64(len(top)); at += arch.Word {
+		if interrupted := arch.SignalFrame(at, top[at-start:]); interrupted != nil {
+			if sp, _ = interrupted.Value(arch.SP); sp < at || sp > stack.End || sp-at > maxSignalFrame {
 				return at, sp, true
 			}
 		}

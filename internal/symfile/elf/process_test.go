@@ -181,6 +181,7 @@ func TestCoreImages(t *testing.T) {
 func FuzzProcess(f *testing.F) {
 	f.Add(coreWithImages())
 	f.Add(machineX86.core(append(machineX86.thread(7, 11, 1, 0x1010), machineX86.signal(11, 1, 0)...), piece{addr: 0x1000, data: make([]byte, 256)}))
+	f.Add(goCore(0x103e00, nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		file, err := elf.Parse(bytes.NewReader(b), int64(len(b)))
 		if err != nil {

@@ -23,6 +23,7 @@
 #   compilers  g++, MinGW and rustc, whose debug information tests read; wants debuggers and clients
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
 #   m32        the libraries that gcc -m32 links with
+#   qemu       qemu-aarch64 and a C compiler for arm64
 #   samply     samply, and Python with symbolic, in CACHE/samply if micromamba can install them; PDBs in CACHE/npm; wants node
 #   wine       Wine for 64 bits, which runs the program for Windows
 #   bench      nginx, debuginfod and wrk: what make bench compares with, and the load
@@ -65,6 +66,7 @@ commands() {
 	symupload) echo "g++" ;;
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc" ;;
 	truth | sweep | openid | profiler | m32 | samply) ;; # files, not commands: see missing and beyond_apt
+	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	wine) echo "wine wineserver" ;;
 	bench) echo "nginx debuginfod wrk" ;;
 	*) return 1 ;;
@@ -92,6 +94,7 @@ packages() {
 	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc" ;;
 	sweep) echo "libc6-dbg cupt-dbg" ;;
 	m32) echo "libc6-dev-i386 lib32gcc-12-dev" ;; # gcc-multilib would remove the cross compilers
+	qemu) echo "qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross" ;;
 	wine) echo "wine wine64" ;;
 	bench) echo "nginx-light debuginfod wrk" ;;
 	esac

@@ -22,6 +22,7 @@ type call struct {
 	trust     api.Trust
 	outermost bool
 	damaged   bool
+	gap       string
 }
 
 // threads returns the stacks of all threads. It begins with the crashing thread, so that no limit of the answer affects it.
@@ -80,7 +81,7 @@ func (j *job) calls(ctx context.Context, threads []int) ([][]call, error) {
 			calls[n] = append(calls[n], c)
 		}
 		for _, f := range walked[n] {
-			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Guess: f.Guess, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost, f.Damaged}
+			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Guess: f.Guess, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost, f.Damaged, f.Gap}
 			if f.Module >= 0 {
 				c.Offset -= j.modules[f.Module].Base
 			}
@@ -130,10 +131,12 @@ func (j *job) whyIncomplete(t api.CrashThread, calls []call) string {
 	case len(calls) == 0:
 		return "the dump lacks the registers of the thread"
 	}
-	last := calls[len(calls)-1]
+	last, gap := calls[len(calls)-1], slices.IndexFunc(calls, func(c call) bool { return c.gap != "" })
 	switch damaged := slices.IndexFunc(calls, func(c call) bool { return c.damaged }); {
 	case damaged >= 0:
 		return fmt.Sprintf("frame %d has no valid return address, so the program has probably overwritten its stack", damaged)
+	case gap >= 0:
+		return fmt.Sprintf("callers of frame %d are missing: %s", gap, calls[gap].gap)
 	case last.outermost:
 		return ""
 	case len(calls) == unwind.MaxFrames:

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/calls"
 	"symkeep/internal/symfile/cfi"
+	"symkeep/internal/symfile/pclntab"
 )
 
 const (
@@ -70,6 +71,9 @@ func newProcess(crash *api.Crash, load func(int) (Module, error)) *process {
 	if p.arch == cfi.ARM64 { // a signature takes the bits above the address space, whose size the dump does not tell
 		for _, t := range crash.Threads {
 			highest = max(highest, uint64(t.StackAt), uint64(t.InterruptedAt))
+			if t.Go != nil {
+				highest = max(highest, uint64(t.Go.StackAt))
+			}
 		}
 		p.addressMask >>= 64 - max(bits.Len64(highest), minAddressBits)
 	}
@@ -141,10 +145,10 @@ func (p *process) functionAt(addr uint64) uint64 {
 	return 0
 }
 
-// hasNoCaller reports whether the rule for addr says that its function starts a thread.
+// hasNoCaller reports whether the function at addr starts a thread or a goroutine, by its rule or its role.
 func (p *process) hasNoCaller(addr uint64) bool {
 	_, err := p.ruleAt(addr).Caller(p.arch, &cfi.Frame{}, addresses{})
-	return errors.Is(err, cfi.ErrOutermost)
+	return errors.Is(err, cfi.ErrOutermost) || p.goRole(addr) == pclntab.Outermost
 }
 
 // IsReturn reports whether v may follow a call. It must lie in the code of a module. As far as they are known, it must also follow

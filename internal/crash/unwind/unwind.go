@@ -3,6 +3,7 @@
 // It finds the caller of a frame in the first of these ways that gives a plausible result: by the rule of the module, by the
 // layout that the system defines for signal frames and leaf functions, by the frame pointer, and by a scan of the stack. It checks
 // a guess against the call before its address (calls.go, anchor.go), and says which frames remain guesses (guess.go).
+// It follows the runtime of Go from one stack to another (golang.go).
 // Registers and stacks come from clients, so the work for each thread is bounded, whatever they contain.
 package unwind
 
@@ -52,6 +53,8 @@ type Frame struct {
 	Outermost bool
 	// Damaged says that the rule of the frame leads to no return address, for example after an overflow of a buffer.
 	Damaged bool
+	// Gap says why the callers of a function that switches stacks are missing. The walk may go on further out.
+	Gap string
 }
 
 // Walk returns the frames of the threads of the crash that have registers, by the index of the thread, the innermost frame first.

@@ -18,8 +18,7 @@ type frame struct {
 	trust api.Trust
 	// looseSP says that SP is only a lower bound. On arm64, a function may save its return address anywhere in its frame.
 	looseSP bool
-	// atEntry says that PC is the start of a function, and follows no call. Go pushes such an address if the first
-	// instruction of a function faults.
+	// atEntry says that PC follows no call. Go pushes the address of an instruction that faults, which may start a function.
 	atEntry bool
 	// doubt is the number of further steps in which the walk may still be following remnants of earlier calls.
 	doubt int
@@ -28,6 +27,7 @@ type frame struct {
 	// damaged says that the rule of the frame leads to no return address.
 	damaged bool
 	guess   string // why the step to this frame may be wrong
+	gap     string // why its callers are missing, if Go has switched stacks
 	guessed bool   // this step or an earlier one may be wrong
 }
 
@@ -40,7 +40,7 @@ type region struct {
 // A walker walks one thread.
 type walker struct {
 	*process
-	regions   [2]region
+	regions   [3]region
 	visited   map[*module]bool // the modules with a frame that is beyond doubt, or that the walk has left without a scan
 	lastFP    uint64           // the frame pointer in the last frame that had one
 	lastFPAt  uint64           // the stack pointer in that frame
@@ -48,11 +48,16 @@ type walker struct {
 	outermost bool             // the walk has reached the start of the thread
 	pastMain  bool             // the walk has reached the function main
 	anchor    anchor
+	golang    goWalk
 }
 
 func newWalker(p *process, t *api.CrashThread) *walker {
-	return &walker{process: p, visited: map[*module]bool{}, workLimit: min(p.work+maxThreadWork, maxWork),
-		regions: [2]region{{uint64(t.StackAt), t.Stack}, {uint64(t.InterruptedAt), t.Interrupted}}}
+	w := &walker{process: p, visited: map[*module]bool{}, workLimit: min(p.work+maxThreadWork, maxWork),
+		regions: [3]region{{uint64(t.StackAt), t.Stack}, {uint64(t.InterruptedAt), t.Interrupted}}}
+	if t.Go != nil {
+		w.golang.GoThread, w.regions[2] = *t.Go, region{uint64(t.Go.StackAt), t.Go.Stack}
+	}
+	return w
 }
 
 func (w *walker) walk(ctx context.Context, registers map[string]api.Hex) []Frame {
@@ -71,14 +76,20 @@ func (w *walker) walk(ctx context.Context, registers map[string]api.Hex) []Frame
 		if frames, trail = w.record(frames, f), append(trail, f); len(frames) == MaxFrames {
 			break
 		}
-		caller := w.caller(f)
-		frames[len(frames)-1].Outermost, frames[len(frames)-1].Damaged = w.outermost, f.damaged
+		caller, byGo := w.byGo(f)
+		if !byGo {
+			caller = w.caller(f)
+		}
+		last := &frames[len(frames)-1]
+		last.Outermost, last.Damaged, last.Gap = w.outermost, f.damaged, f.gap
 		if caller == nil {
 			break
 		}
-		caller.guess = cmp.Or(caller.guess, w.whyGuess(f, caller))
+		if !byGo {
+			caller.guess = cmp.Or(caller.guess, w.whyGuess(f, caller))
+		}
 		caller.guessed = f.guessed || w.spreadsDoubt(caller)
-		if w.sp(caller) < w.sp(f) {
+		if w.sp(caller) < w.sp(f) && !byGo {
 			switches++
 		}
 		if m := w.codeAt(w.instruction(f)); caller.trust != api.TrustScan && w.codeAt(w.instruction(caller)) != m {
@@ -184,7 +195,7 @@ func (w *walker) apply(f *frame, rule cfi.Rule) (*frame, error) {
 	if w.arch == cfi.ARM64 {
 		caller.Forget(cfi.LR) // the call has overwritten it
 	}
-	if w.sp(caller) < w.sp(f) || w.sp(caller) == w.sp(f) && !f.Interrupted {
+	if _, isLeaf := f.Value(cfi.LR); w.sp(caller) < w.sp(f) || w.sp(caller) == w.sp(f) && !f.Interrupted && !isLeaf {
 		return nil, nil
 	}
 	return caller, nil

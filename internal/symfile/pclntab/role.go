@@ -18,6 +18,7 @@ const (
 	SystemStack       // calls a function on the system stack, and returns
 	Yield             // calls a function on the system stack, and never returns
 	CallsC            // calls C on the system stack
+	Placeholder       // stands for SystemStack or CallsC on the stack of the goroutine
 	CalledByC         // saves the registers of C
 	Callback          // goes back from the system stack to the stack of the goroutine
 	FramePointer      // changes the stack pointer, so only the frame pointer leads to its caller
@@ -46,8 +47,8 @@ var assemblyRoles = map[string]Role{
 	"runtime.goexit": Outermost, "runtime.mstart": Outermost, "runtime.rt0_go": Outermost,
 	"runtime.asyncPreempt": Injected, "runtime.sigpanic0": Injected,
 	"runtime.sigtramp":    Handler,
-	"runtime.systemstack": SystemStack,
-	"runtime.mcall":       Yield, "runtime.morestack": Yield,
+	"runtime.systemstack": SystemStack, "runtime.systemstack_switch": Placeholder,
+	"runtime.mcall": Yield, "runtime.morestack": Yield,
 	"runtime.asmcgocall":  CallsC,
 	"crosscall2":          CalledByC,
 	"runtime.cgocallback": Callback,

@@ -35,15 +35,15 @@ func failing(t *testing.T) map[string][]validate.File {
 	types := goodPDB
 	types.NoDBI, types.Age = true, 1
 	brokenDWARF := elf("tiny.debug")
-	brokenDWARF[bytes.Index(brokenDWARF, []byte{5, 0, 1, 8})] = 9
+	brokenDWARF[bytes.Index(brokenDWARF, []byte{5, 0, 1, 8})+3] = 9
 	brokenZlib := elf("tiny.zlib.debug")
 	brokenZlib[bytes.Index(brokenZlib, []byte{0x78, 0x9c})+9] ^= 0xff
 	mingw := parserData(t, "pe", "mingw.dll")
 	demo, dsym := parserData(t, "macho", "demo"), parserData(t, "macho", "demo.dwarf")
 	wasm := parserData(t, "wasm", "demo.wasm")
 	custom := append(bytes.Clone(wasm), "\x00\x07\x04name\x00\x09"...)
-	units := func(b []byte, version string) []byte { // of DWARF with addresses of 4 or 8 bytes
-		return bytes.Replace(b, []byte("\x04\x00\x00\x00\x00\x00"+version), []byte("\x09\x00\x00\x00\x00\x00"+version), 1)
+	units := func(b []byte, size string) []byte { // changes the size of an address from 4 or 8 bytes to 9
+		return bytes.Replace(b, []byte("\x04\x00\x00\x00\x00\x00"+size), []byte("\x04\x00\x00\x00\x00\x00\x09\x01"), 1)
 	}
 	tables := image(symfiletest.PE{})
 	tables = le32(le32(tables, symfiletest.PEHeaderOff+24+112+8, 0x2ff8), symfiletest.PEHeaderOff+24+112+12, 40)

@@ -148,7 +148,7 @@ func TestELFChecks(t *testing.T) {
 		{"mini of no xz", buildELF(3, elfText, gnu, elfSection{".gnu_debugdata", 1, 0, []byte("xz")}), "warning ELF-COMP"},
 		{"mini of another", replace(t, data("tiny.mini"), id, strings.Repeat("x", 20)), "error ELF-PAIR"},
 		{"lto", buildELF(3, elfText, elfSymtab, gnu, elfSection{".gnu.lto_.x", 1, 0, make([]byte, 3000)}), "warning ELF-LTO"},
-		{"dwarf version", edit(data("tiny.debug"), info, 9), "error ELF-DWARF"},
+		{"dwarf version", edit(data("tiny.debug"), info, 9), "warning ELF-DWARF"},
 		{"dwarf code", edit(data("tiny.debug"), info+8, 99), "error ELF-DWARF"},
 		{"zlib damage", edit(data("tiny.zlib.debug"), zlibAt+9, data("tiny.zlib.debug")[zlibAt+9]^0xff), "error ELF-COMP"},
 		{"versions", edit(data("versions.so"), 0x32f, 1), "error ELF-HDR warning ELF-NODEBUG"}, // how far the next entry is

@@ -50,7 +50,7 @@ func TestMachO(t *testing.T) {
 		{"no uuid", []f{{"demo", edit(demo, command, 0x7fff0000)}}, []string{"error MO-NOUUID"}},
 		{"uuid zero", []f{{"demo", replace(t, demo, uuid, strings.Repeat("\x00", 16))}}, []string{"error MO-UUID0"}},
 		{"empty dSYM", []f{{bundle, replace(t, dsym, "__debug_info", "__debug_inf_")}}, []string{"error MO-DSYM-EMPTY"}},
-		{"damaged units", []f{{bundle, edit(dsym, bytes.Index(dsym, []byte("\x04\x00\x00\x00\x00\x00\x08\x01")), 9)}}, []string{"error MO-DWARF"}},
+		{"damaged units", []f{{bundle, edit(dsym, bytes.Index(dsym, []byte("\x04\x00\x00\x00\x00\x00\x08\x01"))+6, 9)}}, []string{"error MO-DWARF"}},
 		{"symbol names", []f{{"demo", edit(demo, int(binary.LittleEndian.Uint32(demo[symtab+8:])), 1<<20)}, {bundle, dsym}}, []string{"error MO-HDR", ""}},
 		{"image in a dSYM", []f{{bundle, demo}}, []string{"error MO-DSYM-EMPTY " + alone}},
 		{"core", []f{{"demo", edit(demo, 12, 4)}}, []string{"error GEN-CORE"}},

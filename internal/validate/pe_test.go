@@ -262,7 +262,7 @@ func TestPEDWARF(t *testing.T) {
 		t.Errorf("found %v, quality %v; want no PE-DWARF, and lines", codes(rep, 0), rep.Files[0].Quality)
 	}
 	bad := bytes.Clone(good)
-	bad[bytes.Index(bad, []byte{4, 0, 0, 0, 0, 0, 4, 1})] = 9
+	bad[bytes.Index(bad, []byte{4, 0, 0, 0, 0, 0, 4, 1})+6] = 9
 	if rep := check(t, file("mingw.dll", bad)); !hasCode(rep, 0, catalog.Error, "PE-DWARF") {
 		t.Errorf("found %v, want PE-DWARF", codes(rep, 0))
 	}

@@ -147,7 +147,7 @@ func TestWasm(t *testing.T) {
 			t.Errorf("%s: found %q, want %q", tt.name, got, tt.want)
 		}
 	}
-	if got := codes(check(t, file("m.wasm", []byte(strings.Replace(demo, "\x04\x00\x00\x00\x00\x00\x04\x01", "\x09\x00\x00\x00\x00\x00\x04\x01", 1)))), 0); !slices.Equal(got, []string{"error WASM-DWARF"}) {
+	if got := codes(check(t, file("m.wasm", []byte(strings.Replace(demo, "\x04\x00\x00\x00\x00\x00\x04\x01", "\x04\x00\x00\x00\x00\x00\x09\x01", 1)))), 0); !slices.Equal(got, []string{"error WASM-DWARF"}) {
 		t.Errorf("damaged units: found %v, want WASM-DWARF", got)
 	}
 	for _, name := range []string{"split.dwo", "split.dwp"} {
@@ -155,7 +155,7 @@ func TestWasm(t *testing.T) {
 		if got := codes(check(t, file(name, b)), 0); !slices.Equal(got, []string{"warning WASM-DWO"}) {
 			t.Errorf("%s: found %v, want WASM-DWO", name, got)
 		}
-		b = replace(t, b, "\x05\x00\x05\x04", "\x09\x00\x05\x04") // the version of its unit
+		b = replace(t, b, "\x05\x00\x05\x04", "\x05\x00\x05\x09") // the size of an address in its unit
 		if got := codes(check(t, file(name, b)), 0); !slices.Contains(got, "error WASM-DWARF") {
 			t.Errorf("%s, damaged: found %v, want WASM-DWARF", name, got)
 		}

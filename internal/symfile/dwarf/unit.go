@@ -28,7 +28,7 @@ type unit struct {
 
 // header decodes the unit header at the reader. DWARF 5, section 7.5.1; DWARF 4
 // sections 7.5.1.1 and 7.5.1.2. An error is a fault of the chain of units, behind
-// which nothing can be found; a unit of a type that is not known has an offSize of
+// which nothing can be found; a unit of an unknown type or version has an offSize of
 // 0. DWARF 4 has a section of its own for type units.
 func (w *walker) header() (unit, error) {
 	r := w.in
@@ -44,8 +44,13 @@ func (w *walker) header() (unit, error) {
 		return u, w.bad(u.off, fmt.Sprintf("unit length %#x", length), fmt.Sprintf("at most the %#x bytes left in the section", r.size-r.at()))
 	}
 	u.version = r.u16()
-	if u.version < 2 || u.version > 5 {
-		return u, w.bad(u.off, fmt.Sprintf("version %d", u.version), "2 to 5")
+	if !r.ok() || r.at() > u.end {
+		return u, w.bad(u.off, fmt.Sprintf("a unit of %s", bytesText(u.end-u.off)), "a header")
+	}
+	if u.version < 2 || u.version > 5 { // the length still leads to the next unit
+		w.facts.fault(fault(ErrUnjudged, &w.section, "unit", u.off, fmt.Sprintf("version %d", u.version), "2 to 5"))
+		u.version = 0 // so the tables of version 5 are not checked, because they may have the unknown version too
+		return u, nil
 	}
 	if u.version == 5 {
 		u.kind = r.u8()

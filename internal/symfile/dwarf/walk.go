@@ -227,8 +227,8 @@ func (w *walker) entries(u *unit, t *table) error {
 			depth++
 		}
 	}
-	if depth == 0 {
-		return w.bad(u.off, "no entry", "a root entry after the unit header")
+	if depth == 0 { // dsymutil of Xcode 8 leaves the header of a unit whose entries it has dropped
+		return nil
 	}
 	return fault(ErrUnjudged, &w.section, "unit", u.off, fmt.Sprintf("%d open lists of children at its end", depth), "the zero bytes that close them")
 }

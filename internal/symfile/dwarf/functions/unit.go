@@ -68,10 +68,10 @@ func (f *file) readHeader(off, abbrevBase uint64) *unit {
 	return u
 }
 
-// readRoot reads the first entry, and reports whether it could.
+// readRoot reads the first entry, and reports whether it could. A unit without entries is no damage.
 func (u *unit) readRoot() bool {
 	var e entry
-	if !u.readEntry(u.first, &e) {
+	if u.first == u.end || !u.readEntry(u.first, &e) {
 		return false
 	}
 	v := &e.values

@@ -154,13 +154,18 @@ func TestMSBuildKit(t *testing.T) {
 	b.write("A.cs", "public class A { public int F() => 1; }")
 	b.write("App.csproj", `<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup>
 		<TargetFrameworks>net$(NETCoreAppMaximumVersion)</TargetFrameworks><Version>1.2.3</Version>
+		<GenerateRuntimeConfigurationFiles>true</GenerateRuntimeConfigurationFiles>
 		<AppendTargetFrameworkToOutputPath>false</AppendTargetFrameworkToOutputPath><OutputPath>out</OutputPath>
 	</PropertyGroup></Project>`)
 
 	if out := build(0, "CI=", "-p:SymkeepPush="); strings.Contains(out, "verdict") {
 		t.Errorf("the build pushes without SymkeepPush:\n%s", out)
 	}
-	out := build(0, "CI=", "-flp:verbosity=diagnostic")
+	if config := b.read("out/App.runtimeconfig.json"); strings.Contains(config, "ShowILOffsets") {
+		t.Errorf("the switch is set without SymkeepTraces:\n%s", config)
+	}
+	out := build(0, "CI=", "-flp:verbosity=diagnostic", "-p:SymkeepTraces=true")
+	b.wantOnce(b.read("out/App.runtimeconfig.json"), `"Switch.System.Diagnostics.StackTrace.ShowILOffsets": true`)
 	b.wantOnce(out, "verdict")
 	b.wantPushed(out, "1.2.3", "App.dll", "App.pdb")
 	if strings.Contains(b.read("msbuild.log"), b.token) {

@@ -19,6 +19,7 @@
 #   openid     the OpenID Connect provider oidc-provider, in CACHE/npm; wants node
 #   profiler   the Firefox Profiler's profiler-cli in CACHE/npm, and Node.js in CACHE/nodejs if micromamba can install it; wants node
 #   kits       cmake, make and ninja, and the .NET SDK in CACHE/dotnet if micromamba can install it
+#   runtimes   the older runtimes of .NET in CACHE/dotnet-VERSION, if micromamba can install them; wants kits
 #   symupload  g++, and Breakpad's sym_upload in CACHE/breakpad; wants node and curl
 #   compilers  g++, MinGW and rustc, whose debug information tests read; wants debuggers and clients
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
@@ -38,6 +39,7 @@ set -eu
 LLVM=19 # Debian 12 has it; its tools carry the suffix
 DELVE=v1.27.2
 DOTNET=10.0
+OLDER_DOTNET="6.0 8.0"
 NODEJS=24
 
 # A command may be written with alternatives: lldb-19|lldb.
@@ -65,7 +67,7 @@ commands() {
 	kits) echo "cmake make ninja gcc" ;;
 	symupload) echo "g++" ;;
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc" ;;
-	truth | sweep | openid | profiler | m32 | samply) ;; # files, not commands: see missing and beyond_apt
+	truth | sweep | openid | profiler | m32 | samply | runtimes) ;; # files, not commands: see missing and beyond_apt
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	wine) echo "wine wineserver" ;;
 	bench) echo "nginx debuginfod wrk" ;;
@@ -131,6 +133,7 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	clients) delve "$("$here/cachedir.sh")/delve" ;;
 	samply) samply "$("$here/cachedir.sh")/samply" && "$here/npmtools.sh" prebuilds >&2 ;;
 	kits) dotnet_sdk "$("$here/cachedir.sh")/dotnet" ;;
+	runtimes) for version in $OLDER_DOTNET; do dotnet_runtime "$("$here/cachedir.sh")/dotnet-$version" "$version"; done ;;
 	esac
 }
 
@@ -144,6 +147,12 @@ dotnet_sdk() { # dotnet_sdk DIR: DIR/lib/dotnet/dotnet. Debian has no .NET, so a
 	has dotnet || [ -x "$1/lib/dotnet/dotnet" ] ||
 		{ has micromamba && micromamba create -q -y -p "$1" --override-channels -c conda-forge "dotnet=$DOTNET" >&2; } ||
 		echo "need.sh: no dotnet, and no micromamba that can install it: the test of the kit for MSBuild will skip" >&2
+}
+
+dotnet_runtime() { # dotnet_runtime DIR VERSION: DIR/lib/dotnet/shared has that runtime. A failure is no error
+	[ -d "$1/lib/dotnet/shared" ] ||
+		{ has micromamba && micromamba create -q -y -p "$1" --override-channels -c conda-forge "dotnet-runtime=$2" >&2; } ||
+		echo "need.sh: no micromamba that can install .NET $2: the test of its stack traces will skip" >&2
 }
 
 nodejs() { # nodejs DIR: DIR/bin/node. The Node.js of Debian 12 is too old, so a failure is no error

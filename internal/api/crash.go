@@ -21,6 +21,21 @@ type Crash struct {
 	Version string `json:"version,omitempty"`
 	// Context asks for this many lines of source before and after the line of each frame.
 	Context int `json:"context,omitempty"`
+
+	// Trace is the text around the frames, if the crash is a stack trace of .NET. It is not sent.
+	Trace *Trace `json:"-"`
+}
+
+// A Trace is a text in which a file and a line can replace each token, so that it equals the output of the runtime with PDBs.
+type Trace struct {
+	Text   string
+	Tokens []TraceToken // in the order of the text
+}
+
+// A TraceToken is the place of a text such as Shop.dll:token 0x6000003+0xc.
+type TraceToken struct {
+	From, To      int // offsets in the text
+	Thread, Frame int // indexes in the crash
 }
 
 // SystemInfo describes the machine of a crash, in the words of rust-minidump.
@@ -47,6 +62,8 @@ type CrashModule struct {
 	Problem string      `json:"problem,omitempty"` // why it has no keys
 	// Timestamp is from the header of a Windows image. It selects the build of a module without keys. 0 if the report does not tell.
 	Timestamp uint32 `json:"timestamp,omitempty"`
+	// Managed marks an assembly of .NET. Its frames have a Token, so only its portable PDB has their lines.
+	Managed bool `json:"managed,omitempty"`
 	// CodeStart and CodeEnd are the offsets between which all its executable memory lies. Both are 0 if the dump does not tell.
 	CodeStart Hex `json:"code_start,omitempty"`
 	CodeEnd   Hex `json:"code_end,omitempty"`
@@ -116,6 +133,11 @@ type CrashFrame struct {
 	// Offset counts from the base of the module, or from Symbol if that is set. Without a module, it is an address.
 	Offset Hex    `json:"offset"`
 	Symbol string `json:"symbol,omitempty"`
+	// Token is the metadata token of a method of .NET, and Offset is then an offset in IL code. Function must be the name that the
+	// runtime has printed, because its end says which method of a state machine has the offset.
+	Token Hex `json:"token,omitempty"`
+	// Starter says that the frame starts the state machine of an async method. Other frames with its Token run within the machine.
+	Starter bool `json:"starter,omitempty"`
 	// Linked says that Offset is an address as the linker assigned it, which includes the base that the file asks for.
 	Linked bool `json:"linked,omitempty"`
 	// Return marks a return address. It follows the call, so the node looks up the byte before it.

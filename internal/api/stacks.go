@@ -57,6 +57,7 @@ type Frame struct {
 	Module         string `json:"module,omitempty"`
 	ModuleOffset   *Hex   `json:"module_offset,omitempty"`
 	FunctionOffset *Hex   `json:"function_offset,omitempty"`
+	Token          Hex    `json:"token,omitempty"` // of a method of .NET. FunctionOffset is then an offset in IL code
 	Place
 	Inlines        []Place  `json:"inlines,omitempty"` // the innermost first
 	Folded         []string `json:"folded,omitempty"`  // other functions with the same code; the frame may be any of them

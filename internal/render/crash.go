@@ -207,6 +207,8 @@ func address(f api.Frame) string {
 	switch {
 	case f.ModuleOffset != nil:
 		return f.Module + "+" + f.ModuleOffset.String()
+	case f.Token != 0 && f.FunctionOffset != nil:
+		return f.Module + ":token " + f.Token.String() + "+" + f.FunctionOffset.String()
 	case f.FunctionOffset != nil: // the report counts from a symbol that the cluster does not know
 		return f.Module + "!" + f.Function + "+" + f.FunctionOffset.String()
 	case f.Offset == 0 && f.Function+f.Text != "": // the report has only a name

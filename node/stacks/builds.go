@@ -28,10 +28,11 @@ const (
 
 // A build has the files of a module that belong to one link.
 type build struct {
-	id    string
-	first api.ModuleBuild
-	keys  []api.ModuleKey
-	stamp uint32 // of its Windows image, or 0 if no file tells
+	id      string
+	first   api.ModuleBuild
+	keys    []api.ModuleKey
+	stamp   uint32 // of its Windows image, or 0 if no file tells
+	problem string // why it has no keys
 }
 
 // selectPackages returns the good packages with the product and version of a crash, or one more than maxPackages of them.
@@ -67,26 +68,27 @@ func (j *job) identify(ctx context.Context, m *module) error {
 	if err != nil {
 		return err
 	}
-	var fit []build
+	var selected []view.Build
 	for _, id := range packages {
 		for _, name := range names {
 			files, err := j.Catalog.BuildsIn(id, name)
 			if err = cmp.Or(err, ctx.Err()); err != nil {
 				return err
 			}
-			fit = addBuilds(fit, files, j.crash.System)
+			selected = append(selected, files...)
 		}
 	}
+	fit := j.buildsOf(m, selected)
 	if m.Timestamp != 0 {
 		return j.identifyByStamp(ctx, m, names, fit, len(packages))
 	}
 	if len(fit) == 1 && len(packages) <= maxPackages && (j.crash.Version != "" || fit[0].first.Version == "") {
-		m.Keys, m.Problem, m.arch = fit[0].keys, "", fit[0].first.File.Arch
+		m.Keys, m.Problem, m.arch = fit[0].keys, fit[0].problem, fit[0].first.File.Arch
 		return nil
 	}
 	listed := fit
 	if len(fit) == 0 {
-		if listed, err = j.newestBuilds(names); err != nil {
+		if listed, err = j.newestBuilds(m, names); err != nil {
 			return err
 		}
 	}
@@ -114,15 +116,24 @@ func whyNoBuild(c *api.Crash, packages, fit, listed int) string {
 	return fmt.Sprintf("%d builds of it fit %q", fit, selection)
 }
 
-func (j *job) newestBuilds(names []string) (builds []build, err error) {
+func (j *job) newestBuilds(m *module, names []string) ([]build, error) {
+	var newest []view.Build
 	for _, name := range names {
 		files, _, err := j.Catalog.Builds(name, "", 2*maxListed)
 		if err != nil {
 			return nil, err
 		}
-		builds = addBuilds(builds, files, j.crash.System)
+		newest = append(newest, files...)
 	}
-	return builds, nil
+	return j.buildsOf(m, newest), nil
+}
+
+// buildsOf groups the files that have the name of a module.
+func (j *job) buildsOf(m *module, files []view.Build) []build {
+	if m.Managed {
+		return assemblyBuilds(files)
+	}
+	return addBuilds(nil, files, j.crash.System)
 }
 
 // fileNames returns the names in the catalog that the files of a module may have. Windows debuggers omit the extension, and
@@ -199,10 +210,7 @@ func addBuilds(builds []build, files []view.Build, system api.SystemInfo) []buil
 			id := cmp.Or(ids.DebugID, ids.CodeID)
 			at := slices.IndexFunc(builds, func(b build) bool { return b.id == id })
 			if at < 0 {
-				p, file := f.Package, f.File
-				file.Arch, file.IDs, file.Keys = ids.Arch, []catalog.IDs{ids}, nil
-				first := api.ModuleBuild{File: file, Package: p.ID, Product: p.Product, Version: p.Version, State: p.State, OpenedAt: p.OpenedAt}
-				at, builds = len(builds), append(builds, build{id: id, first: first})
+				at, builds = len(builds), append(builds, build{id: id, first: describeBuild(f, ids)})
 			}
 			builds[at].stamp = cmp.Or(builds[at].stamp, stampOf(f.File))
 			for _, k := range keys {
@@ -213,6 +221,13 @@ func addBuilds(builds []build, files []view.Build, system api.SystemInfo) []buil
 		}
 	}
 	return builds
+}
+
+// describeBuild returns one architecture of a file, as answers list it.
+func describeBuild(f view.Build, ids catalog.IDs) api.ModuleBuild {
+	p, file := f.Package, f.File
+	file.Arch, file.IDs, file.Keys = ids.Arch, []catalog.IDs{ids}, nil
+	return api.ModuleBuild{File: file, Package: p.ID, Product: p.Product, Version: p.Version, State: p.State, OpenedAt: p.OpenedAt}
 }
 
 // kindsOf has the kinds of file for each system, except for Breakpad files, which exist for all.

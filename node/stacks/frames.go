@@ -164,6 +164,9 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	if m.files != nil {
 		f.Guess = cmp.Or(f.Guess, m.guess)
 	}
+	if c.Token != 0 {
+		return m.managedFrame(ctx, f)
+	}
 	offset, problem, err := m.offsetOf(ctx, c.CrashFrame)
 	if problem != "" || err != nil {
 		f.Offset, f.FunctionOffset = 0, &c.Offset
@@ -172,6 +175,7 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 		}
 		return f, err
 	}
+	offset = j.withoutThumbBit(m, c.CrashFrame, offset)
 	f.Offset, f.ModuleOffset = m.Base+offset, &offset
 	if m.files == nil {
 		return f, nil

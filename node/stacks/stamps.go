@@ -57,7 +57,7 @@ func (j *job) identifyByStamp(ctx context.Context, m *module, names []string, se
 		why = fmt.Sprintf("no build of it in %q has that time stamp", selection)
 	}
 	if len(fit) == 0 {
-		if fit, err = j.newestBuilds(names); err != nil {
+		if fit, err = j.newestBuilds(m, names); err != nil {
 			return err
 		}
 	}

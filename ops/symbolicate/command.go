@@ -100,9 +100,12 @@ func (o *options) run(ctx context.Context, crash api.Crash) error {
 	if err != nil {
 		return err
 	}
-	if o.json {
+	switch {
+	case o.json:
 		err = render.WriteJSON(o.env.Stdout, stacks)
-	} else {
+	case crash.Trace != nil:
+		err = writeTrace(o.env.Stdout, crash.Trace, stacks)
+	default:
 		err = writeCrash(o.env.Stdout, render.NewCrash(*stacks))
 	}
 	if err != nil {

@@ -16,9 +16,8 @@ func (f *File) Documents(visit func(name, sum string) error) error {
 		return err
 	}
 	t.openHeaps()
-	const table = tableDocument - tableFirst
 	for no := range t.rows[tableDocument] {
-		row, err := t.row(table, t.offs[table]+int64(no)*t.rowWidth(table))
+		row, err := t.rowOf(tableDocument, no+1)
 		if err != nil {
 			return err
 		}

@@ -182,6 +182,12 @@ func (t *tables) row(i int, off int64) (fields [6]uint32, err error) {
 	return fields, nil
 }
 
+// rowOf is row for the number of a table, and the number of one of its rows from 1.
+func (t *tables) rowOf(table int, no uint32) ([6]uint32, error) {
+	i := table - tableFirst
+	return t.row(i, t.offs[i]+int64(no-1)*t.rowWidth(i))
+}
+
 // limit returns the highest value that c may have; v is its value.
 func (t *tables) limit(c column, v uint32) (limit int64, bounded bool) {
 	switch c.kind {
@@ -216,7 +222,7 @@ func (t *tables) checkRow(table int, row [6]uint32) error {
 			return nil
 		}
 		t.facts.SequencePoints = true
-		return t.checkPositions(row[1], row[0])
+		return t.eachPosition(row[1], int64(row[0]), func(position) {})
 	case tableLocalConstant, tableImportScope:
 		_, _, err := t.text.blob(row[1])
 		return err

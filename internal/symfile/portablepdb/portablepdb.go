@@ -1,5 +1,5 @@
 // Package portablepdb reads portable PDBs, the debug information of managed code:
-// their identity, the streams they consist of, and the checksum by which an
+// their identity, the streams they consist of, the lines of methods, and the checksum by which an
 // assembly knows its PDB. It gives facts and leaves judgement to its caller.
 //
 // Opening reads 4 KiB and the head of one stream; Facts reads every table and decodes

@@ -245,6 +245,7 @@ func FuzzOpen(f *testing.F) {
 			return
 		}
 		p.Facts()
+		_, _ = p.Functions(&symfiletest.Recorder{})
 		_ = p.Documents(func(string, string) error { return nil }) // bounded, whatever it finds
 		if _, err := p.Checksum(portablepdb.NewHash("SHA256")); err != nil {
 			t.Errorf("Checksum: %v", err)

@@ -28,10 +28,13 @@ func (p *positions) skip(n int) {
 	p.b = p.b[n:]
 }
 
-// checkPositions decodes the positions at index: each is how far to go in the code, in
+// A position is the line of the IL code from an offset on.
+type position struct{ offset, document, line int64 }
+
+// eachPosition decodes the positions at index, and visits those that are not hidden. Each is how far to go in the code, in
 // lines and in columns. document is 0 for a method whose code comes from several.
 // Source: PortablePdb-Metadata.md, "Sequence Points Blob".
-func (t *tables) checkPositions(index, document uint32) error {
+func (t *tables) eachPosition(index uint32, document int64, visit func(position)) error {
 	off, n, err := t.text.blob(index)
 	if err != nil || !t.decodes(n) {
 		return err
@@ -47,18 +50,20 @@ func (t *tables) checkPositions(index, document uint32) error {
 	p.unsigned() // signature of the variables
 	documents := int64(t.rows[tableDocument])
 	if document == 0 {
-		if d := p.unsigned(); d == 0 || d > documents {
-			return wrong(fmt.Sprintf("document %d", d), fmt.Sprintf("1 to %d", documents))
+		if document = p.unsigned(); document == 0 || document > documents {
+			return wrong(fmt.Sprintf("document %d", document), fmt.Sprintf("1 to %d", documents))
 		}
 	}
-	line, column := int64(-1), int64(-1) // before the first that is not hidden
+	offset, line, column := int64(0), int64(-1), int64(-1) // before the first that is not hidden
 	for first := true; len(p.b) > 0; first = false {
-		if p.unsigned() == 0 && !first {
-			if d := p.unsigned(); d == 0 || d > documents {
-				return wrong(fmt.Sprintf("document %d", d), fmt.Sprintf("1 to %d", documents))
+		step := p.unsigned()
+		if step == 0 && !first {
+			if document = p.unsigned(); document == 0 || document > documents {
+				return wrong(fmt.Sprintf("document %d", document), fmt.Sprintf("1 to %d", documents))
 			}
 			continue
 		}
+		offset += step
 		lines := p.unsigned()
 		columns := int64(0)
 		if lines == 0 {
@@ -78,6 +83,7 @@ func (t *tables) checkPositions(index, document uint32) error {
 			p.bad = true
 			break
 		}
+		visit(position{offset, document, line})
 	}
 	if p.bad {
 		return wrong(fmt.Sprintf("%.40x", b), "numbers that lead to lines and columns")

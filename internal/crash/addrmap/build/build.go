@@ -14,7 +14,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// ErrFormat says that a file has a format without native code, or one that no reader supports.
+// ErrFormat says that a file has a format without code, or one that no reader supports.
 var ErrFormat = errors.New("not an ELF, Mach-O, PE, PDB or Breakpad file")
 
 // Input names the files of one index.
@@ -56,5 +56,6 @@ var readers = map[symfile.Format]func(Input, *addrmap.Writer) error{
 	symfile.PE:       readPE,
 	symfile.PDB7:     readPDB,
 	symfile.MSFZ:     readMSFZ,
+	symfile.Metadata: readPortablePDB,
 	symfile.Breakpad: readBreakpad,
 }

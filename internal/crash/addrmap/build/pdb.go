@@ -3,6 +3,7 @@ package build
 import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile/pdb"
+	"symkeep/internal/symfile/portablepdb"
 )
 
 func readPDB(in Input, w *addrmap.Writer) error {
@@ -29,5 +30,14 @@ func addPDB(f *pdb.File, w *addrmap.Writer) error {
 	}
 	damaged, err = f.Rules(w)
 	w.Damaged += damaged
+	return err
+}
+
+func readPortablePDB(in Input, w *addrmap.Writer) error {
+	f, err := portablepdb.Open(in.File, in.File.Size())
+	if err != nil {
+		return err
+	}
+	w.Damaged, err = f.Functions(w)
 	return err
 }

@@ -1,0 +1,57 @@
+package symbolicate
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/render"
+)
+
+// writeTrace writes a stack trace of .NET as the runtime prints it with PDBs. Below it are only the things that a user can repair,
+// so the assemblies of the framework are not listed.
+func writeTrace(w io.Writer, trace *api.Trace, stacks *api.Stacks) error {
+	var text strings.Builder
+	done := 0
+	for _, t := range trace.Tokens {
+		text.WriteString(trace.Text[done:t.From])
+		text.WriteString(placeOf(t, trace.Text[t.From:t.To], stacks.Threads))
+		done = t.To
+	}
+	text.WriteString(trace.Text[done:])
+	out := bufio.NewWriter(w)
+	for line := range strings.Lines(text.String()) {
+		cells := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
+		for i, cell := range cells {
+			cells[i] = render.CleanLine(render.Undirected(cell))
+		}
+		fmt.Fprintln(out, strings.Join(cells, "\t"))
+	}
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	gaps := render.NewCrash(*stacks).Gaps
+	if own := slices.DeleteFunc(slices.Clone(gaps), func(g render.Gap) bool { return g.Vendor }); len(own) > 0 || isComplete(stacks.Modules) {
+		gaps = own
+	}
+	return writeCrash(w, render.Crash{Notes: stacks.Notes, Gaps: gaps})
+}
+
+// placeOf returns the text that replaces a token.
+func placeOf(t api.TraceToken, token string, threads []api.Stack) string {
+	if t.Thread >= len(threads) || t.Frame >= len(threads[t.Thread].Frames) {
+		return token + " [no line: the answer has no room for more frames]"
+	}
+	f := threads[t.Thread].Frames[t.Frame]
+	place := token
+	if f.File != "" {
+		place = fmt.Sprintf("%s:line %d", f.File, f.Line)
+	}
+	if marks := (render.Call{Guess: f.Guess, Problem: f.Problem}).Marks(); len(marks) > 0 {
+		place += " [" + strings.Join(marks, "; ") + "]"
+	}
+	return place
+}

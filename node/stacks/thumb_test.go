@@ -5,6 +5,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/dumps"
 )
 
 func TestThumbBit(t *testing.T) {
@@ -36,5 +37,18 @@ func TestThumbBit(t *testing.T) {
 		if got := s.Threads[0].Frames[0].Line; got != tt.want {
 			t.Errorf("%+v: looked up %#x", tt, got)
 		}
+	}
+}
+
+// TestThumbBitWithoutHead reads a report of Apple that names the processor only in its list of images.
+func TestThumbBitWithoutHead(t *testing.T) {
+	crash, err := dumps.CrashFromText("crash", []byte("Thread 0 Crashed:\n0   App  0x000c0110 0xc0000 + 272\n1   App  0x000c0121 0xc0000 + 289\n\n"+
+		"Binary Images:\n0xc0000 - 0xcffff App armv7  <0123456789abcdef0123456789abcdef> /var/App.app/App\n"), dumps.ExactOffsets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := cluster{}.stacks(t, crash)
+	if err != nil || *s.Threads[0].Frames[1].ModuleOffset != 0x120 {
+		t.Errorf("Stacks = %+v, %v, want the caller at the offset 0x120", s.Threads, err)
 	}
 }

@@ -44,6 +44,9 @@ func (t *crashText) placeLater(address api.Hex, name string) {
 func (t *crashText) placeFrames() {
 	index := map[api.Hex]int{}
 	for _, image := range t.placed {
+		if strings.HasPrefix(image.module.arch, "armv") { // the node must know about Thumb, even if the head of the report is missing
+			t.crash.System.CPU = "arm"
+		}
 		index[image.first] = t.moduleIndex(image.module, image.first, image.last-image.first+1)
 	}
 	slices.SortStableFunc(t.placed, func(a, b placedImage) int { return cmp.Compare(a.first, b.first) })

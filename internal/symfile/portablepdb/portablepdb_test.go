@@ -239,6 +239,7 @@ func TestPositions(t *testing.T) {
 
 func FuzzOpen(f *testing.F) {
 	f.Add(spec.Bytes())
+	f.Add(shopPDB(f))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		p, err := portablepdb.Open(bytes.NewReader(b), int64(len(b)))
 		if err != nil {

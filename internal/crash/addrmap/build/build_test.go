@@ -125,6 +125,7 @@ func FuzzIndex(f *testing.F) {
 	for _, s := range samples {
 		f.Add(fixture(f, s.file), s.offset)
 	}
+	f.Add(fixture(f, "portablepdb/Shop.pdb"), uint64(7<<36))
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, file []byte, from uint64) {
 		x, err := buildAndOpen(t, build.Input{File: section(file), TempDir: dir})

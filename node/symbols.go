@@ -32,7 +32,7 @@ func (n *Node) stacks() *stacks.Service {
 	open := func(ctx context.Context, keys []api.ModuleKey) (stacks.Module, error) {
 		return n.symbols.Open(ctx, keys)
 	}
-	return &stacks.Service{Catalog: n.fsm, Open: open, Find: n.explainer.FindKeys, Behind: n.explainer.Behind}
+	return &stacks.Service{Catalog: n.fsm, Files: n.fsm.Files, Open: open, Find: n.explainer.FindKeys, Behind: n.explainer.Behind}
 }
 
 // blobStorage is the symbolicate.Storage of the blobs of packages.

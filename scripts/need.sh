@@ -23,6 +23,7 @@
 #   symupload  g++, and Breakpad's sym_upload in CACHE/breakpad; wants node and curl
 #   compilers  g++, MinGW and rustc, whose debug information tests read; wants debuggers and clients
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
+#   stacktexts g++, the JDK, glog and Abseil, which print stacks that tests read
 #   m32        the libraries that gcc -m32 links with
 #   qemu       qemu-aarch64 and a C compiler for arm64
 #   samply     samply, and Python with symbolic, in CACHE/samply if micromamba can install them; PDBs in CACHE/npm; wants node
@@ -66,6 +67,7 @@ commands() {
 	browser) echo "chromium|chromium-browser|google-chrome certutil" ;;
 	kits) echo "cmake make ninja gcc" ;;
 	symupload) echo "g++" ;;
+	stacktexts) echo "g++ java pkg-config" ;;
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc" ;;
 	truth | sweep | openid | profiler | m32 | samply | runtimes) ;; # files, not commands: see missing and beyond_apt
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
@@ -94,6 +96,7 @@ packages() {
 	kits) echo "cmake make ninja-build gcc libc6-dev" ;;
 	symupload) echo "g++" ;;
 	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc" ;;
+	stacktexts) echo "g++ default-jdk-headless pkgconf libgoogle-glog-dev libabsl-dev" ;;
 	sweep) echo "libc6-dbg cupt-dbg" ;;
 	m32) echo "libc6-dev-i386 lib32gcc-12-dev" ;; # gcc-multilib would remove the cross compilers
 	qemu) echo "qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross" ;;
@@ -115,6 +118,7 @@ missing() { # missing GROUP: the commands that are not there
 	done
 	case $1 in
 	race | debuggers) [ -e /usr/include/stdio.h ] || echo "/usr/include/stdio.h" ;;
+	stacktexts) for d in glog absl; do [ -d "/usr/include/$d" ] || echo "/usr/include/$d"; done; has javac || echo javac ;;
 	m32) [ -e /usr/lib32/crt1.o ] || echo "/usr/lib32/crt1.o" ;;
 	dovecot) [ -x /usr/lib/dovecot/submission ] || echo "/usr/lib/dovecot/submission" ;;
 	sweep) for p in libc6-dbg cupt-dbg; do [ -d "/usr/share/doc/$p" ] || echo "$p"; done ;;

@@ -140,6 +140,8 @@ type CrashFrame struct {
 	Starter bool `json:"starter,omitempty"`
 	// Linked says that Offset is an address as the linker assigned it, which includes the base that the file asks for.
 	Linked bool `json:"linked,omitempty"`
+	// Within is set if the report counts from the code of the module instead of its base. Offset is then only a guess.
+	Within CodeRange `json:"within,omitzero"`
 	// Return marks a return address. It follows the call, so the node looks up the byte before it.
 	Return bool `json:"return,omitempty"`
 	// Either says that the report does not tell whether Offset is a return address. Return has the more likely meaning.
@@ -155,6 +157,16 @@ type CrashFrame struct {
 	// Scanned says that an earlier answer had the frame with TrustScan.
 	Scanned bool `json:"scanned,omitempty"`
 }
+
+// A CodeRange is a place in the section .text of an ELF file, or in the mapping of an executable segment. The size tells which.
+type CodeRange struct {
+	Size   Hex `json:"size"`
+	Offset Hex `json:"offset"`
+}
+
+// UnnamedProgram is the name of the module for addresses in a program that is not position-independent, if the report does not name it.
+// The node looks for it among the files of the product and version.
+const UnnamedProgram = "unnamed-program"
 
 // Hex is a number that JSON has as a text such as "0x1f", because JavaScript rounds large numbers.
 type Hex uint64

@@ -104,7 +104,7 @@ func (b buildChoice) apply(c api.Crash) api.Crash {
 		for i := range c.Threads {
 			frames := slices.Clone(c.Threads[i].Frames)
 			for j := range frames {
-				frames[j].Return = true
+				frames[j].Return, frames[j].Either = true, false
 			}
 			c.Threads[i].Frames = frames
 		}
@@ -115,7 +115,7 @@ func (b buildChoice) apply(c api.Crash) api.Crash {
 // hasPlainOffsets reports whether a crash consists of lines such as app.dll+0x1234.
 func hasPlainOffsets(c *api.Crash) bool {
 	return c.System.OS == "" && !slices.ContainsFunc(c.Threads, func(t api.CrashThread) bool {
-		return slices.ContainsFunc(t.Frames, func(f api.CrashFrame) bool { return f.Linked || f.Return })
+		return slices.ContainsFunc(t.Frames, func(f api.CrashFrame) bool { return f.Linked || f.Return && !f.Either })
 	})
 }
 
@@ -199,7 +199,7 @@ func newBuildForm(l fileLink, stacks api.Stacks, choice buildChoice) *buildForm 
 		name := l.Crash.Modules[i].Name
 		if slices.Contains(nameless, render.Lookup{Name: name}) {
 			f.Done = f.Done && !m.MissingSymbols
-			if choice.files[i] != "" || m.Why != nil && strings.HasSuffix(m.Why.Problem, api.NoFileOfName) || strings.Contains(name, " ") {
+			if choice.files[i] != "" || m.Why != nil && strings.HasSuffix(m.Why.Problem, api.NoFileOfName) || strings.Contains(name, " ") || name == api.UnnamedProgram {
 				f.Unknown = append(f.Unknown, fileChoice{name, fileField + strconv.Itoa(i), choice.files[i]})
 			}
 		}

@@ -167,6 +167,11 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	if c.Token != 0 {
 		return m.managedFrame(ctx, f)
 	}
+	if c.Within.Size > 0 {
+		var guess string
+		c.Offset, guess = m.offsetWithin(c.CrashFrame)
+		f.Guess = cmp.Or(f.Guess, guess)
+	}
 	offset, problem, err := m.offsetOf(ctx, c.CrashFrame)
 	if problem != "" || err != nil {
 		f.Offset, f.FunctionOffset = 0, &c.Offset

@@ -67,14 +67,20 @@ func (j *job) open(ctx context.Context, index int) *module {
 	m.opened = true
 	ctx, cancel := context.WithDeadline(ctx, j.openUntil)
 	defer cancel()
-	if err := j.openFiles(ctx, m); err != nil {
+	if err := j.openFiles(ctx, index); err != nil {
 		m.unavailable, m.Problem = true, strings.TrimSuffix(catalog.Text(err), ": "+catalog.ErrUnavailable.Error())
 		m.pending = ctx.Err() != nil
 	}
 	return m
 }
 
-func (j *job) openFiles(ctx context.Context, m *module) error {
+func (j *job) openFiles(ctx context.Context, index int) error {
+	m := &j.modules[index]
+	if len(m.Keys) == 0 && m.Name == api.UnnamedProgram {
+		if err := j.nameProgram(ctx, m, index); err != nil || m.Name == api.UnnamedProgram {
+			return err
+		}
+	}
 	if len(m.Keys) == 0 {
 		if err := j.identify(ctx, m); err != nil || len(m.Keys) == 0 {
 			return err

@@ -43,9 +43,11 @@ type Catalog interface {
 	HasName(names ...string) (bool, error)
 }
 
-// A Service answers crashes. All fields are required.
+// A Service answers crashes. All fields but Files are required.
 type Service struct {
 	Catalog Catalog
+	// Files lists the files of a package, as in raftfsm/view. Without it, the service cannot find a program that a text does not name.
+	Files func(id catalog.PackageID, after, limit int) ([]catalog.File, error)
 	// Open waits for the indexes of a module. It fails if this node cannot know the symbols of the module now.
 	Open func(ctx context.Context, keys []api.ModuleKey) (Module, error)
 	// Find says why keys are not served.

@@ -157,6 +157,16 @@ func (m *Module) Base() (base uint64) {
 	return base
 }
 
+// CodeRanges returns where an ELF module has its code, as addrmap.Index.CodeRanges does.
+func (m *Module) CodeRanges() []symfile.Range {
+	for _, p := range m.parts {
+		if ranges := p.index.CodeRanges(); len(ranges) > 0 {
+			return ranges
+		}
+	}
+	return nil
+}
+
 // Close releases the indexes.
 func (m *Module) Close() {
 	for _, p := range m.parts {

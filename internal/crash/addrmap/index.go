@@ -12,6 +12,7 @@ import (
 	"hash/crc32"
 	"io"
 
+	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 )
 
@@ -44,6 +45,7 @@ const (
 	hasFunctions = 1 << iota
 	hasLines
 	hasSymbols
+	hasRanges
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -53,6 +55,7 @@ type Index struct {
 	r      io.ReaderAt
 	cache  *Cache
 	base   uint64
+	ranges []symfile.Range
 	info   Info
 	tables [tableCount][]slot
 }
@@ -110,6 +113,12 @@ func (x *Index) decodeDirectory(directory string, end int64) bool {
 	x.base = d.number()
 	has := d.number()
 	x.info = Info{Functions: has&hasFunctions != 0, Lines: has&hasLines != 0, Symbols: has&hasSymbols != 0, Damaged: int(d.number())}
+	if has&hasRanges != 0 {
+		x.ranges = make([]symfile.Range, min(d.count(), MaxCodeRanges))
+		for i := range x.ranges {
+			x.ranges[i] = symfile.RangeAt(d.number(), d.number())
+		}
+	}
 	offset := int64(len(magic))
 	for t := range x.tables {
 		const numbersPerPage = 3
@@ -137,6 +146,13 @@ func (x *Index) decodeDirectory(directory string, end int64) bool {
 
 // Base returns the address that the linker gave to offset 0. Sanitizers and tombstones print addresses that include it.
 func (x *Index) Base() uint64 { return x.base }
+
+// MaxCodeRanges bounds the result of CodeRanges.
+const MaxCodeRanges = 16
+
+// CodeRanges returns the offsets of the section .text of an ELF file, and then those of its executable segments. gdb and Linux count from
+// these instead of the base.
+func (x *Index) CodeRanges() []symfile.Range { return x.ranges }
 
 // Info returns what the index has.
 func (x *Index) Info() Info { return x.info }

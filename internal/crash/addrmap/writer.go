@@ -12,8 +12,9 @@ import (
 // A Writer makes an index. It is a debuginfo.Sink and a cfi.Sink. Readers pass on code in any order, so the writer holds all of
 // it in memory, already encoded, until Finish.
 type Writer struct {
-	Base    uint64 // for Index.Base
-	Damaged int    // for Info.Damaged
+	Base    uint64          // for Index.Base
+	Code    []symfile.Range // for Index.CodeRanges
+	Damaged int             // for Info.Damaged
 
 	texts    *texts
 	rows     rowEncoder
@@ -96,7 +97,7 @@ func (w *Writer) Finish(out io.Writer) error {
 	if len(symbols.spans) > 0 {
 		w.has |= hasSymbols
 	}
-	pages, err := newPageWriter(out, appendNumbers(nil, w.Base, w.has, uint64(w.Damaged)))
+	pages, err := newPageWriter(out, w.head())
 	if err != nil {
 		return err
 	}
@@ -160,4 +161,17 @@ func (o *owner) blockAt(address, limit uint64) (block, uint64) {
 		limit = min(limit, o.blocks[n].start)
 	}
 	return o.blocks[n-1], limit
+}
+
+// head returns the part of the directory in front of the tables.
+func (w *Writer) head() []byte {
+	ranges := w.Code[:min(len(w.Code), MaxCodeRanges)]
+	if len(ranges) == 0 {
+		return appendNumbers(nil, w.Base, w.has, uint64(w.Damaged))
+	}
+	head := appendNumbers(nil, w.Base, w.has|hasRanges, uint64(w.Damaged), uint64(len(ranges)))
+	for _, r := range ranges {
+		head = appendNumbers(head, r.Start, r.End-r.Start)
+	}
+	return head
 }

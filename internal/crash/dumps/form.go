@@ -25,6 +25,8 @@ type form struct {
 
 	address meaning
 	system  string // as in api.SystemInfo; empty if several systems have the form
+	// printsItself says that a process may print its own stack in this form, from a signal handler.
+	printsItself bool
 	// damaged matches a line that the reader has refused, but that probably is a frame. Such a line belongs to a stack even if it is
 	// the first or the last one.
 	damaged *regexp.Regexp

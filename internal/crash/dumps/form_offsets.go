@@ -12,11 +12,12 @@ import (
 // a frame show whether it belongs to a stack, and so whether its address follows a call.
 
 var _ = register(&form{
-	recognize: containsAny("+"),
-	rank:      rankUnknown,
-	first:     1, // or 0
-	damaged:   regexp.MustCompile(`^\S+(?:\+| \+ )0[xX](?:$|[^0-9a-fA-F])`),
-	reader:    func(t *crashText) reader { return &offsetReader{crashText: t} },
+	recognize:    containsAny("+"),
+	rank:         rankUnknown,
+	printsItself: true,
+	first:        1, // or 0
+	damaged:      regexp.MustCompile(`[^\s<](?: ?\+| \+ )0[xX](?:$|[^0-9a-fA-F])|^(?:at|from) \S+$`),
+	reader:       func(t *crashText) reader { return &offsetReader{crashText: t} },
 })
 
 type offsetReader struct {
@@ -102,7 +103,7 @@ func (t *offsetReader) offsetsIn(line string, number int) (found bool) {
 			return found
 		}
 		if len(t.stack(number)) >= api.MaxThreadFrames && number == noNumber { // a list of addresses, of which a node should cut off none
-			t.endStack()
+			t.endParagraph()
 		}
 		shape := digits.ReplaceAllString(strings.TrimLeft(before, " \t,;"), "0")
 		t.addAs(t.meaning(number, before, shape), number, api.CrashFrame{Module: t.namedModule(path), Offset: parseHex(m[3]), Symbol: symbolOf(m[2]), Function: m[2]})
@@ -115,11 +116,7 @@ func (t *offsetReader) meaning(number int, before, shape string) meaning {
 	switch {
 	case t.offsets == ReturnOffsets:
 		return allReturn
-	case number != noNumber || stackWords.MatchString(before):
-		return callersReturn
-	case t.startsStack(number):
-		return exact
-	case stackHeading.MatchString(t.last().above):
+	case number != noNumber || stackWords.MatchString(before) || t.startsStack(number) || stackHeading.MatchString(t.last().above):
 		return callersReturn
 	case shape != "" && shape == t.shape: // a stack, or a bare list in a log
 		return likelyReturn

@@ -160,7 +160,7 @@ func plainDashes(text string) string {
 }
 
 // jsonValue matches a string with an escape, after the name of a field.
-var jsonValue = regexp.MustCompile(`": ?"[^"\\\n]*(?:\\.[^"\\\n]*)+"`)
+var jsonValue = regexp.MustCompile(`" ?: ?"[^"\\\n]*(?:\\.[^"\\\n]*)+"`)
 
 // expandJSON replaces the strings in a JSON text by their lines. Exports of chats, tickets and log servers have this form.
 func expandJSON(text string) string {
@@ -169,7 +169,8 @@ func expandJSON(text string) string {
 	}
 	return jsonValue.ReplaceAllStringFunc(text, func(field string) string {
 		var value string
-		if json.Unmarshal([]byte(field[2:]), &value) != nil {
+		_, quoted, _ := strings.Cut(field, ":")
+		if json.Unmarshal([]byte(quoted), &value) != nil {
 			return field
 		}
 		return `": ` + plainText([]byte(value)) + "\n"

@@ -23,7 +23,7 @@ const (
 
 // ErrNoFrames is the error about a text that is no crash.
 var ErrNoFrames = errors.New("no stack frame found: wanted a minidump, an ELF core dump, an Apple crash report (.ips or .crash), an Android tombstone, " +
-	"a backtrace of a sanitizer, glibc, WinDbg or Visual Studio, or lines such as app.dll+0x1234")
+	"a backtrace of a debugger, a sanitizer, glibc or systemd, another crash report, or lines such as app.dll+0x1234")
 
 // CrashFromText returns the stacks in a crash report or log, which may have been pasted from a chat or a web page. name is for
 // errors. If the text is no crash at all, the error wraps ErrNoFrames.
@@ -91,7 +91,11 @@ type crashText struct {
 	inSentences bool // offsets count anywhere in a line
 	isReport    bool // a known form has found a frame
 
+	rest  string // the lines after the current one
+	peeks int    // calls of peek
+
 	stackState
+	memory  memory
 	placed  []placedImage // see placeFrames
 	pending []frameAt
 }
@@ -121,9 +125,10 @@ func (t *crashText) read(text string, forms []*form) {
 		}
 		return false
 	}
+	t.rest = text
 	adjacent := 0 // lines since the last empty one
 	for line := range strings.SplitSeq(text, "\n") {
-		adjacent++
+		adjacent, t.rest = adjacent+1, t.rest[min(len(line)+1, len(t.rest)):]
 		switch {
 		case t.tooLarge() != nil:
 			return
@@ -139,6 +144,16 @@ func (t *crashText) read(text string, forms []*form) {
 			t.addUnread(line)
 		}
 	}
+}
+
+// peek returns the next lines, for a line whose meaning depends on them. Its limits bound the time for a text.
+func (t *crashText) peek() string {
+	const size, most = 128 << 10, 1024
+	t.peeks++
+	if t.peeks > most {
+		return ""
+	}
+	return t.rest[:min(len(t.rest), size)]
 }
 
 // setReason records why the process crashed. The next stack is of the crashing thread. If a log has several crashes, the first counts.
@@ -180,7 +195,7 @@ func (t *crashText) moduleIndex(m module, base, size api.Hex) int {
 }
 
 func (t *crashText) tooLarge() error {
-	if t.frames > api.MaxCrashFrames || len(t.crash.Threads) > api.MaxCrashThreads || len(t.crash.Modules) > api.MaxCrashModules || len(t.placed) > api.MaxCrashModules {
+	if t.frames > api.MaxCrashFrames || len(t.crash.Threads) > api.MaxCrashThreads || len(t.crash.Modules) > api.MaxCrashModules || len(t.placed)+len(t.memory.regions) > api.MaxCrashModules {
 		return fmt.Errorf("more than %d frames, %d stacks or %d modules: cut out the part with the crash", api.MaxCrashFrames, api.MaxCrashThreads, api.MaxCrashModules)
 	}
 	return nil
@@ -192,12 +207,13 @@ func (t *crashText) finish() (api.Crash, error) {
 		f()
 	}
 	t.placeFrames()
+	t.endProcess()
 	switch err := t.tooLarge(); {
 	case err != nil:
 		return api.Crash{}, err
 	case t.frames == 0:
 		return api.Crash{}, cmp.Or(t.lack, ErrNoFrames)
-	case len(t.crash.Modules) == 0:
+	case len(t.crash.Modules) == 0 && (t.lack != nil || !t.hasLines()):
 		return api.Crash{}, cmp.Or(t.lack, errNoModules)
 	}
 	for _, s := range t.stacks {
@@ -208,6 +224,19 @@ func (t *crashText) finish() (api.Crash, error) {
 		t.crash.Info.Thread = new(0)
 	}
 	return t.crash, nil
+}
+
+// hasLines reports whether the producer has found lines itself.
+func (t *crashText) hasLines() bool {
+	return slices.ContainsFunc(t.crash.Threads, func(thread api.CrashThread) bool {
+		return slices.ContainsFunc(thread.Frames, func(f api.CrashFrame) bool { return f.Line > 0 })
+	})
+}
+
+// lacks is note for a lack that is also the error if no frame has a module.
+func (t *crashText) lacks(text string) {
+	t.note(text)
+	t.lack = cmp.Or(t.lack, errors.New(shorten(text)))
 }
 
 var errNoModules = errors.New("no frame has an offset in a module: copy the list of modules too, such as the window Modules of Visual Studio, " +

@@ -35,6 +35,9 @@ func cutBuildID(line string) (frame, id string) {
 
 // lastPath returns the path or file name at the end of a text. Only a path may contain blanks.
 func lastPath(text string) string {
+	if m := noPath.match(text); m != nil {
+		text = text[len(m[0]):]
+	}
 	if first := strings.IndexAny(text, separators); first >= 0 {
 		if later := strings.LastIndex(text, " /"); later >= 0 {
 			return text[later+1:]
@@ -43,6 +46,9 @@ func lastPath(text string) string {
 	}
 	return text[strings.LastIndexAny(text, wordMarks+":")+1:]
 }
+
+// noPath matches a text up to its last word with a slash that is no path, such as a date.
+var noPath = newForm("/", `^(?:[^/\\]*?\b(?:\d+(?:/\d+)+|n/a)[\]):]* )+`)
 
 // wordMarks has the characters that may stand in front of a file name.
 const wordMarks = " \t\"'`*([<=,"

@@ -9,7 +9,8 @@ import (
 
 // linePrefix matches what logs write in front of each line.
 var linePrefix = regexp.MustCompile(`^(?:` +
-	`[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d \S+ \S+: |` + // syslog
+	`(?:\pL{3,5}\.? [ \d]\d|\pL{3} \d{4}-\d\d-\d\d) \d\d:\d\d:\d\d(?:\.\d+)?(?: [A-Z]{3,5}| [+-]\d+)? \S+ \S+:(?: |$)(?:\[ *\d+\.\d+\] )?|` + // syslog and journalctl
+	`(?:\[ *\d+\.\d+(?: <[ \d.]+>)?\]|\d{10}\.\d{6}) \S+ (?:\S+\[\d+\]|kernel):(?: |$)|` + // journalctl with seconds
 	`[\w.-]+ +\| |` + // Docker Compose
 	`\[ *\d+\.\d+\](?: |$)|` + // seconds since the start
 	`\[\d\d:\d\d:\d\d\][ \w]?:\s*(?:\[Step \d+/\d+\] *)?|` + // TeamCity
@@ -22,7 +23,7 @@ var linePrefix = regexp.MustCompile(`^(?:` +
 
 // toolPrefix matches what grep and diff write in front of a line: a file name and a line number, or a sign.
 var toolPrefix = regexp.MustCompile(`^(?:[-+]|< |` +
-	`(?:(?:[^\s()]*(?:\.(?:log|txt|out|err|crash|ips)(?:\.\d+)?|syslog|tombstone_\d+)|\(standard input\))[:-])?(?:\d+[:-])?)`)
+	`(?:(?:[^\s()]*(?:\.(?:log|txt|out|err|crash|ips)(?:\.\d+)?|syslog|tombstone_\d+)|\(standard input\))[:-])?(?:\d{1,7}[:-])?)`)
 
 // dashedName matches a name such as 7-zip.dll. It looks like a line of context from grep, but that follows another line from grep.
 var dashedName = regexp.MustCompile(`^\d+-\pL`)
@@ -40,6 +41,9 @@ const lineMarks = " \t`|"
 
 // withoutPrefixes removes the time stamps of logs, the indentation, and the marks of chats, grep and diff from each line.
 func withoutPrefixes(text string) string {
+	if strings.Contains(text, "#012#012") { // rsyslog writes the line ends within a message in this way
+		text = strings.NewReplacer("#012", "\n", "#011", "\t").Replace(text)
+	}
 	var b strings.Builder
 	b.Grow(len(text))
 	wantsParameter, afterTool := false, false

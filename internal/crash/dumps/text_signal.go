@@ -28,10 +28,14 @@ func (t *crashText) inLibc(f api.CrashFrame) bool {
 func (t *crashText) markSignals(s *textStack) {
 	all := t.crash.Threads[s.thread].Frames
 	var frames []*api.CrashFrame
+	afterLoss := map[*api.CrashFrame]bool{}
 	for i := range all {
 		if all[i].Text == "" {
 			frames = append(frames, &all[i])
 		}
+	}
+	for _, i := range s.afterLoss {
+		afterLoss[&all[i]] = true
 	}
 	found := false
 	for i := 1; i < len(frames); i++ {
@@ -39,7 +43,11 @@ func (t *crashText) markSignals(s *textStack) {
 		if !f.Return {
 			continue
 		}
-		switch t.afterTrampoline(frames, i) {
+		address := t.afterTrampoline(frames, i)
+		if afterLoss[f] && address != allReturn { // the lost frame probably is the interrupted one
+			address, found = likelyReturn, true
+		}
+		switch address {
 		case exact:
 			f.Return, f.Either, found = false, false, true
 			trampoline.Return = trampoline.Return && strings.HasPrefix(trampoline.Function, "KiUser") // Windows calls its handlers
@@ -50,10 +58,40 @@ func (t *crashText) markSignals(s *textStack) {
 		default:
 		}
 	}
+	switch {
+	case !s.form.printsItself || len(frames) == 0:
+	case found && !frames[0].Return && t.isHandler(frames):
+		frames[0].Return, frames[0].Either = true, s.form.rank == rankUnknown
+	case !found && s.signaled && s.form.address == allReturn:
+		t.markHiddenSignal(frames)
+	}
 	for _, i := range s.afterLoss { // the lost frame may be the trampoline
-		if !found && all[i].Return && (i == 0 || !t.namesOwnModule(all[i-1].Text, all[i])) {
-			all[i].Either = true
+		if found || !all[i].Return || i > 0 && t.namesOwnModule(all[i-1].Text, all[i]) {
+			continue
 		}
+		all[i].Either = true
+		if s.form.printsItself && !frames[0].Return && slices.Contains(frames[:min(len(frames), 4)], &all[i]) { // the top may be a handler
+			frames[0].Either = true
+		}
+	}
+}
+
+// isHandler reports whether the top frame of a stack with a trampoline belongs to the handler, and is not the trampoline itself.
+func (t *crashText) isHandler(frames []*api.CrashFrame) bool {
+	return !t.inLibc(*frames[0]) && !trampolineName.MatchString(frames[0].Function)
+}
+
+var mentionsSignal = containsAny("SIG", "ignal", "egmentation", "egfault")
+
+// markHiddenSignal marks the frames that a signal may have interrupted, in a stack that shows no trampoline. Either the handler has
+// omitted the first frames, or the program is linked statically.
+func (t *crashText) markHiddenSignal(frames []*api.CrashFrame) {
+	n := maxHandlerFrames
+	if slices.ContainsFunc(frames, func(f *api.CrashFrame) bool { return t.inLibc(*f) }) {
+		n = 1
+	}
+	for _, f := range frames[:min(n, len(frames))] {
+		f.Either = true
 	}
 }
 

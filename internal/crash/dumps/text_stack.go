@@ -17,15 +17,16 @@ import (
 type stackState struct {
 	stacks []*textStack
 
-	open    bool            // the next frame may continue the last stack
-	ended   bool            // the text has said that the last stack is over
-	number  int             // of the last frame, or noNumber
-	inlined int             // lines for inlined calls that were skipped since the last frame
-	lost    int             // damaged frames since the last frame
-	unread  []string        // the last lines since the last frame that no form has understood, and that are in no stack yet
-	above   string          // the last line that is no frame, if no frame has followed it
-	next    api.CrashThread // name and id of the next stack
-	crashes bool            // the next stack is of the crashing thread
+	open     bool            // the next frame may continue the last stack
+	ended    bool            // the text has said that the last stack is over
+	number   int             // of the last frame, or noNumber
+	inlined  int             // lines for inlined calls that were skipped since the last frame
+	lost     int             // damaged frames since the last frame
+	unread   []string        // the last lines since the last frame that no form has understood, and that are in no stack yet
+	above    string          // the last line that is no frame, if no frame has followed it
+	next     api.CrashThread // name and id of the next stack
+	signaled bool            // a line since the last stack has mentioned a signal
+	crashes  bool            // the next stack is of the crashing thread
 }
 
 // A textStack has the facts about a stack that the crash has no field for.
@@ -34,6 +35,7 @@ type textStack struct {
 	form      *form
 	above     string // the line in front of it
 	headed    bool   // a heading has started it, so the next stack will have one too
+	signaled  bool   // the text in front of it mentions a signal
 	afterLoss []int  // indexes of the frames that follow a missing or damaged frame
 }
 
@@ -155,12 +157,13 @@ func (t *crashText) newStack(number int) {
 	if t.crashes && c.Info.Thread == nil {
 		c.Info.Thread = new(len(c.Threads))
 	}
-	t.stacks = append(t.stacks, &textStack{thread: len(c.Threads), form: t.form, above: t.above, headed: t.ended})
+	t.stacks = append(t.stacks, &textStack{thread: len(c.Threads), form: t.form, above: t.above, headed: t.ended, signaled: t.signaled})
+	t.signaled = false
 	c.Threads, t.next, t.crashes, t.lost = append(c.Threads, t.next), api.CrashThread{}, false, 0
 	from := len(t.unread)
 	for i, line := range slices.Backward(t.unread) {
 		isDamaged := t.isDamaged(line, number)
-		if number == noNumber && !isDamaged || number != noNumber && t.lost >= number-t.form.first-t.inlined {
+		if number == noNumber && !isDamaged || number != noNumber && t.lost >= number-t.inlined {
 			break
 		}
 		if isDamaged {
@@ -170,8 +173,11 @@ func (t *crashText) newStack(number int) {
 	t.unread = t.unread[from:]
 }
 
-// numbered matches the number of a frame in most forms.
-var numbered = newForm("#", `(?:^|\s)#(\d{1,6})(?:[\s:]|$)`)
+// The numbers of frames in most forms.
+var (
+	numbered      = newForm("#", `(?:^|\s)#(\d{1,6})(?:[\s:]|$)`)
+	leadingNumber = newForm("", `^(?:(?i:frame) |\[ ?)?(\d{1,4})[\]:.)]?\s`)
+)
 
 // isDamaged reports whether a line looks like a frame of the last stack. number is that of another frame of this stack.
 func (t *crashText) isDamaged(line string, number int) bool {
@@ -192,16 +198,20 @@ func (t *crashText) addUnread(line string) {
 	case len(t.unread) == maxUnread:
 		t.open, t.unread = t.open && t.number != noNumber, t.unread[1:]
 	}
-	t.unread, t.above = append(t.unread, line), line
+	t.unread, t.above, t.signaled = append(t.unread, line), line, t.signaled || mentionsSignal(line)
 }
 
 // followsAsFrame reports whether a line is a damaged frame that continues the last stack.
 func (t *crashText) followsAsFrame(line string) bool {
+	expected := t.number + 1 + t.inlined + t.lost
 	if m := numbered.match(line); m != nil && t.number != noNumber {
 		number := int(parseDecimal(m[1]))
-		return number > t.number && (len(t.unread) == 0 || number == t.number+1+t.inlined+t.lost)
+		return number == expected || number > t.number && len(t.unread) == 0
 	}
-	return t.isDamaged(line, t.number) && (len(t.unread) == 0 || t.number == noNumber && !reachesStart(t.lastThread().Frames))
+	if m := leadingNumber.match(line); m != nil && t.number != noNumber && int(parseDecimal(m[1])) == expected {
+		return len(t.unread) < maxUnread
+	}
+	return t.isDamaged(line, t.number) && (len(t.unread) == 0 || len(t.unread) < maxUnread && !reachesStart(t.lastThread().Frames))
 }
 
 func (t *crashText) keepUnread() {

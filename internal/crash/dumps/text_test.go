@@ -45,6 +45,9 @@ func describe(c api.Crash) string {
 				b.WriteString("!" + f.Symbol)
 			}
 			b.WriteString("+" + f.Offset.String())
+			if f.Within.Size > 0 {
+				fmt.Fprintf(&b, "@%s/%s", f.Within.Offset, f.Within.Size)
+			}
 			if f.Function != f.Symbol {
 				b.WriteString("=" + f.Function)
 			}
@@ -147,98 +150,14 @@ var crashTexts = map[string]sample{
 		"Thread 0 Crashed:\n0 Other 0x104a00030 0x104a00000 + 48\n" + strings.NewReplacer("My App", "Other", "1111", "9999").Replace(plainReport), `
 [0 Last Exception Backtrace] My App#+0x10:R My App#+0x20:R
 *[0 Thread 0] Other#+0x30`},
-	"Apple JSON":            {appleJSON, appleJSONStacks},
-	"Apple JSON, cut off":   {appleJSON[:strings.Index(appleJSON, "the end")], appleJSONStacks},
-	"translated report":     {"Translated Report (Full Report Below)\n" + appleText + "Full Report\n" + appleJSON, appleJSONStacks},
-	"tombstone":             {tombstone, tombstoneStacks},
-	"logcat":                {aroundLines("10-28 19:29:47.079 17333 17333 F DEBUG   : ", "\n10-28 19:29:47.080   502   502 W Other: text")(tombstone), strings.NewReplacer(":L l", ":L {text} l", ":L +", ":L {text} +").Replace(tombstoneStacks)},
-	"logcat of old Android": {aroundLines("I/DEBUG   (  119): ", "")(tombstone), tombstoneStacks},
-	"Android Studio":        {aroundLines("2024-01-02 10:00:00.123  9001-9001  DEBUG     crash_dump64     A  ", "")(tombstone), tombstoneStacks},
-	"AddressSanitizer": {`==12==ERROR: AddressSanitizer: heap-use-after-free on address 0x502000000010 at pc 0x55d1c0001235 bp 0x7ffd sp 0x7ffd
-READ of size 4 at 0x502000000010 thread T0
-    #0 0x55d1c0001234  (/opt/My App (2)/app+0x1234) (BuildId: ` + buildID + `)
-    #1 0x7f0000027249 in std::call(void (*)(int)) (/lib/libc.so.6+0x27249)
-    #2 0x55d1c0001300 in main /src/app.c:9:3
-    #3 0x4000  (<unknown module>)
-
-freed by thread T0 here:
-    #0 0x55d1c0000100  (/opt/My App (2)/app+0x100)
-(BuildId: ` + buildID + `)
-
-SUMMARY: AddressSanitizer: heap-use-after-free (/opt/app+0x1234)
-`, `AddressSanitizer: heap-use-after-free at 0x502000000010
-*[0 READ of size 4 at 0x502000000010 thread T0] app#+0x1234:L libc.so.6+0x27249=std::call(void (*)(int)):L +0x55d1c0001300=main /src/app.c:9:3 +0x4000
-[0 freed by thread T0 here] app#+0x100:L`},
-	"ThreadSanitizer": {`WARNING: ThreadSanitizer: data race (pid=9)
-  Write of size 4 at 0x10 by thread T1:
-    #0 inner a.c:3 (app+0x12)
-    #1 outer a.c:9 (app+0x12)
-    #2 <null> <null> (app+0x40)
-    #3 <null> <null> (app+0x40)
-
-  Previous write of size 4 at 0x5555569e4698 by main thread:
-    #0 <null> <null> (libc.so.6+0x50)
-`, `ThreadSanitizer: data race
-*[0 Write of size 4 at 0x10 by thread T1] app+0x12=outer a.c:9:L app+0x40:L app+0x40:L
-[0 Previous write of size 4 at 0x5555569e4698 by main thread] libc.so.6+0x50:L`},
-	"sanitizers of macOS and Windows": {"#0 0x102003f14 in main+0x14 (app:arm64+0x100003f14) (BuildId: 1111111122223333444455555555555532000000200000000100000000000b00)\n" +
-		`#1 0x7ff6a1b21234  (C:\Program Files (x86)\app.exe+0x140001234)`, `
-*[0 ] app#+0x100003f14=main+0x14:L app.exe+0x140001234:L`},
-	"glibc": {`first:
-./app(+0x1234)[0x55d1c0001234]
-/lib/x86_64-linux-gnu/libc.so.6(+0x3c050) [0x7f000003c050]
-/opt/My App/lib++.so(_Z4sendv+0) [0x7f0000001000]
-/lib/x86_64-linux-gnu/libc.so.6(+0x29d90) [0x7f0000029d90]
-/lib/x86_64-linux-gnu/libc.so.6(__libc_start_main+0x85) [0x7f0000027305]
-second:
-[bt] 1: ./fixed() [0x401234]
-./fixed[0x401300]
-[0x7f0000004000]
-`, `Linux
-[0 ] app+0x1234:L:R libc.so.6+0x3c050:L lib++.so!_Z4sendv+0x0 libc.so.6+0x29d90:L:R libc.so.6!__libc_start_main+0x85:R
-[0 ] fixed+0x401234:L:R fixed+0x401300:L:R +0x7f0000004000:R`},
-	"WinDbg": {"FAULTING_IP: app+0x1234\n # Child-SP          RetAddr               Call Site\n" +
-		"00 (Inline Function) --------`--------     app!pack+0x4\n" +
-		"01 000000ba`cfbfa820 00007ff8`2573e1fd     app!net::send(int n = 0n1)+0x68 [c:\\src\\net.cc @ 9]\n" +
-		"*** WARNING: Unable to verify checksum for app.exe\n" +
-		"02 000000ba`cfbfa900 00007ff8`2573f884     : 00000000`00000001 00000000`00000002 : app+0x1234\n" +
-		"03 000000ba`cfbfa920 00000000`00000000     0x00007ff7`c62516cf\n\nChildEBP RetAddr\n" +
-		"0012ff70 00401234 app+0x10\nWARNING: Stack unwind information not available. Following frames may be wrong.\n" +
-		"0012ff80 00401234 00000001 kernel32!BaseThreadInitThunk+0xe (FPO: [Non-Fpo])\n", `Windows NT
-[0 ] app!net::send+0x68=net::send(int n = 0n1) app+0x1234:R +0x7ff7c62516cf:R
-[0 ] app+0x10 kernel32!BaseThreadInitThunk+0xe:R`},
-	"Visual Studio": {">\tMy App.exe!00007ff6a1b21234()\tUnknown\n \t[External Code]\t\n \tnet.dll!net::send(int n) + 0x1a bytes\t\n" +
-		" \t[Inline Frame] net.dll!pack() Line 3\tC++\n \tnet.dll!run(int n) Line 5\tC++\n \tntdll.dll!00007ffb00001000()\tUnknown\n\n" +
-		"My App.exe\tC:\\My App.exe\tN/A\tNo\tCannot find or open the PDB file.\t\t1\t\t00007FF6A1B20000-00007FF6A1B45000\t[12] My App.exe\n", `Windows NT
-*[0 ] My App.exe+0x1234 net.dll!net::send+0x1a=net::send(int n):R +0x0=net.dll!run(int n) Line 5:R +0x7ffb00001000=ntdll.dll!00007ffb00001000:R`},
-	"Visual Studio in German, with generated code": {"app.exe!00400010()\tUnbekannt\n2ea0a116()\tUnbekannt\nnet.dll!run(int n) Zeile 5\tC++\napp.exe!00400020()\tUnbekannt\n" +
-		"app.exe\tC:\\app.exe\t00400000-00405000\n", `Windows NT
-*[0 ] app.exe+0x10 +0x2ea0a116:R +0x0=net.dll!run(int n) Zeile 5:R app.exe+0x20:R`},
-	"Visual Studio with offsets from lines": {"app.exe!run(int n=1)  Line 5 + 0x9 bytes\tC++\napp.exe!run()  行6 + 0x9 字节\tC++\nkernel32.dll!@Start@12()  + 0x12 bytes\n", `Windows NT
-*[0 ] +0x0=app.exe!run(int n=1)  Line 5 +0x0=app.exe!run()  行6:R kernel32.dll!Start+0x12=@Start@12():R`},
-	"WinDbg without calls": {"0012ff60 00401234 ntdll!KiUserExceptionDispatcher+0xf\n0012ff70 00401234 app!f+0x10\n(Inline) -------- app!g+0x4\n" +
-		"0012ff80 00401234 app!h+0x10\n0012ff90 00401234 app!run<int (*)(int)> (FPO: [0,0,0]) [a.cc @ 1]\n", `Windows NT
-*[0 ] ntdll!KiUserExceptionDispatcher+0xf app!f+0x10 app!h+0x10:R app!run<int (*)(int)>+0x0`},
-	"WinDbg with all threads": {".  0  Id: ffc.c30 Suspend: 1 Teb: 7eeeb000 Unfrozen\n0012ff70 00401234 app+0x10\n" +
-		"#  1  Id: ffc.10 Suspend: 1 Teb: 7eeea000 Unfrozen \"worker\"\nChildEBP RetAddr\n0022ff70 00401234 app+0x20\n", `Windows NT
-[3120 ] app+0x10
-*[16 worker] app+0x20`},
-	"WinDbg's analysis":                      {"0012ff70 00401234 app+0x10\nSTACK_TEXT:  \n0022ff70 00401234 app+0x20\n", "Windows NT\n[0 ] app+0x10\n*[0 ] app+0x20"},
-	"glibc without the handler":              {"/lib/libc.so.6(+0x3c050)[0x7f000003c050]\n./app(+0x10)[0x1010]\n", "Linux\n*[0 ] libc.so.6+0x3c050:L app+0x10:L"},
-	"name like a prefix of grep":             {"7-zip.dll+0x10\n7-zip.dll+0x20\n", "\n*[0 ] 7-zip.dll+0x10 7-zip.dll+0x20:E"},
-	"hexadecimal numbers":                    {"09 app+0x10\n0a app+0x20\n10 app+0x30\n", "\n*[0 ] app+0x10:R:E app+0x20:R app+0x30:R:E ..."},
-	"tombstone without the name of the code": {"signal 11 (SIGSEGV), code 1, fault addr 0x30\n#00 pc 00000010  libapp.so\n", "Android  SIGSEGV at 0x30\n*[0 ] libapp.so+0x10:L"},
+	"Apple JSON":                 {appleJSON, appleJSONStacks},
+	"Apple JSON, cut off":        {appleJSON[:strings.Index(appleJSON, "the end")], appleJSONStacks},
+	"translated report":          {"Translated Report (Full Report Below)\n" + appleText + "Full Report\n" + appleJSON, appleJSONStacks},
+	"name like a prefix of grep": {"7-zip.dll+0x10\n7-zip.dll+0x20\n", "\n*[0 ] 7-zip.dll+0x10 7-zip.dll+0x20:E"},
 	"mixed forms": {"app+0x10\n./app(+0x20) [0x1020]\nSee app+0x30.\n#01: ???[app +0x40]\n**#00 pc 50 app (???) (BuildId: " + buildID + ") <- here**", `Android
 [0 ] app+0x10 app+0x20:L:R
 [0 ] app+0x40
 [0 ] app#+0x50:L`},
-	"fix-stacks": {"#01: ???[/opt/fire fox/libxul.so +0x1234]\n#02: Run()[libxul.so +0x20]\n#01: ???[C:\\app.exe +0x30]\n", `
-[0 ] libxul.so+0x1234 libxul.so+0x20=Run():R
-[0 ] app.exe+0x30`},
-	"offsets": {"It crashes at app.dll+0x1234, I think.\nC  [libnet.so+0x10]  send+0x4\nC:\\My App\\My App.exe + 0X1F\napp!main+0x1a, libstdc++.so.6+0x2\n\nlibc+++0x3\n" +
-		"do_exit+0x12/0x40\napp.dll:token 0x6000001+0x5\n<main+0x12>", `
-[0 ] app.dll+0x1234 libnet.so+0x10:E My App.exe+0x1f:E app!main+0x1a:E libstdc++.so.6+0x2:E
-[0 ] libc+++0x3`},
 }
 
 func stacksIn(text string) string {
@@ -323,7 +242,7 @@ func TestPastedCrashes(t *testing.T) {
 	for _, name := range []string{"no-break spaces", "colors", "quoted", "code block", "HTML", "mail", "mail without header", "RTF", "UTF-16"} {
 		changes[name] = pastes[name]
 	}
-	for _, form := range []string{"Apple text", "Apple JSON", "tombstone", "AddressSanitizer", "glibc", "WinDbg"} {
+	for _, form := range []string{"Apple text", "Apple JSON", "tombstone", "AddressSanitizer", "glibc", "WinDbg", "coredumpctl", "Abseil", "hs_err"} {
 		tt := crashTexts[form]
 		text, want := strings.ReplaceAll(tt.text, "<P>", ""), strings.ReplaceAll(tt.want, "<P>", "")
 		for name, change := range changes {

@@ -2,6 +2,7 @@ package build
 
 import (
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/elf"
 )
 
@@ -14,6 +15,7 @@ func readELF(in Input, w *addrmap.Writer) error {
 		return errRelocatable
 	}
 	w.Base = elfBase(f)
+	w.Code = elfCodeRanges(f, w.Base)
 	if err := addELFDWARF(in, f, w); err != nil {
 		return err
 	}
@@ -33,6 +35,20 @@ func readELF(in Input, w *addrmap.Writer) error {
 		return err
 	}
 	return w.AddCalls(code)
+}
+
+// elfCodeRanges returns the section .text and the executable segments, which a separate debug file also describes.
+func elfCodeRanges(f *elf.File, base uint64) (ranges []symfile.Range) {
+	const load, executable = 1, 1
+	if s := f.Section(".text"); s != nil && s.Addr >= base {
+		ranges = append(ranges, symfile.RangeAt(s.Addr-base, s.Size))
+	}
+	for _, s := range f.Segments {
+		if s.Type == load && s.Flags&executable != 0 && s.Addr >= base {
+			ranges = append(ranges, symfile.RangeAt(s.Addr-base, s.MemSize))
+		}
+	}
+	return ranges
 }
 
 // elfBase returns the address of the first PT_LOAD segment.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -67,6 +68,18 @@ type CrashModule struct {
 	// CodeStart and CodeEnd are the offsets between which all its executable memory lies. Both are 0 if the dump does not tell.
 	CodeStart Hex `json:"code_start,omitempty"`
 	CodeEnd   Hex `json:"code_end,omitempty"`
+	// Rules are from a file of the sender, by rising offset. They cover all addresses in the registers and stacks of the crash.
+	// The node uses them if the cluster lacks the image.
+	Rules []CrashRule `json:"rules,omitempty"`
+	// Path is the file that a dump names. It stays on the machine that reads the dump.
+	Path string `json:"-"`
+}
+
+// A CrashRule describes one byte of code.
+type CrashRule struct {
+	Offset Hex    `json:"offset"`
+	Rule   []byte `json:"rule,omitempty"` // as package cfi encodes it
+	Call   bool   `json:"call,omitempty"` // it is the last byte of a call
 }
 
 // A ModuleKey is a key under which the cluster may have a file of a module.
@@ -116,7 +129,10 @@ const LastException = "Last Exception Backtrace"
 // WithFrames returns the crash with the frames of its stacks instead of registers and memory. It needs the Stacks that this process
 // has computed, because JSON lacks the origins of the frames.
 func (c Crash) WithFrames(s *Stacks) *Crash {
-	c.Threads = nil
+	c.Threads, c.Modules = nil, slices.Clone(c.Modules)
+	for i := range c.Modules {
+		c.Modules[i].Rules = nil
+	}
 	for _, stack := range s.Threads {
 		t := CrashThread{ID: stack.ID, Name: stack.Name, Incomplete: stack.Incomplete}
 		for _, f := range stack.Frames {

@@ -17,6 +17,8 @@ const (
 	maxModuleKeys = 16
 	maxRegisters  = 256
 	MaxCrashNotes = 32
+	MaxCrashRules = 1 << 14 // of all modules together
+	MaxCrashRule  = 1 << 10 // bytes
 )
 
 // StackBytes returns the size of the stacks of all threads.
@@ -26,6 +28,14 @@ func (c *Crash) StackBytes() (n int) {
 		if t.Go != nil {
 			n += len(t.Go.Stack)
 		}
+	}
+	return n
+}
+
+// RuleCount returns the number of the rules of all modules.
+func (c *Crash) RuleCount() (n int) {
+	for _, m := range c.Modules {
+		n += len(m.Rules)
 	}
 	return n
 }
@@ -43,6 +53,7 @@ func (c *Crash) validate() error {
 		within("threads", len(c.Threads), 1, MaxCrashThreads),
 		within("modules", len(c.Modules), 0, MaxCrashModules),
 		within("bytes of stacks", c.StackBytes(), 0, MaxCrashStack),
+		within("rules", c.RuleCount(), 0, MaxCrashRules),
 		within("context", c.Context, 0, MaxContext),
 		within("bytes of product or version", max(len(c.Product), len(c.Version)), 0, catalog.MaxText),
 		within("bytes of os or cpu_arch", max(len(c.System.OS), len(c.System.CPU)), 0, MaxCrashName),
@@ -75,6 +86,14 @@ func (m CrashModule) validate() error {
 	}
 	if m.CodeStart > m.CodeEnd {
 		return fmt.Errorf("code_start %s, wanted at most code_end %s", m.CodeStart, m.CodeEnd)
+	}
+	for i, r := range m.Rules {
+		if i > 0 && r.Offset <= m.Rules[i-1].Offset {
+			return fmt.Errorf("rule %d: offset %s, wanted one above %s", i, r.Offset, m.Rules[i-1].Offset)
+		}
+		if err := within("bytes of a rule", len(r.Rule), 0, MaxCrashRule); err != nil {
+			return err
+		}
 	}
 	for _, k := range m.Keys {
 		if !slices.Contains([]KeyRole{KeyImage, KeyDebug, KeySym}, k.Role) {

@@ -18,6 +18,7 @@ func TestCrashValidate(t *testing.T) {
 		"module 0: size":            func(c *api.Crash) { c.Modules[0].Size = 1<<64 - 1 },
 		"module 0: code_start":      func(c *api.Crash) { c.Modules[0].CodeStart = 1 },
 		`module 0: role "pdb"`:      func(c *api.Crash) { c.Modules[0].Keys[0].Role = "pdb" },
+		"module 0: rule 1":          func(c *api.Crash) { c.Modules[0].Rules = []api.CrashRule{{Offset: 2}, {Offset: 1}} },
 		`module 0: key "x"`:         func(c *api.Crash) { c.Modules[0].Keys[0].Q = "x" },
 		"module 0: bytes of name":   func(c *api.Crash) { c.Modules[0].Name = strings.Repeat("a", 2000) },
 		"frame 0: module: found 1":  func(c *api.Crash) { c.Threads[0].Frames[0].Module = 1 },

@@ -11,7 +11,7 @@ type Stacks struct {
 	Modules     []StackModule   `json:"modules"`
 	// Certain is true if it is true for all threads.
 	Certain bool `json:"certain"`
-	// Notes are those of the Crash.
+	// Notes are those of the Crash, and advice of the node.
 	Notes []string `json:"notes,omitempty"`
 	// Behind says why a retry may find symbols that are missing now, such as that there is no leader.
 	Behind string `json:"behind,omitempty"`
@@ -103,6 +103,8 @@ type StackModule struct {
 	DebugID        string `json:"debug_id,omitempty"`
 	LoadedSymbols  bool   `json:"loaded_symbols"`
 	MissingSymbols bool   `json:"missing_symbols"`
+	// MissingRules says that a frame of a dump is in the module, and that its caller may be a guess because the image is missing.
+	MissingRules bool `json:"missing_rules,omitempty"`
 	// Why says which files of the module are missing, and why, as `symkeep find` does. It is nil if none is missing.
 	Why *ModuleReport `json:"why,omitempty"`
 	// Builds lists the newest builds with the name of a module without an id, if product and version do not select exactly one.

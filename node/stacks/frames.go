@@ -63,10 +63,7 @@ func (j *job) calls(ctx context.Context, threads []int) ([][]call, error) {
 		part.Threads = append(part.Threads, j.crash.Threads[i])
 	}
 	walked, err := unwind.Walk(ctx, &part, func(i int) (unwind.Module, error) {
-		if files := j.open(ctx, i).files; files != nil {
-			return unwinding{ctx, files}, nil
-		}
-		return nil, nil
+		return j.open(ctx, i).unwinding(ctx), nil
 	})
 	if err != nil {
 		return nil, err
@@ -182,17 +179,15 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	}
 	offset = j.withoutThumbBit(m, c.CrashFrame, offset)
 	f.Offset, f.ModuleOffset = m.Base+offset, &offset
+	if c.trust != api.TrustPrewalked {
+		if err := m.noteRule(ctx, instruction(offset, c.Return)); err != nil {
+			return f, err
+		}
+	}
 	if m.files == nil {
 		return f, nil
 	}
 	at := instruction(offset, c.Return)
-	if c.trust != api.TrustPrewalked && !m.files.HasRules() && !m.lacksRules {
-		rule, err := m.files.Rule(ctx, at)
-		if err != nil {
-			return f, err
-		}
-		m.lacksRules = rule == nil
-	}
 	l, err := m.files.Lookup(ctx, at)
 	f.Folded = l.Folded
 	if l.File != "" {

@@ -100,6 +100,9 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	}
 	out := api.Stacks{Status: "OK", System: crash.System, Info: crash.Info, ThreadCount: len(threads), Threads: threads, Notes: crash.Notes}
 	out.Certain = !slices.ContainsFunc(threads, func(s api.Stack) bool { return !s.Certain })
+	if !out.Certain {
+		out.Notes = slices.Concat(out.Notes, j.adviseOnRules())
+	}
 	if i := crash.Info.Thread; i != nil {
 		out.Crashing = &api.CrashingThread{Index: *i, Stack: threads[*i]}
 	}

@@ -1,8 +1,13 @@
 package stacks
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 
+	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/unwind"
 	"symkeep/internal/symfile"
@@ -16,26 +21,115 @@ type callIndex interface {
 	Sites(ctx context.Context, ends symfile.Range) ([]calls.Site, error)
 }
 
-// unwinding adapts the files of a module to one call of unwind.Walk, with the context of that call.
-type unwinding struct {
+// unwinding returns the module for one call of unwind.Walk, or nil if nothing is known about its code.
+func (m *module) unwinding(ctx context.Context) unwind.Module {
+	switch stored := (storedCode{ctx, m.files}); {
+	case len(m.Rules) > 0 && (m.files == nil || !m.files.HasRules()):
+		return sentCode{stored, m.Rules}
+	case m.files != nil:
+		return stored
+	}
+	return nil
+}
+
+// noteRule records whether the module lacks the rule for a frame at an offset.
+func (m *module) noteRule(ctx context.Context, offset uint64) (err error) {
+	if m.lacksRules || len(m.Rules) > 0 || m.files != nil && m.files.HasRules() {
+		return nil
+	}
+	var rule cfi.Rule
+	if m.files != nil {
+		rule, err = m.files.Rule(ctx, offset)
+	}
+	m.lacksRules = rule == nil
+	return err
+}
+
+// adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them.
+func (j *job) adviseOnRules() []string {
+	const maxNames = 4
+	var names []string
+	for _, m := range j.modules {
+		if m.lacksRules && m.Vendor && !m.System && len(m.Keys) > 0 && len(names) < maxNames {
+			names = append(names, m.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	advice := "push these files once from the machine that crashed, with `symkeep push --product system --version SYSTEM FILE...`"
+	if strings.HasPrefix(j.crash.System.OS, "Windows") {
+		advice = "an operator can run `symkeep upstream add microsoft`"
+	}
+	return []string{fmt.Sprintf("callers are guesses without the unwind rules of %s: %s. Or run `symkeep symbolicate` on that machine, or with copies of its files in `--sysroot DIR`",
+		strings.Join(names, ", "), advice)}
+}
+
+// storedCode has the files of the cluster, with the context of one walk.
+type storedCode struct {
 	ctx   context.Context
 	files Module
 }
 
-func (u unwinding) Rule(offset uint64) (cfi.Rule, error) { return u.files.Rule(u.ctx, offset) }
+func (c storedCode) Rule(offset uint64) (cfi.Rule, error) { return c.files.Rule(c.ctx, offset) }
 
-func (u unwinding) Lookup(offset uint64) (addrmap.Location, error) {
-	return u.files.Lookup(u.ctx, offset)
+func (c storedCode) Lookup(offset uint64) (addrmap.Location, error) {
+	return c.files.Lookup(c.ctx, offset)
 }
 
-func (u unwinding) Sites(ends symfile.Range) ([]calls.Site, error) {
-	if index, ok := u.files.(callIndex); ok {
-		return index.Sites(u.ctx, ends)
+func (c storedCode) Sites(ends symfile.Range) ([]calls.Site, error) {
+	if index, ok := c.files.(callIndex); ok {
+		return index.Sites(c.ctx, ends)
 	}
 	return nil, nil
 }
 
-func (u unwinding) Has() unwind.Files {
-	index, ok := u.files.(callIndex)
-	return unwind.Files{Debug: u.files.HasLines(), Image: u.files.HasRules(), Calls: ok && index.HasCalls()}
+func (c storedCode) Has() unwind.Files {
+	index, ok := c.files.(callIndex)
+	return unwind.Files{Debug: c.files.HasLines(), Image: c.files.HasRules(), Calls: ok && index.HasCalls()}
+}
+
+// sentCode has the rules that came with the crash in place of the image. The files of the cluster may be nil.
+type sentCode struct {
+	stored storedCode
+	rules  []api.CrashRule
+}
+
+// from returns the rules from an offset on.
+func (c sentCode) from(offset uint64) []api.CrashRule {
+	i, _ := slices.BinarySearchFunc(c.rules, api.Hex(offset), func(r api.CrashRule, at api.Hex) int { return cmp.Compare(r.Offset, at) })
+	return c.rules[i:]
+}
+
+func (c sentCode) Rule(offset uint64) (cfi.Rule, error) {
+	if r := c.from(offset); len(r) > 0 && uint64(r[0].Offset) == offset && len(r[0].Rule) > 0 {
+		return r[0].Rule, nil
+	}
+	if c.stored.files == nil {
+		return nil, nil
+	}
+	return c.stored.Rule(offset)
+}
+
+func (c sentCode) Lookup(offset uint64) (addrmap.Location, error) {
+	if c.stored.files == nil {
+		return addrmap.Location{}, nil
+	}
+	return c.stored.Lookup(offset)
+}
+
+func (c sentCode) Sites(ends symfile.Range) (sites []calls.Site, _ error) {
+	for _, r := range c.from(max(ends.Start, 1) - 1) {
+		if uint64(r.Offset)+1 >= ends.End {
+			break
+		}
+		if r.Call {
+			sites = append(sites, calls.Site{Callee: calls.Callee{Kind: calls.Indirect}, End: uint64(r.Offset) + 1})
+		}
+	}
+	return sites, nil
+}
+
+func (c sentCode) Has() unwind.Files {
+	return unwind.Files{Debug: c.stored.files != nil && c.stored.files.HasLines(), Image: true, Calls: true}
 }

@@ -49,6 +49,9 @@ func Command(env ops.Env) *cobra.Command {
 			if _, err := o.servers.Clients(); err != nil { // before the user pastes a text
 				return err
 			}
+			if err := checkSysroot(o.sysroot); err != nil {
+				return err
+			}
 			crash, err := readCrash(cmd.Context(), args[0], dumps.Offsets(o.returnAddresses))
 			if err != nil {
 				return err
@@ -69,6 +72,7 @@ func Command(env ops.Env) *cobra.Command {
 	f.StringVar(&o.product, "product", "", "`NAME` of the product that crashed, for modules without an id")
 	f.StringVar(&o.version, "version", "", "`VERSION` that crashed, for modules without an id")
 	f.StringArrayVar(&o.modules, "module", nil, "`NAME=FILE`: the module NAME in a crash without ids is the pushed file FILE; may be repeated")
+	f.StringVar(&o.sysroot, "sysroot", "", "read the unwind rules that the cluster lacks from libraries below `DIR`; an empty folder means none (default the files of this machine)")
 	f.BoolVar(&o.returnAddresses, "return-addresses", false, "lines such as app.dll+0x1234 have return addresses: show the line of the call, not the line after it")
 	return c
 }
@@ -85,6 +89,7 @@ func lacksStack(c api.Crash) bool {
 type options struct {
 	env                   ops.Env
 	servers               ops.Servers
+	sysroot               string
 	product, version      string
 	modules               []string
 	json, returnAddresses bool
@@ -92,11 +97,7 @@ type options struct {
 
 // run prints the stacks of a crash. The error has the exit status if symbols are missing.
 func (o *options) run(ctx context.Context, crash api.Crash) error {
-	stacks, err := o.ask(ctx, crash)
-	for n := 1; err == nil && stacks.Pending && n < maxRequests; n++ {
-		fmt.Fprintf(o.env.Stderr, "waiting for the node: %s\n", render.CleanLine(stacks.Behind))
-		stacks, err = o.ask(ctx, crash)
-	}
+	stacks, err := o.stacks(ctx, crash)
 	if err != nil {
 		return err
 	}
@@ -121,6 +122,16 @@ func (o *options) run(ctx context.Context, crash api.Crash) error {
 		return &ops.ExitError{Code: ops.ExitUnavailable}
 	}
 	return &ops.ExitError{Code: ops.ExitFailure}
+}
+
+// waitFor asks again while the node builds an index.
+func (o *options) waitFor(ctx context.Context, crash api.Crash) (*api.Stacks, error) {
+	stacks, err := o.ask(ctx, crash)
+	for n := 1; err == nil && stacks.Pending && n < maxRequests; n++ {
+		fmt.Fprintf(o.env.Stderr, "waiting for the node: %s\n", render.CleanLine(stacks.Behind))
+		stacks, err = o.ask(ctx, crash)
+	}
+	return stacks, err
 }
 
 // ask returns the first answer that is up to date, or else the first answer. It skips nodes that cannot symbolicate.

@@ -138,12 +138,16 @@ func coreCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 		m.CodeStart, m.CodeEnd = api.Hex(from.Code.Start), api.Hex(from.Code.End)
 		modules = append(modules, m)
 	}
-	return dumpCrash(systemNames[minidump.Linux], p, modules, core.CoreMemory())
+	c, err := dumpCrash(systemNames[minidump.Linux], p, modules, core.CoreMemory())
+	if err == nil {
+		addVDSORules(&c, core.CoreMemory())
+	}
+	return c, err
 }
 
 // loadedAt returns the module for a Crash.
 func (m module) loadedAt(base, size api.Hex) api.CrashModule {
-	out := api.CrashModule{Name: shorten(m.name), Base: base, Size: min(size, ^base), System: m.system || vdso[m.name], Vendor: m.vendor, Problem: m.problem}
+	out := api.CrashModule{Name: shorten(m.name), Base: base, Size: min(size, ^base), System: m.system || vdso[m.name], Vendor: m.vendor, Problem: m.problem, Path: m.path}
 	for _, k := range m.keys {
 		out.Keys = append(out.Keys, api.ModuleKey{Role: k.role, Q: k.key.Query()})
 	}

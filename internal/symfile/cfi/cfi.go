@@ -19,7 +19,8 @@
 //	0xf2 size:u               Builder.Params
 //	0xf3 length:u bytes       Builder.Expression
 //
-// Indexes store rules, so a change of the encoding needs a new version of their format.
+// Indexes store rules, so a change of the encoding needs a new version of their format. Clients send rules in api.CrashRule, so
+// the meaning of an operation never changes.
 package cfi
 
 import "symkeep/internal/symfile"

@@ -1,7 +1,7 @@
 // Package build makes the index of a symbol file. It recognizes the format, and lets the readers below package symfile fill an
 // addrmap.Writer. Each format has a file here.
 //
-// The package parses and demangles foreign bytes, so a node calls it only in the child process.
+// The package parses and demangles foreign bytes, so a node calls it only in the child process. Commands also call Unwinding.
 package build
 
 import (

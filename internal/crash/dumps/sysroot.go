@@ -1,0 +1,127 @@
+package dumps
+
+import (
+	"context"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+
+	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap/build"
+	"symkeep/internal/symid"
+	"symkeep/internal/validate"
+)
+
+// A Sysroot is a folder with copies of the files of the machine that crashed. If it is empty, files are at their own paths.
+type Sysroot string
+
+// AddRules adds the unwind rules of a module to a crash, if the folder has a file with the id of that module. It reports whether
+// it has. A dump may name any path, also one on a file server that hangs, so AddRules returns when ctx ends.
+func (s Sysroot) AddRules(ctx context.Context, c *api.Crash, module int) bool {
+	m, offsets := c.Modules[module], codeOffsets(c, module)
+	if len(offsets) == 0 || ctx.Err() != nil {
+		return false
+	}
+	found := make(chan []api.CrashRule, 1)
+	go func() { // nothing can interrupt a read, so this ends with the process at the latest
+		var rules []api.CrashRule
+		for _, path := range s.paths(m.Path) {
+			if rules = rulesOfFile(path, m, offsets); len(rules) > 0 {
+				break
+			}
+		}
+		found <- rules
+	}()
+	select {
+	case c.Modules[module].Rules = <-found:
+		return len(c.Modules[module].Rules) > 0
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// localPath matches an absolute path with slashes, and has its part after the drive. It does not match the path of a file server
+// or a device of Windows, because opening it would contact a machine that the dump names.
+var localPath = regexp.MustCompile(`^(?:[A-Za-z]:)?(/[^/?].*)$`)
+
+// paths returns the places of a file that a dump names. Distributions have moved /lib to /usr/lib, and Windows ignores case.
+func (s Sysroot) paths(named string) (all []string) {
+	slashed := strings.TrimPrefix(strings.ReplaceAll(named, `\`, "/"), "//?/")
+	places := []string{"/" + path.Base(slashed)}
+	if match := localPath.FindStringSubmatch(slashed); match != nil {
+		own := path.Clean(match[1])
+		places = []string{own, "/usr" + own, strings.TrimPrefix(own, "/usr"), places[0]}
+		if s == "" && filepath.IsAbs(slashed) {
+			return []string{filepath.Clean(slashed), places[1], places[2]}
+		}
+	}
+	if s == "" {
+		return nil
+	}
+	for _, place := range places {
+		for _, spelled := range []string{place, strings.ToLower(place)} {
+			if joined := filepath.Join(string(s), path.Clean("/"+spelled)); !slices.Contains(all, joined) {
+				all = append(all, joined)
+			}
+		}
+	}
+	return all
+}
+
+// rulesOfFile is readRules for the file at path. It returns nil unless that is a regular file with the id of m.
+func rulesOfFile(path string, m api.CrashModule, offsets []uint64) []api.CrashRule {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // opening a device may have effects
+		return nil
+	}
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may have become a pipe
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 { // most files of /proc have no size
+		return nil
+	}
+	image := build.Input{File: io.NewSectionReader(f, 0, info.Size())}
+	id, err := validate.Identify(image.File, info.Size(), m.Name)
+	key, ok := imageKey(id, m)
+	if err != nil || !ok {
+		return nil
+	}
+	if key.Kind == symid.KindMachO {
+		image.UUID = symid.GUID([]byte(key.ID))
+	}
+	rules, _ := readRules(offsets, image) // without them, the node guesses and says so
+	return rules
+}
+
+// imageKey returns the key under which a file is the image of m. Different builds for Windows may have the same key, so the file must
+// also name the PDB of m, if both name one.
+func imageKey(id validate.Identity, m api.CrashModule) (found symid.Key, ok bool) {
+	for _, wanted := range m.Keys {
+		q, err := symid.ParseQuery(wanted.Q)
+		if err != nil || len(q.Keys) == 0 {
+			continue
+		}
+		k := q.Keys[0]
+		if k.Kind == symid.KindPDB && namesOtherPDB(id, k) {
+			return found, false
+		}
+		for _, have := range id.Keys {
+			if wanted.Role == api.KeyImage && have.Key.Index() == k.Index() {
+				found, ok = k, true
+			}
+		}
+	}
+	return found, ok
+}
+
+func namesOtherPDB(id validate.Identity, pdb symid.Key) bool {
+	refs := slices.DeleteFunc(slices.Clone(id.Refs), func(r validate.Ref) bool { return r.Kind != validate.RefPDB })
+	return len(refs) > 0 && !slices.ContainsFunc(refs, func(r validate.Ref) bool { return strings.HasPrefix(pdb.ID, string(r.Debug.GUID[:])) })
+}

@@ -1,0 +1,48 @@
+package symbolicate
+
+import (
+	"context"
+	"os"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/crash/dumps"
+	"symkeep/ops"
+)
+
+const (
+	maxRuleRounds = 4                // of further requests. Better rules may lead to modules that the guesses had missed
+	ruleTime      = 30 * time.Second // to read the files for one request
+)
+
+func checkSysroot(dir string) error {
+	if info, err := os.Stat(dir); dir != "" && (err != nil || !info.IsDir()) {
+		return ops.Usage("--sysroot %s: no such folder, wanted one with the libraries of the machine that crashed", dir)
+	}
+	return nil
+}
+
+// stacks returns the stacks of a crash. If the cluster lacks the unwind rules of a module and this machine has its file, stacks
+// repeats the request with those rules. So it reads and sends nothing of other files.
+func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, error) {
+	tried := map[int]bool{}
+	for round := 0; ; round++ {
+		stacks, err := o.waitFor(ctx, crash)
+		if err != nil || round == maxRuleRounds || !o.addRules(ctx, &crash, stacks.Modules, tried) {
+			return stacks, err
+		}
+	}
+}
+
+// addRules reports whether it has added the rules of a module that is not in tried.
+func (o *options) addRules(ctx context.Context, crash *api.Crash, answer []api.StackModule, tried map[int]bool) (added bool) {
+	ctx, cancel := context.WithTimeout(ctx, ruleTime)
+	defer cancel()
+	for i, m := range answer[:min(len(answer), len(crash.Modules))] {
+		if m.MissingRules && !tried[i] {
+			tried[i] = true
+			added = dumps.Sysroot(o.sysroot).AddRules(ctx, crash, i) || added
+		}
+	}
+	return added
+}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+
+	"symkeep/internal/symfile"
 )
 
 func TestDirectoryWithTooManyPages(t *testing.T) {
@@ -22,7 +24,7 @@ func FuzzIndex(f *testing.F) {
 	f.Fuzz(func(t *testing.T, directory, code, texts string, offset uint64) {
 		x := &Index{r: bytes.NewReader(nil), cache: NewCache(1 << 30)}
 		x.decodeDirectory(directory, 24)
-		for table, plain := range []string{codeTable: code, textTable: texts, nameTable: code, ruleTable: code} {
+		for table, plain := range []string{codeTable: code, textTable: texts, nameTable: code, ruleTable: code, siteTable: code} {
 			first := uint64(table % 2)
 			if p := decodePage(plain, first); p != nil {
 				x.tables[table] = []slot{{first: first}}
@@ -32,7 +34,8 @@ func FuzzIndex(f *testing.F) {
 		at, lookupErr := x.Lookup(offset)
 		_, ruleErr := x.Rule(offset)
 		_, nameErr := x.Candidates(texts, offset)
-		for _, err := range []error{lookupErr, ruleErr, nameErr} {
+		_, siteErr := x.Sites(symfile.RangeAt(offset, siteBlock))
+		for _, err := range []error{lookupErr, ruleErr, nameErr, siteErr} {
 			if err != nil && !errors.Is(err, ErrDamaged) {
 				t.Errorf("error = %v, want ErrDamaged", err)
 			}

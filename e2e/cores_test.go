@@ -29,7 +29,7 @@ var coreCrashes = map[string]string{
 }
 
 // TestCores compares the stacks of core dumps with those of eu-stack. The node gets first the debug file, then the program, and
-// then the C library. No step may lose a function of the program, and only a scan may add one.
+// then the C library. No step may lose a function of the program, and only a guess without the image may add one.
 func TestCores(t *testing.T) {
 	t.Parallel()
 	for name, build := range map[string][]string{
@@ -61,25 +61,36 @@ func checkCores(t *testing.T, build []string, libc string) {
 	for how := range coreCrashes {
 		cores[how] = dumpCore(t, app, how)
 	}
-	n := newCluster(t, 1, nil).nodes[0]
+	n, nothing := newCluster(t, 1, nil).nodes[0], t.TempDir()
 	for _, files := range [][]string{{app + ".debug"}, {app + ".debug", app + ".stripped"}, {libc}} {
 		last := filepath.Base(files[len(files)-1])
 		mustPush(t, n.url(), last, files...)
 		for how, core := range cores {
-			var stacks api.Stacks
-			r := symkeep(t, "symbolicate", "--json", "--server", n.url(), core)
-			if err := json.Unmarshal([]byte(r.stdout), &stacks); err != nil || stacks.Crashing == nil {
-				t.Fatalf("%s: no thread that crashed: %v\n%s", how, err, r.stderr)
-			}
-			got, guessed := ownFunctions(stacks.Crashing.Frames)
-			if want := wantedFunctions(how); !isSubsequence(want, got) || !guessed && !slices.Equal(got[:len(want)], want) {
+			stacks := coreStacks(t, n, core, "--sysroot", nothing)
+			got, certain := ownFunctions(stacks.Crashing.Frames)
+			want, hasImage := wantedFunctions(how), last != "app.debug"
+			if !isSubsequence(want, got) || hasImage && !slices.Equal(got[:len(want)], want) {
 				t.Errorf("%s with %s: functions %.300s, want %.300s", how, last, fmt.Sprint(got), fmt.Sprint(want))
+			}
+			if how != "overflow" && !isSubsequence(certain, append(want, "main")) && how != "threads" {
+				t.Errorf("%s with %s: functions without a mark %.300s, want some of %.300s", how, last, fmt.Sprint(certain), fmt.Sprint(want))
 			}
 			if files[0] == libc {
 				compareWithEUStack(t, how, app, core, stacks)
+			} else if !hasImage { // the program and the C library are on this machine
+				compareWithEUStack(t, how, app, core, coreStacks(t, n, core))
 			}
 		}
 	}
+}
+
+func coreStacks(t *testing.T, n *node, core string, flags ...string) (stacks api.Stacks) {
+	t.Helper()
+	r := symkeep(t, append([]string{"symbolicate", "--json", "--server", n.url(), core}, flags...)...)
+	if err := json.Unmarshal([]byte(r.stdout), &stacks); err != nil || stacks.Crashing == nil {
+		t.Fatalf("%s: no thread that crashed: %v\n%s", core, err, r.stderr)
+	}
+	return stacks
 }
 
 func runTool(t *testing.T, name string, args ...string) {
@@ -108,18 +119,18 @@ func dumpCore(t *testing.T, app, how string) string {
 	return core
 }
 
-// ownFunctions returns the functions of cores.c in frames, and whether a scan was needed to find them.
-func ownFunctions(frames []api.Frame) (names []string, guessed bool) {
-	scanned := false
+// ownFunctions returns the functions of the test programs in frames, and those of them that have no mark.
+func ownFunctions(frames []api.Frame) (names, certain []string) {
 	for _, f := range frames {
-		scanned = scanned || f.Trust == api.TrustScan
 		for _, p := range append(f.Inlines, f.Place) {
-			if filepath.Base(p.File) == "cores.c" {
-				names, guessed = append(names, p.Function), scanned
+			if file := filepath.Base(p.File); file == "cores.c" || file == "remnants.c" {
+				if names = append(names, p.Function); f.Guess == "" {
+					certain = append(certain, p.Function)
+				}
 			}
 		}
 	}
-	return names, guessed
+	return names, certain
 }
 
 // wantedFunctions returns the functions of cores.c that have not returned at a crash, without the outermost one. With only a debug

@@ -87,6 +87,9 @@ func codeOffsets(c *api.Crash, module int) []uint64 {
 		}
 		eachWord(arch, t.StackAt, t.Stack, add)
 		eachWord(arch, t.InterruptedAt, t.Interrupted, add)
+		if t.Go != nil {
+			eachWord(arch, t.Go.StackAt, t.Go.Stack, add)
+		}
 	}
 	if len(found) > room {
 		return nil

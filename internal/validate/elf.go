@@ -111,6 +111,12 @@ func elfIDs(f *elf.File, b symid.BuildID) []catalog.IDs {
 	return all
 }
 
+// LacksDWARF reports whether a file that has a rank under a key is an ELF debug file or image with at most a symbol table. The debug
+// file of an upstream is then better.
+func LacksDWARF(k symid.Key, rank int) bool {
+	return k.Kind == symid.KindBuildID && k.Artifact == symid.Debuginfo && (rank == RankPublic || rank <= RankPublic-rankInside)
+}
+
 // elfDebugIDs returns the two debug ids of a build id: swapped, as all tools do for
 // little-endian files, and as it is.
 func elfDebugIDs(b symid.BuildID) []symid.DebugID {

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
+	"symkeep/internal/validate"
 	"symkeep/node/child"
 )
 
@@ -122,7 +123,8 @@ func (q *search) addStored(ctx context.Context, role api.KeyRole) catalog.Candid
 	return f.stored
 }
 
-// addForeign adds the file that the upstreams have for a role. As for debuggers, it must be certain that no package has one.
+// addForeign adds the file that the upstreams have for a role. As for debuggers, it must be certain that no package has one,
+// other than a debug file without DWARF.
 func (q *search) addForeign(ctx context.Context, role api.KeyRole) {
 	for _, l := range q.keys[role] {
 		if !q.found[role] && q.doubt == nil {
@@ -140,7 +142,7 @@ func (q *search) add(ctx context.Context, role api.KeyRole, f file, err error) {
 		}
 		return
 	}
-	q.found[role] = true
+	q.found[role] = f.stored.Package == "" || !validate.LacksDWARF(f.key, f.stored.Rank)
 	if f.stored.Package != "" {
 		q.s.cfg.Used(f.stored.Package)
 	}

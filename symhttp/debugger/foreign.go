@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
+	"symkeep/internal/validate"
 	"symkeep/symhttp"
 )
 
@@ -50,17 +51,38 @@ func (d *Handler) finders(l symid.Lookup) (all []upstream.Finder) {
 	return all
 }
 
-// lacksDebugFile reports whether it is certain that no package has the debug file for a build id.
+// lacksDebugFile reports whether it is certain that no package has DWARF for a build id.
 func (d *Handler) lacksDebugFile(id symid.BuildID) bool {
 	l, err := symid.ParseLookup("buildid/" + id.String() + "/debuginfo")
-	if err == nil {
-		_, err = d.locate(l.Keys, time.Now().Add(d.reachTimeout))
+	if err != nil {
+		return false
 	}
-	return errors.Is(err, errMiss)
+	c, err := d.locate(l.Keys, time.Now().Add(d.reachTimeout))
+	return errors.Is(err, errMiss) || err == nil && validate.LacksDWARF(l.Keys[0], c.Rank)
 }
 
 // serveForeign answers a request for which no package has a file. The request arrived at start.
 func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders []upstream.Finder, start time.Time) lookupResult {
+	if result, ok := d.tryFinders(rc, l, finders, start); ok {
+		return result
+	}
+	return missed(rc)
+}
+
+// serveBetter answers a request for a debug file from the upstreams, if the file c of a package has no DWARF. Products ship such
+// libraries of other vendors. It reports whether it has answered.
+func (d *Handler) serveBetter(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog.Candidate) (lookupResult, bool) {
+	if c.Rank > validate.RankPublic || l.Source != "" {
+		return 0, false
+	}
+	if k, _ := upstream.KeyOf(l); !validate.LacksDWARF(k, c.Rank) {
+		return 0, false
+	}
+	return d.tryFinders(rc, l, d.finders(l), time.Now())
+}
+
+// tryFinders answers a request with the first file that a finder has. It reports whether it has answered.
+func (d *Handler) tryFinders(rc *fasthttp.RequestCtx, l symid.Lookup, finders []upstream.Finder, start time.Time) (lookupResult, bool) {
 	for _, find := range finders {
 		result, err := d.tryForeign(rc, l, find, start)
 		for _, pause := range foreignPauses {
@@ -70,13 +92,13 @@ func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders 
 			result, err = d.tryForeign(rc, l, find, start)
 		}
 		if err == nil {
-			return result
+			return result, true
 		}
 		if !isMiss(err) { // a reset would make some clients stop using this server, even for its own files
 			d.quiet.Warn("file from an upstream not reached", "err", err)
 		}
 	}
-	return missed(rc)
+	return 0, false
 }
 
 // tryForeign answers a request with the file of a finder, unless it returns an error.

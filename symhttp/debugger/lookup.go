@@ -129,6 +129,9 @@ func (d *Handler) try(rc *fasthttp.RequestCtx, r *resolution, until time.Time) (
 			return 0, err
 		}
 	}
+	if result, ok := d.serveBetter(rc, r.lookup, c); ok {
+		return result, nil
+	}
 	a, err := d.store.Open(wanted(rc, r.lookup, c), until)
 	if err != nil {
 		return 0, err

@@ -47,6 +47,8 @@ func (j *job) identifyByStamp(ctx context.Context, m *module, names []string, se
 		return nil
 	case proven && len(fit) > 1:
 		why = fmt.Sprintf("%d builds of it have that time stamp", len(fit))
+	case len(names) == 0:
+		why = api.NoFileOfName
 	case !whole:
 		why = "it has too many builds to search without a version"
 	case len(fit) > 0:

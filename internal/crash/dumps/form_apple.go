@@ -20,10 +20,10 @@ var _ = register(&form{
 	reader:    func(t *crashText) reader { return &appleReader{t} },
 	address:   callersReturn,
 	damaged:   regexp.MustCompile(`^\d{1,3}  +\S.*\s0x`),
-	limits:    []int{512},
+	limits:    []int{511, 512},
 })
 
-var _ = register(&form{recognize: containsAny(`"imageOffset"`), document: readIPS, address: callersReturn})
+var _ = register(&form{recognize: containsAny(`"imageOffset"`), document: readIPS, address: callersReturn, limits: []int{511, 512}})
 
 type appleReader struct{ *crashText }
 
@@ -134,6 +134,7 @@ type ipsThread struct {
 	Queue     string     `json:"queue"`
 	Triggered bool       `json:"triggered"`
 	Frames    []ipsFrame `json:"frames"`
+	Length    int        `json:"originalLength"` // if the report omits frames of a recursion
 }
 
 type ipsFrame struct {
@@ -183,6 +184,8 @@ func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) 
 		addFrames(thread.Frames, callersReturn)
 		if !t.open { // a thread without frames keeps its number
 			t.crash.Threads = append(t.crash.Threads, t.next)
+		} else if thread.Length > len(thread.Frames) {
+			t.cutOff("the report omits frames of a recursion")
 		}
 	}
 	t.start(api.LastException, 0)

@@ -31,6 +31,8 @@ var (
 	windbgColumns = newForm(" ", "[0-9a-f]{8}[ :]+[0-9a-f]{8}")
 	// windbgOffset matches a function with its parameters, and the offset. The values of parameters may look like an offset, too.
 	windbgOffset = newForm("+0x", `^(.+)\+0x(HEX)(?: [(\[].*)?$`)
+	// windbgPerf matches a call site outside all functions that WinDbg knows. The name in front of it is only the nearest one.
+	windbgPerf = newForm("<PERF>", `<PERF> \(\S+\+0x(HEX)\)`)
 	// windbgRemarks matches the end of a call site without an offset.
 	windbgRemarks = regexp.MustCompile(` (?:\((?:FPO|CONV|TrapFrame)\b.*|\[[^\[]* @ \d+\])$`)
 	// windbgNote matches lines between the frames.
@@ -73,7 +75,9 @@ func (t *windbgReader) bareFrame(line string) bool {
 	f := api.CrashFrame{Module: -1, Offset: parseHex(strings.ReplaceAll(m[2], "`", ""))}
 	if m[3] != "" {
 		f.Module, f.Offset, f.Function = t.namedModule(m[3]), parseHex(m[5]), windbgRemarks.ReplaceAllString(m[4], "")
-		if site := windbgOffset.match(f.Function); site != nil {
+		if site := windbgPerf.match(f.Function); site != nil {
+			f.Function, f.Offset = "", parseHex(site[1])
+		} else if site := windbgOffset.match(f.Function); site != nil {
 			f.Function, f.Offset = site[1], parseHex(site[2])
 		}
 		f.Symbol = symbolOf(f.Function)

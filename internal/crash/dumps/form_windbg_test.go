@@ -18,6 +18,8 @@ var _ = addSamples(map[string]sample{
 	"WinDbg without calls": {"0012ff60 00401234 ntdll!KiUserExceptionDispatcher+0xf\n0012ff70 00401234 app!f+0x10\n(Inline) -------- app!g+0x4\n" +
 		"0012ff80 00401234 app!h+0x10\n0012ff90 00401234 app!run<int (*)(int)> (FPO: [0,0,0]) [a.cc @ 1]\n", `Windows NT
 *[0 ] ntdll!KiUserExceptionDispatcher+0xf app!f+0x10 app!h+0x10:R app!run<int (*)(int)>+0x0`},
+	"WinDbg outside known functions": {"00 0019ff34 00401018 app!CloseHandle <PERF> (app+0x1000)\n01 0019ff74 00401040 app!f+0x10 <PERF> (app+0x1018)\n",
+		"Windows NT\n*[0 ] app+0x1000 app+0x1018:R"},
 	"WinDbg with all threads": {".  0  Id: ffc.c30 Suspend: 1 Teb: 7eeeb000 Unfrozen\n0012ff70 00401234 app+0x10\n" +
 		"#  1  Id: ffc.10 Suspend: 1 Teb: 7eeea000 Unfrozen \"worker\"\nChildEBP RetAddr\n0022ff70 00401234 app+0x20\n", `Windows NT
 [3120 ] app+0x10

@@ -1,6 +1,7 @@
 package dumps
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 // trampoline, which is the code to which a signal handler returns.
 
 var (
-	trampolineName = regexp.MustCompile(`^(?:__restore(?:_rt)?|\w*_sigreturn|__default_(?:rt_)?sa_restorer|_sigtramp|<signal handler called>|KiUserExceptionDispatch\w*)(?:$|[ (+])`)
+	trampolineName = regexp.MustCompile(`^(?:__restore(?:_rt)?|\w*_sigreturn|__default_(?:rt_)?sa_restorer|<signal handler called>|KiUserExceptionDispatch\w*)(?:$|[ (+])`)
 	// libcName matches the libraries that have the trampoline. Before glibc 2.34, programs with threads use that of libpthread.
 	libcName = regexp.MustCompile(`^(?:lib(?:c|pthread)(?:\.so[.\d]*|-[.\d]+\.so)|(?:ld-|libc\.)musl-.*)$`)
 )
@@ -22,6 +23,12 @@ const maxHandlerFrames = 6
 
 func (t *crashText) inLibc(f api.CrashFrame) bool {
 	return f.Module >= 0 && libcName.MatchString(t.crash.Modules[f.Module].Name)
+}
+
+// isAppleTrampoline reports whether a frame may be _sigtramp. Apple's tools follow the frame pointers through it, and so skip the
+// interrupted instruction.
+func (t *crashText) isAppleTrampoline(f api.CrashFrame) bool {
+	return f.Function == "_sigtramp" || f.Function == "" && f.Return && f.Module >= 0 && t.crash.Modules[f.Module].Name == "libsystem_platform.dylib"
 }
 
 // markSignals corrects the meaning of the addresses around each trampoline of a stack.
@@ -40,6 +47,10 @@ func (t *crashText) markSignals(s *textStack) {
 	found := false
 	for i := 1; i < len(frames); i++ {
 		f, trampoline := frames[i], frames[i-1]
+		if t.isAppleTrampoline(*trampoline) {
+			thread := &t.crash.Threads[s.thread]
+			f.Either, thread.Incomplete = true, cmp.Or(thread.Incomplete, "the function that the signal has interrupted may be missing after _sigtramp")
+		}
 		if !f.Return {
 			continue
 		}

@@ -151,6 +151,9 @@ func (t *crashText) mayContinue() bool {
 		(len(t.unread) == 0 || len(t.unread) == maxUnread)
 }
 
+// maxInterruption bounds the lines from a damaged first frame to the next frame, in a stack without numbers.
+const maxInterruption = 3
+
 // newStack starts a stack for a frame with a number. The damaged frames in front of that frame are its first lines.
 func (t *crashText) newStack(number int) {
 	c := &t.crash
@@ -163,11 +166,11 @@ func (t *crashText) newStack(number int) {
 	from := len(t.unread)
 	for i, line := range slices.Backward(t.unread) {
 		isDamaged := t.isDamaged(line, number)
-		if number == noNumber && !isDamaged || number != noNumber && t.lost >= number-t.inlined {
+		if number == noNumber && from-i > maxInterruption || number != noNumber && t.lost >= number-t.inlined {
 			break
 		}
 		if isDamaged {
-			from, t.lost = i, t.lost+1
+			from, t.lost, t.last().above = i, t.lost+1, ""
 		}
 	}
 	t.unread = t.unread[from:]

@@ -45,6 +45,7 @@ type printer struct {
 	numbered    bool
 	withHandler bool // the stack begins in the signal handler
 	open        bool // the form does not say what its addresses mean
+	topLast     bool // the outermost frame comes first
 	limit       int  // the producer prints at most this many frames, if it is not 0
 }
 
@@ -120,6 +121,9 @@ func printStack(p printer, stack []trueFrame, rnd *rand.Rand) (out printout) {
 			}
 		}
 		lines = append(lines, line)
+	}
+	if p.topLast {
+		slices.Reverse(lines[2:])
 	}
 	lines = append(lines, "")
 	for _, f := range stack {

@@ -40,6 +40,9 @@ func describe(c api.Crash) string {
 				if len(m.Keys) > 0 {
 					b.WriteString("#")
 				}
+				if m.Timestamp != 0 {
+					fmt.Fprintf(&b, "#%x", m.Timestamp)
+				}
 			}
 			if f.Symbol != "" {
 				b.WriteString("!" + f.Symbol)

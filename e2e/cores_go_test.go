@@ -146,7 +146,8 @@ func checkGoStacks(t *testing.T, how string, stacks api.Stacks, want, traceback 
 		if len(own) > 0 || s.ID == stacks.Crashing.ID {
 			fmt.Fprintf(&all, "%s%s\n", &frames, s.Incomplete)
 		}
-		if strings.Join(slices.Compact(own), " ") == want && s.Certain == whole && compared > 2 {
+		depth := strings.Count(strings.Join(own, " "), "recurse")
+		if depth == strings.Count(traceback, "\nmain.recurse(") && strings.Join(slices.Compact(own), " ") == want && s.Certain == whole && compared > 2 {
 			return
 		}
 	}

@@ -32,7 +32,7 @@ func (w *walker) byGo(f *frame) (caller *frame, done bool) {
 		return w.signalAt(w.sp(f)), true
 	}
 	role := w.goRole(w.instruction(f))
-	if f.looseSP && role != pclntab.Outermost {
+	if f.looseSP && role != pclntab.Outermost && role != pclntab.CallsC && role != pclntab.FramePointer {
 		return nil, false
 	}
 	switch role {
@@ -62,9 +62,8 @@ func (w *walker) byGo(f *frame) (caller *frame, done bool) {
 
 // onOtherStack returns the caller of a function that switches stacks. A signal may have come before or after the switch.
 func (w *walker) onOtherStack(f *frame, role pclntab.Role) (caller *frame) {
-	const maxPushed = 48 // bytes that these functions put on the system stack
 	g, sp := &w.golang, api.Hex(w.sp(f))
-	onGoroutine, switched := w.onGoroutine(sp), g.SystemSP-sp <= maxPushed
+	onGoroutine, switched := w.onGoroutine(sp), w.hasJustSwitched(w.sp(f))
 	switch {
 	case role == pclntab.Callback && onGoroutine:
 		if caller = w.beforeCallback(f); caller == nil {
@@ -89,6 +88,27 @@ func (w *walker) onOtherStack(f *frame, role pclntab.Role) (caller *frame) {
 		f.gap = gapGoroutine
 	}
 	return caller
+}
+
+// weighGo judges a guessed frame of a function that switches stacks, because its rule cannot. It reports false for other functions.
+// Only C lacks rules, so a guess is a remnant unless it leads to the call of C.
+func (w *walker) weighGo(f *frame) (evidence, bool) {
+	switch w.goRole(w.instruction(f)) {
+	case pclntab.CallsC:
+		if w.beforeCallOfC(f) != nil {
+			return rooted, true
+		}
+		return refuted, true
+	case pclntab.SystemStack, pclntab.Yield, pclntab.FramePointer:
+		return refuted, true
+	}
+	return refuted, false
+}
+
+// hasJustSwitched reports whether sp is in the first frame that the thread has put on the system stack since it came back to it.
+func (w *walker) hasJustSwitched(sp uint64) bool {
+	const maxPushed = 48
+	return uint64(w.golang.SystemSP)-sp <= maxPushed
 }
 
 func (w *walker) onGoroutine(sp api.Hex) bool { return w.golang.Low <= sp && sp < w.golang.High }
@@ -145,14 +165,23 @@ func (w *walker) beforeCallOfC(f *frame) *frame {
 	case cfi.X86:
 		depthAt = 4
 	}
-	g, _ := w.word(w.sp(f) + gAt)
-	switch depth, _ := w.word(w.sp(f) + depthAt); g {
-	case 0:
-		return w.byRuleAt(f, depth)
-	case uint64(w.golang.G):
-		return w.byRuleAt(f, uint64(w.golang.High)-depth)
+	sp := w.sp(f)
+	if last := uint64(w.golang.SystemSP) - 16; f.looseSP && last-sp < maxSlack {
+		sp = last
 	}
-	return nil
+	g, _ := w.word(sp + gAt)
+	depth, _ := w.word(sp + depthAt)
+	if g == 0 && !f.looseSP {
+		return w.byRuleAt(f, depth)
+	}
+	if g == 0 || g != uint64(w.golang.G) {
+		return nil
+	}
+	caller := w.byRuleAt(f, uint64(w.golang.High)-depth)
+	if caller != nil {
+		caller.proven = w.hasJustSwitched(sp)
+	}
+	return caller
 }
 
 // beforeCallback returns the caller of cgocallback, which has a frame of the same size on both stacks. The frame on the system

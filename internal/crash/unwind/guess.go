@@ -84,7 +84,7 @@ func (w *walker) markGuesses(frames []Frame, trail []*frame) {
 		proven = w.firstProven(trail)
 	}
 	for i, f := range trail {
-		if doubtful && f.guess == "" && (i >= proven || w.isFatal(trail[i-1]) && w.fit(trail[i-1], f) == exact) {
+		if doubtful && f.guess == "" && (i >= proven || f.proven || w.isFatal(trail[i-1]) && w.fit(trail[i-1], f) == exact) {
 			doubtful = false
 		}
 		if frames[i].Guess = f.guess; doubtful && f.guess == "" {

@@ -140,6 +140,9 @@ func (w *walker) weigh(f *frame) evidence {
 	}
 	found := inFunction
 	for depth := range lookahead {
+		if byGo, ok := w.weighGo(f); ok {
+			return byGo
+		}
 		rule := w.ruleAt(w.instruction(f))
 		if rule == nil || !w.spend() {
 			return found

@@ -27,6 +27,7 @@ type frame struct {
 	// damaged says that the rule of the frame leads to no return address.
 	damaged bool
 	guess   string // why the step to this frame may be wrong
+	proven  bool   // the runtime of Go has recorded the frame, so it is right even after a guess
 	gap     string // why its callers are missing, if Go has switched stacks
 	guessed bool   // this step or an earlier one may be wrong
 }
@@ -88,7 +89,7 @@ func (w *walker) walk(ctx context.Context, registers map[string]api.Hex) []Frame
 		if !byGo {
 			caller.guess = cmp.Or(caller.guess, w.whyGuess(f, caller))
 		}
-		caller.guessed = f.guessed || w.spreadsDoubt(caller)
+		caller.guessed = f.guessed && !caller.proven || w.spreadsDoubt(caller)
 		if w.sp(caller) < w.sp(f) && !byGo {
 			switches++
 		}

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -64,7 +63,7 @@ func TestGoCores(t *testing.T) {
 					continue
 				}
 				core, traceback := dumpOwnCore(t, append(start, how)...)
-				checkGoStacks(t, how, coreStacks(t, n.url(), core), want, traceback)
+				checkGoStacks(t, how, appStacks(t, n, core), want, traceback)
 			}
 		})
 	}
@@ -95,19 +94,14 @@ func dumpOwnCore(t *testing.T, program ...string) (core, output string) {
 	return "", ""
 }
 
-// coreStacks gives the product and the version, because qemu leaves out the page with the build id.
-func coreStacks(t *testing.T, server, core string) (stacks api.Stacks) {
+// appStacks removes the core dump. It gives the build for a dump of qemu, which lacks the page with the build id.
+func appStacks(t *testing.T, n *node, core string) api.Stacks {
 	t.Helper()
 	defer os.Remove(core)
-	args := []string{"symbolicate", "--json", "--server", server, core}
 	if strings.HasPrefix(filepath.Base(core), "qemu_") {
-		args = append(args, "--product", "app", "--version", "1.0")
+		return coreStacks(t, n, core, "--product", "app", "--version", "1.0")
 	}
-	r := symkeep(t, args...)
-	if err := json.Unmarshal([]byte(r.stdout), &stacks); err != nil || r.code != 0 || stacks.Crashing == nil {
-		t.Fatalf("exit status %d, %v\n%s\n%.2000s", r.code, err, r.stderr, r.stdout)
-	}
-	return stacks
+	return coreStacks(t, n, core)
 }
 
 var (
@@ -171,9 +165,9 @@ func TestCoresWithoutFileList(t *testing.T) {
 			n := newCluster(t, 1, nil).nodes[0]
 			mustPush(t, n.url(), "app", app, libraries+"/lib/libc.so.6", "/lib/x86_64-linux-gnu/libc.so.6")
 			core, _ := dumpOwnCore(t, append(tt.start, app, "callback")...)
-			got, guessed := ownFunctions(coreStacks(t, n.url(), core).Crashing.Frames)
-			if want := append(wantedFunctions("callback"), "main"); !slices.Equal(got, want) || guessed {
-				t.Errorf("functions %s, scanned %t, want %s", got, guessed, want)
+			_, got := ownFunctions(appStacks(t, n, core).Crashing.Frames)
+			if want := append(wantedFunctions("callback"), "main"); !slices.Equal(got, want) {
+				t.Errorf("the certain frames have the functions %s, want %s", got, want)
 			}
 		})
 	}

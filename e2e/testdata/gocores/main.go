@@ -6,7 +6,6 @@ import (
 	"runtime/debug"
 	"sync"
 	"syscall"
-	"time"
 )
 
 var (
@@ -18,7 +17,6 @@ var (
 		"overflow": func() { debug.SetMaxStack(16 << 10); recurse(0) },
 		"deferred": func() { defer release(new(sync.Mutex)); sink = price(nil) },
 		"signal":   func() { abort() },
-		"clock":    func() { time.AfterFunc(20*time.Millisecond, abortProcess); spin() },
 	}
 )
 
@@ -50,15 +48,6 @@ func recurse(n int) int {
 //go:noinline
 func abort() {
 	syscall.RawSyscall(syscall.SYS_TGKILL, uintptr(os.Getpid()), uintptr(syscall.Gettid()), uintptr(syscall.SIGABRT))
-}
-
-func abortProcess() { syscall.Kill(os.Getpid(), syscall.SIGABRT) }
-
-//go:noinline
-func spin() {
-	for {
-		sink += time.Now().Second()
-	}
 }
 
 func inlined(how string) {

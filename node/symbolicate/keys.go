@@ -29,7 +29,7 @@ func parseKeys(keys []api.ModuleKey) (moduleKeys, error) {
 		if err != nil || len(q.Lookup.Keys) == 0 {
 			return nil, fmt.Errorf("key %.200q: wanted a lookup path such as app.pdb/ID/app.pdb: %w", k.Q, catalog.ErrInvalid)
 		}
-		q.Lookup.Keys = q.Keys // without the key of the image, if a Breakpad file is named by its image
+		q.Lookup.Keys = q.Keys                       // without the key of the image, if a Breakpad file is named by its image
 		if len(keys) == 1 && isPortable(q.Keys[0]) { // an assembly in a trace of .NET. In a dump, it also has the key of its image
 			return moduleKeys{k.Role: {q.Lookup}}, nil
 		}

@@ -24,6 +24,7 @@ func (w *walker) anchorOf(f *frame) *frame {
 // return addresses are remnants of earlier calls.
 func (w *walker) findAnchor(f *frame) *frame {
 	var between, overwritten, unlikely *frame
+	var ofUnlikely chain
 	for c := range w.candidates(f, lastSlot) {
 		if c.signal {
 			return c
@@ -33,23 +34,45 @@ func (w *walker) findAnchor(f *frame) *frame {
 			continue
 		}
 		fits := f.damaged || w.fit(f, c) != impossible || between != nil && w.fit(between, c) != impossible
-		switch evidence := w.weigh(c); {
-		case w.pastMain && evidence != rooted: // constructors have left remnants there
+		switch callers := w.follow(c); {
+		case w.pastMain && callers.evidence != rooted: // constructors have left remnants there
+		case w.isPointerAfterAbort(c):
 		case !fits:
-			if evidence == rooted { // a frame is missing, probably because its return address is overwritten
+			if callers.evidence == rooted { // a frame is missing, probably because its return address is overwritten
 				return cmp.Or(overwritten, c)
 			}
-		case w.isFatal(c):
+		case w.isFatal(c) && (callers.evidence > refuted || w.mayBeSmashed(c)):
 			return c
-		case evidence == refuted:
+		case callers.evidence == refuted:
 			overwritten = c
-		case evidence == unexpected:
-			unlikely = cmp.Or(unlikely, c)
+		case w.sp(c) < ofUnlikely.end && callers.evidence != rooted && callers.links < ofUnlikely.links: // both claim the same memory
+		case callers.evidence == unexpected:
+			if unlikely == nil || callers.links > ofUnlikely.links {
+				unlikely, ofUnlikely = c, callers
+			}
 		default:
 			return cmp.Or(w.fatalAbove(c), c)
 		}
 	}
 	return unlikely
+}
+
+// Bytes of stack that the C library needs to abort.
+const minAbortFrames, maxAbortFrames = 256, 1 << 10
+
+// isPointerAfterAbort reports whether f is a pointer to the function that follows a call of abort, and not its return address.
+func (w *walker) isPointerAfterAbort(f *frame) bool {
+	return w.sp(f)-w.interruptedAt < minAbortFrames && w.isFatal(f) && w.functionAt(w.pc(f)) == w.pc(f)
+}
+
+// mayBeSmashed reports whether f may have called the function that ends the process after an overflow of a buffer. Otherwise its
+// address is a pointer to the function or the handler of exceptions that follows the call.
+func (w *walker) mayBeSmashed(f *frame) bool {
+	if w.sp(f)-w.interruptedAt > maxAbortFrames {
+		return false
+	}
+	caller, _ := w.apply(f, w.ruleAt(w.instruction(f)))
+	return caller == nil || w.bytes(w.pc(caller)) == nil
 }
 
 // fatalAbove returns a call of a function such as abort that lies a little above f, or nil. Then f is a remnant in the frames of

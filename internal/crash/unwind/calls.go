@@ -1,6 +1,7 @@
 package unwind
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -36,7 +37,7 @@ func (w *walker) fit(callee, caller *frame) fit {
 	}
 	for i, targets := 0, []calls.Callee{call}; i < len(targets); i++ {
 		t := targets[i]
-		if t.Kind == calls.Indirect || t.Kind != calls.Direct && foreign || i == maxTargets {
+		if t.Kind == calls.Indirect || foreign && w.mayLeadInto(t.Kind, callee) || i == maxTargets {
 			return possible
 		}
 		if !t.Kind.HasTarget() {
@@ -58,6 +59,18 @@ func (w *walker) fit(callee, caller *frame) fit {
 		}
 	}
 	return impossible
+}
+
+// runtimeLibraries matches the libraries that have the functions of the runtimes of C and C++ on Linux, or replace some of them.
+var runtimeLibraries = regexp.MustCompile(`^(?:lib(?:c|m|dl|rt|pthread|resolv|stdc\+\+|c\+\+\w*|gcc_s)[-.]|ld-)|alloc|san[-.]|vdso|linux-gate`)
+
+// mayLeadInto reports whether a call of a kind may have led to f, which is in another module.
+func (w *walker) mayLeadInto(kind calls.Kind, f *frame) bool {
+	if kind == calls.Direct {
+		return false
+	}
+	at := w.instruction(f)
+	return kind == calls.Export || w.windows || !w.has(at).Calls || runtimeLibraries.MatchString(w.codeAt(at).name)
 }
 
 // isPartOf reports whether part is the function, or code that the compiler has moved out of it.

@@ -57,6 +57,7 @@ func TestGuesses(t *testing.T) {
 		"abort beats an earlier callee":      {inLibc, words{8: app + 0x1110, 24: app + 0x1020, 40: app + 0x1240, 56: app + 0x1310}, "501010 401020? 401240 401310."},
 		"an internal function as a callback": {inLibc, words{8: app + 0x1010, 24: libc + 0x1110, 40: app + 0x1110, 72: app + 0x1220, 88: app + 0x1310}, "501010 501110? 401110? 401220 401310."},
 		"the protector of a smashed stack":   {inLibc, words{8: app + 0x1120, 40: smashed, 56: app + 0x1310}, "501010 401120?x 401310?."},
+		"a copy of the address after abort":  {inLibc, words{1800: app + 0x1120}, "501010"},
 		"a smashed stack below a leaf":       {regs{"rip": libc + 0x1010, "rsp": stack + 8}, words{8: app + 0x1110, 40: smashed}, "501010 401110?x"},
 		"zeros are no end of the stack":      {inApp, words{24: app + 0x1310}, "401008x 401310?."},
 		"a changed byte of a return address": {inApp, words{8: app + 0x1201, 24: app + 0x1310}, "401008 401201? 401310."},

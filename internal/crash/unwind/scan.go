@@ -128,47 +128,65 @@ func (w *walker) isFunctionPointer(v uint64) bool {
 	return !w.has(v-1).Calls && w.visited[w.codeAt(v)] && w.functionAt(v) == v
 }
 
-// weigh follows the rules from a guessed frame, as far as there are any. They refute most remnants of earlier calls, because later
-// calls have overwritten the frames of their callers, or have gone to other functions.
-func (w *walker) weigh(f *frame) evidence {
-	const longChain = 3
+// A chain is what the rules make of a guessed frame.
+type chain struct {
+	evidence
+	links int    // callers that were not refuted
+	end   uint64 // the stack pointer in the last of them
+}
+
+func (w *walker) weigh(f *frame) evidence { return w.follow(f).evidence }
+
+// follow applies the rules from a guessed frame on, as far as there are any. They refute most remnants of earlier calls, because
+// later calls have overwritten the frames of their callers, or have gone to other functions.
+func (w *walker) follow(f *frame) chain {
+	c := chain{inFunction, 0, w.sp(f)}
 	switch {
 	case !w.IsReturn(w.pc(f)):
-		return refuted
+		c.evidence = refuted
 	case w.has(w.instruction(f)) == Files{}:
-		return noFiles
+		c.evidence = noFiles
+	default:
+		for f != nil {
+			f = w.extend(&c, f)
+		}
 	}
-	found := inFunction
-	for depth := range lookahead {
-		if byGo, ok := w.weighGo(f); ok {
-			return byGo
-		}
-		rule := w.ruleAt(w.instruction(f))
-		if rule == nil || !w.spend() {
-			return found
-		}
-		caller, err := w.probe(f, rule)
-		switch {
-		case errors.Is(err, cfi.ErrOutermost):
-			return rooted
-		case err != nil:
-			return found
-		case caller == nil:
-			return refuted
-		case caller.Interrupted || w.signalAt(w.sp(caller)) != nil:
-			return confirmed
-		case !w.IsReturn(w.pc(caller)):
-			return w.weighEnd(f, caller, depth)
-		case w.fit(f, caller) == impossible:
-			return refuted
-		case w.isMain(caller) && w.fit(f, caller) == exact:
-			return rooted
-		case depth < longChain && !w.has(w.instruction(caller)).Calls && w.isInternal(f):
-			return unexpected
-		}
-		f, found = caller, confirmed
+	return c
+}
+
+// extend adds the caller of f to a chain. It returns that caller, or nil if the chain ends.
+func (w *walker) extend(c *chain, f *frame) *frame {
+	const longChain = 3
+	if byGo, ok := w.weighGo(f); ok {
+		c.evidence = byGo
+		return nil
 	}
-	return rooted
+	rule := w.ruleAt(w.instruction(f))
+	if rule == nil || !w.spend() {
+		return nil
+	}
+	caller, err := w.probe(f, rule)
+	switch {
+	case errors.Is(err, cfi.ErrOutermost) || c.links == lookahead:
+		c.evidence = rooted
+	case err != nil:
+	case caller == nil:
+		c.evidence = refuted
+	case caller.Interrupted || w.signalAt(w.sp(caller)) != nil:
+		c.evidence = confirmed
+	case !w.IsReturn(w.pc(caller)):
+		c.evidence = w.weighEnd(f, caller, c.links)
+	case w.fit(f, caller) == impossible:
+		c.evidence = refuted
+	case w.isMain(caller) && w.fit(f, caller) == exact:
+		c.evidence = rooted
+	case c.links < longChain && !w.has(w.instruction(caller)).Calls && w.isInternal(f):
+		*c = chain{unexpected, c.links + 1, w.sp(caller)}
+	default:
+		*c = chain{confirmed, c.links + 1, w.sp(caller)}
+		return caller
+	}
+	return nil
 }
 
 // probe is apply for a guessed frame, which may lack its frame pointer.

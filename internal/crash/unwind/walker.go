@@ -41,15 +41,16 @@ type region struct {
 // A walker walks one thread.
 type walker struct {
 	*process
-	regions   [3]region
-	visited   map[*module]bool // the modules with a frame that is beyond doubt, or that the walk has left without a scan
-	lastFP    uint64           // the frame pointer in the last frame that had one
-	lastFPAt  uint64           // the stack pointer in that frame
-	workLimit int              // the value of work at which this thread stops to guess
-	outermost bool             // the walk has reached the start of the thread
-	pastMain  bool             // the walk has reached the function main
-	anchor    anchor
-	golang    goWalk
+	regions       [3]region
+	visited       map[*module]bool // the modules with a frame that is beyond doubt, or that the walk has left without a scan
+	lastFP        uint64           // the frame pointer in the last frame that had one
+	lastFPAt      uint64           // the stack pointer in that frame
+	workLimit     int              // the value of work at which this thread stops to guess
+	outermost     bool             // the walk has reached the start of the thread
+	pastMain      bool             // the walk has reached the function main
+	interruptedAt uint64           // the stack pointer in the last interrupted frame
+	anchor        anchor
+	golang        goWalk
 }
 
 func newWalker(p *process, t *api.CrashThread) *walker {
@@ -114,6 +115,9 @@ func (w *walker) record(frames []Frame, f *frame) []Frame {
 	}
 	if fp, ok := f.Value(w.arch.FP); ok {
 		w.lastFP, w.lastFPAt = fp&w.addressMask, w.sp(f)
+	}
+	if f.Interrupted {
+		w.interruptedAt = w.sp(f)
 	}
 	w.pastMain = w.pastMain || w.isMain(f)
 	return append(frames, found)

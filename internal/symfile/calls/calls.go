@@ -23,7 +23,7 @@ const (
 	Indirect Kind = iota // any function
 	Direct               // the function at Site.Target
 	Export               // the function at Site.Target, unless another module replaces it
-	Import               // a function of another module
+	Import               // a function of another module. In an ELF file, it belongs to the runtime of C or C++
 	Fatal                // a function of another module that ends the process, such as abort
 	// Entry is no instruction. Site.End is the start of a function that the module calls directly, and never jumps to.
 	Entry

@@ -2,6 +2,7 @@ package elf
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 
 	"symkeep/internal/symfile"
@@ -22,7 +23,7 @@ func (f *File) Calls(base uint64) (calls.Image, error) {
 	if m.Arch == nil || len(m.Sections) == 0 {
 		return calls.Image{}, nil
 	}
-	t := slotTable{f: f, base: base, slots: map[uint64]calls.Callee{}}
+	t := slotTable{f: f, base: base, slots: map[uint64]calls.Callee{}, runtime: f.runtimeVersions()}
 	for _, name := range []string{".got", ".got.plt"} {
 		if s := f.Section(name); s != nil {
 			t.tables, m.GOT = append(t.tables, symfile.RangeAt(s.Addr, s.Size)), s.Addr-base
@@ -40,10 +41,11 @@ func (f *File) Calls(base uint64) (calls.Image, error) {
 // A slotTable has the functions that the loader writes into the global offset table. Other pointers may change later.
 // Source: System V ABI, chapter 4, "Relocation".
 type slotTable struct {
-	f      *File
-	base   uint64
-	tables []symfile.Range
-	slots  map[uint64]calls.Callee
+	f       *File
+	base    uint64
+	tables  []symfile.Range
+	slots   map[uint64]calls.Callee
+	runtime map[uint16]bool // versions of symbols
 }
 
 // read adds the slots of a section with relocations, which may be nil.
@@ -91,5 +93,44 @@ func (t *slotTable) callee(symbols *Section, index uint64) calls.Callee {
 	if name, _, _ = bytes.Cut(name[:n], []byte{0}); slices.Contains(fatalFunctions, string(name)) {
 		return calls.Callee{Kind: calls.Fatal}
 	}
-	return calls.Callee{Kind: calls.Import}
+	var version [2]byte
+	if s := f.content(".gnu.version"); s != nil {
+		_, _ = f.Raw(s).ReadAt(version[:], 2*int64(index)) // 0 is no version
+	}
+	if t.runtime[f.Order.Uint16(version[:])] {
+		return calls.Callee{Kind: calls.Import}
+	}
+	return calls.Callee{} // another library may come back to this module by a tail call
+}
+
+// runtimeVersion matches the versions of the symbols of glibc, Bionic, libstdc++ and libgcc.
+var runtimeVersion = regexp.MustCompile(`^(?:GLIBC|LIBC|CXXABI_|GCC_)`)
+
+// runtimeVersions returns the numbers that the file has for the versions of the runtimes of C and C++. A damaged table has fewer.
+// Source: LSB 5.0, section 10.7.4, "Version Requirements".
+func (f *File) runtimeVersions() map[uint16]bool {
+	const entry, maxEntries = 16, 1 << 10
+	s := f.content(".gnu.version_r")
+	if s == nil || f.linked(s) == nil {
+		return nil
+	}
+	versions, b, name := map[uint16]bool{}, make([]byte, entry), make([]byte, 8)
+	left := maxEntries
+	// each follows a list whose entries end with the distance to the next one.
+	each := func(at int64, visit func(at int64)) {
+		for next := int64(1); next != 0 && left > 0; at += next {
+			if n, _ := f.Raw(s).ReadAt(b, at); n < entry {
+				return
+			}
+			next, left = int64(f.Order.Uint32(b[12:])), left-1
+			visit(at)
+		}
+	}
+	each(0, func(library int64) {
+		each(library+int64(f.Order.Uint32(b[8:])), func(int64) {
+			n, _ := f.Raw(f.linked(s)).ReadAt(name, int64(f.Order.Uint32(b[8:])))
+			versions[f.Order.Uint16(b[6:])] = runtimeVersion.Match(name[:n])
+		})
+	})
+	return versions
 }

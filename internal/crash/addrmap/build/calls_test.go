@@ -2,6 +2,7 @@ package build_test
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -46,6 +47,16 @@ func TestSites(t *testing.T) {
 	if err := os.WriteFile(source, []byte(callingSource), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	versions, libc := filepath.Join(dir, "versions"), filepath.Join(dir, "libc.c")
+	if err := errors.Join(os.WriteFile(versions, []byte("GLIBC_2 { foreign; };"), 0o644), os.WriteFile(libc, []byte("void foreign(void) {}"), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	compile := func(flags string, args ...string) {
+		args = slices.Concat(strings.Fields(flags), []string{"-fuse-ld=lld", "-O1", "-shared", "-nostdlib"}, args)
+		if out, err := exec.Command(clang, args...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", flags, err, out)
+		}
+	}
 	everywhere := []string{"direct calls inner", "inner is internal", "tail jumps to tailed", "pointer calls a pointer"}
 	ofELF := append([]string{"imported calls an import", "exported calls the export direct", "fatal calls abort"}, everywhere...)
 	for flags, want := range map[string][]string{
@@ -56,10 +67,12 @@ func TestSites(t *testing.T) {
 		"--target=arm64-apple-macos11":                                   everywhere,
 		"--target=x86_64-windows-msvc -Wl,/noentry,/debug:dwarf -gdwarf": everywhere,
 	} {
-		args := append(strings.Fields(flags), "-fuse-ld=lld", "-O1", "-shared", "-nostdlib", "-o", image, source)
-		if out, err := exec.Command(clang, args...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", flags, err, out)
+		inputs := []string{"-o", image, source}
+		if strings.Contains(flags, "linux") {
+			compile(flags, "-Wl,--version-script="+versions, "-o", libc+".so", libc)
+			inputs = append(inputs, libc+".so")
 		}
+		compile(flags, inputs...)
 		got := describeSites(t, image)
 		for _, site := range want {
 			if !slices.Contains(got, site) {

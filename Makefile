@@ -86,7 +86,8 @@ sweep: build ## check all programs of this machine and of npm packages: no panic
 	SYMKEEP_BIN=$(CURDIR)/$(BIN) nice -n 10 go test -tags sweep -count 1 -timeout 1h -v -run TestSweep ./e2e
 
 bench: build ## measure beside nginx, debuginfod and samply, and check the time limits of failover: make bench PARTS=serve,range,failover
-	@scripts/need.sh bench $(if $(if $(PARTS),$(filter symbolicate,$(BENCH_PARTS)),all),debuggers samply)
+	@scripts/need.sh bench $(if $(if $(PARTS),$(filter symbolicate,$(BENCH_PARTS)),all),debuggers samply) \
+	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
 ifneq ($(BENCH_PARTS),failover)
 	go build -o tmp/bench-run ./e2e/bench
 	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(PARTS)'

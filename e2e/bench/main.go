@@ -11,6 +11,8 @@
 // It takes 15 to 40 minutes and 12 GB of disk, of which nothing stays, and gives up a part after
 // twenty minutes. Only processes that it started are stopped.
 //
+// The part stacks measures correctness instead of speed, and lists the wrong stacks in tmp/bench-stacks.txt.
+//
 // Each part of the table can be measured alone, see -parts. The exit status is 1 when a
 // part could not be measured; a target that was missed is a line of the table.
 package main
@@ -35,11 +37,13 @@ type config struct {
 	dir    string        // for data; emptied first and removed afterwards
 	out    string        // the table
 	parts  string        // names, separated by commas; empty: all
-	work   string        // in the names of the lines that the part serve measures; empty: all
+	work   string        // in the names of the lines of the part serve, or of the programs of the part stacks; empty: all
 	rounds int           // of each shot
 	shot   time.Duration // one load on one server
 	keys   int           // in the catalog of the part index
 	huge   int64         // bytes of the file of the part memory
+
+	crashes string // a folder that keeps the crashes of the part stacks; empty: they are made for this run
 }
 
 // limit is how long a part may take.
@@ -53,7 +57,7 @@ type part struct {
 
 var parts = []part{
 	{"serve", serve}, {"secure", secure}, {"foreign", foreign}, {"range", ranges}, {"pack", pack}, {"push", push}, {"memory", memory},
-	{"index", index}, {"upstream", upstream}, {"symbolicate", symbolicate},
+	{"index", index}, {"upstream", upstream}, {"symbolicate", symbolicate}, {"stacks", stacks},
 }
 
 // measure runs the part within the time limit.
@@ -72,8 +76,9 @@ func main() {
 	flag.StringVar(&cfg.bin, "bin", "", "symkeep; built when empty")
 	flag.StringVar(&cfg.dir, "dir", "tmp/bench", "for data; it is emptied")
 	flag.StringVar(&cfg.out, "out", "tmp/bench.txt", "where the table goes, beside standard output")
-	flag.StringVar(&cfg.parts, "parts", "", "serve, secure, foreign, range, pack, push, memory, index, upstream, symbolicate; empty: all")
-	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve that contain this text, such as miss; empty: all")
+	flag.StringVar(&cfg.parts, "parts", "", "serve, secure, foreign, range, pack, push, memory, index, upstream, symbolicate, stacks; empty: all")
+	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the part stacks, that contain this text, such as miss or gcc; empty: all")
+	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the part stacks keeps its crashes, to use them again in the next run")
 	flag.IntVar(&cfg.rounds, "rounds", 3, "times that each load is put on each server, in turn")
 	flag.DurationVar(&cfg.shot, "shot", 2*time.Second, "one load on one server, in whole seconds")
 	flag.IntVar(&cfg.keys, "keys", 5_000_000, "in the catalog of the part index")

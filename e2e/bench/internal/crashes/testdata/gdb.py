@@ -1,0 +1,27 @@
+# Prints the stacks of the files *.core in the form that judge.go reads.
+import glob
+import os
+import gdb
+
+for setting in ("backtrace past-main on", "backtrace past-entry on", "backtrace limit 1000", "print frame-arguments none"):
+    gdb.execute("set " + setting)
+for dump in sorted(glob.glob("*.core")):
+    gdb.execute("core-file " + dump, to_string=True)
+    for thread in gdb.selected_inferior().threads():
+        thread.switch()
+        print("thread", dump, thread.ptid[1], sep="\t")
+        try:
+            frame = gdb.newest_frame()
+            while frame:
+                # gdb infers tail calls from the debug information. The dump has no frames for them.
+                if frame.type() != gdb.TAILCALL_FRAME:
+                    line = frame.find_sal()
+                    kind = "inlined" if frame.type() == gdb.INLINE_FRAME else "frame"
+                    print(kind, frame.pc(), int(frame.read_register("sp")),
+                          frame.name() or "", line.symtab.filename if line.symtab else "", line.line, sep="\t")
+                frame = frame.older()
+        except gdb.error as error:
+            print(error)
+    for library in gdb.objfiles():
+        if library.filename.startswith(("/lib", "/usr/lib")):
+            print("library", os.path.realpath(library.filename), sep="\t")

@@ -27,6 +27,8 @@ type form struct {
 	system  string // as in api.SystemInfo; empty if several systems have the form
 	// printsItself says that a process may print its own stack in this form, from a signal handler.
 	printsItself bool
+	// goesToStart says that producers go on to the start of the thread in libc, so a stack with another end is not whole.
+	goesToStart bool
 	// damaged matches a line that the reader has refused, but that probably is a frame. Such a line belongs to a stack even if it is
 	// the first or the last one.
 	damaged *regexp.Regexp

@@ -36,7 +36,8 @@ var (
 	onlyOffset   = newForm("+", `^\S+(?:\+| \+ )0[xX]HEX(?:\(\))?(?:\s+Unknown)?$`)
 	offsetNumber = newForm("", `^(?:(?:.*\s)?(?:#|(?i:frame) #?)|[\[(] ?)?(\d[\da-f]{0,5})[\]:.)]?\s`)
 	// stackWords matches the text in front of a module that only the line of a stack has.
-	stackWords = regexp.MustCompile(`^(?:at|from|in|by) $|\b(?:0x[0-9a-fA-F]{6}|[0-9a-fA-F]{12})`)
+	stackWords    = regexp.MustCompile(`^(?:at|from|in|by) $|\b(?:0x[0-9a-fA-F]{6}|[0-9a-fA-F]{12})`)
+	walkerCrashed = newForm("(crashed)", `^Thread \d+ `)
 	// walkerNote matches the lines that minidump_stackwalk prints below a frame.
 	walkerNote = newForm("", `^(?:Found by: (.*)|(?:\w{1,3} = 0x[0-9a-f]+\s*)+)$`)
 )
@@ -61,7 +62,14 @@ func (t *offsetReader) frame(line string) bool {
 	return (t.inSentences || inStack || onlyOffset.match(line) != nil) && t.offsetsIn(line, number)
 }
 
-func (*offsetReader) context(string) bool { return false }
+func (t *offsetReader) context(line string) bool {
+	found := walkerCrashed.match(line) != nil
+	if found {
+		t.endStack()
+		t.crashes = true
+	}
+	return found
+}
 
 // walkerNote reads a line of minidump_stackwalk that says how it has found the last frame.
 func (t *offsetReader) walkerNote(line string) bool {

@@ -14,7 +14,10 @@ var _ = addSamples(map[string]sample{
 [0 ] app.dll+0x1234 libnet.so+0x10:E My App.exe+0x1f:E app!main+0x1a:E libstdc++.so.6+0x2:E
 [0 ] libc+++0x3:E`},
 	"offsets after a date": {"2026/01/02 10:00:00 [1/2] at shop+0x10\n2026/01/02 10:00:00 [2/2] at shop+0x20", "\n*[0 ] shop+0x10 shop+0x20:R:E"},
-	"minidump_stackwalk": {`Thread 0 (crashed)
+	"minidump_stackwalk": {`Thread 0
+ 0  shop + 0x8
+
+Thread 1 (crashed)
  0  shop + 0x10
     rax = 0x0000000000000000   rdx = 0x00007ffd00000010
     Found by: given as instruction pointer in context
@@ -23,6 +26,7 @@ var _ = addSamples(map[string]sample{
  2  shop + 0x30
     Found by: stack scanning
 `, `
+[0 ] shop+0x8
 *[0 ] shop+0x10 shop+0x20:R shop+0x30:R:G`},
 	"offsets below a heading": {`Backtrace:
 shop+0x10

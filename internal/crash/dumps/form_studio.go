@@ -2,6 +2,7 @@ package dumps
 
 import (
 	"regexp"
+	"strings"
 
 	"symkeep/internal/api"
 )
@@ -32,6 +33,7 @@ var (
 	studioFrame   = newForm("!", `^(\[Inline Frame\] )?([^!\t]+\.(?i:exe|dll|pyd|node|ocx|sys))!(?:([0-9a-fA-F]{8,16})\(\)|([^\t]+?\))(?: +\+ 0x(HEX) \pL+|( +\pL+ ?\d+)[^\t]*)?\s*(?:\t|$|C\+\+|Unknown))`)
 	studioAddress = newForm("()", `^([0-9a-fA-F]{8}|[0-9a-fA-F]{16})\(\)(?:\s+\pL+)?\s*(?:\t|$)`)
 	studioNote    = newForm("[", `^\[[^\]]*\]`)
+	studioWarning = regexp.MustCompile(`(?i)\.(?:dll|exe)\b|may be incorrect`)
 	// studioModule matches a row of the window Modules, which has the name and the addresses.
 	studioModule = newForm("000-", `^([^!\t]+?\.(?i:exe|dll|pyd|node|ocx|sys))\s.*\s([0-9A-F]{8,16})-([0-9A-F]{8,16})\b`)
 )
@@ -44,7 +46,7 @@ func (t *studioReader) frame(line string) bool {
 	m := studioFrame.match(line)
 	switch {
 	case m == nil:
-		return t.within() && studioNote.match(line) != nil // such as [External Code]
+		return t.within() && t.remark(line)
 	case m[1] != "":
 		return true
 	}
@@ -55,6 +57,20 @@ func (t *studioReader) frame(line string) bool {
 	t.add(noNumber, f)
 	if m[3] != "" {
 		t.placeLater(f.Offset, "")
+	}
+	return true
+}
+
+// remark reads a row in brackets. Its words depend on the language, but only the warning about missing symbols names a module.
+func (t *studioReader) remark(line string) bool {
+	m := studioNote.match(line)
+	switch {
+	case m == nil:
+		return false
+	case studioWarning.MatchString(m[0]):
+		t.doubtCallers("Visual Studio says that it may be wrong")
+	case !strings.Contains(m[0], "Transition"):
+		t.cutOff("Visual Studio has left out frames at " + m[0])
 	}
 	return true
 }

@@ -14,13 +14,14 @@ import (
 // Source: systemd, src/shared/elf-util.c.
 
 var _ = register(&form{
-	recognize: containsAny("Stack trace of thread ", " n/a (", " + 0x"),
-	rank:      rankVariant,
-	reader:    func(t *crashText) reader { return &systemdReader{crashText: t, ids: map[string]string{}} },
-	address:   callersReturn,
-	system:    "Linux",
-	damaged:   regexp.MustCompile(`0x[0-9a-f]{16} \S+ \(| \+ 0x[0-9a-f]+\)$`),
-	limits:    []int{64},
+	recognize:   containsAny("Stack trace of thread ", " n/a (", " + 0x"),
+	rank:        rankVariant,
+	reader:      func(t *crashText) reader { return &systemdReader{crashText: t, ids: map[string]string{}} },
+	address:     callersReturn,
+	goesToStart: true,
+	system:      "Linux",
+	damaged:     regexp.MustCompile(`0x[0-9a-f]{16} \S+ \(| \+ 0x[0-9a-f]+\)$`),
+	limits:      []int{64},
 })
 
 type systemdReader struct {
@@ -47,7 +48,7 @@ var (
 
 func (t *systemdReader) frame(line string) bool {
 	m := systemdFrame.match(line)
-	if m == nil || strings.HasPrefix(m[3]+" ", "in ") || strings.HasPrefix(m[3], "0x") || strings.Contains(m[4], "+0x") { // gdb, LLVM or a sanitizer
+	if m == nil || strings.HasPrefix(m[3]+" ", "in ") || strings.HasPrefix(m[3], "0x") || containsAny("+0x", " + ")(m[4]) { // another form, or damage
 		return false
 	}
 	if m[5] == "" && (m[2] == "" || !t.within() && systemdThread.match(t.above) == nil && m[3] != "n/a") {
@@ -64,7 +65,9 @@ func (t *systemdReader) frame(line string) bool {
 		f.Module, f.Linked = t.moduleIndex(t.module(path), 0, 0), true
 	}
 	t.add(int(parseDecimal(m[1])), f)
-	if f.Module < 0 && path != "n/a" {
+	if path == "n/a" {
+		t.doubtCallers("systemd had no unwind tables for an earlier frame")
+	} else if f.Module < 0 {
 		t.locateLater(path, "systemd prints offsets from version 244 on, so use the core from `coredumpctl dump`")
 	}
 	return true

@@ -58,6 +58,10 @@ func (t *windbgReader) frame(line string) bool {
 }
 
 func (t *windbgReader) bareFrame(line string) bool {
+	if strings.Contains(line, "Following frames may be wrong") {
+		t.doubtCallers("WinDbg says that it may be wrong")
+		return true
+	}
 	if m := windbgNote.match(line); m != nil && (m[1] != "" || t.within()) {
 		if m[1] != "" {
 			t.inlined++

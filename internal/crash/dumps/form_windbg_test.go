@@ -14,7 +14,8 @@ var _ = addSamples(map[string]sample{
 		"0012ff70 00401234 app+0x10\nWARNING: Stack unwind information not available. Following frames may be wrong.\n" +
 		"0012ff80 00401234 00000001 kernel32!BaseThreadInitThunk+0xe (FPO: [Non-Fpo])\n", `Windows NT
 [0 ] app!net::send+0x68=net::send(int n = 0n1) app+0x1234:R +0x7ff7c62516cf:R
-[0 ] app+0x10 kernel32!BaseThreadInitThunk+0xe:R`},
+[0 ] app+0x10 kernel32!BaseThreadInitThunk+0xe:R:G`},
+	"WinDbg, twice": {"run 1:\n0012ff70 00401234 app+0x10\nrun 2:\n0012ff70 00401234 app+0x20\n", "Windows NT\n[0 ] app+0x10\n[0 ] app+0x20:E"},
 	"WinDbg without calls": {"0012ff60 00401234 ntdll!KiUserExceptionDispatcher+0xf\n0012ff70 00401234 app!f+0x10\n(Inline) -------- app!g+0x4\n" +
 		"0012ff80 00401234 app!h+0x10\n0012ff90 00401234 app!run<int (*)(int)> (FPO: [0,0,0]) [a.cc @ 1]\n", `Windows NT
 *[0 ] ntdll!KiUserExceptionDispatcher+0xf app!f+0x10 app!h+0x10:R app!run<int (*)(int)>+0x0`},

@@ -218,7 +218,7 @@ func (t *crashText) finish() (api.Crash, error) {
 	}
 	for _, s := range t.stacks {
 		t.markSignals(s)
-		t.markLimit(s)
+		t.markEnd(s)
 	}
 	if len(t.crash.Threads) == 1 && t.crash.Threads[0].Name == "" {
 		t.crash.Info.Thread = new(0)

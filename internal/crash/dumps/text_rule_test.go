@@ -44,6 +44,7 @@ type printer struct {
 	module      func(f trueFrame) string // returns a line for the list of modules after the stack; may be nil
 	numbered    bool
 	withHandler bool // the stack begins in the signal handler
+	toStart     bool // the producer goes on to the start of the thread
 	open        bool // the form does not say what its addresses mean
 	topLast     bool // the outermost frame comes first
 	limit       int  // the producer prints at most this many frames, if it is not 0
@@ -211,6 +212,9 @@ func TestFramesAreRightOrMarked(t *testing.T) {
 			printed := truth
 			if p.limit > 0 {
 				printed = truth[:min(len(truth), p.limit)]
+			}
+			if p.toStart && rnd.IntN(5) == 0 { // the user has copied only a part, which ends in the program
+				printed = printed[:slices.IndexFunc(printed[2:], func(f trueFrame) bool { return f.name() == "shop" })+3]
 			}
 			out := printStack(p, printed, rnd)
 			c, err := dumps.CrashFromText("crash", []byte(out.text), dumps.ExactOffsets)

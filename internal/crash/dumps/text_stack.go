@@ -26,6 +26,7 @@ type stackState struct {
 	above    string          // the last line that is no frame, if no frame has followed it
 	next     api.CrashThread // name and id of the next stack
 	signaled bool            // a line since the last stack has mentioned a signal
+	doubt    string          // see doubtCallers
 	crashes  bool            // the next stack is of the crashing thread
 }
 
@@ -36,6 +37,7 @@ type textStack struct {
 	above     string // the line in front of it
 	headed    bool   // a heading has started it, so the next stack will have one too
 	signaled  bool   // the text in front of it mentions a signal
+	doubt     string // why the callers from here on are guesses
 	afterLoss []int  // indexes of the frames that follow a missing or damaged frame
 }
 
@@ -74,6 +76,15 @@ func (t *crashText) cutOff(why string) {
 	}
 }
 
+// doubtCallers marks the remaining callers of the open stack as guesses, or else those of the next stack.
+func (t *crashText) doubtCallers(why string) {
+	if t.within() {
+		t.last().doubt = why
+	} else {
+		t.doubt = why
+	}
+}
+
 // startsStack reports whether a frame with a number would be the first of a stack.
 func (t *crashText) startsStack(number int) bool {
 	switch {
@@ -106,6 +117,9 @@ func (t *crashText) addAs(address meaning, number int, f api.CrashFrame) {
 		f.Return, f.Either = true, address == likelyReturn
 	case exact, likelyExact:
 		f.Return, f.Either = false, address == likelyExact
+	}
+	if isCaller {
+		f.Guess = cmp.Or(f.Guess, t.last().doubt)
 	}
 	f.Function, f.File = shorten(f.Function), shorten(f.File)
 	if len(f.Symbol) > maxSymbol {
@@ -160,16 +174,15 @@ func (t *crashText) newStack(number int) {
 	if t.crashes && c.Info.Thread == nil {
 		c.Info.Thread = new(len(c.Threads))
 	}
-	t.stacks = append(t.stacks, &textStack{thread: len(c.Threads), form: t.form, above: t.above, headed: t.ended, signaled: t.signaled})
-	t.signaled = false
+	t.stacks = append(t.stacks, &textStack{thread: len(c.Threads), form: t.form, above: t.above, headed: t.ended, signaled: t.signaled, doubt: t.doubt})
+	t.signaled, t.doubt = false, ""
 	c.Threads, t.next, t.crashes, t.lost = append(c.Threads, t.next), api.CrashThread{}, false, 0
 	from := len(t.unread)
 	for i, line := range slices.Backward(t.unread) {
-		isDamaged := t.isDamaged(line, number)
 		if number == noNumber && from-i > maxInterruption || number != noNumber && t.lost >= number-t.inlined {
 			break
 		}
-		if isDamaged {
+		if t.isDamaged(line, number) {
 			from, t.lost, t.last().above = i, t.lost+1, ""
 		}
 	}
@@ -198,6 +211,9 @@ func (t *crashText) addUnread(line string) {
 		return
 	case (!t.open || t.number == noNumber) && t.isHeading(line):
 		t.endStack()
+	case t.open && t.number == noNumber && t.repeatsAbove(line): // it probably is a heading, so the next frame is in doubt
+		t.open, t.unread, t.above = false, nil, line
+		return
 	case len(t.unread) == maxUnread:
 		t.open, t.unread = t.open && t.number != noNumber, t.unread[1:]
 	}
@@ -231,43 +247,21 @@ var (
 	digits = regexp.MustCompile(`\d+`)
 )
 
+// repeatsAbove reports whether a line ends with a colon, and differs only in numbers from the line in front of the last stack.
+func (t *crashText) repeatsAbove(line string) bool {
+	above := t.last().above
+	return strings.HasSuffix(line, ":") && len(above) <= 2*len(line) && digits.ReplaceAllString(line, "") == digits.ReplaceAllString(above, "")
+}
+
 // isHeading reports whether a line that no form knows announces a stack.
 func (t *crashText) isHeading(line string) bool {
 	const longest = 200 // bytes
 	switch {
 	case len(line) > longest:
 		return false
-	case t.open && strings.HasSuffix(line, ":") && (isOuter(t.lastThread().Frames[len(t.lastThread().Frames)-1]) ||
-		digits.ReplaceAllString(line, "") == digits.ReplaceAllString(t.last().above, "")):
+	case t.open && !t.last().headed && strings.HasSuffix(t.last().above, ":") && strings.HasSuffix(line, ":") &&
+		isOuter(t.lastThread().Frames[len(t.lastThread().Frames)-1]):
 		return true
 	}
 	return containsAny("hread", "tack", "race", "rames", "THREAD", "TACK", "RACE")(line) && stackHeading.MatchString(line)
-}
-
-// The functions with which threads start, and the functions that these call.
-var (
-	outermost = []string{"_start", "clone", "__clone", "clone3", "__clone3", "thread_start", "RtlUserThreadStart"}
-	outer     = []string{"__libc_start_main", "start_thread", "BaseThreadInitThunk"}
-)
-
-func isOuter(f api.CrashFrame) bool {
-	return slices.Contains(outer, f.Function) || slices.Contains(outermost, f.Function)
-}
-
-// reachesStart reports whether a stack ends with the function with which its thread has started.
-func reachesStart(frames []api.CrashFrame) bool {
-	n := len(frames)
-	return n > 0 && slices.Contains(outermost, frames[n-1].Function) ||
-		n > 1 && slices.Contains(outer, frames[n-2].Function) && frames[n-1].Text == "" && !isOuter(frames[n-1])
-}
-
-// markLimit says that a stack is not whole if it has as many frames as its producer prints at most.
-func (t *crashText) markLimit(s *textStack) {
-	thread := &t.crash.Threads[s.thread]
-	frames := slices.DeleteFunc(slices.Clone(thread.Frames), func(f api.CrashFrame) bool { return f.Text != "" })
-	n := len(frames)
-	inThreadStart := n > 2 && t.inLibc(frames[n-1]) && t.inLibc(frames[n-2]) && !t.inLibc(frames[n-3])
-	if slices.Contains(s.form.limits, n) && !reachesStart(frames) && !inThreadStart {
-		thread.Incomplete = cmp.Or(thread.Incomplete, fmt.Sprintf("the text has %d frames, which is a usual limit for this kind of stack", n))
-	}
 }

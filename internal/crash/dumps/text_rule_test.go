@@ -179,7 +179,8 @@ func checkRule(c api.Crash, truth []trueFrame, p printer, out printout) string {
 		}
 		d, _ := distance(c, f, left[at])
 		isRight := f.Return == (d == 1) || left[at].trampoline // all its bytes have the same name
-		if !isRight && (!f.Either || !out.damaged && !p.open) {
+		mayDoubt := out.damaged || p.open || left[at].name() != "shop" // a frame of libc may look like a trampoline
+		if !isRight && (!f.Either || !mayDoubt) {
 			return fmt.Sprintf("frame %d has the wrong meaning", i)
 		}
 		left, found = left[at+1:], found+1
@@ -204,7 +205,7 @@ func TestFramesAreRightOrMarked(t *testing.T) {
 	stacks := realStacks(t)
 	for _, name := range slices.Sorted(maps.Keys(printers)) {
 		p, rnd := printers[name], rand.New(rand.NewPCG(1, 2))
-		for range fulltest.Rounds(60, 600) {
+		for range fulltest.Rounds(60, 400) {
 			truth := stacks[rnd.IntN(len(stacks))]
 			if !p.withHandler {
 				truth = truth[2:]
@@ -226,6 +227,34 @@ func TestFramesAreRightOrMarked(t *testing.T) {
 				t.Errorf("%s: %s:\n%s\n%s", name, fault, out.text, describe(c))
 				break
 			}
+		}
+	}
+}
+
+// TestMixedLines expects that a node can use each crash from the lines of all samples, in any order and cut anywhere.
+func TestMixedLines(t *testing.T) {
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(crashTexts)) {
+		lines = append(lines, strings.Split(crashTexts[name].text, "\n")...)
+	}
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for range fulltest.Rounds(500, 5000) {
+		var text strings.Builder
+		at := 0
+		for i := range 20 {
+			if i == 0 || rnd.IntN(3) == 0 {
+				at = rnd.IntN(len(lines))
+			}
+			at = (at + 1) % len(lines)
+			line := lines[at]
+			if rnd.IntN(8) == 0 {
+				line = line[:rnd.IntN(len(line)+1)]
+			}
+			text.WriteString(line + "\n")
+		}
+		c, err := dumps.CrashFromText("crash", []byte(text.String()), dumps.ExactOffsets)
+		if invalid := c.Validate(); err == nil && invalid != nil {
+			t.Fatalf("%v:\n%s", invalid, &text)
 		}
 	}
 }

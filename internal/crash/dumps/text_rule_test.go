@@ -178,7 +178,7 @@ func checkRule(c api.Crash, truth []trueFrame, p printer, out printout) string {
 			return fmt.Sprintf("frame %d is invented", i)
 		}
 		d, _ := distance(c, f, left[at])
-		isRight := f.Return == (d == 1) || left[at].trampoline // all its bytes have the same name
+		isRight := f.Return == (d == 1) || left[at].trampoline         // all its bytes have the same name
 		mayDoubt := out.damaged || p.open || left[at].name() != "shop" // a frame of libc may look like a trampoline
 		if !isRight && (!f.Either || !mayDoubt) {
 			return fmt.Sprintf("frame %d has the wrong meaning", i)

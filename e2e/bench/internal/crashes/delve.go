@@ -56,6 +56,9 @@ func joinGoStacks(gdb, delve []Frame) []Frame {
 	if last < 0 || gdb[last].Function == "runtime.goexit" {
 		return gdb
 	}
+	if gdb[last].Function == "runtime.morestack" { // its caller has no frame yet, so Delve skips the next function
+		delve = delve[:min(len(delve), 1)]
+	}
 	return slices.Concat(gdb, delve)
 }
 

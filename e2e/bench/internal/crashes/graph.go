@@ -24,6 +24,7 @@ const (
 	tailCall                        // a call that may replace the frame of its caller
 	neverReturns                    // a call that cannot return, for example from a handler of SIGSEGV
 	crashes
+	throws // an exception that ends in a crash, maybe after it has removed some frames
 	blocks
 )
 
@@ -136,6 +137,9 @@ func follow(random *rand.Rand, f *function, path []call) (r route) {
 	}
 	r.letters += detours(random, f, 3) + "!"
 	r.stack = append(append(r.stack, f.Name), f.end.through...)
+	if f.end.kind == throws {
+		r.stack = allOptional(r.stack)
+	}
 	return r
 }
 

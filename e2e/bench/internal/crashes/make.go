@@ -128,10 +128,10 @@ type thread struct {
 func (p *Program) newThreads(random *rand.Rand, start *function, number int) (threads []thread) {
 	var fatal, blocking, ends []string
 	for _, end := range p.usable(p.language.ends) {
-		if end.kind == crashes {
-			fatal = append(fatal, end.name)
-		} else {
+		if end.kind == blocks {
 			blocking = append(blocking, end.name)
+		} else {
+			fatal = append(fatal, end.name)
 		}
 	}
 	for range []int{0, 0, 0, 0, 1, 2}[random.IntN(6)] {

@@ -123,8 +123,8 @@ func consume(route []string, places []Place) ([]string, bool) {
 	return route, true
 }
 
-// removeCall removes the first function of a route. If that is optional, the frame may also belong to a later call of the
-// same function, which then becomes optional.
+// removeCall removes the first function of a route. If that is optional, the frame may also belong to the next required call
+// of the same function, which then becomes optional.
 func removeCall(route []string) []string {
 	rest := slices.Clone(route[1:])
 	next := slices.IndexFunc(rest, func(name string) bool { return !strings.HasSuffix(name, optional) })
@@ -183,25 +183,34 @@ func (c *comparison) addWrong(r row) {
 
 // addUnjudged checks the frames behind the last confirmed frame against the rest of the route. They do not count for exactness.
 func (c *comparison) addUnjudged(rows []row, rest []string) {
-	doubt := false // a mark since the last frame of the route
+	doubt := false // there is a mark since the last frame of the route
 	for _, r := range rows {
 		doubt = doubt || r.got.Mark != ""
 		after, skipped, found := search(rest, r.got.Places)
 		switch {
 		case !found || r.got.Module == "" && c.text.Len() > 0: // only the first frame may be outside all modules
 			c.addWrong(r)
+			continue
 		case skipped && !doubt:
-			rest, c.cut = after, true
+			c.cut = true
 			c.print("GAP", r)
 		default:
-			// A guess must not use up the route, because the right frames may follow.
-			if len(r.got.Places) > 0 && (r.got.Mark == "" || !skipped || len(after) == 0) {
-				rest, doubt = after, r.got.Mark != "" || len(after) == 0
-			}
 			c.print("unjudged", r)
+		}
+		if r.got.Mark != "" { // a guess must not use up the route, because the right frames may follow
+			rest = append(allOptional(rest[:len(rest)-len(after)]), after...)
+		} else if len(r.got.Places) > 0 {
+			rest, doubt = after, false
 		}
 	}
 	c.gap = required(rest) > 0
+}
+
+func allOptional(route []string) (names []string) {
+	for _, name := range route {
+		names = append(names, strings.TrimSuffix(name, optional)+optional)
+	}
+	return names
 }
 
 // search consumes places at the first position in the route that has them.

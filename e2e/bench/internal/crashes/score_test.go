@@ -55,6 +55,7 @@ func TestScore(t *testing.T) {
 		{route, smashed, "ABORT a x …", result{exact: 1, own: 1, wrong: 1, leftOut: 2}},
 		{route, smashed, "ABORT a main START", result{exact: 1, own: 1, cut: 1, leftOut: 2}},
 		{route, smashed, "ABORT a x* main* START", result{exact: 1, own: 1, leftOut: 2}},
+		{"a b r r main", smashed, "ABORT a r* r main START", result{exact: 1, own: 1, leftOut: 4}},
 		{route, "ABORT x b main", judge, result{leftOut: 3}},
 		{"r+ main", "r r r main", "r r main", result{cut: 1}},
 		{"a t? t main", "a t main", "a t main", result{exact: 1, own: 1}},

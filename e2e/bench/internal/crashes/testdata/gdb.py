@@ -13,6 +13,9 @@ for dump in sorted(glob.glob("*.core")):
         try:
             frame = gdb.newest_frame()
             while frame:
+                # gdb takes the bytes that have smashed a stack for return addresses.
+                if frame.level() > 0 and not (frame.name() or gdb.solib_name(frame.pc()) or gdb.find_pc_line(frame.pc()).symtab):
+                    break
                 # gdb infers tail calls from the debug information. The dump has no frames for them.
                 if frame.type() != gdb.TAILCALL_FRAME:
                     line = frame.find_sal()

@@ -90,7 +90,7 @@ bench: build ## measure beside nginx, debuginfod and samply, and check the time 
 	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
 ifneq ($(BENCH_PARTS),failover)
 	go build -o tmp/bench-run ./e2e/bench
-	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(PARTS)'
+	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(PARTS)' -seed $(SEED)
 endif
 ifneq ($(if $(PARTS),$(filter failover,$(BENCH_PARTS)),all),)
 	SYMKEEP_E2E_LONG=1 SYMKEEP_BIN=$(CURDIR)/$(BIN) \

@@ -44,6 +44,7 @@ type config struct {
 	huge   int64         // bytes of the file of the part memory
 
 	crashes string // a folder that keeps the crashes of the part stacks; empty: they are made for this run
+	seed    uint64 // of the programs and crashes that the part stacks makes
 }
 
 // limit is how long a part may take.
@@ -79,6 +80,7 @@ func main() {
 	flag.StringVar(&cfg.parts, "parts", "", "serve, secure, foreign, range, pack, push, memory, index, upstream, symbolicate, stacks; empty: all")
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the part stacks, that contain this text, such as miss or gcc; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the part stacks keeps its crashes, to use them again in the next run")
+	flag.Uint64Var(&cfg.seed, "seed", 1, "of the programs and crashes that the part stacks makes")
 	flag.IntVar(&cfg.rounds, "rounds", 3, "times that each load is put on each server, in turn")
 	flag.DurationVar(&cfg.shot, "shot", 2*time.Second, "one load on one server, in whole seconds")
 	flag.IntVar(&cfg.keys, "keys", 5_000_000, "in the catalog of the part index")

@@ -89,7 +89,9 @@ func (s *stackTrial) makeCrashes(ctx context.Context, cfg config) (err error) {
 	tools := crashes.Tools{Core2MD: core2md, Delve: filepath.Join(cache, "delve/dlv"), Wine: &crashes.Wine{Prefix: filepath.Join(cfg.dir, "wine")}}
 	defer tools.Wine.Stop()
 	s.programs = slices.DeleteFunc(crashes.Programs(), func(p *crashes.Program) bool { return !strings.Contains(p.Name, cfg.work) })
-	return inParallel(s.programs, func(_ int, p *crashes.Program) error { return p.Make(ctx, filepath.Join(s.dir, p.Name), tools) })
+	return inParallel(s.programs, func(_ int, p *crashes.Program) error {
+		return p.Make(ctx, filepath.Join(s.dir, p.Name), cfg.seed, tools)
+	})
 }
 
 func inParallel(programs []*crashes.Program, work func(int, *crashes.Program) error) error {

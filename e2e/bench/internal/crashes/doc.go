@@ -4,5 +4,5 @@
 // functions on each stack are known without any unwinder. A debugger, the judge, adds the addresses, the lines and the frames of
 // libraries. Its frames count only as far as they agree with the route.
 //
-// The caller runs the tool that is measured. All choices are seeded by the name of the program.
+// The caller runs the tool that is measured.
 package crashes

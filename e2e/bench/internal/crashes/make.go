@@ -53,13 +53,13 @@ const (
 )
 
 // Make builds the program in dir, lets it crash, and asks the judge. If an earlier call has filled dir, Make only reads it.
-func (p *Program) Make(ctx context.Context, dir string, tools Tools) error {
+func (p *Program) Make(ctx context.Context, dir string, seed uint64, tools Tools) error {
 	saved := filepath.Join(dir, "crashes.json")
 	text, err := os.ReadFile(saved)
 	if err == nil {
 		return json.Unmarshal(text, p)
 	}
-	random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(p.Name))), 1))
+	random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(p.Name))), seed))
 	graph := newGraph(p, random)
 	if err := p.compile(ctx, dir, graph); err != nil {
 		return err

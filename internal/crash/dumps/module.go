@@ -161,7 +161,7 @@ func mappedModule(from elf.Mapped) module {
 	switch {
 	case len(m.keys) > 0:
 	case from.Absent:
-		m.problem = "its first page is not in the dump, so its build id is not known (see `ulimit -c`, and coredump_filter in core(5))"
+		m.problem = "its first page is not in the dump, so its build id is not known (see `ulimit -c`, and coredump_filter in core(5); qemu may leave it out)"
 	case from.GoID:
 		m.problem = "it has no build id: use Go 1.24 or later, or build with -ldflags='-B gobuildid'"
 	default:

@@ -62,8 +62,9 @@ func (w *walker) byGo(f *frame) (caller *frame, done bool) {
 
 // onOtherStack returns the caller of a function that switches stacks. A signal may have come before or after the switch.
 func (w *walker) onOtherStack(f *frame, role pclntab.Role) (caller *frame) {
+	const maxPushed = 16 // bytes that mcall and morestack put on the system stack
 	g, sp := &w.golang, api.Hex(w.sp(f))
-	onGoroutine, switched := w.onGoroutine(sp), w.hasJustSwitched(w.sp(f))
+	onGoroutine, switched := w.onGoroutine(sp), g.SystemSP-sp <= maxPushed
 	switch {
 	case role == pclntab.Callback && onGoroutine:
 		if caller = w.beforeCallback(f); caller == nil {
@@ -75,13 +76,13 @@ func (w *walker) onOtherStack(f *frame, role pclntab.Role) (caller *frame) {
 	case role == pclntab.Yield && (g.scheduling || switched && g.G == 0):
 		w.outermost = true
 		return nil
-	case role == pclntab.CallsC && !f.Interrupted:
+	case role == pclntab.CallsC:
 		caller = w.beforeCallOfC(f)
 	case role == pclntab.Yield && switched:
 		caller = w.resumed()
-	case role != pclntab.Callback && switched && w.onGoroutine(g.SP):
+	case role == pclntab.SystemStack && sp == g.SystemSP:
 		caller = w.byRuleAt(f, uint64(g.SP))
-	case g.SystemSP != 0 && (role == pclntab.Callback || f.Interrupted && role != pclntab.CallsC): // it was called on this stack
+	case g.SystemSP != 0 && (role == pclntab.Callback || f.Interrupted): // it was called on this stack
 		caller = w.byRuleAt(f, w.sp(f))
 	}
 	if caller == nil {
@@ -91,7 +92,7 @@ func (w *walker) onOtherStack(f *frame, role pclntab.Role) (caller *frame) {
 }
 
 // weighGo judges a guessed frame of a function that switches stacks, because its rule cannot. It reports false for other functions.
-// Only C lacks rules, so a guess is a remnant unless it leads to the call of C.
+// Only C lacks rules, so a guess is a remnant unless it leads to a call of C.
 func (w *walker) weighGo(f *frame) (evidence, bool) {
 	switch w.goRole(w.instruction(f)) {
 	case pclntab.CallsC:
@@ -99,16 +100,15 @@ func (w *walker) weighGo(f *frame) (evidence, bool) {
 			return rooted, true
 		}
 		return refuted, true
-	case pclntab.SystemStack, pclntab.Yield, pclntab.FramePointer:
+	case pclntab.FramePointer:
+		if w.byGoFramePointer(new(*f)) != nil {
+			return confirmed, true
+		}
+		return refuted, true
+	case pclntab.SystemStack, pclntab.Yield:
 		return refuted, true
 	}
 	return refuted, false
-}
-
-// hasJustSwitched reports whether sp is in the first frame that the thread has put on the system stack since it came back to it.
-func (w *walker) hasJustSwitched(sp uint64) bool {
-	const maxPushed = 48
-	return uint64(w.golang.SystemSP)-sp <= maxPushed
 }
 
 func (w *walker) onGoroutine(sp api.Hex) bool { return w.golang.Low <= sp && sp < w.golang.High }
@@ -158,30 +158,39 @@ func (w *walker) beforeInjectedCall(f *frame) *frame {
 // beforeCallOfC returns the caller of asmcgocall. That function saves the goroutine and the depth of its stack, because a callback
 // may move the stack. If it was not called by a goroutine, it saves 0 and the stack pointer.
 func (w *walker) beforeCallOfC(f *frame) *frame {
-	var gAt, depthAt uint64 = 8, 0
-	switch w.arch {
-	case cfi.ARM64:
-		gAt, depthAt = 0, 8
-	case cfi.X86:
-		depthAt = 4
-	}
-	sp := w.sp(f)
-	if last := uint64(w.golang.SystemSP) - 16; f.looseSP && last-sp < maxSlack {
+	const maxPushed = 80
+	sp, systemSP := w.sp(f), uint64(w.golang.SystemSP)
+	if last := systemSP - 16; f.looseSP && last-sp < maxSlack {
 		sp = last
 	}
-	g, _ := w.word(sp + gAt)
-	depth, _ := w.word(sp + depthAt)
-	if g == 0 && !f.looseSP {
+	g, depth := w.savedByCallOfC(sp)
+	if g == 0 && !f.looseSP && !f.Interrupted {
 		return w.byRuleAt(f, depth)
 	}
-	if g == 0 || g != uint64(w.golang.G) {
+	switched := systemSP-sp < maxPushed
+	if g == 0 || g != uint64(w.golang.G) || f.Interrupted && !switched {
 		return nil
 	}
 	caller := w.byRuleAt(f, uint64(w.golang.High)-depth)
 	if caller != nil {
-		caller.proven = w.hasJustSwitched(sp)
+		caller.proven = switched
 	}
 	return caller
+}
+
+func (w *walker) savedByCallOfC(sp uint64) (g, depth uint64) {
+	var gAt, depthAt uint64 = 8, 0
+	switch old, _ := w.word(sp + 48); {
+	case w.arch == cfi.ARM64:
+		gAt, depthAt = 0, 8
+	case w.arch == cfi.X86:
+		depthAt = 4
+	case old != 0 && old == uint64(w.golang.G) && (uint64(w.golang.SystemSP)-sp)/16 == 4: // Go 1.21 and older push 64 bytes
+		gAt, depthAt = 48, 40
+	}
+	g, _ = w.word(sp + gAt)
+	depth, _ = w.word(sp + depthAt)
+	return g, depth
 }
 
 // beforeCallback returns the caller of cgocallback, which has a frame of the same size on both stacks. The frame on the system

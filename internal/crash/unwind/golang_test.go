@@ -103,6 +103,7 @@ func TestGo(t *testing.T) {
 		{"the next goroutine", alt, goThread(alt + 72), resumes, words{24: inSchedule, 56: inMcall}, "main.f! schedule mcall."},
 		{"fault", stack + 0xe0, goThread(alt), words{0xf8: inSigpanic, 0x118: inUser, 0x138: inGoexit}, nil, "main.f! sigpanic main.f! goexit."},
 		{"wrapper", stack + 0xe0, goThread(alt), words{0xf8: inWrapper, 0x118: inGoexit}, nil, "main.f! asmcgocall goexit."},
+		{"Go 1.21 calls C", alt, goThread(alt + 96), resumes, words{24: inCallOfC, 72: goSize - 0x100, 80: goroutine}, "main.f! asmcgocall main.f goexit."},
 		{"vDSO", alt, goThread(alt + 64), resumes, words{24: inNanotime}, "main.f! nanotime1 main.f goexit."},
 		{"callback", stack + 0xc0, goThread(alt), callback(alt + 0x48), calledByC, "main.f! cgocallback crosscall2 main.f asmcgocall main.f goexit."},
 		{"a panic has left the callback", stack + 0xc0, goThread(alt), callback(alt - 0x48), calledByC, "main.f! cgocallback ... main.f goexit."},

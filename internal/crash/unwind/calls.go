@@ -1,7 +1,6 @@
 package unwind
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -46,6 +45,8 @@ func (w *walker) fit(callee, caller *frame) fit {
 		switch called := w.locate(m.image.Start + t.Target); {
 		case called.Function == "" || called.Entry != t.Target:
 			return possible
+		case !isPartOf(running, called) && originOf(running) == originOf(called):
+			return possible
 		case !isPartOf(running, called):
 			for _, next := range w.tailCalls(m, called) {
 				if len(targets) <= maxTargets && !slices.Contains(targets, next) {
@@ -61,22 +62,28 @@ func (w *walker) fit(callee, caller *frame) fit {
 	return impossible
 }
 
-// runtimeLibraries matches the libraries that have the functions of the runtimes of C and C++ on Linux, or replace some of them.
-var runtimeLibraries = regexp.MustCompile(`^(?:lib(?:c|m|dl|rt|pthread|resolv|stdc\+\+|c\+\+\w*|gcc_s)[-.]|ld-)|alloc|san[-.]|vdso|linux-gate`)
-
 // mayLeadInto reports whether a call of a kind may have led to f, which is in another module.
 func (w *walker) mayLeadInto(kind calls.Kind, f *frame) bool {
 	if kind == calls.Direct {
 		return false
 	}
 	at := w.instruction(f)
-	return kind == calls.Export || w.windows || !w.has(at).Calls || runtimeLibraries.MatchString(w.codeAt(at).name)
+	return kind == calls.Export || !w.has(at).Calls || w.codeAt(at).runtime
 }
 
 // isPartOf reports whether part is the function, or code that the compiler has moved out of it.
 func isPartOf(part, function addrmap.Location) bool {
 	rest, ok := strings.CutPrefix(part.Function, function.Function)
 	return ok && (rest == "" || strings.HasPrefix(rest, ".cold") || strings.HasPrefix(rest, " [clone .cold"))
+}
+
+// originOf returns the name of the function of which gcc has made a part or a special copy.
+func originOf(l addrmap.Location) string {
+	name := l.Function
+	for _, suffix := range []string{" [clone ", ".part.", ".isra.", ".constprop."} {
+		name, _, _ = strings.Cut(name, suffix)
+	}
+	return name
 }
 
 // tailCalls returns the targets of the jumps that may leave a function of m.

@@ -3,6 +3,7 @@ package unwind
 import (
 	"cmp"
 	"iter"
+	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/symfile/cfi"
@@ -144,9 +145,41 @@ func (w *walker) withLostFP(f *frame) *frame {
 
 // byRuleWithLostFP applies a rule with the first guess of the frame pointer that leads to a possible caller, or returns nil.
 func (w *walker) byRuleWithLostFP(f *frame, rule cfi.Rule) *frame {
+	if _, known := f.Value(w.arch.FP); !known && w.windows && w.arch == cfi.X64 {
+		return w.byRuleWithoutRecords(f, rule)
+	}
 	for guess := range w.lostFPs(f) {
 		caller, _ := w.apply(guess, rule)
 		if caller != nil && w.codeAt(w.instruction(caller)) != nil && w.fit(f, caller) != impossible {
+			caller.trust = api.TrustFramePointer
+			return caller
+		}
+	}
+	return nil
+}
+
+// byRuleWithoutRecords is byRuleWithLostFP for Windows on x64, where the frame pointer may point anywhere into the frame. The lowest
+// guess counts, because the others are the frame pointers of callers. A callee may also save it in the four words above its return
+// address.
+func (w *walker) byRuleWithoutRecords(f *frame, rule cfi.Rule) *frame {
+	const homeSpace, wordsPerStep = 32, 32
+	sp := w.sp(f)
+	guesses := []uint64{w.lastFP}
+	for distance := uint64(8); distance < maxSlack && sp+homeSpace-distance >= w.lastFPAt; distance += 8 {
+		if distance%(8*wordsPerStep) == 0 && !w.spend() {
+			break
+		}
+		if fp, _ := w.word(sp + homeSpace - distance); fp >= sp && w.bytes(fp) != nil {
+			guesses = append(guesses, fp)
+		}
+	}
+	slices.Sort(guesses)
+	for _, fp := range slices.Compact(guesses) {
+		guess := *f
+		if guess.Set(w.arch.FP, fp); fp < sp || !w.spend() {
+			continue
+		}
+		if caller, _ := w.apply(&guess, rule); caller != nil && w.IsReturn(w.pc(caller)) && w.fit(f, caller) != impossible {
 			caller.trust = api.TrustFramePointer
 			return caller
 		}

@@ -88,3 +88,15 @@ func TestGuessesOfFramePointers(t *testing.T) {
 		}
 	}
 }
+
+// TestLostFramePointerOfWindows finds the frame pointer where the callee has saved it. It points into the frame, and to no record.
+func TestLostFramePointerOfWindows(t *testing.T) {
+	inside := rule().Restore(cfi.RIP, cfi.RBP, 24).Current(cfi.RBP, 32).Set(cfi.RSP)
+	s := scene{os: "Windows NT", cpu: "amd64", registers: regs{"rip": libc + 0x1010, "rsp": stack, "rbp": 1},
+		app:   withCalls(rules{0x1000: inside, 0x1100: inside, 0x1200: outermost}, call(0x1010, calls.Import), call(0x1110, calls.Import), callOf(0x1210, 0x1100)),
+		stack: words{8: app + 0x1010, 32: stack + 80, 40: app + 0x1110, 104: app + 0x1210}}
+	stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+	if got, want := marks(stacks[0]), "501010 401110? 401210."; err != nil || got != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
+}

@@ -45,6 +45,7 @@ type module struct {
 	name          string
 	vdso          bool
 	startsThreads bool
+	runtime       bool // it may have the target of a call of the kind Import
 	loaded        bool
 	files         Module // nil if the cluster has none
 }
@@ -64,7 +65,7 @@ func newProcess(crash *api.Crash, load func(int) (Module, error)) *process {
 			code = symfile.RangeAt(uint64(m.Base+m.CodeStart), uint64(m.CodeEnd-m.CodeStart))
 		}
 		p.modules = append(p.modules, &module{index: i, image: image, code: code, name: m.Name, startsThreads: threadLibraries.MatchString(m.Name),
-			vdso: m.Name == "[vdso]" || strings.HasPrefix(m.Name, "linux-gate.so")})
+			runtime: m.Vendor || calls.IsRuntime(m.Name), vdso: m.Name == "[vdso]" || strings.HasPrefix(m.Name, "linux-gate.so")})
 		highest = max(highest, image.End-1)
 	}
 	slices.SortStableFunc(p.modules, func(a, b *module) int { return cmp.Compare(a.image.Start, b.image.Start) })

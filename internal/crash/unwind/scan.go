@@ -180,7 +180,7 @@ func (w *walker) extend(c *chain, f *frame) *frame {
 		c.evidence = refuted
 	case w.isMain(caller) && w.fit(f, caller) == exact:
 		c.evidence = rooted
-	case c.links < longChain && !w.has(w.instruction(caller)).Calls && w.isInternal(f):
+	case !w.has(w.instruction(caller)).Calls && (c.links < longChain && w.isInternal(f) || w.preparesThreads(f)):
 		*c = chain{unexpected, c.links + 1, w.sp(caller)}
 	default:
 		*c = chain{confirmed, c.links + 1, w.sp(caller)}
@@ -199,7 +199,7 @@ func (w *walker) probe(f *frame, rule cfi.Rule) (*frame, error) {
 		return caller, nil
 	}
 	_, withAllMemory := rule.Caller(w.arch, &f.Frame, addresses{})
-	if withAllMemory != nil && w.has(w.instruction(f)).Calls && !w.windows { // Windows also uses other registers, and no records
+	if withAllMemory != nil && w.has(w.instruction(f)).Calls {
 		return nil, nil
 	}
 	return nil, err

@@ -30,6 +30,14 @@ func (w *walker) inThreadLibrary(f *frame) bool {
 	return m != nil && m.startsThreads
 }
 
+// threadHooks are the functions of the C runtimes of Microsoft and MinGW that Windows calls on each new thread.
+var threadHooks = []string{"__dyn_tls_init", "__dyn_tls_dtor", "_DllMainCRTStartup", "DllMainCRTStartup", "__DllMainCRTStartup", "dllmain_dispatch"}
+
+// preparesThreads reports whether the function of f leaves remnants on the stack of every thread.
+func (w *walker) preparesThreads(f *frame) bool {
+	return w.windows && slices.Contains(threadHooks, w.locate(w.instruction(f)).Function)
+}
+
 func (w *walker) isMain(f *frame) bool { return w.locate(w.instruction(f)).Function == "main" }
 
 // systemCall is the rule of __kernel_vsyscall while the kernel runs. All waiting threads of x86 are in this function of the vDSO.

@@ -10,6 +10,7 @@ package calls
 import (
 	"cmp"
 	"io"
+	"regexp"
 	"slices"
 
 	"symkeep/internal/symfile/cfi"
@@ -20,10 +21,10 @@ type Kind uint8
 
 // Kinds of targets. A call of a stub of the linker has the kind of the function behind the stub.
 const (
-	Indirect Kind = iota // any function
+	Indirect Kind = iota // any function. Other libraries count as this, because they may come back by a tail call
 	Direct               // the function at Site.Target
 	Export               // the function at Site.Target, unless another module replaces it
-	Import               // a function of another module. In an ELF file, it belongs to the runtime of C or C++
+	Import               // a function of the system, or of the runtime of C or C++
 	Fatal                // a function of another module that ends the process, such as abort
 	// Entry is no instruction. Site.End is the start of a function that the module calls directly, and never jumps to.
 	Entry
@@ -31,6 +32,13 @@ const (
 
 // HasTarget reports whether sites of the kind have a Target.
 func (k Kind) HasTarget() bool { return k == Direct || k == Export }
+
+// runtimeLibraries has the libraries of Linux first, then those of Windows, and then those that replace some of their functions.
+var runtimeLibraries = regexp.MustCompile(`(?i)^(?:lib(?:c|m|dl|rt|pthread|resolv|stdc\+\+|c\+\+\w*|gcc_s\w*)[-.]|ld-|` +
+	`(?:ntdll|kernel32|kernelbase|advapi32|user32|ws2_32|msvc[rp]\w*|ucrtbased?|vcruntime\w*)\.|api-ms-win-|libwinpthread)|alloc|san[-._]|vdso|linux-gate`)
+
+// IsRuntime reports whether a call of the kind Import may lead into the library with a name.
+func IsRuntime(library string) bool { return runtimeLibraries.MatchString(library) }
 
 // A Callee is the target of an instruction.
 type Callee struct {

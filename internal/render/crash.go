@@ -24,7 +24,7 @@ type Thread struct {
 	Title   string // such as `thread 3 "worker" (id 4711), and 12 more with the same stack`
 	Crashed bool
 	Calls   []Call // the innermost first
-	Notice  string // such as "outer frames may be missing: ..."; empty if the stack is whole
+	Notice  string // such as "frames may be missing: ..."; empty if the stack is whole
 }
 
 // A Call is one row of a stack: a frame, or a call that was inlined into the frame of the next rows.
@@ -141,7 +141,7 @@ func groupThreads(s api.Stacks) (threads []Thread) {
 func notice(t api.Stack) string {
 	switch {
 	case t.Incomplete != "":
-		return "outer frames may be missing: " + t.Incomplete
+		return "frames may be missing: " + t.Incomplete
 	case t.Truncated:
 		return "outer frames may be missing"
 	}

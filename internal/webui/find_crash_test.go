@@ -93,7 +93,7 @@ func TestDoubtsOnPage(t *testing.T) {
 	f.answers["POST /api/v1/symbolicate"] = stacks
 	address := attribute(t, f.drop("crash.txt"), `data-address="(.*?)"`)
 	wantPage(t, f.visit("GET", address), 200, `name="file-of-0" value=""`, "The log lacks a base", ">guess<", "may also be other", "at a.c:3", "garbled",
-		">not understood<", "no rule led here", "Outer frames may be missing: the stack is smashed.", "Nothing proves this frame")
+		">not understood<", "no rule led here", "Frames may be missing: the stack is smashed.", "Nothing proves this frame")
 	wantPage(t, f.visit("GET", address+"&file-of-0=libreal.so&file-of-9=x"), 200, `name="file-of-0" value="libreal.so"`)
 	if got := f.asked[len(f.asked)-1]; !strings.Contains(got, `"name":"libreal.so"`) {
 		t.Errorf("request after the choice of a file = %s, want its name", got)

@@ -32,12 +32,12 @@ func Command(env ops.Env) *cobra.Command {
 		Use:   "symbolicate FILE|-",
 		Short: "print the stacks of a crash with functions, files and lines",
 		Long: "Prints the stacks of a crash, the crashing thread first, and then the modules without symbols.\n\n" +
-			"FILE is a minidump, an ELF core dump, or text: a crash report of macOS or iOS, an Android\n" +
-			"tombstone, a backtrace of a sanitizer or of glibc, or lines such as app.dll+0x1234. A dash\n" +
-			"stands for standard input. The command reads the file on this machine, and sends only registers,\n" +
-			"stacks and the list of modules. Nodes store none of it.\n\n" +
-			"A frame marked as scanned is a guess, because no unwind table led to it. A folded frame may be\n" +
-			"any of several functions with the same code.\n\n" +
+			"FILE is a minidump, an ELF core dump, or text: a crash report, an event of Windows, a backtrace of\n" +
+			"a debugger, a sanitizer, glibc, systemd or .NET, or lines such as app.dll+0x1234. A dash stands\n" +
+			"for standard input. The command reads the file on this machine, and sends only registers, stacks,\n" +
+			"the list of modules, and unwind rules that the cluster lacks. Nodes store none of it.\n\n" +
+			"A frame marked as scanned or as a guess may be wrong. A folded frame may be any of several\n" +
+			"functions with the same code. In JSON, `certain` says that a stack is whole and has no such mark.\n\n" +
 			"The exit status is 0 if the modules in the stacks have symbols. Modules of the system count only\n" +
 			"if no module has any. It is 4 if symbols are missing, but a retry may help, for example because\n" +
 			"there is no leader. Otherwise it is 1.",

@@ -48,7 +48,7 @@ func TestDoubts(t *testing.T) {
 		Modules: []api.StackModule{{Filename: "jni1.so", Why: &api.ModuleReport{Problem: api.NoFileOfName}}},
 	})
 	for _, want := range []string{"#0   a [guess: may also be other at a.c:3]\n", "#1   garbled ", " [not understood]\n", "#2   b [guess: no rule led here]\n",
-		"outer frames may be missing: the stack is smashed\n", "note: the log lacks a base\n", "pushed jni1.so under another name"} {
+		"frames may be missing: the stack is smashed\n", "note: the log lacks a base\n", "pushed jni1.so under another name"} {
 		if !strings.Contains(got, want) || strings.Contains(got, "\x1b") {
 			t.Errorf("output lacks %q, or has an escape:\n%s", want, got)
 		}

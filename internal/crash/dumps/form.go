@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"symkeep/internal/api"
 )
@@ -92,12 +93,15 @@ func hasLine(patterns ...lineForm) func(string) bool {
 // A lineForm matches a line. A line can only match if it contains the mark, which is much faster to find.
 type lineForm struct {
 	mark string
-	form *regexp.Regexp
+	form func() *regexp.Regexp
 }
 
-// newForm compiles an expression, in which HEX stands for a hexadecimal number of up to 64 bits.
+// newForm returns the form for an expression, in which HEX stands for a hexadecimal number of up to 64 bits. It is compiled at its
+// first use, because compiling all forms would delay the start of every command.
 func newForm(mark, expression string) lineForm {
-	return lineForm{mark, regexp.MustCompile(strings.ReplaceAll(expression, "HEX", `[0-9a-fA-F]{1,16}\b`))}
+	return lineForm{mark, sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(strings.ReplaceAll(expression, "HEX", `[0-9a-fA-F]{1,16}\b`))
+	})}
 }
 
 // match returns the line's matching part and its groups, or nil.
@@ -105,7 +109,7 @@ func (f lineForm) match(line string) []string {
 	if !strings.Contains(line, f.mark) {
 		return nil
 	}
-	return f.form.FindStringSubmatch(line)
+	return f.form().FindStringSubmatch(line)
 }
 
 func (f lineForm) occursIn(text string) bool {
@@ -113,7 +117,7 @@ func (f lineForm) occursIn(text string) bool {
 		return false
 	}
 	for line := range strings.SplitSeq(text, "\n") {
-		if len(line) <= maxLine && strings.Contains(line, f.mark) && f.form.MatchString(line) {
+		if len(line) <= maxLine && strings.Contains(line, f.mark) && f.form().MatchString(line) {
 			return true
 		}
 	}

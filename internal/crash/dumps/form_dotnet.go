@@ -205,7 +205,7 @@ func (r *traceReader) afterFrame(text string) {
 // other reads a line without a frame.
 func (r *traceReader) other(line string) {
 	line = bareLine(line)
-	if dotnetDamaged.MatchString(line) && !dotnetException.form.MatchString(line) {
+	if dotnetDamaged.MatchString(line) && !dotnetException.form().MatchString(line) {
 		r.addDamaged(line)
 		return
 	}

@@ -25,10 +25,11 @@ var _ = register(&form{
 
 type glibcReader struct {
 	*crashText
-	label     int  // the number that the program has put in front of the last frame, or noNumber
-	counts    bool // the labels of this stack count its frames
-	demangled []demangledFrame
-	bases     map[stackModule]api.Hex
+	label      int  // the number that the program has put in front of the last frame, or noNumber
+	counts     bool // the labels of this stack count its frames
+	unprefixed bool // the text has frames without a prefix
+	demangled  []demangledFrame
+	bases      map[stackModule]api.Hex
 }
 
 // A stackModule is a module in a stack. The stacks of a log may be of several processes.
@@ -42,7 +43,7 @@ type demangledFrame struct {
 }
 
 func newGlibcReader(t *crashText) reader {
-	r := &glibcReader{crashText: t, bases: map[stackModule]api.Hex{}}
+	r := &glibcReader{crashText: t, unprefixed: bareLibrary.occursIn(t.rest), bases: map[stackModule]api.Hex{}}
 	t.atEnd = append(t.atEnd, r.placeDemangled)
 	return r
 }
@@ -62,7 +63,7 @@ var (
 )
 
 func (t *glibcReader) frame(line string) bool {
-	if m := glibcRelative.match(line); m != nil && !strings.HasSuffix(m[1], " ") {
+	if m := glibcRelative.match(line); m != nil && t.endsWithPath(m[1]) {
 		t.relative(m[1], m[2], parseHex(m[3]), parseHex(m[4]))
 	} else if m := glibcDemangled.match(line); m != nil && m[1] != "" && !strings.HasSuffix(m[2], " ") {
 		t.addDemangled(m[1], m[2], parseHex(m[3]), parseHex(m[4]))
@@ -79,21 +80,22 @@ func (t *glibcReader) frame(line string) bool {
 
 // relative adds a frame that counts from a symbol, or else from its module. start is the line up to the end of the path.
 func (t *glibcReader) relative(start, symbol string, offset, address api.Hex) {
-	path, base := lastPath(start), api.Hex(0)
+	prefix, path := t.cutPath(start)
+	base := api.Hex(0)
 	if symbol == "" && address > offset {
 		base = address - offset
 	}
 	f := api.CrashFrame{Module: t.moduleIndex(elfModule(path, ""), base, 0), Offset: offset, Symbol: symbol, Function: symbol, Linked: symbol == ""}
-	t.addAfter(strings.TrimSuffix(start, path), f)
+	t.addAfter(prefix, f)
 	if base != 0 {
 		t.bases[stackModule{t.last().thread, f.Module}] = base
 	}
 }
 
 func (t *glibcReader) addDemangled(start, function string, offset, address api.Hex) {
-	path := lastPath(start)
+	prefix, path := t.cutPath(start)
 	f := api.CrashFrame{Module: t.moduleIndex(elfModule(path, ""), 0, 0), Offset: offset, Symbol: symbolOf(function), Function: function}
-	t.addAfter(strings.TrimSuffix(start, path), f)
+	t.addAfter(prefix, f)
 	t.demangled = append(t.demangled, demangledFrame{stackModule{t.last().thread, f.Module}, len(t.lastThread().Frames) - 1, address})
 }
 
@@ -109,12 +111,12 @@ func (t *glibcReader) placeDemangled() {
 
 // absolute adds a frame that has only an address. Old versions of glibc also print libraries in this way.
 func (t *glibcReader) absolute(start string, address api.Hex) {
-	path := lastPath(start)
+	prefix, path := t.cutPath(start)
 	f := api.CrashFrame{Module: -1, Offset: address}
 	if isFixed(address) {
 		f.Module, f.Linked = t.moduleIndex(elfModule(path, ""), 0, 0), true
 	}
-	t.addAfter(strings.TrimSuffix(start, path), f)
+	t.addAfter(prefix, f)
 	if f.Module < 0 {
 		t.locateLater(path, addMaps)
 	}

@@ -53,12 +53,22 @@ func (t *javaReader) frame(line string) bool {
 		from := module{name: m[3], path: m[3], vendor: isVendorModule(m[3]) || javaLibrary.MatchString(m[3])}
 		f.Module = t.moduleIndex(from, 0, 0)
 	}
+	stack := t.stack(noNumber)
+	callsOwn := len(stack) > 0 && t.inOwnLibrary(stack[len(stack)-1])
 	t.add(noNumber, f)
+	if callsOwn {
+		t.cutOff("the VM follows frame pointers, so it skips the caller of a function without one")
+	}
 	if m[1] != "" {
 		t.cutOff("the text has only the top frame: the file hs_err_pid.log has the stack")
 		t.endStack()
 	}
 	return true
+}
+
+// inOwnLibrary reports whether a frame is in a library for Linux that may have been compiled without frame pointers.
+func (t *javaReader) inOwnLibrary(f api.CrashFrame) bool {
+	return f.Module >= 0 && !t.crash.Modules[f.Module].Vendor && strings.Contains(t.crash.Modules[f.Module].Name, ".so")
 }
 
 // managed reads a frame of Java.
@@ -85,9 +95,6 @@ func (t *javaReader) context(line string) bool {
 	} else if strings.Contains(line, "Native frames:") {
 		t.endStack()
 		t.inJava = false
-		if strings.Contains(t.peek(), ".so+0x") {
-			t.note("the Java VM follows frame pointers, so it skips the caller of a function without one")
-		}
 	} else if strings.Contains(line, "Java frames:") {
 		t.startJava()
 	} else if t.within() && (strings.Contains(line, "...<more frames>...") || strings.Contains(line, "[error occurred during error reporting")) {

@@ -33,6 +33,7 @@ Java frames:
 j  Shop.run()V+0
 `, `
 *[0 ] shop.dll+0x1106 ...`},
+	"hs_err that may skip a caller": {"Native frames:\nC  [libshop.so+0x1106]\nC  [libshop.so+0x1120]\n", "\n*[0 ] libshop.so+0x1106 libshop.so+0x1120:R ..."},
 	"Java on the terminal": {`# Problematic frame:
 # C  [libshop.so+0x1106]  price+0x6
 #

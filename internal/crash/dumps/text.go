@@ -23,7 +23,7 @@ const (
 
 // ErrNoFrames is the error about a text that is no crash.
 var ErrNoFrames = errors.New("no stack frame found: wanted a minidump, an ELF core dump, an Apple crash report (.ips or .crash), an Android tombstone, " +
-	"a backtrace of a debugger, a sanitizer, glibc or systemd, another crash report, or lines such as app.dll+0x1234")
+	"a backtrace of a debugger, a sanitizer, glibc, systemd or .NET, another crash report, or lines such as app.dll+0x1234")
 
 // CrashFromText returns the stacks in a crash report or log, which may have been pasted from a chat or a web page. name is for
 // errors. If the text is no crash at all, the error wraps ErrNoFrames.
@@ -112,6 +112,7 @@ const (
 
 // read passes each line to the readers of some forms.
 func (t *crashText) read(text string, forms []*form) {
+	t.rest = text
 	readers := make([]reader, len(forms))
 	for i, f := range forms {
 		readers[i] = f.reader(t)
@@ -125,7 +126,6 @@ func (t *crashText) read(text string, forms []*form) {
 		}
 		return false
 	}
-	t.rest = text
 	adjacent := 0 // lines since the last empty one
 	for line := range strings.SplitSeq(text, "\n") {
 		adjacent, t.rest = adjacent+1, t.rest[min(len(line)+1, len(t.rest)):]

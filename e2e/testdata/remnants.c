@@ -36,6 +36,6 @@ FUNCTION void overflow(int size) {
 int main(int argc, char **argv) {
 	descend(5);
 	if (strcmp(argv[1], "assert") == 0) check(argc);
-	else overflow(38 + argc);
+	else overflow(46 + argc);
 	return sink;
 }

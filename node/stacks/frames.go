@@ -123,7 +123,7 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 // whyIncomplete says why the walk of a thread may have lost frames, or may have ended before its outermost frame.
 func (j *job) whyIncomplete(t api.CrashThread, calls []call) string {
 	switch {
-	case len(t.Frames) > 0 || len(t.Registers)+len(t.Stack) == 0:
+	case len(t.Frames) > 0 || len(calls) == 0 && !j.isDump:
 		return ""
 	case len(calls) == 0:
 		return "the dump lacks the registers of the thread"

@@ -67,6 +67,7 @@ type job struct {
 	*Service
 	crash     *api.Crash
 	modules   []module // as in the crash
+	isDump    bool
 	openUntil time.Time
 	packages  func() ([]catalog.PackageID, error) // that the product and version of the crash select
 	behind    string                              // why packages may be outdated; the first call of packages sets it
@@ -84,6 +85,7 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	ctx, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
 	j := &job{Service: s, crash: crash, openUntil: time.Now().Add(openTime), framesLeft: api.MaxCrashFrames, bytesLeft: maxAnswer}
+	j.isDump = slices.ContainsFunc(crash.Threads, hasRegisters)
 	j.packages = sync.OnceValues(func() ([]catalog.PackageID, error) {
 		j.behind = s.Behind(ctx)
 		return s.selectPackages(ctx, crash)
@@ -114,8 +116,9 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	return out, nil
 }
 
+func hasRegisters(t api.CrashThread) bool { return len(t.Registers) > 0 }
+
 func validate(c *api.Crash) error {
-	hasRegisters := func(t api.CrashThread) bool { return len(t.Registers) > 0 }
 	if cfi.ArchOf(c.System.CPU) == nil && slices.ContainsFunc(c.Threads, hasRegisters) {
 		return fmt.Errorf("crash: registers of the cpu_arch %.40q, wanted x86, amd64 or arm64: %w", c.System.CPU, catalog.ErrInvalid)
 	}

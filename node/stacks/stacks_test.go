@@ -283,11 +283,12 @@ func TestIncompleteStack(t *testing.T) {
 	crash := crashWith("app")
 	crash.Threads = slices.Repeat([]api.CrashThread{chain(0x100110, 0x100120)}, 3)
 	crash.Threads[1].Cut, crash.Threads[2].Stack = true, nil
+	crash.Threads = append(crash.Threads, api.CrashThread{})
 	s, err := cluster{}.stacks(t, crash)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []string{"no unwind rule of app", "the dump lacks", "the dump lacks"} {
+	for i, want := range []string{"no unwind rule of app", "the dump lacks the outer", "the dump lacks the outer", "the dump lacks the registers"} {
 		if got := s.Threads[i]; !got.Truncated || got.Certain || !strings.HasPrefix(got.Incomplete, want) {
 			t.Errorf("thread %d is incomplete because %q, want %q", i, got.Incomplete, want)
 		}

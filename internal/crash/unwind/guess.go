@@ -15,6 +15,7 @@ const (
 	guessNoModule  = "the return address is in no module"
 	guessNoCall    = "no call precedes the return address"
 	guessOtherCall = "it calls another function than the frame before"
+	guessPrologue  = "the unwind rule of the frame before may not cover its start or end"
 	guessInherited = "it follows from a guessed frame"
 )
 
@@ -30,6 +31,8 @@ func (w *walker) whyGuess(f, caller *frame) string {
 		return guessByRecord
 	case caller.trust == api.TrustFramePointer || caller.Interrupted || caller.atEntry || w.signalAt(w.sp(caller)) != nil:
 		return ""
+	case w.apple && f.Interrupted && w.lacksRecord(f, caller):
+		return guessPrologue
 	// The rule is right, but the program may have overwritten the words that it reads.
 	case w.codeAt(at) == nil:
 		return guessNoModule
@@ -39,6 +42,18 @@ func (w *walker) whyGuess(f, caller *frame) string {
 		return guessOtherCall
 	}
 	return ""
+}
+
+// lacksRecord reports whether the interrupted frame f may not have the frame that its rule assumes. The compact rules of Apple hold
+// only between prologue and epilogue. On arm64, the link register then has the return address, or that of a call by f.
+func (w *walker) lacksRecord(f, caller *frame) bool {
+	const prologue = 4 // bytes of push rbp and mov rbp, rsp
+	start := w.functionAt(w.pc(f))
+	if lr, known := f.Value(cfi.LR); known && w.arch == cfi.ARM64 {
+		lr &= w.addressMask
+		return lr != w.pc(caller) && (start == 0 || w.functionAt(lr-1) != start)
+	}
+	return w.pc(f)-start < prologue && w.sp(caller) != w.sp(f)+w.arch.Word
 }
 
 // callsOther reports whether caller names a function that cannot lead to the function of f. Assembly code may run on into the next

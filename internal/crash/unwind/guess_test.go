@@ -100,3 +100,23 @@ func TestLostFramePointerOfWindows(t *testing.T) {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 }
+
+// TestPrologueOfApple applies a rule that assumes a frame record, before and after the function has written it.
+func TestPrologueOfApple(t *testing.T) {
+	for _, tt := range []struct {
+		cpu       string
+		registers regs
+		want      string
+	}{
+		{"amd64", regs{"rip": app + 0x1000, "rsp": stack, "rbp": stack + 16}, "401000 401210?."},
+		{"amd64", regs{"rip": app + 0x1010, "rsp": stack, "rbp": stack + 16}, "401010 401210."},
+		{"arm64", regs{"pc": app + 0x1000, "sp": stack, "fp": stack + 16, "lr": app + 0x1110}, "401000 401210?."},
+		{"arm64", regs{"pc": app + 0x1020, "sp": stack, "fp": stack + 16, "lr": app + 0x1010}, "401020 401210."},
+	} {
+		s := scene{os: "Mac OS X", cpu: tt.cpu, app: withRules(rules{0x1000: framed(cfi.ArchOf(tt.cpu)), 0x1200: outermost}), registers: tt.registers, stack: words{24: app + 0x1210}}
+		stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+		if got := marks(stacks[0]); err != nil || got != tt.want {
+			t.Errorf("%v: got %s, %v; want %s", tt.registers, got, err, tt.want)
+		}
+	}
+}

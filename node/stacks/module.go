@@ -109,7 +109,7 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 	for i, m := range j.modules {
 		found := m.files != nil && m.files.Found()
 		all[i] = api.StackModule{Filename: m.Name, Base: m.Base, End: m.Base + m.Size, LoadedSymbols: m.reached && found, MissingSymbols: m.reached && !found}
-		all[i].MissingRules = m.lacksRules
+		all[i].MissingRules = m.lacksRules && len(m.Rules) == 0
 		addIDs(&all[i], m.Keys)
 		if m.unavailable {
 			behind = cmp.Or(behind, m.Name+": "+m.Problem)

@@ -32,9 +32,10 @@ func (m *module) unwinding(ctx context.Context) unwind.Module {
 	return nil
 }
 
-// noteRule records whether the module lacks the rule for a frame at an offset.
+// noteRule records whether the cluster lacks the rule for a frame at an offset. Sent rules replace a library of the system, but the
+// answer still asks for the program, because other users do not have it.
 func (m *module) noteRule(ctx context.Context, offset uint64) (err error) {
-	if m.lacksRules || len(m.Rules) > 0 || m.files != nil && m.files.HasRules() {
+	if m.lacksRules || len(m.Rules) > 0 && (m.Vendor || m.System) || m.files != nil && m.files.HasRules() {
 		return nil
 	}
 	var rule cfi.Rule

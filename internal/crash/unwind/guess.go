@@ -29,6 +29,8 @@ func (w *walker) whyGuess(f, caller *frame) string {
 		return guessScanned
 	case caller.trust == api.TrustFramePointer && !w.skipsNothing(f, caller):
 		return guessByRecord
+	case caller.trust == api.TrustCFI && f.guessedFP && w.needsFP(f):
+		return guessInherited
 	case caller.trust == api.TrustFramePointer || caller.Interrupted || caller.atEntry || w.signalAt(w.sp(caller)) != nil:
 		return ""
 	case w.apple && f.Interrupted && w.lacksRecord(f, caller):
@@ -42,6 +44,22 @@ func (w *walker) whyGuess(f, caller *frame) string {
 		return guessOtherCall
 	}
 	return ""
+}
+
+// needsFP reports whether the rule of f finds its caller through the frame pointer.
+func (w *walker) needsFP(f *frame) bool {
+	without := f.Frame
+	without.Forget(w.arch.FP)
+	_, err := w.ruleAt(w.instruction(f)).Caller(w.arch, &without, addresses{})
+	return err != nil || f.looseSP
+}
+
+// passDoubt records in caller which doubts it has from f, or from the step between them.
+func (w *walker) passDoubt(f, caller *frame) {
+	before, _ := f.Value(w.arch.FP)
+	after, _ := caller.Value(w.arch.FP)
+	caller.guessed = f.guessed && !caller.proven || w.spreadsDoubt(caller)
+	caller.guessedFP = w.spreadsDoubt(caller) || f.guessedFP && before == after && !caller.proven && !caller.Interrupted
 }
 
 // lacksRecord reports whether the interrupted frame f may not have the frame that its rule assumes. The compact rules of Apple hold
@@ -80,6 +98,9 @@ func (w *walker) isNullCall(f, caller *frame) bool {
 func (w *walker) skipsNothing(f, caller *frame) bool {
 	if lr, _ := f.Value(cfi.LR); f.Interrupted && (w.arch != cfi.ARM64 || lr&w.addressMask != w.pc(caller)) {
 		return false
+	}
+	if _, known := f.Value(w.arch.FP); !f.Interrupted && (!known || f.guessedFP) {
+		return false // the record may belong to an outer call of the same function
 	}
 	fit, m := w.fit(f, caller), w.codeAt(w.instruction(f))
 	return fit == exact || fit == possible && w.apple && !f.Interrupted && m != nil && m.name != "libsystem_platform.dylib"

@@ -38,7 +38,7 @@ func TestGuesses(t *testing.T) {
 	program := withCalls(rules{0x1000: sized(x64, 16), 0x1100: sized(x64, 32), 0x1200: sized(x64, 16), 0x1300: outermost, 0x1400: sized(x64, 16), 0x1500: framed(x64)},
 		call(0x1000, calls.Entry), call(0x1010, calls.Import), call(0x1020, calls.Fatal), call(0x1110, calls.Import), call(0x1120, calls.Fatal),
 		callOf(0x1210, 0x1000), callOf(0x1220, 0x1100), callOf(0x1230, 0x1400), call(0x1240, calls.Indirect), callOf(0x1250, 0x1500), callOf(0x1310, 0x1200),
-		calls.Site{Callee: calls.Callee{Kind: calls.Import}, End: 0x1410, Jump: true}, call(0x1510, calls.Import))
+		calls.Site{Callee: calls.Callee{Kind: calls.Import}, End: 0x1410, Jump: true}, call(0x1510, calls.Import), call(0x1520, calls.Fatal))
 	inLibc := regs{"rip": libc + 0x1010, "rsp": stack}
 	inApp := regs{"rip": app + 0x1008, "rsp": stack}
 	const smashed = 0x4141414141414141
@@ -65,7 +65,9 @@ func TestGuesses(t *testing.T) {
 		"a return into no module":            {inApp, words{8: 0x880000}, "401008 880000?"},
 		"a call through a null pointer":      {regs{"rip": 0, "rsp": stack + 8}, words{8: app + 0x1240, 24: app + 0x1310}, "0 401240 401310."},
 		"a frame pointer that skips": {regs{"rip": libc + 0x1010, "rsp": stack, "rbp": stack + 48},
-			words{24: app + 0x1510, 56: app + 0x1250, 72: app + 0x1310}, "501010 401510? 401250 401310."},
+			words{24: app + 0x1510, 56: app + 0x1250, 72: app + 0x1310}, "501010 401510? 401250? 401310."},
+		"abort does not prove a guessed frame pointer": {regs{"rip": libc + 0x1010, "rsp": stack, "rbp": stack + 48},
+			words{24: app + 0x1520, 56: app + 0x1250, 72: libc + 0x1110}, "501010 401520? 401250? 501110?"},
 	} {
 		s := scene{os: "Linux", cpu: "amd64", app: program, registers: tt.registers, stack: tt.stack}
 		stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
@@ -96,7 +98,7 @@ func TestLostFramePointerOfWindows(t *testing.T) {
 		app:   withCalls(rules{0x1000: inside, 0x1100: inside, 0x1200: outermost}, call(0x1010, calls.Import), call(0x1110, calls.Import), callOf(0x1210, 0x1100)),
 		stack: words{8: app + 0x1010, 32: stack + 80, 40: app + 0x1110, 104: app + 0x1210}}
 	stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
-	if got, want := marks(stacks[0]), "501010 401110? 401210."; err != nil || got != want {
+	if got, want := marks(stacks[0]), "501010 401110? 401210?."; err != nil || got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 }

@@ -30,6 +30,8 @@ type frame struct {
 	proven  bool   // the runtime of Go has recorded the frame, so it is right even after a guess
 	gap     string // why its callers are missing, if Go has switched stacks
 	guessed bool   // this step or an earlier one may be wrong
+	// guessedFP says that the frame pointer comes from a guess. No call can prove a frame that follows from it.
+	guessedFP bool
 }
 
 // A region is memory that the dump has.
@@ -90,7 +92,7 @@ func (w *walker) walk(ctx context.Context, registers map[string]api.Hex) []Frame
 		if !byGo {
 			caller.guess = cmp.Or(caller.guess, w.whyGuess(f, caller))
 		}
-		caller.guessed = f.guessed && !caller.proven || w.spreadsDoubt(caller)
+		w.passDoubt(f, caller)
 		if w.sp(caller) < w.sp(f) && !byGo {
 			switches++
 		}

@@ -106,7 +106,7 @@ func TestGo(t *testing.T) {
 		{"Go 1.21 calls C", alt, goThread(alt + 96), resumes, words{24: inCallOfC, 72: goSize - 0x100, 80: goroutine}, "main.f! asmcgocall main.f goexit."},
 		{"vDSO", alt, goThread(alt + 64), resumes, words{24: inNanotime}, "main.f! nanotime1 main.f goexit."},
 		{"callback", stack + 0xc0, goThread(alt), callback(alt + 0x48), calledByC, "main.f! cgocallback crosscall2 main.f asmcgocall main.f goexit."},
-		{"a panic has left the callback", stack + 0xc0, goThread(alt), callback(alt - 0x48), calledByC, "main.f! cgocallback ... main.f goexit."},
+		{"a panic has left the callback", stack + 0xc0, goThread(alt), callback(alt - 0x48), calledByC, "main.f! cgocallback ... main.f? goexit."},
 	} {
 		if got := describeGo(walkGo(t, "amd64", inUser, tt.sp, tt.g, memory(tt.user, goSize, 8), memory(tt.system, goSize, 8))); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

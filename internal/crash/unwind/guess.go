@@ -17,6 +17,7 @@ const (
 	guessOtherCall = "it calls another function than the frame before"
 	guessPrologue  = "the unwind rule of the frame before may not cover its start or end"
 	guessInherited = "it follows from a guessed frame"
+	guessAfterGap  = "frames are missing in front of it"
 )
 
 // whyGuess says why the step from f to caller may be wrong, even if f is right.
@@ -126,20 +127,31 @@ func (w *walker) markGuesses(frames []Frame, trail []*frame) {
 		if frames[i].Guess = f.guess; doubtful && f.guess == "" {
 			frames[i].Guess = guessInherited
 		}
+		if frames[i].Guess == "" && i > 0 && trail[i-1].gap != "" {
+			frames[i].Guess = guessAfterGap
+		}
 		doubtful = doubtful || w.spreadsDoubt(f)
 	}
 }
 
 // firstProven returns the index of the innermost frame that the outermost one proves. If a frame is right and names the function
-// that it calls, the rule of that function tells where its return address is. A pointer may have led to another function before.
+// that it calls, the rule of that function tells where its return address is. A pointer may have led to another function before,
+// and a function that has made a tail call may have left its frame behind.
 func (w *walker) firstProven(trail []*frame) int {
 	i, starting := len(trail)-1, true
 	for ; i > 0 && trail[i].guess == ""; i-- {
 		m := w.codeAt(w.instruction(trail[i]))
 		starting = starting && (i == len(trail)-1 || m != nil && m.startsThreads) // these frames call only one function of the program
-		if !starting && w.fit(trail[i-1], trail[i]) != exact {
+		if !starting && (w.fit(trail[i-1], trail[i]) != exact || w.mayHaveLeft(trail[i])) {
 			return i
 		}
 	}
 	return i + 1
+}
+
+// mayHaveLeft reports whether the function that caller names has tail calls.
+func (w *walker) mayHaveLeft(caller *frame) bool {
+	m := w.codeAt(w.instruction(caller))
+	call, _ := w.callAt(w.pc(caller))
+	return len(w.tailCalls(m, w.locate(m.image.Start+call.Target))) > 0
 }

@@ -79,6 +79,21 @@ func TestGuesses(t *testing.T) {
 	}
 }
 
+// TestTailCallProvesNothing finds a frame of 0x1100, which is a remnant if that function has since jumped to another one.
+func TestTailCallProvesNothing(t *testing.T) {
+	r := rules{0x1000: sized(cfi.X64, 16), 0x1100: sized(cfi.X64, 16), 0x1200: sized(cfi.X64, 16), 0x1300: outermost}
+	jump := calls.Site{Callee: calls.Callee{Kind: calls.Import}, End: 0x1120, Jump: true}
+	for want, last := range map[string]calls.Site{"501010 401010? 401110 401210 401310.": call(0x1120, calls.Import), "501010 401010? 401110? 401210 401310.": jump} {
+		s := scene{os: "Linux", cpu: "amd64", registers: regs{"rip": libc + 0x1010, "rsp": stack},
+			app:   withCalls(r, call(0x1010, calls.Import), callOf(0x1110, 0x1000), last, callOf(0x1210, 0x1100), callOf(0x1310, 0x1200)),
+			stack: words{8: app + 0x1010, 24: app + 0x1110, 40: app + 0x1210, 56: app + 0x1310}}
+		stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+		if got := marks(stacks[0]); err != nil || got != want {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
+	}
+}
+
 // TestGuessesOfFramePointers has the same chain of records on systems that require them, and on one that does not.
 func TestGuessesOfFramePointers(t *testing.T) {
 	for system, want := range map[string]string{"Mac OS X": "401010 401110? 401210 501010.", "Linux": "401010 401110? 401210? 501010?"} {

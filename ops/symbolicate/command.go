@@ -34,9 +34,9 @@ func Command(env ops.Env) *cobra.Command {
 		Long: "Prints the stacks of a crash, the crashing thread first, and then the modules without symbols.\n\n" +
 			"FILE is a minidump, an ELF core dump, or text: a crash report, an event of Windows, a backtrace of\n" +
 			"a debugger, a sanitizer, glibc, systemd or .NET, or lines such as app.dll+0x1234. A dash stands\n" +
-			"for standard input. The command reads the file on this machine, and sends only registers, stacks,\n" +
-			"the list of modules, and unwind rules that the cluster lacks. If the cluster lacks a library, it also sends the unwind rules\n" +
-			"for these stacks from the file with the same id on this machine. Nodes store none of it.\n\n" +
+			"for standard input. The command reads the file on this machine, and sends only registers, stacks\n" +
+			"and the list of modules. If the cluster lacks a library that this machine has, it also sends the\n" +
+			"unwind rules for these stacks. Nodes store none of it.\n\n" +
 			"A frame marked as scanned or as a guess may be wrong. A folded frame may be any of several\n" +
 			"functions with the same code. In JSON, `certain` says that a stack is whole and has no such mark.\n\n" +
 			"The exit status is 0 if the modules in the stacks have symbols. Modules of the system count only\n" +

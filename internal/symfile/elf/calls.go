@@ -30,7 +30,7 @@ func (f *File) Calls(base uint64) (calls.Image, error) {
 		}
 	}
 	m.Slot = func(offset uint64) calls.Callee { return t.slots[offset] }
-	for _, name := range []string{".rela.dyn", ".rela.plt", ".rel.dyn", ".rel.plt"} { //nolint:misspell // names of sections
+	for _, name := range []string{".rela.dyn", ".rela.plt", ".rel.dyn", ".rel.plt"} {
 		if err := t.read(f.content(name)); err != nil {
 			return calls.Image{}, err
 		}
@@ -50,7 +50,7 @@ type slotTable struct {
 
 // read adds the slots of a section with relocations, which may be nil.
 func (t *slotTable) read(s *Section) error {
-	const withAddends, maxSlots = 4, 1 << 20        // SHT_RELA
+	const withAddends, maxSlots = 4, 1 << 20        //nolint:misspell // the first is SHT_RELA
 	const relativeOnX64, relativeOnARM64 = 8, 0x403 // R_X86_64_RELATIVE and R_AARCH64_RELATIVE
 	f := t.f
 	if s == nil || !f.fits(s.Offset, s.Size) {

@@ -203,7 +203,8 @@ func (c *comparison) addUnjudged(rows []row, rest []string) {
 			rest, doubt = after, false
 		}
 	}
-	c.gap = required(rest) > 0
+	// If the stack reaches the entry point, the missing frames are in its middle, and a mark announces them.
+	c.gap = required(rest) > 0 && (!doubt || rows[len(rows)-1].got.Function != "_start")
 }
 
 func allOptional(route []string) (names []string) {

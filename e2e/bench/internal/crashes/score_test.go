@@ -20,7 +20,7 @@ func frames(words string) (stack []crashes.Frame) {
 			f.Module = "app"
 			f.AddPlace(name, "/src/app.c", 1)
 		case name[0] >= 'A':
-			f.Module = "libc.so.6"
+			f.Module, f.Function = "libc.so.6", name
 		}
 		if marked {
 			f.Mark = "guess"
@@ -56,6 +56,9 @@ func TestScore(t *testing.T) {
 		{route, smashed, "ABORT a main START", result{exact: 1, own: 1, cut: 1, leftOut: 2}},
 		{route, smashed, "ABORT a x* main* START", result{exact: 1, own: 1, leftOut: 2}},
 		{"a b r r main", smashed, "ABORT a r* r main START", result{exact: 1, own: 1, leftOut: 4}},
+		{route, smashed, "ABORT a LIBC* _start", result{exact: 1, own: 1, leftOut: 2}},
+		{route, smashed, "ABORT a LIBC _start", result{exact: 1, own: 1, cut: 1, leftOut: 2}},
+		{route, smashed, "ABORT a LIBC*", result{exact: 1, own: 1, cut: 1, leftOut: 2}},
 		{route, "ABORT x b main", judge, result{leftOut: 3}},
 		{"r+ main", "r r r main", "r r main", result{cut: 1}},
 		{"a t? t main", "a t main", "a t main", result{exact: 1, own: 1}},

@@ -19,9 +19,10 @@ for dump in sorted(glob.glob("*.core")):
                 # gdb infers tail calls from the debug information. The dump has no frames for them.
                 if frame.type() != gdb.TAILCALL_FRAME:
                     line = frame.find_sal()
+                    source = line.symtab or frame.function() and frame.function().symtab  # a call may have no line
                     kind = "inlined" if frame.type() == gdb.INLINE_FRAME else "frame"
                     print(kind, frame.pc(), int(frame.read_register("sp")),
-                          frame.name() or "", line.symtab.filename if line.symtab else "", line.line, sep="\t")
+                          frame.name() or "", source.filename if source else "", line.line, sep="\t")
                 frame = frame.older()
         except gdb.error as error:
             print(error)

@@ -1,7 +1,7 @@
 // Package upstream fetches the files that no package has from other symbol servers, and caches them outside of the catalog.
 //
 // A hash gives each key a home node. The node that a debugger asks sends the key to the home node (find.go). The home node asks the
-// upstreams (home.go), verifies the file in a child process (fetch.go), and stores it (cache.go). Other nodes read the file from there
+// upstreams (home.go, fetch.go), verifies the file in a child process (save.go), and stores it (cache.go). Other nodes read it from there
 // (blobs.go). If the home node does not answer, the next node in the order of the hash replaces it. Cached files have no replicas.
 //
 // Package internal/upstream has the protocols. FORMAT.md describes the cache. A Service is safe for concurrent use.

@@ -97,6 +97,12 @@ func TestHTTPS(t *testing.T) {
 			}
 		})
 	}
+	each("the last of 1,700 requests of dotnet-symbol", func(t *testing.T, way string) {
+		header := "SymbolChecksum: " + strings.Repeat("SHA256:"+strings.Repeat("0", 64)+", ", 1700)
+		if got := curl(t, ways[way]+"/pingme.txt", "--cacert", cert.cert, "-H", header); got.status != http.StatusOK {
+			t.Errorf("status %d, want 200", got.status)
+		}
+	})
 	c.nodes[1].kill()
 	c.nodes[2].kill()
 	time.Sleep(2 * time.Second) // until the node may not state a miss any more

@@ -18,7 +18,7 @@ const (
 	CallTimeout   = 30 * time.Second // for one request of a route, except for uploads, fetches and waits
 )
 
-// headerBytes bounds the head of a request.
+// headerBytes bounds the head of a request, without the old checksums that package conns drops.
 const headerBytes = 16 << 10
 
 // Config holds what may differ between servers. DefaultConfig fills it.

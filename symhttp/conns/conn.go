@@ -45,8 +45,17 @@ func ClientAddr(conn net.Conn) netip.Addr {
 // Encrypted reports whether requests come over TLS.
 func (c *Conn) Encrypted() bool { return c.secure.Load() != nil }
 
-// Read implements net.Conn. If the client has sent no HTTP yet, all errors become io.EOF, because fasthttp would answer others.
+// Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
+	n, err := c.read(p)
+	if err == nil && c.beginsLongHead(p[:n]) {
+		return c.readLongHead(p, n)
+	}
+	return n, err
+}
+
+// read returns decrypted bytes. If the client has sent no HTTP yet, all errors become io.EOF, because fasthttp would answer others.
+func (c *Conn) read(p []byte) (int, error) {
 	if l := c.secure.Load(); l != nil {
 		return l.Read(p)
 	}

@@ -103,7 +103,7 @@ func (d *Handler) tryFinders(rc *fasthttp.RequestCtx, l symid.Lookup, finders []
 
 // tryForeign answers a request with the file of a finder, unless it returns an error.
 func (d *Handler) tryForeign(rc *fasthttp.RequestCtx, l symid.Lookup, find upstream.Finder, start time.Time) (lookupResult, error) {
-	found := find(string(rc.Request.Header.Peek("SymbolChecksum")), start.Add(upstream.Wait))
+	found := find(header(rc, "SymbolChecksum"), start.Add(upstream.Wait))
 	if found.File == nil {
 		if down := found.With(upstream.Down); down != nil {
 			rc.Response.Header.Set(api.HeaderUpstreamDown, down.Upstream)

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile"
@@ -94,10 +95,11 @@ func (f Fetched) run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// errUnpacked ends the walk through a container after its first file.
+// errUnpacked ends the walk through a container at the file with the wanted name.
 var errUnpacked = errors.New("unpacked")
 
-// unpack removes one layer of compression, if there is one, and updates Path and Size.
+// unpack removes one layer of compression, if there is one, and updates Path and Size. From an archive it takes the file with the name
+// of the key, or else the first file.
 func (f *Fetched) unpack(ctx context.Context) error {
 	in, err := os.Open(f.Path)
 	if err != nil {
@@ -106,6 +108,10 @@ func (f *Fetched) unpack(ctx context.Context) error {
 	defer in.Close()
 	switch format, err := symfile.Sniff(in, f.Size); format {
 	case symfile.Cabinet, symfile.SZDD, symfile.Gzip, symfile.Zstd, symfile.XZ, symfile.Bzip2:
+	case symfile.Zip: // from symstore.exe /compress ZIP
+		if catalog.SymbolKindOf(f.Key) == catalog.SymbolSource {
+			return nil
+		}
 	default:
 		return err
 	}
@@ -117,25 +123,28 @@ func (f *Fetched) unpack(ctx context.Context) error {
 	limits := container.DefaultLimits()
 	limits.Bytes, limits.RatioFrom = f.MaxBytes, f.MaxBytes
 	src := container.Source{ReaderAt: in, Size: f.Size, Name: upstream.FileName(f.Key)}
+	empty := true
 	err = container.Walk(ctx, src, container.NewBudget(limits, f.Size), func(m container.Member) (err error) {
-		if m.Reader == nil {
+		wanted := symid.Fold(symid.BaseName(m.Path)) == symid.Fold(src.Name)
+		if m.Reader == nil || !empty && !wanted {
 			return nil
 		}
-		if f.Size, err = io.Copy(out, m.Reader); err != nil {
+		empty = false
+		if f.Size, err = io.Copy(io.NewOffsetWriter(out, 0), m.Reader); err != nil || !wanted {
 			return err
 		}
 		return errUnpacked
 	})
 	switch {
-	case err == nil:
-		return refuse("the answer is an empty archive")
 	case container.Faulty(err):
 		return refuse("the answer cannot be unpacked: %v", err)
-	case !errors.Is(err, errUnpacked):
+	case err != nil && !errors.Is(err, errUnpacked):
 		return err
+	case empty:
+		return refuse("the answer is an empty archive")
 	}
 	f.Path = out.Name()
-	return errors.Join(out.Close(), in.Close(), os.Remove(in.Name()))
+	return errors.Join(out.Truncate(f.Size), out.Close(), in.Close(), os.Remove(in.Name()))
 }
 
 func (f Fetched) pack(ctx context.Context, raw io.ReaderAt) error {

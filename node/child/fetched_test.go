@@ -1,6 +1,7 @@
 package child
 
 import (
+	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"crypto/sha1"
@@ -22,6 +23,20 @@ func gzipped(b []byte) []byte {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
 	w.Write(b)
+	w.Close()
+	return out.Bytes()
+}
+
+// zipped returns a ZIP with a file, which follows the other files.
+func zipped(name string, b []byte, others ...string) []byte {
+	var out bytes.Buffer
+	w := zip.NewWriter(&out)
+	for _, other := range others {
+		f, _ := w.Create(other)
+		f.Write(make([]byte, 2*len(b)))
+	}
+	f, _ := w.Create(name)
+	f.Write(b)
 	w.Close()
 	return out.Bytes()
 }
@@ -80,6 +95,8 @@ func TestFetched(t *testing.T) {
 		{pdbPath, pdb, pdb, ""},
 		{pdbPath, gzipped(pdb), pdb, ""},
 		{pdbPath, gzipped(cabinet(t, pdb)), pdb, ""},
+		{pdbPath, zipped("renamed.pdb", pdb), pdb, ""},
+		{pdbPath, gzipped(zipped("bin/A.PDB", pdb, "readme.txt", "b.pdb")), pdb, ""},
 		{"a.dll/5F3A1B2C3000/a.dll", pe, pe, ""},
 		{"mscordaccore.dll/111111118000/mscordaccore.dll", pe, pe, ""},
 		{symPath, sym, sym, ""},
@@ -89,6 +106,8 @@ func TestFetched(t *testing.T) {
 		{build + "/source/a.html", page, page, ""},
 		{fmt.Sprintf("a.cs/sha1-%x/a.cs", sha1.Sum(source)), source, source, ""},
 
+		{pdbPath, zipped("a.pdb", make([]byte, 2<<20)), nil, "cannot be unpacked"},
+		{pdbPath, zipped("folder/", nil), nil, "empty archive"},
 		{pdbPath, nil, nil, "empty"},
 		{pdbPath, page, nil, "web page"},
 		{pdbPath, gzipped(page), nil, "web page"},

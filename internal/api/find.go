@@ -65,7 +65,7 @@ type FindResponse struct {
 	Near    []NearMiss    `json:"near,omitempty"` // nearest first
 	Waiting []WaitingFile `json:"waiting,omitempty"`
 
-	Upstream  string            `json:"upstream,omitempty"`  // of AnswerUpstream: its name
+	Upstream  string            `json:"upstream,omitempty"`  // the upstream whose file debuggers get; with AnswerServed, the package has no DWARF
 	Upstreams []upstream.Answer `json:"upstreams,omitempty"` // why no upstream serves it
 
 	// Behind says why the node cannot tell whether it knows of everything, such as that

@@ -114,7 +114,9 @@ func elfIDs(f *elf.File, b symid.BuildID) []catalog.IDs {
 // LacksDWARF reports whether a file that has a rank under a key is an ELF debug file or image with at most a symbol table. The debug
 // file of an upstream is then better.
 func LacksDWARF(k symid.Key, rank int) bool {
-	return k.Kind == symid.KindBuildID && k.Artifact == symid.Debuginfo && (rank == RankPublic || rank <= RankPublic-rankInside)
+	// An altered copy ranks just below its original. A PE image has the key with RankShared, and only if it has DWARF.
+	split, inside := rank <= RankPublic && rank > RankFull-rankShared-rankInside, rank <= RankPublic-rankInside && rank > RankShared
+	return k.Kind == symid.KindBuildID && k.Artifact == symid.Debuginfo && (split || inside)
 }
 
 // elfDebugIDs returns the two debug ids of a build id: swapped, as all tools do for

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -10,6 +11,7 @@ import (
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
+	"symkeep/internal/validate"
 )
 
 // Upstreams knows what other symbol servers have answered.
@@ -24,7 +26,7 @@ const (
 	homeTimeout  = 5 * time.Second
 )
 
-// findUpstream adds what the upstreams have for the keys that no package serves.
+// findUpstream adds what the upstreams have for the keys that no package serves, or serves only without DWARF.
 func (f *finder) findUpstream(ctx context.Context, all []*question) {
 	if len(f.fsm.Upstreams()) == 0 {
 		return
@@ -40,6 +42,8 @@ func (f *finder) findUpstream(ctx context.Context, all []*question) {
 		}
 		g.Go(func() error {
 			switch result := f.upstreams.Explain(ctx, l); {
+			case result.File != nil && q.out.Answer == api.AnswerServed:
+				q.out.Upstream = result.File.Upstream
 			case result.File != nil:
 				q.out.Answer, q.out.Upstream, q.cached = api.AnswerUpstream, result.File.Upstream, result.File
 			case ctx.Err() == nil: // otherwise the result would blame the upstreams
@@ -54,7 +58,7 @@ func (f *finder) findUpstream(ctx context.Context, all []*question) {
 // upstreamLookup returns the request of a debugger for which nodes would ask upstreams. An id without a path stands for the debug file.
 func (q *question) upstreamLookup() (symid.Lookup, bool) {
 	switch a := q.out.Answer; {
-	case a == api.AnswerServed, a == api.AnswerUnreachable, a == api.AnswerLost, q.lacking != nil:
+	case a == api.AnswerServed && !q.lacksDWARF(), a == api.AnswerUnreachable, a == api.AnswerLost, q.lacking != nil:
 		return symid.Lookup{}, false
 	case len(q.query.Lookup.Keys) > 0:
 		return q.query.Lookup, true
@@ -62,8 +66,18 @@ func (q *question) upstreamLookup() (symid.Lookup, bool) {
 	return symid.Lookup{Keys: q.query.Keys}, len(q.query.Keys) > 0
 }
 
-// explainUpstreams adds to the text of an answer why no upstream serves the key.
+// lacksDWARF reports whether the query is for a debug file, and the served file has only a symbol table.
+func (q *question) lacksDWARF() bool {
+	return slices.ContainsFunc(q.out.Found, func(f api.FoundFile) bool {
+		return f.Served && slices.ContainsFunc(q.query.Keys, func(k symid.Key) bool { return validate.LacksDWARF(k, f.Candidate.Rank) && shownPath(k) == f.Key })
+	})
+}
+
+// explainUpstreams adds to the text of an answer why no upstream serves the key, or that an upstream has a better file.
 func (q *question) explainUpstreams() {
+	if q.out.Answer == api.AnswerServed && q.out.Upstream != "" {
+		q.out.Text += "; this file has no DWARF, so debuggers get the debug file of upstream " + q.out.Upstream
+	}
 	if text := render.UpstreamAnswers(q.out.Upstreams); text != "" {
 		q.out.Text += "; " + text
 	}

@@ -71,16 +71,20 @@ func writeTests(w io.Writer, answer api.UpstreamTests) error {
 // writeFile writes the steps of the request for a key.
 func writeFile(w io.Writer, f *api.FindResponse) {
 	fmt.Fprintln(w, render.CleanLine(f.Query))
-	if f.Answer != api.AnswerUpstream && len(f.Upstreams) == 0 {
+	if f.Upstream == "" && len(f.Upstreams) == 0 {
 		render.Wrap(w, "  packages: ", f.Text)
 		render.Wrap(w, "  upstreams: ", "not asked")
 		return
 	}
-	render.Wrap(w, "  packages: ", "none serves it")
+	if f.Answer == api.AnswerServed {
+		render.Wrap(w, "  packages: ", "one serves it without DWARF")
+	} else {
+		render.Wrap(w, "  packages: ", "none serves it")
+	}
 	for _, a := range f.Upstreams {
 		render.Wrap(w, "  ", "upstream "+a.Upstream+" "+render.UpstreamAnswer(a))
 	}
-	if f.Answer == api.AnswerUpstream {
+	if f.Upstream != "" {
 		render.Wrap(w, "  ", f.Text)
 	}
 }

@@ -69,6 +69,9 @@ func (s upstreamSettings) change(ctx context.Context, c raftfsm.Command) error {
 	if err := cluster.RequireLevel(n.fsm, raftfsm.FeatureUpstreams); err != nil {
 		return fmt.Errorf("an upstream %w", err)
 	}
+	if err := cluster.RequireLevel(n.fsm, raftfsm.Requires(c)); err != nil {
+		return fmt.Errorf("--allow-host %w", err)
+	}
 	result, err := n.leader.Propose(ctx, c)
 	if err == nil {
 		n.AwaitVisible(ctx, result.Index)

@@ -22,7 +22,12 @@ func Requires(c Command) int {
 		access = true
 	case PinPackage, PurgePackage, MarkPackagesUsed, RetryNotices:
 		rules = true
-	case AddUpstream, RemoveUpstream:
+	case AddUpstream:
+		if len(c.Upstream.AllowHosts) > 0 {
+			return FeatureUpstreamHosts
+		}
+		return FeatureUpstreams
+	case RemoveUpstream:
 		return FeatureUpstreams
 	case PutRounds:
 		return FeatureOwners

@@ -31,8 +31,11 @@ const (
 	// FeatureUpstreams is the level of upstream servers and private names.
 	FeatureUpstreams = 9
 
+	// FeatureUpstreamHosts is the level of the hosts to which an upstream may redirect nodes.
+	FeatureUpstreamHosts = 10
+
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 9
+	MaxFeature = 10
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

@@ -42,6 +42,25 @@ func TestUpstreams(t *testing.T) {
 	w.check()
 }
 
+func TestUpstreamHosts(t *testing.T) {
+	w := newCluster(t)
+	add := raftfsm.AddUpstream{Upstream: upstream("a", "a.example.com")}
+	add.Upstream.AllowHosts = []string{"objects.example.com", "[fd12::1]:9000"}
+	commandGolden(t, add, "-level10")
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureUpstreams})
+	w.refuse(add, catalog.ErrConflict)
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureUpstreamHosts})
+	w.ok(add)
+	w.close()
+	w.open()
+	if got := w.fsm.Upstreams(); !reflect.DeepEqual(got, []catalog.Upstream{add.Upstream}) {
+		t.Errorf("Upstreams = %+v, want %+v", got, add.Upstream)
+	}
+	add.Upstream.AllowHosts = []string{"*"}
+	w.refuse(add, catalog.ErrInvalid)
+	w.check()
+}
+
 func (w *world) wantPrivate(want bool, names ...string) {
 	w.t.Helper()
 	for _, name := range names {

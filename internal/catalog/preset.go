@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -55,7 +56,10 @@ func PresetNames() string {
 func (u Upstream) Complete() (Upstream, error) {
 	u.Name, u.Protocol = strings.ToLower(u.Name), Protocol(strings.ToLower(string(u.Protocol)))
 	u.URL, u.Proxy = cleanURL(u.URL), cleanURL(u.Proxy)
-	u.Only, u.Never = trimAll(u.Only), trimAll(u.Never)
+	u.Only, u.Never, u.AllowHosts = trimAll(u.Only), trimAll(u.Never), trimAll(u.AllowHosts)
+	if err := checkSupported(cmp.Or(u.URL, u.Name)); err != nil {
+		return u, err
+	}
 	var preset Upstream
 	if i := slices.IndexFunc(Presets(), func(p Upstream) bool { return p.Name == u.Name }); i >= 0 {
 		preset = Presets()[i]
@@ -67,7 +71,7 @@ func (u Upstream) Complete() (Upstream, error) {
 		if len(u.Kinds) == 0 && cmp.Or(u.Protocol, preset.Protocol) == preset.Protocol {
 			u.Kinds = preset.Kinds
 		}
-		u.URL, u.Offers, u.NeedsChecksum = preset.URL, preset.Offers, preset.NeedsChecksum
+		u.URL, u.Offers, u.NeedsChecksum = preset.URL, preset.Offers, u.NeedsChecksum || preset.NeedsChecksum
 		u.ForbiddenIsMiss = u.ForbiddenIsMiss || preset.ForbiddenIsMiss
 	}
 	if u.Protocol == "" && (strings.Contains(u.URL, "://debuginfod") || strings.HasSuffix(u.URL, "/buildid")) {
@@ -77,6 +81,24 @@ func (u Upstream) Complete() (Upstream, error) {
 		u.URL = strings.TrimSuffix(u.URL, "/buildid") // other programs want it in the URL
 	}
 	return u, u.Validate()
+}
+
+// Addresses of stores that cannot be upstreams.
+var (
+	folderForm = regexp.MustCompile(`(?i)^(srv\*)?([.~]*[\\/]|[a-z]:|(file|smb|cifs|nfs):)[^*]*$`)
+	bucketForm = regexp.MustCompile(`(?i)^(s3|gs|az):|[?&](sig|(x-amz-|x-goog-)?signature)=`)
+)
+
+// checkSupported says what to do with a store that cannot be an upstream.
+func checkSupported(address string) error {
+	switch {
+	case folderForm.MatchString(address):
+		return fmt.Errorf("a file share or folder cannot be an upstream, wanted an HTTP URL: copy its files with `symkeep import --follow DIR`: %w", ErrInvalid)
+	case bucketForm.MatchString(address):
+		return fmt.Errorf("nodes send no signatures, wanted the HTTP URL of a public bucket, without a query: "+
+			"mount a private bucket, and copy its files with `symkeep import --follow DIR`: %w", ErrInvalid)
+	}
+	return nil
 }
 
 // trimAll removes the blanks that people write after the commas of a list.

@@ -41,6 +41,9 @@ type Upstream struct {
 	Secret      string `json:"secret,omitempty"`       // name of a secret: USER:PASSWORD for Basic authentication, or else a bearer token
 	Proxy       string `json:"proxy,omitempty"`        // URL of an HTTP or SOCKS5 proxy; empty: as the environment of each node says
 	ProxySecret string `json:"proxy_secret,omitempty"` // name of a secret: USER:PASSWORD for the proxy
+
+	// AllowHosts has each HOST or HOST:PORT to which the server may redirect nodes although its address is private. Feature level 10.
+	AllowHosts []string `json:"allow_hosts,omitempty"`
 }
 
 // Bounds of the list of upstreams.
@@ -95,10 +98,16 @@ func (u Upstream) has(k symid.Key) bool {
 	case u.Protocol == ProtocolDebuginfod && k.Kind != symid.KindBuildID && k.Kind != symid.KindSource,
 		u.Protocol != ProtocolDebuginfod && k.Kind == symid.KindSource:
 		return false
-	case len(u.Kinds) > 0:
-		return slices.Contains(u.Kinds, SymbolKindOf(k))
 	}
-	return slices.Contains(u.Protocol.Kinds(), SymbolKindOf(k))
+	return u.HasKind(SymbolKindOf(k))
+}
+
+// HasKind reports whether the server has files of a kind.
+func (u Upstream) HasKind(kind SymbolKind) bool {
+	if len(u.Kinds) > 0 {
+		return slices.Contains(u.Kinds, kind)
+	}
+	return slices.Contains(u.Protocol.Kinds(), kind)
 }
 
 func matchesName(patterns []string, name string) bool {
@@ -127,6 +136,7 @@ func (u Upstream) Details() (texts []string) {
 	add(u.Secret != "", "secret: "+u.Secret)
 	add(u.Proxy != "", "proxy: "+u.Proxy)
 	add(u.ProxySecret != "", "proxy secret: "+u.ProxySecret)
+	add(len(u.AllowHosts) > 0, "may redirect nodes to: "+strings.Join(u.AllowHosts, ", "))
 	add(u.Authority != "", "has its own authority")
 	add(u.ForbiddenIsMiss, "403 is a miss")
 	add(u.NeedsChecksum, "asked only if the debugger sends a checksum")
@@ -139,6 +149,7 @@ var (
 	upstreamNameForm = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
 	upstreamURLForm  = regexp.MustCompile(`^(https?)://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)(:[0-9]{1,5})?(/([0-9A-Za-z._~+@(),=-]|%[0-9A-Fa-f]{2})+)*$`)
 	proxyURLForm     = regexp.MustCompile(`^(https?|socks5h?)://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)(:[0-9]{1,5})?$`)
+	hostForm         = regexp.MustCompile(`^(\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253})(:[0-9]{1,5})?$`)
 	secretNameForm   = regexp.MustCompile(`^([0-9A-Za-z][0-9A-Za-z._-]{0,63})?$`)
 )
 
@@ -148,7 +159,7 @@ func (u Upstream) Validate() error {
 	if !upstreamNameForm.MatchString(u.Name) {
 		return fmt.Errorf("name of the upstream: wanted up to 64 lower-case letters, digits, dots, dashes and underscores, such as vendor-sdk: %w", ErrInvalid)
 	}
-	for _, check := range []func() error{u.checkConnection, u.checkKinds, u.checkPatterns} {
+	for _, check := range []func() error{u.checkConnection, u.checkKinds, u.checkPatterns, u.checkHosts} {
 		if err := check(); err != nil {
 			return fmt.Errorf("upstream %s: %w: %w", u.Name, err, ErrInvalid)
 		}
@@ -175,6 +186,16 @@ func (u Upstream) checkConnection() error {
 		return fmt.Errorf("certificates of %d bytes, wanted at most %d: name only the authority of this server", len(u.Authority), MaxAuthority)
 	case strings.Contains(u.Authority, "PRIVATE KEY"):
 		return errors.New("the authority contains a private key: wanted only certificates")
+	}
+	return nil
+}
+
+func (u Upstream) checkHosts() error {
+	if len(u.AllowHosts) > MaxUpstreamPatterns {
+		return fmt.Errorf("%d allowed hosts, wanted at most %d", len(u.AllowHosts), MaxUpstreamPatterns)
+	}
+	if slices.ContainsFunc(u.AllowHosts, func(host string) bool { return !hostForm.MatchString(host) }) {
+		return errors.New("--allow-host: wanted a host such as objects.example.org or 10.1.2.3:9000, without a scheme, path or wildcard")
 	}
 	return nil
 }

@@ -63,6 +63,8 @@ func addCommand(env ops.Env) *cobra.Command {
 	f.StringSliceVar(&a.Never, "never", nil, "never send names or source paths that match a `PATTERN`; may be repeated")
 	f.StringSliceVar(&a.kinds, "kind", nil, "`KIND[,KIND]` of files to ask for: "+catalog.JoinKinds(catalog.ProtocolSymSrv.Kinds())+" (default all, or those of the preset)")
 	f.BoolVar(&a.ForbiddenIsMiss, "forbidden-is-miss", false, "the server answers 403 for a missing file, as buckets do")
+	f.BoolVar(&a.NeedsChecksum, "needs-checksum", false, "ask only for portable PDBs whose checksum the debugger sends, as the servers of GitLab and NuGet require")
+	f.StringSliceVar(&a.AllowHosts, "allow-host", nil, "follow redirects of the server to `HOST[:PORT]`, even if its address is private; may be repeated")
 	f.BoolVar(&a.Redirect, "redirect", false, "redirect a debugger to the server if the first download of a file takes long; the debugger then gets an unverified file")
 	f.StringVar(&a.authorityFile, "authority", "", "`FILE` with a CA certificate that nodes trust for this server")
 	f.StringVar(&a.Secret, "secret", "", "`NAME` of the secret for the server, which is USER:PASSWORD or a bearer token")
@@ -70,7 +72,7 @@ func addCommand(env ops.Env) *cobra.Command {
 	f.StringVar(&a.ProxySecret, "proxy-secret", "", "`NAME` of the secret for the proxy, which is USER:PASSWORD")
 	f.BoolVar(&a.Replace, "replace", false, "replace all settings of an upstream with this name")
 	ops.AcceptYes(f)
-	for _, name := range []string{"only", "secret", "replace"} { // a variable of a CI job must not release names, or be sent as the name of a secret
+	for _, name := range []string{"only", "allow-host", "secret", "replace"} { // a variable of a CI job must not release names or hosts, or be sent as the name of a secret
 		f.SetAnnotation(name, ops.OnlyTyped, nil)
 	}
 	return c
@@ -95,6 +97,9 @@ func (a *addFlags) complete(args []string) (err error) {
 	}
 	if a.Upstream, err = a.Complete(); err != nil {
 		return ops.Usage("%w", err)
+	}
+	if a.NeedsChecksum && !a.HasKind(catalog.SymbolPortablePDB) {
+		return ops.Usage("only portable PDBs have a checksum, and this upstream has none: leave out --needs-checksum, or change --kind or --protocol")
 	}
 	return nil
 }

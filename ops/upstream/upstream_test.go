@@ -55,6 +55,8 @@ func TestAddPreset(t *testing.T) {
 	wantTexts(t, output, "upstream microsoft is added", "never: acme*, b, c", "next: symkeep upstream test microsoft")
 	_, output, _ = run(t, api.Upstreams{}, "add", "mozilla")
 	wantTexts(t, output, "--never blocks names")
+	request, _, _ = run(t, api.Upstreams{}, "add", "microsoft", "--needs-checksum", "--allow-host", "a, b:9000")
+	wantTexts(t, request, `"needs_checksum":true`, `"allow_hosts":["a","b:9000"]`)
 }
 
 func TestAddRefusesBeforeSending(t *testing.T) {
@@ -62,6 +64,12 @@ func TestAddRefusesBeforeSending(t *testing.T) {
 		"presets microsoft, nuget": {"windows"},
 		"wanted a NAME":            {"https://me:hunter2@example.org"},
 		"--secret":                 {"sdk", "https://me:hunter2@example.org"},
+		"import --follow":          {"sdk", `\\server\symbols`},
+		"a file share":             {"sdk", "smb://me:hunter2@server/symbols"},
+		"or folder":                {`S:\symbols`},
+		"a private bucket":         {"sdk", "https://example.org/store?sv=1&sig=hunter2"},
+		"without a scheme":         {"sdk", "https://example.org", "--allow-host", "https://me:hunter2@example.org"},
+		"only portable PDBs":       {"debian", "--needs-checksum"},
 		"--only is empty":          {"microsoft", "--only", ""},
 		"the URL is empty":         {"microsoft", ""},
 		"symsrv, debuginfod":       {"sdk", "https://example.org", "--protocol", "ftp"},

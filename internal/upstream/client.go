@@ -35,7 +35,7 @@ func (e *OutageError) Error() string { return e.Err.Error() }
 func (e *OutageError) Unwrap() error { return e.Err }
 
 const (
-	// MaxRequests is the number of requests that a node should send to one upstream at the same time.
+	// MaxRequests is the number of files that a node should request from one upstream at the same time.
 	MaxRequests = 64
 
 	maxRedirects  = 10
@@ -57,6 +57,7 @@ type Client struct {
 	upstream  catalog.Upstream
 	env       Environment
 	transport *http.Transport
+	layout    layout
 }
 
 // NewClient returns the client for a valid upstream. The caller closes it.
@@ -70,7 +71,7 @@ func NewClient(u catalog.Upstream, env Environment) *Client {
 	if env.Secret == nil {
 		env.Secret = func(name string) (string, error) { return "", fmt.Errorf("secret %q: this node has no secrets", name) }
 	}
-	c := &Client{upstream: u, env: env}
+	c := &Client{upstream: u, env: env, layout: layout{lastHit: map[catalog.SymbolKind]form{}}}
 	c.transport = &http.Transport{
 		Proxy: c.proxy, DialContext: c.dial, TLSClientConfig: &tls.Config{RootCAs: authorities(u.Authority)}, TLSHandshakeTimeout: time.Minute,
 		MaxIdleConns: 2 * MaxRequests, MaxIdleConnsPerHost: MaxRequests, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
@@ -103,36 +104,38 @@ type Download struct {
 	Cabinet bool   // URL has the name of a cabinet
 }
 
-// Get asks for a file, and returns when the header of the answer has arrived. ctx also ends the download. The error may be ErrMiss or
-// an *OutageError. Its text has no secret and no query of a URL.
-func (c *Client) Get(ctx context.Context, r Request) (*Download, error) {
-	var refusal error
-	for i, path := range Paths(c.upstream.Protocol, r.Key) {
-		address := c.upstream.URL + "/" + path
-		resp, err := c.follow(ctx, address, r.Checksum)
-		if err != nil {
-			return nil, err
-		}
-		if resp.StatusCode == http.StatusOK {
-			return &Download{ReadCloser: resp.Body, Size: resp.ContentLength, URL: address, Cabinet: i > 0}, nil
-		}
+// open requests one place. It returns an error unless the status is 200.
+func (c *Client) open(ctx context.Context, p place, checksum string) (*Download, error) {
+	address := c.upstream.URL + "/" + p.path
+	resp, err := c.follow(ctx, address, checksum)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode != http.StatusOK {
 		discard(resp)
-		switch err := c.statusError(resp); {
-		case errors.As(err, new(*OutageError)):
-			return nil, err
-		case refusal == nil && !errors.Is(err, ErrMiss): // a bucket that refuses the plain name may have the cabinet
-			refusal = err
-		}
+		return nil, c.statusError(resp, checksum)
 	}
-	if refusal != nil {
-		return nil, refusal
-	}
-	return nil, ErrMiss
+	return &Download{ReadCloser: resp.Body, Size: resp.ContentLength, URL: address, Cabinet: p.content == packedFile}, nil
 }
 
 // Probe asks for a file that no server has. It returns nil if the upstream answers with a miss.
 func (c *Client) Probe(ctx context.Context) error {
-	d, err := c.Get(ctx, probeRequest(c.upstream))
+	c.layout.expireTiers() // an operator may test a store that was just converted
+	r := probeRequest(c.upstream)
+	err := c.probe(ctx, r)
+	if status := refusedWith(err); (status == http.StatusBadRequest || status == http.StatusForbidden) && c.mayNeedChecksum(r.Checksum) {
+		return c.probe(ctx, checksumProbe())
+	}
+	return err
+}
+
+// mayNeedChecksum reports whether the upstream may have refused a request because its checksum was empty, as GitLab and NuGet do.
+func (c *Client) mayNeedChecksum(checksum string) bool {
+	return checksum == "" && c.upstream.HasKind(catalog.SymbolPortablePDB)
+}
+
+func (c *Client) probe(ctx context.Context, r Request) error {
+	d, err := c.open(ctx, place{path: Paths(c.upstream.Protocol, r.Key)[0]}, r.Checksum)
 	if errors.Is(err, ErrMiss) {
 		return nil
 	}
@@ -154,6 +157,7 @@ func (c *Client) send(ctx context.Context, to *url.URL, checksum string) (*http.
 	}
 	req.Header.Set("User-Agent", c.env.UserAgent)
 	req.Header.Set("Accept-Encoding", "gzip")
+	req.Header.Set("X-TFS-FedAuthRedirect", "Suppress") // Azure DevOps then answers a bad login with 401, and not with a page
 	if checksum != "" {
 		req.Header["SymbolChecksum"] = []string{checksum}
 	}
@@ -190,8 +194,25 @@ func (c *Client) proxy(req *http.Request) (*url.URL, error) {
 	return u, err
 }
 
+// A refusal is an answer whose status means neither a miss nor an outage.
+type refusal struct {
+	status int
+	text   string
+}
+
+// Error implements error.
+func (r *refusal) Error() string { return r.text }
+
+// refusedWith returns the status of a refusal, and 0 for other errors.
+func refusedWith(err error) int {
+	if r, ok := errors.AsType[*refusal](err); ok {
+		return r.status
+	}
+	return 0
+}
+
 // statusError returns the meaning of an answer without a file.
-func (c *Client) statusError(resp *http.Response) error {
+func (c *Client) statusError(resp *http.Response, checksum string) error {
 	status := resp.StatusCode
 	text := strings.TrimSpace(fmt.Sprintf("status %d %s", status, http.StatusText(status)))
 	switch {
@@ -199,14 +220,39 @@ func (c *Client) statusError(resp *http.Response) error {
 		return ErrMiss
 	case status >= 500, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
 		return &OutageError{Err: errors.New(text), RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
-	case status == http.StatusUnauthorized:
-		return fmt.Errorf("%s: check the secret of the upstream", text)
-	case status == http.StatusForbidden:
-		return fmt.Errorf("%s: check the secret of the upstream, or add it with --forbidden-is-miss if it is a bucket", text)
-	case status == http.StatusProxyAuthRequired:
-		return fmt.Errorf("%s: check the secret of the proxy", text)
 	}
-	return fmt.Errorf("%s, wanted 200 or 404", text)
+	return &refusal{status, text + c.advice(resp, checksum)}
+}
+
+// advice returns the end of the text of a refusal.
+func (c *Client) advice(resp *http.Response, checksum string) string {
+	text, flag := ", wanted 200 or 404", ""
+	if c.mayNeedChecksum(checksum) {
+		flag = "; if the server has only portable PDBs, add it with --needs-checksum"
+	}
+	switch resp.StatusCode {
+	case http.StatusBadRequest:
+		return text + flag
+	case http.StatusUnauthorized:
+		if wantsWindowsLogin(resp.Header) {
+			return ": the server wants a Windows login, which nodes do not have: enable Basic authentication on it, or mount its store and run symkeep import --follow"
+		}
+		return ": check the secret of the upstream"
+	case http.StatusNonAuthoritativeInfo: // Source: dotnet/diagnostics#1320
+		return ", as for a login page: check the secret of the upstream, which is :TOKEN for Azure DevOps"
+	case http.StatusForbidden:
+		return ": check the secret of the upstream, or add it with --forbidden-is-miss if it is a public bucket" + flag
+	case http.StatusProxyAuthRequired:
+		return ": check the secret of the proxy"
+	}
+	return text
+}
+
+// wantsWindowsLogin reports whether a server offers Kerberos or NTLM, and no scheme that works with a secret.
+func wantsWindowsLogin(h http.Header) bool {
+	schemes := strings.ToLower(strings.Join(h.Values("WWW-Authenticate"), " "))
+	offers := func(scheme string) bool { return strings.Contains(schemes, scheme) }
+	return (offers("negotiate") || offers("ntlm")) && !offers("basic") && !offers("bearer")
 }
 
 // retryAfter returns the pause that a header Retry-After asks for, or 0. Source: RFC 9110 section 10.2.3.

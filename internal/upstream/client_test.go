@@ -68,6 +68,9 @@ func TestStatus(t *testing.T) {
 		{plain: 403, cabinet: 403, forbiddenIsMiss: true, want: upstream.ErrMiss.Error()},
 		{plain: 403, cabinet: 404, want: "status 403"},
 		{plain: 401, cabinet: 401, want: "check the secret"},
+		{plain: 203, cabinet: 203, want: "check the secret"},
+		{plain: 400, cabinet: 400, want: "--needs-checksum"},
+		{plain: 404, cabinet: 400, want: upstream.ErrMiss.Error()},
 		{plain: 204, cabinet: 404, want: "wanted 200 or 404"},
 		{plain: 302, want: "Location"},
 		{plain: 503, cabinet: 200, want: "status 503", outage: true},
@@ -106,6 +109,7 @@ func TestHeaders(t *testing.T) {
 	for _, tt := range []struct{ base, secret, path, checksum, want string }{
 		{"", "token", pdbPath, "SHA256:ab", "Bearer t0ken||"},
 		{"", "login", portable, "SHA256:ab", "Basic " + base64.StdEncoding.EncodeToString([]byte("me:pass:word")) + "|SHA256:ab|"},
+		{"", "", portable, strings.Repeat("SHA256:ab, ", 999) + "SHA256:cd;SHA512:ef", "|SHA256:cd;SHA512:ef|"},
 		{"", "", portable, "a\r\nb", "||"},
 		{"/here", "token", pdbPath, "", "Bearer t0ken||"},
 		{"/away", "token", pdbPath, "", "||"},
@@ -171,6 +175,7 @@ func TestRedirects(t *testing.T) {
 	for _, tt := range []struct {
 		from, to string // addresses of the upstream and of the host store.example
 		host     string // in the redirect
+		allow    string
 		proxy    bool
 		followed bool
 	}{
@@ -192,6 +197,13 @@ func TestRedirects(t *testing.T) {
 		{from: private, to: "169.254.1.1"},
 		{from: "169.254.1.2", to: "169.254.1.1"},
 		{from: public},
+		{from: private, to: "10.0.0.2", allow: "Store.example", followed: true},
+		{from: private, to: "10.0.0.2", allow: "store.example:80", followed: true},
+		{from: private, to: "fd12::1", host: "[fd12::1]:9000", allow: "[fd12::1]", followed: true},
+		{from: private, to: "10.0.0.2", allow: "store.example:9000"},
+		{from: private, to: "10.0.0.2", allow: "example"},
+		{from: private, to: "240.0.0.1", allow: "store.example"},
+		{from: public, proxy: true, host: "intranet", allow: "intranet", followed: true},
 		{from: public, proxy: true, followed: true},
 		{from: public, proxy: true, to: private},
 		{from: public, proxy: true, host: "0x7f.1"},
@@ -208,7 +220,7 @@ func TestRedirects(t *testing.T) {
 				fmt.Fprint(w, "file")
 			}
 		})
-		u, dials := catalog.Upstream{URL: "http://symbols.example"}, []string{"symbols.example"}
+		u, dials := catalog.Upstream{URL: "http://symbols.example", AllowHosts: strings.Fields(tt.allow)}, []string{"symbols.example"}
 		if tt.proxy {
 			u.Proxy, u.ProxySecret, dials = "http://proxy.example:3128", "login", []string{"proxy.example"}
 		} else if tt.followed {

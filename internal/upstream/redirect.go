@@ -10,11 +10,12 @@ import (
 	"net/http/httptrace"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 )
 
-// A zone is a class of addresses. A redirect may lead to a public address, or stay on its machine. Otherwise an upstream could make a
-// node send requests into the network of the company.
+// A zone is a class of addresses. A redirect may lead to a public address or an allowed host, or stay on its machine. Otherwise an
+// upstream could make a node send requests into the network of the company.
 type zone string
 
 const (
@@ -106,7 +107,7 @@ func (c *Client) checkRedirect(ctx context.Context, from *url.URL, remote net.Ad
 	}
 	addrs, err := c.resolve(ctx, to.Hostname())
 	switch {
-	case err != nil && c.usesProxy(to) && isPublicName(to.Hostname()): // in many networks only the proxy can resolve public names
+	case err != nil && c.usesProxy(to) && (isPublicName(to.Hostname()) || c.isAllowed(to)): // in many networks only the proxy can resolve public names
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -114,8 +115,11 @@ func (c *Client) checkRedirect(ctx context.Context, from *url.URL, remote net.Ad
 	origin := c.addressOf(ctx, from, remote)
 	for _, a := range addrs {
 		sameMachine := origin == a.Unmap() || origin.IsLoopback() && a.IsLoopback()
-		if z := zoneOf(a); z == zoneReserved || z == zonePrivate && !sameMachine {
-			return nil, fmt.Errorf("it leads to the %s address %s, wanted a public address or the same machine", z, a.Unmap())
+		switch z := zoneOf(a); {
+		case z == zoneReserved:
+			return nil, fmt.Errorf("it leads to the %s address %s, which nodes never contact", z, a.Unmap())
+		case z == zonePrivate && !sameMachine && !c.isAllowed(to):
+			return nil, fmt.Errorf("it leads to the %s address %s: if you trust the host, add the upstream with --allow-host %.80q", z, a.Unmap(), to.Host)
 		}
 	}
 	if c.usesProxy(to) {
@@ -164,10 +168,19 @@ func (c *Client) usesProxy(u *url.URL) bool {
 // isConfigured reports whether a URL has the scheme, host and port of the upstream.
 func (c *Client) isConfigured(u *url.URL) bool {
 	base, err := url.Parse(c.upstream.URL)
-	port := func(u *url.URL) string {
-		return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-	}
-	return err == nil && u.Scheme == base.Scheme && strings.EqualFold(u.Hostname(), base.Hostname()) && port(u) == port(base)
+	return err == nil && u.Scheme == base.Scheme && strings.EqualFold(u.Hostname(), base.Hostname()) && portOf(u) == portOf(base)
+}
+
+// isAllowed reports whether the operator has allowed redirects to the host of a URL.
+func (c *Client) isAllowed(u *url.URL) bool {
+	return slices.ContainsFunc(c.upstream.AllowHosts, func(host string) bool {
+		allowed := url.URL{Host: host}
+		return strings.EqualFold(allowed.Hostname(), u.Hostname()) && (allowed.Port() == "" || allowed.Port() == portOf(u))
+	})
+}
+
+func portOf(u *url.URL) string {
+	return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
 }
 
 // allowedKey is the key of the result of checkRedirect in the context of a request.

@@ -16,16 +16,19 @@ type Request struct {
 	Checksum string    `json:"checksum,omitempty"` // header SymbolChecksum
 }
 
-// maxChecksum bounds the header SymbolChecksum, in bytes. It is enough for several hashes.
+// maxChecksum bounds the checksum of one file, in bytes. It is enough for several hashes.
 const maxChecksum = 512
 
 // NewRequest returns the request for a key. It drops the checksum if it is malformed, or if the key is not for a portable PDB.
+// The tools of .NET also send the checksums of all earlier files, which may be private. Commas separate the files, and semicolons
+// the hashes of one file. Source: dotnet/diagnostics, HttpSymbolStore.cs.
 func NewRequest(k symid.Key, checksum string) Request {
+	checksum = strings.TrimSpace(checksum[strings.LastIndexByte(checksum, ',')+1:])
 	if checksum == "" || len(checksum) > maxChecksum || catalog.SymbolKindOf(k) != catalog.SymbolPortablePDB ||
 		strings.ContainsFunc(checksum, func(c rune) bool { return c < ' ' || c > '~' }) {
 		return Request{Key: k}
 	}
-	return Request{k, checksum}
+	return Request{k, strings.Clone(checksum)}
 }
 
 // KeyOf returns the one key for which upstreams are asked. For a section, this is the key of the debug file. ok is false if upstreams
@@ -92,7 +95,7 @@ func FileName(k symid.Key) string {
 	}
 }
 
-// Paths returns the escaped paths at which a server may have the file for a key: the plain file, and then the cabinet if there can be
+// Paths returns the escaped paths at which most servers have the file for a key: the plain file, and then the cabinet if there can be
 // one. It returns nil if the protocol has no path for the key. Ids have the case that symstore.exe writes, and names the case that
 // the client sent, because stores in buckets compare case.
 func Paths(p catalog.Protocol, k symid.Key) []string {
@@ -104,18 +107,26 @@ func Paths(p catalog.Protocol, k symid.Key) []string {
 		return nil
 	case k.Kind == symid.KindBuildID:
 		paths = paths[1:] // without the path for debuginfod
-	case k.Kind == symid.KindPE || k.Kind == symid.KindPDB:
+	case isSymStoreKey(k):
 		id := k.StoreID()
 		if catalog.SymbolKindOf(k) == catalog.SymbolPortablePDB {
 			id = strings.ToUpper(id)
 		}
-		folder := k.Name + "/" + id + "/"
-		paths = []string{folder + k.Name, folder + symid.PackedName(k.Name)}
+		return storePaths(k.Name, id)
 	}
 	for i := range paths {
 		paths[i] = escape(paths[i])
 	}
 	return paths
+}
+
+// isSymStoreKey reports whether a key is for an image or a PDB, the files that symstore.exe stores.
+func isSymStoreKey(k symid.Key) bool { return k.Kind == symid.KindPE || k.Kind == symid.KindPDB }
+
+// storePaths returns the escaped paths of the plain and the packed file.
+func storePaths(name, id string) []string {
+	folder := name + "/" + id + "/"
+	return []string{escape(folder + name), escape(folder + symid.PackedName(name))}
 }
 
 func debuginfodArtifact(k symid.Key) string {
@@ -137,17 +148,23 @@ func escape(p string) string {
 	return strings.Join(elements, "/")
 }
 
+var probeGUID = symid.GUID([]byte("symkeep-probe-id"))
+
 // probeRequest returns a request for a file that no server has.
 func probeRequest(u catalog.Upstream) Request {
-	id := symid.DebugID{GUID: symid.GUID([]byte("symkeep-probe-id")), Age: 1}
+	id := symid.DebugID{GUID: probeGUID, Age: 1}
 	switch {
 	case u.Protocol == catalog.ProtocolDebuginfod:
 		return Request{Key: symid.BuildIDKey(symid.BuildID(id.GUID[:]), symid.Debuginfo, "")}
 	case u.Protocol == catalog.ProtocolBreakpad:
 		return Request{Key: symid.BreakpadKey("probe.pdb", id)}
 	case u.NeedsChecksum:
-		id.Age = symid.PortableAge
-		return Request{symid.PDBKey("probe.pdb", id), "SHA256:" + strings.Repeat("0", 64)}
+		return checksumProbe()
 	}
 	return Request{Key: symid.PDBKey("probe.pdb", id)}
+}
+
+// checksumProbe is probeRequest for a server that needs a checksum.
+func checksumProbe() Request {
+	return Request{symid.PDBKey("probe.pdb", symid.DebugID{GUID: probeGUID, Age: symid.PortableAge}), "SHA256:" + strings.Repeat("0", 64)}
 }

@@ -57,6 +57,7 @@ func TestOneNode(t *testing.T) {
 			{"submit", testSubmit},
 			{"turns of drafts", testSubmitTurns},
 			{"submit with a key", testSubmitWithKey},
+			{"slow senders", testSlowSenders},
 			{"file keys", testFileKeys},
 			{"stuck", testStuck},
 			{"refused", testRefused},

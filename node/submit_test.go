@@ -93,7 +93,11 @@ func testSubmitTurns(t *testing.T, n *testNode) {
 	kept := 0
 	var fill func(upload.Draft) (upload.Description, error)
 	fill = func(d upload.Draft) (_ upload.Description, err error) {
-		if _, err = d.Keep(ctx, strings.NewReader("archive")); err == nil {
+		archive, err := d.Keep(ctx, strings.NewReader("archive"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err = io.ReadAll(archive); err == nil {
 			if kept++; kept <= 4 {
 				_, err = n.Submit(ctx, fill)
 			}

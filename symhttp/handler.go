@@ -81,6 +81,11 @@ func WithoutResult[R any](f func(context.Context, R) error) func(context.Context
 func OneAtATime(h Handler) Handler {
 	handle := h.Handle
 	h.Handle = func(rq *Request) error {
+		body, err := rq.ReadBody(rq.Server.cfg.JSONBytes) // before the lock, because the client may be slow
+		if err != nil {
+			return err
+		}
+		rq.body = body
 		rq.Server.expensive.Lock()
 		defer rq.Server.expensive.Unlock()
 		return handle(rq)

@@ -25,6 +25,7 @@ type Request struct {
 	Args   []string // the elements of the path that match a * of the route, not decoded
 
 	strict []reflect.Type // the structs whose fields the body may have; nil: it may have any field
+	body   []byte         // if OneAtATime has read it
 }
 
 // Call returns a context for one call into the node. It contains the caller of the request, and ends after CallTimeout.
@@ -104,6 +105,9 @@ func (rq *Request) ReadBody(limit int64) ([]byte, error) {
 		return nil, Refuse(http.StatusRequestEntityTooLarge, "body of %d bytes, at most %d are accepted", n, limit)
 	}
 	r := rq.RequestBodyStream()
+	if rq.body != nil {
+		r = bytes.NewReader(rq.body)
+	}
 	if r == nil {
 		return nil, nil
 	}

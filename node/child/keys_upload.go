@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -19,8 +20,9 @@ import (
 )
 
 const (
-	maxUploads = 2                // files that are received or read at the same time
-	uploadWait = 45 * time.Second // how long a request waits for its turn; proxies drop connections that are silent for a minute
+	maxReaders     = 2                   // children that read files at the same time
+	maxUploadBytes = 2 * api.MaxFindFile // of all files on the disk
+	uploadWait     = 45 * time.Second    // how long a request waits for its turn; proxies drop connections that are silent for a minute
 )
 
 // A KeyReader finds the keys that a debugger would request for an uploaded file, and the stacks of a crash. It is safe for
@@ -33,11 +35,12 @@ type KeyReader struct {
 	store  *blobstore.Store
 	log    *slog.Logger
 	slots  chan struct{}
+	onDisk atomic.Int64 // bytes
 }
 
 // NewKeyReader returns a KeyReader that receives files into the directory for temporary files of store.
 func NewKeyReader(runner Runner, store *blobstore.Store, log *slog.Logger) *KeyReader {
-	return &KeyReader{runner: runner, store: store, log: log, slots: make(chan struct{}, maxUploads)}
+	return &KeyReader{runner: runner, store: store, log: log, slots: make(chan struct{}, maxReaders)}
 }
 
 // FileKeys receives a file and returns its keys. It deletes the file before it returns. The error wraps catalog.ErrInvalid
@@ -61,14 +64,8 @@ func (r *KeyReader) FileCrash(ctx context.Context, f api.CrashFile, body io.Read
 
 // receive stores a file while read runs. Errors recommend the command that reads the file on the user's machine.
 func (r *KeyReader) receive(ctx context.Context, f upload.File, body io.Reader, command string, read func(keysRequest) error) error {
-	wait, cancel := context.WithTimeout(ctx, uploadWait)
-	defer cancel()
-	select {
-	case r.slots <- struct{}{}:
-		defer func() { <-r.slots }()
-	case <-wait.Done():
-		return fmt.Errorf("%s: this node is reading %d other files: try another node, or try again later: %w", f.Name, maxUploads, catalog.ErrUnavailable)
-	}
+	counted := &countedBody{body: io.LimitReader(body, api.MaxFindFile+1), all: &r.onDisk}
+	defer func() { r.onDisk.Add(-counted.read) }()
 	release, err := r.store.Reserve(max(0, f.Size)) // refuse a large file before it is sent
 	if err != nil {
 		return err
@@ -80,12 +77,20 @@ func (r *KeyReader) receive(ctx context.Context, f upload.File, body io.Reader, 
 			r.log.Error("uploaded file not removed", "err", err)
 		}
 	}()
-	path, size, err := dir.Keep(io.LimitReader(body, api.MaxFindFile+1))
+	path, size, err := dir.Keep(counted)
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.Name, uploadError(err))
 	}
 	if size > api.MaxFindFile {
 		return fmt.Errorf("%s: more than %d bytes: `symkeep %s FILE` reads it on your machine: %w", f.Name, api.MaxFindFile, command, catalog.ErrInvalid)
+	}
+	wait, cancel := context.WithTimeout(ctx, uploadWait)
+	defer cancel()
+	select {
+	case r.slots <- struct{}{}: // only now, so that slow clients do not block others
+		defer func() { <-r.slots }()
+	case <-wait.Done():
+		return fmt.Errorf("%s: this node is reading %d other files: try another node, or try again later: %w", f.Name, maxReaders, catalog.ErrUnavailable)
 	}
 	err = read(keysRequest{Path: path, Size: size, Name: f.Name})
 	if errors.Is(err, ErrDied) {
@@ -93,6 +98,21 @@ func (r *KeyReader) receive(ctx context.Context, f upload.File, body io.Reader, 
 		return fmt.Errorf("%s: the server cannot read it: `symkeep %s FILE` reads it on your machine: %w", f.Name, command, catalog.ErrInvalid)
 	}
 	return err
+}
+
+// A countedBody adds its bytes to those of all uploads, and fails if they exceed maxUploadBytes.
+type countedBody struct {
+	body io.Reader
+	read int64
+	all  *atomic.Int64
+}
+
+func (b *countedBody) Read(p []byte) (int, error) {
+	n, err := b.body.Read(p)
+	if b.read += int64(n); b.all.Add(int64(n)) > maxUploadBytes {
+		return 0, fmt.Errorf("this node is receiving files of over %d GiB: try another node, or try again later", maxUploadBytes>>30)
+	}
+	return n, err
 }
 
 // uploadError adds the sentinel for an upload that could not be stored.
@@ -103,5 +123,5 @@ func uploadError(err error) error {
 	case errors.Is(err, catalog.ErrFull):
 		return err
 	}
-	return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable) // the client has disconnected
+	return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable) // for example, the client has disconnected
 }

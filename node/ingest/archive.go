@@ -50,17 +50,12 @@ func (g *Ingester) ArchiveState(ctx context.Context, a upload.Archive) error {
 // package. An archive that is refused or incomplete adds no file. If adding the files fails half-way, some of them stay in
 // the package. The commit compares the number of files, so it fails until the archive is sent again.
 func (g *Ingester) AddArchive(ctx context.Context, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
-	endTurn, err := g.awaitTurn(ctx)
-	if err != nil {
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, err)
-	}
-	defer endTurn()
 	if err := g.ArchiveState(ctx, a); err != nil {
 		return api.ArchiveResponse{}, err
 	}
 	dir := g.newSpool()
 	var out api.ArchiveResponse
-	err = g.whileRenewing(ctx, a.Package, func(ctx context.Context) (err error) {
+	err := g.whileRenewing(ctx, a.Package, func(ctx context.Context) (err error) {
 		out, err = g.addArchive(ctx, dir, a, body)
 		return err
 	})
@@ -81,7 +76,7 @@ func (g *Ingester) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	case g.archives <- struct{}{}:
 		return func() { <-g.archives }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("this node is receiving %d other archives: try another node, or try again later: %w", maxArchives, catalog.ErrUnavailable)
+		return nil, fmt.Errorf("this node is unpacking %d other archives: try another node, or try again later: %w", maxArchives, catalog.ErrUnavailable)
 	}
 }
 
@@ -107,7 +102,16 @@ func (g *Ingester) whileRenewing(ctx context.Context, id catalog.PackageID, work
 }
 
 func (g *Ingester) addArchive(ctx context.Context, dir *extract.Dir, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
-	members, err := g.unpack(ctx, dir, a, body)
+	path, size, err := dir.Keep(requestBody{body})
+	if err != nil {
+		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, diskError(err))
+	}
+	endTurn, err := g.awaitTurn(ctx) // only now, so that slow clients do not block others
+	if err != nil {
+		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, err)
+	}
+	defer endTurn()
+	members, err := expandFile(ctx, dir, a.Name, path, size)
 	if err != nil {
 		return api.ArchiveResponse{}, err
 	}
@@ -125,18 +129,14 @@ func (g *Ingester) addArchive(ctx context.Context, dir *extract.Dir, a upload.Ar
 	return archiveResponse(a.Package, total, members, held), nil
 }
 
-// unpack receives an archive, and returns the result of expand.
-func (g *Ingester) unpack(ctx context.Context, dir *extract.Dir, a upload.Archive, body io.Reader) ([]extract.File, error) {
-	path, size, err := dir.Keep(requestBody{body})
-	if err != nil {
-		return nil, fmt.Errorf("archive %q: %w", a.Name, diskError(err))
-	}
+// expandFile is expand for a file on the disk.
+func expandFile(ctx context.Context, dir *extract.Dir, name, path string, size int64) ([]extract.File, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	return expand(ctx, dir, a.Name, io.NewSectionReader(file, 0, size))
+	return expand(ctx, dir, name, io.NewSectionReader(file, 0, size))
 }
 
 // expand returns the files in an archive, and the PDBs that are embedded in them. If the archive is not valid, the error wraps

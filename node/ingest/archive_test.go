@@ -9,20 +9,20 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/node/cluster/clustertest"
+	"symkeep/internal/files/extract"
 )
 
-// TestArchivesWait expects that an archive waits while maxArchives are received, but not for long.
+// TestArchivesWait expects that an archive waits while maxArchives are unpacked, but not for long.
 func TestArchivesWait(t *testing.T) {
-	c := clustertest.New(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestIngester(nil)
-		g.fsm, g.cluster = c.FSM, c
+		dir := extract.New(t.TempDir(), nil)
+		defer dir.Close()
 		for range maxArchives {
 			g.archives <- struct{}{}
 		}
 		add := func() error {
-			_, err := g.AddArchive(t.Context(), upload.Archive{Package: "01ARZ3NDEKTSV4RRFFQ69G5FAV", Name: "a.zip"}, strings.NewReader(""))
+			_, err := g.addArchive(t.Context(), dir, upload.Archive{Name: "a.zip"}, strings.NewReader("PK\x03\x04"))
 			return err
 		}
 		began := time.Now()
@@ -30,8 +30,8 @@ func TestArchivesWait(t *testing.T) {
 			t.Errorf("AddArchive beside %d others = %v after %s, want ErrUnavailable after %s", maxArchives, err, time.Since(began), archiveWait)
 		}
 		time.AfterFunc(time.Second, func() { <-g.archives })
-		if err := add(); !errors.Is(err, catalog.ErrNotFound) { // the archive got its turn, but the package does not exist
-			t.Errorf("AddArchive after another one ended = %v, want ErrNotFound", err)
+		if err := add(); !errors.Is(err, catalog.ErrInvalid) { // the archive got its turn, but is cut off
+			t.Errorf("AddArchive after another one ended = %v, want ErrInvalid", err)
 		}
 	})
 }

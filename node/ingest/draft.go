@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"sync"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/extract"
@@ -22,7 +23,8 @@ type draft struct {
 	kept    []*os.File
 	files   []extract.File
 	digests map[string]catalog.Digest // of files, by path
-	endTurn func()                    // nil until the draft has its turn
+	endTurn func()                    // nil unless the draft has its turn
+	noTurn  error                     // why it has not got one
 
 	sources     int
 	sourceBytes int64
@@ -39,15 +41,25 @@ func (d *draft) Keep(ctx context.Context, r io.Reader) (*io.SectionReader, error
 	if err != nil {
 		return nil, err
 	}
-	if err := d.awaitTurn(ctx); err != nil {
-		return nil, err
-	}
 	file, err := os.Open(local)
 	if err != nil {
 		return nil, diskError(err)
 	}
 	d.kept = append(d.kept, file)
-	return io.NewSectionReader(file, 0, size), nil
+	return io.NewSectionReader(keptFile{file, sync.OnceValue(func() error { return d.awaitTurn(ctx) })}, 0, size), nil
+}
+
+// A keptFile waits for the turn of its draft when it is first read.
+type keptFile struct {
+	file      *os.File
+	awaitTurn func() error
+}
+
+func (f keptFile) ReadAt(p []byte, off int64) (int, error) {
+	if err := f.awaitTurn(); err != nil {
+		return 0, err
+	}
+	return f.file.ReadAt(p, off)
 }
 
 // Add implements upload.Draft.
@@ -62,6 +74,7 @@ func (d *draft) Add(ctx context.Context, path string, r io.Reader) error {
 	if err := d.awaitTurn(ctx); err != nil {
 		return err
 	}
+	defer d.releaseTurn() // the rest of the request may arrive slowly
 	if err := f.Identify(); err != nil {
 		return diskError(err)
 	}
@@ -129,13 +142,19 @@ func (d *draft) receive(r io.Reader, limit int64) (local string, size int64, err
 	return local, size, diskError(err)
 }
 
-// awaitTurn limits the drafts that parse and pack files. A draft calls it after it has received its first file, so that a slow
-// client does not block others.
-func (d *draft) awaitTurn(ctx context.Context) (err error) {
-	if d.endTurn == nil {
-		d.endTurn, err = d.g.awaitTurn(ctx)
+// awaitTurn limits the drafts that parse and pack files. A draft has no turn while it waits for its client.
+func (d *draft) awaitTurn(ctx context.Context) error {
+	if d.endTurn == nil && d.noTurn == nil {
+		d.endTurn, d.noTurn = d.g.awaitTurn(ctx)
 	}
-	return err
+	return d.noTurn
+}
+
+func (d *draft) releaseTurn() {
+	if d.endTurn != nil {
+		d.endTurn()
+		d.endTurn = nil
+	}
 }
 
 // add lists files, each path once.
@@ -163,7 +182,5 @@ func (d *draft) close() {
 	if err := d.dir.Close(); err != nil {
 		d.g.log.Error("uploaded files not removed", "err", err)
 	}
-	if d.endTurn != nil {
-		d.endTurn()
-	}
+	d.releaseTurn()
 }

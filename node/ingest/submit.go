@@ -29,7 +29,7 @@ func (g *Ingester) Submit(ctx context.Context, fill func(upload.Draft) (upload.D
 	d := g.newDraft()
 	defer d.close()
 	about, err := fill(d)
-	if err != nil {
+	if err := cmp.Or(d.noTurn, err); err != nil { // a parser may have blamed the file for a failed read
 		return "", err
 	}
 	if len(d.files) == 0 {

@@ -90,7 +90,10 @@ func (s *Service) tempDir() (string, error) {
 // materialize returns the path of a local copy of a packed file.
 func (s *Service) materialize(ctx context.Context, f peerapi.IndexFile) (path string, release func(), err error) {
 	if f.Upstream != nil { // the job may come from another node, and the storage only knows the results of finders
-		found, err := s.fetch(ctx, *f.Upstream)
+		// If the file has left the cache since awaitTurn, other builds must not wait for its download.
+		wait, cancel := context.WithTimeout(ctx, peerTimeout)
+		defer cancel()
+		found, err := s.fetch(wait, *f.Upstream)
 		if err != nil {
 			return "", nil, err
 		}

@@ -14,7 +14,7 @@ import (
 // If the input is at fault, the error of a method wraps catalog.ErrInvalid, and the draft can still be used.
 type Draft interface {
 	// Keep writes r to a temporary file, for a format that needs random access. The file does not become part of the package.
-	// Keep then waits for the turn of the draft, because a node opens only a few archives at once.
+	// Its first read waits for the turn of the draft, because a node opens only a few archives at once.
 	Keep(ctx context.Context, r io.Reader) (*io.SectionReader, error)
 	// Add adds a file, even if no debugger can use it: the verdict then says so. If the draft has other bytes under the path, the
 	// file gets a folder of its own.

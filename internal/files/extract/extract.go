@@ -41,6 +41,7 @@ type Dir struct {
 	lock     *os.File // tells other processes that path is in use; nil before it is
 	files    int
 	closed   bool
+	step     int64  // bytes of the last promise
 	promised int64  // bytes of space that nothing was written to yet
 	release  func() // gives the newest promise back; nil before the first
 }
@@ -153,8 +154,11 @@ func (d *Dir) next() (string, error) {
 	return filepath.Join(d.path, strconv.Itoa(d.files)), nil
 }
 
-// roomStep is how much space is asked for at once, for all files of a Dir.
-const roomStep = 16 << 20
+// A Dir asks for space in steps that double, so that slow uploads reserve little more than they have sent.
+const (
+	firstStep = 64 << 10
+	roomStep  = 16 << 20
+)
 
 // A writer writes one file, and asks for space before it does.
 type writer struct {
@@ -185,7 +189,7 @@ func (d *Dir) reserve(n int64) error {
 		d.promised -= n
 		return nil
 	}
-	step := max(roomStep, n)
+	step := max(firstStep, min(2*d.step, roomStep), n)
 	release, err := d.room(step)
 	if err != nil {
 		return err
@@ -193,7 +197,7 @@ func (d *Dir) reserve(n int64) error {
 	if d.release != nil {
 		d.release()
 	}
-	d.release, d.promised = release, step-n
+	d.release, d.step, d.promised = release, step, step-n
 	return nil
 }
 

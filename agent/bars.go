@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"symkeep/internal/sys/defuse"
 )
 
 const (
@@ -143,7 +145,7 @@ func (b *Bars) draw(above string) {
 	if b.lines > 0 {
 		fmt.Fprintf(&s, "\x1b[%dA\r\x1b[J", b.lines)
 	}
-	s.WriteString(above)
+	s.WriteString(defuse.Text(above))
 	b.lines = 0
 	if b.at.phase != "" {
 		b.put(&s, string(b.at.phase)+" "+barText(b.at.done, b.at.total)+" "+b.at.text(b.now()))
@@ -155,6 +157,7 @@ func (b *Bars) draw(above string) {
 }
 
 func (b *Bars) put(s *strings.Builder, line string) {
+	line = defuse.Text(line)
 	if r, w := []rune(line), max(b.width()-1, 20); len(r) > w {
 		line = string(r[:w])
 	}

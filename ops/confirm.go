@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/render"
+	"symkeep/internal/sys/defuse"
 )
 
 // YesFlag adds --yes to a command that otherwise only prints its plan.
@@ -28,7 +29,7 @@ var ErrNeedsYes = Usage("nothing was changed: repeat with --yes to do it")
 
 // confirm asks the person at the terminal. The answer is no unless it is y or yes.
 func (e Env) confirm(ctx context.Context, question string) error {
-	fmt.Fprintf(e.Stderr, "%s [y/N] ", question)
+	fmt.Fprintf(render.Unguarded(e.Stderr), "%s [y/N] ", defuse.Text(question))
 	answer := make(chan string, 1)
 	go func() { // a read from a terminal cannot be cancelled, so this may end only with the program
 		line, _ := bufio.NewReader(e.Terminal).ReadString('\n')

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/cmd/symkeep/internal/cmdline"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/defuse"
 	"symkeep/ops"
 )
 
@@ -34,22 +35,24 @@ func main() {
 // run executes one command line and returns the exit status. lookup reads the
 // environment.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer, lookup func(string) (string, bool)) int {
-	root := newRootCommand(stdout, stderr, lookup)
+	out := newStreams(stdout, stderr, lookup)
+	root := newRootCommand(out, lookup)
 	root.SetArgs(args)
 	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		prepareCompletion(root, lookup)
 	}
 	ctx = api.WithClientInfo(ctx, clientInfo(ciJob(lookup)))
 	cmd, err := root.ExecuteContextC(api.WithJobToken(ctx, jobToken(lookup)))
+	err = cmp.Or(err, out.flush())
 	code := ops.ExitCode(err)
 	if err == nil || isSilent(err) {
 		return code
 	}
-	prefix := cmd.CommandPath() + ":"
-	if hasColour(stderr, lookup) {
-		prefix = render.Alarm(prefix)
+	w, prefix := cmd.ErrOrStderr(), cmd.CommandPath()+":"
+	if w == out.stderr && hasColour(stderr, lookup) { // a node writes the error to its log
+		w, prefix = stderr, render.Alarm(prefix)
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s\n", prefix, ci.DetectLog(getenv(lookup)).Defuse(render.Clean(message(cmd, err, code))))
+	fmt.Fprintf(w, "%s %s\n", prefix, defuse.Text(message(cmd, err, code)))
 	return code
 }
 

@@ -21,7 +21,8 @@ var markdown = strings.NewReplacer(`\`, `\\`, "*", `\*`, "_", `\_`, "<", `\<`, "
 
 // TestManPages writes the help of each command as a man page. It is a test, so that the program does not contain the generator.
 func TestManPages(t *testing.T) {
-	root := newRootCommand(io.Discard, io.Discard, func(string) (string, bool) { return "", false })
+	unset := func(string) (string, bool) { return "", false }
+	root := newRootCommand(newStreams(io.Discard, io.Discard, unset), unset)
 	root.DisableAutoGenTag = true
 	escaped := map[*pflag.Flag]bool{}
 	var escape func(*cobra.Command)

@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/defuse"
 	"symkeep/node"
 	"symkeep/ops"
 )
@@ -187,7 +188,7 @@ func diskMarks(fullAt float64) (blobstore.Marks, error) {
 // reads the log.
 func newNodeLog(format string) *audit.Lines {
 	write := func(line []byte) error {
-		_, err := os.Stderr.Write(line)
+		_, err := os.Stderr.WriteString(defuse.Text(string(line)))
 		return err
 	}
 	return audit.NewLines(write, func(n int) []byte {

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"symkeep/internal/api"
+	"symkeep/internal/render"
 	"symkeep/node/offline"
 )
 
@@ -12,7 +13,7 @@ import (
 type offlineCommands struct{}
 
 func (offlineCommands) Restore(ctx context.Context, file, dataDir string, blobs []string) (api.RestoreResult, error) {
-	log, err := newLogger(os.Stderr, "error", "text")
+	log, err := newLogger(&render.Guard{To: os.Stderr}, "error", "text")
 	if err != nil {
 		return api.RestoreResult{}, err
 	}

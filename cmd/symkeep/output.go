@@ -51,8 +51,9 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		return ops.Usage("--json and --diagnostics %s: wanted only one of them", o.readers.Format)
 	}
 	signal.Ignore(syscall.SIGPIPE)
-	unguarded := env.Stderr
-	env = o.guard(env)
+	if msbuild := o.readers.Format == diagnostic.MSBuild; msbuild || o.readers.Log != 0 { // a log gets no bars, even through a terminal
+		env.Stdout, env.Stderr = &render.Guard{To: env.Stdout, MSBuild: msbuild}, &render.Guard{To: env.Stderr, MSBuild: msbuild}
+	}
 	progress, finish := o.reporter(env)
 	if o.readers.Format.ForTool() {
 		progress = withoutFindings{progress}
@@ -66,7 +67,7 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		}
 		return err
 	}
-	_ = o.readers.Write(unguarded, o.diagnostics(r)) // before the report, so that the verdict stays the last line of a log
+	_ = o.readers.Write(render.Unguarded(env.Stderr), o.diagnostics(r)) // before the report, so that the verdict stays the last line of a log
 	if err = o.write(env, r); err == nil && !o.json && !o.quiet {
 		err = link.write(env.Stdout)
 	}
@@ -83,16 +84,6 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		return &ops.ExitError{Code: ops.ExitUnavailable, Err: err}
 	}
 	return err
-}
-
-// guard returns env with streams on which a file name cannot become a command of a CI system, or an error of a build tool.
-func (o *output) guard(env ops.Env) ops.Env {
-	if o.json {
-		env.Stdout = o.readers.GuardJSON(env.Stdout)
-	} else {
-		env.Stdout, env.Stderr = o.readers.Guard(env.Stdout), o.readers.Guard(env.Stderr)
-	}
-	return env
 }
 
 // diagnostics selects the findings for build tools and CI systems. With --json there are none, because scripts may
@@ -130,8 +121,7 @@ func (o *output) reporter(env ops.Env) (agent.Reporter, func()) {
 	if o.json {
 		return agent.NewJSONLines(env.Stdout, time.Now), func() {}
 	}
-	screen, _ := env.Stderr.(render.Terminal)
-	if f, ok := screen.Writer.(*os.File); ok && enableEscapes(f) {
+	if f, ok := render.Unguarded(env.Stderr).(*os.File); ok && render.Columns(env.Stderr) > 0 && enableEscapes(f) {
 		bars := agent.NewBars(f, func() int { return columns(f) }, time.Now)
 		bars.Verbose = o.verbose
 		stop := every(time.Second, bars.Tick)

@@ -26,7 +26,7 @@ import (
 // version is set by the linker when a release is built.
 var version string
 
-func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)) *cobra.Command {
+func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Command {
 	root := ops.Group("symkeep", "a symbol server that runs as a cluster")
 	root.Long = "symkeep stores the symbols and executables of builds, and serves them to every debugger.\n\n" +
 		"Every flag can also be set by an environment variable (--http-addr is SYMKEEP_HTTP_ADDR) and by\n" +
@@ -35,8 +35,8 @@ func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)
 		"Exit status: 0 success or verdict good, 1 any other error or interrupted, 2 wrong flag or\n" +
 		"argument, 3 verdict failed, 4 unavailable and worth a retry, 5 authentication or permission."
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetOut(measured(stdout))
-	root.SetErr(stderr)
+	root.SetOut(measured(out.help))
+	root.SetErr(out.stderr)
 	root.SetFlagErrorFunc(ops.FlagError)
 	root.SetUsageTemplate(usageTemplate(root))
 	if render.Columns(root.OutOrStdout()) > 0 {
@@ -46,6 +46,7 @@ func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)
 	root.SetVersionTemplate(versionLine())
 	root.PersistentFlags().String("config", "", "YAML `FILE` with values of flags")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		out.detectMSBuild(cmd, getenv(lookup))
 		if err := applySettings(cmd, lookup); err != nil {
 			return err
 		}
@@ -54,8 +55,8 @@ func newRootCommand(stdout, stderr io.Writer, lookup func(string) (string, bool)
 	}
 
 	env := ops.Env{
-		Stdout: painted(stdout, lookup), Stderr: measured(stderr), Terminal: terminal(stderr), User: currentUser(), Now: time.Now,
-		ReadSecret: secretReader(stderr), LoginFile: loginFile(lookup), Offline: offlineCommands{},
+		Stdout: measured(out.stdout), Stderr: measured(out.stderr), Terminal: terminal(out.stderr.To), User: currentUser(), Now: time.Now,
+		ReadSecret: secretReader(out.stderr.To), LoginFile: loginFile(lookup), Offline: offlineCommands{},
 	}
 	root.AddCommand(newNodeCommand(), newValidateCommand(), newCourierCommand(), newPushCommand(env, lookup), newCheckCommand(env, lookup), newVersionCommand(env))
 	root.AddCommand(ops.Commands(env)...)

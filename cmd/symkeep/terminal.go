@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/term"
 
-	"symkeep/internal/render"
 	"symkeep/internal/symfile"
 )
 
@@ -32,22 +31,6 @@ func terminal(stderr io.Writer) io.Reader {
 		return os.Stdin
 	}
 	return nil
-}
-
-// measured returns w, or a render.Terminal if w is a terminal.
-func measured(w io.Writer) io.Writer {
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		return render.Terminal{Writer: f, Columns: columns(f)}
-	}
-	return w
-}
-
-// painted is measured, and also colours severities, states and verdicts if w has colour.
-func painted(w io.Writer, lookup func(string) (string, bool)) io.Writer {
-	if f, ok := w.(*os.File); ok && hasColour(f, lookup) {
-		return render.Terminal{Writer: render.NewPainter(f), Columns: columns(f), Colour: true}
-	}
-	return measured(w)
 }
 
 // maxSecret bounds the line with a secret, in bytes.

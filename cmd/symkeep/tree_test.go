@@ -14,7 +14,8 @@ import (
 
 // newTree returns the whole command tree, of which nothing is run.
 func newTree() *cobra.Command {
-	return newRootCommand(io.Discard, io.Discard, func(string) (string, bool) { return "", false })
+	unset := func(string) (string, bool) { return "", false }
+	return newRootCommand(newStreams(io.Discard, io.Discard, unset), unset)
 }
 
 // leaves calls f for every command that a person can run.

@@ -100,7 +100,7 @@ func WriteAdvice(w io.Writer, lacking []Lookup) error {
 		if len(modules) > 1 {
 			advice = Names(modules[advice]) + ": " + advice
 		}
-		if err := Wrap(w, "next: ", Undirected(advice)); err != nil {
+		if err := Wrap(w, "next: ", advice); err != nil {
 			return err
 		}
 	}

@@ -1,10 +1,6 @@
 package render
 
-import (
-	"bytes"
-	"io"
-	"strings"
-)
+import "strings"
 
 // colours has the escape codes for words at the beginning of a line.
 var colours = []struct{ word, code string }{
@@ -22,46 +18,23 @@ func paintState(state string) string {
 	return state
 }
 
+// unpaintStates removes the escape codes that paintState has added, and no others.
+func unpaintStates(line string) string {
+	for state := range stateColours {
+		line = strings.ReplaceAll(line, paintState(state), state)
+	}
+	return line
+}
+
 // Alarm returns text in the colour of errors.
 func Alarm(text string) string { return "\x1b[1;31m" + text + "\x1b[0m" }
 
-// Paint colours the severity or verdict at the beginning of each line.
-func Paint(text string) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		for _, c := range colours {
-			if rest, ok := strings.CutPrefix(line, c.word); ok {
-				line = "\x1b[" + c.code + "m" + c.word + "\x1b[0m" + rest
-				break
-			}
-		}
-		b.WriteString(line)
-	}
-	return b.String()
-}
-
-// A Painter is a writer for terminals that colours the text with Paint.
-type Painter struct {
-	w      io.Writer
-	inside bool // the last write ended within a line
-}
-
-// NewPainter returns a Painter that writes to w.
-func NewPainter(w io.Writer) *Painter { return &Painter{w: w} }
-
-// Write implements io.Writer.
-func (p *Painter) Write(b []byte) (int, error) {
-	first := 0 // bytes that continue the previous line
-	if p.inside {
-		if first = bytes.IndexByte(b, '\n') + 1; first == 0 {
-			return p.w.Write(b)
+// paintLine colours the severity or verdict at the beginning of a line.
+func paintLine(line string) string {
+	for _, c := range colours {
+		if rest, ok := strings.CutPrefix(line, c.word); ok {
+			return "\x1b[" + c.code + "m" + c.word + "\x1b[0m" + rest
 		}
 	}
-	if len(b) > 0 {
-		p.inside = b[len(b)-1] != '\n'
-	}
-	if _, err := io.WriteString(p.w, string(b[:first])+Paint(string(b[first:]))); err != nil {
-		return 0, err
-	}
-	return len(b), nil
+	return line
 }

@@ -2,7 +2,6 @@ package render_test
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -125,21 +124,5 @@ func TestCount(t *testing.T) {
 		if got := render.Count(tt.n, tt.noun); got != tt.want {
 			t.Errorf("Count(%d, %s) = %s, want %s", tt.n, tt.noun, got, tt.want)
 		}
-	}
-}
-
-// Only words at the beginning of a line have a colour, also if a line is written in several parts.
-func TestPainter(t *testing.T) {
-	const plain = "files    1 pdb\nwarning  X: no error here\nverdict: failed, package 1\nerror    Y\n"
-	const painted = "files    1 pdb\n\x1b[33mwarning \x1b[0m X: no error here\n\x1b[1;31mverdict: failed\x1b[0m, package 1\n\x1b[1;31merror \x1b[0m   Y\n"
-	b := &strings.Builder{}
-	w := render.NewPainter(b)
-	for _, part := range []string{plain, "an ", "error here\nerror   \n", "", "x"} {
-		if n, err := io.WriteString(w, part); err != nil || n != len(part) {
-			t.Errorf("Write(%q) = %d, %v", part, n, err)
-		}
-	}
-	if want := painted + "an error here\n\x1b[1;31merror \x1b[0m  \nx"; b.String() != want {
-		t.Errorf("painted %q, want %q", b.String(), want)
 	}
 }

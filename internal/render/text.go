@@ -7,22 +7,16 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
+
+	"symkeep/internal/sys/defuse"
 )
 
 // lineWidth is the width at which Wrap breaks lines. Tables are not wider if their names have a usual length.
 const lineWidth = 120
 
-// Clean replaces control characters, which could change the terminal.
-func Clean(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r < 0x20 && r != '\n' && r != '\t' || r >= 0x7f && r <= 0x9f || r == '\u2028' || r == '\u2029' {
-			return '?'
-		}
-		return r
-	}, s)
-}
+// Clean replaces control characters, which could change the terminal, and the marks that change the direction of text.
+func Clean(s string) string { return defuse.Controls(s) }
 
 // CleanLine does the same as Clean, and also replaces line ends and tabs.
 func CleanLine(s string) string {
@@ -30,16 +24,6 @@ func CleanLine(s string) string {
 }
 
 var blanks = strings.NewReplacer("\n", " ", "\t", " ")
-
-// Undirected replaces the marks that change the direction of text, because they would move the rest of a line.
-func Undirected(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.Is(unicode.Bidi_Control, r) {
-			return '?'
-		}
-		return r
-	}, text)
-}
 
 // Size formats a number of bytes, in units of 1024.
 func Size(n int64) string {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/render"
+	"symkeep/internal/sys/defuse"
 )
 
 const (
@@ -59,7 +60,7 @@ func (p *progress) show(w io.Writer) (stop func()) {
 	every, format := lineEvery, "%s\n"
 	width := render.Columns(w) - 1
 	if width > 0 {
-		every, format = redrawEvery, fmt.Sprintf("\r%%-%d.%[1]ds\r", width)
+		w, every, format = render.Unguarded(w), redrawEvery, fmt.Sprintf("\r%%-%d.%[1]ds\r", width)
 	}
 	begun, ticker, stopped := time.Now(), time.NewTicker(every), make(chan struct{})
 	var running sync.WaitGroup
@@ -69,7 +70,7 @@ func (p *progress) show(w io.Writer) (stop func()) {
 			case <-stopped:
 				return
 			case <-ticker.C:
-				fmt.Fprintf(w, format, p.text(time.Since(begun)))
+				fmt.Fprintf(w, format, defuse.Text(p.text(time.Since(begun))))
 			}
 		}
 	})

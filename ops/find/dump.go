@@ -19,7 +19,7 @@ func (o overview) writeDump(w io.Writer) error {
 	}
 	vendorRows := [][]string{{"SYSTEM MODULE", "STATE"}}
 	for _, l := range vendor {
-		vendorRows = append(vendorRows, []string{render.Undirected(l.Name), l.VendorState()})
+		vendorRows = append(vendorRows, []string{l.Name, l.VendorState()})
 	}
 	ownRows := [][]string{{"MODULE", "STATE", "DETAILS"}}
 	for _, l := range own {
@@ -27,7 +27,7 @@ func (o overview) writeDump(w io.Writer) error {
 		if id, product, version := l.Package(); details == "" && id != "" {
 			details = fmt.Sprintf("%s %s, package %s", product, version, render.PackageID(w, id))
 		}
-		ownRows = append(ownRows, []string{render.Undirected(l.Name), l.State(), render.Undirected(details)})
+		ownRows = append(ownRows, []string{l.Name, l.State(), details})
 	}
 	var err error
 	for _, rows := range [][][]string{vendorRows, ownRows} {
@@ -37,7 +37,7 @@ func (o overview) writeDump(w io.Writer) error {
 		}
 	}
 	for _, text := range render.UpstreamsOfDump(o.report.Modules) {
-		err = cmp.Or(err, render.Wrap(w, "", render.Undirected(text)))
+		err = cmp.Or(err, render.Wrap(w, "", text))
 	}
-	return cmp.Or(err, render.Wrap(w, "", render.Undirected(d.Sentence())), render.WriteAdvice(w, d.Lacking))
+	return cmp.Or(err, render.Wrap(w, "", d.Sentence()), render.WriteAdvice(w, d.Lacking))
 }

@@ -28,7 +28,7 @@ func (o overview) writeText(w io.Writer) error {
 // addLine adds one line. Names in dumps and logs may hold line ends, and what follows one would
 // look like a line of the report.
 func addLine(s *strings.Builder, format string, args ...any) {
-	s.WriteString(render.CleanLine(render.Undirected(fmt.Sprintf(format, args...))) + "\n")
+	s.WriteString(render.CleanLine(fmt.Sprintf(format, args...)) + "\n")
 }
 
 func (o overview) writeModules(w io.Writer) error {
@@ -64,7 +64,7 @@ func writeTable(w io.Writer, title string, modules []api.ModuleReport, system bo
 		if m.System != system {
 			continue
 		}
-		row := []string{render.Undirected(m.Module)}
+		row := []string{m.Module}
 		for _, r := range []api.KeyRole{api.KeyImage, api.KeyDebug, api.KeySym} {
 			row = append(row, cell(m.Best(r)))
 		}

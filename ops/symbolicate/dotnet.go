@@ -1,7 +1,6 @@
 package symbolicate
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"slices"
@@ -22,15 +21,7 @@ func writeTrace(w io.Writer, trace *api.Trace, stacks *api.Stacks) error {
 		done = t.To
 	}
 	text.WriteString(trace.Text[done:])
-	out := bufio.NewWriter(w)
-	for line := range strings.Lines(text.String()) {
-		cells := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
-		for i, cell := range cells {
-			cells[i] = render.CleanLine(render.Undirected(cell))
-		}
-		fmt.Fprintln(out, strings.Join(cells, "\t"))
-	}
-	if err := out.Flush(); err != nil {
+	if _, err := fmt.Fprintln(w, render.Clean(strings.TrimSuffix(text.String(), "\n"))); err != nil {
 		return err
 	}
 	gaps := render.NewCrash(*stacks).Gaps

@@ -36,7 +36,7 @@ func writeCrash(w io.Writer, c render.Crash) error {
 
 // writeLine writes one line. Names in dumps may contain line ends and commands for terminals.
 func writeLine(w io.Writer, text string) {
-	io.WriteString(w, render.CleanLine(render.Undirected(text))+"\n")
+	io.WriteString(w, render.CleanLine(text)+"\n")
 }
 
 func writeThread(w io.Writer, t render.Thread) {
@@ -91,7 +91,7 @@ func writeGaps(w io.Writer, gaps []render.Gap) error {
 		} else {
 			own = append(own, g.Lookup)
 		}
-		rows = append(rows, []string{render.Undirected(g.Name), g.Effect(), render.Undirected(why)})
+		rows = append(rows, []string{g.Name, g.Effect(), why})
 	}
 	writeLine(w, "")
 	if err := render.Table(w, rows); err != nil {

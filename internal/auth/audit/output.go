@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
+
+	"symkeep/internal/sys/defuse"
 )
 
 const (
@@ -62,6 +64,9 @@ func (o *output) close() {
 
 // write appends one line, all of it or nothing.
 func (o *output) write(line []byte) error {
+	if o.path == "-" {
+		line = []byte(defuse.Text(string(line)))
+	}
 	size, err := o.prepare(int64(len(line)))
 	if err != nil {
 		return err

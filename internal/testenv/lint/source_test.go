@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path"
@@ -213,6 +214,21 @@ func TestPackageSize(t *testing.T) {
 	for dir, n := range lines {
 		if n > maxLines {
 			t.Errorf("package %s has %d lines, want at most %d: move a part with a job of its own into another package", dir, n, maxLines)
+		}
+	}
+}
+
+// TestCommandsPrintToEnv expects that no command bypasses the render.Guard of its streams.
+func TestCommandsPrintToEnv(t *testing.T) {
+	direct := map[string]bool{"os.Stdout": true, "os.Stderr": true, "fmt.Print": true, "fmt.Printf": true, "fmt.Println": true}
+	for _, f := range sources(t) {
+		if f.isTest() || !within(f.dir(), "ops") && !within(f.dir(), "agent") {
+			continue
+		}
+		for n := range ast.Preorder(f.ast) {
+			if name, ok := n.(*ast.SelectorExpr); ok && direct[types.ExprString(name)] {
+				t.Errorf("%s: %s, want a stream of ops.Env", f.at(n), types.ExprString(name))
+			}
 		}
 	}
 }

@@ -1,8 +1,9 @@
 package ci
 
 import (
-	"regexp"
 	"strings"
+
+	"symkeep/internal/sys/defuse"
 )
 
 // A Log is a CI system that runs the commands that it finds in the output of a job, on standard output and on standard
@@ -40,15 +41,15 @@ type Annotation struct {
 }
 
 var (
-	githubText  = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
-	githubValue = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")
-	azureText   = strings.NewReplacer("%", "%AZP25", "\r", "%0D", "\n", "%0A")
-	azureValue  = strings.NewReplacer("%", "%AZP25", "\r", "%0D", "\n", "%0A", ";", "%3B", "]", "%5D")
+	githubText  = strings.NewReplacer("%", "%25", "\n", "%0A")
+	githubValue = strings.NewReplacer("%", "%25", "\n", "%0A", ":", "%3A", ",", "%2C")
+	azureText   = strings.NewReplacer("%", "%AZP25", "\n", "%0A")
+	azureValue  = strings.NewReplacer("%", "%AZP25", "\n", "%0A", ";", "%3B", "]", "%5D")
 )
 
 // Command returns the line that creates an annotation, without a line end. It is empty if the log has no commands.
 func (l Log) Command(a Annotation) string {
-	file, code, text := l.Defuse(a.File), l.Defuse(a.Code), l.Defuse(a.Code+": "+a.Text)
+	file, code, text := defuse.Text(a.File), defuse.Text(a.Code), defuse.Text(a.Code+": "+a.Text)
 	switch l {
 	case GitHubLog:
 		if file != "" {
@@ -63,26 +64,4 @@ func (l Log) Command(a Annotation) string {
 		return "##vso[task.logissue type=" + a.Severity + ";" + file + "code=" + azureValue.Replace(code) + ";]" + azureText.Replace(text)
 	}
 	return ""
-}
-
-// Both systems find a command with hashes anywhere in a line. A command with colons must follow white space only.
-var (
-	hashCommand  = regexp.MustCompile(`##(\[|vso)`)
-	colonCommand = regexp.MustCompile(`(^|[\r\n])([\s\v\x{85}\p{Z}]*)::`)
-)
-
-// Defuse inserts a blank into everything in text that could begin a command.
-func (l Log) Defuse(text string) string {
-	if l == 0 {
-		return text
-	}
-	return colonCommand.ReplaceAllString(hashCommand.ReplaceAllString(text, "# #$1"), "$1$2: :")
-}
-
-// DefuseJSON is Defuse for JSON. It uses an escape sequence, so the values do not change.
-func (l Log) DefuseJSON(text string) string {
-	if l == 0 {
-		return text
-	}
-	return hashCommand.ReplaceAllString(text, `#\u0023$1`)
 }

@@ -1,10 +1,8 @@
 package ci_test
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"symkeep/cmd/symkeep/internal/ci"
 )
@@ -17,9 +15,9 @@ func TestCommand(t *testing.T) {
 		a        ci.Annotation
 		want     string
 	}{
-		{"GITHUB_ACTIONS", odd, `::error file=C%3A\a%2Cb;c]%250A.pdb,title=symkeep PDB-TRUNC::PDB-TRUNC: 50%25: a;b]%0D%0Anext`},
+		{"GITHUB_ACTIONS", odd, `::error file=C%3A\a%2Cb;c]%250A.pdb,title=symkeep PDB-TRUNC::PDB-TRUNC: 50%25: a;b]?%0Anext`},
 		{"GITHUB_ACTIONS", noFile, "::warning title=symkeep GEN-X::GEN-X: text"},
-		{"TF_BUILD", odd, `##vso[task.logissue type=error;sourcepath=C:\a,b%3Bc%5D%AZP250A.pdb;code=PDB-TRUNC;]PDB-TRUNC: 50%AZP25: a;b]%0D%0Anext`},
+		{"TF_BUILD", odd, `##vso[task.logissue type=error;sourcepath=C:\a,b%3Bc%5D%AZP250A.pdb;code=PDB-TRUNC;]PDB-TRUNC: 50%AZP25: a;b]?%0Anext`},
 		{"TF_BUILD", noFile, "##vso[task.logissue type=warning;code=GEN-X;]GEN-X: text"},
 		{"GITLAB_CI", odd, ""},
 	} {
@@ -41,25 +39,14 @@ func commands(text string) int {
 	return n
 }
 
-func FuzzDefuse(f *testing.F) {
+func FuzzCommand(f *testing.F) {
 	for _, s := range []string{"std::vector #1 [a]", "::add-mask::x", "a\r \u00a0\v:::error::x\n::\n::", "a ###[error]x", "##vso[task.complete]##vso", `\##[`} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if got := ci.Log(0).DefuseJSON(ci.Log(0).Defuse(text)); got != text {
-			t.Errorf("outside of CI, %q becomes %q", text, got)
-		}
 		for _, log := range []ci.Log{ci.GitHubLog, ci.AzureLog} {
-			if got := log.Defuse(text); commands(got) != 0 || commands(text) == 0 && got != text {
-				t.Errorf("Defuse(%q) = %q, want no command and no other change", text, got)
-			}
 			if got := log.Command(ci.Annotation{Severity: "error", File: text, Code: text, Text: text}); commands(got) != 1 || strings.ContainsAny(got, "\r\n") {
 				t.Errorf("Command for %q = %q, want one line with one command", text, got)
-			}
-			quoted, _ := json.Marshal(text)
-			got, value := log.DefuseJSON(string(quoted)), ""
-			if err := json.Unmarshal([]byte(got), &value); err != nil || commands(got) != 0 || utf8.ValidString(text) && value != text {
-				t.Errorf("DefuseJSON(%s) = %s (%v), want the same value and no command", quoted, got, err)
 			}
 		}
 	})

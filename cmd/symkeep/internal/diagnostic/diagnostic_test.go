@@ -1,13 +1,11 @@
 package diagnostic_test
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/cmd/symkeep/internal/diagnostic"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -61,30 +59,5 @@ func TestShorten(t *testing.T) {
 	got := diagnostic.Shorten(list)
 	if len(got) != 12 || got[10].Code != "ONE" || got[11].Code != "MANY" || !strings.HasPrefix(got[11].Text, "2,000 more findings") {
 		t.Errorf("Shorten = %v, want ten of MANY, then ONE, then the number of the others", got)
-	}
-}
-
-func TestGuard(t *testing.T) {
-	both := diagnostic.Readers{Format: diagnostic.MSBuild, Log: ci.GitHubLog}
-	for _, tt := range []struct {
-		readers  diagnostic.Readers
-		in, want string
-	}{
-		{diagnostic.Readers{Format: diagnostic.GCC}, "::a error: ##[b]\n", "::a error: ##[b]\n"},
-		{diagnostic.Readers{Log: ci.AzureLog}, "error A: b\n  ::c ##vso[d]\n", "error A: b\n  : :c # #vso[d]\n"},
-		{both, "trying again: internal Error: full\n", "trying again: internal Error, full\n"},
-		{both, "skipped warning 1:2: x\n", "skipped warning 1,2, x\n"},
-		{both, "verdict: failed, package 1: 1 error, 1 warning in 2 files\n", "verdict: failed, package 1: 1 error, 1 warning in 2 files\n"},
-	} {
-		for _, size := range []int{1, len(tt.in)} {
-			var out strings.Builder
-			w := tt.readers.Guard(&out)
-			for part := range slices.Chunk([]byte(tt.in), size) {
-				fmt.Fprintf(w, "%s", part)
-			}
-			if out.String() != tt.want {
-				t.Errorf("%v: %q in parts of %d bytes becomes %q, want %q", tt.readers, tt.in, size, &out, tt.want)
-			}
-		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
@@ -59,16 +58,4 @@ func msbuildLine(d Diagnostic) string {
 		return fmt.Sprintf("%s : %s %s: %s", tool, d.Severity, d.Code, d.textWithPath())
 	}
 	return fmt.Sprintf("%s : %s %s: %s", d.File, d.Severity, d.Code, d.textAfterFile())
-}
-
-// msbuildCategory matches the part of a line that makes it an error or a warning for MSBuild.
-var msbuildCategory = regexp.MustCompile(`(?i)((?:^|[:\s\p{Z}])(?:error|warning)(?: [\s\p{Z}]*[^: ]*)?[\s\p{Z}]*):+`)
-
-// hideFromMSBuild replaces the colon in texts such as "internal error: disk full". Otherwise a message about a retry
-// would fail the build, although the push succeeds.
-func hideFromMSBuild(line string) string {
-	for msbuildCategory.MatchString(line) { // the next colon may now end a code
-		line = msbuildCategory.ReplaceAllString(line, "$1,")
-	}
-	return line
 }

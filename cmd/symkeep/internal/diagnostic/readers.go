@@ -1,11 +1,11 @@
 package diagnostic
 
 import (
-	"bytes"
 	"io"
 	"strings"
 
 	"symkeep/cmd/symkeep/internal/ci"
+	"symkeep/internal/sys/defuse"
 )
 
 // Readers are the programs that read the output of a command.
@@ -23,9 +23,9 @@ func (r Readers) Write(w io.Writer, list []Diagnostic) error {
 	for _, d := range list {
 		switch r.Format {
 		case MSBuild:
-			b.WriteString(r.Log.Defuse(msbuildLine(d)) + "\n")
+			b.WriteString(defuse.Text(msbuildLine(d)) + "\n")
 		case GCC:
-			b.WriteString(r.Log.Defuse(gccLine(d)) + "\n")
+			b.WriteString(defuse.Text(gccLine(d)) + "\n")
 		}
 		if line := r.Log.Command(ci.Annotation{Severity: string(d.Severity), File: d.File, Code: d.Code, Text: d.textWithPath()}); line != "" {
 			b.WriteString(r.hideFromTool(line) + "\n")
@@ -35,50 +35,9 @@ func (r Readers) Write(w io.Writer, list []Diagnostic) error {
 	return err
 }
 
-// Guard returns a writer for text that the readers must not take for errors or commands. It passes on whole lines only,
-// and is not safe for concurrent use. If no reader needs a guard, Guard returns w.
-func (r Readers) Guard(w io.Writer) io.Writer {
-	if r.Log == 0 && r.Format != MSBuild {
-		return w
-	}
-	return &lineWriter{w: w, change: func(line string) string { return r.Log.Defuse(r.hideFromTool(line)) }}
-}
-
-// GuardJSON is Guard for lines of JSON.
-func (r Readers) GuardJSON(w io.Writer) io.Writer {
-	if r.Log == 0 {
-		return w
-	}
-	return &lineWriter{w: w, change: r.Log.DefuseJSON}
-}
-
 func (r Readers) hideFromTool(line string) string {
 	if r.Format == MSBuild {
-		return hideFromMSBuild(line)
+		return defuse.ForMSBuild(line)
 	}
 	return line
-}
-
-// A lineWriter changes each line before it writes it.
-type lineWriter struct {
-	w      io.Writer
-	change func(line string) string
-	rest   []byte // the beginning of the next line
-}
-
-// Write implements io.Writer.
-func (l *lineWriter) Write(p []byte) (int, error) {
-	end := bytes.LastIndexByte(p, '\n') + 1
-	if end > 0 {
-		var out []byte
-		for line := range bytes.Lines(append(l.rest, p[:end]...)) {
-			out = append(out, l.change(string(line))...)
-		}
-		l.rest = nil
-		if _, err := l.w.Write(out); err != nil {
-			return 0, err
-		}
-	}
-	l.rest = append(l.rest, p[end:]...)
-	return len(p), nil
 }

@@ -38,3 +38,12 @@ type DebuggerRequest struct {
 func (c *Client) DebuggerRequests(ctx context.Context) (DebuggerRequests, error) {
 	return get[DebuggerRequests](ctx, c, "/api/v1/debugger-requests")
 }
+
+// Gap returns a problem and its remedy if the API gives everybody the files for which debuggers need a token. Otherwise both are empty.
+func (a ClusterAccess) Gap() (found, do string) {
+	if a != (ClusterAccess{API: AccessOpen, Debuggers: AccessToken}) {
+		return "", ""
+	}
+	return "debuggers need a token, but the API is open, so everybody can still read symbols and source code",
+		"close it with `symkeep cluster access --api token`, when an operator and all builds have tokens"
+}

@@ -15,8 +15,12 @@ import (
 // the lifetime.
 const tokenWarning = 14 * 24 * time.Hour
 
-// tokensInUse warns if no operator has a valid token, and if tokens that are in use expire soon.
+// tokensInUse warns if the API needs no token although debuggers do, if no operator has a valid token, and if tokens that are in use
+// expire soon.
 func (in *inspection) tokensInUse(l *checklist) string {
+	if found, do := api.NewClusterAccess(in.settings.Access).Gap(); found != "" {
+		l.add(api.CheckWarning, "", do, "%s", found)
+	}
 	if in.settings.Access.API && tokens.CountOperators(in.tokens, in.now) == 0 {
 		l.add(api.CheckWarning, "", "run `symkeep token create --data-dir DIR --role operator LABEL` on a node", "no operator has a valid token")
 	}

@@ -184,6 +184,10 @@ func TestCheckTokens(t *testing.T) {
 	if got := look(); got != "[]" {
 		t.Errorf("check = %s, want nothing", got)
 	}
+	in.settings.Access.Debuggers = true
+	if got := look(); !strings.Contains(got, "the API is open") {
+		t.Errorf("check = %s, want a warning about the open API", got)
+	}
 	in.settings.Access.API = true
 	in.tokens = append(in.tokens, token("nightly", 80*day, 10*day, day), token("weekly", 80*day, 9*day, 6*day))
 	if got := look(); !strings.Contains(got, "no operator has a valid token") || !strings.Contains(got, "2 tokens in use expire soon, the first is") || !strings.Contains(got, "(weekly)") {

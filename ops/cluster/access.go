@@ -40,6 +40,9 @@ func accessCommand(env ops.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if found, do := a.Gap(); found != "" {
+				fmt.Fprintf(env.Stderr, "warning: %s:\n         %s\n", found, do)
+			}
 			return r.printer(env).Line(a, "%s", accessText(a))
 		},
 	}

@@ -115,15 +115,18 @@ func TestUpstreamFaults(t *testing.T) {
 	}
 
 	c.addUpstream("hanging", serveUpstream(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })))
+	begun := time.Now()
 	for i := range 10 {
 		path, _ := foreignText(fmt.Sprint("absent", i), 0)
-		limit, begun := 5*time.Second, time.Now()
-		if i == 0 {
-			limit = 16 * time.Second
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, c.nodes[i%3].url()+path, nil)
+		req.Header.Set("User-Agent", "Microsoft-Symbol-Server/10.0.0.0")
+		if resp, err := (&http.Client{Transport: singleUse}).Do(req); err == nil {
+			resp.Body.Close()
+			t.Errorf("request %d with a hanging upstream = %s, want a reset", i, resp.Status)
 		}
-		if status, _ := get(t, c.nodes[i%3], path); status != http.StatusNotFound || fulltest.TooSlow(time.Since(begun), limit) {
-			t.Errorf("miss %d with a hanging upstream = %d after %v, want 404 within %v", i, status, time.Since(begun), limit)
-		}
+	}
+	if took := time.Since(begun); fulltest.TooSlow(took, 45*time.Second) {
+		t.Errorf("10 requests with a hanging upstream take %v, want one wait of 30 s", took)
 	}
 	if _, metrics := get(t, c.nodes[2], "/metrics"); !bytes.Contains(metrics, []byte(`symkeep_upstream_up{upstream="hanging"} 0`)) {
 		t.Error("the metrics do not say that the upstream is down")

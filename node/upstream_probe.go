@@ -18,7 +18,7 @@ import (
 )
 
 // testFetchTime is how long after the start of a test the node waits for its file. The rest of symhttp.CallTimeout is for the answer.
-const testFetchTime = 22 * time.Second
+const testFetchTime = 25 * time.Second
 
 // TestUpstreams has each running node probe one upstream or all. If the request has a key, the cluster then fetches its file.
 func (s upstreamSettings) TestUpstreams(ctx context.Context, r api.TestUpstreamsRequest) (out api.UpstreamTests, err error) {
@@ -71,7 +71,7 @@ func (s upstreamSettings) fetch(ctx context.Context, query string, until time.Ti
 	q, _ := symid.ParseQuery(query)
 	k, _ := upstream.KeyOf(symid.Lookup{Keys: q.Keys})
 	if find := n.upstreams.Finder(k); find != nil {
-		find("", until)
+		find("", upstream.Wait{Until: until, Patience: upstream.GiveUp})
 	}
 	if answers, err = n.FindKeys(ctx, queries); err != nil {
 		return nil, err

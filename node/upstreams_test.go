@@ -19,7 +19,6 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
-	"symkeep/internal/sys/sleep"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
@@ -144,7 +143,8 @@ func TestUpstreams(t *testing.T) {
 			{"checksum", testUpstreamChecksum},
 			{"sources", testUpstreamSources},
 			{"hanging upstream", testHangingUpstream},
-			{"upstream that answers only probes in time", testSluggishUpstream},
+			{"dead upstreams", testDeadUpstreams},
+			{"slow misses", testSlowMisses},
 			{"failing upstream", testFailingUpstream},
 			{"slow download", testSlowDownload},
 			{"broken connection", testBrokenPeerConnection},
@@ -210,6 +210,18 @@ func testUpstreamMisses(t *testing.T, nodes []*testNode) {
 		n.explains(otherCase, upstream.Missed, "")
 	}
 	v.wantRequests("LIB", 1)
+
+	late := breakpad(99, 100)
+	for _, n := range nodes {
+		n.misses(late.lookup())
+	}
+	v.offer(late.lookup(), late.bytes)
+	if tests, err := nodes[0].c.TestUpstreams(t.Context(), api.TestUpstreamsRequest{Name: v.Name, Key: late.lookup()}); err != nil || !tests.Passed {
+		t.Errorf("test of a file that has appeared = %+v, %v", tests, err)
+	}
+	for _, n := range nodes {
+		n.serves(late)
+	}
 
 	nodes[0].misses(f.lookup())
 	nodes[1].explains(f.lookup(), upstream.Failed, "is the file for lib104.so")
@@ -289,7 +301,7 @@ func testHangingUpstream(t *testing.T, nodes []*testNode) {
 	if nodes[0].serves(f); time.Since(start) > time.Second {
 		t.Errorf("the file of the second upstream took %v while the first one hangs", time.Since(start))
 	}
-	if took := nodes[0].misses(absent.lookup()); took > upstream.Wait {
+	if took := nodes[0].misses(absent.lookup()); took > upstream.Patience+time.Second {
 		t.Errorf("the first miss took %v", took)
 	}
 	for i := range 12 {
@@ -297,7 +309,7 @@ func testHangingUpstream(t *testing.T, nodes []*testNode) {
 			t.Errorf("miss %d after the first wait took %v", i, took)
 		}
 	}
-	nodes[2].explains(absent.lookup(), upstream.Down, "no answer for 12s")
+	nodes[2].explains(absent.lookup(), upstream.Down, "no answer for 2m")
 	_, err := nodes[2].c.Symbol(t.Context(), "GET", absent.lookup()[1:], nil) //nolint:bodyclose // a miss has no body
 	if !errors.Is(err, catalog.ErrNotFound) || !errors.Is(err, api.ErrUpstreamDown) {
 		t.Errorf("Symbol = %v, want a miss that names the upstream", err)
@@ -310,35 +322,27 @@ func testHangingUpstream(t *testing.T, nodes []*testNode) {
 	dead.handle("", http.NotFound)
 	dead.offer(late.lookup(), late.bytes)
 	eventually(t, 20*time.Second, func() bool { return dead.state().Health == upstream.HealthOK }, func() string { return fmt.Sprint(dead.state()) })
-	nodes[0].serves(late) // the 404 was not remembered
+	start = time.Now()
+	if nodes[0].serves(late); time.Since(start) > 16*time.Second { // the 404 was not remembered, and the lost request is repeated
+		t.Errorf("a file that was requested during the outage took %v", time.Since(start))
+	}
 	if tests, err := nodes[1].upstreams.Test(t.Context(), dead.Name); err != nil || len(tests) != 3 || tests[2].Node != "n3" || tests[2].Error != "" {
 		t.Errorf("Test = %+v, %v, want success on three nodes", tests, err)
 	}
 }
 
-// testSluggishUpstream expects one long wait, although each probe closes the breaker.
-func testSluggishUpstream(t *testing.T, nodes []*testNode) {
-	next := uint64(300)
-	for _, delay := range []time.Duration{time.Hour, 11 * time.Second} {
-		v, remove := addVendor(t, nodes, symbolStore)
-		v.handle("", func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/lib") {
-				sleep.For(r.Context(), delay)
-			}
-			http.NotFound(w, r)
-		})
-		for i := range 6 {
-			next++
-			if took := nodes[i%3].misses(breakpad(next, 100).lookup()); i > 0 && took > 2*upstream.ShortPatience {
-				t.Errorf("with a delay of %v, miss %d after the first wait took %v", delay, i, took)
-			}
-			time.Sleep(3 * time.Second)
-		}
-		remove()
+// testSlowMisses expects the files of a server that needs long only for misses, and so for probes, as a federating debuginfod does.
+func testSlowMisses(t *testing.T, nodes []*testNode) {
+	v, file, remove := addNumberedVendor(t, nodes, 30)
+	defer remove()
+	v.handle("", hangs)
+	v.offer(file(1).lookup(), file(1).bytes)
+	if absent, present := symSrvClient.get(nodes[0], file(0)), symSrvClient.get(nodes[1], file(1)); absent != 0 || present != http.StatusOK {
+		t.Errorf("the statuses are %d and %d, want a reset and the file", absent, present)
 	}
 }
 
-// testFailingUpstream expects that one bad file does not hide the others, and that a debugger waits once for a gateway that fails slowly.
+// testFailingUpstream expects that one bad file does not hide the others.
 func testFailingUpstream(t *testing.T, nodes []*testNode) {
 	v, remove := addVendor(t, nodes, symbolStore)
 	defer remove()
@@ -351,17 +355,10 @@ func testFailingUpstream(t *testing.T, nodes []*testNode) {
 	if st := v.state(); st.Health != upstream.HealthFailing {
 		t.Errorf("state after three requests for one bad file = %+v, want failing", st)
 	}
-
-	v.handle("", func(w http.ResponseWriter, r *http.Request) {
-		sleep.For(r.Context(), 10*time.Second)
-		w.WriteHeader(http.StatusGatewayTimeout)
-	})
-	for i := range 6 {
-		if took := nodes[i%3].misses(breakpad(uint64(114+i), 100).lookup()); i > 0 && took > time.Second {
-			t.Errorf("miss %d after the first wait took %v", i, took)
-		}
-	}
-	nodes[1].explains(bad.lookup(), upstream.Down, "status 504")
+	good := breakpad(114, 100)
+	v.offer(good.lookup(), good.bytes)
+	nodes[0].serves(good)
+	nodes[1].explains(bad.lookup(), upstream.Down, "status 500")
 }
 
 func testSlowDownload(t *testing.T, nodes []*testNode) {
@@ -374,29 +371,23 @@ func testSlowDownload(t *testing.T, nodes []*testNode) {
 	a, b := breakpad(110, 100), breakpad(111, 100)
 	for v, f := range map[*vendor]content{redirecting: a, plain: b} {
 		v.handle(f.lookup(), func(w http.ResponseWriter, _ *http.Request) {
-			for _, part := range [][]byte{nil, f.bytes[:1], f.bytes[1:]} { // the first part is only the header
-				time.Sleep(7 * time.Second)
+			for _, part := range [][]byte{nil, f.bytes[:1], f.bytes[1:2], f.bytes[2:3], f.bytes[3:4], f.bytes[4:]} { // nil sends the header
+				time.Sleep(11 * time.Second)
 				w.Write(part)
 				w.(http.Flusher).Flush()
 			}
 		})
 	}
 	var clients sync.WaitGroup
-	for _, tt := range []struct {
-		f               content
-		agent, location string
-		status          int
-	}{
-		{a, "symsrv", redirecting.URL + a.lookup(), http.StatusFound},
-		{b, "symsrv", "", http.StatusNotFound},
-		{b, "elfutils/0.188", "", 0},
-	} {
-		clients.Go(func() {
-			start := time.Now()
-			if status, location := nodes[0].ask(tt.f.lookup(), "User-Agent", tt.agent); status != tt.status || location != tt.location || time.Since(start) != upstream.Wait {
-				t.Errorf("%s gets %d, %q after %v, want %d, %q", tt.agent, status, location, time.Since(start), tt.status, tt.location)
-			}
-		})
+	clients.Go(func() {
+		start := time.Now()
+		status, location := nodes[0].ask(a.lookup(), "User-Agent", "symsrv")
+		if status != http.StatusFound || location != redirecting.URL+a.lookup() || time.Since(start) != upstream.ShortHold {
+			t.Errorf("GET with --redirect = %d, %q after %v", status, location, time.Since(start))
+		}
+	})
+	if status := symSrvClient.get(nodes[0], b); status != http.StatusOK {
+		t.Errorf("SymSrv gets %d for a download that takes longer than two of its requests", status)
 	}
 	clients.Wait()
 	nodes[1].serves(a)

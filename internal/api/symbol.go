@@ -11,12 +11,16 @@ import (
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/upstream"
 )
 
 // This file has the client of the routes for debuggers. Their answers have no JSON and do not name the node.
 
 // HeaderUpstreamDown, in an answer with status 404, names an upstream that may have the file but is down.
-const HeaderUpstreamDown = "X-Symkeep-Upstream-Down"
+const HeaderUpstreamDown = upstream.HeaderDown
+
+// HeaderReason says in a quoted string why a debugger does not get a file that an upstream may have.
+const HeaderReason = "X-Symkeep-Reason"
 
 // ErrUpstreamDown comes together with catalog.ErrNotFound if an answer has HeaderUpstreamDown.
 var ErrUpstreamDown = errors.New("an upstream is down")

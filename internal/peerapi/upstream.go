@@ -16,6 +16,8 @@ type UpstreamQuery struct {
 	Index    uint64   `json:"index"`          // if the node would ask other upstreams, it applies the log up to here first
 	WaitedMS int64    `json:"waited_ms"`      // since the debugger asked; the node does not repeat requests that failed in this time
 	Peek     bool     `json:"peek,omitempty"` // the node neither fetches nor waits
+
+	PatienceMS int64 `json:"patience_ms,omitempty"` // see upstream.Wait
 }
 
 // An UpstreamResult answers an UpstreamQuery.
@@ -26,9 +28,9 @@ type UpstreamResult struct {
 
 // An UpstreamNotice names an upstream.
 type UpstreamNotice struct {
-	Name   string         `json:"name"`
-	From   catalog.NodeID `json:"from"`
-	Reason string         `json:"reason,omitempty"` // why the upstream is down
+	Name string         `json:"name"`
+	From catalog.NodeID `json:"from"`
+	upstream.Report
 }
 
 // FindUpstream sends a query to the home node of its key.
@@ -51,7 +53,7 @@ func (c *Client) UpstreamStates(ctx context.Context, addr string) ([]upstream.St
 	return get[[]upstream.State](ctx, c.at(addr), "/peer/v1/upstreams")
 }
 
-// UpstreamDown tells a node that the sender has opened the breaker of an upstream.
+// UpstreamDown tells a node that an upstream does not answer the sender, or answers again.
 func (c *Client) UpstreamDown(ctx context.Context, addr string, n UpstreamNotice) error {
 	return c.at(addr).Call(ctx, "POST", "/peer/v1/upstreams/down", n, nil)
 }

@@ -25,7 +25,7 @@ var ErrMiss = errors.New("the upstream does not have the file")
 type OutageError struct {
 	Err        error
 	RetryAfter time.Duration // 0 unless the upstream has asked for a pause
-	Slow       bool          // a debugger has waited for it: see Breaker.TooLong
+	Status     int           // 0 if there was no answer
 }
 
 // Error implements error.
@@ -36,7 +36,7 @@ func (e *OutageError) Unwrap() error { return e.Err }
 
 const (
 	// MaxRequests is the number of files that a node should request from one upstream at the same time.
-	MaxRequests = 64
+	MaxRequests = 128
 
 	maxRedirects  = 10
 	maxRetryAfter = time.Hour
@@ -50,9 +50,11 @@ type Environment struct {
 	Secret  func(name string) (string, error)
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	Resolve func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	// Answered is called with the time of each answer without a file that shows that the server runs.
+	Answered func(took time.Duration)
 }
 
-// A Client sends requests to one upstream. It sets no time limits.
+// A Client sends requests to one upstream. It limits only the time for connecting.
 type Client struct {
 	upstream  catalog.Upstream
 	env       Environment
@@ -63,7 +65,7 @@ type Client struct {
 // NewClient returns the client for a valid upstream. The caller closes it.
 func NewClient(u catalog.Upstream, env Environment) *Client {
 	if env.Dial == nil {
-		env.Dial = new(net.Dialer).DialContext
+		env.Dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
 	}
 	if env.Resolve == nil {
 		env.Resolve = net.DefaultResolver.LookupNetIP
@@ -172,11 +174,20 @@ func (c *Client) send(ctx context.Context, to *url.URL, checksum string) (*http.
 			req.Header.Set("Authorization", "Bearer "+secret)
 		}
 	}
+	began := time.Now()
 	resp, err := c.transport.RoundTrip(req)
 	if err != nil {
 		return nil, &OutageError{Err: fmt.Errorf("no answer from %s: %w", to.Host, err)}
 	}
+	if c.env.Answered != nil && showsLife(resp) {
+		c.env.Answered(time.Since(began))
+	}
 	return resp, nil
+}
+
+// showsLife reports whether an answer is complete, and comes from the server instead of a gateway in front of it.
+func showsLife(resp *http.Response) bool {
+	return resp.StatusCode >= http.StatusBadRequest && resp.StatusCode < http.StatusBadGateway
 }
 
 // proxy returns the proxy for a request, or nil if there is none.
@@ -216,10 +227,12 @@ func (c *Client) statusError(resp *http.Response, checksum string) error {
 	status := resp.StatusCode
 	text := strings.TrimSpace(fmt.Sprintf("status %d %s", status, http.StatusText(status)))
 	switch {
+	case status == http.StatusNotFound && resp.Header.Get(HeaderDown) != "":
+		return &OutageError{Err: errors.New("it is a symkeep cluster, and one of its own upstreams is down"), Status: status}
 	case status == http.StatusNotFound, status == http.StatusGone, status == http.StatusForbidden && c.upstream.ForbiddenIsMiss:
 		return ErrMiss
 	case status >= 500, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
-		return &OutageError{Err: errors.New(text), RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
+		return &OutageError{Err: errors.New(text), Status: status, RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
 	}
 	return &refusal{status, text + c.advice(resp, checksum)}
 }

@@ -1,14 +1,18 @@
 package upstream
 
 import (
+	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
 )
 
-// A Finder returns the file for one key from the cache of the cluster, and fetches it if necessary. It waits until the given time at
-// most. The fetch continues after that. checksum is the header SymbolChecksum of the debugger.
-type Finder func(checksum string, until time.Time) Result
+// HeaderDown is api.HeaderUpstreamDown.
+const HeaderDown = "X-Symkeep-Upstream-Down"
+
+// A Finder returns the file for one key from the cache of the cluster, and fetches it if necessary. The fetch continues after the wait.
+// checksum is the header SymbolChecksum of the debugger.
+type Finder func(checksum string, w Wait) Result
 
 // A Result says what the upstreams have for a key. The caller must not change it.
 type Result struct {
@@ -31,6 +35,9 @@ type Answer struct {
 	Skip     catalog.Skip `json:"skip,omitempty"`   // of Skipped
 	Reason   string       `json:"reason,omitempty"` // of Failed and Down
 
+	Full      bool `json:"full,omitempty"`      // of Failed: the nodes have no space for the file
+	Continues bool `json:"continues,omitempty"` // of Down: the upstream may only be slow, so the request continues
+
 	// Redirect is the URL of a file that is Downloading, if debuggers may be redirected to the upstream.
 	Redirect string `json:"redirect,omitempty"`
 	Cabinet  bool   `json:"cabinet,omitempty"` // Redirect has the name of a cabinet
@@ -47,7 +54,7 @@ const (
 	Downloading Outcome = "downloading" // a node receives or verifies the file
 	Missed      Outcome = "missed"      // it does not have the file
 	Failed      Outcome = "failed"      // it has answered with an error or a wrong file
-	Down        Outcome = "down"        // it does not answer, or its breaker is open
+	Down        Outcome = "down"        // it does not answer, or has a temporary error
 )
 
 // Reasons to skip an upstream that depend on more than the key.
@@ -69,6 +76,14 @@ func (r Result) With(o Outcome) *Answer {
 // Pending reports whether a request to an upstream is running.
 func (r Result) Pending() bool { return r.With(Asking) != nil || r.With(Downloading) != nil }
 
+// Unknown reports whether the wait has ended before a node has answered.
+func (r Result) Unknown() bool { return r.File == nil && len(r.Answers) == 0 }
+
+// Continues reports whether an upstream that counts as down may still send the file.
+func (r Result) Continues() bool {
+	return slices.ContainsFunc(r.Answers, func(a Answer) bool { return a.Continues })
+}
+
 // Health says whether an upstream works.
 type Health string
 
@@ -77,7 +92,7 @@ const (
 	HealthUnused  Health = "unused"  // not asked since the start of the node
 	HealthOK      Health = "ok"      // the latest request got a file or a miss
 	HealthFailing Health = "failing" // the latest request got an error or a wrong file
-	HealthDown    Health = "down"    // the breaker is open
+	HealthDown    Health = "down"    // it does not answer probes
 )
 
 // A State describes an upstream as one node or the whole cluster sees it.

@@ -19,7 +19,7 @@ type sizedFiles struct {
 }
 
 func (s sizedFiles) Finder(symid.Key) upstream.Finder {
-	return func(string, time.Time) upstream.Result {
+	return func(string, upstream.Wait) upstream.Result {
 		return upstream.Result{File: &upstream.File{PackedSize: s.size}}
 	}
 }

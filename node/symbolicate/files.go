@@ -206,14 +206,14 @@ func (s *Service) fetch(ctx context.Context, k symid.Key) (*upstream.File, error
 		return nil, nil
 	}
 	for ctx.Err() == nil {
-		until := time.Now().Add(upstream.Wait)
+		until := time.Now().Add(upstream.ShortHold)
 		if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
 			until = deadline
 		}
-		switch result := find("", until); {
+		switch result := find("", upstream.Wait{Until: until, Patience: upstream.Patience}); {
 		case result.File != nil:
 			return result.File, nil
-		case len(result.Answers) == 0:
+		case result.Unknown():
 			return nil, fmt.Errorf("%s: no node has asked the upstreams in time", upstream.FileName(k))
 		case !result.Pending():
 			return nil, nil

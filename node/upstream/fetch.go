@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"net/http/httptrace"
+	"sync/atomic"
 	"time"
 
+	"symkeep/internal/catalog"
+	"symkeep/internal/sys/watchdog"
 	"symkeep/internal/upstream"
 )
 
@@ -15,9 +18,6 @@ const (
 	firstMissTime = 5 * time.Minute // doubles with each further miss; a file may appear days after its program
 	maxMissTime   = 4 * time.Hour
 	holdPerMiB    = time.Second // until a refused file is downloaded again
-
-	// giveUp is how long a request continues after the upstream counts as down. A debuginfod may need a minute to extract a file.
-	giveUp = time.Minute - upstream.Patience
 )
 
 // An attempt is a running request for one file to one upstream.
@@ -25,17 +25,22 @@ type attempt struct {
 	server *server
 	search search
 
-	started time.Time
-	took    time.Duration // from the request to the beginning of its answer
-	// Service.mu guards these fields.
-	download *upstream.Download // nil until the answer has begun
-	silence  error              // nil unless the upstream has sent nothing for too long
+	started  time.Time
+	download *upstream.Download        // nil until the answer has begun; Service.mu guards it
+	reading  atomic.Pointer[time.Time] // since when a read of the download waits; nil if none does
+}
+
+// receiving reports whether the file is arriving or being verified. The caller has locked Service.mu.
+func (a *attempt) receiving() bool {
+	since := a.reading.Load()
+	return a.download != nil && (since == nil || time.Since(*since) < upstream.Stalled)
 }
 
 // A note is the result of an attempt that got no file.
 type note struct {
 	outcome  upstream.Outcome
 	reason   string
+	full     bool          // see upstream.Answer
 	until    time.Time     // the upstream is not asked again before
 	missTime time.Duration // of a miss
 }
@@ -44,13 +49,11 @@ type note struct {
 var errUnwanted = errors.New("the file is not wanted from this upstream now")
 
 // start starts an attempt, unless the node stops or the upstream was removed. The caller has locked s.mu.
-func (s *Service) start(srv *server, q search) bool {
+func (s *Service) start(srv *server, q search) {
 	a := &attempt{server: srv, search: q, started: time.Now()}
-	if srv.ctx.Err() != nil || !s.spawn(func() { s.run(a) }) {
-		return false
+	if srv.ctx.Err() == nil && s.spawn(func() { s.run(a) }) {
+		srv.running[q.file] = a
 	}
-	srv.running[q.file] = a
-	return true
 }
 
 // run fetches a file, and records the result.
@@ -65,23 +68,20 @@ func (s *Service) run(a *attempt) {
 	case errors.Is(err, errUnwanted):
 	case err == nil:
 		srv.hits.Add(1)
-		srv.breaker.RecordAnswer(a.took)
+		srv.monitor.Record(nil)
 	case errors.Is(err, upstream.ErrMiss):
 		n.outcome = upstream.Missed
 		srv.misses.Add(1)
-		srv.breaker.RecordAnswer(a.took)
-		if srv.breaker.TooLong(a.took) {
-			s.recordFailure(srv.ctx, srv, &upstream.OutageError{Err: fmt.Errorf("%v for a miss", a.took.Round(time.Second)), Slow: true})
-		}
-	case errors.As(err, new(upstream.SilentError)): // watch has recorded it long ago
-		n = note{outcome: upstream.Down, reason: err.Error(), until: time.Now()}
+		srv.monitor.Record(nil)
 	default:
-		n.reason = err.Error()
+		n.reason, n.full = err.Error(), errors.Is(err, catalog.ErrFull)
 		if outage, ok := errors.AsType[*upstream.OutageError](err); ok {
-			outage.Slow = srv.breaker.TooLong(a.took)
-			n.outcome, n.until = upstream.Down, time.Now()
+			n.outcome, n.until = upstream.Down, time.Now().Add(outage.RetryAfter)
 		}
-		s.recordFailure(srv.ctx, srv, fmt.Errorf("%s: %w", upstream.FileName(a.search.key), err))
+		err = fmt.Errorf("%s: %w", upstream.FileName(a.search.key), err)
+		srv.failures.Add(1)
+		srv.monitor.Record(err)
+		s.quiet.Warn("file not fetched", "upstream", srv.Name, "err", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,11 +99,11 @@ func (s *Service) run(a *attempt) {
 	s.notify()
 }
 
-// acquire waits for one of the slots. release may be called more than once.
+// acquire waits for one of the slots.
 func acquire(ctx context.Context, slots chan struct{}) (release func(), err error) {
 	select {
 	case slots <- struct{}{}:
-		return sync.OnceFunc(func() { <-slots }), nil
+		return func() { <-slots }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -111,39 +111,60 @@ func acquire(ctx context.Context, slots chan struct{}) (release func(), err erro
 
 // download writes the answer of the upstream to a new file in a new directory.
 func (s *Service) download(a *attempt, path string) (size int64, err error) {
-	release, err := acquire(a.server.ctx, a.server.slots)
+	srv := a.server
+	release, err := acquire(srv.ctx, srv.slots)
 	if err != nil {
 		return 0, err
 	}
 	defer release()
-	if health, _ := a.server.breaker.State(); health == upstream.HealthDown {
+	if outlook, _ := srv.monitor.Outlook(upstream.GiveUp); outlook == upstream.Paused || outlook == upstream.Dead && len(srv.slots) > maxHopeless {
 		return 0, errUnwanted
 	}
-	ctx, cancel := context.WithCancel(a.server.ctx)
-	progress := make(chan struct{}, 1)
-	var watching sync.WaitGroup
-	var gaveUp error
-	watching.Go(func() {
-		gaveUp = s.watch(ctx, a, progress, release)
-		cancel()
-	})
-	asked := time.Now()
-	d, err := a.server.client.Get(ctx, a.search.request)
-	a.took = time.Since(asked)
-	if err == nil {
-		defer d.Close()
-		progress <- struct{}{} // the header; the channel is still empty
-		if err = s.claim(a, d); err == nil {
-			size, err = s.save(progressReader{d, progress}, d.Size, path)
+	ctx, dog := watchdog.Start(srv.ctx, upstream.GiveUp)
+	defer dog.Stop()
+	d, err := s.ask(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { dog.Reset(upstream.GiveUp) }}), a)
+	if err = dog.Explain(err); errors.Is(err, watchdog.ErrStalled) {
+		err = &upstream.OutageError{Err: err}
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer d.Close()
+	if err := s.claim(a, d); err != nil {
+		return 0, err
+	}
+	return s.save(body{dog.Reader(d, upstream.GiveUp, nil), a, time.Since(a.started)}, d.Size, path)
+}
+
+// ask requests the file of an attempt. If the upstream recovers from an outage meanwhile, it may have lost the request. Then ask sends
+// a second one, and returns the first answer. The other request ends with ctx.
+func (s *Service) ask(ctx context.Context, a *attempt) (*upstream.Download, error) {
+	type answer struct {
+		download *upstream.Download
+		err      error
+	}
+	answers := make(chan answer)
+	get := func() {
+		a.server.monitor.Expect()
+		d, err := a.server.client.Get(ctx, a.search.request)
+		select {
+		case answers <- answer{d, err}:
+		case <-ctx.Done():
+			if err == nil {
+				d.Close()
+			}
 		}
 	}
-	cancel()
-	watching.Wait()
-	if gaveUp != nil && err != nil {
-		return size, gaveUp
+	for recovered := a.server.monitor.Recovered(); ; recovered = nil {
+		s.spawn(get)
+		select {
+		case first := <-answers:
+			return first.download, first.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-recovered:
+		}
 	}
-	s.setSilence(a, nil)
-	return size, err
 }
 
 // claim notes that the answer of an attempt has begun. It fails if another upstream was faster.
@@ -157,57 +178,20 @@ func (s *Service) claim(a *attempt, d *upstream.Download) error {
 	return nil
 }
 
-// watch marks an attempt as silent while it makes no progress. Such an attempt releases its slot. watch returns nil when ctx ends,
-// and an error if the caller should give up.
-func (s *Service) watch(ctx context.Context, a *attempt, progress <-chan struct{}, release func()) error {
-	patience := a.server.breaker.Patience()
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
-	var silence error
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-progress:
-			if silence != nil {
-				silence = nil
-				s.setSilence(a, nil)
-			}
-			timer.Reset(patience)
-		case <-timer.C:
-			if silence != nil {
-				return silence
-			}
-			silence = upstream.SilentError(patience)
-			s.recordFailure(ctx, a.server, silence) // first, so that the next request of the debugger waits on no node
-			s.setSilence(a, silence)
-			release()
-			timer.Reset(giveUp)
-		}
-	}
-}
-
-func (s *Service) setSilence(a *attempt, silence error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !errors.Is(a.silence, silence) {
-		a.silence = silence
-		s.notify()
-	}
-}
-
-// A progressReader signals each read of a download. Its errors are outages of the upstream.
-type progressReader struct {
+// A body records the progress of a download. Its errors are outages of the upstream.
+type body struct {
 	io.Reader
-	progress chan<- struct{}
+	attempt *attempt
+	took    time.Duration // until the answer began
 }
 
 // Read implements io.Reader.
-func (r progressReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	select {
-	case r.progress <- struct{}{}:
-	default:
+func (b body) Read(p []byte) (int, error) {
+	b.attempt.reading.Store(new(time.Now()))
+	n, err := b.Reader.Read(p)
+	b.attempt.reading.Store(nil)
+	if n > 0 {
+		b.attempt.server.monitor.Answered(b.took)
 	}
 	if err != nil && err != io.EOF {
 		err = &upstream.OutageError{Err: fmt.Errorf("the download ends early: %w", err)}

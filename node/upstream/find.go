@@ -36,7 +36,7 @@ func (s *Service) Finder(k symid.Key) upstream.Finder {
 		return nil
 	}
 	plain := requestIDOf(upstream.Request{Key: k})
-	return func(checksum string, until time.Time) upstream.Result {
+	return func(checksum string, w upstream.Wait) upstream.Result {
 		r, id := upstream.NewRequest(k, checksum), plain
 		if r.Checksum != "" {
 			id = requestIDOf(r)
@@ -44,7 +44,7 @@ func (s *Service) Finder(k symid.Key) upstream.Finder {
 		if result, ok := s.known(p, id); ok {
 			return result
 		}
-		return s.await(p, r, id, until)
+		return s.await(p, r, id, w)
 	}
 }
 
@@ -65,14 +65,16 @@ func (s *Service) known(p plan, id requestID) (upstream.Result, bool) {
 }
 
 // await polls the home node until the result is final or the time is over. Requests for the same key share their polls.
-func (s *Service) await(p plan, r upstream.Request, id requestID, until time.Time) (result upstream.Result) {
+func (s *Service) await(p plan, r upstream.Request, id requestID, w upstream.Wait) (result upstream.Result) {
 	start := time.Now()
-	ctx, cancel := context.WithDeadline(s.base, until)
+	ctx, cancel := context.WithDeadline(s.base, w.Until)
 	defer cancel()
+	key := string(id[:]) + w.Patience.String()
 	for ctx.Err() == nil {
+		q := peerapi.UpstreamQuery{Request: r, WaitedMS: time.Since(start).Milliseconds(), PatienceMS: w.Patience.Milliseconds()}
 		select {
 		case <-ctx.Done():
-		case poll := <-s.queries.DoChan(string(id[:]), func() (any, error) { return s.poll(p, r, id, start), nil }):
+		case poll := <-s.queries.DoChan(key, func() (any, error) { return s.poll(p, q, id), nil }):
 			if result = poll.Val.(upstream.Result); !result.Pending() {
 				return result
 			}
@@ -82,8 +84,8 @@ func (s *Service) await(p plan, r upstream.Request, id requestID, until time.Tim
 }
 
 // poll asks the home node once, and saves the result.
-func (s *Service) poll(p plan, r upstream.Request, id requestID, start time.Time) upstream.Result {
-	result, home := s.askHome(s.base, p, peerapi.UpstreamQuery{Request: r, WaitedMS: time.Since(start).Milliseconds()})
+func (s *Service) poll(p plan, q peerapi.UpstreamQuery, id requestID) upstream.Result {
+	result, home := s.askHome(s.base, p, q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f := result.File; f != nil {
@@ -109,7 +111,7 @@ func (s *Service) askHome(ctx context.Context, p plan, q peerapi.UpstreamQuery) 
 	}
 	result = peerapi.UpstreamResult{}
 	for _, c := range p.choices {
-		a := upstream.Answer{Upstream: c.server.Name, Outcome: upstream.Failed, Reason: err.Error()}
+		a := upstream.Answer{Upstream: c.server.Name, Outcome: upstream.Failed, Reason: err.Error(), Full: errors.Is(err, catalog.ErrFull)}
 		if c.skip != "" {
 			a = c.skipped()
 		}

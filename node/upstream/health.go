@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
 	"symkeep/node/members"
 )
@@ -19,17 +20,40 @@ const (
 	stateTimeout  = 3 * time.Second
 )
 
-// recordFailure counts a failed request. If that opens the breaker, it opens the breakers of all nodes. Otherwise a debugger would wait
-// once for each home node. If the upstream answers another node, the next probe of that node closes its breaker.
-func (s *Service) recordFailure(ctx context.Context, srv *server, err error) {
-	srv.failures.Add(1)
-	if !srv.breaker.Record(err) {
-		s.quiet.Warn("file not fetched", "upstream", srv.Name, "err", err)
-		s.probeIfDue(srv)
-		return
+const (
+	watchEvery  = 500 * time.Millisecond
+	testTimeout = 20 * time.Second // a request of the API has 30 s
+)
+
+// watch sends the probes and reports that the monitor of an upstream asks for, until the upstream is removed.
+func (s *Service) watch(srv *server) {
+	for wasDown := false; sleep.For(srv.ctx, watchEvery); {
+		if len(srv.slots) > 0 {
+			srv.monitor.Expect()
+		}
+		if srv.monitor.StartProbe() {
+			s.spawn(func() {
+				began := time.Now()
+				srv.monitor.Expect()
+				srv.monitor.EndProbe(began, srv.probe(srv.ctx, upstream.GiveUp))
+			})
+		}
+		if report, ok := srv.monitor.News(); ok {
+			s.tell(srv.ctx, peerapi.UpstreamNotice{Name: srv.Name, From: s.cfg.Self, Report: report})
+		}
+		health, reason := srv.monitor.State()
+		down := health == upstream.HealthDown
+		if down && !wasDown {
+			s.cfg.Logger.Warn("upstream is down", "upstream", srv.Name, "err", reason)
+		} else if wasDown && !down {
+			s.cfg.Logger.Info("upstream answers again", "upstream", srv.Name)
+		}
+		wasDown = down
 	}
-	s.cfg.Logger.Warn("upstream is down", "upstream", srv.Name, "err", err)
-	notice := peerapi.UpstreamNotice{Name: srv.Name, From: s.cfg.Self, Reason: err.Error()}
+}
+
+// tell sends a notice to the other members.
+func (s *Service) tell(ctx context.Context, notice peerapi.UpstreamNotice) {
 	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
 	defer cancel()
 	for range members.Ask(ctx, s.running(), func(ctx context.Context, m catalog.Member) (struct{}, error) {
@@ -41,12 +65,11 @@ func (s *Service) recordFailure(ctx context.Context, srv *server, err error) {
 	}
 }
 
-// NoteDown opens the breaker of an upstream that is down for another member.
+// NoteDown notes that an upstream does not answer another member, or answers again.
 func (s *Service) NoteDown(_ context.Context, n peerapi.UpstreamNotice) error {
 	srv, err := s.named(n.Name)
-	peer := s.cfg.Members.NameOf(n.From)
-	if err == nil && srv.breaker.Record(&upstream.OutageError{Err: fmt.Errorf("%s on node %s", n.Reason, peer), Slow: true}) {
-		s.cfg.Logger.Warn("upstream is down", "upstream", srv.Name, "peer", peer, "err", n.Reason)
+	if err == nil {
+		srv.monitor.Learn(n.Report)
 	}
 	return err
 }
@@ -60,54 +83,57 @@ func (s *Service) named(name string) (*server, error) {
 	return nil, fmt.Errorf("upstream %q: `symkeep upstream list` shows the names: %w", name, catalog.ErrNotFound)
 }
 
-// probeIfDue sends a probe in the background if the breaker wants one.
-func (s *Service) probeIfDue(srv *server) {
-	if srv.breaker.StartProbe() {
-		s.spawn(func() { _ = s.probe(srv.ctx, srv) }) // the breaker has the result
-	}
-}
-
-// probe sends a probe, and gives the result to the breaker.
-func (s *Service) probe(ctx context.Context, srv *server) error {
-	limited, cancel := context.WithTimeout(ctx, upstream.Patience)
+// probe sends a probe, and waits up to a time for its result.
+func (srv *server) probe(ctx context.Context, limit time.Duration) error {
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := srv.client.Probe(limited)
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case err != nil && limited.Err() != nil:
-		err = upstream.SilentError(upstream.Patience)
-	}
-	if opened, closed := srv.breaker.EndProbe(err); opened {
-		s.cfg.Logger.Warn("upstream is down", "upstream", srv.Name, "err", err)
-	} else if closed {
-		s.cfg.Logger.Info("upstream answers again", "upstream", srv.Name)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return &upstream.OutageError{Err: fmt.Errorf("no answer for %v", limit)}
 	}
 	return err
 }
 
-// Probe tests an upstream from this node. The error wraps catalog.ErrNotFound if there is no such upstream.
+// forgetResults makes this node ask an upstream again for the files that it has missed or failed to send.
+func (s *Service) forgetResults(srv *server) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	srv.notes, s.results = bounded[requestID, note]{}, bounded[requestID, savedResult]{}
+}
+
+// checkDisk returns an error if this node is meant to cache files, and its disk is too full.
+func (s *Service) checkDisk() error {
+	if s.cfg.CacheBytes == 0 {
+		return nil
+	}
+	return s.checkRoom()
+}
+
+// Probe tests an upstream from this node, and forgets its misses. The error wraps catalog.ErrNotFound if there is no such upstream.
 func (s *Service) Probe(ctx context.Context, n peerapi.UpstreamNotice) (upstream.Test, error) {
 	srv, err := s.named(n.Name)
 	if err != nil {
 		return upstream.Test{}, err
 	}
+	s.forgetResults(srv)
 	start := time.Now()
-	err = s.probe(ctx, srv)
+	if err = srv.probe(ctx, testTimeout); ctx.Err() == nil {
+		srv.monitor.Record(err)
+	}
 	t := upstream.Test{Node: s.name(), TookMS: time.Since(start).Milliseconds()}
-	if err != nil {
+	if err = cmp.Or(err, s.checkDisk()); err != nil {
 		t.Error = err.Error()
 	}
 	return t, nil
 }
 
-// Test asks an upstream from each running node for a file that does not exist. It takes 15 s at most, and closes the breakers of the
-// nodes that get an answer. The results are sorted by node. The error wraps catalog.ErrNotFound if there is no such upstream.
+// Test asks an upstream from each running node for a file that does not exist. It takes 23 s at most, and the nodes forget the misses
+// of the upstream. The results are sorted by node. The error wraps catalog.ErrNotFound if there is no such upstream.
 func (s *Service) Test(ctx context.Context, name string) (tests []upstream.Test, err error) {
 	if _, err := s.named(name); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, upstream.Patience+stateTimeout)
+	ctx, cancel := context.WithTimeout(ctx, testTimeout+stateTimeout)
 	defer cancel()
 	notice := peerapi.UpstreamNotice{Name: name, From: s.cfg.Self}
 	for a := range members.Ask(ctx, s.running(), func(ctx context.Context, m catalog.Member) (upstream.Test, error) {
@@ -133,9 +159,12 @@ func (s *Service) localStates() []upstream.State {
 	for _, srv := range s.servers() {
 		u := s.cache.Usage(srv.folder)
 		st := upstream.State{Name: srv.Name, Hits: srv.hits.Load(), Misses: srv.misses.Load(), Failures: srv.failures.Load(), Files: u.Files, Bytes: u.Bytes}
-		var cause error
-		if st.Health, cause = srv.breaker.State(); cause != nil {
-			st.Reason, st.Nodes = cause.Error(), []string{s.name()}
+		st.Health, st.Reason = srv.monitor.State()
+		if err := s.checkDisk(); err != nil && st.Reason == "" {
+			st.Health, st.Reason = upstream.HealthFailing, err.Error()
+		}
+		if st.Reason != "" {
+			st.Nodes = []string{s.name()}
 		}
 		states = append(states, st)
 	}

@@ -16,13 +16,12 @@ const (
 	// pollTime is how long a home node waits for a fetch before it answers. It is short, so that callers know the state of the fetch when
 	// their time is over.
 	pollTime = 2 * time.Second
-	// headStart is how long an upstream may take before the next one is asked, too. So the first upstream is preferred, but a slow one
-	// does not delay the files of the others.
-	headStart = 500 * time.Millisecond
 	// saveFor is how long other nodes may use a result at most.
 	saveFor = 5 * time.Minute
 
 	maxAttempts = 4096 // running or waiting, for one upstream
+	maxHopeless = 16   // running, for an upstream that is dead; it may fail only for the files that it lacks, and so for probes
+	maxTrials   = 3    // running; up to here clients give a silent upstream a head start, because only its misses may be slow
 )
 
 // FindAtHome answers a query as the home node of its key. The error wraps catalog.ErrFull if this node has no space for files.
@@ -57,6 +56,7 @@ func (s *Service) find(ctx context.Context, q peerapi.UpstreamQuery, since time.
 		}
 	}
 	search := search{plan: p, request: q.Request, id: requestIDOf(q.Request), since: since, peek: q.Peek}
+	search.patience = time.Duration(q.PatienceMS) * time.Millisecond
 	for {
 		result, changed := s.advance(search)
 		if q.Peek || !result.Pending() || ctx.Err() != nil {
@@ -64,7 +64,7 @@ func (s *Service) find(ctx context.Context, q peerapi.UpstreamQuery, since time.
 		}
 		select {
 		case <-changed:
-		case <-time.After(headStart / 4):
+		case <-time.After(upstream.HeadStart / 4):
 		case <-ctx.Done():
 		}
 	}
@@ -95,6 +95,8 @@ type search struct {
 	id      requestID
 	since   time.Time // failures after this time are results; after earlier ones the upstream is asked again
 	peek    bool
+
+	patience time.Duration // see upstream.Monitor.Outlook
 }
 
 // advance returns the present result of a search, and starts the next attempt if it is due. changed is closed when the result may be
@@ -109,11 +111,12 @@ func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-ch
 	}
 	mayStart := !q.peek && !q.downloading()
 	for _, c := range q.choices {
-		a, validFor := q.answer(c)
-		if a.Outcome == upstream.Unasked && mayStart && s.start(c.server, q) {
-			a.Outcome = upstream.Asking
+		a, validFor, due := q.answer(c)
+		if due && mayStart {
+			s.start(c.server, q)
+			a, validFor, _ = q.answer(c)
 		}
-		if a.Outcome == upstream.Asking && time.Since(c.server.running[q.file].started) < headStart {
+		if a.Outcome == upstream.Asking && time.Since(c.server.running[q.file].started) < upstream.HeadStart {
 			mayStart = false
 		}
 		result.Answers, valid = append(result.Answers, a), min(valid, validFor)
@@ -125,47 +128,55 @@ func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-ch
 // downloading reports whether an upstream that may be asked is sending the file. The caller has locked Service.mu.
 func (p plan) downloading() bool {
 	for _, c := range p.choices {
-		if a := c.server.running[p.file]; c.skip == "" && a != nil && a.download != nil && a.silence == nil {
+		if a := c.server.running[p.file]; c.skip == "" && a != nil && a.receiving() {
 			return true
 		}
 	}
 	return false
 }
 
-// answer returns what is known of one upstream, and how long that stays true. The caller has locked Service.mu.
-func (q search) answer(c choice) (upstream.Answer, time.Duration) {
+// answer returns what is known of one upstream, how long that stays true, and whether an attempt is due. The caller has locked
+// Service.mu.
+func (q search) answer(c choice) (a upstream.Answer, validFor time.Duration, due bool) {
 	srv := c.server
 	if c.skip == "" && srv.NeedsChecksum && q.request.Checksum == "" {
 		c.skip = upstream.SkipChecksum
 	}
 	if c.skip != "" {
-		return c.skipped(), saveFor
+		return c.skipped(), saveFor, false
 	}
-	a := upstream.Answer{Upstream: srv.Name, Outcome: upstream.Unasked}
+	a = upstream.Answer{Upstream: srv.Name, Outcome: upstream.Unasked}
 	running := srv.running[q.file]
 	n, noted := srv.notes.get(q.id)
-	health, cause := srv.breaker.State()
+	outlook, reason := srv.monitor.Outlook(q.patience)
 	switch {
 	case noted && n.outcome == upstream.Missed && time.Until(n.until) > 0:
-		a.Outcome = upstream.Missed
-		return a, time.Until(n.until)
-	case running != nil && running.silence != nil:
-		a.Outcome, a.Reason = upstream.Down, running.silence.Error()
-	case running != nil && running.download != nil:
+		a.Outcome, validFor = upstream.Missed, time.Until(n.until)
+	case running != nil && running.receiving() && outlook == upstream.Answering:
 		a.Outcome = upstream.Downloading
 		if srv.Redirect {
 			a.Redirect, a.Cabinet = running.download.URL, running.download.Cabinet
 		}
-	case health == upstream.HealthDown:
-		a.Outcome, a.Reason = upstream.Down, cause.Error()
-	case running != nil:
+	case running != nil && (outlook == upstream.Answering || running.onTrial()):
 		a.Outcome = upstream.Asking
+	case running != nil:
+		a.Outcome, a.Reason, a.Continues = upstream.Down, reason, outlook == upstream.Silent
 	case noted && n.outcome != upstream.Missed && !n.until.Before(q.since):
-		a.Outcome, a.Reason = n.outcome, n.reason
+		a.Outcome, a.Reason, a.Full = n.outcome, n.reason, n.full
+	case outlook != upstream.Answering:
+		a.Outcome, a.Reason = upstream.Down, reason
+		due = outlook == upstream.Silent && len(srv.running) < maxAttempts || outlook == upstream.Dead && len(srv.running) < maxHopeless
 	case len(srv.running) >= maxAttempts:
 		a.Outcome, a.Reason = upstream.Failed, fmt.Sprintf("%d other files are being fetched", maxAttempts)
+	default:
+		due = true
 	}
-	return a, 0
+	return a, validFor, due
+}
+
+// onTrial reports whether clients wait for an attempt, although its upstream seems to be down. The caller has locked Service.mu.
+func (a *attempt) onTrial() bool {
+	return len(a.server.running) <= maxTrials && time.Since(a.started) < upstream.HeadStart
 }
 
 // notify wakes all searches. The caller has locked s.mu.

@@ -7,7 +7,7 @@ import (
 )
 
 var (
-	upDesc       = prometheus.NewDesc("symkeep_upstream_up", "0 while this node does not ask the upstream because it is down, else 1.", []string{"upstream"}, nil)
+	upDesc       = prometheus.NewDesc("symkeep_upstream_up", "0 while the upstream does not answer this node, else 1.", []string{"upstream"}, nil)
 	requestsDesc = prometheus.NewDesc("symkeep_upstream_requests_total", "Files that this node has requested from the upstream, by result: hit, miss or failure.", []string{"upstream", "result"}, nil)
 	filesDesc    = prometheus.NewDesc("symkeep_upstream_cache_files", "Files from the upstream in the cache of this node.", []string{"upstream"}, nil)
 	bytesDesc    = prometheus.NewDesc("symkeep_upstream_cache_bytes", "Packed bytes from the upstream in the cache of this node.", []string{"upstream"}, nil)

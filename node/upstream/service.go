@@ -76,7 +76,7 @@ type server struct {
 	catalog.Upstream
 	folder  string // in the cache
 	client  *upstream.Client
-	breaker upstream.Breaker
+	monitor upstream.Monitor
 	slots   chan struct{} // one for each request
 
 	ctx    context.Context // ends when the upstream is removed
@@ -104,14 +104,12 @@ func Open(cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// Run probes the upstreams that are down, and deletes the files of removed upstreams. When ctx ends, it cancels all fetches and waits
-// for them.
+// Run deletes the files of removed upstreams. When ctx ends, it cancels all fetches and probes, and waits for them.
 func (s *Service) Run(ctx context.Context) error {
 	for sleep.For(ctx, time.Second) {
 		var folders []string
 		for _, srv := range s.servers() {
 			folders = append(folders, srv.folder)
-			s.probeIfDue(srv)
 		}
 		if err := s.cache.keepOnly(folders); err != nil {
 			s.quiet.Warn("files of a removed upstream not deleted", "err", err)
@@ -164,11 +162,12 @@ func (s *Service) servers() []*server {
 }
 
 func (s *Service) newServer(u catalog.Upstream) *server {
-	srv := &server{
-		Upstream: u, folder: folderOf(u), client: upstream.NewClient(u, s.cfg.Environment),
-		slots: make(chan struct{}, upstream.MaxRequests), running: map[fileID]*attempt{},
-	}
+	srv := &server{Upstream: u, folder: folderOf(u), slots: make(chan struct{}, upstream.MaxRequests), running: map[fileID]*attempt{}}
+	env := s.cfg.Environment
+	env.Answered = srv.monitor.Answered
+	srv.client = upstream.NewClient(u, env)
 	srv.ctx, srv.remove = context.WithCancel(s.base)
+	s.spawn(func() { s.watch(srv) })
 	return srv
 }
 

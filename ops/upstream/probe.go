@@ -1,14 +1,18 @@
 package upstream
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/sleep"
+	"symkeep/internal/upstream"
 	"symkeep/ops"
 )
 
@@ -19,7 +23,7 @@ func testCommand(env ops.Env) *cobra.Command {
 		Short: "check that every node reaches the upstreams, and that a file arrives",
 		Long: "Every running node asks the upstream for a file that does not exist, and expects a miss. This\n" +
 			"tests the address, the proxy, the certificate and the secret. Without a NAME, the nodes ask all\n" +
-			"upstreams.\n\n" +
+			"upstreams. They also forget the misses of these upstreams.\n\n" +
 			"KEY is a path that a debugger requests, or a build id. The cluster then handles it like the\n" +
 			"request of a debugger, so it may ask other upstreams too, and sends no private name.\n\n" +
 			"The exit status is 1 if a node cannot use an upstream, or if debuggers do not get the file.",
@@ -29,6 +33,9 @@ func testCommand(env ops.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = append(args, "", "")
 			answer, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).TestUpstreams, api.TestUpstreamsRequest{Name: args[0], Key: args[1]})
+			if err == nil {
+				err = awaitFile(cmd.Context(), &r.Servers, &answer, env.Stderr)
+			}
 			if err != nil {
 				return err
 			}
@@ -41,6 +48,24 @@ func testCommand(env ops.Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	return c
+}
+
+// awaitFile waits until the fetch of a test has ended, and updates the answer.
+func awaitFile(ctx context.Context, servers *ops.Servers, answer *api.UpstreamTests, progress io.Writer) (err error) {
+	running := func() bool {
+		r := upstream.Result{Answers: answer.File.Upstreams}
+		return r.Pending() || r.Continues()
+	}
+	if answer.File == nil || !running() || slices.ContainsFunc(answer.Upstreams, api.UpstreamTest.Failed) {
+		return nil
+	}
+	fmt.Fprintln(progress, "waiting for the file, because the upstream is slow")
+	for query := (api.FindQuery{Q: answer.File.Query}); err == nil && running(); {
+		sleep.For(ctx, time.Second) // after an interrupt, the request fails at once
+		*answer.File, err = ops.Send(ctx, servers, (*api.Client).Find, query)
+	}
+	answer.Passed = answer.File.IsServed()
+	return err
 }
 
 func writeTests(w io.Writer, answer api.UpstreamTests) error {

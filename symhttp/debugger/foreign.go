@@ -2,19 +2,16 @@ package debugger
 
 import (
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
-	"symkeep/symhttp"
 )
 
 // Upstreams has the files that the cluster fetches from other symbol servers.
@@ -63,7 +60,11 @@ func (d *Handler) lacksDebugFile(id symid.BuildID) bool {
 
 // serveForeign answers a request for which no package has a file. The request arrived at start.
 func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders []upstream.Finder, start time.Time) lookupResult {
-	if result, ok := d.tryFinders(rc, l, finders, start); ok {
+	if len(finders) == 0 {
+		return missed(rc)
+	}
+	r := newForeignRequest(rc, l, start)
+	if result, ok := d.tryFinders(&r, finders); ok {
 		return result
 	}
 	return missed(rc)
@@ -78,18 +79,20 @@ func (d *Handler) serveBetter(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog
 	if k, _ := upstream.KeyOf(l); !validate.LacksDWARF(k, c.Rank) {
 		return 0, false
 	}
-	return d.tryFinders(rc, l, d.finders(l), time.Now())
+	r := newForeignRequest(rc, l, time.Now())
+	r.fallback = true
+	return d.tryFinders(&r, d.finders(l))
 }
 
 // tryFinders answers a request with the first file that a finder has. It reports whether it has answered.
-func (d *Handler) tryFinders(rc *fasthttp.RequestCtx, l symid.Lookup, finders []upstream.Finder, start time.Time) (lookupResult, bool) {
+func (d *Handler) tryFinders(r *foreignRequest, finders []upstream.Finder) (lookupResult, bool) {
 	for _, find := range finders {
-		result, err := d.tryForeign(rc, l, find, start)
+		result, err := d.tryForeign(r, find)
 		for _, pause := range foreignPauses {
-			if err == nil || isMiss(err) || time.Since(start) > upstream.Wait || !sleep.For(d.base, pause) {
+			if err == nil || isMiss(err) || time.Since(r.start) > r.waiter.Hold(r.redirected) || !sleep.For(d.base, pause) {
 				break
 			}
-			result, err = d.tryForeign(rc, l, find, start)
+			result, err = d.tryForeign(r, find)
 		}
 		if err == nil {
 			return result, true
@@ -102,13 +105,10 @@ func (d *Handler) tryFinders(rc *fasthttp.RequestCtx, l symid.Lookup, finders []
 }
 
 // tryForeign answers a request with the file of a finder, unless it returns an error.
-func (d *Handler) tryForeign(rc *fasthttp.RequestCtx, l symid.Lookup, find upstream.Finder, start time.Time) (lookupResult, error) {
-	found := find(header(rc, "SymbolChecksum"), start.Add(upstream.Wait))
+func (d *Handler) tryForeign(q *foreignRequest, find upstream.Finder) (lookupResult, error) {
+	rc, l, found := q.rc, q.lookup, d.await(q, find)
 	if found.File == nil {
-		if down := found.With(upstream.Down); down != nil {
-			rc.Response.Header.Set(api.HeaderUpstreamDown, down.Upstream)
-		}
-		return stillDownloading(rc, l, found.With(upstream.Downloading))
+		return q.answerWithoutFile(found)
 	}
 	r := representation{file: catalog.Candidate{Name: upstream.FileName(l.Keys[0]), Digest: found.File.Digest}, fetched: found.File.Fetched}
 	until := time.Now().Add(d.reachTimeout)
@@ -123,22 +123,4 @@ func (d *Handler) tryForeign(rc *fasthttp.RequestCtx, l symid.Lookup, find upstr
 	}
 	defer r.Close()
 	return d.respond(rc, l, r, until)
-}
-
-// stillDownloading answers a request whose file did not arrive in time, if there is a better answer than 404. download is nil if no
-// upstream is sending the file.
-func stillDownloading(rc *fasthttp.RequestCtx, l symid.Lookup, download *upstream.Answer) (lookupResult, error) {
-	if download == nil {
-		return 0, errMiss
-	}
-	if download.Redirect != "" && download.Cabinet == l.Packed && l.Section == "" {
-		symhttp.Empty(rc, http.StatusFound)
-		rc.Response.Header.Set("Location", download.Redirect)
-		return statusOf(http.StatusFound), nil
-	}
-	if _, ok := elfutils(string(rc.Request.Header.UserAgent())); ok { // it retries after a reset, but remembers a 404 for ten minutes
-		symhttp.Reset(rc)
-		return resultUnreached, nil
-	}
-	return 0, errMiss
 }

@@ -6,7 +6,8 @@
 // A debugger gets one of three answers: the file (200, 206, 304), a miss that is certain (404), or a reset connection. In addition
 // there are the statuses 302, 405, 406, 412 and 416, if the request asks for them. Other statuses are not allowed, because some
 // clients remember a 401, 429 or 5xx like a miss, or stop asking this server. They repeat a request after a reset. Only a debugger
-// that needs a token and does not remember a 401 gets this status: see access.go.
+// that needs a token and does not remember a 401 gets this status: see access.go. If an upstream is still sending the file, the answer
+// depends on the client: see foreign_wait.go.
 //
 // All types are safe for concurrent use.
 package debugger
@@ -17,6 +18,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -84,6 +86,7 @@ type Handler struct {
 	store    *deliver.Store
 	foreign  *deliver.Store // for files from upstreams; its memory is separate, so that they cannot delay the files of packages
 	resolved *resolved
+	waiting  atomic.Int32 // requests that have waited for an upstream longer than firstHold
 
 	counts    lookupCounts
 	sentBytes prometheus.Counter

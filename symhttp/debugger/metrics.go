@@ -36,9 +36,10 @@ const (
 	resultRefused
 	resultUnanswered
 	resultUnreached
+	resultPending
 )
 
-var lookupResults = [...]string{"hit", "miss", "partial", "not_modified", "not_acceptable", "refused", "unanswered", "unreached"}
+var lookupResults = [...]string{"hit", "miss", "partial", "not_modified", "not_acceptable", "refused", "unanswered", "unreached", "pending"}
 
 // lookupLimits are the upper bounds of the buckets of a lookupCount.
 var lookupLimits = [...]time.Duration{

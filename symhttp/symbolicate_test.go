@@ -18,7 +18,7 @@ import (
 
 // Stacks returns one empty stack for each thread.
 func (w *world) Stacks(_ context.Context, c *api.Crash) (api.Stacks, error) {
-	return api.Stacks{ThreadCount: len(c.Threads)}, w.called("stacks %s %s %d, %d bytes", c.Product, c.Version, c.Context, c.StackBytes())
+	return api.Stacks{ThreadCount: len(c.Threads), Notes: c.Notes}, w.called("stacks %s %s %d, %d bytes", c.Product, c.Version, c.Context, c.StackBytes())
 }
 
 // FileCrash finds a crash, a damaged crash and keys in a file that has these words.

@@ -32,6 +32,31 @@ func (c *Crash) StackBytes() (n int) {
 	return n
 }
 
+// MemoryBytes estimates the memory that a crash occupies.
+func (c *Crash) MemoryBytes() int {
+	const record, entry = 256, 64 // a module, thread or frame; a key, rule or register
+	n := c.StackBytes() + len(c.Info.Type) + len(c.Notes)*longest(c.Notes...)
+	for _, m := range c.Modules {
+		n += record + len(m.Name) + len(m.Problem)
+		for _, k := range m.Keys {
+			n += entry + len(k.Q)
+		}
+		for _, r := range m.Rules {
+			n += entry + len(r.Rule)
+		}
+	}
+	for _, t := range c.Threads {
+		n += record + len(t.Name) + len(t.Incomplete)
+		for name := range t.Registers {
+			n += entry + len(name)
+		}
+		for _, f := range t.Frames {
+			n += record + len(f.Symbol) + len(f.Function) + len(f.File) + len(f.Text) + len(f.Guess)
+		}
+	}
+	return n
+}
+
 // RuleCount returns the number of the rules of all modules.
 func (c *Crash) RuleCount() (n int) {
 	for _, m := range c.Modules {

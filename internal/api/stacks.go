@@ -103,6 +103,8 @@ type StackModule struct {
 	DebugID        string `json:"debug_id,omitempty"`
 	LoadedSymbols  bool   `json:"loaded_symbols"`
 	MissingSymbols bool   `json:"missing_symbols"`
+	// Pending says that the node still downloads or indexes a file of the module, so its symbols are only missing in this answer.
+	Pending bool `json:"pending,omitempty"`
 	// MissingRules says that a frame of a dump is in the module, and that its caller may be a guess because the image is missing.
 	MissingRules bool `json:"missing_rules,omitempty"`
 	// Why says which files of the module are missing, and why, as `symkeep find` does. It is nil if none is missing.

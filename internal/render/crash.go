@@ -48,6 +48,7 @@ type Gap struct {
 	Lookup
 	Vendor      bool     // part of the system or a runtime, so nobody is expected to push it
 	HasSymbols  bool     // its frames have names, but lines, unwind rules or some names are missing
+	Pending     bool     // the node still downloads or indexes the file
 	UnknownName bool     // the crash has no id of this own module, and no package has a file with its name
 	Builds      []string // such as "app 1.2.3, package 01JD3Z...", if the crash has no id of the module
 }
@@ -250,7 +251,7 @@ func gaps(modules []api.StackModule) []Gap {
 		if m.Why == nil {
 			continue
 		}
-		g := Gap{Lookup: Lookup{Name: m.Filename, Problem: m.Why.Problem}, Vendor: m.Why.System || m.Why.Vendor, HasSymbols: m.LoadedSymbols}
+		g := Gap{Lookup: Lookup{Name: m.Filename, Problem: m.Why.Problem}, Vendor: m.Why.System || m.Why.Vendor, HasSymbols: m.LoadedSymbols, Pending: m.Pending}
 		g.UnknownName = !g.Vendor && strings.HasSuffix(g.Problem, api.NoFileOfName)
 		if g.Problem == "" {
 			g.Role, g.Key = decisive(m.Why)
@@ -270,6 +271,8 @@ func gaps(modules []api.StackModule) []Gap {
 // Effect says how the missing file affects the stacks.
 func (g Gap) Effect() string {
 	switch {
+	case g.Pending:
+		return "symbols pending"
 	case !g.HasSymbols:
 		return "no symbols"
 	case g.Problem != "":

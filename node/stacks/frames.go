@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/unwind"
+	"symkeep/internal/sys/admission"
 )
 
 const (
@@ -63,7 +64,8 @@ func (j *job) calls(ctx context.Context, threads []int) ([][]call, error) {
 		part.Threads = append(part.Threads, j.crash.Threads[i])
 	}
 	walked, err := unwind.Walk(ctx, &part, func(i int) (unwind.Module, error) {
-		return j.open(ctx, i).unwinding(ctx), nil
+		m, err := j.open(ctx, i)
+		return m.unwinding(ctx), err
 	})
 	if err != nil {
 		return nil, err
@@ -106,6 +108,7 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		}
 		f.Frame, j.framesLeft, j.bytesLeft = i, j.framesLeft-1, j.bytesLeft-size
 		s.Frames = append(s.Frames, f)
+		admission.Grow(ctx, frameBytes+size)
 		if c.Module >= 0 && j.crash.Context > 0 {
 			j.excerpts.add(j.modules[c.Module].files, &s.Frames[i])
 		}
@@ -156,7 +159,10 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	if c.Module < 0 {
 		return f, nil
 	}
-	m := j.open(ctx, c.Module)
+	m, err := j.open(ctx, c.Module)
+	if err != nil {
+		return f, err
+	}
 	f.Module, m.reached = m.Name, true
 	if m.files != nil {
 		f.Guess = cmp.Or(f.Guess, m.guess)

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -14,10 +15,11 @@ import (
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/admission"
 )
 
-// parallelOpens is the number of modules that one request opens at the same time.
-const parallelOpens = 8
+// parallelOpens is the number of modules that one request opens at the same time. Most of that time is a wait for upstreams.
+const parallelOpens = 32
 
 // A module is a module of the crash, and what the request has found out about it.
 type module struct {
@@ -35,7 +37,7 @@ type module struct {
 }
 
 // openFirstModules opens the modules that are known to have a frame before any stack is unwound.
-func (j *job) openFirstModules(ctx context.Context) {
+func (j *job) openFirstModules(ctx context.Context) error {
 	wanted, counters := map[int]bool{}, []api.Hex{}
 	arch := cfi.ArchOf(j.crash.System.CPU)
 	for _, t := range j.crash.Threads {
@@ -52,26 +54,33 @@ func (j *job) openFirstModules(ctx context.Context) {
 	for i, m := range j.crash.Modules {
 		at, _ := slices.BinarySearch(counters, m.Base)
 		if wanted[i] || at < len(counters) && counters[at]-m.Base < m.Size {
-			g.Go(func() error { j.open(ctx, i); return nil })
+			g.Go(func() error { j.load(ctx, i); return nil })
 		}
 	}
-	_ = g.Wait()
+	return g.Wait()
 }
 
-// open returns a module with its files. Several goroutines may call it for different modules.
-func (j *job) open(ctx context.Context, index int) *module {
+// open returns a module with its files. The request has no slot while it waits for them.
+func (j *job) open(ctx context.Context, index int) (*module, error) {
 	m := &j.modules[index]
 	if m.opened {
-		return m
+		return m, nil
 	}
+	return m, admission.Wait(ctx, func() error { j.load(ctx, index); return nil })
+}
+
+// load opens the files of a module, or records why it cannot. Several goroutines may call it for different modules.
+func (j *job) load(ctx context.Context, index int) {
+	m := &j.modules[index]
 	m.opened = true
-	ctx, cancel := context.WithDeadline(ctx, j.openUntil)
+	left := time.Until(j.openUntil)
+	until := time.Now().Add(min(max(left, lateOpen), left+lateOpens))
+	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	if err := j.openFiles(ctx, index); err != nil {
 		m.unavailable, m.Problem = true, strings.TrimSuffix(catalog.Text(err), ": "+catalog.ErrUnavailable.Error())
-		m.pending = ctx.Err() != nil
+		m.pending = !time.Now().Before(until)
 	}
-	return m
 }
 
 func (j *job) openFiles(ctx context.Context, index int) error {
@@ -110,6 +119,7 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 		found := m.files != nil && m.files.Found()
 		all[i] = api.StackModule{Filename: m.Name, Base: m.Base, End: m.Base + m.Size, LoadedSymbols: m.reached && found, MissingSymbols: m.reached && !found}
 		all[i].MissingRules = m.lacksRules && len(m.Rules) == 0
+		all[i].Pending = m.pending
 		addIDs(&all[i], m.Keys)
 		if m.unavailable {
 			behind = cmp.Or(behind, m.Name+": "+m.Problem)
@@ -119,7 +129,11 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 			asked.Add(m.CrashModule)
 		}
 	}
-	report, err := asked.Report(func(queries []api.FindQuery) ([]api.FindResponse, error) { return j.Find(ctx, queries) })
+	var report api.FileReport
+	err = admission.Wait(ctx, func() (err error) { // Find may ask other nodes
+		report, err = asked.Report(func(queries []api.FindQuery) ([]api.FindResponse, error) { return j.Find(ctx, queries) })
+		return err
+	})
 	if err != nil {
 		return nil, "", err
 	}

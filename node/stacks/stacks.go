@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile/cfi"
+	"symkeep/internal/sys/admission"
 	"symkeep/raftfsm/view"
 )
 
@@ -59,7 +60,16 @@ type Service struct {
 // Time limits of a request. Proxies drop connections that are silent for a minute.
 const (
 	openTime    = 40 * time.Second // modules that are not open by then have no symbols in this answer
+	lateOpen    = time.Second      // for a module whose turn comes after that, because its index may be ready
+	lateOpens   = 8 * time.Second  // for all such modules
 	requestTime = 55 * time.Second
+)
+
+// Estimates of the memory that a request needs while it waits, in addition to its crash.
+const (
+	moduleBytes  = 1 << 10
+	openingBytes = 16 << 10 // a goroutine that opens a module
+	frameBytes   = 256      // in addition to the size of its JSON
 )
 
 // A job is the work for one crash.
@@ -94,7 +104,10 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		j.modules = append(j.modules, module{CrashModule: m})
 	}
 	defer j.closeModules()
-	j.openFirstModules(ctx)
+	admission.Grow(ctx, len(j.modules)*moduleBytes+min(len(j.modules), parallelOpens)*openingBytes)
+	if err := admission.Wait(ctx, func() error { return j.openFirstModules(ctx) }); err != nil {
+		return api.Stacks{}, err
+	}
 
 	threads, err := j.threads(ctx)
 	if err != nil {

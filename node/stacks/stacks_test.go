@@ -1,6 +1,7 @@
 package stacks_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -17,6 +18,7 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/render"
 	"symkeep/internal/symfile/cfi"
+	"symkeep/internal/sys/admission"
 	"symkeep/node/stacks"
 )
 
@@ -64,13 +66,14 @@ type cluster struct {
 	modules map[string]*module
 	files   files
 	behind  string
+	limiter *admission.Limiter // may be nil
 }
 
 func (c cluster) stacks(t *testing.T, crash api.Crash) (api.Stacks, error) {
 	var mu sync.Mutex
 	s := stacks.Service{Catalog: c.files, Behind: func(context.Context) string { return c.behind }}
 	s.Open = func(ctx context.Context, keys []api.ModuleKey) (stacks.Module, error) {
-		if strings.HasPrefix(keys[0].Q, "endless.") {
+		if strings.HasPrefix(keys[0].Q, "endless.") || ctx.Err() != nil {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
@@ -92,7 +95,12 @@ func (c cluster) stacks(t *testing.T, crash api.Crash) (api.Stacks, error) {
 		}
 		return answers, nil
 	}
-	out, err := s.Stacks(t.Context(), &crash)
+	ctx, ticket := cmp.Or(c.limiter, admission.New(catalog.ErrUnavailable)).Begin(t.Context())
+	defer ticket.Release()
+	if err := ticket.Compute(true); err != nil {
+		return api.Stacks{}, err
+	}
+	out, err := s.Stacks(ctx, &crash)
 	for name, m := range c.modules {
 		if m.opens != m.closes {
 			t.Errorf("%s was opened %d times, and closed %d times", name, m.opens, m.closes)
@@ -137,6 +145,31 @@ func TestPendingIndex(t *testing.T) {
 		if err != nil || !s.Pending || !strings.HasPrefix(s.Behind, "endless: ") || s.Threads[0].Frames[0].Function != "main" {
 			t.Errorf("Stacks = %+v, %v, want main, and a pending module", s, err)
 		}
+	})
+}
+
+// TestWaitingCrashes expects that modules which wait for an upstream block neither other crashes nor the other modules of their crash.
+func TestWaitingCrashes(t *testing.T) {
+	listed := crashWith(append(slices.Repeat([]string{"endless"}, 100), "app")...)
+	listed.Threads = make([]api.CrashThread, 1)
+	for i := range slices.Backward(listed.Modules) {
+		listed.Threads[0].Frames = append(listed.Threads[0].Frames, api.CrashFrame{Module: i, Offset: 0x120})
+	}
+	dump := crashWith("endless", "app") // only the walk leads to the first module
+	dump.Threads = []api.CrashThread{{Registers: map[string]api.Hex{"rip": 0x200120, "rsp": 0x8000}, StackAt: 0x8000,
+		Stack: slices.Repeat([]byte{0x20, 1, 0x10, 0, 0, 0, 0, 0}, 8)}}
+	synctest.Test(t, func(t *testing.T) {
+		limiter := admission.New(catalog.ErrUnavailable)
+		var all sync.WaitGroup
+		for _, crash := range slices.Repeat([]api.Crash{listed, dump}, admission.LargeSlots+1) {
+			all.Go(func() {
+				s, err := cluster{modules: map[string]*module{"app": {function: "main"}}, limiter: limiter}.stacks(t, crash)
+				if err != nil || s.Threads[0].Frames[0].Function != "main" || !s.Modules[0].Pending || !strings.HasPrefix(gaps(s)[0], "endless: symbols pending") {
+					t.Errorf("Stacks with %d modules: %v, gaps %q, want main, and a pending module", len(crash.Modules), err, gaps(s))
+				}
+			})
+		}
+		all.Wait()
 	})
 }
 

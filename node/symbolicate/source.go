@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/admission"
 )
 
 // maxSource is the size of the largest source file that Source returns, in bytes.
@@ -20,7 +21,11 @@ const maxSource = 16 << 20
 // Source returns a source file by the path that Lookup has given. Text in UTF-16 is converted to UTF-8. The error wraps
 // catalog.ErrNotFound if the cluster does not have the file or it is too large, and otherwise catalog.ErrUnavailable.
 func (m *Module) Source(ctx context.Context, path string) ([]byte, error) {
-	f, err := m.findSource(ctx, symid.CleanSource(path))
+	var f file
+	err := admission.Wait(ctx, func() (err error) {
+		f, err = m.findSource(ctx, symid.CleanSource(path))
+		return err
+	})
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil, fmt.Errorf("source file %.200q: no package of this module has it: push with --sources: %w", path, catalog.ErrNotFound)
 	}

@@ -9,14 +9,13 @@ import (
 	"io"
 	"net/http"
 	"reflect"
-	"time"
-
-	"golang.org/x/sync/semaphore"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
+	"symkeep/symhttp/internal/admitted"
 	"symkeep/symhttp/openapi"
 )
 
@@ -32,18 +31,10 @@ type CrashReader interface {
 	FileCrash(ctx context.Context, f api.CrashFile, body io.Reader) (dumps.Content, error)
 }
 
-// Limits of the requests that run at the same time. A request weighs as much as its crash has bytes.
+// A frame of a few bytes needs about a kilobyte of memory until the answer is encoded, so a crash with many frames needs a large slot.
 const (
-	crashesWeight  = 2 * api.MaxCrashBody
-	minCrashWeight = crashesWeight / 16
-	crashWait      = 30 * time.Second
-)
-
-// A frame of a few bytes needs about a kilobyte of memory until the answer is sent. So few crashes with many frames run at a time.
-const (
-	manyFrames     = 8192
-	maxLargeStacks = 2
-	bytesPerFrame  = 128 // of stack memory, as an estimate
+	manyFrames    = 8192
+	bytesPerFrame = 128 // of stack memory, as an estimate
 )
 
 var errBusy = fmt.Errorf("this node is busy with other crashes: try another node, or try again later: %w", catalog.ErrUnavailable)
@@ -54,13 +45,11 @@ const maxCrashElements = api.MaxCrashFrames + api.MaxCrashThreads + 5*api.MaxCra
 
 // Symbolicate returns the routes of /api/v1/symbolicate. The last two arguments are those of Find.
 func Symbolicate(node Symbolicator, uploaded CrashReader, explainer Explainer, served ServedFiles) symhttp.Group {
-	h := &crashes{
-		node: node, uploaded: uploaded, finder: finder{node: explainer, served: served},
-		running: semaphore.NewWeighted(crashesWeight), large: semaphore.NewWeighted(maxLargeStacks),
-	}
-	extracted := symhttp.Draining(symhttp.Content(h.symbolicate, earlyCrash))
+	h := &crashes{node: node, uploaded: uploaded, finder: finder{node: explainer, served: served}}
+	limiter := admission.New(errBusy)
+	extracted := crashHandler(limiter, h.symbolicate, earlyCrash)
 	extracted.Request = reflect.TypeFor[api.Crash]()
-	file := symhttp.Draining(symhttp.Content(h.symbolicateFile, earlyCrashFile, crashFileParams...))
+	file := crashHandler(limiter, h.symbolicateFile, earlyCrashFile, crashFileParams...)
 	return group(
 		symhttp.Post("/api/v1/symbolicate", reader, symhttp.AuditRefusal, extracted, "show the stacks of a crash with functions, files and lines"),
 		symhttp.Post("/api/v1/symbolicate/file", reader, symhttp.AuditRefusal, file, "show this for a dump or a crash as text"),
@@ -71,44 +60,48 @@ type crashes struct {
 	node     Symbolicator
 	uploaded CrashReader
 	finder   finder
-	running  *semaphore.Weighted
-	large    *semaphore.Weighted // crashes with many frames
 }
 
-func (h *crashes) symbolicate(rq *symhttp.Request) (api.Stacks, error) {
+// crashHandler is symhttp.Content for an f that needs a ticket.
+func crashHandler[T any](l *admission.Limiter, f func(context.Context, *symhttp.Request, *admission.Ticket) (T, error),
+	early func(*symhttp.Request) (bool, error), params ...openapi.Param) symhttp.Handler {
+	handle := func(rq *symhttp.Request) error {
+		return admitted.Answer(rq.Context(), rq, l, func(ctx context.Context, t *admission.Ticket) error {
+			answer, err := f(ctx, rq, t)
+			if err == nil {
+				rq.Reply(answer)
+			}
+			return err
+		})
+	}
+	call := openapi.Call{Request: openapi.Content, Answer: reflect.TypeFor[T](), Params: params}
+	return symhttp.Draining(symhttp.Handler{Handle: handle, Early: early, Call: call})
+}
+
+func (h *crashes) symbolicate(ctx context.Context, rq *symhttp.Request, t *admission.Ticket) (api.Stacks, error) {
 	if _, err := earlyCrash(rq); err != nil {
 		return api.Stacks{}, err
 	}
-	ctx, size := rq.Context(), max(-1, int64(rq.Request.Header.ContentLength()))
-	release, err := h.admit(ctx, size)
+	body, err := admitted.ReadBody(rq, t, api.MaxCrashBody)
 	if err != nil {
 		return api.Stacks{}, err
-	}
-	defer release()
-	body, err := symhttp.ReceiveUnlimited(rq, size, func(r io.Reader) ([]byte, error) { return io.ReadAll(io.LimitReader(r, api.MaxCrashBody+1)) })
-	if err != nil {
-		return api.Stacks{}, symhttp.Refuse(http.StatusBadRequest, "body is incomplete: %v", err)
 	}
 	crash, err := decodeCrash(body)
 	if err != nil {
 		return api.Stacks{}, err
 	}
-	return h.stacks(ctx, rq, crash)
+	return h.stacks(ctx, t, crash)
 }
 
-// stacks computes the stacks of a crash. If it has many frames, it first waits until other large answers are sent.
-func (h *crashes) stacks(ctx context.Context, rq *symhttp.Request, crash *api.Crash) (api.Stacks, error) {
+// stacks computes the stacks of a crash as soon as the request has a slot of the right size.
+func (h *crashes) stacks(ctx context.Context, ticket *admission.Ticket, crash *api.Crash) (api.Stacks, error) {
 	frames := 0
 	for _, t := range crash.Threads {
 		frames += min(1+len(t.Frames)+(len(t.Stack)+len(t.Interrupted))/bytesPerFrame, api.MaxThreadFrames)
 	}
-	if frames > manyFrames {
-		wait, cancel := context.WithTimeout(ctx, crashWait)
-		defer cancel()
-		if h.large.Acquire(wait, 1) != nil {
-			return api.Stacks{}, errBusy
-		}
-		rq.AfterAnswer(func() { h.large.Release(1) })
+	ticket.Bytes = crash.MemoryBytes()
+	if err := ticket.Compute(frames > manyFrames || ticket.Bytes > admission.LargeBody); err != nil {
+		return api.Stacks{}, err
 	}
 	return h.node.Stacks(ctx, crash)
 }
@@ -123,23 +116,9 @@ func earlyCrash(rq *symhttp.Request) (answered bool, err error) {
 
 const fileAdvice = "send a dump or a crash as text to /api/v1/symbolicate/file, with `curl --data-binary @FILE`"
 
-// admit waits until the node has room for a crash of size bytes, or of unknown size if that is -1.
-func (h *crashes) admit(ctx context.Context, size int64) (release func(), err error) {
-	weight := min(max(size, minCrashWeight), api.MaxCrashBody)
-	if size < 0 {
-		weight = api.MaxCrashBody
-	}
-	ctx, cancel := context.WithTimeout(ctx, crashWait)
-	defer cancel()
-	if h.running.Acquire(ctx, weight) != nil {
-		return nil, errBusy
-	}
-	return func() { h.running.Release(weight) }, nil
-}
-
 func decodeCrash(body []byte) (*api.Crash, error) {
-	if len(body) > api.MaxCrashBody || countElements(body) > maxCrashElements {
-		return nil, symhttp.Refuse(http.StatusRequestEntityTooLarge, "body has more than %d bytes, or more than %d threads, frames, modules and keys", api.MaxCrashBody, maxCrashElements)
+	if countElements(body) > maxCrashElements {
+		return nil, symhttp.Refuse(http.StatusRequestEntityTooLarge, "body has more than %d threads, frames, modules and keys", maxCrashElements)
 	}
 	var crash api.Crash
 	if err := json.Unmarshal(body, &crash); err != nil {
@@ -182,12 +161,11 @@ var crashFileParams = []openapi.Param{
 	openapi.InQuery[bool]("find", "add the answer of /api/v1/find/file, and accept a file without stacks"),
 }
 
-func (h *crashes) symbolicateFile(rq *symhttp.Request) (out api.FileStacks, err error) {
+func (h *crashes) symbolicateFile(ctx context.Context, rq *symhttp.Request, t *admission.Ticket) (out api.FileStacks, err error) {
 	f, err := parseCrashFile(rq)
 	if err != nil {
 		return out, err
 	}
-	ctx := rq.Context()
 	c, err := symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (dumps.Content, error) { return h.uploaded.FileCrash(ctx, f, body) })
 	if err != nil {
 		return out, err
@@ -212,23 +190,14 @@ func (h *crashes) symbolicateFile(rq *symhttp.Request) (out api.FileStacks, err 
 		return out, err
 	}
 	c.Crash.Product, c.Crash.Version, c.Crash.Context = f.Product, f.Version, f.Context
-	switch out.Stacks, err = h.stacksOfFile(ctx, rq, c.Crash); {
+	stacks, err := h.stacks(ctx, t, c.Crash)
+	switch out.Stacks = &stacks; {
 	case err == nil && f.Find:
 		out.Crash = c.Crash.WithFrames(out.Stacks)
 	case out.Find != nil && (errors.Is(err, catalog.ErrInvalid) || errors.Is(err, catalog.ErrUnavailable)): // the keys are still of use
 		out.Stacks, out.NoStacks, err = nil, err.Error(), nil
 	}
 	return out, err
-}
-
-func (h *crashes) stacksOfFile(ctx context.Context, rq *symhttp.Request, crash *api.Crash) (*api.Stacks, error) {
-	release, err := h.admit(ctx, int64(crash.StackBytes()))
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	stacks, err := h.stacks(ctx, rq, crash)
-	return &stacks, err
 }
 
 // earlyCrashFile refuses a file before the client sends it.

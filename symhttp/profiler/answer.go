@@ -12,7 +12,7 @@ import (
 // Limits of the frames that are looked up together.
 const (
 	maxBatchFrames = 1 << 12 // so that their text fits into the cache of the processor
-	maxBatchBytes  = 32 << 20
+	maxBatchBytes  = 4 << 20
 	usualFrame     = 512 // bytes
 )
 

@@ -11,21 +11,23 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
+	"symkeep/symhttp/internal/admitted"
 )
 
 const (
 	symbolicatePath = "/symbolicate/v5"
 	sourcePath      = "/source/v1"
 
-	waitTime    = 5 * time.Minute // for the indexes of one request; they are still built after that
-	memoryBytes = 256 << 20       // that all requests together may use for frames and answers
+	waitTime = 5 * time.Minute // for the indexes of one request; they are still built after that
+
 )
+
+var errBusy = fmt.Errorf("this node is busy with other requests for symbolication: try again: %w", catalog.ErrUnavailable)
 
 // A Module has the symbols of a program or library. It is not safe for concurrent use. node/symbolicate describes the methods.
 type Module interface {
@@ -42,13 +44,13 @@ type Opener func(ctx context.Context, name string, id symid.DebugID) (Module, er
 
 // A Handler answers both routes.
 type Handler struct {
-	open   Opener
-	memory *semaphore.Weighted
+	open    Opener
+	limiter *admission.Limiter
 }
 
 // New returns a Handler.
 func New(open Opener) *Handler {
-	return &Handler{open: open, memory: semaphore.NewWeighted(memoryBytes)}
+	return &Handler{open: open, limiter: admission.New(errBusy)}
 }
 
 // HasPath reports whether a path ends in one of the routes. Like debuggers, clients may put a token or /symbols in front.
@@ -60,20 +62,12 @@ func HasPath(path string) bool {
 func (h *Handler) Answer(rq *symhttp.Request, path string) error {
 	ctx, cancel := context.WithTimeout(rq.Server.Context(), waitTime)
 	defer cancel()
-	if strings.HasSuffix(path, sourcePath) {
-		return h.source(ctx, rq)
-	}
-	return h.symbolicate(ctx, rq)
-}
-
-// reserve waits until a request may use n bytes of memory.
-func (h *Handler) reserve(ctx context.Context, rq *symhttp.Request, n int64) error {
-	ctx, cancel := context.WithTimeout(ctx, rq.Server.Config().ReadTimeout/2) // the body may still have to arrive
-	defer cancel()
-	if h.memory.Acquire(ctx, n) != nil {
-		return fmt.Errorf("this node is busy with other requests for symbolication: try again: %w", catalog.ErrUnavailable)
-	}
-	return nil
+	return admitted.Answer(ctx, rq, h.limiter, func(ctx context.Context, t *admission.Ticket) error {
+		if strings.HasSuffix(path, sourcePath) {
+			return h.source(ctx, rq, t)
+		}
+		return h.symbolicate(ctx, rq, t)
+	})
 }
 
 // openModule returns nil if the id is not a debug id. Clients send empty ids for modules without one.

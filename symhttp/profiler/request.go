@@ -30,6 +30,18 @@ type request struct {
 	listed  int
 }
 
+// memoryBytes estimates the memory of a request whose modules are open.
+func (r *request) memoryBytes() int {
+	const ofFrame, ofStack, ofListed, ofOpen = 16, 4, 128, 4 << 10
+	n := ofFrame*cap(r.frames) + ofStack*cap(r.ends) + ofOpen*len(r.modules)
+	for _, j := range r.jobs {
+		for _, m := range j.memoryMap {
+			n += ofListed + len(m.name) + len(m.id)
+		}
+	}
+	return n
+}
+
 // A job has stacks that share a list of modules.
 type job struct {
 	memoryMap []moduleID

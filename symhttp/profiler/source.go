@@ -10,11 +10,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
 )
-
-// sourceCost estimates the memory for reading a large source file.
-const sourceCost = 16 << 20
 
 // A sourceRequest is the body of POST /source/v1.
 type sourceRequest struct {
@@ -38,12 +36,12 @@ type sourceFailure struct {
 }
 
 // source answers POST /source/v1.
-func (h *Handler) source(ctx context.Context, rq *symhttp.Request) error {
+func (h *Handler) source(ctx context.Context, rq *symhttp.Request, t *admission.Ticket) error {
 	var r sourceRequest
 	var text []byte
 	err := rq.ReadJSON(&r)
 	if err == nil {
-		text, err = h.readSource(ctx, rq, r)
+		text, err = h.readSource(ctx, t, r)
 	}
 	switch {
 	case errors.Is(err, catalog.ErrUnavailable):
@@ -57,7 +55,7 @@ func (h *Handler) source(ctx context.Context, rq *symhttp.Request) error {
 }
 
 // readSource returns a source file, if the frames at the offset name it.
-func (h *Handler) readSource(ctx context.Context, rq *symhttp.Request, r sourceRequest) ([]byte, error) {
+func (h *Handler) readSource(ctx context.Context, t *admission.Ticket, r sourceRequest) ([]byte, error) {
 	m, err := h.openModule(ctx, r.DebugName, r.DebugID)
 	if err != nil {
 		return nil, err
@@ -75,9 +73,8 @@ func (h *Handler) readSource(ctx context.Context, rq *symhttp.Request, r sourceR
 	if r.File == "" || l.File != r.File && !slices.ContainsFunc(l.Inlines, func(in addrmap.Inline) bool { return in.File == r.File }) {
 		return nil, fmt.Errorf("file %.200q: the code at the offset %s is not from this file", r.File, r.ModuleOffset)
 	}
-	if err := h.reserve(ctx, rq, sourceCost); err != nil {
+	if err := t.Compute(false); err != nil {
 		return nil, err
 	}
-	defer h.memory.Release(sourceCost)
 	return m.Source(ctx, r.File)
 }

@@ -71,23 +71,20 @@ func (l *layout) places(u catalog.Upstream, k symid.Key) (all []place) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	folders, usual := []string{""}, ""
+	folders := []string{""}
 	if l.twoTiers {
 		folders = tierFolders(paths[0])
-		usual = folders[len(folders)-1]
 	}
 	for tier, folder := range folders {
 		for spelling, spelled := range spellings(k) {
-			if spelling == 0 || folder == usual {
-				all = append(all, placesIn(folder, spelled, form{spelling, tier})...)
-			}
+			all = append(all, placesIn(folder, spelled, form{spelling, tier})...)
 		}
 	}
 	if i := slices.IndexFunc(all, func(p place) bool { return p.form == l.lastHit[catalog.SymbolKindOf(k)] }); i > 0 {
 		all[0], all[i] = all[i], all[0]
 	}
 	if isSymStoreKey(k) {
-		all = append(all, place{path: usual + path.Dir(paths[0]) + "/file.ptr", content: pointer})
+		all = append(all, place{path: folders[len(folders)-1] + path.Dir(paths[0]) + "/file.ptr", content: pointer})
 	}
 	if time.Now().After(l.tiersUntil) {
 		all = append(all, place{path: "index2.txt", content: tiersMark})

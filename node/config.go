@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/node/clusterkey"
 	"symkeep/node/members"
 	"symkeep/symhttp/debugger"
@@ -101,7 +102,8 @@ type Config struct {
 
 	Logger *slog.Logger
 
-	network *network // nil: systemNetwork
+	network *network     // nil: systemNetwork
+	fs      blobstore.FS // nil: blobstore.OS
 }
 
 // A Choice is yes, no, or left to the node.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -18,24 +19,28 @@ const (
 
 // runErase removes the data that this node has made from retired blobs, because a purged file may contain a secret. Replication
 // removes the blobs themselves, and the shares follow their packages. The catalog never forgets that a blob is retired, so a scan also
-// finds blobs that were retired while this node was down.
+// finds blobs that were retired while this node was down. It also removes the data that was made from the files of removed upstreams.
 func (n *Node) runErase(ctx context.Context, debuggers *debugger.Handler) error {
 	sub := n.fsm.Subscribe()
 	defer sub.Close()
 	var last time.Time
 	for due := 0; sleep.For(ctx, eraseEvery); {
 		events, overflow := sub.Take()
-		if overflow || time.Since(last) > eraseAnyway || slices.ContainsFunc(events, func(e raftfsm.Event) bool { return e.Type == raftfsm.BlobRetired }) {
+		if overflow || time.Since(last) > eraseAnyway || slices.ContainsFunc(events, mayOrphan) {
 			due = 2 // a request that runs during the first scan may fill a cache again
 		}
 		if due == 0 {
 			continue
 		}
-		debuggers.Erase(n.isRetired)
-		n.validator.Erase(n.isRetired)
-		n.symbols.Erase(n.isRetired)
 		n.upstreams.Erase(n.isRetired)
-		if n.leader.ConfirmApplied(ctx) != nil { // the quarantine is no cache, and somebody may have pushed the blob again
+		n.validator.Erase(n.isRetired)
+		current, gone := n.leader.ConfirmApplied(ctx) == nil, n.isRetired
+		if current { // otherwise this node may be sending blobs that its catalog does not have yet
+			gone = n.orphans()
+		}
+		debuggers.Erase(gone)
+		n.symbols.Erase(gone)
+		if !current { // the quarantine is no cache, and somebody may have pushed the blob again
 			continue
 		}
 		if err := n.repl.Erase(n.isRetired); err != nil {
@@ -44,6 +49,21 @@ func (n *Node) runErase(ctx context.Context, debuggers *debugger.Handler) error 
 		due, last = due-1, time.Now()
 	}
 	return nil
+}
+
+// mayOrphan reports whether an event may have removed a blob or an upstream.
+func mayOrphan(e raftfsm.Event) bool {
+	return e.Type == raftfsm.BlobRetired || e.Type == raftfsm.SettingsChanged
+}
+
+// orphans returns a function that selects the blobs that are retired, or that neither the catalog nor an upstream has. It needs no
+// record of removed upstreams, so it also works on a node that was down.
+func (n *Node) orphans() func(catalog.Digest) bool {
+	supplied := n.upstreams.Supplied()
+	return func(d catalog.Digest) bool {
+		b, err := n.fsm.Blob(d)
+		return err == nil && b.Retired || errors.Is(err, catalog.ErrNotFound) && !supplied(d)
+	}
 }
 
 func (n *Node) isRetired(d catalog.Digest) bool {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/memnet"
 )
 
@@ -60,10 +61,12 @@ func TestPurgeErasesAllCopies(t *testing.T) {
 		nodes := startCluster(t, 3)
 		leader, others := leaderOf(t, nodes...)
 		secret, other, down := breakpad(1, 200<<10), breakpad(2, 200<<10), others[0]
-		v, remove := addVendor(t, nodes, symbolStore)
+		v, remove := addVendor(t, nodes, catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolSymSrv, Only: []string{"lib*"}}) // even if private
 		defer remove()
 		v.offer(secret.lookup(), secret.bytes)
-		down.serves(secret)
+		for _, n := range nodes {
+			n.serves(secret)
+		}
 		v.handle(secret.lookup(), http.NotFound)
 		id := down.push("secret", secret)
 		for _, n := range nodes {
@@ -75,7 +78,7 @@ func TestPurgeErasesAllCopies(t *testing.T) {
 			purged[n] = n.copies()
 		}
 		all := strings.Join(slices.Concat(purged[leader], purged[down], purged[others[1]]), " ")
-		for _, part := range []string{"blobs/", ".raw", ".gz", "indexes/", "known/", "quarantine/", "upstream/"} {
+		for _, part := range []string{"blobs/", ".raw", ".gz", "indexes/", "known/", "quarantine/"} {
 			if !strings.Contains(all, part) {
 				t.Fatalf("the nodes have %s, want a file with %s", all, part)
 			}
@@ -105,5 +108,80 @@ func TestPurgeErasesAllCopies(t *testing.T) {
 		if got := leader.copies(); !slices.Equal(got, kept) {
 			t.Errorf("the leader has %q, want the files of the other package: %q", got, kept)
 		}
+	})
+}
+
+// TestUpstreamCopiesErased removes an upstream while a node is down, and purges a package whose file another upstream had with other bytes.
+func TestUpstreamCopiesErased(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		leader, others := leaderOf(t, nodes...)
+		removed, replaced, kept, down := breakpad(1, 200<<10), breakpad(2, 100), breakpad(3, 100), others[0]
+		old, remove := addVendor(t, nodes, symbolStore)
+		defer remove()
+		other, removeOther := addVendor(t, nodes, catalog.Upstream{Name: "other", Protocol: catalog.ProtocolSymSrv, Only: []string{"lib*"}})
+		defer removeOther()
+		old.offer(removed.lookup(), removed.bytes)
+		other.offer(replaced.lookup(), replaced.bytes)
+		other.offer(kept.lookup(), kept.bytes)
+		for _, n := range nodes {
+			for _, f := range []content{removed, replaced, kept} {
+				n.download(f, "identity")
+				n.symbolicates(f, inMain)
+			}
+		}
+		if all := fmt.Sprint(leader.copies()); !strings.Contains(all, "cache/") {
+			t.Fatalf("the leader has %s, want an unpacked file", all)
+		}
+		gone := []content{removed, replaced}
+		erased := func(n *testNode) {
+			t.Helper()
+			eventually(t, time.Minute, func() bool {
+				all := fmt.Sprint(n.copies())
+				return !strings.Contains(all, "cache/") && !slices.ContainsFunc(gone, func(f content) bool { return strings.Contains(all, f.digest().String()) })
+			}, func() string { return fmt.Sprintf("%s has %q", n.cfg.Name, n.copies()) })
+			for _, f := range gone {
+				n.misses(f.lookup())
+			}
+		}
+		id := leader.push("own", breakpad(2, 200))
+		time.Sleep(time.Second)
+		other.handle(replaced.lookup(), http.NotFound)
+		if err := leader.c.Purge(t.Context(), id, api.DeleteRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		down.stay()
+		down.halt()
+		old.nodes = []*testNode{leader}
+		remove()
+		erased(leader)
+		erased(others[1])
+		down.start()
+		erased(down)
+		if !strings.Contains(fmt.Sprint(leader.copies()), "indexes/"+kept.digest().String()) {
+			t.Errorf("the leader has %q, want the index of the file from the other upstream", leader.copies())
+		}
+	})
+}
+
+// TestPurgeErasesRefetchedCopy expects that a purge also removes a file that the node has fetched while the package was in the trash.
+func TestPurgeErasesRefetchedCopy(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 1)
+		n, secret := nodes[0], breakpad(1, 100)
+		v, remove := addVendor(t, nodes, catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolSymSrv, Only: []string{"lib*"}})
+		defer remove()
+		v.offer(secret.lookup(), secret.bytes)
+		id := n.push("secret", secret)
+		if err := n.c.Delete(t.Context(), id, api.DeleteRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		n.serves(secret)
+		v.handle(secret.lookup(), http.NotFound)
+		if err := n.c.Purge(t.Context(), id, api.DeleteRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, time.Minute, func() bool { return len(n.copies()) == 0 }, func() string { return fmt.Sprint("the node has ", n.copies()) })
+		n.misses(secret.lookup())
 	})
 }

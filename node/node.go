@@ -143,7 +143,7 @@ func New(cfg Config) (n *Node, err error) {
 	if n.id, err = datadir.Open(cfg.DataDir); err != nil {
 		return n, err
 	}
-	if n.blobs, err = blobstore.Open(blobstore.Config{Dir: cfg.DataDir, Marks: cfg.Disk.Marks, Logger: n.log}); err != nil {
+	if n.blobs, err = blobstore.Open(blobstore.Config{Dir: cfg.DataDir, FS: cfg.fs, Marks: cfg.Disk.Marks, Logger: n.log}); err != nil {
 		return n, err
 	}
 	if n.cache, err = blobstore.OpenCache(n.blobs, cfg.CacheBytes); err != nil {

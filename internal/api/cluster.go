@@ -101,6 +101,9 @@ type DiskStatus struct {
 	Level  string  `json:"level"` // ok, warn, no-rebalance, no-ingest, read-only
 	SyncMS int64   `json:"fsync_p99_ms"`
 
+	// Exhausted says that there is no space even for dumps, indexes and files from upstreams.
+	Exhausted bool `json:"exhausted,omitempty"`
+
 	Growth *DiskGrowth `json:"growth,omitempty"` // missing until the node has run for a week
 }
 

@@ -66,12 +66,12 @@ func (r *KeyReader) FileCrash(ctx context.Context, f api.CrashFile, body io.Read
 func (r *KeyReader) receive(ctx context.Context, f upload.File, body io.Reader, command string, read func(keysRequest) error) error {
 	counted := &countedBody{body: io.LimitReader(body, api.MaxFindFile+1), all: &r.onDisk}
 	defer func() { r.onDisk.Add(-counted.read) }()
-	release, err := r.store.Reserve(max(0, f.Size)) // refuse a large file before it is sent
+	release, err := r.store.ReserveForAnswer(max(0, f.Size)) // refuse a large file before it is sent
 	if err != nil {
 		return err
 	}
 	release()
-	dir := extract.New(filepath.Join(r.store.Dir(), "tmp"), r.store.Reserve)
+	dir := extract.New(filepath.Join(r.store.Dir(), "tmp"), r.store.ReserveForAnswer)
 	defer func() {
 		if err := dir.Close(); err != nil {
 			r.log.Error("uploaded file not removed", "err", err)

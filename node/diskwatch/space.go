@@ -23,7 +23,7 @@ func (w *Watch) Status() api.DiskStatus {
 	if with.Reserved += typicalFile(sp); with.Full() && !level.AtLeast(blobstore.LevelNoIngest) {
 		level = blobstore.LevelNoIngest
 	}
-	st.Level = string(level)
+	st.Level, st.Exhausted = string(level), w.cfg.Blobs.AnswerError() != nil
 	st.Growth = w.history.growth(time.Now(), sp)
 	return st
 }

@@ -304,7 +304,7 @@ func (in *inspection) disks(l *checklist) string {
 		switch d.Level {
 		case "", "ok":
 		case "no-ingest", "read-only":
-			l.add(api.CheckError, v.member.Name, do, "its disk is %s, and %d bytes are left, so it refuses pushes", fullness(d), d.Avail)
+			l.add(api.CheckError, v.member.Name, do, "its disk is %s, and %d bytes are left, so it %s", fullness(d), d.Avail, diskOutage(d))
 		default:
 			l.add(api.CheckWarning, v.member.Name, do, "its disk is %s, and %d bytes are left", fullness(d), d.Avail)
 		}

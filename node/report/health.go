@@ -121,9 +121,17 @@ func problemsOf(s api.NodeStatus) (out []string) {
 		add("node %s is draining: %d blobs would have too few copies without it", s.Name, s.Drain.Needed)
 	}
 	if s.Disk.Level == "no-ingest" || s.Disk.Level == "read-only" {
-		add("node %s refuses pushes: its disk is %s", s.Name, fullness(s.Disk))
+		add("node %s %s: its disk is %s", s.Name, diskOutage(s.Disk), fullness(s.Disk))
 	}
 	return out
+}
+
+// diskOutage says what a node with a full disk no longer does.
+func diskOutage(d api.DiskStatus) string {
+	if d.Exhausted {
+		return "refuses pushes, and has no space for stacks or for files from upstreams"
+	}
+	return "refuses pushes"
 }
 
 // fullness describes how full a disk is, and how much of it is reserved for uploads.

@@ -106,7 +106,7 @@ func (s *Service) materialize(ctx context.Context, f peerapi.IndexFile) (path st
 
 // runChild runs the job of the child for j, and counts and logs the result.
 func (s *Service) runChild(ctx context.Context, j peerapi.IndexJob, job child.Index) error {
-	free, err := s.cfg.Store.Reserve(job.TempBytes())
+	free, err := s.cfg.Store.ReserveForAnswer(job.TempBytes())
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -40,20 +41,37 @@ type failure struct {
 // obtain returns the index of a job from the cache, from another node, or from a build. The caller releases it. The error is a
 // *child.IndexRefusal if a retry would not help.
 func (s *Service) obtain(ctx context.Context, j peerapi.IndexJob) (*index, error) {
-	builders := s.buildersBefore(j.File)
-	if len(builders) == 0 {
-		return s.obtainHere(ctx, j)
+	before, after := s.builders(j.File)
+	if len(before) == 0 {
+		if x, err := s.obtainHere(ctx, j); !errors.Is(err, catalog.ErrFull) {
+			return x, err
+		}
 	}
 	return s.once(ctx, flightID{nameOf(j), true}, func() (*index, error) {
-		for _, id := range builders {
-			x, err := s.copyFrom(s.base, id, j)
-			if err == nil || isRefusal(err) || s.base.Err() != nil {
-				return x, err
-			}
-			s.quiet.Warn("index not copied", "peer", s.cfg.Members.NameOf(id), "blob", j.File.Digest, "err", err)
+		if x, err := s.copyFromAny(before, j); x != nil || err != nil {
+			return x, err
 		}
-		return s.obtainHere(s.base, j)
+		x, err := s.obtainHere(s.base, j)
+		if !errors.Is(err, catalog.ErrFull) {
+			return x, err
+		}
+		if x, err := s.copyFromAny(after, j); x != nil || err != nil { // a copy needs much less space than a build
+			return x, err
+		}
+		return nil, fmt.Errorf("node %s: %w", s.cfg.Members.NameOf(s.cfg.Self), err)
 	})
+}
+
+// copyFromAny copies an index from the first node that can build it. Both results are nil if the caller should try another node.
+func (s *Service) copyFromAny(builders []catalog.NodeID, j peerapi.IndexJob) (*index, error) {
+	for _, id := range builders {
+		x, err := s.copyFrom(s.base, id, j)
+		if err == nil || isRefusal(err) || s.base.Err() != nil {
+			return x, err
+		}
+		s.quiet.Warn("index not copied", "peer", s.cfg.Members.NameOf(id), "blob", j.File.Digest, "err", err)
+	}
+	return nil, nil
 }
 
 // obtainHere is obtain without other nodes.
@@ -61,18 +79,18 @@ func (s *Service) obtainHere(ctx context.Context, j peerapi.IndexJob) (*index, e
 	return s.once(ctx, flightID{nameOf(j), false}, func() (*index, error) { return s.build(s.base, j) })
 }
 
-// buildersBefore returns the running owners of a file that come before this node. All nodes ask them in the same order, so the
+// builders returns the running owners of a file that come before and after this node. All nodes ask them in the same order, so the
 // cluster builds each index once.
-func (s *Service) buildersBefore(f peerapi.IndexFile) (ids []catalog.NodeID) {
+func (s *Service) builders(f peerapi.IndexFile) (before, after []catalog.NodeID) {
+	ids := &before
 	for _, id := range s.storageOf(f).Owners(f.Digest) {
 		if id == s.cfg.Self {
-			break
-		}
-		if s.cfg.Members.Alive(id) {
-			ids = append(ids, id)
+			ids = &after
+		} else if s.cfg.Members.Alive(id) {
+			*ids = append(*ids, id)
 		}
 	}
-	return ids
+	return before, after
 }
 
 // once returns an index from the cache, or else the result of get, which runs once for all callers.
@@ -150,18 +168,25 @@ func (s *Service) leave(f *flight) {
 	}
 }
 
-// store moves a new index into the cache. If a blob of it was purged in the meantime, only the waiting requests get the index.
+// store moves a new index into the cache. If a file of it was erased in the meantime, only the waiting requests get the index.
 func (s *Service) store(j peerapi.IndexJob, path string) (*index, error) {
 	x, err := s.cache.add(nameOf(j), path)
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range j.Files() {
-		if b, err := s.cfg.Catalog.Blob(f.Digest); f.Upstream == nil && err == nil && b.Retired {
-			s.cache.Remove(x.entry)
-		}
+	if slices.ContainsFunc(j.Files(), s.isErased) {
+		s.cache.Remove(x.entry)
 	}
 	return x, nil
+}
+
+// isErased reports whether a file was purged, or its upstream was removed.
+func (s *Service) isErased(f peerapi.IndexFile) bool {
+	if f.Upstream != nil {
+		return len(s.cfg.Upstreams.Owners(f.Digest)) == 0
+	}
+	b, err := s.cfg.Catalog.Blob(f.Digest)
+	return err == nil && b.Retired
 }
 
 func isRefusal(err error) bool { return errors.As(err, new(*child.IndexRefusal)) }

@@ -95,7 +95,7 @@ func (s *Service) download(ctx context.Context, addr string, n name, path string
 		return dog.Explain(err)
 	}
 	defer body.Close()
-	free, err := s.cfg.Store.Reserve(size)
+	free, err := s.cfg.Store.ReserveForAnswer(size)
 	if err != nil {
 		return err
 	}

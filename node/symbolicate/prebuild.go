@@ -49,7 +49,10 @@ func (s *Service) prebuildPackage(ctx context.Context, id catalog.PackageID) {
 		}
 		for _, f := range files {
 			after = f.No
-			if f.Size > prebuildFrom && len(s.buildersBefore(peerapi.IndexFile{Digest: f.SHA256})) == 0 {
+			if f.Size <= prebuildFrom {
+				continue
+			}
+			if before, _ := s.builders(peerapi.IndexFile{Digest: f.SHA256}); len(before) == 0 {
 				s.prebuildFile(ctx, f)
 			}
 		}

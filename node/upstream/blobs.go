@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/watchdog"
+	"symkeep/internal/upstream"
 )
 
 // Time limits of one read from another node, which has at most a group of a packed file.
@@ -29,6 +30,19 @@ type place struct {
 	node catalog.NodeID
 	id   fileID
 	size int64 // packed
+
+	folder string // of its upstream
+}
+
+// placeOf returns the place of a file that a node has found for a plan.
+func (p plan) placeOf(node catalog.NodeID, f *upstream.File) place {
+	at := place{node: node, id: p.file, size: f.PackedSize}
+	for _, c := range p.choices {
+		if c.server.Name == f.Upstream {
+			at.folder = c.server.folder
+		}
+	}
+	return at
 }
 
 // OpenBlob implements deliver.Blobs for the files that a Finder has returned.
@@ -80,7 +94,7 @@ func (s *Service) Materialize(ctx context.Context, d catalog.Digest) (path strin
 }
 
 func (s *Service) copyTo(ctx context.Context, path string, b deliver.Blob) error {
-	free, err := s.cfg.Store.Reserve(b.Size())
+	free, err := s.cfg.Store.ReserveForAnswer(b.Size())
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,7 @@
 package upstream
 
+import "maps"
+
 // generation is half the number of entries of a bounded.
 const generation = 1 << 15
 
@@ -25,4 +27,17 @@ func (b *bounded[K, V]) put(k K, v V) {
 func (b *bounded[K, V]) delete(k K) {
 	delete(b.young, k)
 	delete(b.old, k)
+}
+
+// clone returns a copy of all entries.
+func (b *bounded[K, V]) clone() map[K]V {
+	all := make(map[K]V, len(b.old)+len(b.young))
+	maps.Copy(all, b.old)
+	maps.Copy(all, b.young)
+	return all
+}
+
+func (b *bounded[K, V]) deleteFunc(selected func(K, V) bool) {
+	maps.DeleteFunc(b.young, selected)
+	maps.DeleteFunc(b.old, selected)
 }

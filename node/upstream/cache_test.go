@@ -88,7 +88,7 @@ func TestCache(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "lost+found")); err != nil {
 		t.Errorf("a folder of another form: %v, want it ignored", err)
 	}
-	(&Service{cache: c}).Erase(func(d catalog.Digest) bool { return d == last.Digest })
+	c.Erase(func(e *entry) bool { return e.Value.Digest == last.Digest })
 	wantFiles(t, "after a purge", dir, c, 2)
 }
 

@@ -54,7 +54,7 @@ func (s *Service) known(p plan, id requestID) (upstream.Result, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f != nil {
-		s.places.put(f.Digest, place{s.cfg.Self, p.file, f.PackedSize})
+		s.places.put(f.Digest, p.placeOf(s.cfg.Self, f))
 		return upstream.Result{File: f}, true
 	}
 	saved, ok := s.results.get(id)
@@ -89,7 +89,7 @@ func (s *Service) poll(p plan, q peerapi.UpstreamQuery, id requestID) upstream.R
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f := result.File; f != nil {
-		s.places.put(f.Digest, place{home, p.file, f.PackedSize})
+		s.places.put(f.Digest, p.placeOf(home, f))
 	}
 	if result.ValidMS > 0 && (result.File == nil || home != s.cfg.Self) { // the cache itself knows whether it still has a file
 		s.results.put(id, savedResult{result.Result, p.choices, time.Now().Add(time.Duration(result.ValidMS) * time.Millisecond)})

@@ -1,7 +1,7 @@
 package upstream
 
 import (
-	"cmp"
+	"context"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/node/child"
 )
 
 const (
 	maxFile     = 16 << 30 // bytes, unpacked
 	maxRatio    = 10       // of a file and its packed form; a larger file would not fit into the cache
-	checkEvery  = 8 << 20  // bytes of a download between two checks of the disk
 	largeFile   = 32 << 20 // bytes
 	smallChecks = 4
 	largeChecks = 2
@@ -38,11 +38,31 @@ func (s *Service) fetch(a *attempt) (size int64, err error) {
 		return job.Size, err
 	}
 	defer release()
-	job.MaxBytes = min(s.maxFileBytes(), (s.freeBytes()+s.cache.Bytes())/2) // the packed file needs space, too
-	if err = s.cfg.Child.PackFetched(a.server.ctx, job); err == nil {
+	if err = s.pack(a.server.ctx, job); err == nil {
 		err = s.cache.add(a.server.folder, a.search.file, job.Packed)
 	}
 	return job.Size, err
+}
+
+// pack runs a job within the free space. Nobody knows the unpacked size of a compressed answer, so it cannot be reserved. Instead, each
+// child that may run gets an equal part of the last free bytes.
+func (s *Service) pack(ctx context.Context, job child.Fetched) error {
+	free, err := s.reserve(job.Size)
+	if err != nil {
+		return err
+	}
+	defer free()
+	sp, err := s.cfg.Store.Space()
+	if err != nil {
+		return err
+	}
+	ample, scarce := (s.cache.Bytes()-sp.Excess(blobstore.ForCache))/2, -sp.Excess(blobstore.ForAnswer)/(smallChecks+largeChecks)
+	job.MaxBytes = min(s.maxFileBytes(), max(ample, scarce, 1))
+	err = s.cfg.Child.PackFetched(ctx, job)
+	if err != nil && job.MaxBytes == scarce {
+		return fmt.Errorf("%w (the disk of node %s is nearly full, and has space for %d unpacked bytes)", err, s.name(), scarce)
+	}
+	return err
 }
 
 // save writes a download to a file. announced is its size, or -1. Older files leave the cache if the disk needs the space.
@@ -50,6 +70,11 @@ func (s *Service) save(r io.Reader, announced int64, path string) (size int64, e
 	if err := s.checkSize(announced); err != nil {
 		return 0, err
 	}
+	free, err := s.reserve(max(0, announced)) // refuse a large file before it is sent
+	if err != nil {
+		return 0, err
+	}
+	free()
 	if err := os.Mkdir(filepath.Dir(path), 0o700); err != nil {
 		return 0, err
 	}
@@ -58,20 +83,29 @@ func (s *Service) save(r io.Reader, announced int64, path string) (size int64, e
 		return 0, err
 	}
 	defer f.Close()
-	for {
-		s.cache.Shrink(-s.freeBytes())
-		if room := s.freeBytes() + s.cache.Bytes(); room < max(announced-size, 1) {
-			return size, s.fullError()
-		}
-		n, err := io.Copy(f, io.LimitReader(r, checkEvery))
-		size += n
-		if err = cmp.Or(err, s.checkSize(size)); err != nil {
-			return size, err
-		}
-		if n < checkEvery {
-			return size, f.Close()
-		}
+	if size, err = io.Copy(reservingWriter{s, f}, io.LimitReader(r, s.maxFileBytes()+1)); err != nil {
+		return size, err
 	}
+	if err := s.checkSize(size); err != nil {
+		return size, err
+	}
+	return size, f.Close()
+}
+
+// A reservingWriter reserves the space for each write. So many downloads together cannot fill the disk, and a slow one blocks no space.
+type reservingWriter struct {
+	s    *Service
+	file *os.File
+}
+
+// Write implements io.Writer.
+func (w reservingWriter) Write(p []byte) (int, error) {
+	free, err := w.s.reserve(int64(len(p)))
+	if err != nil {
+		return 0, err
+	}
+	defer free()
+	return w.file.Write(p)
 }
 
 func (s *Service) maxFileBytes() int64 { return min(maxFile, maxRatio*min(maxFile, s.cfg.CacheBytes)) }
@@ -88,14 +122,21 @@ func (s *Service) checkRoom() error {
 	if s.cfg.CacheBytes == 0 {
 		return fmt.Errorf("node %s runs with --upstream-cache-bytes 0: %w", s.name(), catalog.ErrFull)
 	}
-	if s.freeBytes()+s.cache.Bytes() <= 0 {
-		return s.fullError()
-	}
-	return nil
+	return s.withNode(s.cfg.Store.AnswerError())
 }
 
-func (s *Service) fullError() error {
-	return fmt.Errorf("the disk of node %s is too full for files from upstreams: free or add disk space: %w", s.name(), catalog.ErrFull)
+// reserve promises disk space until free is called. The error wraps catalog.ErrFull if there is none.
+func (s *Service) reserve(n int64) (free func(), err error) {
+	free, err = s.cfg.Store.ReserveForAnswer(n)
+	return free, s.withNode(err)
+}
+
+// withNode adds the name of this node to an error, because the client may have asked another node.
+func (s *Service) withNode(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("node %s: %w", s.name(), err)
 }
 
 func (s *Service) name() string { return s.cfg.Members.NameOf(s.cfg.Self) }

@@ -106,6 +106,7 @@ func Open(cfg Config) (*Service, error) {
 
 // Run deletes the files of removed upstreams. When ctx ends, it cancels all fetches and probes, and waits for them.
 func (s *Service) Run(ctx context.Context) error {
+	s.spawn(func() { s.eraseReplaced(ctx) })
 	for sleep.For(ctx, time.Second) {
 		var folders []string
 		for _, srv := range s.servers() {
@@ -173,17 +174,3 @@ func (s *Service) newServer(u catalog.Upstream) *server {
 
 // Cache returns the cached files, for the store that shares the disk with them.
 func (s *Service) Cache() blobstore.Evictable { return s.cache }
-
-// Erase deletes the cached files that have the content of a blob that retired selects.
-func (s *Service) Erase(retired func(catalog.Digest) bool) {
-	s.cache.Erase(func(e *entry) bool { return retired(e.Value.Digest) })
-}
-
-// freeBytes returns how many more bytes the disk has for a cache. It is negative if the disk is too full.
-func (s *Service) freeBytes() int64 {
-	sp, err := s.cfg.Store.Space()
-	if err != nil {
-		return 0
-	}
-	return -sp.Excess(blobstore.ForCache)
-}

@@ -114,7 +114,10 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 }
 
 // Erase removes the cached answers and files of the blobs that retired selects.
-func (d *Handler) Erase(retired func(catalog.Digest) bool) { d.store.Erase(retired) }
+func (d *Handler) Erase(retired func(catalog.Digest) bool) {
+	d.store.Erase(retired)
+	d.foreign.Erase(retired)
+}
 
 // AnswerCached implements symhttp.Debuggers.
 func (d *Handler) AnswerCached(rc *fasthttp.RequestCtx, secret string) bool {

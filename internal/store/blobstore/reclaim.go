@@ -21,13 +21,38 @@ func (s *Store) SetCaches(caches ...Evictable) {
 	s.caches = caches
 }
 
+// An essential cache has files without which a node cannot answer. Other caches only make it faster.
+type essential interface {
+	// ShrinkIdle is Shrink for the files that no request has used lately.
+	ShrinkIdle(n int64)
+}
+
+// On a nearly full disk, an essential cache keeps a small part of the disk, so that the node does not make its files for each request.
+const (
+	keptShare = 0.005
+	maxKept   = 1 << 30 // bytes
+)
+
 // ShrinkCaches evicts files if the disk is too full for caches.
 func (s *Store) ShrinkCaches() {
 	s.evicting.Lock()
 	defer s.evicting.Unlock()
-	if sp, err := s.Space(); err == nil {
-		s.evict(sp.Excess(ForCache))
+	sp, err := s.Space()
+	if err != nil {
+		return
 	}
+	kept := min(maxKept, int64(keptShare*float64(sp.Used+sp.Avail)))
+	var freed int64
+	for _, c := range s.caches {
+		excess, before := sp.Excess(ForCache)-freed, c.Bytes()
+		if e, ok := c.(essential); ok {
+			e.ShrinkIdle(min(excess, before-kept))
+		} else if part := min(excess, before); part > 0 {
+			c.Shrink(part)
+		}
+		freed += before - c.Bytes()
+	}
+	s.evict(sp.Excess(ForAnswer) - freed)
 }
 
 // maxEvictions bounds the attempts of reclaim. One may not be enough, because other requests can take the space first, and an

@@ -63,3 +63,27 @@ func TestShrinkDeletesAtOnce(t *testing.T) {
 		t.Errorf("files after Shrink = %v, %v, want none", files, err)
 	}
 }
+
+// An essentialOn is a cacheOn of which requests use some bytes.
+type essentialOn struct {
+	cacheOn
+	inUse int64
+}
+
+func (c *essentialOn) ShrinkIdle(n int64) { c.Shrink(max(0, min(n, c.bytes-c.inUse))) }
+
+func TestEssentialCache(t *testing.T) {
+	for _, tt := range []struct{ others, inUse, want int64 }{
+		{others: 500, want: 20},
+		{others: 930, want: 5},
+		{others: 930, inUse: 15, want: 15},
+		{others: 980, inUse: 15, want: 10},
+	} {
+		fs := &usedFS{used: tt.others + 20}
+		s, c := open(t, blobstore.Config{Dir: t.TempDir(), FS: fs}), &essentialOn{cacheOn{fs, 20}, tt.inUse}
+		s.SetCaches(c)
+		if s.ShrinkCaches(); c.bytes != tt.want {
+			t.Errorf("ShrinkCaches with %+v leaves %d bytes", tt, c.bytes)
+		}
+	}
+}

@@ -106,14 +106,25 @@ const (
 	ForIngest Use = iota // bytes that somebody is pushing
 	ForRepair            // copies that could be kept elsewhere
 	ForCache             // what can be made again
+	ForAnswer            // files that a request waits for: its dump, an index, a file from an upstream
+)
+
+// Answers may fill the disk a little beyond Marks.ReadOnly, because they can be deleted soon. The last percent is left to the Raft log.
+const (
+	answerMargin = 0.02
+	maxForAnswer = 0.99
 )
 
 // Limit returns the mark up to which a use may fill the disk, and the level beyond it.
 func (u Use) Limit(m Marks) (float64, Level) {
-	if u == ForIngest {
+	switch u {
+	case ForIngest:
 		return m.Ingest, LevelNoIngest
+	case ForAnswer:
+		return max(m.Ingest, min(m.ReadOnly+answerMargin, maxForAnswer)), LevelReadOnly
+	default:
+		return m.Rebalance, LevelNoRebalance
 	}
-	return m.Rebalance, LevelNoRebalance
 }
 
 // Excess returns how many bytes have to go before there is room for a use, 0 or less if there
@@ -155,6 +166,27 @@ func (s *Store) Reserve(n int64) (release func(), err error) {
 	return r.release, nil
 }
 
+// ReserveForAnswer is Reserve for a file that a request waits for. It also succeeds on a disk that is too full for pushes.
+func (s *Store) ReserveForAnswer(n int64) (release func(), err error) {
+	r, err := s.reserve(ForAnswer, n)
+	if err != nil {
+		return nil, err
+	}
+	return r.release, nil
+}
+
+// minForAnswer is the space that a small dump, index or file from an upstream needs, in bytes.
+const minForAnswer = 1 << 20
+
+// AnswerError returns why the disk has no space for even a small file that a request waits for, or nil.
+func (s *Store) AnswerError() error {
+	release, err := s.ReserveForAnswer(minForAnswer)
+	if err == nil {
+		release()
+	}
+	return err
+}
+
 func (s *Store) reserve(use Use, n int64) (*reservation, error) {
 	r, err := s.reserveFree(use, n)
 	if errors.Is(err, catalog.ErrFull) && use != ForCache {
@@ -172,6 +204,10 @@ func (s *Store) reserveFree(use Use, n int64) (*reservation, error) {
 	defer s.mu.Unlock()
 	sp.Reserved = s.reserved + n
 	if limit, level := use.Limit(sp.Marks); sp.Share() > limit {
+		if use == ForAnswer { // users read this text, so it has no path
+			return nil, fmt.Errorf("the disk is too full: %d more bytes would fill it to %.1f %%, and the limit is %.0f %%: free or add disk space: %w",
+				n, 100*sp.Share(), 100*limit, catalog.ErrFull)
+		}
 		return nil, fmt.Errorf("blob store %s: %.1f %% of %d bytes would be used with %d more, the mark %s is at %.0f %%: free or add disk space on this node, or use another one: %w",
 			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, catalog.ErrFull)
 	}

@@ -33,12 +33,14 @@ type Config[K comparable, V any] struct {
 	Removed func(*Entry[K, V])
 }
 
-// An Entry is a file in a cache. It does not change.
+// An Entry is a file in a cache. Its exported fields do not change.
 type Entry[K comparable, V any] struct {
 	Key          K
 	Value        V
 	Folder, Name string
 	Size         int64
+
+	used time.Time // zero before the first use by this process; guarded by Cache.mu
 }
 
 // Usage counts files and their bytes.
@@ -104,6 +106,7 @@ func (c *Cache[K, V]) Add(path, folder, name string, first func(*Entry[K, V]) er
 		_ = os.Remove(target)
 		return err
 	}
+	e.used = time.Now()
 	c.insert(e, c.cfg.Cost(e.Size))
 	return nil
 }
@@ -112,7 +115,10 @@ func (c *Cache[K, V]) Add(path, folder, name string, first func(*Entry[K, V]) er
 func (c *Cache[K, V]) Get(k K) *Entry[K, V] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e, _ := c.entries.Get(k)
+	e, ok := c.entries.Get(k)
+	if ok {
+		e.used = time.Now()
+	}
 	return e
 }
 
@@ -147,12 +153,16 @@ func (c *Cache[K, V]) Remove(e *Entry[K, V]) {
 	})
 }
 
+// Entries returns all entries. It does not count as a use.
+func (c *Cache[K, V]) Entries() []*Entry[K, V] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(c.entries.Values())
+}
+
 // Erase deletes the selected files. It calls selected without a lock.
 func (c *Cache[K, V]) Erase(selected func(*Entry[K, V]) bool) {
-	c.mu.Lock()
-	all := slices.Collect(c.entries.Values())
-	c.mu.Unlock()
-	for _, e := range all {
+	for _, e := range c.Entries() {
 		if selected(e) {
 			c.Remove(e)
 		}
@@ -177,15 +187,27 @@ func (c *Cache[K, V]) EraseFolders(selected func(folder string) bool) (err error
 }
 
 // Shrink evicts files with at least n bytes, or all files.
-func (c *Cache[K, V]) Shrink(n int64) {
+func (c *Cache[K, V]) Shrink(n int64) { c.shrink(n, 0) }
+
+// idleAfter is long enough for a client to repeat its request, and for another node to read the next part of a file.
+const idleAfter = time.Minute
+
+// ShrinkIdle is Shrink for the files that were not used in the last minute.
+func (c *Cache[K, V]) ShrinkIdle(n int64) { c.shrink(n, idleAfter) }
+
+func (c *Cache[K, V]) shrink(n int64, unusedFor time.Duration) {
 	if n <= 0 {
 		return
 	}
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	c.evict(func() (oldest []*Entry[K, V]) {
-		for n > 0 && c.entries.Len() > 0 {
-			e, _ := c.entries.DeleteOldest()
+		for n > 0 {
+			e, ok := c.entries.Oldest()
+			if !ok || time.Since(e.used) < unusedFor {
+				break
+			}
+			c.entries.Delete(e.Key)
 			oldest, n = append(oldest, e), n-e.Size
 		}
 		return oldest

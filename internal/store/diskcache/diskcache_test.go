@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -159,4 +160,17 @@ func TestConcurrentUse(t *testing.T) {
 	users.Wait()
 	c.Erase(func(*entry) bool { return true })
 	c.want("after a purge")
+}
+
+func TestShrinkIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := open(t, filepath.Join(t.TempDir(), "cache"), 100)
+		c.mustAdd("a/read.1", 10)
+		c.mustAdd("a/idle.1", 10)
+		time.Sleep(time.Minute)
+		c.Get("read")
+		c.mustAdd("a/new.1", 10)
+		c.ShrinkIdle(100)
+		c.want("after ShrinkIdle", "a/new.1", "a/read.1")
+	})
 }

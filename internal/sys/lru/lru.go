@@ -54,6 +54,14 @@ func (m *Map[K, V]) Put(k K, v V, cost int64) {
 // Delete removes the entry for a key, and returns its value.
 func (m *Map[K, V]) Delete(k K) (v V, ok bool) { return m.remove(m.entries[k]) }
 
+// Oldest returns the value that was not used for the longest time. It does not count as a use.
+func (m *Map[K, V]) Oldest() (v V, ok bool) {
+	if el := m.order.Back(); el != nil {
+		return el.Value.(*entry[K, V]).value, true
+	}
+	return v, false
+}
+
 // DeleteOldest removes the entry that was not used for the longest time, and returns its value.
 func (m *Map[K, V]) DeleteOldest() (v V, ok bool) { return m.remove(m.order.Back()) }
 

@@ -1,0 +1,104 @@
+package upstream
+
+import (
+	"context"
+	"crypto/sha256"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/internal/upstream"
+	"symkeep/internal/validate"
+	"symkeep/raftfsm"
+)
+
+const filesPerPage = 1000
+
+// Erase deletes the cached files of removed upstreams, and the files that have the content of a blob that retired selects. It also
+// forgets that other nodes have them.
+func (s *Service) Erase(retired func(catalog.Digest) bool) {
+	cached := s.cache.Entries()
+	s.mu.Lock()
+	places := s.places.clone()
+	s.mu.Unlock()
+	current := map[string]bool{} // read last, so that it has the upstream of every new file
+	for _, srv := range s.servers() {
+		current[srv.folder] = true
+	}
+	for _, e := range cached {
+		if !current[e.Folder] || retired(e.Value.Digest) {
+			s.cache.Remove(e)
+		}
+	}
+	for d, at := range places {
+		if !current[at.folder] || retired(d) {
+			s.forget(d)
+		}
+	}
+}
+
+// Supplied returns a function for one scan of other caches. It reports whether a blob is a file from an upstream that this node has,
+// or reads from another node.
+func (s *Service) Supplied() func(catalog.Digest) bool {
+	cached := map[catalog.Digest]bool{}
+	for _, e := range s.cache.Entries() {
+		cached[e.Value.Digest] = true
+	}
+	return func(d catalog.Digest) bool { return cached[d] || len(s.Owners(d)) > 0 }
+}
+
+// eraseReplaced deletes the cached files whose keys a new package serves, until ctx ends. Otherwise a file with other bytes, such as the
+// compressed form of a debug file, would be served again after a purge of the package. Then the catalog no longer has the keys.
+func (s *Service) eraseReplaced(ctx context.Context) {
+	sub := s.cfg.Catalog.Subscribe()
+	defer sub.Close()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-sub.Ready():
+		}
+		events, _ := sub.Take()
+		for _, e := range events {
+			if e.Type == raftfsm.PackageVerdict && len(s.servers()) > 0 {
+				s.eraseReplacedBy(ctx, e.Package)
+			}
+		}
+	}
+}
+
+func (s *Service) eraseReplacedBy(ctx context.Context, id catalog.PackageID) {
+	if p, err := s.cfg.Catalog.Package(id); err != nil || p.State != catalog.StateGood && p.Previous != catalog.StateGood {
+		return
+	}
+	for after := -1; ctx.Err() == nil; {
+		files, err := s.cfg.Catalog.Files(id, after, filesPerPage)
+		if err != nil || len(files) == 0 {
+			return
+		}
+		after = files[len(files)-1].No
+		replaced := s.replacedBy(files)
+		for file := range replaced {
+			if e := s.cache.Get(file); e != nil {
+				s.cache.Remove(e)
+			}
+		}
+		s.mu.Lock()
+		s.places.deleteFunc(func(_ catalog.Digest, at place) bool { return replaced[at.id] })
+		s.mu.Unlock()
+	}
+}
+
+// replacedBy returns the files of upstreams that debuggers no longer get because of some files of a good package.
+func (s *Service) replacedBy(files []catalog.File) map[fileID]bool {
+	replaced := map[fileID]bool{}
+	for _, f := range files {
+		for _, stored := range f.Keys {
+			l := symid.Lookup{Keys: []symid.Key{stored}}
+			k, asked := upstream.KeyOf(l)
+			if c, served, _ := s.cfg.Catalog.Find(l.Keys); asked && (!served || !validate.LacksDWARF(k, c.Rank)) {
+				replaced[sha256.Sum256(k.AppendIndex(nil))] = true
+			}
+		}
+	}
+	return replaced
+}

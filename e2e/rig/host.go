@@ -55,6 +55,9 @@ func (h *Host) setAddr(a string) {
 	h.addr = a
 }
 
+// OutsideAddr is the address from which the host connects to Rig.Outside, without a port.
+func (h *Host) OutsideAddr() string { return dotted(h.rig.Net.beyond, byte(h.number)) }
+
 // URL is where the node's public server is.
 func (h *Host) URL() string { return "http://" + h.Addr() + ":8480" }
 

@@ -36,12 +36,15 @@ type workload struct {
 	history *history
 	tally   *tally
 	pool    *pool
+	vendor  *vendor
+	midway  func(l load, addr string) // see crew.midway
 
 	held atomic.Bool // nobody begins to push
 
-	mu     sync.Mutex
-	recent []*file   // contents that packages may share
-	rivals [][]*file // contents that packages may compete with
+	mu      sync.Mutex
+	recent  []*file   // contents that packages may share
+	rivals  [][]*file // contents that packages may compete with
+	crashes []crash   // that were sent for files of packages
 }
 
 // A client is one of them, with choices of its own.
@@ -63,11 +66,14 @@ func (w *workload) client(no int, seed uint64) *client {
 
 // Numbers of clients of each kind.
 const (
-	agents  = 2
-	pushers = 3
-	readers = 3
-	keepers = 2
-	lookers = 1
+	agents   = 2
+	pushers  = 3
+	chunkers = 1
+	readers  = 3
+	keepers  = 2
+	lookers  = 1
+	fetchers = 1
+	crashers = 1
 )
 
 // run has the clients at work until ctx ends; those in the middle of something
@@ -78,7 +84,7 @@ func (w *workload) run(ctx, work context.Context, seed uint64) error {
 	start := func(n int, pause time.Duration, do func(*client, context.Context)) {
 		for range n {
 			c := w.client(no, seed)
-			pushes := no < agents+pushers
+			pushes := no < agents+pushers+chunkers
 			no++
 			g.Go(func() error {
 				for ctx.Err() == nil {
@@ -93,9 +99,12 @@ func (w *workload) run(ctx, work context.Context, seed uint64) error {
 	}
 	start(agents, time.Second, (*client).pushAgent)
 	start(pushers, 800*time.Millisecond, (*client).pushDirect)
+	start(chunkers, time.Second, (*client).pushChunks)
 	start(readers, 40*time.Millisecond, (*client).readSomething)
 	start(keepers, 2500*time.Millisecond, (*client).keepSomething)
 	start(lookers, 300*time.Millisecond, (*client).look)
+	start(fetchers, 400*time.Millisecond, (*client).readSomethingForeign)
+	start(crashers, 500*time.Millisecond, (*client).symbolicateSomething)
 	return g.Wait()
 }
 

@@ -26,7 +26,7 @@ type file struct {
 func newFile(r *rand.Rand) *file {
 	f := &file{
 		name:  fmt.Sprintf("lib%012x", r.Uint64()>>16),
-		id:    fmt.Sprintf("%016X%016X%X", r.Uint64(), r.Uint64(), 1+r.IntN(15)),
+		id:    fmt.Sprintf("%016X%016X%X", r.Uint64(), r.Uint64(), max(0, r.IntN(48)-32)), // mostly age 0, which a build id can name
 		seed:  r.Uint64(),
 		lines: 40 << r.IntN(9),
 	}

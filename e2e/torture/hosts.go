@@ -66,6 +66,8 @@ type crew struct {
 	dir   string   // for evidence
 	wires wires
 
+	halfDone map[load]chan halfDone // unbuffered; an aimed fault receives from it
+
 	mu     sync.Mutex
 	in     map[*host]bool  // belongs to the cluster, or is to
 	alarms map[uint64]bool // that were counted, by index

@@ -3,7 +3,8 @@
 // Command torture proves that a cluster loses nothing: it runs real nodes on hosts
 // of their own, has clients push, delete and read at all of them, and breaks
 // processes, networks, disks and clocks meanwhile. Everything that a client was
-// told has to be true at every node ever after.
+// told has to be true at every node ever after. Clients also upload chunks, read
+// the files of an upstream, and send crashes.
 //
 //	go run ./e2e/torture -seed 1 -duration 5m
 //
@@ -149,6 +150,11 @@ func run(ctx context.Context, cfg config, t *tally) (err error) {
 	}
 	defer func() { err = errors.Join(err, box.close(), r.Close()) }()
 	w := &workload{site: c, bin: cfg.bin, dir: cfg.dir, product: "torture", ledger: newLedger(), history: newHistory(), tally: t, pool: newPool()}
+	if w.vendor, err = startVendor(ctx, c); err != nil {
+		return err
+	}
+	defer w.vendor.server.Close()
+	w.midway = c.midway
 	err = torture(ctx, cfg, c, w, box)
 	c.inspectLogs()
 	inspectRaces(cfg.dir, t)

@@ -54,6 +54,10 @@ func build(ctx context.Context, cfg config, t *tally) (r *rig.Rig, box *mailbox,
 		return nil, nil, nil, errors.Join(err, r.Close())
 	}
 	c = &crew{rig: r, tally: t, in: map[*host]bool{}, alarms: map[uint64]bool{}, flags: box.flags(), dir: cfg.dir}
+	c.halfDone = map[load]chan halfDone{}
+	for _, l := range loads {
+		c.halfDone[l] = make(chan halfDone)
+	}
 	for i, h := range r.Hosts() {
 		if err := snapshotOften(h); err != nil {
 			return nil, nil, nil, errors.Join(err, box.close(), r.Close())
@@ -139,12 +143,17 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 	for plan.no < cfg.from-1 {
 		plan.next()
 	}
-	for ctx.Err() == nil && time.Since(begun) < cfg.duration-reserve {
-		p := plan.next()
-		c.tally.say("%v", p)
-		pctx, cancel := context.WithDeadline(ctx, begun.Add(cfg.duration-reserve/2))
-		c.run(pctx, p)
-		cancel()
+	user := w.client(98, cfg.seed)
+	for round := 0; ctx.Err() == nil && (round == 0 || time.Since(begun) < cfg.duration-reserve); round++ {
+		if round%aimEvery > 0 {
+			p := plan.next()
+			c.tally.say("%v", p)
+			pctx, cancel := context.WithDeadline(ctx, begun.Add(cfg.duration-reserve/2))
+			c.run(pctx, p)
+			cancel()
+		} else if err := c.runAimed(ctx, user); err != nil {
+			return err
+		}
 		// A cluster that is pushed to without a pause is hardly ever whole on slow machines.
 		hold := time.AfterFunc(holdAfter, func() { w.held.Store(true) })
 		healthy := c.heal(ctx, healLimit)
@@ -167,6 +176,9 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 	}
 	a.unhealthy = !healthy
 	if err := a.run(ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(a.readAllForeign(ctx), a.symbolicateAgain(ctx)); err != nil {
 		return err
 	}
 	if err := a.checkMail(ctx, box, 20*time.Second); err != nil {

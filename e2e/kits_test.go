@@ -182,6 +182,10 @@ func TestMSBuildKit(t *testing.T) {
 	build(1, "SYMKEEP_TOKEN=", "-flp:errorsonly")
 	b.wantOnce(b.read("msbuild.log"), "error : symkeep push: ", "exited with status 5")
 
+	// The constructor has a body, but no statement.
+	b.write("A.cs", "public interface IClock { long Now(); } public enum Unit { Second } public class Marker {}")
+	b.wantOnce(build(0, "CI=", "-warnaserror"), "verdict: good")
+
 	// The targets of Visual C++ exist only on Windows. This project has the properties and the item that they define.
 	fixture := newFixture(t, "kits")
 	b.write("native/bin/app.exe", string(fixture.read(t, "good", "windows", "app.exe")))

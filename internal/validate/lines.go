@@ -25,6 +25,8 @@ type program struct {
 	// Runtime says that startup code or the standard library of the toolchain has line
 	// information, and nothing else.
 	Runtime bool
+	// NoCode says that the image has only resources or types, so neither it nor its PDB can have lines.
+	NoCode bool
 }
 
 // noLines has the code of each format for a program that has names and no lines.
@@ -54,9 +56,11 @@ func DeniesNoLines(p catalog.Policy) bool {
 func checkLines(p *pkg) error {
 	x := indexLines(p)
 	for _, s := range p.subjects {
-		without := slices.DeleteFunc(slices.Clone(s.programs), func(g program) bool { return g.Lines || x.has(s, g) })
+		without := slices.DeleteFunc(slices.Clone(s.programs), func(g program) bool { return g.Lines || g.NoCode || x.has(s, g) })
 		switch {
 		case s.ignored:
+		case slices.ContainsFunc(s.Keys, func(k catalog.RankedKey) bool { return x.noCode[k.Key.Index()] }):
+			p.drop(s, debugMissing...)
 		case p.denies(CodeNoLines):
 			if len(without) > 0 || x.loneHalf(s) {
 				p.requireLines(s, without)
@@ -146,10 +150,12 @@ type lineIndex struct {
 	files map[string]bool // folded base names, for debug links without an id
 	named map[string]bool // debug ids of files with function names, with or without lines
 	whole map[string]bool // debug ids of programs
+
+	noCode map[symid.IndexKey]bool // keys of the PDBs of images without code
 }
 
 func indexLines(p *pkg) *lineIndex {
-	x := &lineIndex{map[symid.IndexKey]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}}
+	x := &lineIndex{map[symid.IndexKey]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[symid.IndexKey]bool{}}
 	for _, s := range p.subjects {
 		if s.ignored {
 			continue
@@ -159,6 +165,9 @@ func indexLines(p *pkg) *lineIndex {
 		}
 		for _, g := range s.programs {
 			x.whole[g.Debug] = true
+			for _, k := range g.Keys {
+				x.noCode[k.Index()] = g.NoCode
+			}
 		}
 		if !s.quality[catalog.QualityLines] {
 			continue

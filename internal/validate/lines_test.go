@@ -43,6 +43,8 @@ func TestNoLines(t *testing.T) {
 	resources := symfiletest.PE{ILOnly: true, Timestamp: 1}.Bytes()
 	assembly := bytes.Clone(resources)
 	assembly[bytes.Index(assembly, []byte("#~\x00\x00"))+4+8] = 1 << 6 // it has methods
+	noCode := symfiletest.PE{ILOnly: true, Records: []symfiletest.CodeView{{GUID: guid, Age: 2, Path: "app.pdb"}}}.Bytes()
+	noPositions := symfiletest.PortablePDB{GUID: guid, Methods: 1, NoPositions: true, SourceLink: true}.Bytes()
 	noTable := symfiletest.PE{Timestamp: 1}.Bytes()
 	noTable[bytes.Index(noTable, []byte("PE\x00\x00"))+16] = 1 // NumberOfSymbols
 	kernel := bytes.Clone(noTable)
@@ -77,6 +79,8 @@ func TestNoLines(t *testing.T) {
 		{"boot image of Linux", []validate.File{file("vmlinuz", kernel)}, "info PE-NODEBUG-LINK", "info PE-NODEBUG-LINK"},
 		{"assembly", []validate.File{file("app.dll", assembly)}, "warning PE-NODEBUG-LINK", "error GEN-NOLINES"},
 		{"assembly of resources", []validate.File{file("app.resources.dll", resources)}, "", ""},
+		{"PDB of an image without code", []validate.File{file("app.pdb", pdb.Bytes()), file("app.dll", noCode)}, "", ""},
+		{"portable PDB without positions", []validate.File{file("app.pdb", noPositions)}, "warning PDB-ORPHAN warning PPDB-NODOC", "error GEN-NOLINES warning PDB-ORPHAN"},
 		{"WebAssembly", []validate.File{file("demo.wasm", wasm)}, "", ""},
 		{"debug file", []validate.File{file("tiny.debug", elf("tiny.debug"))}, "", ""},
 	} {

@@ -197,11 +197,11 @@ func (s *subject) checkPEDebug(f *pe.File, facts *peFacts) (repro bool) {
 	return repro
 }
 
-// resourcesOnly reports whether an image is an assembly without methods, such as the translations of a program. Compilers
-// write no PDB for it.
+// resourcesOnly reports whether an image is an assembly without code, such as the translations of a program. It needs
+// no PDB.
 func resourcesOnly(f *pe.File) bool {
 	managed, err := f.Metadata()
-	return err == nil && managed != nil && !portablepdb.HasMethods(managed, managed.Size())
+	return err == nil && managed != nil && !portablepdb.HasCode(managed, managed.Size())
 }
 
 // checkDebugEntry judges where an entry of another type has its data. Stripped images may

@@ -5,7 +5,6 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/pe"
-	"symkeep/internal/symfile/portablepdb"
 	"symkeep/internal/symid"
 )
 
@@ -18,15 +17,16 @@ func (s *subject) checkPEDWARF(f *pe.File) {
 	s.expectPELines(f)
 }
 
-// expectPELines notes the program of an image. Split debug files have no code, and assemblies
-// of resources no methods. The lines of a kernel are judged with its ELF file.
+// expectPELines notes the program of an image. A split debug file is none, because its sections of code are empty. The lines of a
+// kernel are judged with its ELF file.
 func (s *subject) expectPELines(f *pe.File) {
 	managed, err := f.Metadata()
-	if err != nil || f.LinuxKernel() || managed != nil && !portablepdb.HasMethods(managed, managed.Size()) ||
-		!slices.ContainsFunc(codeOf(f), func(sec *pe.Section) bool { return sec.End() > 0 }) {
+	code := codeOf(f)
+	if err != nil || f.LinuxKernel() || len(code) > 0 && !slices.ContainsFunc(code, func(sec *pe.Section) bool { return sec.End() > 0 }) {
 		return
 	}
 	g := program{Lines: s.quality[catalog.QualityLines], Named: managed == nil && f.HasSymbols(), Runtime: s.runtime}
+	g.NoCode = len(code) == 0 || resourcesOnly(f)
 	for _, cv := range s.facts.(*peFacts).records {
 		if !cv.NB10 {
 			g.Keys = append(g.Keys, symid.PDBKey(cv.Name(), cv.DebugID()), symid.BreakpadKey(cv.Name(), cv.DebugID()))

@@ -55,7 +55,7 @@ func checkPortablePDB(s *subject) {
 		return
 	}
 	s.givesPortable(facts)
-	if facts.Documents == 0 || !facts.SequencePoints {
+	if !facts.NoStatements && (facts.Documents == 0 || !facts.SequencePoints) {
 		s.add("PPDB-NODOC", 0, "no source positions: %d documents", facts.Documents)
 	}
 	if !facts.SourceLink && !facts.EmbeddedSource {
@@ -66,7 +66,7 @@ func checkPortablePDB(s *subject) {
 // givesPortable notes what a debugger gets from a portable PDB, which may be inside an
 // image.
 func (s *subject) givesPortable(facts portablepdb.Facts) {
-	if facts.SequencePoints {
+	if facts.SequencePoints || facts.NoStatements { // no line is missing
 		s.gives(catalog.QualityLines)
 	}
 	if facts.Variables > 0 {

@@ -15,12 +15,15 @@ type Facts struct {
 	SequencePoints bool // a method has source positions
 	SourceLink     bool // says where to fetch sources
 	EmbeddedSource bool
+	// NoStatements says that the sources have no code. The compiler of C# or Visual Basic wrote the PDB, and found no positions.
+	NoStatements bool
 }
 
 // Well-known kinds of custom debug information, as GUIDs on disk.
 var (
-	kindSourceLink     = []byte("\x56\x05\x11\xCC\x91\xA0\x38\x4D\x9F\xEC\x25\xAB\x9A\x35\x1A\x6A")
-	kindEmbeddedSource = []byte("\x1B\x57\x8A\x0E\x26\x69\x6E\x46\xB4\xAD\x8A\xB0\x46\x11\xF5\xFE")
+	kindSourceLink      = []byte("\x56\x05\x11\xCC\x91\xA0\x38\x4D\x9F\xEC\x25\xAB\x9A\x35\x1A\x6A")
+	kindEmbeddedSource  = []byte("\x1B\x57\x8A\x0E\x26\x69\x6E\x46\xB4\xAD\x8A\xB0\x46\x11\xF5\xFE")
+	kindCompilerOptions = []byte("\x05\xEC\xFE\xB5\xD0\x8C\x83\x4A\x96\xDA\x46\x62\x84\xBB\x4B\xD8")
 )
 
 // tables are the metadata tables while they are read.
@@ -263,7 +266,7 @@ func (t *tables) checkName(index uint32) error {
 	return nil
 }
 
-// checkCustom notes the kinds that lead to sources.
+// checkCustom notes the kinds that lead to sources or identify the compiler.
 func (t *tables) checkCustom(kind, value uint32) error {
 	if _, _, err := t.text.blob(value); err != nil || kind == 0 {
 		return err
@@ -274,5 +277,8 @@ func (t *tables) checkCustom(kind, value uint32) error {
 	}
 	t.facts.SourceLink = t.facts.SourceLink || bytes.Equal(g, kindSourceLink)
 	t.facts.EmbeddedSource = t.facts.EmbeddedSource || bytes.Equal(g, kindEmbeddedSource)
+	if bytes.Equal(g, kindCompilerOptions) {
+		t.facts.NoStatements = !t.facts.SequencePoints // the table of positions precedes this one
+	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"syscall"
+	"unicode/utf8"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/extract"
@@ -41,6 +42,7 @@ type indexer struct {
 	sums    map[[2]string]*[sha1.Size]byte // by path and checksum; nil if the pushed file is another one
 
 	indexed int
+	notUTF8 validate.Names // PDBs whose index has paths in code pages
 	skipped validate.Names // with the reason
 }
 
@@ -72,6 +74,9 @@ func indexSources(ctx context.Context, files, sources []File, server string, dir
 	note = fmt.Sprintf("%s indexed for %s", render.Count(x.indexed, "PDB"), server)
 	if n := x.skipped.Len(); n > 0 {
 		note += fmt.Sprintf(", %d not, such as %s", n, &x.skipped)
+	}
+	if x.notUTF8.Len() > 0 {
+		note += fmt.Sprintf("; the index of %s has paths beyond ASCII, so tools that need UTF-8, such as samply, cannot read it", &x.notUTF8)
 	}
 	return note, nil
 }
@@ -110,6 +115,9 @@ func (x *indexer) replace(f *File, p *pdb.File) error {
 	}
 	if err == nil {
 		x.indexed++
+		if !utf8.Valid(index) {
+			x.notUTF8.Add(f.Path)
+		}
 	}
 	return err
 }

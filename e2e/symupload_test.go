@@ -47,7 +47,7 @@ func TestSymUpload(t *testing.T) {
 	for _, url := range []string{s.url, startBalancer(t, s.nodes, nil).url(), nginx} {
 		withToken := strings.Replace(url, "://", "://_:"+token+"@", 1)
 		file, key, content := sym("")
-		upload(0, sent, "-v", "1.2.3", file, withToken+path)
+		upload(0, sent, "-v", "1.2.3", file, url+path+"?key="+token)
 		s.wantServed(key, content)
 		file, key, content = sym("")
 		v2(0, sent, file, url+path)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"compress/zlib"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -126,6 +127,7 @@ func (u *uploader) testNuGet() {
 	good := breakpad(91, 200)
 	push("symbols", u.token, pack("App", good), 201, "of App 1.2.3: good")
 	u.wantServed(good)
+	push("index.json", u.token, pack("App", good), 201, "of App 1.2.3: good")
 	push("package", u.token, pack("App", damaged(breakpad(92, 200))), 400, "400 package ", "failed: SYM-RECORD\nwarnings: error SYM-RECORD: App.1.2.3.nupkg/lib92.so.sym: ")
 	push("package", u.token, pack("App"), 201, "warnings: nothing was stored")
 	push("symbols", u.token, pack("App"), 400, "400 the upload has no symbol file")
@@ -184,10 +186,16 @@ func (u *uploader) testBreakpadV2() {
 	withoutGrant, _, _ := strings.Cut(put, "?")
 	u.send("PUT", withoutGrant, nil, good.bytes, 403)
 	u.send("PUT", strings.Replace(put, "App", "Other", 1), nil, good.bytes, 404)
+	u.send("PUT", put, http.Header{"Content-Encoding": {"deflate"}}, good.bytes, 400, "Content-Encoding")
+	u.send("PUT", put, http.Header{"Content-Encoding": {"br"}}, good.bytes, 415)
 	u.send("POST", complete, nil, completion, 409, "its file was not sent")
 	u.send("PUT", put, nil, damaged(good).bytes, 200)
-	u.sent-- // the same node replaces the file
-	u.send("PUT", put, nil, good.bytes, 200)
+	u.sent--                  // the same node replaces the file
+	var deflated bytes.Buffer // as symupload.exe sends it. Source: Breakpad, src/common/windows/http_upload.cc
+	z := zlib.NewWriter(&deflated)
+	z.Write(good.bytes)
+	z.Close()
+	u.send("PUT", put, http.Header{"Content-Encoding": {"deflate"}}, deflated.Bytes(), 200)
 	for range 2 {
 		u.send("POST", complete, nil, completion, 200, `"result": "OK"`)
 	}

@@ -1,26 +1,35 @@
 package compat
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
 	"net/http"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/container"
 	"symkeep/symhttp"
 )
 
 // maxParts bounds the parts of a form.
 const maxParts = 100
 
-// Receive passes the body of an upload to read. The body may be chunked.
+// Receive passes the body of an upload to read. The body may be chunked and compressed.
 func Receive(rq *symhttp.Request, read func(body io.Reader) error) error {
 	size := max(int64(rq.Request.Header.ContentLength()), -1)
 	if size > catalog.MaxFileBytes {
 		return symhttp.Refuse(http.StatusRequestEntityTooLarge, "body of %d bytes, at most %d are accepted", size, catalog.MaxFileBytes)
 	}
-	_, err := symhttp.Receive(rq, "upload", size, func(body io.Reader) (symhttp.Done, error) { return symhttp.Done{}, read(body) })
+	_, err := symhttp.Receive(rq, "upload", size, func(body io.Reader) (symhttp.Done, error) {
+		content, err := decode(string(rq.Request.Header.ContentEncoding()), body, container.DefaultLimits())
+		if err == nil {
+			err = read(content)
+		}
+		return symhttp.Done{}, err
+	})
 	return err
 }
 
@@ -29,12 +38,26 @@ func ReceiveForm(rq *symhttp.Request, visit func(name string, content Part) erro
 	return Receive(rq, func(body io.Reader) error { return readForm(string(rq.Request.Header.ContentType()), body, visit) })
 }
 
+// ReceiveArchive passes the first part of a form to d.Keep. It ignores the name of the part and all other parts, as NuGet demands.
+func ReceiveArchive(rq *symhttp.Request, d upload.Draft) (archive *io.SectionReader, err error) {
+	err = ReceiveForm(rq, func(_ string, content Part) (err error) {
+		if archive == nil {
+			archive, err = d.Keep(rq.Context(), content)
+		}
+		return err
+	})
+	if err == nil && archive == nil {
+		err = symhttp.Refuse(http.StatusBadRequest, "the form has no part, wanted one with the package")
+	}
+	return archive, err
+}
+
 func readForm(contentType string, body io.Reader, visit func(name string, content Part) error) error {
 	kind, params, _ := mime.ParseMediaType(contentType) // after an error there is no boundary
 	if kind != "multipart/form-data" || params["boundary"] == "" {
 		return symhttp.Refuse(http.StatusBadRequest, "Content-Type %q, wanted multipart/form-data with a boundary", symhttp.Clip(contentType))
 	}
-	in := &formBody{r: body}
+	in := &watchedBody{r: body}
 	form := multipart.NewReader(in, params["boundary"])
 	for range maxParts + 1 {
 		part, err := form.NextRawPart()
@@ -51,23 +74,27 @@ func readForm(contentType string, body io.Reader, visit func(name string, conten
 	return symhttp.Refuse(http.StatusBadRequest, "the form has over %d parts, which is the limit", maxParts)
 }
 
-// A formBody records whether the connection has failed. Package multipart has the same errors for this and for a malformed form, but
+// A watchedBody records whether the connection has failed. Parsers have the same errors for this and for malformed bytes, but
 // only the first is worth a retry.
-type formBody struct {
-	r      io.Reader
-	broken bool
+type watchedBody struct {
+	r    io.Reader
+	read int64
+	err  error // of r
 }
 
 // Read implements io.Reader.
-func (b *formBody) Read(p []byte) (int, error) {
+func (b *watchedBody) Read(p []byte) (int, error) {
 	n, err := b.r.Read(p)
-	b.broken = b.broken || err != nil && err != io.EOF // a wrapped io.EOF means that the connection ended early
+	b.read += int64(n)
+	if err != nil && err != io.EOF { // a wrapped io.EOF means that the connection ended early
+		b.err = err
+	}
 	return n, err
 }
 
 // discardRest reads the body to its end. After a long wait for the verdict the server could not read it any more, and would reset the
 // connection.
-func (b *formBody) discardRest() error {
+func (b *watchedBody) discardRest() error {
 	if _, err := io.Copy(io.Discard, b); err != nil {
 		return b.explain(err)
 	}
@@ -75,8 +102,11 @@ func (b *formBody) discardRest() error {
 }
 
 // explain says whether the connection or the form has caused an error.
-func (b *formBody) explain(err error) error {
-	if b.broken {
+func (b *watchedBody) explain(err error) error {
+	if errors.Is(b.err, catalog.ErrInvalid) { // from decode
+		return b.err
+	}
+	if b.err != nil {
 		return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
 	}
 	return symhttp.Refuse(http.StatusBadRequest, "the form is malformed or incomplete: %.200v", err)
@@ -85,7 +115,7 @@ func (b *formBody) explain(err error) error {
 // A Part is the content of one part.
 type Part struct {
 	part *multipart.Part
-	body *formBody
+	body *watchedBody
 }
 
 // FileName returns the last element of the file name of the part, or an empty text.

@@ -97,6 +97,6 @@ func (h handlers) awaitGood(rq *symhttp.Request, id catalog.PackageID) (compat.V
 func failed(rc *fasthttp.RequestCtx, e *api.Error) {
 	symhttp.Drain(rc)
 	lines, _ := rc.UserValue(findingsKey{}).([]string)
-	lines = append(lines, compat.Explain(e, "pass a token with the role pusher with -k, or for v1 in the URL, as in https://_:TOKEN@symbols"))
+	lines = append(lines, compat.Explain(e, "pass a token with the role pusher with -k, or for v1 append ?key=TOKEN to the URL"))
 	symhttp.Text(rc, e.Status, strings.ReplaceAll(strings.Join(lines, "\n"), `"`, "'")+"\n")
 }

@@ -8,7 +8,6 @@ package nuget
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 
 	"github.com/valyala/fasthttp"
@@ -36,6 +35,8 @@ func Group(node compat.Node) symhttp.Group {
 		symhttp.Get(prefix+"index.json", gate.Anybody, symhttp.Answer(showIndex), "list the resources for NuGet"),
 		symhttp.Put(packagePath+"/", catalog.RolePusher, symhttp.AuditRequest, push(packageExtension), "push a .nupkg"),
 		symhttp.Put(symbolsPath+"/", catalog.RolePusher, symhttp.AuditRequest, push(symbolsExtension), "push a .snupkg"),
+		// Before the SDK 10, dotnet sends the file to the URL of --symbol-source, and does not read the index.
+		symhttp.Put(prefix+"index.json/", catalog.RolePusher, symhttp.AuditRequest, push(".symbols.nupkg"), "push a .symbols.nupkg"),
 	}}
 }
 
@@ -71,7 +72,7 @@ type pusher struct {
 
 func (p pusher) push(rq *symhttp.Request) error {
 	id, err := compat.Submit(rq, p.node, func(ctx context.Context, d upload.Draft) (about upload.Description, err error) {
-		archive, err := receive(rq, d)
+		archive, err := compat.ReceiveArchive(rq, d)
 		if err != nil {
 			return about, err
 		}
@@ -101,18 +102,4 @@ func (p pusher) push(rq *symhttp.Request) error {
 	}
 	symhttp.Text(rq.RequestCtx, http.StatusCreated, verdict.Text()+"\n")
 	return nil
-}
-
-// receive stores the first part of the form. The protocol says that servers ignore its name and all other parts.
-func receive(rq *symhttp.Request, d upload.Draft) (archive *io.SectionReader, err error) {
-	err = compat.ReceiveForm(rq, func(_ string, content compat.Part) (err error) {
-		if archive == nil {
-			archive, err = d.Keep(rq.Context(), content)
-		}
-		return err
-	})
-	if err == nil && archive == nil {
-		err = symhttp.Refuse(http.StatusBadRequest, "the form has no part, wanted one with the package")
-	}
-	return archive, err
 }

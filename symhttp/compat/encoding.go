@@ -1,0 +1,84 @@
+package compat
+
+import (
+	"bufio"
+	"compress/flate"
+	"compress/gzip"
+	"compress/zlib"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/files/container"
+	"symkeep/symhttp"
+)
+
+// decode returns the content of a body with the given Content-Encoding (RFC 9110, section 8.4.1). It applies Ratio and RatioFrom of
+// limits. If the client is at fault, errors wrap catalog.ErrInvalid.
+func decode(encoding string, body io.Reader, limits container.Limits) (_ io.Reader, err error) {
+	encoding = strings.ToLower(strings.TrimSpace(encoding))
+	if encoding == "" || encoding == "identity" {
+		return body, nil
+	}
+	d := &decoder{encoding: encoding, body: &watchedBody{r: body}, limits: limits}
+	d.packed = bufio.NewReader(d.body)
+	switch encoding {
+	case "gzip", "x-gzip":
+		d.content, err = gzip.NewReader(d.packed)
+	case "deflate":
+		d.content, err = inflate(d.packed)
+	default:
+		return nil, symhttp.Refuse(http.StatusUnsupportedMediaType, "Content-Encoding %q, wanted deflate, gzip or none", symhttp.Clip(encoding))
+	}
+	if err != nil {
+		return nil, d.explain(err)
+	}
+	return d, nil
+}
+
+// inflate also accepts a stream without the header of zlib, which some libraries send as "deflate".
+func inflate(r *bufio.Reader) (io.Reader, error) {
+	head, _ := r.Peek(2)
+	if len(head) == 2 && head[0]&0x0f == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 { // RFC 1950, section 2.2
+		return zlib.NewReader(r)
+	}
+	return flate.NewReader(r), nil
+}
+
+type decoder struct {
+	encoding string
+	limits   container.Limits
+	body     *watchedBody
+	packed   *bufio.Reader // reads body
+	content  io.Reader     // reads packed
+	read     int64         // bytes of content
+}
+
+// Read implements io.Reader.
+func (d *decoder) Read(p []byte) (int, error) {
+	n, err := d.content.Read(p)
+	if d.read += int64(n); d.read > max(d.limits.RatioFrom, d.limits.Ratio*d.body.read) {
+		return 0, symhttp.Refuse(http.StatusRequestEntityTooLarge,
+			"the body unpacks to over %d times its size, which is the limit: send it without Content-Encoding", d.limits.Ratio)
+	}
+	if errors.Is(err, io.EOF) {
+		if _, err = d.packed.Peek(1); err == nil {
+			err = errors.New("bytes follow the end of the stream")
+		}
+	}
+	if d.body.err != nil || err != nil && !errors.Is(err, io.EOF) {
+		err = d.explain(err)
+	}
+	return n, err
+}
+
+// explain says whether the connection or the bytes have caused an error.
+func (d *decoder) explain(err error) error {
+	if d.body.err != nil {
+		return fmt.Errorf("%v: %w", d.body.err, catalog.ErrUnavailable)
+	}
+	return symhttp.Refuse(http.StatusBadRequest, "the body does not match its Content-Encoding %s: %v", d.encoding, err)
+}

@@ -147,3 +147,15 @@ func TestSentryBigFile(t *testing.T) {
 		}
 	}
 }
+
+// TestSentrySourcesAfterPDB checks that the frames of a PDB get the sources of a later package.
+func TestSentrySourcesAfterPDB(t *testing.T) {
+	t.Parallel()
+	cli, url, f, dir := needNPM(t, "@sentry/cli-linux-x64/bin/sentry-cli"), newCluster(t, 1, nil).nodes[0].url(), newFixture(t, "later"), t.TempDir()
+	pdb := f.path("good", "windows", "app.pdb")
+	mustPush(t, url, "app", pdb)
+	command(t, "env", "SENTRY_DISABLE_UPDATE_CHECK=true", cli, "debug-files", "bundle-sources", "--output", dir, pdb)
+	sentryUpload(t, url, "none", "app", []string{dir}, 0, ": good")
+	frame := profiledFrame{"app.pdb", f.ids["PDB_GUID"] + f.ids["PDB_AGE"], 0x1000}
+	frame.hasSource(t, url, f.path("good", "windows", "src", "app.c"), "volatile int result")
+}

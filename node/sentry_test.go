@@ -19,6 +19,8 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/sourcebundle/bundletest"
+	"symkeep/internal/symfile/symfiletest"
+	"symkeep/internal/symid"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -29,6 +31,7 @@ type sentryUpload struct {
 	nodes                   []*testNode
 	product, version, token string
 	files                   []content
+	debugID                 string // of all files
 	requests                int
 }
 
@@ -57,12 +60,13 @@ func (u *sentryUpload) post(path, contentType string, body []byte) (int, []byte)
 func (u *sentryUpload) postList() (int, []byte) {
 	u.t.Helper()
 	type entry struct {
-		Name   string   `json:"name"`
-		Chunks []string `json:"chunks"`
+		Name    string   `json:"name"`
+		DebugID string   `json:"debug_id"`
+		Chunks  []string `json:"chunks"`
 	}
 	list := map[string]entry{}
 	for _, f := range u.files {
-		e := entry{Name: f.path}
+		e := entry{Name: f.path, DebugID: u.debugID}
 		for chunk := range slices.Chunk(f.bytes, 100) {
 			e.Chunks = append(e.Chunks, sha1Text(chunk))
 		}
@@ -146,6 +150,8 @@ func TestSentry(t *testing.T) {
 			{"refused", testSentryRefused},
 			{"tokens", testSentryTokens},
 			{"abandoned", testSentryAbandoned},
+			{"sources alone", testSentrySourcesAlone},
+			{"skipped", testSentrySkipped},
 		})
 	})
 }
@@ -231,7 +237,6 @@ func testSentryRefused(t *testing.T, nodes []*testNode) {
 	for want, file := range map[string][]byte{
 		"not a valid zip":    bundle[:len(bundle)-30],
 		`member \"files/0\"`: damaged,
-		"no symbol file":     []byte("BCSymbolMap Version: 2.0\n"),
 	} {
 		u := &sentryUpload{t: t, nodes: nodes, product: "refused", files: []content{{"app", file}}}
 		u.send("not_found")
@@ -269,4 +274,51 @@ func testSentryAbandoned(t *testing.T, nodes []*testNode) {
 	u.send("not_found")
 	u.assemble("ok")
 	u.wantPackages(catalog.StateGood, catalog.StateExpired)
+}
+
+// testSentrySourcesAlone sends a source bundle after its PDB.
+func testSentrySourcesAlone(t *testing.T, nodes []*testNode) {
+	pdb := symfiletest.PortablePDB{GUID: symid.GUID{0xab}, Stamp: 7, Methods: 1, Sum: "sum"}
+	u := &sentryUpload{t: t, nodes: nodes, product: "later", files: []content{{"app.pdb", pdb.Bytes()}}}
+	u.send("not_found")
+	u.assemble("ok")
+	const guid = "ab000000-0000-0000-0000-000000000000"
+	u.files = []content{{"app.src.zip", bundletest.Sources(map[string]string{"/src/a.cs": "class A {}"})}}
+	u.send("not_found")
+	for product, id := range map[string]string{"another": guid + "-7", "later": guid + "-8"} {
+		u.product, u.debugID = product, id
+		if status, body := u.postList(); status != http.StatusBadRequest || !bytes.Contains(body, []byte("has no debug file")) {
+			t.Errorf("assemble of %s for %s = %d %s, want 400", id, product, status, body)
+		}
+	}
+	u.product, u.debugID = "later", guid+"-7"
+	u.assemble("ok")
+	p := u.wantPackages(catalog.StateGood, catalog.StateGood)[0]
+	if _, found, err := nodes[0].fsm.SourceIn(p.ID, "/src/a.cs"); !found {
+		t.Errorf("SourceIn = false, %v, want the source file", err)
+	}
+	wantNoChunks(t, nodes)
+}
+
+func testSentrySkipped(t *testing.T, nodes []*testNode) {
+	u := &sentryUpload{t: t, nodes: nodes, product: "android", files: []content{
+		{"/proguard/1.txt", []byte("org.example.Main -> a:\n")},
+		{"dart.json", []byte(`["Main","a"]`)},
+		{"java.zip", bundletest.Members(map[string]string{"manifest.json": `{"files":{"a.jvm":{"url":"~/a.jvm"}}}`, "a.jvm": "class A {}"})},
+	}}
+	u.send("not_found")
+	u.assemble("ok")
+	for member, want := range map[string]int{"proguard/1.txt": http.StatusOK, "app.pdb": http.StatusBadRequest} {
+		header, form := formOf(content{"file", archiveOf(t, content{member, []byte("a")})})
+		if status, body := u.post("android/files/dsyms/", header.Get("Content-Type"), form); status != want {
+			t.Errorf("zip with %s = %d %s, want %d", member, status, body, want)
+		}
+	}
+	u.wantPackages()
+	u.files = append(u.files, breakpad(9, 100))
+	u.send("assembling", "assembling", "assembling", "not_found")
+	u.assemble("ok")
+	if p := u.wantPackages(catalog.StateGood)[0]; p.Files != 1 {
+		t.Errorf("package = %+v, want only the symbol file", p)
+	}
 }

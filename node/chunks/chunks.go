@@ -3,8 +3,8 @@
 // A chunk stays on the node that has received it, and has no other copy. The node that assembles the files fetches the chunks from
 // there. If a node with chunks restarts, the client has to send them again.
 //
-// Every upload has an open package, and each node learns which chunks this package needs. Package node/internal/unfinished removes
-// the chunks that no open package needs.
+// An upload of debug files has an open package, and each node learns which chunks this package needs. Package
+// node/internal/unfinished removes the chunks that no open package needs. The chunks of an upload without a package expire.
 package chunks
 
 import (
@@ -109,6 +109,9 @@ func (s *Service) FindChunks(ctx context.Context, id catalog.PackageID, sums []u
 
 // ExpectChunks records that a package needs chunks, and reports which of them this node has.
 func (s *Service) ExpectChunks(_ context.Context, r peerapi.ChunksRequest) (peerapi.ChunksResponse, error) {
+	if r.Package == "" {
+		return peerapi.ChunksResponse{Have: s.store.Renew(r.Chunks...)}, nil
+	}
 	have, err := s.store.Expect(r.Package, r.Chunks...)
 	return peerapi.ChunksResponse{Have: have}, err
 }

@@ -70,10 +70,33 @@ func (m *Module) findSource(ctx context.Context, path string) (file, error) {
 	// The file that debuggers get comes first, because the debug file may be a copy from a product that must not add sources to it.
 	c, found, err := m.s.cfg.Catalog.Find(l.Keys)
 	if kind := debug.key.Kind; err == nil && !found && kind != symid.KindBuildID && kind != symid.KindMachO {
-		c, found, err = m.s.cfg.Catalog.SourceIn(debug.stored.Package, path) // a PDB may be pushed without its image
+		c, found, err = m.s.sourceBeside(debug.key, debug.stored.Package, path) // a PDB may be pushed without its image
 	}
 	if found || err != nil {
 		return file{IndexFile: peerapi.IndexFile{Digest: c.Digest}}, err
 	}
 	return m.s.findStored(ctx, api.KeyDebug, l.Keys)
+}
+
+// sourceBeside finds a source file in the packages that have a debug file, and that belong to the product of the package owner.
+func (s *Service) sourceBeside(debug symid.Key, owner catalog.PackageID, path string) (catalog.Candidate, bool, error) {
+	const maxCopies = 32
+	fsm := s.cfg.Catalog
+	if c, found, err := fsm.SourceIn(owner, path); found || err != nil {
+		return c, found, err
+	}
+	first, err := fsm.Package(owner)
+	if err != nil {
+		return catalog.Candidate{}, false, err
+	}
+	copies, err := fsm.LookupAll(debug.Index(), maxCopies)
+	for _, other := range copies {
+		if p, err := fsm.Package(other.Package); err != nil || p.Product != first.Product {
+			continue
+		}
+		if c, found, err := fsm.SourceIn(other.Package, path); found || err != nil {
+			return c, found, err
+		}
+	}
+	return catalog.Candidate{}, false, err
 }

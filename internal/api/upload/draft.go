@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
 )
 
 // A Draft collects the files of one package on the disk of a node. It is for uploaders of other projects, which send neither the
@@ -23,6 +24,9 @@ type Draft interface {
 	AddArchive(ctx context.Context, name string, archive *io.SectionReader) error
 	// AddSource adds a source file under its path in debug information, unless the draft has a file for this path.
 	AddSource(source string, r io.Reader) error
+	// AddStored adds the files with a debug id from the good packages of a product. It reports whether one of them has line
+	// information. The caller has to check that the token in ctx is valid for the product.
+	AddStored(ctx context.Context, product string, id symid.DebugID) (hasLines bool, err error)
 }
 
 // A Description says what the package of a Draft is.

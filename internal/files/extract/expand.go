@@ -217,7 +217,7 @@ func (e *expansion) take(m container.Member, path string) (*File, error) {
 		return nil, err
 	}
 	head = head[:n]
-	if useless(path, head) {
+	if Useless(path, head) {
 		if skipped {
 			return &File{Path: path, skipped: true}, nil
 		}
@@ -247,9 +247,9 @@ func (e *expansion) settle(f *File) (*File, error) {
 	return f, nil
 }
 
-// useless reports whether the first bytes of a member tell that nothing will be
+// Useless reports whether the first bytes of a member tell that nothing will be
 // made of it. Most members of most archives are such, and need not go to the disk.
-func useless(path string, head []byte) bool {
+func Useless(path string, head []byte) bool {
 	format, err := symfile.Sniff(bytes.NewReader(head), int64(len(head)))
 	if err != nil {
 		return false

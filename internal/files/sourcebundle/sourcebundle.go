@@ -35,6 +35,15 @@ const (
 //
 // An error of visit ends the walk and is returned unchanged. container.Faulty recognizes the errors of a damaged bundle.
 func Walk(ctx context.Context, src container.Source, visit func(source string, text io.Reader) error) error {
+	return walkSources(ctx, src, func(source string, m container.Member) error { return visit(source, m.Reader) })
+}
+
+// List is Walk with the declared size of each file in the place of its text.
+func List(ctx context.Context, src container.Source, visit func(source string, size int64) error) error {
+	return walkSources(ctx, src, func(source string, m container.Member) error { return visit(source, m.Size) })
+}
+
+func walkSources(ctx context.Context, src container.Source, visit func(source string, m container.Member) error) error {
 	if err := checkHeader(src); err != nil {
 		return err
 	}
@@ -56,7 +65,7 @@ func Walk(ctx context.Context, src container.Source, visit func(source string, t
 		if source == "" || m.Size == 0 || m.Size > catalog.MaxSourceFile {
 			return nil
 		}
-		return visit(source, m.Reader)
+		return visit(source, m)
 	})
 }
 

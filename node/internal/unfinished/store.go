@@ -115,6 +115,19 @@ func (s *Store) Expect(id catalog.PackageID, names ...catalog.Digest) ([]bool, e
 	return have, nil
 }
 
+// Renew is Expect for an upload that has no package yet. The files that this node has stay for another catalog.PackageLease.
+func (s *Store) Renew(names ...catalog.Digest) []bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	have := make([]bool, len(names))
+	for i, name := range names {
+		if e := s.entries[name]; e != nil && e.file.path != "" {
+			have[i], e.expires = true, time.Now().Add(catalog.PackageLease)
+		}
+	}
+	return have
+}
+
 // Open returns a file and its size. The caller closes the file. The error wraps catalog.ErrNotFound if this node does not have it.
 func (s *Store) Open(name catalog.Digest) (*os.File, int64, error) {
 	for f := s.find(name); f.path != ""; f = s.find(name) {

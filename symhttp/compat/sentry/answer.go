@@ -41,14 +41,24 @@ func (a *assembly) missing(chunks upload.Chunks) answer {
 	return out
 }
 
+// accepted returns the answer that names the package of each file, or says that the file was skipped.
+func (a *assembly) accepted() answer {
+	out := answer{}
+	for _, f := range a.files {
+		note := "package " + string(a.id)
+		if a.skipped[f.Sum] {
+			note = "skipped, because debuggers do not request such a file"
+		}
+		out[f.Sum] = fileState{State: "ok", Missing: []upload.SHA1{}, Stored: &storedFile{f.DebugID, f.Name, note, f.Sum}}
+	}
+	return out
+}
+
 // verdict returns the final answer. All files share the verdict. The last one has its text, because the client sorts them by name.
 func (a *assembly) verdict(v compat.Verdict) answer {
-	out, id := answer{}, v.Package.ID
+	out, id := a.accepted(), v.Package.ID
 	for i, f := range a.files {
-		st := fileState{State: "ok", Missing: []upload.SHA1{}, Stored: &storedFile{f.DebugID, f.Name, "package " + string(id), f.Sum}}
-		if a.skipped[f.Sum] {
-			st.Stored.Note = "skipped, because debuggers do not request such a file"
-		}
+		st := out[f.Sum]
 		if !v.Good() {
 			st.State, st.Stored, st.Detail = "error", nil, fmt.Sprintf("not served, because package %s is %s", id, v.Package.State)
 		}

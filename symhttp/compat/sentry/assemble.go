@@ -32,9 +32,9 @@ func (h handler) assemble(rq *symhttp.Request) (answer, error) {
 		return nil, err
 	}
 	if a.open {
-		missing, err := h.commit(rq, a, chunks)
-		if (missing != nil || err != nil) && !h.committed(rq, a) {
-			return missing, err
+		out, err := h.commit(rq, a, chunks)
+		if (out != nil || err != nil) && !h.committed(rq, a) {
+			return out, err
 		}
 	}
 	v, err := compat.AwaitVerdict(rq, h.node, a.id)
@@ -48,18 +48,15 @@ func (h handler) assemble(rq *symhttp.Request) (answer, error) {
 type assembly struct {
 	files   list
 	about   upload.Description
-	id      catalog.PackageID
+	id      catalog.PackageID    // empty if the package is not opened yet
 	open    bool                 // the package is not committed
 	skipped map[upload.SHA1]bool // files that this request has left out
 }
 
 // begin reads a request, and finds or opens its package.
 func (h handler) begin(rq *symhttp.Request) (*assembly, error) {
-	product, err := url.PathUnescape(rq.Args[1])
+	product, err := productOf(rq)
 	if err != nil {
-		return nil, symhttp.Refuse(http.StatusBadRequest, "project %q: %v", symhttp.Clip(rq.Args[1]), err)
-	}
-	if err := gate.AuthorizeProduct(rq.Context(), product); err != nil {
 		return nil, err
 	}
 	body, err := rq.ReadBody(maxList)
@@ -72,6 +69,15 @@ func (h handler) begin(rq *symhttp.Request) (*assembly, error) {
 	}
 	a := &assembly{files: files, about: upload.Description{Client: "sentry-cli", Product: product}, skipped: map[upload.SHA1]bool{}}
 	return a, h.findPackage(rq, a)
+}
+
+// productOf returns the project in the path, if the token is valid for this product.
+func productOf(rq *symhttp.Request) (string, error) {
+	product, err := url.PathUnescape(rq.Args[1])
+	if err != nil {
+		return "", symhttp.Refuse(http.StatusBadRequest, "project %q: %v", symhttp.Clip(rq.Args[1]), err)
+	}
+	return product, gate.AuthorizeProduct(rq.Context(), product)
 }
 
 // findPackage finds the package that has the same product, version and files, or opens one. A failed package counts too, because
@@ -98,6 +104,9 @@ func (h handler) findPackage(rq *symhttp.Request, a *assembly) error {
 		return nil
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
 		return err
+	case a.files.mayBeUseless(): // an open package cannot be withdrawn, so commit opens it when it has seen the content
+		a.open = true
+		return nil
 	}
 	opened, err := h.node.OpenUpload(ctx, a.about)
 	if err != nil {
@@ -112,28 +121,24 @@ func undecided(p catalog.Package) bool {
 	return p.State == catalog.StateOpen || p.State == catalog.StateCommitted
 }
 
-// commit commits the package if all chunks have arrived. Otherwise it returns the answer that asks for the missing ones.
-func (h handler) commit(rq *symhttp.Request, a *assembly, chunks upload.Chunks) (missing answer, err error) {
+// commit commits the package if all chunks have arrived. Otherwise it returns the answer that asks for the missing ones. If all
+// files are skipped, it returns the final answer.
+func (h handler) commit(rq *symhttp.Request, a *assembly, chunks upload.Chunks) (answer, error) {
 	if slices.ContainsFunc(a.files.chunks(), func(sum upload.SHA1) bool { return !chunks.Has(sum) }) {
 		return a.missing(chunks), nil
 	}
 	ctx := rq.Context()
-	id, err := h.node.Submit(ctx, func(d upload.Draft) (upload.Description, error) {
-		for _, f := range a.files {
-			added, err := addFile(ctx, d, f, chunks)
-			if err != nil {
-				return a.about, err
-			}
-			a.skipped[f.Sum] = !added
-		}
-		return a.about, nil
-	})
+	id, err := h.node.Submit(ctx, func(d upload.Draft) (upload.Description, error) { return a.about, a.fill(ctx, d, chunks) })
+	if errors.Is(err, upload.ErrNoFiles) {
+		return a.accepted(), nil
+	}
 	if errors.Is(err, catalog.ErrConflict) { // the lease has just ended, so the next request opens another package
 		err = fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
 	}
-	if id != "" && id != a.id { // the package has expired or failed since findPackage
+	if id != "" && id != a.id { // findPackage has opened none, or that package has expired or failed
 		a.id = id
 		rq.AuditPackage(id, a.about.Product, a.about.Version)
+		_, _ = h.chunks.FindChunks(ctx, id, a.files.chunks()) // so that the nodes remove them now; otherwise they expire
 	}
 	return nil, err
 }

@@ -27,13 +27,13 @@ type options struct {
 	Accept           []string `json:"accept"` // clients before version 3 send only these kinds of files in chunks
 }
 
-// showOptions answers with a relative URL, which is right behind every proxy. It begins with the same four elements as the path of
+// showOptions answers with an absolute URL, which the program sentry needs. Its path begins with the same four elements as the path of
 // "assemble", so deploy/haproxy sends all requests to one node.
 func showOptions(rq *symhttp.Request) (options, error) {
 	return options{
-		URL: "/api/0/projects/" + rq.Args[0] + "/chunks/", ChunkSize: upload.ChunkSize, ChunksPerRequest: 64,
+		URL: rq.Address() + "/api/0/projects/" + rq.Args[0] + "/chunks/", ChunkSize: upload.ChunkSize, ChunksPerRequest: 64,
 		MaxRequestSize: 32 << 20, MaxFileSize: upload.MaxChunkedBytes, Concurrency: 4, HashAlgorithm: "sha1",
-		Compression: []string{"gzip"}, Accept: []string{"debug_files", "pdbs", "portablepdbs", "sources"},
+		Compression: []string{"gzip"}, Accept: []string{"debug_files", "pdbs", "portablepdbs", "sources", "dartsymbolmap"},
 	}, nil
 }
 

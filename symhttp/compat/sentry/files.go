@@ -2,70 +2,69 @@ package sentry
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
-	"symkeep/internal/files/container"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/files/sourcebundle"
 )
 
 // onlyForSentry are the beginnings of files that the client sends beside debug files, and that no debugger requests: the line
-// mappings of IL2CPP, and the property lists and symbol maps of Apple's bitcode. They would fail the package.
+// mappings of IL2CPP, and the property lists and symbol maps of Apple's bitcode. They may have the name of a debug file.
 var onlyForSentry = []string{`{"`, "<?xml", "BCSymbolMap Version"}
 
-// addFile adds a file to a draft, or the source files in it if it is a source bundle. It reports false for a file that it skips.
-func addFile(ctx context.Context, d upload.Draft, f file, chunks upload.Chunks) (added bool, err error) {
-	joined := &joinedChunks{open: func(sum upload.SHA1) (io.ReadCloser, error) { return chunks.Open(ctx, sum) }, left: f.Chunks}
-	defer joined.close()
-	r := bufio.NewReader(verify(joined, f.Sum))
-	head, err := r.Peek(32)
-	begins := func(prefix string) bool { return strings.HasPrefix(string(head), prefix) }
-	switch {
-	case err != nil && !errors.Is(err, io.EOF):
-		return false, fmt.Errorf("file %q: %w", f.Name, err)
-	case slices.ContainsFunc(onlyForSentry, begins):
-		return false, nil
-	case !begins(sourcebundle.Magic):
-		return true, d.Add(ctx, f.Name, r)
-	}
-	if err := addSources(ctx, d, f.Name, r); err != nil {
-		return false, fmt.Errorf("source bundle of %q: %w", f.Name, err)
-	}
-	return true, nil
-}
+// sniffBytes is how much of a file decides whether it is skipped.
+const sniffBytes = 64 << 10
 
-func addSources(ctx context.Context, d upload.Draft, name string, r io.Reader) error {
-	bundle, err := d.Keep(ctx, r)
-	if err != nil {
+// fill adds the files of the upload to a draft, and the source files in its bundles.
+func (a *assembly) fill(ctx context.Context, d upload.Draft, chunks upload.Chunks) error {
+	sources := bundles{draft: d, paths: map[string]bool{}}
+	added := map[string]bool{} // debug ids
+	for _, f := range a.files {
+		err := readFile(ctx, f, chunks, func(head []byte, r io.Reader) error {
+			switch {
+			case bytes.HasPrefix(head, []byte(sourcebundle.Magic)):
+				useful, err := sources.receive(ctx, f, r)
+				a.skipped[f.Sum] = !useful
+				return err
+			case useless(f.Name, head):
+				a.skipped[f.Sum] = true
+				return nil
+			}
+			added[f.DebugID] = true
+			return d.Add(ctx, f.Name, r)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := sources.addSources(ctx); err != nil {
 		return err
 	}
-	err = sourcebundle.Walk(ctx, container.Source{ReaderAt: bundle, Size: bundle.Size(), Name: name}, func(source string, text io.Reader) error {
-		return d.AddSource(source, bundleReader{text})
-	})
-	return blameBundle(err)
+	return sources.addDebugFiles(ctx, a.about.Product, added)
 }
 
-// blameBundle wraps catalog.ErrInvalid if a bundle is damaged.
-func blameBundle(err error) error {
-	if container.Faulty(err) {
-		return fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+// readFile calls read with the first bytes of a file, and with the whole file.
+func readFile(ctx context.Context, f file, chunks upload.Chunks, read func(head []byte, r io.Reader) error) error {
+	joined := &joinedChunks{open: func(sum upload.SHA1) (io.ReadCloser, error) { return chunks.Open(ctx, sum) }, left: f.Chunks}
+	defer joined.close()
+	r := bufio.NewReaderSize(verify(joined, f.Sum), sniffBytes)
+	head, err := r.Peek(sniffBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return fmt.Errorf("file %q: %w", f.Name, err)
 	}
-	return err
+	return read(head, r)
 }
 
-// A bundleReader applies blameBundle to read errors. Otherwise a draft would take them for a broken connection.
-type bundleReader struct{ io.Reader }
-
-// Read implements io.Reader.
-func (r bundleReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	return n, blameBundle(err)
+// useless reports whether a file is only for Sentry, or `symkeep push` would skip it in an archive, as it skips a ProGuard mapping.
+func useless(name string, head []byte) bool {
+	return extract.Useless(name, head) || slices.ContainsFunc(onlyForSentry, func(prefix string) bool { return bytes.HasPrefix(head, []byte(prefix)) })
 }
 
 // joinedChunks reads chunks one after the other. Only one of them is open at a time.

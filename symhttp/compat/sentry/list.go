@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 
 	"symkeep/internal/api/upload"
@@ -20,7 +21,7 @@ const maxList = 8 << 20
 type file struct {
 	Sum     upload.SHA1   `json:"-"`
 	Name    string        `json:"name"`
-	DebugID string        `json:"debug_id"` // only repeated in the answer
+	DebugID string        `json:"debug_id"`
 	Chunks  []upload.SHA1 `json:"chunks"`
 }
 
@@ -73,6 +74,12 @@ func (l list) key(product, version string) string {
 		fmt.Fprintf(h, "%s %q", f.Sum, f.Name)
 	}
 	return fmt.Sprintf("%x", h.Sum(nil))
+}
+
+// mayBeUseless reports whether all files have the names of mappings or source bundles.
+func (l list) mayBeUseless() bool {
+	extensions := []string{".txt", ".json", ".map", ".zip", ".plist", ".bcsymbolmap", ".il2cpp"}
+	return !slices.ContainsFunc(l, func(f file) bool { return !slices.Contains(extensions, path.Ext(f.Name)) })
 }
 
 // chunks returns the chunks of all files.

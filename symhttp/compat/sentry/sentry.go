@@ -1,4 +1,5 @@
-// Package sentry accepts `sentry-cli debug-files upload`. Source: getsentry/sentry-cli, src/utils/chunks/upload.rs. The client
+// Package sentry accepts `debug-files upload` of sentry-cli and of its successor sentry. Source: getsentry/sentry-cli,
+// src/utils/chunks/upload.rs. The client
 //
 //  1. gets the options,
 //  2. posts the list of its files and their chunks to "assemble", and learns which chunks are missing,
@@ -29,7 +30,8 @@ import (
 type ChunkStore interface {
 	// PutChunk stores a chunk on this node, unless r fails.
 	PutChunk(ctx context.Context, sum upload.SHA1, r io.Reader) error
-	// FindChunks returns which chunks any node has. The nodes keep these chunks while the package is open, and no longer.
+	// FindChunks returns which chunks any node has. The nodes keep these chunks while the package is open, and no longer. If id is
+	// empty, they keep them for catalog.PackageLease.
 	FindChunks(ctx context.Context, id catalog.PackageID, sums []upload.SHA1) (upload.Chunks, error)
 }
 
@@ -42,6 +44,13 @@ func Routes(node compat.Node, chunks ChunkStore) symhttp.Group {
 		symhttp.Post("/api/0/projects/*/chunks/", catalog.RolePusher, symhttp.AuditRefusal, symhttp.Content(h.putChunks, nil, org), "upload chunks"),
 		symhttp.Post("/api/0/projects/*/*/files/difs/assemble/", catalog.RolePusher, symhttp.AuditOpened,
 			symhttp.Content(h.assemble, nil, org, project), "list the missing chunks of an upload, or else return its verdict"),
+		symhttp.Get("/api/0/", catalog.RolePusher, symhttp.Answer(showLogin), "check the token"),
+		symhttp.Get("/api/0/users/me/", catalog.RolePusher, symhttp.Answer(showUser), "check the token"),
+		symhttp.Post("/api/0/projects/*/*/files/dsyms/", catalog.RolePusher, symhttp.AuditRefusal,
+			symhttp.Content(h.skipMappings, nil, org, project), "accept ProGuard mappings, and store nothing"),
+		symhttp.Post("/api/0/projects/*/*/files/proguard-artifact-releases", catalog.RolePusher, symhttp.AuditRefusal,
+			symhttp.Handler{Call: openapi.Call{Request: openapi.Content, Params: []openapi.Param{org, project}}, Handle: skipMappingRelease},
+			"accept the release of a ProGuard mapping, and store nothing"),
 	}}
 }
 

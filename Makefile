@@ -58,7 +58,7 @@ test: build ## the check for every change: all tests without the tag slow; needs
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
 test-full: needs ## every test with the race detector, then three minutes of torture; needs root and an idle machine
-	@scripts/need.sh dovecot openid wine kits runtimes symupload compilers profiler m32 qemu samply stacktexts
+	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu samply stacktexts
 	CGO_ENABLED=1 $(BUILD) -race -o tmp/symkeep-race ./cmd/symkeep
 	go build -o tmp/torture ./e2e/torture
 	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh full

@@ -20,6 +20,7 @@
 #   profiler   the Firefox Profiler's profiler-cli in CACHE/npm, and Node.js in CACHE/nodejs if micromamba can install it; wants node
 #   kits       cmake, make and ninja, and the .NET SDK in CACHE/dotnet if micromamba can install it
 #   runtimes   the older runtimes of .NET in CACHE/dotnet-VERSION, if micromamba can install them; wants kits
+#   uploaders  sentry-cli 2 and sentry in CACHE/npm; with micromamba also Node.js, and older SDKs in CACHE/dotnet-sdk-VERSION; wants node
 #   symupload  g++, and Breakpad's sym_upload in CACHE/breakpad; wants node and curl
 #   compilers  g++, MinGW and rustc, whose debug information tests read; wants debuggers and clients
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
@@ -41,6 +42,7 @@ LLVM=19 # Debian 12 has it; its tools carry the suffix
 DELVE=v1.27.2
 DOTNET=10.0
 OLDER_DOTNET="6.0 8.0"
+OLDER_SDKS="8.0 9.0"
 NODEJS=24
 
 # A command may be written with alternatives: lldb-19|lldb.
@@ -69,7 +71,7 @@ commands() {
 	symupload) echo "g++" ;;
 	stacktexts) echo "g++ java pkg-config" ;;
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc" ;;
-	truth | sweep | openid | profiler | m32 | samply | runtimes) ;; # files, not commands: see missing and beyond_apt
+	truth | sweep | openid | profiler | m32 | samply | runtimes | uploaders) ;; # files, not commands: see missing and beyond_apt
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	wine) echo "wine wineserver" ;;
 	bench) echo "nginx debuginfod wrk" ;;
@@ -136,7 +138,12 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	symupload) "$here/symupload.sh" >&2 ;;
 	clients) delve "$("$here/cachedir.sh")/delve" ;;
 	samply) samply "$("$here/cachedir.sh")/samply" && "$here/npmtools.sh" prebuilds >&2 ;;
-	kits) dotnet_sdk "$("$here/cachedir.sh")/dotnet" ;;
+	kits) has dotnet || dotnet_sdk "$("$here/cachedir.sh")/dotnet" $DOTNET ;;
+	uploaders)
+		"$here/npmtools.sh" sentry uploaders >&2
+		nodejs "$("$here/cachedir.sh")/nodejs"
+		for version in $OLDER_SDKS; do dotnet_sdk "$("$here/cachedir.sh")/dotnet-sdk-$version" "$version"; done
+		;;
 	runtimes) for version in $OLDER_DOTNET; do dotnet_runtime "$("$here/cachedir.sh")/dotnet-$version" "$version"; done ;;
 	esac
 }
@@ -147,10 +154,10 @@ delve() { # delve DIR: DIR/dlv, of the pinned version
 		CGO_ENABLED=0 GOBIN=$(cd "$1" && pwd) go install -ldflags=-s "github.com/go-delve/delve/cmd/dlv@$DELVE" >&2
 }
 
-dotnet_sdk() { # dotnet_sdk DIR: DIR/lib/dotnet/dotnet. Debian has no .NET, so a failure is no error
-	has dotnet || [ -x "$1/lib/dotnet/dotnet" ] ||
-		{ has micromamba && micromamba create -q -y -p "$1" --override-channels -c conda-forge "dotnet=$DOTNET" >&2; } ||
-		echo "need.sh: no dotnet, and no micromamba that can install it: the test of the kit for MSBuild will skip" >&2
+dotnet_sdk() { # dotnet_sdk DIR VERSION: DIR/lib/dotnet/dotnet. Debian has no .NET, so a failure is no error
+	[ -x "$1/lib/dotnet/dotnet" ] ||
+		{ has micromamba && micromamba create -q -y -p "$1" --override-channels -c conda-forge "dotnet=$2" >&2; } ||
+		echo "need.sh: no micromamba that can install the .NET SDK $2: the tests with it will skip" >&2
 }
 
 dotnet_runtime() { # dotnet_runtime DIR VERSION: DIR/lib/dotnet/shared has that runtime. A failure is no error
@@ -162,7 +169,7 @@ dotnet_runtime() { # dotnet_runtime DIR VERSION: DIR/lib/dotnet/shared has that 
 nodejs() { # nodejs DIR: DIR/bin/node. The Node.js of Debian 12 is too old, so a failure is no error
 	[ -x "$1/bin/node" ] ||
 		{ has micromamba && micromamba create -q -y -p "$1" --override-channels -c conda-forge "nodejs=$NODEJS" >&2; } ||
-		echo "need.sh: no micromamba that can install Node.js $NODEJS: the test of the Firefox Profiler will skip" >&2
+		echo "need.sh: no micromamba that can install Node.js $NODEJS: the tests of the Firefox Profiler and of sentry will skip" >&2
 }
 
 samply() { # samply DIR: DIR/bin/samply and DIR/bin/python. Debian has neither tool, so a failure is no error

@@ -5,6 +5,7 @@
 #   minidump   Breakpad's dump_syms and minidump_stackwalk, in minidump/bin/linux-x64
 #   breakpad   its crash dumps and symbols, in breakpad/src/processor/testdata
 #   sentry     sentry-cli, in @sentry/cli-linux-x64/bin
+#   uploaders  sentry-cli 2 in sentry-cli-2/bin, and its successor in sentry/dist
 #   axe        axe-core, which checks how accessible a page is
 #   openid     oidc-provider, an OpenID Connect provider, in the last version for the Node.js of Debian 12
 #   profiler   profiler-cli, the Firefox Profiler for terminals, in @firefox-devtools/profiler-cli
@@ -22,6 +23,7 @@ versions() {
 	minidump) echo "minidump@0.26.0" ;;
 	breakpad) echo "breakpad@11.2.0" ;;
 	sentry) echo "@sentry/cli-linux-x64@3.8.0" ;;
+	uploaders) echo "sentry-cli-2@npm:@sentry/cli-linux-x64@2.58.6 sentry@0.50.0" ;;
 	axe) echo "axe-core@4.14.1" ;;
 	openid) echo "oidc-provider@8.8.1" ;;
 	profiler) echo "@firefox-devtools/profiler-cli@0.10.0" ;;
@@ -31,11 +33,16 @@ versions() {
 	esac
 }
 
+installed() { # installed NAME@VERSION, or ALIAS@npm:NAME@VERSION
+	folder=${1%@*}
+	[ -d "$modules/${folder%@npm:*}" ]
+}
+
 want=
 for name in "$@"; do
 	list=$(versions "$name")
 	for package in $list; do
-		[ -d "$modules/${package%@*}" ] || want="$want $package"
+		installed "$package" || want="$want $package"
 	done
 done
 # Install scripts would build things or ask for a git checkout; --force is for the
@@ -45,7 +52,7 @@ done
 	{ cat "$dir/npm.log" >&2; echo "npmtools.sh: npm does not install$want" >&2; exit 1; }
 for name in "$@"; do
 	for package in $(versions "$name"); do
-		[ -d "$modules/${package%@*}" ] || { echo "npmtools.sh: $package is not for $(uname -sm)" >&2; exit 1; }
+		installed "$package" || { echo "npmtools.sh: $package is not for $(uname -sm)" >&2; exit 1; }
 	done
 done
 echo "$modules"

@@ -7,7 +7,7 @@ import (
 
 // uploaders returns the settings for uploaders of other projects. docs/uploaders.md describes them.
 func (s server) uploaders() []guide {
-	return []guide{s.nuget(), s.symUpload(), s.sentryCLI()}
+	return []guide{s.nuget(), s.symUpload(), s.sentryCLI(), s.sentry()}
 }
 
 // ifPushToken returns text if builds need a token.
@@ -20,24 +20,38 @@ func (s server) ifPushToken(text string) string {
 
 func (s server) nuget() guide {
 	index := s.pushURL() + "/api/nuget/index.json"
-	if strings.HasPrefix(index, "http:") {
-		index += " --allow-insecure-connections"
+	source := " --source " + index + s.ifPushToken(` --api-key "$SYMKEEP_TOKEN"`)
+	g := guide{ID: "nuget", Program: "dotnet nuget push",
+		Where:    "Run one of these commands after the push to your feed. The first one sends the PDBs. The second one sends the DLLs, and the .snupkg beside the package.",
+		Settings: []string{"dotnet nuget push App.1.0.0.snupkg" + source, "dotnet nuget push App.1.0.0.nupkg" + source},
+		Note:     "The product and the version are those of the NuGet package. If you have a .symbols.nupkg, name it in the first command."}
+	if strings.HasPrefix(index, "http:") { // the SDKs 8 and 9 have no flag for this
+		g.Where += " To allow plain HTTP, save the third text as nuget.config in the folder of the packages, and run the command there."
+		g.Settings = append(g.Settings, `<configuration><packageSources><add key="symkeep" value="`+index+`" allowInsecureConnections="true" /></packageSources></configuration>`)
 	}
-	return guide{ID: "nuget", Program: "dotnet nuget push",
-		Where: "The first command sends the package to your feed, and the .snupkg beside it to this server. The second command sends both files to this server.",
+	return g
+}
+
+// sentryToken returns the variable with the token. The clients need one even if the cluster is open.
+func (s server) sentryToken() string {
+	return "SENTRY_AUTH_TOKEN=" + cmp.Or(s.ifPushToken(`"$SYMKEEP_TOKEN"`), "none")
+}
+
+func (s server) sentry() guide {
+	return guide{ID: "sentry", Program: "sentry",
+		Where: "Run this command in the build, if it uses the successor of sentry-cli.",
 		Settings: []string{
-			"dotnet nuget push App.1.0.0.nupkg --source FEED --api-key FEED_KEY --symbol-source " + index + s.ifPushToken(` --symbol-api-key "$SYMKEEP_TOKEN"`),
-			"dotnet nuget push App.1.0.0.nupkg --source " + index + s.ifPushToken(` --api-key "$SYMKEEP_TOKEN"`),
+			s.sentryToken() + " SENTRY_URL=" + s.pushURL() +
+				" SENTRY_CUSTOM_HEADERS=X-Symkeep-Version:1.0 sentry debug-files upload --org any --project app --include-sources build/",
 		},
-		Note: "The product and the version are those of the NuGet package."}
+		Note: "The project is the product. If the command times out with a large upload, run it again for the verdict."}
 }
 
 func (s server) sentryCLI() guide {
-	token := cmp.Or(s.ifPushToken(`"$SYMKEEP_TOKEN"`), "none") // the client needs a token even if the cluster is open
 	return guide{ID: "sentry-cli", Program: "sentry-cli",
 		Where: "Run this command in the build. It waits for the verdict, also without --wait.",
 		Settings: []string{
-			"SENTRY_AUTH_TOKEN=" + token + " sentry-cli --url " + s.pushURL() +
+			s.sentryToken() + " sentry-cli --url " + s.pushURL() +
 				" --header X-Symkeep-Version:1.0 debug-files upload --org any --project app --include-sources build/",
 		},
 		Note: "The project is the product. Without the header, the uploads of one day count as one build."}
@@ -46,10 +60,11 @@ func (s server) sentryCLI() guide {
 func (s server) symUpload() guide {
 	target := s.pushURL() + "/api/breakpad/app"
 	return guide{ID: "sym-upload", Program: "Breakpad sym_upload",
-		Where: "Run one of these commands for each file. The first one shows why a file has failed. The second one can send a version.",
+		Where: "Run one of these commands for each file. The first one shows why a file has failed. The second one can send a version. The third one is for cmd.exe on Windows.",
 		Settings: []string{
 			"sym_upload -p sym-upload-v2 " + s.ifPushToken(`-k "$SYMKEEP_TOKEN" `) + "app.sym " + target,
-			`sym_upload -v 1.0 app.sym "` + strings.Replace(target, "://", "://"+s.ifPushToken("_:$SYMKEEP_TOKEN@"), 1) + `"`,
+			`sym_upload -v 1.0 app.sym "` + target + s.ifPushToken("?key=$SYMKEEP_TOKEN") + `"`,
+			"symupload.exe -p app.exe " + target + " " + cmp.Or(s.ifPushToken("%SYMKEEP_TOKEN%"), "none"),
 		},
 		Note: "The URL ends in the product. Without a version, the uploads of one day count as one build."}
 }

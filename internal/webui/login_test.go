@@ -43,10 +43,10 @@ func TestConnectBeforeLogin(t *testing.T) {
 	wantPage(t, beforeLogin(api.AccessOpen).visit("GET", connectPath), 200,
 		">Log in<", "DEBUGINFOD_URLS=http://example.com", "symkeep.exe https://example.com/api/v1/programs/windows-amd64", `href="/api/v1/programs/windows-amd64"`,
 		"GitHub Actions", "--server https://example.com", "secrets.SYMKEEP_TOKEN", `!href="/ui/packages"`,
-		"--symbol-source https://example.com/api/nuget/index.json --symbol-api-key", "https://_:$SYMKEEP_TOKEN@example.com/api/breakpad/app",
+		".snupkg --source https://example.com/api/nuget/index.json --api-key", "https://example.com/api/breakpad/app?key=$SYMKEEP_TOKEN",
 		"sentry-cli --url https://example.com", "!SENTRY_AUTH_TOKEN=none")
 	wantPage(t, beforeLogin(api.AccessToken).visit("GET", connectPath), http.StatusSeeOther, "/ui/login?next=%2Fui%2Fconnect")
 	wantPage(t, newFakeAPI(catalog.RoleOperator, catalog.StateGood).visit("GET", connectPath), 200, "--server http://example.com", "!SYMKEEP_TOKEN",
-		"--source http://example.com/api/nuget/index.json --allow-insecure-connections", "sym-upload-v2 app.sym http://example.com/api/breakpad/app",
+		"--source http://example.com/api/nuget/index.json", "allowInsecureConnections", "sym-upload-v2 app.sym http://example.com/api/breakpad/app",
 		"SENTRY_AUTH_TOKEN=none sentry-cli --url http://example.com")
 }

@@ -38,8 +38,12 @@ func (j *job) threads(ctx context.Context) ([]api.Stack, error) {
 	}
 	stacks, left := make([]api.Stack, len(order)), len(order)
 	reserve := api.MaxCrashFrames / len(order) / 2 // frames for each later thread
+	crash := unwind.Prepare(j.crash, func(i int) (unwind.Module, error) {
+		m, err := j.open(ctx, i)
+		return m.unwinding(ctx), err
+	})
 	for some := range slices.Chunk(order, walkedTogether) {
-		calls, err := j.calls(ctx, some)
+		calls, err := j.calls(ctx, crash, some)
 		if err != nil {
 			return nil, err
 		}
@@ -58,20 +62,17 @@ func (j *job) isCrashing(thread int) bool {
 }
 
 // calls returns the frames that the report lists for some threads, or that their registers and stacks lead to.
-func (j *job) calls(ctx context.Context, threads []int) ([][]call, error) {
-	part := api.Crash{System: j.crash.System, Modules: j.crash.Modules}
+func (j *job) calls(ctx context.Context, crash unwind.Prepared, threads []int) ([][]call, error) {
+	var part []api.CrashThread
 	for _, i := range threads {
-		part.Threads = append(part.Threads, j.crash.Threads[i])
+		part = append(part, j.crash.Threads[i])
 	}
-	walked, err := unwind.Walk(ctx, &part, func(i int) (unwind.Module, error) {
-		m, err := j.open(ctx, i)
-		return m.unwinding(ctx), err
-	})
+	walked, err := crash.Walk(ctx, part)
 	if err != nil {
 		return nil, err
 	}
 	calls := make([][]call, len(threads))
-	for n, t := range part.Threads {
+	for n, t := range part {
 		for _, f := range t.Frames[:min(len(t.Frames), api.MaxThreadFrames+1)] {
 			c := call{CrashFrame: f, trust: api.TrustPrewalked}
 			if f.Scanned {

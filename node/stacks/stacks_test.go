@@ -355,6 +355,22 @@ func TestExcerpts(t *testing.T) {
 	}
 }
 
+// TestLimitsOfExcerpts expects that later frames get no source if there are too many excerpts, or if they are too large.
+func TestLimitsOfExcerpts(t *testing.T) {
+	crash := crashWith("app")
+	crash.Context, crash.Threads = 10, slices.Repeat([]api.CrashThread{{Frames: slices.Repeat([]api.CrashFrame{{Offset: 1}}, 667)}}, 3)
+	for source, want := range map[string]int{"a": 2000, strings.Repeat(strings.Repeat("a", 497)+"\n", 10): 4 << 20 / 5000} {
+		s, err := cluster{modules: map[string]*module{"app": {function: "main", source: source}}}.stacks(t, crash)
+		got := 0
+		for _, thread := range s.Threads {
+			got += len(slices.DeleteFunc(thread.Frames, func(f api.Frame) bool { return f.Source == nil }))
+		}
+		if err != nil || got != want {
+			t.Errorf("source of %d bytes: %d excerpts, %v, want %d", len(source), got, err, want)
+		}
+	}
+}
+
 func FuzzStacks(f *testing.F) {
 	crash := crashWith("app", "lib")
 	crash.Modules[1].Keys, crash.Context, crash.Version, crash.Info.Thread = nil, 2, "1", new(0)

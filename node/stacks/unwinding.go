@@ -21,7 +21,7 @@ type callIndex interface {
 	Sites(ctx context.Context, ends symfile.Range) ([]calls.Site, error)
 }
 
-// unwinding returns the module for one call of unwind.Walk, or nil if nothing is known about its code.
+// unwinding returns the module for package unwind, or nil if nothing is known about its code.
 func (m *module) unwinding(ctx context.Context) unwind.Module {
 	switch stored := (storedCode{ctx, m.files}); {
 	case len(m.Rules) > 0 && (m.files == nil || !m.files.HasRules()):

@@ -33,11 +33,13 @@ var logIDs = []struct {
 	{"[", regexp.MustCompile(`(?i)\[\s*\d+\]\s+([0-9a-f]{8}-[0-9a-f-]{27,})\s.*?([^/\\]+?)\s*$`)},               // lldb
 }
 
+var errLongLog = errors.New("no symbol file or dump, and more than 64 MiB, which is too long for a log")
+
 // logSubject returns the keys in a log, each once, in the order of the log.
 func logSubject(path string, r io.Reader) (s Subject, err error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxLog+1))
 	if err == nil && len(data) > maxLog {
-		err = errors.New("no symbol file or dump, and more than 64 MiB, which is too long for a log")
+		err = errLongLog
 	}
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", path, err)

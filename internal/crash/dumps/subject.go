@@ -66,7 +66,10 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	case id.Class == validate.ClassCompressed:
 		err = errors.New("compressed: unpack it first")
 	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a JSON file may be a crash report
-		return logSubject(path, f)
+		if size <= maxLog {
+			return logSubject(path, f)
+		}
+		err = errLongLog
 	default:
 		return ownKeys(path, id)
 	}

@@ -69,7 +69,7 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 	}
 	t := newCrashText(offsets)
 	t.read(p.lines, lineForms)
-	if !t.isReport { // reports also mention offsets outside their stacks, so offsets within a sentence count only in other texts
+	if !t.isReport && t.tooLarge() == nil { // reports also mention offsets outside their stacks, so offsets within a sentence count only in other texts
 		t = newCrashText(offsets)
 		t.inSentences = true
 		t.read(p.lines, lineForms)

@@ -57,20 +57,32 @@ type Frame struct {
 	Gap string
 }
 
-// Walk returns the frames of the threads of the crash that have registers, by the index of the thread, the innermost frame first.
-//
-// It calls load at most once for a module, with its index in the crash, and only if a stack leads there. load returns nil if the
-// cluster has no file of the module. Walk fails if load or a Module does, if ctx ends, or if it does not know the processor.
-func Walk(ctx context.Context, crash *api.Crash, load func(module int) (Module, error)) ([][]Frame, error) {
-	p := newProcess(crash, load)
-	stacks := make([][]Frame, len(crash.Threads))
-	for i := range crash.Threads {
-		t := &crash.Threads[i]
+// A Prepared crash can be walked in several parts, which share the work for its modules.
+type Prepared struct {
+	process *process
+	cpu     string
+}
+
+// Prepare prepares the walks of a crash. They call load at most once for a module, with its index in the crash, and only if a stack
+// leads there. load returns nil if the cluster has no file of the module.
+func Prepare(crash *api.Crash, load func(module int) (Module, error)) Prepared {
+	return Prepared{newProcess(crash, load), crash.System.CPU}
+}
+
+// Walk returns the frames of those threads that have registers, by the index of the thread, the innermost frame first. Each call has its
+// own limit of work. Walk fails if load or a Module does, if ctx ends, or if it does not know the processor.
+func (c Prepared) Walk(ctx context.Context, threads []api.CrashThread) ([][]Frame, error) {
+	p := c.process
+	p.work = 0
+	clear(p.tails)
+	stacks := make([][]Frame, len(threads))
+	for i := range threads {
+		t := &threads[i]
 		if len(t.Registers) == 0 {
 			continue
 		}
 		if p.arch == nil {
-			return nil, fmt.Errorf("found registers of the processor %.40q, wanted x86, amd64 or arm64", crash.System.CPU)
+			return nil, fmt.Errorf("found registers of the processor %.40q, wanted x86, amd64 or arm64", c.cpu)
 		}
 		stacks[i] = newWalker(p, t).walk(ctx, t.Registers)
 		if p.err != nil {

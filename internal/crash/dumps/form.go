@@ -94,19 +94,30 @@ func hasLine(patterns ...lineForm) func(string) bool {
 type lineForm struct {
 	mark string
 	form func() *regexp.Regexp
+	also func(line string) bool // see withAny; may be nil
 }
 
 // newForm returns the form for an expression, in which HEX stands for a hexadecimal number of up to 64 bits. It is compiled at its
 // first use, because compiling all forms would delay the start of every command.
 func newForm(mark, expression string) lineForm {
-	return lineForm{mark, sync.OnceValue(func() *regexp.Regexp {
+	return lineForm{mark: mark, form: sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(strings.ReplaceAll(expression, "HEX", `[0-9a-fA-F]{1,16}\b`))
 	})}
 }
 
+// withAny adds marks of which each matching line has at least one. It saves time if the first mark is in the frames of other forms too.
+func (f lineForm) withAny(marks ...string) lineForm {
+	f.also = containsAny(marks...)
+	return f
+}
+
+func (f lineForm) mayMatch(line string) bool {
+	return strings.Contains(line, f.mark) && (f.also == nil || f.also(line))
+}
+
 // match returns the line's matching part and its groups, or nil.
 func (f lineForm) match(line string) []string {
-	if !strings.Contains(line, f.mark) {
+	if !f.mayMatch(line) {
 		return nil
 	}
 	return f.form().FindStringSubmatch(line)
@@ -117,7 +128,7 @@ func (f lineForm) occursIn(text string) bool {
 		return false
 	}
 	for line := range strings.SplitSeq(text, "\n") {
-		if len(line) <= maxLine && strings.Contains(line, f.mark) && f.form().MatchString(line) {
+		if len(line) <= maxLine && f.mayMatch(line) && f.form().MatchString(line) {
 			return true
 		}
 	}

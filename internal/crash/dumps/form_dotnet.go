@@ -41,7 +41,7 @@ var (
 	dotnetNames = newForm("at ", `(?:^|\s)at [^\s(]+\.[^\s(]+\((?:[\w\x60&*\[\]]+ [a-z_]\w*(?:, [^()]*)?)?\)(?:\+\S+\(\))?(?: in .+:line \d+)?$`)
 	//	at Shop.Cart.Total (System.Int32 n) [0x0001d] in <8f2c484307284b51944a1a13a14c0266>:0
 	//	Shop.Cart.Total (System.Int32 n) (at <8f2c484307284b51944a1a13a14c0266>:0)
-	monoFrame = newForm(" (", `\S \([^()]*\) (?:(?:\[0xHEX\]|<0xHEX(?: \+ 0xHEX)?>) in .+:\d+|\(at <[0-9a-f]{32}>:0\))`)
+	monoFrame = newForm(" (", `\S \([^()]*\) (?:(?:\[0xHEX\]|<0xHEX(?: \+ 0xHEX)?>) in .+:\d+|\(at <[0-9a-f]{32}>:0\))`).withAny(") [0x", ") <0x", "(at <")
 
 	// dotnetMark matches the separators between exceptions.
 	dotnetMark      = regexp.MustCompile(`---> |<---|--- End of (?:inner exception stack trace|stack trace from previous location[\w ]*) ---`)

@@ -35,7 +35,7 @@ var (
 	//	#1  0x00007ffff7dfa24a in ?? () from /lib/libc.so.6
 	//	#2  <signal handler called>
 	gdbFrame = newForm("#", `(?:^|\s)#(\d{1,6})\s+(?:(<signal handler called>|<function called from gdb>)|`+
-		`(?:0x(HEX) in )?([^\s0].*?) \((?:|\.\.\.|[\w.@:#$]+=.*)\)(?: at (.+):(\d{1,9})| from (.+))?)$`)
+		`(?:0x(HEX) in )?([^\s0].*?) \((?:|\.\.\.|[\w.@:#$]+=.*)\)(?: at (.+):(\d{1,9})| from (.+))?)$`).withAny("<", "()", "(...)", "=")
 	// gdbWrapped matches the lines into which gdb breaks a long frame.
 	gdbWrapped = newForm("", `^(?:at \S+:\d+$|from /\S+$|[\w.@:#$]+=\S|\(\S*=|\(\)(?: |$))`)
 	// gdbDetail matches local variables, lines of source, and the prompt of the pager.

@@ -30,7 +30,7 @@ var (
 	//	C  [libshop.so+0x1106]  price+0x6
 	//	V  [libjvm.so+0x8a1b2c]  JavaCalls::call_helper(JavaValue*)+0x2f5  (javaCalls.cpp:415)
 	//	C  0x00007f0000004000
-	javaNative = newForm("0x", `(?:^|\s)(# +)?([CV]) +(?:\[(.+?)\+0x(HEX)\](?: +(.+?)(?:\+0x[0-9a-f]+)?(?: +\(\S+:\d+\))?)?|0x([0-9a-f]{8,16}))$`)
+	javaNative = newForm("0x", `(?:^|\s)(# +)?([CV]) +(?:\[(.+?)\+0x(HEX)\](?: +(.+?)(?:\+0x[0-9a-f]+)?(?: +\(\S+:\d+\))?)?|0x([0-9a-f]{8,16}))$`).withAny("C ", "V ")
 	//	j  Shop.main([Ljava/lang/String;)V+0
 	//	J 42 c2 Shop.run()V (9 bytes) @ 0x00007f0000001234 [0x00007f0000001200+0x0000000000000034]
 	//	v  ~StubRoutines::call_stub

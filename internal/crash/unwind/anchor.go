@@ -1,6 +1,10 @@
 package unwind
 
-import "cmp"
+import (
+	"cmp"
+
+	"symkeep/internal/symfile/calls"
+)
 
 // An anchor is the result of a search for the next frame that the calls of its module confirm. The frames up to it are in modules
 // whose calls are unknown, so no guess of them may pass it.
@@ -25,12 +29,13 @@ func (w *walker) anchorOf(f *frame) *frame {
 func (w *walker) findAnchor(f *frame) *frame {
 	var between, overwritten, unlikely *frame
 	var ofUnlikely chain
+	inRuntime := w.inRuntime(f) // also the frames between
 	for c := range w.candidates(f, lastSlot) {
 		if c.signal {
 			return c
 		}
 		if !w.has(w.instruction(c)).Calls {
-			between = c
+			between, inRuntime = c, inRuntime && w.inRuntime(c)
 			continue
 		}
 		fits := f.damaged || w.fit(f, c) != impossible || between != nil && w.fit(between, c) != impossible
@@ -39,7 +44,7 @@ func (w *walker) findAnchor(f *frame) *frame {
 		case w.isPointerAfterAbort(c):
 		case !fits:
 			if callers.evidence == rooted { // a frame is missing, probably because its return address is overwritten
-				return cmp.Or(overwritten, c)
+				return cmp.Or(w.likelierAbove(c, inRuntime), overwritten, c)
 			}
 		case w.isFatal(c) && (callers.evidence > refuted || w.mayBeSmashed(c)):
 			return c
@@ -51,7 +56,8 @@ func (w *walker) findAnchor(f *frame) *frame {
 				unlikely, ofUnlikely = c, callers
 			}
 		default:
-			return cmp.Or(w.fatalAbove(c), c)
+			call, _ := w.callAt(w.pc(c))
+			return cmp.Or(w.likelierAbove(c, inRuntime && call.Kind == calls.Indirect), c)
 		}
 	}
 	return unlikely
@@ -75,17 +81,28 @@ func (w *walker) mayBeSmashed(f *frame) bool {
 	return caller == nil || w.bytes(w.pc(caller)) == nil
 }
 
-// fatalAbove returns a call of a function such as abort that lies a little above f, or nil. Then f is a remnant in the frames of
-// that function, unless it belongs to a signal handler.
-func (w *walker) fatalAbove(f *frame) *frame {
-	const fatalFrames = 2 << 10 // bytes
-	for c := range w.candidates(f, w.sp(f)+fatalFrames) {
-		if c.signal {
-			break
-		}
-		if w.isFatal(c) && w.weigh(c) > unexpected {
+// likelierAbove returns a call a little above f that has more likely led into the runtime, or nil. Then f is a remnant in the frames of
+// the runtime, unless it belongs to a signal handler. A call of a function such as abort always counts. With anyImport, other imports
+// count too, because programs rarely call the runtime through a pointer.
+func (w *walker) likelierAbove(f *frame, anyImport bool) *frame {
+	const runtimeFrames = 2 << 10 // bytes
+	var imported *frame
+	for c := range w.candidates(f, w.sp(f)+runtimeFrames) {
+		switch call, _ := w.callAt(w.pc(c)); {
+		case c.signal:
+			return imported
+		case call.Kind == calls.Fatal && w.weigh(c) > unexpected:
 			return c
+		case call.Kind == calls.Import && anyImport && imported == nil:
+			if callers := w.follow(c); callers.evidence >= confirmed && callers.links > 0 { // not _start
+				imported = c
+			}
 		}
 	}
-	return nil
+	return imported
+}
+
+func (w *walker) inRuntime(f *frame) bool {
+	m := w.codeAt(w.instruction(f))
+	return m != nil && m.runtime
 }

@@ -55,6 +55,7 @@ func TestGuesses(t *testing.T) {
 		"a chain that nothing proves":        {inLibc, words{8: app + 0x1010, 24: app + 0x1210, 40: libc + 0x1110}, "501010 401010? 401210? 501110?"},
 		"abort proves the callers":           {inLibc, words{8: app + 0x1020, 24: app + 0x1210, 40: libc + 0x1110}, "501010 401020? 401210 501110"},
 		"abort beats an earlier callee":      {inLibc, words{8: app + 0x1110, 24: app + 0x1020, 40: app + 0x1240, 56: app + 0x1310}, "501010 401020? 401240 401310."},
+		"an import beats a pointer":          {inLibc, words{8: app + 0x1240, 24: app + 0x1310, 40: app + 0x1010, 56: app + 0x1210, 72: app + 0x1310}, "501010 401010? 401210 401310."},
 		"an internal function as a callback": {inLibc, words{8: app + 0x1010, 24: libc + 0x1110, 40: app + 0x1110, 72: app + 0x1220, 88: app + 0x1310}, "501010 501110? 401110? 401220 401310."},
 		"the protector of a smashed stack":   {inLibc, words{8: app + 0x1120, 40: smashed, 56: app + 0x1310}, "501010 401120?x 401310?."},
 		"a copy of the address after abort":  {inLibc, words{1800: app + 0x1120}, "501010"},

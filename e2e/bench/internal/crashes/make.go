@@ -154,7 +154,7 @@ func (p *Program) newThreads(random *rand.Rand, start *function, number int) (th
 	return threads
 }
 
-// crash runs the program, and adds the crash if there is a dump. A program may survive, for example with a corrupt heap.
+// crash runs the program, and adds the crash if there is a dump. A program may survive or hang, for example with a corrupt heap.
 func (p *Program) crash(ctx context.Context, dir string, tools Tools, number int, threads []thread) error {
 	if len(threads) == 0 {
 		return nil
@@ -175,6 +175,10 @@ func (p *Program) crash(ctx context.Context, dir string, tools Tools, number int
 	}
 	out, err := runToCrash(ctx, dir, env, args)
 	dumps, _ := filepath.Glob(filepath.Join(dir, "core*")) // the pattern is valid
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		fmt.Fprintf(os.Stderr, "bench: %s hangs instead of writing %s\n", p.Name, c.Dump)
+		return os.RemoveAll(filepath.Join(dir, "core")) // Wine may have begun it
+	}
 	if err != nil || len(dumps) == 0 {
 		return err
 	}

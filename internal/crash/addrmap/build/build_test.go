@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/addrmap/build"
 	"symkeep/internal/symfile/macho"
+	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 )
 
@@ -128,6 +129,7 @@ func FuzzIndex(f *testing.F) {
 	f.Add(fixture(f, "portablepdb/Shop.pdb"), uint64(7<<36))
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, file []byte, from uint64) {
+		_, _ = build.Unwinding(build.Input{File: section(file)}, new(symfiletest.Rules))
 		x, err := buildAndOpen(t, build.Input{File: section(file), TempDir: dir})
 		if err != nil {
 			return

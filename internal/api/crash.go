@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -125,6 +126,17 @@ type GoThread struct {
 
 // LastException is the name of the stack that threw the exception, in a report of Apple. The crashing thread then only aborts.
 const LastException = "Last Exception Backtrace"
+
+// EndsEarly is CrashThread.Incomplete for a stack whose last frames in a text do not show the start of a thread. The node removes it if
+// the symbols show that start.
+const EndsEarly = "the stack ends before the start of its thread"
+
+// firstFunction matches a name as debuggers and reports print it: it may follow its module, and precede its parameters or its file.
+var firstFunction = regexp.MustCompile(`^(?:\S+!)?(?:w?(?:main|WinMain)(?:CRTStartup)?|_start|(?:__GI_)?_*clone3?|_*start_(?:wq)?thread|thread_start|` +
+	`_dispatch_sig_thread|__libc_(?:init|start_\w+)|[_@]*(?:BaseThreadInitThunk|RtlUserThreadStart)|runtime\.goexit(?:\.abi0)?|~StubRoutines::call_stub)(?:$|[ (@])`)
+
+// IsFirstFunction reports whether a stack that ends with a function has all calls of the program, because only the system calls it.
+func IsFirstFunction(name string) bool { return firstFunction.MatchString(name) }
 
 // WithFrames returns the crash with the frames of its stacks instead of registers and memory. It needs the Stacks that this process
 // has computed, because JSON lacks the origins of the frames.

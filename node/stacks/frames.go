@@ -116,6 +116,9 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 	}
 	s.FrameCount = len(s.Frames)
 	s.Incomplete = cmp.Or(t.Incomplete, j.whyIncomplete(t, calls))
+	if s.Incomplete == api.EndsEarly && s.FrameCount > 0 && api.IsFirstFunction(s.Frames[s.FrameCount-1].Function) {
+		s.Incomplete = ""
+	}
 	if s.FrameCount < len(calls) {
 		s.Incomplete = "the answer has no room for more frames"
 	}

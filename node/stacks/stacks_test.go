@@ -328,6 +328,18 @@ func TestIncompleteStack(t *testing.T) {
 	}
 }
 
+// TestEndOfText removes the notice of a text if the symbols show the start of the thread.
+func TestEndOfText(t *testing.T) {
+	for function, want := range map[string]bool{"main": true, "_start": true, "main_loop": false} {
+		crash := crashWith("app")
+		crash.Threads = []api.CrashThread{{Frames: []api.CrashFrame{{Offset: 0x110}}, Incomplete: api.EndsEarly}}
+		s, err := cluster{modules: map[string]*module{"app": {function: function}}}.stacks(t, crash)
+		if err != nil || s.Threads[0].Truncated == want {
+			t.Errorf("a stack that ends in %s: %+v, %v, want whole = %v", function, s.Threads, err, want)
+		}
+	}
+}
+
 func TestExcerpts(t *testing.T) {
 	long := strings.Repeat("x", 499)
 	for _, tt := range []struct {

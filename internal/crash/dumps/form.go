@@ -28,13 +28,14 @@ type form struct {
 	system  string // as in api.SystemInfo; empty if several systems have the form
 	// printsItself says that a process may print its own stack in this form, from a signal handler.
 	printsItself bool
-	// goesToStart says that producers go on to the start of the thread in libc, so a stack with another end is not whole.
-	goesToStart bool
+	// endsAnywhere says that a whole stack need not reach the start of its thread.
+	endsAnywhere bool
+	// lineBreak matches each frame or heading in a text whose lines were joined. Its group was a line break, and each frame has its mark.
+	lineBreak lineForm
 	// damaged matches a line that the reader has refused, but that probably is a frame. Such a line belongs to a stack even if it is
 	// the first or the last one.
 	damaged *regexp.Regexp
-	first   int   // the number of the top frame
-	limits  []int // numbers of frames after which producers stop without saying so
+	first   int // the number of the top frame
 }
 
 // A reader reads lines without indentation and prefixes. Both methods report whether they have understood the line. If no reader

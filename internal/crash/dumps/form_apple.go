@@ -20,10 +20,11 @@ var _ = register(&form{
 	reader:    func(t *crashText) reader { return &appleReader{t} },
 	address:   callersReturn,
 	damaged:   regexp.MustCompile(`^\d{1,3}  +\S.*\s0x`),
-	limits:    []int{511, 512},
+	lineBreak: newForm("0x", `(\s+|^)(?:\d{1,3} +[^\s\d]\S*(?: \pL\S*){0,3}\s+0xHEX +[^\s+]|`+
+		`Thread \d+(?: Crashed| name)?:|Thread \d+ crashed with|Binary Images:|0xHEX - +0x)`),
 })
 
-var _ = register(&form{recognize: containsAny(`"imageOffset"`), document: readIPS, address: callersReturn, limits: []int{511, 512}})
+var _ = register(&form{recognize: containsAny(`"imageOffset"`), document: readIPS, address: callersReturn})
 
 type appleReader struct{ *crashText }
 
@@ -76,10 +77,15 @@ func (t *appleReader) frame(line string) bool {
 		f.Offset, name = address, ""
 	case !isBase:
 		f.Symbol = from
+	case isNumber(from) && from != name: // the line may have lost the last digits of the offset
+		f.Offset = address - min(address, parseHex(from[2:]))
 	}
-	if strings.Contains(t.next.Name, " Backtrace") {
+	switch {
+	case strings.Contains(t.next.Name, " Backtrace"):
 		t.addAs(allReturn, number, f)
-	} else {
+	case number == 0 && t.next.Name == "": // backtrace_symbols has the same form, but starts with a return address
+		t.addAs(likelyExact, number, f)
+	default:
 		t.add(number, f)
 	}
 	t.placeLater(address, name)

@@ -44,8 +44,8 @@ var (
 	//	2  Shop                 0x392a2 Cart.total() + 26 (Cart.swift:26)
 	//
 	// Unlike Apple, Crashlytics does not pad a number with zeros.
-	crashlyticsLine    = newForm(" 0x", `(?:^|\s)(\d{1,4}) +(\S.*?)\s+0x(0|[1-9a-f][0-9a-f]{0,15}) (?:\(Missing(?: UUID ([0-9a-fA-F]{32}))?\)|([^0(].*?)(?: \+ \d+)?(?: \(([^()]+):(\d{1,9})\))?)$`)
-	crashlyticsMissing = newForm(" (Missing", `0xHEX \(Missing(?:\)| UUID )`)
+	crashlyticsLine    = newForm(" 0x", `(?:^|\s)(\d{1,4}) +(\S.*?)\s+0x(0|[1-9a-f][0-9a-f]{0,15}) +(?:\(Missing(?: UUID ([0-9a-fA-F]{32}))?\)|([^0( ].*?)(?: \+ \d+)?(?: \(([^()]+):(\d{1,9})\))?)$`)
+	crashlyticsMissing = newForm(" (Missing", `0xHEX +\(Missing(?:\)| UUID )`)
 	crashlyticsHeading = newForm(": ", `^(?:#?\d+\. )?(Crashed|Fatal Exception|Non-fatal Exception): (.+)`)
 	crashlyticsReason  = newForm("", `^((?:EXC_|SIG)[A-Z_]+(?: [A-Z_]+)?)(?: 0x(HEX))?$`)
 )

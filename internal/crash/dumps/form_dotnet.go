@@ -16,9 +16,10 @@ import (
 // Sources: dotnet/runtime, the methods ToString of StackTrace, Exception and AggregateException.
 
 var _ = register(&form{
-	recognize: containsAny(":token 0x"),
-	address:   exact,
-	document:  readTrace,
+	recognize:    containsAny(":token 0x"),
+	address:      exact,
+	document:     readTrace,
+	endsAnywhere: true, // at the method that has caught the exception
 })
 
 // Traces without tokens have no frame that a node could look up. This form only says why.

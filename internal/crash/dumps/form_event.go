@@ -21,7 +21,7 @@ var _ = register(&form{
 	recognize: func(text string) bool {
 		return strings.Contains(text, "Sig[") || containsAny(".exe", ".EXE", ".dll", ".DLL")(text) && exceptionCodes(text)
 	},
-	reader:  func(t *crashText) reader { return &eventReader{crashText: t, seen: map[signature]bool{}} },
+	reader:  newEventReader,
 	address: exact,
 	system:  "Windows NT",
 })
@@ -49,7 +49,20 @@ type eventReader struct {
 	index    int  // of the name in a form that numbers its fields, or noNumber
 	faulting bool // the name is of the faulting module, and not of the program
 	idle     int  // lines since the last field
+	begun    bool // the text has at least the first part of a signature
 	seen     map[signature]bool
+}
+
+const partialEvent = "an event of Windows without an exception code and an offset in the faulting module: copy the whole event, or collect a dump"
+
+func newEventReader(t *crashText) reader {
+	r := &eventReader{crashText: t, seen: map[signature]bool{}}
+	t.atEnd = append(t.atEnd, func() {
+		if r.begun && t.frames == 0 {
+			t.lacks(partialEvent)
+		}
+	})
+	return r
 }
 
 // maxEventGap bounds the lines between two fields of a signature.
@@ -57,9 +70,12 @@ const maxEventGap = 4
 
 var (
 	eventSeparator = regexp.MustCompile(`[,，、]|</Data>`)
+	eventValueEnd  = regexp.MustCompile(`([:：]\s*(?:(?:0x)?(?:[0-9a-fA-F]{8}){1,2}|[\d.]{7,}|[^:,]+\.(?i:exe|dll))) `) // a remark or the next field follows
+	eventMarkup    = strings.NewReplacer("`", "", "*", "")
 	eventIndex     = regexp.MustCompile(`(?:^|\s)(?:Sig\[(\d\d?)\]\.Value=|P(\d\d?) ?[:：])`)
 	eventName      = regexp.MustCompile(`(?i)^(?:.*\b(?:module|ModuleName|application|AppName) +)?([^\\/]+\.[a-z][a-z0-9]{1,3}(?:_unloaded)?|unknown|StackHash_\w+)$`)
 	eventVersion   = regexp.MustCompile(`^\d+\.\d+\.\d+\.\d+$`)
+	versionInLine  = regexp.MustCompile(`\d\.\d+\.\d+\.\d`)
 	eventNumber    = regexp.MustCompile(`^(?:(?:0x)+([0-9a-f]{1,16})|([0-9a-f]{8}|[0-9a-f]{16})|pch_\S+)\.?$`)
 	moduleWord     = regexp.MustCompile(`(?i)m[oó]d[uü][lł]|модул|モジュール|模块|模組|모듈`)
 	// exceptionCode matches the codes of the system and of runtimes. No offset is that large.
@@ -73,6 +89,9 @@ func (t *eventReader) frame(line string) (found bool) {
 	}
 	if t.fields[sigName] == "" && !mayStartSignature(line) {
 		return false
+	}
+	if t.fields[sigVersion] != "" || versionInLine.MatchString(line) { // the frames of other forms have such numbers too
+		line = eventValueEnd.ReplaceAllString(eventMarkup.Replace(line), "$1,")
 	}
 	for _, field := range eventSeparator.Split(line, -1) {
 		found = t.field(field) || found
@@ -124,6 +143,7 @@ func (t *eventReader) field(text string) bool {
 		return false
 	}
 	t.fields[at], t.at, t.idle = word, at, 0
+	t.begun = t.begun || at == sigCode && t.faulting
 	if at == sigOffset {
 		t.addSignature(t.fields)
 		t.fields = signature{}
@@ -148,7 +168,7 @@ func (t *eventReader) addSignature(s signature) {
 		t.lacks(fmt.Sprintf("an event of Windows that has %.40q instead of the faulting module: collect a dump", name))
 		return
 	case !hasCode || digits != 8 && digits != 16 || offset == 0 || offset >= 1<<32:
-		t.lacks("an event of Windows without an exception code and an offset in the faulting module: copy the whole event, or collect a dump")
+		t.lacks(partialEvent)
 		return
 	}
 	t.seen[key] = true // the Event Viewer copies an event as text and as XML

@@ -1,6 +1,7 @@
 package dumps_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -46,6 +47,10 @@ Sig[8].Value=0000000000000008
 )
 
 var _ = addSamples(map[string]sample{
+	"event without line breaks": {"Faulting module name: cart.dll, version: 1.2.0.0, time stamp: 0x68862e21 Exception code: 0xc0000005 Fault offset: 0x00001a2b Process: 0x39ac",
+		"Windows NT  exception 0xc0000005\n*[0 ] cart.dll#68862e21+0x1a2b ..."},
+	"event in Markdown": {"- **Faulting module:** `cart.dll`, version `1.2.0.0`, time stamp `0x68862e21`\n- Exception code: `0xc0000005` (access)\n- Fault offset: `0x00001a2b`",
+		"Windows NT  exception 0xc0000005\n*[0 ] cart.dll#68862e21+0x1a2b ..."},
 	"event":                 {eventText, eventStack},
 	"event as XML":          {eventXML, eventStack},
 	"event in one line":     {`<Data>shop.exe</Data><Data>1.0.0.0</Data><Data>68862e21</Data><Data>Cart Core.dll</Data><Data>1.2.0.0</Data><Data>68862e99</Data><Data>c0000005</Data><Data>00001a2b</Data>`, eventStack},
@@ -91,3 +96,8 @@ func TestDamagedEvents(t *testing.T) {
 		}
 	}
 }
+
+var _ = addPrinters(map[string]printer{"event": {whole: func(stack []trueFrame) string {
+	return fmt.Sprintf("Faulting module name: %s.dll, version: 1.0.0.0, time stamp: 0x68862e21\nException code: 0xc0000005\nFault offset: 0x%016x",
+		stem(stack[0].name()), stack[0].offset())
+}}})

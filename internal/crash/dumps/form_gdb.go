@@ -75,6 +75,7 @@ func (t *gdbReader) frame(line string) bool {
 	t.add(number, f)
 	if m[3] != "" && f.Line == 0 { // otherwise gdb had symbols, and has printed the inlined calls as frames
 		t.locateLater(m[7], gdbAdvice)
+		t.memory.waiting[len(t.memory.waiting)-1].fileless = f.Function+m[7] == "" && (number > 0 || f.Offset >= firstFixed)
 	}
 	return true
 }

@@ -17,10 +17,9 @@ var _ = register(&form{
 	reader:       newGlibcReader,
 	address:      allReturn,
 	printsItself: true,
-	goesToStart:  true,
+	lineBreak:    newForm("[0x", `(?:\) ?|/\S+)\[0xHEX\]\S?( +|$)`),
 	system:       "Linux",
 	damaged:      regexp.MustCompile(`\[0x[0-9a-f]{5}|\S\(\S*\+0x|^\.?/\S+\(|^\[\d{1,3}\] \S`),
-	limits:       []int{10, 16, 20, 25, 30, 32, 50, 64, 100, 128, 200, 256},
 })
 
 type glibcReader struct {

@@ -19,7 +19,7 @@ var _ = register(&form{
 	reader:    func(t *crashText) reader { return &glogReader{crashText: t} },
 	address:   allReturn,
 	damaged:   regexp.MustCompile(`(?:^|\s)@(?:\s+0|$)`),
-	limits:    []int{32},
+	lineBreak: newForm("@ ", `( +|^)(?:(?:PC: )?@ +0x|\*\*\* SIG)`),
 })
 
 type glogReader struct {
@@ -50,6 +50,9 @@ func (t *glogReader) frame(line string) bool {
 		return false
 	}
 	f := api.CrashFrame{Module: -1, Offset: parseHex(m[2]), Function: strings.TrimPrefix(m[3], "(unknown)")}
+	if strings.HasPrefix("(unknown)", f.Function) { // the line is cut
+		f.Function = ""
+	}
 	switch {
 	case m[1] != "" && f.Offset == 0: // the build of glog cannot read the registers
 		t.top = nil

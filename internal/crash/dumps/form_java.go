@@ -18,6 +18,7 @@ var _ = register(&form{
 	rank:      rankVariant,
 	reader:    func(t *crashText) reader { return &javaReader{crashText: t} },
 	address:   callersReturn,
+	lineBreak: newForm("+0x", `( +|^)(?:(?:# +)?[CV] +\[\S+\+0x|[jJv] +(?:~|\d+%? |\S+\(\S*\)\S)|(?:Native|Java) frames:)`),
 	damaged:   regexp.MustCompile(`^[CVvjJ]  ?[\[0~\w]\S*[+.:]|^[CV]  `),
 })
 

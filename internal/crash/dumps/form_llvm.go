@@ -17,7 +17,6 @@ var _ = register(&form{
 	reader:       func(t *crashText) reader { return &llvmReader{crashText: t} },
 	address:      callersReturn,
 	printsItself: true,
-	limits:       []int{256},
 })
 
 type llvmReader struct {

@@ -2,6 +2,7 @@ package dumps_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,3 +50,10 @@ func TestCutMetricKit(t *testing.T) {
 		}
 	}
 }
+
+var _ = addPrinters(map[string]printer{"MetricKit": {whole: func(stack []trueFrame) (frames string) {
+	for _, f := range slices.Backward(stack) {
+		frames = metricFrame(f.name(), f.offset(), f.address, 1, frames)
+	}
+	return metricTree(frames)
+}}})

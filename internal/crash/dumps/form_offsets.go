@@ -15,8 +15,9 @@ var _ = register(&form{
 	recognize:    containsAny("+"),
 	rank:         rankUnknown,
 	printsItself: true,
-	first:        1, // or 0
-	damaged:      regexp.MustCompile(`[^\s<](?: ?\+| \+ )0[xX](?:$|[^0-9a-fA-F])|^(?:at|from) \S+$`),
+	first:        1,                                                                                             // or 0
+	lineBreak:    newForm("#", `( +|^)#\d{1,4}:? +(?:0x|pc |<signal |\?\?\?\[|[\w:~]{3,} \(|\S+(?:\+| \+ )0x)`), // also for the known forms with such numbers
+	damaged:      regexp.MustCompile(`[^\s<](?: ?\+| \+ )0[xX](?:$|[^0-9a-fA-F])|[(\[][^)\]]*\+ ?0[xX]\w*$|^(?:at|from) \S+$`),
 	reader:       func(t *crashText) reader { return &offsetReader{crashText: t} },
 })
 
@@ -77,6 +78,7 @@ func (t *offsetReader) walkerNote(line string) bool {
 	if m != nil && strings.Contains(m[1], "scan") {
 		frames := t.lastThread().Frames
 		frames[len(frames)-1].Guess = "the program that wrote the text has found it by a scan of the stack"
+		t.doubtCallers("it follows from a guessed frame")
 	}
 	return m != nil
 }
@@ -107,7 +109,7 @@ func (t *offsetReader) offsetsIn(line string, number int) (found bool) {
 		}
 		path := lastPath(m[1])
 		before := strings.TrimSuffix(m[1], path)
-		if m[4] != "" || isNumber(path) || found && strings.Trim(before, " \t,;") != "" {
+		if m[4] != "" || isNumber(path) || isUnclosed(m[1], line[len(m[0]):]) || found && strings.Trim(before, " \t,;") != "" {
 			return found
 		}
 		if len(t.stack(number)) >= api.MaxThreadFrames && number == noNumber { // a list of addresses, of which a node should cut off none
@@ -115,6 +117,7 @@ func (t *offsetReader) offsetsIn(line string, number int) (found bool) {
 		}
 		shape := digits.ReplaceAllString(strings.TrimLeft(before, " \t,;"), "0")
 		t.addAs(t.meaning(number, before, shape), number, api.CrashFrame{Module: t.namedModule(path), Offset: parseHex(m[3]), Symbol: symbolOf(m[2]), Function: m[2]})
+		t.last().isList = !t.isStack(number, before)
 		line, number, found, t.shape = line[len(m[0]):], noNumber, true, shape
 	}
 }
@@ -124,12 +127,22 @@ func (t *offsetReader) meaning(number int, before, shape string) meaning {
 	switch {
 	case t.offsets == ReturnOffsets:
 		return allReturn
-	case number != noNumber || stackWords.MatchString(before) || t.startsStack(number) || stackHeading.MatchString(t.last().above):
+	case t.startsStack(number) || t.isStack(number, before):
 		return callersReturn
 	case shape != "" && shape == t.shape: // a stack, or a bare list in a log
 		return likelyReturn
 	}
 	return likelyExact
+}
+
+// isStack reports whether a frame of the last stack, or the line above that stack, shows that it is no bare list.
+func (t *offsetReader) isStack(number int, before string) bool {
+	return number != noNumber || stackWords.MatchString(before) || stackHeading.MatchString(t.last().above)
+}
+
+// isUnclosed reports whether a line ends within the brackets around a frame, so that its offset may have lost digits.
+func isUnclosed(before, after string) bool {
+	return strings.LastIndexAny(before, "([") > strings.LastIndexAny(before, ")]") && strings.Trim(after, ".…") == ""
 }
 
 // isNumber reports whether a word is an address or a token, as in 0x6000001+0x5.

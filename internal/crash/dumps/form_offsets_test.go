@@ -5,6 +5,8 @@ import (
 )
 
 var _ = addSamples(map[string]sample{
+	"callers of a scanned frame": {" 0  app + 0x10\n 1  app + 0x20\nFound by: stack scanning\n 2  app + 0x30\nFound by: call frame info\n",
+		"\n*[0 ] app+0x10 app+0x20:R:G app+0x30:R:G"},
 	"hexadecimal numbers": {"09 app+0x10\n0a app+0x20\n10 app+0x30\n", "\n*[0 ] app+0x10:R:E app+0x20:R app+0x30:R:E ..."},
 	"fix-stacks": {"#01: ???[/opt/fire fox/libxul.so +0x1234]\n#02: Run()[libxul.so +0x20]\n#01: ???[C:\\app.exe +0x30]\n", `
 [0 ] libxul.so+0x1234 libxul.so+0x20=Run():R

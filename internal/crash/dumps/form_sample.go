@@ -83,7 +83,8 @@ func readSamples(t *crashText, p pasted) error {
 		}
 	}
 	if c := r.current; c != nil && len(c.rows) > 0 {
-		c.rows[len(c.rows)-1].open = true
+		last := c.rows[len(c.rows)-1]
+		last.open, last.notWhole = true, cmp.Or(last.notWhole, "the text ends within the tree, which has the inner frames last")
 	}
 	r.endProcess()
 	return errors.New("a call tree without frames outside the kernel")

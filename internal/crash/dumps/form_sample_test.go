@@ -68,7 +68,7 @@ var _ = addSamples(map[string]sample{
 [0 Shop heaviest stack, 6 of 6 samples] Shop#+0x20 dyld+0x10=start:R
 [42 Shop [17] DispatchQueue "main"(1), 6 of 9 samples] Shop#+0x20 dyld+0x10=start:R
 [42 Shop [17] DispatchQueue "main"(1), 3 of 9 samples] Shop#+0x30=price {<patched truncated backtrace>} dyld+0x10=start:R ...
-[44 Other [18], 1 of 1 samples] Other (GPU)+0x50:E 99999999-2222-3333-4444-555555555555#+0x40:R`},
+[44 Other [18], 1 of 1 samples] Other (GPU)+0x50:E 99999999-2222-3333-4444-555555555555#+0x40:R ...`},
 })
 
 // indentOf returns the indentation of a frame in a tree of up to 200 levels.

@@ -16,14 +16,16 @@ import (
 var _ = register(&form{
 	recognize: containsAny("#"),
 	address:   exact,
-	limits:    []int{30, 255, 256}, // malloc_context_size, and the size of the buffer
-	reader:    func(t *crashText) reader { return &sanitizerReader{crashText: t} },
+	reader:    func(t *crashText) reader { return &sanitizerReader{crashText: t, corrects: sanitizerMarks(t.rest)} },
 })
 
 type sanitizerReader struct {
 	*crashText
 	innermost string // the first function that was printed for the address of the last frame
+	corrects  bool   // the producer is known to correct addresses. Crash handlers imitate the form without doing so
 }
+
+var sanitizerMarks = containsAny("Sanitizer", "runtime error: ", "(BuildId: ", "<null>", "  (/", " allocated from:", " by thread T")
 
 var (
 	//	#1 0x55d1c0a in main (/opt/app+0x1234) (BuildId: 0123abcd)
@@ -56,6 +58,7 @@ func (t *sanitizerReader) frame(line string) bool {
 	case address > offset && !strings.Contains(path, `\`):
 		base = address - offset
 	}
+	t.corrects = t.corrects || base%2 == 1 // Chromium corrects only the offset
 	function := strings.TrimSpace(strings.ReplaceAll(m[3], "<null>", ""))
 	t.addSanitized(m[1], api.CrashFrame{Module: t.moduleIndex(from, base, 0), Offset: offset, Linked: true, Function: function})
 	return true
@@ -73,7 +76,11 @@ func (t *sanitizerReader) addSanitized(digits string, f api.CrashFrame) {
 		t.next.Name = shorten(strings.TrimSuffix(t.above, ":"))
 	}
 	t.innermost = f.Function
-	t.add(number, f)
+	if t.corrects || number == 0 {
+		t.add(number, f)
+	} else {
+		t.addAs(likelyReturn, number, f)
+	}
 }
 
 func (t *sanitizerReader) context(line string) bool {

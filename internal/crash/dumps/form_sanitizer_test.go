@@ -5,6 +5,8 @@ import (
 )
 
 var _ = addSamples(map[string]sample{
+	"handler that imitates a sanitizer": {"#0 0x5010 (/opt/app+0x10)\n#1 0x5020 (/opt/app+0x20)\n", "\n*[0 ] app+0x10:L app+0x20:L:R:E"},
+	"Chromium":                          {"#0 0x5011 (/opt/app+0x10)\n#1 0x5021 (/opt/app+0x20)\n", "\n*[0 ] app+0x10:L app+0x20:L"},
 	"AddressSanitizer": {`==12==ERROR: AddressSanitizer: heap-use-after-free on address 0x502000000010 at pc 0x55d1c0001235 bp 0x7ffd sp 0x7ffd
 READ of size 4 at 0x502000000010 thread T0
     #0 0x55d1c0001234  (/opt/My App (2)/app+0x1234) (BuildId: ` + buildID + `)

@@ -14,6 +14,7 @@ var _ = register(&form{
 	rank:      rankLoose,
 	address:   callersReturn,
 	system:    "Windows NT",
+	lineBreak: newForm("!", `(\s+|^)(?:\[Inline Frame\] )?[\w.-]+\.(?i:exe|dll)!`),
 	damaged:   regexp.MustCompile(`(?i)^\S+\.(?:exe|dll)!`),
 	reader:    func(t *crashText) reader { return &studioReader{crashText: t} },
 })

@@ -19,6 +19,7 @@ var _ = addSamples(map[string]sample{
 })
 
 var _ = addPrinters(map[string]printer{"Visual Studio": {
+	renames: true,
 	frame: func(_ int, f trueFrame) string {
 		return fmt.Sprintf("%s.dll!start() + %#x bytes", stem(f.name()), f.address-f.start)
 	},

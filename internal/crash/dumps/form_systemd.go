@@ -14,14 +14,13 @@ import (
 // Source: systemd, src/shared/elf-util.c.
 
 var _ = register(&form{
-	recognize:   containsAny("Stack trace of thread ", " n/a (", " + 0x"),
-	rank:        rankVariant,
-	reader:      func(t *crashText) reader { return &systemdReader{crashText: t, ids: map[string]string{}} },
-	address:     callersReturn,
-	goesToStart: true,
-	system:      "Linux",
-	damaged:     regexp.MustCompile(`0x[0-9a-f]{16} \S+ \(| \+ 0x[0-9a-f]+\)$`),
-	limits:      []int{64},
+	recognize: containsAny("Stack trace of thread ", " n/a (", " + 0x"),
+	rank:      rankVariant,
+	reader:    func(t *crashText) reader { return &systemdReader{crashText: t, ids: map[string]string{}} },
+	address:   callersReturn,
+	lineBreak: newForm(" + 0x", `( +|^)(?:Stack trace of thread \d+:|(?:Found m|M)odule \S+ (?:with|from)|ELF object binary )`),
+	system:    "Linux",
+	damaged:   regexp.MustCompile(`0x[0-9a-f]{16} \S+ \(| \+ 0x[0-9a-f]+\)$`),
 })
 
 type systemdReader struct {
@@ -57,6 +56,8 @@ func (t *systemdReader) frame(line string) bool {
 	address, path := parseHex(m[2]), m[4]
 	f := api.CrashFrame{Module: -1, Offset: address, Function: strings.TrimPrefix(m[3], "n/a")}
 	switch {
+	case path == "n/a" && m[1] != "0":
+		f.Guess = "the return address is in no module"
 	case path == "n/a":
 	case m[5] != "":
 		f.Offset = parseHex(m[5])

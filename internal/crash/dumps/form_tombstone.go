@@ -16,7 +16,6 @@ var _ = register(&form{
 	address:   exact,
 	system:    "Android",
 	damaged:   regexp.MustCompile(`\bpc [0-9a-f]{8}|\(BuildId: `),
-	limits:    []int{64, 256, 512},
 	reader:    func(t *crashText) reader { return &tombstoneReader{crashText: t} },
 })
 

@@ -15,6 +15,6 @@ var _ = addSamples(map[string]sample{
 
 var _ = addPrinters(map[string]printer{
 	"tombstone": {heading: "backtrace:", numbered: true, frame: func(n int, f trueFrame) string {
-		return fmt.Sprintf("#%02d pc 0x%016x  %s", n, f.offset()-f.back(), f.path)
+		return fmt.Sprintf("#%02d pc 0x%016x  %s (BuildId: "+buildID+")", n, f.offset()-f.back(), f.path)
 	}},
 })

@@ -16,9 +16,10 @@ var _ = register(&form{
 	reader: func(t *crashText) reader {
 		return &unityReader{crashText: t, bases: newBaseTable(t, `copy the lines with "SymType" from Player.log or Editor.log too, or use crash.dmp`)}
 	},
-	address: callersReturn,
-	system:  "Windows NT",
-	damaged: regexp.MustCompile(`^0x(?:[0-9a-fA-F]*$|.* \()`),
+	address:   callersReturn,
+	system:    "Windows NT",
+	lineBreak: newForm(" (", `( +|^)(?:0x(?:[0-9A-F]{8}){1,2} \([^/]|ERROR: Sym|=+ END OF STACKTRACE)`),
+	damaged:   regexp.MustCompile(`^0x(?:[0-9a-fA-F]*$|.* \()`),
 })
 
 type unityReader struct {

@@ -38,6 +38,7 @@ Image Base: 0xf4620000  Image Size: 0x00010000
 })
 
 var _ = addPrinters(map[string]printer{"Unity": {
+	renames: true,
 	heading: "========== OUTPUTTING STACK TRACE ==================",
 	frame: func(_ int, f trueFrame) string {
 		return fmt.Sprintf("0x%016X (%s) (function-name not available)", f.address, stem(f.name()))

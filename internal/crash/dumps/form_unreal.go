@@ -21,7 +21,6 @@ var _ = register(&form{
 	},
 	address: callersReturn,
 	damaged: regexp.MustCompile(`^\S+ +0x(?:[0-9a-f ]*$|.* \+)|^0x[0-9a-f]+ \S+!|\[Callstack\]`),
-	limits:  []int{100},
 })
 
 type unrealReader struct {
@@ -62,25 +61,9 @@ func (t *unrealReader) frame(line string) bool {
 	line, _, closed := strings.Cut(line, "</")
 	found := t.portableFrames(line)
 	if closed && t.within() {
-		t.closeStack()
+		t.endStack()
 	}
 	return found
-}
-
-// closeStack ends a stack of the XML. The engine cuts long stacks without saying so, but each thread of Windows starts in the system.
-func (t *unrealReader) closeStack() {
-	frames := t.lastThread().Frames
-	if t.crash.System.OS == "Windows NT" && !slices.Contains([]string{"ntdll", "kernel32"}, t.stem(frames[len(frames)-1])) {
-		t.cutOff("the stack ends before the start of its thread")
-	}
-	t.endStack()
-}
-
-func (t *unrealReader) stem(f api.CrashFrame) string {
-	if f.Module < 0 {
-		return ""
-	}
-	return stemOf(t.crash.Modules[f.Module].Name)
 }
 
 func (t *unrealReader) logFrame(line string, m []string) {

@@ -24,7 +24,7 @@ My Shop    0x00007ff69f8f0000 + 90
 	<ThreadName>RenderThread</ThreadName>
 </Thread>`, `Windows NT  EXCEPTION_ACCESS_VIOLATION
 *[0 ] My Shop+0x10 VCRUNTIME140+0x20:R ntdll+0x30:R ntdll+0x40:R ntdll+0x50:R My Shop+0x60 KERNEL32+0x70:R
-[1300 RenderThread] ntdll+0x80 My Shop+0x90:R ...`},
+[1300 RenderThread] ntdll+0x80 My Shop+0x90:R`},
 	"Unreal's assertion on Linux": {"<CrashType>Assert</CrashType>\n<PlatformName>Linux</PlatformName>\n" +
 		"<PCallStack>libCart 0x00007f0000000000 + 10\nShop 0x0000000000200000 + 20</PCallStack>", "Linux\n*[0 ] libCart.so+0x10:R Shop+0x20:R"},
 	"Unreal without modules": {"<PCallStack>0x00000000ffffffff + ffffffff 0x00000000ffffffff + ffffffff</PCallStack>",
@@ -38,6 +38,6 @@ My Shop    0x00007ff69f8f0000 + 90
 *[0 ] libCart.so+0x10:E libCart.so+0x20:R libCart.so+0x30:R`},
 })
 
-var _ = addPrinters(map[string]printer{"Unreal": {heading: "<PCallStack>", limit: 100, frame: func(_ int, f trueFrame) string {
+var _ = addPrinters(map[string]printer{"Unreal": {heading: "<PCallStack>", limit: 100, renames: true, frame: func(_ int, f trueFrame) string {
 	return fmt.Sprintf("%-20s 0x%016x + %x", stem(f.name()), f.base, f.offset())
 }}})

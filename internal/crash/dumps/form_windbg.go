@@ -16,7 +16,7 @@ var _ = register(&form{
 	address:   callersReturn,
 	system:    "Windows NT",
 	damaged:   regexp.MustCompile("^(?:[0-9a-f]{2,4} +)?[0-9a-f]{8}(?:`[0-9a-f]{8})? [0-9a-f]{8}"),
-	limits:    []int{20, 256},
+	lineBreak: newForm("+0x", `( +|^)(?:[0-9a-f]{2} +)?(?:(?:[0-9a-f]{8}\x60?){1,2}[ :]+){2,}\S`),
 	reader:    func(t *crashText) reader { return &windbgReader{crashText: t} },
 })
 

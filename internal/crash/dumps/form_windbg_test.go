@@ -29,10 +29,10 @@ var _ = addSamples(map[string]sample{
 })
 
 var _ = addPrinters(map[string]printer{
-	"WinDbg": {heading: "ChildEBP RetAddr", frame: func(n int, f trueFrame) string {
+	"WinDbg": {heading: "ChildEBP RetAddr", renames: true, frame: func(n int, f trueFrame) string {
 		return fmt.Sprintf("%08x 00401234 %s+%#x", 0x12f000+16*n, stem(f.name()), f.offset())
 	}},
-	"WinDbg with numbers": {heading: " # ChildEBP RetAddr", numbered: true, frame: func(n int, f trueFrame) string {
+	"WinDbg with numbers": {heading: " # ChildEBP RetAddr", renames: true, numbered: true, frame: func(n int, f trueFrame) string {
 		return fmt.Sprintf("%02x %08x 00401234 %s+%#x", n, 0x12f000+16*n, stem(f.name()), f.offset())
 	}},
 })

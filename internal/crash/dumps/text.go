@@ -50,7 +50,7 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 		return api.Crash{}, errors.New("more than 64 MiB of text: cut out the part with the crash")
 	}
 	p := pasted{raw: string(asUTF8(data)), plain: plainText(data)}
-	p.lines = withoutPrefixes(expandJSON(withoutRecords(p.plain)))
+	p.lines = splitJoined(withoutPrefixes(expandJSON(withoutRecords(p.plain))))
 	var lineForms []*form
 	var lack error
 	for _, f := range forms {
@@ -138,6 +138,7 @@ func (t *crashText) read(text string, forms []*form) {
 			}
 			adjacent = 0
 		case offer(reader.frame, line):
+			t.doubtWrapped(line)
 		case offer(reader.context, line):
 			t.above = line
 		default:

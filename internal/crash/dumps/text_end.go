@@ -2,7 +2,7 @@ package dumps
 
 import (
 	"cmp"
-	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -28,30 +28,52 @@ func reachesStart(frames []api.CrashFrame) bool {
 		n > 1 && slices.Contains(outer, frames[n-2].Function) && frames[n-1].Text == "" && !isOuter(frames[n-1])
 }
 
-// markEnd says that a stack is not whole if it has as many frames as its producer prints at most, or ends before the producer would stop.
+// markEnd says that a stack is not whole if it ends before the start of its thread.
 func (t *crashText) markEnd(s *textStack) {
 	thread := &t.crash.Threads[s.thread]
 	frames := slices.DeleteFunc(slices.Clone(thread.Frames), func(f api.CrashFrame) bool { return f.Text != "" })
-	n := len(frames)
-	switch {
-	case n == 0 || reachesStart(frames) || isOuter(frames[n-1]) || t.endsInLibc(frames):
-	case slices.Contains(s.form.limits, n):
-		thread.Incomplete = cmp.Or(thread.Incomplete, fmt.Sprintf("the text has %d frames, which is a usual limit for this kind of stack", n))
-	case s.form.goesToStart && frames[n-1].Function != "main":
-		thread.Incomplete = cmp.Or(thread.Incomplete, "the stack ends before the function of libc with which its thread has started")
+	if len(frames) > 0 && !s.isList && !s.form.endsAnywhere && !t.isWhole(frames) {
+		thread.Incomplete = cmp.Or(thread.Incomplete, api.EndsEarly)
 	}
 }
 
-// endsInLibc reports whether a stack ends as it does on Linux, even if its frames have no names: with one or two frames of libc, after
-// which the first thread has _start.
+// isWhole reports whether the names or the modules of the last frames show the start of a thread.
+func (t *crashText) isWhole(frames []api.CrashFrame) bool {
+	if reachesStart(frames) || t.endsInLibc(frames) {
+		return true
+	}
+	// The system may have more frames, and many producers take the value after the outermost frame for a caller.
+	const mostAfter = 2
+	for i, f := range slices.Backward(frames) {
+		switch stem := t.stem(f); {
+		case api.IsFirstFunction(f.Function):
+			return true
+		case startLibrary.MatchString(stem):
+			return f.Function == "" || containsAny("start", "wqthread", "JavaMain")(f.Function)
+		case stem != "ntdll" && stem+f.Function != "", len(frames)-i > mostAfter:
+			return false
+		}
+	}
+	return false
+}
+
+// startLibrary matches the stems of the libraries in which Windows, Apple's systems and the Java VM start a thread.
+var startLibrary = regexp.MustCompile(`^(?:kernel32|(?:lib)?dyld|libsystem_pthread|(?:lib)?jli)(?:\.|$)`)
+
+// stem returns stemOf for the module of a frame, or an empty text.
+func (t *crashText) stem(f api.CrashFrame) string {
+	if f.Module < 0 {
+		return ""
+	}
+	return stemOf(t.crash.Modules[f.Module].Name)
+}
+
+// endsInLibc reports whether a stack ends as it does on Linux, even if its frames have no names: with one or two frames of libc.
 func (t *crashText) endsInLibc(frames []api.CrashFrame) bool {
 	end := len(frames)
 	last := frames[end-1]
 	if last.Module >= 0 && strings.HasPrefix(t.crash.Modules[last.Module].Name, "ld-") { // the loader runs a constructor
 		return true
-	}
-	if !t.inLibc(last) && last.Function == "" && last.Return {
-		end--
 	}
 	start := end
 	for start > 0 && t.inLibc(frames[start-1]) {

@@ -59,6 +59,8 @@ func (t *crashText) placeFrames() {
 		switch {
 		case i >= 0 && at.address <= t.placed[i].last:
 			f.Module, f.Offset, f.Symbol = index[t.placed[i].first], at.address-t.placed[i].first, ""
+			// A program counter has no Thumb bit. If it was invalid, some reporters start with the link register.
+			f.Return = f.Return || at.address%2 == 1 && strings.HasPrefix(t.placed[i].module.arch, "armv")
 			if name, _, _ := strings.Cut(f.Function, "!"); name == t.placed[i].module.name { // the line has no function
 				f.Function = ""
 			}

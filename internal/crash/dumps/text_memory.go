@@ -38,6 +38,7 @@ type waitingFrame struct {
 	thread, frame int
 	path          string // of its module, if the line has it
 	advice        string // how to get the base address
+	fileless      bool   // a debugger has printed no function and no library, so it had no file for the frame, unless that is in the program
 }
 
 // Programs that are not position-independent lie between these addresses, and the system loads nothing else there.
@@ -50,7 +51,7 @@ func isFixed(address api.Hex) bool { return address >= firstFixed && address < e
 
 // locateLater finds the module of the last frame at the end of its process.
 func (t *crashText) locateLater(path, advice string) {
-	t.memory.waiting = append(t.memory.waiting, waitingFrame{t.last().thread, len(t.lastThread().Frames) - 1, path, advice})
+	t.memory.waiting = append(t.memory.waiting, waitingFrame{thread: t.last().thread, frame: len(t.lastThread().Frames) - 1, path: path, advice: advice})
 }
 
 // addMapping adds a mapping of a file. The mappings of a file follow each other, and the first one has its header.
@@ -105,7 +106,26 @@ func (t *crashText) endProcess() {
 			f.Guess = "no code has this address, so the program that wrote the text has lost the stack here"
 		}
 	}
+	t.doubtFileless(m.waiting)
 	t.memory = memory{}
+}
+
+// doubtFileless marks the callers of a frame for which a debugger had no unwind rules. It then takes any values on the stack for callers.
+func (t *crashText) doubtFileless(waiting []waitingFrame) {
+	doubted := -1
+	for _, at := range waiting {
+		frames := t.crash.Threads[at.thread].Frames[at.frame:]
+		module := frames[0].Module
+		if !at.fileless || at.thread == doubted || module >= 0 && !strings.Contains(t.crash.Modules[module].Name, ".so") {
+			continue
+		}
+		doubted = at.thread
+		for i := 1; i < len(frames); i++ {
+			if frames[i].Text == "" {
+				frames[i].Guess = cmp.Or(frames[i].Guess, "the debugger may have had no unwind rules for an earlier frame")
+			}
+		}
+	}
 }
 
 // regionOf returns the region that has an address, and prefers a whole file. The regions are sorted by kind and start.

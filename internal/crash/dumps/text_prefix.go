@@ -41,7 +41,7 @@ const lineMarks = " \t`|"
 
 // withoutPrefixes removes the time stamps of logs, the indentation, and the marks of chats, grep and diff from each line.
 func withoutPrefixes(text string) string {
-	if strings.Contains(text, "#012#012") { // rsyslog writes the line ends within a message in this way
+	if strings.Contains(text, "#012#") { // rsyslog writes the line ends within a message in this way
 		text = strings.NewReplacer("#012", "\n", "#011", "\t").Replace(text)
 	}
 	var b strings.Builder

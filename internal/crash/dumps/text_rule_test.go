@@ -41,11 +41,12 @@ func (f trueFrame) back() uint64 {
 type printer struct {
 	heading     string
 	frame       func(number int, f trueFrame) string
-	module      func(f trueFrame) string // returns a line for the list of modules after the stack; may be nil
+	module      func(f trueFrame) string       // returns a line for the list of modules after the stack; may be nil
+	whole       func(stack []trueFrame) string // replaces frame in a form without a line for each frame. Damage may make it useless
 	numbered    bool
 	withHandler bool // the stack begins in the signal handler
-	toStart     bool // the producer goes on to the start of the thread
 	open        bool // the form does not say what its addresses mean
+	renames     bool // libc gets another name, so nothing shows the start of the thread
 	topLast     bool // the outermost frame comes first
 	limit       int  // the producer prints at most this many frames, if it is not 0
 }
@@ -100,6 +101,14 @@ type printout struct {
 
 // printStack prints a stack with other output between its frames, and may damage or drop a frame.
 func printStack(p printer, stack []trueFrame, rnd *rand.Rand) (out printout) {
+	if p.whole != nil {
+		text := p.whole(stack)
+		if out.damaged = rnd.IntN(2) == 0; out.damaged {
+			text = text[:len(text)-rnd.IntN(min(len(text), 40))]
+		}
+		out.text = asPasted([]string{foreignLines[rnd.IntN(len(foreignLines))], text}, rnd)
+		return out
+	}
 	lines, victim, noise := []string{"starting the shop", p.heading}, -1, rnd.IntN(2)
 	if rnd.IntN(2) == 0 {
 		victim = rnd.IntN(len(stack))
@@ -115,16 +124,14 @@ func printStack(p printer, stack []trueFrame, rnd *rand.Rand) (out printout) {
 			if p.numbered && i > 0 && i < len(stack)-1 && rnd.IntN(2) == 0 { // nothing shows the loss of other frames
 				continue
 			}
-			at := strings.LastIndex(line, "0x") + 2 // other output lands in a number
-			line = line[:at] + "<lost connection>" + line[at:]
-			if rnd.IntN(2) == 0 {
-				line = line[:at]
-			}
+			line = damage(line, rnd)
 		}
 		lines = append(lines, line)
 	}
 	if p.topLast {
 		slices.Reverse(lines[2:])
+	} else if !out.damaged && noise == 0 && rnd.IntN(3) == 0 { // a chat has removed the line breaks
+		lines = append(lines[:2], strings.Join(lines[2:], " "))
 	}
 	lines = append(lines, "")
 	for _, f := range stack {
@@ -132,12 +139,24 @@ func printStack(p printer, stack []trueFrame, rnd *rand.Rand) (out printout) {
 			lines = append(lines, p.module(f))
 		}
 	}
-	prefix := linePrefixes[rnd.IntN(len(linePrefixes))]
-	out.text = prefix + strings.ReplaceAll(strings.Join(append(lines, "exiting"), "\n"), "\n", "\n"+prefix) + "\n"
-	if rnd.IntN(4) == 0 {
-		out.text = pastes[wholePastes[rnd.IntN(len(wholePastes))]](out.text)
-	}
+	out.text = asPasted(lines, rnd)
 	return out
+}
+
+// asPasted returns lines as a part of a log that may have gone through another program.
+func asPasted(lines []string, rnd *rand.Rand) string {
+	prefix := linePrefixes[rnd.IntN(len(linePrefixes))]
+	text := prefix + strings.ReplaceAll(strings.Join(append(lines, "exiting"), "\n"), "\n", "\n"+prefix) + "\n"
+	if rnd.IntN(4) == 0 {
+		return pastes[wholePastes[rnd.IntN(len(wholePastes))]](text)
+	}
+	return text
+}
+
+// damage cuts a line within a number, lets other output land there, or wraps the line near its end.
+func damage(line string, rnd *rand.Rand) string {
+	at, end := strings.LastIndex(line, "0x")+2, len(line)-1-rnd.IntN(3)
+	return []string{line[:at], line[:at] + "<lost connection>" + line[at:], line[:end] + "\n" + line[end:]}[rnd.IntN(3)]
 }
 
 // stem returns a file name without its extensions.
@@ -174,6 +193,10 @@ func checkRule(c api.Crash, truth []trueFrame, p printer, out printout) string {
 			continue
 		}
 		at := slices.IndexFunc(left, func(t trueFrame) bool { _, same := distance(c, f, t); return same })
+		if at < 0 && out.damaged && f.Guess != "" {
+			texts = append(texts, f.Guess)
+			continue
+		}
 		if at < 0 {
 			return fmt.Sprintf("frame %d is invented", i)
 		}
@@ -192,10 +215,11 @@ func checkRule(c api.Crash, truth []trueFrame, p printer, out printout) string {
 		}
 		texts = slices.Delete(texts, max(at, 0), at+1)
 	}
+	showsStart := !p.renames && truth[len(truth)-1].name() != "shop" // only a node can name _start
 	switch isWhole, saysSo := found == len(truth), len(texts) > 0 || c.Threads[0].Incomplete != ""; {
 	case !isWhole && !saysSo:
 		return "frames have vanished"
-	case isWhole && saysSo:
+	case isWhole && saysSo && !out.damaged && (showsStart || c.Threads[0].Incomplete != api.EndsEarly):
 		return "a whole stack counts as damaged"
 	}
 	return ""
@@ -205,7 +229,7 @@ func TestFramesAreRightOrMarked(t *testing.T) {
 	stacks := realStacks(t)
 	for _, name := range slices.Sorted(maps.Keys(printers)) {
 		p, rnd := printers[name], rand.New(rand.NewPCG(1, 2))
-		for range fulltest.Rounds(60, 400) {
+		for range fulltest.Rounds(40, 200) {
 			truth := stacks[rnd.IntN(len(stacks))]
 			if !p.withHandler {
 				truth = truth[2:]
@@ -214,11 +238,14 @@ func TestFramesAreRightOrMarked(t *testing.T) {
 			if p.limit > 0 {
 				printed = truth[:min(len(truth), p.limit)]
 			}
-			if p.toStart && rnd.IntN(5) == 0 { // the user has copied only a part, which ends in the program
+			if !p.open && rnd.IntN(5) == 0 { // the user has copied only a part, which ends in the program
 				printed = printed[:slices.IndexFunc(printed[2:], func(f trueFrame) bool { return f.name() == "shop" })+3]
 			}
 			out := printStack(p, printed, rnd)
 			c, err := dumps.CrashFromText("crash", []byte(out.text), dumps.ExactOffsets)
+			if err != nil && out.damaged && p.whole != nil {
+				continue
+			}
 			if err != nil {
 				t.Errorf("%s: %v:\n%s", name, err, out.text)
 				break

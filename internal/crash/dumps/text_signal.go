@@ -75,6 +75,8 @@ func (t *crashText) markSignals(s *textStack) {
 		frames[0].Return, frames[0].Either = true, s.form.rank == rankUnknown
 	case !found && s.signaled && s.form.address == allReturn:
 		t.markHiddenSignal(frames)
+	case len(frames) == 2 && !frames[0].Return && t.inLibc(*frames[1]) && frames[1].Offset%16 == 0: // the text may end at the trampoline
+		frames[0].Either = true
 	}
 	for _, i := range s.afterLoss { // the lost frame may be the trampoline
 		if found || !all[i].Return || i > 0 && t.namesOwnModule(all[i-1].Text, all[i]) {

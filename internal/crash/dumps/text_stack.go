@@ -39,6 +39,7 @@ type textStack struct {
 	signaled  bool   // the text in front of it mentions a signal
 	doubt     string // why the callers from here on are guesses
 	afterLoss []int  // indexes of the frames that follow a missing or damaged frame
+	isList    bool   // its offsets need not be calls of each other
 }
 
 const noNumber = -1

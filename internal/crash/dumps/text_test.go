@@ -15,7 +15,8 @@ import (
 
 // describe returns one line for the system and the reason of a crash, and one for each stack. A frame has the form
 // module!symbol+offset=function, then L if it is linked, R if it is a return address, E if it may be either, and G if it is a guess.
-// A line that was not understood is in braces, and a stack that is not whole ends with dots.
+// A line that was not understood is in braces, and a stack that is not whole ends with dots. Most samples are only the top of a
+// stack, so api.EndsEarly has its own test.
 func describe(c api.Crash) string {
 	var b strings.Builder
 	b.WriteString(strings.TrimSpace(fmt.Sprintf("%s %s %s", c.System.OS, c.System.CPU, c.Info.Type)))
@@ -57,7 +58,7 @@ func describe(c api.Crash) string {
 			b.WriteString(map[bool]string{true: ":L"}[f.Linked] + map[bool]string{true: ":R"}[f.Return])
 			b.WriteString(map[bool]string{true: ":E"}[f.Either] + map[bool]string{true: ":G"}[f.Guess != ""])
 		}
-		if t.Incomplete != "" {
+		if t.Incomplete != "" && t.Incomplete != api.EndsEarly {
 			b.WriteString(" ...")
 		}
 	}

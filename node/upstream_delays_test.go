@@ -120,7 +120,7 @@ func testDeadUpstreams(t *testing.T, nodes []*testNode) {
 
 // TestRandomUpstreams checks the rule that a client gets a file through the cluster if it would get the file from the upstream.
 func TestRandomUpstreams(t *testing.T) {
-	for seed := range uint64(fulltest.Rounds(1, 3)) {
+	for seed := range uint64(fulltest.Rounds(1, 2)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
 				nodes, rnd := startCluster(t, fulltest.Rounds(2, 3)), rand.New(rand.NewPCG(seed, 50))
@@ -215,10 +215,11 @@ func (s *randomServer) check(ctx context.Context, v visit) {
 	case v.status != http.StatusOK || status == http.StatusOK:
 	case disturbed:
 		sleep.For(ctx, time.Until(recovered))
-		for range 2 { // a request that the server has lost ends during the second wait
+		for status != http.StatusOK && time.Since(recovered) < upstream.GiveUp { // a lost request may look like a slow one
 			status = dotnetClient.get(v.node, v.file)
+			sleep.For(ctx, time.Second)
 		}
-		if status != http.StatusOK && dotnetClient.get(v.node, v.file) != http.StatusOK {
+		if status != http.StatusOK {
 			fail("the file after the outage")
 		}
 	case v.delay+tolerance < v.client.limit:

@@ -61,7 +61,7 @@ func (m *Monitor) Expect() {
 func (m *Monitor) Answered(took time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if silent := m.silence().length(); silent >= reportAfter && took < silent/2 && m.recovered != nil {
+	if m.silence().length()-took >= reportAfter && m.recovered != nil { // this answer has overtaken the first probe
 		close(m.recovered)
 		m.recovered = nil
 	}
@@ -71,7 +71,7 @@ func (m *Monitor) Answered(took time.Duration) {
 	m.answered, m.took, m.own, m.peer = time.Now(), took, silence{}, silence{}
 }
 
-// Recovered returns a channel that is closed when the server answers quickly after a silence. It has probably lost the older requests.
+// Recovered returns a channel that is closed when the server ends a silence by answering a late request. It has probably lost the others.
 func (m *Monitor) Recovered() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -205,8 +205,8 @@ func (s *Store) reserveFree(use Use, n int64) (*reservation, error) {
 	sp.Reserved = s.reserved + n
 	if limit, level := use.Limit(sp.Marks); sp.Share() > limit {
 		if use == ForAnswer { // users read this text, so it has no path
-			return nil, fmt.Errorf("the disk is too full: %d more bytes would fill it to %.1f %%, and the limit is %.0f %%: free or add disk space: %w",
-				n, 100*sp.Share(), 100*limit, catalog.ErrFull)
+			return nil, fmt.Errorf("the disk is too full: %.1f %% would be used, and the limit is %.0f %%: free or add disk space: %w",
+				100*sp.Share(), 100*limit, catalog.ErrFull)
 		}
 		return nil, fmt.Errorf("blob store %s: %.1f %% of %d bytes would be used with %d more, the mark %s is at %.0f %%: free or add disk space on this node, or use another one: %w",
 			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, catalog.ErrFull)

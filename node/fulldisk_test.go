@@ -90,11 +90,11 @@ func TestPeersOfFullDisk(t *testing.T) {
 		nodes[1].cfg.Join = []string{nodes[0].gossip.Addr()}
 		nodes[1].start()
 		awaitHealthy(t, nodes...)
-		own, foreign := breakpad(1, 100<<10), breakpad(2, 100)
+		own, small, large := breakpad(1, 100<<10), breakpad(2, 100), breakpad(2, 1200<<10) // the last two have the same key
 		nodes[0].push("own", own)
 		v, remove := addVendor(t, nodes, symbolStore)
 		defer remove()
-		v.offer(foreign.lookup(), foreign.bytes)
+		v.offer(large.lookup(), small.bytes)
 
 		first := 0
 		if nodes[0].repl.Owners(own.digest())[0] != nodes[0].id.Node {
@@ -103,6 +103,13 @@ func TestPeersOfFullDisk(t *testing.T) {
 		disks[first].fill(98.9) // enough for the index, but not for its build
 		nodes[first].symbolicates(own, inMain)
 		wantIndexes(t, nodes, 1, 1, 0)
-		nodes[first].serves(foreign)
+		disks[first].fill(0)
+
+		nodes[0].serves(small)
+		home, _ := homeOf(t, nodes, small)
+		nodes[home].upstreams.Erase(func(catalog.Digest) bool { return true })
+		v.offer(large.lookup(), large.bytes)
+		disks[home].fill(98.45) // enough for a small file
+		nodes[home].serves(large)
 	})
 }

@@ -97,12 +97,15 @@ func (s *Service) poll(p plan, q peerapi.UpstreamQuery, id requestID) upstream.R
 	return result.Result
 }
 
-// askHome returns the result of the first home node that answers.
+// askHome returns the result of the first home node that answers, and that has space for the file.
 func (s *Service) askHome(ctx context.Context, p plan, q peerapi.UpstreamQuery) (result peerapi.UpstreamResult, home catalog.NodeID) {
 	q.Asks, q.Index = p.asks(), s.cfg.Catalog.AppliedIndex()
 	err := errors.New("the cluster has no members")
-	for _, m := range s.homes(q.Key) {
-		if result, err = s.askMember(ctx, m, q); err == nil {
+	homes := s.homes(q.Key)
+	for i, m := range homes {
+		result, err = s.askMember(ctx, m, q)
+		full := slices.ContainsFunc(result.Answers, func(a upstream.Answer) bool { return a.Full })
+		if err == nil && (!full || i == len(homes)-1) {
 			return result, m.ID
 		}
 	}

@@ -23,6 +23,9 @@ type sanitizerReader struct {
 	*crashText
 	innermost string // the first function that was printed for the address of the last frame
 	corrects  bool   // the producer is known to correct addresses. Crash handlers imitate the form without doing so
+
+	lastModule module // its keys are expensive, and the next frame is often in it too
+	lastID     string
 }
 
 var sanitizerMarks = containsAny("Sanitizer", "runtime error: ", "(BuildId: ", "<null>", "  (/", " allocated from:", " by thread T")
@@ -48,7 +51,10 @@ func (t *sanitizerReader) frame(line string) bool {
 		return m != nil
 	}
 	address, path, isMachO, offset := parseHex(m[2]), m[4], m[5] != "", parseHex(m[6])
-	from, base := elfModule(path, id), api.Hex(0)
+	if path != t.lastModule.path || id != t.lastID {
+		t.lastModule, t.lastID = elfModule(path, id), id
+	}
+	from, base := t.lastModule, api.Hex(0)
 	switch {
 	case isMachO:
 		from = module{name: from.name, path: path, system: appleImage{Path: path}.ofSystem()}

@@ -207,12 +207,15 @@ func (s *Service) fetch(ctx context.Context, k symid.Key) (*upstream.File, error
 	}
 	for ctx.Err() == nil {
 		until := time.Now().Add(upstream.ShortHold)
-		if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
+		deadline, ok := ctx.Deadline()
+		if ok && deadline.Before(until) {
 			until = deadline
 		}
 		switch result := find("", upstream.Wait{Until: until, Patience: upstream.Patience}); {
 		case result.File != nil:
 			return result.File, nil
+		case result.Unknown() && ok && !time.Now().Before(deadline): // the last wait was too short for an answer
+			<-ctx.Done()
 		case result.Unknown():
 			return nil, fmt.Errorf("%s: no node has asked the upstreams in time", upstream.FileName(k))
 		case !result.Pending():

@@ -78,7 +78,7 @@ func (n *Node) serverConfig() symhttp.Config {
 // newPublicServer returns the server of debuggers, builds and people.
 func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *debugger.Handler, err error) {
 	s, err = symhttp.NewPublic(cfg, symhttp.Public{
-		Log: n.log, Self: n, Tokens: n, Health: n, Metrics: n.metrics,
+		Log: n.log, Self: n, Tokens: n, Health: n, Metrics: n.metrics, Refusals: n.RecentRequests(),
 		Pages: func(c *api.Client) http.Handler { return webui.New(c, n.log, n.signIn) },
 	})
 	if err != nil {

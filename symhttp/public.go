@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -14,6 +16,7 @@ import (
 	"github.com/valyala/fasthttp/fasthttpadaptor"
 
 	"symkeep/internal/api"
+	"symkeep/internal/serve/requestlog"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/symhttp/gate"
 )
@@ -28,6 +31,8 @@ type Public struct {
 	Metrics *prometheus.Registry
 	// Pages makes the web UI, which calls /api/v1 through the client. nil: there is none.
 	Pages func(*api.Client) http.Handler
+	// Refusals records the clients that refuse the certificate. It may be nil.
+	Refusals *requestlog.Requests
 }
 
 // Debuggers answers the requests of the public server that belong to no group, page or probe. It checks their tokens itself. secret
@@ -79,6 +84,11 @@ func NewPublic(cfg Config, p Public) (*Server, error) {
 	}
 	s.handle(s.route)
 	s.conns.Public(cfg.Certificate, quietlog.Omit(p.Log))
+	s.conns.OnRefusal(func(client netip.Addr) {
+		if p.Refusals.Watching() {
+			p.Refusals.Add(client, api.DebuggerRequest{Time: time.Now().UTC(), Node: cfg.Node, RefusedCertificate: true})
+		}
+	})
 	s.http.ExpectHandler = s.expect
 	return s, nil
 }

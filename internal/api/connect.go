@@ -2,13 +2,56 @@ package api
 
 import (
 	"context"
+	"net/url"
+	"strings"
 	"time"
+
+	"symkeep/internal/catalog"
 )
 
 // ClientSettings answers GET /api/v1/connect, which needs no token. It says what a client needs in order to connect.
 type ClientSettings struct {
 	URL    string        `json:"url,omitempty"` // of the cluster; missing if no operator has set it
 	Access ClusterAccess `json:"access"`
+
+	Certificate string   `json:"certificate,omitempty"` // kind of this node's certificate; missing if the node has no HTTPS
+	Authority   string   `json:"authority,omitempty"`   // content of ca.crt, for CertificateOwn
+	Nodes       []string `json:"nodes,omitempty"`       // host:port of the running members; missing if debuggers need a token
+}
+
+// Kinds of certificates.
+const (
+	CertificateOwn   = "own"   // made by the cluster, so debuggers do not trust it
+	CertificateGiven = "given" // by an operator
+)
+
+// DebuggerURL returns the address that debuggers should use if a client reaches a node at the URL reached.
+func (s ClientSettings) DebuggerURL(reached string) string {
+	u, err := url.Parse(reached)
+	switch token := s.Access.Debuggers == AccessToken; {
+	case s.URL != "":
+		return strings.TrimRight(s.URL, "/")
+	case err != nil, s.Certificate == "":
+	case s.Certificate == CertificateGiven && catalog.IsLoopback(u.Hostname()): // the certificate is for other names
+	case token:
+		return WithScheme(reached, "https")
+	case s.Certificate == CertificateOwn:
+		return WithScheme(reached, "http")
+	}
+	return reached
+}
+
+// WithScheme returns the URL of a node with http or https. The port stays, because a node accepts both on one port.
+func WithScheme(address, scheme string) string {
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme == scheme {
+		return address
+	}
+	if u.Port() == "" {
+		u.Host += map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+	}
+	u.Scheme = scheme
+	return u.String()
 }
 
 // ClientSettings returns the settings as the node knows them. It needs no leader.
@@ -32,6 +75,9 @@ type DebuggerRequest struct {
 	Method string    `json:"method"`
 	Path   string    `json:"path"`             // without a token
 	Status int       `json:"status,omitempty"` // HTTP status; 0 if the connection was reset
+
+	// RefusedCertificate means that the client closed an HTTPS connection before a request. Only Time and Node are set then.
+	RefusedCertificate bool `json:"refused_certificate,omitempty"`
 }
 
 // DebuggerRequests returns the latest requests of debuggers on this machine, latest first.

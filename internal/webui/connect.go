@@ -2,10 +2,7 @@ package webui
 
 import (
 	"net/http"
-	"net/url"
 	"strings"
-
-	"symkeep/internal/api"
 )
 
 const connectPath = "/ui/connect"
@@ -13,7 +10,7 @@ const connectPath = "/ui/connect"
 // A connectView is the content of the page with settings for debuggers and builds.
 type connectView struct {
 	Server    string // address of the cluster in the settings
-	Token     bool   // debuggers need one
+	Prepare   preparation
 	Groups    []guideGroup
 	Builds    builds
 	Get       download
@@ -52,7 +49,7 @@ func (u *UI) connect(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := connectView{Server: s.url, Token: s.token, Groups: s.guides(), Builds: s.builds(), Uploaders: s.uploaders()}
+	v := connectView{Server: s.debuggers[0], Prepare: s.preparation(), Groups: s.guides(), Builds: s.builds(), Uploaders: s.uploaders()}
 	programs, err := u.api.Programs(r.Context())
 	if err != nil {
 		return nil, err
@@ -70,59 +67,57 @@ func (u *UI) connect(r request) (*Page, error) {
 	return p, nil
 }
 
-// A server describes how debuggers and builds connect to this cluster.
-type server struct {
-	url       string // without a slash at the end
-	token     bool   // debuggers need one
-	pushToken bool   // builds need one
-}
-
-// server returns the address of the cluster from the settings. If it is not set, server returns the address
-// that the visitor uses.
-func (u *UI) server(r *http.Request) (server, error) {
-	c, err := u.api.ClientSettings(r.Context())
-	s := server{url: strings.TrimRight(c.URL, "/"), token: c.Access.Debuggers == api.AccessToken, pushToken: c.Access.API == api.AccessToken}
-	if s.url == "" {
-		s.url = scheme(r) + "://" + r.Host
-	}
-	return s, err
-}
-
 // placeholder stands for the token in settings. Nodes store only hashes of tokens, so the page cannot show
 // the visitor's own token.
 const placeholder = "skd_TOKEN"
 
 // store returns the address for programs that use paths of a SymStore. It contains the placeholder if
 // debuggers need a token.
-func (s server) store() string {
+func (s server) store() string { return s.storeAt(s.debuggers[0]) }
+
+func (s server) storeAt(address string) string {
 	if s.token {
-		return s.url + "/t/" + placeholder
+		return address + "/t/" + placeholder
 	}
-	return s.url
+	return address
 }
 
-// debuginfod returns the address for clients of debuginfod. They send the token as a password.
+// debuginfod returns the addresses for clients of debuginfod, with blanks between them. The clients send the token as a password.
 func (s server) debuginfod() string {
-	if u, err := url.Parse(s.url); err == nil && s.token {
-		u.User = url.UserPassword("_", placeholder)
-		return u.String()
+	list := strings.Join(s.debuggers, " ")
+	if s.token {
+		return strings.ReplaceAll(list, "://", "://_:"+placeholder+"@")
 	}
-	return s.url
+	return list
+}
+
+// shellWord puts a list of addresses in quotes if a shell would split or expand it.
+func shellWord(list string) string {
+	if strings.ContainsAny(list, " [") {
+		return `"` + list + `"`
+	}
+	return list
 }
 
 // symbolPath returns the symbol path for Microsoft's programs.
-func (s server) symbolPath() string { return `srv*C:\symbols*` + s.store() }
+func (s server) symbolPath() string {
+	var parts []string
+	for _, address := range s.debuggers {
+		parts = append(parts, `srv*C:\symbols*`+s.storeAt(address))
+	}
+	return strings.Join(parts, ";")
+}
 
 // guides returns the settings for all programs. docs/debuggers.md has the sources.
 func (s server) guides() []guideGroup {
 	dotnet := "--server-path " + s.store()
 	if s.token {
-		dotnet = "--authenticated-server-path " + placeholder + " " + s.url
+		dotnet = "--authenticated-server-path " + placeholder + " " + s.debuggers[0]
 	}
 	return []guideGroup{
 		{"Windows", []guide{
 			s.windbg(),
-			{ID: "windows", Program: "All of these programs at once", Where: "Run this in a command prompt, and start the programs again. The second server has the symbols of Windows; leave it out if the cluster has the upstream microsoft.",
+			{ID: "windows", Program: "All of these programs at once", Where: "Run this in a command prompt, and start the programs again. The last server has the symbols of Windows; leave it out if the cluster has the upstream microsoft.",
 				Settings: []string{`setx _NT_SYMBOL_PATH "` + s.symbolPath() + `;srv*C:\symbols*https://msdl.microsoft.com/download/symbols"`}},
 			{ID: "visual-studio", Program: "Visual Studio", Where: "Tools > Options > Debugging > Symbols: add a location.", Settings: []string{s.store()}},
 			{ID: "procmon", Program: "Process Monitor", Where: "Options > Configure Symbols: enter the first line as “DbgHelp.dll path” and the second line as “Symbol paths”.",
@@ -133,7 +128,8 @@ func (s server) guides() []guideGroup {
 		{"Linux and macOS", []guide{
 			s.gdb(),
 			s.lldb(),
-			{ID: "perf", Program: "perf", Where: "Run this once. Afterwards perf report loads symbols automatically.", Settings: []string{"perf config buildid-cache.debuginfod=" + s.debuginfod()},
+			s.lldbSource(),
+			{ID: "perf", Program: "perf", Where: "Run this once. Afterwards perf report loads symbols automatically.", Settings: []string{"perf config buildid-cache.debuginfod=" + shellWord(s.debuginfod())},
 				Note: "Some distributions build perf without this feature. The line “debuginfod” of perf version --build-options says whether your perf has it."},
 		}},
 		{"All systems", []guide{
@@ -146,33 +142,53 @@ func (s server) guides() []guideGroup {
 			{ID: "sentry", Program: "Sentry", Where: "Project Settings > Debug Files > Custom Repositories: add an HTTP symbol server with the layout “Microsoft SSQP”.", Settings: []string{s.store()},
 				Note: "A Sentry that you host yourself refuses servers with private addresses, unless symbolicator has the setting connect_to_reserved_ips."},
 			{ID: "minidump", Program: "minidump-stackwalk", Where: "Prints the stacks of a minidump. It needs .sym files.", Settings: []string{"minidump-stackwalk --symbols-url=" + s.store() + "/ crash.dmp"}},
-			{ID: "samply", Program: "samply", Where: "Opens a profile with symbols.", Settings: []string{"DEBUGINFOD_URLS=" + s.debuginfod() + " samply load --windows-symbol-server " + s.store() + " --breakpad-symbol-server " + s.store() + " profile.json.gz"}},
+			{ID: "samply", Program: "samply", Where: "Opens a profile with symbols.", Settings: []string{"DEBUGINFOD_URLS=" + shellWord(s.debuginfod()) + " samply load --windows-symbol-server " + s.store() + " --breakpad-symbol-server " + s.store() + " profile.json.gz"}},
 		}},
 	}
 }
 
 func (s server) windbg() guide {
-	return guide{ID: "windbg", Program: "WinDbg, cdb", Where: "Type this into the command window.", Settings: []string{".sympath+ " + s.symbolPath() + "\n.reload"},
+	g := guide{ID: "windbg", Program: "WinDbg, cdb", Where: "Type this into the command window.", Settings: []string{".sympath+ " + s.symbolPath() + "\n.reload"},
 		Note: ".srcfix also loads source code, if the build pushed with --source-index. !sym noisy prints every request. If a symbol is missing, paste this output into the Find page."}
+	if s.token {
+		g.Where = "Type the first setting into the command window. For source code, also in Visual Studio, add the second to srcsrv.ini beside srcsrv.dll, because PDBs have no token."
+		g.Settings = append(g.Settings, "[variables]\nSYMKEEP_SOURCES="+s.store())
+	}
+	return g
 }
 
 func (s server) gdb() guide {
-	return guide{ID: "gdb", Program: "gdb, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + s.debuginfod()},
+	return guide{ID: "gdb", Program: "gdb, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + shellWord(s.debuginfod())},
 		Note: "gdb asks in each session whether it may use the server. To stop this question, add “set debuginfod enabled on” to ~/.gdbinit."}
 }
 
 func (s server) lldb() guide {
-	return guide{ID: "lldb", Program: "lldb", Where: "Enter the first line in lldb 19 or later. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
+	return guide{ID: "lldb", Program: "lldb", Where: "Enter the first line in lldb 19 or later, before you open the program. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
 		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.store() + "'"}}
 }
 
-// guideFor returns the guide for the debugger that probably requests a key.
-func (s server) guideFor(query string) guide {
+// lldbSource returns a command for lldb that downloads a source file, and maps its folder to the copy.
+func (s server) lldbSource() guide {
+	script := []string{
+		"import shlex, tempfile, urllib.request as web",
+		"f = lldb.frame.line_entry.file",
+		"d = tempfile.mkdtemp()",
+		`_ = web.urlretrieve("` + s.store() + `/buildid/" + lldb.frame.module.GetUUIDString().replace("-", "").lower() + "/source/" + web.quote(f.fullpath.lstrip("/")), d + "/" + f.basename)`,
+		`lldb.debugger.HandleCommand("settings append target.source-map " + shlex.join([f.dirname or ".", d]))`,
+		`lldb.debugger.HandleCommand("frame select")`,
+	}
+	return guide{ID: "lldb-source", Program: "Source code in lldb",
+		Where:    "lldb does not request source files. Add this line to ~/.lldbinit, and enter fetch-source to get the file of the current frame.",
+		Settings: []string{"command alias fetch-source script " + strings.Join(script, "; ")}}
+}
+
+// guidesFor returns the guides for the debuggers that probably request a key.
+func (s server) guidesFor(query string) []guide {
 	switch {
 	case strings.Contains(query, "mach-uuid"):
-		return s.lldb()
+		return []guide{s.lldb()}
 	case strings.Contains(query, "buildid"):
-		return s.gdb()
+		return []guide{s.gdb(), s.lldb(), s.lldbSource()}
 	}
-	return s.windbg()
+	return []guide{s.windbg()}
 }

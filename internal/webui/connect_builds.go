@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
-	"strings"
 
 	"symkeep/internal/api"
 )
@@ -27,15 +26,23 @@ type download struct {
 
 func (s server) download(programs []api.Program) download {
 	from := s.pushURL() + api.ProgramsPath
-	g := guide{ID: "program", Program: "Get the program", Where: "Run this on the build machine. It needs no token.",
-		Settings: []string{"curl -fo symkeep " + from + "$(uname -s)-$(uname -m) && chmod +x symkeep"}}
+	g := guide{ID: "program", Program: "Get the program", Where: "Run this on the build machine, in a folder of the PATH. It needs no token.",
+		Settings: []string{"curl " + s.ifOwn("--cacert ca.crt ") + "-fo symkeep " + from + "$(uname -s)-$(uname -m) && chmod +x symkeep"}}
 	if slices.ContainsFunc(programs, func(p api.Program) bool { return p.System == "windows-amd64" }) {
-		g.Settings = append(g.Settings, "curl.exe -fo symkeep.exe "+from+"windows-amd64")
+		g.Settings = append(g.Settings, "curl.exe "+s.ifOwn("--cacert ca.crt --ssl-no-revoke ")+"-fo symkeep.exe "+from+"windows-amd64")
 	}
-	if strings.HasPrefix(from, "https:") {
+	if isHTTPS(from) && !s.own {
 		g.Note = "If the cluster has made its own certificate, add --cacert ca.crt, and on Windows also --ssl-no-revoke."
 	}
 	return download{programs, g}
+}
+
+// ifOwn returns text if builds get the cluster's own certificate.
+func (s server) ifOwn(text string) string {
+	if s.own && isHTTPS(s.pushURL()) {
+		return text
+	}
+	return ""
 }
 
 // pushURL returns the address for builds. Nodes refuse their tokens over plain HTTP from another machine.
@@ -52,16 +59,16 @@ func (s server) pushURL() string {
 
 func (s server) builds() builds {
 	push := func(version string) string {
-		return "symkeep push --server " + s.pushURL() + " --product app --version " + version + " build/"
+		return "symkeep push " + s.ifOwn("--ca ca.crt ") + "--server " + s.pushURL() + " --product app --version " + version + " build/"
 	}
 	ifToken := s.ifPushToken
 	jenkins := "sh '" + push("$BUILD_NUMBER") + "'"
 	shell := []string{push("1.0")}
 	if s.pushToken {
-		shell = []string{"symkeep login " + s.pushURL(), push("1.0")}
+		shell = []string{"symkeep login " + s.ifOwn("--ca ca.crt ") + s.pushURL(), push("1.0")}
 		jenkins = "withCredentials([string(credentialsId: 'symkeep', variable: 'SYMKEEP_TOKEN')]) {\n  " + jenkins + "\n}"
 	}
-	return builds{Token: s.pushToken, HTTPS: strings.HasPrefix(s.pushURL(), "https:"), Guides: []guide{
+	return builds{Token: s.pushToken, HTTPS: isHTTPS(s.pushURL()), Guides: []guide{
 		{ID: "github", Program: "GitHub Actions", Where: "Add this step after the build." + ifToken(" Store the token as the secret SYMKEEP_TOKEN of the repository."),
 			Settings: []string{"- run: " + push("${{ github.run_number }}") + ifToken("\n  env:\n    SYMKEEP_TOKEN: ${{ secrets.SYMKEEP_TOKEN }}")}},
 		{ID: "gitlab", Program: "GitLab CI", Where: "Add this line to the script of the job." + ifToken(" Store the token as the masked variable SYMKEEP_TOKEN of the project."),
@@ -70,7 +77,8 @@ func (s server) builds() builds {
 			Settings: []string{"- script: " + push("$(Build.BuildId)") + ifToken("\n  env:\n    SYMKEEP_TOKEN: $(SYMKEEP_TOKEN)")}},
 		{ID: "jenkins", Program: "Jenkins", Where: "Add this to the steps of the stage." + ifToken(" Store the token as a secret text with the id symkeep."),
 			Settings: []string{jenkins}},
-		{ID: "push", Program: "Command line", Where: "Push after the build, with your product, version and folder." + ifToken(" Log in once, with a token for the role pusher."),
+		{ID: "push", Program: "Command line", Where: "Push after the build, with your product, version and folder." + ifToken(" Log in once, with a token for the role pusher.") +
+			s.ifOwn(" Download ca.crt from the page Connect."),
 			Settings: shell},
 	}}
 }

@@ -3,6 +3,7 @@ package webui
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,6 +18,7 @@ type connectTest struct {
 	Running bool
 	From    string // address of the visitor
 	Arrived int    // number of requests
+	Refused bool   // the debugger does not accept the certificate
 }
 
 // startTest redirects to a page whose address contains the start time of the test.
@@ -37,6 +39,9 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 		return nil, nil, err
 	}
 	for _, q := range got.Requests {
+		if q.RefusedCertificate {
+			continue
+		}
 		at := Cell{Text: q.Time.UTC().Format("15:04:05"), Data: q.Time.UTC().Format(time.RFC3339)} // all requests are recent
 		request := text(q.Path)
 		if q.Status == http.StatusNotFound {
@@ -44,7 +49,15 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 		}
 		t.Rows = append(t.Rows, []Cell{at, answerOf(q), request, text(q.Client), text(q.Node)})
 	}
-	return &connectTest{Running: true, From: got.From, Arrived: len(got.Requests)}, t, nil
+	return &connectTest{Running: true, From: got.From, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests)}, t, nil
+}
+
+// refusesCertificate reports whether the first and latest entry is a refusal, with no request at about the same time. gdb connects to
+// all its servers at once, and closes the other connections when one server answers.
+func refusesCertificate(list []api.DebuggerRequest) bool {
+	return len(list) > 0 && !slices.ContainsFunc(list, func(q api.DebuggerRequest) bool {
+		return !q.RefusedCertificate && list[0].Time.Sub(q.Time) < time.Second
+	})
 }
 
 // answerOf returns a cell with the meaning of an HTTP status for a debugger.

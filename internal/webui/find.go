@@ -33,7 +33,8 @@ type findView struct {
 	NoStacks string // reason why a crash has no stacks
 	Posted   bool   // the page answers a form, and not its own address
 	Result   *findResult
-	Guide    guide // for the debugger that probably uses the file
+	Prepare  preparation
+	Guides   []guide // for the debuggers that probably use the file
 }
 
 // A findResult has one sentence each about the missing symbols, the reason, and the next step. The tables of
@@ -75,7 +76,7 @@ func (u *UI) findPage(r request, fill func(*findView, *Page) error) (*Page, erro
 	if v.Result != nil && err == nil {
 		var s server
 		s, err = u.server(r.Request)
-		v.Guide = s.guideFor(v.Result.key)
+		v.Prepare, v.Guides = s.preparation(), s.guidesFor(v.Result.key)
 	}
 	p.Content = v
 	return p, err

@@ -114,7 +114,7 @@ func TestModuleResult(t *testing.T) {
 }
 
 func TestServerSettings(t *testing.T) {
-	open, closed := server{url: "https://symbols:8480"}, server{url: "https://symbols:8480", token: true}
+	open, closed := server{debuggers: []string{"https://symbols:8480"}}, server{debuggers: []string{"https://symbols:8480"}, token: true}
 	for got, want := range map[string]string{
 		open.symbolPath():   `srv*C:\symbols*https://symbols:8480`,
 		closed.symbolPath(): `srv*C:\symbols*https://symbols:8480/t/skd_TOKEN`,
@@ -126,7 +126,7 @@ func TestServerSettings(t *testing.T) {
 		}
 	}
 	for query, want := range map[string]string{"buildid/ab/debuginfo": "gdb", "a/mach-uuid-1/a": "lldb", "a.pdb/1/a.pdb": "windbg"} {
-		if got := open.guideFor(query).ID; got != want {
+		if got := open.guidesFor(query)[0].ID; got != want {
 			t.Errorf("guide for %s = %s, want %s", query, got, want)
 		}
 	}

@@ -46,6 +46,7 @@ func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 		u.mux.HandleFunc("GET "+callbackPath, u.returnFromProvider)
 	}
 	u.mux.HandleFunc("GET /ui/connect/test", startTest)
+	u.mux.HandleFunc("GET "+authorityPath, u.sendAuthority)
 	u.mux.HandleFunc("GET "+connectPath, u.showConnect)
 	u.mux.HandleFunc("POST "+findPath, u.submitFind)
 	for pattern, f := range map[string]pageFunc{

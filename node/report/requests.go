@@ -45,5 +45,20 @@ func (r *Reporter) OwnRequests(from netip.Addr) []api.DebuggerRequest {
 // ClientSettings returns what a client needs in order to connect. It reads the local catalog, so it works without a leader.
 func (r *Reporter) ClientSettings(context.Context) (api.ClientSettings, error) {
 	s := r.fsm.Settings()
-	return api.ClientSettings{URL: s.URL, Access: api.NewClusterAccess(s.Access)}, nil
+	out := api.ClientSettings{URL: s.URL, Access: api.NewClusterAccess(s.Access)}
+	if r.cfg.CertificateExpires != nil {
+		out.Certificate = api.CertificateGiven
+	} else if out.Authority = r.keys.Authorities(); out.Authority != "" {
+		out.Certificate = api.CertificateOwn
+	}
+	if s.Access.Debuggers { // strangers have no use for the addresses then
+		return out, nil
+	}
+	for _, m := range r.fsm.Members() {
+		if m.ID == r.self || r.members.Alive(m.ID) && !m.Draining {
+			out.Nodes = append(out.Nodes, m.HTTPAddr)
+		}
+	}
+	slices.Sort(out.Nodes)
+	return out, nil
 }

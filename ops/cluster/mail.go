@@ -103,7 +103,7 @@ func urlSet(env ops.Env) *cobra.Command {
 		Use:   "set URL",
 		Short: "set the URL of the cluster in mails",
 		Long: "Mails link to packages at this URL, and contain commands that use it. It may be the URL of a\n" +
-			"load balancer or of a node.",
+			"load balancer or of a node. The page Connect gives it to debuggers and builds unchanged.",
 		Example: "  symkeep cluster url set https://symbols.example.org --server https://symbols:8480",
 		Args:    ops.Args(1, 1, "URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -69,11 +69,15 @@ func (c *Conn) read(p []byte) (int, error) {
 		case err == nil:
 			n, err = c.secure.Load().Read(p)
 		case !errors.Is(err, os.ErrDeadlineExceeded):
+			c.reportRefusal()
 			return 0, io.EOF // a RST could discard the alert that tells the client why the handshake failed
 		}
 	}
 	if n > 0 {
 		return n, err
+	}
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		c.reportRefusal()
 	}
 	if !errors.Is(err, io.EOF) {
 		c.BreakOff() // the request may be on its way, and elfutils would remember an orderly end as a miss

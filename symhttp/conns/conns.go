@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -33,6 +34,8 @@ type Conns struct {
 	once    sync.Once
 	tls     *tls.Config // nil: only plain HTTP
 	fresh   *freshConns // nil: no limit per address
+
+	refused func(netip.Addr) // see OnRefusal
 
 	tick  time.Duration
 	ticks atomic.Int64 // that Watch has counted

@@ -108,6 +108,8 @@ type recordConn struct {
 	first  []byte // read before the handshake began
 	broken bool   // Read returns bad records
 
+	mayRefuse bool // the client got the certificate, and is no browser
+
 	mu      sync.Mutex
 	holding bool
 	buf     *[recordsMost]byte // nil: it is empty

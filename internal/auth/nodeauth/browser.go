@@ -31,7 +31,7 @@ func (k Key) browserAuthority() (*browserAuthority, error) {
 	if err != nil {
 		return nil, err
 	}
-	template := authorityTemplate("symkeep cluster "+k.String()+" for browsers", public)
+	template := authorityTemplate(authorityPrefix+k.String()+" for browsers", public)
 	a.cert, err = create(template, template, a.key.Public(), deterministic{a.key})
 	return a, err
 }

@@ -36,7 +36,7 @@ type authority struct {
 
 func (k Key) authority() (*authority, error) {
 	priv := ed25519.NewKeyFromSeed(k.derive("symkeep cluster authority", ed25519.SeedSize))
-	template := authorityTemplate("symkeep cluster "+k.String(), priv.Public().(ed25519.PublicKey))
+	template := authorityTemplate(authorityPrefix+k.String(), priv.Public().(ed25519.PublicKey))
 	cert, err := create(template, template, priv.Public(), priv) // Ed25519 uses no randomness
 	return &authority{k, cert, priv}, err
 }

@@ -30,3 +30,14 @@ func (k *Keys) Fingerprint() string {
 	}
 	return ""
 }
+
+// authorityPrefix begins the name of every authority of a cluster.
+const authorityPrefix = "symkeep cluster "
+
+// IsAuthority reports whether a certificate has the name of a cluster's authority. It verifies nothing.
+func IsAuthority(cert *x509.Certificate) bool {
+	return strings.HasPrefix(cert.Subject.CommonName, authorityPrefix)
+}
+
+// Authorities returns the content of AuthorityFile. It is empty if the node has no key.
+func (k *Keys) Authorities() string { return string(k.current.Load().bundle) }

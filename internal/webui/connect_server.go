@@ -1,0 +1,101 @@
+package webui
+
+import (
+	"cmp"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+)
+
+const authorityPath = connectPath + "/ca.crt"
+
+// maxNodes bounds the nodes in a setting, because gdb sends each request to all of them.
+const maxNodes = 5
+
+// A server describes how debuggers and builds connect to this cluster.
+type server struct {
+	url       string   // without a slash at the end
+	debuggers []string // addresses for debuggers; programs that take only one get the first
+	own       bool     // HTTPS at these addresses has the cluster's own certificate
+	token     bool     // debuggers need one
+	pushToken bool     // builds need one
+}
+
+// server returns the address of the cluster from the settings. If it is not set, server derives it from the address
+// that the visitor uses.
+func (u *UI) server(r *http.Request) (server, error) {
+	c, err := u.api.ClientSettings(r.Context())
+	return newServer(c, r), err
+}
+
+func newServer(c api.ClientSettings, r *http.Request) server {
+	visited := scheme(r) + "://" + r.Host
+	if strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https") { // a wrong claim misleads only its sender
+		visited = "https://" + r.Host
+	}
+	s := server{url: cmp.Or(strings.TrimRight(c.URL, "/"), visited), token: c.Access.Debuggers == api.AccessToken, pushToken: c.Access.API == api.AccessToken}
+	_, host, _ := strings.Cut(s.url, "://")
+	isNode := slices.Contains(c.Nodes, host)
+	if !isNode && (host != r.Host || throughProxy(r)) {
+		c.Certificate = "" // clients may not see the certificate of the node
+	}
+	s.own, s.debuggers = c.Certificate == api.CertificateOwn, []string{c.DebuggerURL(visited)}
+	if isNode && c.URL == "" && !isHTTPS(s.debuggers[0]) { // a certificate may lack the names of the other nodes
+		for _, other := range c.Nodes {
+			if other != host && len(s.debuggers) < maxNodes {
+				s.debuggers = append(s.debuggers, "http://"+other)
+			}
+		}
+	}
+	return s
+}
+
+func throughProxy(r *http.Request) bool {
+	return slices.ContainsFunc([]string{"X-Forwarded-Proto", "X-Forwarded-For", "X-Real-IP", "Forwarded", "Via"}, func(name string) bool { return r.Header.Get(name) != "" })
+}
+
+func isHTTPS(address string) bool { return strings.HasPrefix(address, "https:") }
+
+// A preparation has what a visitor must know or do before the settings for debuggers work.
+type preparation struct {
+	Token     bool   // debuggers need one
+	Plain     bool   // the settings use http
+	Authority string // URL of ca.crt; empty unless the certificate is the cluster's own
+}
+
+func (s server) preparation() preparation {
+	p := preparation{Token: s.token, Plain: !isHTTPS(s.debuggers[0])}
+	if s.own {
+		p.Authority = api.WithScheme(s.url, "https") + authorityPath
+	}
+	return p
+}
+
+// Trust returns the steps after which the programs of a machine accept the cluster's own certificate.
+func (preparation) Trust() guide {
+	return guide{ID: "trust", Program: "Trust the certificate", Where: "Run one of these commands in the folder with ca.crt: on Debian and Ubuntu, on Fedora, or on Windows.",
+		Settings: []string{
+			"sudo cp ca.crt /usr/local/share/ca-certificates/symkeep.crt && sudo update-ca-certificates",
+			"sudo cp ca.crt /etc/pki/ca-trust/source/anchors/symkeep.crt && sudo update-ca-trust",
+			"certutil -user -addstore Root ca.crt",
+		},
+		Note: "After this step, everybody who has the cluster key can pose as any site to your machine. It is safer if an operator gives the nodes " +
+			"a certificate that your machine trusts already, with --tls-cert."}
+}
+
+// sendAuthority sends ca.crt. It needs no login, because every HTTPS client gets the authority with the certificate.
+func (u *UI) sendAuthority(w http.ResponseWriter, r *http.Request) {
+	switch c, err := u.api.ClientSettings(r.Context()); {
+	case err != nil:
+		u.fail(w, r, api.Identity{}, err)
+	case c.Authority == "":
+		http.Error(w, "This node does not use a certificate that the cluster has made.", http.StatusNotFound)
+	default:
+		w.Header().Set("Content-Type", "application/x-pem-file")
+		w.Header().Set("Content-Disposition", "attachment; filename=ca.crt")
+		io.WriteString(w, c.Authority)
+	}
+}

@@ -1,0 +1,51 @@
+package webui
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+)
+
+func TestDebuggerAddresses(t *testing.T) {
+	const own, given, token = api.CertificateOwn, api.CertificateGiven, api.AccessToken
+	for _, tt := range []struct {
+		visited, forwarded, certificate, access, set string
+		want                                         string
+		trust                                        bool // the page has the steps to trust the certificate
+	}{
+		{visited: "https://b:8480", certificate: own, want: "http://b:8480 http://a:8480"},
+		{visited: "http://a:8480", want: "http://a:8480 http://b:8480"},
+		{visited: "https://balancer", certificate: own, want: "http://balancer:443"},
+		{visited: "https://[::1]:1", certificate: own, want: "http://[::1]:1"},
+		{visited: "https://a:8480", certificate: given, want: "https://a:8480"},
+		{visited: "https://proxy", forwarded: "https", certificate: own, want: "https://proxy"},
+		{visited: "http://proxy", forwarded: "https", want: "https://proxy"},
+		{visited: "http://proxy", forwarded: "http", certificate: own, access: token, want: "http://proxy"},
+		{visited: "https://a:8480", certificate: own, set: "https://proxy/", want: "https://proxy"},
+		{visited: "https://a:8480", certificate: own, set: "https://b:8480", want: "https://b:8480", trust: true},
+		{visited: "http://a:8480", certificate: own, access: token, want: "https://a:8480", trust: true},
+		{visited: "http://a:8480", certificate: given, access: token, want: "https://a:8480"},
+		{visited: "http://localhost:1", certificate: given, access: token, want: "http://localhost:1"},
+		{visited: "http://c:8480", access: token, want: "http://c:8480"},
+	} {
+		r := httptest.NewRequest("GET", tt.visited, nil)
+		r.Header.Set("X-Forwarded-Proto", tt.forwarded)
+		s := newServer(api.ClientSettings{URL: tt.set, Certificate: tt.certificate, Access: api.ClusterAccess{Debuggers: tt.access}, Nodes: []string{"a:8480", "b:8480"}}, r)
+		if got, p := strings.Join(s.debuggers, " "), s.preparation(); got != tt.want || (!p.Plain && p.Authority != "") != tt.trust {
+			t.Errorf("%+v: debuggers get %s and %+v", tt, got, p)
+		}
+	}
+}
+
+func TestRefusesCertificate(t *testing.T) {
+	now := time.Now()
+	refusal := api.DebuggerRequest{Time: now, RefusedCertificate: true}
+	for age, want := range map[time.Duration]bool{time.Millisecond: false, time.Minute: true} {
+		if got := refusesCertificate([]api.DebuggerRequest{refusal, {Time: now.Add(-age)}}); got != want {
+			t.Errorf("refusesCertificate = %v for a refusal %v after a request", got, age)
+		}
+	}
+}

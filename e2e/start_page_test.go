@@ -69,8 +69,9 @@ echo 'int main(void) { return 4711; }' >hello.c; gcc -g -o build/hello hello.c; 
 		}
 		script += commands
 	}
-	r := w.from(4, "sh", "-c", script+"./symkeep cluster wait --healthy --nodes 3 --timeout 2m")
+	r := w.from(deskHost, "sh", "-c", script+"./symkeep cluster wait --healthy --nodes 3 --timeout 2m")
 	if r.code != 0 || !strings.Contains(r.stdout, "return 4711;") || !strings.Contains(r.stdout+r.stderr, "tolerates 1 failure") {
-		t.Errorf("exit status %d, want 0, the source line and a healthy cluster\n%s\n%s", r.code, r.stdout, r.stderr)
+		t.Fatalf("exit status %d, want 0, the source line and a healthy cluster\n%s\n%s", r.code, r.stdout, r.stderr)
 	}
+	t.Run("printed settings", func(t *testing.T) { testPrintedSettings(t, w, filepath.Join(dir, "desk")) })
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"slices"
@@ -84,6 +85,14 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		return &ops.ExitError{Code: ops.ExitUnavailable, Err: err}
 	}
 	return err
+}
+
+// notes returns the stream for remarks that only people need.
+func (o *output) notes(env ops.Env) io.Writer {
+	if o.json || o.quiet {
+		return io.Discard
+	}
+	return env.Stderr
 }
 
 // diagnostics selects the findings for build tools and CI systems. With --json there are none, because scripts may

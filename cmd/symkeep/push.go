@@ -80,7 +80,14 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err
 			}
-			return out.show(env, func(r agent.Reporter) (api.Result, error) { return agent.Push(cmd.Context(), cfg, list, r) })
+			return out.show(env, func(r agent.Reporter) (api.Result, error) {
+				if sources.indexesServer() && strings.HasPrefix(cfg.Sources.Index, "https:") {
+					if cfg.Sources.Index, err = indexAddress(cmd.Context(), &servers, cfg.Sources.Index, out.notes(env)); err != nil {
+						return api.Result{}, err
+					}
+				}
+				return agent.Push(cmd.Context(), cfg, list, r)
+			})
 		},
 	}
 	f := c.Flags()

@@ -19,8 +19,9 @@ const sourcesHelp = "--sources adds the source files that the debug information 
 
 const sourceIndexHelp = "WinDbg and Visual Studio fetch source files only with --source-index. It pushes a copy of each\n" +
 	"native PDB that also has the URLs of its source files. Your files and their ids do not change.\n" +
-	"The URLs begin with the first --server, without a token. If debuggers reach the cluster at\n" +
-	"another address, write --source-index=URL."
+	"The URLs begin with the first --server, without a token. If it has the cluster's own certificate,\n" +
+	"they follow the page Connect, which usually means http. For another address, write\n" +
+	"--source-index=URL."
 
 // firstServer is the value of --source-index without a URL.
 const firstServer = "server"
@@ -42,11 +43,17 @@ func (s *sourceFlags) addIndex(f *pflag.FlagSet) {
 	f.Lookup("source-index").NoOptDefVal = firstServer
 }
 
+// indexesServer reports whether --source-index is set without a URL.
+func (s *sourceFlags) indexesServer() bool {
+	on, _ := strconv.ParseBool(s.index)
+	return on || s.index == firstServer
+}
+
 // parse returns nil where no sources are wanted. servers are those of the push.
 func (s *sourceFlags) parse(servers []agent.Server) (*agent.Sources, error) {
 	from := &agent.Sources{Index: s.index}
-	switch on, err := strconv.ParseBool(s.index); {
-	case on, s.index == firstServer:
+	switch _, err := strconv.ParseBool(s.index); {
+	case s.indexesServer():
 		from.Index = servers[0].Base()
 	case err == nil:
 		from.Index = ""

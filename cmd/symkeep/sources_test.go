@@ -1,10 +1,20 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"testing"
+
+	"github.com/spf13/pflag"
 
 	"symkeep/agent"
 	"symkeep/internal/api"
+	"symkeep/ops"
 )
 
 // SYMKEEP_SOURCE_INDEX accepts the values of other switches, such as the True of MSBuild and PowerShell.
@@ -20,5 +30,24 @@ func TestSourceIndexAsSwitch(t *testing.T) {
 		if got, err := flags.parse([]agent.Server{server}); err != nil || got.Index != want {
 			t.Errorf("--source-index=%s gives %+v, %v; want the index %q", value, got, err, want)
 		}
+	}
+}
+
+// Behind a proxy with another certificate, the index keeps https, although the node reports its own certificate.
+func TestIndexAddressBehindProxy(t *testing.T) {
+	proxy := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		json.NewEncoder(w).Encode(api.ClientSettings{Certificate: api.CertificateOwn})
+	}))
+	defer proxy.Close()
+	ca := filepath.Join(t.TempDir(), "ca.crt")
+	var servers ops.Servers
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	servers.Add(flags)
+	if err := errors.Join(os.WriteFile(ca, proxy.Certificate().Raw, 0o600), flags.Parse([]string{"--server", proxy.URL, "--ca", ca})); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := indexAddress(t.Context(), &servers, proxy.URL, io.Discard); err != nil || got != proxy.URL {
+		t.Errorf("indexAddress = %q, %v; want %q", got, err, proxy.URL)
 	}
 }

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/auth/nodeauth"
+	"symkeep/internal/catalog"
+	"symkeep/internal/sys/sleep"
+	"symkeep/ops"
+)
+
+// indexPatience is how long indexAddress retries if no server is available, as during a restart.
+const indexPatience = 4 * time.Second
+
+// indexAddress returns the address for a source index if the first server of a push uses HTTPS. Debuggers refuse the cluster's own
+// certificate, so they then get the same address as on the page Connect. A PDB keeps its address for years, so indexAddress fails instead
+// of guessing.
+func indexAddress(ctx context.Context, servers *ops.Servers, first string, notes io.Writer) (string, error) {
+	until := time.Now().Add(indexPatience)
+	s, err := ops.Ask(ctx, servers, seenSettings)
+	for errors.Is(err, catalog.ErrUnavailable) && time.Now().Before(until) && sleep.For(ctx, time.Second/2) {
+		s, err = ops.Ask(ctx, servers, seenSettings)
+	}
+	if err != nil {
+		return "", fmt.Errorf("address for the source index: %w", err)
+	}
+	address := first
+	if s.Certificate == api.CertificateOwn {
+		address = s.DebuggerURL(first)
+	}
+	switch {
+	case s.Access.Debuggers == api.AccessToken:
+		fmt.Fprintln(notes, "source indexes have no token, so debuggers need the setting for srcsrv.ini from the page Connect")
+	case address != first && s.URL == "":
+		fmt.Fprintln(notes, "source indexes use http, because debuggers do not trust the cluster's own certificate")
+	}
+	return address, nil
+}
+
+// seenSettings returns the settings of a cluster with the kind of certificate that this client sees, which may belong to a proxy.
+func seenSettings(c *api.Client, ctx context.Context) (api.ClientSettings, error) {
+	s, err := c.ClientSettings(ctx)
+	if errors.Is(err, catalog.ErrNotFound) { // the node is older than this route
+		if s.Access, err = c.Access(ctx); errors.Is(err, catalog.ErrNotFound) { // and older than tokens
+			err = nil
+		}
+	}
+	if err != nil {
+		return s, err
+	}
+	a, err := c.Authority(ctx)
+	if a.Certificate != nil {
+		s.Certificate = api.CertificateGiven
+		if nodeauth.IsAuthority(a.Certificate) {
+			s.Certificate = api.CertificateOwn
+		}
+	}
+	return s, err
+}

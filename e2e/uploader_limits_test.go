@@ -135,6 +135,7 @@ func TestUploaderLimits(t *testing.T) {
 		{"bytes of a chunk", sentryChunks, uploadForm("file", make([]byte, upload.ChunkSize+1), 1), "the size of a chunk"},
 		{"bytes of a list", sentryAssemble, strings.Repeat(" ", 8<<20+1), "at most 8388608"},
 		{"chunks of a file", sentryAssemble, chunkList(1, 8193), "wanted 1 to 8192"},
+		{"short chunks of a file", sentryAssemble, `{"":{"chunks":[` + strings.Repeat("0,", 4_000_000) + "0]}}", "wanted 1 to 8192"},
 		{"chunks of a list", sentryAssemble, chunkList(upload.MaxChunks+1, 1), "more than 50000 chunks"},
 		{"bytes of a manifest", sentryAssemble, u.sendChunks(bundletest.Members(map[string]string{"manifest.json": strings.Repeat(" ", 32<<20+1)})), "bytes of manifest"},
 		{"bytes of sources", sentryAssemble, u.sendChunks(hollowBundle("a", 256, catalog.MaxSourceFile), hollowBundle("b", 1, 1)), "8589934593 bytes"},

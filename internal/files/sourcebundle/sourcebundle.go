@@ -2,11 +2,10 @@
 // member manifest.json has the path under which debug information knows each other member. Source: getsentry/symbolic,
 // symbolic-debuginfo/src/sourcebundle/mod.rs.
 //
-// The limits of package container apply. Only the manifest is held in memory.
+// The limits of package container apply. Only the paths are held in memory.
 package sourcebundle
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -15,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
@@ -35,38 +35,53 @@ const (
 //
 // An error of visit ends the walk and is returned unchanged. container.Faulty recognizes the errors of a damaged bundle.
 func Walk(ctx context.Context, src container.Source, visit func(source string, text io.Reader) error) error {
-	return walkSources(ctx, src, func(source string, m container.Member) error { return visit(source, m.Reader) })
-}
-
-// List is Walk with the declared size of each file in the place of its text.
-func List(ctx context.Context, src container.Source, visit func(source string, size int64) error) error {
-	return walkSources(ctx, src, func(source string, m container.Member) error { return visit(source, m.Size) })
-}
-
-func walkSources(ctx context.Context, src container.Source, visit func(source string, m container.Member) error) error {
-	if err := checkHeader(src); err != nil {
+	sources, err := readPaths(ctx, src, func(container.Member) {})
+	if err != nil {
 		return err
 	}
-	var sources map[string]string
-	err := walkZip(ctx, src, func(m container.Member) (err error) {
+	return walkZip(ctx, src, func(m container.Member) error {
+		if source := sources[m.Path]; source != "" && usable(m) {
+			return visit(source, m.Reader)
+		}
+		return nil
+	})
+}
+
+// List is Walk with the declared size of each file in the place of its text. It reads the directory of the zip only once.
+func List(ctx context.Context, src container.Source, visit func(source string, size int64) error) error {
+	var names []string
+	var sizes []int64
+	sources, err := readPaths(ctx, src, func(m container.Member) {
+		if usable(m) {
+			names, sizes = append(names, m.Path), append(sizes, m.Size)
+		}
+	})
+	for i := 0; i < len(names) && err == nil; i++ {
+		if source := sources[names[i]]; source != "" {
+			err = visit(source, sizes[i])
+		}
+	}
+	return err
+}
+
+func usable(m container.Member) bool { return m.Size > 0 && m.Size <= catalog.MaxSourceFile }
+
+// readPaths returns the result of readManifest, and calls visit for each member.
+func readPaths(ctx context.Context, src container.Source, visit func(container.Member)) (sources map[string]string, err error) {
+	if err := checkHeader(src); err != nil {
+		return nil, err
+	}
+	err = walkZip(ctx, src, func(m container.Member) (err error) {
+		visit(m)
 		if m.Path == manifestName && sources == nil {
 			sources, err = readManifest(m)
 		}
 		return err
 	})
-	if err != nil {
-		return err
+	if err == nil && sources == nil {
+		err = fmt.Errorf("no %s: %w", manifestName, container.ErrDamaged)
 	}
-	if sources == nil {
-		return fmt.Errorf("no %s: %w", manifestName, container.ErrDamaged)
-	}
-	return walkZip(ctx, src, func(m container.Member) error {
-		source := sources[m.Path]
-		if source == "" || m.Size == 0 || m.Size > catalog.MaxSourceFile {
-			return nil
-		}
-		return visit(source, m)
-	})
+	return sources, err
 }
 
 func checkHeader(src container.Source) error {
@@ -94,42 +109,86 @@ func readManifest(m container.Member) (map[string]string, error) {
 	if m.Size > maxManifest {
 		return nil, &container.LimitError{What: "bytes of " + manifestName, Max: maxManifest, Found: m.Size}
 	}
-	text, err := io.ReadAll(m.Reader)
+	in, paths := &watchedReader{r: m.Reader}, sourcePaths{}
+	err := paths.decodeManifest(json.NewDecoder(in))
+	if errors.Is(err, io.EOF) {
+		err = errors.New("unexpected end of JSON input")
+	}
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(in.err, fmt.Errorf("%s: %v: %w", manifestName, err, container.ErrDamaged))
 	}
-	manifest := struct {
-		Files sourcePaths `json:"files"`
-	}{sourcePaths{}}
-	if err := json.Unmarshal(text, &manifest); err != nil {
-		return nil, fmt.Errorf("%s: %v: %w", manifestName, err, container.ErrDamaged)
+	return paths, in.err
+}
+
+// A watchedReader records the error of r, which need not mean that the manifest is malformed.
+type watchedReader struct {
+	r   io.Reader
+	err error
+}
+
+// Read implements io.Reader.
+func (w *watchedReader) Read(p []byte) (int, error) {
+	n, err := w.r.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		w.err = err
 	}
-	return manifest.Files, nil
+	return n, err
 }
 
 // sourcePaths is the object "files" of a manifest.
 type sourcePaths map[string]string
 
-// UnmarshalJSON decodes one entry at a time, because a map of millions of tiny entries would need far more memory than their text.
-func (p sourcePaths) UnmarshalJSON(object []byte) error {
-	dec := json.NewDecoder(bytes.NewReader(object))
-	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
-		return errors.New(`"files" is not an object`)
+// decodeManifest reads a manifest to its end, and holds only one entry of its text in memory.
+func (p sourcePaths) decodeManifest(dec *json.Decoder) error {
+	err := eachField(dec, "the manifest", func(name string) error {
+		if name != "files" {
+			return dec.Decode(new(json.RawMessage))
+		}
+		return eachField(dec, `"files"`, func(member string) error { return p.decodeEntry(dec, member) })
+	})
+	if err != nil {
+		return err
 	}
-	for dec.More() {
-		if len(p) == catalog.MaxSourceFiles {
-			return fmt.Errorf("more than %d files", catalog.MaxSourceFiles)
-		}
-		name, err := dec.Token()
-		var entry struct {
-			Path string `json:"path"`
-		}
-		if err := cmp.Or(err, dec.Decode(&entry)); err != nil {
-			return err
-		}
-		if source := symid.CleanSource(entry.Path); symid.CheckSource(source) == nil {
-			p[path.Clean(fmt.Sprint(name))] = source
-		}
+	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
+		return errors.New("text follows the object")
 	}
 	return nil
+}
+
+func (p sourcePaths) decodeEntry(dec *json.Decoder, member string) error {
+	if len(p) == catalog.MaxSourceFiles {
+		return fmt.Errorf("more than %d files", catalog.MaxSourceFiles)
+	}
+	var entry struct {
+		Path string `json:"path"`
+	}
+	if err := dec.Decode(&entry); err != nil {
+		return err
+	}
+	source := symid.CleanSource(entry.Path)
+	if strings.HasSuffix(member, source) { // as usual, so both can share their memory
+		source = member[len(member)-len(source):]
+	}
+	if symid.CheckSource(source) == nil {
+		p[path.Clean(member)] = source
+	}
+	return nil
+}
+
+// eachField reads an object. decode has to read the value of each field.
+func eachField(dec *json.Decoder, what string, decode func(name string) error) error {
+	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
+		return cmp.Or(err, fmt.Errorf("%s is not an object", what))
+	}
+	for dec.More() {
+		name, err := dec.Token()
+		if err == nil {
+			err = decode(fmt.Sprint(name))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	_, err := dec.Token()
+	return err
 }

@@ -19,10 +19,22 @@ const maxList = 8 << 20
 
 // A file is one entry of a list.
 type file struct {
-	Sum     upload.SHA1   `json:"-"`
-	Name    string        `json:"name"`
-	DebugID string        `json:"debug_id"`
-	Chunks  []upload.SHA1 `json:"chunks"`
+	Sum     upload.SHA1 `json:"-"`
+	Name    string      `json:"name"`
+	DebugID string      `json:"debug_id"`
+	Chunks  chunkList   `json:"chunks"`
+}
+
+const maxFileChunks = upload.MaxChunkedBytes / upload.ChunkSize
+
+type chunkList []upload.SHA1
+
+// UnmarshalJSON counts the elements first, because millions of short ones would need far more memory than their text.
+func (l *chunkList) UnmarshalJSON(array []byte) error {
+	if n := bytes.Count(array, []byte(",")) + 1; n > maxFileChunks {
+		return fmt.Errorf("%d chunks, wanted 1 to %d", n, maxFileChunks)
+	}
+	return json.Unmarshal(array, (*[]upload.SHA1)(l))
 }
 
 // A list has the files of an upload, sorted by name and checksum. The client sends them in any order.
@@ -59,8 +71,8 @@ func decodeFile(dec *json.Decoder) (f file, err error) {
 		return f, err
 	}
 	f.Name = symid.BaseName(f.Name)
-	if limit := upload.MaxChunkedBytes / upload.ChunkSize; len(f.Chunks) == 0 || len(f.Chunks) > limit {
-		return f, fmt.Errorf("%.80q has %d chunks, wanted 1 to %d", f.Name, len(f.Chunks), limit)
+	if len(f.Chunks) == 0 {
+		return f, fmt.Errorf("%.80q has 0 chunks, wanted 1 to %d", f.Name, maxFileChunks)
 	}
 	return f, symid.CheckName(f.Name)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"strings"
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
@@ -27,11 +28,21 @@ type options struct {
 	Accept           []string `json:"accept"` // clients before version 3 send only these kinds of files in chunks
 }
 
-// showOptions answers with an absolute URL, which the program sentry needs. Its path begins with the same four elements as the path of
-// "assemble", so deploy/haproxy sends all requests to one node.
+// originOfChunks returns the beginning of the URL for chunks. sentry-cli 2 and 3 accept a relative URL, which is right behind every proxy.
+// The program sentry needs an absolute one.
+func originOfChunks(agent, address string) string {
+	if strings.HasPrefix(agent, "sentry-cli/2.") || strings.HasPrefix(agent, "sentry-cli/3.") {
+		return ""
+	}
+	return address
+}
+
+// showOptions answers with a URL whose path begins with the same four elements as the path of "assemble", so deploy/haproxy sends all
+// requests to one node.
 func showOptions(rq *symhttp.Request) (options, error) {
+	origin := originOfChunks(string(rq.UserAgent()), rq.Address())
 	return options{
-		URL: rq.Address() + "/api/0/projects/" + rq.Args[0] + "/chunks/", ChunkSize: upload.ChunkSize, ChunksPerRequest: 64,
+		URL: origin + "/api/0/projects/" + rq.Args[0] + "/chunks/", ChunkSize: upload.ChunkSize, ChunksPerRequest: 64,
 		MaxRequestSize: 32 << 20, MaxFileSize: upload.MaxChunkedBytes, Concurrency: 4, HashAlgorithm: "sha1",
 		Compression: []string{"gzip"}, Accept: []string{"debug_files", "pdbs", "portablepdbs", "sources", "dartsymbolmap"},
 	}, nil

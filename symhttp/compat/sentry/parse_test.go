@@ -134,3 +134,12 @@ func FuzzChunk(f *testing.F) {
 		}
 	})
 }
+
+func TestOriginOfChunks(t *testing.T) {
+	const address = "https://symbols.example.org"
+	for agent, want := range map[string]string{"sentry-cli/2.58.6": "", "sentry-cli/3.8.0": "", "sentry-cli/0.50.0 (linux-x64)": address, "": address} {
+		if got := originOfChunks(agent, address); got != want {
+			t.Errorf("originOfChunks(%q) = %q, want %q", agent, got, want)
+		}
+	}
+}

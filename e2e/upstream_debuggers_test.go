@@ -12,10 +12,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/sleep"
 )
 
 // TestUpstreamDebuggers expects that debuggers get the symbols of a package and of upstreams from one address.
@@ -44,6 +47,30 @@ func TestUpstreamDebuggers(t *testing.T) {
 			t.Errorf("want frames\n%s\nin\n%s", dumps[0].frames, tail([]byte(r.stdout), 3000))
 		}
 	})
+}
+
+// TestSlowUpstreamBehindProxies has an upstream that needs longer for every request than the proxies wait for a node.
+func TestSlowUpstreamBehindProxies(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	d := newDebugging(newFixture(t, "foreign"), c)
+	id, debug := d.ids["BUILD_ID"], d.read(t, "good/linux/app.debug")
+	c.addUpstream("slow", serveUpstream(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if sleep.For(r.Context(), 24*time.Second); !strings.Contains(r.URL.Path, id) {
+			http.NotFound(w, r)
+			return
+		}
+		w.Write(debug)
+	})), "--protocol", "debuginfod")
+	commands := [][]string{{need(t, "debuginfod-find"), "debuginfo", id}, {need(t, "llvm-debuginfod-find-19", "llvm-debuginfod-find"), "--debuginfo", id}}
+	nginx, _ := startNginx(t, c.nodes, nil)
+	var clients sync.WaitGroup
+	for _, server := range []string{c.nodes[0].url(), nginx, startBalancer(t, c.nodes, nil).url()} {
+		for _, args := range commands {
+			clients.Go(func() { d.check(t, session{args: args, file: debug}, server) })
+		}
+	}
+	clients.Wait()
 }
 
 // linuxClients runs the clients of debuginfod on the C program. Each one knows one node.

@@ -9,6 +9,8 @@ for dump in sorted(glob.glob("*.dmp")):
         for frame in thread.frames[:1000]:
             if frame.idx > 0 and not frame.module:
                 break
+            if frame.idx > 0 and frame.sp % 16 and frame.sp != thread.frames[0].sp:  # against the ABI: lldb has misread a prologue of Wine
+                break
             if frame.IsArtificial():  # a tail call, for which the dump has no frame
                 continue
             line = frame.line_entry

@@ -70,6 +70,7 @@ var outages = map[string]http.HandlerFunc{
 	"hangs":  hangs,
 	"closes": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 	"503":    delayed(0, http.StatusServiceUnavailable, nil),
+	"500":    delayed(20*time.Second, http.StatusInternalServerError, nil),
 	"504":    delayed(10*time.Second, http.StatusGatewayTimeout, nil),
 	"header": func(w http.ResponseWriter, r *http.Request) {
 		w.(http.Flusher).Flush()
@@ -106,7 +107,7 @@ func testDeadUpstreams(t *testing.T, nodes []*testNode) {
 			for i := range 30 {
 				symSrvClient.get(nodes[i%3], file(i))
 			}
-			if took := time.Since(began); took > symSrvClient.limit+3*time.Second {
+			if took := time.Since(began); took > symSrvClient.limit+4*time.Second { // each node gives three files a head start
 				t.Errorf("outage %q: 30 modules take %v, want one wait", name, took)
 			}
 			time.Sleep(2 * time.Second)
@@ -116,6 +117,35 @@ func testDeadUpstreams(t *testing.T, nodes []*testNode) {
 		})
 	}
 	debuggers.Wait()
+}
+
+// testPauseAndLateFailure expects that a pause for one file does not end the wait for another one, and that a client does not wait twice
+// for the same failure.
+func testPauseAndLateFailure(t *testing.T, nodes []*testNode) {
+	v, file, remove := addNumberedVendor(t, nodes, 31)
+	defer remove()
+	v.handle(file(0).lookup(), delayed(13*time.Second, http.StatusInternalServerError, nil))
+	if first, second := nodes[0].misses(file(0).lookup()), nodes[1].misses(file(0).lookup()); second > time.Second {
+		t.Errorf("a late failure takes %v, and then %v again", first, second)
+	}
+
+	v.handle(file(1).lookup(), delayed(3*time.Second, http.StatusOK, file(1).bytes))
+	v.handle("", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "60")
+		w.WriteHeader(http.StatusTooManyRequests)
+	})
+	var client sync.WaitGroup
+	client.Go(func() { nodes[0].serves(file(1)) })
+	time.Sleep(time.Second)
+	for i := range 20 { // some have the same home node
+		nodes[0].misses(file(2 + i).lookup())
+	}
+	client.Wait()
+
+	v.handle("", http.NotFound)
+	if _, err := nodes[0].upstreams.Test(t.Context(), v.Name); err != nil || v.state().Health != upstream.HealthOK {
+		t.Errorf("state after a test during a pause = %+v, %v, want ok", v.state(), err)
+	}
 }
 
 // TestRandomUpstreams checks the rule that a client gets a file through the cluster if it would get the file from the upstream.

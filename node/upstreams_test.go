@@ -144,6 +144,7 @@ func TestUpstreams(t *testing.T) {
 			{"sources", testUpstreamSources},
 			{"hanging upstream", testHangingUpstream},
 			{"dead upstreams", testDeadUpstreams},
+			{"pause and late failure", testPauseAndLateFailure},
 			{"slow misses", testSlowMisses},
 			{"failing upstream", testFailingUpstream},
 			{"slow download", testSlowDownload},

@@ -19,9 +19,6 @@ import (
 // HeaderUpstreamDown, in an answer with status 404, names an upstream that may have the file but is down.
 const HeaderUpstreamDown = upstream.HeaderDown
 
-// HeaderReason says in a quoted string why a debugger does not get a file that an upstream may have.
-const HeaderReason = "X-Symkeep-Reason"
-
 // ErrUpstreamDown comes together with catalog.ErrNotFound if an answer has HeaderUpstreamDown.
 var ErrUpstreamDown = errors.New("an upstream is down")
 

@@ -152,7 +152,7 @@ func (c *caller) sendError(req *http.Request, err error) error {
 	return fmt.Errorf("%s%s: %w", c.base, c.through(req), &unreachable{err})
 }
 
-// stay is the CheckRedirect of all clients: nodes never redirect, and a POST that
+// stay is the CheckRedirect of all clients: the API never redirects, and a POST that
 // follows a proxy's redirect becomes a GET.
 func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 

@@ -53,9 +53,9 @@ func (c *Client) UpstreamStates(ctx context.Context, addr string) ([]upstream.St
 	return get[[]upstream.State](ctx, c.at(addr), "/peer/v1/upstreams")
 }
 
-// UpstreamDown tells a node that an upstream does not answer the sender, or answers again.
-func (c *Client) UpstreamDown(ctx context.Context, addr string, n UpstreamNotice) error {
-	return c.at(addr).Call(ctx, "POST", "/peer/v1/upstreams/down", n, nil)
+// ReportUpstream tells a node that an upstream does not answer the sender, or answers again.
+func (c *Client) ReportUpstream(ctx context.Context, addr string, n UpstreamNotice) error {
+	return c.at(addr).Call(ctx, "POST", "/peer/v1/upstreams/report", n, nil)
 }
 
 // ProbeUpstream makes a node send a probe to an upstream.

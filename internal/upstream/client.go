@@ -179,15 +179,18 @@ func (c *Client) send(ctx context.Context, to *url.URL, checksum string) (*http.
 	if err != nil {
 		return nil, &OutageError{Err: fmt.Errorf("no answer from %s: %w", to.Host, err)}
 	}
-	if c.env.Answered != nil && showsLife(resp) {
-		c.env.Answered(time.Since(began))
+	if took := time.Since(began); c.env.Answered != nil && showsLife(resp.StatusCode, took) {
+		c.env.Answered(took)
 	}
 	return resp, nil
 }
 
-// showsLife reports whether an answer is complete, and comes from the server instead of a gateway in front of it.
-func showsLife(resp *http.Response) bool {
-	return resp.StatusCode >= http.StatusBadRequest && resp.StatusCode < http.StatusBadGateway
+// showsLife reports whether an answer is complete, and neither comes from a gateway nor follows a timeout in the server.
+func showsLife(status int, took time.Duration) bool {
+	if status == http.StatusInternalServerError || status == http.StatusRequestTimeout {
+		return took < slowFailure
+	}
+	return status >= http.StatusBadRequest && status < http.StatusBadGateway
 }
 
 // proxy returns the proxy for a request, or nil if there is none.
@@ -227,8 +230,8 @@ func (c *Client) statusError(resp *http.Response, checksum string) error {
 	status := resp.StatusCode
 	text := strings.TrimSpace(fmt.Sprintf("status %d %s", status, http.StatusText(status)))
 	switch {
-	case status == http.StatusNotFound && resp.Header.Get(HeaderDown) != "":
-		return &OutageError{Err: errors.New("it is a symkeep cluster, and one of its own upstreams is down"), Status: status}
+	case status == http.StatusNotFound && resp.Header.Get(HeaderDown)+resp.Header.Get(HeaderReason) != "":
+		return &OutageError{Err: errors.New("it is a symkeep cluster, and one of its own upstreams has failed"), Status: status}
 	case status == http.StatusNotFound, status == http.StatusGone, status == http.StatusForbidden && c.upstream.ForbiddenIsMiss:
 		return ErrMiss
 	case status >= 500, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:

@@ -21,7 +21,8 @@ type Monitor struct {
 	refusal   error         // of a probe that failed quickly
 	paused    time.Time     // the server has asked for no requests before
 	probed    time.Time
-	doubted   bool // a probe is due at once
+	failed    time.Time // when a file last had an outage
+	doubted   bool      // a probe is due at once
 	recovered chan struct{}
 }
 
@@ -54,7 +55,9 @@ type Report struct {
 func (m *Monitor) Expect() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.own.since = cmp.Or(m.own.since, time.Now())
+	if !time.Now().Before(m.paused) {
+		m.own.since = cmp.Or(m.own.since, time.Now())
+	}
 }
 
 // Answered notes that the server has sent something. took is the time that it needed to begin this answer.
@@ -90,10 +93,17 @@ func (m *Monitor) Record(err error) {
 	if !ok {
 		return
 	}
-	m.doubted = m.refusal == nil && m.own.failure == ""
+	m.failed, m.doubted = time.Now(), m.refusal == nil && m.own.failure == ""
 	if outage.Status == http.StatusTooManyRequests && outage.RetryAfter > 0 {
 		m.refuse(outage)
 	}
+}
+
+// Passed notes that a test has got the right answer, which also ends a pause.
+func (m *Monitor) Passed() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.last, m.refusal, m.paused = nil, nil, time.Time{}
 }
 
 // refuse notes that the server fails without letting anybody wait. The caller has locked m.mu.
@@ -125,7 +135,7 @@ func (m *Monitor) EndProbe(began time.Time, err error) {
 		m.own, m.peer, m.refusal = silence{}, silence{}, nil
 	case time.Since(began) < slowFailure || outage.RetryAfter > 0:
 		m.refuse(outage)
-	default:
+	case outage.Status == 0 || m.failed.After(m.answered): // a gateway may fail for a probe while its server extracts a file
 		m.own = silence{cmp.Or(m.own.since, began), err.Error()}
 	}
 }

@@ -41,6 +41,20 @@ func TestOnlyProbesJudgeTheServer(t *testing.T) {
 	})
 }
 
+func TestGatewayFailsForProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m upstream.Monitor
+		gateway, began := &upstream.OutageError{Err: errOutage, Status: http.StatusGatewayTimeout}, time.Now()
+		m.Expect()
+		time.Sleep(10 * time.Second)
+		m.EndProbe(began, gateway)
+		wantMonitor(t, &m, "a failed probe beside a slow file", upstream.HealthUnused, upstream.Answering)
+		m.Record(gateway)
+		m.EndProbe(began, gateway)
+		wantMonitor(t, &m, "a failed probe and a failed file", upstream.HealthDown, upstream.Dead)
+	})
+}
+
 func TestSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m, peer upstream.Monitor

@@ -7,8 +7,11 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// HeaderDown is api.HeaderUpstreamDown.
-const HeaderDown = "X-Symkeep-Upstream-Down"
+// Headers of a node's answer without a file.
+const (
+	HeaderDown   = "X-Symkeep-Upstream-Down" // see api.HeaderUpstreamDown
+	HeaderReason = "X-Symkeep-Reason"        // a quoted string that says why the client does not get a file that an upstream may have
+)
 
 // A Finder returns the file for one key from the cache of the cluster, and fetches it if necessary. The fetch continues after the wait.
 // checksum is the header SymbolChecksum of the debugger.

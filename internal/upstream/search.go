@@ -97,7 +97,7 @@ func (b cancelingBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// ask requests one place. Errors for file.ptr and index2.txt count as misses, because many servers do not expect these names.
+// ask requests one place. Most errors for file.ptr and index2.txt count as misses, because many servers do not expect these names.
 func (c *Client) ask(ctx context.Context, r Request, p place) (*Download, error) {
 	d, err := c.open(ctx, p, r.Checksum)
 	if p.content == plainFile || p.content == packedFile {
@@ -108,9 +108,11 @@ func (c *Client) ask(ctx context.Context, r Request, p place) (*Download, error)
 		defer d.Close()
 		text, err = io.ReadAll(io.LimitReader(d, maxIgnored))
 	}
-	switch {
+	switch outage, failed := errors.AsType[*OutageError](err); {
 	case ctx.Err() != nil:
 		return nil, &OutageError{Err: context.Cause(ctx)}
+	case p.content == tiersMark && failed && outage.Status != http.StatusInternalServerError: // the second tier may have the file
+		return nil, err
 	case p.content == pointer && pointerForm.Match(text):
 		return nil, errPointer
 	case p.content == tiersMark && (err == nil || errors.Is(err, ErrMiss) || refusedWith(err) == http.StatusForbidden):

@@ -26,6 +26,9 @@ const (
 	HeadStart = 500 * time.Millisecond
 	// Stalled is how long a download may stand still before the next upstream is asked, too.
 	Stalled = 12 * time.Second
+	// LateFailure is the time after which a client may repeat its request at once, or ask for the cabinet. A failure that has taken this
+	// long answers the requests of the next RepeatWithin, too.
+	LateFailure, RepeatWithin = 10 * time.Second, 2 * time.Second
 
 	connectTimeout = 12 * time.Second // even a slow server accepts connections quickly
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/sys/watchdog"
 	"symkeep/internal/upstream"
 )
@@ -25,9 +26,10 @@ type attempt struct {
 	server *server
 	search search
 
-	started  time.Time
-	download *upstream.Download        // nil until the answer has begun; Service.mu guards it
-	reading  atomic.Pointer[time.Time] // since when a read of the download waits; nil if none does
+	started   time.Time
+	download  *upstream.Download        // nil until the answer has begun; Service.mu guards it
+	reading   atomic.Pointer[time.Time] // since when a read of the download waits; nil if none does
+	connected atomic.Bool
 }
 
 // receiving reports whether the file is arriving or being verified. The caller has locked Service.mu.
@@ -78,6 +80,9 @@ func (s *Service) run(a *attempt) {
 		if outage, ok := errors.AsType[*upstream.OutageError](err); ok {
 			n.outcome, n.until = upstream.Down, time.Now().Add(outage.RetryAfter)
 		}
+		if time.Since(a.started) >= upstream.LateFailure {
+			n.until = n.until.Add(upstream.RepeatWithin)
+		}
 		err = fmt.Errorf("%s: %w", upstream.FileName(a.search.key), err)
 		srv.failures.Add(1)
 		srv.monitor.Record(err)
@@ -117,12 +122,15 @@ func (s *Service) download(a *attempt, path string) (size int64, err error) {
 		return 0, err
 	}
 	defer release()
-	if outlook, _ := srv.monitor.Outlook(upstream.GiveUp); outlook == upstream.Paused || outlook == upstream.Dead && len(srv.slots) > maxHopeless {
+	if !srv.awaitRequest() {
 		return 0, errUnwanted
 	}
 	ctx, dog := watchdog.Start(srv.ctx, upstream.GiveUp)
 	defer dog.Stop()
-	d, err := s.ask(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { dog.Reset(upstream.GiveUp) }}), a)
+	d, err := s.ask(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn:              func(httptrace.GotConnInfo) { a.connected.Store(true) },
+		GotFirstResponseByte: func() { dog.Reset(upstream.GiveUp) },
+	}), a)
 	if err = dog.Explain(err); errors.Is(err, watchdog.ErrStalled) {
 		err = &upstream.OutageError{Err: err}
 	}
@@ -136,8 +144,21 @@ func (s *Service) download(a *attempt, path string) (size int64, err error) {
 	return s.save(body{dog.Reader(d, upstream.GiveUp, nil), a, time.Since(a.started)}, d.Size, path)
 }
 
+// awaitRequest waits while the upstream wants a pause. It reports whether an attempt that has a slot should send its request.
+func (srv *server) awaitRequest() bool {
+	for began := time.Now(); ; {
+		outlook, _ := srv.monitor.Outlook(upstream.GiveUp)
+		if outlook != upstream.Paused {
+			return outlook != upstream.Dead || len(srv.slots) <= maxHopeless
+		}
+		if time.Since(began) >= upstream.ShortHold || !sleep.For(srv.ctx, watchEvery) {
+			return false
+		}
+	}
+}
+
 // ask requests the file of an attempt. If the upstream recovers from an outage meanwhile, it may have lost the request. Then ask sends
-// a second one, and returns the first answer. The other request ends with ctx.
+// a second one, and returns the first result that is no outage. The other request ends with ctx.
 func (s *Service) ask(ctx context.Context, a *attempt) (*upstream.Download, error) {
 	type answer struct {
 		download *upstream.Download
@@ -155,14 +176,20 @@ func (s *Service) ask(ctx context.Context, a *attempt) (*upstream.Download, erro
 			}
 		}
 	}
-	for recovered := a.server.monitor.Recovered(); ; recovered = nil {
-		s.spawn(get)
+	recovered := a.server.monitor.Recovered()
+	s.spawn(get)
+	for open := 1; ; {
 		select {
-		case first := <-answers:
-			return first.download, first.err
+		case got := <-answers:
+			open--
+			if open == 0 || !errors.As(got.err, new(*upstream.OutageError)) {
+				return got.download, got.err
+			}
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-recovered:
+			recovered, open = nil, open+1
+			s.spawn(get)
 		}
 	}
 }

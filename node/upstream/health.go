@@ -34,7 +34,6 @@ func (s *Service) watch(srv *server) {
 		if srv.monitor.StartProbe() {
 			s.spawn(func() {
 				began := time.Now()
-				srv.monitor.Expect()
 				srv.monitor.EndProbe(began, srv.probe(srv.ctx, upstream.GiveUp))
 			})
 		}
@@ -60,7 +59,7 @@ func (s *Service) tell(ctx context.Context, notice peerapi.UpstreamNotice) {
 		if m.ID == s.cfg.Self {
 			return struct{}{}, nil
 		}
-		return struct{}{}, s.cfg.Peers.UpstreamDown(ctx, s.cfg.Members.AddrOf(m), notice)
+		return struct{}{}, s.cfg.Peers.ReportUpstream(ctx, s.cfg.Members.AddrOf(m), notice)
 	}) { // a member that misses the notice finds out by itself
 	}
 }
@@ -117,7 +116,13 @@ func (s *Service) Probe(ctx context.Context, n peerapi.UpstreamNotice) (upstream
 	}
 	s.forgetResults(srv)
 	start := time.Now()
-	if err = srv.probe(ctx, testTimeout); ctx.Err() == nil {
+	srv.monitor.Expect()
+	switch err = srv.probe(ctx, testTimeout); {
+	case err == nil:
+		srv.monitor.Passed()
+	case time.Since(start) >= testTimeout:
+		err = fmt.Errorf("%w: it is down or very slow; the node goes on waiting, and `symkeep upstream list` shows the result", err)
+	case ctx.Err() == nil:
 		srv.monitor.Record(err)
 	}
 	t := upstream.Test{Node: s.name(), TookMS: time.Since(start).Milliseconds()}

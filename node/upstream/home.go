@@ -149,18 +149,19 @@ func (q search) answer(c choice) (a upstream.Answer, validFor time.Duration, due
 	running := srv.running[q.file]
 	n, noted := srv.notes.get(q.id)
 	outlook, reason := srv.monitor.Outlook(q.patience)
+	alive := outlook == upstream.Answering || outlook == upstream.Paused
 	switch {
 	case noted && n.outcome == upstream.Missed && time.Until(n.until) > 0:
 		a.Outcome, validFor = upstream.Missed, time.Until(n.until)
-	case running != nil && running.receiving() && outlook == upstream.Answering:
+	case running != nil && running.receiving() && alive:
 		a.Outcome = upstream.Downloading
 		if srv.Redirect {
 			a.Redirect, a.Cabinet = running.download.URL, running.download.Cabinet
 		}
-	case running != nil && (outlook == upstream.Answering || running.onTrial()):
+	case running != nil && (alive || running.onTrial()):
 		a.Outcome = upstream.Asking
 	case running != nil:
-		a.Outcome, a.Reason, a.Continues = upstream.Down, reason, outlook == upstream.Silent
+		a.Outcome, a.Reason, a.Continues = upstream.Down, reason, outlook == upstream.Silent || running.connected.Load()
 	case noted && n.outcome != upstream.Missed && !n.until.Before(q.since):
 		a.Outcome, a.Reason, a.Full = n.outcome, n.reason, n.full
 	case outlook != upstream.Answering:

@@ -8,7 +8,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/api"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 	"symkeep/symhttp"
@@ -87,7 +86,7 @@ func (r *foreignRequest) answerWithoutFile(found upstream.Result) (lookupResult,
 		query := r.rc.QueryArgs()
 		query.SetUint(waitParameter, r.redirected+1)
 		r.redirect(sameResource(symhttp.RawPath(r.rc)) + "?" + query.String())
-	case r.fallback:
+	case r.fallback && !downloading:
 		return 0, errMiss
 	case r.waiter.Late == upstream.LateReset && (pending || found.Continues()):
 		symhttp.Reset(r.rc)
@@ -125,9 +124,9 @@ func (r *foreignRequest) explain(found upstream.Result) {
 		default:
 			continue
 		}
-		r.rc.Response.Header.Add(api.HeaderReason, strconv.QuoteToASCII(reason))
+		r.rc.Response.Header.Add(upstream.HeaderReason, strconv.QuoteToASCII(reason))
 		if a.Full || a.Outcome == upstream.Down {
-			r.rc.Response.Header.Set(api.HeaderUpstreamDown, a.Upstream)
+			r.rc.Response.Header.Set(upstream.HeaderDown, a.Upstream)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"time"
 
 	"symkeep/internal/api"
@@ -30,7 +31,9 @@ func indexAddress(ctx context.Context, servers *ops.Servers, first string, notes
 		return "", fmt.Errorf("address for the source index: %w", err)
 	}
 	address := first
-	if s.Certificate == api.CertificateOwn {
+	if u, err := url.Parse(first); err == nil && catalog.IsLoopback(u.Hostname()) { // released versions have promised this address
+		fmt.Fprintln(notes, "source indexes name this machine only, and its debuggers must trust the certificate: --source-index=URL sets another address")
+	} else if s.Certificate == api.CertificateOwn {
 		address = s.DebuggerURL(first)
 	}
 	switch {

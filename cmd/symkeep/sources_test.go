@@ -47,7 +47,8 @@ func TestIndexAddressBehindProxy(t *testing.T) {
 	if err := errors.Join(os.WriteFile(ca, proxy.Certificate().Raw, 0o600), flags.Parse([]string{"--server", proxy.URL, "--ca", ca})); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := indexAddress(t.Context(), &servers, proxy.URL, io.Discard); err != nil || got != proxy.URL {
-		t.Errorf("indexAddress = %q, %v; want %q", got, err, proxy.URL)
+	const first = "https://symbols.example.org"
+	if got, err := indexAddress(t.Context(), &servers, first, io.Discard); err != nil || got != first {
+		t.Errorf("indexAddress = %q, %v; want %q", got, err, first)
 	}
 }

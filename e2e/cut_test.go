@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -62,28 +63,36 @@ func TestCutDownload(t *testing.T) {
 		}
 	}
 
-	bodies := map[string]io.Reader{}
-	for _, way := range ways {
-		bodies[way] = beginDownload(t, way, cutPath+" HTTP/1.1")
+	// If haproxy still has bytes of HTTP in its buffer, it only closes. That happens to a few percent of the downloads, so one of five is enough.
+	cut := slices.Concat(ways, slices.Repeat([]string{ended.url(), "https://" + ended.secure}, 4))
+	bodies := make([]io.Reader, len(cut))
+	for i, way := range cut {
+		bodies[i] = beginDownload(t, way, cutPath+" HTTP/1.1")
 	}
 	// haproxy can only reset a client that is behind, so the node gets a lead first.
-	for way, body := range bodies {
+	for i, body := range bodies {
 		clients.Go(func() {
 			if got, err := readSlowly(io.LimitReader(body, size/8)); err != nil {
-				t.Errorf("%s: %d bytes, %v; want the start of the file", way, got, err)
+				t.Errorf("%s: %d bytes, %v; want the start of the file", cut[i], got, err)
 			}
 		})
 	}
 	clients.Wait()
 	n.kill()
-	for way, body := range bodies {
-		clients.Go(func() {
-			if got, err := readSlowly(body); !errors.Is(err, syscall.ECONNRESET) {
-				t.Errorf("%s: %d bytes, %v; want a reset", way, got, err)
-			}
-		})
+	errs := make([]error, len(cut))
+	for i, body := range bodies {
+		clients.Go(func() { _, errs[i] = readSlowly(body) })
 	}
 	clients.Wait()
+	ends := map[string]error{}
+	for i, way := range cut {
+		ends[way] = errors.Join(ends[way], errs[i])
+	}
+	for way, err := range ends {
+		if !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("%s: %v; want a reset", way, err)
+		}
+	}
 }
 
 // beginDownload sends "GET request" to a server, and returns the body of the answer. The connection has a small buffer.

@@ -97,8 +97,8 @@ func TestHTTPS(t *testing.T) {
 			}
 		})
 	}
-	each("the last of 1,700 requests of dotnet-symbol", func(t *testing.T, way string) {
-		header := "SymbolChecksum: " + strings.Repeat("SHA256:"+strings.Repeat("0", 64)+", ", 1700)
+	each("the last of 1,000 requests of dotnet-symbol", func(t *testing.T, way string) {
+		header := "SymbolChecksum: " + strings.Repeat("SHA256:"+strings.Repeat("0", 64)+", ", 1000)
 		if got := curl(t, ways[way]+"/pingme.txt", "--cacert", cert.cert, "-H", header); got.status != http.StatusOK {
 			t.Errorf("status %d, want 200", got.status)
 		}

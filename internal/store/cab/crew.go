@@ -178,6 +178,8 @@ type inflateJob struct {
 	whole       []byte // a copy of the packed group, in a strict run
 	gzip        int    // its deflate bytes in the gzip answer, in a strict run
 	err         error
+
+	fast strictInflater // for whole groups. VerifyRaw does not use it, so that a second inflater checks each blob
 }
 
 // run does the work; of c it reads only what does not change.
@@ -201,6 +203,8 @@ func (j *inflateJob) run(c *crew) {
 		if j.err = j.inspect(r); j.err != nil {
 			return
 		}
+	} else if len(j.raw) == r.l.rawGroup(j.index) && j.fast.group(r.l.Container, j.raw, p, r.l.ending(j.index)) == nil {
+		return
 	}
 	j.err = r.inflate(j.raw, p, j.index)
 }

@@ -42,7 +42,7 @@ const (
 	margin        = time.Second     // for an answer to reach the client before its own time limit
 )
 
-// A Wait says how long a Finder waits.
+// A Wait says how long a Finder waits. With the zero value, it starts no fetch, and returns only what its node knows.
 type Wait struct {
 	Until time.Time
 	// Patience is how long the client would wait for the upstream. The Finder does not wait for a server that has been silent longer.

@@ -49,6 +49,9 @@ func (s *Service) FinderWithin(scope catalog.Scope, k symid.Key) upstream.Finder
 		if result, ok := s.known(p, id); ok {
 			return result
 		}
+		if w.Until.IsZero() {
+			return upstream.Result{}
+		}
 		return s.await(p, r, id, w)
 	}
 }

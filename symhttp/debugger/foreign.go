@@ -64,7 +64,7 @@ func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders 
 	if len(finders) == 0 {
 		return missed(rc)
 	}
-	r := newForeignRequest(rc, l, start)
+	r := foreignRequest{rc: rc, lookup: l, start: start}
 	if result, ok := d.tryFinders(&r, finders); ok {
 		return result
 	}
@@ -80,8 +80,7 @@ func (d *Handler) serveBetter(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog
 	if k, _ := upstream.KeyOf(l); !validate.LacksDWARF(k, c.Rank) {
 		return 0, false
 	}
-	r := newForeignRequest(rc, l, time.Now())
-	r.fallback = true
+	r := foreignRequest{rc: rc, lookup: l, start: time.Now(), fallback: true}
 	return d.tryFinders(&r, d.finders(gate.ScopeOf(rc), l))
 }
 
@@ -90,7 +89,10 @@ func (d *Handler) tryFinders(r *foreignRequest, finders []upstream.Finder) (look
 	for _, find := range finders {
 		result, err := d.tryForeign(r, find)
 		for _, pause := range foreignPauses {
-			if err == nil || isMiss(err) || time.Since(r.start) > r.waiter.Hold(r.redirected) || !sleep.For(d.base, pause) {
+			if err == nil || isMiss(err) {
+				break
+			}
+			if r.identify(); time.Since(r.start) > r.waiter.Hold(r.redirected) || !sleep.For(d.base, pause) {
 				break
 			}
 			result, err = d.tryForeign(r, find)

@@ -28,25 +28,31 @@ type foreignRequest struct {
 	start    time.Time
 	fallback bool // a package has a file with less information
 
-	waiter     upstream.Waiter
+	waiter     upstream.Waiter // zero before identify
 	redirected int
 	crowded    bool // too many other requests wait
 }
 
-func newForeignRequest(rc *fasthttp.RequestCtx, l symid.Lookup, start time.Time) foreignRequest {
-	r := foreignRequest{rc: rc, lookup: l, start: start, redirected: rc.QueryArgs().GetUintOrZero(waitParameter)}
+// identify finds out how the client waits. Most requests do not need that, because this node knows their result.
+func (r *foreignRequest) identify() {
+	rc := r.rc
+	r.redirected = rc.QueryArgs().GetUintOrZero(waitParameter)
 	has := func(name string) bool { return len(rc.Request.Header.Peek(name)) > 0 }
 	r.waiter = upstream.WaiterOf(upstream.Caller{
-		Agent: string(rc.UserAgent()), Timeout: string(rc.Request.Header.Peek("Symbol-Agent-Receive-Timeout")), Debuginfod: fromDebuginfod(l),
+		Agent: string(rc.UserAgent()), Timeout: string(rc.Request.Header.Peek("Symbol-Agent-Receive-Timeout")), Debuginfod: fromDebuginfod(r.lookup),
 		Proxied: api.Proxied(has), Login: has("Authorization"),
 	})
-	return r
 }
 
 // await returns the result of a finder when it is final, when the client should get the file from the upstream, or when the request
 // cannot wait any longer.
 func (d *Handler) await(r *foreignRequest, find upstream.Finder) (found upstream.Result) {
-	checksum, hold := header(r.rc, "SymbolChecksum"), r.waiter.Hold(r.redirected)
+	checksum := header(r.rc, "SymbolChecksum")
+	if found = find(checksum, upstream.Wait{}); found.File != nil || !found.Unknown() && !found.Pending() && !found.Continues() {
+		return found
+	}
+	r.identify()
+	hold := r.waiter.Hold(r.redirected)
 	settled := func(after time.Duration) bool {
 		if latest := find(checksum, upstream.Wait{Until: r.start.Add(min(after, hold)), Patience: r.waiter.Patience}); !latest.Unknown() {
 			found = latest

@@ -77,6 +77,7 @@ const (
 	GapLost       GapKind = "lost"
 	GapNoLines    GapKind = "no-lines"
 	GapNoID       GapKind = "no-id"
+	GapSameID     GapKind = "same-id"
 	GapNoImage    GapKind = "no-executable"
 	GapNoSources  GapKind = "no-sources"
 	GapOtherBuild GapKind = "other-build"

@@ -164,7 +164,8 @@ func (r *release) add(c *content) {
 		r.good = append(r.good, c)
 		r.failures = slices.DeleteFunc(r.failures, func(f *failure) bool { return f.fixWith(c) && f.fixed })
 	case catalog.StateFailed, catalog.StateStuck, catalog.StateExpired:
-		r.failures = append(r.failures, newFailure(c))
+		f := newFailure(c)
+		r.failures = append(slices.DeleteFunc(r.failures, f.repeats), f)
 	case catalog.StateOpen, catalog.StateCommitted:
 		r.running = append(r.running, c)
 	case catalog.StateTrashed:
@@ -266,6 +267,7 @@ func (c *checker) checkPrograms() {
 		if g.replaced {
 			continue
 		}
+		c.checkHidden(g)
 		row := c.row(g.platform)
 		if row.Programs++; debug != nil {
 			row.Lines++
@@ -273,6 +275,19 @@ func (c *checker) checkPrograms() {
 		if debug != nil && debug.sources {
 			row.Sources++
 		}
+	}
+}
+
+// checkHidden reports a program for which debuggers get another program with the same key.
+func (c *checker) checkHidden(g *program) {
+	p := g.main
+	if !p.image || p.link == "" && !p.ambiguous || p.key.Valid() != nil || g.isRuntime() {
+		return
+	}
+	if other := c.servedPart(p.key, p.digest); other != nil && (p.link == "" || other.link != p.link) {
+		c.gap(gap{kind: api.GapSameID, platform: g.platform, pkg: other.from.ID,
+			text: "Debuggers get another program with the same id, from " + other.from.Product + " " + other.from.Version + ".",
+			next: fmt.Sprintf("Link again with a new timestamp or build id, and push. If you do not need the other build, delete package %s.", other.from.ID)}, p.name)
 	}
 }
 
@@ -327,16 +342,24 @@ func (c *checker) isServed(keys ...symid.Key) bool {
 
 func (c *checker) lookUpLines(keys []symid.Key) *part {
 	for _, key := range keys {
-		served, found, err := c.fsm.Find([]symid.Key{key})
-		if c.err = cmp.Or(c.err, err); !found {
-			continue
+		if p := c.servedPart(key, catalog.Digest{}); p != nil && c.hasLines(p) {
+			return p
 		}
-		p, packageErr := c.fsm.Package(served.Package)
-		f, fileErr := c.fsm.File(served.Package, served.File)
-		c.err = cmp.Or(c.err, packageErr, fileErr)
-		if parts := newContent(p, []catalog.File{f}).parts; len(parts) > 0 && c.hasLines(&parts[0]) {
-			return &parts[0]
-		}
+	}
+	return nil
+}
+
+// servedPart returns the file that debuggers get for a key. It returns nil if there is none, or if the file has the digest except.
+func (c *checker) servedPart(key symid.Key, except catalog.Digest) *part {
+	served, found, err := c.fsm.Find([]symid.Key{key})
+	if c.err = cmp.Or(c.err, err); !found || served.Digest == except {
+		return nil
+	}
+	p, packageErr := c.fsm.Package(served.Package)
+	f, fileErr := c.fsm.File(served.Package, served.File)
+	c.err = cmp.Or(c.err, packageErr, fileErr)
+	if parts := newContent(p, []catalog.File{f}).parts; len(parts) > 0 {
+		return &parts[0]
 	}
 	return nil
 }

@@ -88,6 +88,9 @@ func TestGaps(t *testing.T) {
 	for _, tt := range []struct{ pushes, want string }{
 		{"2.3 failed a b, 2.3 good a, 2.3 good b", ""},
 		{"2.3 good a, 2.3 failed a", "push-failed[a]"},
+		{"2.3 failed a, 2.3 failed b, 2.3 failed a", "push-failed[b]push-failed[a]"},
+		{"2.3 failed a b, 2.3 failed a, 2.3 good a", "push-failed[b]"},
+		{"2.3 failed a flavor=pro, 2.3 failed a flavor=free, 2.3 good a flavor=free", "push-failed[a]"},
 		{"2.3 failed a, 2.4 good a", "push-failed[a]"},
 		{"2.3 failed a flavor=pro, 2.3 good a flavor=free", "push-failed[a]"},
 		{"2.3 failed a run=1, 2.3 good a run=2", ""},
@@ -155,7 +158,7 @@ func TestUnfixedFailures(t *testing.T) {
 			t.Fatalf("after %s: UnfixedFailures = %+v, %v, want %d", after, got, err, n)
 		}
 	}
-	for _, text := range []string{"2.3 failed a-2.3.so", "2.3 good b", "2.2.1 good a-2.2.1.so", "2.4 good a-2.4.so branch=topic"} {
+	for _, text := range []string{"2.3 failed a-2.3.so", "2.3 failed a-2.3.so", "2.3 good b", "2.2.1 good a-2.2.1.so", "2.4 good a-2.4.so branch=topic"} {
 		w.push("app", text)
 		want(text, 1)
 	}

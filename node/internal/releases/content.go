@@ -27,6 +27,7 @@ type part struct {
 	kind       catalog.FileKind
 	digest     catalog.Digest
 	id         string      // the same for a program and its debug files; empty if debuggers cannot request the file
+	link       string      // the debug id of a PE image, which tells builds with the same key apart
 	key        symid.Key   // the main key
 	wants      []symid.Key // of files that may have the lines
 	dwz        []symid.Key // of a file in another package without which the lines cannot be read
@@ -36,6 +37,7 @@ type part struct {
 	names          bool // of functions
 	types          bool
 	warned         bool // a finding says that debug information is missing
+	ambiguous      bool // a finding says that another program has, or may have, the same key
 }
 
 // lackingCodes are the findings about missing debug information, beside those that end in NOLINES.
@@ -108,6 +110,10 @@ func newPart(f catalog.File, ids catalog.IDs) part {
 	p := part{path: f.Path, name: path.Base(f.Path), kind: f.Kind, digest: f.SHA256, id: ids.DebugID, warned: hasCode(f, uselessCodes...)}
 	p.lines, p.sources, p.names = has(catalog.QualityLines) && !p.warned, has(catalog.QualitySources), has(catalog.QualityPublic)
 	p.types = has(catalog.QualityTypes)
+	p.ambiguous = hasCode(f, "GEN-SAME-ID") || hasCode(f, "PE-TS0") && !hasCode(f, "GEN-DUP")
+	if f.Kind == catalog.KindPE {
+		p.link = ids.DebugID
+	}
 	if len(f.Keys) > 0 {
 		p.key = f.Keys[0]
 	}

@@ -76,6 +76,14 @@ func (f *failure) fixWith(later *content) bool {
 	return len(f.missing) < before
 }
 
+// repeats reports whether f is a failed retry of an earlier failure, so that every fix of f fixes both.
+func (f *failure) repeats(earlier *failure) bool {
+	return f.State == earlier.State && f.State != catalog.StateExpired && f.Product == earlier.Product && f.Version == earlier.Version &&
+		maps.Equal(f.variant, earlier.variant) && slices.EqualFunc(f.missing, earlier.missing, func(a, b *program) bool {
+		return a.main.path == b.main.path && a.platform == b.platform && a.main.image == b.main.image
+	})
+}
+
 // isFixedBy reports whether a program with the same name can take the place of g.
 func (g *program) isFixedBy(o *program) bool {
 	if g.system == "" && path.Ext(g.main.name) == "" && (o.system == windows || o.system == dotNET) {
@@ -87,7 +95,8 @@ func (g *program) isFixedBy(o *program) bool {
 const (
 	failureAge  = 14 * 24 * time.Hour // the cluster stores the files of a failed package for this time
 	maxFailures = 20
-	maxFixers   = 50 // packages of other versions that may fix a failure: this many next ones, and this many newest ones
+	maxRetries  = 200 // that one list skips, because a later retry has failed too
+	maxFixers   = 50  // packages of other versions that may fix a failure: this many next ones, and this many newest ones
 )
 
 // A progress caches the comparisons of a failure with later packages.
@@ -117,12 +126,17 @@ func (s *Service) UnfixedFailures(ctx context.Context) (api.UnfixedFailures, err
 		return out, err
 	}
 	maps.DeleteFunc(s.progress, func(id catalog.PackageID, _ *progress) bool { return id < since })
+	var open []*failure
 	for _, e := range slices.SortedFunc(maps.Keys(failed), func(a, b *push) int { return cmp.Compare(b.id, a.id) }) {
 		f, err := s.unfixed(ctx, e, failed[e])
 		if err != nil {
 			return out, err
 		}
 		if f == nil {
+			continue
+		}
+		retried := slices.ContainsFunc(open, func(later *failure) bool { return later.repeats(f) })
+		if open = append(open, f); retried && len(open) < maxRetries {
 			continue
 		}
 		if out.More = len(out.Packages) == maxFailures; out.More {

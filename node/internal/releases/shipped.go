@@ -54,6 +54,7 @@ func (c *checker) checkPushed(g, pushed *program) {
 	if pushed.replaced && !pushed.needsNoLines() && c.linesOf(pushed) == nil { // checkPrograms has excused it
 		c.lacksLines(pushed)
 	}
+	c.checkHidden(g)
 	if !g.main.image || g.main.key.Valid() != nil || g.main.kind == catalog.KindWasm || c.isServed(g.main.key) {
 		return
 	}
@@ -83,6 +84,7 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 		x.text = "The shipped file is from " + debug.from.Product + " " + debug.from.Version + "."
 		if row := c.rows[g.String()]; at < 0 && (debug.from.Product != c.Product || row != nil && row.Programs > 0) {
 			c.unchanged = append(c.unchanged, g)
+			c.checkHidden(g)
 			c.note(x, g.main.path)
 			return
 		}

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"slices"
+	"testing"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/symfile/symfiletest"
+	"symkeep/internal/symid"
+	"symkeep/internal/testenv/memnet"
+)
+
+// TestReleaseWithSameID pushes builds with one timestamp and size, so that debuggers get the first for all.
+func TestReleaseWithSameID(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		push := func(version string, build byte, certificate []byte) catalog.PackageID {
+			records := []symfiletest.CodeView{{GUID: symid.GUID{build}, Age: 1, Path: "pay.pdb"}}
+			image := content{"pay.dll", symfiletest.PE{Timestamp: 1, Records: records, Certificate: certificate}.Bytes()}
+			return n.finish(n.openAs(api.OpenRequest{IdempotencyKey: version, Product: "shop", Version: version}, image), image)
+		}
+		wantHidden := func(version string, want bool) {
+			t.Helper()
+			r, err := n.c.CheckRelease(t.Context(), api.ReleaseRequest{Product: "shop", Version: version})
+			if err != nil || slices.ContainsFunc(r.Gaps, func(g api.ReleaseGap) bool { return g.Kind == api.GapSameID }) != want {
+				t.Errorf("gaps of %s = %+v, %v, want %s: %t", version, r.Gaps, err, api.GapSameID, want)
+			}
+		}
+		earlier := []catalog.PackageID{push("1", 1, nil), push("1-signed", 1, make([]byte, 64))}
+		push("2", 2, nil)
+		wantHidden("1", false)
+		wantHidden("1-signed", false)
+		wantHidden("2", true)
+		for _, id := range earlier {
+			if err := n.c.Delete(t.Context(), id, api.DeleteRequest{By: "test", Reason: "test"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		wantHidden("2", false)
+	})
+}

@@ -31,7 +31,8 @@ func (f *search) namesFiles(args []string) bool {
 	query, notQuery := symid.ParseQuery(args[0])
 	switch info, err := os.Stat(args[0]); {
 	case err == nil && info.IsDir():
-		return notQuery != nil // the caches of debuggers have folders that are named like ids
+		// The caches of debuggers have folders that are named like ids. A shorter name is rather a date or the number of a build.
+		return notQuery != nil || len(args[0]) <= len("2026-12-31")
 	case err == nil:
 		return info.Mode().IsRegular() && !hasLongID(query) && isPacked(walk.File{Local: args[0]})
 	case !strings.ContainsAny(args[0], "*?["):

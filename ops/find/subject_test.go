@@ -52,6 +52,11 @@ func TestFindSubject(t *testing.T) {
 			t.Errorf("find %s asks for %q, exit status %d, want %q, 1", arg, got, code, want)
 		}
 	}
+	t.Chdir("app")
+	if _, out := runFind(t, "20261222", "--server", url); !strings.Contains(out, "of 1 file") {
+		t.Errorf("find takes a folder with a date for an id: %s", out)
+	}
+	t.Chdir("..")
 	for _, arg := range []string{"app.pdb/none/app.pdb", "none/none", strings.Repeat("long/", 1000)} {
 		if code, _ := runFind(t, arg, "--server", url); code != ops.ExitUsage {
 			t.Errorf("find %.30s: exit status %d, want %d", arg, code, ops.ExitUsage)

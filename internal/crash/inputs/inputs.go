@@ -24,7 +24,7 @@ type File struct {
 	Name     string // for people, such as dumps.zip/a/1.dmp
 	Content  *os.File
 	Size     int64
-	Modified time.Time // zero for a member of an archive
+	Modified time.Time // zero if it is not known
 	Named    bool      // the user has named this file, and not its folder or archive
 	Unpacked string    // its path in its archive, or its name without the extension of the compression; empty if it was not packed
 	Err      error     // why it cannot be read. Only Name is then valid
@@ -120,6 +120,9 @@ func (u *unpacker) member(ctx context.Context, archive File, m container.Member)
 		return nil
 	}
 	f := File{Name: archive.Name + "/" + m.Path, Unpacked: m.Path}
+	if m.Modified.Unix() > 0 {
+		f.Modified = m.Modified.UTC().Truncate(time.Second)
+	}
 	isCompressed := m.Size < 0
 	if isCompressed {
 		f.Name, f.Named, f.Modified = archive.Name, archive.Named, archive.Modified

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"symkeep/internal/crash/inputs"
 	"symkeep/internal/files/extract"
@@ -48,5 +49,24 @@ func TestUnpack(t *testing.T) {
 	want := []string{"d/a.zip/0.gz error", "d/a.zip/1.gz 200004 false", "d/a.zip/2.gz 4 false", "core.gz 200004 true", "none error"}
 	if left, _ := filepath.Glob(filepath.Join(tmp, "*", "[0-9]*")); !slices.Equal(got, want) || left != nil {
 		t.Errorf("files = %q, want %q; left on the disk: %q", got, want, left)
+	}
+}
+
+func TestTimesOfMembers(t *testing.T) {
+	t.Chdir(t.TempDir())
+	want := []time.Time{time.Date(2026, 3, 1, 12, 0, 0, 0, time.FixedZone("", 3600)), {}}
+	var archive bytes.Buffer
+	z := zip.NewWriter(&archive)
+	for i, at := range want {
+		z.CreateHeader(&zip.FileHeader{Name: fmt.Sprint("core.", i), Modified: at})
+	}
+	z.Close()
+	os.WriteFile("a.zip", archive.Bytes(), 0o600)
+	dir := extract.New(t.TempDir(), nil)
+	defer dir.Close()
+	var got []time.Time
+	err := inputs.Unpack(t.Context(), dir, inputs.File{Name: "a.zip"}, func(f inputs.File) error { got = append(got, f.Modified); return nil })
+	if err != nil || !slices.EqualFunc(got, want, time.Time.Equal) {
+		t.Errorf("times = %v, %v, want %v", got, err, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"path"
 	"strings"
+	"time"
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
@@ -50,6 +51,8 @@ type Member struct {
 	// "../a" does: catalog.CheckPath tells whether it can be used.
 	Path string
 	Size int64 // bytes; -1 where only the end tells
+
+	Modified time.Time // zero unless a tar or zip archive records it with a known time zone
 
 	// Reader gives the content; it need not be read to the end. A hard link has none: its
 	// bytes are those of the member before it whose Path is Link, if there is one.
@@ -133,6 +136,7 @@ type walk struct {
 	links    bool // the archive may hold hard links
 	skim     bool // see Skim
 	visitErr error
+	modified time.Time // of the next member
 }
 
 // errStop ends a walk whose visit failed; visitErr has the reason.
@@ -149,7 +153,7 @@ func (w *walk) member(name string, size int64, r io.Reader) error {
 		return err
 	}
 	name = memberPath(name)
-	return w.show(Member{Path: name, Size: size, Reader: &content{w: w, r: r, path: name, left: size}, Shared: w.links})
+	return w.show(Member{Path: name, Size: size, Modified: w.modified, Reader: &content{w: w, r: r, path: name, left: size}, Shared: w.links})
 }
 
 // link visits another name of the member target. The caller has counted it.

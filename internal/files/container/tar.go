@@ -40,6 +40,7 @@ func (w *walk) tar(r io.Reader) error {
 				err = w.link(h.Name, h.Linkname)
 			}
 		case (h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse) && !strings.HasSuffix(h.Name, "/"):
+			w.modified = h.ModTime
 			err = w.member(h.Name, h.Size, t)
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/therootcompany/xz"
@@ -84,6 +85,9 @@ func (w *walk) zipMember(f *zip.File, name string) error {
 	const encrypted = 1
 	if f.UncompressedSize64 > 1<<62 {
 		return damaged("%s: zip: member %q: size %d", w.name, name, f.UncompressedSize64)
+	}
+	if w.modified = f.Modified; f.Modified.Location() == time.UTC { // archive/zip reports a local time of an unknown zone in this way
+		w.modified = time.Time{}
 	}
 	var opened io.ReadCloser
 	defer func() {

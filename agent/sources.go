@@ -146,7 +146,7 @@ func (r reason) String() string {
 func (c *collector) summary() *api.ResultSources {
 	r := &api.ResultSources{Files: len(c.files), Bytes: c.bytes, Unchecked: c.unchecked.Len()}
 	if r.Unchecked > 0 {
-		r.Note = fmt.Sprintf("%d could not be compared with those that were compiled, such as %s", r.Unchecked, &c.unchecked)
+		r.Note = fmt.Sprintf("%d could not be compared with those that were compiled, such as %s, because the compiler recorded no checksum", r.Unchecked, &c.unchecked)
 	}
 	var left []string
 	for _, why := range reasons {

@@ -89,7 +89,7 @@ func Args(min, max int, names string) cobra.PositionalArgs {
 			if max == 0 {
 				return Usage("unexpected argument %q", args[0])
 			}
-			return Usage("%d arguments, wanted %s", len(args), names)
+			return Usage("%s, wanted %s", render.Count(len(args), "argument"), names)
 		}
 		return nil
 	}

@@ -96,7 +96,8 @@ func (s *Servers) newestPackage(ctx context.Context, env Env, product, version s
 			return "", err
 		}
 		if id != "" {
-			return id, render.Wrap(env.Stderr, "note: ", "this is the newest of several packages; `symkeep package list` with --product and --version lists all")
+			return id, render.Wrap(env.Stderr, "note: ", "this is the newest of several packages; `symkeep package list` with --product and --version lists all. "+
+				"Others may have failed: `symkeep release check` checks the whole version")
 		}
 		id = p.ID
 	}

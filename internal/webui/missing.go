@@ -45,7 +45,11 @@ func (u *UI) missing(r request) (*Page, error) {
 	if v.More > 0 && q.Limit == 0 {
 		v.All = withParams(r.URL, url.Values{"all": {"true"}})
 	}
-	return &Page{Title: "Missing symbols", Template: "missing", Content: v, Tables: missingTables(r, m.Missing)}, nil
+	tables := missingTables(r, m.Missing)
+	if v.Nameless {
+		tables[0].Empty = "No missing file is known to be yours, but the unknown modules below may be."
+	}
+	return &Page{Title: "Missing symbols", Template: "missing", Content: v, Tables: tables}, nil
 }
 
 // missesChart shows the number of requests for missing symbols per day.

@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"symkeep/internal/symfile/symfiletest"
@@ -266,12 +267,16 @@ func TestPublicSymbols(t *testing.T) {
 func TestScopesOfUpstreams(t *testing.T) {
 	t.Parallel()
 	dir := buildForScopes(t)
+	var askedClosed atomic.Bool
 	origin := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch path := strings.ToLower(r.URL.Path); {
 		case strings.Contains(path, "m3.pd"):
 			t.Errorf("the private name of another product was sent: %s", path)
 		case path == strings.ToLower("/closed"+scopePDB(1)):
 			http.ServeFile(w, r, dir+"/full1/m1.pdb")
+		case path == strings.ToLower("/closed"+scopePDB(2)):
+			askedClosed.Store(true)
+			fallthrough
 		case path == strings.ToLower("/open"+scopePDB(2)):
 			http.ServeFile(w, r, dir+"/full2/m2.pdb")
 		default:
@@ -297,5 +302,8 @@ func TestScopesOfUpstreams(t *testing.T) {
 				t.Errorf("m%d.pdb with token %q: status %s, want %s", i, token, got, want)
 			}
 		}
+	}
+	if !askedClosed.Load() {
+		t.Error("the file that a limited token got from the second upstream hides that of the first")
 	}
 }

@@ -57,6 +57,12 @@ func TestNeededFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		judge("needs, deleted", "error", "error", "warning")
+
+		n.finish(n.openAs(api.OpenRequest{IdempotencyKey: "hidden", Product: "shop", Version: "2"}, common), common)
+		files, err := n.fsm.Within(catalog.Scope{Products: []string{"app"}}).Files(n.push("needs, hidden", user), -1, 1)
+		if err != nil || len(files[0].Findings[0].NeededPaths()) != 1 || !strings.Contains(files[0].Findings[0].Message, "in another product") {
+			t.Errorf("a limited reader gets %v, %v, want the needed file without its package", files, err)
+		}
 	})
 }
 

@@ -431,7 +431,7 @@ func testDeadMember(t *testing.T, nodes []*testNode) {
 	}
 	awaitHealthy(t, leader, n)
 	r, err = n.c.Check(ctx)
-	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "each blob should have 3 copies, but only 2 members store copies") {
+	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "each blob should have 3 copies, but only 2 members can store copies") {
 		t.Errorf("check of two nodes = %s, %v, want the even voters and the copies", got, err)
 	}
 }

@@ -37,7 +37,7 @@ func indexAddress(ctx context.Context, servers *ops.Servers, first string, notes
 		address = s.DebuggerURL(first)
 	}
 	switch {
-	case s.Access.Debuggers == api.AccessToken:
+	case s.Access.ClosesSources():
 		fmt.Fprintln(notes, "source indexes have no token, so debuggers need the setting for srcsrv.ini from the page Connect")
 	case address != first && s.URL == "":
 		fmt.Fprintln(notes, "source indexes use http, because debuggers do not trust the cluster's own certificate")

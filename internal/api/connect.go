@@ -28,7 +28,7 @@ const (
 // DebuggerURL returns the address that debuggers should use if a client reaches a node at the URL reached.
 func (s ClientSettings) DebuggerURL(reached string) string {
 	u, err := url.Parse(reached)
-	switch token := s.Access.Debuggers == AccessToken; {
+	switch token := s.Access.ClosesSources(); {
 	case s.URL != "":
 		return strings.TrimRight(s.URL, "/")
 	case err != nil, s.Certificate == "":
@@ -85,13 +85,18 @@ func (c *Client) DebuggerRequests(ctx context.Context) (DebuggerRequests, error)
 	return get[DebuggerRequests](ctx, c, "/api/v1/debugger-requests")
 }
 
+// ClosesSources reports whether debuggers need a token, at least for source files.
+func (a ClusterAccess) ClosesSources() bool {
+	return a.Debuggers == AccessToken || a.Sources == AccessToken
+}
+
 // Gap returns a problem and its remedy if the API gives everybody the files for which debuggers need a token. Otherwise both are empty.
 func (a ClusterAccess) Gap() (found, do string) {
 	closed := "debuggers"
 	if a.Debuggers != AccessToken {
 		closed = "sources"
 	}
-	if a.API != AccessOpen || a.Debuggers != AccessToken && a.Sources != AccessToken {
+	if a.API != AccessOpen || !a.ClosesSources() {
 		return "", ""
 	}
 	return closed + " need a token, but the API is open, so everybody can still read symbols and source code",

@@ -16,7 +16,7 @@ const (
 )
 
 var (
-	foundElsewhere = regexp.MustCompile(`(?:: needs|, and) (.+?), which is in package [0-9A-Z]{26}`)
+	foundElsewhere = regexp.MustCompile(`(?:: needs|, and) (.+?), which is in (?:package [0-9A-Z]{26}|another product)`)
 	missingDWZ     = regexp.MustCompile(` with build id ([0-9a-f]+), which is not in the package`)
 	missingPDB     = regexp.MustCompile(`: needs (.+) ([0-9A-F]{32})-([0-9a-f]+)( \(portable\))?, which is not in the package`)
 )

@@ -37,7 +37,7 @@ func (u *UI) showConnect(w http.ResponseWriter, r *http.Request) {
 	who, err := u.api.Identity(r.Context())
 	if err == nil {
 		u.show(w, request{r, who}, u.connect)
-	} else if s, serr := u.server(r); serr == nil && !s.token && statusOf(err) == http.StatusUnauthorized {
+	} else if s, serr := u.server(r); serr == nil && s.open && statusOf(err) == http.StatusUnauthorized {
 		u.show(w, request{Request: r}, u.connect)
 	} else {
 		u.fail(w, r, who, err)

@@ -20,7 +20,8 @@ type server struct {
 	url       string   // without a slash at the end
 	debuggers []string // addresses for debuggers; programs that take only one get the first
 	own       bool     // HTTPS at these addresses has the cluster's own certificate
-	token     bool     // debuggers need one
+	token     bool     // debuggers need one, at least for source files
+	open      bool     // symbols need none
 	pushToken bool     // builds need one
 }
 
@@ -36,7 +37,8 @@ func newServer(c api.ClientSettings, r *http.Request) server {
 	if strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https") { // a wrong claim misleads only its sender
 		visited = "https://" + r.Host
 	}
-	s := server{url: cmp.Or(strings.TrimRight(c.URL, "/"), visited), token: c.Access.Debuggers == api.AccessToken, pushToken: c.Access.API == api.AccessToken}
+	s := server{url: cmp.Or(strings.TrimRight(c.URL, "/"), visited), token: c.Access.ClosesSources(), pushToken: c.Access.API == api.AccessToken}
+	s.open = c.Access.Debuggers != api.AccessToken
 	_, host, _ := strings.Cut(s.url, "://")
 	isNode := slices.Contains(c.Nodes, host)
 	if !isNode && (host != r.Host || throughProxy(r)) {
@@ -62,12 +64,13 @@ func isHTTPS(address string) bool { return strings.HasPrefix(address, "https:") 
 // A preparation has what a visitor must know or do before the settings for debuggers work.
 type preparation struct {
 	Token     bool   // debuggers need one
+	Open      bool   // symbols need none
 	Plain     bool   // the settings use http
 	Authority string // URL of ca.crt; empty unless the certificate is the cluster's own
 }
 
 func (s server) preparation() preparation {
-	p := preparation{Token: s.token, Plain: !isHTTPS(s.debuggers[0])}
+	p := preparation{Token: s.token, Open: s.open, Plain: !isHTTPS(s.debuggers[0])}
 	if s.own {
 		p.Authority = api.WithScheme(s.url, "https") + authorityPath
 	}

@@ -40,6 +40,14 @@ func TestDebuggerAddresses(t *testing.T) {
 	}
 }
 
+func TestSettingsForClosedSources(t *testing.T) {
+	c := api.ClientSettings{Certificate: api.CertificateOwn, Access: api.ClusterAccess{Debuggers: api.AccessOpen, Sources: api.AccessToken}}
+	s := newServer(c, httptest.NewRequest("GET", "http://a:8480/", nil))
+	if !s.token || !s.open || s.debuggers[0] != "https://a:8480" {
+		t.Errorf("got %+v, wanted open symbols, and settings with a token and HTTPS", s)
+	}
+}
+
 func TestRefusesCertificate(t *testing.T) {
 	now := time.Now()
 	refusal := api.DebuggerRequest{Time: now, RefusedCertificate: true}

@@ -48,7 +48,7 @@ func (u *UI) askForToken(w http.ResponseWriter, r *http.Request, l login) {
 		l.HTTPS = "https://" + r.Host + "/ui/login?" + url.Values{"next": {l.Next}}.Encode()
 	}
 	if s, err := u.server(r); err == nil {
-		l.Connect = !s.token
+		l.Connect = s.open
 	}
 	if err := u.render(w, r, api.Identity{}, &Page{Title: "Log in", Template: "login", Content: l}); err != nil {
 		u.log.Error("page not shown", "route", r.URL.Path, "err", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -18,6 +19,9 @@ import (
 // JoinCluster makes a running node without data join a cluster. The request has gossip addresses of members. JoinCluster
 // returns when the node is a member.
 func (s *Service) JoinCluster(ctx context.Context, r api.ClusterJoinRequest) error {
+	if runtime.GOOS == "windows" {
+		return fmt.Errorf("clusters on Windows are not supported: for a cluster, restore a backup of this node on Linux: %w", catalog.ErrInvalid)
+	}
 	if s.leader.Raft() != nil {
 		return fmt.Errorf("node %s already belongs to cluster %s: only a node with an empty data directory can join: %w", s.name, s.cfg.ClusterID(), catalog.ErrConflict)
 	}

@@ -199,7 +199,7 @@ func (r *restore) linkOrCopy(from, target string) (count *int64, err error) {
 	if err := removeFile(target); err != nil { // damaged, or in another packed form
 		return nil, err
 	}
-	if err := os.Link(from, target); err == nil {
+	if runtime.GOOS != "windows" && os.Link(from, target) == nil { // on Windows, a link keeps the access rights of the backup
 		return &r.result.Blobs.Linked, durable.Sync(target)
 	}
 	return &r.result.Blobs.Copied, copyFile(from, target)

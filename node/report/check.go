@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -49,11 +50,17 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	if err != nil {
 		return api.CheckReport{}, err
 	}
+	if r.cfg.CannotNotify != nil {
+		in.cannotNotify = r.cfg.CannotNotify()
+	}
 	in.fewest, in.anyBlob = r.fsm.MinHolders(lost.Deleted)
 	if in.mail, err = r.fsm.Notices(catalog.NoticePending, 1); err != nil {
 		return api.CheckReport{}, err
 	}
 	if in.tokens, err = r.fsm.Tokens(); err != nil {
+		return api.CheckReport{}, err
+	}
+	if in.rules, err = r.fsm.JobRules(); err != nil {
 		return api.CheckReport{}, err
 	}
 	return in.report(), nil
@@ -71,7 +78,10 @@ type inspection struct {
 	anyBlob  bool
 	mail     []catalog.Notice // the oldest notification that is not sent yet, if there is one
 	tokens   []catalog.Token
+	rules    map[string]catalog.JobRule
 	now      time.Time
+
+	cannotNotify string // see Config
 }
 
 // A checklist collects the results of one check.
@@ -144,6 +154,11 @@ func (in *inspection) isReachable(id catalog.NodeID) bool {
 	return false
 }
 
+// worksAlone reports whether the operator cannot add nodes, because clusters on Windows are not supported.
+func (in *inspection) worksAlone() bool {
+	return runtime.GOOS == "windows" && len(in.status.Nodes) == 1
+}
+
 func (in *inspection) quorum(l *checklist) string {
 	voters, alive := 0, 0
 	zones, all := map[string]int{}, map[string]bool{}
@@ -163,6 +178,8 @@ func (in *inspection) quorum(l *checklist) string {
 	switch {
 	case spare < 0 || in.status.Leader == "":
 		l.add(api.CheckError, "", "start the voters that are down; if a majority is lost for good, see `symkeep cluster recover`", "%d of %d voters are alive, %d are needed: nothing can be pushed", alive, voters, need)
+	case in.worksAlone():
+		return "a node on Windows works alone"
 	case voters == 1 && len(in.status.Nodes) < 3:
 		l.add(api.CheckWarning, "", "let more nodes join, so that there are at least three", "1 voter: if it fails, nothing can be pushed")
 	case spare == 0:
@@ -188,7 +205,7 @@ func (in *inspection) storage(l *checklist) string {
 	if text := s.shortage(); text != "" && in.status.Leader != "" {
 		l.add(api.CheckError, "", storageAdvice, "%s", text)
 	}
-	return fmt.Sprintf("%d members can store pushed files, %d are needed", len(s.can), s.need)
+	return fmt.Sprintf("%s can store pushed files, and a push needs %d", render.Count(len(s.can), "member"), s.need)
 }
 
 func (in *inspection) clocks(l *checklist) string {
@@ -352,8 +369,8 @@ func (in *inspection) tooFull(s api.NodeStatus) bool {
 
 func (in *inspection) layouts(l *checklist) string {
 	nodes := in.layout.Nodes
-	if replicas := in.settings.Replicas; replicas > len(nodes) {
-		l.add(api.CheckWarning, "", "let more nodes join, or lower the number of replicas with `symkeep cluster layout plan`", "each blob should have %d copies, but only %d members store copies", replicas, len(nodes))
+	if replicas := in.settings.Replicas; replicas > len(nodes) && !in.worksAlone() {
+		l.add(api.CheckWarning, "", "let more nodes join, or lower the number of replicas with `symkeep cluster layout plan`", "each blob should have %d copies, but only %s can store copies", replicas, render.Count(len(nodes), "member"))
 	}
 	zones, named := map[string]bool{}, false
 	lightest, heaviest := catalog.MaxWeight, 0
@@ -376,7 +393,7 @@ func (in *inspection) layouts(l *checklist) string {
 		}
 		l.add(api.CheckWarning, "", in.copyAdvice(in.status.Nodes...), "%d former layouts are needed until %s have all copies of layout %d", in.status.Moving, strings.Join(behind, ", "), in.layout.Version)
 	}
-	return fmt.Sprintf("%d copies on %d members in %d zones, layout %d", in.settings.Replicas, len(nodes), len(zones), in.layout.Version)
+	return fmt.Sprintf("%s on %s in %s, layout %d", render.Count(min(in.settings.Replicas, len(nodes)), "copy"), render.Count(len(nodes), "member"), render.Count(len(zones), "zone"), in.layout.Version)
 }
 
 func (in *inspection) copies(l *checklist) string {
@@ -423,6 +440,9 @@ func (in *inspection) catalogs(l *checklist) string {
 	if text := differentRows(answers); text != "" {
 		l.add(api.CheckError, "", "", "%s", text)
 	}
+	if len(answers) == 1 {
+		return "there is no other catalog to compare with"
+	}
 	return fmt.Sprintf("the catalogs of %d members agree as far as they can be compared", len(answers))
 }
 
@@ -432,6 +452,8 @@ func (in *inspection) mails(l *checklist) string {
 	}
 	if slices.ContainsFunc(in.status.Alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmNotifySetup }) {
 		l.add(api.CheckWarning, "", "see the alarm "+string(catalog.AlarmNotifySetup), "a node cannot send all notifications")
+	} else if in.cannotNotify != "" { // the alarm follows some seconds after a change of the settings
+		l.add(api.CheckWarning, "", in.cannotNotify, "a node cannot send all notifications")
 	}
 	for _, m := range in.mail {
 		late := in.now.Sub(m.At)

@@ -61,7 +61,7 @@ func TestCheck(t *testing.T) {
 		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members understand feature level 2, but the cluster uses 1"},
 		{"disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "warn", Share: 0.83} }, "disk warning n-a: 83% full"},
 		{"full disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "read-only", Share: 0.98} }, "disk error n-a: refuses pushes"},
-		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 copies, but only 3 members store copies"},
+		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 copies, but only 3 members can store copies"},
 		{"weights", func(in *inspection) { in.layout.Nodes[1].Weight = 5 }, "layout warning : weights go from 5 to 100"},
 		{"zones", func(in *inspection) {
 			in.layout.Nodes[0].Zone, in.layout.Nodes[1].Zone, in.layout.Nodes[2].Zone = "x", "x", "y"
@@ -89,6 +89,10 @@ func TestCheck(t *testing.T) {
 			}
 		}, "catalog error : differ at log index 9"},
 		{"no recipient", func(in *inspection) { in.settings.MailTo = nil }, "mail warning : nobody gets mail about alarms"},
+		{"no relay", func(in *inspection) { in.cannotNotify = "no relay" }, "mail warning : cannot send"},
+		{"useless limit of a rule", func(in *inspection) {
+			in.rules = map[string]catalog.JobRule{"r": {Grant: catalog.Grant{Role: catalog.RoleReader, Products: []string{"shop"}}}}
+		}, "tokens warning : rule r: "},
 		{"no backup", func(in *inspection) { in.status.FolderBackup = api.FolderBackup{} }, "backup warning : no backup is known"},
 		{"backup without blobs", func(in *inspection) { in.status.FolderBackup = api.FolderBackup{Begun: in.now} }, "backup warning : no backup has reported that it has all blobs"},
 		{"old backup", func(in *inspection) { in.now = in.now.Add(9 * 24 * time.Hour) }, "backup warning : was saved 9d"},

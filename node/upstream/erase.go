@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"context"
-	"crypto/sha256"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
@@ -96,7 +95,7 @@ func (s *Service) replacedBy(files []catalog.File) map[fileID]bool {
 			l := symid.Lookup{Keys: []symid.Key{stored}}
 			k, asked := upstream.KeyOf(l)
 			if c, served, _ := s.cfg.Catalog.Find(l.Keys); asked && (!served || !validate.LacksDWARF(k, c.Rank)) {
-				replaced[sha256.Sum256(k.AppendIndex(nil))] = true
+				replaced[fileIDOf(k, false)], replaced[fileIDOf(k, true)] = true, true
 			}
 		}
 	}

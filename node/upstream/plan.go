@@ -12,6 +12,14 @@ import (
 // A fileID is the hash of a key. Spellings of a name have the same fileID.
 type fileID = catalog.Digest
 
+// fileIDOf returns another id for a search that omits an upstream, so that its file cannot replace a better one of that upstream.
+func fileIDOf(k symid.Key, partial bool) fileID {
+	if partial {
+		return sha256.Sum256(k.AppendIndex([]byte("partial ")))
+	}
+	return sha256.Sum256(k.AppendIndex(nil))
+}
+
 // A requestID identifies what an upstream receives. A miss for one spelling or checksum says nothing about another.
 type requestID [16]byte
 
@@ -40,19 +48,20 @@ func hidesSecrets(scope catalog.Scope, k symid.Key) bool {
 }
 
 func (s *Service) plan(k symid.Key, noSecrets bool) plan {
-	p := plan{key: k, noSecrets: noSecrets}
+	p, partial := plan{key: k, noSecrets: noSecrets}, false
 	for _, srv := range s.servers() {
-		if noSecrets && srv.Secret != "" {
-			continue
-		}
 		skip := srv.Skips(k, s.cfg.Catalog.IsPrivate)
 		if skip == "" && len(upstream.Paths(srv.Protocol, k)) == 0 {
 			skip = catalog.SkipKind
 		}
+		if noSecrets && srv.Secret != "" {
+			partial = partial || skip == ""
+			continue
+		}
 		p.choices = append(p.choices, choice{srv, skip})
 	}
 	if p.asksAny() {
-		p.file = sha256.Sum256(k.AppendIndex(nil))
+		p.file = fileIDOf(k, partial)
 	}
 	return p
 }

@@ -145,6 +145,7 @@ func (c *cursor) skips(k []byte) bool {
 // A finding that says anything about another product also has the id of its package.
 var (
 	namedPackage = regexp.MustCompile(`package ([0-9A-Z]{26})`)
+	namedHolder  = regexp.MustCompile(`, which is in package [0-9A-Z]{26}`)
 	namedOrigin  = regexp.MustCompile(`: [^:]* is from .* \(package [0-9A-Z]{26}\)[^;]*;`)
 )
 
@@ -152,6 +153,12 @@ var (
 func (tx scopedTx) shownFinding(f catalog.Finding) catalog.Finding {
 	if tx.namesHidden(f.Message) {
 		f.Message = namedOrigin.ReplaceAllString(f.Message, ":")
+		f.Message = namedHolder.ReplaceAllStringFunc(f.Message, func(clause string) string {
+			if tx.namesHidden(clause) {
+				return ", which is in another product" // Finding.NeededPaths still finds the path before it
+			}
+			return clause
+		})
 	}
 	if tx.namesHidden(f.Message) {
 		f.Message = "the details need a token for all products"

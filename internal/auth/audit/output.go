@@ -110,6 +110,9 @@ func (o *output) prepare(more int64) (int64, error) {
 	}
 	o.close()
 	if err := o.rotate(); err != nil {
+		if fi.Size() < 2*o.limit { // a long file is better than lost lines
+			return fi.Size(), o.open()
+		}
 		return 0, err
 	}
 	return 0, o.open()
@@ -123,7 +126,13 @@ func (o *output) rotate() error {
 		}
 		return o.path + "." + strconv.Itoa(i)
 	}
-	for i := maxFiles - 2; i >= 0; i-- {
+	free := 1 // after a failure, such as for a file that a viewer has open on Windows, the older files have moved already
+	for ; free < maxFiles-1; free++ {
+		if _, err := os.Lstat(name(free)); err != nil {
+			break
+		}
+	}
+	for i := free - 1; i >= 0; i-- {
 		if err := durable.Rename(name(i), name(i+1)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -50,3 +50,17 @@ func TestRotate(t *testing.T) {
 		t.Errorf("files = %q, want %q", got, want)
 	}
 }
+
+// TestRotateAgain has the files that a rotation leaves if it fails at the newest one.
+func TestRotateAgain(t *testing.T) {
+	o := &output{path: filepath.Join(t.TempDir(), "audit.log")}
+	for _, suffix := range []string{"", ".2", ".3", ".4"} {
+		if err := os.WriteFile(o.path+suffix, []byte(suffix), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := o.rotate()
+	if oldest, _ := os.ReadFile(o.path + ".4"); err != nil || string(oldest) != ".4" {
+		t.Errorf("rotate = %v, and the oldest file has %q, want it unchanged", err, oldest)
+	}
+}

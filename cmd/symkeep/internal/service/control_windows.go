@@ -88,7 +88,16 @@ func start(ctx context.Context, out io.Writer) error {
 }
 
 func stop(ctx context.Context, out io.Writer) error {
-	return control(out, "the service has stopped", func(s *mgr.Service) error { return stopAndWait(ctx, s) })
+	return control(out, "the service has stopped", func(s *mgr.Service) error {
+		if err := stopAndWait(ctx, s); err != nil {
+			return err
+		}
+		st, err := s.Query()
+		if code := windows.Errno(st.Win32ExitCode); err == nil && code != 0 && code != windows.ERROR_SERVICE_NEVER_STARTED {
+			_, err = fmt.Fprintln(out, "warning: the service has failed, so Windows may restart it: `sc config symkeep start= disabled` prevents that")
+		}
+		return err
+	})
 }
 
 func remove(ctx context.Context, out io.Writer) error {

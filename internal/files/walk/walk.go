@@ -42,6 +42,7 @@ type walker struct {
 	links   []File          // to be resolved once all real files are known
 	byReal  map[string]int  // canonical local path -> index in files
 	without map[string]bool // canonical local paths of what is excluded
+	folders map[string]bool // canonical paths of the folders that were read; only Readable needs them
 }
 
 // Files returns the files that paths name, in the order of the arguments and then of the names. It calls skipped for
@@ -68,6 +69,7 @@ func Files(paths []string, exclude *Exclusion, skipped func(path, why string)) (
 // read. The files have no Path.
 func Readable(paths []string, failed func(path string, err error)) []File {
 	w := &walker{skipped: func(string, string) {}, failed: failed, exclude: &Exclusion{}, byReal: map[string]int{}, without: map[string]bool{}}
+	w.folders = map[string]bool{}
 	for _, p := range paths {
 		if err := w.path(p); err != nil {
 			failed(p, errors.New(strings.TrimPrefix(strings.TrimSuffix(err.Error(), ": "+ErrUsage.Error()), p+": ")))
@@ -139,6 +141,9 @@ func (w *walker) dir(local, real, rel, arg string) error {
 	} else if err != nil {
 		return Unreadable(err)
 	}
+	if w.folders != nil {
+		w.folders[real] = true
+	}
 	root := absolute(arg)
 	for _, e := range entries {
 		f := File{Local: filepath.Join(local, e.Name()), rel: joinRel(rel, container.UTF8Name(e.Name())), arg: arg, root: root}
@@ -184,6 +189,9 @@ func Unreadable(err error) error {
 	return fmt.Errorf("%w; nothing was uploaded: make it readable or leave it out with --exclude", err)
 }
 
+// ErrLinkedFolder says why the files behind a link are not in a result.
+var ErrLinkedFolder = errors.New("a link to a folder: name the folder on the command line to scan it")
+
 // link resolves a symbolic link that a directory held. One to something excluded is passed
 // over, as is one that leads nowhere, unless its name says that a symbol file is missing.
 func (w *walker) link(f File) error {
@@ -198,7 +206,10 @@ func (w *walker) link(f File) error {
 	case err != nil:
 		return Unreadable(err)
 	case fi.IsDir():
-		w.skipped(f.rel, "a link to a folder: name the folder on the command line to scan it")
+		w.skipped(f.rel, ErrLinkedFolder.Error())
+		if target, _ := canonical(f.Local); w.failed != nil && !w.folders[target] {
+			w.failed(f.Local, ErrLinkedFolder)
+		}
 		return nil
 	case !fi.Mode().IsRegular():
 		w.skipped(f.rel, modeName(fi.Mode()))

@@ -211,6 +211,7 @@ func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRe
 	}
 	c.checkPackages()
 	c.checkPrograms()
+	c.checkCommits()
 	c.checkShipped(q)
 	c.compare(all[1:])
 	if len(c.programs) == 0 && len(out.Gaps) == 0 {
@@ -249,6 +250,19 @@ func (c *checker) checkPackages() {
 		}
 		c.gapOfAll(gap{kind: api.GapUnfinished, pkg: p.ID, text: "A push has no verdict yet.",
 			next: fmt.Sprintf("Wait for it. If its job has ended, run the job again, or use `--ignore %s`.", p.ID)}, p.programs())
+	}
+}
+
+// checkCommits notes the programs that are from another commit than the newest push of their repository.
+func (c *checker) checkCommits() {
+	newest := map[string]string{}
+	for _, g := range slices.Backward(c.programs) {
+		from := g.main.from
+		repo, commit := from.Labels[catalog.LabelRepo], from.Labels[catalog.LabelCommit]
+		if newest[repo] = cmp.Or(newest[repo], commit); !strings.HasPrefix(newest[repo], commit) && !strings.HasPrefix(commit, newest[repo]) {
+			c.note(gap{kind: api.GapOtherBuild, platform: g.platform, pkg: from.ID,
+				text: fmt.Sprintf("Built from commit %.10s, but a later push is from %.10s.", commit, newest[repo])}, g.main.name)
+		}
 	}
 }
 
@@ -302,6 +316,8 @@ func (c *checker) lacksLines(g *program) {
 		return
 	case g.main.id == "":
 		x.kind, x.text, x.next = api.GapNoID, "Debuggers cannot request symbols, because there is no build id.", "Link with a build id, and push again."
+	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.displaced }):
+		x.text, x.next = "Debuggers do not get the file, because its id belongs to another product.", "Push again with a token for both products."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.lines && p.dwz != nil }):
 		x.text, x.next = "The dwz file is missing, so stacks have no source lines.", "Push the dwz file."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return !p.image && !p.lines }):

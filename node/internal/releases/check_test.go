@@ -94,6 +94,10 @@ func TestGaps(t *testing.T) {
 		{"2.3 failed a, 2.4 good a", "push-failed[a]"},
 		{"2.3 failed a flavor=pro, 2.3 good a flavor=free", "push-failed[a]"},
 		{"2.3 failed a run=1, 2.3 good a run=2", ""},
+		{"2.3 failed a build-number=9 x=20261201, 2.3 good a build-number=10 x=20261202", ""},
+		{"2.3 failed a os=debian-11, 2.3 good a os=debian-12", "push-failed[a]"},
+		{"2.3 good a- toolset=vs2019, 2.3 good a toolset=vs2022", "no-lines[a]"},
+		{"2.2 good a jdk=17, 2.2 good a jdk=21, 2.3 good a jdk=21", "not-pushed[a]"},
 		{"2.3 good a, 2.3 open b", "push-unfinished[b]"},
 		{"2.3 good a, 2.3 expired b", "push-failed[b]"},
 		{"2.3 expired a, 2.3 good a", ""},
@@ -124,13 +128,31 @@ func TestGaps(t *testing.T) {
 	}
 }
 
+func TestTexts(t *testing.T) {
+	w := newWorld(t)
+	for pushes, want := range map[string]string{
+		"1 good a edition=free, 1 good a edition=pro, 2 good a edition=pro": "In 1 with edition=free, but not",
+		"1 good a edition=free, 2 good a edition=trial":                     "Pushed with edition=trial, but in 1 with edition=free.",
+		"2 good a b commit=aaaaaaa, 2 good a commit=bbbbbbb":                "from commit aaaaaaa, but a later push is from bbbbbbb.",
+	} {
+		for text := range strings.SplitSeq(pushes, ", ") {
+			w.push(pushes, text)
+		}
+		r, err := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: pushes, Version: "2"})
+		if got := fmt.Sprint(r.Gaps, r.Notes); err != nil || len(r.Gaps)+len(r.Notes) != 1 || !strings.Contains(got, want) {
+			t.Errorf("after %s: %s, %v, want only %q", pushes, got, err, want)
+		}
+	}
+}
+
 func TestShippedBuilds(t *testing.T) {
 	w := newWorld(t)
 	w.push("app", "1 good a-")
 	replaced := w.elf("a-")
 	w.push("app", "1 good a")
 	w.at = w.at.Add(time.Second)
-	for want, f := range map[api.GapKind]catalog.File{api.GapNoLines: replaced, api.GapOtherBuild: w.elf("a"), api.GapNotPushed: w.elf("b")} {
+	empty := catalog.File{Path: "b.so", Findings: []catalog.Finding{{Code: "GEN-EMPTY", Severity: catalog.Warning}}}
+	for want, f := range map[api.GapKind]catalog.File{api.GapUnchecked: empty, api.GapNoLines: replaced, api.GapOtherBuild: w.elf("a"), api.GapNotPushed: w.elf("b")} {
 		r, err := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: "app", Version: "1", Shipped: []catalog.File{f}})
 		if err != nil || len(r.Gaps) != 1 || r.Gaps[0].Kind != want {
 			t.Errorf("gaps = %+v, %v, want %s", r.Gaps, err, want)

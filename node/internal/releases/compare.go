@@ -39,6 +39,9 @@ func without(programs, others []*program) []*program {
 
 func (c *checker) compareProgram(old, g *program) {
 	version := old.main.from.Version
+	if was, is := old.main.from, g.main.from; !was.sameVariant(is) {
+		c.note(gap{kind: api.GapOtherBuild, platform: g.platform, text: "Pushed" + is.with + ", but in " + version + was.with + "."}, g.main.name)
+	}
 	if old.main.image && !g.main.image && (old.main.id != g.main.id || !c.isServed(old.main.key)) {
 		c.gap(gap{kind: api.GapNoImage, platform: g.platform, text: "Only the debug file was pushed, but " + version + " has the program too.",
 			next: "Push the program, because debuggers need it to unwind stacks."}, old.main.name)
@@ -71,7 +74,7 @@ func (c *checker) reportMissing(missing []*program) {
 			x.text = "No good package has this platform, but " + version + " has it."
 			x.next = fmt.Sprintf("Push its build. If you have dropped the platform, use `--ignore \"%s\"`.", old.platform)
 		default:
-			x.text, x.next = "In "+version+", but not in this version.", "Push the files. If you have removed or renamed one, use `--ignore NAME`."
+			x.text, x.next = "In "+version+old.main.from.with+", but not in this version.", "Push the files. If you have removed or renamed one, use `--ignore NAME`."
 		}
 		c.gap(x, old.main.name)
 	}

@@ -14,6 +14,7 @@ import (
 type content struct {
 	catalog.Package
 	variant  map[string]string
+	with     string // variantText of variant
 	parts    []part
 	firstErr string // the first error that is no consequence of another one
 }
@@ -37,6 +38,7 @@ type part struct {
 	names          bool // of functions
 	types          bool
 	warned         bool // a finding says that debug information is missing
+	displaced      bool // another product owns its id
 	ambiguous      bool // a finding says that another program has, or may have, the same key
 }
 
@@ -57,6 +59,7 @@ func isError(f catalog.Finding) bool { return f.Severity == catalog.Error }
 
 func newContent(p catalog.Package, files []catalog.File) *content {
 	c := &content{Package: p, variant: variantOf(p)}
+	c.with = variantText(c.variant)
 	var cause, consequence string
 	for _, f := range files {
 		if isProgram(f) {
@@ -109,7 +112,7 @@ func newPart(f catalog.File, ids catalog.IDs) part {
 	has := func(q catalog.Quality) bool { return slices.Contains(f.Quality, q) }
 	p := part{path: f.Path, name: path.Base(f.Path), kind: f.Kind, digest: f.SHA256, id: ids.DebugID, warned: hasCode(f, uselessCodes...)}
 	p.lines, p.sources, p.names = has(catalog.QualityLines) && !p.warned, has(catalog.QualitySources), has(catalog.QualityPublic)
-	p.types = has(catalog.QualityTypes)
+	p.types, p.displaced = has(catalog.QualityTypes), hasCode(f, "GEN-OWNER")
 	p.ambiguous = hasCode(f, "GEN-SAME-ID") || hasCode(f, "PE-TS0") && !hasCode(f, "GEN-DUP")
 	if f.Kind == catalog.KindPE {
 		p.link = ids.DebugID

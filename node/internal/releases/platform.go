@@ -140,13 +140,29 @@ func refineSystems(parts []part, labels map[string]string) {
 	}
 }
 
-var serialValue = regexp.MustCompile(`^\d+$|\d{4}|[#/=-]\d+$|[0-9a-f]{7}`)
+// serialLabel matches NAME=VALUE if it counts runs or machines, or has a long number, a hash or a date. os=debian-12 and jdk=17 do not match.
+var serialLabel = regexp.MustCompile(`(?i)(^|[-_.])(run|build|pipeline|attempt|ci|date|time|rev|revision|changelist|agent|runner|host|(build|run|job)?(id|no|number))=.*\d|` +
+	`^job=\d+$|=.*(\d{5}|[0-9a-f]{7}|\d{4}-\d\d|[#/=]\d+/?$)`)
 
 // variantOf returns the labels that tell the jobs of a build apart. It omits numbers and ids, which differ if a job is repeated.
 func variantOf(p catalog.Package) map[string]string {
 	labels := p.BuildLabels()
-	maps.DeleteFunc(labels, func(name, value string) bool { return name == labelIgnore || serialValue.MatchString(value) })
+	maps.DeleteFunc(labels, func(name, value string) bool {
+		return name == labelIgnore || name != "os" && name != "platform" && name != "target" && serialLabel.MatchString(name+"="+value)
+	})
 	return labels
+}
+
+// variantText returns a text such as " with edition=pro", or "" for no labels.
+func variantText(labels map[string]string) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		all = append(all, name+"="+labels[name])
+	}
+	if all == nil {
+		return ""
+	}
+	return " with " + strings.Join(all, ", ")
 }
 
 // sameVariant reports whether no label shows that two packages come from different jobs.

@@ -123,6 +123,7 @@ func (g *program) family() string {
 func successors(older, newer []*program) map[*program]*program {
 	pairs, taken := map[*program]*program{}, map[*program]bool{}
 	for _, name := range []func(*program) string{
+		func(g *program) string { return g.String() + "/" + g.main.path + g.main.from.with },
 		func(g *program) string { return g.String() + "/" + g.main.path },
 		func(g *program) string { return g.String() + "/" + g.main.name },
 		func(g *program) string { return g.String() + "/" + g.main.stem },

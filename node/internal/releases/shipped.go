@@ -17,7 +17,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	for _, f := range q.Shipped {
 		if i := slices.IndexFunc(f.Findings, isDamage); i >= 0 {
 			c.gap(gap{kind: api.GapUnchecked, text: "A shipped file cannot be read (" + f.Findings[i].Code + ").",
-				next: "If it is an installer or an archive, name a folder with its files instead. To skip it, use `--ignore NAME`."}, f.Path)
+				next: "If it is an installer, an archive or a link, name a folder with its files instead. To skip it, use `--ignore NAME`."}, f.Path)
 		} else {
 			readable = append(readable, f)
 		}
@@ -43,10 +43,11 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	}
 }
 
-var damageCodes = []string{"GEN-EMPTY", "GEN-ZEROS", "GEN-LFS", "GEN-HTML", "GEN-UNKNOWN", "GEN-COMPRESSED", "GEN-CONTAINER", "MO-FAT"}
+var damageCodes = []string{"GEN-ZEROS", "GEN-LFS", "GEN-HTML", "GEN-UNKNOWN", "GEN-COMPRESSED", "GEN-CONTAINER", "MO-FAT"}
 
 func isDamage(f catalog.Finding) bool {
-	return isError(f) && (slices.Contains(damageCodes, f.Code) || strings.HasSuffix(f.Code, "-TRUNC") || strings.HasSuffix(f.Code, "-HDR"))
+	return f.Code == "GEN-EMPTY" || // in a folder, that is only a warning
+		isError(f) && (slices.Contains(damageCodes, f.Code) || strings.HasSuffix(f.Code, "-TRUNC") || strings.HasSuffix(f.Code, "-HDR"))
 }
 
 // checkPushed checks a shipped program that has the id of a pushed one.

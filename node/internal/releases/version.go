@@ -37,8 +37,9 @@ var stages = map[string]stage{
 }
 
 var (
-	versionForm = regexp.MustCompile(`^[a-z_/ -]*(\d+(?:\.\d+)*)([^+]*)`)
-	suffixForm  = regexp.MustCompile(`^[-._~ ]?([a-z]+)[-._ ]?(\d{0,5})\b`)
+	versionForm  = regexp.MustCompile(`^[a-z_/ -]*(\d+(?:\.\d+)*)([^+]*)`)
+	revisionForm = regexp.MustCompile(`^-\d{1,5}$`) // as in the versions of deb and rpm
+	suffixForm   = regexp.MustCompile(`^[-._~ ]?([a-z]+)[-._ ]?(\d{0,5})\b`)
 )
 
 // A rank is the part of a version's name that orders it.
@@ -63,7 +64,9 @@ func parseRank(version string) rank {
 	if len(r.numbers) > 1 {
 		r.scheme = dotted
 	}
-	if m[2] != "" {
+	if revisionForm.MatchString(m[2]) {
+		r.step, _ = strconv.Atoi(m[2][1:])
+	} else if m[2] != "" {
 		r.stage = suffixed
 	}
 	if suffix := suffixForm.FindStringSubmatch(m[2]); suffix != nil {
@@ -139,9 +142,12 @@ func (p *product) baselines(v *version) []*version {
 		return p.beforeScheme(v)
 	}
 	all := []*version{previous}
+	if last := highest(released); last != nil && last.pushes[0].branch == "" { // the job of a tag has no branch
+		all = append(all, last)
+	}
 	if v.scheme == dotted && previous.compareFirst(v.rank, 2) != 0 {
 		series := rank{numbers: previous.numbers[:2]}
-		all = append(all, highest(func(o *version) bool { return o.stage == final && o.compareNumbers(series) == 0 }))
+		all = append(all, highest(func(o *version) bool { return released(o) && o.stage != hotfix && o.compareFirst(series, 3) == 0 }))
 	}
 	if lower.stage > development && lower.stage <= candidate && lower.compareNumbers(v.rank) == 0 {
 		all = append(all, lower)

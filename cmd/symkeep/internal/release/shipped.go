@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/files/walk"
 	"symkeep/internal/render"
 	"symkeep/internal/validate"
 	"symkeep/ops"
@@ -22,8 +24,9 @@ import (
 // readShipped returns the programs in paths, and the files that may hide programs. A folder or archive without a program is an
 // error, because its build may have failed. Another file, such as the README that dist/* matches, only gets a note.
 func readShipped(ctx context.Context, paths, exclude []string, notes io.Writer) (all []catalog.File, err error) {
+	report := skipReporter{notes, map[string]bool{}}
 	for _, name := range paths {
-		files, err := readPath(ctx, name, exclude, skipReporter{notes})
+		files, err := readPath(ctx, name, exclude, report)
 		if err != nil {
 			return nil, err
 		}
@@ -34,7 +37,16 @@ func readShipped(ctx context.Context, paths, exclude []string, notes io.Writer) 
 	if len(paths) > 0 && len(all) == 0 {
 		return nil, nothingToCheck(strings.Join(paths, ", "))
 	}
+	walk.Readable(paths, func(name string, err error) { // unlike the scan, it omits links to folders that were read
+		if errors.Is(err, walk.ErrLinkedFolder) && report.skipped[filepath.Base(name)] {
+			all = append(all, unopened(filepath.ToSlash(name)))
+		}
+	})
 	return all, nil
+}
+
+func unopened(name string) catalog.File {
+	return catalog.File{Path: name, Findings: []catalog.Finding{{Code: "GEN-CONTAINER", Severity: catalog.Error}}}
 }
 
 func nothingToCheck(name string) error {
@@ -42,7 +54,7 @@ func nothingToCheck(name string) error {
 }
 
 // installers are the extensions of files with programs inside, which a scan does not open.
-var installers = []string{".msi", ".msm", ".msp", ".dmg", ".pkg", ".appimage", ".snap", ".flatpak", ".iso", ".rar", ".7z", ".squashfs", ".run"}
+var installers = []string{".msi", ".msm", ".msp", ".dmg", ".pkg", ".appimage", ".snap", ".flatpak", ".iso", ".rar", ".7z", ".lz4", ".lz", ".lzma", ".squashfs", ".run"}
 
 func readPath(ctx context.Context, name string, exclude []string, report skipReporter) (files []catalog.File, err error) {
 	dir := extract.New("", nil)
@@ -57,7 +69,7 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 		subject.Open = func() (validate.ReaderAtCloser, error) { return os.Open(f.Local) }
 		switch {
 		case slices.Contains(installers, strings.ToLower(path.Ext(f.Path))), f.Archive != nil && !errors.Is(f.Archive, validate.ErrNoSymbols):
-			files = append(files, catalog.File{Path: f.Path, Findings: []catalog.Finding{{Code: "GEN-CONTAINER", Severity: catalog.Error}}})
+			files = append(files, unopened(f.Path))
 		case !f.Ignored && !validate.Ignored(subject, f.Identity):
 			subjects = append(subjects, subject)
 		}
@@ -94,11 +106,15 @@ func shippedFile(f validate.File, r catalog.FileReport) catalog.File {
 }
 
 // A skipReporter prints the files that a scan skips.
-type skipReporter struct{ w io.Writer }
+type skipReporter struct {
+	w       io.Writer
+	skipped map[string]bool // base names; excluded files are not among them
+}
 
 // Report implements agent.Reporter.
 func (r skipReporter) Report(e agent.Event) {
 	if e.Event == agent.EventSkipped {
+		r.skipped[path.Base(e.Path)] = true
 		render.Wrap(r.w, "note: ", fmt.Sprintf("skipped %s: %s", e.Path, e.Message))
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"symkeep/internal/catalog"
 )
 
+// NoteSeveralCrashes is in Crash.Notes if further reports follow the first one of a text.
+const NoteSeveralCrashes = "the text has several crashes: the reason and the signature are those of the first, and the others appear as threads"
+
 // A CrashedBuild says which version has crashed. It follows from the ids of the modules, and from the packages that have them.
 type CrashedBuild struct {
 	// BuildVersion is empty if no package has the build, or if Candidates has several.
@@ -28,6 +31,9 @@ func (b CrashedBuild) Name() string {
 		names = append(names, strings.TrimSpace(c.Product+" "+c.Version))
 	}
 	if n := len(names); n > 3 {
+		if b.Candidates[n-1].Product != b.Candidates[0].Product {
+			return names[0] + " or others"
+		}
 		return "one of " + names[0] + " to " + names[n-1]
 	}
 	return cmp.Or(strings.Join(names, " or "), strings.TrimSpace(b.Product+" "+b.Version), "unknown version")

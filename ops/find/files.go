@@ -121,7 +121,7 @@ func (s *survey) visit(ctx context.Context, f inputs.File) error {
 		subject, err = dumps.Read(f.Content, f.Size, name)
 	}
 	switch {
-	case err != nil && (f.Named || walk.IsSymbolName(name) || dumps.HasCrashName(name) || errors.As(err, new(*os.PathError))):
+	case err != nil && (f.Named || walk.IsSymbolName(name) || dumps.HasCrashName(name) || dumps.StartsLikeDump(f.Content) || errors.As(err, new(*os.PathError))):
 		return s.fail(f.Name, strings.TrimPrefix(err.Error(), name+": "))
 	case err != nil:
 		s.skipped++

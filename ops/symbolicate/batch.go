@@ -46,6 +46,7 @@ func (o *options) runFiles(ctx context.Context, files []inputs.File, single bool
 	case err != nil && all.Crashes == 0:
 		return err
 	case b.first != nil && len(all.Failed) == 0:
+		b.first.Notes = append(dumps.NoteLongTexts(all.Skipped), b.first.Notes[:min(len(b.first.Notes), api.MaxCrashNotes-1)]...)
 		return o.runSingle(ctx, *b.first)
 	case b.first != nil:
 		err = b.add(ctx, b.firstName, *b.first)

@@ -94,6 +94,9 @@ func (u *crashUpload) answer() (api.FileStacks, error) {
 		return api.FileStacks{}, fmt.Errorf("%s: an empty archive, wanted one with dumps or crash reports: %w", u.request.Name, catalog.ErrInvalid)
 	}
 	all := u.groups.Result()
+	if s := u.single.Stacks; s != nil {
+		s.Notes = append(dumps.NoteLongTexts(all.Skipped), s.Notes...)
+	}
 	switch isSingle := u.groups.Files() == 1 || all.Crashes == 1 && len(all.Failed) == 0; {
 	case isSingle && !u.request.Group:
 		return u.single, u.problem

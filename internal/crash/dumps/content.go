@@ -4,7 +4,9 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"strings"
 
+	"symkeep/internal/api"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 )
@@ -22,6 +24,21 @@ func IsLongText(r io.ReaderAt, size int64) bool {
 	}
 	format, err := symfile.Sniff(r, size)
 	return err == nil && (format == symfile.Unknown || format == symfile.Markup)
+}
+
+// NoteLongTexts returns a note if one of the skipped files was too large to search.
+func NoteLongTexts(skipped []api.UnreadFile) []string {
+	for _, f := range skipped {
+		if strings.Contains(f.Problem, ErrLongText.Error()) {
+			return []string{shorten("large files were skipped, such as " + f.File + ": " + f.Problem)}
+		}
+	}
+	return nil
+}
+
+// StartsLikeDump reports whether a file has the header of a minidump or a core dump, even if the rest is damaged.
+func StartsLikeDump(r io.ReaderAt) bool {
+	return startsWith(r, "MDMP") || startsWith(r, "\x7fELF") && hasCoreType(r)
 }
 
 // crashName matches the usual names of dumps and reports, but not the files ._NAME that macOS adds to archives.

@@ -76,6 +76,9 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 		t.read(p.lines, lineForms)
 	}
 	t.lack = cmp.Or(lack, t.lack)
+	if t.secondReasonAt > 0 && t.frames > t.secondReasonAt {
+		t.note(api.NoteSeveralCrashes)
+	}
 	return t.finish()
 }
 
@@ -91,6 +94,8 @@ type crashText struct {
 	offsets     Offsets
 	inSentences bool // offsets count anywhere in a line
 	isReport    bool // a known form has found a frame
+
+	firstReasonAt, secondReasonAt int // frames before the reasons of the first two crashes
 
 	rest  string // the lines after the current one
 	peeks int    // calls of peek
@@ -162,9 +167,12 @@ func (t *crashText) peek() string {
 func (t *crashText) setReason(reason, address string) {
 	t.endStack()
 	if t.crash.Info.Type != "" {
+		if t.frames > t.firstReasonAt {
+			t.secondReasonAt = cmp.Or(t.secondReasonAt, t.frames)
+		}
 		return
 	}
-	t.crash.Info.Type, t.crashes = shorten(reason), true
+	t.crash.Info.Type, t.crashes, t.firstReasonAt = shorten(reason), true, t.frames
 	if address != "" {
 		t.crash.Info.Address = new(parseHex(address))
 	}

@@ -70,3 +70,13 @@ func TestTimesOfMembers(t *testing.T) {
 		t.Errorf("times = %v, %v, want %v", got, err, want)
 	}
 }
+
+func TestLinkedFolders(t *testing.T) {
+	t.Chdir(t.TempDir())
+	os.Mkdir("read", 0o700)
+	os.Symlink("read", "inside")
+	os.Symlink(t.TempDir(), "outside")
+	if files := inputs.List([]string{"."}); len(files) != 1 || files[0].Name != "outside" || files[0].Err == nil {
+		t.Errorf("files = %+v, want an error for the folder that was not read", files)
+	}
+}

@@ -54,7 +54,11 @@ func (g *Groups) Add(file string, s *api.Stacks) {
 	crash := api.GroupedCrash{File: file, Build: s.Build, System: s.System, Info: s.Info, Place: sig.Place, Guess: sig.Guess}
 	crash.Info.Thread, sig.Thread = nil, 0 // OnlyCause has changed them
 	group := api.CrashGroup{Signature: sig, Example: api.CrashExample{File: file, Stack: stack}, Crashes: []api.GroupedCrash{crash}}
-	g.Merge(api.CrashGroups{Groups: []api.CrashGroup{group}, Lacking: lacking, Notes: s.Notes, Behind: s.Behind})
+	notes := slices.DeleteFunc(slices.Clone(s.Notes), func(note string) bool { return note == api.NoteSeveralCrashes })
+	if len(notes) < len(s.Notes) {
+		g.Skip("the later crashes in "+file, "only the first crash of a file is grouped, so read this file alone or split it")
+	}
+	g.Merge(api.CrashGroups{Groups: []api.CrashGroup{group}, Lacking: lacking, Notes: notes, Behind: s.Behind})
 }
 
 // Fail adds a file that is or may contain a crash, but has no stacks. The problem may begin with the name of the file.

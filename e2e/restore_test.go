@@ -135,7 +135,9 @@ func TestRestoreFromBucket(t *testing.T) {
 		checkServed(t, keysOf(t, first, second), founder)
 		fresh.add("n2", old.credentials, "--join", founder.gossip).start()
 		fresh.add("n3", old.credentials, "--join", founder.gossip).start()
-		fresh.operator("package", "purge", string(purged.Package), "--yes")
+		if r := mustRun(t, 0, "", "package", "purge", string(purged.Package), "--yes", "--server", founder.url()); strings.Contains(r.stdout+r.stderr, "within a minute") {
+			t.Errorf("a purge promises to delete files at once after a restore:\n%s%s", r.stdout, r.stderr)
+		}
 		fresh.waitHealthy(3)
 		if out := fresh.operator("token", "list") + fresh.operator("retention", "show"); !strings.Contains(out, "nightly-builds") || !strings.Contains(out, "days=345") {
 			t.Errorf("the token or the rule is missing:\n%s", out)
@@ -145,6 +147,11 @@ func TestRestoreFromBucket(t *testing.T) {
 		s.Proxy.Set(buckettest.Faults{})
 
 		fresh.pushNew("after")
+		if strings.HasPrefix(s.URL, "s3:") { // the credentials of Azure are for one endpoint
+			if out := fresh.operator("bucket", "set", strings.Replace(s.URL, "127.0.0.1", "localhost", 1)); !strings.Contains(out, "take-over") {
+				t.Errorf("the restored cluster writes after a change of the endpoint:\n%s", out)
+			}
+		}
 		fresh.operator("bucket", "take-over", "--yes")
 		fresh.operator("bucket", "backup")
 		var again api.RestoreResult

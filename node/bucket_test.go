@@ -176,6 +176,7 @@ func TestColdFiles(t *testing.T) {
 		if status, _ := c.nodes[1].get(f.lookup()); status != 0 {
 			t.Errorf("a damaged object gets status %d, want a reset", status)
 		}
+		c.until("an alarm", func(st api.BucketStatus) bool { return strings.Contains(fmt.Sprint(st.Problems), "--lost") })
 		if c.backUp(); c.confirmed().Lost != 1 || c.fsm.Bucket().Backup == c.fsm.Bucket().Upload {
 			t.Errorf("want a lost blob, and no new backup: %+v", c.fsm.Bucket())
 		}
@@ -210,6 +211,31 @@ func TestColdFiles(t *testing.T) {
 		c.c.Purge(t.Context(), again, api.DeleteRequest{})
 		c.until("no object", func(api.BucketStatus) bool { return len(c.list(catalog.BlobPrefix)) == 0 })
 		c.must(c.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
+	})
+}
+
+func TestBucketChangedByOthers(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startBucketCluster(t, 1)
+		c.keepLocal(time.Hour)
+		c.compare()
+		c.backUp()
+		c.objects.Delete(t.Context(), c.fsm.Bucket().Backup.Key)
+		if run := c.compare(); run.Bad != 1 {
+			t.Errorf("comparison = %+v, want a missing catalog", run)
+		}
+		c.until("a new backup", func(st api.BucketStatus) bool { return slices.Contains(c.list(catalog.CatalogPrefix), st.Backup.Key) })
+
+		c.server.Versioning.Store(false)
+		if _, err := c.c.SetBucket(t.Context(), api.SetBucketRequest{}); err == nil || c.fsm.Bucket().Evicts() {
+			t.Errorf("SetBucket = %v without versioning, want an error and no more cold files", err)
+		}
+		for _, on := range []bool{true, false} {
+			c.server.Versioning.Store(on)
+			if c.backUp(); c.fsm.Bucket().Evicts() != on {
+				t.Errorf("a backup has not recorded that versioning is %t", on)
+			}
+		}
 	})
 }
 

@@ -195,6 +195,8 @@ func writeBucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("cold", render.Count(st.ColdBlobs, "blob"), render.Size(st.ColdBytes), "after "+render.Duration(time.Duration(st.KeepLocalMillis)*time.Millisecond)+" on the nodes")
 	case st.OnlyCopies > 0:
 		row("cold", "off", "the nodes still have to fetch "+render.Count(st.OnlyCopies, "blob"))
+	case len(st.Problems) > 0: // blobs may be lost
+		row("cold", "off")
 	default:
 		row("cold", "off", "the nodes have all blobs")
 	}

@@ -88,6 +88,7 @@ type PackagesPlan struct {
 	Forbidden int                 `json:"forbidden,omitempty"`    // packages of products that the caller may not change
 	Freed     int64               `json:"freed_bytes,omitempty"`  // bytes that a deletion frees on the disk of each node with a copy
 	Shared    int64               `json:"shared_bytes,omitempty"` // bytes that are not freed, because other packages have the same files
+	Frozen    int64               `json:"frozen_ms,omitempty"`    // no bytes are freed for so long, because the catalog was restored
 
 	Harmed int    `json:"harmed,omitempty"` // good packages that stay, and would lose a file that they need
 	Losses []Loss `json:"losses,omitempty"` // the first PlannedListed of them

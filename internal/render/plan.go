@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -41,6 +42,9 @@ func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 		when := "14 days later"
 		if change == api.ChangePurge {
 			when = "within a minute, and nobody can bring the packages back"
+			if p.Frozen > 0 {
+				when = "but only in " + Duration(time.Duration(p.Frozen)*time.Millisecond) + ", because the catalog was restored; nobody can bring the packages back"
+			}
 		}
 		lines = append(lines, fmt.Sprintf("this frees %s on each disk with a copy, %s", Size(p.Freed), when))
 		if p.Shared > 0 {

@@ -20,7 +20,7 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 		request:  r,
 		settings: s.fsm.Settings(),
 		token:    access.CallerOf(ctx).Token,
-		plan:     api.PackagesPlan{Packages: []catalog.PackageID{}, Listed: []catalog.Package{}, Kept: []catalog.Package{}, BuiltBefore: r.Query.BuiltBefore},
+		plan:     api.PackagesPlan{Packages: []catalog.PackageID{}, Listed: []catalog.Package{}, Kept: []catalog.Package{}, BuiltBefore: r.Query.BuiltBefore, Frozen: s.fsm.FrozenFor()},
 	}
 	if p.request.Query.Limit == 0 {
 		p.request.Query.Limit = api.MaxPlanned

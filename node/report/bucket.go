@@ -27,6 +27,8 @@ func (in *inspection) bucket(l *checklist) string {
 		l.add(api.CheckError, "", do, "backup: %s; %d blobs are not in the bucket", b.BackupText(), b.Waiting)
 	case b.Backup.At.IsZero():
 		l.add(api.CheckWarning, "", do, "the first backup is not complete: %d blobs are not in the bucket", b.Waiting)
+	case len(b.Problems) > 0:
+		l.add(api.CheckWarning, "", do, "the backup is %s, but the bucket has a problem", b.BackupText())
 	}
 	if b.Compare.Bad > 0 {
 		l.add(api.CheckWarning, "", "find out what deletes or changes objects, such as a lifecycle rule, and then run `symkeep bucket compare`",

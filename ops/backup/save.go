@@ -98,7 +98,7 @@ func (r *run) save(ctx context.Context, file, dir string, reread bool) error {
 		if out.Gone > 0 {
 			fmt.Fprintf(w, "%s cannot be saved, because no node has a copy any more: `symkeep package list --lost` names the packages to push again\n", render.Count(out.Gone, "blob"))
 		}
-		return errors.Join(err, writeLost(w, out, "could not be copied; start the nodes that have them, and run the command again"))
+		return errors.Join(err, writeLost(w, out, "could not be copied; start the nodes that have them, or the bucket if they are cold, and run the command again"))
 	})
 }
 

@@ -69,7 +69,7 @@ func (s *Service) backUp(ctx context.Context, store *backing.Store) error {
 	if err := store.Put(ctx, run.Key, file, run.Bytes); err != nil {
 		return err
 	}
-	if _, err := s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, Upload: &run}); err != nil {
+	if err := s.recordUpload(ctx, store, run); err != nil {
 		return err
 	}
 	s.Logger.Info("catalog copied to the bucket", "key", run.Key, "index", run.Index, "bytes", run.Bytes, "lost", run.Lost)
@@ -81,6 +81,18 @@ func (s *Service) backUp(ctx context.Context, store *backing.Store) error {
 			err = store.Remove(ctx, key)
 		}
 	}
+	return err
+}
+
+// recordUpload also records whether the bucket still has the versioning that cold files need.
+func (s *Service) recordUpload(ctx context.Context, store *backing.Store, run catalog.BucketRun) error {
+	result := raftfsm.RecordBucketTasks{Number: store.Number, Upload: &run}
+	if b := s.Catalog.Bucket(); b.KeepLocalMillis > 0 && !b.AllowUnversioned {
+		if versioned, err := store.Versioned(ctx); err == nil { // the comparison reports a lasting error
+			result.Versioned = &versioned
+		}
+	}
+	_, err := s.Cluster.Propose(ctx, result)
 	return err
 }
 

@@ -17,6 +17,7 @@ import (
 const (
 	sampleBlobs = 100
 	sampleBytes = 1 << 30 // the sample ends with the blob that exceeds this
+	maxLogged   = 1000    // unknown objects of one comparison
 	maxMarks    = 256     // in one command
 )
 
@@ -40,6 +41,9 @@ func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 	if err != nil && !errors.Is(err, backing.ErrNotOwner) || errors.Is(err, backing.ErrNoOwner) { // the server may have started without its disk
 		return err
 	}
+	if err != nil && !s.Catalog.Bucket().ReadOnly {
+		s.Link.Note(backing.Reach, err)
+	}
 	c := comparison{Service: s, store: store, owns: err == nil, run: catalog.BucketRun{Index: s.Catalog.AppliedIndex(), At: fault.Now().UTC()}}
 	for first := range 256 {
 		if err := errors.Join(c.comparePrefix(ctx, byte(first)), c.commit(ctx)); err != nil {
@@ -56,10 +60,35 @@ func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 			return err
 		}
 		result.Versioned = &versioned
+		if err := c.checkBackup(ctx); err != nil {
+			return err
+		}
 	}
 	s.Logger.Info("bucket compared", "objects", c.run.Listed, "bad", c.run.Bad, "deleted", c.run.Deleted, "unknown", c.run.Unknown, "lost", c.run.Lost)
 	_, err = s.Cluster.Propose(ctx, result)
 	return err
+}
+
+// checkBackup asks for a new backup if the catalog of the last one is gone.
+func (c *comparison) checkBackup(ctx context.Context) error {
+	last := c.Catalog.Bucket().Backup
+	found, err := hasCatalog(ctx, c.store, last)
+	if found || err != nil || last.Key == "" {
+		return err
+	}
+	c.Logger.Warn("catalog is missing or damaged in the bucket", "key", last.Key)
+	c.run.Bad++
+	_, err = c.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: c.store.Number, AskBackup: true})
+	return err
+}
+
+// hasCatalog reports whether a bucket has the catalog of a run, or any catalog if the run has none.
+func hasCatalog(ctx context.Context, store *backing.Store, run catalog.BucketRun) (found bool, err error) {
+	err = store.List(ctx, catalog.CatalogPrefix, func(o bucket.Object) error {
+		found = found || run.Key == "" || o.Key == run.Key && o.Size == run.Bytes
+		return nil
+	})
+	return found, err
 }
 
 // comparePrefix compares the blobs whose digest begins with a byte. It reads the rows first, so each object that they name was
@@ -114,7 +143,9 @@ func (c *comparison) deleteIfRetired(ctx context.Context, key string) error {
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
 		return err
 	case !ok || err != nil || object.Gen > row.Gen:
-		c.run.Unknown++
+		if c.run.Unknown++; c.owns && c.run.Unknown <= maxLogged {
+			c.Logger.Info("unknown object in the bucket", "key", key)
+		}
 	case c.owns && backing.IsRetired(object, row):
 		c.run.Deleted++
 		return c.store.Remove(ctx, key)

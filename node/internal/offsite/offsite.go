@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"symkeep/internal/api"
@@ -26,6 +27,7 @@ import (
 const (
 	poll       = 500 * time.Millisecond // of the local catalog
 	reachEvery = time.Minute
+	lostEvery  = 10 * time.Second
 	firstRetry = 2 * time.Second
 	lastRetry  = 4 * time.Minute
 	oldAfter   = 3 // times catalog.Bucket.BackupEvery
@@ -44,6 +46,8 @@ type Service struct {
 	Replicator *replication.Replicator
 	Logger     *slog.Logger
 	SetAlarm   func(code catalog.AlarmCode, text string) // an empty text ends the alarm
+
+	hasLost atomic.Bool // see watchLost
 }
 
 // Status returns the state in the local catalog.
@@ -93,6 +97,9 @@ func (s *Service) Run(ctx context.Context) error {
 		if text == "" && s.Catalog.Bucket().Compare.Archived > 0 {
 			text = "the comparison found archived objects: restore them, remove the lifecycle rule that moved them, and run `symkeep bucket compare`"
 		}
+		if text == "" && s.hasLost.Load() {
+			text = "some files are neither on a node nor in the bucket, so a restore lacks them too: see `symkeep package list --lost`"
+		}
 		s.SetAlarm(catalog.AlarmBucket, text)
 	}
 	return nil
@@ -126,6 +133,7 @@ func (s *Service) Lead(ctx context.Context) error {
 	defer tasks.Wait()
 	tasks.Go(func() { s.repeat(ctx, backing.Backup, backupDue, s.backUp) })
 	tasks.Go(func() { s.repeat(ctx, backing.Compare, compareDue, s.compare) })
+	tasks.Go(func() { s.watchLost(ctx) })
 	defer s.SetAlarm(catalog.AlarmBackupOld, "")
 	for sleep.For(ctx, firstRetry) {
 		text := ""
@@ -135,6 +143,20 @@ func (s *Service) Lead(ctx context.Context) error {
 		s.SetAlarm(catalog.AlarmBackupOld, text)
 	}
 	return nil
+}
+
+// watchLost lets the leader raise the alarm while a needed blob has no copy, as after the bucket has lost a cold file.
+func (s *Service) watchLost(ctx context.Context) {
+	defer s.hasLost.Store(false)
+	for pause := lostEvery; sleep.For(ctx, pause); {
+		began := time.Now()
+		if fewest, some := s.Catalog.MinHolders(0); !some || fewest > 0 || s.Status().Waiting == 0 {
+			s.hasLost.Store(false)
+		} else if lost, err := s.Replicator.Lost(ctx, nil); err == nil {
+			s.hasLost.Store(lost.Needed > 0)
+		}
+		pause = lostEvery + 100*time.Since(began) // the count reads the rows of all blobs
+	}
 }
 
 // repeat runs a task whenever it is due. After an error it waits, unless an operator acts.

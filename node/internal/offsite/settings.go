@@ -33,6 +33,9 @@ const (
 
 var errReadOnly = fmt.Errorf("this cluster was restored, and only reads: %w: %w", backing.ErrNotOwner, catalog.ErrConflict)
 
+var errUnversioned = fmt.Errorf("the bucket has no versioning, so one wrong delete would destroy the only copy of a cold file: "+
+	"turn versioning on, or add --allow-unversioned: %w", catalog.ErrConflict)
+
 // ShowBucket also works without a leader. Then the answer may be outdated.
 func (s *Service) ShowBucket(ctx context.Context) (api.BucketStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -62,6 +65,9 @@ func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api
 	// Files may be brought back to the nodes also if this cluster cannot write to the bucket.
 	if c.Replace || !old.ReadOnly && (r.URL != "" || set.KeepLocalMillis > 0) {
 		if err := s.claim(ctx, set, false); err != nil {
+			if errors.Is(err, errUnversioned) && old.Versioned && set.URL == old.URL { // no more files may become cold
+				_, _ = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: old.Number, Versioned: new(false)}) // or else the next backup records it
+			}
 			return st, err
 		}
 	}
@@ -77,15 +83,18 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	}
 	former, err := bucket.Parse(old.URL)
 	c.Replace = err != nil || !u.SamePlace(former)
-	if c.Replace && old.Writable() && u.SameName(former) && s.hasNewestCatalog(ctx, u, old) {
+	if c.Replace && (old.ReadOnly || old.Upload.Key != "") && u.SameName(former) && s.hasNewestCatalog(ctx, u, old) {
 		if err := s.checkOnlyCopiesAt(ctx, u); err != nil {
 			return c, s.refusal(err)
 		}
-		c.Replace, c.TakeOver = false, true // the server has a new address, so the marks stay, and the leader compares
+		c.Replace, c.TakeOver = false, !old.ReadOnly // the server has a new address, so the marks stay, and the leader compares
 	}
 	keep := *cmp.Or(r.KeepLocalMillis, &old.KeepLocalMillis)
 	if keep != 0 && (keep < 1000 || keep > maxKeepLocal.Milliseconds()) {
 		return c, fmt.Errorf("keep_local_ms %d: wanted 0, or a second to 100 years: %w", keep, catalog.ErrInvalid)
+	}
+	if r.AllowUnversioned && keep == 0 && r.URL == "" && r.KeepLocalMillis == nil {
+		return c, fmt.Errorf("--allow-unversioned has no effect without cold files: add --keep-local: %w", catalog.ErrInvalid)
 	}
 	c.Settings.URL, c.Settings.KeepLocalMillis = u.String(), keep
 	c.Settings.AllowUnversioned = keep > 0 && (r.AllowUnversioned || old.AllowUnversioned && !c.Replace)
@@ -100,11 +109,7 @@ func (s *Service) hasNewestCatalog(ctx context.Context, u bucket.URL, b catalog.
 		return false
 	}
 	defer store.Close()
-	found := false
-	err = store.List(ctx, catalog.CatalogPrefix, func(o bucket.Object) error {
-		found = found || o.Key == b.Upload.Key && o.Size == b.Upload.Bytes
-		return nil
-	})
+	found, err := hasCatalog(ctx, store, b.Upload)
 	return found && err == nil
 }
 
@@ -260,8 +265,7 @@ func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, takeOv
 		return err
 	}
 	if !takeOver && set.KeepLocalMillis > 0 && !set.Versioned && !set.AllowUnversioned {
-		return fmt.Errorf("the bucket has no versioning, so one wrong delete would destroy the only copy of a cold file: "+
-			"turn versioning on, or add --allow-unversioned: %w", catalog.ErrConflict)
+		return errUnversioned
 	}
 	if err := store.Claim(ctx); err != nil {
 		return s.refusal(err)

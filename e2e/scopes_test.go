@@ -234,7 +234,9 @@ func TestPublicSymbols(t *testing.T) {
 		t.Errorf("no warning that reads are open: %s", r.stderr)
 	}
 	noSources := scopeToken(t, n, "--role", "reader", "--no-sources")
-	do("cluster", "access", "--sources", "token")
+	if r := do("cluster", "access", "--sources", "token"); !strings.Contains(r.stderr, "warning: ") {
+		t.Errorf("no warning that reads stay open: %s", r.stderr)
+	}
 	for _, q := range append(sourceRequests(dir, 1), scopeRequest{path: "/api/v1/packages/" + string(id) + "/files/2"}) {
 		for _, token := range []string{admin, "", noSources, admin} {
 			if got := q.answer(t, n, token); strings.Contains(got, "// confidential") != (token == admin) {
@@ -260,6 +262,9 @@ func TestPublicSymbols(t *testing.T) {
 				t.Errorf("source with token %s: exit %d", token, r.code)
 			}
 		}
+	}
+	if r := do("cluster", "access", "--debuggers", "open"); !strings.Contains(r.stderr, "warning: token ") {
+		t.Errorf("no warning that the limits are useless now: %s", r.stderr)
 	}
 }
 

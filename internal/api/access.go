@@ -20,6 +20,7 @@ type ClusterAccess struct {
 	API       string `json:"api"`               // commands, pushes and metrics
 	Debuggers string `json:"debuggers"`         // lookups of symbols
 	Sources   string `json:"sources,omitempty"` // AccessToken if source files always need a token
+	Warning   string `json:"warning,omitempty"` // after a change that leaves the limit of a token useless
 }
 
 // NewClusterAccess converts the settings to their JSON form.

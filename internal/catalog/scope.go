@@ -1,6 +1,12 @@
 package catalog
 
-import "slices"
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
 
 // A Scope is the part of the catalog that a request may read. The zero value is the whole catalog.
 type Scope struct {
@@ -55,4 +61,19 @@ func (a Access) Bypass(s Scope) string {
 		return ""
 	}
 	return "the limit protects nothing while anybody can read without a token: run `symkeep cluster access" + flags + "`; file shares never check tokens"
+}
+
+// FirstBypass returns Bypass in two parts, for the first valid token or rule that has one. Otherwise both parts are empty.
+func (a Access) FirstBypass(tokens []Token, rules map[string]JobRule, now time.Time) (found, do string) {
+	for _, t := range tokens {
+		if found, do, open := strings.Cut(a.Bypass(t.Scope()), ": "); open && !t.Expired(now) {
+			return fmt.Sprintf("token %s (%s): %s", t.ID(), t.Label, found), do
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(rules)) {
+		if found, do, open := strings.Cut(a.Bypass(rules[id].Scope()), ": "); open {
+			return "rule " + id + ": " + found, do
+		}
+	}
+	return "", ""
 }

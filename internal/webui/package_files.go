@@ -63,7 +63,11 @@ func (u *UI) addFiles(r request, v *packageView) (*Table, error) {
 				t.Next = withParams(r.URL, url.Values{"after": {strconv.Itoa(after)}}) + "#" + t.ID
 				return t, nil
 			default:
-				v.Lines = append(v.Lines, newFileLine(f, v.Package))
+				l := newFileLine(f, v.Package)
+				if r.who.NoSources && f.Kind.MayBeSource() {
+					l.Download = ""
+				}
+				v.Lines = append(v.Lines, l)
 			}
 			after = f.No
 		}

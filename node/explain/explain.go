@@ -52,6 +52,7 @@ func New(self catalog.NodeID, fsm *raftfsm.FSM, c cluster.Client, peers *peerapi
 // reads the local catalog. If that may be out of date, the answers say so.
 func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]api.FindResponse, error) {
 	f := &finder{Explainer: e, fsm: e.fsm.Within(access.ScopeOf(ctx)), now: time.Now().UTC(), limit: fileLimit, running: sync.OnceValue(func() map[catalog.NodeID]bool { return e.runningMembers(ctx) })}
+	f.noSources = access.ScopeOf(ctx).NoSources
 	if len(queries) > 1 {
 		f.limit = fileLimitOfMany
 	}
@@ -127,7 +128,8 @@ type finder struct {
 
 	running func() map[catalog.NodeID]bool // other members that answer; they are asked once
 
-	fsm view.Views // what the request may read; it hides the whole catalog of the Explainer
+	fsm       view.Views // what the request may read; it hides the whole catalog of the Explainer
+	noSources bool       // it may not read source files
 }
 
 // A question is one query, and what has been found for it so far.

@@ -153,6 +153,9 @@ func (q *question) advice(f *finder) string {
 	case api.AnswerFailed:
 		return fmt.Sprintf("correct the errors and push again; to see all findings, run symkeep package show %s", id)
 	}
+	if f.noSources && q.asksFor(symid.KindSource) {
+		return "use a token that may read source files, because this request does not see them"
+	}
 	if f.behind != "" {
 		return "try again when the cluster has a leader"
 	}

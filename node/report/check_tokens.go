@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -26,7 +25,9 @@ func (in *inspection) tokensInUse(l *checklist) string {
 	if in.settings.Access.API && tokens.CountOperators(in.tokens, in.now) == 0 {
 		l.add(api.CheckWarning, "", "run `symkeep token create --data-dir DIR --role operator LABEL` on a node", "no operator has a valid token")
 	}
-	in.uselessLimit(l)
+	if found, do := in.settings.Access.FirstBypass(in.tokens, in.rules, in.now); found != "" {
+		l.add(api.CheckWarning, "", do, "%s", found)
+	}
 	var ending []catalog.Token
 	for _, t := range in.tokens {
 		left, life := t.Expires.Sub(in.now), t.Expires.Sub(t.Created)
@@ -41,25 +42,4 @@ func (in *inspection) tokensInUse(l *checklist) string {
 	}
 	// Open sources are the default, so they are no warning, which would change the exit status.
 	return strings.TrimSuffix(fmt.Sprintf("%d tokens, none in use is about to expire; %s", len(in.tokens), in.settings.Access.OpenSources()), "; ")
-}
-
-// uselessLimit warns of the first token or rule whose limit anybody can avoid by sending no token.
-func (in *inspection) uselessLimit(l *checklist) {
-	warn := func(name string, scope catalog.Scope) bool {
-		found, do, open := strings.Cut(in.settings.Access.Bypass(scope), ": ")
-		if open {
-			l.add(api.CheckWarning, "", do, "%s: %s", name, found)
-		}
-		return open
-	}
-	for _, t := range in.tokens {
-		if !t.Expired(in.now) && warn(fmt.Sprintf("token %s (%s)", t.ID(), t.Label), t.Scope()) {
-			return
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(in.rules)) {
-		if warn("rule "+id, in.rules[id].Scope()) {
-			return
-		}
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
@@ -50,7 +51,12 @@ func (r *Registry) SetAccess(ctx context.Context, req api.AccessRequest) (api.Cl
 	audit.DescribeSetting(ctx, "the access of debuggers", was.Debuggers, a.Debuggers)
 	audit.DescribeSetting(ctx, "the access to sources", cmp.Or(was.Sources, api.AccessOpen), cmp.Or(a.Sources, api.AccessOpen))
 	r.cfg.Logger.Info("access changed", "api", a.API, "debuggers", a.Debuggers)
-	return a, nil
+	tokens, tokensErr := r.cfg.Catalog.Tokens()
+	rules, rulesErr := r.cfg.Catalog.JobRules()
+	if found, do := next.FirstBypass(tokens, rules, time.Now()); found != "" {
+		a.Warning = found + ": " + do
+	}
+	return a, cmp.Or(tokensErr, rulesErr)
 }
 
 // readAccess sets closed to the value of text. An empty text changes nothing.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -46,6 +47,8 @@ func accessCommand(env ops.Env) *cobra.Command {
 			}
 			if found, do := a.Gap(); found != "" {
 				fmt.Fprintf(env.Stderr, "warning: %s:\n         %s\n", found, do)
+			} else if a.Warning != "" {
+				render.Wrap(env.Stderr, "warning: ", a.Warning)
 			}
 			return r.printer(env).Line(a, "%s", accessText(a))
 		},
@@ -62,7 +65,7 @@ func accessCommand(env ops.Env) *cobra.Command {
 // accessText says in one line which requests need a token. It is empty if the node is of an older version, which does not
 // report this.
 func accessText(a api.ClusterAccess) string {
-	if a.Sources == api.AccessToken {
+	if a.Warning = ""; a.Sources == api.AccessToken {
 		a.Sources = ""
 		return accessText(a) + "; source files need a token"
 	}

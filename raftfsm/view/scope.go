@@ -154,7 +154,7 @@ func (tx scopedTx) shownFinding(f catalog.Finding) catalog.Finding {
 	if tx.namesHidden(f.Message) {
 		f.Message = namedOrigin.ReplaceAllString(f.Message, ":")
 		f.Message = namedHolder.ReplaceAllStringFunc(f.Message, func(clause string) string {
-			if tx.namesHidden(clause) {
+			if f.Code == catalog.CodeAltLink && tx.namesHidden(clause) { // a file is useless without its dwz file
 				return ", which is in another product" // Finding.NeededPaths still finds the path before it
 			}
 			return clause

@@ -49,7 +49,7 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	s.purgeDuringDownload(t)
 	s.killDuringPush(t)
 	w.run(t, `symkeep bucket set "`+bucket.URL+`" && symkeep bucket backup`, 0)
-	w.run(t, `symkeep cluster join `+upstream.gossip, 2, "not supported")
+	w.run(t, `symkeep cluster join `+upstream.gossip, 1, "not supported")
 	w.run(t, `symkeep cluster check || echo warnings`, 0, "works alone")
 	w.run(t, `symkeep backup save all.bak --blobs blobs`, 0)
 	w.run(t, `net stop symkeep && symkeep service stop`, 0)

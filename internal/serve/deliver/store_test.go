@@ -228,6 +228,17 @@ func TestCacheDiskFull(t *testing.T) {
 	}
 }
 
+// TestRepairedCopy checks that reused buffers do not keep the error of a damaged copy.
+func TestRepairedCopy(t *testing.T) {
+	st, b, d := newStore(t, noise(100_000), nil)
+	for i := range 20 {
+		b.packed[d][len(b.packed[d])-20_000] ^= 1
+		if damaged, err := i%2 == 0, st.WriteRaw(t.Context(), d, io.Discard); (err != nil) != damaged {
+			t.Fatalf("WriteRaw = %v, and the copy is damaged: %t", err, damaged)
+		}
+	}
+}
+
 func TestEraseDropsAnswers(t *testing.T) {
 	st, b, d := newStore(t, []byte("secret"), nil)
 	open := func() error {

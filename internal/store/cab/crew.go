@@ -146,7 +146,7 @@ func (c *crew) begin() *inflateJob {
 	} else {
 		j = idleJobs.Get().(*inflateJob)
 	}
-	j.index, j.raw = c.next, nil
+	j.index, j.raw, j.err = c.next, nil, nil
 	if c.lend != nil {
 		j.raw = c.lend(j.index, c.size(j.index))
 	}

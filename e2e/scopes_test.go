@@ -309,6 +309,6 @@ func TestScopesOfUpstreams(t *testing.T) {
 		}
 	}
 	if !askedClosed.Load() {
-		t.Error("the file that a limited token got from the second upstream hides that of the first")
+		t.Error("the node did not ask the first upstream, because it had cached the file for a limited token")
 	}
 }

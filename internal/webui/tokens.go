@@ -3,14 +3,13 @@ package webui
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 const tokensPath = "/ui/tokens"
@@ -99,10 +98,7 @@ func jobRuleTable(rules []api.JobRule) *Table {
 	t := &Table{ID: "trust", Caption: "Logins without a stored token", Columns: []string{"Label", "Role", "Products", "Issuer", "Claims"},
 		Empty: "There are no rules. CI jobs and people can log in with OpenID Connect: see `symkeep cluster trust add --help`."}
 	for _, rule := range rules {
-		var claims []string
-		for _, name := range slices.Sorted(maps.Keys(rule.Claims)) {
-			claims = append(claims, name+"="+rule.Claims[name])
-		}
+		claims := render.Pairs(rule.Claims)
 		t.Rows = append(t.Rows, []Cell{{Text: cmp.Or(rule.Label, rule.ID), Note: rule.Warning}, {Text: string(rule.Role), Mark: "quiet"},
 			productsCell(rule.Products, rule.NoSources), text(rule.Issuer), text(strings.Join(claims, ", "))})
 	}

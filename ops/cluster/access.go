@@ -65,11 +65,11 @@ func accessCommand(env ops.Env) *cobra.Command {
 // accessText says in one line which requests need a token. It is empty if the node is of an older version, which does not
 // report this.
 func accessText(a api.ClusterAccess) string {
-	if a.Warning = ""; a.Sources == api.AccessToken {
+	if a.Sources == api.AccessToken {
 		a.Sources = ""
 		return accessText(a) + "; source files need a token"
 	}
-	switch a {
+	switch (api.ClusterAccess{API: a.API, Debuggers: a.Debuggers, Sources: a.Sources}) {
 	case api.ClusterAccess{API: api.AccessOpen, Debuggers: api.AccessOpen}:
 		return "commands, pushes and debuggers need no token: everybody who can reach a node has access"
 	case api.ClusterAccess{API: api.AccessToken, Debuggers: api.AccessOpen}:

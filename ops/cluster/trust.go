@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -194,10 +192,7 @@ func (r *remote) printJobRules(env ops.Env, rules []api.JobRule, err error) erro
 }
 
 func ruleRow(r api.JobRule) []string {
-	var claims []string
-	for _, name := range slices.Sorted(maps.Keys(r.Claims)) {
-		claims = append(claims, name+"="+r.Claims[name])
-	}
+	claims := render.Pairs(r.Claims)
 	products := strings.Join(r.Products, ",")
 	if products == "" {
 		products = "all"

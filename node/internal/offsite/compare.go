@@ -72,8 +72,11 @@ func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 // checkBackup asks for a new backup if the catalog of the last one is gone.
 func (c *comparison) checkBackup(ctx context.Context) error {
 	last := c.Catalog.Bucket().Backup
+	if last.Key == "" {
+		return nil
+	}
 	found, err := hasCatalog(ctx, c.store, last)
-	if found || err != nil || last.Key == "" {
+	if found || err != nil {
 		return err
 	}
 	c.Logger.Warn("catalog is missing or damaged in the bucket", "key", last.Key)

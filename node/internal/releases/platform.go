@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile"
 	"symkeep/raftfsm"
 )
@@ -155,14 +156,10 @@ func variantOf(p catalog.Package) map[string]string {
 
 // variantText returns a text such as " with edition=pro", or "" for no labels.
 func variantText(labels map[string]string) string {
-	var all []string
-	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		all = append(all, name+"="+labels[name])
-	}
-	if all == nil {
+	if len(labels) == 0 {
 		return ""
 	}
-	return " with " + strings.Join(all, ", ")
+	return " with " + strings.Join(render.Pairs(labels), ", ")
 }
 
 // sameVariant reports whether no label shows that two packages come from different jobs.

@@ -131,18 +131,19 @@ func (p *product) baselines(v *version) []*version {
 		return nil
 	}
 	released := func(o *version) bool { return o.stage >= final || o.stage == suffixed && v.stage == suffixed }
+	last := highest(released)
 	previous := highest(func(o *version) bool { // branches may share a counter of builds
 		return released(o) && o.pushes[0].branch == v.pushes[0].branch && o.compareFirst(v.rank, len(v.numbers)-1) == 0
 	})
 	if previous == nil || v.scheme == dotted && previous.pushes[0].branch == "" {
-		previous = highest(released)
+		previous = last
 	}
 	lower := highest(func(*version) bool { return true })
 	if previous = cmp.Or(previous, lower); previous == nil {
 		return p.beforeScheme(v)
 	}
 	all := []*version{previous}
-	if last := highest(released); last != nil && last.pushes[0].branch == "" { // the job of a tag has no branch
+	if last != nil && last.pushes[0].branch == "" { // the job of a tag has no branch
 		all = append(all, last)
 	}
 	if v.scheme == dotted && previous.compareFirst(v.rank, 2) != 0 {

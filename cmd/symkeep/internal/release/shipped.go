@@ -37,12 +37,20 @@ func readShipped(ctx context.Context, paths, exclude []string, notes io.Writer) 
 	if len(paths) > 0 && len(all) == 0 {
 		return nil, nothingToCheck(strings.Join(paths, ", "))
 	}
-	walk.Readable(paths, func(name string, err error) { // unlike the scan, it omits links to folders that were read
-		if errors.Is(err, walk.ErrLinkedFolder) && report.skipped[filepath.Base(name)] {
-			all = append(all, unopened(filepath.ToSlash(name)))
+	return append(all, linkedFolders(paths, report.skipped)...), nil
+}
+
+// linkedFolders returns the skipped links that lead to a folder outside of paths.
+func linkedFolders(paths []string, skipped map[string]bool) (links []catalog.File) {
+	if len(skipped) == 0 {
+		return nil
+	}
+	walk.Readable(paths, func(name string, err error) {
+		if errors.Is(err, walk.ErrLinkedFolder) && skipped[filepath.Base(name)] {
+			links = append(links, unopened(filepath.ToSlash(name)))
 		}
 	})
-	return all, nil
+	return links
 }
 
 func unopened(name string) catalog.File {

@@ -35,7 +35,7 @@ var Codes = []Code{
 	{"GEN-INDEX", catalog.Error, "symbol_index.json or one of its entries cannot be used; for an entry, this is only a warning", "Write entries like {\"clientKey\": \"name/id/name\", \"blobPath\": \"path from the folder of the index\"}, and only for files of this package"},
 	{"GEN-SOURCE", catalog.Warning, "a source file is not served", "Push it once, together with the program that was compiled from it, because debuggers do not get it otherwise"},
 	{"GEN-NOSOURCE", catalog.Info, "the package lacks source files to which its debug information refers", "Push on the machine that compiled them, and add --source-root FROM=TO if the compiler saw them under another path; push packages such as deb and rpm together with the packages that contain their sources"},
-	{"GEN-NOLINES", catalog.Warning, "neither the package nor the server has line information for a program; checked only if a policy denies this code, as `symkeep push --require lines` does",
+	{"GEN-NOLINES", catalog.Warning, "the package has no line information for a program; checked only if a policy denies this code, as `symkeep push --require lines` does, and no error if another package has the lines",
 		"Push the debug file, PDB or dSYM of the same build; if the build writes no lines, compile with -g (MSVC: /Zi, Cargo: debug = \"line-tables-only\"); leave out programs of other vendors with `symkeep push --exclude`"},
 	{"GEN-FEWLINES", catalog.Warning, "less than 2% of the code has line information, and that part does not seem to be the build's own code",
 		"Compile all of your sources with -g (MSVC: /Zi); with link-time optimization for macOS or iOS, link with -Wl,-object_path_lto,FILE so that dsymutil finds the code"},

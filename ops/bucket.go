@@ -140,6 +140,9 @@ func bucketRemoveCommand(env Env) *cobra.Command {
 	remove := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.RemoveBucket(ctx, r) }
 	c := bucketPlanCommand(env, "remove", "stop using the bucket, and leave its objects", remove, func(st api.BucketStatus) []string {
 		plan := []string{"stop the backups to " + st.URL, "its objects stay, and purges no longer reach them"}
+		if st.ReadOnly {
+			plan = append(plan, "this cluster can never take that bucket over afterwards, so new backups need another bucket or prefix")
+		}
 		if r.LoseFiles {
 			plan = append(plan, "lose "+render.Count(st.OnlyCopies, "blob")+" that only the bucket has: afterwards `symkeep package list --lost` names the packages to push again")
 		}

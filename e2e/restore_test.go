@@ -70,6 +70,20 @@ func (c backedUp) list(prefix string) map[string]string {
 	return all
 }
 
+func (c backedUp) read(key string) []byte {
+	c.t.Helper()
+	body, _, err := c.objects.Get(c.t.Context(), key, 0)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer body.Close()
+	data, err := io.ReadAll(body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return data
+}
+
 // restoreInto returns the arguments of a restore from the bucket.
 func (c backedUp) restoreInto(dir string, more ...string) []string {
 	return append([]string{"backup", "restore", c.server.URL, "--data-dir", dir, c.credentials}, more...)
@@ -99,6 +113,7 @@ func TestRestoreFromBucket(t *testing.T) {
 		t.Parallel()
 		old := newBackedUp(t, s, 3)
 		first, second, purged := old.pushNew("first"), old.pushNew("second"), old.pushNew("leaked")
+		twin := mustPush(t, old.nodes[0].url(), "twin", filepath.Join(old.dir, "second")) // its purge deletes no object
 		old.operator("token", "create", "--role", "pusher", "nightly-builds")
 		old.operator("retention", "set", "days=345")
 		old.operator("bucket", "backup")
@@ -110,10 +125,10 @@ func TestRestoreFromBucket(t *testing.T) {
 		old.checkOnlyReads(drill, first)
 		drill.destroy()
 
-		old.operator("package", "purge", string(purged.Package), "--yes")
-		eventually(t, "the purge reaches the bucket", func() error {
-			if n := len(old.list(catalog.BlobPrefix)); n != 4 {
-				return fmt.Errorf("%d blobs", n)
+		old.operator("package", "purge", string(purged.Package), string(twin.Package), "--yes")
+		eventually(t, "the purges reach the bucket", func() error {
+			if n, list := len(old.list(catalog.BlobPrefix)), old.read(catalog.PurgedKey); n != 4 || bytes.Count(list, []byte("\n")) != 2 {
+				return fmt.Errorf("%d blobs, and the purges %q", n, list)
 			}
 			return nil
 		})
@@ -123,8 +138,9 @@ func TestRestoreFromBucket(t *testing.T) {
 		fresh := &cluster{t: t, dir: diskDir(t)}
 		reads := s.Proxy.Count("GET", catalog.BlobPrefix)
 		out := mustRun(t, 1, "", old.restoreInto(filepath.Join(fresh.dir, "n1"))...).stdout
-		if !strings.Contains(out, "2 of 3 good packages") || !strings.Contains(out, string(purged.Package)+", leaked 1.0") {
-			t.Errorf("restore does not name the purged package:\n%s", out)
+		if !strings.Contains(out, "3 of 4 good packages") || strings.Count(out, string(purged.Package)+", leaked 1.0") != 1 ||
+			!strings.Contains(out, "purged: package "+string(twin.Package)+", twin 1.0") {
+			t.Errorf("restore does not name each purged package once:\n%s", out)
 		}
 		if n := s.Proxy.Count("GET", catalog.BlobPrefix) - reads; n != len(purged.Files) {
 			t.Errorf("restore requested %d blobs, want only those that the listing lacks", n)
@@ -154,9 +170,15 @@ func TestRestoreFromBucket(t *testing.T) {
 		}
 		fresh.operator("bucket", "take-over", "--yes")
 		fresh.operator("bucket", "backup")
+		eventually(t, "the new owner replaces the list of purges", func() error {
+			if list := old.read(catalog.PurgedKey); string(list) != string(purged.Package)+"\n" {
+				return fmt.Errorf("the purges %q", list)
+			}
+			return nil
+		})
 		var again api.RestoreResult
-		if runJSON(t, 0, &again, old.restoreInto(diskDir(t))...); again.Servable != 3 {
-			t.Errorf("restore after the take-over = %+v, want 3 packages", again)
+		if runJSON(t, 0, &again, old.restoreInto(diskDir(t))...); again.Servable != 4 {
+			t.Errorf("restore after the take-over = %+v, want 4 packages", again)
 		}
 		noPanics(t, fresh)
 	})
@@ -201,12 +223,7 @@ func TestRestoreFromFaultyBucket(t *testing.T) {
 	if runJSON(t, 0, &older, c.restoreInto(dir, "--saved-before", at.Format(time.RFC3339))...); older.Servable != 1 {
 		t.Errorf("restore of the backup before %s = %+v, want 1 package", at, older)
 	}
-	body, _, err := c.objects.Get(t.Context(), newest.Object, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer body.Close()
-	whole, _ := io.ReadAll(body)
+	whole := c.read(newest.Object)
 	flipped := slices.Clone(whole)
 	flipped[len(whole)/2] ^= 1
 	for name, content := range map[string][]byte{"cut": whole[:len(whole)-1], "flipped": flipped, "empty": nil} {
@@ -256,4 +273,31 @@ func TestRestoreColdFiles(t *testing.T) {
 	s.Proxy.Set(buckettest.Faults{Down: true})
 	fresh.operator("bucket", "remove", "--yes")
 	checkServed(t, keysOf(t, cold), fresh.nodes...)
+}
+
+// TestRestoreNamesPurgedTwin purges a package whose files stay, because another package has them.
+func TestRestoreNamesPurgedTwin(t *testing.T) {
+	t.Parallel()
+	c := newBackedUp(t, buckettest.Double(t), 1)
+	c.pushNew("private")
+	twin := mustPush(t, c.nodes[0].url(), "public", filepath.Join(c.dir, "private"))
+	c.operator("bucket", "backup")
+	late := c.pushNew("late")
+	c.server.Proxy.Set(buckettest.Faults{Down: true})
+	c.operator("package", "purge", string(twin.Package), string(late.Package), "--yes")
+	c.nodes[0].kill()
+	c.server.Proxy.Set(buckettest.Faults{})
+	c.nodes[0].start()
+	eventually(t, "the purges reach the bucket", func() error {
+		if len(c.list(catalog.PurgedKey)) == 0 || len(c.read(catalog.PurgedKey)) == 0 {
+			return errors.New("no purges")
+		}
+		return nil
+	})
+	c.destroy()
+	var got api.RestoreResult
+	want := []api.IncompletePackage{{ID: twin.Package, Product: "public", Version: "1.0"}}
+	if runJSON(t, 1, &got, c.restoreInto(diskDir(t))...); got.Servable != 2 || !slices.Equal(got.Purged, want) {
+		t.Errorf("restore = %+v, want 2 whole packages, and the purged %v", got, want)
+	}
 }

@@ -54,6 +54,9 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 	for _, p := range r.Incomplete {
 		log.Error("package was purged after the backup, or the bucket lost its files", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
+	for _, p := range r.Purged {
+		log.Error("package was purged after the backup, and is served again", "package", p.ID, "product", p.Product, "version", p.Version)
+	}
 	log.Info("restored; the cluster only reads the bucket until `symkeep bucket take-over`", "key", r.Object, "packages", r.Packages, "incomplete", r.Packages-r.Servable)
 	log.Warn("when the other nodes have joined, " + replaceRestoreFrom)
 	return nil

@@ -98,12 +98,13 @@ type RestoreResult struct {
 	Blobs     BlobsRestored       `json:"blobs"`
 
 	Incomplete []IncompletePackage `json:"incomplete,omitempty"` // the packages of Lacking
+	Purged     []IncompletePackage `json:"purged,omitempty"`     // other packages that were purged after the backup, and are back
 	Bucket     string              `json:"bucket,omitempty"`     // URL of the bucket that the new cluster reads
 	Object     string              `json:"object,omitempty"`     // key of the backup, if it came from the bucket
 	Skipped    []string            `json:"skipped,omitempty"`    // newer backups in the bucket, and why they are unusable
 }
 
-// An IncompletePackage is a good package of which a restore did not find all files.
+// An IncompletePackage is a package of which a restore did not find all files, or that was purged after the backup.
 type IncompletePackage struct {
 	ID      catalog.PackageID `json:"id"`
 	Product string            `json:"product"`

@@ -118,7 +118,8 @@ func (b Blob) Mark(bucket uint64, to ObjectState) ObjectMark {
 
 // Names of the objects in a bucket.
 const (
-	OwnerKey      = "owner" // has the id of the only cluster that may write and delete, and a line end
+	OwnerKey      = "owner"  // has the id of the only cluster that may write and delete, and a line end
+	PurgedKey     = "purged" // has the ids of the packages that were purged recently, one in each line
 	BlobPrefix    = "blobs/"
 	CatalogPrefix = "catalog/"
 

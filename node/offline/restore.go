@@ -106,6 +106,9 @@ func (r *restore) createNode(ctx context.Context) error {
 	if err == nil {
 		err = r.countPackages(ctx, fsm)
 	}
+	if err == nil && r.bucket != nil {
+		err = r.namePurged(ctx, fsm)
+	}
 	if err == nil {
 		err = r.beginLog(fsm)
 	}

@@ -36,8 +36,8 @@ func restoreCommand(env ops.Env) *cobra.Command {
 			"Packages, verdicts and settings are the same as in the backup. Uploads that were in progress\n" +
 			"expire. Mail that was waiting is dropped, because it may have been sent after the backup. No\n" +
 			"blob is deleted for 7 days. If the restore was interrupted, repeat the command.\n\n" +
-			"With a URL or --blobs, the exit status is 1 if good packages lack files, or if a newer backup was\n" +
-			"damaged. You can use the data directory even then.",
+			"With a URL or --blobs, the exit status is 1 if good packages lack files or were purged after the\n" +
+			"backup, or if a newer backup was damaged. You can use the data directory even then.",
 		Example: "  symkeep backup restore /backup/symkeep.bak --data-dir /var/lib/symkeep --blobs /backup/blobs\n" +
 			"  symkeep backup restore s3://symbols --data-dir /var/lib/symkeep --bucket-credentials-file keys",
 		Args: ops.Args(1, 1, "one file or URL"),
@@ -51,7 +51,7 @@ func restoreCommand(env ops.Env) *cobra.Command {
 				return err
 			}
 			err = ops.Printer{Env: env, JSON: json}.Print(r, func(w io.Writer) error { return writeRestored(w, r) })
-			if withBlobs := len(req.Blobs) > 0 || r.Object != ""; err == nil && withBlobs && (r.Servable < r.Packages || len(r.Skipped) > 0) {
+			if withBlobs := len(req.Blobs) > 0 || r.Object != ""; err == nil && withBlobs && (r.Servable < r.Packages || len(r.Skipped)+len(r.Purged) > 0) {
 				err = &ops.ExitError{Code: ops.ExitFailure}
 			}
 			return err
@@ -142,6 +142,10 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 	_, err := fmt.Fprintf(w, "%d of %d good packages have all files; %s expired, %s to validate again, %s dropped\n",
 		r.Servable, r.Packages, render.Count(int64(r.Expired), "upload"), render.Count(int64(r.Requeued), "package"), render.Count(int64(r.Notices), "mail"))
 	writeIncomplete(w, r)
+	if n := len(r.Purged); n > 0 {
+		writePackages(w, "purged", r.Purged)
+		fmt.Fprintf(w, "PURGED: the restore brings back %s that somebody purged after the backup: run `symkeep package purge` again before debuggers use the cluster\n", render.Count(n, "package"))
+	}
 	if r.Bucket != "" {
 		_, err = fmt.Fprintf(w, "the new cluster only reads %s: if the old cluster is gone, start the nodes and run `symkeep bucket take-over`\n", r.Bucket)
 	}
@@ -164,12 +168,16 @@ func writeIncomplete(w io.Writer, r api.RestoreResult) {
 		}
 	} else {
 		advice = "they were purged after the backup, or the bucket lost them; purge these packages again, or push their builds again"
-		for _, p := range r.Incomplete {
-			fmt.Fprintf(w, "  incomplete: package %s, %s\n", p.ID, render.CleanLine(p.Product+" "+p.Version))
-		}
+		writePackages(w, "incomplete", r.Incomplete)
 	}
 	if more := lack - len(r.Lacking); more > 0 {
 		fmt.Fprintf(w, "  and %d more: `symkeep package list --lost` names all of them\n", more)
 	}
 	fmt.Fprintf(w, "INCOMPLETE: files of %s are missing: %s\n", render.Count(lack, "good package"), advice)
+}
+
+func writePackages(w io.Writer, label string, packages []api.IncompletePackage) {
+	for _, p := range packages {
+		fmt.Fprintf(w, "  %s: package %s, %s\n", label, p.ID, render.CleanLine(p.Product+" "+p.Version))
+	}
 }

@@ -104,6 +104,7 @@ const (
 	Delete  Work = "delete"
 	Backup  Work = "backup of the catalog"
 	Compare Work = "comparison"
+	Purges  Work = "upload of the list of purges"
 )
 
 const (

@@ -1,5 +1,5 @@
-// Package offsite manages the bucket of a cluster. It changes the settings, raises the alarms, and runs the leader's two tasks: the
-// backup of the catalog, and the comparison of the objects with the catalog. Package replication copies the blobs.
+// Package offsite manages the bucket of a cluster. It changes the settings, raises the alarms, and runs the leader's tasks: the
+// backup of the catalog, the list of purges, and the comparison of the objects with the catalog. Package replication copies the blobs.
 package offsite
 
 import (
@@ -133,6 +133,8 @@ func (s *Service) Lead(ctx context.Context) error {
 	defer tasks.Wait()
 	tasks.Go(func() { s.repeat(ctx, backing.Backup, backupDue, s.backUp) })
 	tasks.Go(func() { s.repeat(ctx, backing.Compare, compareDue, s.compare) })
+	purges := purgeList{Service: s}
+	tasks.Go(func() { s.repeat(ctx, backing.Purges, purges.due, purges.upload) })
 	tasks.Go(func() { s.watchLost(ctx) })
 	defer s.SetAlarm(catalog.AlarmBackupOld, "")
 	for sleep.For(ctx, firstRetry) {

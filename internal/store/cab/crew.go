@@ -146,7 +146,7 @@ func (c *crew) begin() *inflateJob {
 	} else {
 		j = idleJobs.Get().(*inflateJob)
 	}
-	j.index, j.raw, j.err = c.next, nil, nil
+	j.index, j.raw = c.next, nil
 	if c.lend != nil {
 		j.raw = c.lend(j.index, c.size(j.index))
 	}
@@ -178,8 +178,6 @@ type inflateJob struct {
 	whole       []byte // a copy of the packed group, in a strict run
 	gzip        int    // its deflate bytes in the gzip answer, in a strict run
 	err         error
-
-	fast strictInflater // for whole groups. VerifyRaw does not use it, so that a second inflater checks each blob
 }
 
 // run does the work; of c it reads only what does not change.
@@ -203,8 +201,6 @@ func (j *inflateJob) run(c *crew) {
 		if j.err = j.inspect(r); j.err != nil {
 			return
 		}
-	} else if len(j.raw) == r.l.rawGroup(j.index) && j.fast.group(r.l.Container, j.raw, p, r.l.ending(j.index)) == nil {
-		return
 	}
 	j.err = r.inflate(j.raw, p, j.index)
 }

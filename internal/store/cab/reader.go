@@ -173,14 +173,14 @@ func (r *Reader) forget(c *cachedGroup) {
 }
 
 // groupRoom is the capacity of a buffer that serves for every packed group.
-const groupRoom = maxPackedGroup + strictPadding
+const groupRoom = maxPackedGroup + len(finalMarker)
 
 // packed reads a packed group into buf, or a new one if that is too small, and
 // checks it. One that takes the place of another has room for any group. The result has
-// room behind it, for a final marker or the padding of a strictInflater.
+// room behind it, for a final marker.
 func (r *Reader) packed(buf []byte, i int) ([]byte, error) {
 	from, size := r.l.packedGroup(i)
-	if room := size + strictPadding; cap(buf) < room {
+	if room := size + len(finalMarker); cap(buf) < room {
 		if buf != nil {
 			room = groupRoom
 		}

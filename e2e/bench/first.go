@@ -22,6 +22,7 @@ import (
 )
 
 const (
+	firstWork = "hit, 50 MiB raw, first time"
 	// firstFiles is how many files are asked for in turn, in each round.
 	firstFiles = 12
 	// firstTurns is how often: single answers differ by 6 %, and the target is close.
@@ -106,7 +107,7 @@ func (s *stage) firstTime(ctx context.Context, t *table) error {
 	each := func(i int) float64 { return spent[i].Seconds() * 1000 / float64(len(speeds[i])) }
 	served, unpacked, both, inflated := median(speeds[0]), median(speeds[1]), median(speeds[2]), median(speeds[3])
 	t.add(line{
-		work: "hit, 50 MiB raw, first time",
+		work: firstWork,
 		values: []value{{"symkeep", served, "MB/s"},
 			{"klauspost", inflated, fmt.Sprintf("MB/s inflated on %d processors", runtime.NumCPU())},
 			{"unpacking", unpacked, "MB/s by our own inflater on as many"},

@@ -75,18 +75,18 @@ func serve(ctx context.Context, cfg config, t *table) error {
 	for i, j := range jobs {
 		t.add(j.line(s.servers, rates[i]))
 	}
-	if strings.Contains(modulesWork, cfg.work) {
-		if err := s.firstModules(ctx, t); err != nil {
+	for _, other := range []struct {
+		work    string
+		measure func(context.Context, *table) error
+	}{{modulesWork, s.firstModules}, {besideWork, s.beside}, {firstWork, s.firstTime}} {
+		if !strings.Contains(other.work, cfg.work) {
+			continue
+		}
+		if err := other.measure(ctx, t); err != nil {
 			return err
 		}
 	}
-	if cfg.work != "" {
-		return nil
-	}
-	if err := s.beside(ctx, t); err != nil {
-		return err
-	}
-	return s.firstTime(ctx, t)
+	return nil
 }
 
 // from returns all of s, beginning with another one for each turn.
@@ -95,8 +95,10 @@ func from[T any](turn int, s []T) []T {
 	return slices.Concat(s[i:], s[:i])
 }
 
-// downloads is how many clients fetch files while the misses of others are timed.
-const downloads = 32
+const (
+	downloads  = 32 // clients that fetch files while the misses of others are timed
+	besideWork = "miss at 1,000 requests/s while 32 clients fetch 1 MiB"
+)
 
 // beside times misses while files of 1 MiB are fetched.
 func (s *stage) beside(ctx context.Context, t *table) error {
@@ -114,7 +116,7 @@ func (s *stage) beside(ctx context.Context, t *table) error {
 			took[srv.name] = append(took[srv.name], ms...)
 		}
 	}
-	l := line{work: fmt.Sprintf("miss at 1,000 requests/s while %d clients fetch 1 MiB", downloads)}
+	l := line{work: besideWork}
 	for _, name := range []string{"symkeep", "nginx"} {
 		l.values = append(l.values, value{name, median(took[name]), "ms, median"}, value{name, quantile(took[name], 0.99), "ms, p99"})
 	}

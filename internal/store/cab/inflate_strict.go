@@ -29,20 +29,32 @@ const (
 // strictPadding is how many readable bytes must follow the deflate bytes.
 const strictPadding = 16
 
-// An entry of a decoder: bits of the code (4), extra bits (4), kind (2), then from
-// bit 16 on the literal, or the length or distance that the extra bits add to.
-type entry = uint32
+// An entry of a decoder describes one symbol. From the lowest bit on, it has the bits of the code and its extra bits together (8), the
+// bits of the code alone (8), the kind (16), the mask of the extra bits (16), and the literal, length or distance that they add to (16).
+type entry uint64
 
+// Kinds of entries. A symbol that version 1 does not have is of no kind. An entry of 0 stands for a code that is too long for the table.
 const (
-	kindLiteral entry = iota << 8
+	kindLiteral entry = 1 << (16 + iota)
 	kindMatch
 	kindEnd
-	kindOther // no symbol of version 1, or a code too long for the table
-	kindMask  = kindOther
 )
 
+func newEntry(kind entry, base, extra int) entry {
+	return entry(extra) | kind | (1<<extra-1)<<32 | entry(base)<<48
+}
+
+// bits returns the size of the symbol in the stream.
+func (e entry) bits() uint { return uint(e) & 63 }
+
+// value returns the literal, length or distance of the symbol at the low end of acc.
+func (e entry) value(acc uint64) int { return int(e>>48) + int(uint16(acc>>(e>>8&63))&uint16(e>>32)) }
+
 // fastBits is the length of the longest code that one look-up decodes.
-const fastBits = 10
+const (
+	fastBits = 10
+	fastMask = 1<<fastBits - 1
+)
 
 // decoder decodes one prefix code that is complete.
 type decoder struct {
@@ -52,35 +64,25 @@ type decoder struct {
 }
 
 var literalEntries, distanceEntries, headEntries = func() (lit [numLengths]entry, dist [numDistances]entry, head [numHead]entry) {
-	for s := range lit {
-		switch {
-		case s < endOfBlock:
-			lit[s] = kindLiteral | entry(s)<<16
-		case s == endOfBlock:
-			lit[s] = kindEnd
-		default:
-			lit[s] = kindOther
-		}
+	for s := range endOfBlock {
+		lit[s] = newEntry(kindLiteral, s, 0)
 	}
+	lit[endOfBlock] = kindEnd
 	for l, c := range lengthClasses {
-		if lit[c.symbol] == kindOther {
-			lit[c.symbol] = kindMatch | entry(l+minMatch)<<16 | entry(c.extra)<<4
+		if lit[c.symbol] == 0 {
+			lit[c.symbol] = newEntry(kindMatch, l+minMatch, int(c.extra))
 		}
 	}
-	for s := range dist {
-		if s >= numDistance {
-			dist[s] = kindOther
-			continue
-		}
+	for s := range numDistance {
 		base, extra := s, 0
 		if s >= 4 {
 			extra = s/2 - 1
 			base = (2 + s&1) << extra
 		}
-		dist[s] = kindMatch | entry(base+1)<<16 | entry(extra)<<4
+		dist[s] = newEntry(kindMatch, base+1, extra)
 	}
 	for s := range head {
-		head[s] = kindLiteral | entry(s)<<16
+		head[s] = newEntry(kindLiteral, s, 0)
 	}
 	return lit, dist, head
 }()
@@ -108,13 +110,13 @@ func (d *decoder) build(what string, lens []uint8, entries []entry) error {
 		if n == 0 {
 			continue
 		}
-		e := entries[s] | entry(n)
+		e := entries[s] + entry(n)<<8 + entry(n)
 		at := bits.Reverse16(uint16(code[n])) >> (16 - n)
 		d.sorted[rank[n]] = e
 		code[n]++
 		rank[n]++
 		if n > fastBits {
-			d.fast[at&(1<<fastBits-1)] = kindOther
+			d.fast[at&fastMask] = 0
 			continue
 		}
 		for ; at < 1<<fastBits; at += 1 << n {
@@ -135,7 +137,7 @@ func (d *decoder) slow(acc uint64) entry {
 		rank += d.count[n]
 		first = (first + d.count[n]) << 1
 	}
-	return kindOther // not reached: the code is complete
+	return 0 // not reached: the code is complete
 }
 
 // bitReader reads p, bits counted from the lowest of the first byte. It reads up
@@ -168,6 +170,15 @@ func (b *bitReader) take(n uint) int {
 	return int(v)
 }
 
+// symbol takes the next symbol of a code with its extra bits, at most 28 bits.
+func (b *bitReader) symbol(d *decoder) (_ entry, value int) {
+	e := d.fast[b.acc&fastMask]
+	if e == 0 {
+		e = d.slow(b.acc)
+	}
+	return e, e.value(uint64(b.take(e.bits())))
+}
+
 // used returns how many bits were taken.
 func (b *bitReader) used() int { return b.pos*8 - int(b.held) }
 
@@ -188,7 +199,7 @@ func (z *strictInflater) block(group []byte, start, end int, p []byte, size int)
 	default:
 		return 0, fmt.Errorf("%w: block starts with the bits %03b, want one that is not final with a fixed or dynamic code", ErrCorrupt, kind)
 	}
-	if err := z.tokens(&b, group, start, end); err != nil {
+	if err := z.tokens(&b, group[:end], start); err != nil {
 		return 0, err
 	}
 	return b.syncFlush()
@@ -266,10 +277,9 @@ func (z *strictInflater) lengths(b *bitReader, nlit, total int) error {
 		if !b.refill() {
 			return errCut
 		}
-		e := z.head.fast[b.acc&(1<<fastBits-1)]
-		b.take(uint(e & 15))
-		value, run := uint8(e>>16), 1
-		switch e >> 16 {
+		_, symbol := b.symbol(&z.head)
+		value, run := uint8(symbol), 1
+		switch symbol {
 		case 16:
 			if n == 0 {
 				return fmt.Errorf("%w: code lengths start with a repetition", ErrCorrupt)
@@ -289,94 +299,4 @@ func (z *strictInflater) lengths(b *bitReader, nlit, total int) error {
 		}
 	}
 	return nil
-}
-
-// tokens decodes group[out:end] up to the end of the block.
-//
-//go:norace
-func (z *strictInflater) tokens(b *bitReader, group []byte, out, end int) error {
-	p, pos, acc, held := b.p, b.pos, b.acc, b.held // in registers: this is the inner loop
-	last := b.size + 7
-	for {
-		if pos > last {
-			return errCut
-		}
-		acc |= binary.LittleEndian.Uint64(p[pos:]) << (held & 63)
-		pos += int(63-held) >> 3
-		held |= 56
-		e := z.lit.fast[acc&(1<<fastBits-1)]
-		if e&kindMask == kindLiteral && end-out >= 4 { // four of fastBits are there
-			for range 4 {
-				group[out] = byte(e >> 16)
-				out++
-				acc >>= e & 15
-				held -= uint(e & 15)
-				if e = z.lit.fast[acc&(1<<fastBits-1)]; e&kindMask != kindLiteral {
-					break
-				}
-			}
-			continue
-		}
-		if e&15 == 0 {
-			e = z.lit.slow(acc)
-		}
-		acc >>= e & 15
-		held -= uint(e & 15)
-		if e&kindMask == kindLiteral {
-			if out >= end {
-				return errLong
-			}
-			group[out] = byte(e >> 16)
-			out++
-			continue
-		}
-		if e&kindMask != kindMatch {
-			if e&kindMask != kindEnd || out != end {
-				return fmt.Errorf("%w: block ends, or has a symbol that does not exist, %d raw bytes early", ErrCorrupt, end-out)
-			}
-			b.pos, b.acc, b.held = pos, acc, held
-			return nil
-		}
-		extra := e >> 4 & 15
-		length := int(e>>16) + int(acc&(1<<extra-1))
-		acc >>= extra
-		d := z.dist.fast[acc&(1<<fastBits-1)]
-		if d&15 == 0 {
-			d = z.dist.slow(acc)
-		}
-		acc >>= d & 15
-		held -= uint(extra + d&15)
-		extra = d >> 4 & 15
-		distance := int(d>>16) + int(acc&(1<<extra-1))
-		acc >>= extra
-		held -= uint(extra)
-		if length > end-out {
-			return errLong
-		}
-		from := out - distance
-		if d&kindMask != kindMatch || distance > maxDistance || from < 0 {
-			return fmt.Errorf("%w: match %d bytes back at %d of a group, want at most %d and within the group", ErrCorrupt, distance, out, maxDistance)
-		}
-		repeat(group, from, out, length, end)
-		out += length
-	}
-}
-
-var errLong = fmt.Errorf("%w: block holds more raw bytes than it says", ErrCorrupt)
-
-// repeat copies n bytes from from on to out; they may be among those it writes. It may
-// change what comes after them, up to end.
-//
-//go:norace
-func repeat(group []byte, from, out, n, end int) {
-	distance := out - from
-	if distance < 8 || end-out < n+8 {
-		for done := 0; done < n; { // the bytes that repeat get more each time
-			done += copy(group[out+done:out+n], group[from:out+done])
-		}
-		return
-	}
-	for i := 0; i < n; i += 8 {
-		binary.LittleEndian.PutUint64(group[out+i:], binary.LittleEndian.Uint64(group[from+i:]))
-	}
 }

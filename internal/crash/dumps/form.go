@@ -95,7 +95,7 @@ func hasLine(patterns ...lineForm) func(string) bool {
 type lineForm struct {
 	mark string
 	form func() *regexp.Regexp
-	also func(line string) bool // see withAny; may be nil
+	also func(line string) bool // see onlyIf; may be nil
 }
 
 // newForm returns the form for an expression, in which HEX stands for a hexadecimal number of up to 64 bits. It is compiled at its
@@ -107,8 +107,11 @@ func newForm(mark, expression string) lineForm {
 }
 
 // withAny adds marks of which each matching line has at least one. It saves time if the first mark is in the frames of other forms too.
-func (f lineForm) withAny(marks ...string) lineForm {
-	f.also = containsAny(marks...)
+func (f lineForm) withAny(marks ...string) lineForm { return f.onlyIf(containsAny(marks...)) }
+
+// onlyIf adds a test that each matching line passes, and that is much faster than the expression.
+func (f lineForm) onlyIf(test func(line string) bool) lineForm {
+	f.also = test
 	return f
 }
 

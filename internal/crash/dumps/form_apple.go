@@ -21,7 +21,7 @@ var _ = register(&form{
 	address:   callersReturn,
 	damaged:   regexp.MustCompile(`^\d{1,3}  +\S.*\s0x`),
 	lineBreak: newForm("0x", `(\s+|^)(?:\d{1,3} +[^\s\d]\S*(?: \pL\S*){0,3}\s+0xHEX +[^\s+]|`+
-		`Thread \d+(?: Crashed| name)?:|Thread \d+ crashed with|Binary Images:|0xHEX - +0x)`),
+		`Thread \d+(?: Crashed| name)?:|Thread \d+ crashed with|Binary Images:|0xHEX - +0x)`).onlyIf(mayBeApple),
 })
 
 var _ = register(&form{recognize: containsAny(`"imageOffset"`), document: readIPS, address: callersReturn})
@@ -31,7 +31,7 @@ type appleReader struct{ *crashText }
 var (
 	//	4   My App      	0x0000000100052d10 0x10004c000 + 27920
 	//	5   UIKit       	0x000000018cb8d418 -[UIApplication sendEvent:] + 96 (UIApplication.m:12)
-	appleFrame = newForm("0x", `(?:^|\s)(\d{1,6})\s+(\S.*?)\s+0x(HEX)(?:\s+(.*?)(?: \+ (\d{1,18})(?: [(\[].*)?)?)?$`)
+	appleFrame = newForm("0x", `(?:^|\s)(\d{1,6})\s+(\S.*?)\s+0x(HEX)(?:\s+(.*?)(?: \+ (\d{1,18})(?: [(\[].*)?)?)?$`).onlyIf(mayBeApple)
 	// appleNumber matches the padded number of a frame and the name of its image, after an unknown prefix that has a number too.
 	appleNumber = newForm("  ", `(?:^|\s)(\d{1,3})  +(\S.*)`)
 	// appleAddresses matches the last exception backtrace of older reports.
@@ -225,3 +225,13 @@ func ipsField[T any](text, name string) (value T) {
 
 // maxIPSField bounds the memory for the decoded threads. It is in bytes of JSON.
 const maxIPSField = 8 << 20
+
+// mayBeApple reports whether a line has the number of a frame, a heading, or the dash between the addresses of an image.
+func mayBeApple(line string) bool {
+	for word := range strings.FieldsSeq(line) {
+		if strings.Trim(word, "0123456789") == "" || word == "-" || word == "Thread" || word == "Binary" {
+			return true
+		}
+	}
+	return false
+}

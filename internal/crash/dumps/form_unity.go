@@ -18,7 +18,7 @@ var _ = register(&form{
 	},
 	address:   callersReturn,
 	system:    "Windows NT",
-	lineBreak: newForm(" (", `( +|^)(?:0x(?:[0-9A-F]{8}){1,2} \([^/]|ERROR: Sym|=+ END OF STACKTRACE)`),
+	lineBreak: newForm(" (", `( +|^)(?:0x(?:[0-9A-F]{8}){1,2} \([^/]|ERROR: Sym|=+ END OF STACKTRACE)`).onlyIf(mayBeUnity),
 	damaged:   regexp.MustCompile(`^0x(?:[0-9a-fA-F]*$|.* \()`),
 })
 
@@ -103,4 +103,14 @@ func (t *unityReader) context(line string) bool {
 		return false
 	}
 	return true
+}
+
+// mayBeUnity reports whether a line has a digit in front of a module without a path, or one of the messages around the frames.
+func mayBeUnity(line string) bool {
+	for before, rest, found := strings.Cut(line, " ("); found; before, rest, found = strings.Cut(rest, " (") {
+		if !strings.HasPrefix(rest, "/") && strings.TrimRight(before, "0123456789ABCDEF") != before {
+			return true
+		}
+	}
+	return strings.Contains(line, "ERROR: Sym") || strings.Contains(line, "END OF STACKTRACE")
 }

@@ -28,7 +28,7 @@ var (
 	//	01 000000ba`cfbfa900 00007ff8`2573f884     app+0x1234
 	//	0012ff70 00401234 00000001 00000002 00000003 kernel32!BaseThreadInitThunk+0xe (FPO: [Non-Fpo])
 	windbgFrame   = newForm(" ", `^(?:([0-9a-f]{2,4}) +)?(?:(?:[0-9a-f]{8}`+"`?"+`){1,2}[ :]+){2,}(?:0x([0-9a-f`+"`"+`]{1,17})$|([\pL\pN_.<>-]+)(?:!(.+)|\+0x(HEX)(?: [(\[].*)?)?$)`)
-	windbgColumns = newForm(" ", "[0-9a-f]{8}[ :]+[0-9a-f]{8}")
+	windbgColumns = newForm(" ", "[0-9a-f]{8}[ :]+[0-9a-f]{8}").onlyIf(hasNeighbouringHex)
 	// windbgOffset matches a function with its parameters, and the offset. The values of parameters may look like an offset, too.
 	windbgOffset = newForm("+0x", `^(.+)\+0x(HEX)(?: [(\[].*)?$`)
 	// windbgPerf matches a call site outside all functions that WinDbg knows. The name in front of it is only the nearest one.
@@ -127,4 +127,17 @@ func symbolOf(function string) string {
 		}
 	}
 	return string(msvc.TrimConvention([]byte(function)))
+}
+
+// hasNeighbouringHex reports whether a word that ends with a hexadecimal number of 8 digits is followed by a word that begins with one.
+func hasNeighbouringHex(line string) bool {
+	const digits, size = "0123456789abcdef", 8
+	afterHex := false
+	for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return r == ' ' || r == ':' }) {
+		if afterHex && len(word) >= size && strings.Trim(word[:size], digits) == "" {
+			return true
+		}
+		afterHex = len(word) >= size && strings.Trim(word[len(word)-size:], digits) == ""
+	}
+	return false
 }

@@ -34,7 +34,7 @@ func lineBreaks(line string) (places []int) {
 		return nil
 	}
 	for _, f := range forms {
-		if f.lineBreak.form == nil || strings.Count(line, f.lineBreak.mark) < 2 {
+		if f.lineBreak.form == nil || strings.Count(line, f.lineBreak.mark) < 2 || !f.lineBreak.mayMatch(line) {
 			continue
 		}
 		matches := f.lineBreak.form().FindAllStringSubmatchIndex(line, api.MaxCrashFrames)

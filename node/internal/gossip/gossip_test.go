@@ -151,21 +151,26 @@ func TestLeaveIsNotDeath(t *testing.T) {
 	})
 }
 
-// TestSuspect also pins the line of memberlist that tells a suspect.
+// TestSuspect also pins the line of memberlist that tells a suspect. It has only two nodes, because a third one could
+// declare B dead before A has probed it.
 func TestSuspect(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		a := start(t, gossip.Config{Self: self(clusterA, nodeA)})
+		b := start(t, gossip.Config{Self: self(clusterA, nodeB), Seeds: []string{a.Addr()}})
+		a.await(t, "B alive", is(nodeB, gossip.Alive))
+		b.stop()
+		a.await(t, "B suspect", is(nodeB, gossip.Suspect))
+		a.await(t, "B dead", is(nodeB, gossip.Dead))
+	})
+}
+
+func TestDeadNodeComesBack(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		a, b, c := trio(t)
 		addr := c.Addr()
 		c.stop()
-		suspected := false
-		a.await(t, "C suspect, then dead", func(ps []gossip.Peer) bool {
-			suspected = suspected || is(nodeC, gossip.Suspect)(ps)
-			return is(nodeC, gossip.Dead)(ps)
-		})
+		a.await(t, "C dead", is(nodeC, gossip.Dead))
 		b.await(t, "C dead", is(nodeC, gossip.Dead))
-		if !suspected {
-			t.Error("C went from alive to dead without being suspect at A")
-		}
 		for _, p := range a.Peers() {
 			if p.NodeID == nodeC && (p.Name != self(clusterA, nodeC).Name || p.LastSeen.IsZero()) {
 				t.Errorf("dead peer = %+v, want its name and when it was seen", p)

@@ -16,7 +16,7 @@ import (
 	"symkeep/e2e/rig"
 )
 
-// TestBigFile is not parallel, because its push needs all processors for minutes. Beside other tests it would exceed hangLimit.
+// TestBigFile is not parallel, because its push needs all processors for minutes.
 func TestBigFile(t *testing.T) {
 	size := int64(2<<30 + 64<<20) // above the limit of a cabinet, and of a signed offset of 32 bits
 	if os.Getenv("SYMKEEP_E2E_HUGE") != "" {

@@ -126,9 +126,8 @@ func TestSentryCLI(t *testing.T) {
 	})
 }
 
-// TestSentryBigFile checks the memory of the nodes with a file above the client's default limit.
+// TestSentryBigFile checks the memory of the nodes with a file above the client's default limit. Like TestBigFile, it runs alone.
 func TestSentryBigFile(t *testing.T) {
-	t.Parallel()
 	needNPM(t, "@sentry/cli-linux-x64/bin/sentry-cli")
 	program, err := buildVariant(rig.Variant{}) // the race detector multiplies the memory that this test limits
 	if err != nil {

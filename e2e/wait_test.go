@@ -11,7 +11,8 @@ import (
 
 // hangLimit ends every wait. It only detects a hang, and says nothing about speed: see fulltest.TooSlow for that.
 var hangLimit = func() time.Duration {
-	if long() || os.Getenv("SYMKEEP_E2E_HUGE") != "" { // single steps copy gigabytes
+	// In these runs single steps copy gigabytes, or share the processors with clusters that have the race detector.
+	if long() || os.Getenv("SYMKEEP_E2E_HUGE") != "" || ownVariant().Race {
 		return 20 * time.Minute
 	}
 	return 4 * time.Minute

@@ -84,8 +84,9 @@ func TestLeaseRenewedAhead(t *testing.T) {
 				t.Fatalf("lease over after %s of misses", time.Since(begun))
 			}
 			time.Sleep(time.Millisecond)
+			synctest.Wait() // a miss that overlaps the end of a request may start another one
 		}
-		if n := rounds.Load(); n < 18 || n > 21 {
+		if n := rounds.Load(); n != 21 {
 			t.Errorf("%d rounds in 10 s, want one each half second", n)
 		}
 		time.Sleep(leaseTime)

@@ -14,7 +14,10 @@ events=$PWD/tmp/test
 export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressions=\"$PWD/node/testdata/races.txt\""
 
 # The quick run uses the race detector only for these packages, whose goroutines share memory.
-concurrent='^symkeep/(node|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|diskcache)|testenv/memnet))(/|$)'
+concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|diskcache)|testenv/memnet))(/|$)'
+
+# The package node simulates whole clusters, which takes four times as long with the detector. So only these of its tests use it.
+clusters='^Test(ThreeNodes|SecureCluster|UpstreamsForOperators|Uploaders|ColdFiles)$'
 
 # These packages start first, so that no processor waits for one of them at the end.
 longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
@@ -36,6 +39,7 @@ group() {
 	case $1 in
 	e2e) [ "$(go env GOOS)" != linux ] || run e2e -timeout 30m -parallel 8 ./e2e ;;
 	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $(packages | grep -E "$concurrent") ;;
+	clusters) CGO_ENABLED=$race run clusters -timeout 30m -parallel 4 -race="$race" -run "$clusters" ./node ;;
 	others)
 		renice -n 5 -p $$ >/dev/null || true # so that this group ends last
 		run others -timeout 30m -parallel 4 $(packages | grep -Ev -e "$concurrent" -e '^symkeep/e2e$')
@@ -63,11 +67,11 @@ quick)
 	prepare
 	race=1
 	CGO_ENABLED=1 go build -race runtime/cgo 2>/dev/null || race=0
-	export events gotestsum race concurrent longest
+	export events gotestsum race concurrent clusters longest
 	export -f packages run group
 	# Two groups run at a time. The last one has many short packages, which keep all processors busy to the end.
 	# shellcheck disable=SC2016 # expanded by the inner shell
-	printf '%s\n' e2e concurrent others | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1
+	printf '%s\n' e2e clusters concurrent others | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1
 	summary || status=1
 	[ $race = 1 ] || echo "The tests ran without the race detector, because it needs a C compiler."
 	echo "The slow tests did not run. \`make test-full\` runs them."

@@ -36,7 +36,11 @@ func (c *client) get(path, header string, want int) (bytes int64, err error) {
 	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
 		return 0, err
 	}
-	resp, err := ask(c.conn, c.r, path, header, want)
+	return discard(ask(c.conn, c.r, path, header, want))
+}
+
+// discard reads the answer that ask has returned, and returns the size of its body.
+func discard(resp *http.Response, err error) (bytes int64, _ error) {
 	if err != nil {
 		return 0, err
 	}
@@ -74,16 +78,19 @@ func steady(ctx context.Context, addr string, paths []string, rate int, d time.D
 	var asking sync.WaitGroup
 	for k := range conns {
 		asking.Go(func() {
-			c, err := dial(addr)
+			// Each connection waits in the kernel. With Go's poller, the thread that receives an answer goes on to sleepUntil, and
+			// then no thread notices the next answer until another request is sent.
+			c, err := dialPlain(addr)
 			if err != nil {
 				errs[k] = err
 				return
 			}
-			defer c.conn.Close()
+			defer c.close()
+			r := bufio.NewReaderSize(c, 64<<10)
 			for i := k; i < total && ctx.Err() == nil; i += conns {
 				due := begun.Add(time.Duration(i) * time.Second / time.Duration(rate))
 				sleepUntil(due)
-				if _, errs[k] = c.get(paths[i%len(paths)], "", want); errs[k] != nil {
+				if _, errs[k] = discard(ask(c, r, paths[i%len(paths)], "", want)); errs[k] != nil {
 					return
 				}
 				took[i] = float64(time.Since(due).Microseconds()) / 1000

@@ -66,6 +66,9 @@ func frameChecksum(frame []byte) uint32 {
 	readByInnerLoops(frame)
 	p := frame[8:]
 	var wide uint64
+	for ; len(p) >= 32; p = p[32:] {
+		wide ^= binary.LittleEndian.Uint64(p) ^ binary.LittleEndian.Uint64(p[8:]) ^ binary.LittleEndian.Uint64(p[16:]) ^ binary.LittleEndian.Uint64(p[24:])
+	}
 	for len(p) >= 8 {
 		wide ^= binary.LittleEndian.Uint64(p)
 		p = p[8:]

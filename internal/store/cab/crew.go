@@ -197,12 +197,11 @@ func (j *inflateJob) run(c *crew) {
 	j.packed = p
 	inflating <- struct{}{} // not while the disk is waited for
 	defer func() { <-inflating }()
-	if c.strict {
-		if j.err = j.inspect(r); j.err != nil {
-			return
-		}
+	if !c.strict {
+		j.err = r.unpack(j.raw, p, j.index)
+	} else if j.err = j.inspect(r); j.err == nil {
+		j.err = r.inflate(j.raw, p, j.index)
 	}
-	j.err = r.inflate(j.raw, p, j.index)
 }
 
 // size is how many raw bytes of a group are wanted, from its start.

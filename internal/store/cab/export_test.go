@@ -28,7 +28,7 @@ func DeflateGroup(group []byte) []byte {
 
 // VerifyGroup is the check every group passes after packing.
 func VerifyGroup(framed, raw []byte) error {
-	return new(strictInflater).verify(make([]byte, len(raw)), append(framed, make([]byte, strictPadding)...)[:len(framed)], raw)
+	return new(strictInflater).verify(make([]byte, len(raw)), framed, raw)
 }
 
 // InflateGroup decodes the framed blocks of a group as VerifyRaw does.

@@ -7,8 +7,7 @@ import (
 )
 
 // group decodes a packed group into raw, which has its size. packed must hold nothing more.
-// strictPadding bytes can be read behind packed, within its capacity. Errors wrap
-// ErrCorrupt.
+// Errors wrap ErrCorrupt.
 func (z *strictInflater) group(c Container, raw, packed []byte, how ending) (err error) {
 	for start := 0; start < len(raw); start += blockSize {
 		end := min(start+blockSize, len(raw))
@@ -28,7 +27,7 @@ func (z *strictInflater) group(c Container, raw, packed []byte, how ending) (err
 }
 
 // verify decodes a framed group into out, as long as raw, and compares it with that.
-// strictPadding bytes can be read behind framed, within its capacity. Errors wrap ErrVerify.
+// Errors wrap ErrVerify.
 func (z *strictInflater) verify(out, framed, raw []byte) (err error) {
 	for start := 0; start < len(raw); start += blockSize {
 		yield()
@@ -58,7 +57,7 @@ func (z *strictInflater) cabinetBlock(raw []byte, start, end int, packed []byte,
 		return rest, nil
 	}
 	size := len(f.data) - len(finalMarker)
-	used, err := z.block(raw, start, end, f.data[:cap(f.data)], size)
+	used, err := z.block(raw, start, end, f.data[:size])
 	if err != nil {
 		return nil, fmt.Errorf("block at %d: %w", start, err)
 	}
@@ -78,7 +77,7 @@ func (z *strictInflater) gzipBlock(raw []byte, start, end int, packed []byte, la
 		copy(raw[start:end], packed[storedHead:])
 		return packed[storedHead+n:], nil
 	}
-	used, err := z.block(raw, start, end, packed[:cap(packed)], len(packed))
+	used, err := z.block(raw, start, end, packed)
 	if err != nil {
 		return nil, fmt.Errorf("block at %d: %w", start, err)
 	}

@@ -10,12 +10,13 @@ import (
 // written, and refuses all others, RFC 1951 or not: the readers of cabinets differ
 // in what they bear, and the strictest of them bears what a Writer writes. It
 // shares no code with the encoder, nor with the inflater by which VerifyRaw checks: this one reads
-// every blob when it is packed or taken in, that one before its content is judged for the first time.
+// every blob when it is packed, taken in or served, that one before its content is judged for the first time.
 //
 // It is reused, not shared; its memory is fixed.
 type strictInflater struct {
 	lit, dist, head decoder
 	lens            [numLengths + numDistances]uint8
+	in, window      blockBuffer // a block is decoded from in to window, behind a copy of the block before it
 }
 
 // Numbers of symbols of RFC 1951 section 3.2.5, those that only a fixed code has
@@ -26,11 +27,15 @@ const (
 	numHead      = 19
 )
 
-// strictPadding is how many readable bytes must follow the deflate bytes.
+// strictPadding is how many bytes a bitReader may read behind the deflate bytes.
 const strictPadding = 16
 
+// maxDeflated is more than the deflate bytes of any block, because a raw byte takes at most 15 bits.
+const maxDeflated = 2*blockSize - strictPadding
+
 // An entry of a decoder describes one symbol. From the lowest bit on, it has the bits of the code and its extra bits together (8), the
-// bits of the code alone (8), the kind (16), the mask of the extra bits (16), and the literal, length or distance that they add to (16).
+// bits of the code alone (8), the kind (8), the bits of the code if it is a literal (8), the mask of the extra bits (16), and the literal,
+// length or distance that they add to (16).
 type entry uint64
 
 // Kinds of entries. A symbol that version 1 does not have is of no kind. An entry of 0 stands for a code that is too long for the table.
@@ -44,21 +49,32 @@ func newEntry(kind entry, base, extra int) entry {
 	return entry(extra) | kind | (1<<extra-1)<<32 | entry(base)<<48
 }
 
+// withCode returns the entry of the symbol for a code of n bits.
+func (e entry) withCode(n entry) entry { return e + n + n<<8 + n*entry(e.literals())<<24 }
+
+// literals returns 1 for a literal, and 0 for other symbols.
+func (e entry) literals() int { return int(e / kindLiteral & 1) }
+
 // bits returns the size of the symbol in the stream.
 func (e entry) bits() uint { return uint(e) & 63 }
 
 // value returns the literal, length or distance of the symbol at the low end of acc.
 func (e entry) value(acc uint64) int { return int(e>>48) + int(uint16(acc>>(e>>8&63))&uint16(e>>32)) }
 
-// fastBits is the length of the longest code that one look-up decodes.
+// The longest code that one look-up decodes, in bits. Together, the tables leave room for the window in the first cache of a processor.
 const (
-	fastBits = 10
-	fastMask = 1<<fastBits - 1
+	literalBits  = 11
+	distanceBits = 8
+	headBits     = 7
+
+	literalMask  = 1<<literalBits - 1
+	distanceMask = 1<<distanceBits - 1
 )
 
 // decoder decodes one prefix code that is complete.
 type decoder struct {
-	fast   [1 << fastBits]entry
+	fast   [1 << literalBits]entry
+	mask   uint64            // of the bits that index fast
 	sorted [numLengths]entry // in the order of the codes
 	count  [codeLimit + 1]int
 }
@@ -89,7 +105,7 @@ var literalEntries, distanceEntries, headEntries = func() (lit [numLengths]entry
 
 // build makes d decode the canonical code of these lengths (RFC 1951 section
 // 3.2.2). A code that is not complete is an error: so is one of a single symbol.
-func (d *decoder) build(what string, lens []uint8, entries []entry) error {
+func (d *decoder) build(what string, lens []uint8, entries []entry, fastBits int) error {
 	clear(d.count[:])
 	space := 0
 	for _, n := range lens {
@@ -101,29 +117,32 @@ func (d *decoder) build(what string, lens []uint8, entries []entry) error {
 	if space != 1<<codeLimit {
 		return fmt.Errorf("%w: %s code fills %d of %d, want a complete one", ErrCorrupt, what, space, 1<<codeLimit)
 	}
-	var code, rank [codeLimit + 2]int // of the next symbol of each length
+	var rank [codeLimit + 2]int // of the next symbol of each length
 	for n := 1; n <= codeLimit; n++ {
-		code[n+1] = (code[n] + d.count[n]) << 1
 		rank[n+1] = rank[n] + d.count[n]
 	}
 	for s, n := range lens {
-		if n == 0 {
-			continue
-		}
-		e := entries[s] + entry(n)<<8 + entry(n)
-		at := bits.Reverse16(uint16(code[n])) >> (16 - n)
-		d.sorted[rank[n]] = e
-		code[n]++
-		rank[n]++
-		if n > fastBits {
-			d.fast[at&fastMask] = 0
-			continue
-		}
-		for ; at < 1<<fastBits; at += 1 << n {
-			d.fast[at] = e
+		if n > 0 {
+			d.sorted[rank[n]] = entries[s].withCode(entry(n))
+			rank[n]++
 		}
 	}
+	d.fill(fastBits)
 	return nil
+}
+
+// fill makes the table of the codes of up to fastBits bits. It doubles the table for each length, which repeats the shorter codes.
+func (d *decoder) fill(fastBits int) {
+	d.fast[0], d.mask = 0, 1<<fastBits-1
+	code, rest := uint16(0), d.sorted[:] // the code is at the high end
+	for n := 1; n <= fastBits; n++ {
+		copy(d.fast[1<<(n-1):], d.fast[:1<<(n-1)])
+		for _, e := range rest[:d.count[n]] {
+			d.fast[bits.Reverse16(code)] = e
+			code += 1 << (16 - n)
+		}
+		rest = rest[d.count[n]:]
+	}
 }
 
 // slow decodes the code at the low end of acc, of any length.
@@ -172,7 +191,7 @@ func (b *bitReader) take(n uint) int {
 
 // symbol takes the next symbol of a code with its extra bits, at most 28 bits.
 func (b *bitReader) symbol(d *decoder) (_ entry, value int) {
-	e := d.fast[b.acc&fastMask]
+	e := d.fast[b.acc&d.mask]
 	if e == 0 {
 		e = d.slow(b.acc)
 	}
@@ -184,10 +203,10 @@ func (b *bitReader) used() int { return b.pos*8 - int(b.held) }
 
 // block decodes group[start:end], with the bytes before as history, from the front
 // of p: one deflate block of type 1 or 2 that is not final, and an empty stored block
-// that ends at a byte boundary. size bytes of p count, strictPadding more are there.
-// It returns how many were read. Errors wrap ErrCorrupt.
-func (z *strictInflater) block(group []byte, start, end int, p []byte, size int) (int, error) {
-	b := bitReader{p: p, size: size}
+// that ends at a byte boundary. It returns how many bytes were read. Errors wrap ErrCorrupt.
+func (z *strictInflater) block(group []byte, start, end int, p []byte) (int, error) {
+	b := bitReader{p: z.in[:], size: copy(z.in[:maxDeflated], p)}
+	clear(z.in[b.size:][:strictPadding]) // so that an error does not depend on earlier blocks
 	b.refill()
 	switch kind := b.take(3); kind {
 	case 1 << 1:
@@ -199,9 +218,11 @@ func (z *strictInflater) block(group []byte, start, end int, p []byte, size int)
 	default:
 		return 0, fmt.Errorf("%w: block starts with the bits %03b, want one that is not final with a fixed or dynamic code", ErrCorrupt, kind)
 	}
-	if err := z.tokens(&b, group[:end], start); err != nil {
+	history := copy(z.window[:], group[max(start-blockSize, 0):start])
+	if err := z.tokens(&b, history, history+end-start); err != nil {
 		return 0, err
 	}
+	copy(group[start:end], z.window[history:])
 	return b.syncFlush()
 }
 
@@ -235,7 +256,7 @@ func (z *strictInflater) fixed() {
 	for s := range five {
 		five[s] = 5
 	}
-	if z.lit.build("literal", lens, literalEntries[:]) != nil || z.dist.build("distance", five, distanceEntries[:]) != nil {
+	if z.lit.build("literal", lens, literalEntries[:], literalBits) != nil || z.dist.build("distance", five, distanceEntries[:], distanceBits) != nil {
 		panic("cab: the fixed codes are not complete")
 	}
 }
@@ -253,7 +274,7 @@ func (z *strictInflater) dynamic(b *bitReader) error {
 		}
 		head[s] = uint8(b.take(3))
 	}
-	if err := z.head.build("code length", head[:], headEntries[:]); err != nil {
+	if err := z.head.build("code length", head[:], headEntries[:], headBits); err != nil {
 		return err
 	}
 	if err := z.lengths(b, nlit, nlit+ndist); err != nil {
@@ -262,10 +283,10 @@ func (z *strictInflater) dynamic(b *bitReader) error {
 	if z.lens[endOfBlock] == 0 {
 		return fmt.Errorf("%w: block without a code for its end", ErrCorrupt)
 	}
-	if err := z.lit.build("literal", z.lens[:nlit], literalEntries[:]); err != nil {
+	if err := z.lit.build("literal", z.lens[:nlit], literalEntries[:], literalBits); err != nil {
 		return err
 	}
-	return z.dist.build("distance", z.lens[nlit:nlit+ndist], distanceEntries[:])
+	return z.dist.build("distance", z.lens[nlit:nlit+ndist], distanceEntries[:], distanceBits)
 }
 
 var errCut = fmt.Errorf("%w: deflate bytes end within a block", ErrCorrupt)

@@ -7,86 +7,113 @@ import (
 
 var errLong = fmt.Errorf("%w: block holds more raw bytes than it says", ErrCorrupt)
 
-// tokens decodes group[out:] up to the end of the block. It handles only the tokens at which commonTokens stops.
-func (z *strictInflater) tokens(b *bitReader, group []byte, out int) error {
+// tokens decodes a block into z.window[out:end]. It handles only the tokens at which commonTokens stops.
+func (z *strictInflater) tokens(b *bitReader, out, end int) error {
 	for {
-		out = z.commonTokens(b, group, out)
+		out = z.commonTokens(b, out, end-literalsInTurn)
 		if !b.refill() {
 			return errCut
 		}
 		switch e, value := b.symbol(&z.lit); {
-		case e&kindEnd != 0 && out == len(group):
+		case e&kindEnd != 0 && out == end:
 			return nil
 		case e&(kindLiteral|kindMatch) == 0:
-			return fmt.Errorf("%w: block ends, or has a symbol that does not exist, %d raw bytes early", ErrCorrupt, len(group)-out)
-		case out == len(group) || e&kindMatch != 0 && value > len(group)-out:
+			return fmt.Errorf("%w: block ends, or has a symbol that does not exist, %d raw bytes early", ErrCorrupt, end-out)
+		case out == end || e&kindMatch != 0 && value > end-out:
 			return errLong
 		case e&kindLiteral != 0:
-			group[out] = byte(value)
+			z.window[out] = byte(value)
 			out++
 		default:
 			d, distance := b.symbol(&z.dist)
 			if d&kindMatch == 0 || distance > maxDistance || distance > out {
-				return fmt.Errorf("%w: match %d bytes back at %d of a group, want at most %d and within the group", ErrCorrupt, distance, out, maxDistance)
+				return fmt.Errorf("%w: match %d bytes back, want at most %d here", ErrCorrupt, distance, min(out, maxDistance))
 			}
-			for from, end := out-distance, out+value; out < end; { // the bytes that repeat get more each time
-				out += copy(group[out:end], group[from:out])
+			for from, to := out-distance, out+value; out < to; { // the bytes that repeat get more each time
+				out += copy(z.window[out:to], z.window[from:out])
 			}
 		}
 	}
 }
 
-// copyStep is how many bytes of a match commonTokens copies at a time. So it may change as many bytes behind the match.
-const copyStep = 16
+const (
+	// copyStep is how many bytes of a match commonTokens copies at a time. So it may change as many bytes behind the match.
+	copyStep = 16
+	// literalsInTurn is the most literals that one turn of commonTokens decodes.
+	literalsInTurn = 3
+)
 
-// commonTokens decodes tokens into group[out:], and returns the new out. It stops in front of a token that is invalid, has a long code,
-// repeats the last few bytes, or is near the end. It calls no function, so that its variables stay in registers.
+// A repetition fills a word with the last few bytes, for a match that is closer than a word.
+type repetition struct {
+	mask, factor uint64
+	step         int // the bytes of the word that are whole repetitions
+}
+
+// repetitions has one for each distance from 1 to 7.
+var repetitions = func() (all [8]repetition) {
+	for distance := 1; distance < len(all); distance++ {
+		all[distance] = repetition{mask: 1<<(8*distance) - 1, step: 8 - 8%distance}
+		for at := 0; at < 8; at += distance {
+			all[distance].factor |= 1 << (8 * at)
+		}
+	}
+	return all
+}()
+
+// A blockBuffer has room for two blocks. Its indexes have 16 bits, so they need no bounds check.
+type blockBuffer [2*blockSize + copyStep]byte
+
+// at returns the bytes from i on.
+func (p *blockBuffer) at(i int) *[copyStep]byte {
+	return (*[copyStep]byte)(p[int(uint16(i)) : int(uint16(i))+copyStep])
+}
+
+// commonTokens decodes tokens into z.window[out:], and returns the new out. It stops in front of a token that is invalid, has a long code,
+// or ends behind last. All its calls are inlined, so that its variables stay in registers. Only the low 6 bits of held count.
 //
 //go:norace
-func (z *strictInflater) commonTokens(b *bitReader, group []byte, out int) int {
+func (z *strictInflater) commonTokens(b *bitReader, out, last int) int {
 	if !b.refill() {
 		return out
 	}
-	p, pos, acc, held := b.p[:b.size+strictPadding-1:b.size+strictPadding-1], b.pos, b.acc, b.held
-	group = group[:len(group):len(group)]
-	for e := z.lit.fast[acc&fastMask]; pos+8 <= len(p) && out+copyStep <= len(group); {
-		acc |= binary.LittleEndian.Uint64(p[pos:pos+8:pos+8]) << (held & 63)
-		pos += int(63-held) >> 3
+	pos, acc, held := b.pos, b.acc, b.held
+	for e := z.lit.fast[acc&literalMask]; pos <= b.size+7 && out <= last; {
+		acc |= binary.LittleEndian.Uint64(z.in.at(pos)[:]) << (held & 63)
+		pos += int(^held & 63 >> 3)
 		held |= 56
-		if e&kindLiteral != 0 {
-			to := (*[4]byte)(group[out : out+4 : out+4])
-			to[0], acc, held, out = byte(e>>48), acc>>e.bits(), held-e.bits(), out+1
-			if e = z.lit.fast[acc&fastMask]; e&kindLiteral == 0 {
-				continue
-			}
-			to[1], acc, held, out = byte(e>>48), acc>>e.bits(), held-e.bits(), out+1
-			if e = z.lit.fast[acc&fastMask]; e&kindLiteral == 0 {
-				continue
-			}
-			to[2], acc, held, out = byte(e>>48), acc>>e.bits(), held-e.bits(), out+1
-			if e = z.lit.fast[acc&fastMask]; e&kindLiteral == 0 {
-				continue
-			}
-			to[3], acc, held, out = byte(e>>48), acc>>e.bits(), held-e.bits(), out+1
-			e = z.lit.fast[acc&fastMask]
+
+		// A processor cannot predict whether a literal comes first. So this line has no branch, and takes nothing if e is no literal.
+		z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e>>24&63), held-uint(e>>24), out+e.literals()
+		if e = z.lit.fast[acc&literalMask]; e&kindLiteral != 0 {
+			z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>e.bits(), held-uint(e), out+1
+			e = z.lit.fast[acc&literalMask]
+			z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e>>24&63), held-uint(e>>24), out+e.literals()
+			e = z.lit.fast[acc&literalMask]
 			continue
 		}
 		rest := acc >> e.bits()
-		d := z.dist.fast[rest&fastMask]
+		d := z.dist.fast[rest&distanceMask]
 		end, distance := out+e.value(acc), d.value(rest)
-		if e&d&kindMatch == 0 || distance < 8 || distance > maxDistance || distance > out || end+copyStep > len(group) {
+		if e&d&kindMatch == 0 || distance > maxDistance || distance > out || end > last {
 			break
 		}
-		acc, held = rest>>d.bits(), held-e.bits()-d.bits()
-		e = z.lit.fast[acc&fastMask] // before the copy, whose branches are hard to predict
-		for ; out < end; out += copyStep {
-			at := out - distance
-			to, from := (*[copyStep]byte)(group[out:out+copyStep:out+copyStep]), (*[copyStep]byte)(group[at:at+copyStep:at+copyStep])
-			binary.LittleEndian.PutUint64(to[:], binary.LittleEndian.Uint64(from[:]))
-			binary.LittleEndian.PutUint64(to[8:], binary.LittleEndian.Uint64(from[8:]))
+		acc, held = rest>>d.bits(), held-uint(e+d)
+		e = z.lit.fast[acc&literalMask] // before the copy, whose branches are hard to predict
+		if distance < len(repetitions) {
+			r := &repetitions[distance&7]
+			word := (binary.LittleEndian.Uint64(z.window.at(out - distance)[:]) & r.mask) * r.factor
+			for ; out < end; out += r.step {
+				binary.LittleEndian.PutUint64(z.window.at(out)[:], word)
+			}
+		} else {
+			for ; out < end; out += copyStep {
+				to, from := z.window.at(out), z.window.at(out-distance)
+				binary.LittleEndian.PutUint64(to[:], binary.LittleEndian.Uint64(from[:]))
+				binary.LittleEndian.PutUint64(to[8:], binary.LittleEndian.Uint64(from[8:]))
+			}
 		}
 		out = end
 	}
-	b.pos, b.acc, b.held = pos, acc, held
+	b.pos, b.acc, b.held = pos, acc, held&63
 	return out
 }

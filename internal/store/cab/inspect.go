@@ -155,7 +155,7 @@ type inspectBuffer struct {
 }
 
 var inspectBuffers = sync.Pool{New: func() any {
-	return &inspectBuffer{packed: make([]byte, maxPackedGroup+strictPadding)}
+	return &inspectBuffer{packed: make([]byte, groupRoom)}
 }}
 
 // group checks the next group.

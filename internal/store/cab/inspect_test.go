@@ -298,7 +298,7 @@ func TestInspectorRefusesForeignMembers(t *testing.T) {
 }
 
 // FuzzInspectorGZ feeds anything as the only group of a gz container. What the Inspector
-// takes, the inflater that serves it takes too, to the same bytes.
+// takes, the inflater of VerifyRaw takes too, to the same bytes.
 func FuzzInspectorGZ(f *testing.F) {
 	for _, data := range [][]byte{{1}, records(3000, 1), make([]byte, cab.BlockSize+1), random(cab.BlockSize+9, 1)} {
 		p, info := pack(f, containers[1], cab.Options{}, data, len(data))
@@ -320,7 +320,7 @@ func FuzzInspectorGZ(f *testing.F) {
 }
 
 // FuzzInspector puts anything behind a head whose checksums match it. Whatever the
-// Inspector takes, the strictest reader and the inflater that serves it take too, and
+// Inspector takes, the strictest reader and the inflater of VerifyRaw take too, and
 // all of them to the same bytes.
 func FuzzInspector(f *testing.F) {
 	for _, data := range [][]byte{{1}, records(3000, 1), make([]byte, cab.BlockSize+1), random(cab.BlockSize+9, 1), noMatch(700)} {

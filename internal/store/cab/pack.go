@@ -2,7 +2,6 @@ package cab
 
 import (
 	"hash/crc32"
-	"slices"
 	"sync"
 )
 
@@ -31,7 +30,6 @@ func (j *packJob) run(slots chan struct{}, c Container, trust bool) {
 	encoders.Put(e)
 
 	if !trust {
-		j.packed = slices.Grow(j.packed, strictPadding)
 		b := inspectBuffers.Get().(*inspectBuffer)
 		j.err = b.z.verify(b.raw[:len(j.raw)], j.packed, j.raw)
 		inspectBuffers.Put(b)

@@ -226,6 +226,20 @@ func (r *Reader) deflated(p []byte, i int, end ending) ([]byte, error) {
 	return p, nil
 }
 
+var strictInflaters = sync.Pool{New: func() any { return new(strictInflater) }}
+
+// unpack gives the result of inflate. It is faster for a whole group that a Writer has packed.
+func (r *Reader) unpack(dst, p []byte, i int) error {
+	if len(dst) == r.l.rawGroup(i) {
+		z := strictInflaters.Get().(*strictInflater)
+		defer strictInflaters.Put(z)
+		if z.group(r.l.Container, dst, p, r.l.ending(i)) == nil {
+			return nil
+		}
+	}
+	return r.inflate(dst, p, i)
+}
+
 // inflate fills dst with the first raw bytes of the packed group p, which it spoils.
 // Those of a whole group have to be all there are. It takes whatever RFC 1951 allows,
 // and shares no code with an Inspector.
@@ -260,7 +274,7 @@ func (r *Reader) ReadGroup(buf []byte, i int) ([]byte, error) {
 	if cap(buf) < size {
 		buf = make([]byte, size)
 	}
-	if err := r.inflate(buf[:size], p, i); err != nil {
+	if err := r.unpack(buf[:size], p, i); err != nil {
 		return nil, err
 	}
 	return buf[:size], nil

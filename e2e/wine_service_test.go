@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -129,8 +128,7 @@ func (s *wineService) purgeDuringDownload(t *testing.T) {
 func (s *wineService) killDuringPush(t *testing.T) {
 	makeELF(t, s.dir, "cut", 32<<20)
 	pid := s.pid(t)
-	cut := exec.CommandContext(t.Context(), "wine", "setup.exe", "push", "cut", "--product", "cut", "--version", "1")
-	cut.Dir, cut.Env = s.dir, s.env
+	cut := s.command(t.Context(), "wine", "setup.exe", "push", "cut", "--product", "cut", "--version", "1")
 	if err := cut.Start(); err != nil {
 		t.Fatal(err)
 	}

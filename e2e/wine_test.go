@@ -160,6 +160,14 @@ func (w *wine) run(t *testing.T, script string, code int, texts ...string) strin
 	return out
 }
 
+// command returns a command that runs without random addresses. Debian's Wine has no preloader, so a random heap sometimes covers
+// the address of the shared user data. Wine then exits with status 1.
+func (w *wine) command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "setarch", append([]string{"--addr-no-randomize"}, args...)...)
+	cmd.Dir, cmd.Env = w.dir, w.env
+	return cmd
+}
+
 // exec runs a program of Linux. The output goes to a file, because the services that Wine starts would keep a pipe open.
 func (w *wine) exec(t *testing.T, args ...string) (code int, output string) {
 	t.Helper()
@@ -170,8 +178,8 @@ func (w *wine) exec(t *testing.T, args ...string) (code int, output string) {
 	defer out.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = w.dir, w.env, out, out
+	cmd := w.command(ctx, args...)
+	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func (g *guests) add(conn net.Conn, who guest) {
 func closed(conn net.Conn) bool {
 	c, ok := conn.(syscall.Conn)
 	if !ok {
-		return true // only tests have others
+		return false // only tests have others, and dismiss has to find those, too
 	}
 	raw, err := c.SyscallConn()
 	return err != nil || raw.Control(func(uintptr) {}) != nil

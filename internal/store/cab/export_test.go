@@ -56,24 +56,24 @@ func NewInspectorLimits(r io.ReaderAt, want Info, cabRaw, cabFile int64) *Inspec
 
 // InspectGroup decodes the framed blocks of one group as an Inspector does.
 func InspectGroup(framed []byte, raw int) ([]byte, error) {
-	b := inspectBuffers.Get().(*inspectBuffer)
-	defer inspectBuffers.Put(b)
+	z := strictInflaters.Get().(*strictInflater)
+	defer strictInflaters.Put(z)
 	if len(framed) > maxPackedGroup || raw > GroupSize {
 		return nil, ErrCorrupt
 	}
 	out := make([]byte, raw)
-	return out, b.z.group(Cab, out, b.packed[:copy(b.packed, framed)], open)
+	return out, z.group(Cab, out, framed, open)
 }
 
 // InspectGZGroup is InspectGroup for the deflate form of the only group of a file.
 func InspectGZGroup(deflated []byte, raw int) ([]byte, error) {
-	b := inspectBuffers.Get().(*inspectBuffer)
-	defer inspectBuffers.Put(b)
+	z := strictInflaters.Get().(*strictInflater)
+	defer strictInflaters.Put(z)
 	if len(deflated) > maxPackedGroup || raw > GroupSize {
 		return nil, ErrCorrupt
 	}
 	out := make([]byte, raw)
-	return out, b.z.group(GZ, out, b.packed[:copy(b.packed, deflated)], final)
+	return out, z.group(GZ, out, deflated, final)
 }
 
 // GZOf makes a gz container of raw bytes out of the deflate forms of its groups, with an

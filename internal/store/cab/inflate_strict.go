@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
+	"sync"
 )
 
 // strictInflater decodes the deflate bytes that a Writer of version 1 can have
@@ -18,6 +19,8 @@ type strictInflater struct {
 	lens            [numLengths + numDistances]uint8
 	in, window      blockBuffer // a block is decoded from in to window, behind a copy of the block before it
 }
+
+var strictInflaters = sync.Pool{New: func() any { return new(strictInflater) }}
 
 // Numbers of symbols of RFC 1951 section 3.2.5, those that only a fixed code has
 // included.
@@ -58,10 +61,13 @@ func (e entry) literals() int { return int(e / kindLiteral & 1) }
 // bits returns the size of the symbol in the stream.
 func (e entry) bits() uint { return uint(e) & 63 }
 
+// skip returns the size of a literal in the stream, and 0 for other symbols. Only its lowest 6 bits are valid.
+func (e entry) skip() uint { return uint(e >> 24) }
+
 // value returns the literal, length or distance of the symbol at the low end of acc.
 func (e entry) value(acc uint64) int { return int(e>>48) + int(uint16(acc>>(e>>8&63))&uint16(e>>32)) }
 
-// The longest code that one look-up decodes, in bits. Together, the tables leave room for the window in the first cache of a processor.
+// The longest code that one look-up decodes, in bits. The tables fit into the first cache of a processor.
 const (
 	literalBits  = 11
 	distanceBits = 8

@@ -83,11 +83,11 @@ func (z *strictInflater) commonTokens(b *bitReader, out, last int) int {
 		held |= 56
 
 		// A processor cannot predict whether a literal comes first. So this line has no branch, and takes nothing if e is no literal.
-		z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e>>24&63), held-uint(e>>24), out+e.literals()
+		z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e.skip()&63), held-e.skip(), out+e.literals()
 		if e = z.lit.fast[acc&literalMask]; e&kindLiteral != 0 {
 			z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>e.bits(), held-uint(e), out+1
 			e = z.lit.fast[acc&literalMask]
-			z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e>>24&63), held-uint(e>>24), out+e.literals()
+			z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e.skip()&63), held-e.skip(), out+e.literals()
 			e = z.lit.fast[acc&literalMask]
 			continue
 		}

@@ -151,7 +151,6 @@ func (i *Inspector) Close() (Info, error) {
 type inspectBuffer struct {
 	packed []byte
 	raw    [GroupSize]byte
-	z      strictInflater
 }
 
 var inspectBuffers = sync.Pool{New: func() any {
@@ -167,7 +166,9 @@ func (i *Inspector) group(b *inspectBuffer) error {
 	}
 	i.body.Write(packed)
 	raw := b.raw[:rd.l.rawGroup(i.next)]
-	if err := b.z.group(rd.l.Container, raw, packed, rd.l.ending(i.next)); err != nil {
+	z := strictInflaters.Get().(*strictInflater)
+	defer strictInflaters.Put(z)
+	if err := z.group(rd.l.Container, raw, packed, rd.l.ending(i.next)); err != nil {
 		return err
 	}
 	i.gzip += int64(rd.gzipLen(i.next, packed))

@@ -30,8 +30,9 @@ func (j *packJob) run(slots chan struct{}, c Container, trust bool) {
 	encoders.Put(e)
 
 	if !trust {
-		b := inspectBuffers.Get().(*inspectBuffer)
-		j.err = b.z.verify(b.raw[:len(j.raw)], j.packed, j.raw)
+		b, z := inspectBuffers.Get().(*inspectBuffer), strictInflaters.Get().(*strictInflater)
+		j.err = z.verify(b.raw[:len(j.raw)], j.packed, j.raw)
+		strictInflaters.Put(z)
 		inspectBuffers.Put(b)
 		if j.err != nil {
 			return

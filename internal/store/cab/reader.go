@@ -226,8 +226,6 @@ func (r *Reader) deflated(p []byte, i int, end ending) ([]byte, error) {
 	return p, nil
 }
 
-var strictInflaters = sync.Pool{New: func() any { return new(strictInflater) }}
-
 // unpack gives the result of inflate. It is faster for a whole group that a Writer has packed.
 func (r *Reader) unpack(dst, p []byte, i int) error {
 	if len(dst) == r.l.rawGroup(i) {

@@ -78,8 +78,7 @@ func steady(ctx context.Context, addr string, paths []string, rate int, d time.D
 	var asking sync.WaitGroup
 	for k := range conns {
 		asking.Go(func() {
-			// Each connection waits in the kernel. With Go's poller, the thread that receives an answer goes on to sleepUntil, and
-			// then no thread notices the next answer until another request is sent.
+			// Go's poller would notice some answers a millisecond late, so each connection uses blocking reads.
 			c, err := dialPlain(addr)
 			if err != nil {
 				errs[k] = err

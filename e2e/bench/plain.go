@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A plainClient takes large answers at next to no cost. Developers sit at other machines; here, what
+// A plainClient notices answers at once, and takes large ones at next to no cost. Developers sit at other machines; here, what
 // the client needs of the processors is what the server lacks. So the kernel drops the bytes and
 // copies them nowhere, as for iperf3 --skip-rx-copy, and wakes the client once per wakeEvery. The runtime
 // does not hear of its reads: it else wakes up every 0.1 ms to see what has become of them.

@@ -168,7 +168,8 @@ func (p *Program) crash(ctx context.Context, dir string, tools Tools, number int
 		if env, err = tools.Wine.environment(ctx); err != nil {
 			return err
 		}
-		c.Dump, args = fmt.Sprintf("%02d.dmp", number), []string{"wine", "app.exe"}
+		// With random addresses, Debian's Wine sometimes fails to start.
+		c.Dump, args = fmt.Sprintf("%02d.dmp", number), []string{"setarch", "--addr-no-randomize", "wine", "app.exe"}
 	}
 	for _, t := range threads {
 		args = append(args, t.argument)

@@ -76,14 +76,13 @@ func nameAttributes(name string) uint16 {
 	return attrArchive
 }
 
-// parseHead reads the head of a cabinet of size bytes and returns it. The file
+// parseHead reads the head of a cabinet of size bytes that starts with fixed, and returns it. The file
 // is ours if building a head from what was parsed gives the same bytes; that
 // compares every field and both checksums.
-func (l *layout) parseHead(r io.ReaderAt, size int64) ([]byte, error) {
+func (l *layout) parseHead(r io.ReaderAt, fixed []byte, size int64) ([]byte, error) {
 	le := binary.LittleEndian
-	var fixed [cfHeader]byte
-	if err := readFull(r, fixed[:], 0); err != nil {
-		return nil, fmt.Errorf("cabinet header: %w", err)
+	if len(fixed) < cfHeader {
+		return nil, fmt.Errorf("%w: cabinet of %d bytes ends in its header", ErrCorrupt, size)
 	}
 	reserve := int(le.Uint16(fixed[36:]))
 	if le.Uint16(fixed[30:])&flagReserve == 0 || reserve > maxReserve || reserve < recordSize(1) {

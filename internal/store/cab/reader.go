@@ -39,19 +39,20 @@ type cachedGroup struct {
 // ErrCorrupt, or are those of r. Memory is bounded by four times the bytes around the
 // groups, of which there are 12 per MiB of raw size.
 func Open(r io.ReaderAt, size int64) (*Reader, error) {
-	var magic [4]byte
-	if size < int64(len(magic)) {
+	if size < 4 {
 		return nil, fmt.Errorf("open: %w: %d bytes", ErrFormat, size)
 	}
-	if err := readFull(r, magic[:], 0); err != nil {
+	start := make([]byte, min(size, cfHeader))
+	if err := readFull(r, start, 0); err != nil {
 		return nil, fmt.Errorf("open: %w", err)
 	}
+	magic := [4]byte(start)
 	rd := &Reader{room: defaultCache}
 	rd.src.Store(&r)
 	var err error
 	switch {
 	case string(magic[:]) == "MSCF":
-		rd.head, err = rd.l.parseHead(r, size)
+		rd.head, err = rd.l.parseHead(r, start, size)
 	case [4]byte(gzHeader[:4]) == magic:
 		err = rd.l.parseTail(r, size)
 	default:

@@ -60,9 +60,9 @@ func (s *groupStream) fill() error {
 				*s.buf = slices.Grow((*s.buf)[:0], groupRoom)
 			}
 			s.cur, s.err = s.load(*s.buf, s.next)
-			s.next++
-		case s.suffix != nil:
-			s.cur, s.suffix = s.suffix, nil
+			if s.next++; s.next == s.groups && s.err == nil {
+				s.cur = append(s.cur, s.suffix...) // so that the suffix needs no packet of its own
+			}
 		default:
 			s.err = io.EOF
 		}

@@ -2,11 +2,6 @@ package validate
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"io"
-	"os"
-	"sync"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
@@ -49,28 +44,6 @@ type rememberedFinding struct {
 	Finding catalog.Finding
 	Off     int64
 }
-
-// checksVersion stands for the checks of this build: the SHA-256 of the program. Any
-// change of the code may change a finding, and no number that people raise by hand
-// would be raised each time.
-var checksVersion = sync.OnceValues(func() (string, error) {
-	f, err := os.Open("/proc/self/exe") // leads to the running program even if an upgrade has replaced its file
-	if err != nil {
-		path, err := os.Executable()
-		if err != nil {
-			return "", err
-		}
-		if f, err = os.Open(path); err != nil {
-			return "", err
-		}
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", err
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
-})
 
 // check is checkFile, or what m remembers of it.
 func check(ctx context.Context, f File, m Memory) (*subject, error) {

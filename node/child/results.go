@@ -1,7 +1,6 @@
 package child
 
 import (
-	"os"
 	"sync"
 
 	"symkeep/internal/validate"
@@ -38,19 +37,4 @@ func (m *resultMemory) Keep(f validate.File, entry []byte) {
 		m.bytes += len(entry)
 		m.results = append(m.results, Result{f.No, entry})
 	}
-}
-
-// programReplaced reports whether the file of the running program was replaced or removed, for example by an upgrade.
-// Results are stored under the checksum of that file, so the results of this version would count as results of the new one.
-func programReplaced() bool {
-	running, err := os.Stat(runningProgram)
-	if err != nil { // not on Linux
-		return false
-	}
-	path, err := os.Executable()
-	if err != nil {
-		return true
-	}
-	file, err := os.Stat(path)
-	return err != nil || !os.SameFile(running, file)
 }

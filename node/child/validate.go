@@ -110,11 +110,9 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 			return last, err
 		}
 	}
-	if !programReplaced() {
-		for i := range memory.results {
-			if err := a.write(answerLine{Result: &memory.results[i]}); err != nil {
-				return last, err
-			}
+	for i := range memory.results {
+		if err := a.write(answerLine{Result: &memory.results[i]}); err != nil {
+			return last, err
 		}
 	}
 	return lastAnswer{Findings: report.Findings, Needs: report.Needs}, nil

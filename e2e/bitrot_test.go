@@ -50,13 +50,13 @@ func flipBit(t testing.TB, path string) {
 	}
 }
 
-// TestBitRot flips a bit in each of 100 copies of a running node. Then readers ask
-// that node for all of them. It also damages 20 that nobody asks for. No flipped bit is
+// TestBitRot flips a bit in many copies of a running node. Then readers ask
+// that node for all of them. It also damages some that nobody asks for. No flipped bit is
 // served; a scrub finds what the readers have not met; everything is put aside and
 // whole again.
 func TestBitRot(t *testing.T) {
 	t.Parallel()
-	const asked, unasked = 100, 20
+	asked, unasked := fulltest.Rounds(40, 100), fulltest.Rounds(8, 20)
 	readsPerSecond := fulltest.Rounds(100, 200)
 	c := newCluster(t, 3, nil)
 	dir := filepath.Join(c.dir, "build")

@@ -119,6 +119,9 @@ func (t tab) look(name, url, want, axe string) {
 			t.Errorf("%s: text from users was run as a script", name)
 		}
 		t.take(name + "-" + theme + ".png")
+		if theme == "dark" && !fulltest.Enabled {
+			continue // axe-core takes most of the time, and the themes differ only in their colours
+		}
 		evaluate[bool](t, `var folded = document.querySelectorAll("details:not([open], .actions *)"); folded.forEach(d => d.open = true); true`) // axe-core skips folded parts
 		evaluate[bool](t, axe+"; true")
 		const violations = `axe.run({resultTypes: ["violations"]}).then(r => r.violations.filter(v => ["serious", "critical"].includes(v.impact))

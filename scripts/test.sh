@@ -16,6 +16,9 @@ export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressio
 # The quick run uses the race detector only for these packages, whose goroutines share memory.
 concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|diskcache)|testenv/memnet))(/|$)'
 
+# Of those, the detector skips these, whose tests spend their time in the catalog.
+sequential='^symkeep/node/(retention|statistics)$'
+
 # The package node simulates whole clusters, which takes four times as long with the detector. So only these of its tests use it.
 clusters='^Test(ThreeNodes|SecureCluster|UpstreamsForOperators|Uploaders|ColdFiles)$'
 
@@ -28,6 +31,9 @@ packages() {
 	go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(printf './%s ' $longest) ./...
 }
 
+# raced prints the packages of which all tests use the race detector.
+raced() { packages | grep -E "$concurrent" | grep -Ev "$sequential"; }
+
 # run GROUP ARG... runs go test with the arguments, and prints a line for each package. make lint runs go vet.
 run() {
 	"$gotestsum" --jsonfile "$events/$1.json" --format-icons text --format-hide-empty-pkg --hide-summary all -- -vet=off -count 1 "${@:2}"
@@ -37,12 +43,12 @@ run() {
 # shellcheck disable=SC2046 # lists of packages
 group() {
 	case $1 in
-	e2e) [ "$(go env GOOS)" != linux ] || run e2e -timeout 30m -parallel 8 ./e2e ;;
-	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $(packages | grep -E "$concurrent") ;;
+	e2e) [ "$(go env GOOS)" != linux ] || run e2e -timeout 30m -parallel 4 ./e2e ;;
+	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $(raced) ;;
 	clusters) CGO_ENABLED=$race run clusters -timeout 30m -parallel 4 -race="$race" -run "$clusters" ./node ;;
 	others)
 		renice -n 5 -p $$ >/dev/null || true # so that this group ends last
-		run others -timeout 30m -parallel 4 $(packages | grep -Ev -e "$concurrent" -e '^symkeep/e2e$')
+		run others -timeout 30m -parallel 4 -skip "$clusters" $(packages | grep -Fxv -f <(raced; echo symkeep/e2e))
 		;;
 	esac
 }
@@ -67,8 +73,8 @@ quick)
 	prepare
 	race=1
 	CGO_ENABLED=1 go build -race runtime/cgo 2>/dev/null || race=0
-	export events gotestsum race concurrent clusters longest
-	export -f packages run group
+	export events gotestsum race concurrent sequential clusters longest
+	export -f packages raced run group
 	# Two groups run at a time. The last one has many short packages, which keep all processors busy to the end.
 	# shellcheck disable=SC2016 # expanded by the inner shell
 	printf '%s\n' e2e clusters concurrent others | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1

@@ -67,7 +67,9 @@ func (p *pacedWriter) ReadFrom(r io.Reader) (sent int64, err error) {
 	}
 	chunk := &io.LimitedReader{R: part.R}
 	for part.N > 0 {
-		chunk.N = min(part.N, fileChunk)
+		if chunk.N = min(part.N, fileChunk); chunk.N > fileChunk/4 { // less is sent too quickly to delay others
+			giveWay()
+		}
 		begun, err := p.begin(chunk.N)
 		if err != nil {
 			return sent, err

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package deliver
+
+// giveWay does nothing here.
+func giveWay() {}

@@ -6,6 +6,7 @@ import (
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -23,7 +24,8 @@ func giveWay() {
 	}
 }
 
-// giveWayFor bounds the wait of a download. If other work keeps Go from looking, all downloads together would else send one chunk in 10 ms.
+// giveWayFor bounds the wait of a download. Without it, all downloads together would send only one chunk every 10 ms while other work keeps
+// the processors busy.
 const giveWayFor = 50 * time.Millisecond
 
 var senders = sync.OnceValues(newPollQueue)
@@ -37,7 +39,7 @@ func readyGoroutines() int {
 
 // A pollQueue lets one goroutine continue each time that Go polls the network.
 type pollQueue struct {
-	event  *os.File // an eventfd; its readers wait for each other in order
+	event  syscall.RawConn // an eventfd; its readers wait for each other in order
 	length atomic.Int32
 }
 
@@ -46,20 +48,17 @@ func newPollQueue() (*pollQueue, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("eventfd", err)
 	}
-	return &pollQueue{event: os.NewFile(uintptr(fd), "eventfd")}, nil
+	event, err := os.NewFile(uintptr(fd), "eventfd").SyscallConn()
+	return &pollQueue{event: event}, err
 }
 
 // wait returns after the goroutines in front of the caller have left, and Go has polled once more. After the deadline it does not wait
 // for that poll.
 func (q *pollQueue) wait(deadline time.Time) {
-	raw, err := q.event.SyscallConn()
-	if err != nil {
-		return
-	}
 	q.length.Add(1)
 	defer q.length.Add(-1)
 	count, raised := [8]byte{1}, false
-	_ = raw.Read(func(fd uintptr) (done bool) { // after an error, the caller only goes on earlier
+	_ = q.event.Read(func(fd uintptr) (done bool) { // if Read fails, the download continues without waiting
 		if raised {
 			_, _ = unix.Read(int(fd), count[:])
 		} else if time.Now().Before(deadline) {

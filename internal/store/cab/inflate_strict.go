@@ -17,7 +17,8 @@ import (
 type strictInflater struct {
 	lit, dist, head decoder
 	lens            [numLengths + numDistances]uint8
-	in, window      blockBuffer // a block is decoded from in to window, behind a copy of the block before it
+	in              blockBuffer // the deflate bytes of a block
+	window          blockBuffer // for a block that is too close to the end of its group to be decoded in place
 }
 
 var strictInflaters = sync.Pool{New: func() any { return new(strictInflater) }}
@@ -224,12 +225,22 @@ func (z *strictInflater) block(group []byte, start, end int, p []byte) (int, err
 	default:
 		return 0, fmt.Errorf("%w: block starts with the bits %03b, want one that is not final with a fixed or dynamic code", ErrCorrupt, kind)
 	}
-	history := copy(z.window[:], group[max(start-blockSize, 0):start])
-	if err := z.tokens(&b, history, history+end-start); err != nil {
+	history := min(start, blockSize)
+	if err := z.decode(&b, group[start-history:], history, history+end-start); err != nil {
 		return 0, err
 	}
-	copy(group[start:end], z.window[history:])
 	return b.syncFlush()
+}
+
+// decode decodes the tokens of a block into p[out:end], with p[:out] as history. It may change the bytes behind end.
+func (z *strictInflater) decode(b *bitReader, p []byte, out, end int) error {
+	if len(p) >= len(blockBuffer{}) {
+		return z.tokens((*blockBuffer)(p), b, out, end)
+	}
+	copy(z.window[:], p[:out])
+	err := z.tokens(&z.window, b, out, end)
+	copy(p[out:end], z.window[out:])
+	return err
 }
 
 // syncFlush reads the empty stored block and returns the bytes up to its end.

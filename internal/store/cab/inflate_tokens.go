@@ -7,10 +7,10 @@ import (
 
 var errLong = fmt.Errorf("%w: block holds more raw bytes than it says", ErrCorrupt)
 
-// tokens decodes a block into z.window[out:end]. It handles only the tokens at which commonTokens stops.
-func (z *strictInflater) tokens(b *bitReader, out, end int) error {
+// tokens decodes a block into window[out:end]. It handles only the tokens at which commonTokens stops.
+func (z *strictInflater) tokens(window *blockBuffer, b *bitReader, out, end int) error {
 	for {
-		out = z.commonTokens(b, out, end-literalsInTurn)
+		out = z.commonTokens(window, b, out, end-literalsInTurn)
 		if !b.refill() {
 			return errCut
 		}
@@ -22,7 +22,7 @@ func (z *strictInflater) tokens(b *bitReader, out, end int) error {
 		case out == end || e&kindMatch != 0 && value > end-out:
 			return errLong
 		case e&kindLiteral != 0:
-			z.window[out] = byte(value)
+			window[out] = byte(value)
 			out++
 		default:
 			d, distance := b.symbol(&z.dist)
@@ -30,7 +30,7 @@ func (z *strictInflater) tokens(b *bitReader, out, end int) error {
 				return fmt.Errorf("%w: match %d bytes back, want at most %d here", ErrCorrupt, distance, min(out, maxDistance))
 			}
 			for from, to := out-distance, out+value; out < to; { // the bytes that repeat get more each time
-				out += copy(z.window[out:to], z.window[from:out])
+				out += copy(window[out:to], window[from:out])
 			}
 		}
 	}
@@ -68,11 +68,11 @@ func (p *blockBuffer) at(i int) *[copyStep]byte {
 	return (*[copyStep]byte)(p[int(uint16(i)) : int(uint16(i))+copyStep])
 }
 
-// commonTokens decodes tokens into z.window[out:], and returns the new out. It stops in front of a token that is invalid, has a long code,
+// commonTokens decodes tokens into window[out:], and returns the new out. It stops in front of a token that is invalid, has a long code,
 // or ends behind last. All its calls are inlined, so that its variables stay in registers. Only the low 6 bits of held count.
 //
 //go:norace
-func (z *strictInflater) commonTokens(b *bitReader, out, last int) int {
+func (z *strictInflater) commonTokens(window *blockBuffer, b *bitReader, out, last int) int {
 	if !b.refill() {
 		return out
 	}
@@ -83,11 +83,11 @@ func (z *strictInflater) commonTokens(b *bitReader, out, last int) int {
 		held |= 56
 
 		// A processor cannot predict whether a literal comes first. So this line has no branch, and takes nothing if e is no literal.
-		z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e.skip()&63), held-e.skip(), out+e.literals()
+		window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e.skip()&63), held-e.skip(), out+e.literals()
 		if e = z.lit.fast[acc&literalMask]; e&kindLiteral != 0 {
-			z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>e.bits(), held-uint(e), out+1
+			window[uint16(out)], acc, held, out = byte(e>>48), acc>>e.bits(), held-uint(e), out+1
 			e = z.lit.fast[acc&literalMask]
-			z.window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e.skip()&63), held-e.skip(), out+e.literals()
+			window[uint16(out)], acc, held, out = byte(e>>48), acc>>(e.skip()&63), held-e.skip(), out+e.literals()
 			e = z.lit.fast[acc&literalMask]
 			continue
 		}
@@ -101,13 +101,13 @@ func (z *strictInflater) commonTokens(b *bitReader, out, last int) int {
 		e = z.lit.fast[acc&literalMask] // before the copy, whose branches are hard to predict
 		if distance < len(repetitions) {
 			r := &repetitions[distance&7]
-			word := (binary.LittleEndian.Uint64(z.window.at(out - distance)[:]) & r.mask) * r.factor
+			word := (binary.LittleEndian.Uint64(window.at(out - distance)[:]) & r.mask) * r.factor
 			for ; out < end; out += r.step {
-				binary.LittleEndian.PutUint64(z.window.at(out)[:], word)
+				binary.LittleEndian.PutUint64(window.at(out)[:], word)
 			}
 		} else {
 			for ; out < end; out += copyStep {
-				to, from := z.window.at(out), z.window.at(out-distance)
+				to, from := window.at(out), window.at(out-distance)
 				binary.LittleEndian.PutUint64(to[:], binary.LittleEndian.Uint64(from[:]))
 				binary.LittleEndian.PutUint64(to[8:], binary.LittleEndian.Uint64(from[8:]))
 			}

@@ -80,6 +80,13 @@ func PeekPlatform(v []byte) (kind, arch []byte) {
 	return between(v, `kind":"`, `"`), between(v, `arch":"`, `"`)
 }
 
+// PeekPath returns the path in a file row. It does not read the report, which can be long.
+func PeekPath(v []byte) (path string, err error) {
+	_, rest, _ := bytes.Cut(v[FileHeadLen:], []byte(`{"path":`))
+	err = json.NewDecoder(bytes.NewReader(rest)).Decode(&path)
+	return path, err
+}
+
 // PeekSource returns the path of a source file in its row, with the escapes of JSON.
 func PeekSource(v []byte) []byte { return between(v, `source":"`, `","token":`) }
 

@@ -3,7 +3,6 @@ package view
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -109,21 +108,18 @@ func (views Views) BuildIDs(pattern string, limit int) (keys []symid.IndexKey, w
 
 // PathOf returns the path that the file of a candidate has in its package. The path is empty if the file has
 // been deleted. PathOf is faster than File.
-func (views Views) PathOf(c catalog.Candidate) (string, error) {
-	var row struct {
-		Path string `json:"path"`
-	}
-	err := views.read(func(tx *bolt.Tx) error {
+func (views Views) PathOf(c catalog.Candidate) (name string, err error) {
+	err = views.read(func(tx *bolt.Tx) error {
 		v := tx.Bucket(schema.BucketFiles).Get(schema.FileKey(c.Package, c.File))
 		if len(v) < schema.FileHeadLen {
 			return nil
 		}
-		if err := json.Unmarshal(v[schema.FileHeadLen:], &row); err != nil {
+		if name, err = schema.PeekPath(v); err != nil {
 			return fmt.Errorf("package %s: file %d: row: %w", c.Package, c.File, err)
 		}
 		return nil
 	})
-	return row.Path, err
+	return name, err
 }
 
 // patternStart returns a text with which IndexName begins for every matching name.

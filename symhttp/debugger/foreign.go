@@ -27,9 +27,15 @@ type Upstreams interface {
 // stopped. If it is damaged, its node needs a moment to verify and delete it.
 var foreignPauses = []time.Duration{0, 100 * time.Millisecond, time.Second}
 
+// A finder searches the upstreams for one file.
+type finder struct {
+	find upstream.Finder
+	name string // of the file, for the client
+}
+
 // finders returns the finders of the files that may answer a lookup for which no package has a file. A section is read from the debug
 // file or the executable, as for packages, so no upstream is asked for a section.
-func (d *Handler) finders(scope catalog.Scope, l symid.Lookup) (all []upstream.Finder) {
+func (d *Handler) finders(scope catalog.Scope, l symid.Lookup) (all []finder) {
 	k, ok := upstream.KeyOf(l)
 	if !ok || d.cfg.Upstreams == nil {
 		return nil
@@ -40,7 +46,7 @@ func (d *Handler) finders(scope catalog.Scope, l symid.Lookup) (all []upstream.F
 	}
 	for _, k := range keys {
 		if f := upstream.FinderWithin(d.cfg.Upstreams, scope, k); f != nil {
-			all = append(all, f)
+			all = append(all, finder{f, upstream.FileName(l.Keys[0])})
 		}
 	}
 	if all != nil && (l.Section != "" || l.Source != "") && !d.lacksDebugFile(scope, symid.BuildID(k.ID)) {
@@ -60,7 +66,7 @@ func (d *Handler) lacksDebugFile(scope catalog.Scope, id symid.BuildID) bool {
 }
 
 // serveForeign answers a request for which no package has a file. The request arrived at start.
-func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders []upstream.Finder, start time.Time) lookupResult {
+func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders []finder, start time.Time) lookupResult {
 	if len(finders) == 0 {
 		return missed(rc)
 	}
@@ -85,9 +91,9 @@ func (d *Handler) serveBetter(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog
 }
 
 // tryFinders answers a request with the first file that a finder has. It reports whether it has answered.
-func (d *Handler) tryFinders(r *foreignRequest, finders []upstream.Finder) (lookupResult, bool) {
-	for _, find := range finders {
-		result, err := d.tryForeign(r, find)
+func (d *Handler) tryFinders(r *foreignRequest, finders []finder) (lookupResult, bool) {
+	for _, f := range finders {
+		result, err := d.tryForeign(r, f)
 		for _, pause := range foreignPauses {
 			if err == nil || isMiss(err) {
 				break
@@ -95,7 +101,7 @@ func (d *Handler) tryFinders(r *foreignRequest, finders []upstream.Finder) (look
 			if r.identify(); time.Since(r.start) > r.waiter.Hold(r.redirected) || !sleep.For(d.base, pause) {
 				break
 			}
-			result, err = d.tryForeign(r, find)
+			result, err = d.tryForeign(r, f)
 		}
 		if err == nil {
 			return result, true
@@ -108,12 +114,12 @@ func (d *Handler) tryFinders(r *foreignRequest, finders []upstream.Finder) (look
 }
 
 // tryForeign answers a request with the file of a finder, unless it returns an error.
-func (d *Handler) tryForeign(q *foreignRequest, find upstream.Finder) (lookupResult, error) {
-	rc, l, found := q.rc, q.lookup, d.await(q, find)
+func (d *Handler) tryForeign(q *foreignRequest, f finder) (lookupResult, error) {
+	rc, l, found := q.rc, q.lookup, d.await(q, f.find)
 	if found.File == nil {
 		return q.answerWithoutFile(found)
 	}
-	r := representation{file: catalog.Candidate{Name: upstream.FileName(l.Keys[0]), Digest: found.File.Digest}, fetched: found.File.Fetched}
+	r := representation{file: catalog.Candidate{Name: f.name, Digest: found.File.Digest}, fetched: found.File.Fetched}
 	until := time.Now().Add(d.reachTimeout)
 	var err error
 	if l.Section != "" {

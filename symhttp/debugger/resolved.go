@@ -9,7 +9,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/misses"
 	"symkeep/internal/symid"
-	"symkeep/internal/upstream"
 	"symkeep/symhttp/gate"
 )
 
@@ -30,7 +29,7 @@ type resolution struct {
 	route     lookupRoute
 	lookup    symid.Lookup
 	candidate catalog.Candidate
-	finders   []upstream.Finder // if missing is set
+	finders   []finder // if missing is set
 
 	scope catalog.Scope // of the requests for which it is valid
 }

@@ -29,8 +29,9 @@ func (m *Map[K, V]) Cost() int64 { return m.cost }
 func (m *Map[K, V]) Get(k K) (v V, ok bool) {
 	if el := m.entries[k]; el != nil {
 		m.order.MoveToFront(el)
+		return el.Value.(*entry[K, V]).value, true
 	}
-	return m.Peek(k)
+	return v, false
 }
 
 // Peek is Get, but does not count as a use.

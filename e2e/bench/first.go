@@ -32,10 +32,6 @@ const (
 	firstCache = firstFiles / 2 * plainSize
 )
 
-// quiet is how long nothing is done before each measurement of them: the node checks what it has
-// put into its cache, and the system writes it to the disk.
-const quiet = time.Second
-
 // firstTime compares the first answer with raw bytes of a packed blob with how fast all
 // processors inflate those bytes without any server: by the inflater that others use, and by our
 // own. An answer takes so short that one which the machine disturbs is not rare: there are many,
@@ -87,7 +83,7 @@ func (s *stage) firstTime(ctx context.Context, t *table) error {
 			if i > 1 && k%5 > 0 {
 				continue // they are far from their targets, or have none
 			}
-			time.Sleep(quiet)
+			settle()
 			before, err := n.withClient()
 			if err != nil {
 				return err

@@ -191,3 +191,10 @@ func freePort() (int, error) {
 	defer ln.Close()
 	return ln.Addr().(*net.TCPAddr).Port, nil
 }
+
+// settle finishes the work that earlier steps have left. Linux would otherwise write their files to the disk 30 s later, and delay
+// whichever server is measured then. A node needs up to a second to check new files in its cache.
+func settle() {
+	syscall.Sync()
+	time.Sleep(time.Second)
+}

@@ -59,6 +59,7 @@ func serve(ctx context.Context, cfg config, t *table) error {
 	if err != nil {
 		return err
 	}
+	settle()
 	rates := make([]map[string][]float64, len(jobs))
 	for round := range cfg.rounds {
 		for i, j := range jobs {
@@ -104,6 +105,7 @@ const (
 func (s *stage) beside(ctx context.Context, t *table) error {
 	files := map[string]string{"symkeep": s.mid.debuginfo(), "nginx": "/mid.gz"}
 	took := map[string][]float64{}
+	settle()
 	for round := range s.cfg.rounds {
 		for _, srv := range from(round, s.servers) {
 			if files[srv.name] == "" {

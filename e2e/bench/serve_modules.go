@@ -63,7 +63,7 @@ func (s *stage) pushModules(ctx context.Context, turn int) (paths []string, err 
 
 // modulesTime returns the milliseconds that one connection needs for all paths.
 func modulesTime(addr string, paths []string) (float64, error) {
-	time.Sleep(quiet)
+	settle()
 	c, err := dial(addr)
 	if err != nil {
 		return 0, err

@@ -47,6 +47,7 @@ func upstream(ctx context.Context, cfg config, t *table) (err error) {
 	if err := s.build(ctx); err != nil {
 		return err
 	}
+	settle()
 	if err := s.compare(ctx, t); err != nil {
 		return err
 	}

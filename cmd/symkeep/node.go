@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/notify"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/defuse"
+	"symkeep/internal/sys/priority"
 	"symkeep/node"
 	"symkeep/ops"
 )
@@ -76,6 +77,7 @@ func newNodeCommand() *cobra.Command {
 			if cfg.TLSCert != "" {
 				defer onHangup(n.ReloadCertificate)()
 			}
+			priority.Prompt()
 			host.Opened(cfg.DataDir)
 			return n.Run(cmd.Context())
 		},

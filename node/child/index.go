@@ -16,14 +16,11 @@ import (
 	"symkeep/internal/crash/addrmap/build"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/priority"
 )
 
 // maxLink limits the build id of a dwz file, in bytes, because it becomes part of a file name. dwz writes 20 bytes.
 const maxLink = 28
-
-// lowNice gives a child on Unix about a tenth of the processor time of a busy thread of the node. With the lowest priority, a request
-// could wait for minutes on a busy machine.
-const lowNice = 10
 
 // An Index is the job to build the index of a file for symbolication.
 type Index struct {
@@ -87,7 +84,7 @@ func (r Runner) BuildIndex(ctx context.Context, x Index) error {
 // answerIndex runs an Index in the child.
 func answerIndex(ctx context.Context, x Index, r request) (lastAnswer, error) {
 	runtime.GOMAXPROCS(1) // otherwise the garbage collector takes the processors that the node has kept free for debuggers
-	lowerPriority()
+	priority.Lower()
 	ctx, cancel := r.untilClosed(ctx)
 	defer cancel()
 	done := make(chan error, 1)

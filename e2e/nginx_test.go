@@ -76,7 +76,8 @@ func TestNginxInRemoteOffice(t *testing.T) {
 func findsInLargeLog(t *testing.T, url, key string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "debugger.log")
-	if err := os.WriteFile(path, []byte(strings.Repeat("a line of a log\n", 1<<17)+"GET /"+key+"\n"), 0o600); err != nil {
+	line := strings.Repeat("x", 1<<10-1) + "\n" // with the race detector, short lines can exceed the node's time limit for reading a file
+	if err := os.WriteFile(path, []byte(strings.Repeat(line, 2<<10)+"GET /"+key+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	got := curl(t, url+"/ui/find", "-F", "file=@"+path, "-H", "Expect:")

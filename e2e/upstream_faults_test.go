@@ -98,22 +98,6 @@ func TestUpstreamFaults(t *testing.T) {
 		}
 	}
 
-	var fetches atomic.Int32
-	path, text := offer("popular", func(w http.ResponseWriter, _ *http.Request, text []byte) {
-		fetches.Add(1)
-		time.Sleep(time.Second) // the other clients arrive meanwhile
-		w.Write(text)
-	})
-	errs := make([]error, 1000)
-	var clients sync.WaitGroup
-	for i := range errs {
-		clients.Go(func() { errs[i] = getForeign(c.nodes[i%3], path, text) })
-	}
-	clients.Wait()
-	if err := errors.Join(errs...); err != nil || fetches.Load() != 1 {
-		t.Errorf("1,000 clients cause %d fetches, want 1: %.500v", fetches.Load(), err)
-	}
-
 	c.addUpstream("hanging", serveUpstream(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })))
 	begun := time.Now()
 	for i := range 10 {
@@ -130,6 +114,30 @@ func TestUpstreamFaults(t *testing.T) {
 	}
 	if _, metrics := get(t, c.nodes[2], "/metrics"); !bytes.Contains(metrics, []byte(`symkeep_upstream_up{upstream="hanging"} 0`)) {
 		t.Error("the metrics do not say that the upstream is down")
+	}
+}
+
+// TestUpstreamManyClients asks three nodes for one file with 1,000 clients at once. It is not parallel: with the race detector the clients
+// keep two processors busy for seconds, and other tests beside them would make the nodes miss their heartbeats.
+func TestUpstreamManyClients(t *testing.T) {
+	c, mux := newCluster(t, 3, nil), http.NewServeMux()
+	c.addUpstream("dead", "http://"+freeAddr(t))
+	c.addUpstream("vendor", serveUpstream(t, mux))
+	var fetches atomic.Int32
+	path, text := foreignText("popular", 5000)
+	mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
+		fetches.Add(1)
+		time.Sleep(time.Second) // the other clients arrive meanwhile
+		w.Write(text)
+	})
+	errs := make([]error, 1000)
+	var clients sync.WaitGroup
+	for i := range errs {
+		clients.Go(func() { errs[i] = getForeign(c.nodes[i%3], path, text) })
+	}
+	clients.Wait()
+	if err := errors.Join(errs...); err != nil || fetches.Load() != 1 {
+		t.Errorf("1,000 clients cause %d fetches, want 1: %.500v", fetches.Load(), err)
 	}
 }
 

@@ -249,7 +249,7 @@ func (n *testNode) newReplicator(edit func(*replication.Config)) {
 		Alive:  func(id catalog.NodeID) bool { return !n.peer(id).off.Load() },
 		Down:   func() []catalog.NodeID { n.mu.Lock(); defer n.mu.Unlock(); return n.down },
 		Synced: func(context.Context) error { n.synced.Add(1); return nil },
-		Window: 40_000, Stall: 5 * time.Second,
+		Window: 40_000, Stall: time.Minute, // only detects a hang
 		Logger: slog.New(slog.DiscardHandler),
 	}
 	if edit != nil {

@@ -13,7 +13,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/testenv/fulltest"
-	"symkeep/replication"
 )
 
 var bg = context.Background()
@@ -201,11 +200,7 @@ func TestAcceptKeepsTheEstablishedForm(t *testing.T) {
 // does not hold a push for long, and is not given up either.
 func TestReplicateAroundAStoppedMember(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	var ns []*testNode
-	for i := range 3 {
-		ns = append(ns, c.add(i, options{cfg: func(r *replication.Config) { r.Stall = time.Minute }}))
-	}
+	c, ns := idle(t)
 	e := ns[0].stage("a", raw(1, 1000))
 	var first *testNode // the one that is asked first
 	for _, o := range ns[0].r.Placement().Order(e.Digest) {

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && slow
 
 package e2e
 
@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/testenv/fulltest"
 )
 
 // copyOf returns the path of a node's copy of the blob with that SHA-256.
@@ -56,8 +55,7 @@ func flipBit(t testing.TB, path string) {
 // whole again.
 func TestBitRot(t *testing.T) {
 	t.Parallel()
-	asked, unasked := fulltest.Rounds(40, 100), fulltest.Rounds(8, 20)
-	readsPerSecond := fulltest.Rounds(100, 200)
+	const asked, unasked, readsPerSecond = 100, 20, 200
 	c := newCluster(t, 3, nil)
 	dir := filepath.Join(c.dir, "build")
 	if err := os.Mkdir(dir, 0o755); err != nil {

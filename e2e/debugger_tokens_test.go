@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && slow
 
 package e2e
 
@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"symkeep/internal/testenv/fulltest"
 )
 
 // TestDebuggersWithToken closes a node to debuggers and reads symbols with a token in every place that debuggers have
@@ -114,9 +112,6 @@ func testEndOfToken(t *testing.T, n *node, path string) {
 	t.Run("end of a token", func(t *testing.T) {
 		for end, flags := range map[string][]string{"revoked": nil, "expired": {"--expires", "10s"}} {
 			t.Run(end, func(t *testing.T) {
-				if end == "expired" && !fulltest.Enabled {
-					t.Skip("on a busy machine the token may expire before curl starts; make test-full runs this test")
-				}
 				t.Parallel()
 				r := symkeep(t, append([]string{"token", "create", "--data-dir", n.dir, "--debugger", end}, flags...)...)
 				if r.code != 0 {
@@ -143,7 +138,7 @@ func testEndOfToken(t *testing.T, n *node, path string) {
 				}
 				cmd.Process.Kill()
 				cmd.Wait()
-				if served == 0 || served < 5 && fulltest.Enabled || last != "401 0" {
+				if served < 5 || last != "401 0" {
 					t.Errorf("after %d files the answer and its new connections are %q, want a 401 on the same connection", served, last)
 				}
 			})

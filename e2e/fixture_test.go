@@ -52,3 +52,17 @@ func breakpad(t testing.TB) (bin, testdata string) {
 	t.Helper()
 	return needNPM(t, "minidump/bin/linux-x64"), needNPM(t, "breakpad/src/processor/testdata")
 }
+
+// symFile writes a .sym file with an id of its own, and gives the folder.
+func symFile(t *testing.T, name, id, records string) string {
+	t.Helper()
+	dir := diskDir(t)
+	path := filepath.Join(dir, filepath.FromSlash(name))
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte("MODULE Linux x86_64 "+id+" a\n"+records), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}

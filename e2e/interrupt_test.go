@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"symkeep/agent"
-	"symkeep/internal/api"
 	"symkeep/internal/testenv/fulltest"
 )
 
@@ -138,60 +137,6 @@ func (g *gate) carry(client net.Conn) {
 			return
 		}
 	}
-}
-
-func TestInterruptedPush(t *testing.T) {
-	t.Parallel()
-	const small, smallSize, bigSize = 6, 3 << 20, 24 << 20
-	c := newCluster(t, 3, nil)
-	dir := filepath.Join(c.dir, "build")
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	makeELF(t, dir, "big", bigSize)
-	for i := range small {
-		makeELF(t, dir, fmt.Sprintf("small%d", i), smallSize)
-	}
-	g := newGate(t, c.nodes[1].http)
-
-	// Ctrl-C within the big file, which is sent first.
-	const first = bigSize * 3 / 4
-	p := cutPush(t, g, first, dir, syscall.SIGINT)
-	if p.code != 1 || !strings.Contains(p.stderr, "again") {
-		t.Errorf("interrupted push: exit status %d, want 1 and what to do: %s", p.code, p.stderr)
-	}
-	// kill -9 in the middle of the small files.
-	const second = bigSize - first + 3*smallSize + smallSize/2
-	cutPush(t, g, second, dir, syscall.SIGKILL)
-
-	const total = bigSize + small*smallSize
-	g.open(1 << 40)
-	r := startPush(t, g.url(), "build", "--uploads", "1", dir).wait(t)
-	if r.code != 0 {
-		t.Fatalf("push: exit status %d, want 0\n%s", r.code, r.stderr)
-	}
-	res := good(t, r)
-	_, third := g.shut()
-	var uploaded, deduplicated []string
-	for _, f := range res.Files {
-		switch f.Status {
-		case api.FileUploaded:
-			uploaded = append(uploaded, f.Path)
-		case api.FileDeduplicated:
-			deduplicated = append(deduplicated, f.Path)
-		}
-	}
-	t.Logf("sent %d + %d + %d MiB of %d; the last run: deduplicated %v, uploaded %v",
-		first>>20, second>>20, third>>20, total>>20, deduplicated, uploaded)
-	// Of the file before the cut the node may still be making the second copy when the push begins anew.
-	if len(deduplicated) < 3 || len(deduplicated)+len(uploaded) != small+1 {
-		t.Errorf("%d files deduplicated and %d uploaded, want 3 or 4 of %d deduplicated", len(deduplicated), len(uploaded), small+1)
-	}
-	// A file below 4 MiB starts over; of a larger one a buffer may be lost.
-	if sent := int64(first) + int64(second) + third; sent > total+smallSize+5<<20 {
-		t.Errorf("%d bytes sent in all for %d of contents: too much was sent twice", sent, total)
-	}
-	checkServed(t, keysOf(t, res), c.nodes...)
 }
 
 // TestKilledPush kills a push in the middle of a packed file. The next one packs it

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && slow
 
 package e2e
 
@@ -6,28 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 )
-
-// symFile writes a .sym file with an id of its own, and gives the folder.
-func symFile(t *testing.T, name, id, records string) string {
-	t.Helper()
-	dir := diskDir(t)
-	path := filepath.Join(dir, filepath.FromSlash(name))
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte("MODULE Linux x86_64 "+id+" a\n"+records), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
 
 // TestPolicies weighs findings by what a push and the cluster say. The verdict and the
 // policy it was given under are the same on every node, in the mail, and after all of

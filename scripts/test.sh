@@ -19,8 +19,8 @@ concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|
 # Of those, the detector skips these, whose tests spend their time in the catalog.
 sequential='^symkeep/node/(retention|statistics)$'
 
-# The package node simulates whole clusters, which takes four times as long with the detector. So only these of its tests use it.
-clusters='^Test(ThreeNodes|SecureCluster|UpstreamsForOperators|Uploaders|ColdFiles)$'
+# The package node simulates whole clusters, which takes four times as long with the detector. So only this test of it uses it.
+clusters='^TestThreeNodes$'
 
 # These packages start first, so that no processor waits for one of them at the end.
 longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
@@ -35,8 +35,10 @@ packages() {
 raced() { packages | grep -E "$concurrent" | grep -Ev "$sequential"; }
 
 # run GROUP ARG... runs go test with the arguments, and prints a line for each package. make lint runs go vet.
+# The linker is a quarter faster without its garbage collector. The tests themselves run with it.
 run() {
-	"$gotestsum" --jsonfile "$events/$1.json" --format-icons text --format-hide-empty-pkg --hide-summary all -- -vet=off -count 1 "${@:2}"
+	GOGC=off GOMEMLIMIT=1GiB "$gotestsum" --jsonfile "$events/$1.json" --format-icons text --format-hide-empty-pkg --hide-summary all -- \
+		-vet=off -count 1 -exec 'env -u GOGC -u GOMEMLIMIT' "${@:2}"
 }
 
 # group NAME runs one group of the quick run. The time limit only detects a hang.

@@ -578,7 +578,28 @@ func (w *wire) Blob(ctx context.Context, addr string, d catalog.Digest, off, n i
 	return resp.Body, total, nil
 }
 
-func (w *wire) Fetch(ctx context.Context, addr string, d catalog.Digest, r peerapi.FetchRequest) error {
+// orderSlots is the key of a channel in a context. Each order to fetch takes a place in it, and frees that only if it fails.
+type orderSlots struct{}
+
+// noSpareCopies returns a context in which Replicate ends with exactly want holders. Otherwise a busy machine makes a member
+// seem slow, so that one more is asked.
+func noSpareCopies(want int) context.Context {
+	return context.WithValue(context.Background(), orderSlots{}, make(chan struct{}, want-1))
+}
+
+func (w *wire) Fetch(ctx context.Context, addr string, d catalog.Digest, r peerapi.FetchRequest) (err error) {
+	if slots, ok := ctx.Value(orderSlots{}).(chan struct{}); ok {
+		select {
+		case slots <- struct{}{}:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		defer func() {
+			if err != nil {
+				<-slots
+			}
+		}()
+	}
 	resp, err := w.do(ctx, addr, "POST", "/fetch", replication.Order{Digest: d, FetchRequest: r}, "")
 	if err != nil {
 		return err
@@ -632,7 +653,7 @@ func (n *testNode) push(name string, b []byte) blobstore.Entry {
 	e := n.stage(name, b)
 	n.c.pin(e)
 	w := catalog.WriteQuorum(n.c.set.Replicas, len(n.Members()))
-	rc, err := n.r.Replicate(context.Background(), e.Digest, w)
+	rc, err := n.r.Replicate(noSpareCopies(w), e.Digest, w)
 	if err != nil || len(rc.Holders) < w {
 		n.c.t.Fatalf("Replicate = %+v, %v, want %d holders", rc, err, w)
 	}

@@ -41,7 +41,7 @@ func TestReplicatePrefersOwnersAndGoesOn(t *testing.T) {
 	}
 	e := ns[0].stage("a", raw(1, 1000))
 	owners := ns[0].r.Owners(e.Digest)
-	rc, err := ns[0].r.Replicate(bg, e.Digest, 2)
+	rc, err := ns[0].r.Replicate(noSpareCopies(2), e.Digest, 2)
 	if err != nil || !slices.Contains(rc.Holders, ns[0].id) {
 		t.Fatalf("Replicate = %+v, %v", rc, err)
 	}
@@ -56,7 +56,7 @@ func TestReplicatePrefersOwnersAndGoesOn(t *testing.T) {
 			c.nodes[o].off.Store(true)
 		}
 	}
-	if rc, err = ns[0].r.Replicate(bg, e.Digest, 2); err != nil || len(rc.Holders) != 2 {
+	if rc, err = ns[0].r.Replicate(noSpareCopies(2), e.Digest, 2); err != nil || len(rc.Holders) != 2 {
 		t.Errorf("Replicate with the owners away = %+v, %v, want two holders", rc, err)
 	}
 	for _, n := range ns[1:] {

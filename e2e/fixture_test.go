@@ -57,12 +57,6 @@ func breakpad(t testing.TB) (bin, testdata string) {
 func symFile(t *testing.T, name, id, records string) string {
 	t.Helper()
 	dir := diskDir(t)
-	path := filepath.Join(dir, filepath.FromSlash(name))
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte("MODULE Linux x86_64 "+id+" a\n"+records), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	write(t, filepath.Join(dir, filepath.FromSlash(name)), "MODULE Linux x86_64 "+id+" a\n"+records)
 	return dir
 }

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -23,9 +24,7 @@ func TestRestarts(t *testing.T) {
 		n.kill()
 		name := fmt.Sprintf("away%d", i)
 		r := mustPush(t, urls(c.running()...), name, makePackage(t, c.dir, name))
-		for k, v := range keysOf(t, r) {
-			keys[k] = v
-		}
+		maps.Copy(keys, keysOf(t, r))
 		checkServed(t, keys, c.running()...)
 		n.start()
 		c.waitHealthy(3)

@@ -19,8 +19,8 @@ import (
 )
 
 // TestShareAfterKill kills the node that keeps the tree while pushes run, twice,
-// and leaves behind what a crash can leave. After the last start the tree is that
-// of the good packages, no more and no less.
+// and leaves behind what a crash can leave. After the last start the tree has
+// exactly the files of the good packages.
 func TestShareAfterKill(t *testing.T) {
 	t.Parallel()
 	const pushes = 6
@@ -62,7 +62,7 @@ func TestShareAfterKill(t *testing.T) {
 	}
 	keeper.litter(t)
 	keeper.node.start()
-	eventually(t, "the tree is that of the good packages", func() error {
+	eventually(t, "the tree has exactly the files of the good packages", func() error {
 		got, missing := keeper.tree(t), slices.Collect(maps.Keys(want))
 		missing = slices.DeleteFunc(missing, func(p string) bool { return slices.Contains(got, p) })
 		if len(missing) > 0 || len(got) != len(want) {
@@ -209,18 +209,8 @@ func (s *sharing) litter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, content := range map[string][]byte{
-		".tmp/new-HALF": cabinet[:len(cabinet)/2],
-		"app.pdb/" + strings.Repeat("0", 32) + "1/app.pd_": cabinet,
-	} {
-		path = filepath.Join(s.share, path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, content, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	write(t, filepath.Join(s.share, ".tmp/new-HALF"), string(cabinet[:len(cabinet)/2]))
+	write(t, filepath.Join(s.share, "app.pdb", strings.Repeat("0", 32)+"1", "app.pd_"), string(cabinet))
 	if err := os.MkdirAll(filepath.Join(s.share, "app.exe/0000000A1000"), 0o755); err != nil {
 		t.Fatal(err)
 	}

@@ -101,11 +101,7 @@ func TestConfirmDedupHits(t *testing.T) {
 
 func TestConfirmMany(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	var ns []*testNode
-	for i := range 3 {
-		ns = append(ns, c.add(i, options{}))
-	}
+	c, ns := idle(t)
 	var ds []catalog.Digest
 	for i := range 20 { // staged on one node each, and never replicated
 		e := ns[i%3].stage("x", raw(i, 3000))

@@ -214,6 +214,38 @@ func TestColdFiles(t *testing.T) {
 	})
 }
 
+func TestColdFilesOfAbandonedPush(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startBucketCluster(t, 3)
+		unlisted, uploaded, unsent := breakpad(1, 3000), breakpad(2, 3000), breakpad(3, 3000)
+		c.push("first", unlisted, uploaded, unsent)
+		c.backUp()
+		c.keepLocal(2 * time.Second)
+		for _, f := range []content{unlisted, uploaded, unsent} {
+			c.awaitCopies(f, 0)
+		}
+		id := c.open("abandoned", uploaded, unsent)
+		c.keepLocal(0)
+		c.awaitCopies(unlisted, 3)
+		if err := c.upload(id, uploaded); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitCopies(uploaded, 3)
+
+		if row := c.row(unsent); !row.Cold {
+			t.Errorf("a blob that an open package lists is no longer cold: %+v", row)
+		}
+		c.serves(unsent)
+		_, err := c.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{})
+		wantError(t, "removal of the only copy", err, catalog.ErrConflict)
+
+		c.pass(catalog.PackageLease + time.Second)
+		c.awaitCopies(unsent, 3)
+		c.must(c.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
+		c.serves(unsent)
+	})
+}
+
 func TestBucketChangedByOthers(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		c := startBucketCluster(t, 1)

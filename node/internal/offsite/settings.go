@@ -229,7 +229,7 @@ func (s *Service) propose(ctx context.Context, c raftfsm.Command) (api.BucketSta
 func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 	if b.OnlyCopies > 0 {
 		return fmt.Errorf("the bucket has the only copy of %d blobs: run `symkeep bucket set --keep-local all`, "+
-			"and wait until `symkeep bucket status` shows that the nodes have all blobs; "+
+			"and wait until `symkeep bucket status` shows that the nodes have all blobs, which unfinished pushes can delay; "+
 			"if the bucket is gone for good, see `symkeep bucket remove --lose-files`: %w", b.OnlyCopies, catalog.ErrConflict)
 	}
 	if b.Blobs == 0 || !slices.ContainsFunc(s.Members.All(), func(m catalog.Member) bool { return !s.Cluster.Alive(m.ID) }) {

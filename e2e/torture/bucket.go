@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -114,7 +115,7 @@ func (c *client) disturbBucket(ctx context.Context) {
 }
 
 // settleBucket brings all cold files back, so that the audit can count their copies. Then it waits for a comparison and a backup.
-func (c *crew) settleBucket(ctx context.Context) {
+func (c *crew) settleBucket(ctx context.Context, user *client) {
 	var asked, now api.BucketStatus
 	step := func(name string, start func(*api.Client, context.Context) (api.BucketStatus, error), done func() bool) {
 		err := c.operate(ctx, func(ctx context.Context, at *api.Client) (err error) {
@@ -131,11 +132,65 @@ func (c *crew) settleBucket(ctx context.Context) {
 		c.tally.late("bucket: the %s has not ended: %v %+v", name, err, now)
 	}
 	step("return of the cold files", func(at *api.Client, ctx context.Context) (api.BucketStatus, error) {
+		if err := user.uploadAwaited(ctx, at); err != nil {
+			return api.BucketStatus{}, err
+		}
 		return at.SetBucket(ctx, api.SetBucketRequest{KeepLocalMillis: new(int64(0))})
 	}, func() bool { return now.OnlyCopies == 0 && now.Waiting == 0 })
 	c.tally.add("bucket", "cold at the end", asked.ColdBlobs)
 	step("comparison", (*api.Client).StartBucketCompare, func() bool { return now.Compare.Index >= asked.CompareAsked })
 	step("backup", (*api.Client).StartBucketBackup, func() bool { return now.Backup.Index >= asked.BackupAsked })
+}
+
+// uploadAwaited uploads the files that only the bucket has, and that an abandoned push lists. The cluster waits for such a file until
+// the push expires, which takes longer than a run may. The packages stay open.
+func (c *client) uploadAwaited(ctx context.Context, at *api.Client) error {
+	known := map[catalog.Digest]*file{}
+	for _, p := range slices.Concat(c.ledger.snapshot(), c.purger.ledger.snapshot()) {
+		for _, f := range p.files {
+			known[f.sum] = f
+		}
+	}
+	for q := (api.PackagesQuery{State: catalog.StateOpen, Limit: 500}); ; {
+		page, err := at.Packages(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, p := range page.Packages {
+			digests, err := onlyInBucket(ctx, at, p.ID)
+			if err != nil {
+				return err
+			}
+			for _, d := range digests {
+				if err := c.uploadOnce(ctx, at, p.ID, d, known[d].bytes()); err != nil {
+					return err
+				}
+				c.tally.count("bucket", "awaited from an abandoned push")
+			}
+		}
+		if q.Before = catalog.PackageID(page.Next); q.Before == "" {
+			return nil
+		}
+	}
+}
+
+// onlyInBucket returns the blobs of a package that the bucket has, and no node.
+func onlyInBucket(ctx context.Context, at *api.Client, id catalog.PackageID) (only []catalog.Digest, err error) {
+	page, err := at.Files(ctx, id, -1) // each package of a run fits on one page
+	if err != nil || len(page.Files) == 0 {
+		return nil, err
+	}
+	var digests []catalog.Digest
+	for _, f := range page.Files {
+		digests = append(digests, f.SHA256)
+	}
+	states, err := at.BlobStates(ctx, digests)
+	for i, s := range states {
+		if s.InBucket && len(s.Holders) == 0 {
+			only = append(only, digests[i])
+		}
+	}
+	return only, err
 }
 
 // contents returns the blobs that have an object, and whether one of their objects is whole. A flipped bit is excused, because the

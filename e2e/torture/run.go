@@ -169,7 +169,7 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 		return err
 	}
 	if cfg.bucket {
-		c.settleBucket(ctx)
+		c.settleBucket(ctx, user)
 	}
 	healthy := c.heal(ctx, healLimit)
 	c.tally.say("clients are done: %s", c.tally.group("pushes"))

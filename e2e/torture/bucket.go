@@ -4,89 +4,37 @@ package main
 
 import (
 	"context"
-	"math/rand/v2"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
+	"symkeep/e2e/torture/internal/faultybucket"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
-	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/sys/sleep"
 )
 
-// A faultyBucket is the bucket of the cluster. It loses or damages only the first upload of an object, because then nodes still have the blob.
-type faultyBucket struct {
-	server *httptest.Server
-	proxy  *buckettest.Proxy
-	direct *bucket.Bucket // without faults
-	tally  *tally
-
-	mu      sync.Mutex
-	random  *rand.Rand
-	flipped map[string]bool // for each uploaded key, whether its object has a wrong bit now
-}
-
 func bucketCredentials(dir string) string { return filepath.Join(dir, "bucket-credentials") }
 
-// startBucket gives the cluster a bucket, and a retention rule. Files become cold after a sixth of the run. The caller closes the server.
-func startBucket(ctx context.Context, cfg config, c *crew) (*faultyBucket, error) {
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(c.rig.Outside(), "0"))
+// startBucket gives the cluster a bucket, and a retention rule. Files become cold after a sixth of the run. The caller closes the bucket.
+func startBucket(ctx context.Context, cfg config, c *crew) (*faultybucket.Bucket, error) {
+	b, err := faultybucket.Start(ctx, c.rig.Outside(), bucketCredentials(cfg.dir), cfg.seed, func(damage string) { c.tally.count("bucket", damage) })
 	if err != nil {
 		return nil, err
 	}
-	memory := buckettest.NewMemory()
-	b := &faultyBucket{proxy: buckettest.NewProxy(memory), tally: c.tally, random: rand.New(rand.NewPCG(cfg.seed, 3)), flipped: map[string]bool{}}
-	memory.Damage = b.damage
-	b.server = &httptest.Server{Listener: l, Config: &http.Server{Handler: b.proxy, ReadTimeout: pushLimit, WriteTimeout: pushLimit}}
-	b.server.Start()
 	err = c.operate(ctx, func(ctx context.Context, at *api.Client) error {
-		u, err := bucket.Parse(buckettest.S3URL(b.server.URL))
-		if err != nil {
-			return err
-		}
-		if b.direct, err = bucket.Open(u, bucket.Access{CredentialsFile: bucketCredentials(cfg.dir), Transport: memory}); err != nil {
-			return err
-		}
-		if _, err = at.SetRetention(ctx, expiryRule); err == nil {
-			_, err = at.SetBucket(ctx, api.SetBucketRequest{URL: u.String(), KeepLocalMillis: new(cfg.duration.Milliseconds() / 6), AllowUnversioned: true})
+		_, err := at.SetRetention(ctx, expiryRule)
+		if err == nil {
+			_, err = at.SetBucket(ctx, api.SetBucketRequest{URL: b.URL(), KeepLocalMillis: new(cfg.duration.Milliseconds() / 6), AllowUnversioned: true})
 		}
 		return err
 	})
 	if err != nil {
-		b.server.Close()
+		b.Close()
+		return nil, err
 	}
-	return b, err
-}
-
-func (b *faultyBucket) damage(key string, data []byte) []byte {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	key = strings.TrimPrefix(key, buckettest.Prefix+"/")
-	_, known := b.flipped[key]
-	if b.flipped[key] = false; known || !strings.HasPrefix(key, catalog.BlobPrefix) {
-		return data
-	}
-	switch at := b.random.IntN(len(data)); b.random.IntN(15) {
-	case 0:
-		b.tally.count("bucket", "object lost")
-		return nil
-	case 1:
-		b.tally.count("bucket", "object truncated")
-		return data[:at]
-	case 2:
-		b.tally.count("bucket", "bit flipped")
-		data[at] ^= 4
-		b.flipped[key] = true
-	}
-	return data
+	return b, nil
 }
 
 var bucketFaults = []struct {
@@ -108,9 +56,9 @@ func (c *client) disturbBucket(ctx context.Context) {
 		_, _ = c.pool.at(c.anyURL()).StartBucketCompare(asking)
 		cancel()
 		c.tally.count("bucket", bucketFaults[i].name)
-		c.bucket.proxy.Set(bucketFaults[i].Faults)
+		c.bucket.SetFaults(bucketFaults[i].Faults)
 		c.rest(ctx, 6*time.Second)
-		c.bucket.proxy.Set(buckettest.Faults{})
+		c.bucket.SetFaults(buckettest.Faults{})
 	}
 }
 
@@ -193,29 +141,13 @@ func onlyInBucket(ctx context.Context, at *api.Client, id catalog.PackageID) (on
 	return only, err
 }
 
-// contents returns the blobs that have an object, and whether one of their objects is whole. A flipped bit is excused, because the
-// cluster reads only a sample of the objects whose blobs it still has.
-func (b *faultyBucket) contents(ctx context.Context) (map[catalog.Digest]bool, error) {
-	whole := map[catalog.Digest]bool{}
-	return whole, b.direct.List(ctx, catalog.BlobPrefix, func(o bucket.Object) error {
-		blob, _ := catalog.ParseObjectKey(o.Key)
-		blob.Packed.Size = o.Size
-		b.mu.Lock()
-		excused := b.flipped[o.Key]
-		b.mu.Unlock()
-		r := b.direct.Reader(ctx, o.Key, o.Size)
-		whole[blob.Digest] = whole[blob.Digest] || excused || backing.VerifyForm(ctx, r, blob) == nil
-		return r.Close()
-	})
-}
-
 // checkBucket expects an object for each file of a good package, and none for a purged file.
 func (a *audit) checkBucket(ctx context.Context) error {
 	var whole map[catalog.Digest]bool
 	var err error
 	left := 0
 	retry(ctx, func() bool {
-		whole, err = a.bucket.contents(ctx)
+		whole, err = a.bucket.Contents(ctx)
 		left = 0
 		for _, f := range a.purger.purged {
 			if _, ok := whole[f.sum]; ok {

@@ -166,7 +166,7 @@ func run(ctx context.Context, cfg config, t *tally) (err error) {
 		if w.bucket, err = startBucket(ctx, cfg, c); err != nil {
 			return err
 		}
-		defer w.bucket.server.Close()
+		defer w.bucket.Close()
 		w.purger = newPurger(w, cfg.seed)
 	}
 	w.midway = c.midway

@@ -95,24 +95,34 @@ func (a *audit) settle(ctx context.Context, limit time.Duration) error {
 
 // list reads every package row, and returns those that wait for a verdict.
 func (a *audit) list(ctx context.Context) (waiting []catalog.Package, err error) {
+	rows, err := allPackages(ctx, a.pool.at(a.nodes[0].url), api.PackagesQuery{Product: a.product})
+	if err != nil {
+		return nil, err
+	}
 	clear(a.rows)
-	at := a.pool.at(a.nodes[0].url)
-	for before := catalog.PackageID(""); ; {
-		page, err := at.Packages(ctx, api.PackagesQuery{Product: a.product, Before: before, Limit: 500})
+	for _, p := range rows {
+		if old, twice := a.rows[p.Version]; twice {
+			a.tally.bug("%s was opened twice by one key, as %s and as %s", p.Version, old.ID, p.ID)
+		}
+		a.rows[p.Version] = p
+		if p.State == catalog.StateCommitted || p.State == catalog.StateStuck {
+			waiting = append(waiting, p)
+		}
+	}
+	return waiting, nil
+}
+
+// allPackages returns the packages of all pages of a query.
+func allPackages(ctx context.Context, at *api.Client, q api.PackagesQuery) (all []catalog.Package, err error) {
+	q.Limit = 500
+	for {
+		page, err := at.Packages(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		for _, p := range page.Packages {
-			if old, twice := a.rows[p.Version]; twice {
-				a.tally.bug("%s was opened twice by one key, as %s and as %s", p.Version, old.ID, p.ID)
-			}
-			a.rows[p.Version] = p
-			if p.State == catalog.StateCommitted || p.State == catalog.StateStuck {
-				waiting = append(waiting, p)
-			}
-		}
-		if before = catalog.PackageID(page.Next); before == "" {
-			return waiting, nil
+		all = append(all, page.Packages...)
+		if q.Before = catalog.PackageID(page.Next); q.Before == "" {
+			return all, nil
 		}
 	}
 }

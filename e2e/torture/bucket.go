@@ -99,27 +99,23 @@ func (c *client) uploadAwaited(ctx context.Context, at *api.Client) error {
 			known[f.sum] = f
 		}
 	}
-	for q := (api.PackagesQuery{State: catalog.StateOpen, Limit: 500}); ; {
-		page, err := at.Packages(ctx, q)
+	abandoned, err := allPackages(ctx, at, api.PackagesQuery{State: catalog.StateOpen})
+	if err != nil {
+		return err
+	}
+	for _, p := range abandoned {
+		digests, err := onlyInBucket(ctx, at, p.ID)
 		if err != nil {
 			return err
 		}
-		for _, p := range page.Packages {
-			digests, err := onlyInBucket(ctx, at, p.ID)
-			if err != nil {
+		for _, d := range digests {
+			if err := c.uploadOnce(ctx, at, p.ID, d, known[d].bytes()); err != nil {
 				return err
 			}
-			for _, d := range digests {
-				if err := c.uploadOnce(ctx, at, p.ID, d, known[d].bytes()); err != nil {
-					return err
-				}
-				c.tally.count("bucket", "awaited from an abandoned push")
-			}
-		}
-		if q.Before = catalog.PackageID(page.Next); q.Before == "" {
-			return nil
+			c.tally.count("bucket", "awaited from an abandoned push")
 		}
 	}
+	return nil
 }
 
 // onlyInBucket returns the blobs of a package that the bucket has, and no node.

@@ -2,6 +2,9 @@ module symkeep
 
 go 1.26.0
 
+// Tests and the demo remove files there at any time, which would fail a walk for ./...
+ignore ./tmp
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/chromedp/cdproto v0.160.1

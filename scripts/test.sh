@@ -25,14 +25,14 @@ clusters='^TestThreeNodes$'
 # These packages start first, so that no processor waits for one of them at the end.
 longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
 
-# packages prints the packages that have tests, the longest first.
-packages() {
+# list sets the packages of the groups concurrent and others, the longest first. If Go cannot list them, the script ends.
+list() {
+	local all
 	# shellcheck disable=SC2046,SC2086 # lists of words
-	go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(printf './%s ' $longest) ./...
+	all=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(printf './%s ' $longest) ./...)
+	raced=$(grep -E "$concurrent" <<<"$all" | grep -Ev "$sequential")
+	others=$(grep -Fxv -e "$raced" -e symkeep/e2e <<<"$all")
 }
-
-# raced prints the packages of which all tests use the race detector.
-raced() { packages | grep -E "$concurrent" | grep -Ev "$sequential"; }
 
 # run GROUP ARG... runs go test with the arguments, and prints a line for each package. make lint runs go vet.
 # The linker is a quarter faster without its garbage collector. The tests themselves run with it.
@@ -42,15 +42,15 @@ run() {
 }
 
 # group NAME runs one group of the quick run. The time limit only detects a hang.
-# shellcheck disable=SC2046 # lists of packages
+# shellcheck disable=SC2086 # lists of packages
 group() {
 	case $1 in
 	e2e) [ "$(go env GOOS)" != linux ] || run e2e -timeout 30m -parallel 4 ./e2e ;;
-	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $(raced) ;;
+	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $raced ;;
 	clusters) CGO_ENABLED=$race run clusters -timeout 30m -parallel 4 -race="$race" -run "$clusters" ./node ;;
 	others)
 		renice -n 5 -p $$ >/dev/null || true # so that this group ends last
-		run others -timeout 30m -parallel 4 -skip "$clusters" $(packages | grep -Fxv -f <(raced; echo symkeep/e2e))
+		run others -timeout 30m -parallel 4 -skip "$clusters" $others
 		;;
 	esac
 }
@@ -73,10 +73,11 @@ status=0
 case ${1:-} in
 quick)
 	prepare
+	list
 	race=1
 	CGO_ENABLED=1 go build -race runtime/cgo 2>/dev/null || race=0
-	export events gotestsum race concurrent sequential clusters longest
-	export -f packages raced run group
+	export events gotestsum race clusters raced others
+	export -f run group
 	# Two groups run at a time. The last one has many short packages, which keep all processors busy to the end.
 	# shellcheck disable=SC2016 # expanded by the inner shell
 	printf '%s\n' e2e clusters concurrent others | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1

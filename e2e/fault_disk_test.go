@@ -103,6 +103,7 @@ func faultSickDisk(t *testing.T) {
 	f := newFleet(t, rig.Config{Hosts: 3, Disk: rig.Disk{Kind: rig.DiskFUSE}})
 	f.push(f.Host(1))
 	f.step("slow", f.slowSync)
+	f.step("slow followers", f.slowFollowers)
 	f.step("fails/raft", func() { f.failingSync("raft") })
 	f.step("fails/fsm.db", func() { f.failingSync("fsm.db") })
 	f.step("fails/blobs", f.failingBlobs)
@@ -126,6 +127,27 @@ func (f *fleet) slowSync() {
 	})
 	f.must(victim.Sicken(rig.Sickness{}))
 	f.calm(rest[0], victim, catalog.AlarmDiskSlow)
+}
+
+// slowFollowers makes each write to the logs of both followers last longer than the leader's lease. The leader stays, and
+// commits.
+func (f *fleet) slowFollowers() {
+	leader := f.leads()
+	client, err := leader.Client()
+	f.must(err)
+	defer client.Close()
+	before, err := f.status(leader)
+	f.must(err)
+	for _, h := range f.Others(leader) {
+		f.must(h.Sicken(rig.Sickness{SlowSync: 700 * time.Millisecond, Only: "raft"})) // a write syncs twice
+	}
+	_, err = client.SetMail(f.t.Context(), api.MailRequest{URL: new("https://symbols.example.com")})
+	f.must(err)
+	after, err := f.status(leader)
+	f.must(err)
+	if after.Leader != before.Leader || after.Term != before.Term {
+		f.t.Errorf("%q leads term %d, want still %q and term %d", after.Leader, after.Term, before.Leader, before.Term)
+	}
 }
 
 // failingSync fails the fsyncs of one database of the leader: what it was for is

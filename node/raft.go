@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/fault"
+	"symkeep/node/internal/heartbeat"
 	"symkeep/node/leader"
 	"symkeep/node/liblog"
 	"symkeep/node/peernet"
@@ -67,10 +68,12 @@ func openConsensus(dir string, id catalog.NodeID, fsm *raftfsm.FSM, guard *rafts
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	r, err := raft.NewRaft(cfg, guard.FSM(fsm), cache, guard.Votes(store), store.Snapshots, peernet.Transport{NetworkTransport: transport})
+	answering := heartbeat.NewTransport(transport)
+	r, err := raft.NewRaft(cfg, guard.FSM(fsm), cache, guard.Votes(store), store.Snapshots, answering)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("raft: %w", err), transport.Close(), store.Close())
 	}
+	answering.Start(r)
 	return &consensus{raft: r, store: store, transport: transport}, nil
 }
 

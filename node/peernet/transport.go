@@ -119,9 +119,3 @@ func (p *bufferedPipeline) forward() {
 		}
 	}
 }
-
-// SetHeartbeatHandler declines Raft's fast path, so heartbeats wait for its main loop like other requests. On that path,
-// a heartbeat raises the term while a former leader still appends. Its entry then has the term and index of another
-// entry of the new leader, and the logs differ for good: https://github.com/hashicorp/raft/issues/695.
-// The price is that a follower answers no heartbeat while it waits for its disk.
-func (Transport) SetHeartbeatHandler(func(raft.RPC)) {}

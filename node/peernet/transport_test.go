@@ -126,24 +126,3 @@ func TestLargeEntries(t *testing.T) {
 		index, term = last.Index, last.Term
 	}
 }
-
-func TestHeartbeatsReachTheMainLoop(t *testing.T) {
-	t.Parallel()
-	transport := Transport{newTestTransport(t)}
-	transport.SetHeartbeatHandler(func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{}, nil) })
-	go func() {
-		select {
-		case rpc := <-transport.Consumer():
-			rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil)
-		case <-t.Context().Done():
-		}
-	}()
-	heartbeat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("leader")}, Term: 2}
-	var answer raft.AppendEntriesResponse
-	if err := transport.AppendEntries("follower", transport.LocalAddr(), &heartbeat, &answer); err != nil {
-		t.Fatal(err)
-	}
-	if !answer.Success {
-		t.Error("the fast path answered a heartbeat, want the main loop")
-	}
-}

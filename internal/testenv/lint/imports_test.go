@@ -35,7 +35,7 @@ var ranks = map[string]int{
 
 	"node/diskwatch": 8, "node/explain": 8, "node/ingest": 8, "node/leader": 8, "node/lookup": 8, "node/offline": 8, "node/tokens": 8,
 	"node/shares": 8, "node/retention": 8, "node/statistics": 8, "node/validation": 8, "node/upstream": 8, "node/chunks": 8,
-	"node/symbolicate": 8, "node/stacks": 8, "node/internal/offsite": 8,
+	"node/symbolicate": 8, "node/stacks": 8, "node/internal/offsite": 8, "node/internal/heartbeat": 8,
 
 	"node/membership": 9, "node/missing": 9, "node/packages": 9,
 	"node/report": 10,
@@ -50,7 +50,7 @@ var ranks = map[string]int{
 // doors are the only rooms that may import a dependency.
 var doors = map[string][]string{
 	"github.com/hashicorp/memberlist":  {"node/internal/gossip"},
-	"github.com/hashicorp/raft":        {"raftfsm", "node", "node/cluster", "node/leader", "node/liblog", "node/membership", "node/offline", "node/peernet", "node/raftstore", "node/report", "e2e"}, // tests write logs of their own
+	"github.com/hashicorp/raft":        {"raftfsm", "node", "node/cluster", "node/internal/heartbeat", "node/leader", "node/liblog", "node/membership", "node/offline", "node/peernet", "node/raftstore", "node/report", "e2e"}, // tests write logs of their own
 	"github.com/hashicorp/raft-boltdb": {"raftfsm", "node/raftstore"},
 	"github.com/valyala/fasthttp":      {"symhttp", "node", "e2e"}, // only the tests of node, to prepare virtual time
 	"github.com/spf13/cobra":           {"cmd", "ops"},

@@ -40,7 +40,6 @@ const (
 	askLimit       = 15 * time.Second // for all attempts
 	forwardTimeout = 4 * time.Second  // for one attempt, because the leader may be disconnected
 	retryPause     = 100 * time.Millisecond
-	retryPauseMost = 800 * time.Millisecond
 
 	// Patience is how long the request of an agent waits for the end of an election. After that the agent gets an error, and
 	// tries another node.
@@ -158,14 +157,15 @@ func (l *Link) Ask(ctx context.Context, what string, local func() error, remote 
 	return retry(ctx, what, func() error { return l.AskOnce(ctx, askLimit, local, remote) })
 }
 
-// retry calls once until it succeeds, fails with an error that Retriable rejects, or ctx ends.
+// retry calls once until it succeeds, fails with an error that Retriable rejects, or ctx ends. The pause does not grow,
+// because that would add to the time in which an election stops all writes.
 func retry(ctx context.Context, what string, once func() error) error {
-	for wait := retryPause; ; wait = min(2*wait, retryPauseMost) {
+	for {
 		err := once()
 		if err == nil || !Retriable(ctx, err) {
 			return err
 		}
-		if !sleep.For(ctx, wait/2+rand.N(wait/2)) {
+		if !sleep.For(ctx, retryPause+rand.N(retryPause)) {
 			return fmt.Errorf("no leader could %s: %v: %w", what, err, catalog.ErrUnavailable)
 		}
 	}

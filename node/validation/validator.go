@@ -31,7 +31,8 @@ import (
 
 const (
 	claimRenewal = 15 * time.Second // a claim lasts a minute of cluster time
-	turnTime     = 2 * time.Second  // how long a member waits for each member whose turn is earlier
+	turnTime     = time.Second / 2  // how long a member waits for each member whose turn is earlier, and that may be busy or dead
+	attemptPause = 2 * time.Second  // how much longer it waits for each of its own attempts at the package
 	failurePause = 10 * time.Second // pause after a failure of this node, so that other members can claim the package first
 	forgetAfter  = time.Hour        // an old attempt no longer delays a package
 	maxWaiting   = 1000             // packages among which the next one is chosen
@@ -88,8 +89,6 @@ func (v *Validator) Run(ctx context.Context) error {
 	sub := v.fsm.Subscribe()
 	defer sub.Close()
 	seen := map[catalog.PackageID]attempts{}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		worked := v.validateNext(ctx, seen)
 		if ctx.Err() != nil {
@@ -103,7 +102,7 @@ func (v *Validator) Run(ctx context.Context) error {
 			return nil
 		case <-sub.Ready():
 			sub.Take()
-		case <-tick.C:
+		case <-time.After(turnTime):
 		}
 	}
 }
@@ -162,7 +161,7 @@ func (v *Validator) validateNext(ctx context.Context, seen map[catalog.PackageID
 			a.since = now
 			seen[p.ID] = a
 		}
-		if now.Sub(a.since) < time.Duration(turn(v.cfg.Self, others, p.ID, alarms)+a.count)*turnTime {
+		if now.Sub(a.since) < time.Duration(turn(v.cfg.Self, others, p.ID, alarms))*turnTime+time.Duration(a.count)*attemptPause {
 			continue
 		}
 		claim, _, err := cluster.Value[catalog.Claim](v.cluster.Propose(ctx, raftfsm.ClaimValidation{Package: p.ID, Node: v.cfg.Self}))

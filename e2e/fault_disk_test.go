@@ -104,6 +104,7 @@ func faultSickDisk(t *testing.T) {
 	f.push(f.Host(1))
 	f.step("slow", f.slowSync)
 	f.step("slow followers", f.slowFollowers)
+	f.step("slow election", f.slowElection)
 	f.step("fails/raft", func() { f.failingSync("raft") })
 	f.step("fails/fsm.db", func() { f.failingSync("fsm.db") })
 	f.step("fails/blobs", f.failingBlobs)
@@ -148,6 +149,20 @@ func (f *fleet) slowFollowers() {
 	if after.Leader != before.Leader || after.Term != before.Term {
 		f.t.Errorf("%q leads term %d, want still %q and term %d", after.Leader, after.Term, before.Leader, before.Term)
 	}
+}
+
+// slowElection kills the leader while a vote of the others takes longer than the usual election timeout. They elect a leader,
+// which commits.
+func (f *fleet) slowElection() {
+	leader := f.leads()
+	rest := f.Others(leader)
+	for _, h := range rest {
+		f.must(h.Sicken(rig.Sickness{SlowSync: 400 * time.Millisecond, Only: "raft"}))
+	}
+	f.must(leader.Kill())
+	eventually(f.t, "a write after the leader was killed", func() error {
+		return f.onHost(rest[0]).write(f.t.Context(), "slow election")
+	})
 }
 
 // failingSync fails the fsyncs of one database of the leader: what it was for is

@@ -3,7 +3,10 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/sleep"
@@ -13,9 +16,40 @@ import (
 // This file heals what raft 1.7 does not heal itself.
 
 const (
-	transferStuck = 10 * leader.ElectionTimeout
-	snapshotLoop  = 3 // snapshots in a row that lead nowhere
+	transferStuck   = 10 * leader.ElectionTimeout
+	longestElection = 8 * leader.ElectionTimeout // enough if a sync takes a second
+	snapshotLoop    = 3                          // snapshots in a row that lead nowhere
 )
+
+func (n *Node) runElectionWatch(ctx context.Context) error {
+	c, err := n.awaitConsensus(ctx)
+	if err != nil {
+		return nil
+	}
+	return lengthenElections(ctx, c.raft, n.log)
+}
+
+// lengthenElections doubles the election timeout with each term that has no leader, and resets it when there is one. A vote
+// takes six syncs, so with slow disks every candidate would otherwise give up before it has the votes. Raft begins a term
+// only if a majority answers, so the timeout does not grow while the other voters are down.
+func lengthenElections(ctx context.Context, r *raft.Raft, log *slog.Logger) error {
+	for term := r.CurrentTerm(); sleep.For(ctx, tickEvery); {
+		config, before := r.ReloadableConfig(), term
+		term = r.CurrentTerm()
+		if _, id := r.LeaderWithID(); id != "" {
+			config.ElectionTimeout = leader.ElectionTimeout
+		} else if term > before {
+			if config.ElectionTimeout > leader.ElectionTimeout {
+				log.Warn("elections end without a leader: check the disks of the voters, which may be slow", "term", term)
+			}
+			config.ElectionTimeout = min(2*config.ElectionTimeout, longestElection)
+		}
+		if err := r.ReloadConfig(config); err != nil {
+			return fmt.Errorf("election timeout: %w", err)
+		}
+	}
+	return nil
+}
 
 // runTransferWatch ends a leader that is stuck in a hand-over. The leader sends a tick or a
 // barrier each second, so an idle cluster notices that, too.

@@ -13,6 +13,7 @@ const (
 	piece = 128 << 10
 
 	// The rate of repair in bytes per second. The lowest one lets repair end on any machine.
+	// A copy counts twice: when it arrives, and when it is verified.
 	lowestRate  = 8 << 20
 	highestRate = 8 << 30
 

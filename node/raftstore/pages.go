@@ -9,6 +9,9 @@ import (
 	"os"
 
 	bolt "go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
+
+	"symkeep/internal/sys/lockfile"
 )
 
 // Every page of a bbolt file begins with id u64, flags u16, count u16 and overflow u32. A table of elements follows. An
@@ -36,19 +39,19 @@ func checkPages(path string) (err error) {
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil
 	}
-	db, err := bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout})
-	if errors.Is(err, bolt.ErrInvalid) || errors.Is(err, bolt.ErrChecksum) || errors.Is(err, bolt.ErrVersionMismatch) { // both meta pages are damaged
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	opened := func(string, int, os.FileMode) (*os.File, error) { return file, nil } // bbolt closes it, also after an error
+	db, err := bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout, OpenFile: opened})
+	if errors.Is(err, bolterrors.ErrInvalid) || errors.Is(err, bolterrors.ErrChecksum) || errors.Is(err, bolterrors.ErrVersionMismatch) { // both meta pages are damaged
 		err = fmt.Errorf("%v: %w", err, ErrDamaged)
 	}
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
+	defer func() { err = errors.Join(err, lockfile.Release(file), db.Close()) }() // bbolt unlocks only writable files
 	return db.View(func(tx *bolt.Tx) error {
 		size := int64(db.Info().PageSize)
 		w := pageWalk{file: file, size: size, end: uint64(tx.Size() / size), seen: map[uint64]bool{}}

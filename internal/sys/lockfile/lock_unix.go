@@ -17,5 +17,9 @@ func Lock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.L
 // LockShared is Lock, but others may have a shared lock at the same time.
 func LockShared(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) }
 
+// Release ends the lock of f before f is closed. Closing alone leaves it to a child process that is just starting, until the
+// program of that child is loaded.
+func Release(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+
 // Taken reports whether a lock failed because another open file has it.
 func Taken(err error) bool { return errors.Is(err, unix.EWOULDBLOCK) }

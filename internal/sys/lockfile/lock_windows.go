@@ -19,5 +19,8 @@ func lock(f *os.File, flags uint32) error {
 	return windows.LockFileEx(windows.Handle(f.Fd()), flags|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, all, all, new(windows.Overlapped))
 }
 
+// Release does nothing, because child processes do not share the locks of their parent on Windows.
+func Release(*os.File) error { return nil }
+
 // Taken reports whether a lock failed because another open file has it.
 func Taken(err error) bool { return errors.Is(err, windows.ERROR_LOCK_VIOLATION) }

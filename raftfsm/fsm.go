@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lockfile"
 	"symkeep/raftfsm/internal/feed"
 	"symkeep/raftfsm/internal/mapping"
 	"symkeep/raftfsm/schema"
@@ -30,7 +31,8 @@ type views = view.Views // unexported, so that an FSM has the methods and no fie
 // An FSM is the replicated catalog of one node. Make one with Open.
 type FSM struct {
 	views
-	path string
+	path     string
+	readLock lockfile.Holder // set by OpenReadOnly
 
 	swap    sync.RWMutex // guards db against Restore and Close; readers hold it for one short transaction
 	db      *bolt.DB     // nil once closed
@@ -108,6 +110,7 @@ func (f *FSM) Close() error {
 	f.contents.reset()
 	f.contents.work.Wait()
 	f.retired.Wait()
+	f.readLock.Release()
 	return db.Close()
 }
 

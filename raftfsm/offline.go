@@ -8,6 +8,8 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/sys/lockfile"
 )
 
 // OpenReadOnly opens the catalog of a node that does not run, to look at it. The
@@ -16,15 +18,19 @@ func OpenReadOnly(path string) (*FSM, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, PreLoadFreelist: true})
+	var lock lockfile.Holder
+	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, PreLoadFreelist: true, OpenFile: lock.OpenFile})
 	if err != nil {
 		return nil, fmt.Errorf("catalog %s: %w", path, err)
 	}
 	h, err := readHead(db)
 	if err != nil {
+		lock.Release()
 		return nil, errors.Join(fmt.Errorf("catalog %s: %w", path, err), db.Close())
 	}
-	return newFSM(path, db, h), nil
+	f := newFSM(path, db, h)
+	f.readLock = lock
+	return f, nil
 }
 
 // maxPageFaults bounds what CheckPages reports.

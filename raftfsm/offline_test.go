@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"symkeep/internal/testenv/locktest"
 	"symkeep/raftfsm"
 )
 
@@ -32,5 +33,18 @@ func TestOpenReadOnly(t *testing.T) {
 	if _, err := raftfsm.OpenReadOnly(w.path + ".none"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("OpenReadOnly of nothing = %v, want ErrNotExist", err)
 	}
+	w.open()
+}
+
+func TestOpenReadOnlyLeavesNoLock(t *testing.T) {
+	w := filled(t)
+	w.close()
+	locktest.LeavesNone(t, w.path, func() error {
+		f, err := raftfsm.OpenReadOnly(w.path)
+		if err != nil {
+			return err
+		}
+		return f.Close()
+	})
 	w.open()
 }

@@ -86,7 +86,7 @@ func (r *restore) fromFile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer func() { _ = lockfile.Close(lock) }() // a directory has nothing to write
 	return r.createNode(ctx)
 }
 
@@ -148,7 +148,7 @@ func (r *restore) readBackup() (string, error) {
 
 // claimDir creates and prepares the data directory. Until the caller closes the lock, another restore cannot mistake this one for
 // an interrupted restore.
-func (r *restore) claimDir(mark string) (lock io.Closer, err error) {
+func (r *restore) claimDir(mark string) (lock *os.File, err error) {
 	if err := acl.MkdirPrivate(r.cfg.DataDir); err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func (r *restore) claimDir(mark string) (lock io.Closer, err error) {
 		return nil, errors.Join(fmt.Errorf("another restore into this directory is running: wait until it ends: %w", catalog.ErrConflict), dir.Close())
 	}
 	if err := r.prepareDir(mark); err != nil {
-		return nil, errors.Join(err, dir.Close())
+		return nil, errors.Join(err, lockfile.Close(dir))
 	}
 	return dir, nil
 }

@@ -39,22 +39,19 @@ func checkPages(path string) (err error) {
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	opened := func(string, int, os.FileMode) (*os.File, error) { return file, nil } // bbolt closes it, also after an error
-	db, err := bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout, OpenFile: opened})
+	var lock lockfile.Holder
+	db, err := bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout, OpenFile: lock.OpenFile})
 	if errors.Is(err, bolterrors.ErrInvalid) || errors.Is(err, bolterrors.ErrChecksum) || errors.Is(err, bolterrors.ErrVersionMismatch) { // both meta pages are damaged
 		err = fmt.Errorf("%v: %w", err, ErrDamaged)
 	}
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, lockfile.Release(file), db.Close()) }() // bbolt unlocks only writable files
+	defer func() { err = errors.Join(err, db.Close()) }()
+	defer lock.Release()
 	return db.View(func(tx *bolt.Tx) error {
 		size := int64(db.Info().PageSize)
-		w := pageWalk{file: file, size: size, end: uint64(tx.Size() / size), seen: map[uint64]bool{}}
+		w := pageWalk{file: lock.File, size: size, end: uint64(tx.Size() / size), seen: map[uint64]bool{}}
 		if err := w.visit(uint64(tx.Cursor().Bucket().Root()), true, nil, nil); err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/lockfile"
 	"symkeep/node/liblog"
 	"symkeep/raftfsm"
 )
@@ -29,7 +30,8 @@ type Store struct {
 	*raftboltdb.BoltStore
 	Snapshots raft.SnapshotStore
 
-	dir string
+	dir      string
+	readLock lockfile.Holder // set by OpenReadOnly
 }
 
 // Open opens or creates the raft directory dir, and removes incomplete snapshots. If the log is damaged, the error wraps
@@ -54,15 +56,24 @@ func Open(dir string, log *slog.Logger) (*Store, error) {
 
 // OpenReadOnly opens a raft directory without changing it. The error wraps bolt.ErrTimeout if a node runs on the directory.
 func OpenReadOnly(dir string, log *slog.Logger) (*Store, error) {
-	entries, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, logFile), BoltOptions: &bolt.Options{ReadOnly: true, Timeout: time.Second}})
+	var lock lockfile.Holder
+	options := &bolt.Options{ReadOnly: true, Timeout: time.Second, OpenFile: lock.OpenFile}
+	entries, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, logFile), BoltOptions: options})
 	if err != nil {
 		return nil, fmt.Errorf("raft/%s: %w", logFile, err)
 	}
 	s, err := newStore(dir, entries, log)
+	s.readLock = lock
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("raft/snapshots: %w", err), entries.Close())
+		return nil, errors.Join(fmt.Errorf("raft/snapshots: %w", err), s.Close())
 	}
 	return s, nil
+}
+
+// Close closes the log.
+func (s *Store) Close() error {
+	s.readLock.Release()
+	return s.BoltStore.Close()
 }
 
 const logFile = "raft.db"

@@ -38,10 +38,8 @@ func lockBlobs(ctx context.Context, dir string, to purpose) (unlock func(), err 
 		}
 		err := lock(f)
 		switch {
-		case err == nil:
-			return func() { f.Close() }, nil
-		case !lockfile.Taken(err) && to == forSave: // a file system without locks
-			return func() { f.Close() }, nil
+		case err == nil, !lockfile.Taken(err) && to == forSave: // a save also works on a file system without locks
+			return func() { _ = lockfile.Close(f) }, nil
 		case to == forPrune:
 			return nil, errors.Join(fmt.Errorf("%s cannot be locked, perhaps because a backup is being saved there: try again later: %v: %w", dir, err, catalog.ErrUnavailable), f.Close())
 		}

@@ -66,7 +66,7 @@ func (t *tree) take(cluster catalog.ClusterID) error {
 func (t *tree) close() {
 	for _, f := range []*os.File{t.tmp, t.marker} {
 		if f != nil {
-			_ = f.Close()
+			_ = lockfile.Close(f)
 		}
 	}
 	_ = t.root.Close()

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/lockfile"
 )
 
 // Inspect calls each for every entry in the index of a directory that no store has
@@ -22,7 +23,8 @@ func Inspect(dir string, each func(Entry) error) error {
 	if _, err := os.Stat(path); err != nil {
 		return err
 	}
-	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
+	var lock lockfile.Holder
+	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, OpenFile: lock.OpenFile})
 	if err != nil {
 		return fmt.Errorf("local index %s: %w", path, err)
 	}
@@ -42,6 +44,7 @@ func Inspect(dir string, each func(Entry) error) error {
 			return each(e)
 		})
 	})
+	lock.Release()
 	return errors.Join(err, db.Close())
 }
 

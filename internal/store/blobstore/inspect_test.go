@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/testenv/locktest"
 )
 
 // TestInspect looks at a closed directory without changing it, and makes the next
@@ -68,4 +69,12 @@ func TestInspect(t *testing.T) {
 	if again.Has(one.Digest) || !again.Has(two.Digest) {
 		t.Errorf("after ForgetIndex: blob without a file %v, with one %v", again.Has(one.Digest), again.Has(two.Digest))
 	}
+}
+
+func TestInspectLeavesNoLock(t *testing.T) {
+	dir := t.TempDir()
+	if err := open(t, blobstore.Config{Dir: dir}).Close(); err != nil {
+		t.Fatal(err)
+	}
+	locktest.LeavesNone(t, filepath.Join(dir, "local.db"), func() error { return blobstore.Inspect(dir, nil) })
 }

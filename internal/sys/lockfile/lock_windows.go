@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Lock takes a lock on f that ends when f is closed, or with the process. It does not
+// Lock takes a lock on f that ends with Close, or with the process. It does not
 // wait: while another open file has the lock it is an error.
 func Lock(f *os.File) error { return lock(f, windows.LOCKFILE_EXCLUSIVE_LOCK) }
 
@@ -19,8 +19,8 @@ func lock(f *os.File, flags uint32) error {
 	return windows.LockFileEx(windows.Handle(f.Fd()), flags|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, all, all, new(windows.Overlapped))
 }
 
-// Release does nothing, because child processes do not share the locks of their parent on Windows.
-func Release(*os.File) error { return nil }
+// release does nothing, because child processes do not share the locks of their parent on Windows.
+func release(*os.File) {}
 
 // Taken reports whether a lock failed because another open file has it.
 func Taken(err error) bool { return errors.Is(err, windows.ERROR_LOCK_VIOLATION) }

@@ -13,7 +13,7 @@ var ranks = map[string]int{
 
 	"internal/sys": 0, "internal/testenv/fulltest": 0, "internal/testenv/memnet": 0, "internal/symid": 0, "internal/api/health": 0, "docs": 0,
 
-	"internal/symfile": 1, "internal/store/cab": 1, "internal/catalog": 1, "internal/serve/misses": 1,
+	"internal/symfile": 1, "internal/store/cab": 1, "internal/catalog": 1, "internal/serve/misses": 1, "internal/testenv/locktest": 1,
 
 	"internal/files/container": 2, "internal/auth/nodeauth": 2, "internal/auth/access": 2, "internal/auth/audit": 2, "internal/auth/oidc": 2,
 	"internal/api/upload": 2, "internal/upstream": 2, "internal/store/diskcache": 2, "internal/crash/addrmap": 2, "internal/store/bucket": 2,

@@ -113,8 +113,13 @@ func (t *table) NotifyAlive(n *memberlist.Node) error {
 	if t.foreign(m) {
 		return fmt.Errorf("node %s at %s is of cluster %s, this one is %s", m.NodeID, n.Address(), m.ClusterID, t.self.ClusterID)
 	}
-	if p := t.nodes[m.NodeID]; p != nil && p.State == Suspect {
+	switch p := t.nodes[m.NodeID]; {
+	case p == nil:
+	case p.State == Suspect:
 		p.State, p.LastSeen = Alive, t.now() // it refuted
+		t.signal()
+	case p.State == Dead && m.Flags&Leaving != 0: // the departure overtook its flag, which memberlist will now ignore
+		p.Meta, p.State = m, Left
 		t.signal()
 	}
 	return nil

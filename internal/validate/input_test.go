@@ -29,7 +29,7 @@ func TestReadersAreReleased(t *testing.T) {
 		}
 		all = append(all, f)
 	}
-	var most uint64
+	var most int64
 	before := inUse()
 	for i := range all {
 		open := all[i].Open
@@ -48,10 +48,11 @@ func TestReadersAreReleased(t *testing.T) {
 	}
 }
 
-// inUse returns the bytes of the heap that something refers to.
-func inUse() uint64 {
+// inUse returns the bytes of the heap that something refers to. They are signed, because the heap can shrink.
+func inUse() int64 {
 	runtime.GC()
+	runtime.GC() // a sync.Pool keeps its buffers through one collection
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
+	return int64(m.HeapAlloc)
 }

@@ -24,9 +24,10 @@ type Client struct {
 
 // NewClient returns a client that opens its connections with d.
 func NewClient(d Dialer) *Client {
+	paced := &pacedDialer{dialer: d, turns: map[string]chan struct{}{}}
 	return &Client{dialer: d, transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, pool string) (net.Conn, error) {
-			conn, err := d.Dial(ctx, addrOfPool(pool), KindHTTP)
+			conn, err := paced.dial(ctx, addrOfPool(pool))
 			if err == nil {
 				resetOnClose(conn)
 			}

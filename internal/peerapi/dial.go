@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	"symkeep/internal/api"
@@ -52,6 +53,40 @@ func (d Dialer) connect(ctx context.Context, hostPort string) (net.Conn, error) 
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	return dial(ctx, "tcp", hostPort)
+}
+
+// maxDials is how many HTTP connections to one member are opened at the same time. A member closes new connections of a host that has
+// 64 which have not authenticated. Those of Raft, and of other nodes on this host, count too.
+const maxDials = 16
+
+// A pacedDialer opens HTTP connections, maxDials for each address at the same time. The others wait, which counts for dialTimeout.
+type pacedDialer struct {
+	dialer Dialer
+
+	mu    sync.Mutex
+	turns map[string]chan struct{} // by address
+}
+
+func (p *pacedDialer) dial(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	turns := p.turnsOf(addr)
+	select {
+	case turns <- struct{}{}:
+		defer func() { <-turns }()
+		return p.dialer.Dial(ctx, addr, KindHTTP)
+	case <-ctx.Done():
+		return nil, fmt.Errorf("peer %s: %d earlier connections are still being opened: %w", addr, maxDials, ctx.Err())
+	}
+}
+
+func (p *pacedDialer) turnsOf(addr string) chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.turns[addr] == nil {
+		p.turns[addr] = make(chan struct{}, maxDials)
+	}
+	return p.turns[addr]
 }
 
 // AddrOf returns a peer address that includes the id of the node. If the cluster has a key, Dial refuses any other node at

@@ -67,3 +67,31 @@ func TestDialTimeout(t *testing.T) {
 		}
 	})
 }
+
+// TestSilentMember expects that requests to a host that does not answer fail after five seconds, also those that had to wait for their
+// turn to connect. They do not delay a request to another host.
+func TestSilentMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := peerapi.NewClient(peerapi.Dialer{Cluster: ourCluster, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			if addr != "silent:1" {
+				return nil, syscall.ECONNREFUSED
+			}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}})
+		defer c.Close()
+		expect := func(addr string, want error, after time.Duration) {
+			begun := time.Now()
+			if _, err := c.Propose(t.Context(), addr, nil); !errors.Is(err, want) || time.Since(begun) != after {
+				t.Errorf("Propose at %s = %v after %s, want %v after %s", addr, err, time.Since(begun), want, after)
+			}
+		}
+		var requests sync.WaitGroup
+		defer requests.Wait()
+		for range 100 {
+			requests.Go(func() { expect("silent:1", context.DeadlineExceeded, 5*time.Second) })
+			time.Sleep(10 * time.Millisecond)
+		}
+		expect("other:1", syscall.ECONNREFUSED, 0)
+	})
+}

@@ -93,7 +93,7 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 	conn, caller, done, err := l.cfg.Keys.Accept(ctx, raw)
 	defer done()
 	if l.wantsOtherCluster(caller, raw) || err != nil && !errors.Is(err, nodeauth.ErrPlain) {
-		if errors.Is(err, nodeauth.ErrKey) {
+		if errors.Is(err, nodeauth.ErrKey) || errors.Is(err, nodeauth.ErrCrowded) {
 			l.cfg.Logger.Warn("refused peer connection", "err", err)
 		}
 		raw.Close()

@@ -1,6 +1,7 @@
 package nodeauth
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -14,6 +15,9 @@ const (
 	maxUnknown = 64               // connections per address that have not authenticated
 	farewell   = 15 * time.Second // for requests under way on a connection that is to end
 )
+
+// ErrCrowded is wrapped by the error about a host that has too many connections which have not authenticated.
+var ErrCrowded = errors.New("no more are accepted")
 
 // guests are the connections that this node has accepted.
 type guests struct {
@@ -38,7 +42,7 @@ func (g *guests) enter(host string) (leave func(), err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.unknown[host] >= maxUnknown {
-		return nil, fmt.Errorf("%s has %d connections that have not authenticated", host, maxUnknown)
+		return nil, fmt.Errorf("%s has %d connections that have not authenticated: %w", host, maxUnknown, ErrCrowded)
 	}
 	g.unknown[host]++
 	return sync.OnceFunc(func() {

@@ -97,3 +97,17 @@ func TestJobLine(t *testing.T) {
 		t.Errorf("line = %+v, want two values and 2 x nginx", l)
 	}
 }
+
+// TestNarrowMiss checks that the table shows how narrowly a rate missed its target, and how much the rates varied.
+func TestNarrowMiss(t *testing.T) {
+	j := job{targets: map[string]float64{"nginx": 0.7}}
+	rates := map[string][]float64{"symkeep": {697}, "nginx": {1500, 800, 1000}}
+	tab := newTable()
+	tab.add(j.line([]*server{{name: "symkeep"}, {name: "nginx"}}, rates))
+	text := tab.String()
+	for _, want := range []string{"1000 requests/s (800 to 1500)", "0.697 x nginx (wanted >= 0.70) MISSED"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("table lacks %q:\n%s", want, text)
+		}
+	}
+}

@@ -165,12 +165,14 @@ func (j job) line(servers []*server, rates map[string][]float64) line {
 	l := line{work: j.work}
 	ours := median(rates["symkeep"])
 	for _, srv := range servers {
-		if len(rates[srv.name]) == 0 {
+		shots := rates[srv.name]
+		if len(shots) == 0 {
 			continue
 		}
-		l.values = append(l.values, value{srv.name, median(rates[srv.name]), "requests/s"})
+		unit := fmt.Sprintf("requests/s (%s to %s)", number(slices.Min(shots)), number(slices.Max(shots)))
+		l.values = append(l.values, value{srv.name, median(shots), unit})
 		if target, ok := j.targets[srv.name]; ok {
-			l.checks = append(l.checks, check{what: "x " + srv.name, got: ours / median(rates[srv.name]), bound: target})
+			l.checks = append(l.checks, check{what: "x " + srv.name, got: ours / median(shots), bound: target})
 		}
 	}
 	return l

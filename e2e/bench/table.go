@@ -46,14 +46,17 @@ func (c check) met() bool {
 }
 
 func (c check) String() string {
-	op, state := ">=", "met"
+	got, op, state := number(c.got), ">=", "met"
 	if c.atMost {
 		op = "<="
 	}
 	if !c.met() {
 		state = "MISSED"
+		if got == number(c.bound) { // rounding would hide the miss
+			got = fmt.Sprintf("%.5g", c.got)
+		}
 	}
-	return fmt.Sprintf("%s %s (wanted %s %s) %s", number(c.got), c.what, op, number(c.bound), state)
+	return fmt.Sprintf("%s %s (wanted %s %s) %s", got, c.what, op, number(c.bound), state)
 }
 
 func newTable() *table { return &table{begun: time.Now()} }

@@ -15,7 +15,7 @@ const (
 	lowSlice    = 200 * time.Microsecond
 )
 
-// Prompt makes this process react sooner on a busy machine. It keeps the priority that the operator has chosen.
+// Prompt makes this process react sooner on a busy machine, until it exits. It keeps the priority that the operator has chosen.
 func Prompt() {
 	eachThread(func(id int) {
 		if attr, err := unix.SchedGetAttr(id, 0); err == nil {
@@ -23,6 +23,7 @@ func Prompt() {
 			_ = unix.SchedSetAttr(id, attr, 0)
 		}
 	})
+	calmMonitor()
 }
 
 // Lower lowers the priority of this process.
@@ -32,12 +33,15 @@ func Lower() {
 	})
 }
 
+// threadsDir has an entry for each thread of this process, named by its id.
+const threadsDir = "/proc/self/task"
+
 // eachThread calls set for each thread of this process, also for those that start meanwhile. Later threads inherit their settings.
 func eachThread(set func(id int)) {
 	done := map[int]bool{}
 	for more := true; more; {
 		more = false
-		threads, _ := os.ReadDir("/proc/self/task")
+		threads, _ := os.ReadDir(threadsDir)
 		for _, thread := range threads {
 			if id, err := strconv.Atoi(thread.Name()); err == nil && !done[id] {
 				set(id)

@@ -59,7 +59,7 @@ func inNewProcess(t *testing.T) bool {
 // threadsAfter calls change, and returns the settings of the threads by their ids.
 func threadsAfter(t *testing.T, change func()) map[int]*unix.SchedAttr {
 	t.Helper()
-	threads, err := os.ReadDir("/proc/self/task") // first, because a thread whose start overlaps with the end of change may be missed
+	threads, err := os.ReadDir(threadsDir) // first, because a thread whose start overlaps with the end of change may be missed
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,18 +9,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/fulltest"
 )
 
@@ -110,32 +109,11 @@ func diskDir(t testing.TB) string {
 	return dir
 }
 
-// freeAddr returns a loopback address whose port is free for TCP and UDP. The port
-// lies below those that the system gives to outgoing connections, so that nobody
-// takes it while its node is down; it is returned once only.
+// freeAddr returns a loopback address that stays free while its server is down.
 func freeAddr(t testing.TB) string {
 	t.Helper()
-	for range 200 {
-		addr := fmt.Sprintf("127.0.0.1:%d", 10_000+rand.IntN(22_000))
-		if _, taken := takenAddrs.LoadOrStore(addr, true); taken {
-			continue
-		}
-		ln, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		pc, err := net.ListenPacket("udp", addr)
-		ln.Close()
-		if err == nil {
-			pc.Close()
-			return addr
-		}
-	}
-	t.Fatal("no port is free for TCP and UDP")
-	return ""
+	return "127.0.0.1:" + freeport.Port(t)
 }
-
-var takenAddrs sync.Map
 
 // launch runs the node's process.
 func (n *node) launch() {

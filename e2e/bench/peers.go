@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/testenv/freeport"
 )
 
 // A server is what a load is put on.
@@ -29,7 +31,7 @@ func startNginx(ctx context.Context, dir, root string, pair *keyPair) (*server, 
 	if pair != nil {
 		secure = fmt.Sprintf(" ssl; ssl_certificate %s; ssl_certificate_key %s; ssl_protocols TLSv1.2 TLSv1.3", pair.cert, pair.key)
 	}
-	port, err := freePort()
+	port, err := freeport.Reserve()
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +76,7 @@ func startBare() (*server, error) {
 // startDebuginfod has elfutils' server index the files under root and returns once it
 // has read so many of them.
 func startDebuginfod(ctx context.Context, dir, root string, files int) (*server, error) {
-	port, err := freePort()
+	port, err := freeport.Reserve()
 	if err != nil {
 		return nil, err
 	}

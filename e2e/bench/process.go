@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -180,16 +179,6 @@ func readTicks() (ticks, error) {
 	stat, err := fs.Stat()
 	c := stat.CPUTotal // what it tells of guests is in user and nice already
 	return ticks{all: c.User + c.Nice + c.System + c.Idle + c.Iowait + c.IRQ + c.SoftIRQ + c.Steal, stolen: c.Steal}, err
-}
-
-// freePort returns a loopback port that nobody uses.
-func freePort() (int, error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer ln.Close()
-	return ln.Addr().(*net.TCPAddr).Port, nil
 }
 
 // settle finishes the work that earlier steps have left. Linux would otherwise write their files to the disk 30 s later, and delay

@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"symkeep/internal/testenv/freeport"
 )
 
 // A node is one symkeep process and its directory.
@@ -28,7 +30,7 @@ func startNode(ctx context.Context, cfg config, name, join string, flags ...stri
 	n := &node{cfg: cfg, dir: filepath.Join(cfg.dir, name)}
 	var addrs [3]string
 	for i := range addrs {
-		port, err := freePort()
+		port, err := freeport.Reserve()
 		if err != nil {
 			return nil, err
 		}

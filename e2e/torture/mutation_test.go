@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -21,6 +20,7 @@ import (
 	"time"
 
 	"symkeep/e2e/rig"
+	"symkeep/internal/testenv/freeport"
 )
 
 func TestMain(m *testing.M) {
@@ -51,16 +51,11 @@ func newLoner(t *testing.T) loner {
 	return l
 }
 
-// freeAddrs returns loopback addresses that were free a moment ago.
+// freeAddrs returns the loopback addresses for one node.
 func freeAddrs(t *testing.T) (addrs [3]string) {
 	t.Helper()
 	for i := range addrs {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer ln.Close()
-		addrs[i] = ln.Addr().String()
+		addrs[i] = "127.0.0.1:" + freeport.Port(t)
 	}
 	return addrs
 }

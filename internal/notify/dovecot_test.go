@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"symkeep/internal/notify"
+	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/tooltest"
 )
 
@@ -73,7 +74,7 @@ func startDovecot(t *testing.T, x exim, p *provider) string {
 	if os.Getuid() != 0 {
 		t.Skip("Dovecot needs root")
 	}
-	dir, port, hash := t.TempDir(), freePort(t), sha256.Sum256([]byte("pw"))
+	dir, port, hash := t.TempDir(), freeport.Port(t), sha256.Sum256([]byte("pw"))
 	if err := os.Chmod(dir, 0o755); err != nil { // exim has opened its parent
 		t.Fatal(err)
 	}

@@ -2,18 +2,17 @@ package notify_test
 
 import (
 	"context"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
+	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/tooltest"
 )
 
@@ -24,7 +23,7 @@ type exim struct{ dir, port string }
 func newExim(t *testing.T) exim {
 	tooltest.Need(t, "exim4")
 	tooltest.Need(t, "openssl")
-	x := exim{t.TempDir(), freePort(t)}
+	x := exim{t.TempDir(), freeport.Port(t)}
 	x.start(t)
 	t.Cleanup(func() { x.stop(t) })
 	return x
@@ -108,16 +107,6 @@ func TestExim(t *testing.T) {
 	if !strings.Contains(raw, "Message-ID: <"+m.ID+">") {
 		t.Errorf("mail has another Message-ID, want %s:\n%s", m.ID, raw)
 	}
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return strconv.Itoa(ln.Addr().(*net.TCPAddr).Port)
 }
 
 // mailbox waits for the first message in a maildir and returns it.

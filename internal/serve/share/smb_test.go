@@ -1,14 +1,13 @@
 package share_test
 
 import (
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
+	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/tooltest"
 )
 
@@ -27,7 +26,7 @@ func TestSMB(t *testing.T) {
 	n.publish("P", d, k)
 	n.sync()
 
-	dir, port := t.TempDir(), freePort(t)
+	dir, port := t.TempDir(), freeport.Port(t)
 	run := func(name string, args ...string) string {
 		out, err := exec.Command(name, args...).CombinedOutput()
 		if err != nil && name != "smbclient" { // which fails where it should
@@ -59,14 +58,4 @@ func TestSMB(t *testing.T) {
 		}
 	}
 	n.wantTree(at(k))
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return strconv.Itoa(ln.Addr().(*net.TCPAddr).Port)
 }

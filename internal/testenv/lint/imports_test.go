@@ -11,7 +11,7 @@ import (
 var ranks = map[string]int{
 	"internal/testenv/tooltest": -1, // the tests of every package may import it
 
-	"internal/sys": 0, "internal/testenv/fulltest": 0, "internal/testenv/memnet": 0, "internal/symid": 0, "internal/api/health": 0, "docs": 0,
+	"internal/sys": 0, "internal/testenv/freeport": 0, "internal/testenv/fulltest": 0, "internal/testenv/memnet": 0, "internal/symid": 0, "internal/api/health": 0, "docs": 0,
 
 	"internal/symfile": 1, "internal/store/cab": 1, "internal/catalog": 1, "internal/serve/misses": 1, "internal/testenv/locktest": 1,
 

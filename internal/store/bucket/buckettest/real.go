@@ -9,19 +9,20 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/testenv/freeport"
 )
 
 // Programs below the folder of scripts/cachedir.sh.
@@ -176,12 +177,11 @@ func configure(address, body string) error {
 
 func freePorts(n int) (ports []string, err error) {
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		port, err := freeport.Reserve()
 		if err != nil {
 			return nil, err
 		}
-		defer l.Close()
-		ports = append(ports, strings.TrimPrefix(l.Addr().String(), "127.0.0.1:"))
+		ports = append(ports, strconv.Itoa(port))
 	}
 	return ports, nil
 }

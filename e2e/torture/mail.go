@@ -14,12 +14,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/testenv/freeport"
 )
 
 // A mailbox is a real mail server on the harness's loopback and a door to it from
@@ -34,13 +36,12 @@ type mailbox struct {
 // openMailbox starts the server with its state in dir and the door at the address
 // that hosts see of the harness.
 func openMailbox(dir, script, outside string) (*mailbox, error) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := freeport.Reserve()
 	if err != nil {
 		return nil, err
 	}
-	b := &mailbox{dir: dir, script: script, target: free.Addr().String()}
-	free.Close()
-	_, port, _ := net.SplitHostPort(b.target)
+	port := strconv.Itoa(free)
+	b := &mailbox{dir: dir, script: script, target: "127.0.0.1:" + port}
 	if err := b.run(port); err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -16,6 +15,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/gossip"
 	"symkeep/node/internal/gossip/gossiptest"
@@ -86,12 +86,7 @@ func Gossip(t *testing.T) *gossip.Gossip {
 // UnusedAddr returns a loopback address at which nobody listens.
 func UnusedAddr(t testing.TB) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().String()
+	return "127.0.0.1:" + freeport.Port(t)
 }
 
 // Apply appends a command to the log. It fails the test if the catalog refuses the command.

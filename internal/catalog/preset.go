@@ -64,7 +64,7 @@ func (u Upstream) Complete() (Upstream, error) {
 	if i := slices.IndexFunc(Presets(), func(p Upstream) bool { return p.Name == u.Name }); i >= 0 {
 		preset = Presets()[i]
 	}
-	if u.URL == "" && upstreamNameForm.MatchString(u.Name) {
+	if u.URL == "" && upstreamNameForm().MatchString(u.Name) {
 		if preset.Name == "" {
 			return u, fmt.Errorf("upstream %s: no URL: add one, or name one of the presets %s: %w", u.Name, PresetNames(), ErrInvalid)
 		}

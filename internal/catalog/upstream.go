@@ -3,11 +3,11 @@ package catalog
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
 
 // A Protocol says how the paths of an upstream are formed.
@@ -146,17 +146,17 @@ func (u Upstream) Details() (texts []string) {
 
 // Apply uses these forms, so they must not depend on the version of Go, as package url does.
 var (
-	upstreamNameForm = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
-	upstreamURLForm  = regexp.MustCompile(`^(https?)://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)(:[0-9]{1,5})?(/([0-9A-Za-z._~+@(),=-]|%[0-9A-Fa-f]{2})+)*$`)
-	proxyURLForm     = regexp.MustCompile(`^(https?|socks5h?)://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)(:[0-9]{1,5})?$`)
-	hostForm         = regexp.MustCompile(`^(\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253})(:[0-9]{1,5})?$`)
-	secretNameForm   = regexp.MustCompile(`^([0-9A-Za-z][0-9A-Za-z._-]{0,63})?$`)
+	upstreamNameForm = lazyre.New(`^[a-z0-9][a-z0-9._-]{0,63}$`)
+	upstreamURLForm  = lazyre.New(`^(https?)://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)(:[0-9]{1,5})?(/([0-9A-Za-z._~+@(),=-]|%[0-9A-Fa-f]{2})+)*$`)
+	proxyURLForm     = lazyre.New(`^(https?|socks5h?)://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)(:[0-9]{1,5})?$`)
+	hostForm         = lazyre.New(`^(\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253})(:[0-9]{1,5})?$`)
+	secretNameForm   = lazyre.New(`^([0-9A-Za-z][0-9A-Za-z._-]{0,63})?$`)
 )
 
 // Validate reports the first problem of the upstream. Errors wrap ErrInvalid. They quote no URL and no name of a
 // secret, because a user may have written a password there.
 func (u Upstream) Validate() error {
-	if !upstreamNameForm.MatchString(u.Name) {
+	if !upstreamNameForm().MatchString(u.Name) {
 		return fmt.Errorf("name of the upstream: wanted up to 64 lower-case letters, digits, dots, dashes and underscores, such as vendor-sdk: %w", ErrInvalid)
 	}
 	for _, check := range []func() error{u.checkConnection, u.checkKinds, u.checkPatterns, u.checkHosts} {
@@ -168,13 +168,13 @@ func (u Upstream) Validate() error {
 }
 
 func (u Upstream) checkConnection() error {
-	url := upstreamURLForm.FindStringSubmatch(u.URL)
+	url := upstreamURLForm().FindStringSubmatch(u.URL)
 	switch {
 	case url == nil || len(u.URL) > MaxText:
 		return errors.New("wanted a URL such as https://symbols.example.org/store, without a query. Credentials belong in a secret (--secret)")
-	case u.Proxy != "" && (len(u.Proxy) > MaxText || !proxyURLForm.MatchString(u.Proxy)):
+	case u.Proxy != "" && (len(u.Proxy) > MaxText || !proxyURLForm().MatchString(u.Proxy)):
 		return errors.New("wanted a proxy such as http://proxy.example.org:3128. Credentials belong in a secret (--proxy-secret)")
-	case !secretNameForm.MatchString(u.Secret) || !secretNameForm.MatchString(u.ProxySecret):
+	case !secretNameForm().MatchString(u.Secret) || !secretNameForm().MatchString(u.ProxySecret):
 		return errors.New("wanted the name of a secret, such as vendor-token, and not the secret itself")
 	case u.ProxySecret != "" && u.Proxy == "":
 		return errors.New("it has a secret for a proxy, but no proxy")
@@ -194,7 +194,7 @@ func (u Upstream) checkHosts() error {
 	if len(u.AllowHosts) > MaxUpstreamPatterns {
 		return fmt.Errorf("%d allowed hosts, wanted at most %d", len(u.AllowHosts), MaxUpstreamPatterns)
 	}
-	if slices.ContainsFunc(u.AllowHosts, func(host string) bool { return !hostForm.MatchString(host) }) {
+	if slices.ContainsFunc(u.AllowHosts, func(host string) bool { return !hostForm().MatchString(host) }) {
 		return errors.New("--allow-host: wanted a host such as objects.example.org or 10.1.2.3:9000, without a scheme, path or wildcard")
 	}
 	return nil

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"net"
 	"net/textproto"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/render"
+	"symkeep/internal/sys/lazyre"
 )
 
 // Errors wrap the step of the conversation that failed, if the advice depends on it.
@@ -29,20 +29,20 @@ const shownRelayAnswer = 500
 // "Gmail SMTP errors and codes" (support.google.com/a/answer/3726730), Microsoft's pages about Exchange Online, and
 // RFC 3463.
 var (
-	senderQuota   = regexp.MustCompile(`(?is)^\d+ 5\.(4\.5|1\.90|7\.23[23])\b|SubmissionQuotaExceeded|(daily|hourly|sending|relay|rate) (limit|quota)`)
-	otherQuota    = regexp.MustCompile(`(?i)^\d+ 5\.2\.2\b|\bquota\b|mailbox (is )?full`)
-	badEHLO       = regexp.MustCompile(`(?i)[ (](helo|ehlo)[ )/]`)
-	smtpAuthOff   = regexp.MustCompile(`(?i)SmtpClientAuthentication is disabled`)
-	passwordsOff  = regexp.MustCompile(`(?i)^\d+ 5\.7\.30\b|basic authentication is`)
-	appPassword   = regexp.MustCompile(`(?i)application-specific password`)
-	foreignSender = regexp.MustCompile(`(?i)^\d+ 5\.(7\.60|2\.252)\b|SendAsDenied|sender address rejected`)
-	loginNeeded   = regexp.MustCompile(`(?i)^530 |^\d+ 5\.7\.57\b|authentication (is )?required|relay(ing)? (access )?(denied|not permitted)`)
+	senderQuota   = lazyre.New(`(?is)^\d+ 5\.(4\.5|1\.90|7\.23[23])\b|SubmissionQuotaExceeded|(daily|hourly|sending|relay|rate) (limit|quota)`)
+	otherQuota    = lazyre.New(`(?i)^\d+ 5\.2\.2\b|\bquota\b|mailbox (is )?full`)
+	badEHLO       = lazyre.New(`(?i)[ (](helo|ehlo)[ )/]`)
+	smtpAuthOff   = lazyre.New(`(?i)SmtpClientAuthentication is disabled`)
+	passwordsOff  = lazyre.New(`(?i)^\d+ 5\.7\.30\b|basic authentication is`)
+	appPassword   = lazyre.New(`(?i)application-specific password`)
+	foreignSender = lazyre.New(`(?i)^\d+ 5\.(7\.60|2\.252)\b|SendAsDenied|sender address rejected`)
+	loginNeeded   = lazyre.New(`(?i)^530 |^\d+ 5\.7\.57\b|authentication (is )?required|relay(ing)? (access )?(denied|not permitted)`)
 )
 
 // answered reports whether err wraps an answer of the relay that matches a pattern.
-func answered(err error, pattern *regexp.Regexp) bool {
+func answered(err error, pattern lazyre.Regexp) bool {
 	var answer *textproto.Error
-	return errors.As(err, &answer) && pattern.MatchString(fmt.Sprintf("%d %s", answer.Code, answer.Msg))
+	return errors.As(err, &answer) && pattern().MatchString(fmt.Sprintf("%d %s", answer.Code, answer.Msg))
 }
 
 // isRefusal reports whether the relay answered with 5xx.

@@ -9,12 +9,12 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/lazyre"
 )
 
 // Commit statuses follow docs.github.com, "REST API endpoints for commit statuses", and docs.gitlab.com, "Commits API",
@@ -34,14 +34,14 @@ type status struct {
 	Context     string `json:"context"`
 }
 
-var commitForm = regexp.MustCompile(`^([0-9a-fA-F]{40}|[0-9a-fA-F]{64})$`)
+var commitForm = lazyre.New(`^([0-9a-fA-F]{40}|[0-9a-fA-F]{64})$`)
 
 // errNoCommit is wrapped by errors about a commit that the server does not have.
 var errNoCommit = errors.New("the server does not have the commit")
 
 // unknownCommit matches the answers of GitHub and GitLab about such a commit. GitLab also refuses a commit that is in
 // no pipeline and on no branch.
-var unknownCommit = regexp.MustCompile(`(?i)no commit found|404 (references for )?commit not found`)
+var unknownCommit = lazyre.New(`(?i)no commit found|404 (references for )?commit not found`)
 
 // hasStatus reports whether the rule sets the status of the package's commit.
 func hasStatus(r catalog.NotifyRule, p catalog.Package) bool {
@@ -51,7 +51,7 @@ func hasStatus(r catalog.NotifyRule, p catalog.Package) bool {
 		slices.Contains(r.To, catalog.TargetGitHub) && len(parts) != 2 {
 		return false
 	}
-	return commitForm.MatchString(statusCommit(r, p)) && slices.ContainsFunc(r.Repos, func(pattern string) bool {
+	return commitForm().MatchString(statusCommit(r, p)) && slices.ContainsFunc(r.Repos, func(pattern string) bool {
 		return catalog.MatchPattern(strings.ToLower(pattern), strings.ToLower(repo))
 	})
 }
@@ -77,7 +77,7 @@ func (c client) setStatus(ctx context.Context, s *Notification, r catalog.Notify
 	}
 	body := status{State: stateOf(s.Outcome, isGitLab(r)), TargetURL: s.link(), Description: s.summary(), Context: statusName(s.Package)}
 	err := set(ctx, r, s.Package, body, token)
-	if unknownCommit.MatchString(answerOf(err).Text) {
+	if unknownCommit().MatchString(answerOf(err).Text) {
 		err = errNoCommit
 	}
 	if err != nil {
@@ -127,14 +127,14 @@ func statusName(p catalog.Package) string {
 }
 
 // fourBytes matches the characters that GitHub refuses in a description, such as emoji.
-var fourBytes = regexp.MustCompile(`[\x{10000}-\x{10FFFF}]`)
+var fourBytes = lazyre.New(`[\x{10000}-\x{10FFFF}]`)
 
 // summary returns the text for the status of a commit.
 func (s *Notification) summary() string {
 	p := s.Package
 	switch {
 	case s.Outcome == catalog.OutcomeStuck:
-		return render.Clip("No verdict: "+fourBytes.ReplaceAllString(oneLine(p.Reason), "\uFFFD"), maxSummary-len(render.Ellipsis))
+		return render.Clip("No verdict: "+fourBytes().ReplaceAllString(oneLine(p.Reason), "\uFFFD"), maxSummary-len(render.Ellipsis))
 	case s.Outcome == catalog.OutcomeFailed:
 		return render.Clip(fmt.Sprintf("%s: %s", render.Count(p.Errors, "error"), s.codes(catalog.Error)), maxSummary-len(render.Ellipsis))
 	case p.Warnings > 0:

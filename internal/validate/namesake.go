@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"io"
 	"path"
-	"regexp"
 	"slices"
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
 
 // Other trades use the extensions of symbol files too: chemists save molecules as .pdb, and CUPS describes printers in
@@ -36,7 +36,7 @@ func namesake(in *input, name string, f symfile.Format) symfile.Format {
 	switch {
 	case !symfile.IsText(text):
 		return f
-	case ext == ".sym" && breakpadRecord.Match(text):
+	case ext == ".sym" && breakpadRecord().Match(text):
 		return symfile.Breakpad
 	case isData(text[:min(len(text), symfile.SniffLen)], name):
 		return symfile.Namesake
@@ -47,29 +47,29 @@ func namesake(in *input, name string, f symfile.Format) symfile.Format {
 }
 
 var (
-	breakpadRecord = regexp.MustCompile(`(?m)^(MODULE \w+ \w+ \w{16}|INFO CODE_ID |FILE \d+ |(FUNC|PUBLIC) (m )?[0-9a-f]+ [0-9a-f]+ |STACK (CFI|WIN) )`)
+	breakpadRecord = lazyre.New(`(?m)^(MODULE \w+ \w+ \w{16}|INFO CODE_ID |FILE \d+ |(FUNC|PUBLIC) (m )?[0-9a-f]+ [0-9a-f]+ |STACK (CFI|WIN) )`)
 
 	// standIn matches the start of a pointer of Git LFS or git-fat, an answer of HTTP, and a file in base64.
-	standIn = regexp.MustCompile(`^(version https?://|#\$# git-fat|HTTP/\d|[A-Za-z0-9+/]{60})`)
+	standIn = lazyre.New(`^(version https?://|#\$# git-fat|HTTP/\d|[A-Za-z0-9+/]{60})`)
 
 	// dataLine matches a first line that no error message has: a comment, a setting, an address as nm and linkers print
 	// it, the start of a version script or a Dockerfile, or a record of the Protein Data Bank.
-	dataLine = regexp.MustCompile(`^(#|//|/\*|;|[A-Z][A-Z0-9_]* ?=|(0x|\$|[[:xdigit:]]{2}:)?[[:xdigit:]]{4,}[ \t]|` +
+	dataLine = lazyre.New(`^(#|//|/\*|;|[A-Z][A-Z0-9_]* ?=|(0x|\$|[[:xdigit:]]{2}:)?[[:xdigit:]]{4,}[ \t]|` +
 		`([\w.]+\s*)?\{\s*(global|local):|(FROM|ARG|HEADER|TITLE|COMPND|REMARK|CRYST1|MODEL|ATOM|HETATM) )`)
 
 	// errorWords matches what servers, proxies, shells and dump_syms print if they fail.
-	errorWords = regexp.MustCompile(`(?i)^[45]\d\d\b[ :.-]+[a-z]{2}|\.\w+exception\b|(^|[\s"'\[>])(errors?|fatal|fail(ed|ure)|exception|traceback|usage:|sorry|invalid|` +
+	errorWords = lazyre.New(`(?i)^[45]\d\d\b[ :.-]+[a-z]{2}|\.\w+exception\b|(^|[\s"'\[>])(errors?|fatal|fail(ed|ure)|exception|traceback|usage:|sorry|invalid|` +
 		`denied|forbidden|unauthori[sz]ed|authenticat\w+|blocked|expired|exceeded|unavailable|timed? ?out|too many|bad (gateway|request)|` +
 		`not (found|allowed|authorized|available|exist)|no such|no debugging|cannot|can't|could ?n[o']t|unable to|try again|` +
 		`(log|sign) ?in|redirecting|moved (permanently|temporarily))($|[\s"'\]<:=.,;!])`)
 
 	// answerMarkup matches web pages, and the names of fields in answers of web services.
-	answerMarkup = regexp.MustCompile(`(?i)<(!doctype html|html|head|body|title|h1|p|a|script|meta)[\s>]|error|message|status|detail|\bfault|url"`)
+	answerMarkup = lazyre.New(`(?i)<(!doctype html|html|head|body|title|h1|p|a|script|meta)[\s>]|error|message|status|detail|\bfault|url"`)
 
 	// sharedMarkup matches the names under which other programs store XML or JSON. Web sites name the Korean version of a
 	// page index.html.ko.
-	sharedMarkup = regexp.MustCompile(`\.(sym|dbg|debug|dwp|node|scr|sys|drv|cpl|ax|ko)$`)
-	koreanPage   = regexp.MustCompile(`\.(html?|xml)\.ko$`)
+	sharedMarkup = lazyre.New(`\.(sym|dbg|debug|dwp|node|scr|sys|drv|cpl|ax|ko)$`)
+	koreanPage   = lazyre.New(`\.(html?|xml)\.ko$`)
 )
 
 // isData reports whether text, the start of a file, is a document of its own. A single line is more often a message or
@@ -79,16 +79,16 @@ func isData(text []byte, name string) bool {
 	name, text = symid.Fold(name), bytes.TrimSpace(text)
 	lines := bytes.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 	switch {
-	case len(text) == 0 || standIn.Match(text):
+	case len(text) == 0 || standIn().Match(text):
 		return false
-	case dataLine.Match(text), koreanPage.MatchString(name):
+	case dataLine().Match(text), koreanPage().MatchString(name):
 		return true
 	case text[0] == '<' || text[0] == '{':
-		return sharedMarkup.MatchString(name) && !answerMarkup.Match(text) && !errorWords.Match(text)
+		return sharedMarkup().MatchString(name) && !answerMarkup().Match(text) && !errorWords().Match(text)
 	case len(lines) > 2 && !bytes.ContainsAny(text, " \t"): // a list of names, one of which may be "error"
 		return true
 	}
-	return len(lines) > 1 && !slices.ContainsFunc(lines[:min(len(lines), message)], errorWords.Match)
+	return len(lines) > 1 && !slices.ContainsFunc(lines[:min(len(lines), message)], errorWords().Match)
 }
 
 // otherMagics identify binary formats that are no programs of a system with a debugger.

@@ -2,14 +2,13 @@ package addrmap
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"sort"
 	"strings"
-	"sync"
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/debuginfo"
+	"symkeep/internal/sys/lazyre"
 )
 
 // An owner is a part of a function, or a symbol, with all names that the file has for its code.
@@ -155,9 +154,7 @@ func (w *Writer) exactName(p part) debuginfo.Text {
 }
 
 // cloneSuffix matches what compilers append to the names of parts and copies of a function, such as .isra.0.
-var cloneSuffix = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(\.(isra|part|constprop|lto_priv|llvm|__uniq|cold)\.\d+|\.cold|\.localalias(\.\d+)?)+$`)
-})
+var cloneSuffix = lazyre.New(`(\.(isra|part|constprop|lto_priv|llvm|__uniq|cold)\.\d+|\.cold|\.localalias(\.\d+)?)+$`)
 
 // withoutClone returns the name of a symbol without a cloneSuffix.
 func (w *Writer) withoutClone(n debuginfo.Text) debuginfo.Text {

@@ -2,12 +2,12 @@ package dumps
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/symfile/minidump"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file finds the images that a process had loaded in a crash report of macOS, iOS and similar systems. It searches
@@ -32,9 +32,9 @@ var (
 	// textImage is a line such as
 	//
 	//	0x102b9c000 - 0x102ba7fff +com.example.app (1.2 - 3) <8AFA7EF9-...> /Applications/App.app/Contents/MacOS/App
-	textImage = regexp.MustCompile(`0x[0-9a-fA-F]+[ \t]+\p{Pd}[ \t]+(?:0x[0-9a-fA-F]+|\?\?\?)[ \t]+([^<\n]*)<([0-9a-fA-F\p{Pd}]{32,36})>[ \t]*([^\n]*)`)
+	textImage = lazyre.New(`0x[0-9a-fA-F]+[ \t]+\p{Pd}[ \t]+(?:0x[0-9a-fA-F]+|\?\?\?)[ \t]+([^<\n]*)<([0-9a-fA-F\p{Pd}]{32,36})>[ \t]*([^\n]*)`)
 	// appleArch matches an image name in reports of iOS, which ends with the architecture.
-	appleArch = regexp.MustCompile(`^(.+) (arm64\w*|armv\w+|x86_64h?|i386)$`)
+	appleArch = lazyre.New(`^(.+) (arm64\w*|armv\w+|x86_64h?|i386)$`)
 )
 
 // appleImages returns the images in a text. It returns none if the text is not a crash report.
@@ -50,10 +50,10 @@ func appleImages(text string) (images []appleImage) {
 		}
 		at += len(key) + next
 	}
-	for _, m := range textImage.FindAllStringSubmatch(text, maxAppleImages) {
+	for _, m := range textImage().FindAllStringSubmatch(text, maxAppleImages) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(m[1], "+"), " (") // remove the version
 		image := appleImage{UUID: plainDashes(m[2]), Name: strings.TrimSpace(name), Path: trimMarkup(m[3])}
-		if a := appleArch.FindStringSubmatch(image.Name); a != nil {
+		if a := appleArch().FindStringSubmatch(image.Name); a != nil {
 			image.Name, image.Arch = a[1], a[2]
 		}
 		images = append(images, image)

@@ -3,12 +3,12 @@ package dumps
 import (
 	"errors"
 	"io"
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
 
 // maxStrayText bounds a text among many files, in bytes. The search for frames needs several times that memory.
@@ -42,7 +42,7 @@ func StartsLikeDump(r io.ReaderAt) bool {
 }
 
 // crashName matches the usual names of dumps and reports, but not the files ._NAME that macOS adds to archives.
-var crashName = regexp.MustCompile(`(?i)^(?:[^.].*\.(?:[mh]?dmp|core|ips|crash)|core(?:[-.].*\d)?|tombstone_\d+)(?:\.(?:gz|xz|zst|bz2|lz4))?$`)
+var crashName = lazyre.New(`(?i)^(?:[^.].*\.(?:[mh]?dmp|core|ips|crash)|core(?:[-.].*\d)?|tombstone_\d+)(?:\.(?:gz|xz|zst|bz2|lz4))?$`)
 
 // HasCrashName reports whether a file without a crash is damaged, and not just another kind of file.
-func HasCrashName(path string) bool { return crashName.MatchString(symid.BaseName(path)) }
+func HasCrashName(path string) bool { return crashName().MatchString(symid.BaseName(path)) }

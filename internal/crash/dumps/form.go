@@ -2,13 +2,12 @@ package dumps
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // A form is one way in which programs print stacks. Each form registers itself in a file form_NAME.go, and adds its samples in
@@ -34,7 +33,7 @@ type form struct {
 	lineBreak lineForm
 	// damaged matches a line that the reader has refused, but that probably is a frame. Such a line belongs to a stack even if it is
 	// the first or the last one.
-	damaged *regexp.Regexp
+	damaged lazyre.Regexp
 	first   int // the number of the top frame
 }
 
@@ -94,16 +93,13 @@ func hasLine(patterns ...lineForm) func(string) bool {
 // A lineForm matches a line. A line can only match if it contains the mark, which is much faster to find.
 type lineForm struct {
 	mark string
-	form func() *regexp.Regexp
+	form lazyre.Regexp
 	also func(line string) bool // see onlyIf; may be nil
 }
 
-// newForm returns the form for an expression, in which HEX stands for a hexadecimal number of up to 64 bits. It is compiled at its
-// first use, because compiling all forms would delay the start of every command.
+// newForm returns the form for an expression, in which HEX stands for a hexadecimal number of up to 64 bits.
 func newForm(mark, expression string) lineForm {
-	return lineForm{mark: mark, form: sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(strings.ReplaceAll(expression, "HEX", `[0-9a-fA-F]{1,16}\b`))
-	})}
+	return lineForm{mark: mark, form: lazyre.New(strings.ReplaceAll(expression, "HEX", `[0-9a-fA-F]{1,16}\b`))}
 }
 
 // withAny adds marks of which each matching line has at least one. It saves time if the first mark is in the frames of other forms too.

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file reads the stacks in Apple's crash reports: the text of a .crash file, and the JSON of an .ips file. A "translated report"
@@ -19,7 +19,7 @@ var _ = register(&form{
 	rank:      rankLoose,
 	reader:    func(t *crashText) reader { return &appleReader{t} },
 	address:   callersReturn,
-	damaged:   regexp.MustCompile(`^\d{1,3}  +\S.*\s0x`),
+	damaged:   lazyre.New(`^\d{1,3}  +\S.*\s0x`),
 	lineBreak: newForm("0x", `(\s+|^)(?:\d{1,3} +[^\s\d]\S*(?: \pL\S*){0,3}\s+0xHEX +[^\s+]|`+
 		`Thread \d+(?: Crashed| name)?:|Thread \d+ crashed with|Binary Images:|0xHEX - +0x)`).onlyIf(mayBeApple),
 })

@@ -1,11 +1,11 @@
 package dumps
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The text that Firebase Crashlytics exports for Apple's systems. It has offsets in the modules, which are not corrected for callers,
@@ -23,7 +23,7 @@ var _ = register(&form{
 		return r
 	},
 	address: callersReturn,
-	damaged: regexp.MustCompile(`^\d{1,3} +\S.*\s0x|\(Missing`),
+	damaged: lazyre.New(`^\d{1,3} +\S.*\s0x|\(Missing`),
 })
 
 type crashlyticsReader struct {

@@ -3,11 +3,11 @@ package dumps
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The stack traces of .NET 6 and later with the switch ShowILOffsets. A frame has the token of its method and an offset in IL code, which
@@ -30,14 +30,14 @@ var _ = register(&form{
 })
 
 var (
-	dotnetAt = regexp.MustCompile(`\bat \S`)
+	dotnetAt = lazyre.New(`\bat \S`)
 	//	at Shop.Cart.Items()+MoveNext() in Shop.dll:token 0x6000003+0xc
 	//	at Shop.Cart.Total(Int32 n) in /src/Cart.cs:line 12
 	dotnetFrame = newForm(") in ", `^at (.+?\)) in (?:(([^:]+):token 0x(HEX)\+0x(HEX))|(.+?):line (\d{1,9})\b)`)
 	// dotnetName matches a frame without a place, and then what may follow a frame in its line.
 	dotnetName = newForm(")", `^(at (\S+\([^():]*\)(?:\+\S+\(\))?))(?:\s*$|\s*<---|\s+---)`)
 	// dotnetDamaged matches a part of a frame.
-	dotnetDamaged = regexp.MustCompile(`(?:^|  )at [^\s.(]+(?:[.(]|$)|:token\b|\btoken 0x`)
+	dotnetDamaged = lazyre.New(`(?:^|  )at [^\s.(]+(?:[.(]|$)|:token\b|\btoken 0x`)
 	// dotnetNames matches only frames that Java does not print.
 	dotnetNames = newForm("at ", `(?:^|\s)at [^\s(]+\.[^\s(]+\((?:[\w\x60&*\[\]]+ [a-z_]\w*(?:, [^()]*)?)?\)(?:\+\S+\(\))?(?: in .+:line \d+)?$`)
 	//	at Shop.Cart.Total (System.Int32 n) [0x0001d] in <8f2c484307284b51944a1a13a14c0266>:0
@@ -45,10 +45,10 @@ var (
 	monoFrame = newForm(" (", `\S \([^()]*\) (?:(?:\[0xHEX\]|<0xHEX(?: \+ 0xHEX)?>) in .+:\d+|\(at <[0-9a-f]{32}>:0\))`).withAny(") [0x", ") <0x", "(at <")
 
 	// dotnetMark matches the separators between exceptions.
-	dotnetMark      = regexp.MustCompile(`---> |<---|--- End of (?:inner exception stack trace|stack trace from previous location[\w ]*) ---`)
+	dotnetMark      = lazyre.New(`---> |<---|--- End of (?:inner exception stack trace|stack trace from previous location[\w ]*) ---`)
 	dotnetException = newForm("xception", `Unhandled exception\. (.+)|(?:^|\s)([\w.+\x60]+Exception(?:$|:.*| \(\w+\):.*))`)
 	// asyncStart matches the methods with which an async method starts its state machine.
-	asyncStart = regexp.MustCompile(`^System\.Runtime\.CompilerServices\.\w*Async\w*MethodBuilder[\w\x60]*\.Start\[`)
+	asyncStart = lazyre.New(`^System\.Runtime\.CompilerServices\.\w*Async\w*MethodBuilder[\w\x60]*\.Start\[`)
 	hexDigits  = newForm("", `^[0-9a-f]{1,7}$`)
 )
 
@@ -61,7 +61,7 @@ type traceReader struct {
 
 func readTrace(t *crashText, p pasted) error {
 	r := &traceReader{crashText: t, trace: api.Trace{Text: p.plain}}
-	if quotedToken.MatchString(p.plain) { // otherwise JSON in a message stays as it is
+	if quotedToken().MatchString(p.plain) { // otherwise JSON in a message stays as it is
 		r.trace.Text = strings.TrimSuffix(expandJSON(withoutRecords(p.plain)), "\n")
 	}
 	at := 0
@@ -84,7 +84,7 @@ func readTrace(t *crashText, p pasted) error {
 }
 
 // quotedToken matches a frame that may be in a string of JSON.
-var quotedToken = regexp.MustCompile(`".*:token 0x`)
+var quotedToken = lazyre.New(`".*:token 0x`)
 
 // line reads the line at an offset of the text. Some logs print a whole trace in one line.
 func (r *traceReader) line(line string, at int) {
@@ -92,7 +92,7 @@ func (r *traceReader) line(line string, at int) {
 		r.endParagraph()
 		return
 	}
-	starts, done := dotnetAt.FindAllStringIndex(line, api.MaxCrashFrames), 0
+	starts, done := dotnetAt().FindAllStringIndex(line, api.MaxCrashFrames), 0
 	for i, start := range starts {
 		from, to := start[0], len(line)
 		if i+1 < len(starts) {
@@ -136,7 +136,7 @@ func (r *traceReader) frameIn(before, text string) (f api.CrashFrame, token stri
 
 func (r *traceReader) addFrame(f api.CrashFrame) {
 	if stack := r.stack(noNumber); len(stack) > 0 {
-		f.Starter = f.Token != 0 && asyncStart.MatchString(stack[len(stack)-1].Function)
+		f.Starter = f.Token != 0 && asyncStart().MatchString(stack[len(stack)-1].Function)
 	} else if n := len(r.exceptions); n > 0 && r.ended {
 		r.setReason(r.exceptions[n-1], "")
 		r.start(r.exceptions[n-1], 0)
@@ -156,7 +156,7 @@ func (r *traceReader) lastFrame() *api.CrashFrame {
 
 // between reads a part of a line that has no frame. It calls plain if that part has no separator either.
 func (r *traceReader) between(text string, plain func(string)) {
-	marks := dotnetMark.FindAllStringIndex(text, api.MaxCrashThreads)
+	marks := dotnetMark().FindAllStringIndex(text, api.MaxCrashThreads)
 	if marks == nil {
 		plain(text)
 		return
@@ -206,7 +206,7 @@ func (r *traceReader) afterFrame(text string) {
 // other reads a line without a frame.
 func (r *traceReader) other(line string) {
 	line = bareLine(line)
-	if dotnetDamaged.MatchString(line) && !dotnetException.form().MatchString(line) {
+	if dotnetDamaged().MatchString(line) && !dotnetException.form().MatchString(line) {
 		r.addDamaged(line)
 		return
 	}

@@ -2,10 +2,10 @@ package dumps
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The signature that Windows Error Reporting gives a crash: the events 1000 and 1001 as text or XML, Report.wer, and the details in its
@@ -69,17 +69,17 @@ func newEventReader(t *crashText) reader {
 const maxEventGap = 4
 
 var (
-	eventSeparator = regexp.MustCompile(`[,，、]|</Data>`)
-	eventValueEnd  = regexp.MustCompile(`([:：]\s*(?:(?:0x)?(?:[0-9a-fA-F]{8}){1,2}|[\d.]{7,}|[^:,]+\.(?i:exe|dll))) `) // a remark or the next field follows
+	eventSeparator = lazyre.New(`[,，、]|</Data>`)
+	eventValueEnd  = lazyre.New(`([:：]\s*(?:(?:0x)?(?:[0-9a-fA-F]{8}){1,2}|[\d.]{7,}|[^:,]+\.(?i:exe|dll))) `) // a remark or the next field follows
 	eventMarkup    = strings.NewReplacer("`", "", "*", "")
-	eventIndex     = regexp.MustCompile(`(?:^|\s)(?:Sig\[(\d\d?)\]\.Value=|P(\d\d?) ?[:：])`)
-	eventName      = regexp.MustCompile(`(?i)^(?:.*\b(?:module|ModuleName|application|AppName) +)?([^\\/]+\.[a-z][a-z0-9]{1,3}(?:_unloaded)?|unknown|StackHash_\w+)$`)
-	eventVersion   = regexp.MustCompile(`^\d+\.\d+\.\d+\.\d+$`)
-	versionInLine  = regexp.MustCompile(`\d\.\d+\.\d+\.\d`)
-	eventNumber    = regexp.MustCompile(`^(?:(?:0x)+([0-9a-f]{1,16})|([0-9a-f]{8}|[0-9a-f]{16})|pch_\S+)\.?$`)
-	moduleWord     = regexp.MustCompile(`(?i)m[oó]d[uü][lł]|модул|モジュール|模块|模組|모듈`)
+	eventIndex     = lazyre.New(`(?:^|\s)(?:Sig\[(\d\d?)\]\.Value=|P(\d\d?) ?[:：])`)
+	eventName      = lazyre.New(`(?i)^(?:.*\b(?:module|ModuleName|application|AppName) +)?([^\\/]+\.[a-z][a-z0-9]{1,3}(?:_unloaded)?|unknown|StackHash_\w+)$`)
+	eventVersion   = lazyre.New(`^\d+\.\d+\.\d+\.\d+$`)
+	versionInLine  = lazyre.New(`\d\.\d+\.\d+\.\d`)
+	eventNumber    = lazyre.New(`^(?:(?:0x)+([0-9a-f]{1,16})|([0-9a-f]{8}|[0-9a-f]{16})|pch_\S+)\.?$`)
+	moduleWord     = lazyre.New(`(?i)m[oó]d[uü][lł]|модул|モジュール|模块|模組|모듈`)
 	// exceptionCode matches the codes of the system and of runtimes. No offset is that large.
-	exceptionCode = regexp.MustCompile(`^(?:[48ce][0-9a-f]{7}|0eedfade)$`)
+	exceptionCode = lazyre.New(`^(?:[48ce][0-9a-f]{7}|0eedfade)$`)
 )
 
 func (t *eventReader) frame(line string) (found bool) {
@@ -90,10 +90,10 @@ func (t *eventReader) frame(line string) (found bool) {
 	if t.fields[sigName] == "" && !mayStartSignature(line) {
 		return false
 	}
-	if t.fields[sigVersion] != "" || versionInLine.MatchString(line) { // the frames of other forms have such numbers too
-		line = eventValueEnd.ReplaceAllString(eventMarkup.Replace(line), "$1,")
+	if t.fields[sigVersion] != "" || versionInLine().MatchString(line) { // the frames of other forms have such numbers too
+		line = eventValueEnd().ReplaceAllString(eventMarkup.Replace(line), "$1,")
 	}
-	for _, field := range eventSeparator.Split(line, -1) {
+	for _, field := range eventSeparator().Split(line, -1) {
 		found = t.field(field) || found
 	}
 	return found
@@ -114,23 +114,23 @@ func (t *eventReader) field(text string) bool {
 		label, value = text[:at], strings.TrimLeft(text[at:], ":：=>\t")
 	}
 	index := noNumber
-	if m := eventIndex.FindStringSubmatch(text); m != nil {
+	if m := eventIndex().FindStringSubmatch(text); m != nil {
 		index = int(parseDecimal(m[1] + m[2]))
 	}
 	value = strings.TrimSpace(value)
-	if m := eventName.FindStringSubmatch(value); m != nil {
-		t.faulting = index > sigStamp || t.at == sigStamp && t.fields[sigName] != "" || moduleWord.MatchString(label+strings.TrimSuffix(value, m[1]))
+	if m := eventName().FindStringSubmatch(value); m != nil {
+		t.faulting = index > sigStamp || t.at == sigStamp && t.fields[sigName] != "" || moduleWord().MatchString(label+strings.TrimSuffix(value, m[1]))
 		t.fields, t.at, t.index, t.idle = signature{sigName: m[1]}, sigName, index, 0
 		return index != noNumber
 	}
 	word := strings.ToLower(value[strings.LastIndexByte(value, ' ')+1:])
-	number, at := eventNumber.FindStringSubmatch(word), max(t.at+1, sigStamp)
+	number, at := eventNumber().FindStringSubmatch(word), max(t.at+1, sigStamp)
 	switch {
 	case t.fields[sigName] == "":
 		return false
 	case number != nil:
 		word = number[1] + number[2]
-	case eventVersion.MatchString(word):
+	case eventVersion().MatchString(word):
 		at = sigVersion
 	default:
 		return false
@@ -153,13 +153,13 @@ func (t *eventReader) field(text string) bool {
 
 // addSignature adds a stack with the faulting instruction, unless a field is missing or damaged.
 func (t *eventReader) addSignature(s signature) {
-	if exceptionCode.MatchString(s[sigOffset]) && !exceptionCode.MatchString(s[sigCode]) {
+	if exceptionCode().MatchString(s[sigOffset]) && !exceptionCode().MatchString(s[sigCode]) {
 		s[sigCode], s[sigOffset] = s[sigOffset], s[sigCode]
 	}
 	name, unloaded := strings.CutSuffix(s[sigName], "_unloaded")
 	offset, digits := parseHex(s[sigOffset]), len(s[sigOffset])
 	// Programs may raise any code, but then the offset is in a module of the system.
-	hasCode := exceptionCode.MatchString(s[sigCode]) || len(s[sigCode]) == 8 && isVendorModule(name) || s[sigCode] == "" && t.index != noNumber
+	hasCode := exceptionCode().MatchString(s[sigCode]) || len(s[sigCode]) == 8 && isVendorModule(name) || s[sigCode] == "" && t.index != noNumber
 	key := signature{sigName: name, sigStamp: s[sigStamp], sigOffset: offset.String()}
 	switch {
 	case !t.faulting || t.seen[key] || len(s[sigStamp]) != 8 && s[sigStamp] != "":

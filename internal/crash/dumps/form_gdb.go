@@ -2,10 +2,10 @@ package dumps
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The backtraces of gdb and pstack. They have addresses in the process, and no ids. The commands `info proc mappings`,
@@ -18,7 +18,7 @@ var _ = register(&form{
 	rank:      rankVariant,
 	reader:    func(t *crashText) reader { return &gdbReader{crashText: t} },
 	address:   callersReturn,
-	damaged:   regexp.MustCompile(`0x[0-9a-f]{8,16} in \S`),
+	damaged:   lazyre.New(`0x[0-9a-f]{8,16} in \S`),
 })
 
 type gdbReader struct {

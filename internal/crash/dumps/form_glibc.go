@@ -1,10 +1,10 @@
 package dumps
 
 import (
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The lines of glibc's backtrace_symbols. They have no ids, and addresses as the linker assigned them. Many programs demangle the names,
@@ -19,7 +19,7 @@ var _ = register(&form{
 	printsItself: true,
 	lineBreak:    newForm("[0x", `(?:\) ?|/\S+)\[0xHEX\]\S?( +|$)`),
 	system:       "Linux",
-	damaged:      regexp.MustCompile(`\[0x[0-9a-f]{5}|\S\(\S*\+0x|^\.?/\S+\(|^\[\d{1,3}\] \S`),
+	damaged:      lazyre.New(`\[0x[0-9a-f]{5}|\S\(\S*\+0x|^\.?/\S+\(|^\[\d{1,3}\] \S`),
 })
 
 type glibcReader struct {

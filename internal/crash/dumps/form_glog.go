@@ -2,11 +2,11 @@ package dumps
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The stacks of glog and Abseil. They have addresses in the process, and neither modules nor ids. After a signal, a line of its own has
@@ -18,7 +18,7 @@ var _ = register(&form{
 	recognize: hasLine(glogFrame),
 	reader:    func(t *crashText) reader { return &glogReader{crashText: t} },
 	address:   allReturn,
-	damaged:   regexp.MustCompile(`(?:^|\s)@(?:\s+0|$)`),
+	damaged:   lazyre.New(`(?:^|\s)@(?:\s+0|$)`),
 	lineBreak: newForm("@ ", `( +|^)(?:(?:PC: )?@ +0x|\*\*\* SIG)`),
 })
 
@@ -116,7 +116,7 @@ func (t *glogReader) placeOfTop(top api.Hex) int {
 		return listed
 	case handler >= 0:
 		return min(handler+2, len(next)) // the trampoline follows
-	case len(next) > 0 && !isFixed(parseHex(next[0][2])) && (next[0][3] == "(unknown)" || trampolineName.MatchString(next[0][3])):
+	case len(next) > 0 && !isFixed(parseHex(next[0][2])) && (next[0][3] == "(unknown)" || trampolineName().MatchString(next[0][3])):
 		return 1
 	}
 	return 0

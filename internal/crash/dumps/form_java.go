@@ -1,11 +1,11 @@
 package dumps
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The native frames in the file hs_err_pid.log of the Java VM, and the top frame that it prints on the terminal. They count from the base
@@ -19,7 +19,7 @@ var _ = register(&form{
 	reader:    func(t *crashText) reader { return &javaReader{crashText: t} },
 	address:   callersReturn,
 	lineBreak: newForm("+0x", `( +|^)(?:(?:# +)?[CV] +\[\S+\+0x|[jJv] +(?:~|\d+%? |\S+\(\S*\)\S)|(?:Native|Java) frames:)`),
-	damaged:   regexp.MustCompile(`^[CVvjJ]  ?[\[0~\w]\S*[+.:]|^[CV]  `),
+	damaged:   lazyre.New(`^[CVvjJ]  ?[\[0~\w]\S*[+.:]|^[CV]  `),
 })
 
 type javaReader struct {
@@ -38,7 +38,7 @@ var (
 	javaManaged = newForm(" ", `(?:^|\s)(?:[jJA] +(?:\d+%? +)?(?:[cC][12] |jvmci )? *([\w$.<>/+]+)\(\S*\)\S|v +(~\S+|blob))`)
 	javaCause   = newForm(" at pc=0x", `# +(\w+) \(0x[0-9a-f]+\) at pc=0x`)
 	javaThread  = newForm("Current thread (", `Current thread \(\w+\):\s+\w+(?: "+(.*?)"+ )?.*?\bid=(\d{1,18})`)
-	javaLibrary = regexp.MustCompile(`^(?:lib)?(?:jvm|jli|java)\.(?:so|dll|dylib)$`)
+	javaLibrary = lazyre.New(`^(?:lib)?(?:jvm|jli|java)\.(?:so|dll|dylib)$`)
 )
 
 func (t *javaReader) frame(line string) bool {
@@ -51,7 +51,7 @@ func (t *javaReader) frame(line string) bool {
 	}
 	f := api.CrashFrame{Module: -1, Offset: parseHex(m[4] + m[6]), Function: m[5]}
 	if m[3] != "" {
-		from := module{name: m[3], path: m[3], vendor: isVendorModule(m[3]) || javaLibrary.MatchString(m[3])}
+		from := module{name: m[3], path: m[3], vendor: isVendorModule(m[3]) || javaLibrary().MatchString(m[3])}
 		f.Module = t.moduleIndex(from, 0, 0)
 	}
 	stack := t.stack(noNumber)

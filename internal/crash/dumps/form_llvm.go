@@ -68,7 +68,7 @@ func (t *llvmReader) plainFrame(line string) bool {
 		address = exact
 	}
 	t.addAs(address, number, f)
-	inLibc := libcName.MatchString(m[2]) // as in crashText.afterTrampoline, which needs the base of libc
+	inLibc := libcName().MatchString(m[2]) // as in crashText.afterTrampoline, which needs the base of libc
 	t.interrupted = inLibc && !t.afterLibc && m[4] == "" && parseHex(m[3])%16 == 0 && number < maxHandlerFrames
 	t.afterLibc = inLibc
 	if !isNamed {

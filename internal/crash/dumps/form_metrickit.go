@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The JSON of MetricKit: an MXDiagnosticPayload, one diagnostic, or an MXCallStackTree. Each frame has the UUID of its module. In a
@@ -32,7 +32,7 @@ type metricFrame struct {
 }
 
 // metricKey matches the key of a list of diagnostics, and the key of the stacks of one diagnostic.
-var metricKey = regexp.MustCompile(`"(?:(\w+)Diagnostics|callStacks)"\s*:`)
+var metricKey = lazyre.New(`"(?:(\w+)Diagnostics|callStacks)"\s*:`)
 
 func readMetricKit(t *crashText, p pasted) error {
 	for _, text := range p.asJSON() {
@@ -51,7 +51,7 @@ func readMetricKit(t *crashText, p pasted) error {
 func (t *crashText) addDiagnostics(text string) (whole bool) {
 	kind, list, count := "", text, 0
 	for t.tooLarge() == nil {
-		at := metricKey.FindStringSubmatchIndex(text)
+		at := metricKey().FindStringSubmatchIndex(text)
 		if at == nil {
 			break
 		}

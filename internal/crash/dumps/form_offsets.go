@@ -1,11 +1,11 @@
 package dumps
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // Frames such as app.dll+0x1234, in a bare list or in the stack of a program that no other form knows. They have no ids. The lines around
@@ -17,7 +17,7 @@ var _ = register(&form{
 	printsItself: true,
 	first:        1,                                                                                             // or 0
 	lineBreak:    newForm("#", `( +|^)#\d{1,4}:? +(?:0x|pc |<signal |\?\?\?\[|[\w:~]{3,} \(|\S+(?:\+| \+ )0x)`), // also for the known forms with such numbers
-	damaged:      regexp.MustCompile(`[^\s<](?: ?\+| \+ )0[xX](?:$|[^0-9a-fA-F])|[(\[][^)\]]*\+ ?0[xX]\w*$|^(?:at|from) \S+$`),
+	damaged:      lazyre.New(`[^\s<](?: ?\+| \+ )0[xX](?:$|[^0-9a-fA-F])|[(\[][^)\]]*\+ ?0[xX]\w*$|^(?:at|from) \S+$`),
 	reader:       func(t *crashText) reader { return &offsetReader{crashText: t} },
 })
 
@@ -37,7 +37,7 @@ var (
 	onlyOffset   = newForm("+", `^\S+(?:\+| \+ )0[xX]HEX(?:\(\))?(?:\s+Unknown)?$`)
 	offsetNumber = newForm("", `^(?:(?:.*\s)?(?:#|(?i:frame) #?)|[\[(] ?)?(\d[\da-f]{0,5})[\]:.)]?\s`)
 	// stackWords matches the text in front of a module that only the line of a stack has.
-	stackWords    = regexp.MustCompile(`^(?:at|from|in|by) $|\b(?:0x[0-9a-fA-F]{6}|[0-9a-fA-F]{12})`)
+	stackWords    = lazyre.New(`^(?:at|from|in|by) $|\b(?:0x[0-9a-fA-F]{6}|[0-9a-fA-F]{12})`)
 	walkerCrashed = newForm("(crashed)", `^Thread \d+ `)
 	// walkerNote matches the lines that minidump_stackwalk prints below a frame.
 	walkerNote = newForm("", `^(?:Found by: (.*)|(?:\w{1,3} = 0x[0-9a-f]+\s*)+)$`)
@@ -115,7 +115,7 @@ func (t *offsetReader) offsetsIn(line string, number int) (found bool) {
 		if len(t.stack(number)) >= api.MaxThreadFrames && number == noNumber { // a list of addresses, of which a node should cut off none
 			t.endParagraph()
 		}
-		shape := digits.ReplaceAllString(strings.TrimLeft(before, " \t,;"), "0")
+		shape := digits().ReplaceAllString(strings.TrimLeft(before, " \t,;"), "0")
 		t.addAs(t.meaning(number, before, shape), number, api.CrashFrame{Module: t.namedModule(path), Offset: parseHex(m[3]), Symbol: symbolOf(m[2]), Function: m[2]})
 		t.last().isList = !t.isStack(number, before)
 		line, number, found, t.shape = line[len(m[0]):], noNumber, true, shape
@@ -137,7 +137,7 @@ func (t *offsetReader) meaning(number int, before, shape string) meaning {
 
 // isStack reports whether a frame of the last stack, or the line above that stack, shows that it is no bare list.
 func (t *offsetReader) isStack(number int, before string) bool {
-	return number != noNumber || stackWords.MatchString(before) || stackHeading.MatchString(t.last().above)
+	return number != noNumber || stackWords().MatchString(before) || stackHeading().MatchString(t.last().above)
 }
 
 // isUnclosed reports whether a line ends within the brackets around a frame, so that its offset may have lost digits.

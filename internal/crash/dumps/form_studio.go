@@ -1,10 +1,10 @@
 package dumps
 
 import (
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The window Call Stack of Visual Studio. Its window Modules has the addresses of the modules, but no ids.
@@ -15,7 +15,7 @@ var _ = register(&form{
 	address:   callersReturn,
 	system:    "Windows NT",
 	lineBreak: newForm("!", `(\s+|^)(?:\[Inline Frame\] )?[\w.-]+\.(?i:exe|dll)!`),
-	damaged:   regexp.MustCompile(`(?i)^\S+\.(?:exe|dll)!`),
+	damaged:   lazyre.New(`(?i)^\S+\.(?:exe|dll)!`),
 	reader:    func(t *crashText) reader { return &studioReader{crashText: t} },
 })
 
@@ -34,7 +34,7 @@ var (
 	studioFrame   = newForm("!", `^(\[Inline Frame\] )?([^!\t]+\.(?i:exe|dll|pyd|node|ocx|sys))!(?:([0-9a-fA-F]{8,16})\(\)|([^\t]+?\))(?: +\+ 0x(HEX) \pL+|( +\pL+ ?\d+)[^\t]*)?\s*(?:\t|$|C\+\+|Unknown))`)
 	studioAddress = newForm("()", `^([0-9a-fA-F]{8}|[0-9a-fA-F]{16})\(\)(?:\s+\pL+)?\s*(?:\t|$)`)
 	studioNote    = newForm("[", `^\[[^\]]*\]`)
-	studioWarning = regexp.MustCompile(`(?i)\.(?:dll|exe)\b|may be incorrect`)
+	studioWarning = lazyre.New(`(?i)\.(?:dll|exe)\b|may be incorrect`)
 	// studioModule matches a row of the window Modules, which has the name and the addresses.
 	studioModule = newForm("000-", `^([^!\t]+?\.(?i:exe|dll|pyd|node|ocx|sys))\s.*\s([0-9A-F]{8,16})-([0-9A-F]{8,16})\b`)
 )
@@ -68,7 +68,7 @@ func (t *studioReader) remark(line string) bool {
 	switch {
 	case m == nil:
 		return false
-	case studioWarning.MatchString(m[0]):
+	case studioWarning().MatchString(m[0]):
 		t.doubtCallers("Visual Studio says that it may be wrong")
 	case !strings.Contains(m[0], "Transition"):
 		t.cutOff("Visual Studio has left out frames at " + m[0])

@@ -2,11 +2,11 @@ package dumps
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The stacks that systemd-coredump writes into the journal, and that `coredumpctl info` prints. The lines about modules have the ids.
@@ -20,7 +20,7 @@ var _ = register(&form{
 	address:   callersReturn,
 	lineBreak: newForm(" + 0x", `( +|^)(?:Stack trace of thread \d+:|(?:Found m|M)odule \S+ (?:with|from)|ELF object binary )`),
 	system:    "Linux",
-	damaged:   regexp.MustCompile(`0x[0-9a-f]{16} \S+ \(| \+ 0x[0-9a-f]+\)$`),
+	damaged:   lazyre.New(`0x[0-9a-f]{16} \S+ \(| \+ 0x[0-9a-f]+\)$`),
 })
 
 type systemdReader struct {

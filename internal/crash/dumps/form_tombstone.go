@@ -1,10 +1,10 @@
 package dumps
 
 import (
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The tombstones of Android, also in logcat. Each frame has its build id, and its address as the linker assigned it.
@@ -15,7 +15,7 @@ var _ = register(&form{
 	recognize: hasLine(tombstoneFrame),
 	address:   exact,
 	system:    "Android",
-	damaged:   regexp.MustCompile(`\bpc [0-9a-f]{8}|\(BuildId: `),
+	damaged:   lazyre.New(`\bpc [0-9a-f]{8}|\(BuildId: `),
 	reader:    func(t *crashText) reader { return &tombstoneReader{crashText: t} },
 })
 

@@ -1,10 +1,10 @@
 package dumps
 
 import (
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The stacks in Player.log, Editor.log and error.log of Unity for Windows. They have the addresses that StackWalk64 returns, and no
@@ -19,7 +19,7 @@ var _ = register(&form{
 	address:   callersReturn,
 	system:    "Windows NT",
 	lineBreak: newForm(" (", `( +|^)(?:0x(?:[0-9A-F]{8}){1,2} \([^/]|ERROR: Sym|=+ END OF STACKTRACE)`).onlyIf(mayBeUnity),
-	damaged:   regexp.MustCompile(`^0x(?:[0-9a-fA-F]*$|.* \()`),
+	damaged:   lazyre.New(`^0x(?:[0-9a-fA-F]*$|.* \()`),
 })
 
 type unityReader struct {

@@ -3,11 +3,11 @@ package dumps
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The stacks of Unreal Engine: the portable call stacks in CrashContext.runtime-xml, which have offsets, and the stack in the log, which
@@ -20,7 +20,7 @@ var _ = register(&form{
 		return &unrealReader{crashText: t, bases: newBaseTable(t, "use CrashContext.runtime-xml or the minidump in Saved/Crashes")}
 	},
 	address: callersReturn,
-	damaged: regexp.MustCompile(`^\S+ +0x(?:[0-9a-f ]*$|.* \+)|^0x[0-9a-f]+ \S+!|\[Callstack\]`),
+	damaged: lazyre.New(`^\S+ +0x(?:[0-9a-f ]*$|.* \+)|^0x[0-9a-f]+ \S+!|\[Callstack\]`),
 })
 
 type unrealReader struct {
@@ -40,7 +40,7 @@ var (
 	//	[Callstack] 0x00007ff696843333 Game.exe!FTask::Run() [C:\src\Task.cpp:284]
 	//	0x0000733cf5c29d90 libc.so.6!UnknownFunction(0x29d8f)
 	unrealFrame  = newForm("!", `(?:^|\s)0x([0-9a-f]{16}) ([^!\[\]]+)!(?:UnknownFunction\(0x(HEX)\)|(.+?)(?: \[(?:(.+):(\d{1,9}))?\]|\(\+0xHEX\)))$`)
-	unrealStack  = regexp.MustCompile(`<(P?)CallStack(?:Full)?>`)
+	unrealStack  = lazyre.New(`<(P?)CallStack(?:Full)?>`)
 	unrealField  = newForm("</", `<(CrashType|ErrorMessage|PlatformName|ThreadID|ThreadName)>([^<]*)<`)
 	unrealReason = newForm(": ", `(?:^|\s)(?:Unhandled Exception: ((?:EXCEPTION_|SIG|0x).*)|((?:Assertion|Ensure condition) failed: .*|(?:LowLevel)?Fatal ?[eE]rror:? \[File.*))`)
 )
@@ -50,7 +50,7 @@ func (t *unrealReader) frame(line string) bool {
 		t.logFrame(line, m)
 		return true
 	}
-	tag := unrealStack.FindStringSubmatchIndex(line)
+	tag := unrealStack().FindStringSubmatchIndex(line)
 	if tag != nil {
 		t.start("", 0)
 		t.ofThread, line = tag[2] == tag[3], line[tag[1]:]

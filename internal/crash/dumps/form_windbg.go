@@ -1,11 +1,11 @@
 package dumps
 
 import (
-	"regexp"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/symfile/msvc"
+	"symkeep/internal/sys/lazyre"
 )
 
 // The stacks of WinDbg. They count from a module or a function, and have no ids.
@@ -15,7 +15,7 @@ var _ = register(&form{
 	rank:      rankLoose,
 	address:   callersReturn,
 	system:    "Windows NT",
-	damaged:   regexp.MustCompile("^(?:[0-9a-f]{2,4} +)?[0-9a-f]{8}(?:`[0-9a-f]{8})? [0-9a-f]{8}"),
+	damaged:   lazyre.New("^(?:[0-9a-f]{2,4} +)?[0-9a-f]{8}(?:`[0-9a-f]{8})? [0-9a-f]{8}"),
 	lineBreak: newForm("+0x", `( +|^)(?:[0-9a-f]{2} +)?(?:(?:[0-9a-f]{8}\x60?){1,2}[ :]+){2,}\S`),
 	reader:    func(t *crashText) reader { return &windbgReader{crashText: t} },
 })
@@ -34,7 +34,7 @@ var (
 	// windbgPerf matches a call site outside all functions that WinDbg knows. The name in front of it is only the nearest one.
 	windbgPerf = newForm("<PERF>", `<PERF> \(\S+\+0x(HEX)\)`)
 	// windbgRemarks matches the end of a call site without an offset.
-	windbgRemarks = regexp.MustCompile(` (?:\((?:FPO|CONV|TrapFrame)\b.*|\[[^\[]* @ \d+\])$`)
+	windbgRemarks = lazyre.New(` (?:\((?:FPO|CONV|TrapFrame)\b.*|\[[^\[]* @ \d+\])$`)
 	// windbgNote matches lines between the frames.
 	windbgNote = newForm("", `^(?:(?:[0-9a-f]{2,4} +)?(\(Inline)|WARNING: |\*\*\* )`)
 	// windbgThread matches the heading of a thread in the output of ~*k. The thread with the exception has a #.
@@ -78,7 +78,7 @@ func (t *windbgReader) bareFrame(line string) bool {
 	}
 	f := api.CrashFrame{Module: -1, Offset: parseHex(strings.ReplaceAll(m[2], "`", ""))}
 	if m[3] != "" {
-		f.Module, f.Offset, f.Function = t.namedModule(m[3]), parseHex(m[5]), windbgRemarks.ReplaceAllString(m[4], "")
+		f.Module, f.Offset, f.Function = t.namedModule(m[3]), parseHex(m[5]), windbgRemarks().ReplaceAllString(m[4], "")
 		if site := windbgPerf.match(f.Function); site != nil {
 			f.Function, f.Offset = "", parseHex(site[1])
 		} else if site := windbgOffset.match(f.Function); site != nil {
@@ -111,12 +111,12 @@ func (t *windbgReader) context(line string) bool {
 
 // nameToken matches the brackets in the name of a function, and the operators that look like brackets. The parenthesis of a type follows a
 // blank, as in void (__cdecl*)(int).
-var nameToken = regexp.MustCompile(`\boperator ?(?:\(\)|<=>|<<?|->|>>?)|\(anonymous| \((?:[^()]*\)\()?|[<>()]`)
+var nameToken = lazyre.New(`\boperator ?(?:\(\)|<=>|<<?|->|>>?)|\(anonymous| \((?:[^()]*\)\()?|[<>()]`)
 
 // symbolOf returns the name of a function without its parameters, and without the marks of a calling convention.
 func symbolOf(function string) string {
 	depth := 0
-	for _, at := range nameToken.FindAllStringIndex(function, -1) {
+	for _, at := range nameToken().FindAllStringIndex(function, -1) {
 		switch token := function[at[0]:at[1]]; {
 		case token == "(" && depth == 0 && at[0] > 0:
 			return string(msvc.TrimConvention([]byte(function[:at[0]])))

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"symkeep/internal/api"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file finds the keys in logs of debuggers: `!sym noisy` and `lm` of WinDbg, the symbol load information of Visual
@@ -25,12 +25,12 @@ const maxLog = 64 << 20
 // lines do not contain it.
 var logIDs = []struct {
 	mark string
-	form *regexp.Regexp
+	form lazyre.Regexp
 }{
-	{"@0x", regexp.MustCompile(`(?i)\+0x[0-9a-f]+\s+([0-9a-f]{16,})@0x[0-9a-f]+\s+(?:[.-]\s+)*(?:\S*/)?(\S+)`)}, // eu-unstrip
-	{".build-id/", regexp.MustCompile(`(?i)\.build-id/([0-9a-f]{2}/[0-9a-f]{14,})`)},                            // gdb
-	{"build", regexp.MustCompile(`(?i)\bbuild[ -]?id(?:\[\w+\])?[:=]?[\s"'‘«]*([0-9a-f]{16,})`)},                // file, readelf
-	{"[", regexp.MustCompile(`(?i)\[\s*\d+\]\s+([0-9a-f]{8}-[0-9a-f-]{27,})\s.*?([^/\\]+?)\s*$`)},               // lldb
+	{"@0x", lazyre.New(`(?i)\+0x[0-9a-f]+\s+([0-9a-f]{16,})@0x[0-9a-f]+\s+(?:[.-]\s+)*(?:\S*/)?(\S+)`)}, // eu-unstrip
+	{".build-id/", lazyre.New(`(?i)\.build-id/([0-9a-f]{2}/[0-9a-f]{14,})`)},                            // gdb
+	{"build", lazyre.New(`(?i)\bbuild[ -]?id(?:\[\w+\])?[:=]?[\s"'‘«]*([0-9a-f]{16,})`)},                // file, readelf
+	{"[", lazyre.New(`(?i)\[\s*\d+\]\s+([0-9a-f]{8}-[0-9a-f-]{27,})\s.*?([^/\\]+?)\s*$`)},               // lldb
 }
 
 var errLongLog = errors.New("no symbol file or dump, and more than 64 MiB, which is too long for a log")
@@ -119,7 +119,7 @@ func queriesOf(line string) []api.FindQuery {
 		if !strings.Contains(lower, ids.mark) {
 			continue
 		}
-		for _, m := range ids.form.FindAllStringSubmatch(line, -1) {
+		for _, m := range ids.form().FindAllStringSubmatch(line, -1) {
 			q := api.FindQuery{Q: strings.ToLower(strings.NewReplacer("/", "", "-", "").Replace(m[1]))}
 			if len(m) > 2 && len(m[2]) <= symid.MaxName {
 				q.Name = trimMarkup(strings.ToValidUTF8(m[2], ""))

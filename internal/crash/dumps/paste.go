@@ -6,7 +6,6 @@ import (
 	"html"
 	"io"
 	"mime/quotedprintable"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -15,6 +14,7 @@ import (
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file undoes what terminals, mail programs, chats and web pages do to a text before people pass it to find.
@@ -36,14 +36,14 @@ var (
 	lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n",
 		"\xff\xfe", "", "\xfe\xff", "", "\x00", "", // UTF-32, or UTF-16 that PowerShell has appended to other text
 		"\u00c2\u00a0", " ") // a no-break space that was encoded twice
-	terminalCode = regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]_][^\x07\x1b\n]*(?:\x07|\x1b\\)|\(B)`) // ECMA-48, sections 5.4 and 5.6
-	entity       = regexp.MustCompile(`&(?:amp;)*#?\w{1,31};`)
-	htmlMark     = regexp.MustCompile(`<(?:/[\w:]+>|(?i:w?br)\b)`)
-	blockTag     = regexp.MustCompile(`</?(?i:br|p|div|pre|li|tr|blockquote)(?:\s[^<>]*)?/?>`)
-	cellTag      = regexp.MustCompile(`</?(?i:td|th)(?:\s[^<>]*)?>`)
-	inlineTag    = regexp.MustCompile(`</?(?i:a|b|i|u|em|strong|span|font|code|tt|mark|wbr|o:p)(?:\s[^<>]*)?/?>`)
-	linkTarget   = regexp.MustCompile(`href="([^"<>]*)"`)
-	quoteMarks   = regexp.MustCompile(`\n(?: ?>)+ ?`)
+	terminalCode = lazyre.New(`\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]_][^\x07\x1b\n]*(?:\x07|\x1b\\)|\(B)`) // ECMA-48, sections 5.4 and 5.6
+	entity       = lazyre.New(`&(?:amp;)*#?\w{1,31};`)
+	htmlMark     = lazyre.New(`<(?:/[\w:]+>|(?i:w?br)\b)`)
+	blockTag     = lazyre.New(`</?(?i:br|p|div|pre|li|tr|blockquote)(?:\s[^<>]*)?/?>`)
+	cellTag      = lazyre.New(`</?(?i:td|th)(?:\s[^<>]*)?>`)
+	inlineTag    = lazyre.New(`</?(?i:a|b|i|u|em|strong|span|font|code|tt|mark|wbr|o:p)(?:\s[^<>]*)?/?>`)
+	linkTarget   = lazyre.New(`href="([^"<>]*)"`)
+	quoteMarks   = lazyre.New(`\n(?: ?>)+ ?`)
 )
 
 // plainText converts a text to UTF-8 with the line ends of Unix, and removes colors, HTML, RTF and the quotation marks of mails.
@@ -51,23 +51,23 @@ var (
 func plainText(data []byte) string {
 	data = asUTF8(data)
 	if bytes.HasPrefix(data, []byte(`{\rtf1`)) {
-		data = rtfToken.ReplaceAllFunc(data, rtfText)
+		data = rtfToken().ReplaceAllFunc(data, rtfText)
 	} else if isQuotedPrintable(data) {
 		if decoded, err := io.ReadAll(quotedprintable.NewReader(bytes.NewReader(data))); err == nil {
 			data = decoded
 		}
 	}
 	text := replace(lineEnds.Replace(string(data)), terminalCode, "")
-	if entity.MatchString(text) {
-		text = entity.ReplaceAllStringFunc(text, func(e string) string {
+	if entity().MatchString(text) {
+		text = entity().ReplaceAllStringFunc(text, func(e string) string {
 			return html.UnescapeString(strings.ReplaceAll(html.UnescapeString(e), "amp;", ""))
 		})
 	}
 	var links strings.Builder // the text of a link may be shortened
-	for _, m := range linkTarget.FindAllStringSubmatch(text, maxLinks) {
+	for _, m := range linkTarget().FindAllStringSubmatch(text, maxLinks) {
 		links.WriteString("\n" + m[1])
 	}
-	if htmlMark.MatchString(text) { // otherwise <P> or <B> is a part of a function's name
+	if htmlMark().MatchString(text) { // otherwise <P> or <B> is a part of a function's name
 		text = replace(replace(replace(text, blockTag, "\n"), cellTag, " "), inlineTag, "")
 	}
 	return replace("\n"+plainCharacters(text+links.String()), quoteMarks, "\n")[1:]
@@ -76,18 +76,18 @@ func plainText(data []byte) string {
 const maxLinks = 100_000
 
 var (
-	mailEscape = regexp.MustCompile(`=(?:3D|09|(?:20)?\r?\n)`)
-	bareEquals = regexp.MustCompile(`=[0-9A-F]?[^0-9A-F\r\n]`)
+	mailEscape = lazyre.New(`=(?:3D|09|(?:20)?\r?\n)`)
+	bareEquals = lazyre.New(`=[0-9A-F]?[^0-9A-F\r\n]`)
 )
 
 // isQuotedPrintable reports whether a text is a mail in this encoding, or a part of one. RFC 2045, section 6.7.
 func isQuotedPrintable(data []byte) bool {
 	return bytes.Contains(data, []byte(": quoted-printable")) || bytes.Contains(data, []byte("=C2=A0")) ||
-		mailEscape.Match(data) && !bareEquals.Match(data)
+		mailEscape().Match(data) && !bareEquals().Match(data)
 }
 
 // rtfToken matches everything in RTF but plain characters. TextEdit and WordPad save texts in this format.
-var rtfToken = regexp.MustCompile(`(?s)\\(?:[a-z]+(?:-?\d+)? ?|'[0-9a-fA-F]{2}|.)|[{}\r\n]`)
+var rtfToken = lazyre.New(`(?s)\\(?:[a-z]+(?:-?\d+)? ?|'[0-9a-fA-F]{2}|.)|[{}\r\n]`)
 
 // rtfText returns the characters for a match of rtfToken.
 func rtfText(token []byte) []byte {
@@ -111,11 +111,11 @@ func asUTF8(data []byte) []byte {
 }
 
 // replace is ReplaceAllString, but copies no text without a match.
-func replace(text string, form *regexp.Regexp, with string) string {
-	if !form.MatchString(text) {
+func replace(text string, form lazyre.Regexp, with string) string {
+	if !form().MatchString(text) {
 		return text
 	}
-	return form.ReplaceAllString(text, with)
+	return form().ReplaceAllString(text, with)
 }
 
 // plainCharacters replaces blanks, line ends and double quotes by those of ASCII, and removes invisible characters. It reads bytes
@@ -160,14 +160,14 @@ func plainDashes(text string) string {
 }
 
 // jsonValue matches a string with an escape, after the name of a field.
-var jsonValue = regexp.MustCompile(`" ?: ?"[^"\\\n]*(?:\\.[^"\\\n]*)+"`)
+var jsonValue = lazyre.New(`" ?: ?"[^"\\\n]*(?:\\.[^"\\\n]*)+"`)
 
 // expandJSON replaces the strings in a JSON text by their lines. Exports of chats, tickets and log servers have this form.
 func expandJSON(text string) string {
-	if !jsonValue.MatchString(text) {
+	if !jsonValue().MatchString(text) {
 		return text
 	}
-	return jsonValue.ReplaceAllStringFunc(text, func(field string) string {
+	return jsonValue().ReplaceAllStringFunc(text, func(field string) string {
 		var value string
 		_, quoted, _ := strings.Cut(field, ":")
 		if json.Unmarshal([]byte(quoted), &value) != nil {
@@ -197,20 +197,20 @@ func withoutRecords(text string) string {
 }
 
 // cellEdge matches the cells of a CSV file up to the start of a cell with several lines, or from its end on.
-var cellEdge = regexp.MustCompile(`^(?:(?:"[^"]*"|[^",;]*)[,;])*"|"(?:[,;].*)?$`)
+var cellEdge = lazyre.New(`^(?:(?:"[^"]*"|[^",;]*)[,;])*"|"(?:[,;].*)?$`)
 
 // withoutCellEdge removes the other cells from the first and the last line of a cell.
 func withoutCellEdge(line string) string {
 	if strings.Count(line, `"`)%2 == 0 {
 		return line
 	}
-	return cellEdge.ReplaceAllString(line, "")
+	return cellEdge().ReplaceAllString(line, "")
 }
 
 var (
-	slackLink      = regexp.MustCompile(`<https?://[^<>|\s]*\|([^<>]*)>`)
-	markdownLink   = regexp.MustCompile(`\[([^\[\]]*)\]\(https?://[^()\s]*\)`)
-	markdownEscape = regexp.MustCompile(`\\([[:punct:]])`)
+	slackLink      = lazyre.New(`<https?://[^<>|\s]*\|([^<>]*)>`)
+	markdownLink   = lazyre.New(`\[([^\[\]]*)\]\(https?://[^()\s]*\)`)
+	markdownEscape = lazyre.New(`\\([[:punct:]])`)
 	markup         = strings.NewReplacer("*", "", "`", "", "~~", "", "¥", `\`, "₩", `\`, // Japanese and Korean fonts show a backslash in this way
 		"%2F", "/", "%2f", "/", "%5C", `\`, "%5c", `\`) // mail filters put a URL into the query of their own URL
 )

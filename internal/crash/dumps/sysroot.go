@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap/build"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/lru"
 	"symkeep/internal/validate"
 )
@@ -78,13 +78,13 @@ func (s *Sysroot) readTable(ctx context.Context, m api.CrashModule) *ruleTable {
 
 // localPath matches an absolute path with slashes, and has its part after the drive. It does not match the path of a file server
 // or a device of Windows, because opening it would contact a machine that the dump names.
-var localPath = regexp.MustCompile(`^(?:[A-Za-z]:)?(/[^/?].*)$`)
+var localPath = lazyre.New(`^(?:[A-Za-z]:)?(/[^/?].*)$`)
 
 // paths returns the places of a file that a dump names. Distributions have moved /lib to /usr/lib, and Windows ignores case.
 func (s *Sysroot) paths(named string) (all []string) {
 	slashed := strings.TrimPrefix(strings.ReplaceAll(named, `\`, "/"), "//?/")
 	places := []string{"/" + path.Base(slashed)}
-	if match := localPath.FindStringSubmatch(slashed); match != nil {
+	if match := localPath().FindStringSubmatch(slashed); match != nil {
 		own := path.Clean(match[1])
 		places = []string{own, "/usr" + own, strings.TrimPrefix(own, "/usr"), places[0]}
 		if s.Dir == "" && filepath.IsAbs(slashed) {

@@ -2,11 +2,11 @@ package dumps
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file decides whether a stack in a text has reached its outermost frame.
@@ -48,7 +48,7 @@ func (t *crashText) isWhole(frames []api.CrashFrame) bool {
 		switch stem := t.stem(f); {
 		case api.IsFirstFunction(f.Function):
 			return true
-		case startLibrary.MatchString(stem):
+		case startLibrary().MatchString(stem):
 			return f.Function == "" || containsAny("start", "wqthread", "JavaMain")(f.Function)
 		case stem != "ntdll" && stem+f.Function != "", len(frames)-i > mostAfter:
 			return false
@@ -58,7 +58,7 @@ func (t *crashText) isWhole(frames []api.CrashFrame) bool {
 }
 
 // startLibrary matches the stems of the libraries in which Windows, Apple's systems and the Java VM start a thread.
-var startLibrary = regexp.MustCompile(`^(?:kernel32|(?:lib)?dyld|libsystem_pthread|(?:lib)?jli)(?:\.|$)`)
+var startLibrary = lazyre.New(`^(?:kernel32|(?:lib)?dyld|libsystem_pthread|(?:lib)?jli)(?:\.|$)`)
 
 // stem returns stemOf for the module of a frame, or an empty text.
 func (t *crashText) stem(f api.CrashFrame) string {

@@ -1,14 +1,15 @@
 package dumps
 
 import (
-	"regexp"
 	"strings"
+
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file removes the prefixes that logs, chats and tools write in front of the lines of a crash.
 
 // linePrefix matches what logs write in front of each line.
-var linePrefix = regexp.MustCompile(`^(?:` +
+var linePrefix = lazyre.New(`^(?:` +
 	`(?:\pL{3,5}\.? [ \d]\d|\pL{3} \d{4}-\d\d-\d\d) \d\d:\d\d:\d\d(?:\.\d+)?(?: [A-Z]{3,5}| [+-]\d+)? \S+ \S+:(?: |$)(?:\[ *\d+\.\d+\] )?|` + // syslog and journalctl
 	`(?:\[ *\d+\.\d+(?: <[ \d.]+>)?\]|\d{10}\.\d{6}) \S+ (?:\S+\[\d+\]|kernel):(?: |$)|` + // journalctl with seconds
 	`[\w.-]+ +\| |` + // Docker Compose
@@ -22,17 +23,17 @@ var linePrefix = regexp.MustCompile(`^(?:` +
 	`(?:\d+ +\d+ [VDIWEF] [^:]*: ?|(?:\d+-\d+/\S+ )?[VDIWEFA]/[^:/]*: ?|\d+-\d+ +\S+ +\S+ +[VDIWEFA] )?`) // logcat and Android Studio
 
 // toolPrefix matches what grep and diff write in front of a line: a file name and a line number, or a sign.
-var toolPrefix = regexp.MustCompile(`^(?:[-+]|< |` +
+var toolPrefix = lazyre.New(`^(?:[-+]|< |` +
 	`(?:(?:[^\s()]*(?:\.(?:log|txt|out|err|crash|ips)(?:\.\d+)?|syslog|tombstone_\d+)|\(standard input\))[:-])?(?:\d{1,7}[:-])?)`)
 
 // dashedName matches a name such as 7-zip.dll. It looks like a line of context from grep, but that follows another line from grep.
-var dashedName = regexp.MustCompile(`^\d+-\pL`)
+var dashedName = lazyre.New(`^\d+-\pL`)
 
 // maxPrefix bounds the search for a prefix, in bytes.
 const maxPrefix = 200
 
-func cutPrefix(line string, form *regexp.Regexp) (rest string, found bool) {
-	n := len(form.FindString(line[:min(len(line), maxPrefix)]))
+func cutPrefix(line string, form lazyre.Regexp) (rest string, found bool) {
+	n := len(form().FindString(line[:min(len(line), maxPrefix)]))
 	return strings.TrimLeft(line[n:], lineMarks), n > 0
 }
 
@@ -52,7 +53,7 @@ func withoutPrefixes(text string) string {
 			line = strings.Trim(line, "*")
 		}
 		line, found := cutPrefix(line, linePrefix)
-		if !found && (afterTool || !dashedName.MatchString(line)) {
+		if !found && (afterTool || !dashedName().MatchString(line)) {
 			if line, afterTool = cutPrefix(line, toolPrefix); afterTool {
 				line, _ = cutPrefix(line, linePrefix)
 			}

@@ -2,27 +2,27 @@ package dumps
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file finds the frames that a signal or an exception has interrupted. Their addresses follow no call. Such a frame comes after the
 // trampoline, which is the code to which a signal handler returns.
 
 var (
-	trampolineName = regexp.MustCompile(`^(?:__restore(?:_rt)?|\w*_sigreturn|__default_(?:rt_)?sa_restorer|<signal handler called>|KiUserExceptionDispatch\w*)(?:$|[ (+])`)
+	trampolineName = lazyre.New(`^(?:__restore(?:_rt)?|\w*_sigreturn|__default_(?:rt_)?sa_restorer|<signal handler called>|KiUserExceptionDispatch\w*)(?:$|[ (+])`)
 	// libcName matches the libraries that have the trampoline. Before glibc 2.34, programs with threads use that of libpthread.
-	libcName = regexp.MustCompile(`^(?:lib(?:c|pthread)(?:\.so[.\d]*|-[.\d]+\.so)|(?:ld-|libc\.)musl-.*)$`)
+	libcName = lazyre.New(`^(?:lib(?:c|pthread)(?:\.so[.\d]*|-[.\d]+\.so)|(?:ld-|libc\.)musl-.*)$`)
 )
 
 // maxHandlerFrames is the number of frames that a signal handler usually needs to print a stack.
 const maxHandlerFrames = 6
 
 func (t *crashText) inLibc(f api.CrashFrame) bool {
-	return f.Module >= 0 && libcName.MatchString(t.crash.Modules[f.Module].Name)
+	return f.Module >= 0 && libcName().MatchString(t.crash.Modules[f.Module].Name)
 }
 
 // isAppleTrampoline reports whether a frame may be _sigtramp. Apple's tools follow the frame pointers through it, and so skip the
@@ -91,7 +91,7 @@ func (t *crashText) markSignals(s *textStack) {
 
 // isHandler reports whether the top frame of a stack with a trampoline belongs to the handler, and is not the trampoline itself.
 func (t *crashText) isHandler(frames []*api.CrashFrame) bool {
-	return !t.inLibc(*frames[0]) && !trampolineName.MatchString(frames[0].Function)
+	return !t.inLibc(*frames[0]) && !trampolineName().MatchString(frames[0].Function)
 }
 
 var mentionsSignal = containsAny("SIG", "ignal", "egmentation", "egfault")
@@ -120,7 +120,7 @@ func (t *crashText) namesOwnModule(line string, f api.CrashFrame) bool {
 func (t *crashText) afterTrampoline(frames []*api.CrashFrame, i int) meaning {
 	f, before := *frames[i], *frames[i-1]
 	switch {
-	case trampolineName.MatchString(before.Function), i > 1 && before.Module >= 0 && vdso[t.crash.Modules[before.Module].Name]:
+	case trampolineName().MatchString(before.Function), i > 1 && before.Module >= 0 && vdso[t.crash.Modules[before.Module].Name]:
 		return exact
 	case !t.inLibc(before) || i > 1 && t.inLibc(*frames[i-2]) || !before.Return || isOuter(f) || isOuter(before):
 		return allReturn

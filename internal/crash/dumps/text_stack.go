@@ -3,11 +3,11 @@ package dumps
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file joins frames to stacks, for all forms. It decides where a stack ends, which addresses follow a call, and which of the lines
@@ -200,7 +200,7 @@ var (
 func (t *crashText) isDamaged(line string, number int) bool {
 	damaged := t.last().form.damaged
 	line = line[:min(len(line), maxLine)]
-	return damaged != nil && damaged.MatchString(line) || number != noNumber && numbered.match(line) != nil
+	return damaged != nil && damaged().MatchString(line) || number != noNumber && numbered.match(line) != nil
 }
 
 // addUnread handles a line that no form has understood. The line stays in a stack if it looks like a frame, or if the stack goes on.
@@ -243,15 +243,15 @@ func (t *crashText) keepUnread() {
 
 var (
 	// stackHeading matches the line with which many programs announce a stack.
-	stackHeading = regexp.MustCompile(`(?i)^(?:[-=*#\[ ]*(?:(?:begin|end|native|c\+*) (?:of )?)*(?:back ?trace|stack ?trace|call ?stack|stack)[-=*#\] ]*|` +
+	stackHeading = lazyre.New(`(?i)^(?:[-=*#\[ ]*(?:(?:begin|end|native|c\+*) (?:of )?)*(?:back ?trace|stack ?trace|call ?stack|stack)[-=*#\] ]*|` +
 		`thread #?\d+(?: \(.*\))?|.*\b(?:thread|(?:call)?stack|(?:back|stack)?trace|frames)\b.*:)$`)
-	digits = regexp.MustCompile(`\d+`)
+	digits = lazyre.New(`\d+`)
 )
 
 // repeatsAbove reports whether a line ends with a colon, and differs only in numbers from the line in front of the last stack.
 func (t *crashText) repeatsAbove(line string) bool {
 	above := t.last().above
-	return strings.HasSuffix(line, ":") && len(above) <= 2*len(line) && digits.ReplaceAllString(line, "") == digits.ReplaceAllString(above, "")
+	return strings.HasSuffix(line, ":") && len(above) <= 2*len(line) && digits().ReplaceAllString(line, "") == digits().ReplaceAllString(above, "")
 }
 
 // isHeading reports whether a line that no form knows announces a stack.
@@ -264,5 +264,5 @@ func (t *crashText) isHeading(line string) bool {
 		isOuter(t.lastThread().Frames[len(t.lastThread().Frames)-1]):
 		return true
 	}
-	return containsAny("hread", "tack", "race", "rames", "THREAD", "TACK", "RACE")(line) && stackHeading.MatchString(line)
+	return containsAny("hread", "tack", "race", "rames", "THREAD", "TACK", "RACE")(line) && stackHeading().MatchString(line)
 }

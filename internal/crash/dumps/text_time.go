@@ -1,18 +1,19 @@
 package dumps
 
 import (
-	"regexp"
 	"strings"
 	"time"
+
+	"symkeep/internal/sys/lazyre"
 )
 
 // crashTime matches the time in a report of Apple, a tombstone, the output of coredumpctl, and the XML of an event of Windows.
-var crashTime = regexp.MustCompile(`(?:Date/Time:|"captureTime" ?:|Timestamp:|SystemTime=)\s*["']?(?:\w{3} )?(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)[.\d]* ?([-+]\d{4}|Z|UTC)`)
+var crashTime = lazyre.New(`(?:Date/Time:|"captureTime" ?:|Timestamp:|SystemTime=)\s*["']?(?:\w{3} )?(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)[.\d]* ?([-+]\d{4}|Z|UTC)`)
 
 // timeOf returns the time in the head of a report, or the zero value. It ignores a time without an offset from UTC.
 func timeOf(text []byte) time.Time {
 	const head = 8 << 10
-	m := crashTime.FindStringSubmatch(string(asUTF8(text[:min(len(text), head)])))
+	m := crashTime().FindStringSubmatch(string(asUTF8(text[:min(len(text), head)])))
 	if m == nil {
 		return time.Time{}
 	}

@@ -3,11 +3,11 @@ package dumps
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // Apple's tools merge the samples of a thread into a tree. This file turns its paths into stacks.
@@ -85,7 +85,7 @@ func (t *crashText) addPath(top *callNode) {
 }
 
 // appleSystemName matches the libraries of Apple's systems that most stacks have.
-var appleSystemName = regexp.MustCompile(`^(?:dyld|lib(?:system_\w+|dispatch|dyld|objc\.A|xpc|c\+\+(?:abi|\.1)|swift\w+|sqlite3|z\.1|network)\.dylib|` +
+var appleSystemName = lazyre.New(`^(?:dyld|lib(?:system_\w+|dispatch|dyld|objc\.A|xpc|c\+\+(?:abi|\.1)|swift\w+|sqlite3|z\.1|network)\.dylib|` +
 	`Core(?:Foundation|Data|Graphics|Text|Audio|Media|Motion|Video|AutoLayout|Services)|Foundation|CFNetwork|UIKit(?:Core)?|UIFoundation|AppKit|HIToolbox|SkyLight|` +
 	`SwiftUI(?:Core)?|AttributeGraph|Combine|QuartzCore|GraphicsServices|(?:Front|Base)?Board(?:Services)?|UpdateCycle|JavaScriptCore|Web(?:Kit|Core)|Metal|IOKit|Security|` +
 	`AudioToolbox(?:Core)?|AudioSession|AVFAudio|AVFoundation|caulk)$`)
@@ -96,6 +96,6 @@ func appleModule(name, uuid string) module {
 	if uuid != "" {
 		m = appleModules([]appleImage{{Name: cmp.Or(name, strings.ToUpper(uuid)), UUID: uuid}})[0]
 	}
-	m.vendor = appleSystemName.MatchString(name)
+	m.vendor = appleSystemName().MatchString(name)
 	return m
 }

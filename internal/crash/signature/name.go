@@ -1,20 +1,21 @@
 package signature
 
 import (
-	"regexp"
 	"strings"
+
+	"symkeep/internal/sys/lazyre"
 )
 
 var (
 	anonymous = strings.NewReplacer("(anonymous namespace)::", "", "`anonymous namespace'::", "", "`anonymous-namespace'::", "",
 		"{unnamed type}", "lambda")
 	// lambda matches the class of a lambda as gcc, clang and MSVC name it.
-	lambda = regexp.MustCompile(`\{lambda\(.*?\)#\d+\}|'lambda\d*'|\$_\d+|<lambda_\w+>|<lambda\(.*?\)>`)
+	lambda = lazyre.New(`\{lambda\(.*?\)#\d+\}|'lambda\d*'|\$_\d+|<lambda_\w+>|<lambda\(.*?\)>`)
 	// generated matches the numbers in the names that the compiler of C# generates. They change if a class gains a member.
-	generated = regexp.MustCompile(`(__(?:DisplayClass)?|\|)\d+(?:_\d+)?`)
+	generated = lazyre.New(`(__(?:DisplayClass)?|\|)\d+(?:_\d+)?`)
 	// variant matches the suffixes of parts and copies of a function, the hash of Rust, and the decorations of linkers.
-	variant  = regexp.MustCompile(`(?:\.(?:cold|abi0|(?:cold|part|isra|constprop|lto_priv|llvm|__uniq)\.\d+)|::h[0-9a-f]{16}|@+[\w.]+)+$`)
-	operator = regexp.MustCompile(`^operator(?:\(\)|\[\]|<=>|<<=?|>>=?|->\*?|[-+*/%^&|~!=<>,]=?| \w+)`)
+	variant  = lazyre.New(`(?:\.(?:cold|abi0|(?:cold|part|isra|constprop|lto_priv|llvm|__uniq)\.\d+)|::h[0-9a-f]{16}|@+[\w.]+)+$`)
+	operator = lazyre.New(`^operator(?:\(\)|\[\]|<=>|<<=?|>>=?|->\*?|[-+*/%^&|~!=<>,]=?| \w+)`)
 )
 
 // plainName returns the name of a function without the parts that depend on the compiler and the format of the symbols: parameters,
@@ -25,13 +26,13 @@ func plainName(function string) string {
 	if !strings.HasPrefix(name, "-[") && !strings.HasPrefix(name, "+[") && !strings.HasPrefix(name, "Swift runtime") {
 		name = anonymous.Replace(name)
 		if strings.Contains(name, "lambda") || strings.Contains(name, "$_") {
-			name = lambda.ReplaceAllString(name, "lambda")
+			name = lambda().ReplaceAllString(name, "lambda")
 		}
 		if strings.Contains(name, ".<") {
-			name = generated.ReplaceAllString(name, "$1")
+			name = generated().ReplaceAllString(name, "$1")
 		}
 		if name = withoutTypes(name); strings.ContainsAny(name, ".@") || strings.Contains(name, "::h") {
-			name = variant.ReplaceAllString(name, "")
+			name = variant().ReplaceAllString(name, "")
 		}
 	}
 	return strings.ToValidUTF8(name[:min(len(name), maxName)], "")
@@ -45,8 +46,8 @@ func withoutTypes(name string) string {
 		rest, atStart := name[i:], len(out) == 0 || out[len(out)-1] == '.' || out[len(out)-1] == ':'
 		n := 1
 		switch c := name[i]; {
-		case c == 'o' && atStart && operator.MatchString(rest):
-			n = len(operator.FindString(rest))
+		case c == 'o' && atStart && operator().MatchString(rest):
+			n = len(operator().FindString(rest))
 			out = append(out, rest[:n]...)
 		case c == '(' || c == '<' || c == '[':
 			n = bracketed(rest)

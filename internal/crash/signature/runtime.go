@@ -1,23 +1,19 @@
 package signature
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // This file decides whether a function is own code. Runtimes may be linked into the program, so its module does not always say.
 // A doubtful function counts as own code, because skipping it could merge the crashes of two causes.
 
-// whole returns an expression that matches a text which is one of the alternatives. Blanks separate them. It is compiled at its first
-// use, so that other commands and child processes start faster.
-func whole(alternatives string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^(?:` + strings.Join(strings.Fields(alternatives), "|") + `)$`)
-	})
+// whole returns an expression that matches a text which is one of the alternatives. Blanks separate them.
+func whole(alternatives string) lazyre.Regexp {
+	return lazyre.New(`^(?:` + strings.Join(strings.Fields(alternatives), "|") + `)$`)
 }
 
 var (
@@ -59,8 +55,8 @@ var (
 		(?i:.*(?:abort|assert|crash|panic|terminate)_?(?:handler|hook)) .*ThrowHelper\..*`)
 
 	// fault matches the reasons of crashes that an instruction has caused, and no call of abort or raise.
-	fault    = regexp.MustCompile(`\b(?:SEGV|BUS|FPE)_|SI_KERNEL|ACCESS_VIOLATION|DIVIDE_BY_ZERO|EXC_BAD_ACCESS|EXC_ARITHMETIC`)
-	overflow = regexp.MustCompile(`(?i)stack[-_ ]?overflow|^runtime\.newstack$`)
+	fault    = lazyre.New(`\b(?:SEGV|BUS|FPE)_|SI_KERNEL|ACCESS_VIOLATION|DIVIDE_BY_ZERO|EXC_BAD_ACCESS|EXC_ARITHMETIC`)
+	overflow = lazyre.New(`(?i)stack[-_ ]?overflow|^runtime\.newstack$`)
 )
 
 // IsOwn reports whether a module is neither a part of the system nor a runtime. A module in a folder of the system is own code if a

@@ -54,7 +54,7 @@ func Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	calls := all
 	if registers == nil {
 		calls = withoutHandlers(all, printDepth)
-	} else if !fault.MatchString(s.Info.Type) { // otherwise the first frame has faulted, even if it is in a handler
+	} else if !fault().MatchString(s.Info.Type) { // otherwise the first frame has faulted, even if it is in a handler
 		calls = withoutHandlers(all, abortDepth)
 	}
 	own := filter(calls, func(c call) bool { return c.own })
@@ -178,10 +178,10 @@ func recursion(own []call) (cycle []call, depth int) {
 // overflows tells a stack overflow from another crash within a recursion.
 func overflows(s *api.Stacks, stack api.Stack, registers map[string]api.Hex, calls []call, depth int) bool {
 	const maxFrame, minDepth = 1 << 20, 24 // bytes, calls
-	if overflow.MatchString(s.Info.Type) || slices.ContainsFunc(calls, func(c call) bool { return !c.own && overflow.MatchString(c.name) }) {
+	if overflow().MatchString(s.Info.Type) || slices.ContainsFunc(calls, func(c call) bool { return !c.own && overflow().MatchString(c.name) }) {
 		return true
 	}
-	hasAddress := s.Info.Address != nil && fault.MatchString(s.Info.Type) && !strings.Contains(s.Info.Type, "SI_KERNEL")
+	hasAddress := s.Info.Address != nil && fault().MatchString(s.Info.Type) && !strings.Contains(s.Info.Type, "SI_KERNEL")
 	if arch := cfi.ArchOf(s.System.CPU); arch != nil && registers != nil && hasAddress {
 		return *s.Info.Address-registers[arch.Name(arch.SP)]+maxFrame < 2*maxFrame
 	}

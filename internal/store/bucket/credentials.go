@@ -7,11 +7,11 @@ import (
 	"io"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 	"sync/atomic"
 
 	"symkeep/internal/symfile"
+	"symkeep/internal/sys/lazyre"
 )
 
 const maxCredentials = 64 << 10
@@ -96,11 +96,11 @@ func readText(path string, limit int) ([]byte, error) {
 
 var (
 	// assignment matches a name and its value in an INI file, a shell script, YAML or JSON.
-	assignment = regexp.MustCompile(`(\w+)"?\s*[=:]\s*(?:"([^"]*)"|'([^']*)'|(\S+))`)
+	assignment = lazyre.New(`(\w+)"?\s*[=:]\s*(?:"([^"]*)"|'([^']*)'|(\S+))`)
 	// azureKey and azureSAS match their value alone, after a name, in a URL, or in a connection string.
-	azureKey  = regexp.MustCompile(`(?i)(?:key"?\s*[=:]\s*["']?([a-z0-9+/]+=*)|^([a-z0-9+/]{86}==))(?:["';\s]|$)`)
-	azureSAS  = regexp.MustCompile(`\b[a-z]{2,6}=[\w%:.,+/-]+=*(?:&[a-z]+=[\w%:.,+/=-]*)+`)
-	urlOrigin = regexp.MustCompile(`https?://[^\s/?;,"']+`)
+	azureKey  = lazyre.New(`(?i)(?:key"?\s*[=:]\s*["']?([a-z0-9+/]+=*)|^([a-z0-9+/]{86}==))(?:["';\s]|$)`)
+	azureSAS  = lazyre.New(`\b[a-z]{2,6}=[\w%:.,+/-]+=*(?:&[a-z]+=[\w%:.,+/=-]*)+`)
+	urlOrigin = lazyre.New(`https?://[^\s/?;,"']+`)
 )
 
 // parseCredentials reads the forms that the consoles and tools of the services write. Errors never quote the text.
@@ -141,7 +141,7 @@ func parseS3Credentials(lines []string) (s secrets, err error) {
 		s.id, s.key, _ = strings.Cut(lines[1], ",")
 	}
 	for _, line := range lines {
-		for _, m := range assignment.FindAllStringSubmatch(strings.TrimPrefix(strings.TrimPrefix(line, "$env:"), "$Env:"), -1) {
+		for _, m := range assignment().FindAllStringSubmatch(strings.TrimPrefix(strings.TrimPrefix(line, "$env:"), "$Env:"), -1) {
 			value := m[2] + m[3] + m[4]
 			switch strings.TrimPrefix(strings.ReplaceAll(strings.ToLower(m[1]), "_", ""), "aws") {
 			case "accesskeyid", "accesskey":
@@ -162,11 +162,11 @@ func parseS3Credentials(lines []string) (s secrets, err error) {
 func parseAzureCredentials(lines []string) (secrets, error) {
 	for _, line := range lines {
 		// Some tools do not escape the plus signs of the signature.
-		if sas, err := url.ParseQuery(strings.ReplaceAll(azureSAS.FindString(line), "+", "%2B")); err == nil && sas.Get("sig") != "" {
-			origins := urlOrigin.FindAllString(strings.ToLower(strings.Join(lines, " ")), -1)
+		if sas, err := url.ParseQuery(strings.ReplaceAll(azureSAS().FindString(line), "+", "%2B")); err == nil && sas.Get("sig") != "" {
+			origins := urlOrigin().FindAllString(strings.ToLower(strings.Join(lines, " ")), -1)
 			return secrets{sas: sas.Encode(), origins: strings.Join(origins, " ")}, nil
 		}
-		if m := azureKey.FindStringSubmatch(line); m != nil && !strings.Contains(strings.ToLower(line), "secret_access_key") {
+		if m := azureKey().FindStringSubmatch(line); m != nil && !strings.Contains(strings.ToLower(line), "secret_access_key") {
 			if _, err := base64.StdEncoding.DecodeString(m[1] + m[2]); err == nil {
 				return secrets{accountKey: m[1] + m[2]}, nil
 			}

@@ -3,19 +3,20 @@ package bucket
 import (
 	"errors"
 	"net/url"
-	"regexp"
 	"strings"
+
+	"symkeep/internal/sys/lazyre"
 )
 
 const urlForms = "s3://BUCKET/PREFIX, s3://BUCKET/PREFIX?endpoint=https://HOST or azure://ACCOUNT/CONTAINER/PREFIX"
 
 var (
-	secretPattern   = regexp.MustCompile(`(?i)@|%40|[?&;][^=&]*(sig|key|secret|token|password|credential)[^=&]*=`)
-	namePattern     = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
-	accountPattern  = regexp.MustCompile(`^[a-z0-9]{3,24}$`)
-	prefixPattern   = regexp.MustCompile(`^(\.?[\w=-][\w.=-]*/)*$`)
-	regionPattern   = regexp.MustCompile(`^[\w-]{0,63}$`)
-	endpointPattern = regexp.MustCompile(`^https?://([\w.-]+|\[[0-9a-f:]+\])(:\d{1,5})?(/[a-z0-9]+)?$`)
+	secretPattern   = lazyre.New(`(?i)@|%40|[?&;][^=&]*(sig|key|secret|token|password|credential)[^=&]*=`)
+	namePattern     = lazyre.New(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
+	accountPattern  = lazyre.New(`^[a-z0-9]{3,24}$`)
+	prefixPattern   = lazyre.New(`^(\.?[\w=-][\w.=-]*/)*$`)
+	regionPattern   = lazyre.New(`^[\w-]{0,63}$`)
+	endpointPattern = lazyre.New(`^https?://([\w.-]+|\[[0-9a-f:]+\])(:\d{1,5})?(/[a-z0-9]+)?$`)
 )
 
 // A URL names a bucket and a prefix in it. It contains no secret.
@@ -38,7 +39,7 @@ func Parse(raw string) (URL, error) {
 	if len(raw) > 700 { // a key has at most 1,024 bytes
 		return URL{}, errors.New("the URL of the bucket is longer than 700 bytes")
 	}
-	if secretPattern.MatchString(raw) {
+	if secretPattern().MatchString(raw) {
 		return URL{}, errors.New("the URL of the bucket seems to contain a secret: remove it, and put it in the credentials file of each node")
 	}
 	place, query, _ := strings.Cut(strings.TrimSpace(raw), "?")
@@ -49,17 +50,17 @@ func Parse(raw string) (URL, error) {
 	case "azure":
 		u.account, place, _ = strings.Cut(place, "/")
 		u.account = strings.TrimSuffix(u.account, azureDomain)
-		if !accountPattern.MatchString(u.account) {
+		if !accountPattern().MatchString(u.account) {
 			return URL{}, errors.New("the URL of the bucket has no valid storage account: expected azure://ACCOUNT/CONTAINER/PREFIX")
 		}
 	default:
 		return URL{}, errors.New("the URL of the bucket has an unknown form: expected " + urlForms)
 	}
 	u.name, u.prefix, _ = strings.Cut(strings.TrimRight(place, "/")+"/", "/")
-	if !namePattern.MatchString(u.name) {
+	if !namePattern().MatchString(u.name) {
 		return URL{}, errors.New("the URL has no valid name of a bucket or container (3 to 63 letters, digits, dots and hyphens): expected " + urlForms)
 	}
-	if !prefixPattern.MatchString(u.prefix) {
+	if !prefixPattern().MatchString(u.prefix) {
 		return URL{}, errors.New("the prefix in the URL of the bucket is not valid: expected names of ASCII letters, digits and . _ = - between single slashes, and ? before options")
 	}
 	if err := u.parseOptions(query); err != nil {
@@ -88,9 +89,9 @@ func (u *URL) parseOptions(query string) error {
 		}
 	}
 	switch {
-	case options.Has("endpoint") && (!endpointPattern.MatchString(u.endpoint) || !u.isAzure() && strings.Count(u.endpoint, "/") > 2):
+	case options.Has("endpoint") && (!endpointPattern().MatchString(u.endpoint) || !u.isAzure() && strings.Count(u.endpoint, "/") > 2):
 		return errors.New("the endpoint in the URL of the bucket is not valid: expected https://HOST or http://HOST:PORT, without the name of the bucket")
-	case !regionPattern.MatchString(u.region):
+	case !regionPattern().MatchString(u.region):
 		return errors.New("the region in the URL of the bucket is not valid: expected a name such as eu-west-1")
 	case u.style != "" && u.style != "path" && u.style != "host":
 		return errors.New("the style in the URL of the bucket is not valid: expected path or host")

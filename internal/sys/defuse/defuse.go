@@ -4,9 +4,10 @@ package defuse
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
+
+	"symkeep/internal/sys/lazyre"
 )
 
 // Commands of CI systems. A command with hashes counts anywhere in a line. The commands of GitLab and Jenkins need control characters.
@@ -16,8 +17,8 @@ import (
 //   - learn.microsoft.com, "Logging commands" of Azure Pipelines
 //   - jetbrains.com, "Service Messages" of TeamCity
 var (
-	hashCommand  = regexp.MustCompile(`(#` + invisible + `)#(` + invisible + `(?i:\[|` + spread("vso") + `|` + spread("teamcity") + `))`)
-	colonCommand = regexp.MustCompile(`^([\s\p{Z}\p{Cf}\p{Mn}]*:)(` + invisible + `:)`)
+	hashCommand  = lazyre.New(`(#` + invisible + `)#(` + invisible + `(?i:\[|` + spread("vso") + `|` + spread("teamcity") + `))`)
+	colonCommand = lazyre.New(`^([\s\p{Z}\p{Cf}\p{Mn}]*:)(` + invisible + `:)`)
 )
 
 // invisible matches characters that a runner in .NET may ignore when it compares texts.
@@ -29,8 +30,8 @@ func spread(word string) string { return strings.Join(strings.Split(word, ""), i
 // Errors and warnings of MSBuild. A name such as core::error::Error is none, unless it begins like a drive.
 // Source: CanonicalError.cs in github.com/dotnet/msbuild.
 var (
-	msbuildError = regexp.MustCompile(`(?i)((?:^|[\s\p{Z}]|[^:]:|^[\s\p{Z}]*(?:\pN+>)?\pL?::?)(?:error|warning))((?: [\s\p{Z}]*[^ ]*)?[\s\p{Z}]*:)`)
-	msbuildWord  = regexp.MustCompile(`(?i)[:\s\p{Z}](?:error|warning)`)
+	msbuildError = lazyre.New(`(?i)((?:^|[\s\p{Z}]|[^:]:|^[\s\p{Z}]*(?:\pN+>)?\pL?::?)(?:error|warning))((?: [\s\p{Z}]*[^ ]*)?[\s\p{Z}]*:)`)
+	msbuildWord  = lazyre.New(`(?i)[:\s\p{Z}](?:error|warning)`)
 )
 
 // Text changes everything in text that a terminal or a CI system would obey. It replaces control characters, and inserts a blank into
@@ -46,7 +47,7 @@ func Text(text string) string {
 }
 
 func defuseLine(line string) string {
-	safe := colonCommand.ReplaceAllString(hashCommand.ReplaceAllString(Controls(line), "$1 #$2"), "$1 $2")
+	safe := colonCommand().ReplaceAllString(hashCommand().ReplaceAllString(Controls(line), "$1 #$2"), "$1 $2")
 	if safe != line && isJSON(line) {
 		return JSON(line)
 	}
@@ -66,7 +67,7 @@ func JSON(line string) string {
 			b.WriteRune(r)
 		}
 	}
-	return hashCommand.ReplaceAllString(b.String(), "$1"+escapeJSON('#')+"$2")
+	return hashCommand().ReplaceAllString(b.String(), "$1"+escapeJSON('#')+"$2")
 }
 
 func escapeJSON(r rune) string { return fmt.Sprintf(`\u%04x`, r) }
@@ -93,13 +94,13 @@ func isControl(r rune) bool {
 // escapes a letter instead.
 func ForMSBuild(line string) string {
 	if isJSON(line) {
-		return msbuildWord.ReplaceAllStringFunc(line, func(word string) string {
+		return msbuildWord().ReplaceAllStringFunc(line, func(word string) string {
 			return word[:len(word)-1] + escapeJSON(rune(word[len(word)-1]))
 		})
 	}
 	hidden := []byte(line)
-	for msbuildError.Match(hidden) { // matches may overlap
-		for _, match := range msbuildError.FindAllSubmatch(hidden, -1) {
+	for msbuildError().Match(hidden) { // matches may overlap
+		for _, match := range msbuildError().FindAllSubmatch(hidden, -1) {
 			copy(match[2], strings.ReplaceAll(string(match[2]), ":", ","))
 		}
 	}

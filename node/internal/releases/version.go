@@ -2,10 +2,11 @@ package releases
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"symkeep/internal/sys/lazyre"
 )
 
 // A scheme is a way to name versions. Only versions of one scheme have an order.
@@ -37,9 +38,9 @@ var stages = map[string]stage{
 }
 
 var (
-	versionForm  = regexp.MustCompile(`^[a-z_/ -]*(\d+(?:\.\d+)*)([^+]*)`)
-	revisionForm = regexp.MustCompile(`^-\d{1,5}$`) // as in the versions of deb and rpm
-	suffixForm   = regexp.MustCompile(`^[-._~ ]?([a-z]+)[-._ ]?(\d{0,5})\b`)
+	versionForm  = lazyre.New(`^[a-z_/ -]*(\d+(?:\.\d+)*)([^+]*)`)
+	revisionForm = lazyre.New(`^-\d{1,5}$`) // as in the versions of deb and rpm
+	suffixForm   = lazyre.New(`^[-._~ ]?([a-z]+)[-._ ]?(\d{0,5})\b`)
 )
 
 // A rank is the part of a version's name that orders it.
@@ -52,7 +53,7 @@ type rank struct {
 
 func parseRank(version string) rank {
 	version = strings.ToLower(version)
-	m := versionForm.FindStringSubmatch(version)
+	m := versionForm().FindStringSubmatch(version)
 	if m == nil || !strings.Contains(m[1], ".") && slices.ContainsFunc(words(version), isHash) {
 		return rank{stage: final}
 	}
@@ -64,12 +65,12 @@ func parseRank(version string) rank {
 	if len(r.numbers) > 1 {
 		r.scheme = dotted
 	}
-	if revisionForm.MatchString(m[2]) {
+	if revisionForm().MatchString(m[2]) {
 		r.step, _ = strconv.Atoi(m[2][1:])
 	} else if m[2] != "" {
 		r.stage = suffixed
 	}
-	if suffix := suffixForm.FindStringSubmatch(m[2]); suffix != nil {
+	if suffix := suffixForm().FindStringSubmatch(m[2]); suffix != nil {
 		if s, known := stages[suffix[1]]; known {
 			r.stage = s
 			r.step, _ = strconv.Atoi(suffix[2]) // 0 without digits

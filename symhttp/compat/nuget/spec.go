@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -19,6 +18,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
 	"symkeep/internal/symfile"
+	"symkeep/internal/sys/lazyre"
 )
 
 const (
@@ -101,23 +101,23 @@ func (s *spec) set(element, value string) {
 }
 
 var (
-	idForm      = regexp.MustCompile(`^[\pL\pM\pN_][\pL\pM\pN_.-]*$`)
-	versionForm = regexp.MustCompile(`^[0-9][0-9A-Za-z.+-]*$`)
+	idForm      = lazyre.New(`^[\pL\pM\pN_][\pL\pM\pN_.-]*$`)
+	versionForm = lazyre.New(`^[0-9][0-9A-Za-z.+-]*$`)
 )
 
 // check returns an error unless the id and the version can be a part of a file name.
 func (s spec) check() error {
 	const maxID, maxVersion = 128, 118 // bytes; with the extension, they fit into a name of 255 bytes
-	if len(s.id) > maxID || !idForm.MatchString(s.id) {
+	if len(s.id) > maxID || !idForm().MatchString(s.id) {
 		return fmt.Errorf("id %.80q, wanted up to %d letters, digits, dots, hyphens and underscores", s.id, maxID)
 	}
-	if len(s.version) > maxVersion || !versionForm.MatchString(s.version) {
+	if len(s.version) > maxVersion || !versionForm().MatchString(s.version) {
 		return fmt.Errorf("version %.80q, wanted one such as 1.2.3 or 1.2.3-beta.1, of up to %d characters", s.version, maxVersion)
 	}
 	return nil
 }
 
-var declaredEncoding = regexp.MustCompile(`^\s*<\?xml[^>]*encoding\s*=\s*["']([^"']+)`)
+var declaredEncoding = lazyre.New(`^\s*<\?xml[^>]*encoding\s*=\s*["']([^"']+)`)
 
 // toUTF8 decodes a document. The bytes have priority over the declaration, because editors change the encoding and leave the
 // declaration as it is.
@@ -133,7 +133,7 @@ func toUTF8(raw []byte) []byte {
 		if utf8.Valid(raw) {
 			return raw
 		}
-		if m := declaredEncoding.FindSubmatch(raw); m != nil && !bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
+		if m := declaredEncoding().FindSubmatch(raw); m != nil && !bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
 			if declared, err := htmlindex.Get(string(m[1])); err == nil {
 				enc = declared
 			}

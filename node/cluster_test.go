@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -31,7 +32,7 @@ import (
 func TestMain(m *testing.M) {
 	prepareSimulation()
 	code := childtest.Main(m, ValidateChild)
-	if code == 0 {
+	if code == 0 && flag.Parsed() { // m.Run parses the flags. A child does not, and may still be reading its input.
 		if err := goleak.Find(
 			goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),      // one per process
 			goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),   // wakes up every 10 s to see that it is to end

@@ -157,8 +157,8 @@ func (n *Node) runTicks(ctx context.Context) error {
 	return nil
 }
 
-// releaseDeadClaims gives packages back whose validator gossip has seen die, sooner than its claim runs out. A validator that
-// gossip never saw may live: its gossip port may be blocked.
+// releaseDeadClaims releases the claims of validators that were removed, or that gossip has seen die, so that the packages do
+// not wait until the claims expire. A validator that gossip never saw may live: its gossip port may be blocked.
 func (n *Node) releaseDeadClaims(ctx context.Context) {
 	ps, err := n.fsm.Claimed(100)
 	if err != nil {
@@ -168,12 +168,18 @@ func (n *Node) releaseDeadClaims(ctx context.Context) {
 		if p.Claim == nil {
 			continue
 		}
-		if peer, seen := n.members.Gossip(p.Claim.Node); !seen || peer.State != gossip.Dead && peer.State != gossip.Left {
-			continue
+		peer, seen := n.members.Gossip(p.Claim.Node)
+		died := seen && (peer.State == gossip.Dead || peer.State == gossip.Left)
+		message := "validator died, package goes to another node"
+		if !died {
+			if _, err := n.fsm.Member(p.Claim.Node); err == nil {
+				continue
+			}
+			message = "validator was removed, package goes to another node"
 		}
-		_, err := n.leader.Propose(ctx, raftfsm.ReleaseClaim{Package: p.ID, Token: p.Claim.Token, Died: true, At: fault.Now().UTC()})
+		_, err := n.leader.Propose(ctx, raftfsm.ReleaseClaim{Package: p.ID, Token: p.Claim.Token, Died: died, At: fault.Now().UTC()})
 		if err == nil {
-			n.log.Warn("validator died, package goes to another node", "package", string(p.ID), "node", string(p.Claim.Node))
+			n.log.Warn(message, "package", string(p.ID), "node", string(p.Claim.Node))
 		}
 	}
 }

@@ -95,6 +95,33 @@ func TestLostBlobPushedAgain(t *testing.T) {
 	})
 }
 
+// TestRemovedValidator removes a running member that has claimed a package. The package must not wait until the claim
+// expires.
+func TestRemovedValidator(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n, others := leaderOf(t, startCluster(t, 3)...)
+		removed, f := others[0], breakpad(1, 1000)
+		var id catalog.PackageID
+		var err error
+		eventually(t, time.Minute, func() bool { // another member may claim a package first
+			id = n.open("after "+string(id), f)
+			n.commit(id, f)
+			_, err = n.leader.Propose(t.Context(), raftfsm.ClaimValidation{Package: id, Node: removed.id.Node})
+			return err == nil
+		}, func() string { return fmt.Sprint("the member gets no claim: ", err) })
+		if err := n.RemoveMember(t.Context(), api.NodeRequest{Node: removed.cfg.Name, Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		var p catalog.Package
+		eventually(t, 10*time.Second, func() bool {
+			p, err = n.fsm.Package(id)
+			return p.State == catalog.StateGood
+		}, func() string {
+			return fmt.Sprintf("package is %s with the claim %+v, %v, want good", p.State, p.Claim, err)
+		})
+	})
+}
+
 // TestDeadValidatorReturns starts a node on a log that ends with its own claim, as
 // a kill leaves it. The package must not wait until the claim runs out.
 func TestDeadValidatorReturns(t *testing.T) {

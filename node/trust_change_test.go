@@ -20,7 +20,7 @@ import (
 // packages are pushed and requested. It expects that no push fails, and that no existing file is reported as missing.
 func TestSecureRunningCluster(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 3)
+		nodes, joiner := startCluster(t, 3), newTestNode(t, "joiner")
 		first := breakpad(500, 100)
 		nodes[0].push("first", first)
 		pause := time.Second // between two pushes; virtual time would stand still without it
@@ -48,9 +48,13 @@ func TestSecureRunningCluster(t *testing.T) {
 		inSteps(t, nodes, []step{
 			{"undo", testUndoSecure},
 			{"member away", testSecureWaits},
-			{"rotate", testRotate},
+			{"rotate", func(t *testing.T, nodes []*testNode) { testRotate(t, nodes, joiner) }},
 		})
-		end()
+		end() // a commit that has counted a copy on a removed member would have to be repeated
+		if err := nodes[1].RemoveMember(t.Context(), api.NodeRequest{Node: joiner.cfg.Name, Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		joiner.halt()
 		awaitHealthy(t, nodes...)
 		for _, n := range nodes {
 			n.serves(first)
@@ -150,7 +154,7 @@ func interruptStep(t *testing.T, nodes []*testNode, goal nodeauth.Goal) {
 
 // testRotate expects that all members have a new key afterwards, including a node that joins meanwhile with a copy of the
 // key file of a member. In each step the leader changes before the step is complete.
-func testRotate(t *testing.T, nodes []*testNode) {
+func testRotate(t *testing.T, nodes []*testNode, joiner *testNode) {
 	old := nodes[1].keys.InUse()
 	interruptStep(t, nodes, nodeauth.Rotate)
 	eventually(t, 20*time.Second, func() bool {
@@ -161,7 +165,6 @@ func testRotate(t *testing.T, nodes []*testNode) {
 		}
 		return begun
 	}, func() string { return "no rotation begins" })
-	joiner := newTestNode(t, "joiner")
 	joiner.cfg.Join, joiner.cfg.ClusterKey = []string{nodes[1].gossip.Addr()}, nodes[1].keys.Ring().Secret()
 	joiner.start()
 	eventually(t, 30*time.Second, func() bool { return joiner.ClusterID() != "" }, func() string { return "nobody can join during a rotation" })
@@ -179,8 +182,4 @@ func testRotate(t *testing.T, nodes []*testNode) {
 			t.Errorf("%s has %s, want only the new key", n.cfg.Name, got)
 		}
 	}
-	if err := nodes[1].RemoveMember(t.Context(), api.NodeRequest{Node: "joiner", Force: true}); err != nil {
-		t.Fatal(err)
-	}
-	joiner.halt()
 }

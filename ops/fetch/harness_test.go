@@ -40,17 +40,25 @@ func simulate(t *testing.T, test func(*world)) {
 	memnet.Simulate(t, func(t *testing.T) {
 		w := &world{t: t, home: t.TempDir(), net: new(memnet.Network), servers: []string{"http://127.0.0.1:80"}, files: map[string][]byte{}}
 		w.dir, w.timeout = filepath.Join(t.TempDir(), "deep", "down", "symbols"), time.Hour
-		ln, err := w.net.Listen("tcp", "127.0.0.1:80")
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := &http.Server{Handler: w}
-		var serving sync.WaitGroup
-		serving.Go(func() { s.Serve(ln) })
-		defer serving.Wait()
-		defer s.Close()
+		w.listen("127.0.0.1:80", w)
 		test(w)
 	})
+}
+
+// listen runs a server until the test ends, and returns its URL.
+func (w *world) listen(addr string, h http.Handler) string {
+	ln, err := w.net.Listen("tcp", addr)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	s := &http.Server{Handler: h}
+	var serving sync.WaitGroup
+	serving.Go(func() { s.Serve(ln) })
+	w.t.Cleanup(func() {
+		s.Close()
+		serving.Wait()
+	})
+	return "http://" + addr
 }
 
 func (w *world) ServeHTTP(to http.ResponseWriter, r *http.Request) {

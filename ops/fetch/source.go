@@ -123,7 +123,9 @@ func (s *source) ask(ctx context.Context, c call) error {
 		case retries == maxRetries:
 			return cmp.Or(s.connect(ctx), err)
 		}
-		s.current.CompareAndSwap(at, (at+1)%int32(len(s.clients)))
+		if s.current.Load() == at { // otherwise another call has changed the server
+			_ = s.choose(ctx, int(at)+1, len(s.clients)-1) // if no other server answers, the same one gets the retry
+		}
 		sleep.For(ctx, firstPause<<retries) // after an interrupt, the next try fails at once
 		retries++
 	}
@@ -139,8 +141,24 @@ func (s *source) unavailable() error {
 
 // connect selects a server that answers. If there is none, it returns an error and stops all further requests.
 func (s *source) connect(ctx context.Context) error {
+	err := s.choose(ctx, 0, len(s.clients))
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil || !ops.IsTemporary(err):
+		return &fatalError{err}
+	}
+	s.down.Store(&err)
+	return err
+}
+
+// choose asks count servers in turn, and selects the first that is a node and accepts this client. No other server gets a request
+// for a file, because its 404 would look like a miss.
+func (s *source) choose(ctx context.Context, from, count int) error {
 	var errs []error
-	for i, c := range s.clients {
+	for n := range count {
+		i := (from + n) % len(s.clients)
+		c := s.clients[i]
 		limited, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
 		err := c.Ping(limited)
 		cancel()
@@ -153,12 +171,7 @@ func (s *source) connect(ctx context.Context) error {
 		}
 		errs = append(errs, err)
 	}
-	err := errors.Join(errs...)
-	if ctx.Err() != nil || !ops.IsTemporary(err) {
-		return &fatalError{err}
-	}
-	s.down.Store(&err)
-	return err
+	return errors.Join(errs...)
 }
 
 // try sends one request. late reports that the server has probably given up waiting for an upstream.

@@ -145,3 +145,30 @@ func TestServers(t *testing.T) {
 		w.run(dump, ops.ExitRefused, "symkeep login")
 	})
 }
+
+// The answer of a server that is no node, or that refuses this client, says nothing about a file.
+func TestFailoverSkipsOtherServers(t *testing.T) {
+	for _, status := range []int{http.StatusNotFound, http.StatusUnauthorized, http.StatusForbidden} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			simulate(t, func(w *world) {
+				m := newWindowsModule("app", 1)
+				w.serve(m)
+				program := w.write("app.dll", m.image)
+				w.before = func(to http.ResponseWriter, r *http.Request, _ int) bool {
+					fails := r.Host == "127.0.0.1:80"
+					if fails {
+						to.WriteHeader(http.StatusServiceUnavailable)
+					}
+					return fails
+				}
+				other := http.HandlerFunc(func(to http.ResponseWriter, _ *http.Request) { to.WriteHeader(status) })
+				w.servers = append(w.servers, w.listen("127.0.0.1:81", other))
+				w.run(program, ops.ExitUnavailable, "run the command again")
+
+				w.servers = append(w.servers, w.listen("127.0.0.1:82", w))
+				w.run(program, ops.ExitOK)
+				w.wantStored(map[string][]byte{m.pdbKey: m.pdb})
+			})
+		})
+	}
+}

@@ -39,6 +39,9 @@ const MaxLine = 1 << 20
 // maxModuleLine is the longest first line; a longer one is no MODULE line.
 const maxModuleLine = 4 << 10
 
+// blanks around a name are not part of it. For example, the echo of cmd.exe adds a space.
+const blanks = " \t\r"
+
 // A Module is the first line of a symbol file.
 type Module struct {
 	OS   string
@@ -83,14 +86,12 @@ func ReadHead(r io.ReaderAt, size int64) (Head, error) {
 		return Head{}, err
 	}
 	line, rest, _ := bytes.Cut(b, []byte{'\n'})
-	m, err := parseModule(bytes.TrimSuffix(line, []byte{'\r'}))
+	m, err := parseModule(trimEnd(line))
 	h := Head{Module: m}
-	for err == nil && bytes.HasPrefix(rest, []byte("INFO ")) {
+	for err == nil && h.CodeID == "" && bytes.HasPrefix(rest, []byte("INFO ")) {
 		line, rest, _ = bytes.Cut(rest, []byte{'\n'})
-		if f := (fields{trimEnd(line[5:])}); string(f.word()) == "CODE_ID" {
-			h.CodeID, h.CodeFile = string(f.word()), string(f.rest)
-			break
-		}
+		f := fields{rest: trimEnd(line[5:])}
+		h.CodeID, h.CodeFile = f.codeID()
 	}
 	return h, err
 }
@@ -105,7 +106,7 @@ func parseModule(line []byte) (Module, error) {
 	switch {
 	case !bytes.HasPrefix(line, []byte("MODULE ")):
 		return bad("another record or no text")
-	case len(line) == maxModuleLine:
+	case len(line) >= maxModuleLine:
 		return bad("no end within 4096 bytes")
 	case !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0:
 		return bad("not UTF-8 text")
@@ -114,7 +115,7 @@ func parseModule(line []byte) (Module, error) {
 	if len(f) < 5 || strings.TrimSpace(f[4]) == "" {
 		return bad(fmt.Sprintf("%d fields", len(strings.Fields(string(line)))))
 	}
-	m := Module{OS: f[1], Arch: f[2], ID: f[3], Name: f[4]}
+	m := Module{OS: f[1], Arch: f[2], ID: f[3], Name: strings.Trim(f[4], blanks)}
 	if m.OS == "" || m.Arch == "" || m.ID == "" {
 		return bad("an empty field")
 	}

@@ -35,8 +35,8 @@ func eachLine(r *io.SectionReader, visit func(line []byte) error) error {
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err == nil {
-			err = visit(bytes.TrimRight(line, "\r ")) // a second conversion of line ends leaves two CRs
+		if err == nil && !isBlank(line) {
+			err = visit(bytes.TrimRight(line, blanks))
 		}
 		if err != nil {
 			return err
@@ -60,6 +60,7 @@ type functionReader struct {
 	rows    []lineRecord
 	inlines []inlineRange
 
+	call   inlineRecord
 	result debuginfo.Function
 	tree   debuginfo.CallTree
 }
@@ -78,7 +79,7 @@ type inlineRange struct {
 }
 
 func (r *functionReader) record(line []byte) error {
-	f := fields{line}
+	f := fields{rest: line}
 	switch word := f.word(); string(word) {
 	case "FILE", "INLINE_ORIGIN":
 		r.check(r.define(word, f))
@@ -88,9 +89,9 @@ func (r *functionReader) record(line []byte) error {
 		return r.public(f)
 	case "INLINE":
 		return r.inline(f)
-	case "", "MODULE", "INFO", "STACK":
+	case "MODULE", "INFO", "STACK":
 	default:
-		return r.line(fields{line})
+		return r.line(fields{rest: line})
 	}
 	return nil
 }
@@ -105,11 +106,11 @@ func (r *functionReader) check(wellFormed bool) bool {
 
 // define reads FILE or INLINE_ORIGIN, and reports whether the record is one of them and well-formed.
 func (r *functionReader) define(word []byte, f fields) bool {
-	number, ok := f.dec()
+	number := f.dec()
 	switch {
-	case ok && string(word) == "FILE":
+	case !f.bad && string(word) == "FILE":
 		r.files[number] = r.sink.Path(clipText(f.rest))
-	case ok && string(word) == "INLINE_ORIGIN":
+	case !f.bad && string(word) == "INLINE_ORIGIN":
 		if file, name, _ := bytes.Cut(f.rest, []byte(" ")); len(name) > 0 && len(bytes.Trim(file, "-0123456789")) == 0 {
 			f.rest = name // the first form of the record has the number of a file
 		}
@@ -128,7 +129,7 @@ func (r *functionReader) defined(texts map[uint64]debuginfo.Text, number uint64)
 	}
 	r.complete = true
 	err = eachLine(r.r, func(line []byte) error {
-		f := fields{line}
+		f := fields{rest: line}
 		word := f.word()
 		r.define(word, f)
 		return nil
@@ -140,21 +141,16 @@ func (r *functionReader) startFunction(f fields) error {
 	if err := r.endFunction(); err != nil {
 		return err
 	}
-	f.rest, r.folded = bytes.CutPrefix(f.rest, []byte("m "))
-	addr, ok1 := f.hex()
-	size, ok2 := f.hex()
-	if _, ok3 := f.hex(); r.check(ok1 && ok2 && ok3) {
-		r.name, r.code = r.sink.Name(clipText(f.rest)), symfile.RangeAt(addr, size)
+	if code, folded := f.function(); r.check(!f.bad) {
+		r.name, r.code, r.folded = r.sink.Name(clipText(f.rest)), code, folded
 	}
 	return nil
 }
 
 func (r *functionReader) public(f fields) error {
 	const longest = 1 << 32 // the file does not say where the last symbol ends
-	var folded bool
-	f.rest, folded = bytes.CutPrefix(f.rest, []byte("m "))
-	addr, ok1 := f.hex()
-	if _, ok2 := f.hex(); !r.check(ok1 && ok2 && addr < math.MaxUint64-longest) {
+	addr, folded := f.public()
+	if !r.check(!f.bad && addr < math.MaxUint64-longest) {
 		return nil
 	}
 	s := debuginfo.Symbol{Name: r.sink.Name(clipText(f.rest)), Addr: addr, Limit: addr + longest, Global: true}
@@ -166,53 +162,38 @@ func (r *functionReader) public(f fields) error {
 }
 
 func (r *functionReader) line(f fields) error {
-	addr, ok1 := f.hex()
-	size, ok2 := f.hex()
-	line, ok3 := f.dec()
-	number, ok4 := f.dec()
-	if !r.check(ok1 && ok2 && ok3 && ok4) {
+	code, line, number := f.sourceLine()
+	if !r.check(!f.bad) {
 		return nil
 	}
 	file, err := r.defined(r.files, number)
-	if code := r.within(addr, size); code.Start < code.End {
-		r.rows = append(r.rows, lineRecord{code, file, uint32(line)})
+	if code := r.within(code); code.Start < code.End {
+		r.rows = append(r.rows, lineRecord{code, file, line})
 	}
 	return err
 }
 
-// inline reads both forms of INLINE. The first one has no file, so its number of fields is odd.
 func (r *functionReader) inline(f fields) (err error) {
-	hasFile := bytes.Count(f.rest, []byte(" "))%2 == 1
-	depth, ok1 := f.dec()
-	line, ok2 := f.dec()
-	file, ok3 := uint64(0), true
-	if hasFile {
-		file, ok3 = f.dec()
-	}
-	origin, ok4 := f.dec()
-	if !r.check(ok1 && ok2 && ok3 && ok4) || depth >= debuginfo.MaxDepth {
+	call := &r.call
+	f.inline(call)
+	if !r.check(!f.bad) || call.depth >= debuginfo.MaxDepth {
 		return nil
 	}
-	site := debuginfo.Site{Line: uint32(line)}
-	if site.Name, err = r.defined(r.origins, origin); err == nil && hasFile {
-		site.File, err = r.defined(r.files, file)
+	site := debuginfo.Site{Line: call.line}
+	if site.Name, err = r.defined(r.origins, call.origin); err == nil && call.hasFile {
+		site.File, err = r.defined(r.files, call.file)
 	}
-	for len(f.rest) > 0 {
-		addr, ok1 := f.hex()
-		size, ok2 := f.hex()
-		if !r.check(ok1 && ok2) {
-			break
-		}
-		if code := r.within(addr, size); code.Start < code.End {
-			r.inlines = append(r.inlines, inlineRange{code, int(depth), site})
+	for _, code := range call.code {
+		if code := r.within(code); code.Start < code.End {
+			r.inlines = append(r.inlines, inlineRange{code, int(call.depth), site})
 		}
 	}
 	return err
 }
 
 // within returns the part of some code that belongs to the current function. If there is none, the result does not end after its start.
-func (r *functionReader) within(addr, size uint64) symfile.Range {
-	return symfile.Range{Start: max(addr, r.code.Start), End: min(symfile.RangeAt(addr, size).End, r.code.End)}
+func (r *functionReader) within(code symfile.Range) symfile.Range {
+	return symfile.Range{Start: max(code.Start, r.code.Start), End: min(code.End, r.code.End)}
 }
 
 func (r *functionReader) endFunction() error {

@@ -69,6 +69,7 @@ func TestUnusualFunctions(t *testing.T) {
 		{"undefined file", "FUNC 10 8 0 f\n10 8 3 9\n", "f@10 10-18 | 10 ?:3", 0},
 		{"line beyond its function", "FILE 0 a\nFUNC 10 8 0 f\n14 80 3 0\n90 4 4 0\n", "f@10 10-18 | 14 a:3", 0},
 		{"lines of a malformed function", "FILE 0 a\nFUNC 10 8 0 f\nFUNC 10 x 0 g\n10 8 3 0\n", "f@10 10-18", 1},
+		{"symbol in the last 4 GiB", "FUNC 10 8 0 f\nPUBLIC ffffffff81000000 0 p\n", "f@10 10-18", 1},
 		{"cut", "FILE 0 a\nFUNC 10 8 0 f\n10 4 3 0\n14 4", "f@10 10-18 | 10 a:3, 14 ?:0", 1},
 	} {
 		if got, damaged := readFunctions(t, tt.text); damaged != tt.damaged || !slices.Equal(got.Functions, []string{tt.want}) {
@@ -79,5 +80,13 @@ func TestUnusualFunctions(t *testing.T) {
 
 func FuzzFunctions(f *testing.F) {
 	f.Add(withCalls)
-	f.Fuzz(func(t *testing.T, text string) { readFunctions(t, text) })
+	f.Fuzz(func(t *testing.T, text string) {
+		_, damaged := readFunctions(t, text)
+		if strings.Contains(strings.ToLower(text), "fffffff") {
+			return // a symbol in the last 4 GiB is well-formed, but no index can store it
+		}
+		if facts, errs := scan(t, text); damaged > 0 && facts.ModuleErr == nil && len(errs) == 0 {
+			t.Errorf("Functions skips %d records of a file that Scan accepts", damaged)
+		}
+	})
 }

@@ -1,11 +1,6 @@
 package breakpad
 
-import (
-	"bytes"
-	"math/bits"
-
-	"symkeep/internal/symfile"
-)
+import "bytes"
 
 // What each record looks like, for messages.
 const (
@@ -45,7 +40,7 @@ func (s *scanner) record(line []byte) {
 	case s.open && !numeric(line):
 		s.bad(line, "a line end: the file was cut")
 		return
-	case len(bytes.TrimSpace(line)) == 0:
+	case isBlank(line):
 		return
 	}
 	before := s.reported
@@ -95,9 +90,9 @@ func (s *scanner) dispatch(line []byte) {
 
 // numbered takes FILE and INLINE_ORIGIN.
 func (s *scanner) numbered(line, rest []byte, n *numbers, want string) {
-	f := fields{rest}
-	number, ok := f.dec()
-	if !ok || len(bytes.TrimSpace(f.rest)) == 0 {
+	f := fields{rest: rest}
+	number := f.dec()
+	if !f.endsWithText() {
 		s.bad(line, want)
 		return
 	}
@@ -109,26 +104,21 @@ func (s *scanner) numbered(line, rest []byte, n *numbers, want string) {
 
 func (s *scanner) function(line, rest []byte) {
 	s.inFunc = true // even a bad one: its lines are not at fault
-	f := fields{rest}
-	f.skip("m")
-	addr, ok1 := f.hex()
-	size, ok2 := f.hex()
-	_, ok3 := f.hex()
-	if !ok1 || !ok2 || !ok3 || len(bytes.TrimSpace(f.rest)) == 0 {
+	f := fields{rest: rest}
+	code, _ := f.function()
+	if !f.endsWithText() {
 		s.bad(line, wantFunc)
 		return
 	}
 	s.facts.Funcs++
-	s.visit.Func(symfile.RangeAt(addr, size), f.rest)
+	s.visit.Func(code, f.rest)
 }
 
 func (s *scanner) public(line, rest []byte) {
 	s.inFunc = false
-	f := fields{rest}
-	f.skip("m")
-	addr, ok1 := f.hex()
-	_, ok2 := f.hex()
-	if !ok1 || !ok2 || len(bytes.TrimSpace(f.rest)) == 0 {
+	f := fields{rest: rest}
+	addr, _ := f.public()
+	if !f.endsWithText() {
 		s.bad(line, wantPublic)
 		return
 	}
@@ -136,46 +126,28 @@ func (s *scanner) public(line, rest []byte) {
 	s.visit.Public(addr, f.rest)
 }
 
-// inline takes both forms: the first dump_syms that wrote INLINE left out the file of
-// the call, and readers tell by the number of fields, since the ranges come in pairs.
 func (s *scanner) inline(line, rest []byte) {
-	f := fields{rest}
-	old := bytes.Count(rest, []byte{' '})%2 == 0
-	_, ok1 := f.dec()
-	_, ok2 := f.dec()
-	file, ok3 := uint64(0), true
-	if !old {
-		file, ok3 = f.dec()
-	}
-	origin, ok4 := f.dec()
-	pairs := 0
-	ok := ok1 && ok2 && ok3 && ok4
-	for ok && len(f.rest) > 0 {
-		_, a := f.hex()
-		_, b := f.hex()
-		ok = a && b
-		pairs++
-	}
+	f := fields{rest: rest}
+	f.inline(&s.call)
 	switch {
-	case !ok || pairs == 0:
+	case f.bad:
 		s.bad(line, wantInline)
 	case !s.inFunc:
 		s.bad(line, "INLINE after a FUNC")
 	default:
 		s.facts.Inlines++
-		if !old {
-			s.files.refer(file, s.line, s.off)
+		if s.call.hasFile {
+			s.files.refer(s.call.file, s.line, s.off)
 		}
-		s.origins.refer(origin, s.line, s.off)
+		s.origins.refer(s.call.origin, s.line, s.off)
 	}
 }
 
 // info keeps the code id; every other key is free text.
 func (s *scanner) info(rest []byte) {
-	f := fields{rest}
-	if string(f.word()) == "CODE_ID" && s.facts.CodeID == "" {
-		s.facts.CodeID = string(f.word())
-		s.facts.CodeFile = string(f.rest)
+	f := fields{rest: rest}
+	if s.facts.CodeID == "" {
+		s.facts.CodeID, s.facts.CodeFile = f.codeID()
 	}
 }
 
@@ -183,21 +155,18 @@ func (s *scanner) info(rest []byte) {
 // rust-minidump refuses a file for one, and Breakpad takes it for a line that it cannot
 // read, so that nothing may write one before both know it.
 func (s *scanner) other(line []byte) {
-	f := fields{line}
-	addr, ok := f.hex()
-	if !ok && upperWord(line) {
+	f := fields{rest: line}
+	code, _, file := f.sourceLine()
+	if f.bad && upperWord(line) {
 		s.bad(line, wantRecord)
 		return
 	}
-	size, ok2 := f.hex()
-	_, ok3 := f.dec()
-	file, ok4 := f.dec()
-	if !ok || !ok2 || !ok3 || !ok4 || len(f.rest) > 0 || !s.inFunc {
+	if f.bad || !s.inFunc {
 		s.bad(line, wantLine)
 		return
 	}
 	s.facts.Lines++
-	s.visit.Line(symfile.RangeAt(addr, size), file)
+	s.visit.Line(code, file)
 	s.files.refer(file, s.line, s.off)
 }
 
@@ -215,11 +184,10 @@ func upperWord(line []byte) bool {
 
 func (s *scanner) stack(line, rest []byte) {
 	s.inFunc = false
-	f := fields{rest}
+	f := fields{rest: rest}
 	switch kind := string(f.word()); kind {
 	case "CFI":
-		if bytes.HasPrefix(f.rest, []byte("INIT ")) {
-			f.word()
+		if f.skip("INIT ") {
 			s.cfiInit(line, f)
 			return
 		}
@@ -234,21 +202,20 @@ func (s *scanner) stack(line, rest []byte) {
 // cfiInit takes any set of rules: dump_syms writes signal trampolines as .ra alone,
 // and a stackwalker that lacks .cfa or .ra stops at that frame only.
 func (s *scanner) cfiInit(line []byte, f fields) {
-	from, ok1 := f.hex()
-	size, ok2 := f.hex()
-	if !ok1 || !ok2 || !rules(f.rest) {
+	code := f.code()
+	if f.bad || !rules(f.rest) {
 		s.cfi = false
 		s.bad(line, wantInit)
 		return
 	}
-	s.cfi, s.cfiFrom, s.cfiSize = true, from, size
+	s.cfi, s.cfiCode = true, code
 	s.facts.Stacks++
-	s.visit.Stack(symfile.RangeAt(from, size))
+	s.visit.Stack(code)
 }
 
 func (s *scanner) cfiDelta(line []byte, f fields) {
-	at, ok := f.hex()
-	if !ok || !rules(f.rest) || !s.cfi || at < s.cfiFrom || at-s.cfiFrom > s.cfiSize {
+	at := f.hex()
+	if f.bad || !rules(f.rest) || !s.cfi || at < s.cfiCode.Start || at > s.cfiCode.End {
 		s.bad(line, wantCFI)
 	}
 }
@@ -259,62 +226,12 @@ func rules(b []byte) bool {
 	return ok && len(name) > 0 && bytes.IndexByte(name, ' ') < 0 && len(bytes.TrimSpace(expr)) > 0
 }
 
-// win takes type, rva, code size, prolog, epilog, parameters, saved registers,
-// locals, largest stack, and a flag that says whether a program string follows.
 func (s *scanner) win(line []byte, f fields) {
-	ok := true
-	var numbers [9]uint64
-	for i := range numbers {
-		n, is := f.hex()
-		numbers[i], ok = n, ok && is
-	}
-	program := string(f.word())
-	if !ok || (program != "0" && program != "1") || len(bytes.TrimSpace(f.rest)) == 0 {
+	r := f.win()
+	if !f.endsWithText() {
 		s.bad(line, wantWin)
 		return
 	}
 	s.facts.Stacks++
-	s.visit.Stack(symfile.RangeAt(numbers[1], numbers[2]))
-}
-
-// fields takes a line apart at single spaces, from the left.
-type fields struct{ rest []byte }
-
-func (f *fields) word() []byte {
-	w, rest, _ := bytes.Cut(f.rest, []byte{' '})
-	f.rest = rest
-	return w
-}
-
-// skip passes over one optional word.
-func (f *fields) skip(word string) {
-	if rest, ok := bytes.CutPrefix(f.rest, []byte(word+" ")); ok {
-		f.rest = rest
-	}
-}
-
-func (f *fields) hex() (uint64, bool) { return number(f.word(), 16) }
-func (f *fields) dec() (uint64, bool) { return number(f.word(), 10) }
-
-// number parses an unsigned 64-bit number without sign, prefix or separators.
-func number(b []byte, base uint64) (uint64, bool) {
-	var v uint64
-	for _, c := range b {
-		d := uint64(255)
-		switch {
-		case '0' <= c && c <= '9':
-			d = uint64(c - '0')
-		case 'a' <= c && c <= 'f':
-			d = uint64(c-'a') + 10
-		case 'A' <= c && c <= 'F':
-			d = uint64(c-'A') + 10
-		}
-		hi, lo := bits.Mul64(v, base)
-		sum, carry := bits.Add64(lo, d, 0)
-		if d >= base || hi != 0 || carry != 0 {
-			return 0, false
-		}
-		v = sum
-	}
-	return v, len(b) > 0
+	s.visit.Stack(r.code)
 }

@@ -1,7 +1,6 @@
 package breakpad
 
 import (
-	"bytes"
 	"io"
 	"strings"
 
@@ -42,7 +41,7 @@ type fpoRecord struct {
 }
 
 func (s *stackReader) record(line []byte) error {
-	f := fields{line}
+	f := fields{rest: line}
 	word := f.word()
 	if string(word) == "MODULE" && s.arch == nil {
 		f.word() // the system
@@ -54,8 +53,7 @@ func (s *stackReader) record(line []byte) error {
 	switch kind := string(f.word()); {
 	case kind == "WIN":
 		return s.win(f)
-	case kind == "CFI" && bytes.HasPrefix(f.rest, []byte("INIT ")):
-		f.word()
+	case kind == "CFI" && f.skip("INIT "):
 		return s.cfiInit(f)
 	case kind == "CFI":
 		return s.cfiChange(f)
@@ -83,23 +81,21 @@ func (s *stackReader) cfiInit(f fields) error {
 	for i := range s.steps {
 		s.steps[i].Reset()
 	}
-	start, ok1 := f.hex()
-	size, ok2 := f.hex()
-	s.code, s.outermost = symfile.RangeAt(start, size), false
-	if !ok1 || !ok2 || !s.assign(string(f.rest)) {
+	s.code, s.outermost = f.code(), false
+	if f.bad || !s.assign(string(f.rest)) {
 		s.dropFunction()
 	}
 	return nil
 }
 
 func (s *stackReader) cfiChange(f fields) error {
-	at, ok := f.hex()
-	if ok {
+	at := f.hex()
+	if !f.bad {
 		if err := s.flush(at); err != nil {
 			return err
 		}
 	}
-	if !ok || !s.assign(string(f.rest)) {
+	if f.bad || !s.assign(string(f.rest)) {
 		s.dropFunction()
 	}
 	return nil
@@ -175,24 +171,19 @@ func (s *stackReader) flush(end uint64) error {
 	return s.sink.Rule(code, b.Rule())
 }
 
-// win reads the type, address, size, prologue, epilogue, parameters, saved registers, locals, largest stack, and whether a
-// program follows. If none does, a flag says whether the function uses ebp.
 func (s *stackReader) win(f fields) error {
 	const fpo, standard, frameData = 0, 3, 4
-	var n [10]uint64
-	for i := range n {
-		var ok bool
-		if n[i], ok = f.hex(); !ok {
-			s.damaged++
-			return nil
-		}
+	r := f.win()
+	if f.bad {
+		s.damaged++
+		return nil
 	}
-	kind, code := n[0], symfile.RangeAt(n[1], n[2])
-	d := cfi.FrameData{Params: uint32(n[5]), SavedRegs: uint32(n[6]), Locals: uint32(n[7])}
+	kind, code := r.kind, r.code
+	d := cfi.FrameData{Params: r.params, SavedRegs: r.savedRegs, Locals: r.locals}
 	switch {
 	case s.arch != cfi.X86 || kind != fpo && kind != standard && kind != frameData: // the others are frames of the kernel
 		return nil
-	case n[9] != 0:
+	case r.hasProgram:
 		d.Program = string(f.rest)
 		return s.frameData(code, d)
 	case kind == standard:

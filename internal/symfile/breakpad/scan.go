@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"symkeep/internal/symfile"
 )
 
 // Facts are what all records of a file say together.
@@ -84,8 +86,8 @@ type scanner struct {
 	long    []byte
 	inFunc  bool
 	cfi     bool
-	cfiFrom uint64
-	cfiSize uint64
+	cfiCode symfile.Range
+	call    inlineRecord
 	files   numbers
 	origins numbers
 
@@ -123,8 +125,9 @@ func (s *scanner) readLine() ([]byte, error) {
 	}
 }
 
+// trimEnd removes the end of a line. Each conversion for Windows adds a CR, and stack walkers accept any number of them.
 func trimEnd(b []byte) []byte {
-	return bytes.TrimSuffix(bytes.TrimSuffix(b, []byte{'\n'}), []byte{'\r'})
+	return bytes.TrimRight(bytes.TrimSuffix(b, []byte{'\n'}), "\r")
 }
 
 // bad reports the current line.

@@ -2,6 +2,7 @@ package pdb
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 
 	"symkeep/internal/symfile/debuginfo"
@@ -70,16 +71,18 @@ func (r *functionReader) exportsOf(name uint32) (map[uint32]uint32, error) {
 		if err := r.spend(1 + int(m.C13Bytes)); err != nil {
 			return nil, err
 		}
-		err := r.f.eachSubsection(m, &e.buf, func(kind uint32, data []byte) {
-			for ; kind == subsecExports && len(data) >= 8; data = data[8:] {
+		p, err := r.f.loadLines(m, &e.buf)
+		damage := p.subsections(subsecExports, func(sub subsection) error {
+			for data := p.loaded(sub.off, sub.end); len(data) >= 8; data = data[8:] {
 				id, index := le.Uint32(data), le.Uint32(data[4:])
 				if other, ok := ids[id]; ok && other != index {
 					index = 0
 				}
 				ids[id] = index
 			}
+			return nil
 		})
-		if err := r.skipDamage(err); err != nil {
+		if err := r.skipDamage(cmp.Or(err, damage)); err != nil {
 			return nil, err
 		}
 	}

@@ -255,6 +255,43 @@ func TestFunctions(t *testing.T) {
 	}
 }
 
+// TestDamagedLines expects that the check and the index both notice damage, and that it gives no code a wrong line.
+func TestDamagedLines(t *testing.T) {
+	secondBlock := func(block ...uint32) string { return subsection(0xf2, u32(0, 1, 8, fileA, 1, 20, 0, 1)+u32(block...)) }
+	for name, damage := range map[string]string{
+		"cut header of a table":             subsection(0xf2, u32(0, 1)),
+		"cut header of a block":             secondBlock(fileB, 1),
+		"block beyond its table":            secondBlock(fileB, 1, 24, 4, 2),
+		"block smaller than its header":     secondBlock(fileB, 1, 8, 4, 2),
+		"more lines than a block holds":     secondBlock(fileB, 2, 20, 4, 2),
+		"file within a checksum":            secondBlock(fileA+4, 1, 20, 4, 2),
+		"file after the checksums":          secondBlock(0x100, 1, 20, 4, 2),
+		"second table of checksums":         subsection(0xf4, u32(5, 0, 1, 0)),
+		"unknown form of inlined functions": subsection(0xf6, u32(2, idPack, fileB, packLine)),
+		"cut inlined function":              subsection(0xf6, u32(0, idPack, fileB)),
+		"inlined function without a file":   subsection(0xf6, u32(0, idPack, 0x100, packLine)),
+		"too many further files":            subsection(0xf6, u32(1, idPack, fileB, packLine, 1<<30)),
+	} {
+		content := inlining(compiland{symbols: proc("f", 0, 8) + proc("g", 8, 4), lines: checksums + damage + lineTable(8, 4, 0, 3)}).bytes()
+		f, err := pdb.Open(bytes.NewReader(content), int64(len(content)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		check, _ := f.CheckModules()
+		for m := range f.Modules() {
+			err = check.Check(m)
+		}
+		if !errors.Is(err, pdb.ErrLines) {
+			t.Errorf("%s: Check = %v, want ErrLines", name, err)
+		}
+		var got symfiletest.Recorder
+		want := []string{"f@1000 1000-1008", "g@1008 1008-100c | 1008 a.c:3"}
+		if damaged, err := f.Functions(&got); err != nil || damaged != 1 || !slices.Equal(got.Functions, want) {
+			t.Errorf("%s: Functions = %d, %v with %q, want 1 with %q", name, damaged, err, got.Functions, want)
+		}
+	}
+}
+
 func TestFunctionsWithoutNativeCode(t *testing.T) {
 	streams := programs[0].program.streams()
 	streams[symfiletest.PDBSections] = nil

@@ -1,9 +1,9 @@
 package pdb
 
 import (
+	"bytes"
 	"fmt"
-
-	"symkeep/internal/symfile"
+	"io"
 )
 
 // Kinds of subsection after the symbol records of a module.
@@ -16,79 +16,102 @@ const (
 	subsecIgnore    = 0x80000000 // set: readers skip it
 )
 
+// A lineParser reads the line information of one module. The check and the index both use it, so they agree on what is damaged.
+// Errors wrap ErrLines, or come from the file. Source: cvinfo.h, CV_DebugSLinesHeader_t and the types after it.
+type lineParser struct {
+	from, end int64   // of the line information, in the stream of the module
+	stream    *Stream // nil if buf has all of the line information
+	buf       []byte
+	files     []uint64 // bitmap: where in the checksums a row begins
+}
+
 // A subsection is one part of the line information of a module.
 type subsection struct {
 	kind     uint32
 	off, end int64 // of its data, in the stream
 }
 
-// checkLines reads the n bytes of line information at from in s: the chain of
-// subsections ends where it should, and line blocks fit and name source files.
-func (c *ModuleCheck) checkLines(s *Stream, from, n int64) error {
-	c.files = c.files[:0]
-	checksums, err := c.subsections(s, from, n, subsecChecksums, c.checkChecksums)
-	if err != nil {
-		return err
-	}
-	if checksums > 1 {
-		return bad(ErrLines, from, "source file checksums", fmt.Sprintf("%d tables", checksums), "one at most")
-	}
-	frames, err := c.subsections(s, from, n, subsecFrames, nil)
-	if err != nil {
-		return err
-	}
-	c.Frames = c.Frames || frames > 0
-	if _, err := c.subsections(s, from, n, subsecInlinees, c.checkInlinees); err != nil {
-		return err
-	}
-	_, err = c.subsections(s, from, n, subsecLines, c.checkLineTable)
-	return err
+// streamLines returns a parser that reads one piece at a time into buf.
+func (f *File) streamLines(m Module, buf []byte) *lineParser {
+	from := int64(m.SymBytes) + int64(m.C11Bytes)
+	return &lineParser{from: from, end: from + int64(m.C13Bytes), stream: f.Stream(int(m.Stream)), buf: buf}
 }
 
-// subsections calls f for those of the wanted kind, and returns how many there are.
-func (c *ModuleCheck) subsections(s *Stream, from, n int64, want uint32, f func(*Stream, subsection) error) (int, error) {
-	found := 0
-	for at, end := from, from+n; at < end; {
-		b, err := symfile.Read(s, end, at, 8, "line information", ErrLines)
-		if err != nil {
-			return found, err
-		}
-		sub := subsection{le.Uint32(b), at + 8, at + 8 + int64(le.Uint32(b[4:]))}
-		if sub.end > end {
-			return found, bad(ErrLines, at+4, fmt.Sprintf("size of a subsection of kind %#x", sub.kind), fmt.Sprint(sub.end-sub.off), fmt.Sprintf("at most %d", end-sub.off))
-		}
-		if sub.kind == want {
-			found++
-			if f != nil {
-				if err := f(s, sub); err != nil {
-					return found, err
-				}
-			}
-		}
-		at = (sub.end-from+3)&^3 + from
-	}
-	return found, nil
+// loadLines returns a parser that has read all of the line information into buf. After an error, it has the bytes in front of it.
+func (f *File) loadLines(m Module, buf *bytes.Buffer) (p *lineParser, err error) {
+	p = f.streamLines(m, nil)
+	p.buf, err = load(buf, io.NewSectionReader(p.stream, p.from, p.end-p.from))
+	p.stream, p.end = nil, p.from+int64(len(p.buf))
+	return p, err
 }
 
-// read returns n bytes of s at off, at most what buf holds; valid until the next call.
-func (c *ModuleCheck) read(s *Stream, off, n int64) ([]byte, error) {
-	b := c.buf[:min(n, int64(len(c.buf)))]
-	if k, err := s.ReadAt(b, off); k < len(b) {
+// loaded returns the bytes between two offsets. The parser must come from loadLines.
+func (p *lineParser) loaded(off, end int64) []byte { return p.buf[off-p.from : end-p.from] }
+
+// read returns n bytes at off, which are valid until the next call.
+func (p *lineParser) read(off, n int64) ([]byte, error) {
+	if p.stream == nil {
+		return p.loaded(off, off+n), nil
+	}
+	b := p.buf[:n]
+	if k, err := p.stream.ReadAt(b, off); k < len(b) {
 		return nil, fmt.Errorf("line information at %#x: %w", off, err)
 	}
 	return b, nil
 }
 
-// checkChecksums notes where in sub the row of each source file begins: line blocks
+// subsections calls visit for each subsection of the wanted kind.
+func (p *lineParser) subsections(want uint32, visit func(subsection) error) error {
+	for at := p.from; at < p.end; {
+		if p.end-at < 8 {
+			return bad(ErrLines, at, "line information", fmt.Sprintf("the end at %d", p.end), "8 bytes")
+		}
+		b, err := p.read(at, 8)
+		if err != nil {
+			return err
+		}
+		sub := subsection{le.Uint32(b), at + 8, at + 8 + int64(le.Uint32(b[4:]))}
+		if sub.end > p.end {
+			return bad(ErrLines, at+4, fmt.Sprintf("size of a subsection of kind %#x", sub.kind), fmt.Sprint(sub.end-sub.off), fmt.Sprintf("at most %d", p.end-sub.off))
+		}
+		if sub.kind == want {
+			if err := visit(sub); err != nil {
+				return err
+			}
+		}
+		at = (sub.end-p.from+3)&^3 + p.from
+	}
+	return nil
+}
+
+// readFiles reads the checksums of the source files, given the size of /names, and returns their offset. The caller calls it before
+// blocks and inlinees, which refer to the files.
+func (p *lineParser) readFiles(names int64) (off int64, err error) {
+	tables := 0
+	err = p.subsections(subsecChecksums, func(sub subsection) error {
+		tables++
+		if tables > 1 {
+			return nil
+		}
+		off = sub.off
+		return p.readChecksums(sub, names)
+	})
+	if err == nil && tables > 1 {
+		err = bad(ErrLines, p.from, "source file checksums", fmt.Sprintf("%d tables", tables), "one at most")
+	}
+	return off, err
+}
+
+// readChecksums notes where in sub the row of each source file begins: line blocks
 // name files by that.
-func (c *ModuleCheck) checkChecksums(s *Stream, sub subsection) error {
+func (p *lineParser) readChecksums(sub subsection, names int64) error {
 	size := sub.end - sub.off
-	c.files = append(c.files[:0], make([]uint64, size/256+1)...)
+	p.files = make([]uint64, size/256+1)
 	for off := int64(0); off < size; {
 		if size-off < 6 {
 			return bad(ErrLines, sub.off+off, "source file checksum", fmt.Sprintf("%d bytes", size-off), "at least 6")
 		}
-		h, err := c.read(s, sub.off+off, 6)
+		h, err := p.read(sub.off+off, 6)
 		if err != nil {
 			return err
 		}
@@ -96,40 +119,58 @@ func (c *ModuleCheck) checkChecksums(s *Stream, sub subsection) error {
 		switch {
 		case off+6+n > size:
 			return bad(ErrLines, sub.off+off+4, "source file checksum", fmt.Sprintf("%d bytes", n), fmt.Sprintf("at most %d", size-off-6))
-		case !c.named || name >= c.names.size:
-			return bad(ErrLines, sub.off+off, "source file name", fmt.Sprintf("offset %d", name), fmt.Sprintf("below the %d bytes of %s", c.names.size, namesStream))
+		case name >= names:
+			return bad(ErrLines, sub.off+off, "source file name", fmt.Sprintf("offset %d", name), fmt.Sprintf("below the %d bytes of %s", names, namesStream))
 		}
-		c.files[off/256] |= 1 << (off / 4 % 64)
+		p.files[off/256] |= 1 << (off / 4 % 64)
 		off = (off + 6 + n + 3) &^ 3
 	}
 	return nil
 }
 
 // hasFile reports whether the row of a source file begins at off.
-func (c *ModuleCheck) hasFile(off uint32) bool {
+func (p *lineParser) hasFile(off uint32) bool {
 	i := int(off / 256)
-	return off%4 == 0 && i < len(c.files) && c.files[i]&(1<<(off/4%64)) != 0
+	return off%4 == 0 && i < len(p.files) && p.files[i]&(1<<(off/4%64)) != 0
 }
 
-// checkLineTable walks the blocks of line numbers of one piece of code.
-func (c *ModuleCheck) checkLineTable(s *Stream, sub subsection) error {
-	const haveColumns, headerLen, blockLen = 1, 12, 12
+// A lineHeader starts the blocks of line numbers of one piece of code.
+type lineHeader struct {
+	blocks       subsection
+	offset, size uint32 // of the code
+	section      uint16
+	hasColumns   bool
+}
+
+// header reads the start of a subsection of line numbers.
+func (p *lineParser) header(sub subsection) (lineHeader, error) {
+	const haveColumns, headerLen = 1, 12
 	if sub.end-sub.off < headerLen {
-		return bad(ErrLines, sub.off, "line numbers", fmt.Sprintf("%d bytes", sub.end-sub.off), fmt.Sprintf("at least %d", headerLen))
+		return lineHeader{}, bad(ErrLines, sub.off, "line numbers", fmt.Sprintf("%d bytes", sub.end-sub.off), fmt.Sprintf("at least %d", headerLen))
 	}
-	h, err := c.read(s, sub.off, headerLen)
+	b, err := p.read(sub.off, headerLen)
 	if err != nil {
-		return err
+		return lineHeader{}, err
 	}
-	perLine, code := int64(8), uint64(le.Uint32(h[8:]))
-	if le.Uint16(h[6:])&haveColumns != 0 {
-		perLine = 12
+	sub.off += headerLen
+	return lineHeader{blocks: sub, offset: le.Uint32(b), section: le.Uint16(b[4:]), hasColumns: b[6]&haveColumns != 0, size: le.Uint32(b[8:])}, nil
+}
+
+// lineRowLen is the size of an offset in the code and its line. The columns come after all rows of a block.
+const lineRowLen = 8
+
+// blocks calls visit for each block that has rows, with its source file and the bounds of the rows.
+func (p *lineParser) blocks(h lineHeader, visit func(file uint32, off, end int64)) error {
+	const blockLen, columnsLen = 12, 4
+	sub, perLine := h.blocks, int64(lineRowLen)
+	if h.hasColumns {
+		perLine += columnsLen
 	}
-	for at := sub.off + headerLen; at < sub.end; {
+	for at := sub.off; at < sub.end; {
 		if sub.end-at < blockLen {
 			return bad(ErrLines, at, "block of line numbers", fmt.Sprintf("%d bytes", sub.end-at), fmt.Sprintf("at least %d", blockLen))
 		}
-		b, err := c.read(s, at, blockLen)
+		b, err := p.read(at, blockLen)
 		if err != nil {
 			return err
 		}
@@ -137,26 +178,28 @@ func (c *ModuleCheck) checkLineTable(s *Stream, sub subsection) error {
 		switch {
 		case size < blockLen || at+size > sub.end || blockLen+lines*perLine > size:
 			return bad(ErrLines, at, "block of line numbers", fmt.Sprintf("%d lines in %d bytes", lines, size), fmt.Sprintf("a block that has room for its lines, of at most %d bytes", sub.end-at))
-		case !c.hasFile(file):
+		case !p.hasFile(file):
 			return bad(ErrLines, at, "source file of a block of line numbers", fmt.Sprintf("%#x", file), "the offset of a checksum")
 		}
 		if lines > 0 {
-			c.Lines, c.LineBytes, code = true, c.LineBytes+code, 0 // all blocks describe the same code
+			visit(file, at+blockLen, at+blockLen+lines*lineRowLen)
 		}
 		at += size
 	}
 	return nil
 }
 
-// checkInlinees walks the list of functions that were inlined, each with the place of
-// its source.
-func (c *ModuleCheck) checkInlinees(s *Stream, sub subsection) error {
+// A sourcePlace is a line in a file, which is given by the offset of its checksum.
+type sourcePlace struct{ file, line uint32 }
+
+// inlinees calls visit for each function that was inlined, with the start of its source.
+func (p *lineParser) inlinees(sub subsection, visit func(id uint32, start sourcePlace)) error {
 	const extraFiles = 1
 	size := sub.end - sub.off
 	if size < 4 {
 		return bad(ErrLines, sub.off, "inlined functions", fmt.Sprintf("%d bytes", size), "at least 4")
 	}
-	h, err := c.read(s, sub.off, 4)
+	h, err := p.read(sub.off, 4)
 	if err != nil {
 		return err
 	}
@@ -172,13 +215,14 @@ func (c *ModuleCheck) checkInlinees(s *Stream, sub subsection) error {
 		if sub.end-at < row {
 			return bad(ErrLines, at, "inlined function", fmt.Sprintf("%d bytes", sub.end-at), fmt.Sprintf("at least %d", row))
 		}
-		b, err := c.read(s, at, row)
+		b, err := p.read(at, row)
 		if err != nil {
 			return err
 		}
-		if file := le.Uint32(b[4:]); !c.hasFile(file) {
+		if file := le.Uint32(b[4:]); !p.hasFile(file) {
 			return bad(ErrLines, at+4, "source file of an inlined function", fmt.Sprintf("%#x", file), "the offset of a checksum")
 		}
+		visit(le.Uint32(b), sourcePlace{le.Uint32(b[4:]), le.Uint32(b[8:])})
 		at += row
 		if extra {
 			if more := 4 * int64(le.Uint32(b[12:])); more > sub.end-at {

@@ -28,7 +28,6 @@ type ModuleCheck struct {
 	named bool // names is there
 	q     *recordReader
 	buf   []byte
-	files []uint64 // bitmap: where in the checksums of the present module a row begins
 }
 
 // CheckModules prepares to check modules. Its error says that the table of source file
@@ -71,7 +70,28 @@ func (c *ModuleCheck) Check(m Module) error {
 			return bad(ErrLines, int64(m.SymBytes), "line numbers", "both forms", "the old or the new one")
 		}
 	}
-	return c.checkLines(s, int64(m.SymBytes)+int64(m.C11Bytes), int64(m.C13Bytes))
+	return c.checkLines(c.f.streamLines(m, c.buf))
+}
+
+// checkLines verifies that the chain of subsections ends where it should, and that line blocks fit and name source files.
+func (c *ModuleCheck) checkLines(p *lineParser) error {
+	if _, err := p.readFiles(c.names.size); err != nil {
+		return err
+	}
+	if err := p.subsections(subsecFrames, func(subsection) error { c.Frames = true; return nil }); err != nil {
+		return err
+	}
+	if err := p.subsections(subsecInlinees, func(sub subsection) error { return p.inlinees(sub, func(uint32, sourcePlace) {}) }); err != nil {
+		return err
+	}
+	return p.subsections(subsecLines, func(sub subsection) error {
+		h, err := p.header(sub)
+		if err != nil {
+			return err
+		}
+		total := c.LineBytes + uint64(h.size) // all blocks describe the same code
+		return p.blocks(h, func(uint32, int64, int64) { c.Lines, c.LineBytes = true, total })
+	})
 }
 
 // A scope is an open record: where it is, and where it says that it ends.

@@ -36,9 +36,10 @@ func (c *ModuleCheck) SourceFiles(m Module, visit func(name, sum string) error) 
 		return nil
 	}
 	text := c.f.Stream(int(c.f.Info.Streams[namesStream]))
-	list := func(s *Stream, sub subsection) error {
+	p := c.f.streamLines(m, c.buf)
+	list := func(sub subsection) error {
 		for off := sub.off; sub.end-off >= 6; {
-			row, err := c.read(s, off, min(sub.end-off, 6+32))
+			row, err := p.read(off, min(sub.end-off, 6+32))
 			if err != nil {
 				return err
 			}
@@ -58,8 +59,7 @@ func (c *ModuleCheck) SourceFiles(m Module, visit func(name, sum string) error) 
 		}
 		return nil
 	}
-	_, err := c.subsections(c.f.Stream(int(m.Stream)), int64(m.SymBytes)+int64(m.C11Bytes), int64(m.C13Bytes), subsecChecksums, list)
-	return err
+	return p.subsections(subsecChecksums, list)
 }
 
 // text returns the string at off of the table that s begins with; empty where there is none, or

@@ -107,4 +107,12 @@ func testSymbolicateForeign(t *testing.T, nodes []*testNode) {
 
 	other.symbolicates(private, noSymbols)
 	v.wantRequests("lib142", 0)
+
+	damaged := breakpad(143, 100)
+	damaged.bytes = append(damaged.bytes, "FUNC 30?0 10 0 lost\n"...)
+	v.offer(damaged.lookup(), damaged.bytes)
+	for _, n := range nodes {
+		n.symbolicates(damaged, inMain)
+		n.symbolicates(damaged, "lib143.so.sym has 1 damaged part")
+	}
 }

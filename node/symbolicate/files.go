@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
@@ -36,6 +37,18 @@ type part struct {
 	job     peerapi.IndexJob
 	index   *index
 	rebuilt bool
+}
+
+// problem says why the index lacks something that the file should have, or is empty.
+func (p *part) problem() string {
+	if damaged := p.index.Info().Damaged; damaged > 0 {
+		return fmt.Sprintf("%s has %s, so frames may lack names, lines or inlined calls: inspect the file with `symkeep check`",
+			p.name(), render.Count(damaged, "damaged part"))
+	}
+	if len(p.job.Link) > 0 && p.job.DWZ.Digest.IsZero() {
+		return fmt.Sprintf("some names of %s are in a dwz file: push the file with the build id %x", p.name(), p.job.Link)
+	}
+	return ""
 }
 
 // A search finds and opens the files of one module. It stops as soon as the module has what the caller needs, because a miss may have
@@ -154,9 +167,7 @@ func (q *search) add(ctx context.Context, role api.KeyRole, f file, err error) {
 	switch p, err := q.s.openPart(ctx, f); {
 	case err == nil:
 		q.addPart(p)
-		if len(p.job.Link) > 0 && p.job.DWZ.Digest.IsZero() {
-			q.problem = cmp.Or(q.problem, fmt.Sprintf("some names of %s are in a dwz file: push the file with the build id %x", f.name(), p.job.Link))
-		}
+		q.problem = cmp.Or(q.problem, p.problem())
 	case isRefusal(err):
 		q.problem = cmp.Or(q.problem, fmt.Sprintf("%s cannot be indexed: %v", f.name(), err))
 	default:

@@ -18,8 +18,7 @@ import (
 const OtherFunctions = "<other functions>"
 
 // Functions passes the records FUNC, with their lines and inlined calls, and PUBLIC to sink. The text may be in UTF-8 or UTF-16, with
-// or without a byte order mark. It returns the number of records that it skipped because they are malformed. The error comes from
-// r or sink.
+// or without a byte order mark. It returns the number of records that are malformed or missing. The error comes from r or sink.
 func Functions(r *io.SectionReader, sink debuginfo.Sink) (damaged int, err error) {
 	f := functionReader{r: r, sink: sink, files: map[uint64]debuginfo.Text{}, origins: map[uint64]debuginfo.Text{}}
 	if err = eachLine(r, f.record); err == nil {
@@ -122,19 +121,25 @@ func (r *functionReader) define(word []byte, f fields) bool {
 }
 
 // defined returns the text of a number in r.files or r.origins. Writers define numbers before they use them. For a file that does
-// not, this reads all definitions once.
+// not, this reads all definitions once. A number without a definition counts as one damaged record.
 func (r *functionReader) defined(texts map[uint64]debuginfo.Text, number uint64) (text debuginfo.Text, err error) {
-	if text, ok := texts[number]; ok || r.complete {
+	if text, ok := texts[number]; ok {
 		return text, nil
 	}
-	r.complete = true
-	err = eachLine(r.r, func(line []byte) error {
-		f := fields{rest: line}
-		word := f.word()
-		r.define(word, f)
-		return nil
-	})
-	return texts[number], err
+	if !r.complete {
+		r.complete = true
+		err = eachLine(r.r, func(line []byte) error {
+			f := fields{rest: line}
+			word := f.word()
+			r.define(word, f)
+			return nil
+		})
+	}
+	text, ok := texts[number]
+	if !r.check(ok) {
+		texts[number] = 0
+	}
+	return text, err
 }
 
 func (r *functionReader) startFunction(f fields) error {

@@ -65,8 +65,9 @@ func TestUnusualFunctions(t *testing.T) {
 		damaged          int
 	}{
 		{"first form of INLINE", "INLINE_ORIGIN 0 -1 g\nFUNC 10 8 0 f\nINLINE 0 3 0 12 2\n", "f@10 10-18 |  | 0 g ?:3 12-14", 0},
-		{"call without a caller", "INLINE_ORIGIN 0 g\nFUNC 10 8 0 f\nINLINE 1 3 0 0 12 2\n", "f@10 10-18", 0},
-		{"undefined file", "FUNC 10 8 0 f\n10 8 3 9\n", "f@10 10-18 | 10 ?:3", 0},
+		{"call without a caller", "FILE 0 a\nINLINE_ORIGIN 0 g\nFUNC 10 8 0 f\nINLINE 1 3 0 0 12 2\n", "f@10 10-18", 0},
+		{"undefined file", "FUNC 10 8 0 f\n10 8 3 9\n", "f@10 10-18 | 10 ?:3", 1},
+		{"undefined origin, used twice", "FILE 0 a\nFUNC 10 8 0 f\nINLINE 0 3 0 9 12 2\nINLINE 0 3 0 9 14 2\n", "f@10 10-18 |  | 0 ? a:3 12-16", 1},
 		{"line beyond its function", "FILE 0 a\nFUNC 10 8 0 f\n14 80 3 0\n90 4 4 0\n", "f@10 10-18 | 14 a:3", 0},
 		{"lines of a malformed function", "FILE 0 a\nFUNC 10 8 0 f\nFUNC 10 x 0 g\n10 8 3 0\n", "f@10 10-18", 1},
 		{"symbol in the last 4 GiB", "FUNC 10 8 0 f\nPUBLIC ffffffff81000000 0 p\n", "f@10 10-18", 1},

@@ -16,7 +16,7 @@ import (
 // their class and namespace, but no parameters. Of folded functions, the function that the linker kept has lines, and the others
 // have only their names.
 //
-// Functions skips the modules and streams that are damaged, and returns their number. It holds the line information of one module
+// Functions skips damaged modules, streams and inlined calls, and returns their number. It holds the line information of one module
 // in memory, and the names of the id stream. Errors wrap ErrDBI or ErrSymbols, or come from the reader or from sink.
 func (f *File) Functions(sink debuginfo.Sink) (damaged int, err error) {
 	if !f.HasDBI {

@@ -225,6 +225,18 @@ var programs = []struct {
 		functions: []string{"f@2000 2000-200b 200f-2011 | 2000 a.c:1, 2001 a.c:1, 2003 a.c:1, 2007 a.c:2, 200f a.c:2", "g@200b 200b-200f | 200b a.c:3"},
 	},
 	{
+		name: "annotations with an unknown operation, a malformed number, and a missing operand",
+		program: inlining(compiland{
+			symbols: proc("f", 0, 8, site(idSwap, "\x0c\x02\x02\x7f\x01")) + proc("g", 8, 8, site(idSwap, "\x0c\x02\xff")) +
+				proc("h", 0x10, 8, site(idSwap, "\x06\x02\x0c\x02")),
+			lines: lineTable(0, 0x18, 0, 1) + inlinees,
+		}),
+		functions: []string{
+			"f@1000 1000-1008 | 1000 a.c:1, 1002 b.h:40, 1004 a.c:1 | 0 net::Buffer::swap a.c:1 1002-1004",
+			"g@1008 1008-1010 | 1008 a.c:1", "h@1010 1010-1018 | 1010 a.c:1"},
+		damaged: 3,
+	},
+	{
 		name: "damaged modules",
 		program: program{modules: []compiland{
 			{symbols: u32(0xffffffff) + proc("lost", 0, 4)},

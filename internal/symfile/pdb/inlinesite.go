@@ -1,6 +1,8 @@
 package pdb
 
 import (
+	"math"
+
 	"symkeep/internal/symfile/debuginfo"
 )
 
@@ -46,13 +48,20 @@ func (r *functionReader) addSite(within codeScope, id uint32, annotations []byte
 }
 
 // addSpans runs the annotations of a site from the state now. An operation that advances in the code starts a span, which ends at
-// the next span unless it gets a length.
+// the next span unless it gets a length. A malformed operation counts as damage, and ends the run.
 func (r *functionReader) addSpans(now siteSpan, program annotations) {
 	b := &r.body
 	first, open := len(b.spans), false
 	var offset uint32
-	for op := program.number(); op != opEnd && op <= opLast; op = program.number() {
-		operand, length := program.number(), uint32(0)
+	for len(program) > 0 && program[0] != opEnd {
+		op, operand, length := program.number(), program.number(), uint32(0)
+		if op == opLengthAndOffset {
+			length, operand = operand, program.number()
+		}
+		if op > opLast || operand == badNumber {
+			r.damaged++
+			return
+		}
 		switch op {
 		case opSetOffset:
 			offset = operand
@@ -73,7 +82,7 @@ func (r *functionReader) addSpans(now siteSpan, program annotations) {
 		case opAdvanceAndLine:
 			offset, now.line = offset+operand&0xf, now.line+signed(operand>>4)
 		case opLengthAndOffset: // unlike opLength, it does not advance by the length
-			length, offset = operand, offset+program.number()
+			offset += operand
 		}
 		if op != opAdvance && op != opAdvanceAndLine && op != opLengthAndOffset {
 			continue
@@ -96,7 +105,10 @@ func (r *functionReader) addSpans(now siteSpan, program annotations) {
 // annotations is the part of the annotations of a site that is not read yet.
 type annotations []byte
 
-// number reads a number of one, two or four bytes. It returns 0 at the end. Source: cvinfo.h, CVUncompressData.
+// badNumber stands for a number that is missing or malformed, and for all numbers after it.
+const badNumber = math.MaxUint32
+
+// number reads a number of one, two or four bytes. Source: cvinfo.h, CVUncompressData.
 func (a *annotations) number() (n uint32) {
 	switch b := *a; {
 	case len(b) >= 1 && b[0] < 0x80:
@@ -106,7 +118,7 @@ func (a *annotations) number() (n uint32) {
 	case len(b) >= 4 && b[0] < 0xe0:
 		n, *a = uint32(b[0]&0x1f)<<24|uint32(b[1])<<16|uint32(b[2])<<8|uint32(b[3]), b[4:]
 	default:
-		*a = nil
+		n, *a = badNumber, nil
 	}
 	return n
 }

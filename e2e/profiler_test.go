@@ -142,6 +142,30 @@ func TestProfilerCompanions(t *testing.T) {
 	c.has(t, url, `"function":"outer"`, inlined)
 }
 
+// TestMissingDWP expects a warning until the dwp file is pushed. The program is not stripped, so two files have the skeletons.
+func TestMissingDWP(t *testing.T) {
+	t.Parallel()
+	url, dir := newCluster(t, 1, nil).nodes[0].url(), diskDir(t)
+	script := `cd "$1"
+		echo 'volatile int v; static inline void inner(void) { v++; } int main(void) { inner(); }' >app.c
+		gcc -gdwarf-4 -gsplit-dwarf -O2 -c app.c && gcc -Wl,--build-id -o app app.o &&
+		objcopy --only-keep-debug app app.debug && "$2" -e app -o app.dwp`
+	if r := command(t, "sh", "-c", script, "sh", dir, need(t, "llvm-dwp-19", "llvm-dwp")); r.code != 0 {
+		t.Fatalf("compile: exit %d: %s", r.code, r.stderr)
+	}
+	app := filepath.Join(dir, "app")
+	pushed := mustPush(t, url, "app", "--allow", "ELF-DWO", app+".debug")
+	frame := frameIn(t, app+".debug", "main", pushed)
+	frame.has(t, url, `"function":"main"`, "inlined calls of app.debug are in .dwo files")
+
+	mustPush(t, url, "app", app, app+".debug", app+".dwp")
+	crash := fmt.Sprintf(`{"modules": [{"name": "app", "keys": [{"role": "debug", "q": "buildid/%[1]s/debuginfo"},
+		{"role": "image", "q": "buildid/%[1]s/executable"}]}], "threads": [{"frames": [{"offset": "%#x"}]}]}`, pushed.Files[0].IDs[0].BuildID, frame.offset)
+	if got := string(curl(t, url+"/api/v1/symbolicate", "--data-binary", crash).body); !strings.Contains(got, `"function":"inner"`) || strings.Contains(got, ".dwo") {
+		t.Errorf("answer with the dwp file = %s, want the inlined call and no warning", got)
+	}
+}
+
 // TestImageOfOtherBuild expects the names of the right image if two builds have the same timestamp and size, and that an image
 // leads to its PDB.
 func TestImageOfOtherBuild(t *testing.T) {

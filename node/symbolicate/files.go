@@ -93,6 +93,10 @@ func (q search) run(ctx context.Context) (*Module, error) {
 	default: // only unwind rules may be missing, and every frame says how it was found
 		q.problem = cmp.Or(q.problem, q.doubt.Error())
 	}
+	if q.problem == "" && q.HasLines() && q.parts[0].index.Info().LacksSplit { // an image beside the debug file needs no dwp file
+		q.problem = fmt.Sprintf("inlined calls of %s are in .dwo files, so a frame may have the line of an inlined function: "+
+			"push it with its .dwp file, or compile without -gsplit-dwarf", q.parts[0].name())
+	}
 	return q.Module, nil
 }
 

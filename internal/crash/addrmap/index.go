@@ -18,7 +18,7 @@ import (
 
 // Version is the version of the format. It also changes if the same file would give a better index, so a cache of indexes has
 // it in their names.
-const Version = 6
+const Version = 7
 
 // ErrDamaged is wrapped by the errors about the content of an index. The caller should delete the index and build it again.
 var ErrDamaged = errors.New("damaged index")
@@ -46,6 +46,7 @@ const (
 	hasLines
 	hasSymbols
 	hasRanges
+	lacksSplit
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -69,6 +70,8 @@ type Info struct {
 	Calls     bool  // the file had the code, so that Sites knows all calls
 	RuleBytes int64 // the size of the pages that only unwinding needs: rules and calls
 	Damaged   int   // how many parts of the file, such as units or modules, were left out because they are damaged
+	// LacksSplit says that some functions and inlined calls are in split DWARF that was not available.
+	LacksSplit bool
 }
 
 // Open reads the directory of the index r, which has size bytes. The index reads pages from r until Close. Errors of Open and
@@ -113,6 +116,7 @@ func (x *Index) decodeDirectory(directory string, end int64) bool {
 	x.base = d.number()
 	has := d.number()
 	x.info = Info{Functions: has&hasFunctions != 0, Lines: has&hasLines != 0, Symbols: has&hasSymbols != 0, Damaged: int(d.number())}
+	x.info.LacksSplit = has&lacksSplit != 0
 	if has&hasRanges != 0 {
 		x.ranges = make([]symfile.Range, min(d.count(), MaxCodeRanges))
 		for i := range x.ranges {

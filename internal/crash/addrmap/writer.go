@@ -12,9 +12,10 @@ import (
 // A Writer makes an index. It is a debuginfo.Sink and a cfi.Sink. Readers pass on code in any order, so the writer holds all of
 // it in memory, already encoded, until Finish.
 type Writer struct {
-	Base    uint64          // for Index.Base
-	Code    []symfile.Range // for Index.CodeRanges
-	Damaged int             // for Info.Damaged
+	Base       uint64          // for Index.Base
+	Code       []symfile.Range // for Index.CodeRanges
+	Damaged    int             // for Info.Damaged
+	LacksSplit bool            // for Info.LacksSplit
 
 	texts    *texts
 	rows     rowEncoder
@@ -165,6 +166,9 @@ func (o *owner) blockAt(address, limit uint64) (block, uint64) {
 
 // head returns the part of the directory in front of the tables.
 func (w *Writer) head() []byte {
+	if w.LacksSplit {
+		w.has |= lacksSplit
+	}
 	ranges := w.Code[:min(len(w.Code), MaxCodeRanges)]
 	if len(ranges) == 0 {
 		return appendNumbers(nil, w.Base, w.has, uint64(w.Damaged))

@@ -20,8 +20,9 @@ var errRelocatable = errors.New("the ELF file is relocatable, like a kernel modu
 // addDWARF adds the functions of m, for which the caller has set the files and the code. w.Base is set already.
 func addDWARF(in Input, m functions.Module, w *addrmap.Writer) error {
 	m.Base, m.TempDir, m.Unreadable = w.Base, in.TempDir, unreadable(w)
-	damaged, err := functions.Read(m, w)
-	w.Damaged += damaged
+	gaps, err := functions.Read(m, w)
+	w.Damaged += gaps.Damaged
+	w.LacksSplit = gaps.LacksSplit
 	return err
 }
 

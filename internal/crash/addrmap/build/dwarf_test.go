@@ -28,6 +28,7 @@ func TestDWARF(t *testing.T) {
 		function       string
 		path           string // at the entry of the function
 		fromSymbol     bool
+		lacksSplit     bool
 	}{
 		{file: elf + "tiny.zstd.debug", function: "sum", path: "/src/tiny.c"},
 		{file: elf + "tiny.zlib-gnu.debug", function: "sum", path: "/src/tiny.c"},
@@ -35,8 +36,8 @@ func TestDWARF(t *testing.T) {
 		{file: elf + "sup.so", dwz: elf + "sup.dwz", function: "entry", path: "/src/tiny.c"},
 		{file: elf + "sup.so", function: "entry", path: "tiny.c", fromSymbol: true},
 		{file: elf + "split5.so", dwp: elf + "split5.dwp", function: "sum", path: "/src/tiny.c"},
-		{file: elf + "split5.so", function: "sum", path: "/src/tiny.c", fromSymbol: true},
-		{file: elf + "split4.so", dwp: elf + "split5.dwp", function: "sum", path: "/src/tiny.c", fromSymbol: true},
+		{file: elf + "split5.so", function: "sum", path: "/src/tiny.c", fromSymbol: true, lacksSplit: true},
+		{file: elf + "split4.so", dwp: elf + "split5.dwp", function: "sum", path: "/src/tiny.c", fromSymbol: true, lacksSplit: true},
 		{file: "pe/testdata/mingw.dll", function: "sum", path: "/src/tiny.c"},
 		{file: "macho/testdata/demo.dwarf", function: "main", path: ".c"},
 	} {
@@ -47,6 +48,9 @@ func TestDWARF(t *testing.T) {
 		x, err := addrmap.Open(bytes.NewReader(out.Bytes()), int64(out.Len()), addrmap.NewCache(1<<20))
 		if err != nil {
 			t.Fatal(err)
+		}
+		if got := x.Info().LacksSplit; got != tt.lacksSplit {
+			t.Errorf("%+v: LacksSplit = %t", tt, got)
 		}
 		candidates, err := x.Candidates(tt.function, 0)
 		if len(candidates) != 1 {

@@ -14,6 +14,8 @@ func (r *reader) readUnit(u *unit) {
 	r.covered = r.appendForeign(r.covered[:0], u)
 	if split != nil {
 		u = split
+	} else if u.dwoID.class != absent && len(r.covered) > 0 { // skeletons without code refer to the types of a module of clang
+		r.gaps.LacksSplit = true
 	}
 	r.outline = u.readOutline(r.outline)
 	u.outline = r.outline

@@ -31,20 +31,26 @@ type Module struct {
 	Unreadable func(linkage []byte) bool
 }
 
+// Gaps says what Read could not pass on.
+type Gaps struct {
+	Damaged    int  // the number of units with damaged data
+	LacksSplit bool // a skeleton has code, and its split unit is not in Module.Package
+}
+
 // Read passes the functions of m to sink. Code that has lines but belongs to no function comes as functions without a name.
 //
-// Read skips damaged data, and returns the number of units in which it found some. An error comes from sink, from the files or from
-// the temporary file, or says that a section does not unpack or exceeds a limit.
-func Read(m Module, sink debuginfo.Sink) (damaged int, err error) {
+// Read skips damaged and missing data. An error comes from sink, from the files or from the temporary file, or says that a section
+// does not unpack or exceeds a limit.
+func Read(m Module, sink debuginfo.Sink) (Gaps, error) {
 	return read(m, sink, cachedPages)
 }
 
 // read is Read with the number of pages that each section may keep in memory.
-func read(m Module, sink debuginfo.Sink, pages uint64) (damaged int, err error) {
+func read(m Module, sink debuginfo.Sink, pages uint64) (Gaps, error) {
 	r := newReader(m, sink, pages)
 	count := func() {
 		if r.damaged {
-			damaged, r.damaged = damaged+1, false
+			r.gaps.Damaged, r.damaged = r.gaps.Damaged+1, false
 		}
 	}
 	count()
@@ -59,7 +65,7 @@ func read(m Module, sink debuginfo.Sink, pages uint64) (damaged int, err error) 
 	count()
 	r.store.verify()
 	r.store.close()
-	return damaged, r.store.err
+	return r.gaps, r.store.err
 }
 
 // A reader is the state of one call of Read.
@@ -68,6 +74,7 @@ type reader struct {
 	code       code
 	unreadable func(linkage []byte) bool
 	store      store
+	gaps       Gaps
 
 	main, common, dwp *file // the last two may be nil
 	splitUnits        map[uint64]dwarf.SplitUnit

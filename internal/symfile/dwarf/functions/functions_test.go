@@ -29,9 +29,9 @@ func module(f *file) functions.Module {
 func expect(t *testing.T, m functions.Module, wantDamaged int, want ...string) {
 	t.Helper()
 	var got symfiletest.Recorder
-	damaged, err := functions.Read(m, &got)
-	if err != nil || damaged != wantDamaged || !slices.Equal(got.Functions, want) {
-		t.Errorf("Read() = %d, %v with\n%s\nwant %d, nil with\n%s", damaged, err, strings.Join(got.Functions, "\n"), wantDamaged, strings.Join(want, "\n"))
+	gaps, err := functions.Read(m, &got)
+	if err != nil || gaps != (functions.Gaps{Damaged: wantDamaged}) || !slices.Equal(got.Functions, want) {
+		t.Errorf("Read() = %+v, %v with\n%s\nwant %d damaged, nil with\n%s", gaps, err, strings.Join(got.Functions, "\n"), wantDamaged, strings.Join(want, "\n"))
 	}
 }
 
@@ -65,6 +65,14 @@ func TestLinesAndCalls(t *testing.T) {
 			"outer@100 20-30 100-120 | 20 /src/main.c:20, 28 ?:0, 100 /src/main.c:10, 108 /src/inc/lib.h:3, 110 /src/main.c:0 | "+
 				"0 middle /src/main.c:11 108-110, 1 inner /src/inc/lib.h:4 10c-110, 0 inner /src/main.c:19 20-24",
 			"nested@120 120-130 | 120 /src/main.c:30 | 0 inner ?:0 120-124")
+	})
+}
+
+// With -gmodules, clang writes a skeleton for each imported module. Stacks need nothing from it.
+func TestSkeletonWithoutCode(t *testing.T) {
+	eachFormat(t, func(t *testing.T, f *file) {
+		f.addUnit(entry(tagUnit, number(atDWOID, 7)))
+		expect(t, module(f), 0)
 	})
 }
 
@@ -307,9 +315,9 @@ func TestSectionsLargerThanTheCache(t *testing.T) {
 	m.TempDir = t.TempDir()
 	var inMemory, paged symfiletest.Recorder
 	functions.Read(m, &inMemory)
-	damaged, err := functions.ReadWithPages(m, &paged, 1)
-	if damaged != 0 || err != nil || len(paged.Functions) == 0 || !slices.Equal(paged.Functions, inMemory.Functions) {
-		t.Errorf("with one page: %d damaged units, error %v, and %d functions, want the same %d as in memory", damaged, err, len(paged.Functions), len(inMemory.Functions))
+	gaps, err := functions.ReadWithPages(m, &paged, 1)
+	if gaps.Damaged != 0 || err != nil || len(paged.Functions) == 0 || !slices.Equal(paged.Functions, inMemory.Functions) {
+		t.Errorf("with one page: %d damaged units, error %v, and %d functions, want the same %d as in memory", gaps.Damaged, err, len(paged.Functions), len(inMemory.Functions))
 	}
 	if left, _ := os.ReadDir(m.TempDir); len(left) > 0 {
 		t.Errorf("temporary files are left: %v", left)
@@ -362,9 +370,9 @@ func TestForwardReadsNeedNoTemporaryFile(t *testing.T) {
 	m.TempDir = filepath.Join(t.TempDir(), "missing")
 	var inMemory, streamed symfiletest.Recorder
 	functions.Read(m, &inMemory)
-	damaged, err := functions.ReadWithPages(m, &streamed, 2)
-	if damaged != 0 || err != nil || len(streamed.Functions) != 40 || !slices.Equal(streamed.Functions, inMemory.Functions) {
-		t.Errorf("with two pages: %d damaged units, error %v, and %d functions, want the same 40 as in memory", damaged, err, len(streamed.Functions))
+	gaps, err := functions.ReadWithPages(m, &streamed, 2)
+	if gaps.Damaged != 0 || err != nil || len(streamed.Functions) != 40 || !slices.Equal(streamed.Functions, inMemory.Functions) {
+		t.Errorf("with two pages: %d damaged units, error %v, and %d functions, want the same 40 as in memory", gaps.Damaged, err, len(streamed.Functions))
 	}
 	m.File = badChecksum{f}
 	if _, err := functions.ReadWithPages(m, &streamed, 2); !errors.Is(err, zlib.ErrChecksum) {

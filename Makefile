@@ -1,10 +1,10 @@
-# symkeep. `make help` lists the targets. build, cross and test need only Go. The other targets install the programs that they run.
+# symkeep. `make help` lists the targets. build, cross, demo and test need only Go. The other targets install the programs that they run.
 
 # All targets compile with the same flags, so they share the build cache. With -trimpath, other clones share it too.
 export GOFLAGS     := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
-SHELL   := /bin/bash
+SHELL   := $(or $(wildcard /bin/bash),/bin/sh)
 BIN     := bin/symkeep
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 LDFLAGS := -s -w -X main.version=$(VERSION)
@@ -112,8 +112,7 @@ torture: build ## faults of every kind under load, as root: make torture SEED=1 
 	go build -o tmp/torture ./e2e/torture
 	$(CURDIR)/tmp/torture -seed $(SEED) -duration $(DURATION)
 
-demo: build ## three nodes, one push, every debugger, and a crash
-	@scripts/need.sh debuggers cab curl node
+demo: build ## three nodes, a good and a failed push, and the debuggers that are installed; needs no root
 	@scripts/demo.sh
 
 clean: ## remove what the other targets made

@@ -1,174 +1,300 @@
-#!/bin/bash
-# demo.sh        three nodes, one push, every debugger, and a crash
-# demo.sh stop   stop the nodes that it leaves running
+#!/bin/sh
+# demo.sh        runs three nodes, pushes to the first, and reads the symbols from the third
+# demo.sh stop   stops the nodes that the demo leaves running
 #
-# Compiles small programs for Linux and Windows, pushes them to one node of a
-# cluster and lets real debuggers fetch the symbols from another. All of it is in
-# tmp/demo, wiped at the start. Needs: make build, scripts/need.sh debuggers cab curl.
-set -euo pipefail
+# The demo needs Linux, Go and bin/symkeep. It also uses the compilers and debuggers on the PATH, and lists the steps that it
+# skipped. It installs nothing. Its files are in tmp/demo, which it empties at the start.
+set -eu
 cd "$(dirname "$0")/.."
 dir=tmp/demo
 bin=bin/symkeep
+build=$dir/build # the files of the build machine
+desk=$dir/desk   # the files of a developer, who has only stripped programs
+skipped=
 
-command_of() { tr '\0' ' ' <"/proc/$1/cmdline" || ps -o args= -p "$1"; } 2>/dev/null
-stop() { # those of this demo only, whatever became of their numbers since
-	local f pid stopped=
-	for f in "$dir"/n?.pid; do
-		[ -s "$f" ] || continue
-		pid=$(cat "$f")
-		if [[ $(command_of "$pid") == *"--data-dir $dir/"* ]]; then
-			kill "$pid"
-			stopped="$stopped $pid"
+if [ -t 1 ]; then bold='\033[1m' dim='\033[2m' plain='\033[0m'; else bold='' dim='' plain=''; fi
+say() { printf '\n%b%s%b\n' "$bold" "$*" "$plain"; }
+prompt() { printf '%b$ %s%b\n' "$dim" "$*" "$plain"; }
+skip() { skipped="$skipped  $*\n"; }
+die() { echo "demo.sh: $*" >&2; exit 1; }
+
+# expect STATUS PATTERN COMMAND... prints a command and its output, and ends the demo unless both status and output match.
+expect() {
+	want=$1 pattern=$2 line='' status=0
+	shift 2
+	for word; do case $word in *' '*) line="$line '$word'" ;; *) line="$line $word" ;; esac; done
+	prompt "${line# }"
+	"$@" </dev/null >$dir/output 2>$dir/command.log || status=$?
+	cat $dir/output
+	[ $status = "$want" ] || die "$1: exit status $status, wanted $want"
+	[ -z "$pattern" ] || grep -q "$pattern" $dir/output || die "$1: the output lacks \"$pattern\""
+}
+show() { expect 0 '' "$@"; }
+
+# try COMMAND... tests a tool on local files. A step is skipped only after this test, so a fault of the cluster still fails the demo.
+try() { DEBUGINFOD_URLS='' "$@" </dev/null >>$dir/tools.txt 2>&1; }
+has() { command -v "$1" >/dev/null; }
+
+# llvm NAME prints the newest command with a version, such as lldb-19, or else NAME.
+llvm() {
+	for version in $(seq 40 -1 11); do
+		if has "$1-$version"; then echo "$1-$version" && return; fi
+	done
+	echo "$1"
+}
+
+same() {
+	[ -s "$1" ] && [ "$(sha256sum <"$1")" = "$(sha256sum <"$2")" ] || die "the download $1 differs from $2"
+	echo "the download has the same bytes as $2"
+}
+
+# await WHAT COMMAND... repeats a command until it succeeds.
+await() {
+	what=$1
+	shift
+	for _ in $(seq 600); do
+		if "$@"; then return; fi
+		sleep 0.1
+	done
+	die "waited over a minute for $what"
+}
+
+# ended PID also succeeds if another program has the process id by now.
+ended() { ! tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline" | grep -q -e "--data-dir $dir/"; }
+
+stop_nodes() {
+	pids=$(cat $dir/n?.pid 2>/dev/null) || return 0
+	for pid in $pids; do ended "$pid" || kill "$pid"; done
+	for pid in $pids; do await "process $pid to stop" ended "$pid"; done
+	rm $dir/n?.pid
+	echo "stopped the nodes of the demo"
+}
+
+report_failure() {
+	echo "demo.sh: the demo failed. The logs end with:"
+	tail -n 5 $dir/*.log || true
+	stop_nodes
+} >&2
+
+taken() { grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$1") [0-9A-F:]+ (0A|07) " /proc/net/tcp* /proc/net/udp*; } # listening or bound
+create_token() { SYMKEEP_TOKEN=$($bin token create --data-dir $dir/n1 --role operator demo 2>$dir/command.log); }
+
+start_nodes() {
+	say "Three nodes"
+	for base in 8480 18480 28480 38480 ''; do
+		[ -n "$base" ] || die "found no nine free ports from 8480, 18480, 28480 or 38480: stop a program that uses them"
+		for port in $(seq $base $((base + 8))); do taken "$port" && continue 2; done
+		break
+	done
+	join=--secure
+	for i in 1 2 3; do
+		port=$((base + 3 * i - 3))
+		command="$bin node --name n$i --data-dir $dir/n$i --http-addr 127.0.0.1:$port --peer-addr 127.0.0.1:$((port + 1)) --gossip-addr 127.0.0.1:$((port + 2)) $join"
+		prompt "$command"
+		# shellcheck disable=SC2046,SC2086 # words
+		nohup $(command -v setsid) $command </dev/null >$dir/n$i.log 2>&1 &
+		echo $! >$dir/n$i.pid
+		await "node n$i to start" grep -qs 'node runs' $dir/n$i.log
+		join="--join 127.0.0.1:$((base + 2)) --cluster-key-file $dir/n1/security/cluster.key"
+	done
+	first=127.0.0.1:$base third=127.0.0.1:$((base + 6))
+
+	say "The operator creates a token on the first node"
+	prompt "export SYMKEEP_CA=$dir/n1/security/ca.crt SYMKEEP_TOKEN=\$($bin token create --data-dir $dir/n1 --role operator demo)"
+	await "a token" create_token
+	export SYMKEEP_CA=$dir/n1/security/ca.crt SYMKEEP_TOKEN
+	show $bin cluster wait --server "https://$first" --healthy --nodes 3 --timeout 2m
+}
+
+compile_go() {
+	sed -n 's/^module .*/module hello/p; /^go /p' go.mod >$dir/src/go.mod
+	cat >$dir/src/hello.go <<-'END'
+		package main
+
+		var greeting = "hello"
+
+		func main() { println(greeting) }
+	END
+	# The machine may have no strip, so Go links the program twice with one build id.
+	go_id=$(echo "$(date) $$" | sha256sum | cut -c 1-40)
+	show go build -C $dir/src -trimpath -buildvcs=false -ldflags "-B 0x$go_id" -o ../build/hello
+	show go build -C $dir/src -trimpath -buildvcs=false -ldflags "-B 0x$go_id -s -w" -o ../desk/hello
+}
+
+compile_c() {
+	cat >$dir/src/app.c <<-'END'
+		int crash_here(int *p, int depth)
+		{
+		    if (depth > 0)
+		        return crash_here(p, depth - 1) + 1;
+		    return *p;
+		}
+
+		int main(void)
+		{
+		    return crash_here(0, 2);
+		}
+	END
+	for cc in gcc cc "$(llvm clang)" ''; do
+		if [ -z "$cc" ]; then
+			rm -f $build/app
+			skip "a C program for Linux: needs gcc or clang, the C library for linking, and strip"
+		elif try "$cc" -g -Wl,--build-id -o $build/app $dir/src/app.c && try strip -o $desk/app $build/app; then
+			echo "$cc has compiled $build/app"
+			break
 		fi
-		rm -f "$f"
 	done
-	for pid in $stopped; do
-		for _ in $(seq 200); do kill -0 "$pid" 2>/dev/null || break; sleep 0.1; done
-		kill -0 "$pid" 2>/dev/null && { echo "demo.sh: process $pid does not stop" >&2; return 1; }
-	done
-	[ -z "$stopped" ] || echo "stopped the nodes of the demo"
+	# A program that calls no library needs no Windows SDK.
+	if try "$(llvm clang)" --target=x86_64-pc-windows-msvc -g -gcodeview -c -o $dir/app.obj $dir/src/app.c &&
+		try "$(llvm lld-link)" /debug /nodefaultlib /entry:main /subsystem:console /pdbaltpath:app.pdb /out:$build/app.exe $dir/app.obj; then
+		cp $build/app.exe $desk
+		echo "clang has compiled $build/app.exe and app.pdb"
+	else
+		skip "a program for Windows, and the readers of its PDB: needs clang and lld-link"
+	fi
+	dump_syms $build/app >$build/app.sym 2>>$dir/tools.txt || rm $build/app.sym
 }
 
-case ${1:-} in
+push_packages() {
+	say "A build pushes to the first node, and gets the verdict"
+	expect 0 'verdict: good' $bin push --server "https://$first" --product demo --version 1.0 \
+		--source-root "hello=$dir/src" --source-root ".=$(go env GOROOT)/src" $build
+	rm -r $dir/src
+
+	say "The next build pushes a program that a full disk has cut off. The package fails, and the exit status is 3"
+	head -c 500000 $build/hello >$dir/cut/hello
+	expect 3 ELF-TRUNC $bin push --server "https://$first" --product demo --version 1.1 $dir/cut
+}
+
+fetch_symbols() {
+	say "A developer has only stripped programs, and downloads their symbols from the third node"
+	show $bin fetch --server "https://$third" --output $dir/symbols $desk
+	same $dir/symbols/.build-id/*/"${go_id#??}.debug" $build/hello
+
+	say "Debuggers need only the address of a node"
+	prompt "export DEBUGINFOD_URLS=http://$third"
+	export DEBUGINFOD_URLS="http://$third"
+}
+
+run_elfutils() {
+	has debuginfod-find || { skip "elfutils: needs debuginfod-find" && return; }
+	say "elfutils downloads the debug information for a build id"
+	show debuginfod-find debuginfo "$go_id"
+	same "$(cat $dir/output)" $build/hello
+}
+
+run_gdb() {
+	if [ -f $desk/app ]; then set -- app main 'app\.c'; else set -- hello main.main 'hello\.go'; fi
+	try gdb -nx -batch -ex "info line $2" "$build/$1" || { skip "gdb: needs a gdb that reads $build/$1" && return; }
+	if ! try gdb -nx -batch -ex 'set debuginfod enabled on' || ! gdb --configuration | grep -q -e --with-debuginfod; then
+		say "This gdb cannot download symbols, so it reads them from the folder"
+		expect 0 "$3" gdb -nx -batch -iex "set debug-file-directory $dir/symbols" -ex "info line $2" "$desk/$1"
+	elif [ "$1" = app ]; then
+		say "gdb lists the source of a stripped program. Only the cluster still has the source file"
+		expect 0 'int main(void)' gdb -nx -batch -iex 'set debuginfod enabled on' -ex 'list main' $desk/app
+	else
+		say "gdb finds the line of a function in a stripped program"
+		expect 0 "$3" gdb -nx -batch -iex 'set debuginfod enabled on' -ex "info line $2" $desk/hello
+	fi
+}
+
+# Many builds of lldb cannot download symbols, and no option tells which.
+run_lldb() {
+	lldb=$(llvm lldb)
+	try "$lldb" -x -b -o 'image lookup -n main' $build/app || { skip "lldb: needs lldb and the C program" && return; }
+	say "lldb reads the symbols from the folder"
+	expect 0 'crash_here at app\.c' "$lldb" -x -b -Q -O "settings set target.debug-file-search-paths $dir/symbols" -o 'image lookup -n crash_here' $desk/app
+}
+
+run_delve() {
+	printf 'print main.greeting\nexit\n' >$dir/delve.txt
+	set -- env XDG_CONFIG_HOME=$dir/config dlv exec --allow-non-terminal-interactive --init $dir/delve.txt
+	has debuginfod-find && try "$@" $build/hello || { skip "delve: needs dlv, debuginfod-find and the right to trace a process" && return; }
+	say "delve prints a variable of the stripped Go program"
+	expect 0 '"hello"' "$@" $desk/hello
+}
+
+read_pdb() {
+	[ -f $desk/app.exe ] || return 0
+	pdb=$(echo $dir/symbols/app.pdb/*/app.pdb)
+	key=${pdb#"$dir/symbols/"}
+	say "The folder also has the PDB, where WinDbg expects it: $key"
+	same "$pdb" $build/app.pdb
+	if has "$(llvm llvm-pdbutil)"; then
+		expect 0 'Has Debug Info: true' "$(llvm llvm-pdbutil)" dump -summary "$pdb"
+	else
+		skip "the summary of the PDB: needs llvm-pdbutil"
+	fi
+	has curl && has cabextract || { skip "the PDB as a cabinet: needs curl and cabextract" && return; }
+	say "Debuggers of Windows can also request the PDB as a cabinet"
+	show curl -sSf -o $desk/app.pd_ "http://$third/${key%b}_"
+	show cabextract -q -d $desk $desk/app.pd_
+	same $desk/app.pdb $build/app.pdb
+}
+
+read_breakpad() {
+	[ -f $build/app.sym ] && has curl || { skip "Breakpad symbols: needs dump_syms, curl and the C program" && return; }
+	say "A crash service downloads the Breakpad symbols"
+	read -r _ _ _ id _ <$build/app.sym
+	show curl -sSf -o $desk/app.sym "http://$third/app/$id/app.sym"
+	same $desk/app.sym $build/app.sym
+}
+
+read_crash() {
+	try gdb -nx -batch -ex run -ex "generate-core-file $desk/app.core" $desk/app && [ -s $desk/app.core ] ||
+		{ skip "the stack of a crash: needs the C program, gdb and the right to trace a process" && return; }
+	say "The stripped program has crashed, and the third node turns the core dump into a stack"
+	expect 0 'crash_here at .*app\.c:5 ' $bin symbolicate --server "https://$third" $desk/app.core
+	echo "To see the source lines, drop $desk/app.core on https://$first/ui/find"
+}
+
+summarize() {
+	if [ -n "$skipped" ]; then
+		say "Skipped, because a tool is missing or does not work here ($dir/tools.txt has their messages)"
+		printf %b "$skipped"
+	fi
+	say "The nodes keep running"
+	cat <<-END
+		  symbol path of WinDbg and Visual Studio   srv*C:\\symbols*http://$first
+		  gdb, lldb, elfutils                       export DEBUGINFOD_URLS=http://$first
+		  packages, with the token of an operator   export SYMKEEP_CA=$SYMKEEP_CA SYMKEEP_TOKEN=\$($bin token create --data-dir $dir/n1 --role operator desk)
+		                                            $bin package list --server https://$first
+		  web interface, with the same token        https://$first/
+		  logs and data                             $dir/n1.log  $dir/n1/
+
+		To stop them:  scripts/demo.sh stop
+	END
+}
+
+case $* in
 '') ;;
-stop) stop; exit ;;
-*) sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+stop) stop_nodes; exit ;;
+*) sed -n '2,/^set/s/^# \{0,1\}//p' scripts/demo.sh >&2; exit 2 ;;
 esac
-[ $# -le 1 ] || exit 2
-[ -x $bin ] || { echo "demo.sh: no $bin here, run make demo" >&2; exit 1; }
+[ "$(uname)" = Linux ] || die "this system is $(uname), but a cluster needs Linux"
+[ -x $bin ] || die "$bin is missing: run make demo"
 
-if [ -t 1 ]; then bold=$'\e[1m' dim=$'\e[2m' plain=$'\e[0m'; else bold='' dim='' plain=''; fi
-say() { printf '\n%s%s%s\n' "$bold" "$*" "$plain"; }
-show() { # show COMMAND...: print it, then run it
-	printf '%s$ %s%s\n' "$dim" "$*" "$plain"
-	"$@"
-}
-tool() { command -v "$1-19" || command -v "$1"; }
+# The demo must not use the cluster, the login, the proxy, the Go workspace or the cached symbols of the user.
+for name in $(env | sed -nE 's/^((SYMKEEP|DEBUGINFOD)_[A-Z0-9_]*)=.*/\1/p'); do unset "$name"; done
+export SYMKEEP_CONFIG_DIR="$PWD/$dir/config" DEBUGINFOD_CACHE_PATH="$PWD/$dir/cache" no_proxy=127.0.0.1 GOWORK=off
 
-failed() { # on the way out, if it is not a good one
-	echo "demo.sh: failed with status $1; what was said last:" >&2
-	tail -n 5 "$dir"/*.log >&2 || true
-	stop >&2 || true
-}
-stop
-rm -rf "$dir"
-mkdir -p "$dir/desk"
-trap 'code=$?; [ $code = 0 ] || failed $code' EXIT
+stop_nodes
+rm -rf $dir
+mkdir -p $build $desk $dir/src $dir/cut
+trap '[ $? = 0 ] || report_failure' EXIT
+trap 'exit 130' HUP INT TERM
 
-say "Programs for Linux and Windows, compiled here"
-# Without Breakpad's dump_syms the .sym is made from the symbol table.
-scripts/npmtools.sh minidump >"$dir/npmtools.log" 2>&1 || true
-BREAKPAD_BIN=$(scripts/cachedir.sh)/npm/node_modules/minidump/bin/linux-x64
-export BREAKPAD_BIN
-scripts/fixture.sh "$dir/build" "demo $(date +%s) $$"
-. "$dir/build/ids"
-(cd "$dir/build/good" && ls -l linux/app* windows/app.* | awk '{printf "  %9d  %s\n", $5, $9}')
-
-say "Three nodes"
-taken() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
-for base in 8480 18480 28480 38480 ''; do
-	[ -n "$base" ] || { echo "demo.sh: ports 8480 and on are taken, and so are 18480, 28480 and 38480" >&2; exit 1; }
-	for port in $(seq "$base" $((base + 8))); do taken "$port" && continue 2; done
-	break
-done
-detach=$(command -v setsid || true)
-for i in 1 2 3; do
-	port=$((base + 3 * i - 3))
-	join=(--secure)
-	[ $i = 1 ] || join=(--join "127.0.0.1:$((base + 2))" --cluster-key-file "$dir/n1/security/cluster.key")
-	command="$bin node --name n$i --data-dir $dir/n$i --http-addr 127.0.0.1:$port --peer-addr 127.0.0.1:$((port + 1)) --gossip-addr 127.0.0.1:$((port + 2)) ${join[*]}"
-	echo "$dim\$ $command$plain"
-	# shellcheck disable=SC2086 # words
-	nohup $detach $command </dev/null >"$dir/n$i.log" 2>&1 &
-	echo $! >"$dir/n$i.pid"
-	for _ in $(seq 100); do [ -s "$dir/n1/security/cluster.key" ] && break; sleep 0.1; done
-done
-one=http://127.0.0.1:$base three=http://127.0.0.1:$((base + 6)) secure=https://127.0.0.1:$base
-
-say "The operator of the cluster gets a token on the first node; it is shown once"
-export SYMKEEP_CA=$dir/n1/security/ca.crt
-echo "$dim\$ export SYMKEEP_CA=$SYMKEEP_CA$plain"
-echo "$dim\$ export SYMKEEP_TOKEN=\$($bin token create --data-dir $dir/n1 --role operator demo)$plain"
-for i in $(seq 600); do
-	SYMKEEP_TOKEN=$($bin token create --data-dir "$dir/n1" --role operator demo 2>"$dir/token.log") && break
-	[ "$i" -lt 600 ] || { cat "$dir/token.log" >&2; false; }
-	sleep 0.1
-done
-export SYMKEEP_TOKEN
-for i in $(seq 600); do
-	status=$($bin cluster status --json --server "$secure" 2>/dev/null || true)
-	[[ $status == *'"healthy":true'* ]] && [ "$(grep -o '"role":"voter"' <<<"$status" | wc -l)" = 3 ] && break
-	[ "$i" -lt 600 ] || { echo "demo.sh: no healthy cluster after a minute: $status" >&2; false; }
-	sleep 0.1
-done
-
-say "A build pushes to the first node, its source files as well, and is told the verdict"
-show $bin push --server "$secure" --product demo --version 1.0 --sources "$dir/build/good" 2>"$dir/push.log"
-
-say "A build whose PDB is of another link is told so, and nothing of it is served"
-code=0
-show $bin push --server "$secure" --product demo --version 1.1 "$dir/build/mismatch" 2>"$dir/push.log" || code=$?
-echo "exit status $code"
-[ $code = 3 ]
-
-say "From here on only the third node is asked: debuginfod-find"
-export DEBUGINFOD_URLS=$three DEBUGINFOD_CACHE_PATH=$PWD/$dir/cache
-echo "${dim}\$ export DEBUGINFOD_URLS=$three$plain"
-for what in debuginfo executable; do
-	printf '%s$ %s%s\n' "$dim" "debuginfod-find $what $BUILD_ID" "$plain"
-	got=$(debuginfod-find $what "$BUILD_ID")
-	echo "${got#"$PWD"/}"
-done
-cmp "$DEBUGINFOD_CACHE_PATH/$BUILD_ID/debuginfo" "$dir/build/good/linux/app.debug"
-echo "the same bytes as $dir/build/good/linux/app.debug"
-
-say "gdb lists the source of a stripped program, which is alone in its folder: the source is gone from this machine"
-cp "$dir/build/good/linux/app" "$dir/desk/"
-rm -rf "$DEBUGINFOD_CACHE_PATH" "$dir/build/good/linux/src"
-echo "${dim}\$ gdb -nx -batch -iex 'set debuginfod enabled on' -ex 'list main' -ex 'run crash' -ex bt $dir/desk/app$plain"
-gdb -nx -batch -iex 'set debuginfod enabled on' -ex 'list main' -ex 'run crash' -ex bt \
-	"$dir/desk/app" </dev/null 2>"$dir/gdb.log" |
-	tee "$dir/gdb.out" | grep -v -e '^\[' -e '^Using host' -e '^$' -e '^Downloading.*\(ld-linux\|DSO\|libc\)' | sed "s|$PWD/||g"
-grep -q 'int main(int argc' "$dir/gdb.out"
-
-say "A Windows debugger takes the cabinet: cabextract reads it"
-packed=${PDB_KEY%?}_
-show curl -sSf -o "$dir/desk/app.pd_" "$three/$packed"
-show cabextract -q -d "$dir/desk" "$dir/desk/app.pd_"
-(cd "$dir/desk" && ls -l app.pd_ app.pdb | awk '{printf "  %9d  %s\n", $5, $9}')
-cmp "$dir/desk/app.pdb" "$dir/build/good/windows/app.pdb"
-echo "the same bytes as $dir/build/good/windows/app.pdb"
-
-say "The same PDB under its own name: llvm-pdbutil reads it"
-show curl -sSf --compressed -o "$dir/desk/raw.pdb" "$three/$PDB_KEY"
-echo "$dim\$ llvm-pdbutil dump -summary $dir/desk/raw.pdb$plain"
-"$(tool llvm-pdbutil)" dump -summary "$dir/desk/raw.pdb" >"$dir/pdbutil.out"
-grep -E 'GUID|Age|Has Debug Info' "$dir/pdbutil.out"
-
-say "Crash services fetch the Breakpad symbols"
-echo "$dim\$ curl -sSf $three/$SYM_KEY | head -n 2$plain"
-curl -sSf -o "$dir/desk/app.sym" "$three/$SYM_KEY"
-head -n 2 "$dir/desk/app.sym"
-
-say "The cluster"
-show $bin cluster status --server "$secure"
-
-say "The stripped program crashes, and the third node turns the core dump into a stack"
-gdb -nx -batch -iex 'set debuginfod enabled off' -ex 'run crash' -ex "generate-core-file $dir/desk/app.core" "$dir/desk/app" </dev/null >"$dir/gcore.log" 2>&1
-show $bin symbolicate --server "https://127.0.0.1:$((base + 6))" "$dir/desk/app.core" | tee "$dir/stack.out" | sed "s|$PWD/||g"
-grep -q 'crash_here at .*/app.c:10 ' "$dir/stack.out"
-
-cat <<END
-
-${bold}The nodes keep running.${plain}
-
-  symbol path of WinDbg and Visual Studio   srv*C:\\symbols*$one
-  gdb, lldb, elfutils                       export DEBUGINFOD_URLS=$one
-  the stack with its source lines           drop $dir/desk/app.core on $one/ui/find
-  health                                    $one/readyz
-  packages, with the token of an operator   export SYMKEEP_CA=$SYMKEEP_CA SYMKEEP_TOKEN=\$($bin token create --data-dir $dir/n1 --role operator desk)
-                                            $bin package list --server $secure
-  logs and data                             $dir/n1.log  $dir/n1/
-
-To stop them:  scripts/demo.sh stop
-END
+say "Small programs, from the compilers of this machine"
+compile_go
+compile_c
+start_nodes
+push_packages
+fetch_symbols
+run_elfutils
+run_gdb
+run_lldb
+run_delve
+read_pdb
+read_breakpad
+read_crash
+summarize

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/dns/dnsmessage"
-	"gopkg.in/yaml.v3"
 
 	"symkeep/e2e/rig"
 )

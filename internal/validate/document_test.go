@@ -22,6 +22,9 @@ Generated: ` + "`go test ./internal/validate -run TestDocument -update`" + `.
 One error makes the verdict of a package ` + "`failed`" + `. Warnings and infos do not. ` + "`symkeep findings CODE`" + ` explains a code on the command line. The codes are
 stable, so scripts and policies may depend on them.
 
+A file without an id or without content is not served, and gets a warning such as ELF-NOID. If no other file of the package can be served either, the
+warning becomes an error, which no policy can allow.
+
 ## Causes
 
 A finding is a consequence if another finding about the same program or its debug file explains it. For example, a PDB that is cut off leaves its

@@ -2,6 +2,7 @@ package validate
 
 import (
 	"slices"
+	"strings"
 
 	"symkeep/internal/catalog"
 )
@@ -48,6 +49,9 @@ func (p *pkg) requireServed() {
 		}
 		for i := range s.found {
 			if f := &s.found[i]; slices.Contains(notServed, f.Code) {
+				if f.Severity != catalog.Error || f.Policy != "" {
+					f.Message = withReason(f.Finding, "this is an error because no file of the package can be served")
+				}
 				f.Severity, f.Policy = catalog.Error, ""
 			}
 		}
@@ -60,4 +64,13 @@ func (p *pkg) requireServed() {
 			s.add("GEN-INDEX", 0, "the package has no file that can be served")
 		}
 	}
+}
+
+// withReason returns the message of f with the reason in front of the advice. A message that was cut to its limit stays unchanged.
+func withReason(f catalog.Finding, reason string) string {
+	advice := ". " + codeByID[f.Code].Advice + "."
+	if found, ok := strings.CutSuffix(f.Message, advice); ok {
+		return found + "; " + reason + advice
+	}
+	return f.Message
 }

@@ -3,6 +3,7 @@ package validate_test
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 
 	"symkeep/internal/catalog"
@@ -48,6 +49,12 @@ func TestUnserved(t *testing.T) {
 		}
 		if got := codes(rep, 0); rep.Verdict != tt.verdict || !slices.Contains(got, tt.want) {
 			t.Errorf("%s: verdict %s, found %v, want %s with %s", tt.name, rep.Verdict, got, tt.verdict, tt.want)
+		}
+		explained := slices.ContainsFunc(rep.Files[0].Findings, func(f catalog.Finding) bool {
+			return strings.Contains(f.Message, "because no file of the package can be served. ")
+		})
+		if want := len(tt.files) == 1 && validate.NotServed(rep.Files[0].Findings); explained != want {
+			t.Errorf("%s: findings %v say why a warning became an error: %t, want %t", tt.name, rep.Files[0].Findings, explained, want)
 		}
 	}
 }

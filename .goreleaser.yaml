@@ -24,6 +24,7 @@ archives:
     builds_info: {owner: root, group: root, mode: 0755, mtime: "{{ .CommitDate }}"}
     files:
       - {src: LICENSE, info: &plain {owner: root, group: root, mode: 0644, mtime: "{{ .CommitDate }}"}}
+      - {src: tmp/share/share/doc/symkeep/THIRD-PARTY-LICENSES.txt, dst: THIRD-PARTY-LICENSES.txt, info: *plain}
       - {src: "*.md", info: *plain}
       - {src: docs, info: *plain}
       - {src: deploy, info: *plain}

@@ -67,6 +67,11 @@ test-full: needs ## every test with the race detector, then three minutes of tor
 lint: ## gofmt, go vet, and golangci-lint on code that is newer than the first release
 	@scripts/lint.sh
 
+.PHONY: vuln
+vuln: ## search Go and the modules for known vulnerabilities; without a network: make vuln VULNDB=file:///DIR
+	go build -modfile scripts/tools.mod -o tmp/govulncheck golang.org/x/vuln/cmd/govulncheck
+	@for os in linux windows darwin; do echo "$$os:"; GOOS=$$os tmp/govulncheck $(if $(VULNDB),-db $(VULNDB)) ./cmd/symkeep || exit; done
+
 fuzz: ## run every fuzz target for FUZZTIME each: make fuzz FUZZTIME=5m TARGETS="pe pdb"; stops at a crasher
 	@scripts/fuzz.sh $(FUZZTIME) $(TARGETS)
 

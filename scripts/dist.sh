@@ -32,6 +32,7 @@ fi
 
 umask 022
 scripts/share.sh tmp/share bin/symkeep /usr/bin
+scripts/licenses.sh >tmp/share/share/doc/symkeep/THIRD-PARTY-LICENSES.txt
 TZ=UTC goreleaser release --snapshot --clean --timeout 2h --parallelism 2
 find dist -mindepth 1 -maxdepth 1 ! -name 'symkeep*.tar.gz' ! -name 'symkeep*.zip' ! -name '*.deb' ! -name '*.rpm' ! -name SHA256SUMS -exec rm -r {} +
 cat dist/SHA256SUMS

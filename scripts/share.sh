@@ -21,7 +21,7 @@ gzip -9n "$share"/man/man1/*.1
 "$2" completion fish >"$share/fish/vendor_completions.d/symkeep.fish"
 "$2" completion powershell >"$share/symkeep/completion.ps1"
 
-cp -R README.md ARCHITECTURE.md CONTRIBUTING.md LICENSE docs deploy "$share/doc/symkeep"
+cp -R README.md ARCHITECTURE.md CONTRIBUTING.md SECURITY.md LICENSE docs deploy "$share/doc/symkeep"
 rm "$share/doc/symkeep/docs/embed.go"
 cp -R kits "$share/symkeep"
 sed "s|^ExecStart=/usr/local/bin/|ExecStart=$3/|" deploy/systemd/symkeep.service >"$dir/lib/systemd/system/symkeep.service"

@@ -10,4 +10,9 @@
 //
 // The rules of the command line, the result object and the exit codes stand in
 // docs/agent.md.
+//
+// The command go get cannot download the module symkeep, so name a clone in your go.mod, and run go mod tidy:
+//
+//	require symkeep v0.0.0
+//	replace symkeep => ../symkeep
 package agent

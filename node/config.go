@@ -99,7 +99,8 @@ type Config struct {
 	//
 	// Deprecated: leave it empty.
 	CourierCommand []string
-	// ValidatorCommand starts a validator child: the program and its arguments.
+	// ValidatorCommand is the program and the arguments of a process that calls ValidateChild. The node starts one for each
+	// job that parses foreign files. There is no default: New refuses an empty command, but does not try to run it.
 	ValidatorCommand []string
 	ValidatorMemory  int64         // bytes a validator child may use, default 2 GiB
 	DrainTimeout     time.Duration // how long requests may finish at a stop, default 15 s
@@ -125,7 +126,7 @@ const (
 	No
 )
 
-// DefaultConfig is a one-node cluster on loopback.
+// DefaultConfig is a one-node cluster on loopback. Set ValidatorCommand before you pass it to New.
 func DefaultConfig() Config {
 	return Config{
 		DataDir:            "symkeep-data",

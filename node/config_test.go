@@ -2,6 +2,8 @@ package node
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -41,6 +43,17 @@ func TestConfigValidate(t *testing.T) {
 		if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want) || !errors.Is(err, catalog.ErrInvalid)) {
 			t.Errorf("%s: Validate() = %v, want an ErrInvalid about %q", tt.name, err, tt.want)
 		}
+	}
+}
+
+func TestNewNeedsValidatorCommand(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.DataDir = filepath.Join(t.TempDir(), "data")
+	if _, err := New(cfg); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), "ValidatorCommand") {
+		t.Errorf("New(DefaultConfig()) = %v, want an ErrInvalid that names ValidatorCommand", err)
+	}
+	if _, err := os.Stat(cfg.DataDir); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Stat(data directory) = %v, want that it does not exist", err)
 	}
 }
 

@@ -3,6 +3,11 @@
 //
 // New creates a Node, and Run runs it until it stops. Its exported methods are those that symhttp calls. They are safe for
 // concurrent use once Run has started.
+//
+// The command go get cannot download the module symkeep, so name a clone in your go.mod, and run go mod tidy:
+//
+//	require symkeep v0.0.0
+//	replace symkeep => ../symkeep
 package node
 
 import (
@@ -129,6 +134,10 @@ type Node struct {
 func New(cfg Config) (n *Node, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
+	}
+	if len(cfg.ValidatorCommand) == 0 {
+		return nil, fmt.Errorf("the field ValidatorCommand is empty, so this node could not validate packages: "+
+			"set it to a command that calls node.ValidateChild, as the example of package node does: %w", catalog.ErrInvalid)
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

@@ -77,6 +77,9 @@ func within(dir, prefix string) bool {
 
 func TestImportDirection(t *testing.T) {
 	for _, f := range sources(t) {
+		if path.Base(f.path) == "example_test.go" {
+			continue // an example combines packages as a program in another module does
+		}
 		from := room(f.dir())
 		rank, known := ranks[from]
 		if !known {

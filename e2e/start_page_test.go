@@ -64,7 +64,7 @@ echo 'int main(void) { return 4711; }' >hello.c; gcc -g -o build/hello hello.c; 
 `, dir, w.prefix, bin)
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(strings.NewReplacer(names...).Replace(string(page)), -1) {
 		commands := block[1]
-		if strings.Contains(commands, " push ") { // in CI, without the login
+		if strings.Contains(commands, " push --ca ") { // in CI, without the login
 			commands = "(export SYMKEEP_TOKEN=$(cat ci.token) SYMKEEP_CONFIG_DIR=$HOSTS/none\n" + commands + "); rm hello.c\n"
 		}
 		script += commands

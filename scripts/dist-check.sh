@@ -88,7 +88,7 @@ END
 step docs/start.md
 SECONDS=0
 sed -n '/^```sh/,/^```/{/^```/!p}' "$repo/docs/start.md" |
-	sed "s/_amd64.deb/_$arch.deb/; s|^./symkeep push .*|SYMKEEP_CONFIG_DIR=none SYMKEEP_TOKEN=\$(cat ci.token) &; rm hello.c|" | desk >"$tmp/out" 2>&1 ||
+	sed "s/_amd64.deb/_$arch.deb/; s|^./symkeep push --ca .*|SYMKEEP_CONFIG_DIR=none SYMKEEP_TOKEN=\$(cat ci.token) &; rm hello.c|" | desk >"$tmp/out" 2>&1 ||
 	{ cat "$tmp/out"; exit 1; }
 grep -e '^verdict' "$tmp/out"
 grep 'return 4711' "$tmp/out"

@@ -1,12 +1,15 @@
 package lint_test
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"regexp"
 	"strings"
 	"testing"
+
+	"symkeep/raftfsm"
 )
 
 var (
@@ -88,6 +91,21 @@ func TestPathsInPages(t *testing.T) {
 	}
 	if seen < 30 {
 		t.Errorf("%d paths found, want 30 or more: has the pattern missed some?", seen)
+	}
+}
+
+// TestFeatureLevelsInPages expects that the table of levels has the highest one, and that the guide has no number that could get outdated.
+func TestFeatureLevelsInPages(t *testing.T) {
+	_, table, _ := strings.Cut(pages(t)["docs/reference/nodes.md"], "## Feature levels")
+	if !strings.Contains(table, fmt.Sprintf("\n| %d |", raftfsm.MaxFeature)) {
+		t.Errorf("docs/reference/nodes.md has no row for feature level %d: say what needs it", raftfsm.MaxFeature)
+	}
+	guide, err := os.ReadFile("../../../docs/upgrade.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found := regexp.MustCompile(`(?i)level\s+\d+`).Find(guide); found != nil {
+		t.Errorf("docs/upgrade.md names %s: write N, and describe single levels in docs/reference/nodes.md", found)
 	}
 }
 

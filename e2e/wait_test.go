@@ -21,7 +21,7 @@ var hangLimit = func() time.Duration {
 // pollEvery is the pause between two attempts.
 const pollEvery = 50 * time.Millisecond
 
-// long reports whether the tests use gigabytes of data and check the speed of failover and repair, as in make bench.
+// long reports whether the tests use gigabytes of data to measure the speed of failover and repair, as in make bench.
 func long() bool { return os.Getenv("SYMKEEP_E2E_LONG") != "" }
 
 // fatalError ends eventually at once.

@@ -48,9 +48,6 @@ func TestWipedFollower(t *testing.T) {
 	if len(steps) == 0 {
 		t.Errorf("cluster status never told what %s misses", victim.name)
 	}
-	if long() {
-		checkRefillSpeed(t, c, victim, rest[0], took)
-	}
 	for _, n := range rest {
 		n.kill()
 	}
@@ -69,22 +66,6 @@ func TestWipedFollower(t *testing.T) {
 		checkMiss(t, n)
 	}
 	t.Logf("%d keys identical from %s alone", len(keys), victim.name)
-}
-
-// checkRefillSpeed expects that a wiped node got its files back at least half as fast as plain verified copies from source.
-// The cluster first waits up to ten seconds, until gossip has found the old process dead.
-func checkRefillSpeed(t *testing.T, c *cluster, wiped, source *node, took time.Duration) {
-	t.Helper()
-	var made []madeCopy
-	for name, size := range wiped.copies(t) {
-		made = append(made, madeCopy{source, name, size})
-	}
-	syscall.Sync()
-	copying := timeCopies(t, c, []*node{source}, made)
-	t.Logf("verified copies of the %d files took %v", len(made), copying.Round(10*time.Millisecond))
-	if limit := 10*time.Second + 2*copying; took > limit {
-		t.Errorf("%s was refilled after %v, want at most %v", wiped.name, took, limit)
-	}
 }
 
 // watchMissing waits until a node that came back empty holds everything and the

@@ -16,6 +16,8 @@ CORPUS   ?= corpus
 N        ?= 20000
 ROUNDS   ?= 5
 PARTS    ?=
+BASE     ?=
+PAIRS    ?= 17
 FAMILY   ?=
 PREFIX   ?= /usr/local
 SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 darwin/arm64
@@ -90,18 +92,28 @@ sweep: build ## check all programs of this machine and of npm packages: no panic
 	@scripts/need.sh debuggers node truth sweep
 	SYMKEEP_BIN=$(CURDIR)/$(BIN) nice -n 10 go test -tags sweep -count 1 -timeout 1h -v -run TestSweep ./e2e
 
-bench: build ## measure beside nginx, debuginfod and samply, and check the time limits of failover: make bench PARTS=serve,range,failover
+bench: build ## measure beside other programs: make bench PARTS=serve,stacks; or beside a commit: make bench BASE=HEAD
+ifneq ($(BASE),)
+	@scripts/need.sh debuggers
+	rm -rf tmp/bench-base && mkdir -p tmp/bench-base
+	set -o pipefail; git archive '$(BASE)' | tar -x -C tmp/bench-base
+	cd tmp/bench-base && $(BUILD) -o ../symkeep-base ./cmd/symkeep
+	rm -rf tmp/bench-base
+	go build -o tmp/bench-run ./e2e/bench
+	$(CURDIR)/tmp/bench-run -bin $(BIN) -base tmp/symkeep-base -pairs $(PAIRS) -parts '$(PARTS)'
+else
 	@scripts/need.sh bench $(if $(if $(PARTS),$(filter symbolicate,$(BENCH_PARTS)),all),debuggers samply) \
 	  $(if $(filter crashes,$(BENCH_PARTS)),debuggers clients compilers node) \
-	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets rclone) \
+	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets) \
 	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
 ifneq ($(BENCH_PARTS),failover)
 	go build -o tmp/bench-run ./e2e/bench
-	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(PARTS)' -seed $(SEED)
+	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(filter-out failover,$(BENCH_PARTS))' -seed $(SEED)
 endif
 ifneq ($(if $(PARTS),$(filter failover,$(BENCH_PARTS)),all),)
 	SYMKEEP_E2E_LONG=1 SYMKEEP_BIN=$(CURDIR)/$(BIN) \
 	  go test -tags slow -count 1 -parallel 1 -timeout 2h -v ./e2e -run 'Test(Failover|NodeLoss|WipedFollower)$$'
+endif
 endif
 
 microbench: ## the benchmarks of single packages

@@ -30,8 +30,7 @@
 #   samply     samply, and Python with symbolic, in CACHE/samply if micromamba can install them; PDBs in CACHE/npm; wants node
 #   wine       Wine for 64 bits, which runs the program for Windows
 #   buckets    Azurite in CACHE/npm; with micromamba also Node.js, and SeaweedFS in CACHE/seaweedfs; wants node
-#   rclone     rclone in CACHE/rclone, if micromamba can install it
-#   bench      nginx, debuginfod and wrk: what make bench compares with, and the load
+#   bench      nginx and wrk: what make bench compares with, and the load
 #
 # CACHE is the folder that scripts/cachedir.sh prints.
 #
@@ -47,7 +46,6 @@ OLDER_DOTNET="6.0 8.0"
 OLDER_SDKS="8.0 9.0"
 NODEJS=24
 SEAWEEDFS=4.18
-RCLONE=1.73.3
 
 # A command may be written with alternatives: lldb-19|lldb.
 commands() {
@@ -75,10 +73,10 @@ commands() {
 	symupload) echo "g++" ;;
 	stacktexts) echo "g++ java pkg-config" ;;
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc" ;;
-	truth | sweep | openid | profiler | m32 | samply | runtimes | uploaders | buckets | rclone) ;; # files, not commands: see missing and beyond_apt
+	truth | sweep | openid | profiler | m32 | samply | runtimes | uploaders | buckets) ;; # files, not commands: see missing and beyond_apt
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	wine) echo "wine wineserver" ;;
-	bench) echo "nginx debuginfod wrk" ;;
+	bench) echo "nginx wrk" ;;
 	*) return 1 ;;
 	esac
 }
@@ -107,7 +105,7 @@ packages() {
 	m32) echo "libc6-dev-i386 lib32gcc-12-dev" ;; # gcc-multilib would remove the cross compilers
 	qemu) echo "qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross" ;;
 	wine) echo "wine wine64" ;;
-	bench) echo "nginx-light debuginfod wrk" ;;
+	bench) echo "nginx-light wrk" ;;
 	esac
 }
 
@@ -153,7 +151,6 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 		nodejs "$("$here/cachedir.sh")/nodejs"
 		conda_program "$("$here/cachedir.sh")/seaweedfs" weed seaweedfs=$SEAWEEDFS
 		;;
-	rclone) conda_program "$("$here/cachedir.sh")/rclone" rclone rclone=$RCLONE ;;
 	runtimes) for version in $OLDER_DOTNET; do dotnet_runtime "$("$here/cachedir.sh")/dotnet-$version" "$version"; done ;;
 	esac
 }

@@ -7,12 +7,17 @@ import (
 	"context"
 	"debug/elf"
 	"encoding/hex"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"symkeep/internal/testenv/freeport"
 )
 
 // TestMakeFile: what is pushed is an ELF file with the build id it is asked for by, of
@@ -41,29 +46,16 @@ func TestMakeFile(t *testing.T) {
 	}
 }
 
-func TestQuantiles(t *testing.T) {
-	s := []float64{5, 1, 4, 2, 3}
-	if m := median(s); m != 3 {
-		t.Errorf("median = %v, want 3", m)
-	}
-	if q := quantile(s, 0.99); q != 5 || !slices.IsSorted(s) {
-		t.Errorf("quantile 0.99 = %v of %v, want 5", q, s)
-	}
-	if m := median(nil); m != 0 {
-		t.Errorf("median of nothing = %v, want 0", m)
-	}
-}
-
 // TestAwait: a server that does not come up is not left running.
 func TestAwait(t *testing.T) {
-	p, err := start(t.TempDir(), "sleep", "60")
+	p, err := start(t.TempDir(), exec.Command("sleep", "60"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer p.stop()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := p.await(ctx, "http://127.0.0.1:1/", isOK); err == nil {
+	if err := p.await(ctx, "http://127.0.0.1:"+freeport.Port(t), isOK); err == nil {
 		t.Error("await = nil, want an error")
 	}
 	select {
@@ -73,41 +65,71 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// TestTable: a target is met or missed by its own direction, and counted.
 func TestTable(t *testing.T) {
-	tab := newTable()
-	tab.add(line{work: "work", values: []value{{"symkeep", 1234, "requests/s"}}, checks: []check{
-		{what: "x nginx", got: 0.9, bound: 1},
-		{what: "ms", got: 0.9, bound: 1, atMost: true},
-	}})
-	text := tab.String()
-	for _, want := range []string{"1234 requests/s", "0.90 x nginx (wanted >= 1.00) MISSED", "0.90 ms (wanted <= 1.00) met", "1 of 2 targets met"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("table lacks %q:\n%s", want, text)
+	for _, tt := range []struct {
+		line  line
+		text  string
+		fails bool
+	}{
+		{line{checks: atMost("MiB", 300, 300)}, "300 MiB (wanted <= 300) met", false},
+		{line{checks: atMost("MiB", 300.2, 300)}, "300.2 MiB (wanted <= 300) MISSED", true},
+		{line{checks: atLeast("% exact", 97, 98)}, "97.0 % exact (wanted >= 98.0) MISSED", true},
+		{line{ratios: []ratio{{"nginx", []float64{9, 1, 20}, []float64{10, 10, 100}}}}, "0.20 x nginx (0.10 to 0.90 in 3 pairs)\n", false},
+	} {
+		tab := newTable()
+		tab.add(tt.line)
+		if text, err := tab.String(), tab.err(); !strings.Contains(text, tt.text) || (err != nil) != tt.fails {
+			t.Errorf("table = %q with error %v, want %q and failure %v", text, err, tt.text, tt.fails)
 		}
 	}
 }
 
-// TestJobLine: ratios are those of medians, and only for servers with a target.
-func TestJobLine(t *testing.T) {
-	servers := []*server{{name: "symkeep"}, {name: "nginx"}, {name: "debuginfod"}}
-	j := job{work: "w", targets: map[string]float64{"nginx": 1}}
-	l := j.line(servers, map[string][]float64{"symkeep": {9, 30, 20}, "nginx": {10, 10, 100}})
-	if len(l.values) != 2 || len(l.checks) != 1 || l.checks[0].got != 2 {
-		t.Errorf("line = %+v, want two values and 2 x nginx", l)
+func TestWantedParts(t *testing.T) {
+	for _, tt := range []struct {
+		cfg  config
+		want int // 0 for an error
+	}{
+		{config{}, len(parts)},
+		{config{parts: "serve,bucket"}, 2},
+		{config{parts: "serve,buckets"}, 0},
+		{config{base: "old", pairs: minPairs}, 1},
+		{config{base: "old", pairs: minPairs - 1}, 0},
+		{config{base: "old", pairs: minPairs, parts: "serve"}, 0},
+	} {
+		if got, err := tt.cfg.wantedParts(); len(got) != tt.want || (err != nil) != (tt.want == 0) {
+			t.Errorf("wantedParts(%+v) = %d parts, %v, want %d", tt.cfg, len(got), err, tt.want)
+		}
 	}
 }
 
-// TestNarrowMiss checks that the table shows how narrowly a rate missed its target, and how much the rates varied.
-func TestNarrowMiss(t *testing.T) {
-	j := job{targets: map[string]float64{"nginx": 0.7}}
-	rates := map[string][]float64{"symkeep": {697}, "nginx": {1500, 800, 1000}}
-	tab := newTable()
-	tab.add(j.line([]*server{{name: "symkeep"}, {name: "nginx"}}, rates))
-	text := tab.String()
-	for _, want := range []string{"1000 requests/s (800 to 1500)", "0.697 x nginx (wanted >= 0.70) MISSED"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("table lacks %q:\n%s", want, text)
-		}
+func TestListenWithReno(t *testing.T) {
+	socket, err := listenWithReno(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	if flags, err := unix.FcntlInt(socket.Fd(), unix.F_GETFL, 0); err != nil || flags&unix.O_NONBLOCK == 0 {
+		t.Errorf("flags = %#x, %v, want O_NONBLOCK", flags, err)
+	}
+	listener, err := net.FileListener(socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	c, err := dial(listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.conn.Close()
+	accepted, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer accepted.Close()
+	var got string
+	raw, _ := accepted.(*net.TCPConn).SyscallConn()
+	raw.Control(func(fd uintptr) { got, err = unix.GetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION) })
+	if got != "reno" {
+		t.Errorf("congestion control = %q, %v, want reno", got, err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,8 +31,8 @@ type bucketStage struct {
 	nodes  []*node
 }
 
-// withBucket returns a part that gives each measurement a stage of its own.
-func withBucket(measurements ...func(*bucketStage, context.Context) error) func(context.Context, config, *table) error {
+// withBucket returns a part that runs a measurement on a new stage.
+func withBucket(measure func(*bucketStage, context.Context) error) func(context.Context, config, *table) error {
 	return func(ctx context.Context, cfg config, t *table) error {
 		dir := filepath.Join(cfg.dir, "bucket")
 		if err := makeDirs(dir); err != nil {
@@ -46,21 +45,13 @@ func withBucket(measurements ...func(*bucketStage, context.Context) error) func(
 		}
 		defer server.Close()
 		cfg.dir = filepath.Join(dir, "stage")
-		for _, measure := range measurements {
-			s := &bucketStage{cfg: cfg, table: t, server: server, files: filepath.Join(cfg.dir, "files")}
-			err = errors.Join(err, makeDirs(s.files), measure(s, ctx))
-			for _, n := range s.nodes {
-				n.stop()
-			}
-			err = errors.Join(err, os.RemoveAll(cfg.dir))
+		s := &bucketStage{cfg: cfg, table: t, server: server, files: filepath.Join(cfg.dir, "files")}
+		err = errors.Join(makeDirs(s.files), measure(s, ctx))
+		for _, n := range s.nodes {
+			n.stop()
 		}
 		return err
 	}
-}
-
-// otherURL returns the URL of another prefix in the bucket.
-func (s *bucketStage) otherURL(name string) string {
-	return strings.Replace(s.server.DirectURL, "?", "-"+name+"?", 1)
 }
 
 // makeFiles writes count files. Their build ids differ, so they are different blobs.
@@ -118,50 +109,6 @@ func (s *bucketStage) keepLocal(ctx context.Context, url, keep string, files []*
 	return err
 }
 
-// compareTimes runs symkeep and a peer in turn, and adds their line.
-func (s *bucketStage) compareTimes(work, peer string, bound float64, ours, theirs func(round int) error) error {
-	var seconds [2][]float64
-	for round := range s.cfg.rounds {
-		for _, i := range from(round, []int{0, 1}) {
-			begun := time.Now()
-			if err := []func(int) error{ours, theirs}[i](round); err != nil {
-				return fmt.Errorf("%s: %w", work, err)
-			}
-			seconds[i] = append(seconds[i], time.Since(begun).Seconds())
-		}
-	}
-	a, b := median(seconds[0]), median(seconds[1])
-	s.table.add(line{work, []value{{"symkeep", a, "s"}, {peer, b, "s"}}, []check{{"x " + peer, a / b, bound, true}}})
-	return nil
-}
-
-// firstCopy measures from `bucket set` to a complete backup. rclone copies the blobs of the same node, with as many connections.
-func (s *bucketStage) firstCopy(ctx context.Context) error {
-	s.cfg.rounds = (s.cfg.rounds + 2) / 3 // a round takes long
-	_, small := s.makeFiles(10_000, 16<<10, thirdRandom)
-	_, large := s.makeFiles(20, 64<<20, thirdRandom)
-	cache, err := os.UserCacheDir()
-	if err := errors.Join(small, large, err); err != nil {
-		return err
-	}
-	n, err := s.startCluster(ctx, 1)
-	if err != nil {
-		return err
-	}
-	return s.compareTimes("first copy to a bucket: 10,000 files of 16 KiB and 20 of 64 MiB, packed to a third", "rclone", 2, func(round int) error {
-		return n.backUp(ctx, s.otherURL(fmt.Sprint(round)))
-	}, func(round int) error {
-		cmd := exec.CommandContext(ctx, filepath.Join(cache, "symkeep/rclone/bin/rclone"), "copy", "--transfers=16", "--no-check-dest", "--s3-no-head",
-			"--s3-no-check-bucket", "--s3-provider=SeaweedFS", "--s3-endpoint="+s.server.DirectEndpoint, "--s3-access-key-id="+buckettest.AccessKey,
-			"--s3-secret-access-key="+buckettest.SecretKey, filepath.Join(n.dir, "data", "blobs"), fmt.Sprint(":s3:", buckettest.Name, "/rclone", round))
-		cmd.Env = []string{"HOME=" + s.cfg.dir} // without the keys and settings of the user
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("rclone: %w: %s", err, out)
-		}
-		return nil
-	})
-}
-
 // coldFile requests another file in each round, so that no cache has it. The node unpacks the file, and the plain GET does not.
 func (s *bucketStage) coldFile(ctx context.Context) error {
 	files, err := s.makeFiles(s.cfg.rounds, 100e6, code(700))
@@ -189,9 +136,18 @@ func (s *bucketStage) coldFile(ctx context.Context) error {
 		return err
 	}
 	s.server.Proxy.Set(buckettest.Faults{Latency: 50 * time.Millisecond, Rate: 200e6 / 8})
-	return s.compareTimes("cold file of 100 MB, at 50 ms and 200 Mbit/s", "plain GET", 1.5,
+	seconds, err := timePairs(s.cfg.rounds,
 		func(round int) error { return getInto(ctx, io.Discard, n.url()+files[round].debuginfo(), false) },
 		func(int) error { return getInto(ctx, io.Discard, address, true) })
+	if err != nil {
+		return err
+	}
+	s.table.add(line{
+		work:   "cold file of 100 MB, at 50 ms and 200 Mbit/s",
+		values: []value{{"symkeep", median(seconds[0]), "s"}, {"plain GET", median(seconds[1]), "s"}},
+		ratios: []ratio{{"the time of a plain GET", seconds[0], seconds[1]}},
+	})
+	return nil
 }
 
 // getInto copies the answer of a node, or with signed of SeaweedFS.
@@ -214,37 +170,6 @@ func getInto(ctx context.Context, w io.Writer, url string, signed bool) error {
 	}
 	_, err = io.Copy(w, resp.Body)
 	return err
-}
-
-// localFiles puts the same load on a cluster with a bucket and on one without.
-func (s *bucketStage) localFiles(ctx context.Context) error {
-	files, err := s.makeFiles(300, 16<<10, thirdRandom)
-	for err == nil && len(s.nodes) < 2 {
-		_, err = s.startCluster(ctx, 1)
-	}
-	if err == nil {
-		err = s.nodes[0].backUp(ctx, s.otherURL("local"), "--keep-local", "30d", "--allow-unversioned")
-	}
-	if err != nil {
-		return err
-	}
-	var paths []string
-	for _, f := range files {
-		paths = append(paths, f.debuginfo())
-	}
-	var rates [2][]float64
-	for round := range 2*s.cfg.rounds + 1 { // more rounds, because the bound is close to the noise
-		for _, i := range from(round, []int{0, 1}) {
-			rate, err := shoot(ctx, s.cfg.dir, &server{name: "symkeep", addr: s.nodes[i].addr}, load{conns: 16, gzip: true}, paths, s.cfg.shot)
-			if err != nil {
-				return err
-			}
-			rates[i] = append(rates[i], rate)
-		}
-	}
-	a, b := median(rates[0]), median(rates[1])
-	s.table.add(line{"300 local files of 16 KiB", []value{{"with bucket", a, "requests/s"}, {"without", b, "requests/s"}}, []check{{"x without", a / b, 0.95, false}}})
-	return nil
 }
 
 // hugeFile samples the memory of three nodes while a huge file becomes cold, is served, and returns to their disks.

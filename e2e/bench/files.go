@@ -9,12 +9,13 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
 )
 
-// A file is an ELF debug file with a build id: what both symbol servers serve.
+// A file is an ELF debug file with a build id.
 type file struct {
 	path    string
 	buildID string // hex
@@ -40,6 +41,34 @@ func makeFile(path string, size int64, fill func(w io.Writer, n int64) error) (*
 		return nil, fmt.Errorf("make %s: %w", path, err)
 	}
 	return &file{path, hex.EncodeToString(id[:20]), hex.EncodeToString(h.Sum(nil)), w.n}, out.Close()
+}
+
+// makeSmallFiles writes debug files of 16 KiB.
+func makeSmallFiles(dir string) (files []*file, err error) {
+	for i := range 64 {
+		f, err := makeFile(filepath.Join(dir, fmt.Sprintf("small%d.debug", i)), 16<<10, code(i))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, f)
+	}
+	return files, nil
+}
+
+func debuginfoPaths(files ...*file) (paths []string) {
+	for _, f := range files {
+		paths = append(paths, f.debuginfo())
+	}
+	return paths
+}
+
+// missingPaths returns n paths for which no server has a file.
+func missingPaths(n int) (paths []string) {
+	for i := range n {
+		id := sha256.Sum256(fmt.Append(nil, "missing ", i))
+		paths = append(paths, fmt.Sprintf("/buildid/%x/debuginfo", id[:20]))
+	}
+	return paths
 }
 
 // counter counts what is written.
@@ -129,4 +158,20 @@ func code(seed int) func(io.Writer, int64) error {
 		}
 		return nil
 	}
+}
+
+// zeros fills with zeros, but for some bytes of each MiB that nothing shrinks, in
+// steps of it.
+func zeros(w io.Writer, n int64) error {
+	r := rand.NewChaCha8([32]byte{1})
+	b := make([]byte, 1<<20)
+	for n > 0 {
+		_, _ = r.Read(b[:4<<10]) // it never fails
+		p := b[:min(int64(len(b)), n)]
+		if _, err := w.Write(p); err != nil {
+			return err
+		}
+		n -= int64(len(p))
+	}
+	return nil
 }

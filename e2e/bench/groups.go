@@ -27,7 +27,7 @@ import (
 // crashGroups measures `symkeep symbolicate` with many dumps, beside loops over eu-stack and minidump_stackwalk.
 //
 // Only the programs are pushed, so the command reads the unwind rules of the system from this machine. The peers also get these rules,
-// and no debug files of the system. Building symkeep's indexes is timed, but running Breakpad's dump_syms is not.
+// and no debug files of the system. The first pair includes building symkeep's indexes. Breakpad's dump_syms is not timed.
 func crashGroups(ctx context.Context, cfg config, t *table) error {
 	shop, walker, err := prepareShop(ctx, cfg)
 	if err != nil {
@@ -39,7 +39,7 @@ func crashGroups(ctx context.Context, cfg config, t *table) error {
 	}
 	defer n.stop()
 	for version, program := range shop.Programs {
-		if _, _, err := n.pushWith(ctx, "--version", strconv.Itoa(version), program); err != nil {
+		if _, err := n.pushWith(ctx, "--version", strconv.Itoa(version), program); err != nil {
 			return err
 		}
 	}
@@ -55,19 +55,20 @@ func crashGroups(ctx context.Context, cfg config, t *table) error {
 			return exec.CommandContext(ctx, filepath.Join(walker.Bin, "minidump_stackwalk"), "-m", dump, walker.Store)
 		}},
 	} {
-		ours, err := groupDumps(ctx, n, kind.dumps)
+		seconds, err := inPairs(cfg.rounds, func(_, i int) (float64, error) {
+			if i == 1 {
+				return loopOver(kind.dumps, kind.command)
+			}
+			ours, err := groupDumps(ctx, n, kind.dumps)
+			return ours.command + ours.node, err
+		})
 		if err != nil {
 			return err
 		}
-		theirs, err := loopOver(kind.dumps, kind.command)
-		if err != nil {
-			return err
-		}
-		ratio := (ours.command + ours.node) / theirs
 		t.add(line{
 			work:   fmt.Sprintf("crashes: processor time for %d %s", len(kind.dumps), kind.name),
-			values: []value{{"symkeep", ours.command, "s in the command"}, {"symkeep", ours.node, "s in the node"}, {kind.peer, theirs, "s"}},
-			checks: []check{{"x " + kind.peer, ratio, 0.2, true}, {"x " + kind.peer + ", the goal", ratio, 0.05, true}},
+			values: []value{{"symkeep", median(seconds[0]), "s in the command and the node"}, {kind.peer, median(seconds[1]), "s"}},
+			ratios: []ratio{{"the time of " + kind.peer, seconds[0], seconds[1]}},
 		})
 	}
 	all, err := groupDumps(ctx, n, slices.Concat(shop.Cores, shop.Minidumps))

@@ -1,20 +1,12 @@
 //go:build linux
 
-// Command bench measures symkeep beside nginx and elfutils debuginfod: the same work
-// against each in turn, in several rounds, on this machine and in this run.
+// Command bench measures symkeep on this machine. `make bench` installs the programs that it needs, and runs it.
 //
-//	go run ./e2e/bench
+// It checks stable figures against their limits: wrong frames, sizes, bytes, counts and peak memory. It reports speeds as ratios to
+// other programs, without a verdict. With -base, it instead compares the speed of two builds of symkeep.
 //
-// builds symkeep, starts every server on the loopback interface, prints a table of
-// medians with the ratios wanted beside those measured, and writes the same to
-// tmp/bench.txt. What matters are the ratios: servers and clients share the processors.
-// It takes 15 to 40 minutes and 12 GB of disk, of which nothing stays, and gives up a part after
-// twenty minutes. Only processes that it started are stopped.
-//
-// The part stacks measures correctness instead of speed, and lists the wrong stacks in tmp/bench-stacks.txt.
-//
-// Each part of the table can be measured alone, see -parts. The exit status is 1 when a
-// part could not be measured; a target that was missed is a line of the table.
+// The table goes to standard output and to tmp/bench.txt. The exit status is 1 if a figure is past its limit, if a step is slower
+// than in the base, or if a part could not be measured. All parts together need 12 GB of disk space.
 package main
 
 import (
@@ -26,6 +18,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -36,12 +29,15 @@ type config struct {
 	bin    string        // symkeep; built when empty
 	dir    string        // for data; emptied first and removed afterwards
 	out    string        // the table
-	parts  string        // names, separated by commas; empty: all
+	parts  string        // names, separated by commas or spaces; empty: all
 	work   string        // in the names of the lines of the part serve, or of the programs of the part stacks; empty: all
-	rounds int           // of each shot
+	rounds int           // of each comparison with a peer
 	shot   time.Duration // one load on one server
 	keys   int           // in the catalog of the part index
 	huge   int64         // bytes of the file of the part memory
+
+	base  string // another build of symkeep to compare with; empty: measure the parts
+	pairs int    // of each step of that comparison
 
 	crashes string // a folder that keeps the crashes of the part stacks; empty: they are made for this run
 	dumps   int    // of the part crashes
@@ -58,10 +54,16 @@ type part struct {
 }
 
 var parts = []part{
-	{"serve", serve}, {"secure", secure}, {"foreign", foreign}, {"range", ranges}, {"pack", pack}, {"push", push}, {"memory", memory},
-	{"index", index}, {"upstream", upstream}, {"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups},
-	{"bucket", withBucket((*bucketStage).coldFile, (*bucketStage).localFiles, (*bucketStage).firstCopy)},
-	{"bucket-memory", withBucket((*bucketStage).hugeFile)},
+	{"serve", serve}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index},
+	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups},
+	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
+}
+
+func partNames() (names []string) {
+	for _, p := range parts {
+		names = append(names, p.name)
+	}
+	return names
 }
 
 // measure runs the part within the time limit.
@@ -70,7 +72,7 @@ func (p part) measure(ctx context.Context, cfg config, t *table) error {
 	defer cancel()
 	err := p.run(ctx, cfg, t)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("not done after %v, try fewer -rounds or -keys: %w", limit, err)
+		return fmt.Errorf("not done after %v, try fewer -rounds, -pairs or -keys: %w", limit, err)
 	}
 	return err
 }
@@ -80,12 +82,14 @@ func main() {
 	flag.StringVar(&cfg.bin, "bin", "", "symkeep; built when empty")
 	flag.StringVar(&cfg.dir, "dir", "tmp/bench", "for data; it is emptied")
 	flag.StringVar(&cfg.out, "out", "tmp/bench.txt", "where the table goes, beside standard output")
-	flag.StringVar(&cfg.parts, "parts", "", "serve, secure, foreign, range, pack, push, memory, index, upstream, symbolicate, stacks, crashes, bucket, bucket-memory; empty: all")
+	flag.StringVar(&cfg.parts, "parts", "", strings.Join(partNames(), ",")+"; empty: all")
+	flag.StringVar(&cfg.base, "base", "", "another build of symkeep: compare the speed with it, instead of measuring the parts")
+	flag.IntVar(&cfg.pairs, "pairs", 17, "of each step, with -base")
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the part stacks, that contain this text, such as miss or gcc; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")
 	flag.IntVar(&cfg.dumps, "dumps", 1000, "of the part crashes; at least 20")
 	flag.Uint64Var(&cfg.seed, "seed", 1, "of the programs and crashes that the part stacks makes")
-	flag.IntVar(&cfg.rounds, "rounds", 3, "times that each load is put on each server, in turn")
+	flag.IntVar(&cfg.rounds, "rounds", 3, "of each comparison with a peer; the part serve runs three pairs in a round")
 	flag.DurationVar(&cfg.shot, "shot", 2*time.Second, "one load on one server, in whole seconds")
 	flag.IntVar(&cfg.keys, "keys", 5_000_000, "in the catalog of the part index")
 	flag.Int64Var(&cfg.huge, "huge", 6<<30, "bytes of the file of the parts memory and bucket-memory")
@@ -100,16 +104,17 @@ func main() {
 
 // run measures every part that is wanted; one that fails does not keep the others.
 func run(ctx context.Context, cfg config) (err error) {
+	wanted, err := cfg.wantedParts()
+	if err != nil {
+		return err
+	}
 	if err := cfg.complete(ctx); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(cfg.dir)) }()
 	t := newTable()
 	var errs []error
-	for _, p := range parts {
-		if !cfg.wants(p.name) {
-			continue
-		}
+	for _, p := range wanted {
 		begun := time.Now()
 		if err := p.measure(ctx, cfg, t); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", p.name, err))
@@ -121,12 +126,29 @@ func run(ctx context.Context, cfg config) (err error) {
 	}
 	text := t.String()
 	fmt.Print(text)
-	errs = append(errs, os.MkdirAll(filepath.Dir(cfg.out), 0o755), os.WriteFile(cfg.out, []byte(text), 0o644))
+	errs = append(errs, t.err(), os.MkdirAll(filepath.Dir(cfg.out), 0o755), os.WriteFile(cfg.out, []byte(text), 0o644))
 	return errors.Join(errs...)
 }
 
-func (c config) wants(part string) bool {
-	return c.parts == "" || strings.Contains(","+c.parts+",", ","+part+",")
+func (c config) wantedParts() (wanted []part, _ error) {
+	switch {
+	case c.base != "" && c.parts+c.work != "":
+		return nil, errors.New("a comparison with a base always runs all its steps: leave out -parts and -work")
+	case c.base != "" && c.pairs < minPairs:
+		return nil, fmt.Errorf("%d pairs give no confidence interval, wanted at least %d", c.pairs, minPairs)
+	case c.base != "":
+		return []part{{"base", compareWithBase}}, nil
+	case c.parts == "":
+		return parts, nil
+	}
+	for name := range strings.SplitSeq(strings.ReplaceAll(c.parts, " ", ","), ",") {
+		i := slices.Index(partNames(), name)
+		if i < 0 {
+			return nil, fmt.Errorf("unknown part %q, wanted one of %s", name, strings.Join(partNames(), ", "))
+		}
+		wanted = append(wanted, parts[i])
+	}
+	return wanted, nil
 }
 
 // complete makes the directory and the program.

@@ -3,16 +3,15 @@
 package main
 
 import (
-	"bufio"
 	"context"
+	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"strings"
 
-	"github.com/valyala/fasthttp"
+	"golang.org/x/sys/unix"
 
 	"symkeep/internal/testenv/freeport"
 )
@@ -25,12 +24,8 @@ type server struct {
 }
 
 // startNginx serves the files under root the way a static server is set up for speed:
-// sendfile, open files remembered, no log of requests. With a key pair it takes HTTPS only.
-func startNginx(ctx context.Context, dir, root string, pair *keyPair) (*server, error) {
-	secure := ""
-	if pair != nil {
-		secure = fmt.Sprintf(" ssl; ssl_certificate %s; ssl_certificate_key %s; ssl_protocols TLSv1.2 TLSv1.3", pair.cert, pair.key)
-	}
+// sendfile, open files remembered, no log of requests.
+func startNginx(ctx context.Context, dir, root string) (*server, error) {
 	port, err := freeport.Reserve()
 	if err != nil {
 		return nil, err
@@ -48,13 +43,20 @@ http {
 	open_file_cache max=10000 inactive=60s; open_file_cache_valid 60s; open_file_cache_errors on;
 	default_type application/octet-stream;
 	client_body_temp_path %[1]s/t1; proxy_temp_path %[1]s/t2; fastcgi_temp_path %[1]s/t3; uwsgi_temp_path %[1]s/t4; scgi_temp_path %[1]s/t5;
-	server { listen 127.0.0.1:%[2]d%[4]s; root %[3]s; }
+	server { listen 127.0.0.1:%[2]d; root %[3]s; }
 }
-`, dir, port, root, secure)
+`, dir, port, root)
 	if err := os.WriteFile(conf, []byte(text), 0o644); err != nil {
 		return nil, err
 	}
-	p, err := start(dir, systemCommand("nginx"), "-c", conf, "-e", filepath.Join(dir, "nginx-errors.log"))
+	socket, err := listenWithReno(port)
+	if err != nil {
+		return nil, err
+	}
+	defer socket.Close()
+	cmd := exec.Command(systemCommand("nginx"), "-c", conf, "-e", filepath.Join(dir, "nginx-errors.log"))
+	cmd.ExtraFiles, cmd.Env = []*os.File{socket}, append(os.Environ(), "NGINX=3;") // the variable lists inherited sockets
+	p, err := start(dir, cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -62,38 +64,24 @@ http {
 	return s, p.await(ctx, "http://"+s.addr+"/", func(*http.Response) bool { return true })
 }
 
-// startBare answers every request with 404, by the HTTP library of symkeep alone. No miss of symkeep can take less time.
-func startBare() (*server, error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+// listenWithReno returns a socket on loopback whose connections use the congestion control Reno. A node chooses Reno for local
+// clients, and nginx has no setting for it. The package net does not fit, because a child would get its socket in blocking mode.
+func listenWithReno(port int) (*os.File, error) {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
-	s := &fasthttp.Server{Handler: func(rc *fasthttp.RequestCtx) { rc.SetStatusCode(http.StatusNotFound) }}
-	go func() { _ = s.Serve(ln) }() // if it ends early, the load on it fails
-	return &server{"bare fasthttp", ln.Addr().String(), func() { _ = s.Shutdown() }}, nil
-}
-
-// startDebuginfod has elfutils' server index the files under root and returns once it
-// has read so many of them.
-func startDebuginfod(ctx context.Context, dir, root string, files int) (*server, error) {
-	port, err := freeport.Reserve()
-	if err != nil {
-		return nil, err
+	err = errors.Join(
+		unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno"),
+		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
+		unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}))
+	if err == nil {
+		err = unix.Listen(fd, unix.SOMAXCONN)
 	}
-	p, err := start(dir, systemCommand("debuginfod"), "-F", "-d", filepath.Join(dir, "debuginfod.sqlite"),
-		"-p", fmt.Sprint(port), "-t", "0", "-g", "0", root)
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(fmt.Errorf("listen with Reno on port %d: %w", port, err), unix.Close(fd))
 	}
-	s := &server{"debuginfod", fmt.Sprintf("127.0.0.1:%d", port), p.stop}
-	return s, p.await(ctx, "http://"+s.addr+"/metrics", func(r *http.Response) bool {
-		for sc := bufio.NewScanner(r.Body); sc.Scan(); {
-			if n, ok := strings.CutPrefix(sc.Text(), "scanned_files_total"); ok && strings.HasSuffix(n, fmt.Sprintf(" %d", files)) {
-				return true
-			}
-		}
-		return false
-	})
+	return os.NewFile(uintptr(fd), "listener"), nil
 }
 
 // systemCommand finds a server that Debian keeps out of the path of users.

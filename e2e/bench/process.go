@@ -10,12 +10,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 
 	"symkeep/internal/sys/sleep"
 )
@@ -32,14 +34,14 @@ type process struct {
 }
 
 // start runs a command whose output goes to a file in dir.
-func start(dir, name string, args ...string) (*process, error) {
-	p := &process{name: filepath.Base(name), log: filepath.Join(dir, filepath.Base(name)+".log"), done: make(chan struct{})}
+func start(dir string, cmd *exec.Cmd) (*process, error) {
+	name := filepath.Base(cmd.Path)
+	p := &process{name: name, log: filepath.Join(dir, name+".log"), cmd: cmd, done: make(chan struct{})}
 	f, err := os.Create(p.log)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	p.cmd = exec.Command(name, args...) // ended by stop, in order
 	p.cmd.Stdout, p.cmd.Stderr = f, f
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	if err := p.cmd.Start(); err != nil {
@@ -138,8 +140,36 @@ func (p *process) busy() (float64, error) {
 	if err != nil {
 		return 0, err
 	}
+	// Ticks are too coarse for short steps, so this reads the clock that clock_getcpuclockid(3) returns.
+	var own unix.Timespec
+	if err := unix.ClockGettime(int32(^proc.PID<<3|2), &own); err != nil {
+		return 0, fmt.Errorf("processor time of %s: %w", p.name, err)
+	}
 	s, err := proc.Stat()
-	return s.CPUTime() + float64(s.CUTime+s.CSTime)/ticksPerSecond, err
+	return time.Duration(own.Nano()).Seconds() + float64(s.CUTime+s.CSTime)/ticksPerSecond, err
+}
+
+// awaitIdle waits until the process has no child and uses less than a tenth of a processor, but for at most a second.
+func (p *process) awaitIdle() error {
+	const window = 10 * time.Millisecond
+	for range time.Second / window {
+		busy, err := p.busyDuring(func() error {
+			time.Sleep(window)
+			return nil
+		})
+		if err != nil || busy < window.Seconds()/10 && len(p.children()) == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *process) children() procfs.Procs {
+	all, _ := procfs.AllProcs() // busy reports it if /proc is unreadable
+	return slices.DeleteFunc(all, func(proc procfs.Proc) bool {
+		stat, _ := proc.Stat() // zero if the process has ended
+		return stat.PPID != p.cmd.Process.Pid
+	})
 }
 
 // watchChildren samples the children of the process. stop returns the highest resident memory of one of them, in bytes.
@@ -149,12 +179,9 @@ func (p *process) watchChildren() (stop func() uint64) {
 	go func() {
 		var peak uint64
 		for sleep.For(ctx, 20*time.Millisecond) {
-			all, _ := procfs.AllProcs() // after an error, the next sample counts
-			for _, proc := range all {
-				if stat, _ := proc.Stat(); stat.PPID == p.cmd.Process.Pid {
-					status, _ := proc.NewStatus() // zero if the child has ended
-					peak = max(peak, status.VmHWM)
-				}
+			for _, child := range p.children() {
+				status, _ := child.NewStatus() // zero if the child has ended
+				peak = max(peak, status.VmHWM)
 			}
 		}
 		result <- peak
@@ -163,22 +190,6 @@ func (p *process) watchChildren() (stop func() uint64) {
 		cancel()
 		return <-result
 	}
-}
-
-// ticks are seconds that all processors together spent, since the machine began.
-type ticks struct {
-	all    float64
-	stolen float64 // by the host, while something wanted to run
-}
-
-func readTicks() (ticks, error) {
-	fs, err := procfs.NewDefaultFS()
-	if err != nil {
-		return ticks{}, err
-	}
-	stat, err := fs.Stat()
-	c := stat.CPUTotal // what it tells of guests is in user and nice already
-	return ticks{all: c.User + c.Nice + c.System + c.Idle + c.Iowait + c.IRQ + c.SoftIRQ + c.Steal, stolen: c.Steal}, err
 }
 
 // settle finishes the work that earlier steps have left. Linux would otherwise write their files to the disk 30 s later, and delay

@@ -3,13 +3,11 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 
@@ -22,30 +20,9 @@ const (
 )
 
 // collectPrograms fills dir with ELF files that have a build id, no two the same: this
-// machine's debug files, symkeep with its debug information, compressed and not, and
-// programs and libraries up to pushBytes.
-func collectPrograms(ctx context.Context, dir string) (files int, size int64, err error) {
+// machine's debug files, programs and libraries up to pushBytes.
+func collectPrograms(dir string) (files int, size int64, err error) {
 	c := collector{dir: dir, ids: map[string]bool{}}
-	own := filepath.Join(dir, "own")
-	if err := makeDirs(dir, own); err != nil {
-		return 0, 0, err
-	}
-	for name, flags := range map[string]string{"plain": "-compressdwarf=false ", "compressed": ""} {
-		for _, program := range []string{"cmd/symkeep", "e2e/bench", "e2e/torture"} {
-			out := filepath.Join(own, filepath.Base(program)+"-"+name)
-			build := exec.CommandContext(ctx, "go", "build", "-o", out, "-ldflags", flags+"-B gobuildid", "./"+program)
-			build.Env = append(os.Environ(), "CGO_ENABLED=0")
-			if b, err := build.CombinedOutput(); err != nil {
-				return 0, 0, fmt.Errorf("build %s: %w: %s", program, err, b)
-			}
-			fi, err := os.Stat(out)
-			if err != nil {
-				return 0, 0, err
-			}
-			c.files++
-			c.size += fi.Size()
-		}
-	}
 	for _, root := range []string{"/usr/lib/debug", "/usr/bin", "/usr/lib"} {
 		if err := filepath.WalkDir(root, c.visit); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return 0, 0, err

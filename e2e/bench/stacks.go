@@ -129,7 +129,7 @@ func (s *stackTrial) push(ctx context.Context, paths []string) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	_, _, err := s.node.pushWith(ctx, paths...)
+	_, err := s.node.pushWith(ctx, paths...)
 	return err
 }
 

@@ -21,6 +21,10 @@ func (s *stackTrial) coverage(total crashes.Score) line {
 	for _, p := range s.programs {
 		made += len(p.Crashes)
 	}
+	var enough []check
+	if len(s.programs) == len(crashes.Programs()) { // -work selects fewer
+		enough = atLeast("crashes", float64(made), 500)
+	}
 	return line{
 		work: fmt.Sprintf("stacks: crashes of %d programs, compared with their known calls and with gdb, Delve or lldb", len(s.programs)),
 		values: []value{
@@ -29,16 +33,16 @@ func (s *stackTrial) coverage(total crashes.Score) line {
 			{"left out", float64(total.LeftOutCalls), "known calls that the dump has lost, or that the judge gets wrong"},
 			{"left out", float64(total.LeftOutStacks), "stacks that have only such calls"},
 		},
-		checks: []check{{what: "crashes", got: float64(made), bound: 500}},
+		checks: enough,
 	}
 }
 
 func (s stackScores) exactLine() line {
-	return s.line(atLeast("% exact stacks", percent(s.total.Exact, s.total.Stacks), 98, 100))
+	return s.line(atLeast("% exact stacks", percent(s.total.Exact, s.total.Stacks), 98))
 }
 
 func (s stackScores) ownLine() line {
-	return s.line(atLeast("% exact in own code", percent(s.total.ExactOwn, s.total.Stacks), 85, 97))
+	return s.line(atLeast("% exact in own code", percent(s.total.ExactOwn, s.total.Stacks), 85))
 }
 
 func (s stackScores) line(exact []check) line {
@@ -56,11 +60,6 @@ func (s stackScores) line(exact []check) line {
 			{what: "cut stacks without a notice", got: float64(t.UnnoticedCuts), atMost: true},
 		}, exact...),
 	}
-}
-
-// atLeast returns the checks of a required figure and of a goal.
-func atLeast(what string, got, required, goal float64) []check {
-	return []check{{what: what, got: got, bound: required}, {what: what + ", goal", got: got, bound: goal}}
 }
 
 // percent rounds down to the digits of the table, so that 100 means all.

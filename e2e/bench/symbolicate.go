@@ -49,7 +49,7 @@ func symbolicate(ctx context.Context, cfg config, t *table) error {
 	peers := symbolPeers{"llvm-symbolizer-19", "llvm-gsymutil-19", filepath.Join(cache, "samply/bin/samply"), filepath.Join(cache, "samply/bin/python")}
 	for _, name := range []string{"python.debug", "python312.pdb", "jvm.debug"} {
 		in := &symbolInput{cfg: cfg, peers: peers, path: filepath.Join(inputs, name)}
-		if err := in.measure(ctx, t, name == "jvm.debug"); err != nil {
+		if err := in.measure(ctx, t); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -71,7 +71,7 @@ func (in *symbolInput) name() string { return filepath.Base(in.path) }
 
 func (in *symbolInput) isPDB() bool { return filepath.Ext(in.path) == ".pdb" }
 
-func (in *symbolInput) measure(ctx context.Context, t *table, largest bool) (err error) {
+func (in *symbolInput) measure(ctx context.Context, t *table) (err error) {
 	if err := in.makeRequests(); err != nil {
 		return err
 	}
@@ -82,11 +82,7 @@ func (in *symbolInput) measure(ctx context.Context, t *table, largest bool) (err
 	if err := in.node.push(ctx, in.path); err != nil {
 		return err
 	}
-	steps := []func(context.Context, *table) error{in.building, in.agreement, in.manyAnswers}
-	if largest {
-		steps = append(steps, in.firstAnswer, in.debuggersBeside)
-	}
-	for _, step := range steps {
+	for _, step := range []func(context.Context, *table) error{in.building, in.agreement, in.manyAnswers} {
 		if err := step(ctx, t); err != nil {
 			return err
 		}

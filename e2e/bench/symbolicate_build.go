@@ -60,21 +60,17 @@ func (in *symbolInput) building(ctx context.Context, t *table) error {
 	defer x.file.Close()
 	took := line{work: in.name() + ": processor time to build the index", values: []value{{"symkeep", median(seconds), "s"}}}
 	sizes := line{work: in.name() + ": size of the index, without unwind rules", values: []value{{"symkeep", float64(size-x.Info().RuleBytes) / 1e6, "MB"}}}
-	fastest, smallest := math.Inf(1), math.Inf(1)
+	smallest := math.Inf(1)
 	for _, p := range peers {
 		took.values, sizes.values = append(took.values, value{p.name, median(p.seconds), "s"}), append(sizes.values, value{p.name, p.size / 1e6, "MB"})
-		fastest, smallest = min(fastest, median(p.seconds)), min(smallest, p.size/1e6)
+		took.ratios = append(took.ratios, ratio{"the time of " + p.name, seconds, p.seconds})
+		smallest = min(smallest, p.size/1e6)
 	}
-	took.checks = append(atMost("x the faster peer", median(seconds)/fastest, 1, 0.5), atMost("MiB in the child process", median(memory), 650, 300)...)
-	sizes.checks = atMost("x the smaller peer", sizes.values[0].n/smallest, 0.5, 0.4)
+	took.checks = atMost("MiB in the child process", median(memory), 650)
+	sizes.checks = atMost("x the smaller peer", sizes.values[0].n/smallest, 0.5)
 	t.add(took)
 	t.add(sizes)
 	return nil
-}
-
-// atMost returns the checks of a required figure and of a goal.
-func atMost(what string, got, required, goal float64) []check {
-	return []check{{what: what, got: got, bound: required, atMost: true}, {what: what + ", goal", got: got, bound: goal, atMost: true}}
 }
 
 func (b *builder) build(ctx context.Context, out string) error {
@@ -132,6 +128,6 @@ func (in *symbolInput) agreement(ctx context.Context, t *table) error {
 	if err != nil {
 		return err
 	}
-	t.add(line{work: fmt.Sprintf("%s: agreement with %s: %v", in.name(), peer, a), checks: atMost("% differ", 100-a.Percent(), 0.5, 0.1)})
+	t.add(line{work: fmt.Sprintf("%s: agreement with %s: %v", in.name(), peer, a), checks: atMost("% differ", 100-a.Percent(), 0.5)})
 	return nil
 }

@@ -50,7 +50,7 @@ func startNode(ctx context.Context, cfg config, name, join string, flags ...stri
 
 // start runs the node and returns once it serves debuggers.
 func (n *node) start(ctx context.Context) (err error) {
-	if n.process, err = start(n.dir, n.cfg.bin, n.flags...); err != nil {
+	if n.process, err = start(n.dir, exec.Command(n.cfg.bin, n.flags...)); err != nil {
 		return err
 	}
 	return n.await(ctx, n.url()+"/readyz", isOK)
@@ -60,27 +60,27 @@ func (n *node) url() string { return "http://" + n.addr }
 
 // push sends a folder and fails unless it is found good.
 func (n *node) push(ctx context.Context, path string) error {
-	_, _, err := n.pushWith(ctx, path)
+	_, err := n.pushWith(ctx, path)
 	return err
 }
 
-// pushWith is push with more arguments; it returns the events and how the agent ended.
-func (n *node) pushWith(ctx context.Context, args ...string) ([]byte, *os.ProcessState, error) {
+// pushWith is push with more arguments; it returns the events.
+func (n *node) pushWith(ctx context.Context, args ...string) ([]byte, error) {
 	args = append([]string{"push", "--json", "--server", n.url(), "--product", "bench", "--version", "1"}, args...)
 	cmd := n.client(ctx, args...)
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	if err := cmd.Run(); err != nil {
-		return nil, nil, fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, errOut.String())
+		return nil, fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, errOut.String())
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	var result struct {
 		Verdict string `json:"verdict"`
 	}
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &result); err != nil || result.Verdict != "good" {
-		return nil, nil, fmt.Errorf("%s: verdict %q, wanted good: %v", strings.Join(args, " "), result.Verdict, err)
+		return nil, fmt.Errorf("%s: verdict %q, wanted good: %v", strings.Join(args, " "), result.Verdict, err)
 	}
-	return out.Bytes(), cmd.ProcessState, nil
+	return out.Bytes(), nil
 }
 
 // client returns a command of the program that does not use the login of the developer.

@@ -20,7 +20,6 @@ import (
 	"symkeep/internal/notify"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/defuse"
-	"symkeep/internal/sys/priority"
 	"symkeep/node"
 	"symkeep/ops"
 )
@@ -77,7 +76,6 @@ func newNodeCommand() *cobra.Command {
 			if cfg.TLSCert != "" {
 				defer onHangup(n.ReloadCertificate)()
 			}
-			priority.Prompt()
 			host.Opened(cfg.DataDir)
 			return n.Run(cmd.Context())
 		},

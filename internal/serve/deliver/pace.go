@@ -67,9 +67,7 @@ func (p *pacedWriter) ReadFrom(r io.Reader) (sent int64, err error) {
 	}
 	chunk := &io.LimitedReader{R: part.R}
 	for part.N > 0 {
-		if chunk.N = min(part.N, fileChunk); chunk.N > fileChunk/4 { // less is sent too quickly to delay others
-			giveWay()
-		}
+		chunk.N = min(part.N, fileChunk)
 		begun, err := p.begin(chunk.N)
 		if err != nil {
 			return sent, err

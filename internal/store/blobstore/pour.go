@@ -8,7 +8,6 @@ import (
 	"hash"
 	"io/fs"
 	"os"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -320,7 +319,6 @@ func (p *pour) take(b []byte) (n int, err error) {
 				copy(to, b)
 			}
 			p.advance(int64(n), 0, nil)
-			runtime.Gosched() // taps send these bytes faster now, while the processor has them in its cache
 			return n, nil
 		case p.direct:
 			if n, err = p.store(b); n > 0 {

@@ -9,18 +9,7 @@ import (
 )
 
 // Open is os.Open. On Windows, too, others can rename and remove the file while it is open.
-// It omits the system calls with which os.Open tries to add a file to the network poller.
-func Open(path string) (*os.File, error) {
-	for {
-		fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
-		if err == nil {
-			return os.NewFile(uintptr(fd), path), nil
-		}
-		if !errors.Is(err, syscall.EINTR) {
-			return nil, &os.PathError{Op: "open", Path: path, Err: err}
-		}
-	}
-}
+func Open(path string) (*os.File, error) { return os.Open(path) }
 
 // Rename is os.Rename. On Windows it retries while another program has the file open.
 func Rename(from, to string) error { return os.Rename(from, to) }

@@ -22,25 +22,6 @@ func TestLower(t *testing.T) {
 	}
 }
 
-// TestPrompt expects short slices for every thread, and the same priority as before.
-func TestPrompt(t *testing.T) {
-	t.Parallel()
-	if !inNewProcess(t) {
-		return
-	}
-	chosen := unix.SchedAttr{Policy: unix.SCHED_BATCH, Nice: 19}
-	threads := threadsAfter(t, func() {
-		eachThread(func(id int) { _ = unix.SchedSetAttr(id, &chosen, 0) })
-		Prompt()
-	})
-	for id, attr := range threads {
-		hasSlices := attr.Runtime != 0 // Linux before 6.12 reports none
-		if attr.Policy != chosen.Policy || attr.Nice != chosen.Nice || hasSlices && attr.Runtime != uint64(promptSlice) {
-			t.Errorf("thread %d has %+v, want %+v with a slice of %v", id, attr, chosen, promptSlice)
-		}
-	}
-}
-
 // inNewProcess runs the test again in a new process, and returns true there. A process cannot get its priority back.
 func inNewProcess(t *testing.T) bool {
 	t.Helper()

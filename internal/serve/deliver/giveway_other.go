@@ -1,6 +1,0 @@
-//go:build !linux
-
-package deliver
-
-// giveWay does nothing here.
-func giveWay() {}

@@ -25,6 +25,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/node/child/childtest"
 )
 
@@ -56,6 +57,8 @@ type testNode struct {
 	c         *api.Client
 	web       *http.Client // of debuggers
 	localAddr string       // on testNet, instead of the socket in the data directory
+	host      *memnet.Host
+	logDisk   logDisk
 	stop      func() error
 
 	ended <-chan error // what Run returned
@@ -74,7 +77,8 @@ func newTestNode(t *testing.T, name string) *testNode {
 	n.cfg.Disk.Ballast = -1
 	n.web = testNet.Client()
 	n.localAddr = deadAddr(t)
-	n.cfg.network = simulatedNetwork(n.localAddr)
+	n.host = testNet.NewHost()
+	n.cfg.network, n.cfg.wrapLog = simulatedNetwork(n.host, n.localAddr), n.logDisk.wrap
 	n.cfg.Logger = slog.New(slog.NewTextHandler(n.log, nil))
 	t.Cleanup(func() {
 		if n.stop != nil {

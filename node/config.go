@@ -114,6 +114,7 @@ type Config struct {
 
 	network *network     // nil: systemNetwork
 	fs      blobstore.FS // nil: blobstore.OS
+	wrapLog logWrapper   // nil except in tests
 }
 
 // A Choice is yes, no, or left to the node.

@@ -106,7 +106,7 @@ func (n *Node) connectLeader() {
 	n.members = members.New(n.id.Node, n.peerAdvertised, n.fsm, n.gossip, n.peers, n.started)
 	n.leader = leader.New(leader.Config{
 		Self: n.id.Node, Name: n.name, Started: n.started, FSM: n.fsm, Members: n.members, Peers: n.peers,
-		Excluded: n.leftOut, Stopping: n.end.failed, Refuses: n.refusesCommand, Incomplete: n.incomplete,
+		Excluded: n.leftOut, Stopping: n.end.failed, Refuses: n.refusesCommand, Incomplete: n.incomplete, Verify: n.verifyLeader,
 	})
 	n.leaderServer = leader.NewServer(n.leader)
 	n.memberChanges = membership.New(membership.Config{

@@ -359,7 +359,7 @@ func (n *Node) enter(cluster catalog.ClusterID) error {
 	fresh := n.fsm.AppliedIndex() == 0
 	stream := peernet.NewStream(n.listener.Raft, n.peerAdvertised, n.peerDialer())
 	n.stream.Store(stream)
-	c, err := openConsensus(n.raftDir(), n.id.Node, n.fsm, n.guard, stream, n, n.log)
+	c, err := n.openConsensus(stream)
 	if err != nil {
 		return err
 	}

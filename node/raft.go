@@ -15,7 +15,6 @@ import (
 	"symkeep/node/liblog"
 	"symkeep/node/peernet"
 	"symkeep/node/raftstore"
-	"symkeep/raftfsm"
 )
 
 // consensus is raft with its stores, opened once the node knows its cluster.
@@ -23,7 +22,11 @@ type consensus struct {
 	raft      *raft.Raft
 	store     *raftstore.Store
 	transport *raft.NetworkTransport
+	answering *heartbeat.Transport // wraps transport
 }
+
+// A logWrapper lets a test delay the writes of Raft.
+type logWrapper func(raft.LogStore) raft.LogStore
 
 func raftConfig(id catalog.NodeID, log *slog.Logger) *raft.Config {
 	c := raft.DefaultConfig()
@@ -42,10 +45,10 @@ func raftConfig(id catalog.NodeID, log *slog.Logger) *raft.Config {
 	return c
 }
 
-// openConsensus opens the store under dir, repairs it, decides whether the catalog must be restored from a snapshot, and
+// openConsensus opens the store of Raft, repairs it, decides whether the catalog must be restored from a snapshot, and
 // starts raft.
-func openConsensus(dir string, id catalog.NodeID, fsm *raftfsm.FSM, guard *raftstore.Guard, stream raft.StreamLayer,
-	addrs raft.ServerAddressProvider, log *slog.Logger) (*consensus, error) {
+func (n *Node) openConsensus(stream raft.StreamLayer) (*consensus, error) {
+	dir, fsm, guard, log := n.raftDir(), n.fsm, n.guard, n.log
 	store, err := raftstore.Open(dir, log)
 	if err != nil {
 		return nil, err
@@ -57,14 +60,18 @@ func openConsensus(dir string, id catalog.NodeID, fsm *raftfsm.FSM, guard *rafts
 	if dropped {
 		log.Warn("raft log ended in entries that were never committed: dropped, the newest snapshot stands for it", "path", dir)
 	}
-	cfg := raftConfig(id, log)
+	cfg := raftConfig(n.id.Node, log)
 	if cfg.NoSnapshotRestoreOnStart, err = store.CanReplay(fsm.Info()); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
 	transport := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		ServerAddressProvider: addrs, Logger: liblog.Raft(log), Stream: stream, MaxPool: 3, Timeout: 10 * time.Second,
+		ServerAddressProvider: n, Logger: liblog.Raft(log), Stream: stream, MaxPool: 3, Timeout: 10 * time.Second,
 	})
-	cache, err := raft.NewLogCache(512, guard.Log(store))
+	entries := guard.Log(store)
+	if n.cfg.wrapLog != nil {
+		entries = n.cfg.wrapLog(entries)
+	}
+	cache, err := raft.NewLogCache(512, entries)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
@@ -74,7 +81,12 @@ func openConsensus(dir string, id catalog.NodeID, fsm *raftfsm.FSM, guard *rafts
 		return nil, errors.Join(fmt.Errorf("raft: %w", err), transport.Close(), store.Close())
 	}
 	answering.Start(r)
-	return &consensus{raft: r, store: store, transport: transport}, nil
+	return &consensus{raft: r, store: store, transport: transport, answering: answering}, nil
+}
+
+// verifyLeader implements leader.Config.Verify.
+func (n *Node) verifyLeader(r *raft.Raft) error {
+	return n.consensus().answering.VerifyLeader(r, raft.ServerID(n.id.Node), leader.LeaseTimeout)
 }
 
 // close stops raft and its connections, then its stores.

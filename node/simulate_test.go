@@ -26,9 +26,9 @@ func prepareSimulation() {
 }
 
 // simulatedNetwork returns the sockets of a node on testNet. localAddr stands for the socket in its data directory.
-func simulatedNetwork(localAddr string) *network {
+func simulatedNetwork(host *memnet.Host, localAddr string) *network {
 	return &network{
-		listen: testNet.Listen, listenGossip: gossiptest.Listen(&testNet), dial: testNet.DialContext,
+		listen: host.Listen, listenGossip: gossiptest.Listen(host), dial: host.DialContext,
 		listenLocal: func(string) (net.Listener, error) { return testNet.Listen("tcp", localAddr) },
 	}
 }

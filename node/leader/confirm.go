@@ -57,7 +57,7 @@ func (l *Link) readIndex(ctx context.Context) (index uint64, err error) {
 	return index, err
 }
 
-// confirmedIndex is readIndex on the leader. It reads the commit index before it asks a majority whether this node still
+// confirmedIndex is readIndex on the leader. It reads the commit index before it asks the voters whether this node still
 // leads. It returns an error unless this node has applied an entry of its own term.
 func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 	r, err := l.Ready()
@@ -69,7 +69,7 @@ func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	verified := make(chan error, 1)
-	go func() { verified <- r.VerifyLeader().Error() }() // in the background, because VerifyLeader may have to wait for a slow disk
+	go func() { verified <- l.cfg.Verify(r) }() // in the background, because Raft may have to wait for a slow disk
 	select {
 	case err = <-verified:
 	case <-ctx.Done():

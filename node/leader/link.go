@@ -66,6 +66,10 @@ type Config struct {
 	Stopping   func() error                    // returns the error because of which this node is stopping, or nil
 	Refuses    func(cmd raftfsm.Command) error // returns why this node refuses a command now although it leads, or nil
 	Incomplete func() error                    // returns why the local catalog may lack rows although it is up to date, or nil
+
+	// Verify returns nil if a majority of the voters confirm this node as the leader after the call. The default is Raft's
+	// VerifyLeader, which also counts members without a vote.
+	Verify func(*raft.Raft) error
 }
 
 // A Link connects this node to the leader. It is safe for concurrent use.
@@ -84,7 +88,12 @@ type Link struct {
 var _ cluster.Client = (*Link)(nil)
 
 // New returns the Link of a node. Call Start when the node is in a cluster.
-func New(cfg Config) *Link { return &Link{Directory: cfg.Members, cfg: cfg} }
+func New(cfg Config) *Link {
+	if cfg.Verify == nil {
+		cfg.Verify = func(r *raft.Raft) error { return r.VerifyLeader().Error() }
+	}
+	return &Link{Directory: cfg.Members, cfg: cfg}
+}
 
 // Start sets the Raft instance of this node. It is called once.
 func (l *Link) Start(r *raft.Raft) { l.raft.Store(r) }

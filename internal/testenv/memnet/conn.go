@@ -2,6 +2,7 @@ package memnet
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net"
 	"net/netip"
@@ -17,6 +18,7 @@ const BufferSize = 256 << 10
 // A conn is one end of a connection.
 type conn struct {
 	addr  *net.TCPAddr
+	host  *Host
 	other *conn
 
 	changed       *sync.Cond   // shared by both ends; its lock guards the fields below
@@ -43,11 +45,16 @@ func (c *conn) Read(p []byte) (int, error) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
 	for {
-		switch {
+		switch cut := c.host.partitionFrom(c.other.host); {
 		case c.closed:
 			return 0, c.opError("read", net.ErrClosed)
 		case passed(c.readDeadline):
 			return 0, c.opError("read", os.ErrDeadlineExceeded)
+		case cut != nil:
+			stop := context.AfterFunc(cut.lasts, c.wake)
+			c.wait(c.readDeadline)
+			stop()
+			continue
 		case c.unread.Len() > 0 || len(p) == 0:
 			c.changed.Broadcast()
 			return c.unread.Read(p)
@@ -137,10 +144,12 @@ func (c *conn) update(op string, change func()) error {
 	return nil
 }
 
+func (c *conn) wake() { _ = c.update("", func() {}) }
+
 // wait returns when the connection changes or the deadline passes. The caller holds the lock.
 func (c *conn) wait(deadline time.Time) {
 	if !deadline.IsZero() {
-		timer := time.AfterFunc(time.Until(deadline), func() { _ = c.update("", func() {}) })
+		timer := time.AfterFunc(time.Until(deadline), c.wake)
 		defer timer.Stop()
 	}
 	c.changed.Wait()

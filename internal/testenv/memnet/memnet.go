@@ -2,7 +2,8 @@
 // while a goroutine waits for a real socket, but it advances while a goroutine waits for a connection of this package.
 //
 // Connections behave like TCP on the loopback interface of Linux: they have buffers and deadlines, and they can be reset.
-// Bytes and packets arrive without delay. Only tests import this package. All types are safe for concurrent use.
+// Bytes and packets arrive without delay, unless a partition separates their hosts. Only tests import this package.
+// All types are safe for concurrent use.
 package memnet
 
 import (
@@ -21,7 +22,7 @@ const backlog = 1024
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// A Network is one host with its own ports. Like on a real host, a port that is bound with a wildcard address answers at
+// A Network has its own ports. Like on a real machine, a port that is bound with a wildcard address answers at
 // every address. The zero value is ready for use. Several bubbles of synctest may share a Network, but each must
 // connect only to its own addresses.
 type Network struct {
@@ -30,6 +31,9 @@ type Network struct {
 	dialed    ports
 	listeners map[netip.AddrPort]*listener
 	sockets   map[netip.AddrPort]*PacketSocket
+
+	partitionsMu sync.RWMutex // locked after mu, and after the lock of a connection
+	partitions   []*partition
 }
 
 // ports hands out the ports from 10000 to 65535 in turn.
@@ -43,13 +47,19 @@ func (p *ports) next() uint16 {
 
 // Listen is like net.Listen for TCP. The host of addr is an IP address, "localhost" or empty.
 func (n *Network) Listen(network, addr string) (net.Listener, error) {
+	return n.NewHost().Listen(network, addr)
+}
+
+// Listen is Network.Listen for a listener of this host.
+func (h *Host) Listen(network, addr string) (net.Listener, error) {
+	n := h.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	at, err := bind(n, n.listeners, addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "listen", Net: network, Err: err}
 	}
-	l := &listener{network: n, at: at, queue: make(chan *conn, backlog), closed: make(chan struct{})}
+	l := &listener{Host: h, at: at, queue: make(chan *conn, backlog), closed: make(chan struct{})}
 	if n.listeners == nil {
 		n.listeners = map[netip.AddrPort]*listener{}
 	}
@@ -60,9 +70,15 @@ func (n *Network) Listen(network, addr string) (net.Listener, error) {
 // DialContext is like the method of net.Dialer for TCP. It never waits: if nobody listens at addr, or the backlog is full,
 // the connection is refused. The connection also has the methods SetLinger and CloseWrite of net.TCPConn.
 func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return n.NewHost().DialContext(ctx, network, addr)
+}
+
+// DialContext is like Network.DialContext, but waits while a partition separates this host from the listener.
+func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	n := h.network
 	to, err := parse(addr)
 	if err == nil {
-		err = ctx.Err()
+		err = h.awaitRoute(ctx, to)
 	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
@@ -74,8 +90,27 @@ func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Co
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: net.TCPAddrFromAddrPort(to), Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	}
 	client, server := connect(netip.AddrPortFrom(loopback, n.dialed.next()), to)
+	client.host, server.host = h, l.Host
 	l.queue <- server
 	return client, nil
+}
+
+// awaitRoute waits while a partition separates this host from the listener at an address.
+func (h *Host) awaitRoute(ctx context.Context, to netip.AddrPort) error {
+	h.network.mu.Lock()
+	l := find(h.network.listeners, to)
+	h.network.mu.Unlock()
+	for l != nil && ctx.Err() == nil {
+		p := h.partitionFrom(l.Host)
+		if p == nil {
+			break
+		}
+		select {
+		case <-p.lasts.Done():
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
 }
 
 // Client returns an HTTP client that connects through this network, and closes each connection after one request.
@@ -137,10 +172,10 @@ func parse(addr string) (netip.AddrPort, error) {
 }
 
 type listener struct {
-	network *Network
-	at      netip.AddrPort
-	queue   chan *conn
-	closed  chan struct{}
+	*Host
+	at     netip.AddrPort
+	queue  chan *conn
+	closed chan struct{}
 }
 
 // Addr implements net.Listener.

@@ -74,7 +74,7 @@ func Gossip(t *testing.T) *gossip.Gossip {
 	t.Helper()
 	g, err := gossip.New(gossip.Config{
 		Self:     gossip.Meta{NodeID: catalog.NodeID(ClusterID), ClusterID: ClusterID, Name: "self", PeerAddr: "127.0.0.1:1", HTTPAddr: "127.0.0.1:1"},
-		BindAddr: "127.0.0.1:0", Listen: gossiptest.Listen(new(memnet.Network)), Logger: slog.New(slog.DiscardHandler),
+		BindAddr: "127.0.0.1:0", Listen: gossiptest.Listen(new(memnet.Network).NewHost()), Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)

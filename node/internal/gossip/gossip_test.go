@@ -30,7 +30,7 @@ var testNet memnet.Network
 // start runs a node on testNet.
 func start(t *testing.T, cfg gossip.Config) *node {
 	t.Helper()
-	cfg.Listen = gossiptest.Listen(&testNet)
+	cfg.Listen = gossiptest.Listen(testNet.NewHost())
 	n := run(t, cfg)
 	n.patience = 30 * time.Second // of virtual time
 	return n

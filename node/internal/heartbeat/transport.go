@@ -3,6 +3,8 @@
 // Raft's fast path raises the term outside its main loop. A former leader may then append an entry with the term and index
 // of an entry of its successor, and the logs differ for good: https://github.com/hashicorp/raft/issues/695.
 // Without the fast path, a follower answers nothing while it writes, so slow disks of followers depose the leader.
+//
+// On the leader, the package counts the voters that have answered a heartbeat: see Transport.VerifyLeader.
 package heartbeat
 
 import (
@@ -17,6 +19,7 @@ import (
 type Transport struct {
 	peernet.Transport
 
+	confirmed  *confirmations
 	requests   chan raft.RPC // read by the main loop
 	closing    sync.Once
 	closed     chan struct{}
@@ -25,7 +28,10 @@ type Transport struct {
 
 // NewTransport returns a Transport for raft.NewRaft. It delivers no request before Start is called.
 func NewTransport(network *raft.NetworkTransport) *Transport {
-	return &Transport{Transport: peernet.Transport{NetworkTransport: network}, requests: make(chan raft.RPC), closed: make(chan struct{})}
+	return &Transport{
+		Transport: peernet.Transport{NetworkTransport: network},
+		confirmed: newConfirmations(), requests: make(chan raft.RPC), closed: make(chan struct{}),
+	}
 }
 
 // Start begins to deliver requests to r, which was created with t.

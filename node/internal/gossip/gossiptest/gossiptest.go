@@ -14,7 +14,7 @@ import (
 )
 
 // Listen returns a function for gossip.Config.Listen that opens its sockets on n.
-func Listen(n *memnet.Network) func(addr string) (gossip.Sockets, error) {
+func Listen(n *memnet.Host) func(addr string) (gossip.Sockets, error) {
 	return func(addr string) (gossip.Sockets, error) {
 		ln, err := n.Listen("tcp", addr)
 		if err != nil {
@@ -33,7 +33,7 @@ func Listen(n *memnet.Network) func(addr string) (gossip.Sockets, error) {
 }
 
 type sockets struct {
-	network *memnet.Network
+	network *memnet.Host
 	tcp     net.Listener
 	udp     *memnet.PacketSocket
 
@@ -82,8 +82,10 @@ func (s *sockets) WriteToAddress(b []byte, to memberlist.Address) (time.Time, er
 }
 
 // DialTimeout implements gossip.Sockets.
-func (s *sockets) DialTimeout(addr string, _ time.Duration) (net.Conn, error) {
-	return s.network.DialContext(context.Background(), "tcp", addr)
+func (s *sockets) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return s.network.DialContext(ctx, "tcp", addr)
 }
 
 // DialAddressTimeout implements gossip.Sockets.

@@ -106,6 +106,7 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 		apiv1.Missing(n.missingSymbols),
 		apiv1.Statistics(n.packageCounter),
 		apiv1.Status(n.reporter),
+		apiv1.GoProfiles(),
 		apiv1.Members(n.memberChanges),
 		apiv1.Backup(n),
 		apiv1.SavedBackups(n.reporter.BackupSaved),

@@ -93,6 +93,7 @@ GET  /api/v1/cluster/feature              reader    refusal
 POST /api/v1/cluster/feature              operator  body
 POST /api/v1/cluster/keys                 operator  request
 GET  /api/v1/backup                       operator  request
+GET  /api/v1/pprof/*                      operator  request
 GET  /api/v1/blobs/*                      operator  refusal
 POST /api/v1/blobs                        operator  refusal
 POST /peer/v1/join                        member    refusal

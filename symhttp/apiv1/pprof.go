@@ -1,0 +1,77 @@
+package apiv1
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"runtime/pprof"
+	"sync"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/sys/sleep"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+const (
+	profileKinds      = "cpu, heap, allocs or goroutine"
+	defaultCPUSeconds = 10
+	maxCPUSeconds     = 60
+)
+
+// GoProfiles returns the route from which an operator downloads a Go profile of this process. It does not use net/http/pprof,
+// whose import would add routes without a login to the default server of a program that embeds a node.
+func GoProfiles() symhttp.Group {
+	h := download(new(goProfiles).send, openapi.InPath[string]("kind", profileKinds),
+		openapi.InQuery[int]("seconds", fmt.Sprintf("duration of a cpu profile: %d by default, %d at most", defaultCPUSeconds, maxCPUSeconds)))
+	return group(symhttp.Route{
+		Method: "GET", Path: "/api/v1/pprof/*", Role: operator, Audit: symhttp.AuditRequest, Handler: h,
+		Summary: "download a profile of this node for go tool pprof",
+	})
+}
+
+type goProfiles struct {
+	snapshot sync.Mutex // one at a time, because each copies all stacks
+}
+
+func (p *goProfiles) send(rq *symhttp.Request) (err error) {
+	var profile bytes.Buffer
+	switch kind := rq.Args[0]; kind {
+	case "cpu":
+		err = writeCPUProfile(&profile, rq)
+	case "heap", "allocs", "goroutine":
+		if rq.Query("seconds") != "" {
+			return symhttp.Refuse(http.StatusBadRequest, "only the profile cpu has seconds: compare two %s profiles with `go tool pprof -base`", kind)
+		}
+		p.snapshot.Lock()
+		err = pprof.Lookup(kind).WriteTo(&profile, 0)
+		p.snapshot.Unlock()
+	default:
+		err = symhttp.Refuse(http.StatusBadRequest, "profile %q: wanted %s", symhttp.Clip(kind), profileKinds)
+	}
+	if err != nil {
+		return err
+	}
+	rq.Server.Stamp(rq.RequestCtx)
+	rq.SetContentType("application/octet-stream")
+	rq.Response.Header.Set("Cache-Control", "no-store")
+	rq.SetBody(profile.Bytes())
+	return nil
+}
+
+func writeCPUProfile(w io.Writer, rq *symhttp.Request) error {
+	seconds, err := rq.Number("seconds", defaultCPUSeconds, 1, maxCPUSeconds)
+	if err != nil {
+		return err
+	}
+	if err := pprof.StartCPUProfile(w); err != nil {
+		return fmt.Errorf("%v: retry in %d seconds: %w", err, maxCPUSeconds, catalog.ErrConflict)
+	}
+	defer pprof.StopCPUProfile()
+	if !sleep.For(rq.WaitContext(), time.Duration(seconds)*time.Second) {
+		return fmt.Errorf("this node is stopping, so the profile is incomplete: %w", catalog.ErrUnavailable)
+	}
+	return nil
+}

@@ -6,6 +6,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -15,22 +16,24 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/sys/sleep"
 	"symkeep/raftfsm"
 )
 
 // TestRollingUpgrade replaces the nodes of a cluster of an earlier build one by one,
 // one of them back and forth, under load. Nothing is lost or answered wrongly, the
 // feature level cannot be raised before the last node is new, and can then. So can the
-// cluster get a bucket and a key.
+// cluster get cold files and a key. If the earlier build supports a bucket, backups run all the time.
 func TestRollingUpgrade(t *testing.T) {
 	old := os.Getenv("SYMKEEP_OLD_BIN")
 	if old == "" {
 		t.Fatal("SYMKEEP_OLD_BIN is not set: run scripts/upgrade-check.sh")
 	}
+	store := buckettest.Double(t)
 	c := &cluster{t: t, dir: diskDir(t)}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		n := c.add(name)
-		n.bin = old
+		n.bin, n.env = old, []string{"SYMKEEP_BUCKET_CREDENTIALS_FILE=" + store.CredentialsFile}
 		if name != "n1" {
 			n.flags = []string{"--join", c.nodes[0].gossip}
 		}
@@ -73,7 +76,11 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	})
 
-	store := buckettest.Double(t)
+	endBackups := func() {}
+	if base >= raftfsm.FeatureBucket {
+		mustRun(t, 0, "", "bucket", "set", store.URL, "--server", lb.url())
+		endBackups = startBackups(t, urls(c.nodes...))
+	}
 	setBucket := []string{"bucket", "set", store.URL, "--keep-local", "2s", "--allow-unversioned", "--server"}
 	change := func(n *node, program, what string) {
 		t.Helper()
@@ -81,13 +88,15 @@ func TestRollingUpgrade(t *testing.T) {
 			t.Errorf("feature level %d before %s is %s, want %d", level, n.name, what, base)
 		}
 		n.stop()
-		if n.bin, n.env = program, nil; program == bin {
-			n.env = []string{"SYMKEEP_BUCKET_CREDENTIALS_FILE=" + store.CredentialsFile}
-		}
+		n.bin = program
 		n.start()
 		eventually(t, n.name+" is ready", n.ready)
 		lb.waitUp(3, "debuggers", "builds")
 		c.waitHealthy(3)
+		if base >= raftfsm.FeatureBucket {
+			mustBackUp(t, bin, n)
+			mustBackUp(t, old, n)
+		}
 		t.Logf("%s is %s", n.name, what)
 	}
 	leader := c.leader()
@@ -121,8 +130,9 @@ func TestRollingUpgrade(t *testing.T) {
 			return nil
 		})
 	}
+	endBackups()
 	mustRun(t, 0, "", append(setBucket, lb.url())...)
-	mustRun(t, 0, "", "bucket", "backup", "--server", lb.url())
+	mustBackUp(t, bin, leader)
 	end()
 	eventually(t, "all blobs are cold, also those from before the upgrade", func() error {
 		st, err := leader.status()
@@ -173,6 +183,44 @@ func TestRollingUpgrade(t *testing.T) {
 	n.start()
 	c.waitHealthy(3)
 	checkServed(t, keysOf(t, pushed...), n)
+}
+
+// startBackups makes one backup after the other until end is called. A stopping node may interrupt the command, with exit status 4.
+func startBackups(t *testing.T, servers string) (end func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		statuses := map[int]int{}
+		for sleep.For(ctx, 200*time.Millisecond) {
+			r := symkeep(t, "bucket", "backup", "--server", servers)
+			if statuses[r.code]++; r.code != 0 && r.code != 4 {
+				t.Errorf("backup during the upgrade: exit status %d: %s", r.code, r.stderr)
+			}
+		}
+		t.Logf("%d backups during the upgrade, and %d interrupted commands", statuses[0], statuses[4])
+		if statuses[0] == 0 {
+			t.Error("no backup succeeded during the upgrade")
+		}
+	})
+	end = func() { cancel(); running.Wait() }
+	t.Cleanup(end)
+	return end
+}
+
+// mustBackUp runs bucket backup of a program, and expects that the node then shows a newer backup.
+func mustBackUp(t *testing.T, program string, n *node) {
+	t.Helper()
+	index := func() uint64 {
+		st, err := n.status()
+		if err != nil || st.Bucket == nil {
+			t.Fatalf("the status of %s has no bucket: %v", n.name, err)
+		}
+		return st.Bucket.Backup.Index
+	}
+	before := index()
+	if r := command(t, program, "bucket", "backup", "--server", n.url()); r.code != 0 || index() <= before {
+		t.Fatalf("%s bucket backup at %s: exit status %d and index %d, want 0 and more than %d: %s", program, n.name, r.code, index(), before, r.stderr)
+	}
 }
 
 // feature is the highest feature level that a running node knows to be in use.

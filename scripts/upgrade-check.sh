@@ -1,14 +1,14 @@
 #!/bin/bash
 # upgrade-check.sh [COMMIT]   rehearse a rolling upgrade from COMMIT to this tree
 #
-# Builds the program of COMMIT (424772a2, the newest release) from the git history, runs a
-# cluster of it behind haproxy, replaces its nodes one by one by this tree's program, sets a bucket and
+# Builds the program of COMMIT (a2a8f5dd, the newest release) from the git history, runs a
+# cluster of it behind haproxy, replaces its nodes one by one by this tree's program, backs up to a bucket and
 # secures the cluster, all under load: e2e/upgrade_test.go. Run it before a release.
 # Needs: git history, go; installs haproxy if it is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -le 1 ] || { sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2; exit 2; }
-commit=${1:-424772a2}
+commit=${1:-a2a8f5dd}
 git cat-file -e "$commit^{commit}" 2>/dev/null ||
 	{ echo "upgrade-check.sh: this clone has no commit $commit: get the whole history with \`git fetch --unshallow\`" >&2; exit 1; }
 scripts/need.sh lb

@@ -12,6 +12,8 @@ BUILD   := go build -ldflags '$(LDFLAGS)'
 FUZZTIME ?= 30s
 SEED     ?= 1
 DURATION ?= 60m
+NODES    ?=
+STEP     ?=
 CORPUS   ?= corpus
 N        ?= 20000
 ROUNDS   ?= 5
@@ -22,14 +24,14 @@ FAMILY   ?=
 PREFIX   ?= /usr/local
 SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 darwin/arm64
 
-.PHONY: help build install dist cross needs test test-full lint fuzz corpus mutate sweep bench microbench peers torture demo clean
+.PHONY: help build install dist cross needs needs-full test test-full test-release lint fuzz corpus mutate sweep bench microbench peers torture demo clean
 
 NEEDS := race cab archives debuggers clients smb mail curl node net lb monitoring browser truth
 comma := ,
 BENCH_PARTS := $(subst $(comma), ,$(PARTS))
 
 help: ## list the targets
-	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
+	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
 build: ## build bin/symkeep, static
 	$(BUILD) -o $(BIN) ./cmd/symkeep
@@ -54,17 +56,20 @@ needs: ## install the programs that tests run (Debian 12, with apt)
 	@scripts/need.sh $(NEEDS)
 
 # The race detector would slow down inflating so much that it takes half of the time of some tests.
-test test-full: GOFLAGS += -gcflags=github.com/klauspost/compress/flate=-race=false
+test test-full test-release: GOFLAGS += -gcflags=github.com/klauspost/compress/flate=-race=false
 
 test: build ## the check for every change: all tests without the tag slow; needs no root
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
-test-full: needs ## every test with the race detector, then three minutes of torture; needs root and an idle machine
+needs-full: needs
 	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu samply stacktexts buckets
+
+test-full: needs-full build ## every test, as root on an idle machine; STEP=packages, e2e, timed or torture runs one step
+	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh full $(STEP)
+
+test-release: needs-full ## like test-full, but all with the race detector; STEP=race or torture runs one step
 	CGO_ENABLED=1 $(BUILD) -race -o tmp/symkeep-race ./cmd/symkeep
-	go build -o tmp/torture ./e2e/torture
-	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh full
-	@scripts/test.sh torture tmp/torture -race -nodes 3 -seed $(SEED) -duration 3m
+	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh release $(STEP)
 
 lint: ## gofmt, go vet, and golangci-lint on code that is newer than the first release
 	@scripts/lint.sh
@@ -124,10 +129,10 @@ peers: build ## measure symkeep beside other tools on the same files, checks and
 	SYMKEEP_CORPUS=$(CORPUS) SYMKEEP_ROUNDS=$(ROUNDS) SYMKEEP_BIN=$(CURDIR)/$(BIN) \
 	  go test -tags corpus -count 1 -timeout 1h -v -run TestPeers ./e2e
 
-torture: build ## faults of every kind under load, as root: make torture SEED=1 DURATION=60m
+torture: build ## faults of every kind under load, as root: make torture SEED=1 DURATION=60m NODES=4
 	@scripts/need.sh mail net
 	go build -o tmp/torture ./e2e/torture
-	$(CURDIR)/tmp/torture -seed $(SEED) -duration $(DURATION)
+	$(CURDIR)/tmp/torture -seed $(SEED) -duration $(DURATION) $(if $(NODES),-nodes $(NODES))
 
 demo: build ## three nodes, a good and a failed push, and the debuggers that are installed; needs no root
 	@scripts/demo.sh

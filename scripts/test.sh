@@ -1,37 +1,60 @@
 #!/bin/bash
 # test.sh runs the tests for the Makefile, which builds SYMKEEP_BIN first.
 #
-#   test.sh quick               the tests without the tag slow, in groups that run side by side
-#   test.sh full                every test with the race detector, one package at a time
-#   test.sh torture COMMAND...  a torture run, repeated once if it only exceeded time limits
+#   test.sh quick              the tests without the tag slow, in groups that run side by side
+#   test.sh full [STEP...]     every test, in the steps packages, e2e, timed and torture
+#   test.sh release [STEP...]  every test with the race detector, one package at a time, in the steps race and torture
 #
 # The events of `go test -json` are stored in tmp/test, one file for each group.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 events=$PWD/tmp/test
+unset SYMKEEP_TEST_BUSY
 
 # By default the race detector sleeps a second at exit, and remaps its shadow memory for each buffer above 64 KiB.
 export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressions=\"$PWD/node/testdata/races.txt\""
 
-# The quick run uses the race detector only for these packages, whose goroutines share memory.
+# The quick and the full run use the race detector for these packages, whose goroutines share memory.
 concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|diskcache)|testenv/memnet))(/|$)'
 
 # Of those, the detector skips these, whose tests spend their time in the catalog.
 sequential='^symkeep/node/(retention|statistics)$'
 
-# The package node simulates whole clusters, which takes four times as long with the detector. So only this test of it uses it.
+# The package node simulates whole clusters, which takes four times as long with the detector. So the quick run uses it only for
+# this test, and for the test that second_cluster chooses.
 clusters='^TestThreeNodes$'
 
 # These packages start first, so that no processor waits for one of them at the end.
 longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
 
-# list sets the packages of the groups concurrent and others, the longest first. If Go cannot list them, the script ends.
+# second_cluster prints the name of another test that starts a cluster. The hash of the commit chooses it, so all tests get their turn,
+# and a second run repeats the first.
+second_cluster() {
+	local hash tests
+	hash=$(git rev-parse HEAD 2>/dev/null) || hash=0
+	# shellcheck disable=SC2207 # names of tests
+	tests=($(cd node && go list -f '{{join .TestGoFiles "\n"}}' |
+		xargs awk -F '[ (]' '/^func / { name = $2 } /start([A-Za-z]*Cluster|Secure)\(/ && name ~ /^Test/ { print name }' | grep -Ev "$clusters" | LC_ALL=C sort -u))
+	echo "${tests[0x${hash:0:7} % ${#tests[@]}]}"
+}
+
+# list [TAG] sets all to the packages that have tests, the longest first, and raced to the concurrent ones. If Go cannot list them,
+# the script ends.
 list() {
-	local all
 	# shellcheck disable=SC2046,SC2086 # lists of words
-	all=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(printf './%s ' $longest) ./...)
+	all=$(go list -tags "${1:-}" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(printf './%s ' $longest) ./...)
 	raced=$(grep -E "$concurrent" <<<"$all" | grep -Ev "$sequential")
-	others=$(grep -Fxv -e "$raced" -e symkeep/e2e <<<"$all")
+}
+
+# divide sets the packages of the full run. others is the remainder, so each package is in a step.
+divide() {
+	list slow
+	raced=symkeep/node$'\n'$raced
+	e2e=$(grep -E '^symkeep/e2e(/|$)' <<<"$all")
+	timed=$(grep -Fxv "$e2e" <<<"$all" | while read -r package; do
+		if grep -qE 'fulltest\.(TooSlow|Timed)' ".${package#symkeep}"/*_test.go; then echo "$package"; fi
+	done)
+	others=$(grep -Fxv -e "$raced" -e "$e2e" -e "$timed" <<<"$all")
 }
 
 # run GROUP ARG... runs go test with the arguments, and prints a line for each package. make lint runs go vet.
@@ -47,12 +70,63 @@ group() {
 	case $1 in
 	e2e) [ "$(go env GOOS)" != linux ] || run e2e -timeout 30m -parallel 4 ./e2e ;;
 	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $raced ;;
-	clusters) CGO_ENABLED=$race run clusters -timeout 30m -parallel 4 -race="$race" -run "$clusters" ./node ;;
+	clusters) CGO_ENABLED=$race run clusters -timeout 30m -parallel 4 -race="$race" -run "$clusters|^$second\$" ./node ;;
 	others)
 		renice -n 5 -p $$ >/dev/null || true # so that this group ends last
 		run others -timeout 30m -parallel 4 -skip "$clusters" $others
 		;;
 	esac
+}
+
+# step NAME runs one step of the full run or the release run. The time limits only detect a hang.
+# shellcheck disable=SC2086 # lists of packages
+step() {
+	local status=0 slow=(-tags slow -timeout 2h -parallel 4)
+	case $1 in
+	packages) # A pipeline runs both groups at once, and unlike a background job it ends at Ctrl-C.
+		{
+			SYMKEEP_TEST_BUSY=1 CGO_ENABLED=1 run concurrent "${slow[@]}" -race $raced >&3 |
+				SYMKEEP_TEST_BUSY=1 run others "${slow[@]}" $others
+		} 3>&1 || status=1
+		(cd e2e/kubernetes && run kubernetes ./...) || status=1
+		;;
+	e2e) run e2e "${slow[@]}" -p 1 $e2e || status=1 ;;
+	timed) run timed "${slow[@]}" -p 1 $timed || status=1 ;;
+	race)
+		CGO_ENABLED=1 run all "${slow[@]}" -race -p 1 ./... || status=1
+		(cd e2e/kubernetes && CGO_ENABLED=1 run kubernetes -race ./...) || status=1
+		;;
+	torture)
+		local torture=(tmp/torture -race -nodes "${NODES:-3}" -seed "${SEED:-1}" -duration 3m)
+		go build -o tmp/torture ./e2e/torture && "${torture[@]}" || status=$?
+		if [ $status = 3 ]; then
+			echo "test.sh: torture exceeded a time limit, which a busy machine can cause. It runs once more." >&2
+			"${torture[@]}" && status=0
+		fi
+		;;
+	esac
+	return $status
+}
+
+# steps RUN KNOWN CHOSEN runs the chosen steps, or all known ones, also after one has failed. It prints their times, and sets status.
+steps() {
+	local name begun result line times=
+	for name in $3; do
+		[[ " $2 " = *" $name "* ]] || { echo "test.sh: make test-$1 has no step $name, wanted one of: $2" >&2; exit 2; }
+	done
+	prepare
+	divide
+	trap 'exit 130' INT
+	for name in ${3:-$2}; do
+		echo "=== Step $name"
+		begun=$SECONDS result=ok
+		step "$name" || status=1 result="FAILED: repeat it with \`make test-$1 STEP=$name\`"
+		printf -v line '%-8s %3d min %2d s  %s' "$name" $(((SECONDS - begun) / 60)) $(((SECONDS - begun) % 60)) "$result"
+		echo "$line"
+		times+=$line$'\n'
+	done
+	[ "$3" = torture ] || summary || status=1
+	printf '\n=== Steps\n%s%-8s %3d min %2d s\n' "$times" total $((SECONDS / 60)) $((SECONDS % 60))
 }
 
 prepare() {
@@ -74,31 +148,22 @@ case ${1:-} in
 quick)
 	prepare
 	list
+	others=$(grep -Fxv -e "$raced" -e symkeep/e2e <<<"$all")
+	second=$(second_cluster)
 	race=1
 	CGO_ENABLED=1 go build -race runtime/cgo 2>/dev/null || race=0
-	export events gotestsum race clusters raced others
+	export events gotestsum race clusters second raced others
 	export -f run group
 	# Two groups run at a time. The last one has many short packages, which keep all processors busy to the end.
 	# shellcheck disable=SC2016 # expanded by the inner shell
 	printf '%s\n' e2e clusters concurrent others | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1
 	summary || status=1
+	[ $race = 0 ] || echo "The second cluster test with the race detector was $second."
 	[ $race = 1 ] || echo "The tests ran without the race detector, because it needs a C compiler."
 	echo "The slow tests did not run. \`make test-full\` runs them."
 	;;
-full)
-	prepare
-	export CGO_ENABLED=1
-	run all -timeout 2h -race -tags slow -p 1 -parallel 4 ./... || status=1
-	(cd e2e/kubernetes && run kubernetes -race ./...) || status=1
-	summary || status=1
-	;;
-torture)
-	"${@:2}" || status=$?
-	if [ $status = 3 ]; then
-		echo "test.sh: torture exceeded a time limit, which a busy machine can cause. It runs once more." >&2
-		exec "${@:2}"
-	fi
-	;;
+full) steps full 'packages e2e timed torture' "${*:2}" ;;
+release) steps release 'race torture' "${*:2}" ;;
 *)
 	sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2
 	status=2

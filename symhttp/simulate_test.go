@@ -42,7 +42,7 @@ func simulate(t *testing.T, test func(*testing.T)) {
 // simulateAndRepeat is simulate for a test of how connections end. With the tag slow, it first runs the test alone on real sockets,
 // so that testNet cannot hide a difference to the kernel.
 func simulateAndRepeat(t *testing.T, test func(*testing.T)) {
-	if fulltest.Enabled {
+	if fulltest.Timed() {
 		t.Run("real time", test)
 	}
 	simulate(t, test)

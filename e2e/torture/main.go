@@ -62,7 +62,7 @@ func main() {
 	var cfg config
 	flag.Uint64Var(&cfg.seed, "seed", 1, "of every choice")
 	flag.DurationVar(&cfg.duration, "duration", 5*time.Minute, "of the run, the audit included")
-	flag.IntVar(&cfg.nodes, "nodes", 0, "3 or 5; 0 leaves it to the seed")
+	flag.IntVar(&cfg.nodes, "nodes", 0, "3, 4 or 5; one of 4 has no vote; with 0, the seed chooses 3 or 5")
 	flag.StringVar(&cfg.bin, "bin", "", "symkeep, built with -tags faults; built when empty")
 	flag.BoolVar(&cfg.race, "race", false, "build the nodes with the race detector; with -bin, require it")
 	flag.BoolVar(&cfg.bucket, "bucket", true, "give the cluster a faulty bucket, and cold files")

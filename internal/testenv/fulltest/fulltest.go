@@ -1,12 +1,20 @@
-// Package fulltest tells a test whether it runs in "make test-full", which sets the build tag slow and runs one package at a
-// time. Only tests import it.
+// Package fulltest tells a test whether it runs in "make test-full" or "make test-release", which set the build tag slow. Only
+// tests import it.
 package fulltest
 
-import "time"
+import (
+	"os"
+	"time"
+)
 
-// TooSlow reports whether a step took longer than limit in real time. Without the tag slow it always reports false, because
-// "make test" must pass on a busy machine. A test in virtual time compares the durations itself.
-func TooSlow(took, limit time.Duration) bool { return Enabled && took > limit }
+// Timed reports whether a test may rely on real time. That needs the tag slow, because "make test" must pass on a busy machine.
+// scripts/test.sh sets SYMKEEP_TEST_BUSY while packages run side by side, and later runs each package that calls Timed or TooSlow
+// alone.
+func Timed() bool { return Enabled && os.Getenv("SYMKEEP_TEST_BUSY") == "" }
+
+// TooSlow reports whether a step took longer than limit in real time, in a run that is Timed. A test in virtual time compares the
+// durations itself.
+func TooSlow(took, limit time.Duration) bool { return Timed() && took > limit }
 
 // Rounds returns how many cases or requests a test tries: full with the tag slow, and quick without it.
 func Rounds(quick, full int) int {

@@ -1,7 +1,6 @@
 package lint_test
 
 import (
-	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -10,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -200,23 +200,17 @@ func TestOnlyMainExits(t *testing.T) {
 	}
 }
 
-// maxLines is how many lines a Go package outside of internal may have, without tests.
-const maxLines = 5000
-
-// TestPackageSize expects that a package that grows too large is split by its jobs.
-func TestPackageSize(t *testing.T) {
-	lines := map[string]int{}
+// TestTimeLimitsAreInTests expects no time limit in a helper package, because scripts/test.sh finds the packages for its step
+// timed by their own files.
+func TestTimeLimitsAreInTests(t *testing.T) {
 	for _, f := range sources(t) {
-		if !f.isTest() && !strings.HasPrefix(f.path, "internal/") {
-			lines[f.dir()] += bytes.Count(f.src, []byte("\n"))
-		}
-	}
-	for dir, n := range lines {
-		if n > maxLines {
-			t.Errorf("package %s has %d lines, want at most %d: move a part with a job of its own into another package", dir, n, maxLines)
+		if !f.isTest() && timeLimit.Match(f.src) {
+			t.Errorf("%s has a time limit that make test-full would not check: move it into a test file", f.path)
 		}
 	}
 }
+
+var timeLimit = regexp.MustCompile(`fulltest\.(TooSlow|Timed)`)
 
 // TestCommandsPrintToEnv expects that no command bypasses the render.Guard of its streams.
 func TestCommandsPrintToEnv(t *testing.T) {

@@ -43,10 +43,10 @@ func (a *azure) put(ctx context.Context, key string, p part) (bool, error) {
 	return header.Get("X-Ms-Version-Id") != "", err
 }
 
-func (a *azure) get(ctx context.Context, key string, offset int64) (io.ReadCloser, http.Header, error) {
+func (a *azure) get(ctx context.Context, key, byteRange string) (io.ReadCloser, http.Header, error) {
 	r := azureRequest{method: http.MethodGet, key: key}
-	if offset != 0 {
-		r.header = http.Header{"X-Ms-Range": {fmt.Sprintf("bytes=%d-", offset)}}
+	if byteRange != "" {
+		r.header = http.Header{"X-Ms-Range": {byteRange}}
 	}
 	resp, err := a.send(ctx, r)
 	if err != nil {
@@ -62,16 +62,20 @@ type azurePage struct {
 		Size     int64  `xml:"Properties>Content-Length"`
 		Modified string `xml:"Properties>Last-Modified"`
 		Type     string `xml:"Properties>ResourceType"`
+		Tier     string `xml:"Properties>AccessTier"`
 	} `xml:"Blobs>Blob"`
 	NextMarker string
 }
 
-func (a *azure) list(ctx context.Context, prefix string, yield func(Object) bool) error {
+func (a *azure) list(ctx context.Context, prefix string, cursor *string, yield func(Object) bool) error {
 	query := url.Values{"restype": {"container"}, "comp": {"list"}, "maxresults": {"1000"}}
 	if prefix != "" {
 		query.Set("prefix", prefix)
 	}
 	for {
+		if *cursor != "" {
+			query.Set("marker", *cursor)
+		}
 		var body []byte
 		err := retry(ctx, func() (err error) {
 			_, body, err = a.call(ctx, azureRequest{method: http.MethodGet, query: query})
@@ -86,17 +90,20 @@ func (a *azure) list(ctx context.Context, prefix string, yield func(Object) bool
 		}
 		for _, blob := range page.Blobs {
 			modified, err := http.ParseTime(blob.Modified)
-			if err != nil || blob.Type != "directory" && !yield(Object{blob.Name, blob.Size, modified}) {
-				return err
+			if err != nil {
+				return unsuitable("lists an object without a valid time")
+			}
+			if blob.Type != "directory" && !yield(Object{Key: blob.Name, Size: blob.Size, Modified: modified, Archived: blob.Tier == "Archive"}) {
+				return nil
 			}
 		}
 		switch page.NextMarker {
 		case "":
 			return nil
-		case query.Get("marker"):
+		case *cursor:
 			return unsuitable("repeats a page of the listing")
 		}
-		query.Set("marker", page.NextMarker)
+		*cursor = page.NextMarker
 	}
 }
 

@@ -8,18 +8,9 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"time"
-
-	"symkeep/internal/sys/sleep"
-	"symkeep/internal/sys/watchdog"
-)
-
-const (
-	attempts   = 4
-	firstPause = 25 * time.Millisecond
 )
 
 // Access says how this machine reaches a bucket. It needs either CredentialsFile or Role.
@@ -29,13 +20,24 @@ type Access struct {
 	CAFile          string            // certificates to trust in addition to those of the system
 	Stall           time.Duration     // how long a request may make no progress; 0 means 30 s
 	Transport       http.RoundTripper // replaces the network in tests
+
+	// Patience is how long each read or listing retries while the bucket is unavailable. With 0, or with an unknown host name,
+	// it fails after a few quick attempts, as writes always do.
+	Patience time.Duration
+	// Waiting, if set, gets the error before each pause of Patience. Concurrent reads call it concurrently.
+	Waiting func(error)
 }
 
-// An Object is an entry of a listing.
+// An Object is an entry of a listing, or the result of Stat.
 type Object struct {
 	Key      string
 	Size     int64
 	Modified time.Time
+	// Archived is set by List for a storage class that cannot be read. S3 still lists that class while it has a restored copy,
+	// and does not list the archive tiers of Intelligent-Tiering. Stat is right in both cases.
+	Archived bool
+	// Expires is set by Stat if S3 announces that it will delete the object. It has no date: `the lifecycle rule "tidy"`.
+	Expires string
 }
 
 // A service is the protocol of one kind of bucket. Its keys include the prefix. Only list retries.
@@ -43,8 +45,10 @@ type service interface {
 	// put reports whether the object got a version id.
 	put(ctx context.Context, key string, p part) (versioned bool, err error)
 	beginUpload(ctx context.Context, key string) (upload, error)
-	get(ctx context.Context, key string, offset int64) (io.ReadCloser, http.Header, error)
-	list(ctx context.Context, prefix string, yield func(Object) bool) error
+	// get takes a value of the header Range, or "" for the whole object.
+	get(ctx context.Context, key, byteRange string) (io.ReadCloser, http.Header, error)
+	// list begins at *cursor and advances it, so that another call continues after a failure.
+	list(ctx context.Context, prefix string, cursor *string, yield func(Object) bool) error
 	// remove reports whether the versions of the object remain, if it has any.
 	remove(ctx context.Context, key string) (versionsRemain bool, err error)
 }
@@ -52,6 +56,7 @@ type service interface {
 // A Bucket is safe for concurrent use. Its keys are relative to the prefix of its URL.
 type Bucket struct {
 	url         URL
+	access      Access
 	credentials *credentialsFile
 	transport   *transport
 	service     service
@@ -71,7 +76,7 @@ func Open(u URL, a Access) (*Bucket, error) {
 	if err != nil {
 		return nil, &failure{ErrRefused, "CA file of the bucket: " + err.Error()}
 	}
-	b := &Bucket{url: u, transport: t, credentials: &credentialsFile{path: a.CredentialsFile, azure: u.isAzure()}}
+	b := &Bucket{url: u, access: a, transport: t, credentials: &credentialsFile{path: a.CredentialsFile, azure: u.isAzure()}}
 	if !a.Role {
 		if _, err := b.credentials.load(); err != nil {
 			return nil, err
@@ -88,6 +93,13 @@ func Open(u URL, a Access) (*Bucket, error) {
 // URL returns the argument of Open.
 func (b *Bucket) URL() URL { return b.url }
 
+// CredentialsExpire returns the end of the SAS token that is now in the credentials file. It returns the zero time for other
+// credentials, and for a token whose end is in a stored access policy.
+func (b *Bucket) CredentialsExpire() time.Time {
+	s, _ := b.credentials.load() // each request reports this error
+	return s.expiry()
+}
+
 // Close closes the idle connections. Running requests continue.
 func (b *Bucket) Close() {
 	if t, ok := b.transport.next.(*http.Transport); ok {
@@ -97,20 +109,30 @@ func (b *Bucket) Close() {
 
 // List calls visit for each object whose key begins with prefix, in no particular order. It returns the first error of visit.
 // The listing is complete only if List returns nil. If it may have more than 1,000 objects, prefix must be empty or end with
-// a slash, because SeaweedFS 4.18 skips objects otherwise.
+// a slash, because SeaweedFS 4.18 skips objects otherwise. After an outage, the listing continues where it stopped.
 func (b *Bucket) List(ctx context.Context, prefix string, visit func(Object) error) error {
 	var stopped error
-	err := b.service.list(ctx, b.url.prefix+prefix, func(o Object) bool {
+	down := outage{bucket: b, verb: "list", key: prefix}
+	yield := func(o Object) bool {
 		if strings.HasPrefix(o.Key, b.url.prefix+prefix) && !strings.HasSuffix(o.Key, "/") { // some servers list folders
 			o.Key = o.Key[len(b.url.prefix):]
 			stopped = visit(o)
 		}
 		return stopped == nil
-	})
-	if stopped != nil {
-		return stopped
 	}
-	return b.explain(ctx, "list", prefix, err)
+	for cursor := ""; ; {
+		before := cursor
+		err := b.service.list(ctx, b.url.prefix+prefix, &cursor, yield)
+		if stopped != nil {
+			return stopped
+		}
+		if cursor != before {
+			down.began = time.Time{}
+		}
+		if !down.wait(ctx, err) {
+			return b.explain(ctx, down.verb, prefix, err)
+		}
+	}
 }
 
 // Delete deletes an object, if it exists. A bucket with versioning only hides it.
@@ -128,20 +150,4 @@ func (b *Bucket) remove(ctx context.Context, key string) (versionsRemain bool, e
 		return versionsRemain, nil
 	}
 	return versionsRemain, b.explain(ctx, "delete", key, err)
-}
-
-// retry repeats a request while the bucket is unavailable. It gives up soon, because callers have their own queues and deadlines.
-func retry(ctx context.Context, request func() error) error {
-	for attempt := 1; ; attempt++ {
-		err := request()
-		if errors.Is(err, watchdog.ErrStalled) {
-			attempt++ // a stall takes long, so it counts twice
-		}
-		if err == nil || attempt >= attempts || !errors.Is(classify(err), ErrUnavailable) {
-			return err
-		}
-		if pause := firstPause << (attempt - 1); !sleep.For(ctx, pause+rand.N(pause)) {
-			return err
-		}
-	}
 }

@@ -1,20 +1,28 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 )
 
 const probeText = "symkeep wrote this object to test the bucket. You can delete it.\n"
 
+// Traits are the settings of a bucket that decide how safe its objects are.
+type Traits struct {
+	Versioned bool   // the bucket keeps deleted objects
+	Expires   string // as in Object, for a small object below "check/"; a rule for another prefix or size shows only in Stat
+}
+
 // Check tests that this machine can write, read, list and delete, and that the server refuses a wrong MD5. It uses objects below
-// "check/". It also returns the result of Versioned.
-func (b *Bucket) Check(ctx context.Context) (versioned bool, err error) {
+// "check/". It also returns the result of Probe.
+func (b *Bucket) Check(ctx context.Context) (Traits, error) {
 	key := probeKey()
-	versioned, err = b.withProbe(ctx, key, func(p part) error {
+	traits, err := b.withProbe(ctx, key, func(p part) error {
 		if err := b.checkRead(ctx, key); err != nil {
 			return err
 		}
@@ -24,42 +32,70 @@ func (b *Bucket) Check(ctx context.Context) (versioned bool, err error) {
 		return b.checkWrongMD5(ctx, p)
 	})
 	if err != nil {
-		return false, err
+		return Traits{}, err
 	}
 	body, _, err := b.Get(ctx, key, 0)
 	if errors.Is(err, ErrMissing) {
-		return versioned, nil
+		return traits, nil
 	}
 	if err == nil {
 		body.Close()
 		err = unsuitable("still returns an object after deleting it")
 	}
-	return false, err
+	return Traits{}, err
 }
 
-// Versioned reports whether the bucket keeps deleted objects. It writes and deletes an object below "check/" to find out, because
-// reading the setting needs more rights, and a setting may exclude a prefix.
-func (b *Bucket) Versioned(ctx context.Context) (bool, error) {
+// Probe writes, reads and deletes an object below "check/" to find the traits, because reading the settings needs more rights,
+// and a setting may exclude a prefix.
+func (b *Bucket) Probe(ctx context.Context) (Traits, error) {
 	return b.withProbe(ctx, probeKey(), func(part) error { return nil })
+}
+
+// CheckLargePut writes and deletes an object of 16 MiB below "check/". Put sends no larger request for objects of up to 156 GiB.
+func (b *Bucket) CheckLargePut(ctx context.Context) error {
+	key := probeKey()
+	err := b.Put(ctx, key, zeros{}, minPartSize)
+	if err == nil {
+		return b.Delete(ctx, key)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+	defer cancel()
+	// The object exists if only the answer was lost. If this small request works, the size is the likely cause.
+	if b.Delete(ctx, key) == nil && errors.Is(err, ErrUnavailable) {
+		return fmt.Errorf("%w: small requests work, so %s", err, sizeAdvice)
+	}
+	return err
+}
+
+type zeros struct{}
+
+// ReadAt implements io.ReaderAt.
+func (zeros) ReadAt(p []byte, _ int64) (int, error) {
+	clear(p)
+	return len(p), nil
 }
 
 func probeKey() string { return "check/" + rand.Text() }
 
 // withProbe writes an object, calls test, and deletes the object.
-func (b *Bucket) withProbe(ctx context.Context, key string, test func(part) error) (versioned bool, err error) {
+func (b *Bucket) withProbe(ctx context.Context, key string, test func(part) error) (Traits, error) {
 	p, err := newPart(strings.NewReader(probeText), 0, int64(len(probeText)))
 	if err != nil {
-		return false, err
+		return Traits{}, err
 	}
-	if versioned, err = b.putWhole(ctx, key, p); err != nil {
-		return false, err
+	versioned, err := b.putWhole(ctx, key, p)
+	if err != nil {
+		return Traits{}, err
 	}
-	failed := test(p)
+	o, failed := b.Stat(ctx, key)
+	if failed == nil {
+		failed = test(p)
+	}
 	versionsRemain, err := b.remove(ctx, key)
-	if failed != nil {
-		return false, failed
+	if err := cmp.Or(failed, err); err != nil {
+		return Traits{}, err
 	}
-	return versioned && versionsRemain && err == nil, err
+	return Traits{Versioned: versioned && versionsRemain, Expires: o.Expires}, nil
 }
 
 func (b *Bucket) checkRead(ctx context.Context, key string) error {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/sys/lazyre"
@@ -21,6 +22,17 @@ type secrets struct {
 	id, key, token  string // S3
 	accountKey, sas string // Azure
 	origins         string // that may get the SAS token, as SCHEME://HOST:PORT with spaces between them
+}
+
+// expiry returns the end of the SAS token, or the zero time. The forms are from "Formatting DateTime values" in the REST reference.
+func (s secrets) expiry() time.Time {
+	sas, _ := url.ParseQuery(s.sas)
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if end, err := time.Parse(layout, sas.Get("se")); err == nil {
+			return end.UTC()
+		}
+	}
+	return time.Time{}
 }
 
 // A credentialsFile reads its file again when the file has changed, so that operators can replace keys without a restart.

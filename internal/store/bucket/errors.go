@@ -25,6 +25,8 @@ var (
 	ErrUnavailable = errors.New("the bucket is unavailable")
 )
 
+var sizeAdvice = fmt.Sprintf("let the server and each proxy in front of it accept requests with a body of %d MiB", minPartSize>>20)
+
 var errNoService = &failure{ErrRefused, "the answer does not come from a storage service: check the endpoint in the URL, and the proxies in front of it"}
 
 // A failure is an error of one of the kinds above. It does not wrap its cause, which may contain a secret.
@@ -64,6 +66,8 @@ func answerFailure(status int, code, message string) *failure {
 			kind = ErrUnavailable
 		case status == http.StatusRequestedRangeNotSatisfiable:
 			kind = ErrDamaged
+		case status == http.StatusRequestEntityTooLarge, code == "EntityTooLarge":
+			advice = sizeAdvice
 		case status == http.StatusForbidden:
 			advice = "check the credentials, which need the rights to read, write, list and delete"
 		case code == "":
@@ -109,6 +113,10 @@ func (b *Bucket) explain(ctx context.Context, verb, key string, err error) error
 		return fmt.Errorf("%s %q in the bucket: %w", verb, key, ctx.Err())
 	}
 	f := classify(err)
-	words := strings.FieldsFunc(b.credentials.redact(f.text), func(r rune) bool { return !unicode.IsPrint(r) })
-	return &failure{f.kind, fmt.Sprintf("%s %q in the bucket: %.600s", verb, key, strings.Join(words, " "))}
+	return &failure{f.kind, fmt.Sprintf("%s %q in the bucket: %.600s", verb, key, printable(b.credentials.redact(f.text)))}
+}
+
+// printable replaces line ends and control characters in a text of the server with spaces.
+func printable(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 }

@@ -9,13 +9,15 @@ import (
 	"strconv"
 )
 
+var errReplaced = &failure{ErrUnavailable, "the object was replaced during the download"}
+
 // Get returns the bytes of an object from offset on, and the size of the whole object. An offset other than 0 must be inside
 // the object. If the connection breaks, the body resumes with another request. It fails if the object was replaced in between.
 // The caller closes the body, but not during a Read: cancel ctx to end a Read.
 func (b *Bucket) Get(ctx context.Context, key string, offset int64) (body io.ReadCloser, total int64, err error) {
 	d := &download{bucket: b, ctx: ctx, key: key, offset: offset, total: -1}
-	if err := retry(ctx, d.request); err != nil {
-		return nil, 0, b.explain(ctx, "read", key, err)
+	if err := b.read(ctx, key, d.request); err != nil {
+		return nil, 0, err
 	}
 	return d, d.total, nil
 }
@@ -32,13 +34,17 @@ type download struct {
 }
 
 func (d *download) request() error {
-	body, header, err := d.bucket.service.get(d.ctx, d.bucket.url.prefix+d.key, d.offset)
+	byteRange := ""
+	if d.offset != 0 {
+		byteRange = fmt.Sprintf("bytes=%d-", d.offset)
+	}
+	body, header, err := d.bucket.service.get(d.ctx, d.bucket.url.prefix+d.key, byteRange)
 	if err != nil {
 		return err
 	}
 	total, err := objectSize(header, d.offset)
 	if err == nil && d.total >= 0 && (total != d.total || header.Get("ETag") != d.etag) {
-		err = &failure{ErrUnavailable, "the object was replaced during the download"}
+		err = errReplaced
 	}
 	if err != nil {
 		body.Close()
@@ -75,7 +81,7 @@ func (d *download) Read(p []byte) (n int, err error) {
 		return 0, d.err
 	}
 	p = p[:min(int64(len(p)), d.total-d.offset)]
-	err = retry(d.ctx, func() (err error) {
+	d.err = d.bucket.read(d.ctx, d.key, func() (err error) {
 		if d.body == nil {
 			if err := d.request(); err != nil {
 				return err
@@ -87,7 +93,6 @@ func (d *download) Read(p []byte) (n int, err error) {
 		return err
 	})
 	d.offset += int64(n)
-	d.err = d.bucket.explain(d.ctx, "read", d.key, err)
 	return n, d.err
 }
 

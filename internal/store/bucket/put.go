@@ -57,6 +57,28 @@ func (b *Bucket) Put(ctx context.Context, key string, r io.ReaderAt, size int64)
 	return err
 }
 
+// PutPaced is Put with a limit for the rate. It calls pace before it sends each piece of at most 16 KiB, also in retries, and
+// concurrently for the parts of a large object. Time in pace is no stall. An error of pace ends the upload. A nil pace sets no limit.
+func (b *Bucket) PutPaced(ctx context.Context, key string, r io.ReaderAt, size int64, pace func(ctx context.Context, bytes int) error) error {
+	if pace == nil {
+		return b.Put(ctx, key, r, size)
+	}
+	upload, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	paced := context.WithValue(upload, paceKey{}, paceFunc(func(request context.Context, bytes int) error {
+		err := pace(request, bytes)
+		if err != nil && request.Err() == nil { // if only this request has ended, it may be retried
+			cancel(err)
+		}
+		return err
+	}))
+	err := b.Put(paced, key, r, size)
+	if cause := context.Cause(upload); err != nil && cause != nil && ctx.Err() == nil {
+		return fmt.Errorf("write %q in the bucket: %w", key, cause)
+	}
+	return err
+}
+
 func (b *Bucket) putWhole(ctx context.Context, key string, p part) (versioned bool, err error) {
 	err = b.write(ctx, key, func() (err error) {
 		versioned, err = b.service.put(ctx, b.url.prefix+key, p)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -52,30 +51,31 @@ func (s *s3) put(ctx context.Context, key string, p part) (bool, error) {
 	return info.VersionID != "" && info.VersionID != "null", s.translate(err)
 }
 
-func (s *s3) get(ctx context.Context, key string, offset int64) (io.ReadCloser, http.Header, error) {
+func (s *s3) get(ctx context.Context, key, byteRange string) (io.ReadCloser, http.Header, error) {
 	var options minio.GetObjectOptions
-	if offset != 0 {
-		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	if byteRange != "" {
+		options.Set("Range", byteRange)
 	}
 	body, _, header, err := s.client.GetObject(ctx, s.name, key, options)
 	return body, header, s.translate(err)
 }
 
-func (s *s3) list(ctx context.Context, prefix string, yield func(Object) bool) error {
-	return s.listWith(ctx, minio.ListObjectsOptions{Prefix: prefix, Recursive: true, FetchOwner: new(false)}, yield)
+func (s *s3) list(ctx context.Context, prefix string, cursor *string, yield func(Object) bool) error {
+	return s.listWith(ctx, minio.ListObjectsOptions{Prefix: prefix, Recursive: true, FetchOwner: new(false), StartAfter: *cursor}, cursor, yield)
 }
 
-func (s *s3) listWith(ctx context.Context, options minio.ListObjectsOptions, yield func(Object) bool) error {
+func (s *s3) listWith(ctx context.Context, options minio.ListObjectsOptions, cursor *string, yield func(Object) bool) error {
 	first := true
 	for o := range s.lister.ListObjectsIter(ctx, s.name, options) {
 		if first && !options.UseV1 && minio.ToErrorResponse(o.Err).Code == minio.NotImplemented { // old versions of Ceph
 			options.UseV1 = true
-			return s.listWith(ctx, options, yield)
+			return s.listWith(ctx, options, cursor, yield)
 		}
-		if o.Err != nil || !yield(Object{o.Key, o.Size, o.LastModified}) {
+		archived := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
+		if o.Err != nil || !yield(Object{Key: o.Key, Size: o.Size, Modified: o.LastModified, Archived: archived}) {
 			return s.translate(o.Err)
 		}
-		first = false
+		first, *cursor = false, o.Key
 	}
 	return ctx.Err() // minio-go ends a cancelled listing as if it were complete
 }

@@ -110,7 +110,7 @@ func testCuts(t *testing.T, b *bucket.Bucket, proxy *buckettest.Proxy) {
 
 func testCheck(t *testing.T, b *bucket.Bucket, s *buckettest.Server) {
 	for _, want := range []bool{false, true} {
-		if got, err := b.Check(t.Context()); err != nil || got != want || count(t, b, "check/") != 0 {
+		if got, err := b.Check(t.Context()); err != nil || got != (bucket.Traits{Versioned: want}) || count(t, b, "check/") != 0 {
 			t.Errorf("versioned: %v, want %v; %d objects are left: %v", got, want, count(t, b, "check/"), err)
 		}
 		err := s.EnableVersioning()

@@ -2,13 +2,15 @@ package bucket
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"symkeep/internal/sys/watchdog"
@@ -71,16 +73,13 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	ctx, dog := watchdog.Start(req.Context(), limit)
 	req = req.WithContext(ctx)
-	var answered atomic.Bool
+	body := &sentBody{ReadCloser: req.Body, ctx: ctx, limit: limit, dog: dog}
 	if req.Body != nil && req.Body != http.NoBody {
-		req.Body = sentBody{req.Body, func() {
-			if !answered.Load() {
-				dog.Reset(limit)
-			}
-		}}
+		body.pace, _ = ctx.Value(paceKey{}).(paceFunc)
+		req.Body = body
 	}
 	resp, err := t.next.RoundTrip(req)
-	answered.Store(true)
+	body.answered()
 	if err != nil {
 		defer dog.Stop()
 		return nil, dog.Explain(err)
@@ -89,15 +88,54 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
+// paceKey is the context key of the paceFunc of an upload.
+type paceKey struct{}
+
+type paceFunc func(ctx context.Context, bytes int) error
+
+// pacedPiece is small, because servers close a connection that is silent for about 20 s.
+const pacedPiece = 16 << 10
+
+// A sentBody reports the progress of a request to its watchdog, and limits its rate.
 type sentBody struct {
 	io.ReadCloser
-	progress func()
+	ctx   context.Context
+	pace  paceFunc // may be nil
+	limit time.Duration
+
+	mu  sync.Mutex
+	dog *watchdog.Watchdog // nil after the answer, which can arrive before the end of the body
 }
 
 // Read implements io.Reader.
-func (b sentBody) Read(p []byte) (int, error) {
-	b.progress()
-	return b.ReadCloser.Read(p)
+func (b *sentBody) Read(p []byte) (int, error) {
+	b.allow(b.limit)
+	if b.pace == nil {
+		return b.ReadCloser.Read(p)
+	}
+	n, err := b.ReadCloser.Read(p[:min(len(p), pacedPiece)])
+	if n > 0 {
+		b.allow(math.MaxInt64)
+		defer b.allow(b.limit)
+		if err := b.pace(b.ctx, n); err != nil {
+			return 0, err
+		}
+	}
+	return n, err
+}
+
+func (b *sentBody) allow(limit time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.dog != nil {
+		b.dog.Reset(limit)
+	}
+}
+
+func (b *sentBody) answered() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.dog = nil
 }
 
 type receivedBody struct {

@@ -88,8 +88,8 @@ func (s *Service) backUp(ctx context.Context, store *backing.Store) error {
 func (s *Service) recordUpload(ctx context.Context, store *backing.Store, run catalog.BucketRun) error {
 	result := raftfsm.RecordBucketTasks{Number: store.Number, Upload: &run}
 	if b := s.Catalog.Bucket(); b.KeepLocalMillis > 0 && !b.AllowUnversioned {
-		if versioned, err := store.Versioned(ctx); err == nil { // the comparison reports a lasting error
-			result.Versioned = &versioned
+		if traits, err := store.Probe(ctx); err == nil { // the comparison reports a lasting error
+			result.Versioned = &traits.Versioned
 		}
 	}
 	_, err := s.Cluster.Propose(ctx, result)

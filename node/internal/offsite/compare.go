@@ -55,11 +55,11 @@ func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 	}
 	result := raftfsm.RecordBucketTasks{Number: store.Number, Compare: &c.run}
 	if store.CheckOwner(ctx) == nil {
-		versioned, err := store.Versioned(ctx)
+		traits, err := store.Probe(ctx)
 		if err != nil {
 			return err
 		}
-		result.Versioned = &versioned
+		result.Versioned = &traits.Versioned
 		if err := c.checkBackup(ctx); err != nil {
 			return err
 		}

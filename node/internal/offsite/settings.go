@@ -328,7 +328,8 @@ func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (result 
 	store, err := s.Link.Open(t.URL)
 	if err == nil {
 		defer store.Close()
-		result.Versioned, err = store.Check(ctx)
+		traits, failed := store.Check(ctx)
+		result.Versioned, err = traits.Versioned, failed
 	}
 	if err != nil {
 		result.Error = catalog.Text(explainTimeout(err))

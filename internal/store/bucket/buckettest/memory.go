@@ -27,12 +27,19 @@ import (
 type Memory struct {
 	Versioning atomic.Bool  // answers look as with versioning, but old versions are not stored
 	Down       atomic.Bool  // RoundTrip fails
-	Archived   atomic.Value // the end of the keys whose objects cannot be read, as a string
+	Archived   atomic.Value // the end of the keys whose objects cannot be read and are listed as GLACIER, as a string
+	Expires    atomic.Bool  // answers announce that the lifecycle rule "tidy" will delete the object
+	Limit      atomic.Int64 // if not 0, a larger body gets the 413 of a proxy
+	DemandSSE  atomic.Bool  // a new object without the header for encryption gets 403
+	// Markers, if not 0, is the size of a page of a listing. As in SeaweedFS 4.18, all keys that were ever deleted then count
+	// for a page, and a page with such a key claims to be the last.
+	Markers atomic.Int64
 	// Damage, if set before the first request, returns the bytes to store for an upload, or nil to lose it.
 	Damage func(key string, data []byte) []byte
 
 	mu      sync.Mutex
 	objects map[string]object
+	deleted map[string]bool              // keys that have no object now
 	uploads map[string]map[string][]byte // by id and number of the part
 }
 
@@ -40,12 +47,13 @@ type object struct {
 	Key, ETag    string
 	Size         int
 	LastModified time.Time
+	StorageClass string
 	data         []byte
 }
 
 // NewMemory returns an empty bucket.
 func NewMemory() *Memory {
-	return &Memory{objects: map[string]object{}, uploads: map[string]map[string][]byte{}}
+	return &Memory{objects: map[string]object{}, deleted: map[string]bool{}, uploads: map[string]map[string][]byte{}}
 }
 
 // RoundTrip answers without a network, so it works in virtual time.
@@ -71,11 +79,19 @@ func (m *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	data, err := io.ReadAll(r.Body)
 	sum := md5.Sum(data)
+	creates := (r.Method == http.MethodPut || r.Method == http.MethodPost) && !r.URL.Query().Has("uploadId")
+	if m.Expires.Load() {
+		w.Header().Set("X-Amz-Expiration", `expiry-date="`+time.Now().UTC().AddDate(0, 0, 90).Format(http.TimeFormat)+`", rule-id="tidy"`)
+	}
 	switch {
 	case err != nil:
 		Refuse(w, http.StatusBadRequest, "IncompleteBody")
+	case m.Limit.Load() > 0 && int64(len(data)) > m.Limit.Load():
+		http.Error(w, "<html>too large</html>", http.StatusRequestEntityTooLarge)
 	case !strings.Contains(r.Header.Get("Authorization"), "Credential="+AccessKey+"/"):
 		Refuse(w, http.StatusForbidden, "InvalidAccessKeyId")
+	case creates && m.DemandSSE.Load() && r.Header.Get("X-Amz-Server-Side-Encryption") == "":
+		Refuse(w, http.StatusForbidden, "AccessDenied")
 	case r.Method == http.MethodPut && r.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]):
 		Refuse(w, http.StatusBadRequest, "BadDigest")
 	case r.Method == http.MethodGet && key == "":
@@ -102,12 +118,21 @@ func (m *Memory) get(w http.ResponseWriter, r *http.Request, key string) {
 		Refuse(w, http.StatusNotFound, "NoSuchKey")
 		return
 	}
-	if end, _ := m.Archived.Load().(string); end != "" && strings.HasSuffix(key, end) {
+	if m.isArchived(key) {
 		Refuse(w, http.StatusForbidden, "InvalidObjectState")
+		return
+	}
+	if o.Size == 0 && r.Header.Get("Range") != "" { // ServeContent would ignore the range
+		Refuse(w, http.StatusRequestedRangeNotSatisfiable, "InvalidRange")
 		return
 	}
 	w.Header().Set("ETag", o.ETag)
 	http.ServeContent(w, r, "", o.LastModified, bytes.NewReader(o.data))
+}
+
+func (m *Memory) isArchived(key string) bool {
+	end, _ := m.Archived.Load().(string)
+	return end != "" && strings.HasSuffix(key, end)
 }
 
 type page struct {
@@ -120,17 +145,23 @@ type page struct {
 func (m *Memory) list(query url.Values) (p page) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(m.objects)) {
-		if !strings.HasPrefix(key, query.Get("prefix")) || key <= cmp.Or(query.Get("continuation-token"), query.Get("marker")) {
-			continue
-		}
-		if p.IsTruncated = len(p.Contents) == 1000; p.IsTruncated {
-			if query.Has("list-type") {
-				p.NextContinuationToken = p.Contents[999].Key
+	keys, size := slices.Collect(maps.Keys(m.objects)), 1000
+	if n := m.Markers.Load(); n > 0 {
+		keys, size = slices.AppendSeq(keys, maps.Keys(m.deleted)), int(n)
+	}
+	prefix, after := query.Get("prefix"), cmp.Or(query.Get("continuation-token"), query.Get("marker"), query.Get("start-after"))
+	keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(key, prefix) || key <= after })
+	slices.Sort(keys)
+	for _, key := range keys[:min(size, len(keys))] {
+		if o, ok := m.objects[key]; ok {
+			if m.isArchived(key) {
+				o.StorageClass = "GLACIER"
 			}
-			break
+			p.Contents = append(p.Contents, o)
 		}
-		p.Contents = append(p.Contents, m.objects[key])
+	}
+	if p.IsTruncated = len(keys) > size && len(p.Contents) == size; p.IsTruncated && query.Has("list-type") {
+		p.NextContinuationToken = keys[size-1]
 	}
 	return p
 }
@@ -148,7 +179,8 @@ func (m *Memory) change(w http.ResponseWriter, r *http.Request, key string, data
 				return
 			}
 		}
-		m.objects[key] = object{key, w.Header().Get("ETag"), len(data), time.Now().UTC(), data}
+		m.objects[key] = object{key, w.Header().Get("ETag"), len(data), time.Now().UTC(), "STANDARD", data}
+		delete(m.deleted, key)
 	}
 	query := r.URL.Query()
 	id := query.Get("uploadId")
@@ -161,6 +193,7 @@ func (m *Memory) change(w http.ResponseWriter, r *http.Request, key string, data
 		store(data)
 	case id == "" && r.Method == http.MethodDelete:
 		delete(m.objects, key)
+		m.deleted[key] = true
 		w.WriteHeader(http.StatusNoContent)
 	case parts == nil:
 		Refuse(w, http.StatusNotFound, "NoSuchUpload")

@@ -143,10 +143,10 @@ func (s *Server) await(ctx context.Context, createPath string) error {
 	defer b.Close()
 	for {
 		if err = configure(s.DirectEndpoint+createPath, ""); err == nil {
-			_, err = b.Versioned(ctx)
+			_, err = b.Probe(ctx)
 		}
 		if err == nil { // a new SeaweedFS 4.18 delays its second upload by 20 s
-			_, err = b.Versioned(ctx)
+			_, err = b.Probe(ctx)
 		}
 		if err == nil || !sleep.For(ctx, 100*time.Millisecond) {
 			return err

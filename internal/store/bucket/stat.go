@@ -1,0 +1,64 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+// Stat describes an object that can be read. It reads one byte, because the answer to a HEAD has no error code, and is a success
+// for an archived object. An empty object may need a second request.
+func (b *Bucket) Stat(ctx context.Context, key string) (o Object, err error) {
+	err = b.read(ctx, key, func() (err error) {
+		if o, err = b.stat(ctx, key, "bytes=0-0"); errors.Is(err, ErrDamaged) { // an empty object has no such range
+			o, err = b.stat(ctx, key, "")
+		}
+		return err
+	})
+	return o, err
+}
+
+func (b *Bucket) stat(ctx context.Context, key, byteRange string) (Object, error) {
+	body, header, err := b.service.get(ctx, b.url.prefix+key, byteRange)
+	if err != nil {
+		return Object{}, err
+	}
+	defer body.Close()
+	if _, err := io.ReadAll(io.LimitReader(body, 2)); err != nil { // reaching the end makes the connection reusable
+		return Object{}, err
+	}
+	total := header.Get("Content-Length")
+	if sent := header.Get("Content-Range"); sent != "" {
+		_, total, _ = strings.Cut(sent, "/")
+	}
+	size, err := strconv.ParseInt(total, 10, 64)
+	if err != nil || size < 0 {
+		return Object{}, unsuitable("does not say how large the object is")
+	}
+	modified, err := http.ParseTime(header.Get("Last-Modified"))
+	if err != nil {
+		return Object{}, errNoService
+	}
+	return Object{Key: key, Size: size, Modified: modified, Expires: expiryRule(header.Get("X-Amz-Expiration"))}, nil
+}
+
+// expiryRule names the rule in a header of the form `expiry-date="DATE", rule-id="ID"`. The id is URL-encoded.
+func expiryRule(header string) string {
+	if !strings.Contains(header, "expiry-date") {
+		return ""
+	}
+	_, id, _ := strings.Cut(header, `rule-id="`)
+	id, _, _ = strings.Cut(id, `"`)
+	if plain, err := url.PathUnescape(id); err == nil {
+		id = plain
+	}
+	if id = printable(strings.ToValidUTF8(id, "")); id == "" {
+		return "a lifecycle rule"
+	}
+	return fmt.Sprintf("the lifecycle rule %.64q", id)
+}

@@ -182,6 +182,11 @@ func (a *azure) send(ctx context.Context, r azureRequest) (*http.Response, error
 	if ok {
 		return nil, errNoService
 	}
+	if s, _ := a.credentials.load(); resp.StatusCode == http.StatusForbidden { // the server decides, because this clock may be wrong
+		if end := s.expiry(); !end.IsZero() && time.Now().After(end) {
+			return nil, &failure{ErrRefused, "the SAS token expired at " + end.Format(time.RFC3339) + ": write a new one to " + a.credentials.path + ", which needs no restart"}
+		}
+	}
 	var answer struct{ Code, Message string }
 	_ = xml.Unmarshal(body, &answer)
 	return nil, answerFailure(resp.StatusCode, cmp.Or(resp.Header.Get("X-Ms-Error-Code"), answer.Code), answer.Message)

@@ -80,6 +80,9 @@ func TestErrorAnswers(t *testing.T) {
 			{403, coded("AccessDenied"), bucket.ErrRefused, "rights"},
 			{403, coded("InvalidObjectState"), bucket.ErrArchived, "lifecycle"},
 			{409, coded("BlobArchived"), bucket.ErrArchived, "lifecycle"},
+			{409, coded("BlobImmutableDueToPolicy"), bucket.ErrRefused, "not immutable"},
+			{400, coded("KMS.DisabledException"), bucket.ErrRefused, "KMS key"},
+			{413, "<html>", bucket.ErrRefused, "16 MiB"},
 			{503, coded("SlowDown"), bucket.ErrUnavailable, "503 SlowDown"},
 			{502, "<html>", bucket.ErrUnavailable, "502 Bad Gateway"},
 			{0, "", bucket.ErrUnavailable, "no progress for 30s"},
@@ -268,4 +271,24 @@ func TestRoleOnlyOnRequest(t *testing.T) {
 	put(t, b, "key", nil)
 	_, err := bucket.Open(b.URL(), bucket.Access{Transport: n})
 	wantError(t, err, bucket.ErrRefused, "no credentials")
+}
+
+func TestSASExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // begins on 2000-01-01
+		path, want := file(t, "http://bucket.invalid?si=policy&sig=signature"), time.Date(2000, 1, 2, 0, 0, 0, 0, time.UTC)
+		n := network(func(*http.Request) (*http.Response, error) { return answer(403, "") })
+		b := open(t, buckettest.AzureURL("http://bucket.invalid"), bucket.Access{CredentialsFile: path, Transport: n})
+		if !b.CredentialsExpire().IsZero() || !onS3(t, n).CredentialsExpire().IsZero() {
+			t.Error("credentials without an end expire")
+		}
+		for _, end := range []string{"2000-01-02", "2000-01-02T00%3A00Z", "2000-01-02T01:00:00+01:00", "2000-01-02T00:00:00.0000000Z"} {
+			must(t, os.WriteFile(path, []byte("http://bucket.invalid?sig=signature&se="+end), 0o600))
+			if got := b.CredentialsExpire(); !got.Equal(want) {
+				t.Errorf("se=%s: got %s", end, got)
+			}
+		}
+		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrRefused, "rights")
+		time.Sleep(25 * time.Hour)
+		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrRefused, "expired at 2000-01-02T00:00:00Z")
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode"
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/sys/lazyre"
@@ -110,14 +111,14 @@ var (
 	// assignment matches a name and its value in an INI file, a shell script, YAML or JSON.
 	assignment = lazyre.New(`(\w+)"?\s*[=:]\s*(?:"([^"]*)"|'([^']*)'|(\S+))`)
 	// azureKey and azureSAS match their value alone, after a name, in a URL, or in a connection string.
-	azureKey  = lazyre.New(`(?i)(?:key"?\s*[=:]\s*["']?([a-z0-9+/]+=*)|^([a-z0-9+/]{86}==))(?:["';\s]|$)`)
+	azureKey  = lazyre.New(`(?i)(?:key"?\s*[=:]\s*["']?\s*([a-z0-9+/]+=*)|^([a-z0-9+/]{86}==))(?:["';\s]|$)`)
 	azureSAS  = lazyre.New(`\b[a-z]{2,6}=[\w%:.,+/-]+=*(?:&[a-z]+=[\w%:.,+/=-]*)+`)
 	urlOrigin = lazyre.New(`https?://[^\s/?;,"']+`)
 )
 
 // parseCredentials reads the forms that the consoles and tools of the services write. Errors never quote the text.
 func parseCredentials(text string, azure bool) (secrets, error) {
-	lines, err := profileLines(text)
+	lines, err := profileLines(strings.Map(plainSpace, text))
 	if err != nil {
 		return secrets{}, err
 	}
@@ -125,6 +126,14 @@ func parseCredentials(text string, azure bool) (secrets, error) {
 		return parseAzureCredentials(lines)
 	}
 	return parseS3Credentials(lines)
+}
+
+// plainSpace replaces the no-break and invisible spaces that come with a copy from a web page.
+func plainSpace(r rune) rune {
+	if unicode.In(r, unicode.Zs, unicode.Cf) {
+		return ' '
+	}
+	return r
 }
 
 // profileLines returns the lines of the only profile or of the profile "default", without comments.
@@ -165,6 +174,7 @@ func parseS3Credentials(lines []string) (s secrets, err error) {
 			}
 		}
 	}
+	s.id, s.key, s.token = strings.TrimSpace(s.id), strings.TrimSpace(s.key), strings.TrimSpace(s.token)
 	if s.id == "" || s.key == "" {
 		return secrets{}, errors.New(`found no complete key for S3, expected the lines "aws_access_key_id = ID" and "aws_secret_access_key = SECRET"`)
 	}

@@ -25,6 +25,9 @@ var (
 	ErrUnavailable = errors.New("the bucket is unavailable")
 )
 
+// errDenied is the kind of ErrRefused for which rightsAdvice may know the reason.
+var errDenied = fmt.Errorf("%w for lack of rights", ErrRefused)
+
 var sizeAdvice = fmt.Sprintf("let the server and each proxy in front of it accept requests with a body of %d MiB", minPartSize>>20)
 
 var errNoService = &failure{ErrRefused, "the answer does not come from a storage service: check the endpoint in the URL, and the proxies in front of it"}
@@ -56,9 +59,11 @@ func answerFailure(status int, code, message string) *failure {
 		advice = "create the bucket, or correct its name in the URL"
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "AuthenticationFailed":
 		advice = "check the credentials, and whether they have expired"
+	case "BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold":
+		advice = "symkeep has to replace and delete objects, so use a container that is not immutable, or that protects only versions"
 	case "RequestTimeTooSkewed":
 		advice = "correct the clock of this machine"
-	case "RequestTimeout", "IncompleteBody", "OperationAborted", "NoSuchUpload", "InvalidBlockList", "InternalError", "SlowDown":
+	case "RequestTimeout", "IncompleteBody", "OperationAborted", "NoSuchUpload", "InvalidBlockList", "InternalError", "SlowDown", "KMS.ThrottlingException":
 		kind = ErrUnavailable
 	default:
 		switch {
@@ -69,7 +74,9 @@ func answerFailure(status int, code, message string) *failure {
 		case status == http.StatusRequestEntityTooLarge, code == "EntityTooLarge":
 			advice = sizeAdvice
 		case status == http.StatusForbidden:
-			advice = "check the credentials, which need the rights to read, write, list and delete"
+			kind, advice = errDenied, "check the credentials, which need the rights to read, write, list and delete"
+		case strings.HasPrefix(code, "KMS."):
+			advice = "check that the KMS key exists in the region of the bucket, and is enabled"
 		case code == "":
 			advice = "check that the endpoint in the URL is the API of the storage service"
 		}
@@ -113,7 +120,27 @@ func (b *Bucket) explain(ctx context.Context, verb, key string, err error) error
 		return fmt.Errorf("%s %q in the bucket: %w", verb, key, ctx.Err())
 	}
 	f := classify(err)
-	return &failure{f.kind, fmt.Sprintf("%s %q in the bucket: %.600s", verb, key, printable(b.credentials.redact(f.text)))}
+	text := fmt.Sprintf("%s %q in the bucket: %.600s", verb, key, printable(b.credentials.redact(f.text)))
+	if advice := b.rightsAdvice(verb); advice != "" && errors.Is(f, errDenied) {
+		text += ". " + advice
+	}
+	return &failure{f.kind, text}
+}
+
+// rightsAdvice names the reasons for a 403 that an operator would not think of.
+func (b *Bucket) rightsAdvice(verb string) string {
+	kms := b.url.Encrypts() && b.url.encryption.sse != "AES256"
+	switch {
+	case b.url.isAzure():
+		return ""
+	case verb == "read" && kms:
+		return "They also need kms:Decrypt for the KMS key"
+	case verb == "write" && kms:
+		return "They also need kms:GenerateDataKey and kms:Decrypt for the KMS key, and a policy may demand other values of sse and kms in the URL"
+	case verb == "write":
+		return "If a policy demands encryption, the URL needs the matching option, sse=AES256 or sse=aws:kms"
+	}
+	return ""
 }
 
 // printable replaces line ends and control characters in a text of the server with spaces.

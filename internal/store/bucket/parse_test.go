@@ -11,6 +11,13 @@ var urls = map[string]string{
 	"s3://symbols/?style=path&endpoint=http%3A%2F%2F[::1]:9000/": "s3://symbols?endpoint=http://[::1]:9000&style=path",
 	"azure://acme.blob.core.windows.net/symbols":                 "azure://acme/symbols",
 
+	"s3://symbols?kms=alias%2Fkey&sse=aws%3Akms": "s3://symbols?sse=aws:kms&kms=alias/key",
+	"s3://symbols?sse=hidden":                    "AES256",
+	"s3://symbols?kms=hid%0Aden":                 "ARN",
+	"s3://symbols?sse=AES256&kms=a":              "remove kms",
+	"azure://acme/symbols?sse=AES256":            "unknown option",
+	"s3://hidden:symbols":                        "tenant",
+
 	"s3://id:hid/den@symbols":                      "secret",
 	"s3://symbols?secretKey=hidden":                "secret",
 	"s3://symbols?endpoint=https://id:hidden@host": "secret",
@@ -70,6 +77,10 @@ var (
 		"AccountName=acme;AccountKey=a2V5cw==;EndpointSuffix=host":                                    {accountKey: "a2V5cw=="},
 		longKey: {accountKey: longKey},
 
+		"access_key\u00a0=\u00a0ID\u200b\nsecret_key='\u202fa/b+c=\u00a0'": s3Keys,
+		"Access key ID,Secret access key\nID\u00a0,\u00a0a/b+c=":           s3Keys,
+		"AccountKey=\u00a0'\u00a0a2V5cw==\u00a0'":                          {accountKey: "a2V5cw=="},
+
 		"":                                 {},
 		"hidden":                           {},
 		"aws_secret_access_key = hiddenAA": {},
@@ -96,6 +107,25 @@ func FuzzCredentials(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, azure bool) {
 		if got, err := parseCredentials(text, azure); (err != nil) != (got == secrets{}) {
 			t.Errorf("got %+v, %v", got, err)
+		}
+	})
+}
+
+var expiryHeaders = map[string]string{
+	"":                "",
+	"NotImplemented":  "",
+	`expiry-date="x"`: "a lifecycle rule",
+	`expiry-date="Fri, 21 Dec 2012 00:00:00 GMT", rule-id="old%20files%0A"`: `the lifecycle rule "old files"`,
+}
+
+func FuzzExpiryRule(f *testing.F) {
+	for header := range expiryHeaders {
+		f.Add(header)
+	}
+	f.Fuzz(func(t *testing.T, header string) {
+		got := expiryRule(header)
+		if want, known := expiryHeaders[header]; known && got != want || got != printable(got) || len(got) > 300 {
+			t.Errorf("expiryRule(%q) = %q", header, got)
 		}
 	})
 }

@@ -18,6 +18,7 @@ import (
 // s3 is the service for Amazon S3 and compatible servers.
 type s3 struct {
 	name, region string
+	encryption   encryption
 	client       *minio.Core // does not retry
 	lister       *minio.Core // retries each page of a listing
 }
@@ -28,7 +29,7 @@ func newS3(u URL, keys credentials.Provider, t *transport) (*s3, error) {
 		return nil, err
 	}
 	// Without a region, minio-go would ask for it, which needs another right.
-	s := &s3{name: u.name, region: cmp.Or(u.region, s3utils.GetRegionFromURL(*endpoint), "us-east-1")}
+	s := &s3{name: u.name, encryption: u.encryption, region: cmp.Or(u.region, s3utils.GetRegionFromURL(*endpoint), "us-east-1")}
 	options := minio.Options{
 		Creds: credentials.New(keys), Secure: endpoint.Scheme == "https", Region: s.region, Transport: s3Transport{t}, MaxRetries: 1,
 		BucketLookup: map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "host": minio.BucketLookupDNS}[u.style],
@@ -47,7 +48,8 @@ func newS3(u URL, keys credentials.Provider, t *transport) (*s3, error) {
 
 func (s *s3) put(ctx context.Context, key string, p part) (bool, error) {
 	// Without this option, minio-go signs in chunks over HTTP, and some servers store the framing.
-	info, err := s.client.PutObject(ctx, s.name, key, p.reader(), p.size, p.md5, "", minio.PutObjectOptions{DisableContentSha256: true})
+	options := minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryption}
+	info, err := s.client.PutObject(ctx, s.name, key, p.reader(), p.size, p.md5, "", options)
 	return info.VersionID != "" && info.VersionID != "null", s.translate(err)
 }
 
@@ -112,7 +114,7 @@ type s3Upload struct {
 }
 
 func (s *s3) beginUpload(ctx context.Context, key string) (upload, error) {
-	id, err := s.client.NewMultipartUpload(ctx, s.name, key, minio.PutObjectOptions{})
+	id, err := s.client.NewMultipartUpload(ctx, s.name, key, minio.PutObjectOptions{ServerSideEncryption: s.encryption})
 	return s3Upload{s, key, id}, s.translate(err)
 }
 

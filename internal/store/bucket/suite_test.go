@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ func suite(t *testing.T, s *buckettest.Server) {
 	b := open(t, s.URL, bucket.Access{CredentialsFile: s.CredentialsFile, Stall: 2 * time.Minute})
 	t.Run("objects", func(t *testing.T) { testObjects(t, b) })
 	t.Run("list", func(t *testing.T) { testList(t, b) })
+	t.Run("outage", func(t *testing.T) { testListThroughOutage(t, s) })
 	t.Run("cabinet", func(t *testing.T) { testCabinet(t, b, s.Proxy) })
 	t.Run("cuts", func(t *testing.T) { testCuts(t, b, s.Proxy) })
 	t.Run("check", func(t *testing.T) { testCheck(t, b, s) })
@@ -35,7 +37,17 @@ func suite(t *testing.T, s *buckettest.Server) {
 func testObjects(t *testing.T, b *bucket.Bucket) {
 	for _, size := range []int{0, 1, 70_000, 16<<20 + 1} {
 		key, data := fmt.Sprint("objects/", size), random(size)
-		put(t, b, key, data)
+		var paced atomic.Int64
+		must(t, b.PutPaced(t.Context(), key, bytes.NewReader(data), int64(size), func(_ context.Context, n int) error {
+			paced.Add(int64(n))
+			return nil
+		}))
+		if paced.Load() < int64(size) {
+			t.Errorf("%s: paced only %d bytes", key, paced.Load())
+		}
+		if o, err := b.Stat(t.Context(), key); err != nil || o.Size != int64(size) || o.Expires != "" || time.Since(o.Modified).Abs() > time.Hour {
+			t.Errorf("Stat(%s) = %+v, %v", key, o, err)
+		}
 		for _, offset := range []int{0, size / 2, max(0, size-1)} {
 			if got, err := get(t, b, key, offset); err != nil || !bytes.Equal(got, data[offset:]) {
 				t.Errorf("%s from %d: %d bytes, %v", key, offset, len(got), err)
@@ -47,6 +59,8 @@ func testObjects(t *testing.T, b *bucket.Bucket) {
 		must(t, b.Delete(t.Context(), key))
 		must(t, b.Delete(t.Context(), key))
 		_, err := get(t, b, key, 0)
+		wantError(t, err, bucket.ErrMissing, key)
+		_, err = b.Stat(t.Context(), key)
 		wantError(t, err, bucket.ErrMissing, key)
 	}
 }
@@ -63,6 +77,25 @@ func testList(t *testing.T, b *bucket.Bucket) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	wantError(t, b.List(ctx, "", func(bucket.Object) error { cancel(); return nil }), context.Canceled, "")
+}
+
+// testListThroughOutage needs the objects of testList.
+func testListThroughOutage(t *testing.T, s *buckettest.Server) {
+	waits, visits, seen := 0, 0, map[string]bool{}
+	b := open(t, s.URL, bucket.Access{CredentialsFile: s.CredentialsFile, Patience: time.Minute, Waiting: func(error) {
+		waits++
+		s.Proxy.Set(buckettest.Faults{})
+	}})
+	must(t, b.List(t.Context(), "list/", func(o bucket.Object) error {
+		if visits++; visits == 1 {
+			s.Proxy.Set(buckettest.Faults{Busy: 1})
+		}
+		seen[o.Key] = true
+		return nil
+	}))
+	if waits == 0 || visits != filled || len(seen) != filled {
+		t.Errorf("%d visits of %d objects after %d pauses, want %d", visits, len(seen), waits, filled)
+	}
 }
 
 func testCabinet(t *testing.T, b *bucket.Bucket, proxy *buckettest.Proxy) {
@@ -109,6 +142,7 @@ func testCuts(t *testing.T, b *bucket.Bucket, proxy *buckettest.Proxy) {
 }
 
 func testCheck(t *testing.T, b *bucket.Bucket, s *buckettest.Server) {
+	must(t, b.CheckLargePut(t.Context()))
 	for _, want := range []bool{false, true} {
 		if got, err := b.Check(t.Context()); err != nil || got != (bucket.Traits{Versioned: want}) || count(t, b, "check/") != 0 {
 			t.Errorf("versioned: %v, want %v; %d objects are left: %v", got, want, count(t, b, "check/"), err)

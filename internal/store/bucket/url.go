@@ -21,17 +21,18 @@ var (
 
 // A URL names a bucket and a prefix in it. It contains no secret.
 type URL struct {
-	account  string // of Azure; empty for S3
-	name     string // of the bucket or container
-	prefix   string // empty, or ends with a slash
-	endpoint string // empty for the service of Amazon or Microsoft
-	region   string
-	style    string
+	account    string // of Azure; empty for S3
+	name       string // of the bucket or container
+	prefix     string // empty, or ends with a slash
+	endpoint   string // empty for the service of Amazon or Microsoft
+	region     string
+	style      string
+	encryption encryption
 }
 
 // Parse reads a URL of one of these forms, in which the prefix and the options may be left out:
 //
-//	s3://BUCKET/PREFIX?endpoint=https://HOST:PORT&region=REGION&style=path
+//	s3://BUCKET/PREFIX?endpoint=https://HOST:PORT&region=REGION&style=path&sse=aws:kms&kms=KEY
 //	azure://ACCOUNT/CONTAINER/PREFIX?endpoint=https://HOST:PORT/ACCOUNT
 //
 // Errors quote no part of raw, because it may contain a secret.
@@ -57,6 +58,10 @@ func Parse(raw string) (URL, error) {
 		return URL{}, errors.New("the URL of the bucket has an unknown form: expected " + urlForms)
 	}
 	u.name, u.prefix, _ = strings.Cut(strings.TrimRight(place, "/")+"/", "/")
+	if !u.isAzure() && strings.Contains(u.name, ":") {
+		return URL{}, errors.New("the name of the bucket has a colon: put a host and port in ?endpoint=https://HOST:PORT. " +
+			"For Ceph's TENANT:BUCKET, leave out the tenant, and use the keys of a user of that tenant")
+	}
 	if !namePattern().MatchString(u.name) {
 		return URL{}, errors.New("the URL has no valid name of a bucket or container (3 to 63 letters, digits, dots and hyphens): expected " + urlForms)
 	}
@@ -84,8 +89,12 @@ func (u *URL) parseOptions(query string) error {
 			u.region = values[0]
 		case name == "style" && !u.isAzure():
 			u.style = values[0]
+		case name == "sse" && !u.isAzure():
+			u.encryption.sse = values[0]
+		case name == "kms" && !u.isAzure():
+			u.encryption.kms = values[0]
 		default:
-			return errors.New("the URL of the bucket has an unknown option: expected endpoint, and for S3 also region and style")
+			return errors.New("the URL of the bucket has an unknown option: expected endpoint, and for S3 also region, style, sse and kms")
 		}
 	}
 	switch {
@@ -96,7 +105,7 @@ func (u *URL) parseOptions(query string) error {
 	case u.style != "" && u.style != "path" && u.style != "host":
 		return errors.New("the style in the URL of the bucket is not valid: expected path or host")
 	}
-	return nil
+	return u.encryption.validate()
 }
 
 // String returns the canonical form, which Parse accepts.
@@ -107,7 +116,7 @@ func (u URL) String() string {
 	}
 	s += strings.TrimSuffix(u.name+"/"+u.prefix, "/")
 	separator := "?"
-	for _, option := range [][2]string{{"endpoint", u.endpoint}, {"region", u.region}, {"style", u.style}} {
+	for _, option := range [][2]string{{"endpoint", u.endpoint}, {"region", u.region}, {"style", u.style}, {"sse", u.encryption.sse}, {"kms", u.encryption.kms}} {
 		if option[1] != "" {
 			s += separator + option[0] + "=" + option[1]
 			separator = "&"
@@ -118,7 +127,7 @@ func (u URL) String() string {
 
 // SamePlace reports whether both URLs name the same objects at the same endpoint.
 func (u URL) SamePlace(v URL) bool {
-	v.region, v.style = u.region, u.style
+	v.region, v.style, v.encryption = u.region, u.style, u.encryption
 	return u == v
 }
 
@@ -127,5 +136,8 @@ func (u URL) SameName(v URL) bool {
 	v.endpoint = u.endpoint
 	return u.SamePlace(v)
 }
+
+// Encrypts reports whether the URL has the option sse or kms, which older versions cannot parse.
+func (u URL) Encrypts() bool { return u.encryption != encryption{} }
 
 func (u URL) isAzure() bool { return u.account != "" }

@@ -81,7 +81,7 @@ type Config struct {
 
 	// BucketCredentialsFile has the secret for the bucket of the cluster. The node reads it again when it changes.
 	BucketCredentialsFile string
-	// BucketRole lets the node get its credentials for S3 from the role of its machine.
+	// BucketRole lets the node use the AWS role or the Azure identity of its machine for the bucket.
 	BucketRole bool
 	// BucketCAFile has more certificate authorities for the endpoint of the bucket.
 	BucketCAFile    string

@@ -133,7 +133,7 @@ func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
 	f.Var((*sizeValue)(&cfg.IndexCacheBytes), "index-cache-bytes", "size limit of the disk cache of indexes for symbolication")
 	f.Var((*sizeValue)(&cfg.UpstreamCacheBytes), "upstream-cache-bytes", "size limit of this node's cache of files from upstreams; with 0, other nodes fetch them")
 	f.StringVar(&cfg.BucketCredentialsFile, "bucket-credentials-file", "", "`FILE` with the keys for S3 or the SAS token for Azure, for `symkeep bucket set`")
-	f.BoolVar(&cfg.BucketRole, "bucket-role", false, "get the credentials for S3 from the role of this machine or pod")
+	f.BoolVar(&cfg.BucketRole, "bucket-role", false, "use the AWS role or the Azure identity of this machine or pod for the bucket")
 	f.StringVar(&cfg.BucketCAFile, "bucket-ca-file", "", "PEM `FILE` with the certificate authority of the bucket's endpoint")
 	f.StringVar(&cfg.UpstreamSecretsFile, "upstream-secrets", "", "`FILE` with the secrets for `symkeep upstream add`, one per line: NAME SECRET")
 	f.IntVar(&cfg.Settings.Replicas, "replicas", cfg.Settings.Replicas, "copies of each blob, for a new cluster")

@@ -63,7 +63,7 @@ func restoreCommand(env ops.Env) *cobra.Command {
 	f.StringVar(&before, "saved-before", "", "use the bucket's last backup before this `TIME`, such as 2026-01-31 or 2026-01-31T12:00:00Z")
 	f.SetAnnotation("saved-before", ops.OnlyTyped, []string{"true"})
 	f.StringVar(&req.BucketCredentialsFile, "bucket-credentials-file", "", "`FILE` with the keys for S3 or the SAS token for Azure")
-	f.BoolVar(&req.BucketRole, "bucket-role", false, "get the credentials for S3 from the role of this machine or pod")
+	f.BoolVar(&req.BucketRole, "bucket-role", false, "use the AWS role or the Azure identity of this machine or pod for the bucket")
 	f.StringVar(&req.BucketCAFile, "bucket-ca-file", "", "PEM `FILE` with the certificate authority of the bucket's endpoint")
 	ops.JSONFlag(f, &json)
 	return c

@@ -29,6 +29,15 @@ type azure struct {
 	url         URL
 	credentials *credentialsFile
 	transport   http.RoundTripper
+	identity    *azureIdentity // replaces the credentials file, if set
+}
+
+func newAzure(u URL, access Access, file *credentialsFile, t *transport) (a *azure, err error) {
+	a = &azure{url: u, credentials: file, transport: t}
+	if access.Role {
+		a.identity, err = newAzureIdentity(u, roleClient(access))
+	}
+	return a, err
 }
 
 type azureRequest struct {
@@ -192,8 +201,11 @@ func (a *azure) send(ctx context.Context, r azureRequest) (*http.Response, error
 	return nil, answerFailure(resp.StatusCode, cmp.Or(resp.Header.Get("X-Ms-Error-Code"), answer.Code), answer.Message)
 }
 
-// authorize adds the SAS token, or signs as "Authorize with Shared Key" describes. It knows only the headers that this file sets.
+// authorize adds a token, or signs as "Authorize with Shared Key" describes. It knows only the headers that this file sets.
 func (a *azure) authorize(req *http.Request) error {
+	if a.identity != nil {
+		return a.identity.authorize(req)
+	}
 	s, err := a.credentials.load()
 	if err != nil {
 		return err

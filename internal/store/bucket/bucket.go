@@ -16,7 +16,7 @@ import (
 // Access says how this machine reaches a bucket. It needs either CredentialsFile or Role.
 type Access struct {
 	CredentialsFile string
-	Role            bool              // use the AWS role of the instance, task or pod
+	Role            bool              // use the AWS role or Azure identity of the instance, task or pod
 	CAFile          string            // certificates to trust in addition to those of the system
 	Stall           time.Duration     // how long a request may make no progress; 0 means 30 s
 	Transport       http.RoundTripper // replaces the network in tests
@@ -67,10 +67,8 @@ func Open(u URL, a Access) (*Bucket, error) {
 	switch {
 	case a.Role && a.CredentialsFile != "":
 		return nil, &failure{ErrRefused, "both --bucket-credentials-file and --bucket-role are set: remove one"}
-	case a.Role && u.isAzure():
-		return nil, &failure{ErrRefused, "--bucket-role works only with S3: for Azure, set --bucket-credentials-file to a file with a SAS token"}
 	case !a.Role && a.CredentialsFile == "":
-		return nil, &failure{ErrRefused, "no credentials for the bucket: set --bucket-credentials-file, or --bucket-role for the AWS role of the machine"}
+		return nil, &failure{ErrRefused, "no credentials for the bucket: set --bucket-credentials-file, or --bucket-role for the AWS role or Azure identity of the machine"}
 	}
 	t, err := newTransport(a)
 	if err != nil {
@@ -83,8 +81,11 @@ func Open(u URL, a Access) (*Bucket, error) {
 		}
 	}
 	if u.isAzure() {
-		b.service = &azure{u, b.credentials, t}
-	} else if b.service, err = newS3(u, newKeyProvider(a, b.credentials), t); err != nil {
+		b.service, err = newAzure(u, a, b.credentials, t)
+	} else {
+		b.service, err = newS3(u, newKeyProvider(a, b.credentials), t)
+	}
+	if err != nil {
 		return nil, &failure{ErrRefused, "bucket " + u.String() + ": " + err.Error()}
 	}
 	return b, nil

@@ -82,8 +82,8 @@ func (c *credentialsFile) read() (secrets, error) {
 // redact removes the secrets from a text of the server, which may quote the request.
 func (c *credentialsFile) redact(text string) string {
 	s := c.latest.Load()
-	if s == nil {
-		return text
+	if s == nil { // a role
+		return webToken().ReplaceAllString(text, "***")
 	}
 	sas, _ := url.ParseQuery(s.sas)
 	for _, secret := range []string{s.key, s.token, s.accountKey, sas.Get("sig"), s.id} {
@@ -113,6 +113,7 @@ var (
 	// azureKey and azureSAS match their value alone, after a name, in a URL, or in a connection string.
 	azureKey  = lazyre.New(`(?i)(?:key"?\s*[=:]\s*["']?\s*([a-z0-9+/]+=*)|^([a-z0-9+/]{86}==))(?:["';\s]|$)`)
 	azureSAS  = lazyre.New(`\b[a-z]{2,6}=[\w%:.,+/-]+=*(?:&[a-z]+=[\w%:.,+/=-]*)+`)
+	webToken  = lazyre.New(`eyJ[\w.-]+`)
 	urlOrigin = lazyre.New(`https?://[^\s/?;,"']+`)
 )
 

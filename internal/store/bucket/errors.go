@@ -57,10 +57,12 @@ func answerFailure(status int, code, message string) *failure {
 		kind = ErrDamaged
 	case "NoSuchBucket", "ContainerNotFound":
 		advice = "create the bucket, or correct its name in the URL"
-	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "AuthenticationFailed":
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "AuthenticationFailed", "InvalidAuthenticationInfo":
 		advice = "check the credentials, and whether they have expired"
 	case "BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold":
 		advice = "symkeep has to replace and delete objects, so use a container that is not immutable, or that protects only versions"
+	case "KeyBasedAuthenticationNotPermitted":
+		advice = "use --bucket-role, or a SAS token with user delegation"
 	case "RequestTimeTooSkewed":
 		advice = "correct the clock of this machine"
 	case "RequestTimeout", "IncompleteBody", "OperationAborted", "NoSuchUpload", "InvalidBlockList", "InternalError", "SlowDown", "KMS.ThrottlingException":
@@ -131,6 +133,8 @@ func (b *Bucket) explain(ctx context.Context, verb, key string, err error) error
 func (b *Bucket) rightsAdvice(verb string) string {
 	kms := b.url.Encrypts() && b.url.encryption.sse != "AES256"
 	switch {
+	case b.url.isAzure() && b.access.Role:
+		return "Give the identity the role Storage Blob Data Contributor, which can take some minutes to apply"
 	case b.url.isAzure():
 		return ""
 	case verb == "read" && kms:

@@ -22,6 +22,8 @@ func TestRealServers(t *testing.T) {
 			withKey := with("AccountKey=" + buckettest.AccountKey)
 			testObjects(t, withKey)
 			testCheck(t, withKey, s)
+		} else {
+			testObjects(t, open(t, s.URL+"&sse=AES256", bucket.Access{CredentialsFile: s.CredentialsFile}))
 		}
 		for _, credentials := range wrong {
 			_, err := with(credentials).Check(t.Context())

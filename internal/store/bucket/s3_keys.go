@@ -1,10 +1,6 @@
 package bucket
 
 import (
-	"net/http"
-	"net/url"
-	"time"
-
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
@@ -12,19 +8,7 @@ func newKeyProvider(a Access, file *credentialsFile) credentials.Provider {
 	if !a.Role {
 		return fileKeys{file}
 	}
-	client := &http.Client{Transport: a.Transport, Timeout: 5 * time.Second}
-	if a.Transport == nil {
-		client.Transport = &http.Transport{Proxy: proxyForHTTPS, DisableKeepAlives: true}
-	}
-	return roleKeys{&credentials.IAM{Client: client}}
-}
-
-// proxyForHTTPS lets requests to STS use a proxy. The other sources of a role are local to the machine, and use HTTP.
-func proxyForHTTPS(req *http.Request) (*url.URL, error) {
-	if req.URL.Scheme != "https" {
-		return nil, nil
-	}
-	return http.ProxyFromEnvironment(req)
+	return roleKeys{&credentials.IAM{Client: roleClient(a)}}
 }
 
 // roleKeys gives minio-go the keys of the machine's role, and names the role in errors.

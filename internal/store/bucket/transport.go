@@ -10,6 +10,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"net/url"
 	"sync"
 	"time"
 
@@ -45,6 +46,26 @@ func newTransport(a Access) (*transport, error) {
 		WriteBufferSize:     32 << 10,
 	}
 	return t, nil
+}
+
+// roleTimeout limits one attempt to get the credentials of a role.
+const roleTimeout = 5 * time.Second
+
+// roleClient returns the client for the server that issues the credentials of a role.
+func roleClient(a Access) *http.Client {
+	client := &http.Client{Transport: a.Transport, Timeout: roleTimeout}
+	if a.Transport == nil {
+		client.Transport = &http.Transport{Proxy: proxyForHTTPS, DisableKeepAlives: true}
+	}
+	return client
+}
+
+// proxyForHTTPS lets requests to STS and Entra use a proxy. The other sources of a role are local to the machine, and use HTTP.
+func proxyForHTTPS(req *http.Request) (*url.URL, error) {
+	if req.URL.Scheme != "https" {
+		return nil, nil
+	}
+	return http.ProxyFromEnvironment(req)
 }
 
 func trustedRoots(file string) (*x509.CertPool, error) {

@@ -57,6 +57,8 @@ var doors = map[string][]string{
 	"github.com/spf13/pflag":           {"cmd", "ops"},
 	"github.com/wneessen/go-mail":      {"internal/notify"},
 	"github.com/minio/minio-go":        {"internal/store/bucket"},
+	"github.com/Azure":                 {"internal/store/bucket"},
+	"github.com/AzureAD":               {"internal/store/bucket"},
 	"github.com/yuin/goldmark":         {"internal/webui"},
 	"github.com/coreos/go-oidc":        {"internal/auth/oidc"},
 }

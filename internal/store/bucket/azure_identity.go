@@ -1,0 +1,120 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
+	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+	"github.com/AzureAD/microsoft-authentication-library-for-go/apps/managedidentity"
+
+	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/watchdog"
+)
+
+// endpointVariable names one more endpoint that may get the token.
+const endpointVariable = "AZURE_STORAGE_SERVICE_ENDPOINT"
+
+// azureCloud matches the origins of Blob Storage in all clouds of Azure.
+var azureCloud = lazyre.New(`^https://[a-z0-9.-]+\.blob\.(core\.(windows\.net|usgovcloudapi\.net|chinacloudapi\.cn)|storage\.azure\.net)$`)
+
+// An azureIdentity gets the tokens of a workload identity or a managed identity. The platform describes these in variables, so this
+// file reads the environment.
+type azureIdentity struct {
+	source azcore.TokenCredential // caches and renews the token
+	turn   chan struct{}          // full while a request asks source, because token servers allow few requests per second
+}
+
+// newAzureIdentity sends no request.
+func newAzureIdentity(u URL, client *http.Client) (*azureIdentity, error) {
+	// The token opens every account that the identity may use. So the operator of the machine decides who gets it, not the URL.
+	public := "https://" + u.account + azureDomain
+	origin := cmp.Or(urlOrigin().FindString(u.endpoint), public)
+	if origin != public && origin != urlOrigin().FindString(strings.ToLower(os.Getenv(endpointVariable))) {
+		return nil, fmt.Errorf("this machine does not allow the endpoint: if it may get the token, set the variable %s=%s", endpointVariable, origin)
+	}
+	client.Timeout = 0 // authorize sets the limit
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	source, err := tokenSource(origin, azcore.ClientOptions{Transport: client, Retry: policy.RetryOptions{MaxRetries: -1}})
+	if err != nil {
+		return nil, err
+	}
+	return &azureIdentity{source, make(chan struct{}, 1)}, nil
+}
+
+// tokenSource chooses one source. If that fails, no other is tried, because it would be another identity.
+func tokenSource(origin string, options azcore.ClientOptions) (azcore.TokenCredential, error) {
+	clientID := os.Getenv("AZURE_CLIENT_ID")
+	if file := os.Getenv("AZURE_FEDERATED_TOKEN_FILE"); file != "" {
+		if clientID == "" || os.Getenv("AZURE_TENANT_ID") == "" {
+			return nil, errors.New("found AZURE_FEDERATED_TOKEN_FILE, expected also AZURE_CLIENT_ID and AZURE_TENANT_ID")
+		}
+		if _, err := readText(file, maxCredentials); err != nil {
+			return nil, fmt.Errorf("AZURE_FEDERATED_TOKEN_FILE: %w", err)
+		}
+		// Discovery would contact the public cloud even if AZURE_AUTHORITY_HOST names another server.
+		return azidentity.NewWorkloadIdentityCredential(&azidentity.WorkloadIdentityCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
+	}
+	switch source, err := managedidentity.GetSource(); {
+	case err != nil:
+		return nil, err
+	case source != managedidentity.DefaultToIMDS:
+	case os.Getenv("IDENTITY_ENDPOINT")+os.Getenv("IDENTITY_HEADER") != "":
+		return nil, errors.New("found only one of the variables IDENTITY_ENDPOINT and IDENTITY_HEADER: set both or neither")
+	case !azureCloud().MatchString(origin):
+		return nil, errors.New("the endpoint is outside Azure, so it gets no token of the virtual machine: " +
+			"name a token server with IDENTITY_ENDPOINT and IDENTITY_HEADER, or use --bucket-credentials-file")
+	}
+	managed := azidentity.ManagedIdentityCredentialOptions{ClientOptions: options}
+	if clientID != "" {
+		managed.ID = azidentity.ClientID(clientID)
+	}
+	return azidentity.NewManagedIdentityCredential(&managed)
+}
+
+func (a *azureIdentity) authorize(req *http.Request) error {
+	ctx, dog := watchdog.Start(req.Context(), roleTimeout)
+	defer dog.Stop()
+	token, err := a.token(ctx)
+	if err != nil {
+		err = dog.Explain(err)
+		return errors.Join(tokenFailure(err), err) // retry looks for a stall, and the caller gets only the failure
+	}
+	req.Header.Set("Authorization", "Bearer "+token.Token)
+	return nil
+}
+
+func (a *azureIdentity) token(ctx context.Context) (azcore.AccessToken, error) {
+	select {
+	case a.turn <- struct{}{}:
+		defer func() { <-a.turn }()
+		return a.source.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{"https://storage.azure.com/.default"}})
+	case <-ctx.Done():
+		return azcore.AccessToken{}, ctx.Err()
+	}
+}
+
+// tokenFailure tells an outage of the token server from a refusal, and shortens the report of azidentity.
+func tokenFailure(err error) error {
+	kind := ErrRefused
+	reason, _, _ := strings.Cut(err.Error(), ". To troubleshoot")
+	if failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err); ok && failed.RawResponse != nil {
+		status := failed.RawResponse.StatusCode
+		body, _ := runtime.Payload(failed.RawResponse) // the status says enough
+		reason = fmt.Sprintf("the token server answered %d %s", status, body)
+		if status >= 500 || status == http.StatusTooManyRequests || status == http.StatusGone { // 410 during an update of the host
+			kind = ErrUnavailable
+		}
+	} else if ok || errors.Is(err, watchdog.ErrStalled) {
+		kind = ErrUnavailable
+	}
+	return &failure{kind, fmt.Sprintf("got no token for the Azure identity of this machine (%.350s): "+
+		"check that it has an identity, and set AZURE_CLIENT_ID if that is user-assigned", strings.TrimSpace(reason))}
+}

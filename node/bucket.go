@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"slices"
+	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/sys/fault"
 	"symkeep/node/internal/offsite"
 	"symkeep/raftfsm"
 )
@@ -39,5 +41,8 @@ func (n *Node) connectBucket(link *backing.Link) {
 	n.offsite = &offsite.Service{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: n.leader, Members: n.members, Peers: n.peers, Link: link, Blobs: n.blobs,
 		Replicator: n.repl, Logger: n.log, SetAlarm: n.alarms.Set,
+		HandOver: func(ctx context.Context, to catalog.NodeID) error { return n.memberChanges.HandOver(ctx, to) },
+		PeerAddr: func() string { return n.peerAdvertised },
+		Now:      func() time.Time { return fault.Now().Add(n.cfg.bucketClockError) },
 	}
 }

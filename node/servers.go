@@ -111,6 +111,7 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 		apiv1.Backup(n),
 		apiv1.SavedBackups(n.reporter.BackupSaved),
 		apiv1.Bucket(n.offsite),
+		apiv1.BucketChain(n.offsite),
 		apiv1.Programs(programs.Beside(self)),
 		nuget.Group(n),
 		symupload.Group(n),

@@ -1,11 +1,11 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,11 +14,12 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/sys/sleep"
 )
 
 func bucketCommand(env Env) *cobra.Command {
 	c := Group("bucket", "back up to S3 or Azure Blob, and keep old files only there",
-		bucketSetCommand(env), bucketStatusCommand(env), bucketBackupCommand(env), bucketCompareCommand(env), bucketTakeOverCommand(env), bucketRemoveCommand(env))
+		bucketSetCommand(env), bucketStatusCommand(env), bucketBackupCommand(env), bucketCompareCommand(env), bucketTakeOverCommand(env), bucketDiscardCommand(env), bucketRemoveCommand(env))
 	c.Long = "With a bucket, the cluster copies each file there, and its catalog every hour. A push never waits\n" +
 		"for the bucket. `symkeep backup restore` starts a new cluster from it."
 	return c
@@ -38,7 +39,7 @@ func newBucketCommand(env Env, name, short string, run func(context.Context, *Se
 			if err != nil && st.URL == "" {
 				return err
 			}
-			return errors.Join(err, p.Print(st, func(w io.Writer) error { return writeBucket(w, st) }))
+			return errors.Join(err, p.Print(st, func(w io.Writer) error { return render.Bucket(w, st) }))
 		},
 	}
 	servers.Add(c.Flags())
@@ -71,12 +72,17 @@ func bucketSetCommand(env Env) *cobra.Command {
 			}
 			r.KeepLocalMillis = new(l.Milliseconds())
 		}
-		return Send(ctx, s, (*api.Client).SetBucket, r)
+		st, err = askLong(ctx, s, func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.SetBucket(ctx, r) })
+		if err == nil && r.URL != "" && st.Chain.DisplacedBy != "" {
+			err = errDisplaced
+		}
+		return st, err
 	})
 	c.Args = Args(0, 1, "at most one URL")
 	c.Long = "URL is s3://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX. Add ?endpoint=https://HOST for\n" +
-		"another service, and for S3 region=NAME or style=path. The URL contains no secret: start each node\n" +
-		"with --bucket-credentials-file or --bucket-role. Settings that you leave out keep their values."
+		"another service, and for S3 region=NAME, style=path, sse=AES256, sse=aws:kms or kms=KEY. The URL\n" +
+		"contains no secret: start each node with --bucket-credentials-file or --bucket-role. Settings that\n" +
+		"you leave out keep their values. To move, give the URL of a complete copy of the bucket."
 	c.Example = "  symkeep bucket set 's3://acme-symbols/prod?region=eu-west-1'\n  symkeep bucket set --keep-local 30d"
 	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for this `TIME` after their last push, such as 30d, and then only in the bucket; all brings them back")
 	c.Flags().BoolVar(&r.AllowUnversioned, "allow-unversioned", false, "accept --keep-local although the bucket has no versioning")
@@ -84,42 +90,71 @@ func bucketSetCommand(env Env) *cobra.Command {
 	return c
 }
 
+var errDisplaced = errors.New("the cluster saves no backup, because the bucket has a newer one")
+
 func bucketBackupCommand(env Env) *cobra.Command {
 	return bucketTaskCommand(env, "backup", "make a backup now, and wait until it is complete", (*api.Client).StartBucketBackup,
-		func(st api.BucketStatus) (uint64, catalog.BucketRun) { return st.BackupAsked, st.Upload })
+		func(asked, now api.BucketStatus) (bool, error) {
+			switch {
+			case now.Chain.DisplacedBy != "":
+				return true, errDisplaced
+			case now.Upload.Index >= asked.BackupAsked && now.Upload.Lost > 0:
+				return true, errors.New(render.IncompleteBackup(now.Upload).Found)
+			}
+			return now.Upload.Index >= asked.BackupAsked, nil
+		})
 }
 
 func bucketCompareCommand(env Env) *cobra.Command {
-	return bucketTaskCommand(env, "compare", "compare the bucket with the catalog now, and verify a sample", (*api.Client).StartBucketCompare,
-		func(st api.BucketStatus) (uint64, catalog.BucketRun) { return st.CompareAsked, st.Compare })
+	var all bool
+	start := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) {
+		if all {
+			return c.StartBucketProof(ctx)
+		}
+		return c.StartBucketCompare(ctx)
+	}
+	c := bucketTaskCommand(env, "compare", "compare the bucket with the catalog now, and verify a sample or all objects", start,
+		func(asked, now api.BucketStatus) (bool, error) {
+			switch {
+			case now.Compare.Index < asked.CompareAsked:
+				return false, nil
+			case now.Compare.Faulty():
+				return true, errors.New(render.FaultyComparison(now.Compare).Found)
+			case all && !now.Compare.All:
+				return true, errors.New("the bucket was changed during the comparison: repeat the command")
+			case all && !now.ReadOnly && !now.Proven.Equal(now.Compare.At):
+				return true, errors.New("the objects are whole, but the cluster has no complete backup to prove: see `symkeep bucket backup`")
+			}
+			return true, nil
+		})
+	c.Flags().BoolVar(&all, "all", false, "read every object; the cluster continues after a restart, and a second call shows its progress")
+	return c
 }
 
-// bucketTaskCommand returns a command that starts a task of the leader, and waits for its result.
-func bucketTaskCommand(env Env, name, short string, start bucketRequest, task func(api.BucketStatus) (asked uint64, last catalog.BucketRun)) *cobra.Command {
+// bucketTaskCommand returns a command that starts a task of the leader, and waits until ended says that it has its result.
+func bucketTaskCommand(env Env, name, short string, start bucketRequest, ended func(asked, now api.BucketStatus) (bool, error)) *cobra.Command {
 	var timeout Timeout
 	c := newBucketCommand(env, name, short, func(ctx context.Context, s *Servers, _ []string) (st api.BucketStatus, err error) {
 		if err := timeout.Check(); err != nil {
 			return st, err
 		}
-		if st, err = Ask(ctx, s, start); err != nil {
+		asked, err := Ask(ctx, s, start)
+		if err != nil {
 			return st, err
 		}
-		asked, last := task(st)
-		told := false
+		var progress atomic.Pointer[string]
+		progress.Store(new(render.BucketProgress(asked)))
+		defer render.ShowProgress(env.Stderr, func(time.Duration) string { return *progress.Load() })()
 		err = timeout.Wait(ctx, func(ctx context.Context) (done bool, why string, err error) {
-			if st, err = Ask(ctx, s, (*api.Client).Bucket); err == nil && st.URL == "" {
-				err = errors.New("the bucket was removed")
+			now, err := Ask(ctx, s, (*api.Client).Bucket)
+			if err != nil || now.URL == "" {
+				return false, "", cmp.Or(err, errors.New("the bucket was removed"))
 			}
-			if len(st.Problems) > 0 && !told {
-				render.Wrap(env.Stderr, "waiting: ", st.Problems[0])
-				told = true
-			}
-			_, last = task(st)
-			return last.Index >= asked, "the cluster continues: see `symkeep bucket status`", err
+			st = now
+			progress.Store(new(render.BucketProgress(now)))
+			done, err = ended(asked, now)
+			return done, "the cluster continues: see `symkeep bucket status`", err
 		})
-		if err == nil && last.Lost > 0 {
-			err = fmt.Errorf("neither a running node nor the bucket has %s: see `symkeep package list --lost`", render.Count(last.Lost, "blob"))
-		}
 		return st, err
 	})
 	timeout.Add(c.Flags(), time.Hour)
@@ -128,11 +163,40 @@ func bucketTaskCommand(env Env, name, short string, start bucketRequest, task fu
 }
 
 func bucketTakeOverCommand(env Env) *cobra.Command {
-	return bucketPlanCommand(env, "take-over", "let a restored cluster write to the bucket", (*api.Client).TakeOverBucket,
+	var despiteNewer bool
+	takeOver := func(c *api.Client, ctx context.Context) (st api.BucketStatus, err error) {
+		request := c.TakeOverBucket
+		if despiteNewer {
+			request = c.TakeOverDespiteNewer
+		}
+		st, err = request(ctx)
+		// The comparison names newer blobs. If it takes long, a later status shows them.
+		for end := time.Now().Add(10 * time.Second); err == nil && st.Compare.Index < st.CompareAsked && time.Now().Before(end) && sleep.For(ctx, pollEvery); {
+			if now, err := c.Bucket(ctx); err == nil {
+				st = now
+			}
+		}
+		return st, err
+	}
+	c := bucketPlanCommand(env, "take-over", "let a restored or displaced cluster write to the bucket, or end an objection", takeOver,
 		func(st api.BucketStatus) []string {
 			return []string{"make this cluster the owner of " + st.URL,
 				"if the former owner still runs, its backups stop, and this cluster may delete its cold files: never do this in a drill"}
 		})
+	c.Flags().BoolVar(&despiteNewer, "despite-newer", false, "accept that a newer backup has packages that this cluster never had; that backup stays in the bucket")
+	c.Flags().SetAnnotation("despite-newer", OnlyTyped, []string{"true"})
+	return c
+}
+
+func bucketDiscardCommand(env Env) *cobra.Command {
+	var r api.DiscardBackupRequest
+	discard := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.DiscardBackup(ctx, r) }
+	c := bucketPlanCommand(env, "discard BACKUP", "delete a newer backup that a take-over has kept", discard, func(api.BucketStatus) []string {
+		return []string{"delete the backup " + render.CleanLine(r.Key), "lose the packages and files that only this backup has"}
+	})
+	c.Args, c.PreRun = Args(1, 1, "the name of a kept backup"), func(_ *cobra.Command, args []string) { r.Key = args[0] }
+	c.Example = "  symkeep bucket discard catalog/20260131T120000Z.bak.zst --yes"
+	return c
 }
 
 func bucketRemoveCommand(env Env) *cobra.Command {
@@ -166,52 +230,17 @@ func bucketPlanCommand(env Env, name, short string, change bucketRequest, plan f
 		if env.PrintPlan(plan(st)...); !yes {
 			return api.BucketStatus{}, ErrNeedsYes
 		}
-		return Ask(ctx, s, change)
+		return askLong(ctx, s, change)
 	})
 	YesFlag(c.Flags(), &yes)
 	return c
 }
 
-func writeBucket(w io.Writer, st api.BucketStatus) (err error) {
-	if st.URL == "" {
-		return render.Wrap(w, "", "the cluster has no bucket: `symkeep bucket set URL` starts backups")
-	}
-	row := func(name string, parts ...string) {
-		err = errors.Join(err, render.Wrap(w, fmt.Sprintf("%-12s", name), strings.Join(parts, ", ")))
-	}
-	row("bucket", st.URL)
-	row("versioning", map[bool]string{true: "on", false: "off, so a deleted object is gone for good"}[st.Versioned])
-	switch {
-	case st.ReadOnly:
-		row("backup", st.BackupText()+": unless this is a drill, run `symkeep bucket take-over`")
-	case st.Backup.At.IsZero():
-		row("backup", st.BackupText())
-	default:
-		row("backup", st.BackupText(), st.Backup.Key)
-	}
-	row("copied", render.Count(st.Blobs, "blob"), render.Size(st.Bytes))
-	if st.Waiting > 0 {
-		row("waiting", render.Count(st.Waiting, "blob"), "pushed up to "+render.Duration(time.Duration(st.WaitingSeconds+1)*time.Second)+" ago")
-	}
-	switch {
-	case st.KeepLocalMillis > 0:
-		row("cold", render.Count(st.ColdBlobs, "blob"), render.Size(st.ColdBytes), "after "+render.Duration(time.Duration(st.KeepLocalMillis)*time.Millisecond)+" on the nodes")
-	case st.OnlyCopies > 0:
-		row("cold", "off", "the nodes still have to fetch "+render.Count(st.OnlyCopies, "blob"))
-	case len(st.Problems) > 0: // blobs may be lost
-		row("cold", "off")
-	default:
-		row("cold", "off", "the nodes have all blobs")
-	}
-	if c := st.Compare; !c.At.IsZero() {
-		row("compared", fmt.Sprintf("%s: %s, %d read, %d missing or damaged, %d deleted, %d unknown",
-			render.Stamp(c.At), render.Count(c.Listed, "object"), c.Sampled, c.Bad, c.Deleted, c.Unknown))
-	}
-	if st.Upload.Lost > 0 {
-		row("problem", "the newest catalog is no complete backup, because it lacks "+render.Count(st.Upload.Lost, "lost blob"))
-	}
-	for _, p := range st.Problems {
-		row("problem", p)
-	}
-	return err
+// askLong is Ask for a request that may have to read a catalog in the bucket, or to upload over a slow link.
+func askLong(ctx context.Context, s *Servers, request bucketRequest) (st api.BucketStatus, err error) {
+	err = s.Try(ctx, time.Hour, func(ctx context.Context, c *api.Client) (_ bool, err error) {
+		st, err = request(c, ctx)
+		return true, err
+	})
+	return st, err
 }

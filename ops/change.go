@@ -167,6 +167,9 @@ func (b *batch) announce(ctx context.Context, ids []catalog.PackageID) error {
 		for _, line := range render.Losses(plan) {
 			render.Wrap(b.env.Stderr, "warning: ", line)
 		}
+		if plan.Bucket != "" {
+			render.Wrap(b.env.Stderr, "note: ", plan.Bucket)
+		}
 		return nil
 	}
 	if err != nil || len(plan.Packages) == 0 { // then each package is refused with its reason, or is purged already

@@ -60,6 +60,7 @@ func (c RaiseFeature) apply(s *state) (any, error) {
 		left := MaxSweep
 		s.scanPrivate(&left) // Sweep continues with the rest
 	}
+	s.updateBucketLayout()
 	s.updateLayout()
 	return nil, nil
 }

@@ -33,8 +33,17 @@ func Requires(c Command) int {
 		return FeatureUpstreams
 	case RemoveUpstream:
 		return FeatureUpstreams
-	case SetBucket, MarkObjects, RecordBucketTasks:
+	case SetBucket:
+		if c.Chain != nil {
+			return FeatureChain
+		}
 		return FeatureBucket
+	case MarkObjects:
+		return FeatureBucket
+	case RecordBucketTasks:
+		return c.level()
+	case RecordChain:
+		return FeatureChain
 	case PutRounds:
 		return FeatureOwners
 	case AddKeys:

@@ -18,6 +18,7 @@ type SetBucket struct {
 	TakeOver  bool                   `json:"take_over,omitempty"`  // ends ReadOnly, and asks for both tasks
 	LoseFiles bool                   `json:"lose_files,omitempty"` // replaces a bucket also if it has only copies
 	At        time.Time              `json:"at"`
+	Chain     *catalog.Chain         `json:"chain,omitempty"` // level 13: replaces the place in the chain of backups
 }
 
 // MarkObjects records what the bucket has of blobs. It skips the marks that schema.Head.Marked does not accept.
@@ -26,6 +27,7 @@ type MarkObjects struct {
 }
 
 // RecordBucketTasks asks the leader for tasks, or records their results. It has no effect if the number of the bucket is outdated.
+// Proof records progress, or with Compare the end of the proof. It is refused with ErrConflict if that proof no longer runs.
 type RecordBucketTasks struct {
 	Number     uint64             `json:"number"`
 	AskBackup  bool               `json:"ask_backup,omitempty"`
@@ -33,6 +35,21 @@ type RecordBucketTasks struct {
 	Upload     *catalog.BucketRun `json:"upload,omitempty"`
 	Compare    *catalog.BucketRun `json:"compare,omitempty"`
 	Versioned  *bool              `json:"versioned,omitempty"`
+
+	// Level 13:
+	AskProof bool                 `json:"ask_proof,omitempty"` // the comparison reads all objects, or continues to do so
+	Proof    *catalog.BucketProof `json:"proof,omitempty"`
+	Expires  *string              `json:"expires,omitempty"`
+}
+
+func (c RecordBucketTasks) level() int {
+	hasDetails := func(r *catalog.BucketRun) bool {
+		return r != nil && (r.All || r.Unsent > 0 || r.UnknownKey != "" || len(r.Packages) > 0)
+	}
+	if c.AskProof || c.Proof != nil || c.Expires != nil || hasDetails(c.Upload) || hasDetails(c.Compare) {
+		return FeatureChain
+	}
+	return FeatureBucket
 }
 
 func (c SetBucket) apply(s *state) (any, error) {
@@ -48,8 +65,10 @@ func (c SetBucket) apply(s *state) (any, error) {
 	}
 	if c.TakeOver {
 		b.ReadOnly, b.Since, b.Backup, b.BackupAsked, b.CompareAsked = false, c.At, catalog.BucketRun{}, s.index, s.index
+		b.Proof, b.Proven = catalog.BucketProof{}, time.Time{}
 	}
-	b.BucketSettings = c.Settings
+	b.BucketSettings, b.Chain = c.Settings, *cmp.Or(c.Chain, &b.Chain)
+	s.updateBucketLayout()
 	return nil, nil
 }
 
@@ -69,12 +88,26 @@ func (c RecordBucketTasks) apply(s *state) (any, error) {
 	if c.Number != b.Number {
 		return nil, nil
 	}
+	switch {
+	case c.AskProof:
+		b.Proof.Asked = cmp.Or(b.Proof.Asked, s.index)
+	case c.Proof == nil:
+	case c.Proof.Asked != b.Proof.Asked:
+		return nil, fmt.Errorf("the comparison was started again: %w", catalog.ErrConflict)
+	case c.Compare == nil:
+		b.Proof = *c.Proof
+	default:
+		if b.Proof = (catalog.BucketProof{}); !c.Compare.Faulty() && b.Upload.Lost == 0 && b.Backup.Key != "" && b.Writable() {
+			b.Proven = c.Compare.At
+		}
+	}
 	if c.AskBackup {
 		b.BackupAsked = s.index
 	}
 	if c.AskCompare {
 		b.CompareAsked = s.index
 	}
+	b.Expires = *cmp.Or(c.Expires, &b.Expires)
 	if c.Upload != nil && c.Upload.Lost == 0 {
 		b.Backup = *c.Upload
 	}

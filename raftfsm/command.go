@@ -41,7 +41,7 @@ var kinds = map[byte]Command{
 	64: MarkNotice{}, 65: CheckContents{}, 66: RetryNotices{},
 	80: PutToken{}, 81: RevokeTokens{}, 82: MarkTokensUsed{}, 83: PutJobRule{}, 84: RemoveJobRule{},
 	96: AddUpstream{}, 97: RemoveUpstream{},
-	112: SetBucket{}, 113: MarkObjects{}, 114: RecordBucketTasks{},
+	112: SetBucket{}, 113: MarkObjects{}, 114: RecordBucketTasks{}, 115: RecordChain{},
 }
 
 var numbers = func() map[reflect.Type]byte {

@@ -38,9 +38,11 @@ const (
 	FeatureBucket = 11
 	// FeatureScopes is the level of limited readers and of closed sources.
 	FeatureScopes = 12
+	// FeatureChain is the level from which on the backups in the bucket form a chain.
+	FeatureChain = 13
 
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 12
+	MaxFeature = 13
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

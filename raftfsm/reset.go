@@ -53,6 +53,9 @@ func (f *FSM) ResetForNewCluster(id catalog.ClusterID, freezeMillis int64) (Rese
 	return did, f.edit(func(s *state) {
 		h := s.head
 		if h.ClusterID != id {
+			if b := &h.Bucket; b.Chained() {
+				b.Chain, b.Proof = catalog.Chain{Newest: b.Chain.Newest, Kept: b.Chain.Kept, Restored: h.Hash}, catalog.BucketProof{}
+			}
 			h.Hash = catalog.Digest(sha256.Sum256(append(h.Hash[:], "restored as "+id...)))
 		}
 		h.ClusterID = id

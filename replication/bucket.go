@@ -2,7 +2,6 @@ package replication
 
 import (
 	"context"
-	"io"
 	"slices"
 	"time"
 
@@ -42,7 +41,7 @@ func (r *Replicator) decideHeld(v view, row catalog.Blob, local blobstore.Entry)
 		return upload
 	case row.AddedAt == 0 && v.now.Sub(local.StoredAt).Milliseconds() < v.bucket.KeepLocalMillis:
 		return leave // the row is older than the feature level, so only the copy has a time
-	case v.bucket.Evicts() && v.bucket.IsOld(row.AddedAt, v.clock) && !r.inPush(row.Digest):
+	case v.bucket.Evicts() && !v.bucket.AwaitsChain() && v.bucket.IsOld(row.AddedAt, v.clock) && !r.inPush(row.Digest):
 		return makeCold
 	}
 	return leave
@@ -125,7 +124,7 @@ func (r *Replicator) upload(ctx context.Context, s *backing.Store, row catalog.B
 		return err
 	}
 	now, err := r.cfg.Catalog.Blob(row.Digest)
-	if err == nil && backing.IsRetired(row, now) { // it was purged during the upload
+	if err == nil && backing.IsRetired(row, now) && !r.cfg.Bucket.State().Chained() { // it was purged during the upload
 		return s.Erase(ctx, now)
 	}
 	return err
@@ -133,7 +132,7 @@ func (r *Replicator) upload(ctx context.Context, s *backing.Store, row catalog.B
 
 // readBack verifies an object that is about to become the only copy.
 func (r *Replicator) readBack(ctx context.Context, s *backing.Store, row catalog.Blob) error {
-	if err := s.CheckOwner(ctx); err != nil { // another owner may delete the object
+	if err := s.CheckLasts(ctx, row); err != nil {
 		return err
 	}
 	if row.Packed.Size >= largeFrom { // each reader takes megabytes
@@ -152,7 +151,7 @@ func (r *Replicator) readBack(ctx context.Context, s *backing.Store, row catalog
 // evict removes the copy of a cold blob if the object is still there. A node that has just started reads all of the object, because
 // the blob may have become cold weeks ago.
 func (r *Replicator) evict(ctx context.Context, s *backing.Store, row catalog.Blob) error {
-	check := readLastByte
+	check := func(ctx context.Context, s *backing.Store, row catalog.Blob) error { return s.CheckLasts(ctx, row) }
 	if e, err := r.store.Stat(row.Digest); err == nil && e.StoredAt.Before(r.started) && r.cfg.Now().Sub(r.started) < justStarted {
 		check = r.readBack
 	}
@@ -160,19 +159,6 @@ func (r *Replicator) evict(ctx context.Context, s *backing.Store, row catalog.Bl
 		return err
 	}
 	return r.remove(ctx, evict, row.Digest)
-}
-
-func readLastByte(ctx context.Context, s *backing.Store, row catalog.Blob) error {
-	if err := s.CheckOwner(ctx); err != nil {
-		return err
-	}
-	last, err := s.Stream(ctx, row, row.Packed.Size-1)
-	if err != nil {
-		return err
-	}
-	defer last.Close()
-	_, err = io.Copy(io.Discard, last)
-	return err
 }
 
 // bucketLoop finds the work for the bucket that no change of a row announces: blobs become old, settings change, and the member in

@@ -75,8 +75,8 @@ func (r *Replicator) decide(v view, d catalog.Digest, row *catalog.Blob, local *
 		return leave // an orphan, see orphans.go
 	case row.Retired && local != nil && !v.frozen: // else a newer catalog may have had it uploaded again
 		return unlink
-	case row.Retired && row.InBucket && v.bucket.Writable() && v.inCharge(d, r.members()):
-		return erase
+	case row.Retired && row.InBucket && v.bucket.Writable() && !v.bucket.Chained() && v.inCharge(d, r.members()):
+		return erase // with a chain the leader does this, after a backup
 	case row.Retired || row.Packed.Size == 0:
 		return leave // gone, or not committed yet
 	case v.bucket.URL != "" && r.doubtsObject(d):

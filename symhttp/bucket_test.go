@@ -29,3 +29,15 @@ func (w *world) StartBucketBackup(context.Context) (api.BucketStatus, error) {
 func (w *world) StartBucketCompare(context.Context) (api.BucketStatus, error) {
 	return api.BucketStatus{}, w.called("StartBucketCompare")
 }
+
+func (w *world) TakeOverDespiteNewer(context.Context) (api.BucketStatus, error) {
+	return api.BucketStatus{}, w.called("TakeOverDespiteNewer")
+}
+
+func (w *world) StartBucketProof(context.Context) (api.BucketStatus, error) {
+	return api.BucketStatus{}, w.called("StartBucketProof")
+}
+
+func (w *world) DiscardBackup(context.Context, api.DiscardBackupRequest) (api.BucketStatus, error) {
+	return api.BucketStatus{}, w.called("DiscardBackup")
+}

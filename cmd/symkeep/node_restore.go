@@ -37,7 +37,7 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 	var logged time.Time
 	r, err := offline.RestoreFrom(ctx, api.RestoreRequest{
 		Source: url, DataDir: cfg.DataDir,
-		BucketCredentialsFile: cfg.BucketCredentialsFile, BucketRole: cfg.BucketRole, BucketCAFile: cfg.BucketCAFile,
+		BucketCredentialsFile: cfg.BucketCredentialsFile, BucketRole: cfg.BucketRole, BucketCAFile: cfg.BucketCAFile, BucketPatience: api.RestorePatience,
 		Progress: func(status string) {
 			if time.Since(logged) >= logProgressEvery {
 				logged = time.Now()
@@ -52,10 +52,19 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 		log.Error("newer backup skipped", "err", why)
 	}
 	for _, p := range r.Incomplete {
-		log.Error("package was purged after the backup, or the bucket lost its files", "package", p.ID, "product", p.Product, "version", p.Version)
+		log.Error("package was purged after the backup, or the bucket lacks its files", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
 	for _, p := range r.Purged {
 		log.Error("package was purged after the backup, and is served again", "package", p.ID, "product", p.Product, "version", p.Version)
+	}
+	for _, o := range r.Others {
+		log.Error("backup of another history has packages that this restore lacks", "key", o.Key, "packages", o.Count)
+	}
+	for _, k := range r.Kept {
+		log.Warn("kept backup has packages that this restore lacks", "key", k.Key, "packages", k.Packages)
+	}
+	if r.Blobs.Newer > 0 {
+		log.Warn("bucket has blobs that are newer than the catalog; push their builds again", "blobs", r.Blobs.Newer, "key", r.Blobs.NewerKeys[0])
 	}
 	log.Info("restored; the cluster only reads the bucket until `symkeep bucket take-over`", "key", r.Object, "packages", r.Packages, "incomplete", r.Packages-r.Servable)
 	log.Warn("when the other nodes have joined, " + replaceRestoreFrom)

@@ -59,7 +59,7 @@ func build(ctx context.Context, cfg config, t *tally) (r *rig.Rig, box *mailbox,
 		c.halfDone[l] = make(chan halfDone)
 	}
 	for i, h := range r.Hosts() {
-		if err := errors.Join(snapshotOften(h), h.SetNumber("retention-seconds", 5)); err != nil {
+		if err := errors.Join(snapshotOften(h), h.SetNumber("retention-seconds", 5), h.SetNumber("objection-seconds", 2)); err != nil {
 			return nil, nil, nil, errors.Join(err, box.close(), r.Close())
 		}
 		h := &host{Host: h, disk: kinds[i]}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -67,16 +68,22 @@ func (c *Client) BlobStates(ctx context.Context, digests []catalog.Digest) ([]Bl
 	return out.Blobs, nil
 }
 
+// RestorePatience is the usual RestoreRequest.BucketPatience.
+const RestorePatience = 10 * time.Minute
+
 // A RestoreRequest says from which backup to create the first node of a new cluster.
 type RestoreRequest struct {
 	Source  string    // a backup file, or the URL of a bucket
 	DataDir string    // of the new node; empty, or from an interrupted restore of the same source
 	Blobs   []string  // directories with packed blobs: backups of blobs, or old data directories
 	Before  time.Time // selects the newest backup of a bucket that is older; zero selects the newest of all
+	Object  string    // selects the backup of a bucket by its key
 
 	BucketCredentialsFile string
 	BucketRole            bool
 	BucketCAFile          string
+	BucketPatience        time.Duration     // how long an outage may last
+	BucketTransport       http.RoundTripper // replaces the network in tests
 
 	Progress func(status string) // is called often, but not concurrently; may be nil
 }
@@ -102,14 +109,27 @@ type RestoreResult struct {
 	Bucket     string              `json:"bucket,omitempty"`     // URL of the bucket that the new cluster reads
 	Object     string              `json:"object,omitempty"`     // key of the backup, if it came from the bucket
 	Skipped    []string            `json:"skipped,omitempty"`    // newer backups in the bucket, and why they are unusable
+
+	Others   []OtherBackup        `json:"others,omitempty"`   // backups of another history, with packages that the restored one lacks
+	Kept     []catalog.KeptBackup `json:"kept,omitempty"`     // such backups that an operator has set aside with a take-over
+	Objector string               `json:"objector,omitempty"` // a node of a second cluster with the same identity
+	Proven   time.Time            `json:"proven,omitzero"`    // when the old cluster had last read all objects
+}
+
+// Lacks reports whether a restore with blobs has not brought back the newest state whole.
+func (r RestoreResult) Lacks() bool {
+	return r.Servable < r.Packages || len(r.Skipped)+len(r.Purged)+len(r.Others) > 0
+}
+
+// An OtherBackup is a backup in the bucket with packages that a cluster never had.
+type OtherBackup struct {
+	Key      string                `json:"key"`
+	Count    int                   `json:"count"`
+	Packages []catalog.PackageName `json:"packages"` // up to catalog.MaxNamed of them
 }
 
 // An IncompletePackage is a package of which a restore did not find all files, or that was purged after the backup.
-type IncompletePackage struct {
-	ID      catalog.PackageID `json:"id"`
-	Product string            `json:"product"`
-	Version string            `json:"version"`
-}
+type IncompletePackage = catalog.PackageName
 
 // BlobsRestored counts the blobs of a backup.
 type BlobsRestored struct {
@@ -123,6 +143,10 @@ type BlobsRestored struct {
 	Lost    []catalog.Digest `json:"lost,omitempty"` // the first 1000 that are missing or damaged
 
 	InBucket int64 `json:"in_bucket,omitempty"` // found only in the bucket, from which the nodes read them
+	Archived int64 `json:"archived,omitempty"`  // of Missing, the objects in a storage class that cannot be read
+
+	Newer     int64    `json:"newer,omitempty"`      // objects of blobs that the catalog does not know
+	NewerKeys []string `json:"newer_keys,omitempty"` // the first 1000 of them
 }
 
 // RecoverPlan is what `cluster recover` found in a data directory, and with Done

@@ -15,7 +15,8 @@ type BucketStatus struct {
 	BackupOld        bool     `json:"backup_old"`
 	Waiting          int      `json:"waiting"`                   // referenced blobs that the bucket does not have yet
 	WaitingSeconds   int64    `json:"waiting_seconds,omitempty"` // since the oldest of them was pushed
-	Problems         []string `json:"problems,omitempty"`        // why nodes cannot use the bucket
+	Problems         []string `json:"problems,omitempty"`        // of the cluster, and of single nodes
+	Unchecked        bool     `json:"unchecked,omitempty"`       // since its start, this node could not check that the newest backup is its own
 }
 
 // BackupText returns the age of the backup for people.
@@ -24,6 +25,8 @@ func (s BucketStatus) BackupText() string {
 	switch {
 	case s.ReadOnly:
 		return "none, because this restored cluster only reads the bucket"
+	case s.Chain.DisplacedBy != "":
+		return "none, because the bucket has a newer one from another history"
 	case s.Backup.At.IsZero():
 		return "none yet"
 	case age < 2*time.Minute:
@@ -74,4 +77,24 @@ func (c *Client) StartBucketBackup(ctx context.Context) (BucketStatus, error) {
 // StartBucketCompare starts a comparison. It has ended when Compare.Index reaches CompareAsked of the answer.
 func (c *Client) StartBucketCompare(ctx context.Context) (BucketStatus, error) {
 	return post[BucketStatus](ctx, c, "/api/v1/bucket/compare", nil)
+}
+
+// StartBucketProof is StartBucketCompare for a comparison that reads every object. Proof has its progress.
+func (c *Client) StartBucketProof(ctx context.Context) (BucketStatus, error) {
+	return post[BucketStatus](ctx, c, "/api/v1/bucket/compare/all", nil)
+}
+
+// TakeOverDespiteNewer is TakeOverBucket also if a newer backup has packages that the cluster never had. That backup stays.
+func (c *Client) TakeOverDespiteNewer(ctx context.Context) (BucketStatus, error) {
+	return post[BucketStatus](ctx, c, "/api/v1/bucket/take-over/despite-newer", nil)
+}
+
+// DiscardBackupRequest is the body of POST /api/v1/bucket/discard.
+type DiscardBackupRequest struct {
+	Key string `json:"key"`
+}
+
+// DiscardBackup deletes a backup that a take-over has kept, and later the blobs that only it needs.
+func (c *Client) DiscardBackup(ctx context.Context, r DiscardBackupRequest) (BucketStatus, error) {
+	return post[BucketStatus](ctx, c, "/api/v1/bucket/discard", r)
 }

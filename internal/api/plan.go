@@ -89,6 +89,7 @@ type PackagesPlan struct {
 	Freed     int64               `json:"freed_bytes,omitempty"`  // bytes that a deletion frees on the disk of each node with a copy
 	Shared    int64               `json:"shared_bytes,omitempty"` // bytes that are not freed, because other packages have the same files
 	Frozen    int64               `json:"frozen_ms,omitempty"`    // no bytes are freed for so long, because the catalog was restored
+	Bucket    string              `json:"bucket,omitempty"`       // says when a purge reaches the bucket, and what delays it
 
 	Harmed int    `json:"harmed,omitempty"` // good packages that stay, and would lose a file that they need
 	Losses []Loss `json:"losses,omitempty"` // the first PlannedListed of them

@@ -18,12 +18,26 @@ type Bucket struct {
 	ReadOnly bool      `json:"read_only,omitempty"` // the cluster was restored, and has not taken the bucket over
 
 	Backup  BucketRun `json:"backup,omitzero"`  // the newest catalog of which the bucket got all blobs
-	Upload  BucketRun `json:"upload,omitzero"`  // the newest catalog, which is no backup if blobs were lost
+	Upload  BucketRun `json:"upload,omitzero"`  // the newest catalog, which is incomplete if it has Lost
 	Compare BucketRun `json:"compare,omitzero"` // the newest comparison of the objects with the catalog
 
 	// The log indexes at which an operator asked for these tasks.
 	BackupAsked  uint64 `json:"backup_asked,omitempty"`
 	CompareAsked uint64 `json:"compare_asked,omitempty"`
+
+	// Feature level 13:
+	Layout  int         `json:"layout,omitempty"` // ChainLayout
+	Chain   Chain       `json:"chain,omitzero"`
+	Expires string      `json:"expires,omitempty"` // names a lifecycle rule that will delete objects
+	Proof   BucketProof `json:"proof,omitzero"`
+	Proven  time.Time   `json:"proven,omitzero"` // when a comparison had last read all objects, and found no fault
+}
+
+// A BucketProof is the progress of a comparison that reads all objects.
+type BucketProof struct {
+	Asked uint64    `json:"asked"`          // log index of the request, or 0 if no such comparison runs
+	After Digest    `json:"after,omitzero"` // the objects up to this digest were read
+	Found BucketRun `json:"found,omitzero"`
 }
 
 // BucketSettings say where the bucket is, and when blobs become cold. They contain no secret.
@@ -47,27 +61,52 @@ type BucketCounts struct {
 type BucketRun struct {
 	Index uint64    `json:"index"`          // of the log when the task began
 	At    time.Time `json:"at"`             // when it began
-	Lost  int       `json:"lost,omitempty"` // needed blobs that neither a member nor the bucket has
+	Lost  int       `json:"lost,omitempty"` // needed blobs that the bucket lacks; a comparison omits those that a member has
 
 	// Only for a catalog:
 	Key   string `json:"key,omitempty"`
 	Bytes int64  `json:"bytes,omitempty"`
 
-	// Only for a comparison, in objects:
+	// In objects:
 	Listed   int `json:"listed,omitempty"`
 	Sampled  int `json:"sampled,omitempty"`  // read and verified
 	Bad      int `json:"bad,omitempty"`      // missing or damaged
 	Archived int `json:"archived,omitempty"` // could not be read because of their storage class
 	Deleted  int `json:"deleted,omitempty"`  // of retired blobs
 	Unknown  int `json:"unknown,omitempty"`  // the catalog has no row for them, so they stay
+
+	// Feature level 13:
+	All        bool          `json:"all,omitempty"`         // the comparison has read every object
+	Unsent     int           `json:"unsent,omitempty"`      // of Lost, the blobs that a member has
+	UnknownKey string        `json:"unknown_key,omitempty"` // of one unknown object
+	Packages   []PackageName `json:"packages,omitempty"`    // up to MaxNamed packages with a blob that is lost, bad or archived
 }
 
+// MaxNamed bounds BucketRun.Packages.
+const MaxNamed = 20
+
+// A PackageName identifies a package for people.
+type PackageName struct {
+	ID      PackageID `json:"id"`
+	Product string    `json:"product"`
+	Version string    `json:"version"`
+}
+
+// Faulty reports whether a comparison has found an object that a restore could not read.
+func (r BucketRun) Faulty() bool { return r.Lost+r.Bad+r.Archived > 0 }
+
+// Chained reports whether the backups form a chain.
+func (b Bucket) Chained() bool { return b.Layout >= ChainLayout }
+
+// AwaitsChain reports whether the chain lacks its first link. Until then the cluster does not know if the bucket has a newer backup.
+func (b Bucket) AwaitsChain() bool { return b.Chained() && b.Chain.Newest.Number == 0 }
+
 // Writable reports whether the cluster has a bucket, and may change it as long as OwnerKey names the cluster.
-func (b Bucket) Writable() bool { return b.URL != "" && !b.ReadOnly }
+func (b Bucket) Writable() bool { return b.URL != "" && !b.ReadOnly && b.Chain.DisplacedBy == "" }
 
 // Evicts reports whether more blobs may become cold.
 func (b Bucket) Evicts() bool {
-	return b.Writable() && b.KeepLocalMillis > 0 && (b.Versioned || b.AllowUnversioned)
+	return b.Writable() && b.KeepLocalMillis > 0 && (b.Versioned || b.AllowUnversioned) && b.Expires == "" && b.Chain.Objector == ""
 }
 
 // IsOld reports whether a blob with this time of its last push is old enough to be cold.

@@ -68,6 +68,10 @@ var phrases = map[string]phrase{
 	"POST /api/v1/bucket/take-over":         {"take", "took", "the bucket over", ""},
 	"POST /api/v1/bucket/backup":            {"start", "started", "a backup to the bucket", ""},
 	"POST /api/v1/bucket/compare":           {"compare", "compared", "the bucket with the catalog", ""},
+	"POST /api/v1/bucket/compare/all":       {"compare", "compared", "all objects of the bucket with the catalog", ""},
+	"POST /api/v1/bucket/discard":           {"discard", "discarded", "a kept backup", ""},
+
+	"POST /api/v1/bucket/take-over/despite-newer": {"take", "took", "the bucket over despite a newer backup", ""},
 }
 
 // ownAction returns the action of an entry, or actionPush for a request of an uploader of another project.

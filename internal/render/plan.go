@@ -51,6 +51,9 @@ func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 			lines = append(lines, Size(p.Shared)+" stay, because other packages have the same files")
 		}
 	}
+	if p.Bucket != "" {
+		lines = append(lines, p.Bucket)
+	}
 	lines = append(lines, Losses(p)...)
 	if p.Pinned > 0 {
 		first := p.Kept[0]

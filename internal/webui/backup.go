@@ -28,25 +28,10 @@ func newBackupView(st api.ClusterStatus) backupView {
 }
 
 func bucketBackup(b api.BucketStatus) (found, do string) {
-	const status = "`symkeep bucket status` shows the progress and the problems"
-	switch {
-	case b.ReadOnly:
-		return "this cluster was restored and only reads the bucket, so it makes no backup", "unless this is a drill, run `symkeep bucket take-over`"
-	case b.Backup.At.IsZero():
-		return "the first backup to the bucket is not complete, with " + render.Count(b.Waiting, "file") + " left to copy", status
+	if faults := render.BucketFaults(b); len(faults) > 0 {
+		return faults[0].Found, faults[0].Do
 	}
-	found = "the last backup to the bucket was made " + relative(time.Duration(b.BackupAgeSeconds)*time.Second)
-	switch {
-	case b.Upload.Lost > 0:
-		return found + ", and the next one lacks " + render.Count(b.Upload.Lost, "lost file"), "push or delete the packages that `symkeep package list --lost` names"
-	case len(b.Problems) > 0:
-		return found + ", but there is a problem: " + b.Problems[0], status
-	case b.Compare.Bad > 0:
-		return found + ", but the last comparison found " + render.Count(b.Compare.Bad, "missing or damaged object"), status
-	case b.BackupOld:
-		return found, status
-	}
-	return found, ""
+	return "the last backup to the bucket was made " + relative(time.Duration(b.BackupAgeSeconds)*time.Second), ""
 }
 
 func newRestoreView(st api.ClusterStatus) *restoreView {

@@ -65,11 +65,15 @@ func RestoreFrom(ctx context.Context, req api.RestoreRequest, log *slog.Logger) 
 }
 
 type restore struct {
-	cfg    api.RestoreRequest
-	log    *slog.Logger
-	bucket *bucket.Bucket // nil if the source is a file
-	file   string         // the source, or the download from the bucket
-	info   backup.Info
+	cfg      api.RestoreRequest
+	log      *slog.Logger
+	bucket   *bucket.Bucket // nil if the source is a file
+	file     string         // the source, or the download from the bucket
+	info     backup.Info
+	history  history
+	unusable map[catalog.Digest]bool // objects that are archived, or that the old cluster had found bad
+
+	reporting sync.Mutex
 
 	mu     sync.Mutex // while blobs are added
 	result api.RestoreResult
@@ -107,7 +111,7 @@ func (r *restore) createNode(ctx context.Context) error {
 		err = r.countPackages(ctx, fsm)
 	}
 	if err == nil && r.bucket != nil {
-		err = r.namePurged(ctx, fsm)
+		err = errors.Join(r.nameOthers(ctx, fsm), r.namePurged(ctx, fsm))
 	}
 	if err == nil {
 		err = r.beginLog(fsm)
@@ -119,6 +123,9 @@ func (r *restore) createNode(ctx context.Context) error {
 		return err
 	}
 	if err := datadir.Write(r.cfg.DataDir, r.result.Node, r.result.ClusterID); err != nil {
+		return err
+	}
+	if err := removeFile(filepath.Join(r.cfg.DataDir, downloadFile)); err != nil {
 		return err
 	}
 	return os.Remove(filepath.Join(r.cfg.DataDir, datadir.RestoringFile))
@@ -166,7 +173,7 @@ func (r *restore) claimDir(mark string) (lock *os.File, err error) {
 }
 
 // prepareDir marks an empty directory as being restored. If a restore of the same file was interrupted there, it removes
-// everything except the blobs.
+// everything except the blobs and the downloaded catalog.
 func (r *restore) prepareDir(mark string) error {
 	dir := r.cfg.DataDir
 	entries, err := os.ReadDir(dir)
@@ -213,6 +220,9 @@ func (r *restore) restoreCatalog(ctx context.Context) (*raftfsm.FSM, error) {
 		io.Reader
 		io.Closer
 	}{r.watch(ctx, "writing the catalog", snapshot, r.info.SnapshotSize), f})
+	if err == nil && r.bucket != nil {
+		err = r.noteLostObjects(fsm)
+	}
 	if err == nil {
 		r.report("removing the old members from the catalog")
 		var did raftfsm.ResetResult

@@ -79,7 +79,7 @@ func (r *restore) countPackages(ctx context.Context, fsm *raftfsm.FSM) error {
 	}
 	sum, err := fsm.Servable(ctx, func(d catalog.Digest) bool {
 		row := schema.BlobByDigest(tx, d)
-		return row != nil && (len(row.Holders) > 0 || r.bucket != nil && row.Bucket == fsm.Bucket().Number)
+		return row != nil && (len(row.Holders) > 0 || r.bucket != nil && row.Bucket == fsm.Bucket().Number && !r.unusable[d])
 	})
 	if err = errors.Join(err, tx.Rollback()); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (r *restore) addBlob(ctx context.Context, b catalog.Blob) error {
 			other, otherForm = path, packed
 		}
 	}
-	inBucket := r.bucket != nil && b.InBucket
+	inBucket := r.bucket != nil && b.InBucket && !r.unusable[b.Digest]
 	if other != "" && !inBucket {
 		b.Packed = otherForm
 		return r.useFile(b, other, target)

@@ -11,6 +11,8 @@ import (
 // report tells the caller what the restore is doing.
 func (r *restore) report(format string, args ...any) {
 	if r.cfg.Progress != nil {
+		r.reporting.Lock()
+		defer r.reporting.Unlock()
 		r.cfg.Progress(fmt.Sprintf(format, args...))
 	}
 }

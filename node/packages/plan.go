@@ -7,6 +7,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/raftfsm/view"
 )
 
@@ -35,6 +36,9 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	}
 	if !r.Change.Deletes() || len(p.plan.Packages) == 0 {
 		return p.plan, nil
+	}
+	if r.Change == api.ChangePurge {
+		p.plan.Bucket = render.PurgeInBucket(s.fsm.Bucket(), p.plan.Frozen, s.fsm.Alarms())
 	}
 	gone := make(map[catalog.PackageID]bool, len(p.plan.Packages))
 	for _, id := range p.plan.Packages {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"symkeep/internal/api"
+	"symkeep/internal/render"
 )
 
 // bucketStatus returns nil if the cluster has no bucket.
@@ -15,26 +16,14 @@ func (r *Reporter) bucketStatus() *api.BucketStatus {
 }
 
 func (in *inspection) bucket(l *checklist) string {
-	const do = "`symkeep bucket status` shows the progress and the problems"
-	b := in.status.Bucket
-	switch {
-	case b.ReadOnly:
-		l.add(api.CheckWarning, "", "unless this is a drill, run `symkeep bucket take-over`", "this cluster was restored and only reads the bucket, so it makes no backup")
-	case b.Upload.Lost > 0:
-		l.add(api.CheckError, "", "push or delete the packages that `symkeep package list --lost` names, and run `symkeep bucket backup`",
-			"the newest catalog in the bucket lacks %d lost blobs; complete backup: %s", b.Upload.Lost, b.BackupText())
-	case b.BackupOld:
-		l.add(api.CheckError, "", do, "backup: %s; %d blobs are not in the bucket", b.BackupText(), b.Waiting)
-	case b.Backup.At.IsZero():
-		l.add(api.CheckWarning, "", do, "the first backup is not complete: %d blobs are not in the bucket", b.Waiting)
-	case len(b.Problems) > 0:
-		l.add(api.CheckWarning, "", do, "the backup is %s, but the bucket has a problem", b.BackupText())
+	for _, f := range render.BucketFaults(*in.status.Bucket) {
+		level := api.CheckWarning
+		if f.Grave {
+			level = api.CheckError
+		}
+		l.add(level, "", f.Do, "%s", f.Found)
 	}
-	if b.Compare.Bad > 0 {
-		l.add(api.CheckWarning, "", "find out what deletes or changes objects, such as a lifecycle rule, and then run `symkeep bucket compare`",
-			"%d objects were missing or damaged at the last comparison", b.Compare.Bad)
-	}
-	return fmt.Sprintf("the backup in the bucket is %s", b.BackupText())
+	return fmt.Sprintf("the backup in the bucket is %s", in.status.Bucket.BackupText())
 }
 
 func (m *nodeMetrics) collectBucket(set func(name string, v float64, labels ...string)) {

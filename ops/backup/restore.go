@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/sys/localpath"
@@ -37,7 +38,8 @@ func restoreCommand(env ops.Env) *cobra.Command {
 			"expire. Mail that was waiting is dropped, because it may have been sent after the backup. No\n" +
 			"blob is deleted for 7 days. If the restore was interrupted, repeat the command.\n\n" +
 			"With a URL or --blobs, the exit status is 1 if good packages lack files or were purged after the\n" +
-			"backup, or if a newer backup was damaged. You can use the data directory even then.",
+			"backup, if a newer backup was damaged, or if the backup of another history has further packages.\n" +
+			"You can use the data directory even then.",
 		Example: "  symkeep backup restore /backup/symkeep.bak --data-dir /var/lib/symkeep --blobs /backup/blobs\n" +
 			"  symkeep backup restore s3://symbols --data-dir /var/lib/symkeep --bucket-credentials-file keys",
 		Args: ops.Args(1, 1, "one file or URL"),
@@ -51,7 +53,7 @@ func restoreCommand(env ops.Env) *cobra.Command {
 				return err
 			}
 			err = ops.Printer{Env: env, JSON: json}.Print(r, func(w io.Writer) error { return writeRestored(w, r) })
-			if withBlobs := len(req.Blobs) > 0 || r.Object != ""; err == nil && withBlobs && (r.Servable < r.Packages || len(r.Skipped)+len(r.Purged) > 0) {
+			if withBlobs := len(req.Blobs) > 0 || r.Object != ""; err == nil && withBlobs && r.Lacks() {
 				err = &ops.ExitError{Code: ops.ExitFailure}
 			}
 			return err
@@ -62,6 +64,9 @@ func restoreCommand(env ops.Env) *cobra.Command {
 	f.StringSliceVar(&req.Blobs, "blobs", nil, "`DIR[,DIR]` with packed blobs, or old data directories")
 	f.StringVar(&before, "saved-before", "", "use the bucket's last backup before this `TIME`, such as 2026-01-31 or 2026-01-31T12:00:00Z")
 	f.SetAnnotation("saved-before", ops.OnlyTyped, []string{"true"})
+	f.StringVar(&req.Object, "object", "", "use the bucket's backup with this `NAME`, such as catalog/20260131T120000Z.bak.zst")
+	f.SetAnnotation("object", ops.OnlyTyped, []string{"true"})
+	f.DurationVar(&req.BucketPatience, "max-outage", api.RestorePatience, "wait this long if the bucket is down, then exit with status 4")
 	f.StringVar(&req.BucketCredentialsFile, "bucket-credentials-file", "", "`FILE` with the keys for S3 or the SAS token for Azure")
 	f.BoolVar(&req.BucketRole, "bucket-role", false, "use the AWS role or the Azure identity of this machine or pod for the bucket")
 	f.StringVar(&req.BucketCAFile, "bucket-ca-file", "", "PEM `FILE` with the certificate authority of the bucket's endpoint")
@@ -80,6 +85,9 @@ func completeRequest(req *api.RestoreRequest, before string) (err error) {
 		}
 	} else if before != "" {
 		return ops.Usage("--saved-before selects a backup in a bucket, but %s is a file", req.Source)
+	}
+	if _, ok := catalog.ParseCatalogKey(req.Object); req.Object != "" && (!ok || before != "" || !localpath.IsURL(req.Source)) {
+		return ops.Usage("--object %.80q: wanted a name such as catalog/20260131T120000Z.bak.zst, with the URL of a bucket and without --saved-before", req.Object)
 	}
 	if before != "" {
 		if req.Before, err = time.Parse(time.RFC3339, before); err != nil {
@@ -146,10 +154,34 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 		writePackages(w, "purged", r.Purged)
 		fmt.Fprintf(w, "PURGED: the restore brings back %s that somebody purged after the backup: run `symkeep package purge` again before debuggers use the cluster\n", render.Count(n, "package"))
 	}
+	if r.Object != "" {
+		writeLeftBehind(w, r)
+	}
 	if r.Bucket != "" {
 		_, err = fmt.Fprintf(w, "the new cluster only reads %s: if the old cluster is gone, start the nodes and run `symkeep bucket take-over`\n", r.Bucket)
 	}
 	return err
+}
+
+// writeLeftBehind says what the bucket has beyond the restored backup.
+func writeLeftBehind(w io.Writer, r api.RestoreResult) {
+	for _, o := range r.Others {
+		writePackages(w, "not restored", o.Packages)
+		fmt.Fprintf(w, "ANOTHER HISTORY: %s has %s that this backup lacks: push them again, or restore with --object %[1]s\n", o.Key, render.Count(o.Count, "package"))
+	}
+	for _, k := range r.Kept {
+		fmt.Fprintf(w, "a take-over has set %s aside, with %s: --object restores it\n", k.Key, render.Count(k.Packages, "other package"))
+	}
+	if r.Objector != "" {
+		fmt.Fprintf(w, "a second cluster has used the bucket (%s): no backup has its later pushes\n", render.CleanLine(r.Objector))
+	}
+	if b := r.Blobs; b.Newer > 0 {
+		for _, key := range b.NewerKeys[:min(5, len(b.NewerKeys))] {
+			fmt.Fprintf(w, "  newer: %s\n", key)
+		}
+		fmt.Fprintf(w, "NEWER: the bucket has %s of pushes that this catalog lacks: push these builds again, or download the objects and push them\n", render.Count(b.Newer, "blob"))
+	}
+	fmt.Fprintf(w, "the restore has not read the blobs; last proven: %s\n", render.Proven(r.Proven))
 }
 
 // writeIncomplete names the packages that lack files, and says what to do.
@@ -167,7 +199,10 @@ func writeIncomplete(w io.Writer, r api.RestoreResult) {
 			fmt.Fprintf(w, "  incomplete: package %s\n", id)
 		}
 	} else {
-		advice = "they were purged after the backup, or the bucket lost them; purge these packages again, or push their builds again"
+		advice = "they were purged after the backup, or the bucket lost them or never got them; purge these packages again, or push their builds again"
+		if r.Blobs.Archived > 0 {
+			advice = "the bucket has archived " + render.Count(r.Blobs.Archived, "blob") + "; restore them from the archive, and the nodes will serve them"
+		}
 		writePackages(w, "incomplete", r.Incomplete)
 	}
 	if more := lack - len(r.Lacking); more > 0 {

@@ -98,18 +98,26 @@ func (views Views) PartitionSizes(ctx context.Context) ([]catalog.PartitionSize,
 
 // Needed reports whether a package that is not deleted lists a blob.
 func (views Views) Needed(d catalog.Digest) (needed bool, err error) {
+	names, err := views.NeededBy(d, 1)
+	return len(names) > 0, err
+}
+
+// NeededBy returns up to limit packages that are not deleted, and list a blob.
+func (views Views) NeededBy(d catalog.Digest, limit int) (names []catalog.PackageName, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
 		c := tx.Bucket(schema.BucketRefs).Cursor()
-		for k, _ := c.Seek(d[:]); bytes.HasPrefix(k, d[:]) && !needed; k, _ = c.Next() {
+		for k, _ := c.Seek(d[:]); bytes.HasPrefix(k, d[:]) && len(names) < limit; k, _ = c.Next() {
 			r, err := schema.PackageByID(tx, catalog.PackageID(k[len(d):len(d)+schema.PackageLen]))
 			if err != nil {
 				return err
 			}
-			needed = r.State != catalog.StateTrashed && r.State != catalog.StatePurged
+			if r.State != catalog.StateTrashed && r.State != catalog.StatePurged && (len(names) == 0 || names[len(names)-1].ID != r.ID) {
+				names = append(names, catalog.PackageName{ID: r.ID, Product: r.Product, Version: r.Version})
+			}
 		}
 		return nil
 	})
-	return needed, err
+	return names, err
 }
 
 // InPush reports whether a package that is being uploaded or validated lists a blob.

@@ -28,3 +28,18 @@ func Bucket(node BucketSettings) symhttp.Group {
 		symhttp.Post("/api/v1/bucket/compare", operator, symhttp.AuditRequest, symhttp.Show(node.StartBucketCompare), "start a comparison of the bucket with the catalog"),
 	)
 }
+
+type bucketChain interface {
+	TakeOverDespiteNewer(ctx context.Context) (api.BucketStatus, error)
+	DiscardBackup(ctx context.Context, r api.DiscardBackupRequest) (api.BucketStatus, error)
+	StartBucketProof(ctx context.Context) (api.BucketStatus, error)
+}
+
+// BucketChain returns the routes of /api/v1/bucket that need the chain of backups.
+func BucketChain(node bucketChain) symhttp.Group {
+	return group(
+		symhttp.Post("/api/v1/bucket/take-over/despite-newer", operator, symhttp.AuditRequest, symhttp.Show(node.TakeOverDespiteNewer), "take the bucket over although a newer backup has other packages"),
+		symhttp.Post("/api/v1/bucket/discard", operator, symhttp.AuditRequest, symhttp.Strict(symhttp.Change(node.DiscardBackup)), "delete a backup that a take-over has kept"),
+		symhttp.Post("/api/v1/bucket/compare/all", operator, symhttp.AuditRequest, symhttp.Show(node.StartBucketProof), "start a comparison that reads every object"),
+	)
+}

@@ -157,3 +157,13 @@ func (l *Link) Problem() (text string, failing bool) {
 	}
 	return "", len(l.failures) > 0
 }
+
+// Fails reports whether one of some kinds of work fails because the bucket refuses this node or does not answer it.
+func (l *Link) Fails(kinds ...Work) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(kinds, func(w Work) bool {
+		f, failed := l.failures[w]
+		return failed && !errors.Is(f.err, ErrNotOwner) && f.last.After(f.first)
+	})
+}

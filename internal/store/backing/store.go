@@ -21,7 +21,10 @@ const OwnerValid = time.Second
 var ErrNotOwner = errors.New("if this cluster should write to the bucket, run `symkeep bucket take-over`")
 
 // ErrNoOwner says that the bucket has lost its owner, and so perhaps everything else.
-var ErrNoOwner = fmt.Errorf("the object %q is missing: %w", catalog.OwnerKey, ErrNotOwner)
+var ErrNoOwner = fmt.Errorf("the object %q is missing, so the server may lack its disk, or a lifecycle rule deletes objects: repair that first; %w", catalog.OwnerKey, ErrNotOwner)
+
+// errOtherHead is usually temporary, because the local catalog may be behind. If it is not, the node soon finds that it is displaced.
+var errOtherHead = fmt.Errorf("the object %q does not name the newest backup of this cluster", HeadKey)
 
 // A Store is one open bucket. Call CheckOwner before each change.
 type Store struct {
@@ -56,13 +59,28 @@ func (s *Store) Claim(ctx context.Context) error {
 	return s.Put(ctx, catalog.OwnerKey, id, id.Size())
 }
 
-// CheckOwner returns nil if this cluster may change the bucket now.
+// CheckID returns nil if the bucket names this cluster as its owner. A copy of the cluster has the same id.
+func (s *Store) CheckID(ctx context.Context) error {
+	switch owner, err := s.Owner(ctx); {
+	case err != nil:
+		return err
+	case owner == "":
+		return ErrNoOwner
+	case owner != s.catalog.ClusterID():
+		return fmt.Errorf("the bucket belongs to cluster %q: %w", owner, ErrNotOwner)
+	}
+	return nil
+}
+
+// CheckOwner returns nil if this cluster may change the bucket now: it has the id of the owner, and descends from the newest backup.
 func (s *Store) CheckOwner(ctx context.Context) error {
 	switch state := s.catalog.Bucket(); {
 	case state.Number != s.Number || state.URL != s.url:
 		return ErrNoBucket
 	case state.ReadOnly:
 		return fmt.Errorf("this cluster was restored, and only reads: %w", ErrNotOwner)
+	case state.Chain.DisplacedBy != "":
+		return Displaced(state.Chain.DisplacedBy)
 	}
 	select {
 	case s.checking <- struct{}{}:
@@ -70,27 +88,36 @@ func (s *Store) CheckOwner(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if time.Since(s.checked) < OwnerValid {
+	if time.Since(s.checked) < OwnerValid && !errors.Is(s.ownerErr, errOtherHead) {
 		return s.ownerErr
 	}
-	owner, err := s.Owner(ctx)
-	switch {
-	case ctx.Err() != nil:
+	err := s.CheckID(ctx)
+	if err == nil {
+		err = s.checkHead(ctx)
+	}
+	if ctx.Err() != nil {
 		return ctx.Err()
-	case err != nil:
-	case owner == "":
-		err = ErrNoOwner
-	case owner != s.catalog.ClusterID():
-		err = fmt.Errorf("the bucket belongs to cluster %q: %w", owner, ErrNotOwner)
 	}
 	s.checked, s.ownerErr = time.Now(), err
 	return err
 }
 
-// Remove deletes an object if this cluster owns the bucket.
+// checkHead accepts the link before the newest too, because the catalog gets each link before the bucket does.
+func (s *Store) checkHead(ctx context.Context) error {
+	head, err := readLink(ctx, s.Bucket, HeadKey)
+	if own := s.catalog.Bucket().Chain.Newest; err == nil && !head.Is(own) && head.Number+1 != own.Number {
+		return errOtherHead
+	}
+	return err
+}
+
+// Remove deletes an object if this cluster owns the bucket, and knows of no objection.
 func (s *Store) Remove(ctx context.Context, key string) error {
 	if err := s.CheckOwner(ctx); err != nil {
 		return err
+	}
+	if objector := s.catalog.Bucket().Chain.Objector; objector != "" {
+		return Objected(objector)
 	}
 	return s.Delete(ctx, key)
 }
@@ -115,9 +142,34 @@ func (s *Store) Stream(ctx context.Context, row catalog.Blob, offset int64) (io.
 	body, size, err := s.Get(ctx, row.ObjectKey(), offset)
 	if err == nil && size != row.Packed.Size {
 		body.Close()
-		return nil, fmt.Errorf("object %s: %d bytes, wanted %d: %w", row.ObjectKey(), size, row.Packed.Size, bucket.ErrDamaged)
+		return nil, wrongSize(row, size)
 	}
 	return body, err
+}
+
+// StatBlob requests one byte of the object of a blob. See IsBad for its errors.
+func StatBlob(ctx context.Context, b *bucket.Bucket, row catalog.Blob) (bucket.Object, error) {
+	o, err := b.Stat(ctx, row.ObjectKey())
+	if err == nil && o.Size != row.Packed.Size {
+		err = wrongSize(row, o.Size)
+	}
+	return o, err
+}
+
+func wrongSize(row catalog.Blob, size int64) error {
+	return fmt.Errorf("object %s: %d bytes, wanted %d: %w", row.ObjectKey(), size, row.Packed.Size, bucket.ErrDamaged)
+}
+
+// CheckLasts returns nil if the object of a blob exists, and neither another owner nor a lifecycle rule will delete it.
+func (s *Store) CheckLasts(ctx context.Context, row catalog.Blob) error {
+	if err := s.CheckOwner(ctx); err != nil {
+		return err
+	}
+	o, err := StatBlob(ctx, s.Bucket, row)
+	if err == nil && o.Expires != "" {
+		return Expiring(o.Expires)
+	}
+	return err
 }
 
 // Verify reads the whole object of a blob. See IsBad for its errors.

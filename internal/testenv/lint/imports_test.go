@@ -31,7 +31,7 @@ var ranks = map[string]int{
 	"node/cluster": 6, // what the other parts of a node use it through
 	"node/datadir": 6, "node/programs": 6, "node/liblog": 6, "node/suspend": 6, "node/clusterkey": 6,
 
-	"node/child": 7, "node/members": 7, "node/peernet": 7, "node/raftstore": 7, "node/internal/releases": 7,
+	"node/child": 7, "node/members": 7, "node/peernet": 7, "node/raftstore": 7, "node/internal/releases": 7, "node/internal/saved": 7,
 
 	"node/diskwatch": 8, "node/explain": 8, "node/ingest": 8, "node/leader": 8, "node/lookup": 8, "node/offline": 8, "node/tokens": 8,
 	"node/shares": 8, "node/retention": 8, "node/statistics": 8, "node/validation": 8, "node/upstream": 8, "node/chunks": 8,

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -14,99 +13,107 @@ import (
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
-	"symkeep/internal/sys/fault"
-	"symkeep/internal/sys/sleep"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"
 )
 
-// keepCatalogs is as long as the trash lasts, so each catalog has the blobs of its good packages, unless they were purged.
-const keepCatalogs = 14 * 24 * time.Hour
-
-// holderGrace is how long one backup waits in all for members that are down.
-const holderGrace = 2 * time.Minute
-
-func backupDue(b catalog.Bucket) bool {
-	if b.Backup.At.IsZero() && b.CompareAsked > b.Compare.Index {
-		return false // after a take-over, the marks may name objects that the former owner has deleted
-	}
-	return b.Writable() && isDue(b.Upload, b.BackupAsked, b.BackupEvery())
+func (s *Service) backupDue(b catalog.Bucket) bool {
+	purged := b.Chain.DueAt > 0 && s.Catalog.ClusterTime() >= b.Chain.DueAt
+	completable := b.Upload.Unsent > 0 && s.Catalog.Counts().Blobs == b.Blobs
+	return b.Writable() && (b.AwaitsChain() || purged || completable || s.isDue(b.Upload, b.BackupAsked, b.BackupEvery()))
 }
 
-// backUp uploads the present catalog as soon as the bucket has its blobs. If blobs are lost, the catalog is uploaded to protect all
-// other packages, but does not count as a backup.
-func (s *Service) backUp(ctx context.Context, store *backing.Store) error {
-	if err := cmp.Or(store.CheckOwner(ctx), s.Cluster.ConfirmApplied(ctx)); err != nil {
+// backUp uploads the present catalog as soon as the bucket has its blobs. If some do not arrive, it uploads the catalog to protect all
+// other packages, and marks it as incomplete.
+func (s *Service) backUp(ctx context.Context, store *backing.Store, deletions *deleter) error {
+	if err := cmp.Or(s.Cluster.ConfirmApplied(ctx), s.examine(ctx, store)); err != nil {
 		return err
 	}
-	file, run, err := s.saveCatalog(ctx)
+	before, clock := s.Catalog.Bucket(), s.Catalog.ClusterTime()
+	v := &survey{Service: s, store: store}
+	file, state, err := s.saveCatalog(ctx, &v.run)
 	if err != nil {
 		return err
 	}
 	defer file.Abort()
-	grace := holderGrace
-	for first := range 256 { // the present rows include those of the file
-		if err := s.eachBlob(ctx, byte(first), func(row catalog.Blob) error { return s.awaitObject(ctx, store, &run, row, &grace) }); err != nil {
+	if err := v.list(ctx); err != nil {
+		return err
+	}
+	if err := v.awaitBlobs(ctx, io.NewSectionReader(file, 0, v.run.Bytes)); err != nil {
+		return err
+	}
+	if v.run.Key, err = s.nextKey(ctx, store, before, v.run.At); err != nil {
+		return err
+	}
+	if err := store.Put(ctx, v.run.Key, file, v.run.Bytes); err != nil {
+		return err
+	}
+	if last := before.Chain.Newest; before.Chained() {
+		link := catalog.ChainLink{Layout: catalog.ChainLayout, Number: last.Number + 1, Key: v.run.Key, State: state, At: v.run.At,
+			Previous: cmp.Or(last.Key, before.Upload.Key), Lacks: v.run.Lost, TakeOver: last.TakeOver, Kept: s.Catalog.Bucket().Chain.Kept}
+		if err := s.appendLink(ctx, store, link, clock); err != nil {
 			return err
 		}
+		deletions.add(store, link, v.retired)
 	}
-	var expired []string
-	name, previous := run.At, cmp.Or(s.Catalog.Bucket().Upload.At, run.At)
-	err = store.List(ctx, catalog.CatalogPrefix, func(o bucket.Object) error {
-		at, ok := catalog.ParseCatalogKey(o.Key)
-		if ok && at.Add(time.Second).After(name) { // a restore takes the greatest name, also if a clock was wrong
-			name = at.Add(time.Second)
-		}
-		if ok && (run.At.Sub(at) > keepCatalogs || !o.Modified.IsZero() && run.At.Sub(o.Modified) > keepCatalogs) {
-			expired = append(expired, o.Key)
-		}
-		return nil
-	})
-	if err := cmp.Or(err, store.CheckOwner(ctx)); err != nil {
+	result := raftfsm.RecordBucketTasks{Number: store.Number, Upload: v.result()}
+	_ = s.addTraits(ctx, store, &result) // the comparison reports a lasting error
+	if _, err := s.Cluster.Propose(ctx, result); err != nil {
 		return err
 	}
-	run.Key = catalog.CatalogKey(name)
-	if err := store.Put(ctx, run.Key, file, run.Bytes); err != nil {
-		return err
-	}
-	if err := s.recordUpload(ctx, store, run); err != nil {
-		return err
-	}
-	s.Logger.Info("catalog copied to the bucket", "key", run.Key, "index", run.Index, "bytes", run.Bytes, "lost", run.Lost)
-	if run.At.Sub(previous) > keepCatalogs/2 || slices.ContainsFunc(s.Catalog.Alarms(), func(a catalog.Alarm) bool { return a.Code == catalog.AlarmClock }) {
-		return nil // the clock may have jumped, so the ages may be wrong
-	}
-	for _, key := range expired {
-		if key != s.Catalog.Bucket().Backup.Key && err == nil {
-			err = store.Remove(ctx, key)
-		}
-	}
-	return err
+	s.Logger.Info("catalog copied to the bucket", "key", v.run.Key, "index", v.run.Index, "bytes", v.run.Bytes, "lost", v.run.Lost)
+	return s.expireCatalogs(ctx, store, before.Upload)
 }
 
-// recordUpload also records whether the bucket still has the versioning that cold files need.
-func (s *Service) recordUpload(ctx context.Context, store *backing.Store, run catalog.BucketRun) error {
-	result := raftfsm.RecordBucketTasks{Number: store.Number, Upload: &run}
-	if b := s.Catalog.Bucket(); b.KeepLocalMillis > 0 && !b.AllowUnversioned {
-		if traits, err := store.Probe(ctx); err == nil { // the comparison reports a lasting error
-			result.Versioned = &traits.Versioned
+// nextKey returns a name that is greater than all others, also if a clock was wrong. It fails if another history has a newer backup.
+func (s *Service) nextKey(ctx context.Context, store *backing.Store, b catalog.Bucket, now time.Time) (_ string, err error) {
+	last := max(b.Chain.Newest.Key, b.Upload.Key)
+	var catalogs []bucket.Object
+	if at, ok := catalog.ParseCatalogKey(last); ok && !b.AwaitsChain() {
+		catalogs, err = backing.ListCatalogs(ctx, store.Bucket, at, s.Now())
+	} else {
+		catalogs, err = backing.SearchCatalogs(ctx, store.Bucket, cmp.Or(last, catalog.CatalogKey(now.Add(-keepCatalogs))))
+	}
+	if err := cmp.Or(err, s.examine(ctx, store), store.CheckOwner(ctx)); err != nil {
+		return "", err
+	}
+	if b.Chained() {
+		switch other, err := s.outsider(ctx, store, catalogs, last); {
+		case err != nil:
+			return "", err
+		case other.Count > 0:
+			return "", s.displace(ctx, b, other.Key)
 		}
 	}
-	_, err := s.Cluster.Propose(ctx, result)
-	return err
+	if len(catalogs) > 0 {
+		last = max(last, catalogs[len(catalogs)-1].Key)
+	}
+	at, _ := catalog.ParseCatalogKey(last)
+	return max(catalog.CatalogKey(now), catalog.CatalogKey(at.Add(time.Second))), nil
 }
 
-// saveCatalog writes the catalog to a local file, so that a slow bucket holds no transaction. The caller aborts the file.
-func (s *Service) saveCatalog(ctx context.Context) (*blobstore.Staging, catalog.BucketRun, error) {
-	run := catalog.BucketRun{At: fault.Now().UTC()}
+// appendLink commits a link, and then publishes it. So the bucket never has a link of this cluster that its catalog lacks. The catalog
+// refuses the link if another leader has appended one since this backup began.
+func (s *Service) appendLink(ctx context.Context, store *backing.Store, link catalog.ChainLink, began catalog.ClusterTime) error {
+	_, err := s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: store.Number, After: link.Number - 1, Append: &link, Clock: began})
+	if err == nil {
+		err = s.examine(ctx, store) // publishes it, unless another cluster was faster
+	}
+	return cmp.Or(err, ctx.Err())
+}
+
+// saveCatalog writes the catalog to a local file, so that a slow bucket holds no transaction. It describes the file in run, and
+// returns the rolling hash of the catalog. The caller aborts the file.
+func (s *Service) saveCatalog(ctx context.Context, run *catalog.BucketRun) (_ *blobstore.Staging, state catalog.Digest, err error) {
+	run.At = s.Now().UTC()
 	b, err := backup.New(s.Catalog, run.At)
 	if err != nil {
-		return nil, run, err
+		return nil, state, err
 	}
 	defer b.Close()
 	file, err := s.Blobs.CreateFor(blobstore.ForIngest, b.Size()/2) // a catalog shrinks to about a third
 	if err != nil {
-		return nil, run, err
+		return nil, state, err
 	}
 	out := &countingWriter{ctx: ctx, to: file}
 	packer, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
@@ -116,10 +123,10 @@ func (s *Service) saveCatalog(ctx context.Context) (*blobstore.Staging, catalog.
 	}
 	if err != nil {
 		file.Abort()
-		return nil, run, err
+		return nil, state, err
 	}
 	run.Index, run.Bytes = b.Info().AppliedIndex, out.bytes
-	return file, run, nil
+	return file, b.Info().Hash, nil
 }
 
 // A countingWriter counts its bytes, and fails when ctx has ended.
@@ -134,26 +141,4 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 	n, err := w.to.Write(p)
 	w.bytes += int64(n)
 	return n, errors.Join(err, w.ctx.Err())
-}
-
-// awaitObject returns when the bucket has a blob, no package lists the blob, or no member has it. While all holders are down it
-// uses up grace, and then takes the blob for lost.
-func (s *Service) awaitObject(ctx context.Context, store *backing.Store, run *catalog.BucketRun, row catalog.Blob, grace *time.Duration) (err error) {
-	for pause := time.Duration(0); !row.InBucket && row.Refs > 0 && len(row.Holders) > 0; pause = poll / 5 {
-		if !sleep.For(ctx, pause) {
-			return ctx.Err()
-		}
-		if s.Catalog.Bucket().Number != store.Number {
-			return backing.ErrNoBucket
-		}
-		if row, err = s.Catalog.Blob(row.Digest); err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(row.Holders, s.Cluster.Alive) {
-			if *grace -= pause; *grace <= 0 {
-				row.Holders = nil
-			}
-		}
-	}
-	return s.countLost(run, row)
 }

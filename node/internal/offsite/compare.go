@@ -3,207 +3,148 @@ package offsite
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
-	"symkeep/internal/sys/fault"
+	"symkeep/node/internal/saved"
 	"symkeep/raftfsm"
 )
 
 const (
-	sampleBlobs = 100
-	sampleBytes = 1 << 30 // the sample ends with the blob that exceeds this
-	maxLogged   = 1000    // unknown objects of one comparison
-	maxMarks    = 256     // in one command
+	sampleBlobs   = 100
+	sampleBytes   = 1 << 30 // the sample ends with the blob that exceeds this
+	readsAtOnce   = 8
+	progressEvery = 2 * time.Second
 )
 
-func compareDue(b catalog.Bucket) bool { return isDue(b.Compare, b.CompareAsked, 24*time.Hour) }
-
-// A comparison corrects the marks of the catalog by the objects of one bucket.
-type comparison struct {
-	*Service
-	store  *backing.Store
-	owns   bool
-	run    catalog.BucketRun
-	marks  []catalog.ObjectMark // not committed yet
-	sample []catalog.Blob
-	listed int // blobs from which the sample was drawn
+func (s *Service) compareDue(b catalog.Bucket) bool {
+	return b.Proof.Asked > 0 || s.isDue(b.Compare, b.CompareAsked, 24*time.Hour)
 }
 
-// compare lists the bucket, corrects the catalog, deletes the objects of retired blobs, and verifies a sample. If this cluster does
-// not own the bucket, it only reads.
+// compare lists the bucket, corrects the catalog, and verifies a sample or all objects. If this cluster does not own the bucket, it
+// only reads.
 func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 	err := store.CheckOwner(ctx)
 	if err != nil && !errors.Is(err, backing.ErrNotOwner) || errors.Is(err, backing.ErrNoOwner) { // the server may have started without its disk
 		return err
 	}
-	if err != nil && !s.Catalog.Bucket().ReadOnly {
-		s.Link.Note(backing.Reach, err)
+	index := s.Catalog.AppliedIndex()
+	b := s.Catalog.Bucket()
+	v := &survey{Service: s, store: store, comparing: true, deletes: err == nil && !b.Chained(), run: catalog.BucketRun{Index: index, At: s.Now().UTC()}}
+	result := raftfsm.RecordBucketTasks{Number: store.Number}
+	if b.Proof.Asked > 0 {
+		result.Proof, err = &catalog.BucketProof{Asked: b.Proof.Asked}, v.verifyAll(ctx, b.Proof)
+	} else {
+		err = v.verifySample(ctx)
 	}
-	c := comparison{Service: s, store: store, owns: err == nil, run: catalog.BucketRun{Index: s.Catalog.AppliedIndex(), At: fault.Now().UTC()}}
-	for first := range 256 {
-		if err := errors.Join(c.comparePrefix(ctx, byte(first)), c.commit(ctx)); err != nil {
-			return err
-		}
-	}
-	if err := errors.Join(c.verifySample(ctx), c.commit(ctx)); err != nil {
+	if err != nil {
 		return err
 	}
-	result := raftfsm.RecordBucketTasks{Number: store.Number, Compare: &c.run}
 	if store.CheckOwner(ctx) == nil {
-		traits, err := store.Probe(ctx)
-		if err != nil {
+		if err := errors.Join(s.addTraits(ctx, store, &result), v.checkCatalog(ctx)); err != nil {
 			return err
 		}
-		result.Versioned = &traits.Versioned
-		if err := c.checkBackup(ctx); err != nil {
-			return err
-		}
+		// The next backup replaces a bad catalog, lets a restore know of bad blobs, or shows that they are back.
+		result.AskBackup = v.run.Faulty() || s.Catalog.Bucket().Upload.Lost > 0
 	}
-	s.Logger.Info("bucket compared", "objects", c.run.Listed, "bad", c.run.Bad, "deleted", c.run.Deleted, "unknown", c.run.Unknown, "lost", c.run.Lost)
+	s.Logger.Info("bucket compared", "objects", v.run.Listed, "bad", v.run.Bad, "deleted", v.run.Deleted, "unknown", v.run.Unknown, "lost", v.run.Lost)
+	result.Compare = v.result()
 	_, err = s.Cluster.Propose(ctx, result)
 	return err
 }
 
-// checkBackup asks for a new backup if the catalog of the last one is gone.
-func (c *comparison) checkBackup(ctx context.Context) error {
-	last := c.Catalog.Bucket().Backup
-	if last.Key == "" {
-		return nil
+func (v *survey) verifySample(ctx context.Context) error {
+	err := v.list(ctx)
+	for bytes := int64(0); err == nil && v.run.Sampled < len(v.sample) && bytes < sampleBytes; v.run.Sampled++ {
+		row := v.sample[v.run.Sampled]
+		err, bytes = v.verify(ctx, row), bytes+row.Packed.Size
 	}
-	found, err := hasCatalog(ctx, c.store, last)
-	if found || err != nil {
-		return err
-	}
-	c.Logger.Warn("catalog is missing or damaged in the bucket", "key", last.Key)
-	c.run.Bad++
-	_, err = c.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: c.store.Number, AskBackup: true})
-	return err
+	return errors.Join(err, v.commit(ctx))
 }
 
-// hasCatalog reports whether a bucket has the catalog of a run, or any catalog if the run has none.
-func hasCatalog(ctx context.Context, store *backing.Store, run catalog.BucketRun) (found bool, err error) {
-	err = store.List(ctx, catalog.CatalogPrefix, func(o bucket.Object) error {
-		found = found || run.Key == "" || o.Key == run.Key && o.Size == run.Bytes
-		return nil
-	})
-	return found, err
-}
-
-// comparePrefix compares the blobs whose digest begins with a byte. It reads the rows first, so each object that they name was
-// complete before the listing.
-func (c *comparison) comparePrefix(ctx context.Context, first byte) error {
-	var rows []catalog.Blob
-	err := c.eachBlob(ctx, first, func(row catalog.Blob) error {
-		if row.Packed.Size > 0 {
-			rows = append(rows, row)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	sizes := map[string]int64{}
-	err = c.store.List(ctx, catalog.ObjectFolder(first), func(o bucket.Object) error {
-		sizes[o.Key] = o.Size
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	c.run.Listed += len(sizes)
-	for _, row := range rows {
-		key := row.ObjectKey()
-		switch found := sizes[key] == row.Packed.Size; {
-		case row.InBucket && found:
-			c.offerToSample(row)
-		case row.InBucket, found && len(row.Holders) == 0: // a listing proves neither a loss nor the bytes
-			err = c.verify(ctx, row)
-		default:
-			err = c.countLost(&c.run, row)
-		}
+// verifyAll reads the objects from where a proof has stopped. The listing comes last, because reading may take days.
+func (v *survey) verifyAll(ctx context.Context, proof catalog.BucketProof) error {
+	v.run, v.run.Packages = proof.Found, slices.Clone(proof.Found.Packages)
+	for recorded := time.Now(); ; {
+		rows, err := v.Catalog.Blobs(proof.After, 4*readsAtOnce)
 		if err != nil {
 			return err
 		}
-		delete(sizes, key)
-	}
-	for key := range sizes {
-		if err := c.deleteIfRetired(ctx, key); err != nil {
+		if len(rows) == 0 {
+			break
+		}
+		if err := v.verifyRows(ctx, rows); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// deleteIfRetired leaves an object without a row, because a newer catalog may need it.
-func (c *comparison) deleteIfRetired(ctx context.Context, key string) error {
-	object, ok := catalog.ParseObjectKey(key)
-	switch row, err := c.Catalog.Blob(object.Digest); {
-	case err != nil && !errors.Is(err, catalog.ErrNotFound):
-		return err
-	case !ok || err != nil || object.Gen > row.Gen:
-		if c.run.Unknown++; c.owns && c.run.Unknown <= maxLogged {
-			c.Logger.Info("unknown object in the bucket", "key", key)
+		proof.After, proof.Found = rows[len(rows)-1].Digest, v.run
+		if time.Since(recorded) >= progressEvery || len(v.marks) > 0 {
+			if err := v.commit(ctx); err != nil {
+				return err
+			}
+			if _, err := v.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: v.store.Number, Proof: &proof}); err != nil {
+				return err
+			}
+			recorded = time.Now()
 		}
-	case c.owns && backing.IsRetired(object, row):
-		c.run.Deleted++
-		return c.store.Remove(ctx, key)
 	}
-	return nil
+	read := v.run
+	v.run = catalog.BucketRun{Index: v.Catalog.AppliedIndex(), At: v.Now().UTC(), All: true, Sampled: read.Sampled, Packages: read.Packages}
+	err := v.list(ctx)
+	v.run.Bad, v.run.Archived = max(v.run.Bad, read.Bad), max(v.run.Archived, read.Archived) // the listing finds some of them again
+	return err
 }
 
-// offerToSample gives each blob the same chance for each place in the sample.
-func (c *comparison) offerToSample(row catalog.Blob) {
-	c.listed++
-	if i := rand.N(c.listed); i < sampleBlobs {
-		c.sample = slices.Insert(c.sample, i, row)[:min(c.listed, sampleBlobs)]
-	}
-}
-
-func (c *comparison) verifySample(ctx context.Context) error {
-	for bytes := int64(0); c.run.Sampled < len(c.sample) && bytes < sampleBytes; c.run.Sampled++ {
-		row := c.sample[c.run.Sampled]
-		if err := c.verify(ctx, row); err != nil {
-			return err
+func (v *survey) verifyRows(ctx context.Context, rows []catalog.Blob) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(readsAtOnce)
+	for _, row := range rows {
+		if row.InBucket && row.Refs > 0 {
+			v.add(&v.run.Sampled, 1)
+			g.Go(func() error { return v.verify(ctx, row) })
 		}
-		bytes += row.Packed.Size
 	}
-	return nil
+	return g.Wait()
 }
 
-// verify reads the object of a blob, and notes a mark if the row is wrong.
-func (c *comparison) verify(ctx context.Context, row catalog.Blob) error {
-	row, err := c.Catalog.Blob(row.Digest)
-	if err != nil || row.Packed.Size == 0 { // it was retired meanwhile
-		return err
+// checkCatalog reads the newest catalog.
+func (v *survey) checkCatalog(ctx context.Context) error {
+	b := v.Catalog.Bucket()
+	if b.Backup.Key == "" { // after a take-over, Upload is from the former owner
+		return nil
 	}
-	switch err = c.store.Verify(ctx, row); {
-	case backing.IsBad(err):
-		c.Logger.Warn("object is missing or damaged in the bucket", "blob", row.Digest, "err", err)
-		c.run.Bad++
-		c.marks = append(c.marks, row.Mark(c.store.Number, catalog.ObjectAbsent))
-		row.InBucket = false
-		return c.countLost(&c.run, row)
-	case errors.Is(err, bucket.ErrArchived):
-		c.Logger.Warn("object is archived in the bucket", "blob", row.Digest, "err", err)
-		c.run.Archived++
-		return c.countLost(&c.run, row)
-	case err == nil && !row.InBucket:
-		c.marks = append(c.marks, row.Mark(c.store.Number, catalog.ObjectPresent))
+	err := saved.Verify(ctx, v.store.Bucket, b.Upload.Key, nil)
+	if saved.IsLost(err) || errors.Is(err, bucket.ErrArchived) {
+		v.Logger.Warn("catalog is missing or damaged in the bucket", "key", b.Upload.Key, "err", err)
+		v.run.Bad, err = v.run.Bad+1, nil
 	}
 	return err
 }
 
-func (c *comparison) commit(ctx context.Context) error {
-	for marks := range slices.Chunk(c.marks, maxMarks) {
-		if err := c.Link.Mark(ctx, marks); err != nil {
-			return err
-		}
+// addTraits adds to a result whether the bucket has versioning, and whether it expires objects.
+func (s *Service) addTraits(ctx context.Context, store *backing.Store, result *raftfsm.RecordBucketTasks) error {
+	traits, err := store.Probe(ctx)
+	if err != nil {
+		return err
 	}
-	c.marks = nil
+	if result.Versioned = &traits.Versioned; s.Catalog.Bucket().Chained() {
+		result.Expires = new(expiry(ctx, store, traits))
+	}
 	return nil
+}
+
+// expiry names a rule that expires objects. It also asks for one blob, because a rule may have a prefix.
+func expiry(ctx context.Context, store *backing.Store, traits bucket.Traits) string {
+	if traits.Expires == "" {
+		_ = store.List(ctx, catalog.BlobPrefix, func(o bucket.Object) error { // nodes check each object again before it becomes cold
+			o, _ = store.Stat(ctx, o.Key)
+			traits.Expires = o.Expires
+			return errors.New("one is enough")
+		})
+	}
+	return traits.Expires
 }

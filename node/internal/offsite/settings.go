@@ -5,31 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
-	"symkeep/internal/peerapi"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
-	"symkeep/internal/sys/fault"
-	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
-	"symkeep/node/members"
 	"symkeep/raftfsm"
 )
 
-const (
-	testTime     = 15 * time.Second
-	maxListings  = 16 // at a time
-	maxKeepLocal = 100 * 365 * 24 * time.Hour
-)
+const maxKeepLocal = 100 * 365 * 24 * time.Hour
 
 var errReadOnly = fmt.Errorf("this cluster was restored, and only reads: %w: %w", backing.ErrNotOwner, catalog.ErrConflict)
 
@@ -59,35 +47,67 @@ func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api
 	set := &c.Settings
 	if c.Replace {
 		if err := s.checkUnneeded(ctx, old); err != nil {
-			return st, err
+			return st, fmt.Errorf("the new bucket is no complete copy with the newest backup %s, and %w", old.Upload.Key, err)
 		}
 	}
 	// Files may be brought back to the nodes also if this cluster cannot write to the bucket.
 	if c.Replace || !old.ReadOnly && (r.URL != "" || set.KeepLocalMillis > 0) {
-		if err := s.claim(ctx, set, false); err != nil {
+		kind := claimSettings
+		if r.URL != "" {
+			kind = claimURL
+		}
+		if err := s.claim(ctx, set, kind); err != nil {
 			if errors.Is(err, errUnversioned) && old.Versioned && set.URL == old.URL { // no more files may become cold
 				_, _ = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: old.Number, Versioned: new(false)}) // or else the next backup records it
 			}
 			return st, err
 		}
 	}
+	if c.Replace {
+		if c.Chain, err = s.resumeChain(ctx, set.URL); err != nil {
+			return st, s.refusal(err)
+		}
+	}
 	audit.Describe(ctx, "set the bucket to %s (keep_local_ms %d, allow_unversioned %t)", set.URL, set.KeepLocalMillis, set.AllowUnversioned)
-	return s.propose(ctx, c)
+	if st, err = s.propose(ctx, c); err == nil && st.Expires != "" && st.Writable() && set.KeepLocalMillis > 0 { // claim has found no such rule
+		return s.propose(ctx, raftfsm.RecordBucketTasks{Number: st.Number, Expires: new("")})
+	}
+	return st, err
+}
+
+// resumeChain returns the place of this cluster in the chain of a bucket that it has used before, or nil if there is no chain.
+func (s *Service) resumeChain(ctx context.Context, url string) (*catalog.Chain, error) {
+	store, err := s.Link.Open(url)
+	if err != nil {
+		return nil, err
+	}
+	defer store.Close()
+	if found, _, err := backing.NewestLink(ctx, store.Bucket); err != nil || found.Number == 0 {
+		return nil, err
+	}
+	next, err := s.planSuccession(ctx, store, catalog.Bucket{})
+	if len(next.others) > 0 { // the cluster was set back to a time without this bucket, so an operator has to decide
+		return &catalog.Chain{DisplacedBy: next.others[0].Key}, err
+	}
+	return next.chain, err
 }
 
 func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetBucketRequest) (raftfsm.SetBucket, error) {
-	c := raftfsm.SetBucket{Number: old.Number, Settings: old.BucketSettings, At: fault.Now().UTC()}
+	c := raftfsm.SetBucket{Number: old.Number, Settings: old.BucketSettings, At: s.Now().UTC()}
 	u, err := bucket.Parse(cmp.Or(r.URL, old.URL))
 	if err != nil {
 		return c, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
 	}
+	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil && u.Encrypts() {
+		return c, fmt.Errorf("a URL with sse or kms %w", err)
+	}
 	former, err := bucket.Parse(old.URL)
 	c.Replace = err != nil || !u.SamePlace(former)
-	if c.Replace && (old.ReadOnly || old.Upload.Key != "") && u.SameName(former) && s.hasNewestCatalog(ctx, u, old) {
+	if c.Replace && s.isCopy(ctx, u, former, old) {
 		if err := s.checkOnlyCopiesAt(ctx, u); err != nil {
 			return c, s.refusal(err)
 		}
-		c.Replace, c.TakeOver = false, !old.ReadOnly // the server has a new address, so the marks stay, and the leader compares
+		c.Replace, c.TakeOver = false, !old.ReadOnly // the marks stay, and the leader compares
 	}
 	keep := *cmp.Or(r.KeepLocalMillis, &old.KeepLocalMillis)
 	if keep != 0 && (keep < 1000 || keep > maxKeepLocal.Milliseconds()) {
@@ -99,56 +119,6 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	c.Settings.URL, c.Settings.KeepLocalMillis = u.String(), keep
 	c.Settings.AllowUnversioned = keep > 0 && (r.AllowUnversioned || old.AllowUnversioned && !c.Replace)
 	return c, nil
-}
-
-func (s *Service) hasNewestCatalog(ctx context.Context, u bucket.URL, b catalog.Bucket) bool {
-	ctx, cancel := context.WithTimeout(ctx, testTime/3)
-	defer cancel()
-	store, err := s.Link.Open(u.String())
-	if err != nil {
-		return false
-	}
-	defer store.Close()
-	found, err := hasCatalog(ctx, store, b.Upload)
-	return found && err == nil
-}
-
-// checkOnlyCopiesAt returns an error if u lacks an object that no running member could upload again.
-func (s *Service) checkOnlyCopiesAt(ctx context.Context, u bucket.URL) error {
-	store, err := s.Link.Open(u.String())
-	if err != nil {
-		return err
-	}
-	defer store.Close()
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxListings)
-	for first := range 256 {
-		g.Go(func() error { return s.checkOnlyCopiesOfPrefix(ctx, store, byte(first)) })
-	}
-	return g.Wait()
-}
-
-func (s *Service) checkOnlyCopiesOfPrefix(ctx context.Context, store *backing.Store, first byte) error {
-	lacking := map[string]int64{}
-	err := s.eachBlob(ctx, first, func(row catalog.Blob) error {
-		if s.onlyInBucket(row) {
-			lacking[row.ObjectKey()] = row.Packed.Size
-		}
-		return nil
-	})
-	if err != nil || len(lacking) == 0 {
-		return err
-	}
-	err = store.List(ctx, catalog.ObjectFolder(first), func(o bucket.Object) error {
-		if lacking[o.Key] == o.Size {
-			delete(lacking, o.Key)
-		}
-		return nil
-	})
-	if err != nil || len(lacking) == 0 {
-		return err
-	}
-	return fmt.Errorf("the new endpoint lacks objects that no running node has, such as %s: copy all objects there first", slices.Sorted(maps.Keys(lacking))[0])
 }
 
 func (s *Service) onlyInBucket(row catalog.Blob) bool {
@@ -170,19 +140,6 @@ func (s *Service) RemoveBucket(ctx context.Context, r api.RemoveBucketRequest) (
 	return s.propose(ctx, raftfsm.SetBucket{Number: b.Number, Replace: true, LoseFiles: r.LoseFiles})
 }
 
-// TakeOverBucket makes this cluster the owner. The comparison that follows finds the objects that the former owner has deleted.
-func (s *Service) TakeOverBucket(ctx context.Context) (st api.BucketStatus, err error) {
-	b, err := s.current(ctx)
-	if err == nil {
-		err = s.claim(ctx, &b.BucketSettings, true)
-	}
-	if err != nil {
-		return st, err
-	}
-	sleep.For(ctx, 2*backing.OwnerValid) // until the former owner has noticed
-	return s.propose(ctx, raftfsm.SetBucket{Number: b.Number, Settings: b.BucketSettings, TakeOver: true, At: fault.Now().UTC()})
-}
-
 // StartBucketBackup asks the leader for a backup.
 func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, err error) {
 	b, err := s.current(ctx)
@@ -191,8 +148,11 @@ func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, e
 	}
 	reaching, cancel := context.WithTimeout(ctx, firstRetry)
 	defer cancel()
-	if err := s.reach(reaching); errors.Is(err, backing.ErrNotOwner) || errors.Is(err, bucket.ErrRefused) { // waiting would not help
+	switch err := s.reach(reaching); { // waiting would not help after these errors
+	case errors.Is(err, backing.ErrNotOwner), errors.Is(err, bucket.ErrRefused) && len(s.peersWithAccess(ctx)) == 0:
 		return st, s.refusal(err)
+	case s.Catalog.Bucket().Chain.DisplacedBy != "":
+		return st, s.refusal(backing.Displaced(s.Catalog.Bucket().Chain.DisplacedBy))
 	}
 	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskBackup: true})
 }
@@ -204,6 +164,18 @@ func (s *Service) StartBucketCompare(ctx context.Context) (st api.BucketStatus, 
 		return st, err
 	}
 	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true})
+}
+
+// StartBucketProof asks the leader for a comparison that reads all objects, unless one is running.
+func (s *Service) StartBucketProof(ctx context.Context) (st api.BucketStatus, err error) {
+	b, err := s.current(ctx)
+	if err != nil {
+		return st, err
+	}
+	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil {
+		return st, fmt.Errorf("reading all objects %w", err)
+	}
+	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true, AskProof: true})
 }
 
 // current returns the newest record of the bucket, also with backing.ErrNoBucket.
@@ -247,92 +219,4 @@ func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 		}
 	}
 	return nil
-}
-
-// claim tests a bucket from every node, records in set whether it has versioning, and makes this cluster its owner.
-func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, takeOver bool) error {
-	store, err := s.Link.Open(set.URL)
-	if err != nil {
-		return s.refusal(err)
-	}
-	defer store.Close()
-	if !takeOver {
-		if err := s.checkFree(ctx, store); err != nil {
-			return s.refusal(err)
-		}
-	}
-	if set.Versioned, err = s.testEverywhere(ctx, set.URL); err != nil {
-		return err
-	}
-	if !takeOver && set.KeepLocalMillis > 0 && !set.Versioned && !set.AllowUnversioned {
-		return errUnversioned
-	}
-	if err := store.Claim(ctx); err != nil {
-		return s.refusal(err)
-	}
-	return nil
-}
-
-// refusal hides the kind of an error of the bucket. Otherwise the client would take it for an outage of this node.
-func (s *Service) refusal(err error) error {
-	return fmt.Errorf("node %s: %s: %w", s.Members.NameOf(s.Self), catalog.Text(explainTimeout(err)), catalog.ErrConflict)
-}
-
-// checkFree returns an error if a bucket has the backup of another cluster.
-func (s *Service) checkFree(ctx context.Context, store *backing.Store) error {
-	const advice = "choose another bucket or prefix, or run `symkeep bucket take-over` in a cluster that was restored from this one"
-	ctx, cancel := context.WithTimeout(ctx, testTime)
-	defer cancel()
-	switch owner, err := store.Owner(ctx); {
-	case err != nil || owner == s.Catalog.ClusterID():
-		return err
-	case owner != "":
-		return fmt.Errorf("the bucket belongs to cluster %q: %s", owner, advice)
-	}
-	return store.List(ctx, catalog.CatalogPrefix, func(o bucket.Object) error {
-		return fmt.Errorf("the bucket has no owner, but the object %q: %s", o.Key, advice)
-	})
-}
-
-func (s *Service) testEverywhere(ctx context.Context, url string) (versioned bool, err error) {
-	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
-		switch {
-		case m.ID == s.Self:
-			return s.TestBucket(ctx, peerapi.BucketTest{URL: url})
-		case !s.Cluster.Alive(m.ID):
-			return peerapi.BucketTestResult{}, errors.New("it is down, so start it or remove it")
-		}
-		return s.Peers.TestBucket(ctx, s.Cluster.PeerAddr(m.ID), peerapi.BucketTest{URL: url})
-	}
-	var failed []string
-	versioned = true
-	for a := range members.Ask(ctx, s.Members.All(), test) {
-		if a.Err != nil {
-			a.Value.Error = catalog.Text(a.Err)
-		}
-		if a.Value.Error != "" {
-			failed = append(failed, fmt.Sprintf("node %s: %s", a.Member.Name, a.Value.Error))
-		}
-		versioned = versioned && a.Value.Versioned
-	}
-	if slices.Sort(failed); len(failed) > 0 {
-		return false, fmt.Errorf("the test of the bucket failed, and nothing was changed: %s: %w", strings.Join(failed, "; "), catalog.ErrConflict)
-	}
-	return versioned, nil
-}
-
-// TestBucket tests a bucket with the credentials of this node.
-func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (result peerapi.BucketTestResult, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, testTime)
-	defer cancel()
-	store, err := s.Link.Open(t.URL)
-	if err == nil {
-		defer store.Close()
-		traits, failed := store.Check(ctx)
-		result.Versioned, err = traits.Versioned, failed
-	}
-	if err != nil {
-		result.Error = catalog.Text(explainTimeout(err))
-	}
-	return result, nil
 }

@@ -1,0 +1,221 @@
+package render
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+// Bucket writes the status of the bucket.
+func Bucket(w io.Writer, st api.BucketStatus) (err error) {
+	if st.URL == "" {
+		return Wrap(w, "", "the cluster has no bucket: `symkeep bucket set URL` starts backups")
+	}
+	row := func(name string, parts ...string) {
+		err = errors.Join(err, Wrap(w, fmt.Sprintf("%-12s", name), strings.Join(parts, ", ")))
+	}
+	row("bucket", st.URL)
+	row("versioning", map[bool]string{true: "on", false: "off, so a deleted object is gone for good"}[st.Versioned])
+	switch {
+	case st.ReadOnly:
+		row("backup", st.BackupText()+": unless this is a drill, run `symkeep bucket take-over`")
+	case st.Backup.At.IsZero(), st.Chain.DisplacedBy != "":
+		row("backup", st.BackupText())
+	default:
+		row("backup", st.BackupText(), st.Backup.Key)
+	}
+	row("copied", Count(st.Blobs, "blob"), Size(st.Bytes))
+	if st.Waiting > 0 {
+		row("waiting", Count(st.Waiting, "blob"), "pushed up to "+Duration(time.Duration(st.WaitingSeconds+1)*time.Second)+" ago")
+	}
+	switch {
+	case st.KeepLocalMillis > 0:
+		row("cold", Count(st.ColdBlobs, "blob"), Size(st.ColdBytes), "after "+Duration(time.Duration(st.KeepLocalMillis)*time.Millisecond)+" on the nodes")
+	case st.OnlyCopies > 0:
+		row("cold", "off", "the nodes still have to fetch "+Count(st.OnlyCopies, "blob"))
+	case len(st.Problems) > 0, st.Upload.Lost > 0: // blobs may be lost
+		row("cold", "off")
+	default:
+		row("cold", "off", "the nodes have all blobs")
+	}
+	if c := st.Compare; !c.At.IsZero() {
+		row("compared", fmt.Sprintf("%s: %s, %d read, %d missing or damaged, %d deleted, %d unknown",
+			Stamp(c.At), Count(c.Listed, "object"), c.Sampled, c.Bad, c.Deleted, c.Unknown))
+	}
+	if c := st.Compare; c.UnknownKey != "" {
+		row("newer", Count(c.Unknown, "object")+" of pushes that this cluster never had, such as "+c.UnknownKey+"; they stay")
+	}
+	for _, k := range st.Chain.Kept {
+		row("kept", k.Key, "with "+Count(k.Packages, "package")+" that this cluster never had, until `symkeep bucket discard`")
+	}
+	if st.Chained() {
+		row("proven", Proven(st.Proven))
+	} else {
+		row("unprotected", unchained.Found+": "+unchained.Do)
+	}
+	if st.Proof.Asked > 0 {
+		row("proving", BucketProgress(st))
+	}
+	if f := IncompleteBackup(st.Upload); st.Upload.Lost > 0 && !st.ReadOnly {
+		row("problem", f.Found+"; "+f.Do)
+	}
+	if st.Compare.Faulty() {
+		row("problem", FaultyComparison(st.Compare).Found)
+	}
+	for _, p := range st.Problems {
+		row("problem", p)
+	}
+	return err
+}
+
+// Proven says when a comparison had last read all objects without a fault.
+func Proven(at time.Time) string {
+	if at.IsZero() {
+		return "never; `symkeep bucket compare --all` reads every object"
+	}
+	return Stamp(at)
+}
+
+// BucketProgress says what a backup or a comparison waits for.
+func BucketProgress(st api.BucketStatus) string {
+	text := "waiting for the leader's result"
+	if st.Proof.Asked > 0 {
+		text = fmt.Sprintf("read %s of %s", Number(st.Proof.Found.Sampled), Count(st.Blobs, "object"))
+	} else if st.Waiting > 0 {
+		text = Count(st.Waiting, "blob") + " left to copy"
+	}
+	if len(st.Problems) > 0 {
+		text += "; " + st.Problems[0]
+	}
+	return text
+}
+
+// A BucketFault is a reason why the backup in the bucket is not ok, and its remedy.
+type BucketFault struct {
+	Found, Do string
+	Grave     bool // a restore would lack something
+}
+
+const seeBucketStatus = "`symkeep bucket status` shows the progress and the problems"
+
+var unchained = BucketFault{
+	Found: "the backups form no chain, so a clone or a machine that was set back can replace newer backups and delete cold files",
+	Do:    "when every node runs this version, run `symkeep cluster feature raise`",
+}
+
+// BucketFaults returns the reasons why the backup is not ok, the most important first.
+func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
+	add := func(grave bool, found, do string) { faults = append(faults, BucketFault{found, do, grave}) }
+	switch {
+	case b.ReadOnly:
+		add(false, "this cluster was restored and only reads the bucket, so it makes no backup", "unless this is a drill, run `symkeep bucket take-over`")
+	case b.Chain.DisplacedBy != "":
+		add(true, "this cluster saves no backup, because it does not descend from the newer backup "+b.Chain.DisplacedBy,
+			"restore that backup with `symkeep backup restore`, or continue with this cluster by `symkeep bucket take-over`")
+	case b.Upload.Lost > 0:
+		faults = append(faults, IncompleteBackup(b.Upload))
+	case b.Backup.At.IsZero():
+		add(b.BackupOld, "the first backup to the bucket is not complete, with "+Count(b.Waiting, "file")+" left to copy", seeBucketStatus)
+	case len(b.Problems) > 0:
+		add(b.BackupOld, "the backup is "+b.BackupText()+", but there is a problem: "+b.Problems[0], seeBucketStatus)
+	case b.BackupOld:
+		add(true, "the last backup to the bucket is "+b.BackupText(), seeBucketStatus)
+	case b.Unchecked:
+		add(false, "this node has not checked the bucket since its start", seeBucketStatus)
+	case b.Upload.Bad > 0 && b.Upload.Index > b.Compare.Index:
+		add(false, "the last backup found "+Count(b.Upload.Bad, "missing or damaged object")+", and the nodes have replaced those that it needs", findDeleter)
+	}
+	if b.Compare.Faulty() {
+		f := FaultyComparison(b.Compare)
+		add(b.Backup.Index <= b.Compare.Index, f.Found, f.Do)
+	}
+	if !b.Chained() {
+		faults = append(faults, unchained)
+	}
+	return faults
+}
+
+const findDeleter = "find out what deletes, changes or archives objects, such as a lifecycle rule, and then run `symkeep bucket compare`"
+
+// IncompleteBackup describes a catalog of which the bucket lacks blobs.
+func IncompleteBackup(run catalog.BucketRun) BucketFault {
+	f := BucketFault{Found: "the newest backup is incomplete: it lacks " + Count(run.Lost, "blob") + ofPackages(run), Grave: true}
+	switch {
+	case run.Archived > 0:
+		f.Do = "restore the archived objects, and run `symkeep bucket compare`"
+	case run.Unsent > 0:
+		f.Do = "a complete backup follows when the nodes have uploaded them: " + seeBucketStatus
+	default:
+		f.Do = "push or delete the packages that `symkeep package list --lost` names, and run `symkeep bucket backup`"
+	}
+	return f
+}
+
+// FaultyComparison describes a comparison that has found unusable objects.
+func FaultyComparison(run catalog.BucketRun) BucketFault {
+	var found []string
+	if run.Bad > 0 {
+		found = append(found, Count(run.Bad, "missing or damaged object"))
+	}
+	if run.Archived > 0 {
+		found = append(found, Count(run.Archived, "archived object"))
+	}
+	if run.Lost > 0 {
+		found = append(found, "no copy of "+Count(run.Lost, "blob"))
+	}
+	return BucketFault{Found: "the last comparison found " + strings.Join(found, " and ") + ofPackages(run), Do: findDeleter}
+}
+
+func ofPackages(run catalog.BucketRun) string {
+	if len(run.Packages) == 0 {
+		return ""
+	}
+	return ", of " + PackageNames(run.Packages)
+}
+
+// PackageNames lists packages in one line. The list may have been cut at catalog.MaxNamed.
+func PackageNames(packages []catalog.PackageName) string {
+	var names []string
+	for _, p := range packages {
+		names = append(names, CleanLine(fmt.Sprintf("%s %s [%s]", p.Product, p.Version, p.ID)))
+	}
+	if slices.Sort(names); len(names) == catalog.MaxNamed {
+		names = append(names, "and perhaps more")
+	}
+	return strings.Join(names, ", ")
+}
+
+// PurgeInBucket says when the objects of a purge will go, and what keeps them. It is empty without a bucket.
+func PurgeInBucket(b catalog.Bucket, frozenMillis int64, alarms []catalog.Alarm) string {
+	text := "the objects in the bucket "
+	switch {
+	case b.URL == "":
+		return ""
+	case !b.Writable():
+		return text + "stay until a take-over, because this cluster may not change the bucket"
+	case b.Chain.Objector != "":
+		return text + "stay until a take-over, because a second cluster with this identity has objected"
+	case frozenMillis > 0:
+		text += "go after " + Duration(time.Duration(frozenMillis)*time.Millisecond) + ", because the catalog was restored"
+	case b.Chained():
+		text += "go " + Duration(catalog.ObjectionTime) + " after the backup that this purge starts, so that a copy of this cluster can object"
+	default:
+		text += "go within a minute"
+	}
+	if slices.ContainsFunc(alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmBucket }) {
+		text += "; the present alarm about the bucket may delay that"
+	}
+	for _, k := range b.Chain.Kept {
+		text += "; those that the kept backup " + k.Key + " needs stay"
+	}
+	if b.Versioned {
+		text += "; versioning keeps them until their versions expire"
+	}
+	return text
+}

@@ -1,0 +1,147 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/backing"
+	"symkeep/internal/store/bucket"
+	"symkeep/node/internal/saved"
+	"symkeep/raftfsm"
+)
+
+// maxGone ends the walk along the chain. If so many catalogs in a row are missing, the older ones have expired too.
+const maxGone = 10
+
+// A history is what a restore knows about the backups of a bucket.
+type history struct {
+	newest    catalog.ChainLink // zero if the bucket has no chain
+	outsider  string            // the greatest name of a catalog, if it is greater than the chain's
+	objection backing.Objection
+	oldest    string // of the backups that are too new for the request
+}
+
+func (r *restore) readHistory(ctx context.Context) (err error) {
+	r.report("searching the bucket for backups")
+	h := &r.history
+	if h.newest, _, err = backing.NewestLink(ctx, r.bucket); err != nil || h.newest.Number == 0 {
+		return err
+	}
+	if h.objection, err = backing.StandingObjection(ctx, r.bucket, h.newest); err != nil {
+		return err
+	}
+	listed, err := backing.SearchCatalogs(ctx, r.bucket, h.newest.Key)
+	if n := len(listed); n > 0 && listed[n-1].Key > h.newest.Key {
+		h.outsider = listed[n-1].Key
+	}
+	return err
+}
+
+// wantsNewest reports whether the request leaves the choice of the backup to the restore.
+func (r *restore) wantsNewest() bool { return r.cfg.Before.IsZero() && r.cfg.Object == "" }
+
+// backups yields the backups that the request allows, newest first: along the chain, and then by their names.
+func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, error] {
+	return func(yield func(catalog.ChainLink, error) bool) {
+		if r.cfg.Object != "" {
+			yield(catalog.ChainLink{Key: r.cfg.Object}, nil)
+			return
+		}
+		seen := map[string]bool{}
+		offer := func(l catalog.ChainLink, exists bool) bool {
+			if seen[l.Key] = true; r.cfg.Before.IsZero() || savedAt(l).Before(r.cfg.Before) {
+				return yield(l, nil)
+			}
+			if exists {
+				r.history.oldest = l.Key
+			}
+			return true
+		}
+		var err error
+		for l, gone := r.history.newest, 0; err == nil && l.Key != "" && gone < maxGone; l, err = backing.Predecessor(ctx, r.bucket, l) {
+			if _, err := r.bucket.Stat(ctx, l.Key); errors.Is(err, bucket.ErrMissing) {
+				gone++
+			} else {
+				gone = 0
+			}
+			if !offer(l, gone == 0) {
+				return
+			}
+		}
+		var listed []bucket.Object
+		if err == nil {
+			listed, err = backing.SearchCatalogs(ctx, r.bucket, "")
+		}
+		if err != nil {
+			yield(catalog.ChainLink{}, err)
+			return
+		}
+		for _, o := range slices.Backward(listed) {
+			if !seen[o.Key] && !offer(catalog.ChainLink{Key: o.Key}, true) {
+				return
+			}
+		}
+	}
+}
+
+// savedAt returns the time in the name of a backup, unless an earlier wrong clock has pushed the names into the future.
+func savedAt(l catalog.ChainLink) time.Time {
+	at, _ := catalog.ParseCatalogKey(l.Key)
+	if !l.At.IsZero() && at.Sub(l.At) > time.Minute {
+		return l.At
+	}
+	return at
+}
+
+// withSuccessor returns a newer backup instead of the end of the chain if the cluster was lost before it could add the link.
+func (r *restore) withSuccessor(ctx context.Context, l catalog.ChainLink) (catalog.ChainLink, error) {
+	if err := os.MkdirAll(r.tmp(), 0o755); err != nil || r.history.outsider == "" || !l.Is(r.history.newest) || !r.wantsNewest() {
+		return l, err
+	}
+	r.report("reading %s", r.history.outsider)
+	err := saved.Verify(ctx, r.bucket, r.history.outsider, nil)
+	if saved.IsLost(err) { // no cluster has ever reported it as a backup of the chain
+		return l, nil
+	}
+	if err == nil {
+		err = saved.Open(ctx, r.bucket, r.history.outsider, r.tmp(), func(fsm *raftfsm.FSM) error {
+			if fsm.Bucket().Chain.Newest.Is(l) {
+				l = catalog.ChainLink{Key: r.history.outsider, State: fsm.Info().Hash}
+			}
+			return nil
+		})
+	}
+	return l, err
+}
+
+func (r *restore) tmp() string { return filepath.Join(r.cfg.DataDir, "tmp") }
+
+// nameOthers names the packages that only the backup of another history has.
+func (r *restore) nameOthers(ctx context.Context, fsm *raftfsm.FSM) error {
+	h := r.history
+	if r.result.Proven = fsm.Bucket().Proven; !r.wantsNewest() {
+		return nil
+	}
+	r.result.Objector = h.objection.From
+	r.result.Kept = slices.DeleteFunc(slices.Clone(h.newest.Kept), func(k catalog.KeptBackup) bool { return k.Key == r.result.Object })
+	for _, key := range slices.Compact([]string{h.outsider, h.objection.Backup}) {
+		if key == "" || key == r.result.Object || (catalog.Chain{Kept: h.newest.Kept}).Keeps(key) {
+			continue
+		}
+		r.report("comparing with %s", key)
+		switch other, err := saved.Compare(ctx, r.bucket, key, r.tmp(), fsm); {
+		case saved.IsLost(err):
+		case err != nil:
+			return err
+		case other.Count > 0:
+			r.result.Others = append(r.result.Others, other)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/backing"
+	"symkeep/internal/store/bucket"
+	"symkeep/raftfsm"
+)
+
+const (
+	listedAtOnce = 8    // how many of the 256 folders of blobs a restore lists in parallel, and holds in memory
+	maxDoubts    = 1000 // a restore trusts the listing after so many requests in a row have confirmed it
+)
+
+// noteLostObjects remembers the blobs of which the old cluster had no copy. Their objects may have the right size and wrong bytes.
+func (r *restore) noteLostObjects(fsm *raftfsm.FSM) error {
+	r.unusable = map[catalog.Digest]bool{}
+	for after := (catalog.Digest{}); ; {
+		page, err := fsm.Blobs(after, blobPage)
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		for _, b := range page {
+			if after = b.Digest; b.Refs > 0 && b.Packed.Size > 0 && !b.HasCopy() {
+				r.unusable[b.Digest] = true
+			}
+		}
+	}
+}
+
+// An inventory compares the rows of a restored catalog with the objects, in the order of the digests.
+type inventory struct {
+	*restore
+	fsm     *raftfsm.FSM
+	listed  int                      // folders
+	objects map[string]bucket.Object // of the last folders, without those that a row has named
+	doubts  int
+}
+
+// adoptBucket records in the catalog which blobs the bucket has now. The backup does not know of later uploads and purges.
+func (r *restore) adoptBucket(ctx context.Context, fsm *raftfsm.FSM) error {
+	in := &inventory{restore: r, fsm: fsm}
+	err := fsm.AdoptBucket(r.bucket.URL().String(), func(b catalog.Blob) (bool, error) {
+		if err := in.listUpTo(ctx, int(b.Digest[0])); err != nil {
+			return false, err
+		}
+		return in.has(ctx, b)
+	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(in.listUpTo(ctx, 255), in.countNewer())
+}
+
+// has also requests the objects that seem to be missing, because some servers omit objects from long listings. An archived object
+// counts as present, so that the nodes serve it when an operator has brought it back.
+func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
+	o, listed := in.objects[b.ObjectKey()]
+	delete(in.objects, o.Key)
+	var err error
+	switch {
+	case in.unusable[b.Digest] && in.doubts < maxDoubts:
+		object := in.bucket.Reader(ctx, b.ObjectKey(), b.Packed.Size)
+		defer object.Close()
+		err = backing.VerifyForm(ctx, object, b)
+	case b.Refs == 0, !o.Archived && (listed || in.doubts >= maxDoubts):
+		return o.Size == b.Packed.Size && !in.unusable[b.Digest], nil
+	case in.doubts >= maxDoubts:
+		err = bucket.ErrArchived
+	default:
+		_, err = backing.StatBlob(ctx, in.bucket, b)
+	}
+	in.doubts++
+	switch {
+	case backing.IsBad(err):
+		return false, nil
+	case errors.Is(err, bucket.ErrArchived):
+		in.unusable[b.Digest] = true
+		in.result.Blobs.Archived++
+		return true, nil
+	}
+	in.doubts = 0
+	delete(in.unusable, b.Digest)
+	return true, err
+}
+
+// listUpTo lists further folders until objects has those of a folder.
+func (in *inventory) listUpTo(ctx context.Context, folder int) error {
+	for ; in.listed <= folder; in.listed += listedAtOnce {
+		in.report("comparing the catalog with the bucket: %d %%", in.listed*100/256)
+		var found [listedAtOnce]map[string]bucket.Object
+		g, ctx := errgroup.WithContext(ctx)
+		for i := range found {
+			g.Go(func() (err error) {
+				found[i], err = backing.ListFolder(ctx, in.bucket, byte(in.listed+i))
+				return err
+			})
+		}
+		if err := errors.Join(g.Wait(), in.countNewer()); err != nil {
+			return err
+		}
+		for _, objects := range found {
+			maps.Copy(in.objects, objects)
+		}
+	}
+	return nil
+}
+
+// countNewer counts the remaining objects that were pushed after the catalog was saved, and forgets all of them.
+func (in *inventory) countNewer() error {
+	for _, key := range slices.Sorted(maps.Keys(in.objects)) {
+		object, ok := catalog.ParseObjectKey(key)
+		row, err := in.fsm.Blob(object.Digest)
+		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+			return err
+		}
+		if b := &in.result.Blobs; ok && (object.Gen > row.Gen || object.Gen == row.Gen && !row.Retired && row.Packed.Size == 0) {
+			if b.Newer++; b.Newer <= maxLost {
+				b.NewerKeys = append(b.NewerKeys, key)
+			}
+		}
+	}
+	in.objects = map[string]bucket.Object{}
+	return nil
+}

@@ -1,0 +1,56 @@
+package raftfsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm/schema"
+)
+
+// RecordChain changes the place of the cluster in the chain of backups. It is refused with ErrConflict unless Number is the number
+// of the bucket, and After the number of the newest link. A displaced cluster appends no link.
+type RecordChain struct {
+	Number uint64 `json:"number"`
+	After  uint64 `json:"after"`
+
+	Append *catalog.ChainLink  `json:"append,omitempty"`
+	Clock  catalog.ClusterTime `json:"clock,omitempty"` // when the backup of Append began
+
+	DisplacedBy string `json:"displaced_by,omitempty"`
+	Objector    string `json:"objector,omitempty"`
+
+	Discard string    `json:"discard,omitempty"` // key of a backup that is no longer kept
+	Retire  []Retiree `json:"retire,omitempty"`  // blobs of a kept backup. Those that the catalog does not use get a retired row
+}
+
+func (c RecordChain) apply(s *state) (any, error) {
+	chain := &s.head.Bucket.Chain
+	if c.Number != s.head.Bucket.Number || c.After != chain.Newest.Number || c.Append != nil && chain.DisplacedBy != "" {
+		return nil, fmt.Errorf("the chain of backups was changed meanwhile: %w", catalog.ErrConflict)
+	}
+	if c.Append != nil {
+		if chain.Newest = *c.Append; c.Clock >= chain.DueAt {
+			chain.DueAt = 0
+		}
+	}
+	chain.DisplacedBy, chain.Objector = cmp.Or(chain.DisplacedBy, c.DisplacedBy), cmp.Or(chain.Objector, c.Objector)
+	for _, b := range c.Retire {
+		if old := schema.BlobByDigest(s.tx, b.Digest); old == nil || old.Retired && old.Gen <= b.Gen {
+			s.putBlob(b.Digest, old, &schema.BlobRow{Gen: b.Gen, Retired: true, Bucket: c.Number})
+		}
+	}
+	if c.Discard != "" {
+		chain.Kept = slices.DeleteFunc(slices.Clone(chain.Kept), func(k catalog.KeptBackup) bool { return k.Key == c.Discard })
+		s.head.Bucket.BackupAsked = s.index
+	}
+	return nil, nil
+}
+
+// updateBucketLayout starts the chain if the cluster has a bucket and the feature level.
+func (s *state) updateBucketLayout() {
+	if s.head.Feature >= FeatureChain && s.head.Bucket.URL != "" {
+		s.head.Bucket.Layout = catalog.ChainLayout
+	}
+}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -132,7 +133,7 @@ func (n *Node) raiseNew(ctx context.Context) error {
 	if n.fsm.FeatureLevel() >= raftfsm.MaxFeature {
 		return nil
 	}
-	_, err := n.leader.Propose(ctx, raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
+	_, err := n.leader.Propose(ctx, raftfsm.RaiseFeature{Level: cmp.Or(n.cfg.firstLevel, raftfsm.MaxFeature)})
 	return err
 }
 

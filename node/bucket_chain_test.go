@@ -1,0 +1,341 @@
+package node
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/backing"
+	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/raftfsm"
+)
+
+// untilDeleted is the time from a purge to the deletion of its objects, with a margin.
+const untilDeleted = catalog.PurgeBackupDelay + catalog.ObjectionTime + 15*time.Second
+
+func (c *bucketCluster) purge(id catalog.PackageID) {
+	c.t.Helper()
+	if err := c.c.Purge(c.t.Context(), id, api.DeleteRequest{}); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *bucketCluster) awaitAlarm(parts ...string) {
+	c.t.Helper()
+	c.until(fmt.Sprintf("an alarm with %q", parts), func(api.BucketStatus) bool {
+		return !slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(fmt.Sprint(c.fsm.Alarms()), p) })
+	})
+}
+
+func (c *bucketCluster) read(key string) string {
+	c.t.Helper()
+	body, _, err := c.objects.Get(c.t.Context(), key, 0)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer body.Close()
+	data, _ := io.ReadAll(body)
+	return string(data)
+}
+
+func (c *bucketCluster) wantObjects(n int) {
+	c.t.Helper()
+	if keys := c.list(catalog.BlobPrefix); len(keys) != n {
+		c.t.Fatalf("the bucket has %q, want %d blobs", keys, n)
+	}
+}
+
+func TestBucketSetBack(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		shared := m.pushBuild("monday", nil, breakpad(1, 300))
+		m.backUp()
+		old := m.snapshot()
+		m.pushBuild("tuesday", nil, breakpad(2, 300))
+		m.backUp()
+		newer := m.fsm.Bucket().Backup.Key
+		m.halt()
+
+		old.boot().awaitAlarm(newer, "backup restore", "take-over")
+		own := old.pushBuild("own", nil, breakpad(3, 300))
+		wantError(t, "backup", second(old.c.StartBucketBackup(t.Context())), catalog.ErrConflict)
+		if _, err := old.c.TakeOverBucket(t.Context()); !strings.Contains(errText(err), "app tuesday") || old.isOK() || old.link.writes.Load() != 1 {
+			t.Fatalf("take-over = %v after %d writes, want the package named, and only an objection", err, old.link.writes.Load())
+		}
+		old.restores(2, false)
+
+		old.must(old.c.TakeOverDespiteNewer(t.Context()))
+		old.backUp()
+		old.purge(shared)
+		old.purge(own)
+		time.Sleep(untilDeleted)
+		old.wantObjects(2)
+		if _, r, err := old.restore(newer); err != nil || r.Servable != 2 {
+			t.Errorf("restore of the kept backup = %+v, %v", r, err)
+		}
+		if _, r := old.restores(0, false); len(r.Kept) != 1 || r.Blobs.Newer != 1 {
+			t.Errorf("restore = %+v, want the kept backup and its blob named", r)
+		}
+
+		wantError(t, "own backup", second(old.c.DiscardBackup(t.Context(), api.DiscardBackupRequest{Key: old.fsm.Bucket().Backup.Key})), catalog.ErrNotFound)
+		old.must(old.c.DiscardBackup(t.Context(), api.DiscardBackupRequest{Key: newer}))
+		time.Sleep(untilDeleted)
+		if old.wantObjects(0); len(old.list(newer)) > 0 || !old.isOK() {
+			t.Errorf("after the discard: %+v", old.offsite.Status())
+		}
+	})
+}
+
+// TestBucketClone lets the clone save the first backup, so that it is the original that has to object.
+func TestBucketClone(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m, f := foundMachine(t, raftfsm.MaxFeature), breakpad(1, 300)
+		id := m.push("release", f)
+		m.keepLocal(time.Second)
+		m.awaitCopies(f, 0)
+		clone := m.snapshot().boot()
+		clone.purge(id)
+		time.Sleep(untilDeleted)
+		m.serves(f)
+		m.awaitAlarm("newer backup")
+		clone.awaitAlarm("two clusters")
+		plan, _ := clone.c.PlanPackages(t.Context(), api.PlanRequest{Change: api.ChangePurge, Packages: []catalog.PackageID{clone.push("late", breakpad(2, 300))}})
+		if !strings.Contains(plan.Bucket, "objected") {
+			t.Errorf("a purge says %q", plan.Bucket)
+		}
+
+		clone.halt()
+		m.must(m.c.TakeOverBucket(t.Context())) // no backup has the clone's push
+		m.until("ok", func(api.BucketStatus) bool { return m.isOK() })
+		m.restores(1, false)
+	})
+}
+
+func TestBucketInterruptedBackup(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		m.backUp()
+		stale := m.read(backing.HeadKey)
+		for i, part := range []string{catalog.CatalogPrefix, backing.LinkPrefix, backing.HeadKey} {
+			m.push(part, breakpad(uint64(i), 300))
+			m.cutDuringBackup(part)
+			m.halt()
+			m.restores(i+1, false)
+			m.link.cut.Store(false)
+			m.boot().backUp()
+		}
+		for _, spoil := range []func(){
+			func() { m.put(backing.HeadKey, stale) },
+			func() { m.put(backing.HeadKey, stale[:20]) },
+			func() { m.objects.Delete(t.Context(), backing.HeadKey) },
+			func() { m.objects.Delete(t.Context(), catalog.OwnerKey) },
+			func() {
+				m.must(m.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
+				m.must(m.c.SetBucket(t.Context(), api.SetBucketRequest{URL: testBucketURL}))
+			},
+		} {
+			spoil()
+			m.restores(3, false)
+			if m.backUp(); !m.isOK() || !strings.Contains(m.read(backing.HeadKey), m.fsm.Bucket().Backup.Key) {
+				t.Fatalf("the cluster has not repaired its chain: %+v", m.offsite.Status())
+			}
+		}
+	})
+}
+
+// TestBucketJoinsChain begins with the first layout, on a server whose listing hides every backup.
+func TestBucketJoinsChain(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.FeatureChain-1)
+		m.server.Markers.Store(100)
+		for hours := range 150 {
+			key := catalog.CatalogKey(time.Now().AddDate(0, 0, -15).Add(-time.Duration(hours) * time.Hour))
+			m.put(key, "expired")
+			m.objects.Delete(t.Context(), key)
+		}
+		purged := m.push("purged", breakpad(9, 300))
+		m.push("first", breakpad(1, 300))
+		m.backUp()
+		m.purge(purged)
+		m.until("a deletion at once", func(api.BucketStatus) bool { return len(m.list(catalog.BlobPrefix)) == 1 })
+		old := m.snapshot()
+		m.push("second", breakpad(2, 300))
+		if m.backUp(); len(m.list(catalog.CatalogPrefix))+len(m.list(backing.HeadKey)) > 0 || m.isOK() {
+			t.Fatalf("the bucket lists %q, want no backup, no chain, and a warning", m.list(""))
+		}
+		m.restores(2, false)
+
+		raised := old.boot().snapshot().boot()
+		raised.leader.Propose(t.Context(), raftfsm.RaiseFeature{Level: raftfsm.FeatureChain})
+		raised.awaitAlarm(m.fsm.Bucket().Backup.Key)
+		old.halt()
+		raised.halt()
+
+		m.link.cutAt.Store(catalog.BlobPrefix) // an upload would cut the link
+		m.leader.Propose(t.Context(), raftfsm.RaiseFeature{Level: raftfsm.FeatureChain})
+		m.until("a chain", func(st api.BucketStatus) bool { return st.Chain.Newest.Key == st.Backup.Key && m.isOK() })
+		if run := m.compare(); run.Unknown > 0 || run.Faulty() {
+			t.Errorf("comparison = %+v", run)
+		}
+		m.restores(2, false)
+		old.boot().awaitAlarm("newer backup")
+		wantError(t, "take-over below the level", second(old.c.TakeOverDespiteNewer(t.Context())), catalog.ErrConflict)
+	})
+}
+
+func TestBucketIncompleteBackup(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		m.server.Limit.Store(30_000)
+		wantError(t, "a proxy with a limit", second(m.c.SetBucket(t.Context(), api.SetBucketRequest{URL: testBucketURL})), catalog.ErrConflict)
+		large := m.push("large", breakpad(1, 300_000))
+		m.push("small", breakpad(2, 300))
+		m.backUp()
+		if run := m.fsm.Bucket().Upload; run.Unsent != 1 || len(run.Packages) != 1 || run.Packages[0].ID != large || m.isOK() {
+			t.Errorf("backup = %+v, want it to lack %s", run, large)
+		}
+		if _, r := m.restores(1, true); !slices.Equal(r.Lacking, []catalog.PackageID{large}) {
+			t.Errorf("restore lacks %v, want %s", r.Lacking, large)
+		}
+		m.server.Limit.Store(0)
+		m.until("a complete backup", func(st api.BucketStatus) bool { return st.Upload.Lost == 0 })
+
+		m.halt()
+		m.server.Down.Store(true)
+		time.AfterFunc(4*time.Minute, func() { m.server.Down.Store(false) })
+		m.restores(2, false)
+	})
+}
+
+func TestBucketProof(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		var files []content
+		for i := range 120 {
+			files = append(files, breakpad(uint64(i), 100))
+		}
+		slices.SortFunc(files, func(a, b content) int { return strings.Compare(a.digest().String(), b.digest().String()) })
+		damaged := m.push("damaged", files[0])
+		m.push("whole", files[1:]...)
+		m.keepLocal(time.Second)
+		m.until("cold files", func(st api.BucketStatus) bool { return st.ColdBlobs == len(files) && m.blobBytes() == 0 })
+		m.backUp()
+		ended := func(st api.BucketStatus) bool { return st.Proof.Asked == 0 && st.Upload.Index >= st.BackupAsked }
+
+		m.flip(files[0])
+		m.link.delay.Store(int64(time.Second))
+		m.must(m.c.StartBucketProof(t.Context()))
+		m.until("progress", func(st api.BucketStatus) bool { return st.Proof.Found.Sampled >= 90 })
+		m.halt()
+		m.link.delay.Store(0)
+		reads := m.link.reads.Load()
+		m.boot().until("the end", ended)
+		b := m.fsm.Bucket()
+		if reads = m.link.reads.Load() - reads; reads > 40 || b.Compare.Sampled != len(files) || b.Compare.Lost != 1 || b.Compare.Packages[0].ID != damaged || !b.Proven.IsZero() {
+			t.Errorf("after a restart and %d reads: %+v", reads, b)
+		}
+		m.restores(1, true)
+
+		m.purge(damaged)
+		m.backUp()
+		m.must(m.c.StartBucketProof(t.Context()))
+		m.until("a proof", func(st api.BucketStatus) bool { return !st.Proven.IsZero() })
+	})
+}
+
+func TestBucketLifecycle(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m, f := foundMachine(t, raftfsm.MaxFeature), breakpad(1, 300)
+		m.keepLocal(10 * time.Second)
+		m.backUp()
+		m.compare()
+		m.server.Expires.Store(true)
+		id := m.push("first", f)
+		if m.awaitAlarm("tidy"); m.row(f).Cold {
+			t.Error("a file is cold under a rule that expires it")
+		}
+		wantError(t, "cold files", second(m.c.SetBucket(t.Context(), api.SetBucketRequest{KeepLocalMillis: new(int64(1000))})), catalog.ErrConflict)
+		m.server.Expires.Store(false)
+		m.awaitCopies(f, 0)
+
+		for _, spoil := range []func(key string){
+			func(key string) { m.server.Archived.Store(key) },
+			func(key string) { m.objects.Delete(t.Context(), key) },
+		} {
+			spoil(m.row(f).ObjectKey())
+			m.backUp()
+			for _, run := range []catalog.BucketRun{m.fsm.Bucket().Upload, m.compare()} {
+				if !run.Faulty() || len(run.Packages) != 1 || run.Packages[0].ID != id || m.isOK() {
+					t.Errorf("result = %+v, want a fault of %s", run, id)
+				}
+			}
+			m.restores(0, true)
+		}
+	})
+}
+
+func TestBucketLeaderWithOldKey(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startBucketCluster(t, 3)
+		c.push("first", breakpad(1, 300))
+		c.backUp()
+		c.testNode, _ = leaderOf(t, c.nodes...)
+		c.useKey("revoked-key")
+		if c.backUp(); c.fsm.Bucket().Upload.Lost > 0 {
+			t.Errorf("backup = %+v", c.fsm.Bucket().Upload)
+		}
+		if leader, _ := leaderOf(t, c.nodes...); leader == c.testNode {
+			t.Error("the node with the old key still leads")
+		}
+	})
+}
+
+func (n *testNode) useKey(id string) {
+	os.WriteFile(n.cfg.BucketCredentialsFile, []byte(strings.Replace(buckettest.S3Credentials, buckettest.AccessKey, id, 1)), 0o600)
+	time.Sleep(2 * time.Second)
+}
+
+func TestBucketMove(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m, f := foundMachine(t, raftfsm.MaxFeature), breakpad(1, 300)
+		m.push("first", f)
+		m.keepLocal(time.Second)
+		m.awaitCopies(f, 0)
+		m.backUp()
+		to := api.SetBucketRequest{URL: "s3://symbols-eu/moved?endpoint=http://127.0.0.1:1"}
+		target, _ := m.offsite.Link.Open(to.URL)
+		for _, key := range slices.Backward(m.list("")) { // the blob comes last
+			wantError(t, "a copy without "+key, second(m.c.SetBucket(t.Context(), to)), catalog.ErrConflict)
+			data := strings.NewReader(m.read(key))
+			target.Put(t.Context(), key, data, data.Size())
+		}
+		m.must(m.c.SetBucket(t.Context(), to))
+		m.objects.Delete(t.Context(), m.row(f).ObjectKey())
+		m.until("ok", func(api.BucketStatus) bool { return m.isOK() })
+		m.serves(f)
+	})
+}
+
+func TestBucketBackupIgnoresLaterPushes(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		m.backUp()
+		m.link.delay.Store(int64(10 * time.Second))
+		m.push("first", breakpad(0, 100))
+		asked := m.must(m.c.StartBucketBackup(t.Context())).BackupAsked
+		for i := uint64(1); m.fsm.Bucket().Backup.Index < asked; i++ { // one upload is always under way
+			if time.Sleep(4 * time.Second); i > 8 {
+				t.Fatal("the backup waits for later pushes")
+			}
+			m.push(fmt.Sprint(i), breakpad(i, 100))
+		}
+		m.link.delay.Store(0)
+	})
+}

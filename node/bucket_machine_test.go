@@ -1,0 +1,130 @@
+package node
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/sys/sleep"
+	"symkeep/node/offline"
+)
+
+var testBucketURL = buckettest.S3URL("http://127.0.0.1:1")
+
+// A machine is a cluster of one node that shares its bucket with its clones, snapshots and restores.
+type machine struct {
+	*bucketCluster
+	link *cuttableLink
+}
+
+// A cuttableLink is the network between one machine and the bucket.
+type cuttableLink struct {
+	server *buckettest.Memory
+	cutAt  atomic.Value // a part of a key, as a string. The answer to its next PUT is lost, and all later requests fail
+	cut    atomic.Bool
+	writes atomic.Int64
+	reads  atomic.Int64 // of blobs
+	delay  atomic.Int64 // of each request for a blob, in nanoseconds
+}
+
+func (l *cuttableLink) RoundTrip(r *http.Request) (*http.Response, error) {
+	if l.cut.Load() {
+		return nil, errors.New("no route to host")
+	}
+	if strings.Contains(r.URL.Path, catalog.BlobPrefix) {
+		if sleep.For(r.Context(), time.Duration(l.delay.Load())); r.Method == http.MethodGet {
+			l.reads.Add(1)
+		}
+	}
+	resp, err := l.server.RoundTrip(r)
+	if r.Method == http.MethodGet || err != nil || resp.StatusCode/100 != 2 {
+		return resp, err
+	}
+	l.writes.Add(1)
+	if part, _ := l.cutAt.Load().(string); part != "" && r.Method == http.MethodPut && strings.Contains(r.URL.Path, part) {
+		l.cutAt.Store("")
+		l.cut.Store(true)
+		return nil, errors.Join(errors.New("connection reset"), resp.Body.Close())
+	}
+	return resp, nil
+}
+
+func newMachine(t *testing.T, server *buckettest.Memory) machine {
+	n, link := newTestNode(t, "n1"), &cuttableLink{server: server}
+	n.cfg.BucketCredentialsFile, n.cfg.bucketTransport, n.cfg.CacheBytes = buckettest.Credentials(t), link, 0
+	return machine{&bucketCluster{testNode: n, nodes: []*testNode{n}, server: server}, link}
+}
+
+// foundMachine starts a new cluster of a feature level, with a new bucket.
+func foundMachine(t *testing.T, level int) machine {
+	m := newMachine(t, buckettest.NewMemory())
+	m.server.Versioning.Store(true)
+	m.cfg.firstLevel = level
+	m.boot()
+	m.must(m.c.SetBucket(t.Context(), api.SetBucketRequest{URL: testBucketURL}))
+	return m
+}
+
+func (m machine) boot() machine {
+	m.t.Helper()
+	m.start()
+	eventually(m.t, time.Minute, func() bool { return len(m.members.All()) == 1 && m.leader.ConfirmApplied(m.t.Context()) == nil }, func() string { return "no leader" })
+	time.Sleep(3 * time.Second)
+	m.objects, _ = m.offsite.Link.Open(testBucketURL)
+	return m
+}
+
+// snapshot restarts the machine, and returns a stopped copy of it.
+func (m machine) snapshot() machine {
+	m.t.Helper()
+	m.halt()
+	twin := newMachine(m.t, m.server)
+	twin.cfg.firstLevel = m.cfg.firstLevel
+	if err := os.CopyFS(twin.cfg.DataDir, os.DirFS(m.cfg.DataDir)); err != nil {
+		m.t.Fatal(err)
+	}
+	os.Chmod(twin.cfg.DataDir, 0o700)
+	os.Chmod(filepath.Join(twin.cfg.DataDir, "security"), 0o700)
+	m.boot()
+	return twin
+}
+
+// restore returns a stopped machine with a backup from the bucket. An empty object selects the newest.
+func (m machine) restore(object string) (machine, api.RestoreResult, error) {
+	fresh := newMachine(m.t, m.server)
+	fresh.cfg.firstLevel = m.cfg.firstLevel
+	r, err := offline.RestoreFrom(m.t.Context(), api.RestoreRequest{
+		Source: testBucketURL, Object: object, DataDir: fresh.cfg.DataDir,
+		BucketCredentialsFile: fresh.cfg.BucketCredentialsFile, BucketTransport: fresh.link, BucketPatience: api.RestorePatience,
+	}, nil)
+	return fresh, r, err
+}
+
+// restores expects a restore with so many whole packages.
+func (m machine) restores(whole int, lacks bool) (machine, api.RestoreResult) {
+	m.t.Helper()
+	fresh, r, err := m.restore("")
+	if err != nil || r.Servable != whole || r.Lacks() != lacks {
+		m.t.Fatalf("restore = %+v, %v, want %d whole packages, lacking something: %t", r, err, whole, lacks)
+	}
+	return fresh, r
+}
+
+func (m machine) isOK() bool { return len(render.BucketFaults(m.offsite.Status())) == 0 }
+
+// cutDuringBackup starts a backup, and returns when the link was cut at the upload of an object.
+func (m machine) cutDuringBackup(part string) {
+	m.t.Helper()
+	m.link.cutAt.Store(part)
+	m.must(m.c.StartBucketBackup(m.t.Context()))
+	m.until("a cut link", func(api.BucketStatus) bool { return m.link.cut.Load() })
+}

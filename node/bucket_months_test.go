@@ -1,0 +1,324 @@
+package node
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/backing"
+	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/testenv/fulltest"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/raftfsm"
+)
+
+// TestBucketMonths uses a bucket for months, with the mistakes of operators. At random moments it restores, and expects every package
+// that a backup has reported, unless somebody has deleted it on purpose. Nodes run for minutes, and are stopped for the days between.
+func TestBucketMonths(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(fulltest.Rounds(2, 4)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			memnet.Simulate(t, func(t *testing.T) {
+				if broken := simulateMonths(t, seed, fulltest.Rounds(20, 120), raftfsm.MaxFeature); broken != "" {
+					t.Error(broken)
+				}
+			})
+		})
+	}
+	t.Run("without the chain", func(t *testing.T) {
+		memnet.Simulate(t, func(t *testing.T) {
+			broken := simulateMonths(t, 0, 120, raftfsm.FeatureChain-1)
+			if t.Log(broken); broken == "" {
+				t.Error("the simulation finds no fault of the first layout")
+			}
+		})
+	})
+}
+
+type packageSet = map[catalog.PackageID]bool
+
+// months is the state of a simulation. Its sets are the test's own record.
+type months struct {
+	t   *testing.T
+	rnd *rand.Rand
+	day int
+
+	main     site
+	snapshot site // an earlier state of main
+	files    map[catalog.PackageID]content
+	saved    packageSet            // a restore must have these
+	deleted  packageSet            // an operator or a rule has deleted these in the main cluster, so their objects may be gone
+	kept     map[string]packageSet // by the key of a backup that a take-over has set aside
+	broken   string
+}
+
+// A site is a machine with the packages that it has accepted and not deleted.
+type site struct {
+	machine
+	has packageSet
+}
+
+// simulateMonths returns the first violation of the rule, or nothing.
+func simulateMonths(t *testing.T, seed uint64, days, level int) string {
+	s := &months{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), main: site{foundMachine(t, level), packageSet{}},
+		files: map[catalog.PackageID]content{}, saved: packageSet{}, deleted: packageSet{}, kept: map[string]packageSet{}}
+	s.main.server.Markers.Store(6)
+	s.main.keepLocal(2 * time.Second)
+	if _, err := s.main.SetRetention(t.Context(), api.RetentionRequest{Rules: &[]string{"last=6"}}); err != nil {
+		t.Fatal(err)
+	}
+	s.push(s.main)
+	s.backUp(s.main)
+	s.snapshot = s.copyMain()
+	events := map[string]func(){
+		"purge": s.purge, "retention": s.applyRetention, "set back": s.setBack, "clone": s.clone, "old key": s.useOldKey,
+		"crash": s.crash, "disaster": s.disaster, "snapshot": func() { s.snapshot = s.copyMain() },
+	}
+	names := slices.Sorted(maps.Keys(events))
+	for i := 0; s.day < days && s.broken == ""; i++ {
+		if i%len(names) == 0 {
+			s.rnd.Shuffle(len(names), func(a, b int) { names[a], names[b] = names[b], names[a] })
+		}
+		t.Logf("day %d: %s", s.day, names[i%len(names)])
+		s.push(s.main)
+		if s.rnd.IntN(3) > 0 {
+			s.backUp(s.main)
+		}
+		if events[names[i%len(names)]](); s.rnd.IntN(2) == 0 {
+			s.drill()
+		}
+		s.wantServed("the cluster", s.main.machine, s.main.has)
+		if s.broken == "" {
+			s.passDays(1 + s.rnd.IntN(5))
+		}
+	}
+	for key, packages := range s.kept {
+		m, _, err := s.main.restore(key)
+		if err != nil {
+			t.Fatalf("kept backup %s: %v", key, err)
+		}
+		s.deleted = nil // later deletions must not reach a kept backup
+		s.wantServed("the kept backup "+key, m.boot(), packages)
+		m.halt()
+	}
+	return s.broken
+}
+
+func (s *months) fail(format string, args ...any) {
+	if s.broken == "" {
+		s.broken = fmt.Sprintf("day %d: ", s.day) + fmt.Sprintf(format, args...)
+	}
+}
+
+func (s *months) copyMain() site { return site{s.main.snapshot(), maps.Clone(s.main.has)} }
+
+// push sometimes repeats a file, so that packages and generations share digests.
+func (s *months) push(at site) {
+	f := breakpad(uint64(len(s.files)-s.rnd.IntN(2)*s.rnd.IntN(len(s.files)+1)), 200)
+	id := at.pushBuild(fmt.Sprint(len(s.files)), nil, f)
+	s.files[id], at.has[id] = f, true
+}
+
+// backUp reports whether the cluster has saved a catalog.
+func (s *months) backUp(at site) bool {
+	if _, err := at.c.StartBucketBackup(s.t.Context()); err != nil {
+		return false
+	}
+	at.until("a catalog", func(st api.BucketStatus) bool { return st.Upload.Index >= st.BackupAsked || !st.Writable() })
+	b := at.fsm.Bucket()
+	if b.Writable() && at.testNode == s.main.testNode {
+		maps.Copy(s.saved, at.has)
+	}
+	for _, p := range b.Upload.Packages {
+		if b.Writable() && at.has[p.ID] && !s.deleted[p.ID] {
+			s.fail("a backup lacks package %s, which nobody has deleted", p.Version)
+		}
+	}
+	return b.Writable()
+}
+
+func (s *months) anyOf(packages packageSet) catalog.PackageID {
+	return slices.Sorted(maps.Keys(packages))[s.rnd.IntN(len(packages))]
+}
+
+func (s *months) purge() {
+	id := s.anyOf(s.main.has)
+	s.main.purge(id)
+	s.deleted[id] = true
+	delete(s.main.has, id)
+	time.Sleep(untilDeleted)
+}
+
+func (s *months) applyRetention() {
+	if _, err := s.main.ApplyRetention(s.t.Context()); err != nil {
+		s.t.Fatal(err)
+	}
+	s.noteRetention()
+}
+
+// noteRetention records the packages that the rule has deleted, which it also does by itself.
+func (s *months) noteRetention() {
+	for id := range s.main.has {
+		if p, _ := s.main.fsm.Package(id); p.State == catalog.StateTrashed {
+			s.deleted[id] = true
+			delete(s.main.has, id)
+		}
+	}
+}
+
+// passDays also gives the machine another clock, which is sometimes wrong.
+func (s *months) passDays(days int) {
+	s.day += days
+	s.main.pass(time.Duration(days) * 24 * time.Hour)
+	s.main.halt()
+	time.Sleep(time.Duration(days) * 24 * time.Hour)
+	s.main.cfg.bucketClockError = []time.Duration{0, 0, 0, 0, -40, 5, 40}[s.rnd.IntN(7)] * 24 * time.Hour
+	if s.main.boot(); !s.backUp(s.main) {
+		s.fail("the cluster is locked out: %v", s.main.offsite.Status().Problems)
+	}
+}
+
+func (s *months) setBack() {
+	s.main.halt()
+	s.main = s.snapshot
+	s.main.boot()
+	s.push(s.main)
+	continues := s.backUp(s.main)
+	if s.drill(); !continues && s.main.isOK() {
+		s.fail("a cluster that saves no backup says ok")
+	}
+	switch {
+	case continues:
+	case s.rnd.IntN(2) == 0:
+		s.disaster()
+	default:
+		s.takeOver()
+	}
+	s.snapshot = s.copyMain()
+}
+
+// clone lets somebody purge a package in a copy of the cluster, while both run.
+func (s *months) clone() {
+	clone := s.copyMain()
+	clone.boot()
+	clone.purge(s.anyOf(clone.has))
+	s.push(clone)
+	switch s.rnd.IntN(3) {
+	case 0:
+		s.backUp(s.main)
+	case 1: // both save at the same moment
+		s.main.c.StartBucketBackup(s.t.Context())
+		clone.c.StartBucketBackup(s.t.Context())
+	}
+	time.Sleep(untilDeleted)
+	if s.wantServed("the original beside its clone", s.main.machine, s.main.has); s.main.isOK() || clone.isOK() {
+		s.fail("two clusters run, and one says ok")
+	}
+	if clone.halt(); s.broken == "" {
+		s.takeOver()
+	}
+}
+
+// takeOver gives up the saved packages that the cluster lacks only if it has to insist.
+func (s *months) takeOver() {
+	if _, err := s.main.c.TakeOverBucket(s.t.Context()); err != nil {
+		if !strings.Contains(err.Error(), "--despite-newer") {
+			s.t.Fatal(err)
+		}
+		kept := s.main.must(s.main.c.TakeOverDespiteNewer(s.t.Context())).Chain.Kept
+		aside := maps.Clone(s.saved)
+		maps.DeleteFunc(aside, func(id catalog.PackageID, _ bool) bool { return s.main.has[id] || s.deleted[id] })
+		maps.DeleteFunc(s.saved, func(id catalog.PackageID, _ bool) bool { return aside[id] })
+		s.kept[kept[len(kept)-1].Key] = aside
+	}
+	if !s.backUp(s.main) {
+		s.fail("no backup after a take-over: %v", s.main.offsite.Status().Problems)
+	}
+}
+
+func (s *months) useOldKey() {
+	s.main.useKey("revoked-key")
+	s.push(s.main)
+	if time.Sleep(20 * time.Second); s.main.isOK() {
+		s.fail("a cluster with a revoked key says ok")
+	}
+	s.drill()
+	s.main.useKey(buckettest.AccessKey)
+}
+
+func (s *months) crash() {
+	s.main.cutDuringBackup([]string{catalog.CatalogPrefix, backing.LinkPrefix, backing.HeadKey}[s.rnd.IntN(1+s.main.fsm.Bucket().Layout)])
+	s.noteRetention()
+	s.main.halt()
+	s.main.link.cut.Store(false)
+	s.main.boot()
+}
+
+// disaster continues with a restored cluster.
+func (s *months) disaster() {
+	restored, ok := s.restore()
+	if !ok {
+		return
+	}
+	s.main.halt()
+	s.main = site{restored, packageSet{}}
+	for id := range s.files {
+		if p, _ := restored.fsm.Package(id); p.State == catalog.StateGood {
+			s.main.has[id] = true
+		}
+	}
+	s.takeOver()
+}
+
+func (s *months) drill() {
+	if m, ok := s.restore(); ok {
+		m.halt()
+		os.RemoveAll(m.cfg.DataDir)
+	}
+}
+
+// restore starts a node from the bucket, and checks the rule.
+func (s *months) restore() (machine, bool) {
+	m, result, err := s.main.restore("")
+	if err != nil {
+		s.fail("restore: %v", err)
+		return m, false
+	}
+	s.wantServed("the restore of "+result.Object, m.boot(), s.saved)
+	for id := range s.files {
+		if p, _ := m.fsm.Package(id); p.State == catalog.StateGood && s.isServed(m, id) == slices.Contains(result.Lacking, id) {
+			s.fail("the restore is wrong about package %s: %+v", p.Version, result)
+		}
+	}
+	if m.link.writes.Load() > 0 {
+		s.fail("a restored cluster writes before its take-over")
+	}
+	return m, true
+}
+
+func (s *months) isServed(m machine, id catalog.PackageID) bool {
+	if p, _ := m.fsm.Package(id); p.State != catalog.StateGood {
+		return false
+	}
+	_, body := m.get(s.files[id].lookup())
+	return bytes.Equal(body, s.files[id].bytes)
+}
+
+func (s *months) wantServed(what string, m machine, packages packageSet) {
+	if s.deleted != nil {
+		s.noteRetention()
+	}
+	for id := range packages {
+		if !s.deleted[id] && !s.isServed(m, id) {
+			s.fail("%s does not serve package %s", what, id)
+		}
+	}
+}

@@ -76,14 +76,13 @@ func TestBucket(t *testing.T) {
 		}
 		runBucket(t, server, "compare")
 		objects.Delete(t.Context(), list()[0])
-		if st := runBucket(t, server, "compare"); st.Compare.Bad != 1 {
+		var st api.BucketStatus
+		if runJSON(t, 1, &st, "bucket", "compare", "--server", server); st.Compare.Bad != 1 || len(st.Compare.Packages) != 1 {
 			t.Errorf("comparison = %+v, want one missing object", st.Compare)
 		}
 
-		// After versioning is turned on, SeaweedFS would still list the deleted object.
 		runBucket(t, server, "backup")
-		mustRun(t, 0, "", "package", "purge", string(purged.Package), "--yes", "--server", server)
-		awaitStatus(t, n, "one object", func(api.ClusterStatus) bool { return len(list()) == 1 })
+		mustRun(t, 0, "5m after the backup", "package", "purge", string(purged.Package), "--yes", "--server", server)
 
 		mustRun(t, 1, "no versioning", "bucket", "set", "--keep-local", "1s", "--server", server)
 		runBucket(t, server, "set", "--keep-local", "1s", fmt.Sprint("--allow-unversioned=", s.EnableVersioning() != nil))
@@ -171,6 +170,13 @@ func TestStoreLargerThanDisks(t *testing.T) {
 	awaitStatus(t, n, "only cold blobs", allCold)
 	f.served(f.Host(2))
 	t.Log("\n" + mustRun(t, 0, "", "bucket", "backup", "--server", server).stdout)
+
+	for _, h := range f.Hosts() {
+		f.must(h.SetNumber("objection-seconds", 1))
+	}
+	mustRun(t, 0, "", "package", "purge", "--product", "product0", "--yes", "--server", server)
+	awaitStatus(t, n, "retired blobs", func(st api.ClusterStatus) bool { return st.Bucket.Chain.DueAt == 0 })
+	awaitStatus(t, n, "deleted objects", func(api.ClusterStatus) bool { return s.Proxy.Count("DELETE", catalog.BlobPrefix) == perPush })
 
 	s.Proxy.Set(buckettest.Faults{Down: true})
 	for _, h := range f.Hosts() {

@@ -125,25 +125,26 @@ func TestRestoreFromBucket(t *testing.T) {
 		old.checkOnlyReads(drill, first)
 		drill.destroy()
 
+		saved := runBucket(t, old.nodes[0].url(), "status").Backup.Key // the purge starts another backup
 		old.operator("package", "purge", string(purged.Package), string(twin.Package), "--yes")
 		eventually(t, "the purges reach the bucket", func() error {
-			if n, list := len(old.list(catalog.BlobPrefix)), old.read(catalog.PurgedKey); n != 4 || bytes.Count(list, []byte("\n")) != 2 {
-				return fmt.Errorf("%d blobs, and the purges %q", n, list)
+			if list := old.read(catalog.PurgedKey); bytes.Count(list, []byte("\n")) != 2 {
+				return fmt.Errorf("the purges %q", list)
 			}
 			return nil
 		})
-		old.pushNew("late")
+		for _, f := range purged.Files { // as the cluster would some minutes later
+			for key := range old.list(catalog.ObjectPrefix(f.SHA256)) {
+				old.objects.Delete(t.Context(), key)
+			}
+		}
 		old.destroy()
 
 		fresh := &cluster{t: t, dir: diskDir(t)}
-		reads := s.Proxy.Count("GET", catalog.BlobPrefix)
-		out := mustRun(t, 1, "", old.restoreInto(filepath.Join(fresh.dir, "n1"))...).stdout
+		out := mustRun(t, 1, "", old.restoreInto(filepath.Join(fresh.dir, "n1"), "--object", saved)...).stdout
 		if !strings.Contains(out, "3 of 4 good packages") || strings.Count(out, string(purged.Package)+", leaked 1.0") != 1 ||
 			!strings.Contains(out, "purged: package "+string(twin.Package)+", twin 1.0") {
 			t.Errorf("restore does not name each purged package once:\n%s", out)
-		}
-		if n := s.Proxy.Count("GET", catalog.BlobPrefix) - reads; n != len(purged.Files) {
-			t.Errorf("restore requested %d blobs, want only those that the listing lacks", n)
 		}
 		founder := fresh.add("n1", old.credentials, "--restore-from", s.URL) // ignored, as at a restart
 		founder.start()
@@ -196,7 +197,7 @@ func TestRestoreFromFaultyBucket(t *testing.T) {
 	c.destroy()
 	mustRun(t, 1, "the oldest is", c.restoreInto(dir, "--saved-before", "2001-01-01")...)
 	s.Proxy.Set(buckettest.Faults{Down: true})
-	mustRun(t, 4, "", c.restoreInto(dir)...)
+	mustRun(t, 4, "", c.restoreInto(dir, "--max-outage", "1s")...)
 	if _, err := os.Stat(dir); err == nil {
 		t.Error("a restore that found no backup has created the data directory")
 	}
@@ -281,7 +282,7 @@ func TestRestoreNamesPurgedTwin(t *testing.T) {
 	c := newBackedUp(t, buckettest.Double(t), 1)
 	c.pushNew("private")
 	twin := mustPush(t, c.nodes[0].url(), "public", filepath.Join(c.dir, "private"))
-	c.operator("bucket", "backup")
+	saved := strings.Fields(strings.SplitAfter(c.operator("bucket", "backup"), " old, ")[1])[0] // the purge starts another backup
 	late := c.pushNew("late")
 	c.server.Proxy.Set(buckettest.Faults{Down: true})
 	c.operator("package", "purge", string(twin.Package), string(late.Package), "--yes")
@@ -297,7 +298,7 @@ func TestRestoreNamesPurgedTwin(t *testing.T) {
 	c.destroy()
 	var got api.RestoreResult
 	want := []api.IncompletePackage{{ID: twin.Package, Product: "public", Version: "1.0"}}
-	if runJSON(t, 1, &got, c.restoreInto(diskDir(t))...); got.Servable != 2 || !slices.Equal(got.Purged, want) {
+	if runJSON(t, 1, &got, c.restoreInto(diskDir(t), "--object", saved)...); got.Servable != 2 || !slices.Equal(got.Purged, want) {
 		t.Errorf("restore = %+v, want 2 whole packages, and the purged %v", got, want)
 	}
 }

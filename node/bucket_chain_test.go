@@ -211,6 +211,8 @@ func TestBucketIncompleteBackup(t *testing.T) {
 		m.server.Down.Store(true)
 		time.AfterFunc(4*time.Minute, func() { m.server.Down.Store(false) })
 		m.restores(2, false)
+		m.boot().flip(breakpad(2, 300))
+		m.restores(1, true)
 	})
 }
 
@@ -222,14 +224,15 @@ func TestBucketProof(t *testing.T) {
 			files = append(files, breakpad(uint64(i), 100))
 		}
 		slices.SortFunc(files, func(a, b content) int { return strings.Compare(a.digest().String(), b.digest().String()) })
-		damaged := m.push("damaged", files[0])
-		m.push("whole", files[1:]...)
+		damaged := m.push("damaged", files[30]) // beyond the sample of a restore
+		m.push("whole", slices.Concat(files[:30], files[31:])...)
 		m.keepLocal(time.Second)
-		m.until("cold files", func(st api.BucketStatus) bool { return st.ColdBlobs == len(files) && m.blobBytes() == 0 })
+		m.until("cold files", func(st api.BucketStatus) bool { return st.ColdBlobs == len(files) })
+		time.Sleep(5 * time.Second) // until the copies are gone
 		m.backUp()
 		ended := func(st api.BucketStatus) bool { return st.Proof.Asked == 0 && st.Upload.Index >= st.BackupAsked }
 
-		m.flip(files[0])
+		m.flip(files[30])
 		m.link.delay.Store(int64(time.Second))
 		m.must(m.c.StartBucketProof(t.Context()))
 		m.until("progress", func(st api.BucketStatus) bool { return st.Proof.Found.Sampled >= 90 })
@@ -241,7 +244,9 @@ func TestBucketProof(t *testing.T) {
 		if reads = m.link.reads.Load() - reads; reads > 40 || b.Compare.Sampled != len(files) || b.Compare.Lost != 1 || b.Compare.Packages[0].ID != damaged || !b.Proven.IsZero() {
 			t.Errorf("after a restart and %d reads: %+v", reads, b)
 		}
-		m.restores(1, true)
+		if fresh, _ := m.restores(1, true); fresh.link.reads.Load() > 20 {
+			t.Errorf("a restore has requested %d blobs, want only a sample and the damaged one", fresh.link.reads.Load())
+		}
 
 		m.purge(damaged)
 		m.backUp()

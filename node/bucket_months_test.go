@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,14 +21,16 @@ import (
 	"symkeep/raftfsm"
 )
 
+var firstSeed = flag.Uint64("bucket-seed", 0, "first seed of TestBucketMonths")
+
 // TestBucketMonths uses a bucket for months, with the mistakes of operators. At random moments it restores, and expects every package
 // that a backup has reported, unless somebody has deleted it on purpose. Nodes run for minutes, and are stopped for the days between.
 func TestBucketMonths(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(fulltest.Rounds(2, 4)) {
+	for seed, days := range []int{fulltest.Rounds(20, 120), 20} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
-				if broken := simulateMonths(t, seed, fulltest.Rounds(20, 120), raftfsm.MaxFeature); broken != "" {
+				if broken := simulateMonths(t, *firstSeed+uint64(seed), days, raftfsm.MaxFeature); broken != "" {
 					t.Error(broken)
 				}
 			})
@@ -35,7 +38,7 @@ func TestBucketMonths(t *testing.T) {
 	}
 	t.Run("without the chain", func(t *testing.T) {
 		memnet.Simulate(t, func(t *testing.T) {
-			broken := simulateMonths(t, 0, 120, raftfsm.FeatureChain-1)
+			broken := simulateMonths(t, 1, 120, raftfsm.FeatureChain-1)
 			if t.Log(broken); broken == "" {
 				t.Error("the simulation finds no fault of the first layout")
 			}

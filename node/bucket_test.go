@@ -141,6 +141,7 @@ func TestBucketOwner(t *testing.T) {
 		}
 
 		c.must(c.c.TakeOverBucket(t.Context()))
+		time.Sleep(untilDeleted)
 		c.until("the purge and the upload", func(st api.BucketStatus) bool {
 			return len(st.Problems) == 0 && slices.Equal(c.list(catalog.BlobPrefix), []string{c.row(late).ObjectKey()})
 		})
@@ -211,7 +212,8 @@ func TestColdFiles(t *testing.T) {
 		c.awaitCopies(f, 3)
 		c.c.Purge(t.Context(), id, api.DeleteRequest{})
 		c.c.Purge(t.Context(), again, api.DeleteRequest{})
-		c.until("no object", func(api.BucketStatus) bool { return len(c.list(catalog.BlobPrefix)) == 0 })
+		time.Sleep(untilDeleted)
+		c.wantObjects(0)
 		c.must(c.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
 	})
 }

@@ -144,15 +144,21 @@ func bucketTaskCommand(env Env, name, short string, start bucketRequest, ended f
 		}
 		var progress atomic.Pointer[string]
 		progress.Store(new(render.BucketProgress(asked)))
-		defer render.ShowProgress(env.Stderr, func(time.Duration) string { return *progress.Load() })()
+		text := func(time.Duration) string { return *progress.Load() }
+		stop := render.ShowProgress(env.Stderr, text)
+		defer func() { stop() }()
 		err = timeout.Wait(ctx, func(ctx context.Context) (done bool, why string, err error) {
 			now, err := Ask(ctx, s, (*api.Client).Bucket)
 			if err != nil || now.URL == "" {
 				return false, "", cmp.Or(err, errors.New("the bucket was removed"))
 			}
+			if done, err = ended(asked, now); !done && len(now.Problems) > 0 && len(st.Problems) == 0 {
+				stop()
+				render.Wrap(env.Stderr, "waiting: ", now.Problems[0])
+				stop = render.ShowProgress(env.Stderr, text)
+			}
 			st = now
 			progress.Store(new(render.BucketProgress(now)))
-			done, err = ended(asked, now)
 			return done, "the cluster continues: see `symkeep bucket status`", err
 		})
 		return st, err

@@ -143,6 +143,7 @@ type BlobsRestored struct {
 	Lost    []catalog.Digest `json:"lost,omitempty"` // the first 1000 that are missing or damaged
 
 	InBucket int64 `json:"in_bucket,omitempty"` // found only in the bucket, from which the nodes read them
+	Verified int64 `json:"verified,omitempty"`  // objects that the restore has read
 	Archived int64 `json:"archived,omitempty"`  // of Missing, the objects in a storage class that cannot be read
 
 	Newer     int64    `json:"newer,omitempty"`      // objects of blobs that the catalog does not know

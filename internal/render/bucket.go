@@ -84,16 +84,13 @@ func Proven(at time.Time) string {
 
 // BucketProgress says what a backup or a comparison waits for.
 func BucketProgress(st api.BucketStatus) string {
-	text := "waiting for the leader's result"
-	if st.Proof.Asked > 0 {
-		text = fmt.Sprintf("read %s of %s", Number(st.Proof.Found.Sampled), Count(st.Blobs, "object"))
-	} else if st.Waiting > 0 {
-		text = Count(st.Waiting, "blob") + " left to copy"
+	switch {
+	case st.Proof.Asked > 0:
+		return fmt.Sprintf("read %s of %s", Number(st.Proof.Found.Sampled), Count(st.Blobs, "object"))
+	case st.Waiting > 0:
+		return Count(st.Waiting, "blob") + " left to copy"
 	}
-	if len(st.Problems) > 0 {
-		text += "; " + st.Problems[0]
-	}
-	return text
+	return "waiting for the leader's result"
 }
 
 // A BucketFault is a reason why the backup in the bucket is not ok, and its remedy.

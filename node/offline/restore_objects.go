@@ -17,6 +17,9 @@ import (
 const (
 	listedAtOnce = 8    // how many of the 256 folders of blobs a restore lists in parallel, and holds in memory
 	maxDoubts    = 1000 // a restore trusts the listing after so many requests in a row have confirmed it
+
+	sampleBlobs = 16      // a restore reads objects until so many were whole
+	maxSampled  = 4 << 20 // bytes of one of them
 )
 
 // noteLostObjects remembers the blobs of which the old cluster had no copy. Their objects may have the right size and wrong bytes.
@@ -47,7 +50,8 @@ type inventory struct {
 // adoptBucket records in the catalog which blobs the bucket has now. The backup does not know of later uploads and purges.
 func (r *restore) adoptBucket(ctx context.Context, fsm *raftfsm.FSM) error {
 	in := &inventory{restore: r, fsm: fsm}
-	err := fsm.AdoptBucket(r.bucket.URL().String(), func(b catalog.Blob) (bool, error) {
+	former, _ := bucket.Parse(fsm.Bucket().URL) // reading needs no options for encryption, so the operator may have omitted them
+	err := fsm.AdoptBucket(r.bucket.URL().OrEncryptionOf(former).String(), func(b catalog.Blob) (bool, error) {
 		if err := in.listUpTo(ctx, int(b.Digest[0])); err != nil {
 			return false, err
 		}
@@ -64,12 +68,15 @@ func (r *restore) adoptBucket(ctx context.Context, fsm *raftfsm.FSM) error {
 func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
 	o, listed := in.objects[b.ObjectKey()]
 	delete(in.objects, o.Key)
+	sampled := b.Refs > 0 && b.Packed.Size <= maxSampled && in.result.Blobs.Verified < sampleBlobs
 	var err error
 	switch {
-	case in.unusable[b.Digest] && in.doubts < maxDoubts:
+	case (in.unusable[b.Digest] || sampled) && in.doubts < maxDoubts:
 		object := in.bucket.Reader(ctx, b.ObjectKey(), b.Packed.Size)
 		defer object.Close()
-		err = backing.VerifyForm(ctx, object, b)
+		if err = backing.VerifyForm(ctx, object, b); err == nil {
+			in.result.Blobs.Verified++
+		}
 	case b.Refs == 0, !o.Archived && (listed || in.doubts >= maxDoubts):
 		return o.Size == b.Packed.Size && !in.unusable[b.Digest], nil
 	case in.doubts >= maxDoubts:

@@ -181,7 +181,9 @@ func writeLeftBehind(w io.Writer, r api.RestoreResult) {
 		}
 		fmt.Fprintf(w, "NEWER: the bucket has %s of pushes that this catalog lacks: push these builds again, or download the objects and push them\n", render.Count(b.Newer, "blob"))
 	}
-	fmt.Fprintf(w, "the restore has not read the blobs; last proven: %s\n", render.Proven(r.Proven))
+	if b := r.Blobs; b.Verified < b.InBucket {
+		fmt.Fprintf(w, "the restore has read only %d of the blobs; last proven: %s\n", b.Verified, render.Proven(r.Proven))
+	}
 }
 
 // writeIncomplete names the packages that lack files, and says what to do.
@@ -199,7 +201,7 @@ func writeIncomplete(w io.Writer, r api.RestoreResult) {
 			fmt.Fprintf(w, "  incomplete: package %s\n", id)
 		}
 	} else {
-		advice = "they were purged after the backup, or the bucket lost them or never got them; purge these packages again, or push their builds again"
+		advice = "they were purged after the backup, or the bucket has no whole copy; purge these packages again, or push their builds again"
 		if r.Blobs.Archived > 0 {
 			advice = "the bucket has archived " + render.Count(r.Blobs.Archived, "blob") + "; restore them from the archive, and the nodes will serve them"
 		}

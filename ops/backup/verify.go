@@ -14,7 +14,6 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )
@@ -30,9 +29,6 @@ func verifyCommand(env ops.Env) *cobra.Command {
 		Example: "  symkeep backup verify /backup/symkeep.bak --blobs /backup/blobs",
 		Args:    ops.Args(1, 1, "one file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if localpath.IsURL(args[0]) {
-				return ops.Usage("wanted a file: to read every object of a bucket, run `symkeep bucket compare --all` in its cluster, or in a restored one")
-			}
 			if !cmd.Flags().Changed("server") {
 				r.Servers = ops.Servers{} // a stored login must not make the check of a file depend on the cluster
 			}

@@ -125,6 +125,14 @@ func (u URL) String() string {
 	return s
 }
 
+// OrEncryptionOf returns u with the options for encryption of v, unless it has its own.
+func (u URL) OrEncryptionOf(v URL) URL {
+	if !u.Encrypts() && !u.isAzure() {
+		u.encryption = v.encryption
+	}
+	return u
+}
+
 // SamePlace reports whether both URLs name the same objects at the same endpoint.
 func (u URL) SamePlace(v URL) bool {
 	v.region, v.style, v.encryption = u.region, u.style, u.encryption

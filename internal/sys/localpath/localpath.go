@@ -19,7 +19,7 @@ func Check(name string, values ...string) error {
 		switch scheme := strings.ToLower(strings.TrimSpace(urlScheme.FindString(v))); scheme {
 		case "":
 		case "s3://", "azure://":
-			return fmt.Errorf("%s is a URL (%s...), wanted a path on this machine; to use a bucket, see `symkeep bucket set` and `symkeep backup restore URL`", name, scheme)
+			return fmt.Errorf("%s is a URL (%s...), wanted a path on this machine; to use a bucket, see `symkeep bucket set`, `symkeep bucket compare --all` and `symkeep backup restore URL`", name, scheme)
 		default:
 			return fmt.Errorf("%s is a URL (%s...), wanted a path on this machine", name, scheme)
 		}

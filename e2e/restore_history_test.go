@@ -1,4 +1,4 @@
-//go:build slow
+//go:build linux && slow
 
 package e2e
 

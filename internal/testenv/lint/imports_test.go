@@ -20,7 +20,7 @@ var ranks = map[string]int{
 
 	"internal/validate": 3, "internal/store/blobstore": 3, "internal/api": 3, "node/internal/gossip": 3, "node/internal/verdictcache": 3,
 	"internal/serve/share": 3, "internal/files/symstore": 3, "internal/files/srcindex": 3, "internal/files/sourcebundle": 3,
-	"node/internal/unfinished": 3, "internal/store/backing": 3,
+	"node/internal/unfinished": 3, "internal/store/backing": 3, "internal/store/coldread": 4,
 
 	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/dumps": 4, "internal/crash/unwind": 4,
 	"internal/crash/signature":  4,

@@ -17,7 +17,7 @@ import (
 // newBucketLink returns this node's access to the bucket of the cluster.
 func (n *Node) newBucketLink() *backing.Link {
 	return &backing.Link{
-		Catalog: n.fsm, Cached: n.hasCachedAnswer,
+		Catalog: n.fsm, Cached: n.hasCachedAnswer, Rate: func() int64 { return n.fsm.Settings().RepairRate },
 		Access: bucket.Access{CredentialsFile: n.cfg.BucketCredentialsFile, Role: n.cfg.BucketRole, CAFile: n.cfg.BucketCAFile, Transport: n.cfg.bucketTransport},
 		Mark: func(ctx context.Context, marks []catalog.ObjectMark) error {
 			_, err := n.leader.Propose(ctx, raftfsm.MarkObjects{Marks: marks})

@@ -202,7 +202,7 @@ func New(cfg Config) (n *Node, err error) {
 		Peers: n.peers, PeerAddr: c.PeerAddr, ConfirmApplied: c.ConfirmApplied,
 		Alive:  n.members.Alive,
 		Down:   n.deadForLong,
-		Synced: n.markSynced, LayoutSynced: n.markLayoutSynced, Damaged: n.alarms.Damaged, Bucket: bucket,
+		Synced: n.markSynced, LayoutSynced: n.markLayoutSynced, Damaged: n.alarms.Damaged, Bucket: bucket, Relay: n.peers,
 	})
 	if err != nil {
 		return n, err

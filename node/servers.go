@@ -58,6 +58,7 @@ func (n *Node) newServers() (s servers, err error) {
 		peerv1.Upstreams(n.upstreams),
 		peerv1.Bucket(n.offsite.TestBucket),
 		peerv1.Indexes(n.symbols),
+		peerv1.Objects(n.repl.RunObjectTask, n.repl.OpenObject),
 	)
 	return s, err
 }

@@ -2,10 +2,13 @@ package replication
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/sleep"
@@ -14,7 +17,8 @@ import (
 // This file copies blobs to the bucket, makes old ones cold, and deletes the objects of retired ones.
 
 const (
-	bucketWorkers = 16 // of each lane that waits for the bucket
+	bucketWorkers = 16       // of each lane that waits for the bucket
+	uploadShare   = 64 << 10 // bytes per second of a limited rate for each upload, because servers close connections that are too slow
 	bucketPoll    = time.Second
 	bucketPause   = time.Second // of a worker after an error, so that a long queue does not flood a failing bucket
 	freshCopy     = time.Minute // a newer copy of a cold blob stays, because a share or a push is about to use it
@@ -69,58 +73,97 @@ func (r *Replicator) inPush(d catalog.Digest) bool {
 
 // actOnBucket is act for the actions of bucketLane.
 func (r *Replicator) actOnBucket(ctx context.Context, a action, row catalog.Blob) (*fact, error) {
-	s, err := r.cfg.Bucket.Current()
-	if err != nil {
-		sleep.For(ctx, bucketPause)
-		return nil, err
-	}
-	work, state := backing.Read, catalog.ObjectPresent
+	t, work, state := r.newTask("", row), backing.Read, catalog.ObjectPresent
 	switch a {
 	case upload:
-		work, err = backing.Upload, r.upload(ctx, s, row)
+		t.Kind, work = peerapi.UploadObject, backing.Upload
 	case erase:
-		work, state, err = backing.Delete, catalog.ObjectAbsent, s.Erase(ctx, row)
+		t.Kind, work, state = peerapi.EraseObject, backing.Delete, catalog.ObjectAbsent
 	case makeCold:
-		state, err = catalog.ObjectCold, r.readBack(ctx, s, row)
+		t.Kind, state = peerapi.ReadBackObject, catalog.ObjectCold
 	case evict:
-		state, err = catalog.ObjectCold, r.evict(ctx, s, row)
+		t.Kind, state = r.checkBeforeEviction(row.Digest), catalog.ObjectCold
 	case verifyObject:
 		r.trustObject(row.Digest)
-		if err = s.Verify(ctx, row); row.Cold {
+		if t.Kind = peerapi.VerifyObject; row.Cold {
 			state = catalog.ObjectCold
 		}
+	}
+	var err error
+	if a != makeLocal { // which changes only the catalog
+		err = r.runAnywhere(ctx, work, t, row)
+	}
+	if a == evict && err == nil {
+		err = r.remove(ctx, evict, row.Digest)
 	}
 	if work == backing.Read && backing.IsBad(err) {
 		r.log.Warn("object is missing or damaged in the bucket", "blob", row.Digest, "err", err)
 		state, err = catalog.ObjectAbsent, nil
 	}
-	if r.cfg.Bucket.Note(work, err); err != nil {
+	if err != nil {
 		sleep.For(ctx, bucketPause)
 		return nil, err
 	}
 	if state == row.ObjectState() {
 		return nil, nil
 	}
-	return &fact{digest: row.Digest, mark: new(row.Mark(s.Number, state))}, nil
+	return &fact{digest: row.Digest, mark: new(row.Mark(t.Bucket, state))}, nil
 }
 
-// upload verifies this node's copy, and sends it to the bucket.
+// runHere runs a task with this node's access to the bucket.
+func (r *Replicator) runHere(ctx context.Context, t peerapi.ObjectTask, row catalog.Blob) error {
+	s, err := r.cfg.Bucket.Current()
+	if err != nil {
+		return err
+	}
+	if s.Number != t.Bucket {
+		return backing.ErrNoBucket
+	}
+	switch t.Kind {
+	case peerapi.UploadObject:
+		return r.upload(ctx, s, row)
+	case peerapi.EraseObject:
+		if r.cfg.Bucket.State().Chained() {
+			return fmt.Errorf("the feature level was raised, so the leader deletes objects: %w", catalog.ErrConflict)
+		}
+		return s.Erase(ctx, row)
+	case peerapi.VerifyObject:
+		return s.Verify(ctx, row)
+	case peerapi.ReadBackObject:
+		return r.readBack(ctx, s, row)
+	case peerapi.ProbeObject:
+		return s.CheckLasts(ctx, row)
+	}
+	return fmt.Errorf("unknown task %q for an object: upgrade this node", t.Kind)
+}
+
+// openForUpload opens this node's copy. If this node uploads for a peer and is no holder, it downloads a temporary copy.
+func (r *Replicator) openForUpload(ctx context.Context, row catalog.Blob) (_ io.ReaderAt, release func(), _ error) {
+	if slices.Contains(row.Holders, r.cfg.Self) {
+		f, _, err := r.store.OpenBlob(row.Digest)
+		return f, func() { f.Close() }, err
+	}
+	st, _, err := r.download(ctx, transfer{want: Wanted{row.Digest, row.RawSize, row.Packed}, sources: r.byReach(row.Holders), why: balancing})
+	return st, st.Abort, err
+}
+
+// upload verifies a copy, and sends it to the bucket.
 func (r *Replicator) upload(ctx context.Context, s *backing.Store, row catalog.Blob) error {
 	if err := s.CheckOwner(ctx); err != nil {
 		return err
 	}
-	f, _, err := r.store.OpenBlob(row.Digest)
+	f, release, err := r.openForUpload(ctx, row)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer release()
 	if err := backing.VerifyForm(ctx, pacedReaderAt{f, r.pace.after}, row); err != nil {
 		if isDamage(err) {
 			r.Suspect(row.Digest, err)
 		}
 		return err
 	}
-	if err := s.Put(ctx, row.ObjectKey(), f, row.Packed.Size); err != nil {
+	if err := s.PutPaced(ctx, row.ObjectKey(), f, row.Packed.Size, r.cfg.Bucket.Pace); err != nil {
 		return err
 	}
 	now, err := r.cfg.Catalog.Blob(row.Digest)
@@ -148,17 +191,13 @@ func (r *Replicator) readBack(ctx context.Context, s *backing.Store, row catalog
 	return backing.VerifyForm(ctx, pacedReaderAt{object, r.pace.after}, row)
 }
 
-// evict removes the copy of a cold blob if the object is still there. A node that has just started reads all of the object, because
-// the blob may have become cold weeks ago.
-func (r *Replicator) evict(ctx context.Context, s *backing.Store, row catalog.Blob) error {
-	check := func(ctx context.Context, s *backing.Store, row catalog.Blob) error { return s.CheckLasts(ctx, row) }
-	if e, err := r.store.Stat(row.Digest); err == nil && e.StoredAt.Before(r.started) && r.cfg.Now().Sub(r.started) < justStarted {
-		check = r.readBack
+// checkBeforeEviction returns the task that proves that the object of a cold blob is still there. A node that has just started has all
+// of the object read, because the blob may have become cold weeks ago.
+func (r *Replicator) checkBeforeEviction(d catalog.Digest) peerapi.ObjectTaskKind {
+	if e, err := r.store.Stat(d); err == nil && e.StoredAt.Before(r.started) && r.cfg.Now().Sub(r.started) < justStarted {
+		return peerapi.ReadBackObject
 	}
-	if err := check(ctx, s, row); err != nil {
-		return err
-	}
-	return r.remove(ctx, evict, row.Digest)
+	return peerapi.ProbeObject
 }
 
 // bucketLoop finds the work for the bucket that no change of a row announces: blobs become old, settings change, and the member in

@@ -9,7 +9,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
-	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/cab"
 )
 
@@ -80,14 +79,7 @@ func (r *Replicator) transferObject(ctx context.Context, st *blobstore.Staging, 
 	if row.Packed != t.want.Packed {
 		return 0, errOtherCopy
 	}
-	s, err := r.cfg.Bucket.Current()
-	if err != nil {
-		return 0, err
-	}
-	body, err := s.Stream(ctx, row, offset)
-	if r.noteRead(row, err); err != nil {
-		return 0, err
-	}
+	body := r.objectSource(row).Stream(ctx, offset)
 	defer body.Close()
 	for pause := r.pacing(t); err == nil && offset+got < row.Packed.Size; {
 		n := min(piece, row.Packed.Size-offset-got)
@@ -105,32 +97,12 @@ func (r *Replicator) transferObject(ctx context.Context, st *blobstore.Staging, 
 	return got, err
 }
 
-// openObject returns a reader of the blob's object, which ends with the blob.
-func (b *remoteBlob) openObject() (*bucket.Reader, error) {
-	s, err := b.r.cfg.Bucket.Current()
-	if err != nil {
-		return nil, err
-	}
-	object := s.Reader(b.ctx, b.row.ObjectKey(), b.Size())
-	context.AfterFunc(b.ctx, func() { object.Close() })
-	return object, nil
-}
-
-// readFrom fills buf from a member or from the bucket.
+// readFrom fills buf with one block from a member or from the bucket.
 func (b *remoteBlob) readFrom(src catalog.NodeID, buf []byte, off int64) error {
 	if src != theBucket {
 		return b.r.readFrom(b.ctx, src, b.row, buf, off)
 	}
-	object, err := b.object()
-	if err != nil {
-		return err
-	}
-	n, err := object.ReadAt(buf, off)
-	if n == len(buf) {
-		err = nil
-	}
-	b.r.noteRead(b.row, err)
-	return err
+	return b.object().ReadBlock(b.ctx, off/readBlock, buf)
 }
 
 // identifyObject is identify for the bucket. It remembers the header of a large cabinet. An answer from the disk cache needs no more

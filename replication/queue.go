@@ -35,6 +35,7 @@ const (
 	rankLost   = 0xf8
 	rankFetch  = 0xf1 // only the bucket has a live copy
 	rankBucket = 0xf2 // and one more for each action after erase
+	rankUpload = rankBucket + byte(upload-erase)
 	rankChores = 0xff
 )
 
@@ -86,6 +87,19 @@ type item struct {
 	missing  int64 // packed bytes
 	attempts int
 	rank     byte
+	since    time.Time // for an upload, when the blob was pushed; not stored
+}
+
+// keepsPlaceFor is the number of failures after which an upload still goes before newer ones. Without a limit, many blobs that the
+// bucket refuses would occupy all workers.
+const keepsPlaceFor = 3
+
+// backdated makes an upload that is due as old as its blob, so that later pushes do not delay a backup.
+func (i item) backdated(now time.Time) item {
+	if !i.since.IsZero() && i.attempts <= keepsPlaceFor && !i.due.After(now) {
+		i.due = i.since
+	}
+	return i
 }
 
 // outcome is what became of one item; on error it is retried. One that turned out to
@@ -187,14 +201,14 @@ func (q *queue) offer(now time.Time, items []item) error {
 			if err != nil {
 				return err
 			}
-			if ok && old.rank == i.rank && old.missing == i.missing {
+			if ok && old.rank == i.rank && old.missing == i.missing && (i.since.IsZero() || old.attempts == 0) {
 				continue
 			}
 			i.due = now
 			if ok {
 				i.due, i.attempts = old.due, old.attempts
 			}
-			if err := t.put(i); err != nil {
+			if err := t.put(i.backdated(now)); err != nil {
 				return err
 			}
 		}
@@ -220,7 +234,7 @@ func (q *queue) change(now time.Time, add []item, done []outcome) error {
 				return err
 			}
 			i.due, i.attempts = now, old.attempts
-			if err := t.put(i); err != nil {
+			if err := t.put(i.backdated(now)); err != nil {
 				return err
 			}
 		}
@@ -236,7 +250,7 @@ func (t *queueTx) settle(now time.Time, o outcome) error {
 	case o.moved != nil:
 		i := *o.moved
 		i.due, i.attempts = now, old.attempts
-		return t.put(i)
+		return t.put(i.backdated(now))
 	case o.err == nil:
 		return t.remove(o.digest)
 	case !ok:
@@ -259,7 +273,9 @@ type lane struct{ from, to byte }
 var (
 	pullLane   = lane{0, rankMoves}
 	fetchLane  = lane{rankFetch, rankFetch}
-	bucketLane = lane{rankBucket, rankLost - 1}
+	bucketLane = lane{rankBucket, rankLost - 1} // consists of the next two, so that slow uploads delay no purge
+	objectLane = lane{rankBucket, rankUpload - 1}
+	uploadLane = lane{rankUpload, rankLost - 1}
 	lostLane   = lane{rankLost, rankChores - 1}
 	choreLane  = lane{rankChores, 0xff}
 )

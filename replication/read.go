@@ -13,15 +13,15 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/store/coldread"
 	"symkeep/internal/sys/lru"
 	"symkeep/internal/sys/watchdog"
 )
 
 const (
-	readBlock  = 1 << 20 // bytes asked of a peer at a time
-	readBlocks = 8       // kept per open blob
+	readBlock  = coldread.BlockSize // bytes asked of a peer at a time
+	readBlocks = 8                  // kept per open blob
 
 	// identifyFor is the patience with one member's first bytes, so that a debugger
 	// who waits some seconds sees the next member tried.
@@ -131,8 +131,8 @@ type remoteBlob struct {
 	row    catalog.Blob
 	ctx    context.Context // of the open blob; ends with Close
 	cancel context.CancelFunc
-	object func() (*bucket.Reader, error) // opens it at the first call
-	head   []byte                         // the first bytes, if they are known without a request
+	object func() *coldread.Object // joins it at the first call
+	head   []byte                  // the first bytes, if they are known without a request
 
 	mu      sync.Mutex
 	sources []catalog.NodeID // the one that answered last comes first
@@ -170,7 +170,11 @@ func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, er
 		if err == nil && row.Packed.Size <= readBlock {
 			err = b.remember(ctx)
 		}
-		if bad := isDamage(err) || errors.Is(err, errOtherCopy); src == theBucket && (bad && row.InBucket || err == nil && !row.InBucket) {
+		bad := isDamage(err) || errors.Is(err, errOtherCopy)
+		if bad {
+			r.shared.Forget(row.Digest)
+		}
+		if src == theBucket && (bad && row.InBucket || err == nil && !row.InBucket) {
 			r.distrust(row.Digest, theBucket)
 		}
 		if err == nil {
@@ -252,6 +256,7 @@ func (r *Replicator) distrust(d catalog.Digest, source catalog.NodeID) {
 	r.doubts[doubt{d, source}] = r.cfg.Now()
 	r.mu.Unlock()
 	if source == theBucket {
+		r.shared.Forget(d)
 		r.Notify(d)
 	}
 }
@@ -269,7 +274,7 @@ func without(nodes []catalog.NodeID, id catalog.NodeID) []catalog.NodeID {
 func (r *Replicator) newRemote(ctx context.Context, row catalog.Blob, sources []catalog.NodeID) *remoteBlob {
 	b := &remoteBlob{r: r, row: row, sources: sources}
 	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	b.object = sync.OnceValues(b.openObject)
+	b.object = sync.OnceValue(func() *coldread.Object { return r.shared.Join(b.ctx, r.objectSource(row)) })
 	return b
 }
 

@@ -31,6 +31,7 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/coldread"
 	"symkeep/internal/sys/fault"
 )
 
@@ -118,6 +119,8 @@ type Config struct {
 
 	// Bucket is the access to the bucket of the cluster. It may be nil if the cluster never has one.
 	Bucket *backing.Link
+	// Relay asks other members to use the bucket for this node. If it is nil, this node relies on its own access.
+	Relay *peerapi.Client
 
 	Workers  int           // blobs brought in at the same time, and others worked on; 0 means 32
 	ScrubAge time.Duration // every copy is verified again at this age; 0 means 30 days
@@ -161,7 +164,9 @@ type Replicator struct {
 
 	fetches, largeFetches chan struct{} // as pulls and large, for the bucket
 	opening               chan struct{} // see maxOpening
-	oldestWaiting         atomic.Int64  // see OldestWaiting
+	peerFetches           chan struct{} // bounds the fetches for peers, so that readers still get one
+	shared                *coldread.Objects
+	oldestWaiting         atomic.Int64 // see OldestWaiting
 
 	mu       sync.Mutex // guards what follows
 	fresh    map[catalog.Digest]bool
@@ -216,7 +221,9 @@ func New(cfg Config) (*Replicator, error) {
 		memory: newMemory(memorySize), cfg: cfg, store: cfg.Store, log: cfg.Logger, queue: q, started: cfg.Now(),
 		pulls: make(chan struct{}, 2*cfg.Workers), large: make(chan struct{}, maxLarge),
 		fetches: make(chan struct{}, 2*bucketWorkers), largeFetches: make(chan struct{}, maxLarge), opening: make(chan struct{}, maxOpening),
-		wake: make(chan struct{}, 1), rescan: make(chan struct{}, 1), scrubNow: make(chan struct{}, 1), round: o,
+		peerFetches: make(chan struct{}, bucketWorkers/2),
+		shared:      coldread.NewObjects(cfg.Store),
+		wake:        make(chan struct{}, 1), rescan: make(chan struct{}, 1), scrubNow: make(chan struct{}, 1), round: o,
 		idle: make(chan struct{}, 1), fresh: make(map[catalog.Digest]bool), flights: make(map[flightKey]*flight),
 		suspects: make(map[catalog.Digest]bool), doubts: make(map[doubt]time.Time), silent: make(map[catalog.NodeID]time.Time), unread: make(map[catalog.Digest]bool), failing: make(map[catalog.Digest]string),
 	}, nil
@@ -271,6 +278,7 @@ func (r *Replicator) Hurry() {
 // never blocks.
 func (r *Replicator) Suspect(d catalog.Digest, err error) {
 	r.memory.forget(d)
+	r.shared.Forget(d)
 	if !r.store.Has(d) {
 		return
 	}
@@ -281,10 +289,11 @@ func (r *Replicator) Suspect(d catalog.Digest, err error) {
 	r.Notify(d)
 }
 
-// Erase removes the blobs that retired selects from the memory and the quarantine. The caller must have confirmed that its catalog
+// Erase removes the blobs that retired selects from the memory, the downloads and the quarantine. The caller must have confirmed that its catalog
 // is up to date. While the catalog is frozen, the quarantine stays, because a newer catalog may need it.
 func (r *Replicator) Erase(retired func(catalog.Digest) bool) error {
 	r.memory.erase(retired)
+	r.shared.Erase(retired)
 	if r.frozen() {
 		return nil
 	}

@@ -58,7 +58,7 @@ type resyncer struct {
 // lanes are worked off side by side, so that pulls which are paused, limited or slow
 // hold up nothing else, and attempts at blobs whose holders are away do not keep
 // those from being mended that still have a copy.
-var lanes = [...]lane{pullLane, lostLane, choreLane, fetchLane, bucketLane}
+var lanes = [...]lane{pullLane, lostLane, choreLane, fetchLane, objectLane, uploadLane}
 
 // lostWorkers bounds the workers of lostLane, which mostly wait for members that are
 // away.
@@ -69,7 +69,12 @@ func (r *Replicator) workers(l lane) int {
 	switch l {
 	case lostLane:
 		return min(lostWorkers, r.cfg.Workers)
-	case fetchLane, bucketLane:
+	case uploadLane:
+		if rate := r.cfg.Catalog.Settings().RepairRate; rate > 0 {
+			return min(int(min(max(rate/uploadShare, 2), bucketWorkers)), r.cfg.Workers)
+		}
+		fallthrough
+	case fetchLane, objectLane:
 		return min(bucketWorkers, r.cfg.Workers)
 	}
 	return r.cfg.Workers
@@ -150,7 +155,7 @@ func (s *resyncer) start(ctx context.Context) (time.Duration, error) {
 	}
 	running := 0
 	for no, n := range s.working {
-		if lanes[no] != bucketLane {
+		if !bucketLane.has(lanes[no].from) {
 			running += n
 		}
 	}
@@ -169,10 +174,10 @@ func (s *resyncer) start(ctx context.Context) (time.Duration, error) {
 func (s *resyncer) fill(ctx context.Context, now time.Time, no int) (time.Duration, error) {
 	r := s.r
 	free := r.workers(lanes[no]) - s.working[no]
-	if free == 0 || len(s.waiting) >= maxWaiting {
+	if free <= 0 || len(s.waiting) >= maxWaiting {
 		return time.Hour, nil
 	}
-	if lanes[no] != choreLane && lanes[no] != bucketLane && r.cfg.Catalog.Settings().RepairPaused {
+	if lanes[no] != choreLane && !bucketLane.has(lanes[no].from) && r.cfg.Catalog.Settings().RepairPaused {
 		return settingsPoll, nil
 	}
 	items, wait, err := r.queue.take(now, lanes[no], free, s.busy)
@@ -271,13 +276,16 @@ func (r *Replicator) admit(digests []catalog.Digest) (items []item, over []outco
 
 func (r *Replicator) itemFor(v view, d catalog.Digest, row *catalog.Blob, local *blobstore.Entry) (item, bool) {
 	a := r.decide(v, d, row, local)
-	return v.itemOf(a, d, row), a != leave
+	return v.itemOf(a, d, row, local), a != leave
 }
 
-func (v view) itemOf(a action, d catalog.Digest, row *catalog.Blob) item {
+func (v view) itemOf(a action, d catalog.Digest, row *catalog.Blob, local *blobstore.Entry) item {
 	switch {
 	case a == pull:
 		return item{digest: d, missing: row.Packed.Size, rank: v.rankOf(*row)}
+	case a == upload: // another push renews the time of the row, and repair renews the time of the copy
+		age := max(0, v.now.Sub(local.StoredAt), time.Duration(v.clock-row.AddedAt)*time.Millisecond)
+		return item{digest: d, rank: rankUpload, since: time.UnixMilli(max(0, v.now.Add(-age).UnixMilli()))}
 	case a >= erase:
 		return item{digest: d, rank: rankBucket + byte(a-erase)}
 	}
@@ -302,7 +310,7 @@ func (r *Replicator) resync(ctx context.Context, i item) finished {
 		if a == leave {
 			break
 		}
-		if next := v.itemOf(a, d, row); next.rank != rankChores && !laneOf(i.rank).has(next.rank) {
+		if next := v.itemOf(a, d, row, local); next.rank != rankChores && !laneOf(i.rank).has(next.rank) {
 			return finished{outcome: outcome{digest: d, moved: &next}}
 		}
 		if f, err = r.act(ctx, a, d, row, local); f != nil || err != nil {
@@ -355,7 +363,11 @@ func (r *Replicator) keepersShow(ctx context.Context, row catalog.Blob) error {
 // as a holder, the catalog is told first: nobody may count on the copy.
 func (r *Replicator) bring(ctx context.Context, row catalog.Blob) (*fact, error) {
 	start, why := time.Now(), mending
-	if rank := r.view().rankOf(row); rank == rankMoves || rank == rankFetch { // the bucket may have more than fits here
+	rank := r.view().rankOf(row)
+	if rank == rankFetch {
+		r.awaitFirstKeeper(ctx, row)
+	}
+	if rank == rankMoves || rank == rankFetch { // the bucket may have more than fits here
 		why = balancing
 	}
 	r.pace.after(piece) // a small blob costs as much
@@ -502,6 +514,9 @@ func (r *Replicator) noteRunning(n int) {
 func (r *Replicator) noteOutcome(ctx context.Context, o outcome) {
 	if o.err != nil && ctx.Err() == nil {
 		r.log.Debug("blob not settled, will retry", "blob", o.digest, "err", o.err)
+	}
+	if o.err == nil && r.cfg.Bucket != nil { // the blob is uploaded or gone, or another node is in charge
+		r.cfg.Bucket.NoteBlob(o.digest, nil)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

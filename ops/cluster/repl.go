@@ -92,7 +92,8 @@ func replSetRate(env ops.Env) *cobra.Command {
 		Short: "limit repair and scrub, and set when the copies of a lost node are replaced",
 		Long: "Sets how many bytes per second each node may copy for repair and read for scrub, and how long a\n" +
 			"member must be away before other members replace its copies. The values apply to the whole\n" +
-			"cluster. If you leave out a flag, its value does not change.",
+			"cluster. If you leave out a flag, its value does not change. The rate for repair also limits the\n" +
+			"uploads of each node to the bucket.",
 		Example: "  symkeep cluster repl set-rate --repair 50MiB --scrub 10MiB --server https://symbols:8480\n" +
 			"  symkeep cluster repl set-rate --repair 0 --delay 15m --server https://symbols:8480",
 		Args: ops.Args(0, 0, ""),

@@ -32,10 +32,15 @@ type Link struct {
 	Access  bucket.Access
 	Mark    func(context.Context, []catalog.ObjectMark) error // commits the marks
 	Cached  func(catalog.Blob) bool                           // reports whether the disk cache has an answer from this packed form
+	Rate    func() int64                                      // bytes per second for Pace; nil or 0 means no limit
 
 	mu       sync.Mutex
 	store    *Store
 	failures map[Work]failure
+	stuck    map[catalog.Digest]failure // see NoteBlob
+
+	booked     time.Time // see Pace
+	bookedRate int64
 }
 
 // State returns the catalog's record of the bucket. A nil Link has none.
@@ -86,7 +91,7 @@ func (l *Link) Close() { l.replace(nil) }
 func (l *Link) replace(s *Store) {
 	l.mu.Lock()
 	old := l.store
-	l.store, l.failures = s, nil
+	l.store, l.failures, l.stuck = s, nil, nil
 	l.mu.Unlock()
 	if old != nil {
 		old.Close()
@@ -110,6 +115,7 @@ const (
 const (
 	outageAfter = 30 * time.Second // a shorter outage is not reported
 	forgetAfter = 5 * time.Minute  // if a failure is not repeated
+	maxStuck    = 1000             // further blobs are recorded at a later attempt
 )
 
 type failure struct {
@@ -135,11 +141,50 @@ func (l *Link) Note(w Work, err error) {
 	case l.failures == nil:
 		l.failures = map[Work]failure{}
 	}
-	if time.Since(f.last) > forgetAfter || needsOperator(err) && !needsOperator(f.err) {
+	if time.Since(f.last) > forgetAfter {
 		f = failure{}
 	}
-	l.failures[w] = failure{cmp.Or(f.err, err), cmp.Or(f.first, time.Now()), time.Now()}
+	l.failures[w] = f.repeated(err)
 }
+
+// NoteBlob records that no node could upload a blob. Neither time nor other uploads end this problem, only a call with a nil error.
+func (l *Link) NoteBlob(d catalog.Digest, err error) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, ErrNoBucket) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, outage := l.failures[Reach] // then the blob is not the cause
+	switch f, known := l.stuck[d]; {
+	case err == nil:
+		delete(l.stuck, d)
+	case !outage && (known || len(l.stuck) < maxStuck):
+		if l.stuck == nil {
+			l.stuck = map[catalog.Digest]failure{}
+		}
+		l.stuck[d] = f.repeated(err)
+	}
+}
+
+// Unreachable reports whether this node's latest check of its access has failed, and the owner of the bucket was not the reason.
+func (l *Link) Unreachable() bool {
+	if l == nil {
+		return true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f, failed := l.failures[Reach]
+	return failed && !errors.Is(f.err, ErrNotOwner)
+}
+
+func (f failure) repeated(err error) failure {
+	if needsOperator(err) && !needsOperator(f.err) {
+		f = failure{}
+	}
+	return failure{cmp.Or(f.err, err), cmp.Or(f.first, time.Now()), time.Now()}
+}
+
+func (f failure) needsAlarm() bool { return needsOperator(f.err) || f.last.Sub(f.first) >= outageAfter }
 
 func needsOperator(err error) bool {
 	return errors.Is(err, bucket.ErrRefused) || errors.Is(err, bucket.ErrArchived) || errors.Is(err, ErrNotOwner)
@@ -151,11 +196,16 @@ func (l *Link) Problem() (text string, failing bool) {
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.failures, func(_ Work, f failure) bool { return time.Since(f.last) > forgetAfter })
 	for _, w := range slices.Sorted(maps.Keys(l.failures)) {
-		if f := l.failures[w]; needsOperator(f.err) || f.last.Sub(f.first) >= outageAfter {
+		if f := l.failures[w]; f.needsAlarm() {
 			return fmt.Sprintf("%s failed: %s", w, catalog.Text(f.err)), true
 		}
 	}
-	return "", len(l.failures) > 0
+	for _, d := range slices.SortedFunc(maps.Keys(l.stuck), func(a, b catalog.Digest) int { return slices.Compare(a[:], b[:]) }) {
+		if f := l.stuck[d]; f.needsAlarm() {
+			return fmt.Sprintf("%s failed: %s", Upload, catalog.Text(f.err)), true
+		}
+	}
+	return "", len(l.failures)+len(l.stuck) > 0
 }
 
 // Fails reports whether one of some kinds of work fails because the bucket refuses this node or does not answer it.

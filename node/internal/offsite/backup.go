@@ -45,7 +45,7 @@ func (s *Service) backUp(ctx context.Context, store *backing.Store, deletions *d
 	if v.run.Key, err = s.nextKey(ctx, store, before, v.run.At); err != nil {
 		return err
 	}
-	if err := store.Put(ctx, v.run.Key, file, v.run.Bytes); err != nil {
+	if err := store.PutPaced(ctx, v.run.Key, file, v.run.Bytes, s.Link.Pace); err != nil {
 		return err
 	}
 	if last := before.Chain.Newest; before.Chained() {

@@ -1,0 +1,221 @@
+package replication
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"slices"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
+	"symkeep/internal/store/backing"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/coldread"
+	"symkeep/internal/sys/sleep"
+	"symkeep/internal/sys/watchdog"
+)
+
+// This file lets a node use the bucket through a peer. The node in charge of a blob still decides, retries and commits the result, so
+// nodes need not agree on which of them reach the bucket. A peer of an older version refuses, as does a peer without access.
+
+// maxRelays bounds the peers that one attempt asks.
+const maxRelays = 4
+
+// routes returns the members through which this node tries to reach an object. This node comes first, unless it is known to have no
+// access. Holders come before other peers, because they can upload without a download.
+func (r *Replicator) routes(row catalog.Blob) []catalog.NodeID {
+	var holders, others []catalog.NodeID
+	members := r.members()
+	for _, i := range rand.Perm(len(members)) {
+		switch id := members[i]; {
+		case r.cfg.Relay == nil || id == r.cfg.Self || !r.cfg.Alive(id):
+		case slices.Contains(row.Holders, id):
+			holders = append(holders, id)
+		default:
+			others = append(others, id)
+		}
+	}
+	peers := slices.Concat(holders[:min(len(holders), maxRelays-1)], others)
+	peers = peers[:min(len(peers), maxRelays)]
+	if r.cfg.Bucket.Unreachable() {
+		return append(peers, r.cfg.Self)
+	}
+	return slices.Insert(peers, 0, r.cfg.Self)
+}
+
+// runAnywhere runs a task on this node or on a peer, and records this node's result for its alarm.
+func (r *Replicator) runAnywhere(ctx context.Context, work backing.Work, t peerapi.ObjectTask, row catalog.Blob) error {
+	var own error
+	for _, id := range r.routes(row) {
+		if id == r.cfg.Self {
+			if own = r.runHere(ctx, t, row); !coldread.PeerMayHelp(own) {
+				break
+			}
+		} else if err := r.runOnPeer(ctx, id, t); err == nil || backing.IsBad(err) {
+			if own != nil {
+				r.cfg.Bucket.Note(work, own)
+			}
+			return err
+		}
+	}
+	switch {
+	case work == backing.Upload && own != nil:
+		r.cfg.Bucket.NoteBlob(row.Digest, own)
+	case work == backing.Read && backing.IsBad(own):
+		r.cfg.Bucket.Note(work, nil)
+	default:
+		r.cfg.Bucket.Note(work, own)
+	}
+	return own
+}
+
+// runOnPeer waits as long as the peer is alive, because a task may take hours. The peer ends stalled transfers.
+func (r *Replicator) runOnPeer(ctx context.Context, peer catalog.NodeID, t peerapi.ObjectTask) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		for sleep.For(ctx, bucketPoll) {
+			if !r.cfg.Alive(peer) {
+				cancel()
+			}
+		}
+	}()
+	result, err := r.cfg.Relay.RunObjectTask(ctx, r.cfg.PeerAddr(peer), t)
+	if err != nil {
+		r.log.Debug("peer did not run a task for the bucket", "peer", peer, "blob", t.Digest, "err", err)
+	} else if result.Bad != "" {
+		err = fmt.Errorf("member %s: %s: %w", peer, result.Bad, bucket.ErrDamaged)
+	}
+	return err
+}
+
+func (r *Replicator) newTask(kind peerapi.ObjectTaskKind, row catalog.Blob) peerapi.ObjectTask {
+	return peerapi.ObjectTask{Kind: kind, Bucket: r.cfg.Bucket.State().Number, Digest: row.Digest, Key: row.ObjectKey()}
+}
+
+var errUnreachable = fmt.Errorf("this node cannot reach the bucket either: %w", catalog.ErrUnavailable)
+
+// RunObjectTask runs a task for a peer, with the same checks as a task of this node. It never passes the task on.
+func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (result peerapi.ObjectTaskResult, err error) {
+	if t.Kind != peerapi.FetchObject && r.cfg.Bucket.Unreachable() {
+		return result, errUnreachable
+	}
+	confirming, cancel := context.WithTimeout(ctx, commitFor)
+	defer cancel()
+	if err := r.cfg.ConfirmApplied(confirming); err != nil {
+		return result, err
+	}
+	row, err := r.cfg.Catalog.Blob(t.Digest)
+	switch {
+	case err != nil:
+		return result, err
+	case t != r.newTask(t.Kind, row) || row.Retired != (t.Kind == peerapi.EraseObject):
+		return result, fmt.Errorf("object %s: the blob or the bucket has changed meanwhile: %w", t.Key, catalog.ErrConflict)
+	case t.Kind == peerapi.FetchObject:
+		return result, r.fetchForPeer(ctx, t.Digest)
+	}
+	err = r.runHere(ctx, t, row)
+	if backing.IsBad(err) && t.Kind != peerapi.UploadObject && t.Kind != peerapi.EraseObject {
+		return peerapi.ObjectTaskResult{Bad: err.Error()}, nil
+	}
+	if err != nil {
+		err = fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+	}
+	return result, err
+}
+
+// awaitFirstKeeper has one member download a blob that only the bucket has, so that the other keepers can copy it from that member.
+func (r *Replicator) awaitFirstKeeper(ctx context.Context, row catalog.Blob) {
+	keepers := r.Placement().keepers(row.Digest, r.down())
+	if i := slices.IndexFunc(keepers, r.cfg.Alive); r.cfg.Relay != nil && i >= 0 && keepers[i] != r.cfg.Self {
+		_ = r.runOnPeer(ctx, keepers[i], r.newTask(peerapi.FetchObject, row)) // after an error, the pull uses the bucket
+	}
+}
+
+// fetchForPeer pulls a blob now if this node would pull it anyway.
+func (r *Replicator) fetchForPeer(ctx context.Context, d catalog.Digest) error {
+	select {
+	case r.peerFetches <- struct{}{}:
+		defer func() { <-r.peerFetches }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	row, local, err := r.look(d)
+	if err != nil || r.decide(r.view(), d, row, local) != pull {
+		return err
+	}
+	defer r.Notify(d)
+	_, err = r.pull(ctx, Wanted{d, row.RawSize, row.Packed}, r.sources(*row), balancing)
+	return err
+}
+
+func (r *Replicator) objectSource(row catalog.Blob) coldread.Source {
+	return coldread.Source{
+		Row: row, Self: r.cfg.Self,
+		Routes: func() []catalog.NodeID { return r.routes(row) },
+		Note:   func(err error) { r.noteRead(row, err) },
+		Request: func(ctx context.Context, route catalog.NodeID, offset int64) (io.ReadCloser, error) {
+			return r.requestObject(ctx, route, row, offset)
+		},
+	}
+}
+
+func (r *Replicator) requestObject(ctx context.Context, route catalog.NodeID, row catalog.Blob, offset int64) (io.ReadCloser, error) {
+	if route == r.cfg.Self {
+		s, err := r.cfg.Bucket.Current()
+		if err != nil {
+			return nil, err
+		}
+		return s.Stream(ctx, row, offset)
+	}
+	ctx, dog := watchdog.Start(ctx, r.cfg.Stall)
+	body, total, err := r.cfg.Relay.Object(ctx, r.cfg.PeerAddr(route), row.Digest, offset)
+	if err == nil && total != row.Packed.Size {
+		body.Close()
+		err = errOtherCopy
+	}
+	if err != nil {
+		defer dog.Stop()
+		return nil, dog.Explain(err)
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{dog.Reader(body, r.cfg.Stall, nil), body}, nil
+}
+
+// OpenObject opens the object of a blob for a peer, which verifies the bytes. It never asks another peer. Reads fail after ctx has ended.
+func (r *Replicator) OpenObject(ctx context.Context, d catalog.Digest) (Blob, error) {
+	if r.cfg.Bucket.Unreachable() {
+		return nil, errUnreachable
+	}
+	row, err := r.stored(d)
+	if err != nil {
+		return nil, err
+	}
+	s, err := r.cfg.Bucket.Current()
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+	}
+	return relayedObject{s.Reader(ctx, row.ObjectKey(), row.Packed.Size), r, row}, nil
+}
+
+type relayedObject struct {
+	*bucket.Reader
+	r   *Replicator
+	row catalog.Blob
+}
+
+// ReadAt implements io.ReaderAt. This node handles a missing object, because the peer sees only a broken connection.
+func (o relayedObject) ReadAt(p []byte, off int64) (int, error) {
+	n, err := o.Reader.ReadAt(p, off)
+	if err != io.EOF {
+		o.r.noteRead(o.row, err)
+	}
+	return n, err
+}
+
+// File implements Blob.
+func (relayedObject) File() *os.File { return nil }

@@ -42,7 +42,7 @@ func TestAttention(t *testing.T) {
 }
 
 func TestBucketOnPages(t *testing.T) {
-	done := catalog.Bucket{Backup: catalog.BucketRun{At: time.Now()}}
+	done := catalog.Bucket{Layout: catalog.ChainLayout, Backup: catalog.BucketRun{At: time.Now()}}
 	restored := catalog.Bucket{ReadOnly: true, BucketCounts: catalog.BucketCounts{Blobs: 100, ColdBlobs: 20, OnlyCopies: 50}}
 	for _, tt := range []struct {
 		bucket api.BucketStatus
@@ -50,8 +50,9 @@ func TestBucketOnPages(t *testing.T) {
 	}{
 		{api.BucketStatus{Waiting: 4}, []string{"4 files left to copy"}},
 		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 720}, []string{"made 12 minutes ago", "!bucket status", "!have pulled"}},
-		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 36000, BackupOld: true}, []string{"made 10 hours ago", "bucket status"}},
+		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 36000, BackupOld: true}, []string{"is 10h old", "bucket status"}},
 		{api.BucketStatus{Bucket: restored}, []string{"pulled 50 of 80 files"}},
+		{api.BucketStatus{Bucket: catalog.Bucket{Backup: done.Backup}}, []string{"form no chain", "feature raise"}},
 	} {
 		f := wellAPI()
 		f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Healthy: true, Bucket: &tt.bucket}

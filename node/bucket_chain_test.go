@@ -321,9 +321,18 @@ func TestBucketMove(t *testing.T) {
 			data := strings.NewReader(m.read(key))
 			target.Put(t.Context(), key, data, data.Size())
 		}
+		late := breakpad(2, 300)
+		m.link.delay.Store(int64(20 * time.Second))
+		m.push("during the move", late)
+		time.Sleep(3 * time.Second)
+		m.link.delay.Store(0)
+		to.KeepLocalMillis = new(time.Hour.Milliseconds())
 		m.must(m.c.SetBucket(t.Context(), to))
 		m.objects.Delete(t.Context(), m.row(f).ObjectKey())
 		m.until("ok", func(api.BucketStatus) bool { return m.isOK() })
+		if err := target.Verify(t.Context(), m.row(late)); err != nil {
+			t.Errorf("an upload to the old bucket counts for the new one: %v", err)
+		}
 		m.serves(f)
 	})
 }
@@ -342,5 +351,61 @@ func TestBucketBackupIgnoresLaterPushes(t *testing.T) {
 			m.push(fmt.Sprint(i), breakpad(i, 100))
 		}
 		m.link.delay.Store(0)
+	})
+}
+
+// TestBucketLossIsNotOK looks at the status between the loss of an object and the end of the next backup.
+func TestBucketLossIsNotOK(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m, f := foundMachine(t, raftfsm.MaxFeature), breakpad(1, 300)
+		m.push("first", f)
+		m.backUp()
+		prove := func(when string) {
+			m.must(m.c.StartBucketProof(t.Context()))
+			if m.until("the end", func(st api.BucketStatus) bool { return st.Proof.Asked == 0 }); !m.fsm.Bucket().Proven.IsZero() {
+				t.Errorf("the backup is proven %s", when)
+			}
+		}
+		m.objects.Delete(t.Context(), m.fsm.Bucket().Backup.Key)
+		m.until("a fault", func(api.BucketStatus) bool { return !m.isOK() })
+		m.until("a new backup", func(api.BucketStatus) bool { return m.isOK() })
+		m.restores(1, false)
+
+		m.objects.Delete(t.Context(), m.row(f).ObjectKey())
+		m.link.delay.Store(int64(10 * time.Second))
+		m.must(m.c.StartBucketBackup(t.Context()))
+		if m.until("the loss", func(api.BucketStatus) bool { return !m.row(f).InBucket }); m.isOK() {
+			t.Error("the status is ok during the upload")
+		}
+		prove("during the upload")
+		m.link.delay.Store(0)
+		m.until("the upload", func(st api.BucketStatus) bool { return st.Missed == 0 })
+
+		m.put(catalog.OwnerKey, "other\n")
+		time.Sleep(backing.OwnerValid)
+		prove("in the bucket of another cluster")
+	})
+}
+
+func TestBucketTakeOverNamesPurges(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		id := m.push("secret", breakpad(1, 300))
+		old := m.snapshot()
+		m.purge(id)
+		m.backUp()
+		m.halt()
+		m.server.Archived.Store(catalog.PurgedKey)
+		m.restores(0, true)
+		m.server.Archived.Store("")
+
+		old.boot().awaitAlarm("newer backup")
+		old.must(old.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
+		if old.must(old.c.SetBucket(t.Context(), api.SetBucketRequest{URL: testBucketURL})).Writable() {
+			t.Error("setting the bucket again has ended an objection")
+		}
+		if st := old.must(old.c.TakeOverBucket(t.Context())); len(st.Revived) != 1 || st.Revived[0].ID != id {
+			t.Errorf("the take-over names %v, want %s", st.Revived, id)
+		}
 	})
 }

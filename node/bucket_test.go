@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -350,5 +351,21 @@ func TestBucketBackupWithDeadHolder(t *testing.T) {
 		c.server.Down.Store(false)
 		c.must(c.c.StartBucketBackup(t.Context()))
 		c.until("a catalog with a lost blob", func(st api.BucketStatus) bool { return st.Upload.Lost == 1 })
+	})
+}
+
+func TestBucketWarnsBeforeSASExpires(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := newMachine(t, buckettest.NewMemory()).boot()
+		m.link.cut.Store(true) // the stand-in does not speak Azure, and a short outage raises no alarm
+		for _, days := range []int{4, 2} {
+			end := time.Now().AddDate(0, 0, days).UTC().Format(time.RFC3339)
+			os.WriteFile(m.cfg.BucketCredentialsFile, []byte("BlobEndpoint=http://127.0.0.1:1\nsv=2021-08-06&sp=rwdl&se="+end+"&sig=c2ln\n"+strings.Repeat("\n", days)), 0o600)
+			m.leader.Propose(t.Context(), raftfsm.SetBucket{Settings: catalog.BucketSettings{URL: buckettest.AzureURL("http://127.0.0.1:1")}, At: time.Now()})
+			time.Sleep(5 * time.Second)
+			if problems := m.offsite.Status().Problems; strings.Contains(fmt.Sprint(problems), "SAS token expires") != (days == 2) {
+				t.Errorf("%d days before the end, the problems are %q", days, problems)
+			}
+		}
 	})
 }

@@ -101,7 +101,7 @@ func bucketBackupCommand(env Env) *cobra.Command {
 			case now.Upload.Index >= asked.BackupAsked && now.Upload.Lost > 0:
 				return true, errors.New(render.IncompleteBackup(now.Upload).Found)
 			}
-			return now.Upload.Index >= asked.BackupAsked, nil
+			return now.Upload.Index >= asked.BackupAsked && now.Missed == 0, nil
 		})
 }
 
@@ -120,10 +120,12 @@ func bucketCompareCommand(env Env) *cobra.Command {
 				return false, nil
 			case now.Compare.Faulty():
 				return true, errors.New(render.FaultyComparison(now.Compare).Found)
+			case now.Missed > 0 && now.Writable():
+				return true, errors.New(render.MissedObjects)
 			case all && !now.Compare.All:
 				return true, errors.New("the bucket was changed during the comparison: repeat the command")
 			case all && !now.ReadOnly && !now.Proven.Equal(now.Compare.At):
-				return true, errors.New("the objects are whole, but the cluster has no complete backup to prove: see `symkeep bucket backup`")
+				return true, errors.New("the objects are whole, but the cluster has no complete backup of its own to prove: see `symkeep bucket backup`")
 			}
 			return true, nil
 		})
@@ -179,6 +181,7 @@ func bucketTakeOverCommand(env Env) *cobra.Command {
 		// The comparison names newer blobs. If it takes long, a later status shows them.
 		for end := time.Now().Add(10 * time.Second); err == nil && st.Compare.Index < st.CompareAsked && time.Now().Before(end) && sleep.For(ctx, pollEvery); {
 			if now, err := c.Bucket(ctx); err == nil {
+				now.Revived = st.Revived
 				st = now
 			}
 		}

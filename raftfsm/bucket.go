@@ -40,13 +40,16 @@ type RecordBucketTasks struct {
 	AskProof bool                 `json:"ask_proof,omitempty"` // the comparison reads all objects, or continues to do so
 	Proof    *catalog.BucketProof `json:"proof,omitempty"`
 	Expires  *string              `json:"expires,omitempty"`
+	Proven   bool                 `json:"proven,omitempty"`  // the proof has found all objects and the catalog whole
+	Miss     bool                 `json:"miss,omitempty"`    // the newest catalog is lost
+	Checked  uint64               `json:"checked,omitempty"` // Upload accounts for the losses up to this log index
 }
 
 func (c RecordBucketTasks) level() int {
 	hasDetails := func(r *catalog.BucketRun) bool {
 		return r != nil && (r.All || r.Unsent > 0 || r.UnknownKey != "" || len(r.Packages) > 0)
 	}
-	if c.AskProof || c.Proof != nil || c.Expires != nil || hasDetails(c.Upload) || hasDetails(c.Compare) {
+	if c.AskProof || c.Proof != nil || c.Expires != nil || c.Proven || c.Miss || c.Checked > 0 || hasDetails(c.Upload) || hasDetails(c.Compare) {
 		return FeatureChain
 	}
 	return FeatureBucket
@@ -54,7 +57,8 @@ func (c RecordBucketTasks) level() int {
 
 func (c SetBucket) apply(s *state) (any, error) {
 	b := &s.head.Bucket
-	if c.Number != b.Number {
+	outdated := c.TakeOver && c.Chain != nil && b.Chain.Newest.Number >= max(c.Chain.Newest.Number, 1)
+	if c.Number != b.Number || outdated {
 		return nil, fmt.Errorf("the bucket was changed meanwhile: see `symkeep bucket status`: %w", catalog.ErrConflict)
 	}
 	if c.Replace || b.URL == "" || c.Settings.URL == "" {
@@ -76,6 +80,9 @@ func (c MarkObjects) apply(s *state) (any, error) {
 	for _, m := range c.Marks {
 		old := schema.BlobByDigest(s.tx, m.Digest)
 		if r := s.head.Marked(s.tx, old, m); r != nil {
+			if s.head.Bucket.Chained() && r.Refs > 0 && s.head.InBucket(old) && !s.head.InBucket(r) {
+				s.head.Bucket.Missed = s.index
+			}
 			s.putBlob(m.Digest, old, r)
 			s.emitBlob(BlobHolders, m.Digest)
 		}
@@ -97,9 +104,16 @@ func (c RecordBucketTasks) apply(s *state) (any, error) {
 	case c.Compare == nil:
 		b.Proof = *c.Proof
 	default:
-		if b.Proof = (catalog.BucketProof{}); !c.Compare.Faulty() && b.Upload.Lost == 0 && b.Backup.Key != "" && b.Writable() {
+		if b.Proof = (catalog.BucketProof{}); c.Proven && b.Missed == 0 && b.Upload.Lost == 0 && b.Backup.Key != "" && b.Writable() {
 			b.Proven = c.Compare.At
 		}
+		c.Compare = new(*c.Compare)
+		c.Compare.Index = max(c.Compare.Index, b.CompareAsked) // it also answers the requests that came meanwhile
+	}
+	if c.Miss {
+		b.Missed = s.index
+	} else if c.Checked >= b.Missed {
+		b.Missed = 0
 	}
 	if c.AskBackup {
 		b.BackupAsked = s.index

@@ -13,7 +13,7 @@ var sampleLink = catalog.ChainLink{Layout: 2, Number: 1, Key: "b", State: dig(1)
 var samplesChain = []raftfsm.Command{
 	raftfsm.SetBucket{Number: 1, Settings: coldSettings, Chain: &catalog.Chain{Newest: sampleLink, Restored: dig(2), Kept: sampleLink.Kept, DueAt: 5, DisplacedBy: "c", Objector: "n1"}},
 	raftfsm.RecordChain{Number: 1, After: 2, Append: &sampleLink, Clock: 3, DisplacedBy: "c", Objector: "n1", Discard: "k", Retire: []raftfsm.Retiree{{Digest: dig(1), Gen: 2}}},
-	raftfsm.RecordBucketTasks{Number: 1, AskProof: true, Expires: new("tidy"), Proof: &catalog.BucketProof{Asked: 4, After: dig(1), Found: catalog.BucketRun{Sampled: 2}},
+	raftfsm.RecordBucketTasks{Number: 1, AskProof: true, Proven: true, Miss: true, Checked: 6, Expires: new("tidy"), Proof: &catalog.BucketProof{Asked: 4, After: dig(1), Found: catalog.BucketRun{Sampled: 2}},
 		Compare: &catalog.BucketRun{All: true, Unsent: 1, UnknownKey: "u", Packages: []catalog.PackageName{{ID: "P", Product: "app", Version: "1"}}}},
 }
 

@@ -166,6 +166,9 @@ func (r *Replicator) upload(ctx context.Context, s *backing.Store, row catalog.B
 	if err := s.PutPaced(ctx, row.ObjectKey(), f, row.Packed.Size, r.cfg.Bucket.Pace); err != nil {
 		return err
 	}
+	if !s.IsCurrent() {
+		return backing.ErrNoBucket
+	}
 	now, err := r.cfg.Catalog.Blob(row.Digest)
 	if err == nil && backing.IsRetired(row, now) && !r.cfg.Bucket.State().Chained() { // it was purged during the upload
 		return s.Erase(ctx, now)

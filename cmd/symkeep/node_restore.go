@@ -57,6 +57,9 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 	for _, p := range r.Purged {
 		log.Error("package was purged after the backup, and is served again", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
+	if r.PurgesUnknown {
+		log.Error("list of purges is archived, so purged packages may be served again")
+	}
 	for _, o := range r.Others {
 		log.Error("backup of another history has packages that this restore lacks", "key", o.Key, "packages", o.Count)
 	}

@@ -114,11 +114,13 @@ type RestoreResult struct {
 	Kept     []catalog.KeptBackup `json:"kept,omitempty"`     // such backups that an operator has set aside with a take-over
 	Objector string               `json:"objector,omitempty"` // a node of a second cluster with the same identity
 	Proven   time.Time            `json:"proven,omitzero"`    // when the old cluster had last read all objects
+
+	PurgesUnknown bool `json:"purges_unknown,omitempty"` // the list of purges is archived, so Purged is empty
 }
 
 // Lacks reports whether a restore with blobs has not brought back the newest state whole.
 func (r RestoreResult) Lacks() bool {
-	return r.Servable < r.Packages || len(r.Skipped)+len(r.Purged)+len(r.Others) > 0
+	return r.Servable < r.Packages || len(r.Skipped)+len(r.Purged)+len(r.Others) > 0 || r.PurgesUnknown
 }
 
 // An OtherBackup is a backup in the bucket with packages that a cluster never had.

@@ -17,6 +17,9 @@ type BucketStatus struct {
 	WaitingSeconds   int64    `json:"waiting_seconds,omitempty"` // since the oldest of them was pushed
 	Problems         []string `json:"problems,omitempty"`        // of the cluster, and of single nodes
 	Unchecked        bool     `json:"unchecked,omitempty"`       // since its start, this node could not check that the newest backup is its own
+
+	// Revived is only in the answer to a take-over. This cluster serves these packages, although the former owner has purged them.
+	Revived []catalog.PackageName `json:"revived,omitempty"`
 }
 
 // BackupText returns the age of the backup for people.

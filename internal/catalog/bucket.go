@@ -29,6 +29,7 @@ type Bucket struct {
 	Layout  int         `json:"layout,omitempty"` // ChainLayout
 	Chain   Chain       `json:"chain,omitzero"`
 	Expires string      `json:"expires,omitempty"` // names a lifecycle rule that will delete objects
+	Missed  uint64      `json:"missed,omitempty"`  // log index at which an object was found to be lost, until a backup has dealt with that
 	Proof   BucketProof `json:"proof,omitzero"`
 	Proven  time.Time   `json:"proven,omitzero"` // when a comparison had last read all objects, and found no fault
 }

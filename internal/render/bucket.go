@@ -68,6 +68,12 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	if st.Compare.Faulty() {
 		row("problem", FaultyComparison(st.Compare).Found)
 	}
+	if st.Missed > 0 && st.Writable() {
+		row("problem", MissedObjects)
+	}
+	for _, p := range st.Revived {
+		row("purged", PackageNames([]catalog.PackageName{p})+" is served, although the former owner has purged it: purge it again")
+	}
 	for _, p := range st.Problems {
 		row("problem", p)
 	}
@@ -101,6 +107,9 @@ type BucketFault struct {
 
 const seeBucketStatus = "`symkeep bucket status` shows the progress and the problems"
 
+// MissedObjects describes a bucket that has catalog.Bucket.Missed.
+const MissedObjects = "the bucket has lost objects, so a restore may lack files until the next backup has ended"
+
 var unchained = BucketFault{
 	Found: "the backups form no chain, so a clone or a machine that was set back can replace newer backups and delete cold files",
 	Do:    "when every node runs this version, run `symkeep cluster feature raise`",
@@ -119,6 +128,8 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 		faults = append(faults, IncompleteBackup(b.Upload))
 	case b.Backup.At.IsZero():
 		add(b.BackupOld, "the first backup to the bucket is not complete, with "+Count(b.Waiting, "file")+" left to copy", seeBucketStatus)
+	case b.Missed > 0:
+		add(true, MissedObjects, seeBucketStatus)
 	case len(b.Problems) > 0:
 		add(b.BackupOld, "the backup is "+b.BackupText()+", but there is a problem: "+b.Problems[0], seeBucketStatus)
 	case b.BackupOld:

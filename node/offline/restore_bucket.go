@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
@@ -103,26 +101,10 @@ func (r *restore) download(ctx context.Context, l catalog.ChainLink) error {
 // namePurged names the packages that the new cluster will serve although the old one has purged them, unless the result names them
 // already. They stay in the catalog, because a restore is also the way to undo a purge.
 func (r *restore) namePurged(ctx context.Context, fsm *raftfsm.FSM) error {
-	body, _, err := r.bucket.Get(ctx, catalog.PurgedKey, 0)
-	if errors.Is(err, bucket.ErrMissing) {
+	revived, err := saved.Revived(ctx, r.bucket, fsm)
+	if r.result.PurgesUnknown = errors.Is(err, bucket.ErrArchived); r.result.PurgesUnknown {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	lines := bufio.NewScanner(body)
-	for lines.Scan() {
-		switch p, err := fsm.Package(catalog.PackageID(lines.Text())); {
-		case errors.Is(err, catalog.ErrNotFound): // it was pushed after the backup
-		case err != nil:
-			return err
-		case (p.State == catalog.StateGood || p.State == catalog.StateCommitted) && !slices.Contains(r.result.Lacking, p.ID):
-			r.result.Purged = append(r.result.Purged, api.IncompletePackage{ID: p.ID, Product: p.Product, Version: p.Version})
-		}
-	}
-	if err := lines.Err(); err != nil {
-		return fmt.Errorf("object %s: %w: if it is damaged, delete it and restore again", catalog.PurgedKey, err)
-	}
-	return nil
+	r.result.Purged = slices.DeleteFunc(revived, func(p catalog.PackageName) bool { return slices.Contains(r.result.Lacking, p.ID) })
+	return err
 }

@@ -86,6 +86,9 @@ func completeRequest(req *api.RestoreRequest, before string) (err error) {
 	} else if before != "" {
 		return ops.Usage("--saved-before selects a backup in a bucket, but %s is a file", req.Source)
 	}
+	if req.BucketPatience < 0 {
+		return ops.Usage("--max-outage %s, wanted 0 or more", req.BucketPatience)
+	}
 	if _, ok := catalog.ParseCatalogKey(req.Object); req.Object != "" && (!ok || before != "" || !localpath.IsURL(req.Source)) {
 		return ops.Usage("--object %.80q: wanted a name such as catalog/20260131T120000Z.bak.zst, with the URL of a bucket and without --saved-before", req.Object)
 	}
@@ -165,6 +168,9 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 
 // writeLeftBehind says what the bucket has beyond the restored backup.
 func writeLeftBehind(w io.Writer, r api.RestoreResult) {
+	if r.PurgesUnknown {
+		fmt.Fprintln(w, "ARCHIVED: the list of purges cannot be read, so packages that were purged after the backup may be back")
+	}
 	for _, o := range r.Others {
 		writePackages(w, "not restored", o.Packages)
 		fmt.Fprintf(w, "ANOTHER HISTORY: %s has %s that this backup lacks: push them again, or restore with --object %[1]s\n", o.Key, render.Count(o.Count, "package"))

@@ -214,6 +214,6 @@ func (l *Link) Fails(kinds ...Work) bool {
 	defer l.mu.Unlock()
 	return slices.ContainsFunc(kinds, func(w Work) bool {
 		f, failed := l.failures[w]
-		return failed && !errors.Is(f.err, ErrNotOwner) && f.last.After(f.first)
+		return failed && f.last.After(f.first) && (errors.Is(f.err, bucket.ErrRefused) || errors.Is(f.err, bucket.ErrUnavailable) || w == Reach && !errors.Is(f.err, ErrNotOwner))
 	})
 }

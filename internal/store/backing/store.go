@@ -21,7 +21,7 @@ const OwnerValid = time.Second
 var ErrNotOwner = errors.New("if this cluster should write to the bucket, run `symkeep bucket take-over`")
 
 // ErrNoOwner says that the bucket has lost its owner, and so perhaps everything else.
-var ErrNoOwner = fmt.Errorf("the object %q is missing, so the server may lack its disk, or a lifecycle rule deletes objects: repair that first; %w", catalog.OwnerKey, ErrNotOwner)
+var ErrNoOwner = fmt.Errorf("the object %q is missing or archived: first check the disk of the server, and its lifecycle rules; %w", catalog.OwnerKey, ErrNotOwner)
 
 // errOtherHead is usually temporary, because the local catalog may be behind. If it is not, the node soon finds that it is displaced.
 var errOtherHead = fmt.Errorf("the object %q does not name the newest backup of this cluster", HeadKey)
@@ -59,10 +59,16 @@ func (s *Store) Claim(ctx context.Context) error {
 	return s.Put(ctx, catalog.OwnerKey, id, id.Size())
 }
 
+// IsCurrent reports whether the catalog still names this bucket. The number stays if the cluster moves to a copy.
+func (s *Store) IsCurrent() bool {
+	state := s.catalog.Bucket()
+	return state.Number == s.Number && state.URL == s.url
+}
+
 // CheckID returns nil if the bucket names this cluster as its owner. A copy of the cluster has the same id.
 func (s *Store) CheckID(ctx context.Context) error {
 	switch owner, err := s.Owner(ctx); {
-	case err != nil:
+	case err != nil && !errors.Is(err, bucket.ErrArchived):
 		return err
 	case owner == "":
 		return ErrNoOwner
@@ -75,7 +81,7 @@ func (s *Store) CheckID(ctx context.Context) error {
 // CheckOwner returns nil if this cluster may change the bucket now: it has the id of the owner, and descends from the newest backup.
 func (s *Store) CheckOwner(ctx context.Context) error {
 	switch state := s.catalog.Bucket(); {
-	case state.Number != s.Number || state.URL != s.url:
+	case !s.IsCurrent():
 		return ErrNoBucket
 	case state.ReadOnly:
 		return fmt.Errorf("this cluster was restored, and only reads: %w", ErrNotOwner)

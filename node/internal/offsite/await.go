@@ -46,7 +46,7 @@ func (v *survey) awaitBlobs(ctx context.Context, file *io.SectionReader) error {
 		}
 		more = v.awaitUploads(ctx, awaited, deadline) && len(awaited) == maxAwaited
 	}
-	v.run.Lost = v.run.Archived
+	v.checked, v.run.Lost = v.Catalog.AppliedIndex(), v.run.Archived
 	return each(func(b backup.Blob, row catalog.Blob) error {
 		if v.retired[b.Digest] >= b.Gen {
 			delete(v.retired, b.Digest) // it was retired after the catalog was saved

@@ -20,7 +20,8 @@ import (
 func (s *Service) backupDue(b catalog.Bucket) bool {
 	purged := b.Chain.DueAt > 0 && s.Catalog.ClusterTime() >= b.Chain.DueAt
 	completable := b.Upload.Unsent > 0 && s.Catalog.Counts().Blobs == b.Blobs
-	return b.Writable() && (b.AwaitsChain() || purged || completable || s.isDue(b.Upload, b.BackupAsked, b.BackupEvery()))
+	missed := b.Missed > 0 && s.isDue(b.Upload, 0, time.Minute)
+	return b.Writable() && (b.AwaitsChain() || missed || purged || completable || s.isDue(b.Upload, b.BackupAsked, b.BackupEvery()))
 }
 
 // backUp uploads the present catalog as soon as the bucket has its blobs. If some do not arrive, it uploads the catalog to protect all
@@ -48,6 +49,10 @@ func (s *Service) backUp(ctx context.Context, store *backing.Store, deletions *d
 	if err := store.PutPaced(ctx, v.run.Key, file, v.run.Bytes, s.Link.Pace); err != nil {
 		return err
 	}
+	if !store.IsCurrent() {
+		return backing.ErrNoBucket
+	}
+	result := raftfsm.RecordBucketTasks{Number: store.Number, Upload: v.result()}
 	if last := before.Chain.Newest; before.Chained() {
 		link := catalog.ChainLink{Layout: catalog.ChainLayout, Number: last.Number + 1, Key: v.run.Key, State: state, At: v.run.At,
 			Previous: cmp.Or(last.Key, before.Upload.Key), Lacks: v.run.Lost, TakeOver: last.TakeOver, Kept: s.Catalog.Bucket().Chain.Kept}
@@ -55,8 +60,8 @@ func (s *Service) backUp(ctx context.Context, store *backing.Store, deletions *d
 			return err
 		}
 		deletions.add(store, link, v.retired)
+		result.Checked = v.checked
 	}
-	result := raftfsm.RecordBucketTasks{Number: store.Number, Upload: v.result()}
 	_ = s.addTraits(ctx, store, &result) // the comparison reports a lasting error
 	if _, err := s.Cluster.Propose(ctx, result); err != nil {
 		return err

@@ -40,7 +40,7 @@ func (s *Service) examine(ctx context.Context, store *backing.Store) error {
 	}
 	own := b.Chain.Newest
 	switch {
-	case b.Number != store.Number:
+	case !store.IsCurrent():
 		return backing.ErrNoBucket
 	case ownerErr != nil && (own.Number == 0 || !found.Is(own)):
 		return ownerErr
@@ -52,14 +52,27 @@ func (s *Service) examine(ctx context.Context, store *backing.Store) error {
 		return cmp.Or(err, s.displace(ctx, b, found.Key))
 	case b.Chain.DisplacedBy != "":
 		return backing.Displaced(b.Chain.DisplacedBy)
-	case ownerErr != nil: // a lifecycle rule deletes this object first. Another owner would have added a link
+	case ownerErr != nil: // a lifecycle rule deletes or archives this object first. Another owner would have added a link
 		s.Logger.Warn("object is missing in the bucket, and is written again", "key", catalog.OwnerKey)
-		err = store.Claim(ctx)
+		err = cmp.Or(store.Claim(ctx), store.CheckID(ctx))
 	case s.leading.Load() && (!named || !found.Is(own)):
 		err = store.Publish(ctx, own)
 	}
+	if err == nil && s.leading.Load() && own.Number > own.TakeOver && b.Missed == 0 {
+		err = s.checkNewestExists(ctx, store, own.Key)
+	}
 	if err == nil && b.Chained() && objection.From != "" && objection.Against >= own.TakeOver && b.Chain.Objector == "" {
 		_, err = s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: b.Number, After: own.Number, Objector: objection.From})
+	}
+	return err
+}
+
+// checkNewestExists notices if somebody has deleted the newest catalog, or has set the bucket back.
+func (s *Service) checkNewestExists(ctx context.Context, store *backing.Store, key string) error {
+	_, err := store.Stat(ctx, key)
+	if errors.Is(err, bucket.ErrMissing) || errors.Is(err, bucket.ErrArchived) {
+		s.Logger.Warn("catalog is missing or damaged in the bucket", "key", key, "err", err)
+		_, err = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, Miss: true})
 	}
 	return err
 }

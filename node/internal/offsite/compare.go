@@ -45,12 +45,16 @@ func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 	if err != nil {
 		return err
 	}
-	if store.CheckOwner(ctx) == nil {
+	if err = store.CheckOwner(ctx); err != nil && !errors.Is(err, backing.ErrNotOwner) {
+		return err
+	}
+	if err == nil {
 		if err := errors.Join(s.addTraits(ctx, store, &result), v.checkCatalog(ctx)); err != nil {
 			return err
 		}
 		// The next backup replaces a bad catalog, lets a restore know of bad blobs, or shows that they are back.
 		result.AskBackup = v.run.Faulty() || s.Catalog.Bucket().Upload.Lost > 0
+		result.Proven = v.run.All && !v.run.Faulty()
 	}
 	s.Logger.Info("bucket compared", "objects", v.run.Listed, "bad", v.run.Bad, "deleted", v.run.Deleted, "unknown", v.run.Unknown, "lost", v.run.Lost)
 	result.Compare = v.result()

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
 	"symkeep/node/cluster"
@@ -82,8 +83,12 @@ func (s *Service) resumeChain(ctx context.Context, url string) (*catalog.Chain, 
 		return nil, err
 	}
 	defer store.Close()
-	if found, _, err := backing.NewestLink(ctx, store.Bucket); err != nil || found.Number == 0 {
+	found, _, err := backing.NewestLink(ctx, store.Bucket)
+	if err != nil || found.Number == 0 {
 		return nil, err
+	}
+	if objection, err := backing.StandingObjection(ctx, store.Bucket, found); err != nil || objection.From != "" {
+		return &catalog.Chain{DisplacedBy: found.Key}, err // only a take-over ends an objection
 	}
 	next, err := s.planSuccession(ctx, store, catalog.Bucket{})
 	if len(next.others) > 0 { // the cluster was set back to a time without this bucket, so an operator has to decide
@@ -146,10 +151,8 @@ func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, e
 	if err != nil || b.ReadOnly {
 		return st, cmp.Or(err, errReadOnly)
 	}
-	reaching, cancel := context.WithTimeout(ctx, firstRetry)
-	defer cancel()
-	switch err := s.reach(reaching); { // waiting would not help after these errors
-	case errors.Is(err, backing.ErrNotOwner), errors.Is(err, bucket.ErrRefused) && len(s.peersWithAccess(ctx)) == 0:
+	switch err := s.reach(ctx, firstRetry); { // waiting would not help after these errors
+	case errors.Is(err, backing.ErrNotOwner), errors.Is(err, bucket.ErrRefused) && len(s.peersWithAccess(ctx, peerapi.BucketTest{URL: b.URL})) == 0:
 		return st, s.refusal(err)
 	case s.Catalog.Bucket().Chain.DisplacedBy != "":
 		return st, s.refusal(backing.Displaced(s.Catalog.Bucket().Chain.DisplacedBy))
@@ -158,24 +161,27 @@ func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, e
 }
 
 // StartBucketCompare asks the leader for a comparison.
-func (s *Service) StartBucketCompare(ctx context.Context) (st api.BucketStatus, err error) {
-	b, err := s.current(ctx)
-	if err != nil {
-		return st, err
-	}
-	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true})
+func (s *Service) StartBucketCompare(ctx context.Context) (api.BucketStatus, error) {
+	return s.startCompare(ctx, false)
 }
 
 // StartBucketProof asks the leader for a comparison that reads all objects, unless one is running.
-func (s *Service) StartBucketProof(ctx context.Context) (st api.BucketStatus, err error) {
+func (s *Service) StartBucketProof(ctx context.Context) (api.BucketStatus, error) {
+	return s.startCompare(ctx, true)
+}
+
+func (s *Service) startCompare(ctx context.Context, all bool) (st api.BucketStatus, err error) {
 	b, err := s.current(ctx)
 	if err != nil {
 		return st, err
 	}
-	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil {
+	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil && all {
 		return st, fmt.Errorf("reading all objects %w", err)
 	}
-	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true, AskProof: true})
+	if err := s.reach(ctx, firstRetry); errors.Is(err, backing.ErrNoOwner) { // waiting would not help
+		return st, s.refusal(err)
+	}
+	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true, AskProof: all})
 }
 
 // current returns the newest record of the bucket, also with backing.ErrNoBucket.

@@ -27,6 +27,8 @@ type survey struct {
 	comparing bool // it also finds unknown objects, and objects that an operator has brought back
 	deletes   bool // the objects of retired blobs, which is right only without a chain
 
+	checked uint64 // the count of a backup includes the losses up to this log index
+
 	mu      sync.Mutex
 	run     catalog.BucketRun
 	marks   []catalog.ObjectMark // not committed yet

@@ -49,6 +49,10 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 			"`symkeep backup restore`, or add --despite-newer to continue without them: %w",
 			o.Key, render.Count(o.Count, "package"), render.PackageNames(o.Packages), catalog.ErrConflict)
 	}
+	revived, err := saved.Revived(ctx, store.Bucket, s.Catalog) // the leader will replace the list
+	if err != nil && !errors.Is(err, bucket.ErrArchived) {
+		return st, s.refusal(err)
+	}
 	if err := s.claim(ctx, &b.BucketSettings, claimTakeOver); err != nil {
 		return st, err
 	}
@@ -61,7 +65,8 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, fmt.Errorf("the bucket got the backup %s during the take-over: repeat the command: %w", found.Key, catalog.ErrConflict)
 	}
 	c := raftfsm.SetBucket{Number: b.Number, Settings: b.BucketSettings, TakeOver: true, At: s.Now().UTC(), Chain: next.chain}
-	if st, err = s.propose(ctx, c); err != nil || next.chain == nil || next.chain.Newest.Number == 0 {
+	st, err = s.propose(ctx, c)
+	if st.Revived = revived; err != nil || next.chain == nil || next.chain.Newest.Number == 0 {
 		return st, err
 	}
 	if err := store.Publish(ctx, next.chain.Newest); err != nil {
@@ -131,6 +136,7 @@ func (s *Service) newerBackups(ctx context.Context, store *backing.Store, b cata
 		if !saved.IsLost(err) {
 			return nil, err
 		}
+		s.Logger.Warn("newer backup is missing or damaged, so its packages are unknown", "key", l.Key, "err", err)
 		if l, err = backing.Predecessor(ctx, store.Bucket, l); err != nil {
 			return nil, err
 		}

@@ -39,7 +39,7 @@ func (s *Service) Run(ctx context.Context) error {
 			s.examined.Store(true)
 			reached = time.Time{}
 		} else if time.Since(reached) >= every {
-			err := s.reach(ctx)
+			err := s.reach(ctx, testTime)
 			if s.noteReach(err); err == nil && failed != nil {
 				s.Replicator.Hurry()
 			}
@@ -51,8 +51,8 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // reach returns nil also if the catalog says that the cluster is displaced, because that is no problem of this node.
-func (s *Service) reach(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, testTime)
+func (s *Service) reach(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	store, err := s.Link.Current()
 	if err != nil {
@@ -149,8 +149,9 @@ func (s *Service) watchAccess(ctx context.Context) {
 			continue
 		}
 		pause = min(2*pause, lastRetry)
-		for _, id := range s.peersWithAccess(ctx) {
-			own, _ := s.TestBucket(ctx, peerapi.BucketTest{URL: s.Catalog.Bucket().URL})
+		test := peerapi.BucketTest{URL: s.Catalog.Bucket().URL, Large: !s.Link.Unreachable()}
+		for _, id := range s.peersWithAccess(ctx, test) {
+			own, _ := s.TestBucket(ctx, test)
 			if own.Error == "" {
 				break
 			}
@@ -163,12 +164,12 @@ func (s *Service) watchAccess(ctx context.Context) {
 }
 
 // peersWithAccess returns the other members that pass the test of the bucket.
-func (s *Service) peersWithAccess(ctx context.Context) (ids []catalog.NodeID) {
+func (s *Service) peersWithAccess(ctx context.Context, t peerapi.BucketTest) (ids []catalog.NodeID) {
 	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
 		if m.ID == s.Self {
 			return peerapi.BucketTestResult{}, errors.ErrUnsupported
 		}
-		return s.testAt(ctx, m, peerapi.BucketTest{URL: s.Catalog.Bucket().URL})
+		return s.testAt(ctx, m, t)
 	}
 	for a := range members.Ask(ctx, s.Members.All(), test) {
 		if a.Err == nil && a.Value.Error == "" {

@@ -2,6 +2,7 @@
 package saved
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -51,6 +52,9 @@ func Open(ctx context.Context, b *bucket.Bucket, key, tmp string, use func(*raft
 		}
 		return fsm.Restore(io.NopCloser(snapshot)) // verifies the hash of the snapshot
 	})
+	if IsLost(err) { // Restore also takes a full disk for a damaged snapshot, and Verify needs no disk
+		return cmp.Or(Verify(ctx, b, key, nil), fmt.Errorf("unpack %v: check that %s has room for a second catalog", err, tmp))
+	}
 	if err != nil {
 		return err
 	}
@@ -85,6 +89,30 @@ func Compare(ctx context.Context, b *bucket.Bucket, key, tmp string, own *raftfs
 // wasCommitted reports whether the upload of a package has ended. The catalog never deletes the row of such a package.
 func wasCommitted(p catalog.Package) bool {
 	return p.State != catalog.StateOpen && p.State != catalog.StateExpired
+}
+
+// Revived returns the packages that own serves or will serve, although the bucket's list says that they were purged.
+func Revived(ctx context.Context, b *bucket.Bucket, own *raftfsm.FSM) (revived []catalog.PackageName, err error) {
+	err = read(ctx, b, catalog.PurgedKey, func(r io.Reader) error {
+		lines := bufio.NewScanner(r)
+		for lines.Scan() {
+			switch p, err := own.Package(catalog.PackageID(lines.Text())); {
+			case errors.Is(err, catalog.ErrNotFound): // it was pushed later
+			case err != nil:
+				return err
+			case p.State == catalog.StateGood || p.State == catalog.StateCommitted:
+				revived = append(revived, catalog.PackageName{ID: p.ID, Product: p.Product, Version: p.Version})
+			}
+		}
+		if err := lines.Err(); err != nil {
+			return fmt.Errorf("%w: if this object is damaged, delete it and repeat the command", err)
+		}
+		return nil
+	})
+	if errors.Is(err, bucket.ErrMissing) {
+		return nil, nil
+	}
+	return revived, err
 }
 
 // read prefers an error of the download to the error of parse, which would take a broken connection for a cut file.

@@ -54,6 +54,7 @@ type CrashInfo struct {
 	Type    string `json:"type,omitempty"` // such as EXCEPTION_ACCESS_VIOLATION_WRITE
 	Address *Hex   `json:"address,omitempty"`
 	Thread  *int   `json:"crashing_thread,omitempty"` // index in the threads
+	Cause   Cause  `json:"cause,omitzero"`
 
 	Time time.Time `json:"time,omitzero"` // of the crash, if the file records it
 	// FileTime is when the file was last written, if it records no Time. Only the command knows it.
@@ -222,3 +223,6 @@ func (h *Hex) UnmarshalText(text []byte) error {
 	*h = Hex(n)
 	return nil
 }
+
+// CPUNames has the names of rust-minidump for the names of processors in reports, in lower case.
+var CPUNames = map[string]string{"arm": "arm", "arm64": "arm64", "arm-64": "arm64", "x86": "x86", "x64": "amd64", "x86_64": "amd64", "x86-64": "amd64"}

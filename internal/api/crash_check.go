@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
@@ -85,6 +86,7 @@ func (c *Crash) validate() error {
 		within("bytes of os_ver", len(c.System.Version), 0, MaxCrashName),
 		within("notes", len(c.Notes), 0, MaxCrashNotes),
 		within("bytes of a note", longest(c.Notes...), 0, MaxCrashText),
+		within("bytes of cause", longest(string(c.Info.Cause.Kind), c.Info.Cause.Exception, c.Info.Cause.Message, c.Info.Cause.Guess), 0, MaxCrashText),
 		within("bytes of type", len(c.Info.Type), 0, MaxCrashText),
 	)
 	if err == nil && c.Info.Thread != nil {
@@ -170,4 +172,13 @@ func within(what string, n, lo, hi int) error {
 		return fmt.Errorf("%s: found %d, wanted %d to %d", what, n, lo, hi)
 	}
 	return nil
+}
+
+// Shorten bounds a text of a Crash that is only shown.
+func Shorten(text string) string {
+	const most = 1000 // bytes
+	if len(text) > most {
+		text = text[:most] + "…"
+	}
+	return strings.Clone(strings.ToValidUTF8(text, ""))
 }

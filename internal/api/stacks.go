@@ -64,6 +64,9 @@ type Frame struct {
 	Inlines        []Place  `json:"inlines,omitempty"` // the innermost first
 	Folded         []string `json:"folded,omitempty"`  // other functions with the same code; the frame may be any of them
 	MissingSymbols bool     `json:"missing_symbols"`
+	// Export is the exported function that contains a frame without a Function. The command finds it in a library of its machine, so
+	// no signature uses it.
+	Export string `json:"export,omitempty"`
 	// Problem says why a frame that counts from a function has no line, although its module has lines.
 	Problem string `json:"problem,omitempty"`
 	// Guess says why the frame may not be in the stack, or may not be called by the next frame.

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/sys/durable"
 )
 
@@ -41,11 +42,11 @@ func answerCrash(c crashRequest) (lastAnswer, error) {
 	}
 	defer f.Close()
 	var out dumps.Content
-	switch crash, err := dumps.ReadCrash(f, c.File.Size, c.File.Name, dumps.Offsets(c.ReturnAddresses)); {
+	switch crash, err := dumps.ReadCrash(f, c.File.Size, c.File.Name, texts.Offsets(c.ReturnAddresses)); {
 	case errors.As(err, new(*fs.PathError)): // the disk has failed, not the file
 		return lastAnswer{}, err
 	case err != nil:
-		out.NoCrash, out.Other = err.Error(), errors.Is(err, dumps.ErrNoFrames)
+		out.NoCrash, out.Other = err.Error(), errors.Is(err, texts.ErrNoFrames)
 	default:
 		out.Crash = &crash
 	}

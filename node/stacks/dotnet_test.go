@@ -13,7 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/addrmap/build"
-	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/symid"
 	"symkeep/node/stacks"
 	"symkeep/raftfsm/view"
@@ -54,7 +54,7 @@ func assembly(version string, kind catalog.FileKind, guids ...byte) view.Build {
 
 func readTrace(t *testing.T, text []byte) api.Crash {
 	t.Helper()
-	crash, err := dumps.CrashFromText("trace", text, dumps.ExactOffsets)
+	crash, err := texts.CrashFromText("trace", text, texts.ExactOffsets)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/texts"
 )
 
 func TestThumbBit(t *testing.T) {
@@ -42,8 +42,8 @@ func TestThumbBit(t *testing.T) {
 
 // TestThumbBitWithoutHead reads a report of Apple that names the processor only in its list of images.
 func TestThumbBitWithoutHead(t *testing.T) {
-	crash, err := dumps.CrashFromText("crash", []byte("Thread 0 Crashed:\n0   App  0x000c0110 0xc0000 + 272\n1   App  0x000c0121 0xc0000 + 289\n\n"+
-		"Binary Images:\n0xc0000 - 0xcffff App armv7  <0123456789abcdef0123456789abcdef> /var/App.app/App\n"), dumps.ExactOffsets)
+	crash, err := texts.CrashFromText("crash", []byte("Thread 0 Crashed:\n0   App  0x000c0110 0xc0000 + 272\n1   App  0x000c0121 0xc0000 + 289\n\n"+
+		"Binary Images:\n0xc0000 - 0xcffff App armv7  <0123456789abcdef0123456789abcdef> /var/App.app/App\n"), texts.ExactOffsets)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/inputs"
 	"symkeep/internal/crash/signature"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -78,7 +79,7 @@ func (b *batch) read(ctx context.Context, files []inputs.File) error {
 
 func (b *batch) visit(ctx context.Context, f inputs.File) error {
 	crash, err := b.readCrash(f)
-	switch isOther := errors.Is(err, dumps.ErrNoFrames) || errors.Is(err, dumps.ErrLongText); {
+	switch isOther := errors.Is(err, texts.ErrNoFrames) || errors.Is(err, dumps.ErrLongText); {
 	case isOther && !f.Named && !dumps.HasCrashName(f.Name):
 		b.groups.Skip(f.Name, err.Error())
 		return nil
@@ -104,7 +105,7 @@ func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
 	case !(f.Named && b.mayBeSingle) && dumps.IsLongText(f.Content, f.Size):
 		return api.Crash{}, dumps.ErrLongText
 	}
-	crash, err := dumps.ReadCrash(f.Content, f.Size, f.Name, dumps.Offsets(b.returnAddresses))
+	crash, err := dumps.ReadCrash(f.Content, f.Size, f.Name, texts.Offsets(b.returnAddresses))
 	if err != nil {
 		return crash, err
 	}

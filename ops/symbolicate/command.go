@@ -162,6 +162,7 @@ func (o *options) waitFor(ctx context.Context, crash api.Crash) (*api.Stacks, er
 
 // ask returns the first answer that is up to date, or else the first answer. It skips nodes that cannot symbolicate.
 func (o *options) ask(ctx context.Context, crash api.Crash) (best *api.Stacks, err error) {
+	crash.Info.Cause.Message = "" // it may be private
 	if o.client != nil {
 		limited, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()

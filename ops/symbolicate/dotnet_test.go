@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
-	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/texts"
 )
 
 func TestTrace(t *testing.T) {
@@ -14,7 +14,7 @@ func TestTrace(t *testing.T) {
 		"   at System.G() in System.Linq.dll:token 0x6000002+0x2\n" +
 		"   at A.H() in A.dll:token 0x6000003+0x3\n" +
 		"   at A.I() in A.dll:token 0x6000004+0x4"
-	crash, err := dumps.CrashFromText("trace", []byte(trace), dumps.ExactOffsets)
+	crash, err := texts.CrashFromText("trace", []byte(trace), texts.ExactOffsets)
 	if err != nil {
 		t.Fatal(err)
 	}

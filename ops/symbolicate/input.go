@@ -10,8 +10,8 @@ import (
 	"os"
 	"strings"
 
-	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/inputs"
+	"symkeep/internal/crash/texts"
 	"symkeep/ops"
 )
 
@@ -105,5 +105,5 @@ func copyCrash(w io.Writer, pipe io.Reader) (int64, error) {
 	case inputs.IsDump(magic) || inputs.IsPacked(bytes.NewReader(magic), int64(len(magic))):
 		return io.Copy(w, r)
 	}
-	return io.Copy(w, io.LimitReader(r, dumps.MaxText+1))
+	return io.Copy(w, io.LimitReader(r, texts.MaxSize+1))
 }

@@ -40,6 +40,7 @@ func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, err
 		if round < maxRuleRounds && o.addRules(ctx, &crash, stacks.Modules, tried) {
 			continue
 		}
+		stacks.Info.Cause = crash.Info.Cause
 		if stacks.Signature.ID == "" { // from an older node
 			stacks.Signature = signature.Of(&crash, stacks)
 		}

@@ -30,7 +30,7 @@ func IsLongText(r io.ReaderAt, size int64) bool {
 func NoteLongTexts(skipped []api.UnreadFile) []string {
 	for _, f := range skipped {
 		if strings.Contains(f.Problem, ErrLongText.Error()) {
-			return []string{shorten("large files were skipped, such as " + f.File + ": " + f.Problem)}
+			return []string{api.Shorten("large files were skipped, such as " + f.File + ": " + f.Problem)}
 		}
 	}
 	return nil

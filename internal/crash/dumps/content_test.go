@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/texts"
 )
 
 func TestSeveralCrashesGetNote(t *testing.T) {
 	const heading, frame = "==7==ERROR: AddressSanitizer: SEGV on unknown address 0x0\n", "    #0 0x55d1c0a1234 (/opt/app+0x1234) (BuildId: 0123abcd0123abcd)\n"
 	for text, want := range map[string]bool{heading + heading + frame: false, heading + frame + heading: false, heading + frame + heading + frame: true} {
-		c, err := CrashFromText("log", []byte(text), ExactOffsets)
+		c, err := texts.CrashFromText("log", []byte(text), texts.ExactOffsets)
 		if err != nil || slices.Contains(c.Notes, api.NoteSeveralCrashes) != want {
 			t.Errorf("notes of %q = %q, %v, want several crashes: %t", text, c.Notes, err, want)
 		}

@@ -6,15 +6,14 @@ import (
 	"io"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/minidump"
 	"symkeep/internal/validate"
 )
-
-// MaxText bounds a crash as text, in bytes.
-const MaxText = maxLog
 
 // Content has the results of ReadCrash and Read for an uploaded file, with their errors as text.
 type Content struct {
@@ -27,7 +26,7 @@ type Content struct {
 
 // ReadCrash returns the crash in a dump or text of size bytes. Of a dump it reads only the registers, the stacks and the list of
 // modules. name is for errors. The error wraps ErrNoFrames for a file of another kind.
-func ReadCrash(r io.ReaderAt, size int64, name string, offsets Offsets) (c api.Crash, err error) {
+func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c api.Crash, err error) {
 	id, err := validate.Identify(r, size, "")
 	switch {
 	case err != nil:
@@ -56,12 +55,12 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets Offsets) (c api.C
 		err = noCrashError("a program or symbol file, wanted a dump or a crash report: `symkeep push` uploads symbols")
 	case size == 0:
 		err = noCrashError("empty, wanted a dump or a crash report")
-	case size > MaxText:
+	case size > texts.MaxSize:
 		err = errors.New("no dump, and more than 64 MiB of text: cut out the part with the crash")
 	default:
 		var text []byte
 		if text, err = io.ReadAll(io.NewSectionReader(r, 0, size)); err == nil {
-			return CrashFromText(name, text, offsets)
+			return texts.CrashFromText(name, text, offsets)
 		}
 	}
 	if err != nil {
@@ -78,7 +77,7 @@ func cutCore(cause error) error {
 type noCrashError string
 
 func (e noCrashError) Error() string { return string(e) }
-func (noCrashError) Unwrap() error   { return ErrNoFrames }
+func (noCrashError) Unwrap() error   { return texts.ErrNoFrames }
 
 // lz4Magic starts the core dumps of older versions of systemd.
 const lz4Magic = "\x04\x22\x4d\x18"
@@ -114,10 +113,10 @@ func minidumpCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	}
 	var modules []api.CrashModule
 	for _, from := range d.Modules {
-		modules = append(modules, minidumpModule(d, from).loadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize)))
+		modules = append(modules, loaded.MinidumpModule(d, from).LoadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize)))
 	}
 	c, err := dumpCrash(systemNames[d.OS], p, modules, memory)
-	c.Info.Time, c.System.Version = minidump.Time(r), shorten(minidump.SystemVersion(r, size))
+	c.Info.Time, c.System.Version = minidump.Time(r), api.Shorten(minidump.SystemVersion(r, size))
 	return c, err
 }
 
@@ -136,7 +135,7 @@ func coreCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	}
 	var modules []api.CrashModule
 	for _, from := range images {
-		m := mappedModule(from.Mapped).loadedAt(api.Hex(from.Start), api.Hex(from.Size))
+		m := loaded.MappedModule(from.Mapped).LoadedAt(api.Hex(from.Start), api.Hex(from.Size))
 		m.CodeStart, m.CodeEnd = api.Hex(from.Code.Start), api.Hex(from.Code.End)
 		modules = append(modules, m)
 	}
@@ -145,15 +144,6 @@ func coreCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 		addVDSORules(&c, core.CoreMemory())
 	}
 	return c, err
-}
-
-// loadedAt returns the module for a Crash.
-func (m module) loadedAt(base, size api.Hex) api.CrashModule {
-	out := api.CrashModule{Name: shorten(m.name), Base: base, Size: min(size, ^base), System: m.system || vdso[m.name], Vendor: m.vendor, Problem: m.problem, Path: m.path}
-	for _, k := range m.keys {
-		out.Keys = append(out.Keys, api.ModuleKey{Role: k.role, Q: k.key.Query()})
-	}
-	return out
 }
 
 // dumpCrash returns the crash of a process. It reads the stacks from memory, by address.
@@ -166,7 +156,7 @@ func dumpCrash(system string, p *cfi.Process, modules []api.CrashModule, memory 
 	case len(p.Threads) > api.MaxCrashThreads || len(modules) > api.MaxCrashModules:
 		return c, fmt.Errorf("%d threads and %d modules, wanted at most %d and %d", len(p.Threads), len(modules), api.MaxCrashThreads, api.MaxCrashModules)
 	}
-	c = api.Crash{System: api.SystemInfo{OS: system, CPU: cpuNames[p.Arch]}, Modules: modules}
+	c = api.Crash{System: api.SystemInfo{OS: system, CPU: api.CPUNames[p.Arch]}, Modules: modules}
 	if p.Crashing >= 0 {
 		c.Info = api.CrashInfo{Type: p.Reason, Address: new(api.Hex(p.Address)), Thread: new(p.Crashing)}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/symfile/symfiletest"
 )
 
@@ -44,7 +45,7 @@ func coreWithoutNotes() string {
 }
 
 func readCrash(b []byte) (api.Crash, error) {
-	return dumps.ReadCrash(bytes.NewReader(b), int64(len(b)), "crash", dumps.ExactOffsets)
+	return dumps.ReadCrash(bytes.NewReader(b), int64(len(b)), "crash", texts.ExactOffsets)
 }
 
 func TestReadCrash(t *testing.T) {
@@ -61,7 +62,7 @@ func TestReadCrash(t *testing.T) {
 	if c, err := readCrash(dumpWithThread(strings.Repeat("x", 3<<20))); err != nil || len(c.Threads[0].Stack) != 2<<20 || !c.Threads[0].Cut {
 		t.Errorf("ReadCrash of a long stack: %v, want it cut", err)
 	}
-	if _, err := readCrash(symfiletest.Minidump{}.Bytes()); err == nil || errors.Is(err, dumps.ErrNoFrames) {
+	if _, err := readCrash(symfiletest.Minidump{}.Bytes()); err == nil || errors.Is(err, texts.ErrNoFrames) {
 		t.Errorf("ReadCrash of a dump without threads: %v, want an error about the dump", err)
 	}
 	if _, err := readCrash([]byte("\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x04\x00")); err == nil || !strings.Contains(err.Error(), "core dump that is cut off") {
@@ -83,7 +84,7 @@ func TestReadCrashNamesOtherFiles(t *testing.T) {
 		{"PAGEDU64\x0f\x00", "a dump of the Windows kernel", false},
 		{"USERDU64\x0a\x00", "a dump in the old format", false},
 	} {
-		if _, err := readCrash([]byte(tt.file)); err == nil || !strings.HasPrefix(err.Error(), "crash: "+tt.want) || errors.Is(err, dumps.ErrNoFrames) != tt.noFrames {
+		if _, err := readCrash([]byte(tt.file)); err == nil || !strings.HasPrefix(err.Error(), "crash: "+tt.want) || errors.Is(err, texts.ErrNoFrames) != tt.noFrames {
 			t.Errorf("ReadCrash(%.10q): %v, want %q", tt.file, err, tt.want)
 		}
 	}

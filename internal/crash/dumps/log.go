@@ -9,6 +9,9 @@ import (
 	"unicode/utf8"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/crash/paste"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
 )
@@ -16,9 +19,6 @@ import (
 // This file finds the keys in logs of debuggers: `!sym noisy` and `lm` of WinDbg, the symbol load information of Visual
 // Studio, gdb and debuginfod clients, `image list` of lldb, and `eu-unstrip -n`. It also accepts other texts that contain
 // lookup paths, or ids after the words "build id".
-
-// maxLog bounds a log, in bytes. A larger file is not a log.
-const maxLog = 64 << 20
 
 // logIDs has the forms of lines with a build id or UUID. Some forms also have the name of the file. A line
 // can only match if it contains the mark, in any case. Searching the mark first is much faster, because most
@@ -37,8 +37,8 @@ var errLongLog = errors.New("no symbol file or dump, and more than 64 MiB, which
 
 // logSubject returns the keys in a log, each once, in the order of the log.
 func logSubject(path string, r io.Reader) (s Subject, err error) {
-	data, err := io.ReadAll(io.LimitReader(r, maxLog+1))
-	if err == nil && len(data) > maxLog {
+	data, err := io.ReadAll(io.LimitReader(r, texts.MaxSize+1))
+	if err == nil && len(data) > texts.MaxSize {
 		err = errLongLog
 	}
 	if err != nil {
@@ -49,9 +49,9 @@ func logSubject(path string, r io.Reader) (s Subject, err error) {
 
 // FromText returns the keys in a log or crash report, which may have been pasted from a chat or a web page. name is for errors.
 func FromText(name string, data []byte) (s Subject, err error) {
-	text := plainText(data)
-	if images := appleImages(text); len(images) > 0 {
-		return modulesSubject(appleModules(images)), nil
+	text := paste.PlainText(data)
+	if images := loaded.AppleImages(text); len(images) > 0 {
+		return modulesSubject(loaded.AppleModules(images)), nil
 	}
 	seen := map[string]bool{}
 	add := func(queries []api.FindQuery) {
@@ -63,10 +63,10 @@ func FromText(name string, data []byte) (s Subject, err error) {
 		}
 	}
 	previous := ""
-	for line := range strings.SplitSeq(expandJSON(text), "\n") {
+	for line := range strings.SplitSeq(paste.ExpandJSON(text), "\n") {
 		add(wrappedQueries(previous, line))
 		add(queriesOf(line))
-		if shown := withoutMarkup(line); shown != line {
+		if shown := paste.WithoutMarkup(line); shown != line {
 			add(queriesOf(shown))
 		}
 		previous = line
@@ -113,7 +113,7 @@ func isInvalid(q api.FindQuery) bool {
 // queriesOf returns the keys in a line.
 func queriesOf(line string) []api.FindQuery {
 	found := pathQueries(line)
-	line = plainDashes(line)
+	line = paste.PlainDashes(line)
 	lower := strings.ToLower(line)
 	for _, ids := range logIDs {
 		if !strings.Contains(lower, ids.mark) {
@@ -122,7 +122,7 @@ func queriesOf(line string) []api.FindQuery {
 		for _, m := range ids.form().FindAllStringSubmatch(line, -1) {
 			q := api.FindQuery{Q: strings.ToLower(strings.NewReplacer("/", "", "-", "").Replace(m[1]))}
 			if len(m) > 2 && len(m[2]) <= symid.MaxName {
-				q.Name = trimMarkup(strings.ToValidUTF8(m[2], ""))
+				q.Name = paste.TrimMarkup(strings.ToValidUTF8(m[2], ""))
 			}
 			if !isInvalid(q) {
 				found = append(found, q)
@@ -132,9 +132,6 @@ func queriesOf(line string) []api.FindQuery {
 	return found
 }
 
-// trimMarkup removes the marks of a chat from a name at the end of a line.
-func trimMarkup(name string) string { return strings.TrimRight(name, " \t\"`*|") }
-
 const (
 	maxWords = 8 // words that a file name in a line may have
 	minID    = 9 // digits of the shortest id in a lookup path, which is the id of a PE image
@@ -143,7 +140,7 @@ const (
 // storeKey parses a key of the form name/id/name from three elements of a path in a line. The first element
 // may have other words before the name, and the last one other words after it.
 func storeKey(before, id, after string) (symid.Key, bool) {
-	if id = plainDashes(id); len(id) < minID || strings.ContainsFunc(id, endsWord) {
+	if id = paste.PlainDashes(id); len(id) < minID || strings.ContainsFunc(id, paste.EndsWord) {
 		return symid.Key{}, false
 	}
 	leaves := firstWords(after)
@@ -163,7 +160,7 @@ func lastWords(text string) (names []string) {
 	text = text[max(0, len(text)-maxNameText):]
 	for i := len(text); i > 0 && len(names) < maxWords; {
 		r, n := utf8.DecodeLastRuneInString(text[:i])
-		if endsWord(r) && i < len(text) {
+		if paste.EndsWord(r) && i < len(text) {
 			names = append(names, text[i:])
 		}
 		if i -= n; i == 0 {
@@ -177,7 +174,7 @@ func lastWords(text string) (names []string) {
 func firstWords(text string) (names []string) {
 	text = text[:min(len(text), maxNameText)]
 	for i, r := range text + " " {
-		if endsWord(r) && i > 0 {
+		if paste.EndsWord(r) && i > 0 {
 			if names = append(names, text[:i]); len(names) == maxWords {
 				break
 			}
@@ -191,9 +188,22 @@ const maxNameText = 3 * symid.MaxName
 
 func appendTrimmed(names []string, trim func(string, func(rune) bool) string) []string {
 	for _, name := range names {
-		if bare := trim(name, isDecoration); bare != name {
+		if bare := trim(name, paste.IsDecoration); bare != name {
 			names = append(names, bare)
 		}
 	}
 	return names
+}
+
+// PastedQuery returns the key, id or URL in a text without the quotes and invisible characters that came with it. If the text is
+// something else, it returns the text and false.
+func PastedQuery(text string) (query string, ok bool) {
+	plain := strings.TrimSpace(paste.PlainText([]byte(text)))
+	bare := strings.TrimFunc(plain, func(r rune) bool { return paste.EndsWord(r) || r == '.' })
+	for _, q := range []string{plain, bare, paste.PlainDashes(bare), text} {
+		if _, err := symid.ParseQuery(q); err == nil && !strings.Contains(q, "\n") {
+			return q, true
+		}
+	}
+	return text, false
 }

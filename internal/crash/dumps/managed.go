@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
 	"symkeep/internal/symfile/assembly"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/minidump"
@@ -18,7 +19,7 @@ import (
 
 // minidumpAssemblies returns the assemblies in the memory of a minidump that are not in its list of modules.
 // It returns none if the list of memory ranges is damaged, so that the modules are still shown.
-func minidumpAssemblies(f *os.File, size int64, d *minidump.Dump) (ms []module) {
+func minidumpAssemblies(f *os.File, size int64, d *minidump.Dump) (ms []loaded.Module) {
 	memory, err := minidump.Memory(f, size)
 	if err != nil {
 		return nil
@@ -35,7 +36,7 @@ func minidumpAssemblies(f *os.File, size int64, d *minidump.Dump) (ms []module) 
 
 // coreAssemblies returns the assemblies in a core dump. An assembly that was mapped from a file has the name
 // of the file. It is listed even if its headers are not in the dump.
-func coreAssemblies(core *elf.File) ([]module, error) {
+func coreAssemblies(core *elf.File) ([]loaded.Module, error) {
 	files, err := core.CoreFiles()
 	if err != nil {
 		return nil, err
@@ -47,7 +48,7 @@ func coreAssemblies(core *elf.File) ([]module, error) {
 		names[f.Start] = symid.BaseName(f.Path)
 	}
 	memory := core.CoreMemory()
-	var ms []module
+	var ms []loaded.Module
 	found := map[string]bool{}
 	for _, a := range assembly.Find(memory, places) {
 		name := a.Name
@@ -61,7 +62,7 @@ func coreAssemblies(core *elf.File) ([]module, error) {
 		var magic [2]byte
 		name := names[f.Start]
 		if _, err := memory.ReadAt(magic[:], int64(f.Start)); err == nil && isAssemblyName(name) && magic == [2]byte{} && !found[name] {
-			ms = append(ms, module{name: name, vendor: isVendorAssembly(name), problem: "its headers are not in the dump, so its id is not known; dotnet-dump and createdump include them"})
+			ms = append(ms, loaded.Module{Name: name, Vendor: loaded.IsVendorAssembly(name), Problem: "its headers are not in the dump, so its id is not known; dotnet-dump and createdump include them"})
 		}
 	}
 	return ms, nil
@@ -74,17 +75,17 @@ func isAssemblyName(file string) bool {
 
 // assemblyModule returns the module for an assembly. An image that was compiled ahead of time may also refer
 // to the PDB of its native code, which debuggers do not request.
-func assemblyModule(a assembly.Assembly, name string) module {
-	m := module{name: name, vendor: isVendorAssembly(name)}
-	m.add(api.KeyImage, symid.PEKey(name, a.Code))
+func assemblyModule(a assembly.Assembly, name string) loaded.Module {
+	m := loaded.Module{Name: name, Vendor: loaded.IsVendorAssembly(name)}
+	m.Add(api.KeyImage, symid.PEKey(name, a.Code))
 	portable := slices.ContainsFunc(a.Debug, func(cv pe.CodeView) bool { return cv.Portable })
 	for _, cv := range a.Debug {
 		if cv.Portable == portable {
-			m.add(api.KeyDebug, symid.PDBKey(cv.Name(), cv.DebugID()))
+			m.Add(api.KeyDebug, symid.PDBKey(cv.Name(), cv.DebugID()))
 		}
 	}
-	if len(m.keys) == 0 {
-		m.problem = "the dump holds no id of it"
+	if len(m.Keys) == 0 {
+		m.Problem = "the dump holds no id of it"
 	}
 	return m
 }

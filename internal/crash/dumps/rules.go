@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap/build"
+	"symkeep/internal/crash/loaded"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 )
@@ -64,7 +65,7 @@ func eachWord(arch *cfi.Arch, at api.Hex, memory []byte, visit func(uint64)) {
 // addVDSORules adds the rules of the library that the kernel provides. It is in no file, but a core dump has all of it.
 func addVDSORules(c *api.Crash, memory io.ReaderAt) {
 	const pageSize, maxSize = 4 << 10, 1 << 20
-	i := slices.IndexFunc(c.Modules, func(m api.CrashModule) bool { return vdso[m.Name] })
+	i := slices.IndexFunc(c.Modules, func(m api.CrashModule) bool { return loaded.VDSO[m.Name] })
 	if i < 0 {
 		return
 	}

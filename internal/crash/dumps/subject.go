@@ -16,6 +16,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/minidump"
@@ -54,10 +56,10 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	case id.Class == validate.ClassDump && id.Format == symfile.Minidump:
 		var d *minidump.Dump
 		if d, err = minidump.Parse(f, size); err == nil {
-			return modulesSubject(append(minidumpModules(d), minidumpAssemblies(f, size, d)...)), nil
+			return modulesSubject(append(loaded.MinidumpModules(d), minidumpAssemblies(f, size, d)...)), nil
 		}
 	case id.Class == validate.ClassDump && id.Format == symfile.ELF:
-		var ms []module
+		var ms []loaded.Module
 		if ms, err = coreModules(f, size); err == nil {
 			return modulesSubject(ms), nil
 		}
@@ -66,7 +68,7 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	case id.Class == validate.ClassCompressed:
 		err = errors.New("compressed: unpack it first")
 	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a JSON file may be a crash report
-		if size <= maxLog {
+		if size <= texts.MaxSize {
 			return logSubject(path, f)
 		}
 		err = errLongLog
@@ -97,7 +99,7 @@ func ownKeys(path string, id validate.Identity) (Subject, error) {
 }
 
 // coreModules returns the modules of an ELF core dump.
-func coreModules(f *os.File, size int64) ([]module, error) {
+func coreModules(f *os.File, size int64) ([]loaded.Module, error) {
 	core, err := elf.Parse(f, size)
 	if err != nil {
 		return nil, err
@@ -106,10 +108,33 @@ func coreModules(f *os.File, size int64) ([]module, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ms []module
+	var ms []loaded.Module
 	for _, m := range mapped {
-		ms = append(ms, mappedModule(m))
+		ms = append(ms, loaded.MappedModule(m))
 	}
 	managed, err := coreAssemblies(core)
 	return append(ms, managed...), err
+}
+
+// modulesSubject returns the keys of all modules. A module that was loaded twice is listed once.
+func modulesSubject(ms []loaded.Module) Subject {
+	s := Subject{Modules: []Module{}}
+	seen := map[string]bool{}
+	for _, m := range ms {
+		id := m.Name
+		for _, k := range m.Keys {
+			id += "\x00" + string(k.Key.Index())
+		}
+		if seen[id] {
+			continue
+		}
+		seen[id] = true
+		out := Module{Name: m.Name, Arch: m.Arch, System: m.System, Vendor: m.Vendor, Problem: m.Problem, Path: m.Path}
+		for _, k := range m.Keys {
+			out.Roles, out.Keys = append(out.Roles, k.Role), append(out.Keys, k.Key)
+			s.Queries = append(s.Queries, api.FindQuery{Q: k.Key.Query(), Name: m.Name})
+		}
+		s.Modules = append(s.Modules, out)
+	}
+	return s
 }

@@ -17,34 +17,37 @@ var ranks = map[string]int{
 
 	"internal/files/container": 2, "internal/auth/nodeauth": 2, "internal/auth/access": 2, "internal/auth/audit": 2, "internal/auth/oidc": 2,
 	"internal/api/upload": 2, "internal/upstream": 2, "internal/store/diskcache": 2, "internal/crash/addrmap": 2, "internal/store/bucket": 2,
+	"internal/crash/paste": 2,
 
 	"internal/validate": 3, "internal/store/blobstore": 3, "internal/api": 3, "node/internal/gossip": 3, "node/internal/verdictcache": 3,
 	"internal/serve/share": 3, "internal/files/symstore": 3, "internal/files/srcindex": 3, "internal/files/sourcebundle": 3,
 	"node/internal/unfinished": 3, "internal/store/backing": 3,
 
-	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/dumps": 4, "internal/crash/unwind": 4,
+	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/loaded": 4, "internal/crash/unwind": 4,
 	"internal/crash/signature":  4,
 	"internal/serve/requestlog": 4, "internal/serve/deliver": 4, "internal/render": 4, "internal/peerapi": 4,
 
-	"internal/notify": 5, "internal/webui": 5, "raftfsm": 5, "replication": 5, "symhttp": 5, "agent": 5, "internal/crash/inputs": 5,
+	"internal/crash/texts": 5, "internal/crash/dumps": 6,
 
-	"node/cluster": 6, // what the other parts of a node use it through
-	"node/datadir": 6, "node/programs": 6, "node/liblog": 6, "node/suspend": 6, "node/clusterkey": 6,
+	"internal/notify": 7, "internal/webui": 7, "raftfsm": 7, "replication": 7, "symhttp": 7, "agent": 7, "internal/crash/inputs": 7,
 
-	"node/child": 7, "node/members": 7, "node/peernet": 7, "node/raftstore": 7, "node/internal/releases": 7,
+	"node/cluster": 8, // what the other parts of a node use it through
+	"node/datadir": 8, "node/programs": 8, "node/liblog": 8, "node/suspend": 8, "node/clusterkey": 8,
 
-	"node/diskwatch": 8, "node/explain": 8, "node/ingest": 8, "node/leader": 8, "node/lookup": 8, "node/offline": 8, "node/tokens": 8,
-	"node/shares": 8, "node/retention": 8, "node/statistics": 8, "node/validation": 8, "node/upstream": 8, "node/chunks": 8,
-	"node/symbolicate": 8, "node/stacks": 8, "node/internal/offsite": 8, "node/internal/heartbeat": 8,
+	"node/child": 9, "node/members": 9, "node/peernet": 9, "node/raftstore": 9, "node/internal/releases": 9,
 
-	"node/membership": 9, "node/missing": 9, "node/packages": 9,
-	"node/report": 10,
+	"node/diskwatch": 10, "node/explain": 10, "node/ingest": 10, "node/leader": 10, "node/lookup": 10, "node/offline": 10, "node/tokens": 10,
+	"node/shares": 10, "node/retention": 10, "node/statistics": 10, "node/validation": 10, "node/upstream": 10, "node/chunks": 10,
+	"node/symbolicate": 10, "node/stacks": 10, "node/internal/offsite": 10, "node/internal/heartbeat": 10,
 
-	"node": 11, "ops": 11,
-	"cmd": 12,
-	"e2e": 13,
+	"node/membership": 11, "node/missing": 11, "node/packages": 11,
+	"node/report": 12,
 
-	"internal/testenv/lint": 14,
+	"node": 13, "ops": 13,
+	"cmd": 14,
+	"e2e": 15,
+
+	"internal/testenv/lint": 16,
 }
 
 // doors are the only rooms that may import a dependency.

@@ -1,0 +1,118 @@
+package texts
+
+import (
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/sys/lazyre"
+)
+
+// The native frames in the file hs_err_pid.log of the Java VM, and the top frame that it prints on the terminal. They count from the base
+// of a module, and have no ids.
+//
+// Source: Oracle, "Troubleshooting Guide", appendix "Fatal Error Log".
+
+var _ = register(&form{
+	recognize: hasLine(javaNative),
+	rank:      rankVariant,
+	reader:    func(t *crashText) reader { return &javaReader{crashText: t} },
+	address:   callersReturn,
+	lineBreak: newForm("+0x", `( +|^)(?:(?:# +)?[CV] +\[\S+\+0x|[jJv] +(?:~|\d+%? |\S+\(\S*\)\S)|(?:Native|Java) frames:)`),
+	damaged:   lazyre.New(`^[CVvjJ]  ?[\[0~\w]\S*[+.:]|^[CV]  `),
+})
+
+type javaReader struct {
+	*crashText
+	inJava bool // within the list Java frames, which has no native code
+}
+
+var (
+	//	C  [libshop.so+0x1106]  price+0x6
+	//	V  [libjvm.so+0x8a1b2c]  JavaCalls::call_helper(JavaValue*)+0x2f5  (javaCalls.cpp:415)
+	//	C  0x00007f0000004000
+	javaNative = newForm("0x", `(?:^|\s)(# +)?([CV]) +(?:\[(.+?)\+0x(HEX)\](?: +(.+?)(?:\+0x[0-9a-f]+)?(?: +\(\S+:\d+\))?)?|0x([0-9a-f]{8,16}))$`).withAny("C ", "V ")
+	//	j  Shop.main([Ljava/lang/String;)V+0
+	//	J 42 c2 Shop.run()V (9 bytes) @ 0x00007f0000001234 [0x00007f0000001200+0x0000000000000034]
+	//	v  ~StubRoutines::call_stub
+	javaManaged = newForm(" ", `(?:^|\s)(?:[jJA] +(?:\d+%? +)?(?:[cC][12] |jvmci )? *([\w$.<>/+]+)\(\S*\)\S|v +(~\S+|blob))`)
+	javaCause   = newForm(" at pc=0x", `# +(\w+) \(0x[0-9a-f]+\) at pc=0x`)
+	javaThread  = newForm("Current thread (", `Current thread \(\w+\):\s+\w+(?: "+(.*?)"+ )?.*?\bid=(\d{1,18})`)
+	javaLibrary = lazyre.New(`^(?:lib)?(?:jvm|jli|java)\.(?:so|dll|dylib)$`)
+)
+
+func (t *javaReader) frame(line string) bool {
+	m := javaNative.match(line)
+	if m == nil {
+		return (t.within() || t.inJava) && t.managed(line)
+	}
+	if t.inJava || m[1] != "" && strings.Contains(t.peek(), "Native frames:") {
+		return true
+	}
+	f := api.CrashFrame{Module: -1, Offset: parseHex(m[4] + m[6]), Function: m[5]}
+	if m[3] != "" {
+		from := loaded.Module{Name: m[3], Path: m[3], Vendor: loaded.IsVendorModule(m[3]) || javaLibrary().MatchString(m[3])}
+		f.Module = t.moduleIndex(from, 0, 0)
+	}
+	stack := t.stack(noNumber)
+	callsOwn := len(stack) > 0 && t.inOwnLibrary(stack[len(stack)-1])
+	t.add(noNumber, f)
+	if callsOwn {
+		t.cutOff("the VM follows frame pointers, so it skips the caller of a function without one")
+	}
+	if m[1] != "" {
+		t.cutOff("the text has only the top frame: the file hs_err_pid.log has the stack")
+		t.endStack()
+	}
+	return true
+}
+
+// inOwnLibrary reports whether a frame is in a library for Linux that may have been compiled without frame pointers.
+func (t *javaReader) inOwnLibrary(f api.CrashFrame) bool {
+	return f.Module >= 0 && !t.crash.Modules[f.Module].Vendor && strings.Contains(t.crash.Modules[f.Module].Name, ".so")
+}
+
+// managed reads a frame of Java.
+func (t *javaReader) managed(line string) bool {
+	m := javaManaged.match(line)
+	if m == nil || t.inJava {
+		return m != nil
+	}
+	frames := t.lastThread().Frames
+	last := frames[len(frames)-1]
+	if m[1] != "" && last.Module >= 0 && !t.crash.Modules[last.Module].Vendor && !strings.Contains(last.Function, "Java_") {
+		t.cutOff("the function that Java has called may be missing, because the VM finds only callers with frame pointers")
+	}
+	t.add(noNumber, api.CrashFrame{Module: -1, Function: m[1] + m[2]})
+	return true
+}
+
+func (t *javaReader) context(line string) bool {
+	if m := javaCause.match(line); m != nil {
+		t.setReason(m[1], "")
+		t.inJava = false
+	} else if m := javaThread.match(line); m != nil {
+		t.start(m[1], parseDecimal(m[2]))
+	} else if strings.Contains(line, "Native frames:") {
+		t.endStack()
+		t.inJava = false
+	} else if strings.Contains(line, "Java frames:") {
+		t.startJava()
+	} else if t.within() && (strings.Contains(line, "...<more frames>...") || strings.Contains(line, "[error occurred during error reporting")) {
+		t.cutOff("the VM has printed only the first frames")
+	} else {
+		return false
+	}
+	return true
+}
+
+// startJava checks that the native frames have reached the frames of Java.
+func (t *javaReader) startJava() {
+	isManaged := func(f api.CrashFrame) bool { return f.Module < 0 && f.Function != "" }
+	if !t.inJava && len(t.stacks) > 0 && t.last().form == t.form && !slices.ContainsFunc(t.lastThread().Frames, isManaged) {
+		t.cutOff("the VM has not reached the frames of Java, because it finds only callers with frame pointers")
+	}
+	t.endStack()
+	t.inJava = true
+}

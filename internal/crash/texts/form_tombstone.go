@@ -1,0 +1,60 @@
+package texts
+
+import (
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
+)
+
+// The tombstones of Android, also in logcat. Each frame has its build id, and its address as the linker assigned it.
+//
+// Source: Android, "Diagnose native crashes".
+
+var _ = register(&form{
+	recognize: hasLine(tombstoneFrame),
+	address:   exact,
+	system:    "Android",
+	damaged:   lazyre.New(`\bpc [0-9a-f]{8}|\(BuildId: `),
+	reader:    func(t *crashText) reader { return &tombstoneReader{crashText: t} },
+})
+
+type tombstoneReader struct{ *crashText }
+
+var (
+	//	#01 pc 0001cd8f  /data/app/base.apk!libapp.so (offset 0x8000) (net::send(int)+34) (BuildId: 0123abcd)
+	tombstoneFrame = newForm("pc ", `#(\d{1,6})\s+pc\s+(?:0x)?(HEX)\s*(.*?)(?: \(deleted\))?(?: \(offset (?:0x)?HEX\))?(?: \((.*?)(?:\+\d+)?\))??$`)
+	tombstoneName  = newForm("tid: ", `pid: \d+, (?:ppid: \d+, )?tid: (\d{1,18}), name: (.*?)\s*(?:>>>|$)`)
+	tombstoneCause = newForm("fault addr", `signal \d+ \((\w+)\), code -?\d+(?: \((\w+)[^)]*\))?, fault addr (?:0x(HEX))?`)
+	tombstoneABI   = newForm("ABI: ", `ABI: ['‘](\w+)`)
+	tombstoneHeap  = newForm("allocated by", `((?:de)?allocated by thread \d+):$`)
+)
+
+func (t *tombstoneReader) frame(line string) bool {
+	line, id := cutBuildID(line)
+	m := tombstoneFrame.match(line)
+	if m == nil {
+		return false
+	}
+	f := api.CrashFrame{Module: -1, Offset: parseHex(m[2]), Function: strings.Trim(m[4], "? ")}
+	if path := m[3]; path != "" && !strings.HasPrefix(path, "<") { // <unknown> and <anonymous:7f00> are no files
+		f.Module, f.Linked = t.moduleIndex(elfModule(path, id), 0, 0), true
+	}
+	t.add(int(parseDecimal(m[1])), f)
+	return true
+}
+
+func (t *tombstoneReader) context(line string) bool {
+	if m := tombstoneName.match(line); m != nil {
+		t.start(m[2], parseDecimal(m[1]))
+	} else if m := tombstoneCause.match(line); m != nil {
+		t.setReason(strings.TrimSuffix(m[1]+" / "+m[2], " / "), m[3])
+	} else if m := tombstoneABI.match(line); m != nil {
+		t.crash.System.CPU = api.CPUNames[m[1]]
+	} else if m := tombstoneHeap.match(line); m != nil {
+		t.start(m[1], 0)
+	} else {
+		return false
+	}
+	return true
+}

@@ -16,6 +16,9 @@ type Crash struct {
 	Modules []CrashModule `json:"modules"`
 	Threads []CrashThread `json:"threads"`
 
+	// Parts divides the threads of a log with several crashes. The command does not send it, and a node ignores it.
+	Parts []CrashPart `json:"parts,omitempty"`
+
 	// Notes say what the file lacks, and how to get it, such as "the log has no base address of app.dll".
 	Notes []string `json:"notes,omitempty"`
 
@@ -149,7 +152,7 @@ func IsFirstFunction(name string) bool { return firstFunction.MatchString(name) 
 // WithFrames returns the crash with the frames of its stacks instead of registers and memory. It needs the Stacks that this process
 // has computed, because JSON lacks the origins of the frames.
 func (c Crash) WithFrames(s *Stacks) *Crash {
-	c.Threads, c.Modules = nil, slices.Clone(c.Modules)
+	c.Threads, c.Parts, c.Modules = nil, nil, slices.Clone(c.Modules)
 	for i := range c.Modules {
 		c.Modules[i].Rules = nil
 	}

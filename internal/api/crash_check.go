@@ -77,6 +77,7 @@ func (c *Crash) Validate() error {
 func (c *Crash) validate() error {
 	err := cmp.Or(
 		within("threads", len(c.Threads), 1, MaxCrashThreads),
+		c.validateParts(),
 		within("modules", len(c.Modules), 0, MaxCrashModules),
 		within("bytes of stacks", c.StackBytes(), 0, MaxCrashStack),
 		within("rules", c.RuleCount(), 0, MaxCrashRules),

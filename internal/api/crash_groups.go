@@ -9,7 +9,8 @@ import (
 )
 
 // NoteSeveralCrashes is in Crash.Notes if further reports follow the first one of a text.
-const NoteSeveralCrashes = "the text has several crashes: the reason and the signature are those of the first, and the others appear as threads"
+const NoteSeveralCrashes = "the text has several crashes: the reason and the signature are those of the first, and the others appear as threads; " +
+	"`symkeep symbolicate --group` groups them"
 
 // A CrashedBuild says which version has crashed. It follows from the ids of the modules, and from the packages that have them.
 type CrashedBuild struct {
@@ -56,12 +57,25 @@ type Signature struct {
 	Note string `json:"note,omitempty"`
 	// Overflow says that the stack has overflowed. Frames then has the functions of the recursion.
 	Overflow bool `json:"overflow,omitempty"`
+	// Shared is the innermost function, if shared code would have filled the signature. Frames then has the callers of that code.
+	Shared string `json:"shared,omitempty"`
+	// Exception is the type of an exception that was thrown again, so that Frames does not show its origin.
+	Exception string `json:"exception,omitempty"`
+	// Cause is set if ID does not follow from the crashing stack. For a lack of memory, Frames is only an example. For a hang or a signal
+	// from outside, it is of one blocked thread.
+	Cause CauseKind `json:"cause,omitempty"`
 
 	// The other fields may differ between crashes with one ID.
 	Thread int    `json:"thread"`          // index of the stack that has the frames
 	Frame  int    `json:"frame"`           // number of the first of them
 	Place  string `json:"place,omitempty"` // its file and line, such as cart.c:9
 	Guess  string `json:"guess,omitempty"` // why the signature may be wrong
+	// Within is the innermost own call, if the signature skips it as a handler or as shared code.
+	Within string `json:"within,omitempty"`
+	// Blocked says where the threads of a hang are, or else the threads that wait for a lock.
+	Blocked string  `json:"blocked,omitempty"`
+	Version int     `json:"version,omitempty"` // of the rule. The first one has none
+	Path    []Place `json:"-"`                 // see CrashGroup.Paths
 }
 
 // CrashGroups has the crashes of many files.
@@ -84,7 +98,28 @@ type CrashGroup struct {
 	Versions  []CrashCount   `json:"versions"` // the most frequent first
 	Example   CrashExample   `json:"example"`
 	Crashes   []GroupedCrash `json:"crashes"`
+
+	// SeveralBugs says why the group may be several bugs. It is empty if nothing points to that.
+	SeveralBugs string            `json:"several_bugs,omitempty"`
+	Differences []CrashDifference `json:"differences,omitempty"`
+	Related     []string          `json:"related,omitempty"` // ids of other groups that may be the same bug
+	// Paths has the different chains of own calls, from the first function of the signature outwards. A function appears once in each.
+	Paths [][]Place `json:"paths,omitempty"`
 }
+
+// A CrashDifference is a property that is not the same for all crashes of a group.
+type CrashDifference struct {
+	By     string       `json:"by"`
+	Counts []CrashCount `json:"counts"`
+}
+
+// The values of CrashDifference.By.
+const (
+	ByCause  = "cause"
+	ByLine   = "line"
+	ByCaller = "caller"
+	ByThread = "thread" // see Signature.Blocked
+)
 
 // CountBy counts the crashes by a property, the most frequent first.
 func (g CrashGroup) CountBy(property func(GroupedCrash) string) (counts []CrashCount) {
@@ -119,6 +154,12 @@ type GroupedCrash struct {
 	Info   CrashInfo    `json:"crash_info"`
 	Place  string       `json:"place,omitempty"` // as in Signature
 	Guess  string       `json:"guess,omitempty"`
+
+	Within  string `json:"within,omitempty"` // as in Signature
+	Blocked string `json:"blocked,omitempty"`
+	// Signature is the id of this crash. A group may join several ids, such as the overflows of one parser.
+	Signature string `json:"signature_id,omitempty"`
+	Path      int    `json:"path"` // index in the paths of the group
 }
 
 // An UnreadFile is a file that is in no group.

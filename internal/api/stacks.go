@@ -73,6 +73,8 @@ type Frame struct {
 	Guess string `json:"guess,omitempty"`
 	// Other is the innermost place if the address has the other meaning of CrashFrame.Either. It is nil if both agree.
 	Other *Place `json:"other,omitempty"`
+	// Interrupted says that a signal or an exception has interrupted this frame, so the frames before it belong to a handler.
+	Interrupted bool `json:"interrupted,omitempty"`
 	// Text is a line of the report that could not be read. The frame then has nothing else.
 	Text string `json:"text,omitempty"`
 

@@ -39,6 +39,8 @@ type CrashFile struct {
 	Find bool
 	// Group asks for FileStacks.Groups even for one crash. A file that cannot be read is then no error.
 	Group bool
+	// Rules is the text of a file with rules for signatures.
+	Rules string
 }
 
 // FileStacks answers a CrashFile.
@@ -58,7 +60,7 @@ func (c *Client) SymbolicateFile(ctx context.Context, f CrashFile, body io.Reade
 	v := url.Values{
 		"name": {f.Name}, "product": {f.Product}, "version": {f.Version}, "context": {strconv.Itoa(f.Context)},
 		"return_addresses": {strconv.FormatBool(f.ReturnAddresses)}, "find": {strconv.FormatBool(f.Find)}, "module": f.Modules,
-		"group": {strconv.FormatBool(f.Group)},
+		"group": {strconv.FormatBool(f.Group)}, "rules": {f.Rules},
 	}
 	req, err := c.request(ctx, "POST", symbolicatePath+"/file?"+v.Encode(), io.NopCloser(body))
 	if err != nil {

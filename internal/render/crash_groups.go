@@ -15,13 +15,64 @@ type CrashGroup struct {
 	Doubt  string           // why crashes may be in the wrong group; empty if no signature is a guess
 	Causes []api.CrashCount // such as "SIGSEGV at cart.c:9". They show if one function crashes in several ways
 	Thread Thread           // of the example
+	Cause  string           // what went wrong, if that is known and the same for all crashes
+	Facts  []GroupFact
 }
 
-// NewCrashGroup arranges a group for people.
-func NewCrashGroup(g api.CrashGroup) CrashGroup {
-	out := CrashGroup{CrashGroup: g, Title: cmp.Or(strings.Join(g.Signature.Frames, " < "), "no usable frame")}
-	if g.Signature.Overflow {
-		out.Title = "stack overflow in " + strings.Join(g.Signature.Frames, ", ")
+// A GroupFact says where the crashes of a group differ, or which other groups and threads belong to them.
+type GroupFact struct {
+	Label  string
+	Values []string
+}
+
+// NewCrashGroups arranges groups for people.
+func NewCrashGroups(groups []api.CrashGroup) (all []CrashGroup) {
+	titles := map[string]string{}
+	for _, g := range groups {
+		titles[g.Signature.ID] = groupTitle(g.Signature)
+	}
+	for _, from := range groups {
+		g, related := newCrashGroup(from), GroupFact{Label: "related"}
+		for _, id := range g.Related {
+			related.Values = append(related.Values, titles[id])
+		}
+		if related.Values != nil {
+			g.Facts = append(g.Facts, related)
+		}
+		all = append(all, g)
+	}
+	return all
+}
+
+func groupTitle(s api.Signature) string {
+	calls := cmp.Or(strings.Join(s.Frames, " < "), "no usable frame")
+	switch {
+	case s.Overflow:
+		return "stack overflow in " + strings.Join(s.Frames, ", ")
+	case s.Cause == api.CauseOutOfMemory:
+		return "out of memory"
+	case s.Cause == api.CauseHang:
+		return "hang in " + calls
+	case s.Cause == api.CauseOutsideSignal:
+		return "signal from outside in " + calls
+	}
+	return joinSet(" thrown again in ", Clip(s.Exception, 100), joinSet(" < ... < ", s.Shared, calls))
+}
+
+func newCrashGroup(g api.CrashGroup) CrashGroup {
+	out, blocked := CrashGroup{CrashGroup: g, Title: groupTitle(g.Signature), Cause: g.Crashes[0].Info.Cause.String()}, g.Signature.Blocked
+	for _, d := range g.Differences {
+		label := d.By + "s"
+		switch d.By {
+		case api.ByCause:
+			out.Cause = ""
+		case api.ByThread:
+			blocked = ""
+		}
+		out.Facts = append(out.Facts, GroupFact{label, countTexts(d.Counts)})
+	}
+	if blocked != "" {
+		out.Facts = append(out.Facts, GroupFact{"threads", []string{blocked}})
 	}
 	out.Thread = Thread{Title: "stack of " + g.Example.File, Calls: calls(g.Example.Frames), Notice: notice(g.Example.Stack)}
 	out.Causes = slices.DeleteFunc(g.CountBy(CrashCause), func(c api.CrashCount) bool { return c.Name == "" })
@@ -37,16 +88,17 @@ func NewCrashGroup(g api.CrashGroup) CrashGroup {
 func CrashCause(c api.GroupedCrash) string { return joinSet(" at ", Clip(c.Info.Type, 100), c.Place) }
 
 // Counts returns a text such as "shop 2.3.0 (12), shop 2.2.0 (3)".
-func Counts(counts []api.CrashCount) string {
+func Counts(counts []api.CrashCount) string { return strings.Join(countTexts(counts), ", ") }
+
+func countTexts(counts []api.CrashCount) (texts []string) {
 	const most = 8
-	var texts []string
 	for _, c := range counts[:min(len(counts), most)] {
 		texts = append(texts, c.Name+" ("+Number(c.Count)+")")
 	}
 	if len(counts) > most {
 		texts = append(texts, "and "+Number(len(counts)-most)+" more")
 	}
-	return strings.Join(texts, ", ")
+	return texts
 }
 
 // GroupsSummary returns a text such as "50 crashes in 3 groups".

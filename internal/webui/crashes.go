@@ -67,8 +67,8 @@ func (v *findView) showGroups(all api.CrashGroups, p *Page) {
 	for i, f := range all.Skipped {
 		all.Skipped[i].Problem = render.WithoutWanted(f.Problem)
 	}
-	for _, from := range all.Groups {
-		group := groupView{CrashGroup: render.NewCrashGroup(from)}
+	for _, from := range render.NewCrashGroups(all.Groups) {
+		group := groupView{CrashGroup: from}
 		group.Stack = newThreadView(group.Thread)
 		opened := false
 		for i := range group.Stack.Rows { // only the line that has crashed
@@ -94,6 +94,7 @@ type crashUpload struct {
 	name   string         // of the first file
 	first  api.FileStacks // the answer for it
 	groups signature.Groups
+	rules  signature.Rules
 }
 
 // submitCrashes shows the groups of the crashes in a form. For a single file it shows the same as submitFind.
@@ -141,6 +142,12 @@ func (u *UI) readUpload(r *http.Request, up *crashUpload) error {
 			text, _ := io.ReadAll(io.LimitReader(part, catalog.MaxText)) // NextPart reports an error
 			*fields[part.FormName()] = strings.TrimSpace(string(text))
 		case part.FileName() == "":
+		case signature.IsRulesFile(pathOf(part)):
+			if up.files > 0 {
+				up.groups.Fail(pathOf(part), "the rules came after other files, and were not used: turn on JavaScript, which sends them first")
+			} else if err := up.rules.Read(part); err != nil {
+				return invalidFile(pathOf(part) + ": " + err.Error())
+			}
 		case up.groups.Files() >= maxUploads:
 			up.groups.Fail(pathOf(part), "this page reads at most "+render.Count(maxUploads, "file")+", so the later ones are missing too: `symkeep symbolicate FOLDER` reads all")
 			return nil
@@ -162,6 +169,7 @@ func (u *UI) addUpload(r *http.Request, up *crashUpload, part *multipart.Part) e
 	name := pathOf(part)
 	up.files++
 	f := api.CrashFile{Name: name, Size: -1, Product: up.choice.Product, Version: up.choice.Version, Context: sourceContext, Find: up.files == 1, Group: true}
+	f.Rules = up.rules.String()
 	found, err := u.api.SymbolicateFile(r.Context(), f, part)
 	if err != nil && (statusOf(err) == http.StatusUnauthorized || r.Context().Err() != nil) {
 		return err

@@ -100,6 +100,7 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		if err != nil {
 			return s, err
 		}
+		f.Interrupted = i > 0 && s.Frames[i-1].Origin.Return && !f.Origin.Return && f.Text == "" && (f.Module != "" || f.Trust != api.TrustPrewalked)
 		size := jsonSize(f)
 		if j.isCrashing(thread) { // the answer has it twice
 			size *= 2

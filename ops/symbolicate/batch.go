@@ -27,6 +27,7 @@ import (
 type batch struct {
 	*options
 	groups     signature.Groups
+	alone      bool             // the only argument is a file
 	incomplete bool             // a crash lacks symbols
 	unmatched  map[string]error // for each --module, nil if a crash has the module
 
@@ -40,8 +41,12 @@ type batch struct {
 
 // runFiles prints the crashes in files. single says that the only argument is a file.
 func (o *options) runFiles(ctx context.Context, files []inputs.File, single bool) error {
-	b := &batch{options: o, mayBeSingle: single, unmatched: map[string]error{}}
-	err := b.read(ctx, files)
+	files, err := o.readRules(files)
+	if err != nil {
+		return err
+	}
+	b := &batch{options: o, alone: single, mayBeSingle: single && !o.group, unmatched: map[string]error{}}
+	err = b.read(ctx, files)
 	all := b.groups.Result()
 	switch unread := slices.Concat(all.Failed, all.Skipped); {
 	case err != nil && all.Crashes == 0:
@@ -102,7 +107,9 @@ func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
 	switch {
 	case f.Err != nil:
 		return api.Crash{}, f.Err
-	case !(f.Named && b.mayBeSingle) && dumps.IsLongText(f.Content, f.Size):
+	case signature.IsRulesFile(f.Name):
+		return api.Crash{}, errors.New(signature.RulesInArchive)
+	case !(f.Named && b.alone) && dumps.IsLongText(f.Content, f.Size):
 		return api.Crash{}, dumps.ErrLongText
 	}
 	crash, err := dumps.ReadCrash(f.Content, f.Size, f.Name, texts.Offsets(b.returnAddresses))
@@ -117,7 +124,7 @@ func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
 	return crash, nil
 }
 
-// add asks for the stack of a crash. It fails only if other crashes would fail too.
+// add asks for the stacks of the crashes in a file. It fails only if other crashes would fail too.
 func (b *batch) add(ctx context.Context, name string, crash api.Crash) error {
 	for _, choice := range b.modules {
 		err := crash.NameModules([]string{choice})
@@ -125,6 +132,15 @@ func (b *batch) add(ctx context.Context, name string, crash api.Crash) error {
 			b.unmatched[choice] = err
 		}
 	}
+	for name, crash := range crash.Split(name) {
+		if err := b.addOne(ctx, name, crash); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *batch) addOne(ctx context.Context, name string, crash api.Crash) error {
 	if crash.StackBytes() > 1<<20 { // otherwise garbage grows to the size of the window of a decoder, which may be 128 MiB
 		runtime.GC()
 	}

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/signature"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -72,6 +73,8 @@ func Command(env ops.Env) *cobra.Command {
 	f.StringVar(&o.sysroot.Dir, "sysroot", "", "read the unwind rules that the cluster lacks from libraries below `DIR`; an empty folder means none (default the files of this machine)")
 	f.BoolVar(&o.returnAddresses, "return-addresses", false, "lines such as app.dll+0x1234 have return addresses: show the line of the call, not the line after it")
 	f.IntVar(&o.context, "context", 0, "show `N` lines of source before and after the line of each frame, and its link to the repository")
+	f.BoolVar(&o.group, "group", false, "print groups even for one file, such as a log with many crashes")
+	f.StringVar(&o.rulesFile, "rules", "", "`FILE` that names shared functions and paths, which signatures skip (default "+signature.RulesFile+" among the dumps)")
 	f.BoolVar(&o.verbose, "verbose", false, "list every file of each group, and begin a single crash with its version also in a pipe")
 	return c
 }
@@ -92,7 +95,9 @@ type options struct {
 	product, version      string
 	modules               []string
 	json, returnAddresses bool
-	verbose               bool
+	verbose, group        bool
+	rulesFile             string
+	rules                 signature.Rules
 	context               int
 
 	client *api.Client // has given the last answer, so many crashes use one connection
@@ -163,6 +168,7 @@ func (o *options) waitFor(ctx context.Context, crash api.Crash) (*api.Stacks, er
 // ask returns the first answer that is up to date, or else the first answer. It skips nodes that cannot symbolicate.
 func (o *options) ask(ctx context.Context, crash api.Crash) (best *api.Stacks, err error) {
 	crash.Info.Cause.Message = "" // it may be private
+	crash.Parts = nil             // they have messages too
 	if o.client != nil {
 		limited, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()

@@ -14,8 +14,10 @@ import (
 // writeGroups writes each group, and then a table of all. The table comes last, because a terminal shows the end of a long text.
 func writeGroups(w io.Writer, all api.CrashGroups, everyFile, links bool) (err error) {
 	rows := [][]string{{"GROUP", "CRASHES", "SIGNATURE", "VERSIONS"}}
-	for i, from := range all.Groups {
-		g := render.NewCrashGroup(from)
+	for i, g := range render.NewCrashGroups(all.Groups) {
+		if g.SeveralBugs != "" {
+			g.Title += " [may be several bugs]"
+		}
 		if g.Doubt != "" {
 			g.Title += " [guess]"
 		}
@@ -55,10 +57,17 @@ func writeGroup(w io.Writer, g render.CrashGroup, everyFile, links bool) (err er
 		files = nil
 	}
 	for _, fact := range [][2]string{
-		{"versions", render.Counts(g.Versions)}, {"crash", render.Counts(g.Causes)}, {"note", g.Signature.Note}, {"guess", g.Doubt}, {"files", render.FirstNames(files)},
+		{"versions", render.Counts(g.Versions)}, {"crash", render.Counts(g.Causes)}, {"cause", g.Cause}, {"note", g.Signature.Note}, {"guess", g.Doubt},
+		{"mixed", g.SeveralBugs}, {"files", render.FirstNames(files)},
 	} {
 		if fact[1] != "" {
 			err = cmp.Or(err, render.Wrap(w, fmt.Sprintf("  %-10s", fact[0]+":"), fact[1]))
+		}
+	}
+	for _, fact := range g.Facts {
+		label := fact.Label + ":"
+		for _, value := range fact.Values {
+			err, label = cmp.Or(err, render.Wrap(w, fmt.Sprintf("  %-10s", label), value)), ""
 		}
 	}
 	g.Thread.Title = "  " + g.Thread.Title

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/crash/signature"
 	"symkeep/ops"
 )
 
@@ -41,9 +40,7 @@ func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, err
 			continue
 		}
 		stacks.Info.Cause = crash.Info.Cause
-		if stacks.Signature.ID == "" { // from an older node
-			stacks.Signature = signature.Of(&crash, stacks)
-		}
+		stacks.Signature = o.rules.Of(&crash, stacks) // the node lacks the rules, and may be older
 		return stacks, nil
 	}
 }

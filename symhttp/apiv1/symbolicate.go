@@ -155,6 +155,7 @@ var crashFileParams = []openapi.Param{
 	openapi.InQuery[string]("version", "selects the build of modules without an id"),
 	openapi.InQuery[string]("module", "NAME=FILE says which pushed file a module without an id is; may be repeated"),
 	openapi.InQuery[int]("context", "lines of source before and after the line of each frame"),
+	openapi.InQuery[string]("rules", "the text of a file with rules for signatures"),
 	openapi.InQuery[bool]("return_addresses", "lines such as app.dll+0x1234 have return addresses"),
 	openapi.InQuery[bool]("find", "add the answer of /api/v1/find/file, and accept a file without stacks"),
 	openapi.InQuery[bool]("group", "answer with groups by signature, as for an archive with several crashes"),
@@ -174,7 +175,7 @@ func parseCrashFile(rq *symhttp.Request) (api.CrashFile, error) {
 	if err != nil {
 		return api.CrashFile{}, err
 	}
-	f := api.CrashFile{Name: file.Name, Size: file.Size, Product: rq.Query("product"), Version: rq.Query("version"),
+	f := api.CrashFile{Name: file.Name, Size: file.Size, Product: rq.Query("product"), Version: rq.Query("version"), Rules: rq.Query("rules"),
 		ReturnAddresses: rq.QueryArgs().GetBool("return_addresses"), Find: rq.QueryArgs().GetBool("find"), Group: rq.QueryArgs().GetBool("group")}
 	for _, choice := range rq.QueryArgs().PeekMulti("module") {
 		f.Modules = append(f.Modules, string(choice))

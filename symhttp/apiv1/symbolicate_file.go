@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -20,12 +21,16 @@ type archiveReader interface {
 	EachCrash(ctx context.Context, f api.CrashFile, body io.Reader, visit func(name string, c dumps.Content) error) error
 }
 
+// maxGrouped bounds the crashes in the logs of one request.
+const maxGrouped = 10_000
+
 // A crashUpload collects the answer for an uploaded file.
 type crashUpload struct {
 	*crashes
 	request api.CrashFile
 	ticket  *admission.Ticket
 	groups  signature.Groups
+	rules   signature.Rules
 
 	// single and problem answer the first crash, or else the first file.
 	single   api.FileStacks
@@ -39,6 +44,9 @@ func (h *crashes) symbolicateFile(ctx context.Context, rq *symhttp.Request, t *a
 		return api.FileStacks{}, err
 	}
 	u := crashUpload{crashes: h, request: f, ticket: t}
+	if err := u.rules.Read(strings.NewReader(f.Rules)); err != nil {
+		return api.FileStacks{}, fmt.Errorf("rules: %w: %w", err, catalog.ErrInvalid)
+	}
 	return symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (api.FileStacks, error) {
 		if err := u.read(ctx, body); err != nil {
 			return api.FileStacks{}, err
@@ -59,6 +67,27 @@ func (u *crashUpload) read(ctx context.Context, body io.Reader) error {
 }
 
 func (u *crashUpload) add(ctx context.Context, name string, c dumps.Content) error {
+	isMember := name != u.request.Name
+	if isMember && signature.IsRulesFile(name) {
+		u.groups.Fail(name, signature.RulesInArchive)
+		return nil
+	}
+	if c.Crash == nil || len(c.Crash.Parts) == 0 || !isMember && !u.request.Group || c.Crash.Validate() != nil {
+		return u.addOne(ctx, name, c)
+	}
+	for part, crash := range c.Crash.Split(name) {
+		if u.groups.Files() >= maxGrouped {
+			u.groups.Fail(part, fmt.Sprintf("a node reads at most %d crashes, so the later ones are missing too: `symkeep symbolicate --group FILE` reads all", maxGrouped))
+			break
+		}
+		if err := u.addOne(ctx, part, dumps.Content{Crash: &crash}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (u *crashUpload) addOne(ctx context.Context, name string, c dumps.Content) error {
 	isSingle := !u.hasCrash && (c.Crash != nil || u.groups.Files() == 0)
 	if !isSingle {
 		c.Keys = nil
@@ -134,6 +163,9 @@ func (u *crashUpload) answerFile(ctx context.Context, name string, c dumps.Conte
 	}
 	c.Crash.Product, c.Crash.Version, c.Crash.Context = f.Product, f.Version, f.Context
 	stacks, err := u.stacks(ctx, u.ticket, c.Crash)
+	if err == nil && f.Rules != "" {
+		stacks.Signature = u.rules.Of(c.Crash, &stacks)
+	}
 	switch out.Stacks = &stacks; {
 	case err == nil && f.Find:
 		out.Crash = c.Crash.WithFrames(out.Stacks)

@@ -2,6 +2,8 @@ package signature
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +14,8 @@ import (
 const (
 	maxExampleFrames = 64       // from the first frame of the signature on
 	maxExampleBytes  = 16 << 20 // of all examples
+	maxPathBytes     = 16 << 20 // of all different paths
+	maxMessage       = 300      // bytes
 	maxLacking       = 500
 	maxNotes         = 5
 )
@@ -21,11 +25,15 @@ type Groups struct {
 	all          api.CrashGroups
 	byID         map[string]int // indexes in all.Groups
 	exampleBytes int
+
+	paths     [][]api.Place // of all groups. The crashes in all have indexes in it
+	pathIndex map[[sha256.Size]byte]int
+	pathBytes int
 }
 
 // OnlyCause returns a dump without the threads that its signature does not need. It returns a text unchanged.
 func OnlyCause(c api.Crash) api.Crash {
-	if i := c.Info.Thread; i != nil && *i >= 0 && *i < len(c.Threads) && len(c.Threads[*i].Registers) > 0 {
+	if i := c.Info.Thread; i != nil && *i >= 0 && *i < len(c.Threads) && len(c.Threads[*i].Registers) > 0 && !mayHang(c.Info) {
 		c.Threads, c.Info.Thread = []api.CrashThread{c.Threads[*i]}, new(0)
 	}
 	return c
@@ -51,14 +59,15 @@ func (g *Groups) Add(file string, s *api.Stacks) {
 	if n := sig.Frame + maxExampleFrames; len(stack.Frames) > n {
 		stack = firstFrames(stack, n)
 	}
-	crash := api.GroupedCrash{File: file, Build: s.Build, System: s.System, Info: s.Info, Place: sig.Place, Guess: sig.Guess}
+	crash := api.GroupedCrash{File: file, Build: s.Build, System: s.System, Info: s.Info, Place: sig.Place, Guess: sig.Guess,
+		Signature: sig.ID, Within: sig.Within, Blocked: sig.Blocked}
+	if message := &crash.Info.Cause.Message; len(*message) > maxMessage {
+		*message = strings.ToValidUTF8((*message)[:maxMessage], "") + "…"
+	}
 	crash.Info.Thread, sig.Thread = nil, 0 // OnlyCause has changed them
 	group := api.CrashGroup{Signature: sig, Example: api.CrashExample{File: file, Stack: stack}, Crashes: []api.GroupedCrash{crash}}
-	notes := slices.DeleteFunc(slices.Clone(s.Notes), func(note string) bool { return note == api.NoteSeveralCrashes })
-	if len(notes) < len(s.Notes) {
-		g.Skip("the later crashes in "+file, "only the first crash of a file is grouped, so read this file alone or split it")
-	}
-	g.Merge(api.CrashGroups{Groups: []api.CrashGroup{group}, Lacking: lacking, Notes: notes, Behind: s.Behind})
+	group.Paths, group.Signature.Path = [][]api.Place{sig.Path}, nil
+	g.Merge(api.CrashGroups{Groups: []api.CrashGroup{group}, Lacking: lacking, Notes: s.Notes, Behind: s.Behind})
 }
 
 // Fail adds a file that is or may contain a crash, but has no stacks. The problem may begin with the name of the file.
@@ -100,7 +109,7 @@ func (g *Groups) Merge(other api.CrashGroups) {
 // mergeGroup adds the crashes of a group. The example is the first crash whose signature is no guess, or else the first crash.
 func (g *Groups) mergeGroup(from api.CrashGroup) {
 	if g.byID == nil {
-		g.byID = map[string]int{}
+		g.byID, g.pathIndex = map[string]int{}, map[[sha256.Size]byte]int{}
 	}
 	i, known := g.byID[from.Signature.ID]
 	if !known {
@@ -108,13 +117,35 @@ func (g *Groups) mergeGroup(from api.CrashGroup) {
 		g.byID[from.Signature.ID] = i
 	}
 	to := &g.all.Groups[i]
-	to.Crashes, g.all.Crashes = append(to.Crashes, from.Crashes...), g.all.Crashes+len(from.Crashes)
+	for _, c := range from.Crashes {
+		var path []api.Place
+		if c.Path >= 0 && c.Path < len(from.Paths) {
+			path = from.Paths[c.Path]
+		}
+		c.Path = g.storePath(path)
+		to.Crashes, g.all.Crashes = append(to.Crashes, c), g.all.Crashes+1
+	}
 	if !known || to.Signature.Guess != "" && from.Signature.Guess == "" && g.exampleBytes < maxExampleBytes {
 		to.Signature, to.Example = from.Signature, from.Example
 		if g.exampleBytes += memoryOf(to.Example.Frames); g.exampleBytes > maxExampleBytes {
 			to.Example.Stack = firstFrames(to.Example.Stack, 0)
 		}
 	}
+}
+
+// storePath returns the index of a path in g.paths. If there is no room for it, the index is that of an empty path.
+func (g *Groups) storePath(path []api.Place) int {
+	const record = 64 // bytes of a place
+	text := fmt.Append(nil, path)
+	sum := sha256.Sum256(text)
+	if i, known := g.pathIndex[sum]; known {
+		return i
+	}
+	if len(path) > 0 && g.pathBytes > maxPathBytes {
+		return g.storePath(nil)
+	}
+	g.pathIndex[sum], g.paths, g.pathBytes = len(g.paths), append(g.paths, path), g.pathBytes+len(text)+record*len(path)
+	return len(g.paths) - 1
 }
 
 func firstFrames(s api.Stack, n int) api.Stack {
@@ -142,7 +173,13 @@ func (g *Groups) Files() int { return g.all.Crashes + len(g.all.Failed) + len(g.
 // Result returns the groups, the largest first.
 func (g *Groups) Result() api.CrashGroups {
 	out := g.all
-	out.Groups = joinPartial(out.Groups)
+	// The order decides which id stands for joined groups, so it must not depend on the order of the files.
+	out.Groups = slices.SortedFunc(slices.Values(out.Groups), func(a, b api.CrashGroup) int { return cmp.Compare(a.Signature.ID, b.Signature.ID) })
+	for i, group := range out.Groups {
+		out.Groups[i].Crashes = slices.Clone(group.Crashes)
+	}
+	countFoldersOnce(&out)
+	out.Groups = joinPartial(joinUnscoped(joinRecursions(out.Groups, g.paths)))
 	for i := range out.Groups {
 		group := &out.Groups[i]
 		group.Count, group.Versions = len(group.Crashes), group.CountBy(func(c api.GroupedCrash) string { return c.Build.Name() })
@@ -151,40 +188,23 @@ func (g *Groups) Result() api.CrashGroups {
 				group.Guessed++
 			}
 		}
+		g.attachPaths(group)
+		addDifferences(group)
 	}
 	slices.SortStableFunc(out.Groups, func(a, b api.CrashGroup) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), slices.Compare(a.Signature.Frames, b.Signature.Frames))
 	})
+	relate(out.Groups)
 	return out
 }
 
-// joinPartial adds the crashes whose stacks end early to the only group that they fit, as guesses. For example, a minidump of a stack
-// overflow often has only the first frame, because the stack pointer is outside the stack.
-func joinPartial(groups []api.CrashGroup) []api.CrashGroup {
-	whole := slices.DeleteFunc(append([]api.CrashGroup{}, groups...), isPartial)
-	var alone []api.CrashGroup
-	for _, g := range groups {
-		if !isPartial(g) {
-			continue
+// attachPaths gives a group the paths of its crashes, and changes their indexes to match.
+func (g *Groups) attachPaths(group *api.CrashGroup) {
+	index := map[int]int{}
+	for i, c := range group.Crashes {
+		if _, known := index[c.Path]; !known {
+			index[c.Path], group.Paths = len(group.Paths), append(group.Paths, append([]api.Place{}, g.paths[c.Path]...))
 		}
-		start := g.Signature.Frames
-		fits := func(o api.CrashGroup) bool {
-			frames := o.Signature.Frames
-			if o.Signature.Overflow {
-				return !slices.ContainsFunc(start, func(name string) bool { return !slices.Contains(frames, name) })
-			}
-			return len(frames) > len(start) && slices.Equal(frames[:len(start)], start)
-		}
-		if i := slices.IndexFunc(whole, fits); i >= 0 && !slices.ContainsFunc(whole[i+1:], fits) {
-			whole[i].Crashes = slices.Concat(whole[i].Crashes, g.Crashes)
-		} else {
-			alone = append(alone, g)
-		}
+		group.Crashes[i].Path = index[c.Path]
 	}
-	return append(whole, alone...)
-}
-
-func isPartial(g api.CrashGroup) bool {
-	s := g.Signature
-	return g.Example.Truncated && s.Guess != "" && s.Note == "" && !s.Overflow && len(s.Frames) < ownDepth
 }

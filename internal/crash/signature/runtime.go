@@ -50,6 +50,12 @@ var (
 		std::panicking::(?:rust_)?panic_with_hook core::panicking::panic_fmt runtime\.(?:gopanic|sigpanic|sigtramp) objc_exception_throw
 		__asan_report_.* __asan::Report.* __ubsan_handle_.* __sanitizer::Die`)
 
+	// rethrow matches the functions that throw an exception again, so that the stack no longer shows its origin.
+	rethrow = whole(`__cxa_rethrow\w* std::(?:__\w+::)?(?:rethrow_exception|(?:shared_)?future::get|_Rethrow_future_exception) __ExceptionPtrRethrow`)
+
+	// outOfMemory matches the functions with which runtimes report that an allocation has failed.
+	outOfMemory = whole(`std::(?:__\w+::)?__throw_bad_alloc __scrt_throw_std_bad_alloc alloc::alloc::handle_alloc_error (?:std::alloc::)?rust_oom`)
+
 	// ownHandler matches the usual names of own functions that only end the program.
 	ownHandler = whole(`(?i:(?:.*[:.])?(?:die|panic|fatal(?:_?error)?|(?:assert(?:ion)?|check)_?fail(?:ed|ure)?|on_?(?:abort|terminate)))
 		(?i:.*(?:abort|assert|crash|panic|terminate)_?(?:handler|hook)) .*ThrowHelper\..*`)
@@ -68,8 +74,11 @@ func IsOwn(m api.CrashModule, answer api.StackModule) bool {
 
 // isRuntime reports whether a function with a plainName belongs to a runtime or a standard library.
 func isRuntime(name, file string) bool {
-	file = strings.ToLower(strings.ReplaceAll(file, `\`, "/"))
+	file = plainPath(file)
 	return runtimeFunction().MatchString(name) || goFunction().MatchString(name) || file == "" && linelessFunction().MatchString(name) ||
 		strings.HasSuffix(file, ".s") && strings.Contains(file, "runtime/") ||
 		slices.ContainsFunc(runtimeFolders, func(folder string) bool { return strings.Contains(file, folder) })
 }
+
+// plainPath returns a path in lower case and with slashes.
+func plainPath(file string) string { return strings.ToLower(strings.ReplaceAll(file, `\`, "/")) }

@@ -17,7 +17,11 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 )
+
+// version rises if the ids of some kinds of crashes change. docs/upgrade.md names these kinds.
+const version = 2
 
 // Limits of the rule, in calls.
 const (
@@ -25,60 +29,21 @@ const (
 	exactDepth  = 32  // of a signature without names of own code. Handlers of runtimes alone take up to 20
 	abortDepth  = 2   // own calls of a handler that ends the program, without those that ownHandler matches
 	printDepth  = 6   // the same for a handler that prints its stack
+	maxPath     = 48  // that the crashes of a group are compared by
 	cycleWindow = 96  // in which a recursion must show
 	deepStack   = 200 // sanitizers and Android print about 250
 )
 
-// A call is a frame, or a function that was inlined into one.
-type call struct {
-	api.Place
-	frame       *api.Frame
-	module      *api.StackModule // nil if the frame has none
-	name        string           // the result of plainName
-	own         bool
-	interrupted bool // by a signal
-}
+// Of returns the signature of a crash with its stacks, without rules.
+func Of(crash *api.Crash, s *api.Stacks) api.Signature { return new(Rules).Of(crash, s) }
 
 // Of returns the signature of a crash with its stacks.
-func Of(crash *api.Crash, s *api.Stacks) api.Signature {
+func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	if len(s.Threads) == 0 {
 		return api.Signature{}
 	}
-	sig := api.Signature{Thread: threadOf(s), Frames: []string{}}
-	stack := s.Threads[sig.Thread]
-	all := callsOf(crash, s, stack.Frames)
-	var registers map[string]api.Hex
-	if sig.Thread < len(crash.Threads) {
-		registers = crash.Threads[sig.Thread].Registers
-	}
-	calls := all
-	if registers == nil {
-		calls = withoutHandlers(all, printDepth)
-	} else if !fault().MatchString(s.Info.Type) { // otherwise the first frame has faulted, even if it is in a handler
-		calls = withoutHandlers(all, abortDepth)
-	}
-	own := filter(calls, func(c call) bool { return c.own })
-	for len(own) > 1 && ownHandler().MatchString(own[0].name) {
-		own = own[1:]
-	}
-
-	var used []call
-	var key []string
-	switch cycle, depth := recursion(own); {
-	case 2*depth > min(len(own), cycleWindow) && overflows(s, stack, registers, all, depth):
-		used, sig.Overflow = cycle, true
-		key = append(names(cycle, call.exactName), "overflow")
-	case len(own) > 0 && own[0].name != "":
-		used = firstDistinct(own, ownDepth, call.stableName)
-		key = names(used, call.stableName)
-	case len(own) > 0:
-		used, sig.Note = firstDistinct(own, exactDepth, call.exactName), "no symbols, so each build has its own group"
-		key = names(used, call.exactName)
-	default:
-		used = firstDistinct(filter(calls, func(c call) bool { return c.module != nil || c.name != "" }), exactDepth, call.exactName)
-		sig.Note, key = "no own code", append(names(used, call.exactName), s.Info.Type, s.Build.Product)
-		sig.Guess = "the stack has no own code, so the group may have several causes"
-	}
+	sig := api.Signature{Thread: threadOf(s), Frames: []string{}, Version: version}
+	used, key := newReader(crash, s, r).choose(&sig)
 	sum := sha256.Sum256([]byte(strings.Join(key, "\n")))
 	sig.ID = hex.EncodeToString(sum[:6])
 	if len(used) == 0 {
@@ -88,11 +53,102 @@ func Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	if first := used[0]; first.Line != 0 && !sig.Overflow {
 		sig.Place = fmt.Sprintf("%s:%d", symid.BaseName(first.File), first.Line)
 	}
-	if s.Info.Thread == nil && len(s.Threads) > 1 && !slices.ContainsFunc(crash.Modules, func(m api.CrashModule) bool { return m.Managed }) {
+	if s.Info.Thread == nil && len(s.Threads) > 1 && sig.Cause == "" && !slices.ContainsFunc(crash.Modules, func(m api.CrashModule) bool { return m.Managed }) {
 		sig.Guess = "the file does not say which thread crashed, so the first one counts"
 	}
-	sig.Guess = cmp.Or(sig.Guess, doubt(stack, used, sig.Overflow))
+	sig.Guess = cmp.Or(sig.Guess, doubt(s.Threads[sig.Thread], used, sig.Overflow))
 	return sig
+}
+
+// choose returns the calls of a signature and the texts of its id. It sets the fields that depend on the kind of the crash.
+func (r *reader) choose(sig *api.Signature) (used []call, key []string) {
+	s, cause, all := r.stacks, r.crash.Info.Cause, r.calls(sig.Thread, deepStack)
+	calls := r.belowHandlers(sig.Thread, all)
+	own := r.withoutReporters(filter(calls, call.isOwn))
+	if cycle, depth := recursion(own); 2*depth > min(len(own), cycleWindow) && overflows(s, s.Threads[sig.Thread], r.registers(sig.Thread), all, depth) {
+		sig.Overflow, sig.Path = true, cyclePath(cycle)
+		return cycle, append(names(cycle, call.exactName), "overflow")
+	}
+	if waiters := r.hang(sig, own); waiters != nil {
+		for _, w := range waiters {
+			key = append(key, w.key())
+		}
+		sig.Thread, sig.Path = waiters[0].thread, pathOf(waiters[0].own)
+		return firstDistinct(waiters[0].own, ownDepth, call.exactName), append(key, "hang")
+	}
+	used, key = r.firstCalls(sig, calls, own)
+	if i := slices.IndexFunc(all, call.isOwn); i >= 0 && len(used) > 0 && all[i].Place != used[0].Place {
+		sig.Within = describe(all[i].short())
+	}
+	switch {
+	case cause.Kind == api.CauseOutOfMemory || beginsWith(calls, outOfMemory): // the allocation that fails need not belong to the leak
+		sig.Cause, sig.Note, sig.Guess, key = api.CauseOutOfMemory, "", cause.Guess, []string{"out of memory"}
+	case cause.Exception != "" && (cause.Rethrown || beginsWith(calls, rethrow)):
+		sig.Exception, key = cause.Exception, append(key, cause.Exception)
+	}
+	return used, key
+}
+
+// belowHandlers returns the calls of a thread from its fault or abort on.
+func (r *reader) belowHandlers(thread int, calls []call) []call {
+	// Older nodes do not mark interrupted frames, but their signature begins below short handlers.
+	if old := r.stacks.Signature; old.ID != "" && old.Version == 0 && !old.Overflow {
+		calls = filter(calls, func(c call) bool { return c.frame.Frame >= old.Frame })
+	}
+	switch info := r.crash.Info; {
+	case r.registers(thread) == nil:
+		return withoutHandlers(calls, printDepth)
+	case fault().MatchString(info.Type): // the first frame has faulted, even if it is in a handler
+		return calls
+	case info.Cause.Kind == api.CauseException:
+		return withoutHandlers(calls, printDepth)
+	}
+	return withoutHandlers(calls, abortDepth)
+}
+
+// firstCalls is choose for an ordinary crash.
+func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call, key []string) {
+	s := r.stacks
+	if len(own) == 0 {
+		sig.Note, sig.Guess = "no own code", "the stack has no own code, so the group may have several causes"
+		used = firstDistinct(filter(calls, func(c call) bool { return c.module != nil || c.name != "" }), exactDepth, call.exactName)
+		return used, append(names(used, call.exactName), s.Info.Type, s.Build.Product)
+	}
+	if own[0].name == "" {
+		used, sig.Note = firstDistinct(own, exactDepth, call.exactName), "no symbols, so each build has its own group"
+		return used, names(used, call.exactName)
+	}
+	aborted := !fault().MatchString(s.Info.Type) && !(calls[0].interrupted && calls[0].own)
+	if n := sharedCalls(own, aborted); n > 0 {
+		sig.Shared, key, own = own[0].name, []string{own[0].name, "shared"}, own[n:]
+	}
+	used, sig.Path = firstDistinct(own, ownDepth, call.stableName), pathOf(own)
+	used[0].name = numberedName(calls[slices.Index(calls, own[0]):])
+	return used, append(key, names(used, call.stableName)...)
+}
+
+// beginsWith reports whether a function of a runtime is above the first own call.
+func beginsWith(calls []call, function lazyre.Regexp) bool {
+	i := slices.IndexFunc(calls, func(c call) bool { return c.own || function().MatchString(c.name) })
+	return i >= 0 && !calls[i].own
+}
+
+func pathOf(own []call) (path []api.Place) {
+	for _, c := range firstDistinct(own, maxPath, call.shownName) {
+		path = append(path, c.short())
+	}
+	return path
+}
+
+// cyclePath returns the functions of a recursion without lines. It leaves out libraries, unless the recursion is within them.
+func cyclePath(cycle []call) (path []api.Place) {
+	if rest := slices.DeleteFunc(slices.Clone(cycle), isLibrary); len(rest) > 0 {
+		cycle = rest
+	}
+	for _, c := range cycle[:min(len(cycle), maxPath)] {
+		path = append(path, api.Place{Function: strings.Clone(c.exactName()), File: c.short().File})
+	}
+	return path
 }
 
 // threadOf returns the index of the stack that shows the cause.
@@ -104,60 +160,6 @@ func threadOf(s *api.Stacks) int {
 		return *i
 	}
 	return 0
-}
-
-// callsOf returns the first calls of a stack, up to main.
-func callsOf(crash *api.Crash, s *api.Stacks, frames []api.Frame) (calls []call) {
-	modules, own := map[string]*api.StackModule{}, map[string]bool{}
-	for i, m := range s.Modules[:min(len(s.Modules), len(crash.Modules))] {
-		if m.LoadedSymbols || m.MissingSymbols {
-			modules[m.Filename], own[m.Filename] = &s.Modules[i], IsOwn(crash.Modules[i], m)
-		}
-	}
-	known := map[api.Place]call{} // saves most of the time for a recursion
-	for i := range frames[:min(len(frames), deepStack)] {
-		f := &frames[i]
-		interrupted := i > 0 && frames[i-1].Origin.Return && !f.Origin.Return && f.Text == "" && (f.Module != "" || f.Trust != api.TrustPrewalked)
-		for _, p := range append(slices.Clip(f.Inlines), f.Place) {
-			c, ok := known[p]
-			if !ok {
-				c = call{Place: p, name: plainName(p.Function)}
-				c.own = !isRuntime(c.name, p.File)
-				known[p] = c
-			}
-			c.frame, c.module, c.interrupted, interrupted = f, modules[f.Module], interrupted, false
-			c.own = c.own && (own[f.Module] || f.Module == "" && c.name != "")
-			if calls = append(calls, c); c.name == "main" && c.own {
-				return calls
-			}
-		}
-	}
-	return calls
-}
-
-// withoutHandlers removes the calls that only report a crash. They may be own code, such as a handler for signals that calls abort.
-func withoutHandlers(calls []call, depth int) []call {
-	start, own := 0, 0
-	for i, c := range calls {
-		if c.name == "runtime.gopanic" && own > 1 { // only a deferred function itself repeats a panic
-			break
-		}
-		if c.interrupted || !c.own && dispatcher().MatchString(c.name) || terminates(calls[i:]) {
-			start, own = i, 0
-		}
-		if c.own && c.name != "" && !ownHandler().MatchString(c.name) {
-			own++
-		}
-		if own > depth || c.name == "runtime.sigpanic" { // a fault in a deferred function is a cause of its own
-			break
-		}
-	}
-	return calls[start:]
-}
-
-// terminates recognizes a throw that has called std::terminate, in a runtime of C++ without symbols. It takes three frames.
-func terminates(calls []call) bool {
-	return len(calls) > 3 && !slices.ContainsFunc(calls[:3], func(c call) bool { return c.own || c.name != "" || !strings.Contains(c.frame.Module, "c++") })
 }
 
 // recursion returns the functions that repeat at the top of a stack, and the number of their calls. The functions are sorted, because
@@ -207,45 +209,4 @@ func doubt(stack api.Stack, used []call, overflow bool) string {
 		return "the stack ends early, so the signature may lack frames"
 	}
 	return ""
-}
-
-// shownName returns the function, or else the module and offset.
-func (c call) shownName() string {
-	if c.name != "" || c.frame.ModuleOffset == nil {
-		return c.stableName()
-	}
-	return c.frame.Module + "+" + c.frame.ModuleOffset.String()
-}
-
-// stableName is the same in all builds.
-func (c call) stableName() string { return cmp.Or(c.name, c.frame.Module) }
-
-// exactName has the id of the module if the function is unknown, because an offset means other code in another build.
-func (c call) exactName() string {
-	if c.name != "" {
-		return c.name
-	}
-	return c.shownName() + " " + c.module.CodeID + c.module.DebugID
-}
-
-func filter(calls []call, wanted func(call) bool) []call {
-	return slices.DeleteFunc(slices.Clone(calls), func(c call) bool { return !wanted(c) })
-}
-
-// firstDistinct returns up to n calls with different names, so that the depth of a recursion does not matter.
-func firstDistinct(calls []call, n int, name func(call) string) (first []call) {
-	seen := map[string]bool{}
-	for _, c := range calls {
-		if len(first) < n && !seen[name(c)] {
-			first, seen[name(c)] = append(first, c), true
-		}
-	}
-	return first
-}
-
-func names(calls []call, name func(call) string) (all []string) {
-	for _, c := range calls {
-		all = append(all, name(c))
-	}
-	return all
 }

@@ -40,7 +40,7 @@ func FuzzPlainName(f *testing.F) {
 func stacksOf(reason, words string) *api.Stacks {
 	var stack api.Stack
 	for i, word := range strings.Fields(words) {
-		f := api.Frame{Frame: i, Module: "app", ModuleOffset: new(api.Hex(len(word))), Origin: api.CrashFrame{Return: i > 0 && word[0] != '^'}}
+		f := api.Frame{Frame: i, Module: "app", ModuleOffset: new(api.Hex(len(word))), Interrupted: word[0] == '^'}
 		if f.Function = strings.Trim(word, "^?~."); word[0] == '~' {
 			f.Module = "libc.so.6"
 		}
@@ -53,7 +53,7 @@ func stacksOf(reason, words string) *api.Stacks {
 	}
 	s := &api.Stacks{System: api.SystemInfo{CPU: "amd64"}, Info: api.CrashInfo{Type: reason, Address: new(api.Hex(8)), Thread: new(0)}, Threads: []api.Stack{stack},
 		Modules: []api.StackModule{{Filename: "app", LoadedSymbols: true}, {Filename: "libc.so.6", MissingSymbols: true, Pushed: true}}}
-	s.Signature = Of(&api.Crash{Modules: []api.CrashModule{{Name: "app"}, {Name: "libc.so.6"}}, Threads: []api.CrashThread{{Registers: map[string]api.Hex{"rsp": 1 << 40}}}}, s)
+	s.Signature = Of(&api.Crash{Info: s.Info, Modules: []api.CrashModule{{Name: "app"}, {Name: "libc.so.6"}}, Threads: []api.CrashThread{{Registers: map[string]api.Hex{"rsp": 1 << 40}}}}, s)
 	return s
 }
 

@@ -106,7 +106,9 @@ func (t *appleReader) context(line string) bool {
 	} else if m := appleBacktrace.match(line); m != nil {
 		t.start(m[1], 0)
 	} else if m := appleField.match(line); m != nil {
-		t.appleField(m[1], m[2])
+		if t.appleField(m[1], m[2]); m[1] == "Exception Type" {
+			t.announce(m[2], "")
+		}
 	} else if m := appleRange.match(line); m != nil {
 		for _, image := range loaded.AppleModules(loaded.AppleImages(line)) {
 			t.addImage(image, parseHex(m[1]), parseHex(m[2]))
@@ -164,7 +166,9 @@ func readIPS(t *crashText, p pasted) error {
 	for _, text := range p.asJSON() {
 		images, threads := ipsField[[]ipsImage](text, "usedImages"), ipsField[[]ipsThread](text, "threads")
 		if len(images) > 0 && slices.ContainsFunc(threads, func(t ipsThread) bool { return len(t.Frames) > 0 }) {
-			t.addIPS(text, images, threads)
+			if t.addIPS(text, images, threads); strings.Count(text, `"usedImages"`) > 1 {
+				t.note("the text has several reports of Apple, and only the first one was read: put each into a file of its own")
+			}
 			return nil
 		}
 	}

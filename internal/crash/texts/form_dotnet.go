@@ -59,6 +59,7 @@ type traceReader struct {
 	*crashText
 	trace      api.Trace
 	exceptions []string // the headings of the current exception, and of those that contain it
+	hasStack   bool     // the outermost exception, or one within it, has a stack
 }
 
 func readTrace(t *crashText, p pasted) error {
@@ -140,7 +141,10 @@ func (r *traceReader) addFrame(f api.CrashFrame) {
 	if stack := r.stack(noNumber); len(stack) > 0 {
 		f.Starter = f.Token != 0 && asyncStart().MatchString(stack[len(stack)-1].Function)
 	} else if n := len(r.exceptions); n > 0 && r.ended {
-		r.setReason(r.exceptions[n-1], "")
+		if r.setReason(r.exceptions[n-1], ""); r.hasStack {
+			r.continueCrash()
+		}
+		r.hasStack = true
 		r.start(r.exceptions[n-1], 0)
 	}
 	r.add(noNumber, f)
@@ -184,7 +188,7 @@ func (r *traceReader) between(text string, plain func(string)) {
 func (r *traceReader) heading(text string) bool {
 	m := dotnetException.match(strings.TrimSpace(text[:min(len(text), maxLine)]))
 	if m != nil {
-		r.exceptions = []string{m[1] + m[2]}
+		r.exceptions, r.hasStack = []string{m[1] + m[2]}, false
 		r.endStack()
 	}
 	return m != nil

@@ -124,6 +124,9 @@ func (t *glibcReader) absolute(start string, address api.Hex) {
 // addAfter adds a frame. prefix is the text in front of its path. A number in it may as well be the id of a thread, so it only counts after
 // it has risen by one.
 func (t *glibcReader) addAfter(prefix string, f api.CrashFrame) {
+	if t.repeatsTop(f) {
+		t.endStack()
+	}
 	label := noNumber
 	if m := glibcLabel.match(prefix); m != nil {
 		label = int(parseDecimal(m[1]))

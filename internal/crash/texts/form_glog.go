@@ -24,7 +24,8 @@ var _ = register(&form{
 
 type glogReader struct {
 	*crashText
-	top *api.CrashFrame // from the line PC, until it is in the stack
+	checked int             // the number of stacks up to that of the last failed check. The stack of its abort may follow
+	top     *api.CrashFrame // from the line PC, until it is in the stack
 	// before is the number of frames that precede top, if the stack does not list it. Otherwise it is listed.
 	before int
 	// search is the number of next frames of which one is the interrupted one, if glog could not print it.
@@ -57,7 +58,9 @@ func (t *glogReader) frame(line string) bool {
 	case m[1] != "" && f.Offset == 0: // the build of glog cannot read the registers
 		t.top = nil
 	case m[1] != "":
-		t.endStack()
+		if t.endStack(); t.checked != len(t.stacks) {
+			t.announce("", "")
+		}
 		t.top, t.before, t.search = &f, t.placeOfTop(f.Offset), 0
 	case t.top != nil && t.before == listed && f.Offset == t.top.Offset:
 		t.addAddress(exact, f)
@@ -141,15 +144,21 @@ func (t *glogReader) context(line string) bool {
 	if m := glogSignal.match(line); m != nil {
 		if t.within() && len(t.lastThread().Frames) == 1 { // the line PC has started the stack
 			t.crash.Info.Type = cmp.Or(t.crash.Info.Type, api.Shorten(m[1]))
+			t.announce(m[1], "")
+			t.continueCrash()
 			return true
 		}
-		t.setReason(m[1], m[2])
+		if t.setReason(m[1], m[2]); t.checked == len(t.stacks) && m[1] == "SIGABRT" {
+			t.continueCrash()
+		}
 		t.nextProcess()
 		if t.top == nil {
 			t.search = 2
 		}
 	} else if strings.Contains(line, "Check failure stack trace:") {
 		t.endStack()
+		t.announce("", "")
+		t.checked = len(t.stacks) + 1
 	} else if glogMore.match(line) != nil && t.within() {
 		t.cutOff("the program has printed only the first frames")
 	} else {

@@ -67,6 +67,7 @@ func (t *crashText) addDiagnostics(text string) (whole bool) {
 		}
 		text = text[d.InputOffset():]
 		count++
+		t.announce("", "")
 		hadCrash := t.crash.Info.Thread != nil
 		for i, s := range stacks {
 			t.addMetricStack(s, kind, fmt.Sprintf("%s %d, thread %d", cmp.Or(kind, "diagnostic"), count, i))

@@ -111,6 +111,7 @@ func (t *systemdReader) addID(path, id string) {
 // startProcess forgets the ids of the last process, because a journal may have crashes of several builds.
 func (t *systemdReader) startProcess(signal string) {
 	t.endStack()
+	t.announce("", "")
 	t.nextProcess()
 	clear(t.ids)
 	if t.programID != "" {
@@ -130,5 +131,6 @@ func (t *systemdReader) field(name, value string) {
 		t.programID = value
 	default:
 		t.crash.Info.Type = cmp.Or(t.crash.Info.Type, api.Shorten("SIG"+value))
+		t.announce("SIG"+value, "")
 	}
 }

@@ -68,6 +68,7 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 			t.form = f
 			lack = cmp.Or(lack, f.document(t, p))
 			if t.frames > 0 {
+				t.addParts("")
 				return t.finish()
 			}
 		}
@@ -80,9 +81,7 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 		t.read(p.lines, lineForms)
 	}
 	t.lack = cmp.Or(lack, t.lack)
-	if t.secondReasonAt > 0 && t.frames > t.secondReasonAt {
-		t.note(api.NoteSeveralCrashes)
-	}
+	t.addParts(p.lines)
 	return t.finish()
 }
 
@@ -99,12 +98,11 @@ type crashText struct {
 	inSentences bool // offsets count anywhere in a line
 	isReport    bool // a known form has found a frame
 
-	firstReasonAt, secondReasonAt int // frames before the reasons of the first two crashes
-
 	rest  string // the lines after the current one
 	peeks int    // calls of peek
 
 	stackState
+	partState
 	memory  memory
 	placed  []placedImage // see placeFrames
 	pending []frameAt
@@ -170,13 +168,11 @@ func (t *crashText) peek() string {
 // setReason records why the process crashed. The next stack is of the crashing thread. If a log has several crashes, the first counts.
 func (t *crashText) setReason(reason, address string) {
 	t.endStack()
-	if t.crash.Info.Type != "" {
-		if t.frames > t.firstReasonAt {
-			t.secondReasonAt = cmp.Or(t.secondReasonAt, t.frames)
-		}
+	t.announce(reason, address)
+	if t.crashes = true; t.crash.Info.Type != "" {
 		return
 	}
-	t.crash.Info.Type, t.crashes, t.firstReasonAt = api.Shorten(reason), true, t.frames
+	t.crash.Info.Type = api.Shorten(reason)
 	if address != "" {
 		t.crash.Info.Address = new(parseHex(address))
 	}

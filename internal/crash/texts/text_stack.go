@@ -134,7 +134,7 @@ func (t *crashText) addAs(address meaning, number int, f api.CrashFrame) {
 
 func (t *crashText) append(f api.CrashFrame) {
 	t.lastThread().Frames = append(t.lastThread().Frames, f)
-	t.frames++
+	t.frames, t.afterFrame = t.frames+1, len(t.rest)
 }
 
 // join prepares the stack for a frame with a number. It reports whether the frame has called another one, even if the text lacks the
@@ -171,6 +171,7 @@ const maxInterruption = 3
 
 // newStack starts a stack for a frame with a number. The damaged frames in front of that frame are its first lines.
 func (t *crashText) newStack(number int) {
+	t.assignStack()
 	c := &t.crash
 	if t.crashes && c.Info.Thread == nil {
 		c.Info.Thread = new(len(c.Threads))

@@ -30,7 +30,8 @@ function send(form, files) {
   if (!files.length) return;
   const data = new FormData();
   for (const name of ["product", "version"]) data.append(name, form.elements[name].value);
-  files.sort((a, b) => (a.path < b.path ? -1 : 1));
+  const isRules = ({file}) => file.name.toLowerCase() === "symkeep-rules.txt"; // they apply to the files after them
+  files.sort((a, b) => isRules(b) - isRules(a) || (a.path < b.path ? -1 : 1));
   let bytes = 0;
   const ends = files.map(({path, file}) => {
     data.append("file", file, path);

@@ -1,0 +1,122 @@
+package signature
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
+)
+
+// This file makes the signature of a hang. The thread that ends the program is the same for all hangs, so the other threads count.
+
+var (
+	watchdog = lazyre.New(`(?i:watch_?dog|deadlock)|(?:Hang|(?:\b|_)hang)(?:$|[_A-Z])`)
+	// watcher matches names that other code has too. They count only if a thread waits for a lock.
+	watcher      = lazyre.New(`(?i)watch|monitor|heartbeat|supervis|time_?out|stall(?:ed|_)|stuck`)
+	lockFunction = lazyre.New(`(?i)mutex\w*(?:::|_)lock|lll_lock_wait|rwlock_\w*(?:rd|wr)lock|psynch_mutexwait|unfair_lock_lock|` +
+		`(?:Enter|Wait(?:On|For))CriticalSection|AcquireSRWLock|^_Mtx_lock`)
+)
+
+// mayHang reports whether the signature of a crash may need its other threads.
+func mayHang(info api.CrashInfo) bool {
+	return isStopped(info) || !fault().MatchString(info.Type) && !overflow().MatchString(info.Type) &&
+		slices.Contains([]api.CauseKind{"", api.CauseAssertion, api.CausePanic}, info.Cause.Kind)
+}
+
+func isStopped(info api.CrashInfo) bool {
+	return info.Cause.Kind == api.CauseHang || info.Cause.Kind == api.CauseOutsideSignal
+}
+
+// A waiter is a thread with own code.
+type waiter struct {
+	thread int
+	own    []call
+}
+
+// waiters returns one thread for each signature, in a stable order. If threads wait for locks, it returns only those, because the
+// others probably are idle.
+func (r *reader) waiters(except int) (list []waiter, locked bool) {
+	const depth, maxThreads = 40, 1000
+	found := map[string]waiter{}
+	for i := range min(len(r.stacks.Threads), maxThreads) {
+		calls := withoutHandlers(r.calls(i, depth), abortDepth)
+		first := slices.IndexFunc(calls, call.isOwn)
+		if i == except || first < 0 {
+			continue
+		}
+		locks := first > 0 && waitsForMutex(r.registers(i)) || slices.ContainsFunc(calls[:first], func(c call) bool { return lockFunction().MatchString(c.name) })
+		if locks && !locked {
+			found, locked = map[string]waiter{}, true
+		}
+		own := r.withoutReporters(filter(calls, call.isOwn))
+		if w := (waiter{i, own[sharedCalls(own, false):]}); locks == locked {
+			found[w.key()] = w
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(found)) {
+		list = append(list, found[key])
+	}
+	// The main thread often only waits for the others, so it comes last.
+	if i := slices.IndexFunc(list, func(w waiter) bool { return w.own[len(w.own)-1].name == "main" }); i >= 0 {
+		list = slices.Concat(list[:i], list[i+1:], list[i:i+1])
+	}
+	return list, locked
+}
+
+func (w waiter) key() string {
+	return strings.Join(names(firstDistinct(w.own, ownDepth, call.exactName), call.exactName), " < ")
+}
+
+// waitsForMutex recognizes a mutex of glibc without symbols. The arguments of futex(2) are FUTEX_WAIT_PRIVATE and the value 2.
+func waitsForMutex(registers map[string]api.Hex) bool {
+	const wait, contended = 128, 2
+	return registers["rsi"] == wait && registers["rdx"] == contended || registers["x1"] == wait && registers["x2"] == contended
+}
+
+// hang returns the threads that stand for a hang, or nil for another crash. own has the own calls of the thread that has ended the program.
+func (r *reader) hang(sig *api.Signature, own []call) []waiter {
+	info, except := r.crash.Info, sig.Thread
+	if !mayHang(info) {
+		return nil
+	}
+	isSnapshot := info.Thread == nil && len(r.stacks.Threads) > 1 && r.registers(0) != nil
+	if isSnapshot || isStopped(info) {
+		except = -1
+	}
+	list, locked := r.waiters(except)
+	isWatchdog := func(c call) bool {
+		return r.rules.matches("watchdog", c.name) || watchdog().MatchString(c.name) || locked && info.Cause.Kind == "" && watcher().MatchString(c.name)
+	}
+	switch {
+	case len(list) == 0:
+	case info.Cause.Kind == api.CauseOutsideSignal:
+		sig.Cause, sig.Guess = api.CauseOutsideSignal, "the signal came from outside, so the threads need not show its reason"
+	case except < 0:
+		if sig.Cause = api.CauseHang; !locked {
+			sig.Guess = "no thread has crashed or waits for a lock, so all threads with own code count"
+		}
+	case slices.ContainsFunc(firstDistinct(own[sharedCalls(own, true):], ownDepth, call.stableName), isWatchdog):
+		sig.Cause, sig.Guess = api.CauseHang, "a watchdog seems to have ended the program, so the other threads count"
+	}
+	if sig.Cause != "" || locked {
+		sig.Blocked = describeWaiters(list)
+	}
+	if sig.Cause == "" {
+		return nil
+	}
+	return list
+}
+
+func describeWaiters(list []waiter) string {
+	const most = 6
+	var texts []string
+	for _, w := range list[:min(len(list), most)] {
+		texts = append(texts, describe(w.own[0].short()))
+	}
+	if len(list) > most {
+		texts = append(texts, "others")
+	}
+	return strings.Join(texts, " and ")
+}

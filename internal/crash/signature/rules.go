@@ -1,0 +1,91 @@
+package signature
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"symkeep/internal/symid"
+)
+
+// RulesFile is the name of a file with rules that lies among dumps.
+const RulesFile = "symkeep-rules.txt"
+
+// RulesInArchive is the problem with a RulesFile in an archive. Its members are read in order, so the rules might come too late.
+const RulesInArchive = "rules in an archive are not used: put the file next to the archive"
+
+// Limits in bytes. Rules have to fit into the address of a request.
+const (
+	maxRulesFile = 64 << 10
+	maxRules     = 4 << 10 // without comments
+)
+
+// Rules name shared code and watchdogs beyond those that this package knows. The zero value has none.
+type Rules struct {
+	text     string
+	patterns map[string]*regexp.Regexp // by the first word of a rule
+}
+
+// IsRulesFile reports whether a path ends with RulesFile.
+func IsRulesFile(path string) bool { return strings.EqualFold(symid.BaseName(path), RulesFile) }
+
+// Read adds the rules in a file. docs/crash-groups.md describes its format. After an error, r is unchanged.
+func (r *Rules) Read(file io.Reader) error {
+	data, err := io.ReadAll(io.LimitReader(file, maxRulesFile+1))
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	alternatives := map[string][]string{}
+	for i, line := range strings.Split(strings.TrimPrefix(string(data), "\ufeff")+"\n"+r.text, "\n") {
+		line = strings.Join(strings.Fields(line), " ")
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		kind, pattern, _ := strings.Cut(line, " ")
+		expression := expressionOf(kind, pattern)
+		if expression == "" {
+			return fmt.Errorf("line %d: found %.60q, wanted function, path, module or watchdog, and then only a pattern such as base::*", i+1, line)
+		}
+		alternatives[kind] = append(alternatives[kind], expression)
+		text.WriteString(line + "\n")
+	}
+	if len(data) > maxRulesFile || text.Len() > maxRules {
+		return fmt.Errorf("more than %d bytes of rules, or %d with comments: cover several names with a *", maxRules, maxRulesFile)
+	}
+	patterns := map[string]*regexp.Regexp{}
+	for kind, list := range alternatives {
+		if patterns[kind], err = regexp.Compile(strings.Join(list, "|")); err != nil {
+			return fmt.Errorf("wanted text in UTF-8: %w", err)
+		}
+	}
+	*r = Rules{text.String(), patterns}
+	return nil
+}
+
+// String returns the rules in the form that Read accepts.
+func (r *Rules) String() string { return r.text }
+
+// expressionOf returns the regular expression for a rule, or an empty text if the rule is malformed.
+func expressionOf(kind, pattern string) string {
+	quote := func(text string) string { return strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") }
+	switch {
+	case pattern == "" || strings.Contains(pattern, " #"):
+	case kind == "function" || kind == "watchdog":
+		return "^" + quote(pattern) + "$"
+	case kind == "module":
+		return "^(?i:" + quote(pattern) + ")$"
+	case kind == "path":
+		return "(?:^|/)" + quote(strings.Trim(plainPath(pattern), "/")) + "(?:/|$)"
+	}
+	return ""
+}
+
+func (r *Rules) matches(kind, text string) bool {
+	return text != "" && r.patterns[kind] != nil && r.patterns[kind].MatchString(text)
+}
+
+func (r *Rules) isShared(c call) bool {
+	return r.text != "" && (r.matches("function", c.name) || r.matches("path", plainPath(c.File)) || r.matches("module", c.frame.Module))
+}

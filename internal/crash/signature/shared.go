@@ -1,0 +1,61 @@
+package signature
+
+import (
+	"slices"
+
+	"symkeep/internal/sys/lazyre"
+)
+
+// This file recognizes own code that many callers share, such as libraries, loggers and smart pointers. It uses only names and paths,
+// because inlining differs between builds.
+
+var (
+	// failedCheck matches the functions with which WIL and Unreal report a failed check.
+	failedCheck = whole(`wil::.* Report(?:Assert|Ensure) FDebug::.* AssertFailedImplV FOutputDevice(?:Redirector)?::.* F\w+ErrorOutputDevice::.*
+		(?:Dispatch)?CheckVerify\w* UE::Assert::.* UE::Logging::.* FMsg::Logf\w* F\w+PlatformMisc::RaiseException LowLevelFatalError\w*`)
+
+	libraryFunction = whole(`(?:nlohmann|fmt|boost|absl|folly|google|QtPrivate|Q[A-Z][a-z]\w+)::.* _?Py[A-Z_]\w+`)
+	libraryModule   = lazyre.New(`(?i)^(?:lib)?(?:python\d|jvm\.|node\.|qt\d)`)
+	// libraryFile matches headers, and the folders in which projects and package managers store libraries.
+	libraryFile = lazyre.New(`\.(?:h|hh|hpp|hxx|inl|ipp|tcc)$|` +
+		`(?:^|/)(?:(?:third|3rd)[-_]?party|vendor|extern(?:als?)?|_?deps|contrib|subprojects|vcpkg\w*|\.conan2?|\.cargo|pkg/mod)/`)
+
+	smartPointer = whole(`(?:.*::)?(?:Ref|\w*(?:Ptr|_ptr|refptr)|RefCount\w*)::[^:]+`)
+	// These functions call only helpers, so the calls above them are shared too.
+	addsReference = whole(`(?i:(?:.*(?:::|_))?(?:retain|add_?ref|inc_?ref))`)
+	logs          = whole(`(?i:(?:.*(?:::|\.))?(?:log|\w*logger|logging|log_?(?:message|stream|fatal)\w*)(?:(?:::|\.).*)?)`)
+)
+
+// withoutReporters removes the first own calls if they only end the program, and all calls that the rules name. It leaves at least one.
+func (r *reader) withoutReporters(own []call) []call {
+	if rest := filter(own, func(c call) bool { return !r.rules.isShared(c) }); len(rest) > 0 {
+		own = rest
+	}
+	for len(own) > 1 && (ownHandler().MatchString(own[0].name) || failedCheck().MatchString(own[0].name)) {
+		own = own[1:]
+	}
+	return own
+}
+
+// sharedCalls returns the number of shared calls at the top of a stack, if they would fill a signature and have a caller. Otherwise it
+// returns 0.
+func sharedCalls(own []call, aborted bool) (n int) {
+	const maxHelpers = 4 // calls
+	for i, c := range own {
+		if i > n+maxHelpers {
+			break
+		}
+		if i == n && isLibrary(c) || addsReference().MatchString(c.name) || aborted && (logs().MatchString(c.name) || ownHandler().MatchString(c.name)) {
+			n = i + 1
+		}
+	}
+	if n == len(own) || own[n].name == "" || len(firstDistinct(own[:n], ownDepth, call.stableName)) < ownDepth {
+		return 0
+	}
+	return n
+}
+
+func isLibrary(c call) bool {
+	return libraryModule().MatchString(c.frame.Module) || libraryFile().MatchString(plainPath(c.File)) ||
+		slices.ContainsFunc([]lazyre.Regexp{libraryFunction, smartPointer}, func(e lazyre.Regexp) bool { return e().MatchString(c.name) })
+}

@@ -88,6 +88,7 @@ sweep: build ## check all programs of this machine and of npm packages: no panic
 bench: build ## measure beside nginx, debuginfod and samply, and check the time limits of failover: make bench PARTS=serve,range,failover
 	@scripts/need.sh bench $(if $(if $(PARTS),$(filter symbolicate,$(BENCH_PARTS)),all),debuggers samply) \
 	  $(if $(filter crashes,$(BENCH_PARTS)),debuggers clients compilers node) \
+	  $(if $(if $(PARTS),$(filter groups,$(BENCH_PARTS)),all),debuggers clients compilers stacktexts wine planted) \
 	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets rclone) \
 	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
 ifneq ($(BENCH_PARTS),failover)

@@ -60,6 +60,7 @@ type part struct {
 var parts = []part{
 	{"serve", serve}, {"secure", secure}, {"foreign", foreign}, {"range", ranges}, {"pack", pack}, {"push", push}, {"memory", memory},
 	{"index", index}, {"upstream", upstream}, {"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups},
+	{"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile, (*bucketStage).localFiles, (*bucketStage).firstCopy)},
 	{"bucket-memory", withBucket((*bucketStage).hugeFile)},
 }
@@ -80,7 +81,7 @@ func main() {
 	flag.StringVar(&cfg.bin, "bin", "", "symkeep; built when empty")
 	flag.StringVar(&cfg.dir, "dir", "tmp/bench", "for data; it is emptied")
 	flag.StringVar(&cfg.out, "out", "tmp/bench.txt", "where the table goes, beside standard output")
-	flag.StringVar(&cfg.parts, "parts", "", "serve, secure, foreign, range, pack, push, memory, index, upstream, symbolicate, stacks, crashes, bucket, bucket-memory; empty: all")
+	flag.StringVar(&cfg.parts, "parts", "", "serve, secure, foreign, range, pack, push, memory, index, upstream, symbolicate, stacks, crashes, groups, bucket, bucket-memory; empty: all")
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the part stacks, that contain this text, such as miss or gcc; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")
 	flag.IntVar(&cfg.dumps, "dumps", 1000, "of the part crashes; at least 20")

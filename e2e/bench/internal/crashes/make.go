@@ -165,7 +165,7 @@ func (p *Program) crash(ctx context.Context, dir string, tools Tools, number int
 	env := append(os.Environ(), "RUST_BACKTRACE=0")
 	if p.IsWindows() {
 		var err error
-		if env, err = tools.Wine.environment(ctx); err != nil {
+		if env, err = tools.Wine.Environment(ctx); err != nil {
 			return err
 		}
 		// With random addresses, Debian's Wine sometimes fails to start.

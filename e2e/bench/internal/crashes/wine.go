@@ -19,8 +19,8 @@ type Wine struct {
 	err  error
 }
 
-// environment returns the variables with which programs run in the prefix.
-func (w *Wine) environment(ctx context.Context) ([]string, error) {
+// Environment returns the variables with which programs run in the prefix.
+func (w *Wine) Environment(ctx context.Context) ([]string, error) {
 	w.once.Do(func() {
 		// Without the overrides, Wine offers to download Mono and Gecko, and starts its debugger after a crash.
 		w.env = append(os.Environ(), "WINEPREFIX="+w.Prefix, "WINEARCH=win64", "WINEDEBUG=-all", "DISPLAY=",

@@ -1,0 +1,72 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"symkeep/e2e/bench/internal/crashes"
+	"symkeep/e2e/bench/internal/planted"
+)
+
+// plantedBugs measures whether a group is one bug, without a rules file. The bugs to which the rules are not tuned have their own line.
+func plantedBugs(ctx context.Context, cfg config, t *table) error {
+	wine := &crashes.Wine{Prefix: filepath.Join(cfg.dir, "planted-wine")}
+	products, err := planted.Make(ctx, filepath.Join(cmp.Or(cfg.crashes, cfg.dir), "planted"), wine)
+	if wine.Stop(); err != nil {
+		return err
+	}
+	n, err := startNode(ctx, cfg, "planted-node", "")
+	if err != nil {
+		return err
+	}
+	defer n.stop()
+	scores := map[bool]*planted.Score{false: {}, true: {}}
+	for _, p := range products {
+		if err := scoreProduct(ctx, n, p, scores[p.HeldOut]); err != nil {
+			return err
+		}
+	}
+	addScore(t, "tuning", scores[false])
+	addScore(t, "held-out", scores[true])
+	return nil
+}
+
+func scoreProduct(ctx context.Context, n *node, p planted.Product, s *planted.Score) error {
+	for version, files := range p.Files {
+		push := []string{"push", "--server", n.url(), "--product", p.Name, "--version", strconv.Itoa(version)}
+		if out, err := n.client(ctx, append(push, files...)...).CombinedOutput(); err != nil {
+			return fmt.Errorf("push %s: %w: %s", p.Name, err, out)
+		}
+	}
+	var dumps []string
+	for _, bug := range p.Bugs {
+		dumps = append(dumps, bug.Dumps...)
+	}
+	answer, err := groupDumps(ctx, n, dumps)
+	if err != nil {
+		return fmt.Errorf("%s: %w", p.Name, err)
+	}
+	return s.Add(p.Bugs, answer.CrashGroups)
+}
+
+func addScore(t *table, set string, s *planted.Score) {
+	for _, fault := range s.Faults {
+		fmt.Fprintf(os.Stderr, "bench: the %s bug %s\n", set, fault)
+	}
+	t.add(line{
+		work:   fmt.Sprintf("groups: %d dumps of %d %s bugs in %d builds", s.Dumps, s.Bugs, set, planted.Builds),
+		values: []value{{"symkeep", float64(s.Alarmed), "groups of one bug with a notice"}},
+		checks: []check{
+			{"bugs that share a group without a notice", float64(s.Silent), 0, true},
+			{"dumps with a wrong cause without a mark", float64(s.Wrong), 0, true},
+			{"% of bugs with exactly one group of their own", 100 * float64(s.Alone) / float64(s.Bugs), 85, false},
+			{fmt.Sprintf("%% of %d causes named", s.WithCause), 100 * float64(s.Named) / float64(s.WithCause), 95, false},
+		},
+	})
+}

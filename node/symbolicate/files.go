@@ -121,6 +121,24 @@ func (q *search) addFiles(ctx context.Context) {
 	if q.lacksRules() || len(q.parts) == 0 {
 		q.addForeign(ctx, api.KeyImage)
 	}
+	if q.lacksNames() && len(q.keys[api.KeyDebug]) == 0 {
+		q.addPDBOfForeignImage(ctx)
+	}
+}
+
+// addPDBOfForeignImage adds the PDB that an image of an upstream names. A dump of the kernel has only the ids of images.
+func (q *search) addPDBOfForeignImage(ctx context.Context) {
+	i := slices.IndexFunc(q.parts, func(p *part) bool { return p.role == api.KeyImage && p.Upstream != nil })
+	if i < 0 {
+		return
+	}
+	path, err := read(ctx, q.s, q.parts[i], func(x *index) (string, error) { return x.PDB() })
+	q.doubt = cmp.Or(q.doubt, err)
+	if l, err := symid.ParseLookup(path); err == nil && len(l.Keys) > 0 {
+		q.keys.addLookup(api.KeyDebug, l)
+		q.addStored(ctx, api.KeyDebug)
+		q.addForeign(ctx, api.KeyDebug)
+	}
 }
 
 func (q *search) lacksNames() bool { return !q.HasLines() }

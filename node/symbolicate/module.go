@@ -104,6 +104,17 @@ func (m *Module) Rule(ctx context.Context, offset uint64) (cfi.Rule, error) {
 	return nil, nil
 }
 
+// ThrownType returns the type of the C++ exception whose ThrowInfo of Microsoft's runtime is at an offset.
+func (m *Module) ThrownType(ctx context.Context, offset uint64) (string, error) {
+	for _, p := range m.parts {
+		name, err := read(ctx, m.s, p, func(x *index) (string, error) { return x.ThrownType(offset) })
+		if err != nil || name != "" {
+			return name, err
+		}
+	}
+	return "", nil
+}
+
 // HasCalls reports whether the module has a file with its code, so that Sites knows all calls.
 func (m *Module) HasCalls() bool { return slices.ContainsFunc(m.parts, (*part).hasCalls) }
 

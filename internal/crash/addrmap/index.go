@@ -18,7 +18,7 @@ import (
 
 // Version is the version of the format. It also changes if the same file would give a better index, so a cache of indexes has
 // it in their names.
-const Version = 7
+const Version = 8
 
 // ErrDamaged is wrapped by the errors about the content of an index. The caller should delete the index and build it again.
 var ErrDamaged = errors.New("damaged index")
@@ -37,6 +37,7 @@ const (
 	nameTable
 	ruleTable
 	siteTable
+	factTable
 	tableCount
 )
 
@@ -139,7 +140,7 @@ func (x *Index) decodeDirectory(directory string, end int64) bool {
 				return false
 			}
 			x.tables[t][i] = slot{first: first, offset: offset, size: int(size), sum: uint32(d.number())}
-			if offset += int64(size); t >= ruleTable {
+			if offset += int64(size); t == ruleTable || t == siteTable {
 				x.info.RuleBytes += int64(size)
 			}
 		}

@@ -24,6 +24,7 @@ type Writer struct {
 	symbols  []debuginfo.Symbol
 	rules    rules
 	sites    sites
+	facts    map[uint64]string
 	has      uint64
 }
 
@@ -39,7 +40,7 @@ type part struct {
 // NewWriter returns a writer that stores names as demangle returns them. It calls demangle only for names that the index needs.
 func NewWriter(demangle func(name string) string) *Writer {
 	t := newTexts(demangle)
-	return &Writer{texts: t, rows: rowEncoder{texts: t}, rules: rules{numbers: map[string]int32{}}}
+	return &Writer{texts: t, rows: rowEncoder{texts: t}, rules: rules{numbers: map[string]int32{}}, facts: map[uint64]string{}}
 }
 
 // Name implements debuginfo.Sink.
@@ -107,6 +108,7 @@ func (w *Writer) Finish(out io.Writer) error {
 	w.writeNames(pages)
 	w.rules.write(pages)
 	w.sites.write(pages)
+	w.writeFacts(pages)
 	return pages.close()
 }
 

@@ -53,9 +53,9 @@ func (f *File) readCodeLayout() (l codeLayout, err error) {
 		table = old
 	}
 	err = eachRow(table, debugRow[debugSections], func(row []byte) {
-		var code symfile.Range
+		code := symfile.RangeAt(uint64(le.Uint32(row[12:])), 0)
 		if le.Uint32(row[36:])&flagsCode != 0 {
-			code = symfile.RangeAt(uint64(le.Uint32(row[12:])), uint64(le.Uint32(row[8:])))
+			code = symfile.RangeAt(code.Start, uint64(le.Uint32(row[8:])))
 		}
 		l.sections = append(l.sections, code)
 	})

@@ -32,6 +32,7 @@ func (r *functionReader) readPublics() error {
 		if rec.kind != symPublic || len(rec.body) <= nameAt {
 			continue
 		}
+		r.passThrownType(le.Uint16(rec.body[8:]), le.Uint32(rec.body[4:]), textAt(rec.body, nameAt))
 		code := r.layout.code(le.Uint16(rec.body[8:]), le.Uint32(rec.body[4:]), math.MaxUint32)
 		if s, ok := r.layout.shareAt(code.Start); ok {
 			code.End = min(code.End, s.End)
@@ -49,6 +50,19 @@ func (r *functionReader) readPublics() error {
 		}
 	}
 	return nil
+}
+
+// A throwSink is a debuginfo.Sink that also wants the types of C++ exceptions, by the offset of their ThrowInfo.
+type throwSink interface {
+	ThrownType(offset uint64, name string)
+}
+
+// passThrownType passes on a public symbol if it names a ThrowInfo, and no tool has reordered the image.
+func (r *functionReader) passThrownType(section uint16, offset uint32, symbol []byte) {
+	name := msvc.ThrownType(symbol)
+	if sink, ok := r.sink.(throwSink); ok && name != "" && section > 0 && int(section) <= len(r.layout.sections) && len(r.layout.moves) == 0 {
+		sink.ThrownType(r.layout.sections[section-1].Start+uint64(offset), name)
+	}
 }
 
 // deletingDestructors collects the symbols of deleting destructors. Unless a program deletes arrays of a class, the vector

@@ -4,6 +4,7 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symfile/pe"
+	"symkeep/internal/symid"
 )
 
 func readPE(in Input, w *addrmap.Writer) error {
@@ -30,5 +31,24 @@ func readPE(in Input, w *addrmap.Writer) error {
 	if w.Damaged += damaged; err != nil {
 		return err
 	}
+	if err := f.ThrownTypes(w.ThrownType); err != nil {
+		return err
+	}
+	addPDBKey(f, w)
 	return w.AddCalls(f.Calls())
+}
+
+// addPDBKey records the first native PDB that an image names. Damage costs only the key.
+func addPDBKey(f *pe.File, w *addrmap.Writer) {
+	entries, _ := f.Debug()
+	for _, e := range entries {
+		if e.Type != pe.DebugCodeView {
+			continue
+		}
+		cv, err := f.CodeView(e)
+		if key := symid.PDBKey(cv.Name(), cv.DebugID()); err == nil && !cv.Portable && !cv.GUID.IsZero() && key.Valid() == nil {
+			w.SetPDB(key.Query())
+			return
+		}
+	}
 }

@@ -1,9 +1,11 @@
 package minidump
 
 import (
+	"slices"
 	"strings"
 
 	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/cfi"
 )
 
 // A layout says where a CONTEXT of winnt.h has the general registers.
@@ -52,6 +54,17 @@ func (l layout) registers(context []byte) map[string]uint64 {
 		}
 	}
 	return regs
+}
+
+// register returns one register of a context that fits.
+func (l layout) register(context []byte, name string) uint64 {
+	return word(context[l.first+l.width*slices.Index(l.names, name):], l.width)
+}
+
+// counter returns the name of the program counter.
+func (l layout) counter() string {
+	arch := cfi.ArchOf(l.arch)
+	return arch.Name(arch.PC)
 }
 
 // Facts of WOW64, which runs x86 programs on 64-bit Windows.

@@ -5,7 +5,8 @@
 //
 // Parse reads the header, the stream directory, the list of modules and the system's
 // description, so that the size of a dump does not matter. Process reads the threads
-// and the exception, and Memory gives access to the rest.
+// and the exception, and Memory gives access to the rest. ParseKernel reads the minidumps
+// of the Windows kernel, which have another format.
 // Integers are little-endian; a stream is named by its offset, "RVA", from the start
 // of the file.
 //
@@ -72,8 +73,16 @@ type Dump struct {
 type place struct{ off, size int64 }
 
 // Parse reads r, which holds size bytes. Errors wrap ErrHeader. A module whose name
-// or record cannot be read is there with what can, and says so in Damage.
+// or record cannot be read is there with what can, and says so in Damage. For a dump
+// of the kernel, it returns the drivers and the errors of ParseKernel.
 func Parse(r io.ReaderAt, size int64) (*Dump, error) {
+	if IsKernel(r) {
+		k, err := ParseKernel(r, size)
+		if err != nil {
+			return nil, err
+		}
+		return &k.Dump, nil
+	}
 	streams, err := readDirectory(r, size)
 	if err != nil {
 		return nil, err

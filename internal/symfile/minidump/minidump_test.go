@@ -163,7 +163,7 @@ func FuzzParse(f *testing.F) {
 		}
 		d, err := parse(b)
 		if err != nil {
-			if !errors.Is(err, minidump.ErrHeader) {
+			if !errors.Is(err, minidump.ErrHeader) && !errors.Is(err, minidump.ErrKernelKind) {
 				t.Errorf("error %v does not wrap ErrHeader", err)
 			}
 			return

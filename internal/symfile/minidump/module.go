@@ -80,19 +80,27 @@ func (t *texts) read(off, n, limit int64, what string) ([]byte, error) {
 }
 
 // name reads a MINIDUMP_STRING: its length in bytes, then UTF-16.
-func (t *texts) name(off int64) (string, error) {
+func (t *texts) name(off int64) (string, error) { return t.counted(off, 1) }
+
+// counted reads a name whose length counts units of some bytes.
+func (t *texts) counted(off, unit int64) (string, error) {
 	b, err := t.read(off, 4, 4, "module name")
 	if err != nil {
 		return "", err
 	}
-	if b, err = t.read(off+4, int64(le.Uint32(b)), maxName, "module name"); err != nil {
+	if b, err = t.read(off+4, unit*int64(le.Uint32(b)), maxName, "module name"); err != nil {
 		return "", err
 	}
+	return wideText(b), nil
+}
+
+// wideText decodes UTF-16.
+func wideText(b []byte) string {
 	units := make([]uint16, len(b)/2)
 	for i := range units {
 		units[i] = le.Uint16(b[2*i:])
 	}
-	return strings.TrimRight(string(utf16.Decode(units)), "\x00"), nil
+	return strings.TrimRight(string(utf16.Decode(units)), "\x00")
 }
 
 // codeView reads a record. One of a kind that is not known is none.

@@ -110,10 +110,7 @@ func (p *process) addCrash(out *cfi.Process, threads []thread) ([]thread, error)
 	if err != nil {
 		return nil, err
 	}
-	e := exception{code: le.Uint32(b[8:]), flags: le.Uint32(b[12:]), address: le.Uint64(b[24:])}
-	for i := range min(le.Uint32(b[32:]), maxParams) {
-		e.params = append(e.params, le.Uint64(b[40+8*i:]))
-	}
+	e := decodeException(b[8:], 8)
 	out.Reason, out.Address = e.reason(p.dump.OS, p.dump.Arch), e.faultAddress(p.dump.OS)
 
 	id := le.Uint32(b)

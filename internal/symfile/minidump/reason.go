@@ -20,6 +20,7 @@ const (
 	accessViolation = 0xc0000005
 	inPageError     = 0xc0000006
 	fastFail        = 0xc0000409
+	cxxException    = 0xe06d7363
 	dumpRequested   = 0xffffffff // Breakpad on Linux
 	macSimulated    = 0x43507378 // Crashpad
 	macUncaught     = 0x43506e78 // Crashpad on iOS
@@ -164,6 +165,7 @@ var windowsCodes = map[uint32]string{
 	0xc0000602: "STATUS_FAIL_FAST_EXCEPTION",
 	0xc06d007e: "FACILITY_VISUALCPP / ERROR_MOD_NOT_FOUND",
 	0xc06d007f: "FACILITY_VISUALCPP / ERROR_PROC_NOT_FOUND",
+	0xcfffffff: "STATUS_APPLICATION_HANG",
 	0xe0000008: "Out of Memory",
 	0xe0434352: "MANAGED_EXCEPTION_CODE_V4",
 	0xe06d7363: "Unhandled C++ Exception",

@@ -18,6 +18,8 @@ type Crash struct {
 
 	// Parts divides the threads of a log with several crashes. The command does not send it, and a node ignores it.
 	Parts []CrashPart `json:"parts,omitempty"`
+	// ThrowInfo is the address at which an image for Windows describes the type of the C++ exception. The node looks it up.
+	ThrowInfo Hex `json:"throw_info,omitempty"`
 
 	// Notes say what the file lacks, and how to get it, such as "the log has no base address of app.dll".
 	Notes []string `json:"notes,omitempty"`
@@ -58,6 +60,8 @@ type CrashInfo struct {
 	Address *Hex   `json:"address,omitempty"`
 	Thread  *int   `json:"crashing_thread,omitempty"` // index in the threads
 	Cause   Cause  `json:"cause,omitzero"`
+	// ExceptionFrame is the Frame of the StackException that the node has chosen as the cause.
+	ExceptionFrame Hex `json:"exception_frame,omitempty"`
 
 	Time time.Time `json:"time,omitzero"` // of the crash, if the file records it
 	// FileTime is when the file was last written, if it records no Time. Only the command knows it.
@@ -77,6 +81,8 @@ type CrashModule struct {
 	Timestamp uint32 `json:"timestamp,omitempty"`
 	// Managed marks an assembly of .NET. Its frames have a Token, so only its portable PDB has their lines.
 	Managed bool `json:"managed,omitempty"`
+	// Unloaded says that the process had unloaded it before the dump, so its frames are guesses.
+	Unloaded bool `json:"unloaded,omitempty"`
 	// CodeStart and CodeEnd are the offsets between which all its executable memory lies. Both are 0 if the dump does not tell.
 	CodeStart Hex `json:"code_start,omitempty"`
 	CodeEnd   Hex `json:"code_end,omitempty"`
@@ -115,6 +121,8 @@ type CrashThread struct {
 	// Interrupted is the stack of the code that a signal interrupted, if the handler runs on an alternate stack.
 	InterruptedAt Hex    `json:"interrupted_at,omitempty"`
 	Interrupted   []byte `json:"interrupted,omitempty"`
+	// Exceptions lie on the stack, the innermost first.
+	Exceptions []StackException `json:"exceptions,omitempty"`
 	// Go is set if the runtime of Go knows the thread.
 	Go *GoThread `json:"go,omitempty"`
 }

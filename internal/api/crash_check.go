@@ -158,7 +158,7 @@ func (t CrashThread) validate(modules int) error {
 			return fmt.Errorf("frame %d: %w", i, err)
 		}
 	}
-	return cmp.Or(within("registers", len(t.Registers), 0, maxRegisters), within("bytes of name or incomplete", longest(t.Name, t.Incomplete), 0, MaxCrashName))
+	return cmp.Or(t.validateExceptions(), within("registers", len(t.Registers), 0, maxRegisters), within("bytes of name or incomplete", longest(t.Name, t.Incomplete), 0, MaxCrashName))
 }
 
 func longest(texts ...string) (n int) {

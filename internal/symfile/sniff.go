@@ -95,7 +95,7 @@ var magics = []struct {
 	{"\x1f\x8b", Gzip}, {"\x28\xb5\x2f\xfd", Zstd}, {"\xfd7zXZ\x00", XZ}, {"BZh", Bzip2},
 	{"PK\x03\x04", Zip}, {"PK\x05\x06", Zip}, {"\xed\xab\xee\xdb", RPM}, {"7z\xbc\xaf\x27\x1c", SevenZip},
 	{"version https://git-lfs.github.com/spec/", LFSPointer},
-	{"MDMP", Minidump},
+	{"MDMP", Minidump}, {"PAGEDU64", Minidump}, {"PAGEDUMP", Minidump},
 }
 
 // heads keeps the memory that Sniff reads into: it is called for every file of a tree.

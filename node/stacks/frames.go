@@ -28,6 +28,13 @@ type call struct {
 
 // threads returns the stacks of all threads. It begins with the crashing thread, so that no limit of the answer affects it.
 func (j *job) threads(ctx context.Context) ([]api.Stack, error) {
+	crash := unwind.Prepare(j.crash, func(i int) (unwind.Module, error) {
+		m, err := j.open(ctx, i)
+		return m.unwinding(ctx), err
+	})
+	if err := cmp.Or(j.adoptException(ctx, crash), j.nameException(ctx)); err != nil {
+		return nil, err
+	}
 	order := make([]int, 0, len(j.crash.Threads))
 	for i := range j.crash.Threads {
 		if j.isCrashing(i) {
@@ -38,10 +45,6 @@ func (j *job) threads(ctx context.Context) ([]api.Stack, error) {
 	}
 	stacks, left := make([]api.Stack, len(order)), len(order)
 	reserve := api.MaxCrashFrames / len(order) / 2 // frames for each later thread
-	crash := unwind.Prepare(j.crash, func(i int) (unwind.Module, error) {
-		m, err := j.open(ctx, i)
-		return m.unwinding(ctx), err
-	})
 	for some := range slices.Chunk(order, walkedTogether) {
 		calls, err := j.calls(ctx, crash, some)
 		if err != nil {
@@ -82,6 +85,9 @@ func (j *job) calls(ctx context.Context, crash unwind.Prepared, threads []int) (
 		}
 		for _, f := range walked[n] {
 			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Guess: f.Guess, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost, f.Damaged, f.Gap}
+			if j.mayBeHandled && j.isCrashing(threads[n]) {
+				c.Guess = cmp.Or(c.Guess, guessHandled)
+			}
 			if f.Module >= 0 {
 				c.Offset -= j.modules[f.Module].Base
 			}
@@ -169,6 +175,9 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 		return f, err
 	}
 	f.Module, m.reached = m.Name, true
+	if m.Unloaded {
+		f.Guess = guessUnloaded
+	}
 	if m.files != nil {
 		f.Guess = cmp.Or(f.Guess, m.guess)
 	}

@@ -84,12 +84,15 @@ type job struct {
 	packages  func() ([]catalog.PackageID, error) // that the product and version of the crash select
 	behind    string                              // why packages may be outdated; the first call of packages sets it
 
+	mayBeHandled bool // the crashing thread starts at an exception on its stack that could not be proven
+
 	framesLeft, bytesLeft int // in the answer
 	excerpts              excerpts
 }
 
 // Stacks returns the stacks of a crash. The error wraps catalog.ErrInvalid if the crash is malformed. A module whose symbols are
-// missing or unavailable is no error, because the other modules may be enough to understand the crash.
+// missing or unavailable is no error, because the other modules may be enough to understand the crash. Stacks calls
+// crash.AdoptException for an exception that it finds on a stack.
 func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, error) {
 	if err := validate(crash); err != nil {
 		return api.Stacks{}, err

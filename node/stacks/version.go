@@ -50,7 +50,7 @@ func (j *job) addBuild(out *api.Stacks) (err error) {
 	}
 	var order []int
 	for i, m := range j.modules {
-		if len(m.Keys) > 0 && signature.IsOwn(m.CrashModule, api.StackModule{Pushed: m.reached}) {
+		if len(m.Keys) > 0 && (!m.Unloaded || m.reached) && signature.IsOwn(m.CrashModule, api.StackModule{Pushed: m.reached}) {
 			order = append(order, i)
 		}
 	}

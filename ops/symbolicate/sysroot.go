@@ -1,6 +1,7 @@
 package symbolicate
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"time"
@@ -39,7 +40,9 @@ func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, err
 		if round < maxRuleRounds && o.addRules(ctx, &crash, stacks.Modules, tried) {
 			continue
 		}
-		stacks.Info.Cause = crash.Info.Cause
+		crash.AdoptException(stacks.Info.ExceptionFrame)
+		stacks.Info.Cause = cmp.Or(stacks.Info.Cause, crash.Info.Cause) // an older node has none
+		stacks.Info.Cause.Message = crash.Info.Cause.Message
 		stacks.Signature = o.rules.Of(&crash, stacks) // the node lacks the rules, and may be older
 		return stacks, nil
 	}

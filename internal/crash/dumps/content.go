@@ -38,7 +38,7 @@ func NoteLongTexts(skipped []api.UnreadFile) []string {
 
 // StartsLikeDump reports whether a file has the header of a minidump or a core dump, even if the rest is damaged.
 func StartsLikeDump(r io.ReaderAt) bool {
-	return startsWith(r, "MDMP") || startsWith(r, "\x7fELF") && hasCoreType(r)
+	return startsWith(r, "MDMP") || startsWith(r, "PAGEDU") || startsWith(r, "\x7fELF") && hasCoreType(r)
 }
 
 // crashName matches the usual names of dumps and reports, but not the files ._NAME that macOS adds to archives.

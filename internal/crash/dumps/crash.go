@@ -45,8 +45,6 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 		err = errors.New("a core dump of another system: wanted a minidump or an ELF core dump")
 	case id.Class == validate.ClassCompressed || startsWith(r, lz4Magic):
 		err = errors.New("compressed: unpack it first")
-	case startsWith(r, "PAGEDUMP") || startsWith(r, "PAGEDU64"):
-		err = errors.New("a dump of the Windows kernel, wanted a minidump of a process: open it in WinDbg")
 	case startsWith(r, "USERDUMP") || startsWith(r, "USERDU64"):
 		err = errors.New("a dump in the old format of `.dump /f`, wanted a minidump: open it in WinDbg, and save it with `.dump /ma`")
 	case id.Class == validate.ClassContainer:
@@ -99,6 +97,9 @@ func hasCoreType(r io.ReaderAt) bool {
 var systemNames = map[minidump.OS]string{minidump.Windows: "Windows NT", minidump.Linux: "Linux", minidump.Android: "Android", minidump.MacOS: "Mac OS X", minidump.IOS: "iOS"}
 
 func minidumpCrash(r io.ReaderAt, size int64) (api.Crash, error) {
+	if minidump.IsKernel(r) {
+		return kernelCrash(r, size)
+	}
 	d, err := minidump.Parse(r, size)
 	if err != nil {
 		return api.Crash{}, err
@@ -117,6 +118,9 @@ func minidumpCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	}
 	c, err := dumpCrash(systemNames[d.OS], p, modules, memory)
 	c.Info.Time, c.System.Version = minidump.Time(r), api.Shorten(minidump.SystemVersion(r, size))
+	if err == nil && d.OS == minidump.Windows {
+		err = windowsDump{&c, p.Arch, memory}.complete(r, size, d)
+	}
 	return c, err
 }
 

@@ -20,10 +20,7 @@ func readThreads(p *cfi.Process, memory io.ReaderAt) (threads []api.CrashThread,
 	threads = make([]api.CrashThread, len(p.Threads))
 	for i, from := range p.Threads {
 		t := &threads[i]
-		t.ID, t.Name, t.Registers = from.ID, api.Shorten(from.Name), map[string]api.Hex{}
-		for name, value := range from.Registers {
-			t.Registers[name] = api.Hex(value)
-		}
+		t.ID, t.Name, t.Registers = from.ID, api.Shorten(from.Name), hexRegisters(from.Registers)
 		stack, interrupted := stackSizes(p, i, share)
 		t.Cut = from.Cut || stack < from.Stack.Size() || interrupted < from.Interrupted.Size()
 		if t.StackAt, t.Stack, err = readStack(memory, from.Stack.Start, stack); err != nil {

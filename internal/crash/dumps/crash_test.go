@@ -81,7 +81,7 @@ func TestReadCrashNamesOtherFiles(t *testing.T) {
 		{"\x04\x22\x4d\x18\x64\x40", "compressed", false},
 		{"MDMP\x93\xa7", "header at 0x0: found the end at 6, wanted 32 bytes: damaged minidump: copy it again", false},
 		{coreWithoutNotes(), "a core dump that is cut off or damaged: note segment", false},
-		{"PAGEDU64\x0f\x00", "a dump of the Windows kernel", false},
+		{"PAGEDU64\x0f\x00", "header at 0x0: found the end", false},
 		{"USERDU64\x0a\x00", "a dump in the old format", false},
 	} {
 		if _, err := readCrash([]byte(tt.file)); err == nil || !strings.HasPrefix(err.Error(), "crash: "+tt.want) || errors.Is(err, texts.ErrNoFrames) != tt.noFrames {

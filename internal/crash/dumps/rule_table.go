@@ -50,13 +50,18 @@ func readRuleTable(image build.Input) *ruleTable {
 	if err != nil || t.bytes > maxTableBytes {
 		return nil
 	}
+	t.sort()
+	return t
+}
+
+// sort prepares the table for rulesAt.
+func (t *ruleTable) sort() {
 	slices.Sort(t.calls)
 	slices.SortStableFunc(t.ranges, func(a, b ruleRange) int { return cmp.Compare(a.start, b.start) })
 	for i, reach := 0, uint32(0); i < len(t.ranges); i++ {
 		reach = max(reach, t.ranges[i].end)
 		t.ranges[i].reach = reach
 	}
-	return t
 }
 
 // Rule implements cfi.Sink.

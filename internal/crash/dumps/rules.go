@@ -31,6 +31,9 @@ func codeOffsets(c *api.Crash, module int) []uint64 {
 	}
 	found := map[uint64]bool{}
 	add := func(v uint64) {
+		if arch == cfi.ARM64 {
+			v = cfi.UnsignedInKernel(v) // in a process, the mask clears these bits
+		}
 		if offset := v&mask - uint64(m.Base); offset >= code.Start && offset <= code.End && offset > 0 && len(found) <= room {
 			found[offset-1], found[offset] = true, true
 		}

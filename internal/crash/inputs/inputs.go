@@ -84,7 +84,7 @@ func IsPacked(r io.ReaderAt, size int64) bool {
 
 // IsDump reports whether a file with this start may be a dump.
 func IsDump(start []byte) bool {
-	return bytes.HasPrefix(start, []byte("MDMP")) || bytes.HasPrefix(start, []byte("\x7fELF"))
+	return bytes.HasPrefix(start, []byte("MDMP")) || bytes.HasPrefix(start, []byte("PAGEDU")) || bytes.HasPrefix(start, []byte("\x7fELF"))
 }
 
 type unpacker struct {

@@ -12,6 +12,7 @@ import (
 // vendorFolders matches the paths of modules of the system and of runtimes, in lower case and with slashes.
 var vendorFolders = lazyre.New(`^(?:` +
 	`[a-z]:/windows/|//\?/[a-z]:/windows/|.*/windows/(?:system32|syswow64|winsxs)/|` + // Windows, also under Wine
+	`/systemroot/|` + // its kernel
 	`[a-z]:/program files(?: \(x86\))?/(?:dotnet|common files|windowsapps/microsoft)|` +
 	`/lib(?:32|64|x32)?/|/usr/lib(?:32|64|x32|exec)?/|/usr/share/dotnet/|/nix/store/|/gnu/store/|/snap/(?:core|gnome)|` +
 	`/(?:system|apex)/|/(?:vendor|odm|product)/lib(?:64)?/)`) // Android

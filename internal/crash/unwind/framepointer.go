@@ -19,7 +19,7 @@ const (
 // the return address. It returns nil if there is no such record.
 func (w *walker) byFramePointer(f *frame) *frame {
 	record, _ := w.withLostFP(f).Value(w.arch.FP)
-	if record &= w.addressMask; record < w.sp(f) || !w.isRecord(record) {
+	if record = w.unsigned(record); record < w.sp(f) || !w.isRecord(record) {
 		return nil
 	}
 	fp, _ := w.word(record)
@@ -28,8 +28,8 @@ func (w *walker) byFramePointer(f *frame) *frame {
 		return nil // only the system ends the chain, so the register points to an object that has a pointer to a function
 	}
 	caller := &frame{trust: api.TrustFramePointer, looseSP: w.arch == cfi.ARM64}
-	caller.Set(w.arch.FP, fp&w.addressMask)
-	caller.Set(w.arch.PC, ret&w.addressMask)
+	caller.Set(w.arch.FP, w.unsigned(fp))
+	caller.Set(w.arch.PC, w.unsigned(ret))
 	caller.Set(w.arch.SP, record+2*w.arch.Word)
 	caller.doubt = max(0, f.doubt-1)
 	if w.contradictsCalls(f, caller) {
@@ -77,7 +77,7 @@ func (w *walker) isRecord(addr uint64) bool {
 		if w.IsReturn(ret) || w.signalAt(addr+2*w.arch.Word) != nil {
 			return true
 		}
-		if next &= w.addressMask; next <= addr || !w.mayBeGenerated(ret&w.addressMask) {
+		if next = w.unsigned(next); next <= addr || !w.mayBeGenerated(w.unsigned(ret)) {
 			return false
 		}
 		addr = next

@@ -233,7 +233,7 @@ func (w *walker) callerInC(f *frame) *frame {
 	}
 	fp, _ := w.word(sp - 2*w.arch.Word)
 	pc, _ := w.word(sp - w.arch.Word)
-	if pc &= w.addressMask; w.codeAt(pc) == nil {
+	if pc = w.unsigned(pc); w.codeAt(pc) == nil {
 		return nil
 	}
 	caller := &frame{trust: api.TrustCFI}

@@ -69,7 +69,7 @@ func (w *walker) lacksRecord(f, caller *frame) bool {
 	const prologue = 4 // bytes of push rbp and mov rbp, rsp
 	start := w.functionAt(w.pc(f))
 	if lr, known := f.Value(cfi.LR); known && w.arch == cfi.ARM64 {
-		lr &= w.addressMask
+		lr = w.unsigned(lr)
 		return lr != w.pc(caller) && (start == 0 || w.functionAt(lr-1) != start)
 	}
 	return w.pc(f)-start < prologue && w.sp(caller) != w.sp(f)+w.arch.Word
@@ -97,7 +97,7 @@ func (w *walker) isNullCall(f, caller *frame) bool {
 // skipsNothing reports whether the frame record or link register that has led to caller belongs to f. An interrupted function may
 // not have written its record yet. Apple requires a record of all others, but its trampoline for signals hides the interrupted one.
 func (w *walker) skipsNothing(f, caller *frame) bool {
-	if lr, _ := f.Value(cfi.LR); f.Interrupted && (w.arch != cfi.ARM64 || lr&w.addressMask != w.pc(caller)) {
+	if lr, _ := f.Value(cfi.LR); f.Interrupted && (w.arch != cfi.ARM64 || w.unsigned(lr) != w.pc(caller)) {
 		return false
 	}
 	if _, known := f.Value(w.arch.FP); !f.Interrupted && (!known || f.guessedFP) {

@@ -44,6 +44,7 @@ type module struct {
 	image, code   symfile.Range
 	name          string
 	vdso          bool
+	unloaded      bool
 	startsThreads bool
 	runtime       bool // it may have the target of a call of the kind Import
 	loaded        bool
@@ -64,7 +65,7 @@ func newProcess(crash *api.Crash, load func(int) (Module, error)) *process {
 		if m.CodeEnd > m.CodeStart {
 			code = symfile.RangeAt(uint64(m.Base+m.CodeStart), uint64(m.CodeEnd-m.CodeStart))
 		}
-		p.modules = append(p.modules, &module{index: i, image: image, code: code, name: m.Name, startsThreads: threadLibraries.MatchString(m.Name),
+		p.modules = append(p.modules, &module{index: i, image: image, code: code, name: m.Name, unloaded: m.Unloaded, startsThreads: threadLibraries.MatchString(m.Name),
 			runtime: m.Vendor || calls.IsRuntime(m.Name), vdso: m.Name == "[vdso]" || strings.HasPrefix(m.Name, "linux-gate.so")})
 		highest = max(highest, image.End-1)
 	}
@@ -79,6 +80,14 @@ func newProcess(crash *api.Crash, load func(int) (Module, error)) *process {
 		p.addressMask >>= 64 - max(bits.Len64(highest), minAddressBits)
 	}
 	return p
+}
+
+// unsigned returns a pointer without its signature.
+func (p *process) unsigned(v uint64) uint64 {
+	if p.windows && p.arch == cfi.ARM64 {
+		v = cfi.UnsignedInKernel(v)
+	}
+	return v & p.addressMask
 }
 
 func contains(r symfile.Range, addr uint64) bool { return addr >= r.Start && addr < r.End }
@@ -155,8 +164,8 @@ func (p *process) hasNoCaller(addr uint64) bool {
 // IsReturn reports whether v may follow a call. It must lie in the code of a module. As far as they are known, it must also follow
 // one of its calls, or lie in one of its functions.
 func (p *process) IsReturn(v uint64) bool {
-	call := v&p.addressMask - 1
-	if p.codeAt(call) == nil || p.arch == cfi.ARM64 && v%4 != 0 {
+	call := p.unsigned(v) - 1
+	if m := p.codeAt(call); m == nil || m.unloaded || p.arch == cfi.ARM64 && v%4 != 0 { // an unloaded module leaves many remnants
 		return false
 	}
 	if p.has(call).Calls {

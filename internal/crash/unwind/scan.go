@@ -47,7 +47,7 @@ func (w *walker) candidates(f *frame, end uint64) iter.Seq[*frame] {
 			if !ok || slot%(wordsPerStep*w.arch.Word) == 0 && !w.spend() {
 				return
 			}
-			ret &= w.addressMask
+			ret = w.unsigned(ret)
 			sp := slot + w.arch.Word
 			signal := ret >= firstAddress && w.signalAt(sp) != nil && len(w.bytes(ret)) == 0 // a handler does not return into the stack
 			if !signal && (w.codeAt(ret-1) == nil || !w.spend() || !w.fitsCall(f, ret, sp) || !w.IsReturn(ret) || w.isFunctionPointer(ret)) {

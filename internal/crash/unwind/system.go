@@ -17,7 +17,7 @@ func (w *walker) keepsFramePointers() bool {
 func (w *walker) alignsCalls() bool { return w.arch == cfi.X64 || w.arch == cfi.X86 && !w.windows }
 
 // startNames are the functions with which systems start a thread. Some have no rule that says so.
-var startNames = []string{"_start", "RtlUserThreadStart", "_RtlUserThreadStart"}
+var startNames = []string{"_start", "RtlUserThreadStart", "_RtlUserThreadStart", "KiStartSystemThread", "KxStartSystemThread", "KiIdleLoop"}
 
 func (w *walker) hasStartName(f *frame) bool {
 	return slices.Contains(startNames, w.locate(w.instruction(f)).Function)
@@ -64,7 +64,7 @@ func (w *walker) byLeaf(f *frame) *frame {
 	ret, _ := w.word(w.sp(f))
 	if w.arch == cfi.ARM64 {
 		ret, _ = f.Value(cfi.LR)
-		ret &= w.addressMask
+		ret = w.unsigned(ret)
 		caller.Forget(cfi.LR)
 		caller.trust = api.TrustFramePointer
 	} else {
@@ -98,7 +98,7 @@ func (w *walker) byLeaf(f *frame) *frame {
 // hasCalled reports whether the function of f has a frame record, or has overwritten the link register lr with a call.
 func (w *walker) hasCalled(f *frame, lr uint64) bool {
 	fp, _ := f.Value(cfi.FP)
-	if saved, _ := w.word(fp&w.addressMask + 8); saved&w.addressMask == lr {
+	if saved, _ := w.word(w.unsigned(fp) + 8); w.unsigned(saved) == lr {
 		return true
 	}
 	start := w.functionAt(w.pc(f))

@@ -43,6 +43,7 @@ type Files struct {
 // A Frame is a call that has not returned.
 type Frame struct {
 	Address uint64 // in the process
+	SP      uint64 // the stack pointer
 	Module  int    // index in the modules of the crash, or -1
 	Trust   api.Trust
 	// Return marks a return address. It follows the call, so look up the byte before it.

@@ -110,13 +110,13 @@ func (w *walker) record(frames []Frame, f *frame) []Frame {
 	if f.Interrupted && len(frames) > 1 {
 		frames[len(frames)-1].Return = false // a signal handler returns to the start of a function that never called it
 	}
-	found := Frame{Address: w.pc(f), Module: -1, Trust: f.trust, Return: w.instruction(f) != w.pc(f)}
+	found := Frame{Address: w.pc(f), SP: w.sp(f), Module: -1, Trust: f.trust, Return: w.instruction(f) != w.pc(f)}
 	if m := w.moduleAt(w.instruction(f)); m != nil {
 		found.Module = m.index
 		w.visited[m] = w.visited[m] || f.doubt == 0
 	}
 	if fp, ok := f.Value(w.arch.FP); ok {
-		w.lastFP, w.lastFPAt = fp&w.addressMask, w.sp(f)
+		w.lastFP, w.lastFPAt = w.unsigned(fp), w.sp(f)
 	}
 	if f.Interrupted {
 		w.interruptedAt = w.sp(f)
@@ -198,7 +198,7 @@ func (w *walker) apply(f *frame, rule cfi.Rule) (*frame, error) {
 	if caller.Interrupted {
 		return caller, nil
 	}
-	caller.Set(w.arch.PC, w.pc(caller)&w.addressMask)
+	caller.Set(w.arch.PC, w.unsigned(w.pc(caller)))
 	if w.arch == cfi.ARM64 {
 		caller.Forget(cfi.LR) // the call has overwritten it
 	}
@@ -243,7 +243,7 @@ func (w *walker) bytes(addr uint64) []byte {
 
 // Load implements cfi.Stack.
 func (w *walker) Load(addr, size uint64) (uint64, bool) {
-	b := w.bytes(addr & w.addressMask)
+	b := w.bytes(w.unsigned(addr))
 	if uint64(len(b)) < size {
 		return 0, false
 	}

@@ -104,6 +104,23 @@ func (m Image) Find(starts func(yield func(uint64) bool), visit func(Site)) erro
 	})
 }
 
+// EndsCall reports whether Find would pass a call that ends at an offset. It reads only the bytes around it. The sections must be
+// sorted.
+func (m Image) EndsCall(end uint64) (bool, error) {
+	i := sectionAt(m.Sections, end-1)
+	if m.Arch == nil || i < 0 {
+		return false, nil
+	}
+	s, buffer := m.Sections[i], make([]byte, 2*margin)
+	first := max(0, int64(end-s.Start)-margin) &^ 3
+	n, err := s.Content.ReadAt(buffer, first)
+	if err != nil && err != io.EOF {
+		return false, err
+	}
+	f := &finder{Image: m, stubs: map[uint64]Callee{}}
+	return slices.ContainsFunc(f.sitesIn(code{s.Start + uint64(first), buffer[:n], end - 1, end}), func(s Site) bool { return !s.Jump }), nil
+}
+
 // A finder reads the code twice, because a call may come before the stub that it leads to.
 type finder struct {
 	Image

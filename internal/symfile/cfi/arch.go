@@ -133,3 +133,12 @@ func (s *Registers) Set(r Reg, v uint64) { s.values[r], s.known = v, s.known|1<<
 
 // Forget makes r unknown.
 func (s *Registers) Forget(r Reg) { s.known &^= 1 << r }
+
+// UnsignedInKernel removes the signature from an arm64 pointer into the Windows kernel, and returns other values as they are. Bit 55
+// says that all bits above the 47 of an address are set.
+func UnsignedInKernel(v uint64) uint64 {
+	if v>>55&1 == 1 {
+		return v | ^uint64(1<<47-1)
+	}
+	return v
+}

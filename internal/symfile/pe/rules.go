@@ -2,6 +2,7 @@ package pe
 
 import (
 	"errors"
+	"slices"
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
@@ -16,6 +17,23 @@ var errEntry = errors.New("unusable unwind entry")
 // have no entry, and so no rule. It returns the number of entries that it skipped because they are damaged or have an
 // unsupported code. The error comes from the reader or from sink.
 func (f *File) Rules(sink cfi.Sink) (damaged int, err error) {
+	return f.rules(sink, func([]byte) bool { return true })
+}
+
+// RulesNear is Rules for the functions that may have one of the sorted offsets. It does not read the code of the others.
+func (f *File) RulesNear(offsets []uint64, sink cfi.Sink) (damaged int, err error) {
+	return f.rules(sink, func(row []byte) bool {
+		const maxARM64Function = 1 << 20
+		start, end := uint64(le.Uint32(row)), uint64(le.Uint32(row[4:]))
+		if f.Machine == machineARM64 { // its rows have no end
+			end = start + maxARM64Function
+		}
+		i, _ := slices.BinarySearch(offsets, start)
+		return i < len(offsets) && offsets[i] < end
+	})
+}
+
+func (f *File) rules(sink cfi.Sink, wanted func(row []byte) bool) (damaged int, err error) {
 	t := &unwindTable{f: f, sink: sink, pages: map[int64][]byte{}, codeLeft: 2 * f.size}
 	rowLen, entry := uint32(x64RowLen), t.x64Entry
 	if f.Machine == machineARM64 {
@@ -30,7 +48,7 @@ func (f *File) Rules(sink cfi.Sink) (damaged int, err error) {
 		if errors.Is(err, errEntry) || int64(i*rowLen) > f.size {
 			return damaged + 1, nil
 		}
-		if err == nil && le.Uint64(row) != 0 { // linkers leave empty rows
+		if err == nil && le.Uint64(row) != 0 && wanted(row) { // linkers leave empty rows
 			err = entry(row)
 		}
 		if errors.Is(err, errEntry) {

@@ -1,0 +1,136 @@
+package dumps
+
+import (
+	"cmp"
+	"io"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/crash/wincause"
+	"symkeep/internal/symfile/assembly"
+	"symkeep/internal/symfile/cfi"
+	"symkeep/internal/symfile/minidump"
+)
+
+// Codes of exceptions that may stand for something else. Source: ntstatus.h.
+const (
+	codeFatalExit       = 0x40000015
+	codeWOW64Breakpoint = 0x4000001f
+	codeBreakpoint      = 0x80000003
+	codeWakeDebugger    = 0x80000007
+	codeFastFail        = 0xc0000409
+	codeHang            = 0xcfffffff
+)
+
+// maxRaisingThreads bounds the threads whose exceptions a node has to check.
+const maxRaisingThreads = 64
+
+// A windowsDump completes the crash of a minidump from Windows.
+type windowsDump struct {
+	crash  *api.Crash
+	arch   string // as symfile names it
+	memory *assembly.Memory
+}
+
+func (w windowsDump) complete(r io.ReaderAt, size int64, d *minidump.Dump) error {
+	e, err := minidump.Exception(r, size, w.arch)
+	if err != nil {
+		return err
+	}
+	unreal, err := minidump.UnrealContext(r, size)
+	if err != nil {
+		return err
+	}
+	unloaded, err := minidump.Unloaded(r, size, d)
+	if err != nil {
+		return err
+	}
+	w.addException(e)
+	if said, cause := wincause.OfUnrealContext(unreal), &w.crash.Info.Cause; said != (api.Cause{}) {
+		cause.Kind, cause.Message = cmp.Or(said.Kind, cause.Kind), said.Message
+	}
+	addLoadedImages(w.crash, w.memory)
+	addUnloaded(w.crash, d, unloaded)
+	return nil
+}
+
+// addException adds the cause of the recorded exception, and the exceptions on the stacks that may be behind it.
+func (w windowsDump) addException(e minidump.WindowsException) {
+	const fatalAppExit = 7
+	c := w.crash
+	if c.Info.Thread != nil && w.isBreakIn(e, c.Threads[*c.Info.Thread]) {
+		c.Info.Type, c.Info.Address, c.Info.Thread = "", nil, nil
+		c.Notes = append(c.Notes, "a debugger has stopped the process to write this dump, so its breakpoint is no crash")
+	}
+	c.Info.Cause, c.ThrowInfo = w.causeOf(e)
+	switch {
+	case c.Info.Thread == nil || e.Code == codeHang:
+		for i, raising := 0, 0; i < len(c.Threads) && raising < maxRaisingThreads; i++ {
+			t := &c.Threads[i]
+			w.addRaised(t, minidump.FilteredExceptions(w.arch, uint64(t.StackAt), t.Stack))
+			raising += min(len(t.Exceptions), 1)
+		}
+	case e.Code == codeFatalExit || e.Code == codeFastFail && len(e.Params) > 0 && e.Params[0] == fatalAppExit: // abort
+		t := &c.Threads[*c.Info.Thread]
+		w.addRaised(t, minidump.ThrownExceptions(w.arch, uint64(t.StackAt), t.Stack))
+	}
+}
+
+func (w windowsDump) addRaised(t *api.CrashThread, all []minidump.Raised) {
+	for _, from := range all {
+		e := api.StackException{Instruction: api.Hex(from.Instruction), Frame: api.Hex(from.Frame), Registers: hexRegisters(from.Registers),
+			Type: from.Reason, Address: api.Hex(from.Address)}
+		e.Cause, e.ThrowInfo = w.causeOf(from.WindowsException)
+		if from.IsThrow() && minidump.MayBeCatching(w.arch, t.Stack[:e.Frame-t.StackAt]) {
+			e.Cause.Guess = "the program may have caught the exception before it aborted"
+		}
+		t.Exceptions = append(t.Exceptions, e)
+	}
+}
+
+// causeOf also returns the address of the ThrowInfo of a C++ exception.
+func (w windowsDump) causeOf(e minidump.WindowsException) (api.Cause, api.Hex) {
+	cause := wincause.OfException(e.Code, e.Params)
+	if !e.IsThrow() {
+		return cause, 0
+	}
+	cause.Exception, cause.Message = readThrown(w.memory, cfi.ArchOf(w.arch), e.Params)
+	return cause, api.Hex(e.Params[2])
+}
+
+// isBreakIn reports whether a debugger has caused an exception. To stop a process, it starts a thread that calls only the breakpoint
+// in ntdll. The checks of the heap also break there, but at the end of a deep stack.
+func (w windowsDump) isBreakIn(e minidump.WindowsException, t api.CrashThread) bool {
+	const maxDepth = 0x200 // bytes
+	switch {
+	case e.Code != codeBreakpoint && e.Code != codeWOW64Breakpoint:
+		return e.Code == codeWakeDebugger
+	case e.Instruction == 0: // the tool has made up the record
+		return true
+	}
+	modules, arch := sortModules(w.crash.Modules), cfi.ArchOf(w.arch)
+	nameAt := func(v uint64) string {
+		if i := modules.at(v); i >= 0 {
+			return strings.ToLower(w.crash.Modules[i].Name)
+		}
+		return ""
+	}
+	depth, callers, onlyStart := uint64(0), 0, true
+	eachWord(arch, t.StackAt, t.Stack, func(v uint64) {
+		if name := nameAt(unsigned(arch, v)); name != "" {
+			callers++
+			onlyStart = onlyStart && depth < maxDepth && slices.Contains([]string{"ntdll.dll", "kernel32.dll", "kernelbase.dll"}, name)
+		}
+		depth += arch.Word
+	})
+	return nameAt(e.Instruction) == "ntdll.dll" && callers > 0 && onlyStart
+}
+
+func hexRegisters(from map[string]uint64) map[string]api.Hex {
+	registers := make(map[string]api.Hex, len(from))
+	for name, value := range from {
+		registers[name] = api.Hex(value)
+	}
+	return registers
+}

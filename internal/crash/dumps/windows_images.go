@@ -1,0 +1,143 @@
+package dumps
+
+import (
+	"cmp"
+	"io"
+	"maps"
+	"slices"
+	"sort"
+
+	"symkeep/internal/api"
+	"symkeep/internal/symfile/assembly"
+	"symkeep/internal/symfile/cfi"
+	"symkeep/internal/symfile/pe"
+)
+
+// A full dump has every image of the process. This file reads their unwind rules, but only around the addresses in the stacks, so
+// the size of the images hardly matters.
+
+// maxLoadedBytes bounds the sizes of the images that one dump makes the reader open, because a damaged one may list an image often.
+const maxLoadedBytes = 8 << 30
+
+// addLoadedImages adds the rules of the images that the dump has. If the crash has no room for all, the modules of the system come
+// first, because the cluster is least likely to have them.
+func addLoadedImages(c *api.Crash, memory *assembly.Memory) {
+	if !slices.ContainsFunc(c.Modules, func(m api.CrashModule) bool { return memory.Held(uint64(m.Base), 1) > 0 }) {
+		return
+	}
+	offsets, room, bytesLeft := referencedOffsets(c, c.Modules), api.MaxCrashRules-c.RuleCount(), api.Hex(maxLoadedBytes)
+	for _, vendor := range []bool{true, false} {
+		for i := range c.Modules {
+			m := &c.Modules[i]
+			if m.Vendor != vendor || len(offsets[i]) == 0 || len(offsets[i]) > maxReferenced || m.Size > bytesLeft {
+				continue
+			}
+			bytesLeft -= m.Size
+			image := openLoaded(memory, *m)
+			if image == nil || cfi.ArchOf(image.Arch()) != cfi.ArchOf(c.System.CPU) {
+				continue
+			}
+			if rules := loadedRules(image, slices.Sorted(maps.Keys(offsets[i]))); len(rules) <= room {
+				m.Rules, room = rules, room-len(rules)
+			}
+		}
+	}
+}
+
+// openLoaded returns nil unless the dump has all code and constants of an image. A node takes a missing rule for a leaf function.
+func openLoaded(memory *assembly.Memory, m api.CrashModule) *pe.File {
+	const writableOrDiscardable = 0x82000000
+	f, err := pe.OpenLoaded(io.NewSectionReader(memory, int64(m.Base), int64(m.Size)), int64(m.Size))
+	if err != nil || len(f.Sections) > pe.MaxSections {
+		return nil
+	}
+	for _, s := range f.Sections {
+		size := uint64(min(s.RawSize, s.VirtualSize))
+		needed := s.HasCode() || s.Characteristics&writableOrDiscardable == 0 && s.Name != ".rsrc"
+		if needed && memory.Held(uint64(m.Base)+uint64(s.VirtualAddress), size) < size {
+			return nil
+		}
+	}
+	return f
+}
+
+// loadedRules returns the rules for sorted offsets, or nil if the image cannot be read. The node then guesses, and says so.
+func loadedRules(image *pe.File, offsets []uint64) []api.CrashRule {
+	t, code := &ruleTable{numbers: map[string]uint32{}}, image.Calls()
+	if _, err := image.RulesNear(offsets, t); err != nil {
+		return nil
+	}
+	if _, err := image.DWARFRules(t); err != nil {
+		return nil
+	}
+	for _, offset := range offsets {
+		switch isCall, err := code.EndsCall(offset + 1); {
+		case err != nil:
+			return nil
+		case isCall:
+			t.calls = append(t.calls, uint32(offset))
+		}
+	}
+	t.sort()
+	return t.rulesAt(offsets)
+}
+
+// maxReferenced is the number of offsets in one module after which referencedOffsets stops. Many of them point to data.
+const maxReferenced = 4 * api.MaxCrashRules
+
+// referencedOffsets returns for each of some modules the offsets that the registers and stacks may stand for.
+func referencedOffsets(c *api.Crash, modules []api.CrashModule) []map[uint64]bool {
+	sorted, arch, offsets := sortModules(modules), cfi.ArchOf(c.System.CPU), make([]map[uint64]bool, len(modules))
+	add := func(v uint64) {
+		v = unsigned(arch, v)
+		i := sorted.at(v)
+		if i < 0 || v == uint64(modules[i].Base) || len(offsets[i]) > maxReferenced {
+			return
+		}
+		if offsets[i] == nil {
+			offsets[i] = map[uint64]bool{}
+		}
+		offset := v - uint64(modules[i].Base)
+		offsets[i][offset-1], offsets[i][offset] = true, true
+	}
+	for _, t := range c.Threads {
+		for _, v := range t.Registers {
+			add(uint64(v))
+		}
+		eachWord(arch, t.StackAt, t.Stack, add)
+	}
+	return offsets
+}
+
+// unsigned returns a pointer of Windows without its signature.
+func unsigned(arch *cfi.Arch, v uint64) uint64 {
+	const addressBits, kernelBit = 1<<47 - 1, 1 << 55
+	if arch != cfi.ARM64 {
+		return v
+	}
+	return cfi.UnsignedInKernel(v & (addressBits | kernelBit))
+}
+
+// sortedModules finds modules by address.
+type sortedModules struct {
+	modules []api.CrashModule
+	order   []int
+}
+
+func sortModules(modules []api.CrashModule) sortedModules {
+	s := sortedModules{modules: modules}
+	for i := range modules {
+		s.order = append(s.order, i)
+	}
+	slices.SortStableFunc(s.order, func(a, b int) int { return cmp.Compare(modules[a].Base, modules[b].Base) })
+	return s
+}
+
+// at returns the index of the module with an address, or -1.
+func (s sortedModules) at(addr uint64) int {
+	n := sort.Search(len(s.order), func(i int) bool { return uint64(s.modules[s.order[i]].Base) > addr })
+	if n == 0 || api.Hex(addr)-s.modules[s.order[n-1]].Base >= s.modules[s.order[n-1]].Size {
+		return -1
+	}
+	return s.order[n-1]
+}

@@ -1,0 +1,40 @@
+package dumps
+
+import (
+	"fmt"
+	"io"
+
+	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/crash/wincause"
+	"symkeep/internal/symfile/minidump"
+)
+
+// kernelCrash returns the crash in a minidump of the Windows kernel, which has only the thread of the bug check.
+func kernelCrash(r io.ReaderAt, size int64) (api.Crash, error) {
+	k, err := minidump.ParseKernel(r, size)
+	if err != nil {
+		return api.Crash{}, err
+	}
+	if len(k.Modules) > api.MaxCrashModules {
+		return api.Crash{}, fmt.Errorf("%d drivers, wanted at most %d", len(k.Modules), api.MaxCrashModules)
+	}
+	p := k.BugCheck.Params
+	c := api.Crash{
+		System:  api.SystemInfo{OS: systemNames[k.OS], CPU: api.CPUNames[k.Arch], Version: fmt.Sprintf("build %d", k.Build)},
+		Info:    api.CrashInfo{Type: k.BugCheck.Reason(), Thread: new(0), Time: k.Time, Cause: wincause.OfBugCheck(k.BugCheck)},
+		Threads: []api.CrashThread{{Registers: hexRegisters(k.Registers), StackAt: api.Hex(k.StackAt), Stack: k.Stack}},
+		Notes:   []string{fmt.Sprintf("the parameters of the bug check are %#x, %#x, %#x and %#x", p[0], p[1], p[2], p[3])},
+	}
+	if at, ok := k.BugCheck.Accessed(); ok {
+		c.Info.Address = new(api.Hex(at))
+	}
+	if e, ok := k.Exception(); ok {
+		c.Info.Address, c.Info.Cause = new(api.Hex(e.Address)), wincause.OfException(e.Code, e.Params)
+	}
+	for _, from := range k.Modules {
+		c.Modules = append(c.Modules, loaded.MinidumpModule(&k.Dump, from).LoadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize)))
+	}
+	addUnloaded(&c, &k.Dump, k.Unloaded)
+	return c, nil
+}

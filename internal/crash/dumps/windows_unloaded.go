@@ -1,0 +1,55 @@
+package dumps
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/symfile/minidump"
+)
+
+// addUnloaded adds the unloaded modules that the threads refer to, and a note if the crash has accessed one. Windows reuses their
+// addresses, so a module gets frames only if no other one is known to have had its place.
+func addUnloaded(c *api.Crash, d *minidump.Dump, list []minidump.Module) {
+	var unloaded []api.CrashModule
+	for i, from := range list {
+		if slices.ContainsFunc(list[:i], func(o minidump.Module) bool { return o.Base == from.Base && o.Code == from.Code && o.Name == from.Name }) {
+			continue
+		}
+		m := loaded.MinidumpModule(d, from).LoadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize))
+		if m.Unloaded = true; from.Code.Timestamp == 0 {
+			m.Keys, m.Problem = nil, "it was unloaded, and the dump holds no id of it"
+		}
+		unloaded = append(unloaded, m)
+	}
+	if len(unloaded) == 0 {
+		return
+	}
+	noteUnloaded(c, unloaded)
+	for i, offsets := range referencedOffsets(c, unloaded) {
+		m := unloaded[i]
+		overlaps := func(o api.CrashModule) bool { return o.Base < m.Base+m.Size && m.Base < o.Base+o.Size }
+		if len(offsets) > 0 && len(c.Modules) < api.MaxCrashModules && !slices.ContainsFunc(c.Modules, overlaps) &&
+			!slices.ContainsFunc(unloaded[:i], overlaps) && !slices.ContainsFunc(unloaded[i+1:], overlaps) {
+			c.Modules = append(c.Modules, m)
+		}
+	}
+}
+
+func noteUnloaded(c *api.Crash, unloaded []api.CrashModule) {
+	at := c.Info.Address
+	if at == nil || sortModules(c.Modules).at(uint64(*at)) >= 0 {
+		return
+	}
+	var places []string
+	for _, m := range unloaded {
+		if *at-m.Base < m.Size {
+			places = append(places, fmt.Sprintf("%s+%s", m.Name, *at-m.Base))
+		}
+	}
+	if places != nil {
+		c.Notes = append(c.Notes, api.Shorten(fmt.Sprintf("the address %s belonged to a module that was already unloaded: %s", at, strings.Join(places, " or "))))
+	}
+}

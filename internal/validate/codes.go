@@ -108,6 +108,7 @@ var Codes = []Code{
 	{"ELF-SUP", catalog.Warning, "a file refers to shared debug data in the form of DWARF 5", "Run dwz without --dwarf-5, because only the newest versions of GDB read this form, and other debuggers refuse the file"},
 	{"ELF-DLINK-MISSING", catalog.Warning, "the debug file of a stripped image is not in the package", "Push it as well"},
 	{"ELF-DLINK-CRC", catalog.Warning, "the debug link checksum does not match", "Add the debug link after the last change to the debug file, because GDB finds the file by build id, but refuses it by name"},
+	{"ELF-ORPHAN", catalog.Warning, "the image of a debug file is not in the package", "Push the program or library as well, because the callers in a dump are guesses without its unwind rules"},
 	{"ELF-PAIR", catalog.Error, "an image and its debug file do not belong together", "Collect both from the output of the same link"},
 	{"ELF-LTO", catalog.Warning, "a linked file contains LTO intermediate code", "Strip it (objcopy -R '.gnu.lto_*') or link without -ffat-lto-objects"},
 	{"ELF-NOLINES", catalog.Warning, "a program with function names has no line information", "Compile with -g (Cargo: debug = \"line-tables-only\"), and push the program before it is stripped, or its debug file too"},

@@ -16,13 +16,15 @@ type elfPairs struct {
 	p      *pkg
 	byID   map[symid.BuildID][]*subject
 	byName map[string][]*subject // by folded base name, readable or not
+
+	mismatched map[string]bool // the keys of byName that ELF-PAIR has reported
 }
 
 // checkELFPairs is what ELF files say about each other: ELF-PAIR, ELF-LAYOUT,
 // ELF-DLINK-MISSING, ELF-DLINK-CRC, ELF-ALTLINK, ELF-DWO, ELF-DWP, and ELF-NODEBUG for
 // images.
 func checkELFPairs(p *pkg) error {
-	q := &elfPairs{p: p, byID: map[symid.BuildID][]*subject{}, byName: map[string][]*subject{}}
+	q := &elfPairs{p: p, byID: map[symid.BuildID][]*subject{}, byName: map[string][]*subject{}, mismatched: map[string]bool{}}
 	for _, s := range p.subjects {
 		if s.Kind == catalog.KindELF && !s.ignored {
 			q.byName[symid.Fold(s.name)] = append(q.byName[symid.Fold(s.name)], s)
@@ -43,6 +45,7 @@ func checkELFPairs(p *pkg) error {
 	if err != nil {
 		return err
 	}
+	factsOf(p, q.checkOrphan)
 	q.checkSplitDWARF()
 	return nil
 }
@@ -70,6 +73,18 @@ func (q *elfPairs) checkImage(s *subject, f *elfFacts) error {
 		q.p.need(s, "ELF-NODEBUG", symid.BuildIDKey(f.build, symid.Debuginfo, ""))
 	}
 	return nil
+}
+
+// checkOrphan reports a debug file whose unwind rules are only in an image that the package lacks.
+func (q *elfPairs) checkOrphan(s *subject, f *elfFacts) {
+	if q.mismatched[symid.Fold(s.name)] || slices.ContainsFunc(s.found, func(l located) bool { return l.Severity == catalog.Error }) {
+		return
+	}
+	hasImage := slices.ContainsFunc(q.byID[f.build], func(s *subject) bool { return s.facts.(*elfFacts).exe })
+	if f.split && f.debug && f.text != nil && f.build != "" && !hasImage && !s.quality[catalog.QualityUnwind] {
+		s.add("ELF-ORPHAN", 0, "no image in the package has its %s", f)
+		q.p.need(s, "ELF-ORPHAN", symid.BuildIDKey(f.build, symid.Executable, ""))
+	}
 }
 
 // hasDebug reports whether any file of the build id has debug data.
@@ -122,6 +137,7 @@ func (q *elfPairs) checkLink(s *subject, f *elfFacts, partners []*subject) error
 		return q.checkLinkCRC(s, f, match)
 	case len(partners) > 0 || unreadable:
 	case len(others) > 0:
+		q.mismatched[symid.Fold(name)] = true
 		s.add("ELF-PAIR", 0, "has %s and its debug link names %q, but the package has %s", f, name, strings.Join(others, ", "))
 	case !f.dwarf:
 		s.add("ELF-DLINK-MISSING", 0, "needs %q with %s, which is not in the package", name, f)

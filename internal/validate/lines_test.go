@@ -82,7 +82,7 @@ func TestNoLines(t *testing.T) {
 		{"PDB of an image without code", []validate.File{file("app.pdb", pdb.Bytes()), file("app.dll", noCode)}, "", ""},
 		{"portable PDB without positions", []validate.File{file("app.pdb", noPositions)}, "warning PDB-ORPHAN warning PPDB-NODOC", "error GEN-NOLINES warning PDB-ORPHAN"},
 		{"WebAssembly", []validate.File{file("demo.wasm", wasm)}, "", ""},
-		{"debug file", []validate.File{file("tiny.debug", elf("tiny.debug"))}, "", ""},
+		{"debug file", []validate.File{file("tiny.debug", elf("tiny.debug"))}, "warning ELF-ORPHAN", "warning ELF-ORPHAN"},
 	} {
 		relevant := func(rep validate.Report) string {
 			found := slices.DeleteFunc(codes(rep, 0), func(c string) bool { return strings.Contains(c, "PE-TS0") || strings.Contains(c, "PE-EMBED") })

@@ -40,7 +40,7 @@ var rules = map[class]struct {
 	blemished:   {own: lost, codes: "PE-SYMS PE-UNWIND PE-TABLES PE-CLR PE-CHECKSUM PDB-TYPES PDB-SYMS PPDB-CHECKSUM WASM-CUSTOM"},
 	mismatched:  {codes: "PE-PDB-MISMATCH ELF-PAIR MO-DSYM-MISMATCH"},
 	noDebugFile: {debug: broken, codes: "PE-PDB-MISSING ELF-NODEBUG ELF-DLINK-MISSING ELF-DLINK-CRC MO-DSYM-MISSING WASM-NODBG"},
-	noProgram:   {program: broken, codes: "PDB-ORPHAN"},
+	noProgram:   {program: broken, codes: "PDB-ORPHAN ELF-ORPHAN"},
 	noLines:     {own: broken, debug: broken, codes: "PE-NODEBUG-LINK PE-NOLINES PDB-NOLINES PDB-STRIPPED PPDB-NODOC ELF-NOLINES ELF-GO MO-NOLINES WASM-NOLINES"},
 	unmetAlone:  {own: noDebugFile, debug: broken},
 	unmet:       {own: broken | mismatched | noLines, debug: broken | noLines, codes: "GEN-NOLINES"},

@@ -18,7 +18,7 @@ type Crash struct {
 
 	// Parts divides the threads of a log with several crashes. The command does not send it, and a node ignores it.
 	Parts []CrashPart `json:"parts,omitempty"`
-	// ThrowInfo is the address at which an image for Windows describes the type of the C++ exception. The node looks it up.
+	// ThrowInfo is the address at which an image describes the type of the C++ exception. The node looks it up.
 	ThrowInfo Hex `json:"throw_info,omitempty"`
 
 	// Notes say what the file lacks, and how to get it, such as "the log has no base address of app.dll".

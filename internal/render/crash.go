@@ -197,6 +197,7 @@ func calls(frames []api.Frame) (rows []Call) {
 			rows = append(rows, row)
 		}
 		row.Place, row.Inlined, row.Folded, row.Problem = f.Place, false, f.Folded, f.Problem
+		row.Function = cmp.Or(f.Function, f.Export)
 		if period, n := repetition(ids, i+1); n > 0 {
 			row.Repeats = frameRange(i+1, i+n) + " repeat " + frameRange(i+1-period, i)
 			i += n

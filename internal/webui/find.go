@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/dumps"
 )
 
@@ -255,7 +256,7 @@ func readFindForm(r *http.Request) (findForm, error) {
 		}
 		switch text := strings.TrimSpace(string(start)); {
 		case text == "" && err != nil: // an empty field
-		case part.FileName() == "" && err != nil && !strings.Contains(text, "\n"):
+		case part.FileName() == "" && err != nil && !strings.Contains(text, "\n") && !cause.HasMessage(text):
 			return findForm{query: text}, nil
 		default:
 			return findForm{name: part.FileName(), body: body}, nil

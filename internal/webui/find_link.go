@@ -44,6 +44,7 @@ const (
 // the last threads, and then the last modules.
 func linkOf(name string, found api.FileStacks) fileLink {
 	l := fileLink{Name: name, NoStacks: found.NoStacks}
+	found.Crash = withoutMessages(found.Crash)
 	var report api.FileReport
 	if found.Find != nil {
 		report, l.Subject = *found.Find, dumps.Of(*found.Find)

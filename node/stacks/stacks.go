@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/signature"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/sys/admission"
@@ -133,6 +134,7 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		return api.Stacks{}, err
 	}
 	out.Signature = signature.Of(crash, &out)
+	out.Info.Cause = cause.Of(crash.Info.Cause, &out)
 	out.Pending = slices.ContainsFunc(j.modules, func(m module) bool { return m.pending })
 	j.excerpts.fill(ctx, crash.Context)
 	return out, nil

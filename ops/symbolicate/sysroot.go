@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/ops"
 )
 
@@ -23,7 +24,7 @@ func checkSysroot(dir string) error {
 }
 
 // stacks returns the stacks of a crash. If the cluster lacks the unwind rules of a module and this machine has its file, stacks
-// repeats the request with those rules. So it reads and sends nothing of other files.
+// repeats the request with those rules. So it sends nothing of other files.
 func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, error) {
 	tried := map[int]bool{}
 	for i, m := range crash.Modules {
@@ -40,12 +41,35 @@ func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, err
 		if round < maxRuleRounds && o.addRules(ctx, &crash, stacks.Modules, tried) {
 			continue
 		}
-		crash.AdoptException(stacks.Info.ExceptionFrame)
-		stacks.Info.Cause = cmp.Or(stacks.Info.Cause, crash.Info.Cause) // an older node has none
-		stacks.Info.Cause.Message = crash.Info.Cause.Message
+		adoptFacts(&crash, stacks.Info)
+		stacks.Info.Cause = crash.Info.Cause
 		stacks.Signature = o.rules.Of(&crash, stacks) // the node lacks the rules, and may be older
+		o.addLocalFacts(ctx, &crash, stacks)
 		return stacks, nil
 	}
+}
+
+// adoptFacts adds the facts that the node has found out about an exception. It leaves out the conclusions of the node, which lacks the message.
+func adoptFacts(crash *api.Crash, answer api.CrashInfo) {
+	if answer.ExceptionFrame != 0 {
+		crash.AdoptException(answer.ExceptionFrame)
+		if answer.Cause.Kind == crash.Info.Cause.Kind || answer.Cause.Guess != "" {
+			crash.Info.Cause.Guess = answer.Cause.Guess
+		} else if answer.Cause.Exception == "" { // the frames prove another cause
+			crash.Info.Cause = answer.Cause
+		}
+	}
+	if crash.ThrowInfo != 0 {
+		crash.Info.Cause.Exception = cmp.Or(crash.Info.Cause.Exception, answer.Cause.Exception)
+	}
+}
+
+// addLocalFacts adds the names that only this machine has, and the cause that follows from them and from the message.
+func (o *options) addLocalFacts(ctx context.Context, crash *api.Crash, stacks *api.Stacks) {
+	ctx, cancel := context.WithTimeout(ctx, ruleTime)
+	defer cancel()
+	o.sysroot.AddExports(ctx, crash, stacks)
+	stacks.Info.Cause = cause.Of(stacks.Info.Cause, stacks)
 }
 
 // addRules reports whether it has added the rules of a module that is not in tried.

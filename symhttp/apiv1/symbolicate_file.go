@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/signature"
 	"symkeep/internal/sys/admission"
@@ -165,6 +166,7 @@ func (u *crashUpload) answerFile(ctx context.Context, name string, c dumps.Conte
 	stacks, err := u.stacks(ctx, u.ticket, c.Crash)
 	if err == nil && f.Rules != "" {
 		stacks.Signature = u.rules.Of(c.Crash, &stacks)
+		stacks.Info.Cause = cause.Of(c.Crash.Info.Cause, &stacks)
 	}
 	switch out.Stacks = &stacks; {
 	case err == nil && f.Find:

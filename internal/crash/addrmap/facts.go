@@ -7,7 +7,7 @@ import (
 	"symkeep/internal/symfile/debuginfo"
 )
 
-// The table of facts has what a Windows image says outside its code. Its keys are offsets.
+// The table of facts has what an image says outside its code. Its keys are offsets.
 const (
 	pdbFact  = 0 // the headers are at this offset, so no ThrowInfo is
 	maxFacts = 1 << 14

@@ -1,11 +1,13 @@
 package dumps
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/texts"
 	"symkeep/internal/symfile"
@@ -24,8 +26,8 @@ type Content struct {
 	NoKeys  string     `json:"no_keys,omitempty"`
 }
 
-// ReadCrash returns the crash in a dump or text of size bytes. Of a dump it reads only the registers, the stacks and the list of
-// modules. name is for errors. The error wraps ErrNoFrames for a file of another kind.
+// ReadCrash returns the crash in a dump or text of size bytes. Of a dump it reads only the registers, the stacks, the list of
+// modules and the cause. name is for errors. The error wraps ErrNoFrames for a file of another kind.
 func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c api.Crash, err error) {
 	id, err := validate.Identify(r, size, "")
 	switch {
@@ -120,6 +122,8 @@ func minidumpCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	c.Info.Time, c.System.Version = minidump.Time(r), api.Shorten(minidump.SystemVersion(r, size))
 	if err == nil && d.OS == minidump.Windows {
 		err = windowsDump{&c, p.Arch, memory}.complete(r, size, d)
+	} else if err == nil {
+		err = cause.InMemory(&c, memory)
 	}
 	return c, err
 }
@@ -144,9 +148,15 @@ func coreCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 		modules = append(modules, m)
 	}
 	c, err := dumpCrash(systemNames[minidump.Linux], p, modules, core.CoreMemory())
-	if err == nil {
-		addVDSORules(&c, core.CoreMemory())
+	if err != nil {
+		return c, err
 	}
+	addVDSORules(&c, core.CoreMemory())
+	outside, err := core.SignalFromOutside()
+	if outside && c.Info.Thread != nil {
+		c.Info.Cause.Kind = api.CauseOutsideSignal
+	}
+	err = cmp.Or(err, cause.InMemory(&c, core.CoreMemory()))
 	return c, err
 }
 

@@ -19,10 +19,11 @@ import (
 	"symkeep/internal/validate"
 )
 
-// A Sysroot reads unwind rules from the files of the machine that crashed, and caches them. It is not safe for concurrent use.
+// A Sysroot reads unwind rules and exported names from the files of the machine that crashed, and caches them. It is not safe for concurrent use.
 type Sysroot struct {
-	Dir    string // has copies of the files. If it is empty, they are at their own paths
-	tables lru.Map[string, *ruleTable]
+	Dir     string // has copies of the files. If it is empty, they are at their own paths
+	tables  lru.Map[string, *ruleTable]
+	exports lru.Map[string, *exportTable]
 }
 
 // cacheKey returns the path and the ids of a module.
@@ -50,7 +51,7 @@ func (s *Sysroot) AddRules(ctx context.Context, c *api.Crash, module int) bool {
 	key := cacheKey(*m)
 	table, ok := s.tables.Get(key)
 	if !ok {
-		table = s.readTable(ctx, *m)
+		table = readImage(ctx, s.paths(m.Path), *m, readRuleTable)
 		cost := int64(len(key)) + cmp.Or(table, &ruleTable{}).bytes
 		s.tables.Trim(max(0, maxTableBytes-cost))
 		s.tables.Put(key, table, cost)
@@ -59,12 +60,13 @@ func (s *Sysroot) AddRules(ctx context.Context, c *api.Crash, module int) bool {
 	return len(m.Rules) > 0
 }
 
-func (s *Sysroot) readTable(ctx context.Context, m api.CrashModule) *ruleTable {
-	found, paths := make(chan *ruleTable, 1), s.paths(m.Path)
+// readImage returns the table that read makes of the first image of m among some files, or nil.
+func readImage[T ruleTable | exportTable](ctx context.Context, paths []string, m api.CrashModule, read func(build.Input) *T) *T {
+	found := make(chan *T, 1)
 	go func() { // nothing can interrupt a read, so this ends with the process at the latest
-		var table *ruleTable
+		var table *T
 		for i := 0; i < len(paths) && table == nil; i++ {
-			table = rulesOfFile(paths[i], m)
+			table = readFile(paths[i], m, read)
 		}
 		found <- table
 	}()
@@ -104,8 +106,8 @@ func (s *Sysroot) paths(named string) (all []string) {
 	return all
 }
 
-// rulesOfFile is readRuleTable for the file at path. It returns nil unless that is a regular file with the id of m.
-func rulesOfFile(path string, m api.CrashModule) *ruleTable {
+// readFile calls read for the file at path. It returns nil unless that is a regular file with the id of m.
+func readFile[T ruleTable | exportTable](path string, m api.CrashModule, read func(build.Input) *T) *T {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // opening a device may have effects
 		return nil
 	}
@@ -127,7 +129,7 @@ func rulesOfFile(path string, m api.CrashModule) *ruleTable {
 	if key.Kind == symid.KindMachO {
 		image.UUID = symid.GUID([]byte(key.ID))
 	}
-	return readRuleTable(image)
+	return read(image)
 }
 
 // imageKey returns the key under which a file is the image of m. Different builds for Windows may have the same key, so the file must

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/sys/lazyre"
 )
@@ -214,6 +216,24 @@ func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) 
 	t.appleField("Exception Subtype", exception.Subtype)
 	t.appleField("Code Type", ipsField[string](text, "cpuType"))
 	t.appleField("OS Version", ipsField[struct{ Train string }](text, "osVersion").Train)
+	t.setCause(ipsCause(text))
+}
+
+// ipsCause reads the messages that libraries have left, and the reason for which the system has ended the program.
+func ipsCause(text string) api.Cause {
+	const watchdog = 0x8badf00d
+	if ipsField[struct{ Code uint64 }](text, "termination").Code == watchdog {
+		return api.Cause{Kind: api.CauseHang}
+	}
+	var lines cause.Lines
+	messages := ipsField[map[string][]string](text, "asi")
+	for _, library := range slices.Sorted(maps.Keys(messages)) {
+		for _, message := range messages[library] {
+			lines.Add(strings.Join(strings.Fields(message), " "))
+		}
+	}
+	lines.Add(ipsField[struct{ Message string }](text, "exception").Message)
+	return lines.Next("")
 }
 
 // ipsField returns the value of the first field with a name, or the zero value if it is missing or damaged. It does not need the rest

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/paste"
 	"symkeep/internal/sys/lazyre"
@@ -60,6 +61,7 @@ type traceReader struct {
 	trace      api.Trace
 	exceptions []string // the headings of the current exception, and of those that contain it
 	hasStack   bool     // the outermost exception, or one within it, has a stack
+	unhandled  bool     // the outermost exception has ended the program
 }
 
 func readTrace(t *crashText, p pasted) error {
@@ -148,6 +150,9 @@ func (r *traceReader) addFrame(f api.CrashFrame) {
 		r.start(r.exceptions[n-1], 0)
 	}
 	r.add(noNumber, f)
+	if t := r.lastThread(); len(t.Frames) == 1 && t.Name != "" {
+		r.setCause(cause.FromDotNet(t.Name, r.unhandled))
+	}
 	r.lastFrame().Function = strings.Clone(f.Function) // add may have shortened it, and the node needs its end
 }
 
@@ -189,6 +194,7 @@ func (r *traceReader) heading(text string) bool {
 	m := dotnetException.match(strings.TrimSpace(text[:min(len(text), maxLine)]))
 	if m != nil {
 		r.exceptions, r.hasStack = []string{m[1] + m[2]}, false
+		r.unhandled = strings.Contains(text, "Unhandled exception.")
 		r.endStack()
 	}
 	return m != nil

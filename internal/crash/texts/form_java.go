@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/sys/lazyre"
 )
@@ -89,6 +90,10 @@ func (t *javaReader) managed(line string) bool {
 }
 
 func (t *javaReader) context(line string) bool {
+	if strings.HasPrefix(line, "siginfo: ") { // it follows the stack
+		t.setCause(cause.FromJavaSignal(line))
+		return false
+	}
 	if m := javaCause.match(line); m != nil {
 		t.setReason(m[1], "")
 		t.inJava = false

@@ -72,6 +72,9 @@ func (t *crashText) addDiagnostics(text string) (whole bool) {
 		for i, s := range stacks {
 			t.addMetricStack(s, kind, fmt.Sprintf("%s %d, thread %d", cmp.Or(kind, "diagnostic"), count, i))
 		}
+		if kind == "hang" && t.heading == nil { // the diagnostic has a stack
+			t.setCause(api.Cause{Kind: api.CauseHang})
+		}
 		if !hadCrash && t.crash.Info.Thread != nil && count == 1 {
 			t.metricReason(list)
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/paste"
 )
@@ -103,9 +104,10 @@ type crashText struct {
 
 	stackState
 	partState
-	memory  memory
-	placed  []placedImage // see placeFrames
-	pending []frameAt
+	messages cause.Lines
+	memory   memory
+	placed   []placedImage // see placeFrames
+	pending  []frameAt
 }
 
 func newCrashText(offsets Offsets) *crashText {
@@ -149,8 +151,10 @@ func (t *crashText) read(text string, forms []*form) {
 			t.doubtWrapped(line)
 		case offer(reader.context, line):
 			t.above = line
+			t.messages.Add(line)
 		default:
 			t.addUnread(line)
+			t.messages.Add(line)
 		}
 	}
 }

@@ -172,6 +172,7 @@ const maxInterruption = 3
 // newStack starts a stack for a frame with a number. The damaged frames in front of that frame are its first lines.
 func (t *crashText) newStack(number int) {
 	t.assignStack()
+	t.assignCause()
 	c := &t.crash
 	if t.crashes && c.Info.Thread == nil {
 		c.Info.Thread = new(len(c.Threads))

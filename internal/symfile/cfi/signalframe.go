@@ -69,3 +69,20 @@ func (a *Arch) signalContext(sp uint64, b []byte) []byte {
 	}
 	return nil
 }
+
+// SignalFault returns the address that could not be accessed, if the signal of a SignalFrame is a page fault.
+func (a *Arch) SignalFault(sp uint64, stack []byte) (address uint64, ok bool) {
+	// The number of the last trap stays in later signals, but only a fault sets the resume flag.
+	const pageFault, resume, segv = 14, 1 << 16, 11
+	le := binary.LittleEndian
+	switch c := a.signalContext(sp, stack); {
+	case len(c) < 88:
+		return 0, false
+	case a == X64:
+		return le.Uint64(c[176:]), le.Uint64(c[160:]) == pageFault && le.Uint64(c[136:])&resume != 0
+	case a == X86:
+		return uint64(le.Uint32(c[84:])), le.Uint32(c[48:]) == pageFault && le.Uint32(c[64:])&resume != 0
+	}
+	address = le.Uint64(stack[304:]) // siginfo_t comes first, but is only filled for a handler with SA_SIGINFO
+	return address, le.Uint32(stack) == segv && int32(le.Uint32(stack[8:])) > 0 && le.Uint64(stack[16:]) == address
+}

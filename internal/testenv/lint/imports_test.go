@@ -23,7 +23,7 @@ var ranks = map[string]int{
 	"internal/serve/share": 3, "internal/files/symstore": 3, "internal/files/srcindex": 3, "internal/files/sourcebundle": 3,
 	"node/internal/unfinished": 3, "internal/store/backing": 3,
 
-	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/loaded": 4, "internal/crash/unwind": 4,
+	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/loaded": 4, "internal/crash/cause": 4, "internal/crash/unwind": 4,
 	"internal/crash/signature":  4,
 	"internal/serve/requestlog": 4, "internal/serve/deliver": 4, "internal/render": 4, "internal/peerapi": 4,
 

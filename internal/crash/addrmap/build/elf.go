@@ -30,6 +30,9 @@ func readELF(in Input, w *addrmap.Writer) error {
 	if err := f.CodeSymbols(w.Base, w); err != nil {
 		return err
 	}
+	if err := f.TypeNames(w.Base, func(offset uint64, symbol string) { w.ThrownType(offset, TypeName(symbol)) }); err != nil {
+		return err
+	}
 	code, err := f.Calls(w.Base)
 	if err != nil {
 		return err

@@ -1,0 +1,79 @@
+// Package cause says what went wrong in a crash. The readers of files collect facts with InMemory and Lines, on the machine that has the
+// file. Of then adds the conclusions from the reason of the crash and from its frames.
+//
+// Each source has one file. A source reports only what it proves, or else says in api.Cause.Guess why it may be wrong.
+package cause
+
+import (
+	"cmp"
+
+	"symkeep/internal/api"
+)
+
+// Of returns the cause of a crash whose stacks have their signature. found has the facts from the file.
+func Of(found api.Cause, s *api.Stacks) api.Cause {
+	frames := crashingFrames(s)
+	called := fromFrames(frames, s.Info)
+	if found.Guess == guessHandled && called.Guess == "" && (called.Kind == api.CauseException || called.Kind == api.CauseOutOfMemory) ||
+		found.Guess == guessEarlierFault && isInterrupted(frames) {
+		found.Guess = ""
+	}
+	if found.Guess != "" && s.Info.ExceptionFrame != 0 && called.Kind == "" { // the reason is from the same doubtful record
+		return found
+	}
+	c := best(found, fromReason(s.Info), called, fromSignature(s))
+	if c.Kind == api.CauseNullPointer && called.Kind == api.CauseCorruptHeap { // the pointer is one of the allocator
+		return called
+	}
+	if c.Kind == api.CauseException && (isLackOfMemory(c.Exception) || c.Exception == "" && called.Kind == api.CauseOutOfMemory) {
+		c.Kind = api.CauseOutOfMemory
+	}
+	return c
+}
+
+// best returns the first proven cause, or else the first guess. The details of the first cause stay unless another kind refutes it.
+func best(first api.Cause, others ...api.Cause) api.Cause {
+	for _, c := range others {
+		switch {
+		case c.Kind == "":
+		case first.Kind == "":
+			first.Kind, first.Exception = c.Kind, cmp.Or(first.Exception, c.Exception)
+			first.Message, first.Guess = cmp.Or(first.Message, c.Message), cmp.Or(first.Guess, c.Guess)
+		case first.Guess != "" && c.Guess == "" && (c.Kind != first.Kind || first.Exception+first.Message == "" && first.Kind != api.CauseException):
+			first = c
+		}
+	}
+	return first
+}
+
+func crashingFrames(s *api.Stacks) []api.Frame {
+	if i := s.Info.Thread; i != nil && *i >= 0 && *i < len(s.Threads) {
+		return s.Threads[*i].Frames
+	}
+	return nil
+}
+
+// fromSignature returns the causes that only the shape of the stacks shows.
+func fromSignature(s *api.Stacks) api.Cause {
+	if s.Signature.Overflow {
+		return api.Cause{Kind: api.CauseStackOverflow, Guess: "only the deep recursion points to it"}
+	}
+	c := api.Cause{Kind: s.Signature.Cause, Guess: s.Signature.Guess}
+	if c.Kind == api.CauseHang {
+		c.Guess = cmp.Or(c.Guess, "a thread waits for a lock, but a dump does not show for how long")
+	}
+	return c
+}
+
+// uncaught returns the cause for an exception, whose type may be unknown.
+func uncaught(exception, message string) api.Cause {
+	c := api.Cause{Kind: api.CauseException, Exception: api.Shorten(exception), Message: api.Shorten(message)}
+	if isLackOfMemory(exception) {
+		c.Kind = api.CauseOutOfMemory
+	}
+	return c
+}
+
+func isLackOfMemory(exception string) bool {
+	return exception == "std::bad_alloc" || exception == "St9bad_alloc" || exception == "System.OutOfMemoryException" || exception == "NSMallocException"
+}

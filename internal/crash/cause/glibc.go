@@ -1,0 +1,37 @@
+package cause
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"symkeep/internal/api"
+)
+
+// abortMessage finds the last message of glibc. Its variable __abort_msg points to pages that have only their size, in 4 bytes, and the
+// text. A dump lacks the symbols of the library, so abortMessage searches its variables for such a pointer.
+func (p *process) abortMessage() api.Cause {
+	libc, ok := p.library("libc.so", "libc-2.")
+	if !ok && len(p.Modules) > 0 { // the program is linked statically
+		libc = p.Modules[0]
+	}
+	for at := range p.data(libc) {
+		if at == 0 || at%pageSize != 0 {
+			continue
+		}
+		const largestPage = 64 << 10
+		size := binary.LittleEndian.Uint32(p.bytes(at, 4))
+		if size == 0 || size%pageSize != 0 || size > largestPage {
+			continue
+		}
+		text := strings.TrimRight(string(p.bytes(at+4, uint64(size)-4)), "\x00")
+		if len(text) < 8 || !strings.HasSuffix(text, "\n") || strings.Contains(text, "\x00") {
+			continue
+		}
+		c := fromMessage(text)
+		if !strings.Contains(p.Info.Type, "ABRT") {
+			c.Guess = "the C library has recorded this message, but another signal has ended the program"
+		}
+		return c
+	}
+	return api.Cause{}
+}

@@ -1,0 +1,143 @@
+package cause
+
+import (
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
+)
+
+// A message is a line that a runtime prints before it ends a program, or a field of a report.
+type message struct {
+	mark string // is in each such line, and is much faster to find than the pattern
+	kind api.CauseKind
+	// pattern may have the groups "type" and "text". The empty group "next" says that the text is in the next line.
+	pattern lazyre.Regexp
+	place   place
+}
+
+// A place says how a message is tied to its stack.
+type place int
+
+const (
+	inLog    place = iota // only its position ties it
+	inReport              // it is a field of the same report
+)
+
+func logged(kind api.CauseKind, mark, pattern string) message {
+	return message{mark, kind, lazyre.New(pattern), inLog}
+}
+
+func field(kind api.CauseKind, mark, pattern string) message {
+	return message{mark, kind, lazyre.New(pattern), inReport}
+}
+
+// messages has the known lines. The first match counts. If a row has no kind, the other rows may find one in its text.
+var messages = []message{
+	// Android
+	field("", "Abort message: ", `Abort message: ['‘](?P<text>.*?)['’]?$`),
+	field(api.CauseStackOverflow, "Cause: stack", `Cause: stack pointer is .*stack overflow`),
+	logged(api.CauseAssertion, `assertion "`, `: assertion "(?P<text>.*)" failed`),
+	logged(api.CauseCorruptHeap, "Scudo ERROR", `(?P<text>Scudo ERROR: (?:corrupted|invalid chunk|misaligned|race on).*)`),
+	logged(api.CauseSmashedStack, "stack corruption", `(?P<text>stack corruption detected)`),
+
+	// C++ and Objective-C
+	logged(api.CauseException, "terminate called", `terminate called after throwing an instance of ['‘](?P<type>.+?)['’](?:\s+what\(\):\s*(?P<text>.*)|$)`),
+	logged(api.CauseException, "terminating ", `terminating (?:with|due to) uncaught exception of type (?P<type>.+?)(?:: (?P<text>.*))?$`),
+	logged(api.CauseException, "Terminating app", `Terminating app due to uncaught exception ['‘](?P<type>[\w.]+)['’], reason: ['‘](?P<text>.*?)['’]?$`),
+	field(api.CauseException, "Fatal Exception: ", `^(?:#?\d+\. )?Fatal Exception: (?P<type>[\w.:]+)$`),
+	logged("", " called", `(?P<text>pure virtual method called|terminate called without an active exception)$`),
+
+	// glibc, musl and libstdc++
+	logged(api.CauseCorruptHeap, "malloc", `(?P<text>(?:Fatal glibc error: malloc|\bmalloc\.c:\d+: \w+: Assertion).*)`),
+	logged(api.CauseCorruptHeap, "(): ", `(?P<text>\b(?:malloc\w*|free|realloc|m(?:un|re)map_chunk|int_mallinfo|_int_memalign|tcache_thread_shutdown)\(\): `+
+		`(?:invalid|corrupted|double free|unaligned|mismatching|memory corruption|too many chunks|\w+ double linked).*)`),
+	logged(api.CauseCorruptHeap, "corrupt", `(?P<text>(?:double free or corruption \(|corrupted (?:size vs\. prev_size|double-linked list)).*)`),
+	logged(api.CauseSmashedStack, "stack smashing", `\*\*\* (?P<text>stack smashing detected) \*\*\*`),
+	logged("", "overflow detected", `\*\*\* (?P<text>buffer overflow detected) \*\*\*`), // the buffer may be anywhere
+	logged(api.CauseAssertion, "Assertion ", `: Assertion [\x60'‘](?P<text>.*)['’] failed`),
+	logged(api.CauseAssertion, "Assertion failed: ", `Assertion failed: (?P<text>.+?)(?:, (?:function|file) .*, line \d+\.?)?$`),
+
+	// Apple
+	logged(api.CauseCorruptHeap, "malloc: ", `malloc: (?:\*\*\* error for object \w+: )?(?P<text>(?:pointer being \w+ was not allocated|[Dd]ouble free|Heap corruption|[Ii]ncorrect checksum).*)`),
+	logged(api.CausePanic, ".swift:", `\.swift:\d+: (?:Fatal error|Precondition failed): (?P<text>.+)`),
+	field(api.CauseStackOverflow, "stack size exceeded", `Thread stack size exceeded`),
+	field(api.CauseHang, "Termination Reason", `^Termination Reason:.*(?i:8badf00d|2343432205)`),
+
+	// glog, Abseil, Qt, GLib and CPython
+	logged(api.CauseAssertion, "Check failed: ", `(?:^|\] )Check failed: (?P<text>.+)`),
+	logged(api.CauseAssertion, "ASSERT", `ASSERT(?: failure in .*?)?: "(?P<text>.*)",? (?:in )?file `),
+	logged(api.CauseAssertion, "assertion failed", `ERROR:.*: assertion failed:? (?P<text>.+)`),
+	logged("", "Fatal Python error: ", `Fatal Python error: (?P<text>\w+: .+)`),
+
+	// Rust and Go
+	logged(api.CausePanic, " panicked at ", `thread .+ panicked at (?:'(?P<text>.*)', \S+|.+:\d+:(?P<next>))$`),
+	logged(api.CauseStackOverflow, "overflowed its stack", `thread .+ has overflowed its stack`),
+	logged(api.CauseOutOfMemory, "memory allocation of", `(?P<text>memory allocation of \d+ bytes failed)`),
+	logged(api.CausePanic, "panic: ", `^panic: (?P<text>.+)`),
+
+	// Java
+	field(api.CauseOutOfMemory, "Native memory allocation", `(?P<text>Native memory allocation \(\w+\) failed.*)`),
+}
+
+// maxMessage bounds the part of a line that is searched, in bytes. An assertion follows the name of its function, which can be long.
+const maxMessage = 16 << 10
+
+// A match is a line with a known message.
+type match struct {
+	api.Cause
+	place     place
+	continues bool // the text is in the next line
+}
+
+func findMessage(line string, rows []message) (match, bool) {
+	line = line[:min(len(line), maxMessage)]
+	for n, m := range rows {
+		if !strings.Contains(line, m.mark) {
+			continue
+		}
+		at := m.pattern().FindStringSubmatchIndex(line)
+		if at == nil {
+			continue
+		}
+		group := func(name string) string { return string(m.pattern().ExpandString(nil, "$"+name, line, at)) }
+		next := slices.Index(m.pattern().SubexpNames(), "next")
+		found := match{api.Cause{Kind: m.kind, Message: api.Shorten(group("text"))}, m.place, next >= 0 && at[2*next] >= 0}
+		if m.kind == api.CauseException {
+			found.Cause = uncaught(group("type"), group("text"))
+		} else if m.kind == "" {
+			if inner, ok := findMessage(group("text"), rows[n+1:]); ok {
+				found.Cause = inner.Cause
+			}
+		}
+		return found, true
+	}
+	return match{}, false
+}
+
+// HasMessage reports whether a line has a message of a crash, which may be private.
+func HasMessage(line string) bool {
+	m, _ := findMessage(line, messages)
+	return m.Message != "" || strings.Contains(line, "Exception: ")
+}
+
+// fromMessage returns the cause for a text that is known to be the last message of a program.
+func fromMessage(text string) api.Cause {
+	text = strings.Join(strings.Fields(text), " ")
+	if m, ok := findMessage(text, messages); ok {
+		return m.Cause
+	}
+	return api.Cause{Message: api.Shorten(text)}
+}
+
+// FromDotNet returns the cause for the heading of an exception of .NET. Programs also log the exceptions that they catch.
+func FromDotNet(heading string, unhandled bool) api.Cause {
+	exception, text, _ := strings.Cut(heading, ": ")
+	exception, _, _ = strings.Cut(exception, " ")
+	c := uncaught(exception, text)
+	if !unhandled {
+		c.Guess = "the program may have caught and logged the exception"
+	}
+	return c
+}

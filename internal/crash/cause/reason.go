@@ -1,0 +1,72 @@
+package cause
+
+import (
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
+)
+
+// This file reads the reason that the system or a sanitizer gives for a crash.
+
+var reasons = []rule{
+	newRule(api.CauseStackOverflow, `(?:EXCEPTION|STATUS)_STACK_OVERFLOW|Sanitizer: stack-overflow`),
+	newRule(api.CauseSmashedStack, `STACK_COOKIE_CHECK_FAILURE`),
+	newRule(api.CauseCorruptHeap, `STATUS_HEAP_CORRUPTION|Sanitizer: attempting (?:double-)?free`),
+	newRule(api.CauseOutOfMemory, `Sanitizer: (?:allocator is )?out[- ]of[- ]memory`),
+	newRule(api.CauseNullPointer, `^runtime error: (?:load of|store to|member access within|member call on|reference binding to) null pointer`),
+}
+
+var (
+	// pageFault matches the reasons whose address is the one that the program has tried to access.
+	pageFault = lazyre.New(`SEGV_(?:MAP|ACC)ERR|ACCESS_VIOLATION|^EXC_BAD_ACCESS(?: \(|.*KERN_)|^segfault$|Sanitizer: (?:SEGV|access-violation)`)
+	anyFault  = lazyre.New(`SEGV|SIGBUS|ACCESS_VIOLATION|EXC_BAD_ACCESS|segfault`)
+)
+
+func fromReason(info api.CrashInfo) api.Cause {
+	for _, r := range reasons {
+		if r.pattern().MatchString(info.Type) {
+			return api.Cause{Kind: r.kind}
+		}
+	}
+	switch {
+	case info.Address == nil:
+	case pageFault().MatchString(info.Type):
+		return fromAddress(uint64(*info.Address))
+	case strings.TrimSpace(info.Type) == "SIGSEGV" && *info.Address < pageSize:
+		return api.Cause{Kind: api.CauseNullPointer, Guess: "without the code of the signal, a low address may also stand for a wild pointer"}
+	}
+	return api.Cause{}
+}
+
+const pageSize = 4 << 10 // the smallest one
+
+// fromAddress returns the cause of a page fault.
+func fromAddress(address uint64) api.Cause {
+	const neverMapped = 64 << 10
+	switch {
+	case address < pageSize:
+		return api.Cause{Kind: api.CauseNullPointer}
+	case address < neverMapped:
+		return api.Cause{Kind: api.CauseNullPointer, Guess: "the address is low, but beyond the first page"}
+	}
+	return api.Cause{}
+}
+
+// A rule names the kind of the texts that match a pattern.
+type rule struct {
+	kind    api.CauseKind
+	pattern lazyre.Regexp
+}
+
+func newRule(kind api.CauseKind, pattern string) rule { return rule{kind, lazyre.New(pattern)} }
+
+var javaFault = lazyre.New(`^siginfo: .*(?:SEGV_MAPERR\), si_addr:|ACCESS_VIOLATION.* address) 0x0{5,13}[0-9a-f]{3}$`)
+
+// FromJavaSignal returns the cause for the line "siginfo" of an hs_err file.
+func FromJavaSignal(line string) api.Cause {
+	if javaFault().MatchString(line) {
+		return api.Cause{Kind: api.CauseNullPointer}
+	}
+	return api.Cause{}
+}

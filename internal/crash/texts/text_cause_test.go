@@ -1,0 +1,36 @@
+package texts
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestCausesOfTexts(t *testing.T) {
+	const (
+		glibc = "./app(+0x1100)[0x55d1c0a01100]\n/lib/libc.so.6(__libc_start_main+0x85)[0x7f0000027305]\n./app(+0x10a1)[0x55d1c0a010a1]\n"
+		token = "\n   at A.F() in A.dll:token 0x6000001+0x1\n"
+		ips   = `"usedImages":[{"name":"app"}],"threads":[{"triggered":true,"frames":[{"imageIndex":0,"imageOffset":1}]}]}`
+		java  = "#  SIGSEGV (0xb) at pc=0x00007f0000001234, pid=7, tid=8\nNative frames: (J=compiled Java code)\nC  [libapp.so+0x1234]\n\n"
+	)
+	for _, tt := range []struct{ text, want string }{
+		{"app: a.c:3: pay: Assertion `n' failed.\n" + glibc + "\nstarted\n" + glibc + "\nfree(): invalid size\n" + glibc, `assertion "n"; ; corrupt heap "free(): invalid size"`},
+		{glibc + "\nfree(): invalid size\n", ""},
+		{"terminate called after throwing an instance of 'std::out_of_range'\n  what():  map::at\n" + glibc, `uncaught std::out_of_range "map::at"`},
+		{"signal 6 (SIGABRT), code -1 (SI_QUEUE), fault addr --------\nAbort message: 'no tea'\n\nbacktrace:\n  #00 pc 00001234  /data/libapp.so\n", `"no tea"`},
+		{"Unhandled exception. A.EmptyException: no tea" + token, `uncaught A.EmptyException "no tea"`},
+		{"A.EmptyException: no tea" + token, `uncaught A.EmptyException "no tea" [guess]`},
+		{`{"asi":{"libsystem_c.dylib":["abort() called"],"libc++abi.dylib":["terminating due to uncaught exception of type a::B: no tea"]},` + ips, `uncaught a::B "no tea"`},
+		{`{"asi":{"libsystem_c.dylib":["abort() called"]},` + ips, ""},
+		{`{"termination":{"code":2343432205},` + ips, "hang"},
+		{java + "siginfo: si_signo: 11 (SIGSEGV), si_code: 1 (SEGV_MAPERR), si_addr: 0x0000000000000008\n", "null pointer"},
+	} {
+		c, err := CrashFromText("log", []byte(tt.text), ExactOffsets)
+		var got []string
+		for _, part := range c.Split("log") {
+			got = append(got, part.Info.Cause.String())
+		}
+		if err != nil || strings.Join(got, "; ") != tt.want {
+			t.Errorf("%s\ncauses = %q, %v, want %s", tt.text, got, err, tt.want)
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package elf
+
+// SignalFromOutside reports whether another process or the terminal has sent the signal of a core dump. Errors are as those of Core.
+//
+// Source: siginfo_t in sigaction(2), and struct elf_prpsinfo in linux/elfcore.h.
+func (f *File) SignalFromOutside() (bool, error) {
+	const noteProcess, quit = 3, 3
+	const byKill, byQueue, byKernel = 0, -1, 0x80
+	var signal, code, sender, self int32
+	word, threads := f.wordSize(), 0
+	err := f.eachCoreNote(func(n coreNote) error {
+		number := func(at uint64) int32 { return int32(f.Order.Uint32(n.start[at:])) }
+		switch {
+		case len(n.start) < 32:
+		case n.kind == noteStatus:
+			threads++
+		case n.kind == noteProcess:
+			self = number(3 * word)
+		case n.kind == noteSignal && threads == 1:
+			signal, code, sender = number(0), number(8), number(alignUp(12, word))
+		}
+		return nil
+	})
+	// A debugger outside a container records another id for the process than abort does, so tgkill does not count.
+	isSent := code == byKill || code == byQueue
+	return signal != 0 && self != 0 && isSent && sender != self || signal == quit && code == byKernel, err
+}

@@ -81,6 +81,12 @@ func TestKernelDump(t *testing.T) {
 				t.Errorf("fetch has stored %q, want both PDBs", pdbs)
 			}
 			mustRun(t, 0, "", "find", "--server", server, dump)
+
+			d.Drivers, d.Unloaded = d.Drivers[:1], []symfiletest.Driver{{Name: "old.sys", Base: driver.Base, Code: driver.Code}}
+			os.WriteFile(dump, d.Bytes(), 0o644)
+			if out := symkeep(t, "symbolicate", "--server", server, dump).stdout; !strings.Contains(out, "old.sys+0x1000 [guess: the module was already unloaded]") {
+				t.Errorf("want a marked frame in the unloaded driver:\n%s", out)
+			}
 		})
 	}
 }

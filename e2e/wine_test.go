@@ -87,7 +87,8 @@ type wine struct {
 	dir string // C:\work, in which the programs run
 }
 
-func newWine(t *testing.T) *wine {
+// bootWine returns a Windows without those programs.
+func bootWine(t *testing.T) *wine {
 	t.Helper()
 	if _, err := exec.LookPath("wine"); err != nil {
 		t.Skip("wine is not installed: run scripts/need.sh wine") // make needs does not, so CI may skip
@@ -119,6 +120,12 @@ func newWine(t *testing.T) *wine {
 			t.Fatalf("%q: exit %d\n%s", args, code, out)
 		}
 	}
+	return w
+}
+
+func newWine(t *testing.T) *wine {
+	t.Helper()
+	w := bootWine(t)
 	w.build(t, "symkeep.exe", "symkeep/cmd/symkeep")
 	w.build(t, "lock.exe", "testdata/lock.go")
 	if err := os.Link(filepath.Join(w.dir, "symkeep.exe"), filepath.Join(w.dir, "SymStore.exe")); err != nil {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -89,8 +90,24 @@ type CrashModule struct {
 	// Rules are from a file of the sender, by rising offset. They cover all addresses in the registers and stacks of the crash.
 	// The node uses them if the cluster lacks the image.
 	Rules []CrashRule `json:"rules,omitempty"`
+	// Exports are from the image in a full dump, by rising offset. The command does not send them.
+	Exports []CrashExport `json:"exports,omitempty"`
 	// Path is the file that a dump names. It stays on the machine that reads the dump.
 	Path string `json:"-"`
+}
+
+// A CrashExport names the exported function that contains one byte of code.
+type CrashExport struct {
+	Offset Hex    `json:"offset"`
+	Name   string `json:"name"`
+}
+
+// ExportAt returns the name that Exports has for an offset, or an empty text.
+func (m *CrashModule) ExportAt(offset uint64) string {
+	if i, ok := slices.BinarySearchFunc(m.Exports, Hex(offset), func(e CrashExport, at Hex) int { return cmp.Compare(e.Offset, at) }); ok {
+		return m.Exports[i].Name
+	}
+	return ""
 }
 
 // A CrashRule describes one byte of code.
@@ -162,7 +179,7 @@ func IsFirstFunction(name string) bool { return firstFunction.MatchString(name) 
 func (c Crash) WithFrames(s *Stacks) *Crash {
 	c.Threads, c.Parts, c.Modules = nil, nil, slices.Clone(c.Modules)
 	for i := range c.Modules {
-		c.Modules[i].Rules = nil
+		c.Modules[i].Rules, c.Modules[i].Exports = nil, nil
 	}
 	for _, stack := range s.Threads {
 		t := CrashThread{ID: stack.ID, Name: stack.Name, Incomplete: stack.Incomplete}

@@ -39,6 +39,9 @@ func (c *Crash) MemoryBytes() int {
 	n := c.StackBytes() + len(c.Info.Type) + len(c.Notes)*longest(c.Notes...)
 	for _, m := range c.Modules {
 		n += record + len(m.Name) + len(m.Problem)
+		for _, e := range m.Exports {
+			n += entry + len(e.Name)
+		}
 		for _, k := range m.Keys {
 			n += entry + len(k.Q)
 		}
@@ -50,6 +53,12 @@ func (c *Crash) MemoryBytes() int {
 		n += record + len(t.Name) + len(t.Incomplete)
 		for name := range t.Registers {
 			n += entry + len(name)
+		}
+		for _, e := range t.Exceptions {
+			n += record + len(e.Type) + len(e.Cause.Kind) + len(e.Cause.Exception) + len(e.Cause.Message) + len(e.Cause.Guess)
+			for name := range e.Registers {
+				n += entry + len(name)
+			}
 		}
 		for _, f := range t.Frames {
 			n += record + len(f.Symbol) + len(f.Function) + len(f.File) + len(f.Text) + len(f.Guess)
@@ -116,6 +125,11 @@ func (m CrashModule) validate() error {
 	if m.CodeStart > m.CodeEnd {
 		return fmt.Errorf("code_start %s, wanted at most code_end %s", m.CodeStart, m.CodeEnd)
 	}
+	for _, e := range m.Exports {
+		if err := within("bytes of an export", len(e.Name), 0, MaxCrashName); err != nil {
+			return err
+		}
+	}
 	for i, r := range m.Rules {
 		if i > 0 && r.Offset <= m.Rules[i-1].Offset {
 			return fmt.Errorf("rule %d: offset %s, wanted one above %s", i, r.Offset, m.Rules[i-1].Offset)
@@ -136,6 +150,7 @@ func (m CrashModule) validate() error {
 		}
 	}
 	return cmp.Or(
+		within("exports", len(m.Exports), 0, MaxCrashRules),
 		within("keys", len(m.Keys), 0, maxModuleKeys),
 		within("bytes of name", len(m.Name), 0, MaxCrashName),
 		within("bytes of problem", len(m.Problem), 0, MaxCrashText),

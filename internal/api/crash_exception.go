@@ -40,9 +40,12 @@ func (c *Crash) AdoptException(frame Hex) {
 	}
 }
 
-// WithoutExceptionMessages returns the crash without the messages of its StackExceptions, which may be private.
-func (c Crash) WithoutExceptionMessages() Crash {
-	c.Threads = slices.Clone(c.Threads)
+// WithoutDumpTexts returns the crash without the messages of its StackExceptions and the exports of its modules, which may be private.
+func (c Crash) WithoutDumpTexts() Crash {
+	c.Threads, c.Modules = slices.Clone(c.Threads), slices.Clone(c.Modules)
+	for i := range c.Modules {
+		c.Modules[i].Exports = nil
+	}
 	for i := range c.Threads {
 		t := &c.Threads[i]
 		t.Exceptions = slices.Clone(t.Exceptions)

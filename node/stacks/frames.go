@@ -107,6 +107,9 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 			return s, err
 		}
 		f.Interrupted = i > 0 && s.Frames[i-1].Origin.Return && !f.Origin.Return && f.Text == "" && (f.Module != "" || f.Trust != api.TrustPrewalked)
+		if f.Function == "" && f.ModuleOffset != nil {
+			f.Export = j.modules[c.Module].ExportAt(instruction(*f.ModuleOffset, c.Return))
+		}
 		size := jsonSize(f)
 		if j.isCrashing(thread) { // the answer has it twice
 			size *= 2
@@ -265,7 +268,7 @@ func (m *module) offsetOf(ctx context.Context, f api.CrashFrame) (offset api.Hex
 // jsonSize returns an upper bound for the bytes of a frame in an answer.
 func jsonSize(f api.Frame) int {
 	const ofFrame, ofPlace = 220, 50 // names of fields and numbers
-	size := ofFrame + textSize(f.Module, f.Function, f.File, f.Problem, f.Guess, f.Text) + textSize(f.Folded...)
+	size := ofFrame + textSize(f.Module, f.Function, f.Export, f.File, f.Problem, f.Guess, f.Text) + textSize(f.Folded...)
 	if f.Other != nil {
 		size += ofPlace + textSize(f.Other.Function, f.Other.File)
 	}

@@ -169,7 +169,7 @@ func (o *options) waitFor(ctx context.Context, crash api.Crash) (*api.Stacks, er
 func (o *options) ask(ctx context.Context, crash api.Crash) (best *api.Stacks, err error) {
 	crash.Info.Cause.Message = "" // it may be private
 	crash.Parts = nil             // they have messages too
-	crash = crash.WithoutExceptionMessages()
+	crash = crash.WithoutDumpTexts()
 	if o.client != nil {
 		limited, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()

@@ -71,6 +71,13 @@ var messages = []message{
 	logged(api.CauseAssertion, "assertion failed", `ERROR:.*: assertion failed:? (?P<text>.+)`),
 	logged("", "Fatal Python error: ", `Fatal Python error: (?P<text>\w+: .+)`),
 
+	// WinDbg's !analyze
+	field(api.CauseStackOverflow, "ExceptionCode: ", `^ExceptionCode: c00000fd`),
+	field(api.CauseCorruptHeap, "ExceptionCode: ", `^ExceptionCode: c0000374`),
+	field(api.CauseException, "ExceptionCode: ", `^ExceptionCode: e06d7363`),
+	field(api.CauseSmashedStack, "Subcode: ", `^Subcode: 0x2 FAST_FAIL_STACK_COOKIE_CHECK_FAILURE`),
+	field(api.CauseNullPointer, "Attempt to ", `^Attempt to (?:read from|write to|execute non-executable) address (?:0{5}|0{13})[0-9a-f]{3}$`),
+
 	// Rust and Go
 	logged(api.CausePanic, " panicked at ", `thread .+ panicked at (?:'(?P<text>.*)', \S+|.+:\d+:(?P<next>))$`),
 	logged(api.CauseStackOverflow, "overflowed its stack", `thread .+ has overflowed its stack`),

@@ -51,7 +51,7 @@ func (s *Sysroot) AddExports(ctx context.Context, c *api.Crash, answer *api.Stac
 			if f.Frame > 0 && !f.Interrupted { // a return address may follow the end of its function
 				offset--
 			}
-			f.Export = build.Readable(table.at(offset))
+			f.Export = cmp.Or(m.ExportAt(offset), build.Readable(table.at(offset)))
 		}
 		if hasType {
 			answer.Info.Cause.Exception = api.Shorten(build.TypeName(table.at(uint64(c.ThrowInfo - m.Base))))
@@ -85,9 +85,13 @@ type export struct {
 
 // readExportTable returns nil if the image is damaged or too large. Its frames then have only their offsets.
 func readExportTable(image build.Input) *exportTable {
+	return newExportTable(func(visit func(debuginfo.Symbol, string)) error { return build.Exports(image, visit) })
+}
+
+func newExportTable(each func(visit func(debuginfo.Symbol, string)) error) *exportTable {
 	const symbolBytes = 48
 	t := &exportTable{}
-	err := build.Exports(image, func(s debuginfo.Symbol, name string) {
+	err := each(func(s debuginfo.Symbol, name string) {
 		rank := 2 * (len(name) - len(strings.TrimLeft(name, "_")))
 		if s.WeakExport || !s.Global {
 			rank++

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/crash/wincause"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/symfile/assembly"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symfile/minidump"
@@ -47,8 +47,8 @@ func (w windowsDump) complete(r io.ReaderAt, size int64, d *minidump.Dump) error
 		return err
 	}
 	w.addException(e)
-	if said, cause := wincause.OfUnrealContext(unreal), &w.crash.Info.Cause; said != (api.Cause{}) {
-		cause.Kind, cause.Message = cmp.Or(said.Kind, cause.Kind), said.Message
+	if said, c := cause.FromUnrealContext(unreal), &w.crash.Info.Cause; said != (api.Cause{}) {
+		c.Kind, c.Message = cmp.Or(said.Kind, c.Kind), said.Message
 	}
 	addLoadedImages(w.crash, w.memory)
 	addUnloaded(w.crash, d, unloaded)
@@ -83,7 +83,7 @@ func (w windowsDump) addRaised(t *api.CrashThread, all []minidump.Raised) {
 			Type: from.Reason, Address: api.Hex(from.Address)}
 		e.Cause, e.ThrowInfo = w.causeOf(from.WindowsException)
 		if from.IsThrow() && minidump.MayBeCatching(w.arch, t.Stack[:e.Frame-t.StackAt]) {
-			e.Cause.Guess = "the program may have caught the exception before it aborted"
+			e.Cause = cause.MayBeCaught(e.Cause)
 		}
 		t.Exceptions = append(t.Exceptions, e)
 	}
@@ -91,12 +91,12 @@ func (w windowsDump) addRaised(t *api.CrashThread, all []minidump.Raised) {
 
 // causeOf also returns the address of the ThrowInfo of a C++ exception.
 func (w windowsDump) causeOf(e minidump.WindowsException) (api.Cause, api.Hex) {
-	cause := wincause.OfException(e.Code, e.Params)
+	c := cause.FromException(e.Code, e.Params)
 	if !e.IsThrow() {
-		return cause, 0
+		return c, 0
 	}
-	cause.Exception, cause.Message = readThrown(w.memory, cfi.ArchOf(w.arch), e.Params)
-	return cause, api.Hex(e.Params[2])
+	c.Exception, c.Message = readThrown(w.memory, cfi.ArchOf(w.arch), e.Params)
+	return c, api.Hex(e.Params[2])
 }
 
 // isBreakIn reports whether a debugger has caused an exception. To stop a process, it starts a thread that calls only the breakpoint

@@ -8,8 +8,10 @@ import (
 	"sort"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap/build"
 	"symkeep/internal/symfile/assembly"
 	"symkeep/internal/symfile/cfi"
+	"symkeep/internal/symfile/debuginfo"
 	"symkeep/internal/symfile/pe"
 )
 
@@ -19,13 +21,14 @@ import (
 // maxLoadedBytes bounds the sizes of the images that one dump makes the reader open, because a damaged one may list an image often.
 const maxLoadedBytes = 8 << 30
 
-// addLoadedImages adds the rules of the images that the dump has. If the crash has no room for all, the modules of the system come
+// addLoadedImages adds the rules and exports of the images that the dump has. If the crash has no room for all, the modules of the system come
 // first, because the cluster is least likely to have them.
 func addLoadedImages(c *api.Crash, memory *assembly.Memory) {
 	if !slices.ContainsFunc(c.Modules, func(m api.CrashModule) bool { return memory.Held(uint64(m.Base), 1) > 0 }) {
 		return
 	}
 	offsets, room, bytesLeft := referencedOffsets(c, c.Modules), api.MaxCrashRules-c.RuleCount(), api.Hex(maxLoadedBytes)
+	exportsLeft := api.MaxCrashRules
 	for _, vendor := range []bool{true, false} {
 		for i := range c.Modules {
 			m := &c.Modules[i]
@@ -37,8 +40,13 @@ func addLoadedImages(c *api.Crash, memory *assembly.Memory) {
 			if image == nil || cfi.ArchOf(image.Arch()) != cfi.ArchOf(c.System.CPU) {
 				continue
 			}
-			if rules := loadedRules(image, slices.Sorted(maps.Keys(offsets[i]))); len(rules) <= room {
+			sorted := slices.Sorted(maps.Keys(offsets[i]))
+			if rules := loadedRules(image, sorted); len(rules) <= room {
 				m.Rules, room = rules, room-len(rules)
+			}
+			if vendor && len(sorted) <= exportsLeft {
+				m.Exports = loadedExports(image, sorted)
+				exportsLeft -= len(m.Exports)
 			}
 		}
 	}
@@ -80,6 +88,22 @@ func loadedRules(image *pe.File, offsets []uint64) []api.CrashRule {
 	}
 	t.sort()
 	return t.rulesAt(offsets)
+}
+
+// loadedExports returns the exported functions that contain some offsets.
+func loadedExports(image *pe.File, offsets []uint64) (names []api.CrashExport) {
+	table := newExportTable(func(visit func(debuginfo.Symbol, string)) error {
+		return image.CodeSymbols(debuginfo.EachSymbol(visit))
+	})
+	if table == nil {
+		return nil
+	}
+	for _, offset := range offsets {
+		if name := build.Readable(table.at(offset)); name != "" && len(name) <= api.MaxCrashName {
+			names = append(names, api.CrashExport{Offset: api.Hex(offset), Name: name})
+		}
+	}
+	return names
 }
 
 // maxReferenced is the number of offsets in one module after which referencedOffsets stops. Many of them point to data.

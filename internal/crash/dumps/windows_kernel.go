@@ -5,8 +5,8 @@ import (
 	"io"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
-	"symkeep/internal/crash/wincause"
 	"symkeep/internal/symfile/minidump"
 )
 
@@ -22,7 +22,7 @@ func kernelCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	p := k.BugCheck.Params
 	c := api.Crash{
 		System:  api.SystemInfo{OS: systemNames[k.OS], CPU: api.CPUNames[k.Arch], Version: fmt.Sprintf("build %d", k.Build)},
-		Info:    api.CrashInfo{Type: k.BugCheck.Reason(), Thread: new(0), Time: k.Time, Cause: wincause.OfBugCheck(k.BugCheck)},
+		Info:    api.CrashInfo{Type: k.BugCheck.Reason(), Thread: new(0), Time: k.Time, Cause: cause.FromBugCheck(k.BugCheck)},
 		Threads: []api.CrashThread{{Registers: hexRegisters(k.Registers), StackAt: api.Hex(k.StackAt), Stack: k.Stack}},
 		Notes:   []string{fmt.Sprintf("the parameters of the bug check are %#x, %#x, %#x and %#x", p[0], p[1], p[2], p[3])},
 	}
@@ -30,7 +30,7 @@ func kernelCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 		c.Info.Address = new(api.Hex(at))
 	}
 	if e, ok := k.Exception(); ok {
-		c.Info.Address, c.Info.Cause = new(api.Hex(e.Address)), wincause.OfException(e.Code, e.Params)
+		c.Info.Address, c.Info.Cause = new(api.Hex(e.Address)), cause.FromException(e.Code, e.Params)
 	}
 	for _, from := range k.Modules {
 		c.Modules = append(c.Modules, loaded.MinidumpModule(&k.Dump, from).LoadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize)))

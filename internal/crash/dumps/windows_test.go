@@ -121,7 +121,7 @@ func TestWindowsCauses(t *testing.T) {
 		"hang":            {raise(0xcfffffff), api.Cause{Kind: api.CauseHang}},
 		"rethrow":         {raise(0xe06d7363, 0x19930520, 0, 0, 0), api.Cause{Kind: api.CauseException}},
 		"x86":             {thrownOnX86(), api.Cause{Kind: api.CauseException, Exception: "char *", Message: "no"}},
-		"check of Unreal": {raise(1).unreal("Assert", "Assertion failed: a &lt; b \nwhy\n"), api.Cause{Kind: api.CauseAssertion, Message: "Assertion failed: a < b why"}},
+		"check of Unreal": {raise(1).unreal("Assert", "Assertion failed: a &lt; b \nwhy\n"), api.Cause{Kind: api.CauseAssertion, Message: "a < b why"}},
 		"log of Unreal":   {raise(0x4000).unreal("Assert", "Fatal error: no map"), api.Cause{Message: "Fatal error: no map"}},
 		"fault in Unreal": {raise(0xc0000005, 0, 8).unreal("Crash", "Unhandled Exception: EXCEPTION_ACCESS_VIOLATION"), api.Cause{Kind: api.CauseNullPointer}},
 	} {

@@ -93,6 +93,7 @@ func TestOneGroupForEachBug(t *testing.T) {
 		"no watchdog":     {[]string{"~ watch_files | ~ idle", "~ change_price | ~ idle"}, "1 change_price, 1 watch_files"},
 		"from outside":    {[]string{"kind=outside_signal; ~ idle main | ~ pay", "kind=outside_signal; ~ idle main | ~ ship"}, "1 pay, 1 ship"},
 		"WER":             {[]string{"file=d/Report.wer; x cut", "file=d/WER1.tmp.mdmp; a b", "file=d/memory.hdmp; a b", "file=e/Report.wer; y cut"}, "1 a, 1 y"},
+		"Unreal":          {[]string{"file=d/CrashContext.runtime-xml; a", "file=d/UEMinidump.dmp; a"}, "1 a"},
 		"collected dumps": {[]string{"file=d/Report.wer; a", "file=d/1.mdmp; a", "file=d/2.mdmp; a", "file=e/1.mdmp; a", "file=e/2.hdmp; a"}, "5 a"},
 	} {
 		var got []string

@@ -9,11 +9,11 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// Windows Error Reporting stores one folder for each crash, with a report and up to one dump of each kind.
+// Windows Error Reporting stores one folder for each crash, with a report and up to one dump of each kind. So does Unreal Engine.
 
 var (
 	// werFile has groups for the folder, and for the kinds of files.
-	werFile   = lazyre.New(`(?i)^(.*[/\\]|)(?:(report\.wer)|[^/\\]*\.([mh]dmp)|(?:wer[^/\\]*\.tmp|triagedump)\.(dmp))$`)
+	werFile   = lazyre.New(`(?i)^(.*[/\\]|)(?:(report\.wer|crashcontext\.runtime-xml)|[^/\\]*\.([mh]dmp)|(?:wer[^/\\]*\.tmp|triagedump|ue4?minidump)\.(dmp))$`)
 	werFolder = lazyre.New(`(?i)(?:^|[/\\])(?:AppCrash|AppHang|(?:Non)?Critical)_[^/\\]*[/\\]$`)
 )
 
@@ -58,7 +58,10 @@ func werFolders(all *api.CrashGroups) map[string]werCrash {
 		if m == nil || c == nil && m[2] == "" { // a damaged dump remains an error
 			return
 		}
-		w, kind := folders[m[1]], strings.ToLower(m[2]+m[3]+m[4])
+		w, kind := folders[m[1]], strings.ToLower(m[3]+m[4])
+		if m[2] != "" {
+			kind = werReport
+		}
 		if w.files == nil {
 			w.files = map[string]string{}
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/sys/lazyre"
 )
@@ -184,6 +185,7 @@ func (t *eventReader) addSignature(s signature) {
 		t.setReason("exception 0x"+s[sigCode], "")
 	}
 	t.add(noNumber, f)
+	t.setCause(cause.FromException(uint32(parseHex(s[sigCode])), nil))
 	t.cutOff("an event of Windows has only the faulting instruction: collect a dump to see its callers")
 	t.endStack()
 }

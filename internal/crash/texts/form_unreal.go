@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/sys/lazyre"
 )
@@ -18,7 +19,9 @@ var _ = register(&form{
 	recognize: hasLine(portableFrame, unrealFrame),
 	rank:      rankVariant, // a frame of Linux may end like one of glibc
 	reader: func(t *crashText) reader {
-		return &unrealReader{crashText: t, bases: newBaseTable(t, "use CrashContext.runtime-xml or the minidump in Saved/Crashes")}
+		r := &unrealReader{crashText: t, bases: newBaseTable(t, "use CrashContext.runtime-xml or the minidump in Saved/Crashes")}
+		t.atEnd = append(t.atEnd, r.addCause)
+		return r
 	},
 	address: callersReturn,
 	damaged: lazyre.New(`^\S+ +0x(?:[0-9a-f ]*$|.* \+)|^0x[0-9a-f]+ \S+!|\[Callstack\]`),
@@ -29,6 +32,8 @@ type unrealReader struct {
 	bases    *baseTable
 	asserted bool // the engine has stopped on its own, so the stack of the error starts with a return address
 	ofThread bool // the stack is in the list of all threads
+
+	crashType, message string // the first ones in the XML, which may follow the stack
 }
 
 var (
@@ -147,6 +152,9 @@ func (t *unrealReader) meaning(name string) meaning {
 var unrealSystems = map[string]string{"Win": "Windows NT", "Lin": "Linux", "Mac": "Mac OS X", "IOS": "iOS", "And": "Android"}
 
 func (t *unrealReader) context(line string) bool {
+	if _, rest, ok := strings.Cut(line, "<ErrorMessage>"); ok && t.message == "" {
+		t.message, _, _ = strings.Cut(rest, "</ErrorMessage>")
+	}
 	field, reason := unrealField.match(line), unrealReason.match(line)
 	switch {
 	case field != nil:
@@ -167,6 +175,7 @@ func (t *unrealReader) field(name, value string) {
 	hasStack := t.ofThread && len(t.stacks) > 0 && t.last().form == t.form && t.lastThread().Name == ""
 	switch {
 	case name == "CrashType":
+		t.crashType = cmp.Or(t.crashType, value)
 		t.asserted = value == "Assert" || value == "Ensure"
 	case name == "ErrorMessage":
 		t.crash.Info.Type = cmp.Or(t.crash.Info.Type, api.Shorten(strings.TrimPrefix(value, "Unhandled Exception: ")))
@@ -176,5 +185,12 @@ func (t *unrealReader) field(name, value string) {
 		t.lastThread().ID = parseDecimal(value)
 	case name == "ThreadName" && hasStack:
 		t.lastThread().Name, t.ofThread = api.Shorten(value), false
+	}
+}
+
+// addCause adds the cause that the XML names, unless the text has several crashes.
+func (t *unrealReader) addCause() {
+	if len(t.parts) == 1 {
+		t.crash.Info.Cause = cmp.Or(cause.FromUnreal(t.crashType, strings.TrimSpace(t.message)), t.crash.Info.Cause)
 	}
 }

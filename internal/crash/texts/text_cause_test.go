@@ -7,13 +7,21 @@ import (
 
 func TestCausesOfTexts(t *testing.T) {
 	const (
-		glibc = "./app(+0x1100)[0x55d1c0a01100]\n/lib/libc.so.6(__libc_start_main+0x85)[0x7f0000027305]\n./app(+0x10a1)[0x55d1c0a010a1]\n"
-		token = "\n   at A.F() in A.dll:token 0x6000001+0x1\n"
-		ips   = `"usedImages":[{"name":"app"}],"threads":[{"triggered":true,"frames":[{"imageIndex":0,"imageOffset":1}]}]}`
-		java  = "#  SIGSEGV (0xb) at pc=0x00007f0000001234, pid=7, tid=8\nNative frames: (J=compiled Java code)\nC  [libapp.so+0x1234]\n\n"
+		glibc  = "./app(+0x1100)[0x55d1c0a01100]\n/lib/libc.so.6(__libc_start_main+0x85)[0x7f0000027305]\n./app(+0x10a1)[0x55d1c0a010a1]\n"
+		unreal = "<PCallStack>Game 0x00007ff69f8f0000 + 1a2b</PCallStack>\n"
+		token  = "\n   at A.F() in A.dll:token 0x6000001+0x1\n"
+		ips    = `"usedImages":[{"name":"app"}],"threads":[{"triggered":true,"frames":[{"imageIndex":0,"imageOffset":1}]}]}`
+		java   = "#  SIGSEGV (0xb) at pc=0x00007f0000001234, pid=7, tid=8\nNative frames: (J=compiled Java code)\nC  [libapp.so+0x1234]\n\n"
 	)
 	for _, tt := range []struct{ text, want string }{
 		{"app: a.c:3: pay: Assertion `n' failed.\n" + glibc + "\nstarted\n" + glibc + "\nfree(): invalid size\n" + glibc, `assertion "n"; ; corrupt heap "free(): invalid size"`},
+		{"Faulting module name: app.dll, version: 1.2.0.0, time stamp: 0x68862e21\nException code: 0xc0000374\nFault offset: 0x0000000000001a2b\n", "corrupt heap"},
+		{"   ExceptionCode: c0000005 (Access violation)\nAttempt to read from address 0000000000000008\n" + strings.Repeat("\nKEY: value\n", 30) +
+			"STACK_TEXT:\n0012ff70 00401234 app+0x1234\n", "null pointer"},
+		{"<ErrorMessage>Assertion failed: a &lt; b</ErrorMessage>\n" + unreal, `assertion "a < b"`},
+		{unreal + "<ErrorMessage>Ensure condition failed: a</ErrorMessage>\n", `assertion "Ensure condition failed: a"`},
+		{"<CrashType>Hang</CrashType>\n" + unreal, "hang"},
+		{"<ErrorMessage>Unhandled Exception: EXCEPTION_ACCESS_VIOLATION reading address 0x0000000000000010</ErrorMessage>\n" + unreal, "null pointer"},
 		{glibc + "\nfree(): invalid size\n", ""},
 		{"terminate called after throwing an instance of 'std::out_of_range'\n  what():  map::at\n" + glibc, `uncaught std::out_of_range "map::at"`},
 		{"signal 6 (SIGABRT), code -1 (SI_QUEUE), fault addr --------\nAbort message: 'no tea'\n\nbacktrace:\n  #00 pc 00001234  /data/libapp.so\n", `"no tea"`},

@@ -30,6 +30,12 @@ func (w *walker) inThreadLibrary(f *frame) bool {
 	return m != nil && m.startsThreads
 }
 
+// inKernel is inThreadLibrary for the threads of the Windows kernel.
+func (w *walker) inKernel(f *frame) bool {
+	m := w.codeAt(w.instruction(f))
+	return m != nil && m.name == "ntoskrnl.exe"
+}
+
 // threadHooks are the functions of the C runtimes of Microsoft and MinGW that Windows calls on each new thread.
 var threadHooks = []string{"__dyn_tls_init", "__dyn_tls_dtor", "_DllMainCRTStartup", "DllMainCRTStartup", "__DllMainCRTStartup", "dllmain_dispatch"}
 

@@ -173,7 +173,7 @@ func (w *walker) byRule(f *frame, rule cfi.Rule) (*frame, error) {
 	case w.codeAt(pc-1) != nil:
 		caller.atEntry = w.has(pc-1).Debug && w.functionAt(pc-1) == 0 && w.functionAt(pc) == pc
 		return w.orRival(f, caller), nil
-	case pc == 0 && (w.hasStartName(f) || w.inThreadLibrary(f) && !f.guessed):
+	case pc == 0 && (w.hasStartName(f) || (w.inThreadLibrary(f) || w.inKernel(f)) && !f.guessed):
 		return nil, cfi.ErrOutermost
 	case w.windows && w.arch == cfi.X86: // frame data depends on the size of parameters, which is often unknown
 		return nil, nil

@@ -27,8 +27,7 @@ var ranks = map[string]int{
 	"internal/crash/signature":  4,
 	"internal/serve/requestlog": 4, "internal/serve/deliver": 4, "internal/render": 4, "internal/peerapi": 4,
 
-	"internal/crash/wincause": 4,
-	"internal/crash/texts":    5, "internal/crash/dumps": 6,
+	"internal/crash/texts": 5, "internal/crash/dumps": 6,
 
 	"internal/notify": 7, "internal/webui": 7, "raftfsm": 7, "replication": 7, "symhttp": 7, "agent": 7, "internal/crash/inputs": 7,
 

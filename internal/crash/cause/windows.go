@@ -1,0 +1,68 @@
+package cause
+
+import (
+	"symkeep/internal/api"
+	"symkeep/internal/symfile/minidump"
+)
+
+// This file reads the exceptions and bug checks of Windows.
+
+const (
+	accessViolation = 0xc0000005
+	fastFail        = 0xc0000409
+)
+
+// Sources of the tables: ntstatus.h, winnt.h, and Microsoft's "Bug check code reference".
+var (
+	exceptionKinds = map[uint32]api.CauseKind{
+		0x20474343: api.CauseException, // of gcc
+		0xc0000017: api.CauseOutOfMemory,
+		0xc00000fd: api.CauseStackOverflow,
+		0xc000012d: api.CauseOutOfMemory,
+		0xc0000194: api.CauseHang,
+		0xc0000374: api.CauseCorruptHeap,
+		0xc0000420: api.CauseAssertion,
+		0xcfffffff: api.CauseHang,
+		0xe0000008: api.CauseOutOfMemory, // of Chromium
+		0xe0434352: api.CauseException,   // of .NET
+		0xe06d7363: api.CauseException,
+	}
+	fastFailKinds = map[uint64]api.CauseKind{2: api.CauseSmashedStack, 50: api.CauseCorruptHeap}
+	bugCheckKinds = map[uint32]api.CauseKind{
+		0x19: api.CauseCorruptHeap, 0xc1: api.CauseCorruptHeap, 0xc5: api.CauseCorruptHeap, 0x13a: api.CauseCorruptHeap,
+		0xf7: api.CauseSmashedStack,
+	}
+)
+
+// FromException returns the cause that the code and the parameters of an exception prove.
+func FromException(code uint32, params []uint64) api.Cause {
+	switch {
+	case code == accessViolation && len(params) >= 2:
+		return fromAddress(params[1])
+	case code == fastFail && len(params) > 0:
+		return api.Cause{Kind: fastFailKinds[params[0]]}
+	}
+	return api.Cause{Kind: exceptionKinds[code]}
+}
+
+// MayBeCaught marks an exception as a guess, until the frames show that it has ended the program.
+func MayBeCaught(c api.Cause) api.Cause {
+	c.Guess = guessHandled
+	return c
+}
+
+// FromBugCheck returns the cause of a blue screen.
+func FromBugCheck(b minidump.BugCheck) api.Cause {
+	const trap, doubleFault, securityCheck = 0x7f, 8, 0x139
+	switch at, accessed := b.Accessed(); {
+	case bugCheckKinds[b.Plain()] != "":
+		return api.Cause{Kind: bugCheckKinds[b.Plain()]}
+	case accessed:
+		return fromAddress(at)
+	case b.Plain() == securityCheck:
+		return FromException(fastFail, b.Params[:])
+	case b.Plain() == trap && b.Params[0] == doubleFault:
+		return api.Cause{Kind: api.CauseStackOverflow, Guess: "faulty hardware also causes double faults"}
+	}
+	return api.Cause{}
+}

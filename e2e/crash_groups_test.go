@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -43,6 +44,15 @@ done
 for v in 2.1 2.2; do SYMKEEP_CONFIG_DIR=$1 "$2" push --server "$3" --product shop --version $v --label commit=$(git rev-parse HEAD) --sources $v >&2; done
 cd dumps; cp price-2.core again.core; gzip price-2.core; rm stock-3.core; head -c 100 price-1.core >cut.core; echo 'From Monday.' >notes.txt
 tar czf monday.tar.gz --remove-files stock-1.core cut.core stock-2.core; git rev-parse HEAD`
+
+// sharedLog has three crashes of two bugs, which end in the same three functions.
+var sharedLog = sharedCrash("pay") + sharedCrash("ship") + sharedCrash("ship")
+
+func sharedCrash(caller string) string {
+	return "Program received signal SIGSEGV, Segmentation fault.\n#0  probe () at /src/base/table.c:1\n" +
+		"#1  0x0000000000401200 in slot () at /src/base/table.c:2\n#2  0x0000000000401300 in lookup () at /src/base/table.c:3\n" +
+		"#3  0x0000000000401400 in " + caller + " () at /src/shop.c:9\n#4  0x0000000000401500 in main () at /src/shop.c:20\n\n"
+}
 
 // TestCrashGroups reads one folder with the commands and with the page.
 func TestCrashGroups(t *testing.T) {
@@ -95,6 +105,17 @@ func TestCrashGroups(t *testing.T) {
 		for (const name of ["a", "b"]) dataTransfer.items.add(new File(["app.dll+0x10"], name));
 		dispatchEvent(new DragEvent("drop", {dataTransfer})); }`)
 	tab.do("drop two texts", chromedp.WaitVisible(`//h1[.="2 crashes in 1 group"]`))
+	evaluate[bool](tab, `{ const dataTransfer = new DataTransfer();
+		dataTransfer.items.add(new File([`+strconv.Quote(sharedLog)+`], "app.log"));
+		dispatchEvent(new DragEvent("drop", {dataTransfer})); }`)
+	tab.do("drop a log", chromedp.WaitVisible(`//h1[.="3 crashes in 1 group"]`))
+	tab.look("crash-differences", "", "may be several bugs", axeCore(t))
+	has(tab.text(".differences"), "ship at shop.c:9 (2)")
+	evaluate[bool](tab, `{ const dataTransfer = new DataTransfer();
+		dataTransfer.items.add(new File([`+strconv.Quote(sharedLog)+`], "app.log"));
+		dataTransfer.items.add(new File(["path base"], "symkeep-rules.txt"));
+		dispatchEvent(new DragEvent("drop", {dataTransfer})); }`)
+	tab.do("drop it with rules", chromedp.WaitVisible(`//h1[.="3 crashes in 2 groups"]`))
 	tab.do("read one dump", chromedp.SetUploadFiles("#file", []string{one}), read, chromedp.WaitVisible("#stacks"))
 	tab.look("crash-version", evaluate[string](tab, "location.href"), "shop 2.2, commit "+commit[:7], axeCore(t))
 	has(evaluate[string](tab, `document.querySelector(".repository").href`), link)

@@ -33,6 +33,7 @@ func (p *process) headerSize() uint64 { return (9*p.arch.Word + 8 + 15) &^ 15 }
 type thrown struct {
 	object     uint64
 	terminates bool // its header proves that the program has not caught it
+	rethrown   bool
 }
 
 func (p *process) exception() api.Cause {
@@ -48,6 +49,7 @@ func (p *process) exception() api.Cause {
 	}
 	e := all[0]
 	c := uncaught(p.typeName(p.word(e.object-unwindSize-p.headerSize())), p.what(e.object))
+	c.Rethrown = e.rethrown
 	if slices.ContainsFunc(all, func(other thrown) bool { return other.object != e.object }) {
 		c.Guess = "the stack refers to several exceptions"
 	} else if !e.terminates {
@@ -101,6 +103,8 @@ func (p *process) thrownAt(at uint64, runtime api.CrashModule) (e thrown, ok boo
 	// The default handler of std::terminate catches the exception to print it.
 	landingPad, catchingFrame := p.word(header+7*word+8), p.word(at+8+2*word)
 	e.terminates = landingPad == 0 || landingPad-uint64(runtime.Base) < uint64(runtime.Size)
+	// The block that has run `throw;` still counts as a handler. So does a block in an own handler for std::terminate.
+	e.rethrown = e.object != at+unwindSize || handlers > 2 || handlers == 2 && e.terminates
 	t := p.thread
 	return e, landingPad == 0 || catchingFrame-uint64(t.StackAt) < uint64(len(t.Stack)) || catchingFrame-uint64(t.InterruptedAt) < uint64(len(t.Interrupted))
 }

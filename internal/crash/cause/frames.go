@@ -23,7 +23,7 @@ var reporters = []rule{
 	functions(api.CauseAssertion, `__assert_(?:fail|perror_fail|rtn) __assert2 _w?assert std::__glibcxx_assert_fail qt_assert(?:_x)? g_assertion_message\w*
 		boost::assertion_failed(?:_msg)? _PyObject_AssertFailed`),
 	functions(api.CausePanic, `core::panicking::panic\w* std::panicking::(?:rust_)?panic_with_hook rust_panic runtime\.(?:fatalpanic|fatalthrow)
-		(?:Swift\.)?_assertionFailure Swift\sruntime\sfailure: _?Py_FatalError\w* QMessageLogger::fatal`),
+		(?:Swift\.)?_assertionFailure Swift\sruntime\sfailure: _?Py_FatalError\w* QMessageLogger::fatal jni_FatalError JNIEnv_::FatalError`),
 }
 
 var (

@@ -29,7 +29,7 @@ func addDifferences(g *api.CrashGroup) {
 		{api.ByThread, blocked, differ(g, buildOf, blocked)},
 	} {
 		counts := g.CountBy(func(c api.GroupedCrash) string { return cmp.Or(d.name(c), "none") })
-		if len(counts) > 1 {
+		if len(counts) > 1 && (d.isSign || d.by == api.ByCause) {
 			g.Differences = append(g.Differences, api.CrashDifference{By: d.by, Counts: counts})
 		}
 		if d.isSign {

@@ -179,7 +179,7 @@ func (g *Groups) Result() api.CrashGroups {
 		out.Groups[i].Crashes = slices.Clone(group.Crashes)
 	}
 	countFoldersOnce(&out)
-	out.Groups = joinPartial(joinUnscoped(joinRecursions(out.Groups, g.paths)))
+	out.Groups = joinPartial(joinUnscoped(joinSmashed(joinRecursions(out.Groups, g.paths))))
 	for i := range out.Groups {
 		group := &out.Groups[i]
 		group.Count, group.Versions = len(group.Crashes), group.CountBy(func(c api.GroupedCrash) string { return c.Build.Name() })

@@ -85,6 +85,7 @@ func TestOneGroupForEachBug(t *testing.T) {
 			"3 f::lambda#2::operator(), 1 f::lambda::operator()"},
 		"parser":          {[]string{overflow("any list"), overflow("any map"), overflow("walk")}, "2 any by caller, 1 walk"},
 		"two recursions":  {[]string{overflow("a boost::call"), overflow("b boost::call")}, "1 a, 1 b"},
+		"smashed stack":   {[]string{"kind=smashed_stack; a@1 b", "kind=smashed_stack; a@1 ?...", "kind=smashed_stack; c@2 b"}, "2 a by caller, 1 c"},
 		"leak":            {[]string{"kind=out_of_memory; pay", "std::__throw_bad_alloc ship"}, "2 pay by caller"},
 		"line tables":     {[]string{"version=1; Cart::price@1 main", "version=2; price@3 main"}, "2 Cart::price"},
 		"two functions":   {[]string{"Cart::price@1 main", "price@3 main"}, "1 Cart::price, 1 price"},

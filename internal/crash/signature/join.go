@@ -44,6 +44,28 @@ func joinRecursions(groups []api.CrashGroup, paths [][]api.Place) []api.CrashGro
 	return withoutEmpty(groups)
 }
 
+// joinSmashed joins the crashes in which one function has smashed its stack, because their callers may be overwritten.
+func joinSmashed(groups []api.CrashGroup) []api.CrashGroup {
+	first := map[string]*api.CrashGroup{}
+	for i := range groups {
+		g := &groups[i]
+		if len(g.Signature.Frames) == 0 || g.Signature.Note != "" || slices.ContainsFunc(g.Crashes, func(c api.GroupedCrash) bool { return c.Info.Cause.Kind != api.CauseSmashedStack }) {
+			continue
+		}
+		key := g.Crashes[0].Build.Product + " " + g.Signature.Shared + " " + g.Signature.Frames[0]
+		to := first[key]
+		if to == nil {
+			first[key] = g
+			continue
+		}
+		if to.Signature.Guess != "" {
+			to.Signature, to.Example = g.Signature, g.Example
+		}
+		moveCrashes(to, g)
+	}
+	return withoutEmpty(groups)
+}
+
 // joinUnscoped adds the crashes of builds that have only line tables to the only group that they fit, as guesses. The local functions of
 // these builds lack their classes and namespaces.
 func joinUnscoped(groups []api.CrashGroup) []api.CrashGroup {
@@ -53,7 +75,7 @@ func joinUnscoped(groups []api.CrashGroup) []api.CrashGroup {
 		if file, _, ok := strings.Cut(s.Place, ":"); ok && s.Cause == "" {
 			key := file + " " + s.Exception
 			for _, name := range append([]string{s.Shared}, s.Frames...) {
-				key += " " + name[strings.LastIndexByte(name, ':')+1:]
+				key += " " + unscoped(name)
 			}
 			similar[key] = append(similar[key], &groups[i])
 		}

@@ -83,3 +83,6 @@ func bracketed(text string) int {
 	}
 	return len(text)
 }
+
+// unscoped returns a plainName without its namespaces and classes.
+func unscoped(name string) string { return name[strings.LastIndexByte(name, ':')+1:] }

@@ -81,7 +81,8 @@ func (r *reader) choose(sig *api.Signature) (used []call, key []string) {
 		sig.Within = describe(all[i].short())
 	}
 	switch {
-	case cause.Kind == api.CauseOutOfMemory || beginsWith(calls, outOfMemory): // the allocation that fails need not belong to the leak
+	case cause.Kind == api.CauseOutOfMemory || cause.Exception == "std::bad_alloc" || beginsWith(calls, outOfMemory):
+		// The allocation that fails need not belong to the leak.
 		sig.Cause, sig.Note, sig.Guess, key = api.CauseOutOfMemory, "", cause.Guess, []string{"out of memory"}
 	case cause.Exception != "" && (cause.Rethrown || beginsWith(calls, rethrow)):
 		sig.Exception, key = cause.Exception, append(key, cause.Exception)
@@ -120,7 +121,8 @@ func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call,
 	}
 	aborted := !fault().MatchString(s.Info.Type) && !(calls[0].interrupted && calls[0].own)
 	if n := sharedCalls(own, aborted); n > 0 {
-		sig.Shared, key, own = own[0].name, []string{own[0].name, "shared"}, own[n:]
+		// The scope may have the version of a library, and compilers merge equal functions of different classes.
+		sig.Shared, key, own = own[0].name, []string{unscoped(own[0].name), "shared"}, own[n:]
 	}
 	used, sig.Path = firstDistinct(own, ownDepth, call.stableName), pathOf(own)
 	used[0].name = numberedName(calls[slices.Index(calls, own[0]):])

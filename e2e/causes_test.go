@@ -50,9 +50,10 @@ var plantedCauses = map[string]string{
 func TestCauses(t *testing.T) {
 	t.Parallel()
 	n := newCluster(t, 1, nil).nodes[0]
-	for _, link := range []string{"-pie", "-static"} {
+	for _, link := range []string{"-pie", "-no-pie", "-static"} {
 		app := filepath.Join(t.TempDir(), "app")
-		runTool(t, "g++", link, "-g", "-O2", "-w", "-pthread", "-fstack-protector-strong", "-U_FORTIFY_SOURCE", "-Wl,--build-id", "-o", app, "testdata/causes.cc")
+		code := map[bool]string{true: "-fpie", false: "-fno-pie"}[link == "-pie"]
+		runTool(t, "g++", link, code, "-g", "-O2", "-w", "-pthread", "-fstack-protector-strong", "-U_FORTIFY_SOURCE", "-Wl,--build-id", "-o", app, "testdata/causes.cc")
 		mustPush(t, n.url(), link[1:], app)
 		for how, want := range plantedCauses {
 			core := dumpCore(t, app, how)

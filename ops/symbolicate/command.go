@@ -36,7 +36,8 @@ func Command(env ops.Env) *cobra.Command {
 			"a debugger, a sanitizer, glibc, systemd or .NET, or lines such as app.dll+0x1234. A dash stands\n" +
 			"for standard input. The command reads the file on this machine, and sends only registers, stacks\n" +
 			"and the list of modules. If the cluster lacks a library that this machine has, it also sends the\n" +
-			"unwind rules for these stacks. Nodes store none of it.\n\n" +
+			"unwind rules for these stacks. Of a cause, it sends the kind and the type, but not the message.\n" +
+			"Nodes store none of it.\n\n" +
 			"Files may be compressed or in archives. For several crashes, a folder or a pattern, the command\n" +
 			"prints groups by signature: the first three functions of your own code. Each group has its count,\n" +
 			"its versions and one stack. A file that cannot be read is named, and makes the exit status 1.\n\n" +
@@ -70,7 +71,7 @@ func Command(env ops.Env) *cobra.Command {
 	f.StringVar(&o.product, "product", "", "`NAME` of the product that crashed, for modules without an id")
 	f.StringVar(&o.version, "version", "", "`VERSION` that crashed, for modules without an id")
 	f.StringArrayVar(&o.modules, "module", nil, "`NAME=FILE`: the module NAME in a crash without ids is the pushed file FILE; may be repeated")
-	f.StringVar(&o.sysroot.Dir, "sysroot", "", "read the unwind rules that the cluster lacks from libraries below `DIR`; an empty folder means none (default the files of this machine)")
+	f.StringVar(&o.sysroot.Dir, "sysroot", "", "read the unwind rules and exported names that the cluster lacks from libraries below `DIR`; an empty folder means none (default the files of this machine)")
 	f.BoolVar(&o.returnAddresses, "return-addresses", false, "lines such as app.dll+0x1234 have return addresses: show the line of the call, not the line after it")
 	f.IntVar(&o.context, "context", 0, "show `N` lines of source before and after the line of each frame, and its link to the repository")
 	f.BoolVar(&o.group, "group", false, "print groups even for one file, such as a log with many crashes")

@@ -11,15 +11,15 @@ import (
 // This file names the type of an exception. A std::type_info has three pointers: to its virtual functions, to its name, and to the
 // type_info of its base class. A core dump has the pointers, but usually not the name, because that is a constant in a file.
 
-// typeName returns the name in a std::type_info. If only the symbols have it, typeName stores its address in the crash.
+// typeName returns the name in a std::type_info. If only the symbols have it, typeName stores the address info in the crash.
 func (p *process) typeName(info uint64) string {
 	at := p.word(info + p.arch.Word)
-	name := build.TypeName("_ZTS" + strings.TrimPrefix(p.text(at), "*")) // a star marks a local type
+	name := build.TypeName("_ZTI" + strings.TrimPrefix(p.text(at), "*")) // a star marks a local type
 	if name == "" {
 		name = p.standardTypes(p.word(info))[at]
 	}
 	if name == "" {
-		p.ThrowInfo = api.Hex(at)
+		p.ThrowInfo = api.Hex(info)
 	}
 	return name
 }

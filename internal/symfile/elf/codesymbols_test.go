@@ -98,6 +98,9 @@ func FuzzCodeSymbols(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte, base uint64) {
 		if file, err := elf.Parse(bytes.NewReader(b), int64(len(b))); err == nil {
+			if err := file.TypeNames(base, func(uint64, string) {}); err != nil {
+				t.Errorf("TypeNames = %v, want damage to be skipped", err)
+			}
 			if err := file.CodeSymbols(base, new(symfiletest.Recorder)); err != nil {
 				t.Errorf("CodeSymbols = %v, want damage to be skipped", err)
 			}

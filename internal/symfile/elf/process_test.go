@@ -188,6 +188,7 @@ func FuzzProcess(f *testing.F) {
 			return
 		}
 		file.CoreImages()
+		file.SignalFromOutside()
 		p, err := file.Process()
 		if err != nil {
 			return

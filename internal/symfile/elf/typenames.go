@@ -6,7 +6,7 @@ import (
 	"symkeep/internal/symfile/debuginfo"
 )
 
-// TypeNames visits the symbols for the names in the std::type_info objects of C++, such as _ZTSSt9bad_alloc. Their offsets count from base.
+// TypeNames visits the symbols of the std::type_info objects of C++, such as _ZTISt9bad_alloc. Their offsets count from base.
 func (f *File) TypeNames(base uint64, visit func(offset uint64, symbol string)) error {
 	const symObject = 1
 	table := f.symtab()
@@ -29,7 +29,7 @@ func (f *File) TypeNames(base uint64, visit func(offset uint64, symbol string)) 
 		return err
 	}
 	typeName := func(name []byte) []byte {
-		if !bytes.HasPrefix(name, []byte("_ZTS")) {
+		if !bytes.HasPrefix(name, []byte("_ZTI")) {
 			return nil
 		}
 		return functionName(name)

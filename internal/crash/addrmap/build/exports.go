@@ -9,7 +9,7 @@ import (
 	"symkeep/internal/symfile/pe"
 )
 
-// Exports visits the symbols of an ELF or PE image whose ends are known: its functions, and the names of its C++ types. The Limit of
+// Exports visits the symbols of an ELF or PE image whose ends are known: its functions, and the descriptions of its C++ types. The Limit of
 // each symbol is its end, unless the next symbol starts before that.
 func Exports(in Input, visit func(s debuginfo.Symbol, name string)) error {
 	format, err := symfile.Sniff(in.File, in.File.Size())
@@ -38,10 +38,10 @@ func Exports(in Input, visit func(s debuginfo.Symbol, name string)) error {
 	return f.TypeNames(elfBase(f), func(offset uint64, name string) { visit(debuginfo.Symbol{Addr: offset, Limit: offset + 1}, name) })
 }
 
-// TypeName returns the type for a symbol such as _ZTSSt9bad_alloc, or "" for other symbols.
+// TypeName returns the type for a symbol such as _ZTISt9bad_alloc, or "" for other symbols.
 func TypeName(symbol string) string {
 	symbol, _, _ = strings.Cut(symbol, ".") // link-time optimization adds suffixes
-	if name, ok := strings.CutPrefix(Readable(symbol), "typeinfo name for "); ok {
+	if name, ok := strings.CutPrefix(Readable(symbol), "typeinfo for "); ok {
 		return name
 	}
 	return ""

@@ -28,7 +28,9 @@ func writeTrace(w io.Writer, trace *api.Trace, stacks *api.Stacks) error {
 	if own := slices.DeleteFunc(slices.Clone(gaps), func(g render.Gap) bool { return g.Vendor }); len(own) > 0 || isComplete(stacks.Modules) {
 		gaps = own
 	}
-	return writeCrash(w, render.Crash{Notes: stacks.Notes, Gaps: gaps}, false)
+	// The text keeps its own form, so it shows neither threads nor a signature.
+	notes := slices.DeleteFunc(slices.Clone(stacks.Notes), func(note string) bool { return note == api.NoteSeveralCrashes })
+	return writeCrash(w, render.Crash{Notes: notes, Gaps: gaps}, false)
 }
 
 // placeOf returns the text that replaces a token.

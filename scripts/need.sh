@@ -104,7 +104,8 @@ packages() {
 	symupload) echo "g++" ;;
 	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc" ;;
 	stacktexts) echo "g++ default-jdk-headless pkgconf libgoogle-glog-dev libabsl-dev" ;;
-	planted) echo "nlohmann-json3-dev libfmt-dev libboost-dev qtbase5-dev libpython3.11-dev libpython3.11-dbg" ;;
+	planted) echo "nlohmann-json3-dev libfmt-dev libboost-dev qtbase5-dev libpython3.11-dev libpython3.11-dbg" \
+		"libeigen3-dev rapidjson-dev libspdlog-dev libyaml-cpp-dev libsqlite3-dev liblua5.4-dev libglib2.0-dev libstb-dev" ;;
 	sweep) echo "libc6-dbg cupt-dbg" ;;
 	m32) echo "libc6-dev-i386 lib32gcc-12-dev" ;; # gcc-multilib would remove the cross compilers
 	qemu) echo "qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross" ;;

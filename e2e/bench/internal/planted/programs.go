@@ -10,6 +10,7 @@ type program struct {
 	heldOut bool   // it was written after the rules of signatures, so the rules are not tuned to it
 	headers string // folders of /usr/include that it uses from another path, as a project does with its copy of a library
 	flags   string // for the compiler
+	clang   string // further flags for clang, each after a blank
 	shipped string // libraries that lie next to the program, and are pushed with it
 	windows bool
 }
@@ -22,6 +23,9 @@ var programs = []program{
 	{name: "python", flags: "-I/usr/include/python3.11d -lpython3.11d", shipped: "/usr/lib/*/libpython3.11d.so.1.0"},
 	{name: "jni", flags: "-I" + jdk + "/include -I" + jdk + "/include/linux push/libjvm.so", shipped: jdk + "/lib/server/libjvm.so"},
 	{name: "windows", windows: true},
+	{name: "models", heldOut: true, headers: "eigen3/Eigen rapidjson stb spdlog yaml-cpp", flags: "$(pkg-config --cflags --libs spdlog yaml-cpp)",
+		clang: " -fdelayed-template-parsing"}, // RapidJSON 1.1 has an invalid template that nobody uses
+	{name: "scripts", heldOut: true, flags: "$(pkg-config --cflags --libs glib-2.0) -I/usr/include/lua5.4 -l:liblua5.4.a -l:libsqlite3.a"},
 }
 
 // Builds is the number of builds of each program. They differ in the compiler, its optimization, and the numbers of all lines.
@@ -39,7 +43,7 @@ func (p program) compile(build int) string {
 	return `mkdir copies
 		for h in ` + p.headers + `; do ln -s /usr/include/$h copies; done
 		for l in ` + p.shipped + `; do ln -s $l push; done
-		` + [Builds]string{"g++ -O0", "g++ -O2", "clang++-19 -O2"}[build] +
+		` + [Builds]string{"g++ -O0", "g++ -O2", "clang++-19 -O2" + p.clang}[build] +
 		` -std=c++17 -g -w -pthread -Icopies -Wl,--build-id,-rpath,'$ORIGIN' app.cc -o push/` + p.name + " " + p.flags
 }
 

@@ -13,7 +13,8 @@ import (
 // causes has the kinds by their names in the sources.
 var causes = map[string]api.CauseKind{
 	"none": "", "assertion": api.CauseAssertion, "exception": api.CauseException, "heap": api.CauseCorruptHeap, "smashed": api.CauseSmashedStack,
-	"null": api.CauseNullPointer, "overflow": api.CauseStackOverflow, "memory": api.CauseOutOfMemory, "hang": api.CauseHang, "outside": api.CauseOutsideSignal,
+	"null": api.CauseNullPointer, "overflow": api.CauseStackOverflow, "memory": api.CauseOutOfMemory, "hang": api.CauseHang,
+	"panic": api.CausePanic, "outside": api.CauseOutsideSignal,
 }
 
 // A Score compares groups with bugs.

@@ -13,4 +13,4 @@ APART JNIEnv *start_java() {
 BUG(scale_image, null) { start_java(); *nil = 1; }
 BUG(split_bill, none) { start_java(); sink = 7 / zero; }
 BUG(measure_text, null) { sink = start_java()->GetStringUTFLength((jstring)nil); }
-BUG(give_up, none) { start_java()->FatalError("no licence"); sink++; }
+BUG(give_up, panic) { start_java()->FatalError("no licence"); sink++; }

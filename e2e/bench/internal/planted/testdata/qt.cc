@@ -15,8 +15,8 @@ APART void rename_one(int which) {
 BUG(first_slot, null) { rename_one(0); sink = 1; }
 BUG(second_slot, none) { rename_one(1); sink = 2; }
 BUG(third_slot, null) { rename_one(2); sink = 3; }
-BUG(pick_row, none) { sink = QVector<int>(2).at(5 + run); }
-BUG(open_till, none) { qFatal("no till %d", run); }
+BUG(pick_row, assertion) { sink = QVector<int>(2).at(5 + run); }
+BUG(open_till, panic) { qFatal("no till %d", run); }
 
 APART void await(void (*job)()) { std::async(std::launch::async, job).get(); sink++; }
 APART void run_job(void (*job)()) { await(job); sink++; }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -22,8 +23,11 @@ type archiveReader interface {
 	EachCrash(ctx context.Context, f api.CrashFile, body io.Reader, visit func(name string, c dumps.Content) error) error
 }
 
-// maxGrouped bounds the crashes in the logs of one request.
-const maxGrouped = 10_000
+// Limits of the crashes in logs.
+const (
+	maxGrouped = 10_000 // of one request
+	logTime    = 10 * time.Minute
+)
 
 // A crashUpload collects the answer for an uploaded file.
 type crashUpload struct {
@@ -76,9 +80,11 @@ func (u *crashUpload) add(ctx context.Context, name string, c dumps.Content) err
 	if c.Crash == nil || len(c.Crash.Parts) == 0 || !isMember && !u.request.Group || c.Crash.Validate() != nil {
 		return u.addOne(ctx, name, c)
 	}
+	begun := time.Now()
 	for part, crash := range c.Crash.Split(name) {
-		if u.groups.Files() >= maxGrouped {
-			u.groups.Fail(part, fmt.Sprintf("a node reads at most %d crashes, so the later ones are missing too: `symkeep symbolicate --group FILE` reads all", maxGrouped))
+		if u.groups.Files() >= maxGrouped || time.Since(begun) > logTime {
+			u.groups.Fail(part, fmt.Sprintf("a node reads at most %d crashes for %s, so the later ones are missing too: `symkeep symbolicate --group FILE` reads all",
+				maxGrouped, logTime))
 			break
 		}
 		if err := u.addOne(ctx, part, dumps.Content{Crash: &crash}); err != nil {

@@ -14,7 +14,7 @@ import (
 	"symkeep/e2e/bench/internal/planted"
 )
 
-// plantedBugs measures whether a group is one bug, without a rules file. The bugs to which the rules are not tuned have their own line.
+// plantedBugs measures whether a group is one bug, without a rules file. The bugs that were written after tuning have their own line.
 func plantedBugs(ctx context.Context, cfg config, t *table) error {
 	wine := &crashes.Wine{Prefix: filepath.Join(cfg.dir, "planted-wine")}
 	products, err := planted.Make(ctx, filepath.Join(cmp.Or(cfg.crashes, cfg.dir), "planted"), wine)

@@ -7,7 +7,7 @@ package planted
 // A program is a source file in testdata. Its commands are for the shell.
 type program struct {
 	name    string
-	heldOut bool   // it was written after the rules of signatures, so the rules are not tuned to it
+	heldOut bool   // it was written after the rules were tuned. docs/benchmarks.md has its first result
 	headers string // folders of /usr/include that it uses from another path, as a project does with its copy of a library
 	flags   string // for the compiler
 	clang   string // further flags for clang, each after a blank

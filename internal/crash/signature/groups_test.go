@@ -70,6 +70,7 @@ func TestOneGroupForEachBug(t *testing.T) {
 		"deep handler":    {[]string{"~ a b c d ~ ^pay main", "pay main", "~ a b c d ~ ^ship main"}, "2 pay, 1 ship"},
 		"logger":          {[]string{"stop Log::flush Log::end pay", "stop Log::flush Log::end ship"}, "1 pay, 1 ship"},
 		"smart pointer":   {[]string{"add Item::retain Ref<Item>::Ref pay", "add Item::retain Ref<Item>::Ref ship"}, "1 pay, 1 ship"},
+		"static library":  {[]string{"a b c pay@1", "a b c ship@2"}, "1 pay, 1 ship"},
 		"callback":        {[]string{"pay boost::a boost::b boost::c main"}, "1 pay"},
 		"WIL and Unreal":  {[]string{"wil::a wil::b pay", "ReportAssert FOutputDevice::LogfImpl FDebug::AssertFailed ship"}, "1 pay, 1 ship"},
 		"unknown library": {[]string{"a b c d pay", "a b c d ship"}, "2 a by caller"},

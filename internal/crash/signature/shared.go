@@ -45,7 +45,8 @@ func sharedCalls(own []call, aborted bool) (n int) {
 		if i > n+maxHelpers {
 			break
 		}
-		if i == n && isLibrary(c) || addsReference().MatchString(c.name) || aborted && (logs().MatchString(c.name) || ownHandler().MatchString(c.name)) {
+		if i == n && (isLibrary(c) || isPrebuilt(c, own[i:])) || addsReference().MatchString(c.name) ||
+			aborted && (logs().MatchString(c.name) || ownHandler().MatchString(c.name)) {
 			n = i + 1
 		}
 	}
@@ -58,4 +59,9 @@ func sharedCalls(own []call, aborted bool) (n int) {
 func isLibrary(c call) bool {
 	return libraryModule().MatchString(c.frame.Module) || libraryFile().MatchString(plainPath(c.File)) ||
 		slices.ContainsFunc([]lazyre.Regexp{libraryFunction, smartPointer}, func(e lazyre.Regexp) bool { return e().MatchString(c.name) })
+}
+
+// isPrebuilt recognizes a static library without debug information, in a module whose other code has it.
+func isPrebuilt(c call, callers []call) bool {
+	return c.name != "" && c.File == "" && slices.ContainsFunc(callers, func(o call) bool { return o.module == c.module && o.File != "" })
 }

@@ -53,6 +53,8 @@ func withExports(machine uint16, rows ...uint32) []byte {
 }
 
 func TestExportsEndWithTheirFunctions(t *testing.T) {
+	unpadded := withExports(0x14c)
+	copy(unpadded[symfiletest.PETextOff+0x10:], "\x8b\xff\x55\x8b\xec\xe8\x36\x00\x00\x00") // a prologue, and a call of 0x1050
 	for _, tt := range []struct {
 		name  string
 		image []byte
@@ -62,6 +64,7 @@ func TestExportsEndWithTheirFunctions(t *testing.T) {
 			[]string{"a 1000+0 <1010 global", "b 1040+0 <1050 global", "c 1080+0 <108a global"}},
 		{"ARM64", withExports(0xaa64, 0x1000, 3<<2|1, 0x1040, 0x2180, 0x1090, 1<<2|1),
 			[]string{"a 1000+0 <100c global", "b 1040+0 <1054 global", "c 1080+0 <1090 global"}},
+		{"x86 without padding", unpadded, []string{"a 1000+0 <1010 global", "b 1040+0 <1050 global", "c 1080+0 <108a global"}},
 		{"x86", withExports(0x14c), []string{"a 1000+0 <1040 global", "b 1040+0 <1080 global", "c 1080+0 <108a global"}},
 	} {
 		if got := codeSymbolsOf(t, tt.image); !slices.Equal(got, tt.want) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"io"
+	"maps"
 	"slices"
 
 	"symkeep/internal/symfile"
@@ -12,9 +13,10 @@ import (
 // An endFinder finds the end of a function in an image without symbols.
 // Sources: Microsoft, "x64 exception handling" and "ARM64 exception handling".
 type endFinder struct {
-	f    *File
-	rows []tableRow // sorted
-	buf  []byte
+	f      *File
+	rows   []tableRow // sorted
+	starts []uint64   // of functions on x86, sorted
+	buf    []byte
 }
 
 // A tableRow is a row of the table of functions, .pdata.
@@ -26,6 +28,9 @@ type tableRow struct {
 
 func (f *File) newEndFinder() (*endFinder, error) {
 	e := &endFinder{f: f, buf: make([]byte, 4<<10)}
+	if f.Arch() == symfile.ArchX86 {
+		return e, e.findStartsOnX86()
+	}
 	rowLen := map[string]int{symfile.ArchX64: 12, symfile.ArchARM64: 8}[f.Arch()]
 	d := f.Dirs[DirException]
 	if rowLen == 0 || d.RVA == 0 {
@@ -39,13 +44,44 @@ func (f *File) newEndFinder() (*endFinder, error) {
 	return e, err
 }
 
+// findStartsOnX86 finds the targets of calls and the prologues that allow hot patches, because the libraries of Windows have no padding
+// in front of their private functions. If other bytes look like them, a function only loses its tail.
+func (e *endFinder) findStartsOnX86() error {
+	const call, prologue, length, maxStarts = 0xe8, "\x8b\xff\x55\x8b\xec", 5, 1 << 20
+	starts, left := map[uint64]bool{}, e.f.size // sections may overlap
+	for n := range e.f.Sections {
+		s := &e.f.Sections[n]
+		for code := s.memory(); s.HasCode() && left > 0 && len(starts) < maxStarts; {
+			b, err := e.read(s, code)
+			if err != nil {
+				return err
+			}
+			if len(b) < length {
+				break
+			}
+			for ; len(b) >= length; b, code.Start, left = b[1:], code.Start+1, left-1 {
+				if string(b[:length]) == prologue {
+					starts[code.Start] = true
+				} else if distance := le.Uint32(b[1:]); b[0] == call && distance != 0 && uint32(code.Start)+length+distance < e.f.SizeOfImage {
+					starts[uint64(uint32(code.Start)+length+distance)] = true
+				}
+			}
+		}
+	}
+	e.starts = slices.Sorted(maps.Keys(starts))
+	return nil
+}
+
 // find returns the end of the function that starts at the start of room and ends within it. The table of functions has neither
-// leaf functions nor those of x86. They end at the next row or at the next padding.
+// leaf functions nor those of x86. They end at the next row, start or padding.
 func (e *endFinder) find(s *Section, room symfile.Range) (uint64, error) {
 	i, listed := slices.BinarySearchFunc(e.rows, room.Start, func(r tableRow, addr uint64) int { return cmp.Compare(uint64(r.start), addr) })
 	if !listed {
 		if i < len(e.rows) {
 			room.End = min(room.End, uint64(e.rows[i].start))
+		}
+		if next, _ := slices.BinarySearch(e.starts, room.Start+1); next < len(e.starts) {
+			room.End = min(room.End, e.starts[next])
 		}
 		return e.padding(s, room)
 	}

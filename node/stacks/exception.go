@@ -40,12 +40,8 @@ func (j *job) adoptException(ctx context.Context, crash unwind.Prepared) error {
 	}
 	best, chosen := refuted, api.StackException{}
 	for i, t := range threads {
-		certain := walked[i]
-		if n := slices.IndexFunc(certain, func(f unwind.Frame) bool { return f.Guess != "" }); n >= 0 {
-			certain = certain[:n]
-		}
 		for _, e := range t.Exceptions {
-			p := prove(e, certain, cfi.ArchOf(j.crash.System.CPU))
+			p := prove(e, walked[i], cfi.ArchOf(j.crash.System.CPU))
 			if p > best {
 				best, chosen = p, e
 			}
@@ -64,12 +60,16 @@ func (j *job) adoptException(ctx context.Context, crash unwind.Prepared) error {
 	return err
 }
 
-// prove compares an exception with the certain frames of its thread.
+// prove compares an exception with the frames of its thread, up to the first guess.
 func prove(e api.StackException, frames []unwind.Frame, arch *cfi.Arch) proof {
 	pc, at := uint64(cmp.Or(e.Registers[arch.Name(arch.PC)], e.Instruction)), uint64(e.Frame)
 	for i, f := range frames {
 		switch {
-		case f.Address == pc && (f.SP == at || f.SP < at && i+1 < len(frames) && at < frames[i+1].SP):
+		case f.Address == pc && f.SP == at && f.Trust == api.TrustCFI: // even if the walk doubts it, because no call precedes a fault
+			return proven
+		case f.Guess != "":
+			return undecided
+		case f.Address == pc && f.SP < at && i+1 < len(frames) && frames[i+1].Guess == "" && at < frames[i+1].SP:
 			return proven
 		case f.SP > at && arch != cfi.X86: // on x86, the walk from a handler skips the function that has faulted
 			return refuted

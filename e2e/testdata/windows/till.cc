@@ -31,7 +31,7 @@ NOINLINE long wait_for_user(void *) { return 1 + SignalObjectAndWait(CreateEvent
 NOINLINE long fail_fast(void *) { __asm__ volatile("int $0x29" : : "c"(7)); return 0; } // as abort does
 NOINLINE long resume(void *) { return -1; }
 
-NOINLINE int price(int *item) { return *item; }
+NOINLINE int price(volatile int *item) { sink = 0; return *item; }
 NOINLINE int by_price(const void *, const void *) { return price(nowhere) + 1; }
 NOINLINE void sort() { int items[3] = {}; qsort(items, 3, 4, by_price); sink = 1; }
 NOINLINE void pay() { throw Refused<int>("card 4711"); }

@@ -64,7 +64,7 @@ func TestGroupIsOneBug(t *testing.T) {
 		{"./dumps/throw*", 0, []string{"1 crash: std::range_error thrown again in main", "1 crash: std::logic_error thrown again in main"}},
 		{"./dumps/memory*", 0, []string{"2 crashes: out of memory"}},
 		{"./dumps/lambda*", 0, []string{"1 crash: main::lambda::", "1 crash: main::lambda#2::"}},
-		{"./dumps/report*", 0, []string{"2 crashes: stop < flush < report [may be several bugs]", "callers:  pay at shop.cc:15 (1)"}},
+		{"./dumps/report*", 0, []string{"2 crashes: stop < flush < report\n", "may be several bugs, because its crashes differ by caller", "callers:  pay at shop.cc:15 (1)"}},
 		{"./dumps/report* ./symkeep-rules.txt", 0, []string{"1 crash: pay < main", "2 crashes in 2 groups\n"}},
 		{"./dumps/report* --rules ./symkeep-rules.txt", 0, []string{"1 crash: pay < main"}},
 		{"./dumps/report* --rules ./shop.log", 2, []string{"shop.log: line 1: found"}},

@@ -15,7 +15,7 @@ import (
 func writeGroups(w io.Writer, all api.CrashGroups, everyFile, links bool) (err error) {
 	rows := [][]string{{"GROUP", "CRASHES", "SIGNATURE", "VERSIONS"}}
 	for i, g := range render.NewCrashGroups(all.Groups) {
-		if g.SeveralBugs != "" {
+		if g.SeveralBugs != "" && render.Columns(w) > 0 { // scripts read the title in a pipe
 			g.Title += " [may be several bugs]"
 		}
 		if g.Doubt != "" {
@@ -56,9 +56,12 @@ func writeGroup(w io.Writer, g render.CrashGroup, everyFile, links bool) (err er
 	if everyFile {
 		files = nil
 	}
+	if g.SeveralBugs != "" {
+		g.SeveralBugs = "may be several bugs, because " + g.SeveralBugs
+	}
 	for _, fact := range [][2]string{
 		{"versions", render.Counts(g.Versions)}, {"crash", render.Counts(g.Causes)}, {"cause", g.Cause}, {"note", g.Signature.Note}, {"guess", g.Doubt},
-		{"mixed", g.SeveralBugs}, {"files", render.FirstNames(files)},
+		{"notice", g.SeveralBugs}, {"files", render.FirstNames(files)},
 	} {
 		if fact[1] != "" {
 			err = cmp.Or(err, render.Wrap(w, fmt.Sprintf("  %-10s", fact[0]+":"), fact[1]))

@@ -55,7 +55,7 @@ type part struct {
 
 var parts = []part{
 	{"serve", serve}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index},
-	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups},
+	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
 }
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,6 +16,11 @@ type Crash struct {
 	Info    CrashInfo     `json:"crash_info,omitzero"`
 	Modules []CrashModule `json:"modules"`
 	Threads []CrashThread `json:"threads"`
+
+	// Parts divides the threads of a log with several crashes. The command does not send it, and a node ignores it.
+	Parts []CrashPart `json:"parts,omitempty"`
+	// ThrowInfo is the address at which an image describes the type of the C++ exception. The node looks it up.
+	ThrowInfo Hex `json:"throw_info,omitempty"`
 
 	// Notes say what the file lacks, and how to get it, such as "the log has no base address of app.dll".
 	Notes []string `json:"notes,omitempty"`
@@ -54,6 +60,9 @@ type CrashInfo struct {
 	Type    string `json:"type,omitempty"` // such as EXCEPTION_ACCESS_VIOLATION_WRITE
 	Address *Hex   `json:"address,omitempty"`
 	Thread  *int   `json:"crashing_thread,omitempty"` // index in the threads
+	Cause   Cause  `json:"cause,omitzero"`
+	// ExceptionFrame is the Frame of the StackException that the node has chosen as the cause.
+	ExceptionFrame Hex `json:"exception_frame,omitempty"`
 
 	Time time.Time `json:"time,omitzero"` // of the crash, if the file records it
 	// FileTime is when the file was last written, if it records no Time. Only the command knows it.
@@ -73,14 +82,32 @@ type CrashModule struct {
 	Timestamp uint32 `json:"timestamp,omitempty"`
 	// Managed marks an assembly of .NET. Its frames have a Token, so only its portable PDB has their lines.
 	Managed bool `json:"managed,omitempty"`
+	// Unloaded says that the process had unloaded it before the dump, so its frames are guesses.
+	Unloaded bool `json:"unloaded,omitempty"`
 	// CodeStart and CodeEnd are the offsets between which all its executable memory lies. Both are 0 if the dump does not tell.
 	CodeStart Hex `json:"code_start,omitempty"`
 	CodeEnd   Hex `json:"code_end,omitempty"`
 	// Rules are from a file of the sender, by rising offset. They cover all addresses in the registers and stacks of the crash.
 	// The node uses them if the cluster lacks the image.
 	Rules []CrashRule `json:"rules,omitempty"`
+	// Exports are from the image in a full dump, by rising offset. The command does not send them.
+	Exports []CrashExport `json:"exports,omitempty"`
 	// Path is the file that a dump names. It stays on the machine that reads the dump.
 	Path string `json:"-"`
+}
+
+// A CrashExport names the exported function that contains one byte of code.
+type CrashExport struct {
+	Offset Hex    `json:"offset"`
+	Name   string `json:"name"`
+}
+
+// ExportAt returns the name that Exports has for an offset, or an empty text.
+func (m *CrashModule) ExportAt(offset uint64) string {
+	if i, ok := slices.BinarySearchFunc(m.Exports, Hex(offset), func(e CrashExport, at Hex) int { return cmp.Compare(e.Offset, at) }); ok {
+		return m.Exports[i].Name
+	}
+	return ""
 }
 
 // A CrashRule describes one byte of code.
@@ -111,6 +138,8 @@ type CrashThread struct {
 	// Interrupted is the stack of the code that a signal interrupted, if the handler runs on an alternate stack.
 	InterruptedAt Hex    `json:"interrupted_at,omitempty"`
 	Interrupted   []byte `json:"interrupted,omitempty"`
+	// Exceptions lie on the stack, the innermost first.
+	Exceptions []StackException `json:"exceptions,omitempty"`
 	// Go is set if the runtime of Go knows the thread.
 	Go *GoThread `json:"go,omitempty"`
 }
@@ -148,9 +177,9 @@ func IsFirstFunction(name string) bool { return firstFunction.MatchString(name) 
 // WithFrames returns the crash with the frames of its stacks instead of registers and memory. It needs the Stacks that this process
 // has computed, because JSON lacks the origins of the frames.
 func (c Crash) WithFrames(s *Stacks) *Crash {
-	c.Threads, c.Modules = nil, slices.Clone(c.Modules)
+	c.Threads, c.Parts, c.Modules = nil, nil, slices.Clone(c.Modules)
 	for i := range c.Modules {
-		c.Modules[i].Rules = nil
+		c.Modules[i].Rules, c.Modules[i].Exports = nil, nil
 	}
 	for _, stack := range s.Threads {
 		t := CrashThread{ID: stack.ID, Name: stack.Name, Incomplete: stack.Incomplete}
@@ -222,3 +251,6 @@ func (h *Hex) UnmarshalText(text []byte) error {
 	*h = Hex(n)
 	return nil
 }
+
+// CPUNames has the names of rust-minidump for the names of processors in reports, in lower case.
+var CPUNames = map[string]string{"arm": "arm", "arm64": "arm64", "arm-64": "arm64", "x86": "x86", "x64": "amd64", "x86_64": "amd64", "x86-64": "amd64"}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
@@ -38,6 +39,9 @@ func (c *Crash) MemoryBytes() int {
 	n := c.StackBytes() + len(c.Info.Type) + len(c.Notes)*longest(c.Notes...)
 	for _, m := range c.Modules {
 		n += record + len(m.Name) + len(m.Problem)
+		for _, e := range m.Exports {
+			n += entry + len(e.Name)
+		}
 		for _, k := range m.Keys {
 			n += entry + len(k.Q)
 		}
@@ -49,6 +53,12 @@ func (c *Crash) MemoryBytes() int {
 		n += record + len(t.Name) + len(t.Incomplete)
 		for name := range t.Registers {
 			n += entry + len(name)
+		}
+		for _, e := range t.Exceptions {
+			n += record + len(e.Type) + len(e.Cause.Kind) + len(e.Cause.Exception) + len(e.Cause.Message) + len(e.Cause.Guess)
+			for name := range e.Registers {
+				n += entry + len(name)
+			}
 		}
 		for _, f := range t.Frames {
 			n += record + len(f.Symbol) + len(f.Function) + len(f.File) + len(f.Text) + len(f.Guess)
@@ -76,6 +86,7 @@ func (c *Crash) Validate() error {
 func (c *Crash) validate() error {
 	err := cmp.Or(
 		within("threads", len(c.Threads), 1, MaxCrashThreads),
+		c.validateParts(),
 		within("modules", len(c.Modules), 0, MaxCrashModules),
 		within("bytes of stacks", c.StackBytes(), 0, MaxCrashStack),
 		within("rules", c.RuleCount(), 0, MaxCrashRules),
@@ -85,6 +96,7 @@ func (c *Crash) validate() error {
 		within("bytes of os_ver", len(c.System.Version), 0, MaxCrashName),
 		within("notes", len(c.Notes), 0, MaxCrashNotes),
 		within("bytes of a note", longest(c.Notes...), 0, MaxCrashText),
+		within("bytes of cause", longest(string(c.Info.Cause.Kind), c.Info.Cause.Exception, c.Info.Cause.Message, c.Info.Cause.Guess), 0, MaxCrashText),
 		within("bytes of type", len(c.Info.Type), 0, MaxCrashText),
 	)
 	if err == nil && c.Info.Thread != nil {
@@ -113,6 +125,11 @@ func (m CrashModule) validate() error {
 	if m.CodeStart > m.CodeEnd {
 		return fmt.Errorf("code_start %s, wanted at most code_end %s", m.CodeStart, m.CodeEnd)
 	}
+	for _, e := range m.Exports {
+		if err := within("bytes of an export", len(e.Name), 0, MaxCrashName); err != nil {
+			return err
+		}
+	}
 	for i, r := range m.Rules {
 		if i > 0 && r.Offset <= m.Rules[i-1].Offset {
 			return fmt.Errorf("rule %d: offset %s, wanted one above %s", i, r.Offset, m.Rules[i-1].Offset)
@@ -133,6 +150,7 @@ func (m CrashModule) validate() error {
 		}
 	}
 	return cmp.Or(
+		within("exports", len(m.Exports), 0, MaxCrashRules),
 		within("keys", len(m.Keys), 0, maxModuleKeys),
 		within("bytes of name", len(m.Name), 0, MaxCrashName),
 		within("bytes of problem", len(m.Problem), 0, MaxCrashText),
@@ -155,7 +173,7 @@ func (t CrashThread) validate(modules int) error {
 			return fmt.Errorf("frame %d: %w", i, err)
 		}
 	}
-	return cmp.Or(within("registers", len(t.Registers), 0, maxRegisters), within("bytes of name or incomplete", longest(t.Name, t.Incomplete), 0, MaxCrashName))
+	return cmp.Or(t.validateExceptions(), within("registers", len(t.Registers), 0, maxRegisters), within("bytes of name or incomplete", longest(t.Name, t.Incomplete), 0, MaxCrashName))
 }
 
 func longest(texts ...string) (n int) {
@@ -170,4 +188,13 @@ func within(what string, n, lo, hi int) error {
 		return fmt.Errorf("%s: found %d, wanted %d to %d", what, n, lo, hi)
 	}
 	return nil
+}
+
+// Shorten bounds a text of a Crash that is only shown.
+func Shorten(text string) string {
+	const most = 1000 // bytes
+	if len(text) > most {
+		text = text[:most] + "…"
+	}
+	return strings.Clone(strings.ToValidUTF8(text, ""))
 }

@@ -28,6 +28,13 @@ type call struct {
 
 // threads returns the stacks of all threads. It begins with the crashing thread, so that no limit of the answer affects it.
 func (j *job) threads(ctx context.Context) ([]api.Stack, error) {
+	crash := unwind.Prepare(j.crash, func(i int) (unwind.Module, error) {
+		m, err := j.open(ctx, i)
+		return m.unwinding(ctx), err
+	})
+	if err := cmp.Or(j.adoptException(ctx, crash), j.nameException(ctx)); err != nil {
+		return nil, err
+	}
 	order := make([]int, 0, len(j.crash.Threads))
 	for i := range j.crash.Threads {
 		if j.isCrashing(i) {
@@ -38,10 +45,6 @@ func (j *job) threads(ctx context.Context) ([]api.Stack, error) {
 	}
 	stacks, left := make([]api.Stack, len(order)), len(order)
 	reserve := api.MaxCrashFrames / len(order) / 2 // frames for each later thread
-	crash := unwind.Prepare(j.crash, func(i int) (unwind.Module, error) {
-		m, err := j.open(ctx, i)
-		return m.unwinding(ctx), err
-	})
 	for some := range slices.Chunk(order, walkedTogether) {
 		calls, err := j.calls(ctx, crash, some)
 		if err != nil {
@@ -82,6 +85,9 @@ func (j *job) calls(ctx context.Context, crash unwind.Prepared, threads []int) (
 		}
 		for _, f := range walked[n] {
 			c := call{api.CrashFrame{Module: f.Module, Offset: api.Hex(f.Address), Return: f.Return, Guess: f.Guess, Scanned: f.Trust == api.TrustScan}, f.Trust, f.Outermost, f.Damaged, f.Gap}
+			if j.mayBeHandled && j.isCrashing(threads[n]) {
+				c.Guess = cmp.Or(c.Guess, guessHandled)
+			}
 			if f.Module >= 0 {
 				c.Offset -= j.modules[f.Module].Base
 			}
@@ -99,6 +105,10 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		f, err := j.frame(ctx, c)
 		if err != nil {
 			return s, err
+		}
+		f.Interrupted = i > 0 && s.Frames[i-1].Origin.Return && !f.Origin.Return && f.Text == "" && (f.Module != "" || f.Trust != api.TrustPrewalked)
+		if f.Function == "" && f.ModuleOffset != nil {
+			f.Export = j.modules[c.Module].ExportAt(instruction(*f.ModuleOffset, c.Return))
 		}
 		size := jsonSize(f)
 		if j.isCrashing(thread) { // the answer has it twice
@@ -168,6 +178,9 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 		return f, err
 	}
 	f.Module, m.reached = m.Name, true
+	if m.Unloaded {
+		f.Guess = guessUnloaded
+	}
 	if m.files != nil {
 		f.Guess = cmp.Or(f.Guess, m.guess)
 	}
@@ -255,7 +268,7 @@ func (m *module) offsetOf(ctx context.Context, f api.CrashFrame) (offset api.Hex
 // jsonSize returns an upper bound for the bytes of a frame in an answer.
 func jsonSize(f api.Frame) int {
 	const ofFrame, ofPlace = 220, 50 // names of fields and numbers
-	size := ofFrame + textSize(f.Module, f.Function, f.File, f.Problem, f.Guess, f.Text) + textSize(f.Folded...)
+	size := ofFrame + textSize(f.Module, f.Function, f.Export, f.File, f.Problem, f.Guess, f.Text) + textSize(f.Folded...)
 	if f.Other != nil {
 		size += ofPlace + textSize(f.Other.Function, f.Other.File)
 	}

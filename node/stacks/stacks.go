@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/signature"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/sys/admission"
@@ -84,12 +85,15 @@ type job struct {
 	packages  func() ([]catalog.PackageID, error) // that the product and version of the crash select
 	behind    string                              // why packages may be outdated; the first call of packages sets it
 
+	mayBeHandled bool // the crashing thread starts at an exception on its stack that could not be proven
+
 	framesLeft, bytesLeft int // in the answer
 	excerpts              excerpts
 }
 
 // Stacks returns the stacks of a crash. The error wraps catalog.ErrInvalid if the crash is malformed. A module whose symbols are
-// missing or unavailable is no error, because the other modules may be enough to understand the crash.
+// missing or unavailable is no error, because the other modules may be enough to understand the crash. Stacks calls
+// crash.AdoptException for an exception that it finds on a stack.
 func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, error) {
 	if err := validate(crash); err != nil {
 		return api.Stacks{}, err
@@ -130,6 +134,7 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		return api.Stacks{}, err
 	}
 	out.Signature = signature.Of(crash, &out)
+	out.Info.Cause = cause.Of(crash.Info.Cause, &out)
 	out.Pending = slices.ContainsFunc(j.modules, func(m module) bool { return m.pending })
 	j.excerpts.fill(ctx, crash.Context)
 	return out, nil

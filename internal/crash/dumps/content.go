@@ -30,7 +30,7 @@ func IsLongText(r io.ReaderAt, size int64) bool {
 func NoteLongTexts(skipped []api.UnreadFile) []string {
 	for _, f := range skipped {
 		if strings.Contains(f.Problem, ErrLongText.Error()) {
-			return []string{shorten("large files were skipped, such as " + f.File + ": " + f.Problem)}
+			return []string{api.Shorten("large files were skipped, such as " + f.File + ": " + f.Problem)}
 		}
 	}
 	return nil
@@ -38,7 +38,7 @@ func NoteLongTexts(skipped []api.UnreadFile) []string {
 
 // StartsLikeDump reports whether a file has the header of a minidump or a core dump, even if the rest is damaged.
 func StartsLikeDump(r io.ReaderAt) bool {
-	return startsWith(r, "MDMP") || startsWith(r, "\x7fELF") && hasCoreType(r)
+	return startsWith(r, "MDMP") || startsWith(r, "PAGEDU") || startsWith(r, "\x7fELF") && hasCoreType(r)
 }
 
 // crashName matches the usual names of dumps and reports, but not the files ._NAME that macOS adds to archives.

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap/build"
+	"symkeep/internal/crash/loaded"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 )
@@ -30,6 +31,9 @@ func codeOffsets(c *api.Crash, module int) []uint64 {
 	}
 	found := map[uint64]bool{}
 	add := func(v uint64) {
+		if arch == cfi.ARM64 {
+			v = cfi.UnsignedInKernel(v) // in a process, the mask clears these bits
+		}
 		if offset := v&mask - uint64(m.Base); offset >= code.Start && offset <= code.End && offset > 0 && len(found) <= room {
 			found[offset-1], found[offset] = true, true
 		}
@@ -64,7 +68,7 @@ func eachWord(arch *cfi.Arch, at api.Hex, memory []byte, visit func(uint64)) {
 // addVDSORules adds the rules of the library that the kernel provides. It is in no file, but a core dump has all of it.
 func addVDSORules(c *api.Crash, memory io.ReaderAt) {
 	const pageSize, maxSize = 4 << 10, 1 << 20
-	i := slices.IndexFunc(c.Modules, func(m api.CrashModule) bool { return vdso[m.Name] })
+	i := slices.IndexFunc(c.Modules, func(m api.CrashModule) bool { return loaded.VDSO[m.Name] })
 	if i < 0 {
 		return
 	}

@@ -17,7 +17,7 @@ func (w *walker) keepsFramePointers() bool {
 func (w *walker) alignsCalls() bool { return w.arch == cfi.X64 || w.arch == cfi.X86 && !w.windows }
 
 // startNames are the functions with which systems start a thread. Some have no rule that says so.
-var startNames = []string{"_start", "RtlUserThreadStart", "_RtlUserThreadStart"}
+var startNames = []string{"_start", "RtlUserThreadStart", "_RtlUserThreadStart", "KiStartSystemThread", "KxStartSystemThread", "KiIdleLoop"}
 
 func (w *walker) hasStartName(f *frame) bool {
 	return slices.Contains(startNames, w.locate(w.instruction(f)).Function)
@@ -28,6 +28,12 @@ func (w *walker) hasStartName(f *frame) bool {
 func (w *walker) inThreadLibrary(f *frame) bool {
 	m := w.codeAt(w.instruction(f))
 	return m != nil && m.startsThreads
+}
+
+// inKernel is inThreadLibrary for the threads of the Windows kernel.
+func (w *walker) inKernel(f *frame) bool {
+	m := w.codeAt(w.instruction(f))
+	return m != nil && m.name == "ntoskrnl.exe"
 }
 
 // threadHooks are the functions of the C runtimes of Microsoft and MinGW that Windows calls on each new thread.
@@ -64,7 +70,7 @@ func (w *walker) byLeaf(f *frame) *frame {
 	ret, _ := w.word(w.sp(f))
 	if w.arch == cfi.ARM64 {
 		ret, _ = f.Value(cfi.LR)
-		ret &= w.addressMask
+		ret = w.unsigned(ret)
 		caller.Forget(cfi.LR)
 		caller.trust = api.TrustFramePointer
 	} else {
@@ -98,7 +104,7 @@ func (w *walker) byLeaf(f *frame) *frame {
 // hasCalled reports whether the function of f has a frame record, or has overwritten the link register lr with a call.
 func (w *walker) hasCalled(f *frame, lr uint64) bool {
 	fp, _ := f.Value(cfi.FP)
-	if saved, _ := w.word(fp&w.addressMask + 8); saved&w.addressMask == lr {
+	if saved, _ := w.word(w.unsigned(fp) + 8); w.unsigned(saved) == lr {
 		return true
 	}
 	start := w.functionAt(w.pc(f))

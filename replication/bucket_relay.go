@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -211,7 +212,7 @@ type relayedObject struct {
 // ReadAt implements io.ReaderAt. This node handles a missing object, because the peer sees only a broken connection.
 func (o relayedObject) ReadAt(p []byte, off int64) (int, error) {
 	n, err := o.Reader.ReadAt(p, off)
-	if err != io.EOF {
+	if !errors.Is(err, io.EOF) {
 		o.r.noteRead(o.row, err)
 	}
 	return n, err

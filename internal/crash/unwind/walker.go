@@ -49,6 +49,7 @@ type walker struct {
 	lastFPAt      uint64           // the stack pointer in that frame
 	workLimit     int              // the value of work at which this thread stops to guess
 	outermost     bool             // the walk has reached the start of the thread
+	cut           bool             // the dump lacks the outer part of the stack
 	pastMain      bool             // the walk has reached the function main
 	interruptedAt uint64           // the stack pointer in the last interrupted frame
 	anchor        anchor
@@ -56,7 +57,7 @@ type walker struct {
 }
 
 func newWalker(p *process, t *api.CrashThread) *walker {
-	w := &walker{process: p, visited: map[*module]bool{}, workLimit: min(p.work+maxThreadWork, maxWork),
+	w := &walker{process: p, cut: t.Cut, visited: map[*module]bool{}, workLimit: min(p.work+maxThreadWork, maxWork),
 		regions: [3]region{{uint64(t.StackAt), t.Stack}, {uint64(t.InterruptedAt), t.Interrupted}}}
 	if t.Go != nil {
 		w.golang.GoThread, w.regions[2] = *t.Go, region{uint64(t.Go.StackAt), t.Go.Stack}
@@ -135,7 +136,7 @@ func (w *walker) caller(f *frame) *frame {
 		if caller != nil {
 			return caller
 		}
-	} else if w.outermost = w.hasStartName(f); w.outermost {
+	} else if w.outermost = w.hasStartName(f) || w.isAtStackBase(f); w.outermost {
 		return nil
 	} else if caller := cmp.Or(w.bySystemCall(f), w.byLeaf(f)); caller != nil {
 		return caller

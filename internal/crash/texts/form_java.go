@@ -26,7 +26,9 @@ var _ = register(&form{
 
 type javaReader struct {
 	*crashText
-	inJava bool // within the list Java frames, which has no native code
+	inJava   bool     // within the list Java frames, which has no native code
+	compares bool     // that list follows native frames, and has not ended
+	methods  []string // of Java among the native frames, which that list has not repeated yet
 }
 
 var (
@@ -57,9 +59,9 @@ func (t *javaReader) frame(line string) bool {
 		f.Module = t.moduleIndex(from, 0, 0)
 	}
 	stack := t.stack(noNumber)
-	callsOwn := len(stack) > 0 && t.inOwnLibrary(stack[len(stack)-1])
+	maySkip := len(stack) > 0 && t.maySkipCaller(stack[len(stack)-1]) && (len(stack) == 1 || !t.inLibc(stack[len(stack)-1])) // libc also starts threads
 	t.add(noNumber, f)
-	if callsOwn {
+	if maySkip {
 		t.cutOff("the VM follows frame pointers, so it skips the caller of a function without one")
 	}
 	if m[1] != "" {
@@ -69,28 +71,51 @@ func (t *javaReader) frame(line string) bool {
 	return true
 }
 
-// inOwnLibrary reports whether a frame is in a library for Linux that may have been compiled without frame pointers.
-func (t *javaReader) inOwnLibrary(f api.CrashFrame) bool {
-	return f.Module >= 0 && !t.crash.Modules[f.Module].Vendor && strings.Contains(t.crash.Modules[f.Module].Name, ".so")
+// maySkipCaller reports whether a frame is in a library for Linux that may have been compiled without frame pointers.
+func (t *javaReader) maySkipCaller(f api.CrashFrame) bool {
+	return t.outsideVM(f) && strings.Contains(t.crash.Modules[f.Module].Name, ".so")
+}
+
+func (t *javaReader) outsideVM(f api.CrashFrame) bool {
+	return f.Module >= 0 && !javaLibrary().MatchString(t.crash.Modules[f.Module].Name)
 }
 
 // managed reads a frame of Java.
 func (t *javaReader) managed(line string) bool {
 	m := javaManaged.match(line)
-	if m == nil || t.inJava {
-		return m != nil
+	if m == nil {
+		return false
+	}
+	if t.inJava {
+		t.compareMethod(m[1])
+		return true
 	}
 	frames := t.lastThread().Frames
 	last := frames[len(frames)-1]
-	if m[1] != "" && last.Module >= 0 && !t.crash.Modules[last.Module].Vendor && !strings.Contains(last.Function, "Java_") {
+	if m[1] != "" && t.outsideVM(last) && !strings.Contains(last.Function, "Java_") {
 		t.cutOff("the function that Java has called may be missing, because the VM finds only callers with frame pointers")
+	}
+	if m[1] != "" {
+		t.methods = append(t.methods, m[1])
 	}
 	t.add(noNumber, api.CrashFrame{Module: -1, Function: m[1] + m[2]})
 	return true
 }
 
+// compareMethod checks that the next method of the list Java frames is also the next one among the native frames.
+func (t *javaReader) compareMethod(name string) {
+	switch {
+	case name == "" || !t.compares:
+	case len(t.methods) > 0 && t.methods[0] == name:
+		t.methods = t.methods[1:]
+	default:
+		t.cutOff("the native frames lack " + name + ", which the list Java frames has")
+	}
+}
+
 func (t *javaReader) context(line string) bool {
 	if strings.HasPrefix(line, "siginfo: ") { // it follows the stack
+		t.compares = false
 		t.setCause(cause.FromJavaSignal(line))
 		return false
 	}
@@ -101,7 +126,7 @@ func (t *javaReader) context(line string) bool {
 		t.start(m[1], parseDecimal(m[2]))
 	} else if strings.Contains(line, "Native frames:") {
 		t.endStack()
-		t.inJava = false
+		t.inJava, t.methods = false, nil
 	} else if strings.Contains(line, "Java frames:") {
 		t.startJava()
 	} else if t.within() && (strings.Contains(line, "...<more frames>...") || strings.Contains(line, "[error occurred during error reporting")) {
@@ -115,7 +140,8 @@ func (t *javaReader) context(line string) bool {
 // startJava checks that the native frames have reached the frames of Java.
 func (t *javaReader) startJava() {
 	isManaged := func(f api.CrashFrame) bool { return f.Module < 0 && f.Function != "" }
-	if !t.inJava && len(t.stacks) > 0 && t.last().form == t.form && !slices.ContainsFunc(t.lastThread().Frames, isManaged) {
+	t.compares = !t.inJava && len(t.stacks) > 0 && t.last().form == t.form
+	if t.compares && !slices.ContainsFunc(t.lastThread().Frames, isManaged) {
 		t.cutOff("the VM has not reached the frames of Java, because it finds only callers with frame pointers")
 	}
 	t.endStack()

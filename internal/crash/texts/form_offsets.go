@@ -17,7 +17,7 @@ var _ = register(&form{
 	printsItself: true,
 	first:        1,                                                                                             // or 0
 	lineBreak:    newForm("#", `( +|^)#\d{1,4}:? +(?:0x|pc |<signal |\?\?\?\[|[\w:~]{3,} \(|\S+(?:\+| \+ )0x)`), // also for the known forms with such numbers
-	damaged:      lazyre.New(`[^\s<](?: ?\+| \+ )0[xX](?:$|[^0-9a-fA-F])|[(\[][^)\]]*\+ ?0[xX]\w*$|^(?:at|from) \S+$`),
+	damaged:      lazyre.New(`^0[xX][0-9a-fA-F]+$|[^\s<](?: ?\+| \+ )0[xX](?:$|[^0-9a-fA-F])|[(\[][^)\]]*\+ ?0[xX]\w*$|^(?:at|from) \S+$`),
 	reader:       func(t *crashText) reader { return &offsetReader{crashText: t} },
 })
 
@@ -25,6 +25,7 @@ type offsetReader struct {
 	*crashText
 	shape string // of the text in front of the module in the last frame
 	hex   bool   // the numbers of this stack are hexadecimal
+	stray int    // further lines with a bare address that are known to precede no frame
 }
 
 var (
@@ -36,6 +37,9 @@ var (
 	// onlyOffset matches a line that has nothing but one of these frames.
 	onlyOffset   = newForm("+", `^\S+(?:\+| \+ )0[xX]HEX(?:\(\))?(?:\s+Unknown)?$`)
 	offsetNumber = newForm("", `^(?:(?:.*\s)?(?:#|(?i:frame) #?)|[\[(] ?)?(\d[\da-f]{0,5})[\]:.)]?\s`)
+	// addressLine matches a frame in no module, such as generated code or the target of a null pointer.
+	addressLine = newForm("", `^((?:(?:#|(?i:frame) #?|[\[(] ?)?\d[\da-f]{0,5}[\]:.)]?\s+)?(?:(?:at|from|in|by) )?(?:(?:\?+|<?[Uu]nknown>?) ?)?[\[(]?)`+
+		`(?:0[xX](HEX)|([0-9a-fA-F]{16}))[\])]?(?:\(\))?(?:\s+(?:in )?[<(\[]?(?:\?+|[Uu]nknown(?: module)?)[>)\]]?)?$`)
 	// stackWords matches the text in front of a module that only the line of a stack has.
 	stackWords    = lazyre.New(`^(?:at|from|in|by) $|\b(?:0x[0-9a-fA-F]{6}|[0-9a-fA-F]{12})`)
 	walkerCrashed = newForm("(crashed)", `^Thread \d+ `)
@@ -56,11 +60,53 @@ func (t *offsetReader) frame(line string) bool {
 		return true
 	}
 	if !strings.Contains(line, "+") {
-		return false
+		return t.inSentences && t.bareAddress(line)
 	}
 	number := t.numberOf(line)
 	inStack := number != noNumber && (t.within() || t.startsStack(number) && number <= 1 && !t.open)
 	return (t.inSentences || inStack || onlyOffset.match(line) != nil) && t.offsetsIn(line, number)
+}
+
+// bareAddress reads a line with only an address, if it is adjacent to a stack.
+func (t *offsetReader) bareAddress(line string) bool {
+	m := addressLine.match(line)
+	if m == nil {
+		return false
+	}
+	number := t.numberOf(line)
+	starts := t.startsStack(number)
+	if (!t.within() || len(t.unread) > 0) && !t.precedesFrame() {
+		return false
+	}
+	t.addAs(callersReturn, number, api.CrashFrame{Module: -1, Offset: parseHex(m[2] + m[3])})
+	if frames := t.lastThread().Frames; starts || t.last().isList {
+		t.last().isList = !t.isStack(number, m[1])
+		frames[len(frames)-1].Return = false // or the next offset would count as interrupted
+	}
+	return true
+}
+
+// precedesFrame reports whether only bare addresses are between the current line and a frame with a module.
+func (t *offsetReader) precedesFrame() bool {
+	if t.stray > 0 {
+		t.stray--
+		return false
+	}
+	addresses := 0
+	for line := range strings.SplitSeq(t.rest, "\n") {
+		if line == "" {
+			continue
+		}
+		if len(line) <= maxLine && offsetFrame.match(line) != nil {
+			return true
+		}
+		if len(line) > maxLine || addressLine.match(line) == nil {
+			break
+		}
+		addresses++
+	}
+	t.stray = addresses
+	return false
 }
 
 func (t *offsetReader) context(line string) bool {

@@ -7,7 +7,12 @@ import (
 var _ = addSamples(map[string]sample{
 	"callers of a scanned frame": {" 0  app + 0x10\n 1  app + 0x20\nFound by: stack scanning\n 2  app + 0x30\nFound by: call frame info\n",
 		"\n*[0 ] app+0x10 app+0x20:R:G app+0x30:R:G"},
-	"hexadecimal numbers": {"09 app+0x10\n0a app+0x20\n10 app+0x30\n", "\n*[0 ] app+0x10:R:E app+0x20:R app+0x30:R:E ..."},
+	"bare addresses around a stack": {"Backtrace:\n0x0\n0x7f0010\nshop+0x10\n0x7f0020\nshop+0x20\n00000000007f0030\n",
+		"\n*[0 ] +0x0 +0x7f0010:R shop+0x10:R +0x7f0020:R shop+0x20:R +0x7f0030:R"},
+	"bare addresses with numbers":  {" 0  0x7f0010\n 1  shop + 0x10\n 2  0x7f0020 <unknown>\n", "\n*[0 ] +0x7f0010 shop+0x10:R +0x7f0020:R"},
+	"bare addresses around a list": {"0x7f0010\nshop+0x10\n0x7f0020\n", "\n*[0 ] +0x7f0010 shop+0x10:E +0x7f0020"},
+	"addresses apart from a stack": {"0x1\n0x2\nBacktrace:\n0x3\nshop+0x10\nshop+0x20\n\n0x4\n", "\n*[0 ] +0x3 shop+0x10:R shop+0x20:R"},
+	"hexadecimal numbers":          {"09 app+0x10\n0a app+0x20\n10 app+0x30\n", "\n*[0 ] app+0x10:R:E app+0x20:R app+0x30:R:E ..."},
 	"fix-stacks": {"#01: ???[/opt/fire fox/libxul.so +0x1234]\n#02: Run()[libxul.so +0x20]\n#01: ???[C:\\app.exe +0x30]\n", `
 [0 ] libxul.so+0x1234 libxul.so+0x20=Run():R
 [0 ] app.exe+0x30`},

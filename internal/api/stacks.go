@@ -64,6 +64,10 @@ type Frame struct {
 	Inlines        []Place  `json:"inlines,omitempty"` // the innermost first
 	Folded         []string `json:"folded,omitempty"`  // other functions with the same code; the frame may be any of them
 	MissingSymbols bool     `json:"missing_symbols"`
+	// IncompleteSymbols says that StackModule.Why has a problem, so inlined calls may be missing, and the line may belong to one of them.
+	IncompleteSymbols bool `json:"incomplete_symbols,omitempty"`
+	// Foreign says that the module is a part of the system or a runtime.
+	Foreign bool `json:"foreign,omitempty"`
 	// Export is the exported function that contains a frame without a Function. The command finds it in a library of its machine, so
 	// no signature uses it.
 	Export string `json:"export,omitempty"`
@@ -83,7 +87,7 @@ type Frame struct {
 
 // Certain reports whether the frame has no mark of doubt. A frame without symbols is certain, because its address is right.
 func (f *Frame) Certain() bool {
-	return f.Guess == "" && f.Other == nil && f.Text == "" && f.Problem == "" && len(f.Folded) == 0
+	return f.Guess == "" && f.Other == nil && f.Text == "" && f.Problem == "" && len(f.Folded) == 0 && !f.IncompleteSymbols
 }
 
 // A Place is a line in a function.

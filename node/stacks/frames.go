@@ -133,7 +133,6 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		s.Incomplete = "the answer has no room for more frames"
 	}
 	s.Truncated = s.Incomplete != ""
-	s.Certain = s.FrameCount > 0 && !s.Truncated && !slices.ContainsFunc(s.Frames, func(f api.Frame) bool { return !f.Certain() })
 	return s, nil
 }
 
@@ -267,7 +266,7 @@ func (m *module) offsetOf(ctx context.Context, f api.CrashFrame) (offset api.Hex
 
 // jsonSize returns an upper bound for the bytes of a frame in an answer.
 func jsonSize(f api.Frame) int {
-	const ofFrame, ofPlace = 220, 50 // names of fields and numbers
+	const ofFrame, ofPlace = 270, 50 // names of fields, numbers, and the marks that are added later
 	size := ofFrame + textSize(f.Module, f.Function, f.Export, f.File, f.Problem, f.Guess, f.Text) + textSize(f.Folded...)
 	if f.Other != nil {
 		size += ofPlace + textSize(f.Other.Function, f.Other.File)

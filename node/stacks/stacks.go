@@ -120,19 +120,27 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		return api.Stacks{}, err
 	}
 	out := api.Stacks{Status: "OK", System: crash.System, Info: crash.Info, ThreadCount: len(threads), Threads: threads, Notes: crash.Notes}
-	out.Certain = !slices.ContainsFunc(threads, func(s api.Stack) bool { return !s.Certain })
+	misfit, err := j.markOtherBuilds(ctx, threads)
+	if err != nil {
+		return api.Stacks{}, err
+	}
+	if out.Modules, out.Behind, err = j.describeModules(ctx); err != nil {
+		return api.Stacks{}, err
+	}
+	setCertain(&out)
 	if !out.Certain {
 		out.Notes = slices.Concat(out.Notes, j.adviseOnRules())
 	}
 	if i := crash.Info.Thread; i != nil {
 		out.Crashing = &api.CrashingThread{Index: *i, Stack: threads[*i]}
 	}
-	if out.Modules, out.Behind, err = j.describeModules(ctx); err != nil {
-		return api.Stacks{}, err
-	}
 	if err := j.addBuild(&out); err != nil {
 		return api.Stacks{}, err
 	}
+	if misfit != "" {
+		out.Notes, out.Build.Note = append([]string{misfit}, out.Notes...), guessOtherBuild
+	}
+	signature.MarkForeign(crash, &out)
 	out.Signature = signature.Of(crash, &out)
 	out.Info.Cause = cause.Of(crash.Info.Cause, &out)
 	out.Pending = slices.ContainsFunc(j.modules, func(m module) bool { return m.pending })

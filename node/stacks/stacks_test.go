@@ -401,3 +401,14 @@ func FuzzStacks(f *testing.F) {
 		render.NewCrash(s)
 	})
 }
+
+func TestIncompleteSymbolsEndCertainty(t *testing.T) {
+	for _, problem := range []string{"", "no dwp file"} {
+		crash := crashWith("app", "lib")
+		crash.Info.Thread, crash.Threads = new(0), []api.CrashThread{{Frames: []api.CrashFrame{{}}}, {Frames: []api.CrashFrame{{Module: 1}}}}
+		s, err := cluster{modules: map[string]*module{"app": {function: "main", problem: problem}}}.stacks(t, crash)
+		if want := problem == ""; err != nil || s.Certain != want || s.Crashing.Certain != want || !s.Threads[1].Certain {
+			t.Errorf("problem %q: Stacks = %+v, %v", problem, s, err)
+		}
+	}
+}

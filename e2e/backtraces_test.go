@@ -104,7 +104,4 @@ func testPastedCrash(t *testing.T, n *node, report string) {
 		t.Errorf("the line of the crash = %q", got)
 	}
 	tab.look("sanitizer", evaluate[string](tab, "location.href"), "cart_total(cart, argc)", axeCore(t))
-	tab.do("fit the README", prefer("light"), chromedp.EmulateViewport(820, 706))
-	evaluate[bool](tab, `document.querySelector("h1").scrollIntoView(); scrollBy(0, -12); true`)
-	tab.take("stack.png")
 }

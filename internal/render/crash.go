@@ -13,11 +13,12 @@ import (
 // A Crash has the stacks of a crash, as the page Find and the command `symkeep symbolicate` show them. Its texts come from a dump
 // and from symbol files, so they may contain any character.
 type Crash struct {
-	Machine string   // the system and the time, as far as the file records them
-	Reason  string   // such as "SIGSEGV / SEGV_MAPERR at 0x0"; empty if the file records none
-	Threads []Thread // the crashing thread first
-	Gaps    []Gap    // modules of the system last
-	Notes   []string // what the file lacks
+	Headline Headline
+	Machine  string   // the system and the time, as far as the file records them
+	Reason   string   // such as "SIGSEGV / SEGV_MAPERR at 0x0"; empty if the file records none
+	Threads  []Thread // the crashing thread first
+	Gaps     []Gap    // modules of the system last
+	Notes    []string // what the file lacks
 }
 
 // A Thread is a stack, and the threads that have it.
@@ -42,6 +43,12 @@ type Call struct {
 	Problem   string   // why the frame has no line
 	// Repeats is set in the last row before frames that are left out, such as "frames 4 to 1,023 repeat frames 2 to 3".
 	Repeats string
+
+	IncompleteSymbols bool
+
+	module  string
+	foreign bool // its module is
+	other   *api.Place
 }
 
 // A Gap is a module that a stack reaches, and that lacks a file.
@@ -61,6 +68,7 @@ func NewCrash(s api.Stacks) Crash {
 	if s.Info.Address != nil && c.Reason != "" {
 		c.Reason += " at " + s.Info.Address.String()
 	}
+	c.Headline = newHeadline(s, c.Reason)
 	return c
 }
 
@@ -96,6 +104,9 @@ func (c Call) Marks() (marks []string) {
 	}
 	if c.Problem != "" {
 		marks = append(marks, "no line: "+c.Problem)
+	}
+	if c.IncompleteSymbols {
+		marks = append(marks, "incomplete symbols")
 	}
 	return marks
 }
@@ -190,6 +201,7 @@ func calls(frames []api.Frame) (rows []Call) {
 	for i := 0; i < len(frames); i++ {
 		f := frames[i]
 		row := Call{Frame: f.Frame, Address: address(f), Inlined: true, Scanned: ids[i].scanned, Guess: f.Guess, Text: f.Text}
+		row.module, row.foreign, row.other = f.Module, f.Foreign, f.Other
 		if f.Other != nil {
 			row.Other = strings.TrimSuffix(f.Other.Function+" at "+Call{Place: *f.Other}.Location(), " at ")
 		}
@@ -197,7 +209,7 @@ func calls(frames []api.Frame) (rows []Call) {
 			rows = append(rows, row)
 		}
 		row.Place, row.Inlined, row.Folded, row.Problem = f.Place, false, f.Folded, f.Problem
-		row.Function = cmp.Or(f.Function, f.Export)
+		row.Function, row.IncompleteSymbols = cmp.Or(f.Function, f.Export), f.IncompleteSymbols
 		if period, n := repetition(ids, i+1); n > 0 {
 			row.Repeats = frameRange(i+1, i+n) + " repeat " + frameRange(i+1-period, i)
 			i += n

@@ -71,10 +71,12 @@ func (v *findView) showGroups(all api.CrashGroups, p *Page) {
 		group := groupView{CrashGroup: from}
 		group.Stack = newThreadView(group.Thread)
 		opened := false
-		for i := range group.Stack.Rows { // only the line that has crashed
-			row := &group.Stack.Rows[i]
-			row.Open = !opened && row.Lines != nil && row.Frame >= from.Signature.Frame
-			opened = opened || row.Open
+		for _, part := range group.Stack.Parts { // only the line that has crashed
+			for i := range part.Rows {
+				row := &part.Rows[i]
+				row.Open = !opened && !row.Foreign && row.Lines != nil && row.Frame >= from.Signature.Frame
+				opened = opened || row.Open
+			}
 		}
 		for _, c := range from.Crashes {
 			group.Files = append(group.Files, crashRow{c.File, render.CrashedBuild(c.Build), render.CrashCause(c), render.CrashSystem(c.System), render.CrashTime(c.Info), c.Guess != ""})

@@ -21,6 +21,7 @@ const (
 
 // A crashView has the stacks of a crash.
 type crashView struct {
+	render.Headline
 	Build          api.CrashedBuild
 	Reason, System string
 	Upstreams      []string // to add
@@ -57,16 +58,26 @@ func newBuildView(b api.CrashedBuild) *buildView {
 // A threadView is a stack, and the threads that have it.
 type threadView struct {
 	render.Thread
-	Top  string // the function that a folded thread shows
+	Top   string // the function that a folded thread shows
+	Parts []runView
+}
+
+// A runView has adjacent rows. If it has a summary, the visitor has to unfold them.
+type runView struct {
+	render.Run
 	Rows []callView
 }
 
 // A callView is one row of a stack.
 type callView struct {
 	render.Call
-	Folder, Base string // the parts of its location
-	Lines        []sourceLine
-	Open         bool // its lines are unfolded
+	FullName       string // empty if the name of the Call is not shorter
+	Foreign        bool
+	Blamed         bool   // it is the first own call of its stack
+	Folder, Base   string // the parts of its location
+	Module, Offset string // the parts of its address
+	Lines          []sourceLine
+	Open           bool // its lines are unfolded
 }
 
 type sourceLine struct {
@@ -141,7 +152,7 @@ func hasPlainOffsets(c *api.Crash) bool {
 
 func newCrashView(stacks api.Stacks) *crashView {
 	c := render.NewCrash(stacks)
-	v := &crashView{Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: c.UpstreamsToAdd(), Behind: stacks.Behind, Notes: c.Notes}
+	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: c.UpstreamsToAdd(), Behind: stacks.Behind, Notes: c.Notes}
 	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor })
 	v.Gaps = own[:min(len(own), maxGaps)]
 	var hasLines, hasSources bool
@@ -164,18 +175,35 @@ func newCrashView(stacks api.Stacks) *crashView {
 
 func newThreadView(t render.Thread) threadView {
 	v, excerpts := threadView{Thread: t}, 0
-	for _, c := range t.Calls {
-		row := callView{Call: c, Base: symid.BaseName(c.Location())}
-		row.Folder = strings.TrimSuffix(c.Location(), row.Base)
-		if c.Source != nil {
-			row.Lines, row.Open = sourceLines(c.Place), excerpts < openExcerpts
-			if excerpts++; excerpts == 1 { // most threads wait in the system, so their own code says more about them
-				v.Top = c.Name()
+	for _, run := range t.Runs() {
+		part := runView{Run: run}
+		for _, c := range run.Calls {
+			row := newCallView(c, run.Foreign)
+			if !run.Foreign { // most threads wait in the system, so their own code says more about them
+				row.Blamed, v.Top = v.Top == "", cmp.Or(v.Top, row.Name())
 			}
+			if row.Open = !run.Foreign && c.Source != nil && excerpts < openExcerpts; row.Open {
+				excerpts++
+			}
+			part.Rows = append(part.Rows, row)
 		}
-		v.Top, v.Rows = cmp.Or(v.Top, c.Name()), append(v.Rows, row)
+		v.Parts = append(v.Parts, part)
 	}
 	return v
+}
+
+func newCallView(c render.Call, foreign bool) callView {
+	row := callView{Call: c.Short(), Foreign: foreign, Base: symid.BaseName(c.Location())}
+	row.Folder = strings.TrimSuffix(c.Location(), row.Base)
+	at := max(0, strings.LastIndex(c.Address, "+0x"))
+	row.Module, row.Offset = c.Address[:at], c.Address[at:]
+	if row.Function != c.Function {
+		row.FullName = c.Function
+	}
+	if c.Source != nil {
+		row.Lines = sourceLines(c.Place)
+	}
+	return row
 }
 
 func sourceLines(p api.Place) (lines []sourceLine) {

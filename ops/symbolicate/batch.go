@@ -180,7 +180,7 @@ func (b *batch) write() (err error) {
 	if b.json {
 		err = render.WriteJSON(b.env.Stdout, all)
 	} else {
-		err = writeGroups(b.env.Stdout, all, b.verbose || render.Columns(b.env.Stdout) == 0, b.context > 0)
+		err = writeGroups(b.env.Stdout, all, b.verbose || render.Columns(b.env.Stdout) == 0, b.layout())
 	}
 	for _, choice := range b.modules {
 		err = cmp.Or(err, moduleError(b.unmatched[choice]))

@@ -31,7 +31,8 @@ func Command(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "symbolicate FILE|FOLDER|-...",
 		Short: "print the stacks of a crash, or group many crashes",
-		Long: "Prints the stacks of a crash, the crashing thread first, and then the modules without symbols.\n\n" +
+		Long: "Prints the cause of a crash, its stacks with the crashing thread first, and then the modules\n" +
+			"without symbols. On a terminal, names are short, and calls outside your own code are collapsed.\n\n" +
 			"FILE is a minidump, an ELF core dump, or text: a crash report, an event of Windows, a backtrace of\n" +
 			"a debugger, a sanitizer, glibc, systemd or .NET, or lines such as app.dll+0x1234. A dash stands\n" +
 			"for standard input. The command reads the file on this machine, and sends only registers, stacks\n" +
@@ -76,7 +77,7 @@ func Command(env ops.Env) *cobra.Command {
 	f.IntVar(&o.context, "context", 0, "show `N` lines of source before and after the line of each frame, and its link to the repository")
 	f.BoolVar(&o.group, "group", false, "print groups even for one file, such as a log with many crashes")
 	f.StringVar(&o.rulesFile, "rules", "", "`FILE` that names shared functions and paths, which signatures skip (default "+signature.RulesFile+" among the dumps)")
-	f.BoolVar(&o.verbose, "verbose", false, "list every file of each group, and begin a single crash with its version also in a pipe")
+	f.BoolVar(&o.verbose, "verbose", false, "show all calls with their full names, and every file of each group; in a pipe, add the commit and the system")
 	return c
 }
 
@@ -122,24 +123,6 @@ func (o *options) runSingle(ctx context.Context, crash api.Crash) error {
 		err = o.writeSingle(crash.Trace, stacks)
 	}
 	return cmp.Or(err, o.exit(isComplete(stacks.Modules), stacks.Behind))
-}
-
-// writeSingle writes a crash for people. Scripts rely on the layout in a pipe, so it begins with the version only on request.
-func (o *options) writeSingle(trace *api.Trace, stacks *api.Stacks) error {
-	w, advice, c := o.env.Stdout, o.env.Stderr, render.NewCrash(*stacks)
-	if render.Columns(w) > 0 || o.verbose || o.context > 0 {
-		advice = w
-		if build := render.CrashedBuild(stacks.Build); build != "" {
-			writeLine(w, build)
-		}
-		if c.Machine != "" {
-			writeLine(w, c.Machine)
-		}
-	}
-	if trace != nil && o.context == 0 {
-		return writeTrace(w, trace, stacks)
-	}
-	return cmp.Or(writeCrash(w, c, o.context > 0), render.WriteNext(advice, c.UpstreamsToAdd()))
 }
 
 // exit returns the error with the exit status.

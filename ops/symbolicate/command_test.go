@@ -72,7 +72,10 @@ func TestText(t *testing.T) {
 			{Filename: "b.so", Why: &api.ModuleReport{Problem: "no id"}, Builds: []api.ModuleBuild{{Product: "app", Version: "1", Package: "01J"}}},
 		},
 	})
-	want := `crash: SIGSEGV at 0x8
+	want := `null pointer [guess]
+in lib.dll!start
+guess: without the code of the signal, a low address may also stand for a wild pointer
+crash: SIGSEGV at 0x8
 
 thread 1, crashed
   #0   crash at a.h:2 [inlined]

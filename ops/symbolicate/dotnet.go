@@ -30,7 +30,7 @@ func writeTrace(w io.Writer, trace *api.Trace, stacks *api.Stacks) error {
 	}
 	// The text keeps its own form, so it shows neither threads nor a signature.
 	notes := slices.DeleteFunc(slices.Clone(stacks.Notes), func(note string) bool { return note == api.NoteSeveralCrashes })
-	return writeCrash(w, render.Crash{Notes: notes, Gaps: gaps}, false)
+	return writeCrash(w, render.Crash{Notes: notes, Gaps: gaps}, layout{})
 }
 
 // placeOf returns the text that replaces a token.

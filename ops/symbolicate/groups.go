@@ -12,7 +12,7 @@ import (
 )
 
 // writeGroups writes each group, and then a table of all. The table comes last, because a terminal shows the end of a long text.
-func writeGroups(w io.Writer, all api.CrashGroups, everyFile, links bool) (err error) {
+func writeGroups(w io.Writer, all api.CrashGroups, everyFile bool, l layout) (err error) {
 	rows := [][]string{{"GROUP", "CRASHES", "SIGNATURE", "VERSIONS"}}
 	for i, g := range render.NewCrashGroups(all.Groups) {
 		if g.SeveralBugs != "" && render.Columns(w) > 0 { // scripts read the title in a pipe
@@ -25,12 +25,12 @@ func writeGroups(w io.Writer, all api.CrashGroups, everyFile, links bool) (err e
 			writeLine(w, "")
 		}
 		writeLine(w, fmt.Sprintf("group %d: %s: %s", i+1, render.Count(g.Count, "crash"), g.Title))
-		err = cmp.Or(err, writeGroup(w, g, everyFile, links))
+		err = cmp.Or(err, writeGroup(w, g, everyFile, l))
 		rows = append(rows, []string{strconv.Itoa(i + 1), render.Number(g.Count), g.Title, render.Counts(g.Versions)})
 	}
 	if len(all.Groups) > 0 {
 		rest := render.NewCrash(api.Stacks{Modules: all.Lacking, Notes: all.Notes})
-		err = cmp.Or(err, writeCrash(w, rest, false), render.WriteNext(w, rest.UpstreamsToAdd()))
+		err = cmp.Or(err, writeCrash(w, rest, l), render.WriteNext(w, rest.UpstreamsToAdd()))
 		writeLine(w, "")
 		err = cmp.Or(err, render.Table(w, rows, "VERSIONS"))
 		writeLine(w, "")
@@ -38,7 +38,7 @@ func writeGroups(w io.Writer, all api.CrashGroups, everyFile, links bool) (err e
 	return cmp.Or(err, writeUnread(w, all, everyFile))
 }
 
-func writeGroup(w io.Writer, g render.CrashGroup, everyFile, links bool) (err error) {
+func writeGroup(w io.Writer, g render.CrashGroup, everyFile bool, l layout) (err error) {
 	var files []string
 	rows := [][]string{{"FILE", "VERSION", "CRASH", "SYSTEM", "TIME"}}
 	for _, c := range g.Crashes {
@@ -74,7 +74,7 @@ func writeGroup(w io.Writer, g render.CrashGroup, everyFile, links bool) (err er
 		}
 	}
 	g.Thread.Title = "  " + g.Thread.Title
-	writeThread(w, g.Thread, links)
+	writeThread(w, g.Thread, l)
 	if !everyFile {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/cause"
+	"symkeep/internal/crash/signature"
 	"symkeep/ops"
 )
 
@@ -44,6 +45,7 @@ func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, err
 		adoptFacts(&crash, stacks.Info)
 		stacks.Info.Cause = crash.Info.Cause
 		stacks.Signature = o.rules.Of(&crash, stacks) // the node lacks the rules, and may be older
+		signature.MarkForeign(&crash, stacks)
 		o.addLocalFacts(ctx, &crash, stacks)
 		return stacks, nil
 	}

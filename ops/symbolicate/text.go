@@ -10,8 +10,18 @@ import (
 	"symkeep/internal/render"
 )
 
-// writeCrash writes a crash for people. Each call has one line, so that grep works.
-func writeCrash(w io.Writer, c render.Crash, links bool) error {
+// A layout says how to write stacks.
+type layout struct {
+	links bool // to the repository
+	short bool // names are short, and a run of foreign calls has one row
+}
+
+func (o *options) layout() layout {
+	return layout{links: o.context > 0, short: render.Columns(o.env.Stdout) > 0 && !o.verbose}
+}
+
+// writeCrash writes a crash for people. Unless the layout is short, each call has one line, so that grep works.
+func writeCrash(w io.Writer, c render.Crash, l layout) error {
 	out := bufio.NewWriter(w)
 	if c.Reason != "" {
 		writeLine(out, "crash: "+c.Reason)
@@ -20,7 +30,10 @@ func writeCrash(w io.Writer, c render.Crash, links bool) error {
 		if i > 0 || c.Reason != "" {
 			writeLine(out, "")
 		}
-		writeThread(out, t, links)
+		writeThread(out, t, l)
+	}
+	if l.short && slices.ContainsFunc(c.Threads, hasSummary) {
+		writeLine(out, "--verbose shows all calls, with their full names")
 	}
 	for i, note := range c.Notes {
 		if i == 0 {
@@ -34,26 +47,27 @@ func writeCrash(w io.Writer, c render.Crash, links bool) error {
 	return writeGaps(w, c.Gaps)
 }
 
+func hasSummary(t render.Thread) bool {
+	return slices.ContainsFunc(t.Runs(), func(r render.Run) bool { return r.Summary() != "" })
+}
+
 // writeLine writes one line. Names in dumps may contain line ends and commands for terminals.
 func writeLine(w io.Writer, text string) {
 	io.WriteString(w, render.CleanLine(text)+"\n")
 }
 
-func writeThread(w io.Writer, t render.Thread, links bool) {
+func writeThread(w io.Writer, t render.Thread, l layout) {
 	if t.Crashed {
 		t.Title += ", crashed"
 	}
 	writeLine(w, t.Title)
-	for _, c := range t.Calls {
-		writeLine(w, fmt.Sprintf("  #%-3d %s", c.Frame, describe(c)))
-		if links && c.URL != "" {
-			writeLine(w, "       "+c.URL)
+	if l.short {
+		for _, r := range t.Runs() {
+			writeRun(w, r, l.links)
 		}
-		if c.Source != nil {
-			writeSource(w, c)
-		}
-		if c.Repeats != "" {
-			writeLine(w, "       "+c.Repeats)
+	} else {
+		for _, c := range t.Calls {
+			writeCall(w, c, l.links)
 		}
 	}
 	switch {
@@ -61,6 +75,38 @@ func writeThread(w io.Writer, t render.Thread, links bool) {
 		writeLine(w, "       "+t.Notice)
 	case len(t.Calls) == 0:
 		writeLine(w, "       the file has no stack of this thread")
+	}
+}
+
+func writeRun(w io.Writer, r render.Run, links bool) {
+	if summary := r.Summary(); summary != "" {
+		if r.Doubtful() {
+			summary += " [guess]"
+		}
+		writeLine(w, fmt.Sprintf("  #%-3d %s", r.Calls[0].Frame, summary))
+		return
+	}
+	for _, c := range r.Calls {
+		if c.Function != "" && c.Line > 0 {
+			c.Address = ""
+		}
+		if r.Foreign {
+			c.Source = nil
+		}
+		writeCall(w, c.Short(), links && !r.Foreign)
+	}
+}
+
+func writeCall(w io.Writer, c render.Call, links bool) {
+	writeLine(w, fmt.Sprintf("  #%-3d %s", c.Frame, describe(c)))
+	if links && c.URL != "" {
+		writeLine(w, "       "+c.URL)
+	}
+	if c.Source != nil {
+		writeSource(w, c)
+	}
+	if c.Repeats != "" {
+		writeLine(w, "       "+c.Repeats)
 	}
 }
 

@@ -22,8 +22,9 @@ func TestFirstScreen(t *testing.T) {
 		t.Fatal(err)
 	}
 	writeProgram(t, app+".cc", source)
-	runTool(t, "g++", "-g", "-O2", "-pthread", "-Wl,--build-id", "-o", app, app+".cc")
-	if r := symkeep(t, "push", "--server", n.url(), "--product", "till", "--version", "2.2.0", "--sources", app); r.code != 0 {
+	dir := filepath.Dir(app)
+	runTool(t, "g++", "-g", "-O2", "-pthread", "-Wl,--build-id", "-fdebug-prefix-map="+dir+"=/src", "-o", app, app+".cc")
+	if r := symkeep(t, "push", "--server", n.url(), "--product", "till", "--version", "2.2.0", "--source-root", "/src="+dir, app); r.code != 0 {
 		t.Fatal(r.stderr)
 	}
 	core := dumpCore(t, app, "")
@@ -59,7 +60,7 @@ func TestFirstScreen(t *testing.T) {
 		t.Errorf("the page begins with %q", got)
 	}
 	tab.look("uncaught", "", "foreign calls", axeCore(t))
-	tab.do("fit the README", prefer("light"), chromedp.EmulateViewport(820, 620))
+	tab.do("fit the README", prefer("light"), chromedp.EmulateViewport(820, 572))
 	evaluate[bool](tab, `document.querySelector("h1").scrollIntoView(); scrollBy(0, -12); true`)
 	tab.take("stack.png")
 	short := tab.text("#stacks ol")

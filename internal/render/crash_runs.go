@@ -35,9 +35,15 @@ func (r Run) Summary() string {
 	if !r.Foreign || len(r.Calls) < 2 || slices.ContainsFunc(r.Calls, func(c Call) bool { return c.Repeats != "" }) {
 		return ""
 	}
-	var names []string
+	var names, functions []string
 	for _, c := range r.Calls {
 		names = append(names, cmp.Or(signature.ShortName(c.Function), c.module))
+		if c.Function != "" {
+			functions = append(functions, names[len(names)-1])
+		}
+	}
+	if len(functions) > 1 { // a function says more than a module
+		names = names[slices.Index(names, functions[0]):]
 	}
 	text := Count(len(r.Calls), "foreign call")
 	switch names = slices.Compact(names); len(names) {

@@ -142,7 +142,7 @@ func (v *findView) show(found api.FileStacks, l fileLink, choice buildChoice, p 
 	if found.Find != nil && found.Find.Modules != nil { // the result has the advice for all modules
 		v.Crash.Upstreams = nil
 	}
-	p.Title = cmp.Or(v.Crash.Reason, "Stacks")
+	p.Title = strings.TrimSpace("Crash " + v.Crash.Where) // browsers record titles, so it has no message
 	if found.Find == nil || found.Find.Modules == nil {
 		p.Tables = append(gapTables(*found.Stacks), p.Tables...)
 	}

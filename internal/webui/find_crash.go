@@ -153,7 +153,13 @@ func hasPlainOffsets(c *api.Crash) bool {
 func newCrashView(stacks api.Stacks) *crashView {
 	c := render.NewCrash(stacks)
 	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: c.UpstreamsToAdd(), Behind: stacks.Behind, Notes: c.Notes}
-	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor })
+	foreign := map[string]bool{} // a library of the system may have been pushed only for its unwind rules
+	for _, t := range stacks.Threads {
+		for _, f := range t.Frames {
+			foreign[f.Module] = f.Foreign
+		}
+	}
+	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor || foreign[g.Name] })
 	v.Gaps = own[:min(len(own), maxGaps)]
 	var hasLines, hasSources bool
 	rows := 0

@@ -59,9 +59,9 @@ func attribute(t *testing.T, w *httptest.ResponseRecorder, expression string) st
 
 func TestCrashPage(t *testing.T) {
 	f := crashAPI()
-	want := []string{"Stacks of crash.txt", "SIGSEGV", "Which build is it?", ": no symbols.</strong> It has no id.",
+	want := []string{"SIGSEGV", "Stacks of crash.txt", "Which build is it?", ": no symbols.</strong> It has no id.",
 		`class="thread crashed" open>`, "inner", ">inlined<", "<b>app.h:9</b>", `<span data-line="8">int a;`, `<mark data-line="9">*p = 1;`,
-		"outer", ">folded<", "may also be twin", `C:\src\<b>app.c:20</b>`, "app&#43;0x10", ">scanned<", "Copy this stack",
+		"outer", ">folded<", "may also be twin", `C:\src\<b>app.c:20</b>`, "app<span>&#43;0x10", ">scanned<", "Copy this stack",
 		`class="thread">`, "idle", `class="top">wait<`, "A guess", "Modules without symbols", "It has no id.", "!no room", "!--sources"}
 	page := f.drop("crash.txt")
 	wantPage(t, page, 200, want...)
@@ -75,7 +75,7 @@ func TestCrashPage(t *testing.T) {
 		t.Errorf("request after the choice of a build = %s, want its version and return addresses", got)
 	}
 	f.answers["GET /api/v1/packages"] = api.PackagesPage{}
-	wantPage(t, f.visit("GET", findPath+"?q=lib%2B0x20"), 200, ">Stacks</h1>", "outer")
+	wantPage(t, f.visit("GET", findPath+"?q=lib%2B0x20"), 200, "</h1>", "!Stacks of", "outer")
 }
 
 // TestDoubtsOnPage expects every doubt of an answer on the page, and a field for a module whose name is unknown.

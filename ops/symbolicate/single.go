@@ -29,14 +29,15 @@ func (o *options) writeSingle(trace *api.Trace, stacks *api.Stacks) error {
 	return cmp.Or(failed, err)
 }
 
-// wantsDetails is false for a plain pipe. It gets no commit, system and advice, and a headline only if the file says why it has crashed.
+// wantsDetails is false for a plain pipe. It gets no commit, system and advice.
 func (o *options) wantsDetails() bool {
 	return render.Columns(o.env.Stdout) > 0 || o.verbose || o.context > 0
 }
 
 func (o *options) writeAnswer(w io.Writer, c render.Crash, trace *api.Trace, stacks *api.Stacks) error {
 	h, details, l := c.Headline, o.wantsDetails(), o.layout()
-	if details || h.What != "" && trace == nil { // in a pipe, a trace of .NET equals the output of the runtime
+	isReport := h.What != "" || stacks.System.OS != "" // and no list of offsets
+	if details || isReport && trace == nil { // in a pipe, a trace of .NET equals the output of the runtime
 		writeLines(w, h.Title(), h.Where)
 		if h.Doubt != "" {
 			writeLine(w, "guess: "+h.Doubt)
@@ -51,7 +52,7 @@ func (o *options) writeAnswer(w io.Writer, c render.Crash, trace *api.Trace, sta
 	if trace != nil && o.context == 0 {
 		return writeTrace(w, trace, stacks)
 	}
-	if l.short && (c.Reason == "" || c.Reason == h.What) {
+	if l.short && (c.Reason == "" || c.Reason == h.What) { // scripts find it in a pipe
 		c.Reason = ""
 		writeLine(w, "")
 	}

@@ -24,6 +24,9 @@ var _ = register(&form{
 	damaged:   lazyre.New(`^[CVvjJ]  ?[\[0~\w]\S*[+.:]|^[CV]  `),
 })
 
+// guessSkipped marks the first frame after those of the system, which would otherwise be shown as the place of the crash.
+const guessSkipped = "frames may be missing in front of it"
+
 type javaReader struct {
 	*crashText
 	inJava   bool     // within the list Java frames, which has no native code
@@ -59,7 +62,12 @@ func (t *javaReader) frame(line string) bool {
 		f.Module = t.moduleIndex(from, 0, 0)
 	}
 	stack := t.stack(noNumber)
-	maySkip := len(stack) > 0 && t.maySkipCaller(stack[len(stack)-1]) && (len(stack) == 1 || !t.inLibc(stack[len(stack)-1])) // libc also starts threads
+	maySkip := len(stack) > 0 && t.maySkipCaller(stack[len(stack)-1])
+	if maySkip && t.inLibc(stack[len(stack)-1]) { // unless libc has started the thread
+		if maySkip = t.maySkipCaller(f) && !t.inLibc(f); maySkip {
+			f.Guess = guessSkipped
+		}
+	}
 	t.add(noNumber, f)
 	if maySkip {
 		t.cutOff("the VM follows frame pointers, so it skips the caller of a function without one")
@@ -91,14 +99,17 @@ func (t *javaReader) managed(line string) bool {
 		return true
 	}
 	frames := t.lastThread().Frames
-	last := frames[len(frames)-1]
+	last, f := frames[len(frames)-1], api.CrashFrame{Module: -1, Function: m[1] + m[2]}
 	if m[1] != "" && t.outsideVM(last) && !strings.Contains(last.Function, "Java_") {
 		t.cutOff("the function that Java has called may be missing, because the VM finds only callers with frame pointers")
+		if t.crash.Modules[last.Module].Vendor {
+			f.Guess = guessSkipped
+		}
 	}
 	if m[1] != "" {
 		t.methods = append(t.methods, m[1])
 	}
-	t.add(noNumber, api.CrashFrame{Module: -1, Function: m[1] + m[2]})
+	t.add(noNumber, f)
 	return true
 }
 

@@ -35,7 +35,7 @@ j  Shop.run()V+0
 *[0 ] shop.dll+0x1106 ...`},
 	"hs_err that may skip a caller": {"Native frames:\nC  [libshop.so+0x1106]\nC  [libshop.so+0x1120]\n", "\n*[0 ] libshop.so+0x1106 libshop.so+0x1120:R ..."},
 	"hs_err of a crash in libc": {"Native frames:\nC  [libc.so.6+0x1106]\nC  [libshop.so+0x1120]  Java_Shop_run+0x9\nj  Shop.run()V+0\nv  ~StubRoutines::call_stub\n",
-		"\n*[0 ] libc.so.6+0x1106 libshop.so+0x1120=Java_Shop_run:R +0x0=Shop.run:R +0x0=~StubRoutines::call_stub:R ..."},
+		"\n*[0 ] libc.so.6+0x1106 libshop.so+0x1120=Java_Shop_run:R:G +0x0=Shop.run:R +0x0=~StubRoutines::call_stub:R ..."},
 	"hs_err that lacks a method": {"Native frames:\nV  [libjvm.so+0x10]\nj  Shop.main()V+0\nv  ~StubRoutines::call_stub\n\nJava frames:\nj  Shop.run()V+0\nj  Shop.main()V+0\n",
 		"\n*[0 ] libjvm.so+0x10 +0x0=Shop.main:R +0x0=~StubRoutines::call_stub:R ..."},
 	"hs_err with all methods": {"Native frames:\nV  [libjvm.so+0x10]\nj  Shop.main()V+0\nv  ~StubRoutines::call_stub\n\nJava frames:\nj  Shop.main()V+0\n",

@@ -60,7 +60,7 @@ func TestFirstScreen(t *testing.T) {
 		t.Errorf("the page begins with %q", got)
 	}
 	tab.look("uncaught", "", "foreign calls", axeCore(t))
-	tab.do("fit the README", prefer("light"), chromedp.EmulateViewport(820, 572))
+	tab.do("fit the README", prefer("light"), chromedp.EmulateViewport(820, 552))
 	evaluate[bool](tab, `document.querySelector("h1").scrollIntoView(); scrollBy(0, -12); true`)
 	tab.take("stack.png")
 	short := tab.text("#stacks ol")

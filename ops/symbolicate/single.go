@@ -36,8 +36,9 @@ func (o *options) wantsDetails() bool {
 
 func (o *options) writeAnswer(w io.Writer, c render.Crash, trace *api.Trace, stacks *api.Stacks) error {
 	h, details, l := c.Headline, o.wantsDetails(), o.layout()
-	isReport := h.What != "" || stacks.System.OS != "" // and no list of offsets
-	if details || isReport && trace == nil { // in a pipe, a trace of .NET equals the output of the runtime
+	// In a pipe, a list of offsets gets only its rows, and a trace of .NET equals the output of the runtime.
+	isReport := h.What != "" || stacks.System.OS != ""
+	if details || isReport && trace == nil {
 		writeLines(w, h.Title(), h.Where)
 		if h.Doubt != "" {
 			writeLine(w, "guess: "+h.Doubt)

@@ -2,6 +2,7 @@ package signature
 
 import (
 	"cmp"
+	"slices"
 
 	"symkeep/internal/api"
 )
@@ -10,8 +11,11 @@ import (
 
 // MarkForeign sets Frame.Foreign in all stacks.
 func MarkForeign(crash *api.Crash, s *api.Stacks) {
-	own := newReader(crash, s, nil).own
-	for _, t := range s.Threads {
+	own, threads := newReader(crash, s, nil).own, s.Threads
+	if s.Crashing != nil {
+		threads = append(slices.Clip(threads), s.Crashing.Stack)
+	}
+	for _, t := range threads {
 		for i, f := range t.Frames {
 			isOwn, known := own[f.Module]
 			t.Frames[i].Foreign = known && !isOwn

@@ -131,6 +131,8 @@ func TestRules(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "util::a b c", "\ufeff# ours\r\nfunction  util::*\r\n": "b c d", "path src/base/": "util::a c d", "path rc/base": "util::a b c",
 		"module APP": "util::a b c", "watchdog b": "wait", "\nskip b": "line 2:", "function": "line 1:", "function b # old": "line 1:",
+		"# ours\rFunction\u00a0util::*\u200b\r": "b c d", "# f\xfcr uns\nfunction\xa0util::a<int>(char const*)": "b c d", `PATH ".\Src\\Base\"`: "util::a c d",
+		"\xff\xfe" + strings.Join(strings.Split("# ours\r\nfunction b\r\n", ""), "\x00") + "\x00": "util::a c d",
 		strings.Repeat("function a\n", 500): "more than",
 	} {
 		var rules Rules

@@ -3,9 +3,11 @@ package signature
 import (
 	"fmt"
 	"io"
+	"path"
 	"regexp"
 	"strings"
 
+	"symkeep/internal/crash/paste"
 	"symkeep/internal/symid"
 )
 
@@ -28,7 +30,7 @@ type Rules struct {
 }
 
 // IsRulesFile reports whether a path ends with RulesFile.
-func IsRulesFile(path string) bool { return strings.EqualFold(symid.BaseName(path), RulesFile) }
+func IsRulesFile(name string) bool { return strings.EqualFold(symid.BaseName(name), RulesFile) }
 
 // Read adds the rules in a file. docs/crash-groups.md describes its format. After an error, r is unchanged.
 func (r *Rules) Read(file io.Reader) error {
@@ -38,13 +40,15 @@ func (r *Rules) Read(file io.Reader) error {
 	}
 	var text strings.Builder
 	alternatives := map[string][]string{}
-	for i, line := range strings.Split(strings.TrimPrefix(string(data), "\ufeff")+"\n"+r.text, "\n") {
+	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(paste.PlainCharacters(string(paste.AsUTF8(data))))
+	for i, line := range strings.Split(lines+"\n"+r.text, "\n") {
 		line = strings.Join(strings.Fields(line), " ")
 		if line == "" || line[0] == '#' {
 			continue
 		}
 		kind, pattern, _ := strings.Cut(line, " ")
-		expression := expressionOf(kind, pattern)
+		kind = strings.ToLower(kind)
+		expression := expressionOf(kind, strings.Trim(pattern, `"`))
 		if expression == "" {
 			return fmt.Errorf("line %d: found %.60q, wanted function, path, module or watchdog, and then only a pattern such as base::*", i+1, line)
 		}
@@ -71,13 +75,16 @@ func (r *Rules) String() string { return r.text }
 func expressionOf(kind, pattern string) string {
 	quote := func(text string) string { return strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") }
 	switch {
-	case pattern == "" || strings.Contains(pattern, " #"):
+	case pattern == "" || strings.Contains(pattern, " #") || strings.Contains(pattern, "\x00"):
 	case kind == "function" || kind == "watchdog":
+		if strings.ContainsAny(pattern, "(<") { // it may be copied from a stack, with its parameters
+			return "^(?:" + quote(pattern) + "|" + quote(strings.TrimLeft(plainName(pattern), "*")) + ")$"
+		}
 		return "^" + quote(pattern) + "$"
 	case kind == "module":
 		return "^(?i:" + quote(pattern) + ")$"
 	case kind == "path":
-		return "(?:^|/)" + quote(strings.Trim(plainPath(pattern), "/")) + "(?:/|$)"
+		return "(?:^|/)" + quote(strings.Trim(path.Clean(plainPath(pattern)), "/")) + "(?:/|$)"
 	}
 	return ""
 }

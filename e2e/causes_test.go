@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -31,7 +32,7 @@ var plantedCauses = map[string]string{
 	"own":               `uncaught shop::OutOfStock "no tea"`,
 	"noexcept":          `uncaught shop::OutOfStock "no tea"`,
 	"rethrow":           `uncaught shop::OutOfStock "no tea"`,
-	"member":            `uncaught shop::Declined "the card has expired"`,
+	"member":            `uncaught shop::Declined "the card has expired" [guess]`,
 	"int":               "uncaught int",
 	"memory":            "out of memory std::bad_alloc",
 	"null":              "null pointer",
@@ -39,6 +40,9 @@ var plantedCauses = map[string]string{
 	"overflow":          "stack overflow",
 	"handled-overflow":  "stack overflow",
 	"outside":           "signal from outside",
+	"again-null":        "null pointer",
+	"again-wild":        "",
+	"raise":             "",
 	"abort":             "",
 	"caught":            "",
 	"kill":              "",
@@ -61,7 +65,7 @@ func TestCauses(t *testing.T) {
 			if got := stacks.Info.Cause; got.String() != want {
 				t.Errorf("%s %s: cause %s (%s), want %s", link, how, got, got.Guess, want)
 			}
-			if link == "-pie" && slices.Contains([]string{"assert", "thread", "rethrow", "memory"}, how) {
+			if link == "-pie" && slices.Contains([]string{"assert", "thread", "own", "rethrow", "memory"}, how) {
 				checkLocalNames(t, n, core, stacks)
 			}
 			os.Remove(core)
@@ -82,8 +86,16 @@ func checkLocalNames(t *testing.T, n *node, core string, with api.Stacks) {
 	target, _ := url.Parse(n.url())
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
+		var crash api.Crash
+		if err := json.Unmarshal(body, &crash); err != nil && len(body) > 0 {
+			t.Error(err)
+		}
+		sent := slices.Clone(body)
+		for _, thread := range crash.Threads {
+			sent = append(sent, thread.Stack...)
+		}
 		for _, private := range []string{`"message"`, "how !=", "map::at", "no tea", `"abort"`} {
-			if bytes.Contains(body, []byte(private)) {
+			if bytes.Contains(sent, []byte(private)) {
 				t.Errorf("%s: the node got %s", with.Info.Cause, private)
 			}
 		}

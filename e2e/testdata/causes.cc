@@ -18,7 +18,7 @@ int *volatile pointer;
 volatile size_t size = 64;
 
 APART int price() { return std::map<int, int>().at(+sink); }
-APART void ship() { throw shop::OutOfStock("no tea"); }
+APART void ship() { char b[99]; snprintf(b, size, "no %s", "tea"); throw shop::OutOfStock(b); }
 APART void promise() noexcept { ship(); }
 APART void recurse() { recurse(); sink = 1; }
 APART void smash() { char b[8]; memset(b, 'x', size); sink = b[sink]; }
@@ -52,6 +52,8 @@ int main(int, char **v) {
   if (how == "catching") try { price(); } catch (...) { abort(); }
   if (how == "caught") { try { price(); } catch (...) {} std::terminate(); }
   if (how.find("handled-") == 0) { handle(SIGSEGV); handle(SIGALRM); how.erase(0, 8); }
+  if (how.find("again-") == 0) { signal(SIGSEGV, [](int s) { signal(s, SIG_DFL); raise(s); }); how.erase(0, 6); }
+  if (how == "raise") raise(SIGSEGV);
   if (how == "null") pointer[2] = 1;
   if (how == "wild") { pointer = (int *)0xdeadbeefdeadbeef; *pointer = 1; }
   if (how == "overflow") recurse();

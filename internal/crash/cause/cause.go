@@ -6,6 +6,7 @@ package cause
 
 import (
 	"cmp"
+	"strings"
 
 	"symkeep/internal/api"
 )
@@ -21,7 +22,10 @@ func Of(found api.Cause, s *api.Stacks) api.Cause {
 	if found.Guess != "" && s.Info.ExceptionFrame != 0 && called.Kind == "" { // the reason is from the same doubtful record
 		return found
 	}
-	c := best(found, fromReason(s.Info), called, fromSignature(s))
+	if found.Guess == "" && found.Kind != api.CausePanic && found.Message+found.Exception != "" && s.Info.Type == "" && faultsInOwnCode(s, frames) {
+		found.Guess = guessEarlierMessage
+	}
+	c := best(found, doubtSent(fromReason(s.Info), s.Info, frames), called, fromSignature(s))
 	if c.Kind == api.CauseNullPointer && called.Kind == api.CauseCorruptHeap { // the pointer is one of the allocator
 		return called
 	}
@@ -44,6 +48,16 @@ func best(first api.Cause, others ...api.Cause) api.Cause {
 		}
 	}
 	return first
+}
+
+// faultsInOwnCode reports whether a signal has interrupted the first frame of the signature. That of an abort interrupts the C library.
+func faultsInOwnCode(s *api.Stacks, frames []api.Frame) bool {
+	i := s.Signature.Frame
+	return i > 0 && i < len(frames) && isInterrupted(frames[i-1:i+1]) && !inLibc(frames[i]) // in a text, the trampoline may have the mark
+}
+
+func inLibc(f api.Frame) bool {
+	return strings.HasPrefix(f.Module, "libc.") || strings.HasPrefix(f.Module, "libc-")
 }
 
 func crashingFrames(s *api.Stacks) []api.Frame {

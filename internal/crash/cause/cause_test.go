@@ -49,6 +49,25 @@ func TestOf(t *testing.T) {
 	}
 }
 
+func TestOfDoubtsTexts(t *testing.T) {
+	logged := api.Cause{Kind: api.CauseAssertion, Message: "n"}
+	for _, tt := range []struct {
+		found                api.Cause
+		reason, module, want string
+	}{
+		{logged, "", "libc.so.6", `assertion "n"`},
+		{logged, "", "app", `assertion "n" [guess]`},
+		{api.Cause{}, "AddressSanitizer: SEGV", "libc.so.6", "null pointer [guess]"},
+		{api.Cause{}, "AddressSanitizer: SEGV", "app", "null pointer"},
+	} {
+		s := api.Stacks{Info: api.CrashInfo{Type: tt.reason, Address: new(api.Hex(7)), Thread: new(0)}, Signature: api.Signature{Frame: 2},
+			Threads: []api.Stack{{Frames: []api.Frame{{Module: tt.module}, {Module: "libc.so.6", Interrupted: true}, {Module: tt.module}}}}}
+		if got := cause.Of(tt.found, &s).String(); got != tt.want {
+			t.Errorf("%q in %s: cause %s, want %s", tt.reason, tt.module, got, tt.want)
+		}
+	}
+}
+
 const assertion = "shop: shop.c:3: pay: Assertion `n > 0' failed."
 
 var logs = []struct{ text, want string }{
@@ -68,6 +87,7 @@ var logs = []struct{ text, want string }{
 	{"*** stack smashing detected ***: terminated", `smashed stack "stack smashing detected"`},
 	{"Assertion failed: (n), function pay, file a.c, line 3.", `assertion "(n)"`},
 	{"F0101 12:00:00.1 7 a.cc:3] Check failed: n > 0 (0 vs. 0)", `assertion "n > 0 (0 vs. 0)"`},
+	{"[a.cc : 46] RAW: Check n failed: no tea", `assertion "n failed: no tea"`},
 	{`ASSERT: "n" in file a.cpp, line 3`, `assertion "n"`},
 	{"thread 'main' panicked at src/main.rs:2:5:\nno tea", `panic "no tea"`},
 	{"thread 'main' panicked at 'no tea', src/main.rs:2:5\nstack backtrace:", `panic "no tea"`},

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+	"strings"
 
 	"symkeep/internal/api"
 )
@@ -48,12 +49,16 @@ func (p *process) exception() api.Cause {
 		all = proven
 	}
 	e := all[0]
-	c := uncaught(p.typeName(p.word(e.object-unwindSize-p.headerSize())), p.what(e.object))
+	text, isMember := p.what(e.object)
+	c := uncaught(p.typeName(p.word(e.object-unwindSize-p.headerSize())), text)
 	c.Rethrown = e.rethrown
 	if slices.ContainsFunc(all, func(other thrown) bool { return other.object != e.object }) {
 		c.Guess = "the stack refers to several exceptions"
 	} else if !e.terminates {
 		c.Guess = guessHandled
+	}
+	if isMember {
+		c.Guess = strings.TrimPrefix(c.Guess+", and the text is the only string in the exception, but what() may return another", ", and ")
 	}
 	return c
 }
@@ -111,7 +116,7 @@ func (p *process) thrownAt(at uint64, runtime api.CrashModule) (e thrown, ok boo
 
 // what returns the text of an exception. That is the string of a std::runtime_error or std::logic_error, which may be a base or a
 // member, or else the only std::string.
-func (p *process) what(object uint64) string {
+func (p *process) what(object uint64) (message string, isMember bool) {
 	const maxWords, flags = 16, 7
 	word := p.arch.Word
 	block := object - unwindSize - p.headerSize() - countSize
@@ -125,14 +130,14 @@ func (p *process) what(object uint64) string {
 		text := p.text(start)
 		hasLength := func(n uint64) bool { return text != "" && min(n, maxMessage) == uint64(len(text)) }
 		if length := p.word(start - 3*word); hasLength(length) && p.word(start-2*word) >= length {
-			return text
+			return text, false
 		}
 		if hasLength(p.word(at+word)) && at+2*word+16 <= end {
 			members = append(members, text)
 		}
 	}
 	if len(members) == 1 {
-		return members[0]
+		return members[0], true
 	}
-	return ""
+	return "", false
 }

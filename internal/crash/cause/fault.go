@@ -1,6 +1,10 @@
 package cause
 
-import "symkeep/internal/api"
+import (
+	"strings"
+
+	"symkeep/internal/api"
+)
 
 // This file explains page faults with the registers and the stack.
 
@@ -21,6 +25,27 @@ func (p *process) overflow() api.Cause {
 func isBelowStack(address, pc, sp, stack uint64) bool {
 	const reach = 1 << 10 // of an instruction that saves registers below the stack pointer
 	return address != pc && sp > reach && address >= sp-reach && address < max(sp, stack)
+}
+
+// raisedAgain finds the fault whose handler has raised its signal again and returned. The thread then has the registers of the fault,
+// and the record of the first signal is still below its stack pointer, unless the handler has its own stack.
+func (p *process) raisedAgain() api.Cause {
+	const reach = 16 << 10 // bytes. The record includes the vector registers
+	top := p.register(p.arch.SP)
+	if !anyFault().MatchString(p.Info.Type) || pageFault().MatchString(p.Info.Type) || strings.Contains(p.Info.Type, "SI_KERNEL") || top < reach {
+		return api.Cause{}
+	}
+	at := (top - reach) &^ (p.arch.Word - 1)
+	for b := p.bytes(at, reach); len(b) > 0; at, b = at+p.arch.Word, b[p.arch.Word:] {
+		if address, isFault := p.arch.SignalFault(at, b); isFault {
+			f := p.arch.SignalFrame(at, b)
+			pc, _ := f.Value(p.arch.PC)
+			if sp, _ := f.Value(p.arch.SP); sp == top && pc == p.register(p.arch.PC) {
+				return fromAddress(address)
+			}
+		}
+	}
+	return api.Cause{}
 }
 
 // handledFault finds the fault whose handler has ended the program.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // Lines finds the message in front of a stack in a text. The zero value is ready for use.
@@ -17,6 +18,11 @@ const (
 	nearLines = 6 // handlers and debuggers print about as many
 	farLines  = 50
 )
+
+const guessEarlierMessage = "the message may belong to an earlier event in the log"
+
+// otherEvent matches further reasons with which no program ends itself after a message. Sanitizers write signals in capitals.
+var otherEvent = lazyre.New(`FPE|SIG(?:TERM|INT|QUIT|PIPE|ALRM|SYS)|Sanitizer: (?:[a-z]|BUS)|^runtime error`)
 
 // Add reads a line that is no frame.
 func (l *Lines) Add(line string) {
@@ -46,8 +52,8 @@ func (l *Lines) Next(reason string) api.Cause {
 	case m.place == inReport || m.Cause == api.Cause{}:
 	case since > farLines:
 		return api.Cause{}
-	case since > nearLines || anyFault().MatchString(reason):
-		m.Guess = "the message may belong to an earlier event in the log"
+	case since > nearLines || anyFault().MatchString(reason) || otherEvent().MatchString(reason):
+		m.Guess = guessEarlierMessage
 	}
 	return m.Cause
 }

@@ -20,7 +20,7 @@ func InMemory(c *api.Crash, memory io.ReaderAt) error {
 		return nil
 	}
 	p := &process{Crash: c, thread: c.Threads[*c.Info.Thread], arch: arch, memory: memory}
-	for _, source := range []func() api.Cause{p.overflow, p.abortMessage, p.exception, p.handledFault} {
+	for _, source := range []func() api.Cause{p.overflow, p.abortMessage, p.exception, p.raisedAgain, p.handledFault} {
 		if c.Info.Cause == (api.Cause{}) {
 			c.Info.Cause = source()
 		}

@@ -67,6 +67,8 @@ var messages = []message{
 
 	// glog, Abseil, Qt, GLib and CPython
 	logged(api.CauseAssertion, "Check failed: ", `(?:^|\] )Check failed: (?P<text>.+)`),
+	logged(api.CauseAssertion, "RAW: Check ", `RAW: Check (?P<text>.+ failed: .*)`),
+	logged("", "F", `(?:^|\s)F\d{4,8} [\d:.]+ +\w+ \S+:\d+\] (?P<text>.+)`), // LOG(FATAL)
 	logged(api.CauseAssertion, "ASSERT", `ASSERT(?: failure in .*?)?: "(?P<text>.*)",? (?:in )?file `),
 	logged(api.CauseAssertion, "assertion failed", `ERROR:.*: assertion failed:? (?P<text>.+)`),
 	logged("", "Fatal Python error: ", `Fatal Python error: (?P<text>\w+: .+)`),

@@ -39,6 +39,15 @@ func fromReason(info api.CrashInfo) api.Cause {
 	return api.Cause{}
 }
 
+// doubtSent marks a null pointer that may be a signal from kill or raise. A sanitizer then prints the id of the sender as the address,
+// and ids are small in a container.
+func doubtSent(c api.Cause, info api.CrashInfo, frames []api.Frame) api.Cause {
+	if c.Kind == api.CauseNullPointer && strings.HasSuffix(info.Type, "Sanitizer: SEGV") && len(frames) > 0 && inLibc(frames[0]) {
+		c.Guess = "a sanitizer also prints a low address if a process has sent the signal"
+	}
+	return c
+}
+
 const pageSize = 4 << 10 // the smallest one
 
 // fromAddress returns the cause of a page fault.

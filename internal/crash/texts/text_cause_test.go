@@ -20,6 +20,8 @@ func TestCausesOfTexts(t *testing.T) {
 			"STACK_TEXT:\n0012ff70 00401234 app+0x1234\n", "null pointer"},
 		{"<ErrorMessage>Assertion failed: a &lt; b</ErrorMessage>\n" + unreal, `assertion "a < b"`},
 		{unreal + "<ErrorMessage>Ensure condition failed: a</ErrorMessage>\n", `assertion "Ensure condition failed: a"`},
+		{"F20270101 12:50:06.894411 15652 a.cc:43] no tea\n*** Check failure stack trace: ***\n    @           0x402a84  work()\n", `"no tea"`},
+		{"app: a.c:3: pay: Assertion `n' failed.\n==7==ERROR: AddressSanitizer: heap-use-after-free on address 0x6020\n #0 0x402a07  (/app+0x402a07)\n", `assertion "n" [guess]`},
 		{"<CrashType>Hang</CrashType>\n" + unreal, "hang"},
 		{"<ErrorMessage>Unhandled Exception: EXCEPTION_ACCESS_VIOLATION reading address 0x0000000000000010</ErrorMessage>\n" + unreal, "null pointer"},
 		{glibc + "\nfree(): invalid size\n", ""},

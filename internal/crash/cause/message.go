@@ -87,6 +87,7 @@ var messages = []message{
 	logged(api.CausePanic, "panic: ", `^panic: (?P<text>.+)`),
 
 	// Java
+	field(api.CauseOutOfMemory, "OutOfMemory encountered", `^# +fatal error: OutOfMemory encountered: (?P<text>.+)`),
 	field(api.CauseOutOfMemory, "Native memory allocation", `(?P<text>Native memory allocation \(\w+\) failed.*)`),
 }
 

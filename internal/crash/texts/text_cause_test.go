@@ -32,6 +32,7 @@ func TestCausesOfTexts(t *testing.T) {
 		{`{"asi":{"libsystem_c.dylib":["abort() called"],"libc++abi.dylib":["terminating due to uncaught exception of type a::B: no tea"]},` + ips, `uncaught a::B "no tea"`},
 		{`{"asi":{"libsystem_c.dylib":["abort() called"]},` + ips, ""},
 		{`{"termination":{"code":2343432205},` + ips, "hang"},
+		{"#  fatal error: OutOfMemory encountered: Java heap space\nNative frames: (J=compiled Java code)\nV  [libjvm.so+0x1234]\n", `out of memory "Java heap space"`},
 		{java + "siginfo: si_signo: 11 (SIGSEGV), si_code: 1 (SEGV_MAPERR), si_addr: 0x0000000000000008\n", "null pointer"},
 	} {
 		c, err := CrashFromText("log", []byte(tt.text), ExactOffsets)

@@ -133,3 +133,19 @@ func TestTokens(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestLoginBesideWaitingNode logs in while one of the named nodes is in no cluster yet, and so wants no token.
+func TestLoginBesideWaitingNode(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	member, waiting, file := c.nodes[0], c.add("n2", "--new-cluster=false"), filepath.Join(c.dir, "token")
+	waiting.start()
+	os.WriteFile(file, []byte(mustRun(t, 0, "", "token", "create", "--server", member.url(), "--role", "operator", "desk").stdout), 0o600)
+	mustRun(t, 0, "", "cluster", "access", "--api", "token", "--server", member.url(), "--token-file", file)
+	for _, servers := range []string{urls(member, waiting), urls(waiting, member)} {
+		r := command(t, "sh", "-c", `export SYMKEEP_CONFIG_DIR=$1; "$0" login "$2" <"$3" >&2 && "$0" whoami --server "$4"`, bin, t.TempDir(), servers, file, member.url())
+		if r.code != 0 || !strings.Contains(r.stdout, "desk") {
+			t.Errorf("login to %s has not stored the token: %s%s", servers, r.stdout, r.stderr)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -174,7 +175,7 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 	if l.renews() && l.login.Token != "" {
 		previous, prompt = l.login.Token, "Token (Enter keeps the stored one): "
 	}
-	if err == nil { // the cluster is open, or this is a CI job; the stored token stays if it is still valid
+	if err == nil && !l.isRefusedAnywhere(ctx) { // the cluster is open, or this is a CI job; the stored token stays if it is still valid
 		l.next.Token = previous
 		if owner, err := Ask(ctx, l.next.servers(), (*api.Client).Identity); !errors.Is(err, api.ErrRefused) {
 			return owner, err
@@ -193,6 +194,19 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 		return who, &ExitError{ExitRefused, errors.New("no token given, but the server needs one: an operator creates it with `symkeep token create`")}
 	}
 	return Ask(ctx, l.next.servers(), (*api.Client).Identity)
+}
+
+// isRefusedAnywhere reports whether one of several servers wants a token. A node that has not joined its cluster yet wants none.
+func (l *loggingIn) isRefusedAnywhere(ctx context.Context) (refused bool) {
+	const limit = 3 * time.Second // for each server, because some may be down
+	if len(l.next.Servers) > 1 {
+		_ = l.next.servers().Try(ctx, limit, func(ctx context.Context, c *api.Client) (bool, error) {
+			_, err := c.Identity(ctx)
+			refused = errors.Is(err, api.ErrRefused)
+			return refused, nil
+		})
+	}
+	return refused
 }
 
 // checkHTTPS returns an error if a token may not be sent to one of the servers, so that nobody types it in vain.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"runtime/debug"
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
@@ -41,6 +42,9 @@ func answerCrash(c crashRequest) (lastAnswer, error) {
 		return lastAnswer{}, err
 	}
 	defer f.Close()
+	if c.File.Size > 4<<20 { // otherwise the garbage of a long text or of many threads doubles the peak memory
+		defer debug.SetGCPercent(debug.SetGCPercent(30))
+	}
 	var out dumps.Content
 	switch crash, err := dumps.ReadCrash(f, c.File.Size, c.File.Name, texts.Offsets(c.ReturnAddresses)); {
 	case errors.As(err, new(*fs.PathError)): // the disk has failed, not the file

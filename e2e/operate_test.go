@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/raftfsm"
 )
 
 // operator runs one of the `symkeep cluster` commands as people do, checks its exit
@@ -79,7 +80,7 @@ var looks = []look{
 	{[]string{"layout", "plan", "--weight", "n1=300"}, "100 -> 300", 0, 0, 0},
 	{[]string{"layout", "plan", "--add", "n9:rack-z:50"}, "none -> 50", 0, 0, 0},
 	{[]string{"repl", "status"}, "repair is on", 0, 0, 0},
-	{[]string{"feature"}, "level 12 is in use", 0, 0, 0},
+	{[]string{"feature"}, fmt.Sprintf("level %d is in use", raftfsm.MaxFeature), 0, 0, 0},
 	{[]string{"wait", "--healthy", "--nodes", "3"}, "healthy: ", 0, 4, 4},
 	{[]string{"wait", "--leader"}, "", 0, 0, 4},
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // InMemory sets the cause of a crash on Linux or macOS from the memory of its process. Memory that the dump lacks must read as zeros.
-// The error is that of memory.
+// Errors come from memory.
 func InMemory(c *api.Crash, memory io.ReaderAt) error {
 	arch := cfi.ArchOf(c.System.CPU)
 	if c.Info.Thread == nil || arch == nil {

@@ -18,7 +18,7 @@ var reasons = []rule{
 }
 
 var (
-	// pageFault matches the reasons whose address is the one that the program has tried to access.
+	// pageFault matches the reasons that come with the accessed address.
 	pageFault = lazyre.New(`SEGV_(?:MAP|ACC)ERR|ACCESS_VIOLATION|^EXC_BAD_ACCESS(?: \(|.*KERN_)|^segfault$|Sanitizer: (?:SEGV|access-violation)`)
 	anyFault  = lazyre.New(`SEGV|SIGBUS|ACCESS_VIOLATION|EXC_BAD_ACCESS|segfault`)
 )

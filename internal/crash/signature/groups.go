@@ -133,7 +133,7 @@ func (g *Groups) mergeGroup(from api.CrashGroup) {
 	}
 }
 
-// storePath returns the index of a path in g.paths. If there is no room for it, the index is that of an empty path.
+// storePath returns the index of a path in g.paths. If there is no room for it, it returns the index of an empty path.
 func (g *Groups) storePath(path []api.Place) int {
 	const record = 64 // bytes of a place
 	text := fmt.Append(nil, path)

@@ -24,7 +24,7 @@ var _ = register(&form{
 
 type glogReader struct {
 	*crashText
-	checked int             // the number of stacks up to that of the last failed check. The stack of its abort may follow
+	checked int             // the number of stacks up to the last failed check. The stack of its abort may follow
 	top     *api.CrashFrame // from the line PC, until it is in the stack
 	// before is the number of frames that precede top, if the stack does not list it. Otherwise it is listed.
 	before int

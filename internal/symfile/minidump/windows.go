@@ -71,7 +71,7 @@ type WindowsException struct {
 	Address     uint64 // as in cfi.Process
 }
 
-// Exception returns the exception that a dump from Windows records, or the zero value. arch is that of its cfi.Process.
+// Exception returns the exception that a dump from Windows records, or the zero value. arch is as in its cfi.Process.
 func Exception(r io.ReaderAt, size int64, arch string) (WindowsException, error) {
 	b, err := readStream(r, size, streamException, exceptionLen)
 	if len(b) < exceptionLen {

@@ -167,11 +167,11 @@ func (b *batch) crashingStack(ctx context.Context, crash api.Crash) (*api.Stacks
 		short, t := crash, crash.Threads[0]
 		t.Stack, t.Interrupted, t.Cut = t.Stack[:min(len(t.Stack), top)], t.Interrupted[:min(len(t.Interrupted), top)], true
 		short.Threads, short.Modules = []api.CrashThread{t}, slices.Clone(crash.Modules)
-		if s, err := b.stacks(ctx, short); err != nil || s.Signature.Overflow && s.Signature.Guess == "" && b.groups.Has(s.Signature) {
+		if s, err := b.stacks(ctx, short, true); err != nil || s.Signature.Overflow && s.Signature.Guess == "" && b.groups.Has(s.Signature) {
 			return s, err
 		}
 	}
-	return b.stacks(ctx, crash)
+	return b.stacks(ctx, crash, true)
 }
 
 // write prints the groups. The error has the exit status.

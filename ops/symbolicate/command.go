@@ -113,7 +113,7 @@ func (o *options) runSingle(ctx context.Context, crash api.Crash) error {
 	if err := crash.NameModules(o.modules); err != nil {
 		return moduleError(err)
 	}
-	stacks, err := o.stacks(ctx, crash)
+	stacks, err := o.stacks(ctx, crash, false)
 	if err != nil {
 		return err
 	}

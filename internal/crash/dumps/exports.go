@@ -39,10 +39,11 @@ func (s *Sysroot) AddExports(ctx context.Context, c *api.Crash, answer *api.Stac
 	for _, m := range c.Modules {
 		count[place{m.Name, m.Base}]++
 	}
-	for _, m := range c.Modules {
+	for i, m := range c.Modules {
 		at := place{m.Name, m.Base}
+		isNamed := len(unnamed[at]) == 0 || i < len(answer.Modules) && answer.Modules[i].LoadedSymbols // the node had the exports too
 		hasType := answer.Info.Cause.Exception == "" && c.ThrowInfo != 0 && c.ThrowInfo-m.Base < m.Size
-		if !m.Vendor || len(m.Keys) == 0 || count[at] > 1 || len(unnamed[at]) == 0 && !hasType {
+		if !m.Vendor || len(m.Keys) == 0 || count[at] > 1 || isNamed && !hasType {
 			continue
 		}
 		table := s.exportsOf(ctx, m)

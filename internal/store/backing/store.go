@@ -62,7 +62,8 @@ func (s *Store) Claim(ctx context.Context) error {
 // IsCurrent reports whether the catalog still names this bucket. The number stays if the cluster moves to a copy.
 func (s *Store) IsCurrent() bool {
 	state := s.catalog.Bucket()
-	return state.Number == s.Number && state.URL == s.url
+	named, err := bucket.Parse(state.URL)
+	return err == nil && state.Number == s.Number && named.SamePlace(s.URL())
 }
 
 // CheckID returns nil if the bucket names this cluster as its owner. A copy of the cluster has the same id.

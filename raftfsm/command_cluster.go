@@ -40,9 +40,11 @@ const (
 	FeatureScopes = 12
 	// FeatureChain is the level from which on the backups in the bucket form a chain.
 	FeatureChain = 13
+	// FeatureReaders is the level of the best file for each reader, of own upstreams, and of accepted gaps.
+	FeatureReaders = 14
 
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 13
+	MaxFeature = 14
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

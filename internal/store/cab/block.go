@@ -41,8 +41,8 @@ func (e *encoder) appendGroup(dst, group []byte) []byte {
 		yield()
 		head := len(dst)
 		dst = append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 'C', 'K')
-		// Compressed data has to stay below the length of the stored form.
-		if packed := e.block(group, start, end, len(raw)+storedHead-len(finalMarker)); packed != nil {
+		// Compressed data has to stay below the length of the stored form. If it saves less than a 64th, it is not worth inflating.
+		if packed := e.block(group, start, end, len(raw)-len(raw)/64); packed != nil {
 			dst = append(dst, packed...)
 			dst = append(dst, finalMarker[:]...)
 		} else {

@@ -1,6 +1,7 @@
 package cab
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/bits"
 )
@@ -35,15 +36,20 @@ var lengthClasses = func() (t [256]lengthClass) {
 	return t
 }()
 
-// distanceClass returns the symbol of a distance less 1 and its extra bits, the
-// number of which is n.
-func distanceClass(d uint32) (symbol, n uint32) {
-	if d < 4 {
-		return d, 0
+// distanceExtra returns the number of extra bits of a distance symbol.
+func distanceExtra(symbol int) int { return max(symbol/2-1, 0) }
+
+// distanceSymbols maps a distance less 1. The symbol of noDistance is not part of a code, and takes no bits.
+var distanceSymbols = func() (t [noDistance + 1]uint8) {
+	rest := t[:]
+	for s := range numDistance {
+		rest = rest[copy(rest, bytes.Repeat([]byte{byte(s)}, 1<<distanceExtra(s))):]
 	}
-	n = uint32(bits.Len32(d)) - 2
-	return 2*n + d>>n, n
-}
+	t[noDistance] = numDistance
+	return t
+}()
+
+func (t token) distanceSymbol() uint8 { return distanceSymbols[t>>16&noDistance] % numDistances }
 
 // frequencies counts the symbols of one block.
 type frequencies struct {
@@ -51,16 +57,23 @@ type frequencies struct {
 	dist [numDistance]uint32
 }
 
-func (f *frequencies) literal(b byte) token {
-	f.lit[b]++
-	return token(b)
-}
-
-func (f *frequencies) match(length, distance int) token {
-	f.lit[lengthClasses[length-minMatch].symbol]++
-	symbol, _ := distanceClass(uint32(distance - 1))
-	f.dist[symbol]++
-	return matchFlag | token(length-minMatch)<<16 | token(distance-1)
+// count sets f to the symbols of a block with these tokens.
+//
+//go:norace
+func (f *frequencies) count(tokens []token) {
+	var values [numValues]uint32
+	var distances [numDistances]uint32
+	for _, t := range tokens {
+		values[t%numValues]++
+		distances[t.distanceSymbol()]++
+	}
+	*f = frequencies{}
+	copy(f.lit[:endOfBlock], values[:])
+	copy(f.dist[:], distances[:])
+	f.lit[endOfBlock] = 1
+	for l, class := range lengthClasses {
+		f.lit[class.symbol] += values[256+l]
+	}
 }
 
 // fixed holds the codes of a block of type 1 (RFC 1951 section 3.2.6).
@@ -114,8 +127,8 @@ func (f *frequencies) extraBits() int {
 			total += int(f.lit[seen]) * int(c.extra)
 		}
 	}
-	for s := 4; s < numDistance; s++ {
-		total += int(f.dist[s]) * (s/2 - 1)
+	for s, n := range f.dist {
+		total += int(n) * distanceExtra(s)
 	}
 	return total
 }
@@ -123,7 +136,6 @@ func (f *frequencies) extraBits() int {
 // encoder compresses groups. Its output depends on the group alone.
 type encoder struct {
 	matcher matcher
-	tokens  []token
 	freq    frequencies
 	dynamic codeSet
 	head    codeHead
@@ -135,9 +147,8 @@ type encoder struct {
 // not in a final one. It returns nil when they would take limit bytes or more.
 // The result is valid until the next call.
 func (e *encoder) block(group []byte, start, end, limit int) []byte {
-	e.freq = frequencies{}
-	e.freq.lit[endOfBlock] = 1
-	e.tokens = e.matcher.scan(e.tokens[:0], &e.freq, group, start, end)
+	tokens := e.matcher.scan(group, start, end)
+	e.freq.count(tokens)
 
 	e.head.build(&e.freq, &e.dynamic)
 	dynamic, plain := e.head.bits+e.dynamic.cost(&e.freq), fixed.cost(&e.freq)
@@ -145,30 +156,27 @@ func (e *encoder) block(group []byte, start, end, limit int) []byte {
 	if (size+3+7)/8+4 >= limit {
 		return nil
 	}
-	e.out.reset(size/8 + 32)
+	e.out.reset()
 	if plain <= dynamic {
 		e.out.put(1<<1, 3)
-		e.out.tokens(e.tokens, &fixed)
+		e.out.tokens(tokens, &fixed)
 	} else {
 		e.out.put(2<<1, 3)
 		e.head.write(&e.out)
-		e.out.tokens(e.tokens, &e.dynamic)
+		e.out.tokens(tokens, &e.dynamic)
 	}
 	return e.out.syncFlush()
 }
 
 // bitWriter packs bits into bytes, the first bit lowest (RFC 1951 section 3.1.1).
 type bitWriter struct {
-	buf  []byte // length is room, n bytes of it are written
+	buf  blockBuffer // n bytes of it are written
 	n    int
 	acc  uint64
 	held uint // bits in acc, below 8 between calls
 }
 
-func (w *bitWriter) reset(room int) {
-	if len(w.buf) < room {
-		w.buf = make([]byte, room+blockSize)
-	}
+func (w *bitWriter) reset() {
 	w.n, w.acc, w.held = 0, 0, 0
 }
 
@@ -182,36 +190,46 @@ func (w *bitWriter) put(v uint64, n uint) {
 	w.held &= 7
 }
 
+// tokenCodes has the codes of both halves of a token with their extra bits, so that literals and matches are written alike.
+type tokenCodes struct {
+	values    [numValues]struct{ bits, n uint32 }
+	distances [numDistances]distanceCode
+}
+
+// A distanceCode writes the high half h of a token as bits + h*factor, in n bits.
+type distanceCode struct {
+	bits   uint32
+	factor uint16
+	n      uint8
+}
+
+func (t *tokenCodes) set(c *codeSet) {
+	for i, class := range lengthClasses {
+		lit, length := c.lit[i], c.lit[class.symbol]
+		t.values[i].bits, t.values[i].n = uint32(lit.bits), uint32(lit.n)
+		t.values[256+i].bits, t.values[256+i].n = uint32(length.bits)|uint32(i-int(class.base))<<length.n, uint32(length.n+class.extra)
+	}
+	base := uint32(0)
+	for s, dist := range c.dist {
+		t.distances[s] = distanceCode{uint32(dist.bits) - base<<dist.n, 1 << dist.n, dist.n + uint8(distanceExtra(s))}
+		base += 1 << distanceExtra(s)
+	}
+}
+
 // tokens appends the tokens and the end of the block.
 //
 //go:norace
 func (w *bitWriter) tokens(tokens []token, c *codeSet) {
-	buf, n, acc, held := w.buf, w.n, w.acc, w.held // in registers: this is the inner loop
+	var codes tokenCodes
+	codes.set(c)
+	n, acc, held := w.n, w.acc, w.held // in registers: this is the inner loop
 	for _, t := range tokens {
-		if t < matchFlag {
-			lit := c.lit[t&255]
-			acc |= uint64(lit.bits) << held
-			held += uint(lit.n)
-		} else {
-			l := uint8(t >> 16)
-			class := lengthClasses[l]
-			lit := c.lit[class.symbol]
-			acc |= uint64(lit.bits) << held
-			held += uint(lit.n)
-			acc |= uint64(l-class.base) << held
-			held += uint(class.extra)
-
-			d := uint32(t & 0xFFFF)
-			symbol, extra := distanceClass(d)
-			dist := c.dist[symbol]
-			acc |= uint64(dist.bits) << held
-			held += uint(dist.n)
-			acc |= uint64(d&(1<<extra-1)) << held
-			held += uint(extra)
-		}
-		binary.LittleEndian.PutUint64(buf[n:], acc)
+		v, d := &codes.values[t%numValues], &codes.distances[t.distanceSymbol()]
+		acc |= (uint64(v.bits) | uint64(d.bits+uint32(t>>16)*uint32(d.factor))<<(v.n&63)) << (held & 63)
+		held += uint(v.n) + uint(d.n)
+		binary.LittleEndian.PutUint64(w.buf.at(n)[:], acc)
 		n += int(held >> 3)
-		acc >>= held &^ 7
+		acc >>= held & 56
 		held &= 7
 	}
 	w.n, w.acc, w.held = n, acc, held

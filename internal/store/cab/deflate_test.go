@@ -165,3 +165,27 @@ func TestFrameChecksum(t *testing.T) {
 		}
 	}
 }
+
+// The encoder keeps its window and tables between groups. None of that may show in the bytes, and matches must be right where the
+// positions wrap around.
+func TestGroupsAreIndependent(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for round := range 60 {
+		size := 1 + r.IntN(6)*cab.BlockSize + []int{0, 1, 7, r.IntN(cab.BlockSize), cab.BlockSize - 1}[r.IntN(5)]
+		g := random(1+r.IntN(40), uint64(round))
+		for len(g) < size {
+			distance := min(len(g), []int{1 + r.IntN(9), 1 + r.IntN(1<<17), cab.MaxDistance - 2 + r.IntN(5), 1 << 16}[r.IntN(4)])
+			for range r.IntN(1 << r.IntN(11)) {
+				g = append(g, g[len(g)-distance])
+			}
+			g = append(g, byte(r.Uint32()))
+		}
+		first := cab.DeflateGroup(g[:size])
+		if got, err := cab.InflateGroup(first, size); err != nil || !bytes.Equal(got, g[:size]) || cab.VerifyGroup(first, got) != nil {
+			t.Fatalf("round %d: %d bytes do not come back: %v", round, size, err)
+		}
+		if !bytes.Equal(cab.DeflateGroup(g[:size]), first) {
+			t.Fatalf("round %d: %d bytes are packed differently after another group", round, size)
+		}
+	}
+}

@@ -11,167 +11,141 @@ const (
 	// maxDistance is the farthest zlib reaches. Deflate allows 262 bytes more;
 	// readers in the field have met cabinets made with zlib for decades.
 	maxDistance = 32768 - 262
-	// farThree is the distance beyond which three literals are usually cheaper
-	// than a match of length three.
-	farThree = 4096
-
-	windowMask = 32768 - 1
-	hashBits   = 16
-	hash3Bits  = 14
 )
 
-// Effort of the search: files get no larger than at level 6 of klauspost's encoder. Four times
-// the candidates make them 1 to 2 % smaller, and packing takes a third longer. Changing any of
-// these changes packed bytes.
+// A position has two candidates for a match: the latest one with the same short key, and the latest one with the same long key.
+// Chains of six candidates make files 3 % smaller, and take twice as long. Changing any of these numbers changes packed bytes.
 const (
-	maxChain   = 6  // candidates tried at a position
-	lazyChain  = 3  // candidates tried at the position after a match
-	goodMatch  = 64 // a match this long is taken at once
-	lazyMatch  = 16 // after a match this long the next position is not tried
-	skipFactor = 6  // log2 of the misses in a row that widen the step by one
-	maxSkip    = 16 // widest step in bytes
-	posBase    = 1 << 15
+	shortKey  = minMatch // bytes
+	longKey   = 6
+	shortBits = 15 // of the hash
+	longBits  = 16
+
+	stretch   = 512 // bytes that are searched at a time
+	leastGain = 12  // if the matches of a stretch save fewer tokens, as in compressed sections,
+	skipped   = 7   // so many stretches behind it are not searched
 )
 
-// token is a literal byte, or a match: matchFlag | (length-3)<<16 | distance-1.
+// A token is a literal or a match. Its low half is the byte, or 256 + length - 3. Its high half is noDistance, or distance - 1.
 type token uint32
 
-const matchFlag token = 1 << 31
+const (
+	numValues  = 512 // of the low half
+	noDistance = 1<<15 - 1
+)
 
-// matcher finds repetitions within one group. Positions in the tables are
-// offset by posBase, so that a zero entry is always out of reach.
+func literal(b byte) token { return token(b) | noDistance<<16 }
+
+// candidates are the positions that the short key and the long key lead to. They may be too far back, or have other bytes.
+type candidates [2]uint16
+
+// matcher finds repetitions within one group. Its positions have 16 bits and wrap around, so they need no bounds check.
+// A processor cannot predict the matches of debug information, so the inner loops choose with masks instead of branches.
 type matcher struct {
-	head  [1 << hashBits]int32  // hash of four bytes -> latest position
-	head3 [1 << hash3Bits]int32 // hash of three bytes -> latest position
-	prev  [windowMask + 1]int32 // position -> earlier one of the same hash
+	ring    [2*blockSize + 16]byte // the block and the one before it; the rest continues the second half
+	short   [1 << shortBits]uint16
+	long    [1 << longBits]uint16
+	earlier [stretch]candidates // by position in the stretch
+	tokens  [blockSize]token
 }
 
 func (m *matcher) reset() {
-	clear(m.head[:])
-	clear(m.head3[:])
+	clear(m.short[:])
+	clear(m.long[:])
+	clear(m.earlier[:])
 }
 
-func load32(b []byte, i int) uint32 { return binary.LittleEndian.Uint32(b[i:]) }
-
-func hash4(v uint32) uint32 { return v * 0x9E3779B1 >> (32 - hashBits) }
-func hash3(v uint32) uint32 { return v << 8 * 0x9E3779B1 >> (32 - hash3Bits) }
-
-// insert adds the position to the tables; its four bytes must exist.
-func (m *matcher) insert(group []byte, pos int) {
-	v := load32(group, pos)
-	h := hash4(v)
-	m.prev[pos&windowMask] = m.head[h]
-	m.head[h] = int32(pos + posBase)
-	m.head3[hash3(v)] = int32(pos + posBase)
-}
-
-// find adds pos to the tables and returns the longest match there that ends at
-// or before end and is longer than best, or length 0. The four bytes at pos must
-// exist in the group, though not before end.
+// scan returns the tokens of group[start:end], one block. It must see the blocks of a group in order, from the first, after a reset.
 //
 //go:norace
-func (m *matcher) find(group []byte, pos, end, best, chain int) (length, distance int) {
-	v := load32(group, pos)
-	h, h3 := hash4(v), hash3(v)
-	cand, cand3 := int(m.head[h]), int(m.head3[h3])
-	m.prev[pos&windowMask] = int32(cand)
-	m.head[h] = int32(pos + posBase)
-	m.head3[h3] = int32(pos + posBase)
-
-	limit := min(end-pos, maxMatch)
-	if limit <= best {
-		return 0, 0
+func (m *matcher) scan(group []byte, start, end int) []token {
+	from := start % (2 * blockSize)
+	to := from + end - start
+	room := m.ring[from : to+8] // keys reach past the block; they overwrite only bytes beyond maxDistance
+	clear(room[copy(room, group[start:]):])
+	if from == 0 {
+		copy(m.ring[2*blockSize:], m.ring[:])
 	}
-	nearest := pos + posBase - maxDistance
-	if best < minMatch && limit >= minMatch && cand3 >= max(nearest, pos+posBase-farThree) {
-		if at := cand3 - posBase; (load32(group, at)^v)<<8 == 0 {
-			best, length, distance = minMatch, minMatch, pos-at
-		}
-	}
-	best = max(best, minMatch)
-	if limit <= best {
-		return length, distance
-	}
-	tail := load32(group, pos+best-3)
-	for ; chain > 0 && cand >= nearest; chain-- {
-		at := cand - posBase
-		if load32(group, at+best-3) == tail && load32(group, at) == v {
-			if n := 4 + equal(group[at+4:], group[pos+4:pos+limit]); n > best {
-				best, length, distance = n, n, pos-at
-				if n == limit || n >= goodMatch {
-					break
-				}
-				tail = load32(group, pos+best-3)
-			}
-		}
-		cand = int(m.prev[at&windowMask])
-	}
-	return length, distance
-}
-
-// equal returns how many leading bytes of b a repeats. a is not shorter than b.
-//
-//go:norace
-func equal(a, b []byte) int {
 	n := 0
-	for len(b)-n >= 8 {
-		x := binary.LittleEndian.Uint64(a[n:]) ^ binary.LittleEndian.Uint64(b[n:])
-		if x != 0 {
-			return n + bits.TrailingZeros64(x)>>3
+	for pos := from; from < to; from += stretch {
+		stop, saved := min(from+stretch, to), pos-n
+		m.link(from, stop)
+		if pos, n = m.choose(pos, stop, to, n); pos-n < saved+leastGain {
+			from += skipped * stretch
+			for stop = min(from+stretch, to); pos < stop; pos, n = pos+1, n+1 {
+				m.tokens[n] = literal(m.ring[pos])
+			}
 		}
-		n += 8
 	}
-	for n < len(b) && a[n] == b[n] {
-		n++
-	}
-	return n
+	return m.tokens[:n]
 }
 
-// scan appends to tokens those of group[start:end], one block, and counts their
-// symbols in f. It must see the blocks of a group in order, from the first, after
-// a reset.
+func (m *matcher) word(at uint16) uint64 { return binary.LittleEndian.Uint64(m.ring[at : int(at)+8]) }
+
+// link finds the candidates of all positions. It loads each word a turn early, because many processors let no load pass a store
+// whose address is still unknown.
 //
 //go:norace
-func (m *matcher) scan(tokens []token, f *frequencies, group []byte, start, end int) []token {
-	pos, misses := start, 0
-	last := len(group) - 4 // the last position with four bytes to hash
-	for pos < end {
-		var length, distance int
-		if pos <= last {
-			length, distance = m.find(group, pos, end, 0, maxChain)
-		}
-		if length == 0 {
-			// Where nothing repeats, as in compressed sections, look less often.
-			for n := min(1+misses>>skipFactor, maxSkip, end-pos); n > 0; n-- {
-				tokens = append(tokens, f.literal(group[pos]))
-				pos++
-			}
-			misses++
-			continue
-		}
-		misses = 0
-		inserted := pos + 1
-		for length < lazyMatch && pos+1 < end && pos+1 <= last {
-			n, d := m.find(group, pos+1, end, length-1, lazyChain)
-			inserted = pos + 2
-			if !better(n, d, length, distance) {
-				break
-			}
-			tokens = append(tokens, f.literal(group[pos]))
-			pos++
-			length, distance = n, d
-		}
-		tokens = append(tokens, f.match(length, distance))
-		pos += length
-		for ; inserted < min(pos, last+1); inserted++ {
-			m.insert(group, inserted)
-		}
+func (m *matcher) link(pos, end int) {
+	for next := m.word(uint16(pos)); pos < end; pos += 2 {
+		v := next
+		next = m.word(uint16(pos + 2))
+		pair := (*[2]candidates)(m.earlier[pos&(stretch-2):][:2])
+		m.insert(&pair[0], v, uint16(pos))
+		m.insert(&pair[1], v>>8, uint16(pos+1))
 	}
-	return tokens
 }
 
-// better reports whether a match of length n at distance d, one byte later, is
-// worth a literal. A byte more weighs as much as four bits of distance.
-func better(n, d, length, distance int) bool {
-	return n > 0 && 4*(n-length)+bits.Len(uint(distance))-bits.Len(uint(d)) > 2
+// insert makes pos the latest position with the keys at the low end of v, and sets c to the former ones.
+func (m *matcher) insert(c *candidates, v uint64, pos uint16) {
+	s := uint32(v) * (0x35A7BD << (32 - 8*shortKey)) >> (32 - shortBits)
+	l := v * (0x79B185EBCA87 << (64 - 8*longKey)) >> (64 - longBits)
+	c[0], c[1] = m.short[s], m.long[l]
+	m.short[s], m.long[l] = pos, pos
+}
+
+// below returns all bits if a < b, and otherwise none.
+func below(a, b int64) int64 { return (a - b) >> 63 }
+
+const eachByte = 0x0101010101010101
+
+// repeated compares v, the word at pos, with a candidate. The result has a 1 in each of the leading bytes that are equal.
+func (m *matcher) repeated(v uint64, pos, at uint16) int64 {
+	x := v ^ m.word(at)
+	return int64((x-1)&^x>>7) & eachByte & below(int64(pos-at-1), maxDistance)
+}
+
+// choose sets m.tokens[n:] to the tokens that start before stop. The last one may reach to end. It returns the new from and n.
+//
+//go:norace
+func (m *matcher) choose(from, stop, end, n int) (_, _ int) {
+	for from < stop {
+		pos := uint16(from)
+		v, c := m.word(pos), &m.earlier[pos%stretch]
+		short, long := m.repeated(v, pos, c[0]), m.repeated(v, pos, c[1])
+		at, best := c[below(short, long)&1], short|long
+		// A literal is better if the next position has a longer match.
+		later := m.repeated(v>>8, pos+1, m.earlier[(pos+1)%stretch][1])
+		length := int(best * eachByte >> 56 &^ below(best, later))
+		if best == eachByte {
+			at = c[long>>56&1]
+			length = m.extend(pos, at)
+		}
+		length = min(length, end-from)
+		miss := int(below(int64(length), minMatch))
+		match := token(256+length-minMatch) | token(pos-at-1)<<16
+		m.tokens[uint(n)%blockSize] = match ^ (match^literal(byte(v)))&token(miss)
+		n, from = n+1, from+1+(length-1)&^miss
+	}
+	return from, n
+}
+
+// extend returns the length of a match whose first word is equal.
+func (m *matcher) extend(pos, at uint16) int {
+	for n := uint16(8); n < maxMatch; n += 8 {
+		if x := m.word(pos+n) ^ m.word(at+n); x != 0 {
+			return min(int(n)+bits.TrailingZeros64(x)>>3, maxMatch)
+		}
+	}
+	return maxMatch
 }

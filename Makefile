@@ -19,6 +19,7 @@ N        ?= 20000
 ROUNDS   ?= 5
 PARTS    ?=
 BASE     ?=
+RELEASED ?= a2a8f5dd
 PAIRS    ?= 17
 FAMILY   ?=
 PREFIX   ?= /usr/local
@@ -97,13 +98,18 @@ sweep: build ## check all programs of this machine and of npm packages: no panic
 	@scripts/need.sh debuggers node truth sweep
 	SYMKEEP_BIN=$(CURDIR)/$(BIN) nice -n 10 go test -tags sweep -count 1 -timeout 1h -v -run TestSweep ./e2e
 
+# build-base builds a commit as tmp/symkeep-base.
+define build-base
+rm -rf tmp/bench-base && mkdir -p tmp/bench-base
+set -o pipefail; git archive '$(1)' | tar -x -C tmp/bench-base
+cd tmp/bench-base && $(BUILD) -o ../symkeep-base ./cmd/symkeep
+rm -rf tmp/bench-base
+endef
+
 bench: build ## measure beside other programs: make bench PARTS=serve,stacks; or beside a commit: make bench BASE=HEAD
 ifneq ($(BASE),)
 	@scripts/need.sh debuggers
-	rm -rf tmp/bench-base && mkdir -p tmp/bench-base
-	set -o pipefail; git archive '$(BASE)' | tar -x -C tmp/bench-base
-	cd tmp/bench-base && $(BUILD) -o ../symkeep-base ./cmd/symkeep
-	rm -rf tmp/bench-base
+	$(call build-base,$(BASE))
 	go build -o tmp/bench-run ./e2e/bench
 	$(CURDIR)/tmp/bench-run -bin $(BIN) -base tmp/symkeep-base -pairs $(PAIRS) -parts '$(PARTS)'
 else
@@ -112,6 +118,10 @@ else
 	  $(if $(if $(PARTS),$(filter groups,$(BENCH_PARTS)),all),debuggers clients compilers stacktexts wine planted) \
 	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets) \
 	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
+ifneq ($(if $(PARTS),$(filter push,$(BENCH_PARTS)),all),)
+	@scripts/need.sh debuggers node truth
+	$(call build-base,$(RELEASED))
+endif
 ifneq ($(BENCH_PARTS),failover)
 	go build -o tmp/bench-run ./e2e/bench
 	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(filter-out failover,$(BENCH_PARTS))' -seed $(SEED)

@@ -63,10 +63,11 @@ func compareWithBase(ctx context.Context, cfg config, t *table) error {
 func (s *side) install(dir, bin string) error {
 	s.bin = filepath.Join(dir, "symkeep-"+s.name)
 	s.elapsed, s.busy = map[string][]float64{}, map[string][]float64{}
-	if _, err := copyFile(s.bin, bin); err != nil {
+	program, err := os.ReadFile(bin)
+	if err != nil {
 		return err
 	}
-	return os.Chmod(s.bin, 0o755)
+	return os.WriteFile(s.bin, program, 0o755)
 }
 
 // runSteps measures each step once on all sides, in random order. It starts new nodes, so that their caches are empty, and so that

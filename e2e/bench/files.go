@@ -175,3 +175,14 @@ func zeros(w io.Writer, n int64) error {
 	}
 	return nil
 }
+
+// folderSize returns the bytes of the files below dir.
+func folderSize(dir string) (size int64, err error) {
+	err = filepath.Walk(dir, func(_ string, info os.FileInfo, err error) error {
+		if err == nil && info.Mode().IsRegular() {
+			size += info.Size()
+		}
+		return err
+	})
+	return size, err
+}

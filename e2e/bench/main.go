@@ -39,6 +39,8 @@ type config struct {
 	base  string // another build of symkeep to compare with; empty: measure the parts
 	pairs int    // of each step of that comparison
 
+	released string // the build that the part push compares with
+
 	crashes string // a folder that keeps the crashes of the part stacks; empty: they are made for this run
 	dumps   int    // of the part crashes
 	seed    uint64 // of the programs and crashes that the part stacks makes
@@ -84,8 +86,10 @@ func main() {
 	flag.StringVar(&cfg.out, "out", "tmp/bench.txt", "where the table goes, beside standard output")
 	flag.StringVar(&cfg.parts, "parts", "", strings.Join(partNames(), ",")+"; empty: all")
 	flag.StringVar(&cfg.base, "base", "", "another build of symkeep: compare the speed with it, instead of measuring the parts")
+	flag.StringVar(&cfg.released, "released", "tmp/symkeep-base", "the build that the part push compares with")
 	flag.IntVar(&cfg.pairs, "pairs", 17, "of each step, with -base")
-	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the part stacks, that contain this text, such as miss or gcc; empty: all")
+	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the part stacks, that contain this text, such as miss or gcc; "+
+		"or one step of the part push: first, slow, pdb, tree or far; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")
 	flag.IntVar(&cfg.dumps, "dumps", 1000, "of the part crashes; at least 20")
 	flag.Uint64Var(&cfg.seed, "seed", 1, "of the programs and crashes that the part stacks makes")

@@ -36,7 +36,7 @@ func pack(_ context.Context, cfg config, t *table) error {
 	t.add(line{
 		work:   fmt.Sprintf("packed size of %d MiB of a program", packBytes>>20),
 		values: []value{{"symkeep", 100 * float64(size) / packBytes, "% of raw"}},
-		checks: atMost("x klauspost/compress at level 6", float64(size)/float64(reference), 1.01),
+		checks: atMost("x klauspost/compress at level 6", float64(size)/float64(reference), 1.04),
 	})
 	return nil
 }

@@ -3,60 +3,155 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
+	"crypto/rand"
+	"errors"
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
-
-	"symkeep/agent"
 )
 
-// push sends real programs to a new node twice. The second push must not send a file.
-func push(ctx context.Context, cfg config, t *table) error {
-	dir := filepath.Join(cfg.dir, "programs")
-	files, size, err := collectPrograms(dir)
-	if err != nil {
-		return err
-	}
-	n, err := startNode(ctx, cfg, "push", "")
-	if err != nil {
-		return err
-	}
-	defer n.stop()
-	l := line{work: fmt.Sprintf("push of %d programs and debug files with %.0f MB to one node, until the verdict", files, float64(size)/1e6)}
-	var events []byte
-	for _, name := range []string{"first push", "second push"} {
-		begun := time.Now()
-		if events, err = n.pushWith(ctx, dir); err != nil {
-			return err
-		}
-		l.values = append(l.values, value{name, time.Since(begun).Seconds(), "s"})
-	}
-	sent, err := sentBytes(events)
-	if err != nil {
-		return err
-	}
-	l.checks = atMost("bytes of files in the second push", float64(sent), 0)
-	t.add(l)
-	return os.RemoveAll(dir)
+// A pushBench measures pushes to three nodes. Each push of new files gets a new cluster.
+type pushBench struct {
+	cfg    config
+	table  *table
+	inputs string // the folder of scripts/pushinputs.sh
 }
 
-// sentBytes is how many raw bytes of files the cluster lacked, by the events of a push.
-func sentBytes(out []byte) (n int64, err error) {
-	for line := range bytes.Lines(out) {
-		var e struct { // the last line, the result, has other fields
-			Event agent.EventKind `json:"event"`
-			Bytes int64           `json:"bytes"`
-		}
-		if err := json.Unmarshal(line, &e); err != nil {
-			return 0, err
-		}
-		if e.Event == agent.EventLacking {
-			n += e.Bytes
+func push(ctx context.Context, cfg config, t *table) error {
+	released, err := exec.LookPath(cfg.released)
+	if err != nil {
+		return fmt.Errorf("-released needs the program to compare with, which `make bench` builds: %w", err)
+	}
+	cfg.released = released
+	inputs, err := runScript(ctx, "scripts/pushinputs.sh")
+	if err != nil {
+		return err
+	}
+	p := &pushBench{cfg, t, inputs}
+	for _, step := range []struct {
+		name string
+		run  func(context.Context) error
+	}{{"first", p.firstPush}, {"slow", p.slowLink}, {"pdb", p.largePDB}, {"tree", p.changedTree}, {"far", p.farLink}} {
+		if cfg.work == "" || cfg.work == step.name {
+			err = errors.Join(err, step.run(ctx))
 		}
 	}
-	return n, nil
+	return err
+}
+
+func (p *pushBench) libjvm() string { return filepath.Join(p.inputs, "libjvm.debug") }
+
+// onCluster runs work on a new cluster of this build.
+func (p *pushBench) onCluster(ctx context.Context, bin string, work func(cluster) error) error {
+	dir := filepath.Join(p.cfg.dir, "push")
+	c, err := startThreeNodes(ctx, config{bin: bin, dir: dir})
+	if err == nil {
+		err = work(c)
+	}
+	c.kill()
+	return errors.Join(err, os.RemoveAll(dir))
+}
+
+// pushOnce pushes to a new cluster, through l unless it is nil. It also returns the size of the blobs on one node.
+func (p *pushBench) pushOnce(ctx context.Context, bin, path string, l *link) (used cost, stored int64, err error) {
+	err = p.onCluster(ctx, bin, func(c cluster) error {
+		send := func(url string) (err error) {
+			if used, err = c.measure(c.pushCommand(ctx, url, path)); err == nil {
+				stored, err = folderSize(filepath.Join(c[0].dir, "data", "blobs"))
+			}
+			return err
+		}
+		if l != nil {
+			return l.during(c[0].addr, send)
+		}
+		return send(c[0].url())
+	})
+	return used, stored, err
+}
+
+// compare adds a line for two series of seconds.
+func (p *pushBench) compare(work, peer string, seconds [2][]float64, target, goal float64) {
+	p.table.add(line{
+		work:   fmt.Sprintf("%s (target %v x, goal %v x)", work, target, goal),
+		values: []value{{"symkeep", median(seconds[0]), "s"}, {peer, median(seconds[1]), "s"}},
+		ratios: []ratio{{peer, seconds[0], seconds[1]}},
+	})
+}
+
+func (p *pushBench) firstPush(ctx context.Context) error {
+	var stored [2]int64
+	seconds, err := inPairs(p.cfg.rounds, func(_, side int) (float64, error) {
+		used, size, err := p.pushOnce(ctx, []string{p.cfg.bin, p.cfg.released}[side], p.libjvm(), nil)
+		stored[side] = size
+		return used.client + used.nodes, err
+	})
+	if err != nil {
+		return err
+	}
+	p.compare("first push of libjvm: processor time of all processes", "last release", seconds, 0.65, 0.4)
+	p.table.add(line{
+		work:   "the same: stored bytes",
+		values: []value{{"symkeep", float64(stored[0]) / 1e6, "MB"}},
+		checks: atMost("x last release", float64(stored[0])/float64(stored[1]), 1.05),
+	})
+	return nil
+}
+
+// slowLink compares with the least time that the packed bytes take at the rate of the link.
+func (p *pushBench) slowLink(ctx context.Context) error {
+	const rate = 50e6 / 8
+	used, stored, err := p.pushOnce(ctx, p.cfg.bin, p.libjvm(), &link{rate: rate, roundTrip: 20 * time.Millisecond})
+	if err == nil {
+		p.compare("libjvm at 50 Mbit/s and 20 ms: time to the verdict", "packed bytes", [2][]float64{{used.elapsed}, {float64(stored) / rate}}, 1.4, 1.1)
+	}
+	return err
+}
+
+func (p *pushBench) largePDB(ctx context.Context) error {
+	inputs, err := runScript(ctx, "scripts/indexinputs.sh")
+	if err != nil {
+		return err
+	}
+	pdb, sentry := filepath.Join(inputs, "python312.pdb"), filepath.Join(inputs, "../npm/node_modules/@sentry/cli-linux-x64/bin/sentry-cli")
+	seconds, err := inPairs(p.cfg.rounds, func(_, side int) (float64, error) {
+		var used cost
+		err := p.onCluster(ctx, p.cfg.bin, func(c cluster) (err error) {
+			cmd := c.pushCommand(ctx, c[0].url(), pdb)
+			if side == 1 {
+				cmd = exec.CommandContext(ctx, sentry, "--url", c[0].url(), "debug-files", "upload", "--org", "any", "--project", "bench", "--wait", pdb)
+				cmd.Env = []string{"HOME=" + c[0].dir, "SENTRY_DISABLE_UPDATE_CHECK=true", "SENTRY_AUTH_TOKEN=none"}
+			}
+			used, err = c.measure(cmd)
+			return err
+		})
+		return used.client, err
+	})
+	if err == nil {
+		p.compare("PDB of Python, 18 MB: processor time of push", "sentry-cli", seconds, 1, 0.7)
+	}
+	return err
+}
+
+// farLink has a round trip of a second, so that seconds count round trips. The files do not get smaller by packing.
+func (p *pushBench) farLink(ctx context.Context) error {
+	dir := filepath.Join(p.cfg.dir, "far")
+	err := makeDirs(dir)
+	for i := 0; i < 96 && err == nil; i++ {
+		_, err = makeFile(filepath.Join(dir, fmt.Sprint(i, ".debug")), 270e3, func(w io.Writer, n int64) error {
+			_, err := io.CopyN(w, rand.Reader, n)
+			return err
+		})
+	}
+	if err != nil {
+		return err
+	}
+	used, _, err := p.pushOnce(ctx, p.cfg.bin, dir, &link{roundTrip: time.Second})
+	if err == nil {
+		p.table.add(line{work: "96 files of 270 kB (target 25, goal 12)", values: []value{{"symkeep", used.elapsed, "round trips"}}})
+	}
+	return err
 }

@@ -1,0 +1,88 @@
+//go:build linux
+
+package main
+
+import (
+	"net"
+	"sync"
+	"time"
+)
+
+// A link relays connections on loopback, slowly or late. A new connection takes one more round trip, as with TCP.
+type link struct {
+	roundTrip time.Duration
+	rate      int // bytes per second to the server, of all connections together; 0 is unlimited
+
+	mu   sync.Mutex
+	free time.Time // when the bytes so far have left
+}
+
+// during relays to addr while work runs, which gets the URL of the link.
+func (l *link) during(addr string, work func(url string) error) error {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	go func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go l.relay(client, addr)
+		}
+	}()
+	return work("http://" + listener.Addr().String())
+}
+
+func (l *link) relay(client net.Conn, addr string) {
+	defer client.Close()
+	time.Sleep(l.roundTrip)
+	server, err := net.Dial("tcp", addr)
+	if err != nil {
+		return
+	}
+	go l.carry(server, client, l.pace)
+	l.carry(client, server, func(int) {})
+}
+
+// carry copies one direction, and then closes its receiver.
+func (l *link) carry(to, from net.Conn, pace func(bytes int)) {
+	type piece struct {
+		due  time.Time
+		data []byte
+	}
+	queue := make(chan piece, 256)
+	go func() {
+		defer close(queue)
+		for {
+			data := make([]byte, 64<<10)
+			n, err := from.Read(data)
+			if err != nil {
+				return
+			}
+			pace(n)
+			queue <- piece{time.Now().Add(l.roundTrip / 2), data[:n]}
+		}
+	}()
+	for p := range queue {
+		time.Sleep(time.Until(p.due))
+		_, _ = to.Write(p.data) // the other direction sees the error, and closes from
+	}
+	to.Close()
+}
+
+// pace waits until so many bytes have left. Time in which nobody sends is lost, except for a margin for late timers.
+func (l *link) pace(bytes int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.rate == 0 {
+		return
+	}
+	if earliest := time.Now().Add(-20 * time.Millisecond); l.free.Before(earliest) {
+		l.free = earliest
+	}
+	l.free = l.free.Add(time.Duration(bytes) * time.Second / time.Duration(l.rate))
+	time.Sleep(time.Until(l.free))
+}

@@ -56,13 +56,13 @@ func mayOrphan(e raftfsm.Event) bool {
 	return e.Type == raftfsm.BlobRetired || e.Type == raftfsm.SettingsChanged
 }
 
-// orphans returns a function that selects the blobs that are retired, or that neither the catalog nor an upstream has. It needs no
+// orphans returns a function that selects the blobs that neither the catalog nor an upstream has. It needs no
 // record of removed upstreams, so it also works on a node that was down.
 func (n *Node) orphans() func(catalog.Digest) bool {
 	supplied := n.upstreams.Supplied()
 	return func(d catalog.Digest) bool {
 		b, err := n.fsm.Blob(d)
-		return err == nil && b.Retired || errors.Is(err, catalog.ErrNotFound) && !supplied(d)
+		return (err == nil && b.Retired || errors.Is(err, catalog.ErrNotFound)) && !supplied(d)
 	}
 }
 

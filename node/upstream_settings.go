@@ -70,6 +70,9 @@ func (s upstreamSettings) change(ctx context.Context, c raftfsm.Command) error {
 		return fmt.Errorf("an upstream %w", err)
 	}
 	if err := cluster.RequireLevel(n.fsm, raftfsm.Requires(c)); err != nil {
+		if raftfsm.Requires(c) == raftfsm.FeatureReaders {
+			return fmt.Errorf("--own %w", err)
+		}
 		return fmt.Errorf("--allow-host %w", err)
 	}
 	result, err := n.leader.Propose(ctx, c)

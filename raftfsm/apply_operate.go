@@ -27,6 +27,9 @@ func Requires(c Command) int {
 	case PinPackage, PurgePackage, MarkPackagesUsed, RetryNotices:
 		rules = true
 	case AddUpstream:
+		if c.Upstream.Own {
+			return FeatureReaders
+		}
 		if len(c.Upstream.AllowHosts) > 0 {
 			return FeatureUpstreamHosts
 		}

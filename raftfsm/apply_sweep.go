@@ -84,6 +84,7 @@ func (s *state) releaseFile(r *schema.PackageRow, no int, left *int) {
 	if s.head.PrivateScan != nil { // the scan may not have reached this row
 		s.markPrivate(f)
 	}
+	s.markPurged(r, f)
 	if !f.Released {
 		*left -= s.dropKeys(r.ID, no, f)
 		s.delete(schema.BucketRefs, schema.RefKey(f.Digest, r.ID, no))

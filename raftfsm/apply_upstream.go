@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -68,4 +69,15 @@ func (s *state) scanPrivate(left *int) {
 		*left--
 	}
 	s.head.PrivateScan = bytes.Clone(k)
+}
+
+// markPurged records a file of a package that somebody has purged, so that no upstream brings it back.
+func (s *state) markPurged(r *schema.PackageRow, f *schema.FileRow) {
+	if s.head.Feature < FeatureReaders || !r.PurgedOnRequest() {
+		return
+	}
+	s.put(schema.BucketPrivate, schema.PurgedBlobKey(f.Digest), []byte{1})
+	for _, k := range schema.PurgedKeys(r, f) {
+		s.put(schema.BucketPrivate, schema.PurgedKeyKey(sha256.Sum256([]byte(k))), []byte{1})
+	}
 }

@@ -80,6 +80,9 @@ func (u Upstream) Complete() (Upstream, error) {
 	if u.Protocol = cmp.Or(u.Protocol, preset.Protocol, ProtocolSymSrv); u.Protocol == ProtocolDebuginfod {
 		u.URL = strings.TrimSuffix(u.URL, "/buildid") // other programs want it in the URL
 	}
+	if u.Own && u.IsPreset() {
+		return u, fmt.Errorf("upstream %s: --own would send your private names to a public server: release single names with --only: %w", u.Name, ErrInvalid)
+	}
 	return u, u.Validate()
 }
 

@@ -44,6 +44,10 @@ type Upstream struct {
 
 	// AllowHosts has each HOST or HOST:PORT to which the server may redirect nodes although its address is private. Feature level 10.
 	AllowHosts []string `json:"allow_hosts,omitempty"`
+
+	// Own says that the server belongs to the same organization, as a former server or a main site does. Nodes send it private names,
+	// and use the paths of all protocols. Limited tokens get none of its files. Feature level 14.
+	Own bool `json:"own,omitempty"`
 }
 
 // Bounds of the list of upstreams.
@@ -71,6 +75,9 @@ func (u Upstream) Skips(k symid.Key, private func(name string) bool) Skip {
 	if !u.has(k) {
 		return SkipKind
 	}
+	if u.Own {
+		return u.skipsOwn(k)
+	}
 	if u.Protocol == ProtocolDebuginfod { // its requests contain no name, only the path of a source file
 		if k.Kind == symid.KindSource && (matchesName(u.Never, k.Name) || matchesName(u.Never, symid.BaseName(k.Name))) {
 			return SkipNever
@@ -80,7 +87,7 @@ func (u Upstream) Skips(k symid.Key, private func(name string) bool) Skip {
 	switch {
 	case matchesName(u.Never, k.Name):
 		return SkipNever
-	case matchesName(u.Only, k.Name):
+	case matchesName(u.Only, k.Name), slices.Contains(u.Only, "*"): // the key of an ELF debug file has no name
 		return ""
 	case len(u.Only) > 0, len(u.Offers) > 0 && !matchesName(u.Offers, k.Name):
 		return SkipOnly
@@ -92,9 +99,40 @@ func (u Upstream) Skips(k symid.Key, private func(name string) bool) Skip {
 	return ""
 }
 
+// skipsOwn applies the patterns of an own upstream. Only says nothing about keys that consist of an id, or about their sources.
+func (u Upstream) skipsOwn(k symid.Key) Skip {
+	switch {
+	case matchesName(u.Never, k.Name), matchesName(u.Never, symid.BaseName(k.Name)):
+		return SkipNever
+	case len(u.Only) > 0 && k.Name != "" && k.Kind != symid.KindSource && !matchesName(u.Only, k.Name):
+		return SkipOnly
+	}
+	return ""
+}
+
+// HiddenFrom reports whether a scope gets no symbols from the upstream, which may have any product. If debuggers need no token,
+// a scope that only lacks the sources is what anybody may read.
+func (u Upstream) HiddenFrom(s Scope, a Access) bool {
+	return (u.Own || u.Secret != "") && len(s.Products) > 0 || u.Own && s.NoSources && a.Debuggers
+}
+
+// IsPreset reports whether the upstream is one of the public servers of Presets.
+func (u Upstream) IsPreset() bool {
+	return slices.ContainsFunc(Presets(), func(p Upstream) bool { return strings.EqualFold(p.URL, u.URL) })
+}
+
+// possibleKinds returns the kinds of files for which nodes know a path at the upstream. It is nil for an unknown protocol.
+func (u Upstream) possibleKinds() []SymbolKind {
+	if u.Own && u.Protocol.Kinds() != nil {
+		return symSrvKinds
+	}
+	return u.Protocol.Kinds()
+}
+
 // has reports whether the protocol has a path for the key, and the server has files of its kind.
 func (u Upstream) has(k symid.Key) bool {
 	switch {
+	case u.Own:
 	case u.Protocol == ProtocolDebuginfod && k.Kind != symid.KindBuildID && k.Kind != symid.KindSource,
 		u.Protocol != ProtocolDebuginfod && k.Kind == symid.KindSource:
 		return false
@@ -107,7 +145,7 @@ func (u Upstream) HasKind(kind SymbolKind) bool {
 	if len(u.Kinds) > 0 {
 		return slices.Contains(u.Kinds, kind)
 	}
-	return slices.Contains(u.Protocol.Kinds(), kind)
+	return slices.Contains(u.possibleKinds(), kind)
 }
 
 func matchesName(patterns []string, name string) bool {
@@ -129,6 +167,7 @@ func (u Upstream) Details() (texts []string) {
 			texts = append(texts, text)
 		}
 	}
+	add(u.Own, "own server: asked for private names and sources, in all protocols; limited tokens cannot read it")
 	add(len(u.Only) > 0, "only: "+strings.Join(u.Only, ", "))
 	add(len(u.Never) > 0, "never: "+strings.Join(u.Never, ", "))
 	add(len(u.Offers) > 0 && len(u.Only) == 0, "names: "+strings.Join(u.Offers, ", "))
@@ -182,6 +221,8 @@ func (u Upstream) checkConnection() error {
 		return errors.New("http would send the secret unencrypted: use https")
 	case u.Secret != "" && u.Redirect:
 		return errors.New("a redirected debugger does not have the secret: leave out --redirect")
+	case u.Own && u.Redirect:
+		return errors.New("a redirected debugger could get a purged file from an own server: leave out --redirect")
 	case len(u.Authority) > MaxAuthority:
 		return fmt.Errorf("certificates of %d bytes, wanted at most %d: name only the authority of this server", len(u.Authority), MaxAuthority)
 	case strings.Contains(u.Authority, "PRIVATE KEY"):
@@ -201,7 +242,7 @@ func (u Upstream) checkHosts() error {
 }
 
 func (u Upstream) checkKinds() error {
-	kinds := u.Protocol.Kinds()
+	kinds := u.possibleKinds()
 	if kinds == nil {
 		return fmt.Errorf("protocol %.32q: wanted symsrv, debuginfod or breakpad", u.Protocol)
 	}
@@ -214,7 +255,7 @@ func (u Upstream) checkKinds() error {
 }
 
 func (u Upstream) checkPatterns() error {
-	if u.Protocol == ProtocolDebuginfod && len(u.Only)+len(u.Offers) > 0 {
+	if u.Protocol == ProtocolDebuginfod && !u.Own && len(u.Only)+len(u.Offers) > 0 {
 		return errors.New("requests to debuginfod contain a build id and no name: leave out --only")
 	}
 	for _, patterns := range [][]string{u.Only, u.Never, u.Offers} {
@@ -225,7 +266,7 @@ func (u Upstream) checkPatterns() error {
 			if p == "" || CheckText("pattern", p, symid.MaxName) != nil || p != strings.TrimSpace(p) || strings.ContainsAny(p, "?[;'\"\n\t") {
 				return fmt.Errorf("pattern %.64q: wanted one name such as acme*.pdb, without quotation marks; only * is a wildcard", p)
 			}
-			if u.Protocol != ProtocolDebuginfod && strings.ContainsAny(p, `/\`) {
+			if u.Protocol != ProtocolDebuginfod && !u.Own && strings.ContainsAny(p, `/\`) {
 				return fmt.Errorf("pattern %.64q: requests contain file names without folders, so it would never match", p)
 			}
 		}

@@ -20,6 +20,7 @@ type UpstreamQuery struct {
 	PatienceMS int64 `json:"patience_ms,omitempty"` // see upstream.Wait
 
 	NoSecrets bool `json:"no_secrets,omitempty"` // omit the upstreams with a secret; since feature level 12
+	NoOwn     bool `json:"no_own,omitempty"`     // omit the own upstreams; since feature level 14
 }
 
 // An UpstreamResult answers an UpstreamQuery.

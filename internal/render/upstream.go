@@ -16,6 +16,7 @@ var skipTexts = map[catalog.Skip]string{
 	catalog.SkipOnly:      "not asked: the name matches none of its patterns",
 	catalog.SkipPrivate:   "not asked: private name",
 	upstream.SkipChecksum: "asked only if the debugger sends a checksum",
+	upstream.SkipPurged:   "not used: the file was purged in this cluster",
 	upstream.SkipSupplier: "not asked: the debug file is not from there",
 }
 

@@ -104,20 +104,29 @@ type Download struct {
 	Size    int64  // bytes; -1 if the upstream does not say
 	URL     string // at the upstream, before any redirect
 	Cabinet bool   // URL has the name of a cabinet
+
+	Digest catalog.Digest // of the unpacked file; zero if the upstream does not say
 }
 
 // open requests one place. It returns an error unless the status is 200.
-func (c *Client) open(ctx context.Context, p place, checksum string) (*Download, error) {
+func (c *Client) open(ctx context.Context, p place, r Request) (*Download, error) {
 	address := c.upstream.URL + "/" + p.path
-	resp, err := c.follow(ctx, address, checksum)
+	resp, err := c.follow(ctx, address, r)
 	if err != nil {
 		return nil, err
 	}
 	if resp.StatusCode != http.StatusOK {
-		discard(resp)
-		return nil, c.statusError(resp, checksum)
+		defer discard(resp)
+		if c.upstream.Own && lacksProtocol(resp, p) {
+			return nil, ErrMiss
+		}
+		return nil, c.statusError(resp, r.Checksum)
 	}
-	return &Download{ReadCloser: resp.Body, Size: resp.ContentLength, URL: address, Cabinet: p.content == packedFile}, nil
+	d := &Download{ReadCloser: resp.Body, Size: resp.ContentLength, URL: address, Cabinet: p.content == packedFile}
+	if !d.Cabinet {
+		d.Digest = digestIn(resp.Header.Get("ETag"))
+	}
+	return d, nil
 }
 
 // Probe asks for a file that no server has. It returns nil if the upstream answers with a miss.
@@ -137,7 +146,10 @@ func (c *Client) mayNeedChecksum(checksum string) bool {
 }
 
 func (c *Client) probe(ctx context.Context, r Request) error {
-	d, err := c.open(ctx, place{path: Paths(c.upstream.Protocol, r.Key)[0]}, r.Checksum)
+	if c.upstream.Own {
+		r.Relay.Hops = MaxHops - 1 // another site works even if its upstreams do not
+	}
+	d, err := c.open(ctx, place{path: Paths(c.upstream.Protocol, r.Key)[0]}, r)
 	if errors.Is(err, ErrMiss) {
 		return nil
 	}
@@ -152,7 +164,7 @@ func (c *Client) probe(ctx context.Context, r Request) error {
 }
 
 // send sends one request.
-func (c *Client) send(ctx context.Context, to *url.URL, checksum string) (*http.Response, error) {
+func (c *Client) send(ctx context.Context, to *url.URL, r Request) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil)
 	if err != nil {
 		return nil, err
@@ -160,8 +172,9 @@ func (c *Client) send(ctx context.Context, to *url.URL, checksum string) (*http.
 	req.Header.Set("User-Agent", c.env.UserAgent)
 	req.Header.Set("Accept-Encoding", "gzip")
 	req.Header.Set("X-TFS-FedAuthRedirect", "Suppress") // Azure DevOps then answers a bad login with 401, and not with a page
-	if checksum != "" {
-		req.Header["SymbolChecksum"] = []string{checksum}
+	c.setRelay(req.Header, r.Relay)
+	if r.Checksum != "" {
+		req.Header["SymbolChecksum"] = []string{r.Checksum}
 	}
 	if c.upstream.Secret != "" && c.isConfigured(to) {
 		secret, err := c.env.Secret(c.upstream.Secret)

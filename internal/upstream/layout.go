@@ -21,6 +21,7 @@ type place struct {
 	path    string // escaped
 	content content
 	form    form
+	guessed bool // the upstream may not have the protocol of the path
 }
 
 // A content says what a store has at a place.
@@ -65,8 +66,11 @@ func (l *layout) recordHit(k symid.Key, f form) {
 
 // places returns the places to request for a key, beginning with the most likely one.
 func (l *layout) places(u catalog.Upstream, k symid.Key) (all []place) {
+	if u.Own {
+		return l.ownPlaces(u, k)
+	}
 	paths := Paths(u.Protocol, k)
-	if len(paths) == 0 || u.Protocol != catalog.ProtocolSymSrv || k.Kind == symid.KindBreakpad || isPreset(u) { // the layout is known
+	if len(paths) == 0 || u.Protocol != catalog.ProtocolSymSrv || k.Kind == symid.KindBreakpad || u.IsPreset() { // the layout is known
 		return placesIn("", paths, form{})
 	}
 	l.mu.Lock()
@@ -92,14 +96,10 @@ func (l *layout) places(u catalog.Upstream, k symid.Key) (all []place) {
 	return all
 }
 
-func isPreset(u catalog.Upstream) bool {
-	return slices.ContainsFunc(catalog.Presets(), func(p catalog.Upstream) bool { return p.URL == u.URL })
-}
-
 // placesIn returns the places for a result of Paths.
 func placesIn(folder string, paths []string, f form) (all []place) {
 	for i, p := range paths {
-		all = append(all, place{folder + p, []content{plainFile, packedFile}[i], f})
+		all = append(all, place{path: folder + p, content: []content{plainFile, packedFile}[i], form: f})
 	}
 	return all
 }

@@ -62,7 +62,7 @@ func zoneOf(a netip.Addr) zone {
 }
 
 // follow sends a request, and follows redirects.
-func (c *Client) follow(ctx context.Context, address, checksum string) (*http.Response, error) {
+func (c *Client) follow(ctx context.Context, address string, r Request) (*http.Response, error) {
 	to, err := url.Parse(address)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (c *Client) follow(ctx context.Context, address, checksum string) (*http.Re
 	for range maxRedirects + 1 {
 		var remote net.Addr
 		traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(i httptrace.GotConnInfo) { remote = i.Conn.RemoteAddr() }})
-		resp, err := c.send(context.WithValue(traced, allowedKey{}, allowed), to, checksum)
+		resp, err := c.send(context.WithValue(traced, allowedKey{}, allowed), to, r)
 		if err != nil || !isRedirect(resp.StatusCode) {
 			return resp, err
 		}

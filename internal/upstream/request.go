@@ -14,6 +14,7 @@ import (
 type Request struct {
 	Key      symid.Key `json:"key"`                // a result of KeyOf
 	Checksum string    `json:"checksum,omitempty"` // header SymbolChecksum
+	Relay    Relay     `json:"relay,omitzero"`     // since feature level 14
 }
 
 // maxChecksum bounds the checksum of one file, in bytes. It is enough for several hashes.
@@ -28,7 +29,7 @@ func NewRequest(k symid.Key, checksum string) Request {
 		strings.ContainsFunc(checksum, func(c rune) bool { return c < ' ' || c > '~' }) {
 		return Request{Key: k}
 	}
-	return Request{k, strings.Clone(checksum)}
+	return Request{Key: k, Checksum: strings.Clone(checksum)}
 }
 
 // KeyOf returns the one key for which upstreams are asked. For a section, this is the key of the debug file. ok is false if upstreams
@@ -166,5 +167,5 @@ func probeRequest(u catalog.Upstream) Request {
 
 // checksumProbe is probeRequest for a server that needs a checksum.
 func checksumProbe() Request {
-	return Request{symid.PDBKey("probe.pdb", symid.DebugID{GUID: probeGUID, Age: symid.PortableAge}), "SHA256:" + strings.Repeat("0", 64)}
+	return Request{Key: symid.PDBKey("probe.pdb", symid.DebugID{GUID: probeGUID, Age: symid.PortableAge}), Checksum: "SHA256:" + strings.Repeat("0", 64)}
 }

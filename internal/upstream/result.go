@@ -29,6 +29,9 @@ type File struct {
 	Digest     catalog.Digest `json:"digest"`
 	PackedSize int64          `json:"packed_size"`
 	Fetched    time.Time      `json:"fetched"`
+
+	// Entry is the KEY of node/upstream/FORMAT.md, if it is not the one that the caller derives. Since feature level 14.
+	Entry catalog.Digest `json:"entry,omitzero"`
 }
 
 // An Answer says what one upstream has for a key.
@@ -64,6 +67,7 @@ const (
 const (
 	SkipChecksum catalog.Skip = "checksum" // the upstream needs the header SymbolChecksum, and the request has none
 	SkipSupplier catalog.Skip = "supplier" // the key is for a source file, and the debug file is not from this upstream
+	SkipPurged   catalog.Skip = "purged"   // somebody has purged the file in this cluster
 )
 
 // With returns the first answer with an outcome, or nil.

@@ -99,7 +99,7 @@ func (b cancelingBody) Close() error {
 
 // ask requests one place. Most errors for file.ptr and index2.txt count as misses, because many servers do not expect these names.
 func (c *Client) ask(ctx context.Context, r Request, p place) (*Download, error) {
-	d, err := c.open(ctx, p, r.Checksum)
+	d, err := c.open(ctx, p, r)
 	if p.content == plainFile || p.content == packedFile {
 		return d, err
 	}

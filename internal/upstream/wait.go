@@ -47,6 +47,7 @@ type Wait struct {
 	Until time.Time
 	// Patience is how long the client would wait for the upstream. The Finder does not wait for a server that has been silent longer.
 	Patience time.Duration
+	Relay    Relay
 }
 
 // A Late is the answer for a client whose wait ends while the fetch still runs.

@@ -139,3 +139,6 @@ func identifyPDB2(io.ReaderAt, int64, string) Identity {
 func checkPDB2(s *subject) {
 	s.add("PDB-V2", 0, "not served: the format of VC6, which current debuggers do not read")
 }
+
+// IsPublicPDB reports whether a key is for a PDB, and its file with a rank has no private symbols.
+func IsPublicPDB(k symid.Key, rank int) bool { return k.Kind == symid.KindPDB && rank <= RankPublic }

@@ -53,6 +53,8 @@ func New(self catalog.NodeID, fsm *raftfsm.FSM, c cluster.Client, peers *peerapi
 func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]api.FindResponse, error) {
 	f := &finder{Explainer: e, fsm: e.fsm.Within(access.ScopeOf(ctx)), now: time.Now().UTC(), limit: fileLimit, running: sync.OnceValue(func() map[catalog.NodeID]bool { return e.runningMembers(ctx) })}
 	f.noSources = access.ScopeOf(ctx).NoSources
+	f.limited = len(access.ScopeOf(ctx).Products) > 0
+	f.operator = access.CallerOf(ctx).Token.Role == catalog.RoleOperator || !e.fsm.Access().API
 	if len(queries) > 1 {
 		f.limit = fileLimitOfMany
 	}
@@ -130,6 +132,8 @@ type finder struct {
 
 	fsm       view.Views // what the request may read; it hides the whole catalog of the Explainer
 	noSources bool       // it may not read source files
+	limited   bool       // it may read only some products
+	operator  bool
 }
 
 // A question is one query, and what has been found for it so far.

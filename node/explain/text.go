@@ -31,7 +31,7 @@ func (q *question) explain(f *finder) {
 	default:
 		q.out.Text, q.out.Next = q.reason(f), q.advice(f)
 	}
-	q.explainUpstreams()
+	q.explainUpstreams(f)
 }
 
 func (q *question) reason(f *finder) string {
@@ -165,8 +165,10 @@ func (q *question) advice(f *finder) string {
 	if q.asksFor(symid.KindSource) {
 		return "push the program with --sources on the machine that compiled it; symkeep check --sources shows which sources it finds there"
 	}
-	return "push the files of the build that made it; for files of a system or a vendor, add the symbol server of this vendor with symkeep upstream add"
+	return "push the files of the build that made it" + addVendor
 }
+
+const addVendor = "; for files of a system or a vendor, add the symbol server of this vendor with symkeep upstream add"
 
 // similarAdvice says what to do if the catalog has only a similar key. Each relation between the keys has a usual cause.
 func (q *question) similarAdvice(m api.NearMiss) string {

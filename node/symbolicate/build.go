@@ -74,7 +74,7 @@ func (s *Service) awaitTurn(ctx context.Context, j peerapi.IndexJob) (done func(
 // packedSize returns the size of a packed file. If this node does not know the file, it returns more than smallJob.
 func (s *Service) packedSize(ctx context.Context, f peerapi.IndexFile) int64 {
 	if f.Upstream != nil {
-		if found, _ := s.fetch(ctx, *f.Upstream); found != nil { // materialize reports the error
+		if found, _ := s.fetch(ctx, *f.Upstream, anyUpstream); found != nil { // materialize reports the error
 			return found.PackedSize
 		}
 	} else if b, err := s.cfg.Catalog.Blob(f.Digest); err == nil {
@@ -93,7 +93,7 @@ func (s *Service) materialize(ctx context.Context, f peerapi.IndexFile) (path st
 		// If the file has left the cache since awaitTurn, other builds must not wait for its download.
 		wait, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		found, err := s.fetch(wait, *f.Upstream)
+		found, err := s.fetch(wait, *f.Upstream, anyUpstream)
 		if err != nil {
 			return "", nil, err
 		}

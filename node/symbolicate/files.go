@@ -164,7 +164,7 @@ func (q *search) addStored(ctx context.Context, role api.KeyRole) catalog.Candid
 func (q *search) addForeign(ctx context.Context, role api.KeyRole) {
 	for _, l := range q.keys[role] {
 		if !q.found[role] && q.doubt == nil {
-			f, err := q.s.findForeign(ctx, role, l)
+			f, err := q.s.findForeign(ctx, role, l, anyUpstream)
 			q.add(ctx, role, f, err)
 		}
 	}
@@ -181,6 +181,12 @@ func (q *search) add(ctx context.Context, role api.KeyRole, f file, err error) {
 	q.found[role] = f.stored.Package == "" || !validate.LacksDWARF(f.key, f.stored.Rank)
 	if f.stored.Package != "" {
 		q.s.cfg.Used(f.stored.Package)
+		if validate.IsPublicPDB(f.key, f.stored.Rank) && len(access.ScopeOf(ctx).Products) == 0 { // as for debuggers
+			if better, err := q.s.findForeign(ctx, role, symid.Lookup{Keys: []symid.Key{f.key}}, ownOnly); err == nil {
+				q.add(ctx, role, better, nil)
+				return
+			}
+		}
 	}
 	if i := slices.IndexFunc(q.parts, func(p *part) bool { return p.Digest == f.Digest }); i >= 0 { // an image with debug information
 		q.parts[i].role = api.KeyImage
@@ -210,13 +216,16 @@ func (s *Service) findStored(ctx context.Context, role api.KeyRole, keys []symid
 	return file{peerapi.IndexFile{Digest: c.Digest}, role, keys[0], c}, nil
 }
 
+// Relays for the requests to upstreams.
+var anyUpstream, ownOnly = upstream.Relay{}, upstream.Relay{OwnOnly: true}
+
 // findForeign is findStored for the upstreams.
-func (s *Service) findForeign(ctx context.Context, role api.KeyRole, l symid.Lookup) (file, error) {
+func (s *Service) findForeign(ctx context.Context, role api.KeyRole, l symid.Lookup, relay upstream.Relay) (file, error) {
 	k, ok := upstream.KeyOf(l)
 	if !ok {
 		return file{}, catalog.ErrNotFound
 	}
-	found, err := s.fetch(ctx, k)
+	found, err := s.fetch(ctx, k, relay)
 	if found == nil {
 		return file{}, cmp.Or(err, catalog.ErrNotFound)
 	}
@@ -224,17 +233,17 @@ func (s *Service) findForeign(ctx context.Context, role api.KeyRole, l symid.Loo
 }
 
 // findAnywhere is findStored and then findForeign.
-func (s *Service) findAnywhere(ctx context.Context, l symid.Lookup) (file, error) {
+func (s *Service) findAnywhere(ctx context.Context, l symid.Lookup, relay upstream.Relay) (file, error) {
 	f, err := s.findStored(ctx, api.KeyDebug, l.Keys)
 	if errors.Is(err, catalog.ErrNotFound) {
-		return s.findForeign(ctx, api.KeyDebug, l)
+		return s.findForeign(ctx, api.KeyDebug, l, relay)
 	}
 	return f, err
 }
 
 // fetch returns the file that the upstreams have for a key, or nil. It waits for a running download until ctx ends. An upstream that
 // is down has no files, as for debuggers.
-func (s *Service) fetch(ctx context.Context, k symid.Key) (*upstream.File, error) {
+func (s *Service) fetch(ctx context.Context, k symid.Key, relay upstream.Relay) (*upstream.File, error) {
 	find := upstream.FinderWithin(s.cfg.Upstreams, access.ScopeOf(ctx), k)
 	if find == nil {
 		return nil, nil
@@ -245,7 +254,7 @@ func (s *Service) fetch(ctx context.Context, k symid.Key) (*upstream.File, error
 		if ok && deadline.Before(until) {
 			until = deadline
 		}
-		switch result := find("", upstream.Wait{Until: until, Patience: upstream.Patience}); {
+		switch result := find("", upstream.Wait{Until: until, Patience: upstream.Patience, Relay: relay}); {
 		case result.File != nil:
 			return result.File, nil
 		case result.Unknown() && ok && !time.Now().Before(deadline): // the last wait was too short for an answer
@@ -294,7 +303,7 @@ func (s *Service) addDWZ(ctx context.Context, j *peerapi.IndexJob, link symid.Bu
 	if link == "" {
 		return nil
 	}
-	f, err := s.findAnywhere(ctx, symid.Lookup{Keys: []symid.Key{symid.BuildIDKey(link, symid.Debuginfo, "")}})
+	f, err := s.findAnywhere(ctx, symid.Lookup{Keys: []symid.Key{symid.BuildIDKey(link, symid.Debuginfo, "")}}, anyUpstream)
 	j.Link, j.DWZ = []byte(link), f.IndexFile
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil

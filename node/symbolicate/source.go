@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 
-	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
@@ -66,10 +65,10 @@ func (m *Module) findSource(ctx context.Context, path string) (file, error) {
 	debug := m.parts[0]
 	l := symid.Lookup{Source: path, Keys: []symid.Key{symid.SourceKey(symid.BuildID(debug.key.ID), path)}} // a PE image has the id of its PDB
 	if debug.Upstream != nil {
-		if debug.key.Kind != symid.KindBuildID {
-			return file{}, catalog.ErrNotFound
+		if debug.key.Kind != symid.KindBuildID { // only symkeep has such sources
+			return m.s.findAnywhere(ctx, l, ownOnly)
 		}
-		return m.s.findAnywhere(ctx, l)
+		return m.s.findAnywhere(ctx, l, anyUpstream)
 	}
 	// The file that debuggers get comes first, because the debug file may be a copy from a product that must not add sources to it.
 	c, found, err := m.s.cfg.Catalog.FindWithin(access.ScopeOf(ctx), l.Keys)
@@ -79,7 +78,7 @@ func (m *Module) findSource(ctx context.Context, path string) (file, error) {
 	if found || err != nil {
 		return file{IndexFile: peerapi.IndexFile{Digest: c.Digest}}, err
 	}
-	return m.s.findStored(ctx, api.KeyDebug, l.Keys)
+	return m.s.findAnywhere(ctx, l, ownOnly)
 }
 
 // sourceBeside finds a source file in the packages that have a debug file, and that belong to the product of the package owner.

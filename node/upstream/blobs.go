@@ -36,11 +36,9 @@ type place struct {
 
 // placeOf returns the place of a file that a node has found for a plan.
 func (p plan) placeOf(node catalog.NodeID, f *upstream.File) place {
-	at := place{node: node, id: p.file, size: f.PackedSize}
-	for _, c := range p.choices {
-		if c.server.Name == f.Upstream {
-			at.folder = c.server.folder
-		}
+	at := place{node: node, id: cmp.Or(f.Entry, p.file), size: f.PackedSize}
+	if srv := p.supplier(f); srv != nil {
+		at.folder = srv.folder
 	}
 	return at
 }

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"context"
+	"errors"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
@@ -12,24 +13,44 @@ import (
 
 const filesPerPage = 1000
 
-// Erase deletes the cached files of removed upstreams, and the files that have the content of a blob that retired selects. It also
-// forgets that other nodes have them.
+// errPurged ends an attempt whose file must not be served.
+var errPurged = errors.New("the file was purged")
+
+// isPurged reports whether a file of an upstream must not be served. The file of a public server is no secret.
+func (s *Service) isPurged(srv *server, d catalog.Digest) bool {
+	return (srv == nil || !srv.public) && s.cfg.Catalog.BlobPurged(d)
+}
+
+// withoutPurged hides a purged file that Erase has not deleted yet.
+func (s *Service) withoutPurged(p plan, r upstream.Result) upstream.Result {
+	if f := r.File; f != nil && s.isPurged(p.supplier(f), f.Digest) {
+		return upstream.Result{Answers: []upstream.Answer{{Upstream: f.Upstream, Outcome: upstream.Skipped, Skip: upstream.SkipPurged}}}
+	}
+	return r
+}
+
+// Erase deletes the cached files of removed upstreams, and purged files. It also forgets that other nodes have them. Below feature
+// level 14 the catalog does not record purges, so it deletes the content of all blobs that retired selects.
 func (s *Service) Erase(retired func(catalog.Digest) bool) {
 	cached := s.cache.Entries()
 	s.mu.Lock()
 	places := s.places.clone()
 	s.mu.Unlock()
-	current := map[string]bool{} // read last, so that it has the upstream of every new file
+	current := map[string]*server{} // read last, so that it has the upstream of every new file
 	for _, srv := range s.servers() {
-		current[srv.folder] = true
+		current[srv.folder] = srv
+	}
+	gone := func(folder string, id fileID, d catalog.Digest) bool {
+		srv := current[folder]
+		return srv == nil || s.isPurged(srv, d) || !srv.public && s.cfg.Catalog.KeySumPurged(id) || !s.hasReaderRules() && retired(d)
 	}
 	for _, e := range cached {
-		if !current[e.Folder] || retired(e.Value.Digest) {
+		if gone(e.Folder, e.Key, e.Value.Digest) {
 			s.cache.Remove(e)
 		}
 	}
 	for d, at := range places {
-		if !current[at.folder] || retired(d) {
+		if gone(at.folder, at.id, d) {
 			s.forget(d)
 		}
 	}
@@ -46,7 +67,8 @@ func (s *Service) Supplied() func(catalog.Digest) bool {
 }
 
 // eraseReplaced deletes the cached files whose keys a new package serves, until ctx ends. Otherwise a file with other bytes, such as the
-// compressed form of a debug file, would be served again after a purge of the package. Then the catalog no longer has the keys.
+// compressed form of a debug file, would be served again after a purge of the package. From feature level 14 on the catalog records
+// purged keys, and the files stay for the readers who cannot see the package.
 func (s *Service) eraseReplaced(ctx context.Context) {
 	sub := s.cfg.Catalog.Subscribe()
 	defer sub.Close()
@@ -58,7 +80,7 @@ func (s *Service) eraseReplaced(ctx context.Context) {
 		}
 		events, _ := sub.Take()
 		for _, e := range events {
-			if e.Type == raftfsm.PackageVerdict && len(s.servers()) > 0 {
+			if e.Type == raftfsm.PackageVerdict && len(s.servers()) > 0 && !s.hasReaderRules() {
 				s.eraseReplacedBy(ctx, e.Package)
 			}
 		}

@@ -54,7 +54,7 @@ var errUnwanted = errors.New("the file is not wanted from this upstream now")
 func (s *Service) start(srv *server, q search) {
 	a := &attempt{server: srv, search: q, started: time.Now()}
 	if srv.ctx.Err() == nil && s.spawn(func() { s.run(a) }) {
-		srv.running[q.file] = a
+		srv.running[q.attemptID()] = a
 	}
 }
 
@@ -70,6 +70,9 @@ func (s *Service) run(a *attempt) {
 	case errors.Is(err, errUnwanted):
 	case err == nil:
 		srv.hits.Add(1)
+		srv.monitor.Record(nil)
+	case errors.Is(err, errPurged):
+		n.outcome, n.until = upstream.Skipped, n.until.Add(firstMissTime)
 		srv.monitor.Record(nil)
 	case errors.Is(err, upstream.ErrMiss):
 		n.outcome = upstream.Missed
@@ -93,6 +96,9 @@ func (s *Service) run(a *attempt) {
 	if n.outcome == upstream.Missed {
 		last, _ := srv.notes.get(a.search.id)
 		n.missTime = min(max(2*last.missTime, firstMissTime), maxMissTime)
+		if srv.Own {
+			n.missTime = ownMissTime
+		}
 		n.until = time.Now().Add(n.missTime)
 	}
 	if err == nil {
@@ -100,7 +106,7 @@ func (s *Service) run(a *attempt) {
 	} else if !errors.Is(err, errUnwanted) {
 		srv.notes.put(a.search.id, n)
 	}
-	delete(srv.running, a.search.file)
+	delete(srv.running, a.search.attemptID())
 	s.notify()
 }
 
@@ -167,7 +173,7 @@ func (s *Service) ask(ctx context.Context, a *attempt) (*upstream.Download, erro
 	answers := make(chan answer)
 	get := func() {
 		a.server.monitor.Expect()
-		d, err := a.server.client.Get(ctx, a.search.request)
+		d, err := a.server.client.Get(ctx, s.requestTo(a.server, a.search.request))
 		select {
 		case answers <- answer{d, err}:
 		case <-ctx.Done():

@@ -5,8 +5,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -30,29 +30,35 @@ type savedResult struct {
 	until   time.Time
 }
 
-// Finder returns the finder for a result of upstream.KeyOf, or nil if no upstream may be asked for the key. It is valid until the
+// Finder returns the finder for a result of upstream.KeyOf, or nil if no upstream may be read for the key. It is valid until the
 // catalog changes.
 func (s *Service) Finder(k symid.Key) upstream.Finder { return s.FinderWithin(catalog.Scope{}, k) }
 
 // FinderWithin is Finder for a request with a scope.
 func (s *Service) FinderWithin(scope catalog.Scope, k symid.Key) upstream.Finder {
-	p := s.plan(k, hidesSecrets(scope, k))
-	if !p.asksAny() {
+	p := s.plan(k, s.hiddenFrom(scope, k))
+	if !p.readsAny() {
 		return nil
 	}
 	plain := requestIDOf(upstream.Request{Key: k})
 	return func(checksum string, w upstream.Wait) upstream.Result {
 		r, id := upstream.NewRequest(k, checksum), plain
-		if r.Checksum != "" {
+		if r.Relay = w.Relay; r != (upstream.Request{Key: k}) {
 			id = requestIDOf(r)
 		}
-		if result, ok := s.known(p, id); ok {
-			return result
+		p := p.within(r.Relay)
+		if r.Relay.OwnOnly && !s.hasReaderRules() { // an older home node would ask foreign servers
+			return p.skipped()
 		}
-		if w.Until.IsZero() {
+		result, ok := s.known(p, id)
+		switch {
+		case ok:
+		case w.Until.IsZero():
 			return upstream.Result{}
+		default:
+			result = s.await(p, r, id, w)
 		}
-		return s.await(p, r, id, w)
+		return s.withoutPurged(p, result)
 	}
 }
 
@@ -61,7 +67,7 @@ func (s *Service) known(p plan, id requestID) (upstream.Result, bool) {
 	f := s.cached(p)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f != nil {
+	if f != nil && p.supplier(f).validFor(p.file) > 0 {
 		s.places.put(f.Digest, p.placeOf(s.cfg.Self, f))
 		return upstream.Result{File: f}, true
 	}
@@ -77,7 +83,7 @@ func (s *Service) await(p plan, r upstream.Request, id requestID, w upstream.Wai
 	start := time.Now()
 	ctx, cancel := context.WithDeadline(s.base, w.Until)
 	defer cancel()
-	key := string(id[:]) + w.Patience.String() + strconv.FormatBool(p.noSecrets)
+	key := string(id[:]) + w.Patience.String() + fmt.Sprint(p.hidden)
 	for ctx.Err() == nil {
 		q := peerapi.UpstreamQuery{Request: r, WaitedMS: time.Since(start).Milliseconds(), PatienceMS: w.Patience.Milliseconds()}
 		select {
@@ -107,7 +113,7 @@ func (s *Service) poll(p plan, q peerapi.UpstreamQuery, id requestID) upstream.R
 
 // askHome returns the result of the first home node that answers, and that has space for the file.
 func (s *Service) askHome(ctx context.Context, p plan, q peerapi.UpstreamQuery) (result peerapi.UpstreamResult, home catalog.NodeID) {
-	q.Asks, q.NoSecrets, q.Index = p.asks(), p.noSecrets, s.cfg.Catalog.AppliedIndex()
+	q.Asks, q.NoSecrets, q.NoOwn, q.Index = p.asks(), p.hidden.secrets, p.hidden.own, s.cfg.Catalog.AppliedIndex()
 	err := errors.New("the cluster has no members")
 	homes := s.homes(q.Key)
 	for i, m := range homes {
@@ -183,19 +189,15 @@ func (s *Service) Explain(ctx context.Context, l symid.Lookup) upstream.Result {
 	if !ok {
 		return upstream.Result{}
 	}
-	p := s.plan(k, hidesSecrets(access.ScopeOf(ctx), k))
+	p := s.plan(k, s.hiddenFrom(access.ScopeOf(ctx), k))
 	if f := s.cached(p); f != nil {
-		return upstream.Result{File: f}
+		return s.withoutPurged(p, upstream.Result{File: f})
 	}
-	if !p.asksAny() {
-		var result upstream.Result
-		for _, c := range p.choices {
-			result.Answers = append(result.Answers, c.skipped())
-		}
-		return result
+	if !p.readsAny() {
+		return p.skipped()
 	}
 	result, _ := s.askHome(ctx, p, peerapi.UpstreamQuery{Request: upstream.Request{Key: k}, Peek: true})
-	return result.Result
+	return s.withoutPurged(p, result.Result)
 }
 
 func (c choice) skipped() upstream.Answer {

@@ -32,7 +32,7 @@ func (s *Service) FindAtHome(ctx context.Context, q peerapi.UpstreamQuery) (peer
 	if err := q.Key.Valid(); err != nil {
 		return peerapi.UpstreamResult{}, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
 	}
-	if !slices.Equal(s.plan(q.Key, q.NoSecrets).asks(), q.Asks) { // otherwise it does not matter that this node is behind, as during an election
+	if !slices.Equal(s.planOf(q).asks(), q.Asks) { // otherwise it does not matter that this node is behind, as during an election
 		if err := s.cfg.Catalog.WaitApplied(ctx, q.Index); err != nil {
 			return peerapi.UpstreamResult{}, err
 		}
@@ -44,12 +44,15 @@ func (s *Service) FindAtHome(ctx context.Context, q peerapi.UpstreamQuery) (peer
 }
 
 func (s *Service) find(ctx context.Context, q peerapi.UpstreamQuery, since time.Time) (peerapi.UpstreamResult, error) {
-	p := s.plan(q.Key, q.NoSecrets)
-	if s.cached(p) == nil {
+	p := s.planOf(q)
+	if !q.Peek {
+		s.refresh(ctx, p, q.Request)
+	}
+	if s.cached(p) == nil && len(p.asks()) > 0 {
 		if err := s.checkRoom(); err != nil {
 			return peerapi.UpstreamResult{}, err
 		}
-		if q.Key.Kind == symid.KindSource {
+		if q.Key.Kind == symid.KindSource && slices.ContainsFunc(p.choices, choice.asksForeign) {
 			if debug, known, err := s.keepSupplier(ctx, q, since, p); !known {
 				return debug, err
 			}
@@ -70,7 +73,7 @@ func (s *Service) find(ctx context.Context, q peerapi.UpstreamQuery, since time.
 	}
 }
 
-// keepSupplier changes the plan for a source file, so that it asks only the upstream that supplies the debug file. The paths
+// keepSupplier changes the plan for a source file, so that it asks only own upstreams and the supplier of the debug file. The paths
 // of a private program must not leave the company. If the supplier is not known yet, debug says why.
 func (s *Service) keepSupplier(ctx context.Context, q peerapi.UpstreamQuery, since time.Time, p plan) (debug peerapi.UpstreamResult, known bool, err error) {
 	q.Key = symid.BuildIDKey(symid.BuildID(q.Key.ID), symid.Debuginfo, "")
@@ -81,12 +84,14 @@ func (s *Service) keepSupplier(ctx context.Context, q peerapi.UpstreamQuery, sin
 		return debug, false, err
 	}
 	for i, c := range p.choices {
-		if c.skip == "" && (debug.File == nil || debug.File.Upstream != c.server.Name) {
+		if c.asksForeign() && (debug.File == nil || debug.File.Upstream != c.server.Name) {
 			p.choices[i].skip = upstream.SkipSupplier
 		}
 	}
 	return debug, true, nil
 }
+
+func (c choice) asksForeign() bool { return c.skip == "" && !c.server.Own }
 
 // A search is the request of one caller at the home node.
 type search struct {
@@ -99,6 +104,14 @@ type search struct {
 	patience time.Duration // see upstream.Monitor.Outlook
 }
 
+// An attemptID says which searches share an attempt. A request that has come back from another site must not wait for itself.
+type attemptID struct {
+	file  fileID
+	relay upstream.Relay
+}
+
+func (q search) attemptID() attemptID { return attemptID{q.file, q.request.Relay} }
+
 // advance returns the present result of a search, and starts the next attempt if it is due. The result may be outdated when changed
 // is closed, or after the time recheck.
 func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-chan struct{}, recheck time.Duration) {
@@ -106,7 +119,7 @@ func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-ch
 	defer s.mu.Unlock()
 	valid := saveFor
 	if result.File = s.cached(q.plan); result.File != nil {
-		result.ValidMS = valid.Milliseconds()
+		result.ValidMS = max(1, q.supplier(result.File).validFor(q.file).Milliseconds())
 		return result, nil, 0
 	}
 	mayStart, recheck := !q.peek && !q.downloading(), pollTime/2
@@ -117,20 +130,23 @@ func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-ch
 			a, validFor, _ = q.answer(c)
 		}
 		if a.Outcome == upstream.Asking {
-			if left := upstream.HeadStart - time.Since(c.server.running[q.file].started); left > 0 {
+			if left := upstream.HeadStart - time.Since(c.server.running[q.attemptID()].started); left > 0 {
 				mayStart, recheck = false, min(recheck, left)
 			}
 		}
 		result.Answers, valid = append(result.Answers, a), min(valid, validFor)
+	}
+	if f := s.cachedForOthers(q.plan); f != nil && !result.Pending() {
+		result.Result = upstream.Result{File: f}
 	}
 	result.ValidMS = valid.Milliseconds()
 	return result, s.changed, recheck
 }
 
 // downloading reports whether an upstream that may be asked is sending the file. The caller has locked Service.mu.
-func (p plan) downloading() bool {
-	for _, c := range p.choices {
-		if a := c.server.running[p.file]; c.skip == "" && a != nil && a.receiving() {
+func (q search) downloading() bool {
+	for _, c := range q.choices {
+		if a := c.server.running[q.attemptID()]; c.skip == "" && a != nil && a.receiving() {
 			return true
 		}
 	}
@@ -148,13 +164,15 @@ func (q search) answer(c choice) (a upstream.Answer, validFor time.Duration, due
 		return c.skipped(), saveFor, false
 	}
 	a = upstream.Answer{Upstream: srv.Name, Outcome: upstream.Unasked}
-	running := srv.running[q.file]
+	running := srv.running[q.attemptID()]
 	n, noted := srv.notes.get(q.id)
 	outlook, reason := srv.monitor.Outlook(q.patience)
 	alive := outlook == upstream.Answering || outlook == upstream.Paused
 	switch {
 	case noted && n.outcome == upstream.Missed && time.Until(n.until) > 0:
 		a.Outcome, validFor = upstream.Missed, time.Until(n.until)
+	case noted && n.outcome == upstream.Skipped && time.Until(n.until) > 0:
+		a.Outcome, a.Skip, validFor = upstream.Skipped, upstream.SkipPurged, time.Until(n.until)
 	case running != nil && running.receiving() && alive:
 		a.Outcome = upstream.Downloading
 		if srv.Redirect {
@@ -164,7 +182,7 @@ func (q search) answer(c choice) (a upstream.Answer, validFor time.Duration, due
 		a.Outcome = upstream.Asking
 	case running != nil:
 		a.Outcome, a.Reason, a.Continues = upstream.Down, reason, outlook == upstream.Silent || running.connected.Load()
-	case noted && n.outcome != upstream.Missed && !n.until.Before(q.since):
+	case noted && n.outcome != upstream.Missed && n.outcome != upstream.Skipped && !n.until.Before(q.since):
 		a.Outcome, a.Reason, a.Full = n.outcome, n.reason, n.full
 	case outlook != upstream.Answering:
 		a.Outcome, a.Reason = upstream.Down, reason

@@ -3,10 +3,13 @@ package upstream
 import (
 	"crypto/sha256"
 	"slices"
+	"strconv"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
+	"symkeep/raftfsm"
 )
 
 // A fileID is the hash of a key. Spellings of a name have the same fileID.
@@ -24,7 +27,8 @@ func fileIDOf(k symid.Key, partial bool) fileID {
 type requestID [16]byte
 
 func requestIDOf(r upstream.Request) requestID {
-	sum := sha256.Sum256(append(r.Key.AppendIndex(nil), "\x00"+r.Key.Name+"\x00"+r.Checksum...))
+	text := append(r.Key.AppendIndex(nil), "\x00"+r.Key.Name+"\x00"+r.Checksum...)
+	sum := sha256.Sum256(strconv.AppendBool(append(text, byte(r.Relay.Hops)), r.Relay.OwnOnly))
 	return requestID(sum[:])
 }
 
@@ -32,9 +36,9 @@ func requestIDOf(r upstream.Request) requestID {
 type plan struct {
 	key     symid.Key
 	file    fileID
-	choices []choice // one for each upstream
-
-	noSecrets bool // choices omits the upstreams with a secret
+	choices []choice // one for each upstream that is not hidden, beginning with the own ones
+	hidden  hidden
+	partial bool // a hidden upstream may have the file
 }
 
 type choice struct {
@@ -42,33 +46,71 @@ type choice struct {
 	skip   catalog.Skip // empty if the upstream may be asked
 }
 
-// hidesSecrets reports whether a scope gets no file for a key from upstreams with a secret, which may have any product and its sources.
-func hidesSecrets(scope catalog.Scope, k symid.Key) bool {
-	return len(scope.Products) > 0 || scope.NoSources && (k.Kind == symid.KindSource || k.Kind == symid.KindStore)
+// readable reports whether a cached file of the upstream may be served. That sends no name, so it is allowed for a private one.
+func (c choice) readable() bool { return c.skip == "" || c.skip == catalog.SkipPrivate }
+
+// A hidden says which upstreams a request must not read.
+type hidden struct{ secrets, own bool }
+
+// hiddenFrom returns the upstreams from which a scope gets no file for a key, because they may have any product and its sources.
+func (s *Service) hiddenFrom(scope catalog.Scope, k symid.Key) hidden {
+	all := len(scope.Products) > 0 || scope.NoSources && (k.Kind == symid.KindSource || k.Kind == symid.KindStore)
+	return hidden{secrets: all, own: all || catalog.Upstream{Own: true}.HiddenFrom(scope, s.cfg.Catalog.Access())}
 }
 
-func (s *Service) plan(k symid.Key, noSecrets bool) plan {
-	p, partial := plan{key: k, noSecrets: noSecrets}, false
+// planOf returns the plan for the query of another node.
+func (s *Service) planOf(q peerapi.UpstreamQuery) plan {
+	return s.plan(q.Key, hidden{q.NoSecrets, q.NoOwn}).within(q.Relay)
+}
+
+func (s *Service) plan(k symid.Key, h hidden) plan {
+	p := plan{key: k, hidden: h}
 	for _, srv := range s.servers() {
-		skip := srv.Skips(k, s.cfg.Catalog.IsPrivate)
-		if skip == "" && len(upstream.Paths(srv.Protocol, k)) == 0 {
-			skip = catalog.SkipKind
+		c := choice{srv, srv.Skips(k, s.cfg.Catalog.IsPrivate)}
+		if c.skip == "" && !srv.Own && len(upstream.Paths(srv.Protocol, k)) == 0 {
+			c.skip = catalog.SkipKind
 		}
-		if noSecrets && srv.Secret != "" {
-			partial = partial || skip == ""
+		if c.readable() && !srv.public && s.cfg.Catalog.KeyPurged(k.Index()) {
+			c.skip = upstream.SkipPurged
+		}
+		if h.secrets && srv.Secret != "" || h.own && srv.Own {
+			p.partial = p.partial || c.skip == ""
 			continue
 		}
-		p.choices = append(p.choices, choice{srv, skip})
+		p.choices = append(p.choices, c)
 	}
-	if p.asksAny() {
-		p.file = fileIDOf(k, partial)
+	slices.SortStableFunc(p.choices, ownFirst)
+	if p.readsAny() {
+		p.file = fileIDOf(k, p.partial)
 	}
 	return p
 }
 
-func (p plan) asksAny() bool {
-	return slices.ContainsFunc(p.choices, func(c choice) bool { return c.skip == "" })
+// ownFirst orders choices so that a foreign server rarely learns the name of a file that an own server has.
+func ownFirst(a, b choice) int {
+	switch {
+	case a.server.Own == b.server.Own:
+		return 0
+	case a.server.Own:
+		return -1
+	}
+	return 1
 }
+
+// within returns the plan without the requests that a relay forbids.
+func (p plan) within(r upstream.Relay) plan {
+	if r.OwnOnly {
+		p.choices = slices.Clone(p.choices)
+		for i, c := range p.choices {
+			if c.skip == "" && !c.server.Own {
+				p.choices[i].skip = catalog.SkipPrivate
+			}
+		}
+	}
+	return p
+}
+
+func (p plan) readsAny() bool { return slices.ContainsFunc(p.choices, choice.readable) }
 
 // asks returns the folders of the upstreams that may be asked.
 func (p plan) asks() (folders []string) {
@@ -80,11 +122,48 @@ func (p plan) asks() (folders []string) {
 	return folders
 }
 
-// cached returns the file in the cache of this node, if it is from an upstream that may be asked. Otherwise it returns nil.
+// skipped returns the result of a plan that asks no upstream.
+func (p plan) skipped() (r upstream.Result) {
+	for _, c := range p.choices {
+		r.Answers = append(r.Answers, c.skipped())
+	}
+	return r
+}
+
+// supplier returns the upstream that has sent a file, or nil if the plan does not have it.
+func (p plan) supplier(f *upstream.File) *server {
+	for _, c := range p.choices {
+		if c.server.Name == f.Upstream {
+			return c.server
+		}
+	}
+	return nil
+}
+
+// cached returns the file in the cache of this node, if it is from an upstream that may be read. Otherwise it returns nil.
 func (s *Service) cached(p plan) *upstream.File {
 	e := s.cache.Get(p.file)
-	if e == nil || !slices.ContainsFunc(p.choices, func(c choice) bool { return c.skip == "" && c.server.folder == e.Folder }) {
+	if e == nil || !slices.ContainsFunc(p.choices, func(c choice) bool { return c.readable() && c.server.folder == e.Folder }) {
 		return nil
 	}
 	return &e.Value
+}
+
+// cachedForOthers returns a file that was cached for readers with other rights, if its name has become private. Then the plan
+// cannot fetch its own copy.
+func (s *Service) cachedForOthers(p plan) *upstream.File {
+	id := fileIDOf(p.key, !p.partial)
+	e := s.cache.Get(id)
+	if e == nil || !s.hasReaderRules() ||
+		!slices.ContainsFunc(p.choices, func(c choice) bool { return c.skip == catalog.SkipPrivate && c.server.folder == e.Folder }) {
+		return nil
+	}
+	f := e.Value
+	f.Entry = id
+	return &f
+}
+
+// hasReaderRules reports whether all members know relays and File.Entry, and the catalog records purged files.
+func (s *Service) hasReaderRules() bool {
+	return s.cfg.Catalog.FeatureLevel() >= raftfsm.FeatureReaders
 }

@@ -38,10 +38,14 @@ func (s *Service) fetch(a *attempt) (size int64, err error) {
 		return job.Size, err
 	}
 	defer release()
-	if err = s.pack(a.server.ctx, job); err == nil {
-		err = s.cache.add(a.server.folder, a.search.file, job.Packed)
+	if err = s.pack(a.server.ctx, job); err != nil {
+		return job.Size, err
 	}
-	return job.Size, err
+	if d, _, err := inspect(job.Packed); err == nil && s.isPurged(a.server, d) {
+		return job.Size, errPurged
+	}
+	s.noteChecked(a.server, a.search.file)
+	return job.Size, s.cache.add(a.server.folder, a.search.file, job.Packed)
 }
 
 // pack runs a job within the free space. Nobody knows the unpacked size of a compressed answer, so it cannot be reserved. Instead, each

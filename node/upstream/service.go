@@ -54,8 +54,8 @@ type Service struct {
 	tasksMu sync.Mutex // orders the start of a task and the end of base
 	tasks   sync.WaitGroup
 
-	queries, checks singleflight.Group
-	small, large    chan struct{} // limit the child processes, so that large files do not delay small ones
+	queries, checks, refreshes singleflight.Group
+	small, large               chan struct{} // limit the child processes, so that large files do not delay small ones
 
 	list atomic.Pointer[serverList]
 
@@ -75,6 +75,7 @@ type serverList struct {
 type server struct {
 	catalog.Upstream
 	folder  string // in the cache
+	public  bool   // it is a preset, so a purge does not block its files
 	client  *upstream.Client
 	monitor upstream.Monitor
 	slots   chan struct{} // one for each request
@@ -85,8 +86,9 @@ type server struct {
 	hits, misses, failures atomic.Int64
 
 	// Service.mu guards these fields.
-	running map[fileID]*attempt
+	running map[attemptID]*attempt
 	notes   bounded[requestID, note]
+	checked bounded[fileID, time.Time] // when an own upstream was last asked about a cached file
 }
 
 // Open opens the cache. The caller calls Run.
@@ -163,7 +165,7 @@ func (s *Service) servers() []*server {
 }
 
 func (s *Service) newServer(u catalog.Upstream) *server {
-	srv := &server{Upstream: u, folder: folderOf(u), slots: make(chan struct{}, upstream.MaxRequests), running: map[fileID]*attempt{}}
+	srv := &server{Upstream: u, folder: folderOf(u), public: u.IsPreset(), slots: make(chan struct{}, upstream.MaxRequests), running: map[attemptID]*attempt{}}
 	env := s.cfg.Environment
 	env.Answered = srv.monitor.Answered
 	srv.client = upstream.NewClient(u, env)

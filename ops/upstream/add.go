@@ -34,10 +34,13 @@ func addCommand(env ops.Env) *cobra.Command {
 			"A name is private if the cluster has ever had debug information for it: app.pdb makes app.exe\n" +
 			"private too. Block the names of programs that were never pushed with --never. In a PATTERN, *\n" +
 			"stands for any text, case does not count, and the extension may be left out.\n\n" +
+			"--own is for your former server, or the main site. Nodes ask it for every name and for sources,\n" +
+			"with the paths of SymSrv and debuginfod. Limited tokens cannot read it.\n\n" +
 			"Secrets are stored only on the nodes. --secret is the name of a secret in the file that each\n" +
 			"node reads with --upstream-secrets. Add it there first.",
 		Example: "  symkeep upstream add microsoft --never 'acme*' --server https://symbols:8480\n" +
 			"  symkeep upstream add debian --server https://symbols:8480\n" +
+			"  symkeep upstream add former https://old.example.org/symbols --own --server https://symbols:8480\n" +
 			"  symkeep upstream add sdk https://symbols.example.org/store --only 'sdk*' --secret sdk --server https://symbols:8480",
 		Args: ops.Args(1, 2, "a NAME, and a URL unless the NAME is a preset"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,6 +62,7 @@ func addCommand(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	f := c.Flags()
 	f.StringVar(&a.protocol, "protocol", "", "`PROTOCOL` of the server: symsrv, debuginfod or breakpad (default symsrv, or debuginfod if the host name begins with it)")
+	f.BoolVar(&a.Own, "own", false, "the server is yours: ask it for private names and sources, in all protocols, and hide it from limited tokens")
 	f.StringSliceVar(&a.Only, "only", nil, "send only names that match a `PATTERN`, even if they are private; may be repeated")
 	f.StringSliceVar(&a.Never, "never", nil, "never send names or source paths that match a `PATTERN`; may be repeated")
 	f.StringSliceVar(&a.kinds, "kind", nil, "`KIND[,KIND]` of files to ask for: "+catalog.JoinKinds(catalog.ProtocolSymSrv.Kinds())+" (default all, or those of the preset)")
@@ -72,7 +76,7 @@ func addCommand(env ops.Env) *cobra.Command {
 	f.StringVar(&a.ProxySecret, "proxy-secret", "", "`NAME` of the secret for the proxy, which is USER:PASSWORD")
 	f.BoolVar(&a.Replace, "replace", false, "replace all settings of an upstream with this name")
 	ops.AcceptYes(f)
-	for _, name := range []string{"only", "allow-host", "secret", "replace"} { // a variable of a CI job must not release names or hosts, or be sent as the name of a secret
+	for _, name := range []string{"own", "only", "allow-host", "secret", "replace"} { // a variable of a CI job must not release names or hosts, or be sent as the name of a secret
 		f.SetAnnotation(name, ops.OnlyTyped, nil)
 	}
 	return c
@@ -127,7 +131,7 @@ func writeAdded(w io.Writer, u catalog.Upstream) error {
 	for _, line := range u.Details() {
 		render.Wrap(w, "  ", line)
 	}
-	if u.Protocol != catalog.ProtocolDebuginfod && len(u.Only)+len(u.Offers)+len(u.Never) == 0 {
+	if !u.Own && u.Protocol != catalog.ProtocolDebuginfod && len(u.Only)+len(u.Offers)+len(u.Never) == 0 {
 		render.Wrap(w, "note: ", "this server will see the names of your programs whose symbols were never pushed; --never blocks names")
 	}
 	return render.Wrap(w, "next: ", "symkeep upstream test "+u.Name)

@@ -50,7 +50,18 @@ func (d *Handler) finders(scope catalog.Scope, l symid.Lookup) (all []finder) {
 		}
 	}
 	if all != nil && (l.Section != "" || l.Source != "") && !d.lacksDebugFile(scope, symid.BuildID(k.ID)) {
-		return nil
+		if l.Section != "" {
+			return nil
+		}
+		return ownOnly(all) // the debug file may have been imported without its sources
+	}
+	return all
+}
+
+// ownOnly changes finders so that they ask no foreign server.
+func ownOnly(all []finder) []finder {
+	for i := range all {
+		all[i].find = all[i].find.OwnOnly()
 	}
 	return all
 }
@@ -78,20 +89,30 @@ func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders 
 }
 
 // serveBetter answers a request for a debug file from the upstreams, if the file c of a package has no DWARF. Products ship such
-// libraries of other vendors. It reports whether it has answered.
+// libraries of other vendors. For a stripped PDB it asks only own upstreams. It reports whether it has answered.
 func (d *Handler) serveBetter(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog.Candidate) (lookupResult, bool) {
 	if c.Rank > validate.RankPublic || l.Source != "" {
 		return 0, false
 	}
-	if k, _ := upstream.KeyOf(l); !validate.LacksDWARF(k, c.Rank) {
+	var finders []finder
+	switch k, _ := upstream.KeyOf(l); {
+	case validate.LacksDWARF(k, c.Rank):
+		finders = d.finders(gate.ScopeOf(rc), l)
+	case validate.IsPublicPDB(k, c.Rank) && len(gate.ScopeOf(rc).Products) == 0:
+		finders = ownOnly(d.finders(gate.ScopeOf(rc), l))
+	default:
 		return 0, false
 	}
 	r := foreignRequest{rc: rc, lookup: l, start: time.Now(), fallback: true}
-	return d.tryFinders(&r, d.finders(gate.ScopeOf(rc), l))
+	return d.tryFinders(&r, finders)
 }
 
 // tryFinders answers a request with the first file that a finder has. It reports whether it has answered.
 func (d *Handler) tryFinders(r *foreignRequest, finders []finder) (lookupResult, bool) {
+	h := &r.rc.Request.Header
+	if r.relay = upstream.ParseRelay(h.Peek(upstream.HeaderHops), h.Peek(upstream.HeaderOwnOnly)); r.relay.Hops >= upstream.MaxHops {
+		return 0, false
+	}
 	for _, f := range finders {
 		result, err := d.tryForeign(r, f)
 		for _, pause := range foreignPauses {

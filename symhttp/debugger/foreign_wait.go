@@ -27,6 +27,7 @@ type foreignRequest struct {
 	lookup   symid.Lookup
 	start    time.Time
 	fallback bool // a package has a file with less information
+	relay    upstream.Relay
 
 	waiter     upstream.Waiter // zero before identify
 	redirected int
@@ -48,13 +49,13 @@ func (r *foreignRequest) identify() {
 // cannot wait any longer.
 func (d *Handler) await(r *foreignRequest, find upstream.Finder) (found upstream.Result) {
 	checksum := header(r.rc, "SymbolChecksum")
-	if found = find(checksum, upstream.Wait{}); found.File != nil || !found.Unknown() && !found.Pending() && !found.Continues() {
+	if found = find(checksum, upstream.Wait{Relay: r.relay}); found.File != nil || !found.Unknown() && !found.Pending() && !found.Continues() {
 		return found
 	}
 	r.identify()
 	hold := r.waiter.Hold(r.redirected)
 	settled := func(after time.Duration) bool {
-		if latest := find(checksum, upstream.Wait{Until: r.start.Add(min(after, hold)), Patience: r.waiter.Patience}); !latest.Unknown() {
+		if latest := find(checksum, upstream.Wait{Until: r.start.Add(min(after, hold)), Patience: r.waiter.Patience, Relay: r.relay}); !latest.Unknown() {
 			found = latest
 		}
 		return !found.Unknown() && !found.Pending() || after >= hold

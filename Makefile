@@ -27,7 +27,7 @@ SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 darwin/arm64
 
 .PHONY: help build install dist cross needs needs-full test test-full test-release lint fuzz corpus mutate sweep bench microbench peers torture demo clean
 
-NEEDS := race cab archives debuggers clients smb mail curl node net lb monitoring browser truth
+NEEDS := race cab archives debuggers clients smb mail curl node net lb monitoring browser truth installers
 comma := ,
 BENCH_PARTS := $(subst $(comma), ,$(PARTS))
 

@@ -143,7 +143,7 @@ func testArchiveRefused(t *testing.T, n *testNode) {
 		"bomb.zip":   {containertest.Swelling("a.sym", make([]byte, 1<<20), 80), "at most 200 are accepted"},
 		"slip.zip":   {archiveOf(t, f, content{"../../x.sym", f.bytes}), "only dots"},
 		"hollow.zip": {archiveOf(t, f, content{"b.pdb", nil}), `"hollow.zip/b.pdb" is empty`},
-		"a.7z":       {append([]byte("7z\xbc\xaf\x27\x1c"), make([]byte, 50)...), "unpack it"},
+		"a.7z":       {append([]byte("7z\xbc\xaf\x27\x1c"), make([]byte, 50)...), "unfinished archive"},
 		"plain.sym":  {f.bytes, "not an archive"},
 	} {
 		_, err := n.putArchive(id, name, tt.body)

@@ -4,6 +4,7 @@
 #   race       a C compiler, for go test -race
 #   cab        cabextract, gcab, 7z, bsdtar: other people's cabinet readers
 #   archives   xz, zstd, bzip2, dpkg-deb, rpmbuild: what archives are made with, beside those
+#   installers wixl, mksquashfs, makensis, cpio, genisoimage, and asar in CACHE/npm; wants node
 #   debuggers  gdb, debuginfod-find, elfutils, lldb, llvm tools, clang, lld, binutils
 #   clients    valgrind, dwz, and delve in CACHE/delve; wants debuggers and Go
 #   smb        smbd and smbclient
@@ -54,6 +55,7 @@ commands() {
 	race) echo "gcc" ;;
 	cab) echo "cabextract gcab 7z|7za bsdtar" ;;
 	archives) echo "xz zstd bzip2 dpkg-deb rpmbuild" ;;
+	installers) echo "wixl mksquashfs makensis cpio genisoimage" ;;
 	debuggers)
 		echo "gdb debuginfod-find eu-readelf eu-stack eu-addr2line objcopy strip readelf gcc" \
 			"lldb-$LLVM|lldb clang-$LLVM|clang lld-link-$LLVM|lld-link" \
@@ -87,6 +89,7 @@ packages() {
 	race) echo "gcc libc6-dev" ;;
 	cab) echo "cabextract gcab p7zip-full libarchive-tools" ;;
 	archives) echo "xz-utils zstd bzip2 dpkg rpm" ;;
+	installers) echo "wixl squashfs-tools nsis cpio genisoimage" ;;
 	debuggers) echo "gdb debuginfod elfutils binutils gcc libc6-dev lldb-$LLVM llvm-$LLVM clang-$LLVM lld-$LLVM" ;;
 	clients) echo "valgrind dwz" ;;
 	smb) echo "samba smbclient" ;;
@@ -135,6 +138,7 @@ missing() { # missing GROUP: the commands that are not there
 beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-forge
 	here=$(dirname "$0")
 	case $1 in
+	installers) "$here/npmtools.sh" asar >&2 ;;
 	browser) "$here/npmtools.sh" axe >&2 ;;
 	truth) "$here/npmtools.sh" minidump breakpad sentry >&2 ;;
 	openid) "$here/npmtools.sh" openid >&2 ;;

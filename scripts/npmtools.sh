@@ -6,6 +6,7 @@
 #   breakpad   its crash dumps and symbols, in breakpad/src/processor/testdata
 #   sentry     sentry-cli, in @sentry/cli-linux-x64/bin
 #   uploaders  sentry-cli 2 in sentry-cli-2/bin, and its successor in sentry/dist
+#   asar       the archiver of Electron, in @electron/asar/bin
 #   axe        axe-core, which checks how accessible a page is
 #   azurite    Azurite, the emulator of Azure Blob Storage
 #   openid     oidc-provider, an OpenID Connect provider, in the last version for the Node.js of Debian 12
@@ -25,6 +26,7 @@ versions() {
 	breakpad) echo "breakpad@11.2.0" ;;
 	sentry) echo "@sentry/cli-linux-x64@3.8.0" ;;
 	uploaders) echo "sentry-cli-2@npm:@sentry/cli-linux-x64@2.58.6 sentry@0.50.0" ;;
+	asar) echo "@electron/asar@3.4.0" ;;
 	axe) echo "axe-core@4.14.1" ;;
 	azurite) echo "azurite@3.37.0" ;;
 	openid) echo "oidc-provider@8.8.1" ;;

@@ -22,7 +22,7 @@ var Codes = []Code{
 	{"GEN-UNKNOWN", catalog.Error, "the format is not known", "Leave it out with `symkeep push --exclude`"},
 	{"GEN-EXT", catalog.Error, "a PDB has the name of a program, or another file has the name of a PDB", "Check the step that copies or renames the file, because debuggers would get the wrong kind of file"},
 	{"GEN-COMPRESSED", catalog.Error, "a compressed file cannot be opened, or has the name of an unpacked file", "Pack it again, push it unpacked, or leave it out with `symkeep push --exclude`; push can open gzip, xz, zstd, bzip2 and cabinet files, unless they have the name of an unpacked file"},
-	{"GEN-CONTAINER", catalog.Error, "an archive cannot be opened, or has the name of an unpacked file", "Pack it again, push the files inside it, or leave it out with `symkeep push --exclude`; symkeep can open zip, tar, deb, rpm and cabinet files"},
+	{"GEN-CONTAINER", catalog.Error, "an archive cannot be opened, or has the name of an unpacked file", "Pack it again, push the files inside it, or leave it out with `symkeep push --exclude`; symkeep can open zip, 7z, tar, deb, rpm and cabinet files"},
 	{"GEN-NAME", catalog.Error, "the path or name is not allowed", "Rename the file, or leave it out with `symkeep push --exclude`"},
 	{"GEN-CASE", catalog.Warning, "two names differ only in case", "Push only one of the two files"},
 	{"GEN-DUP", catalog.Warning, "the package has the same file twice, or two forms of the output of one link", "Leave one of them out, because debuggers get only one"},

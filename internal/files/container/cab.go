@@ -2,6 +2,7 @@ package container
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"io"
 	"slices"
@@ -54,11 +55,22 @@ func (w *walk) cabinet() error {
 		if a.folder != b.folder {
 			return a.folder - b.folder
 		}
+		if w.links && a.off == b.off {
+			return cmp.Compare(a.size, b.size)
+		}
 		return int(int64(a.off) - int64(b.off))
 	})
 	var r io.Reader
 	pos, open := int64(0), -1
+	var last fileEntry
 	for _, f := range c.files {
+		if w.links && f.folder == open && f.off == last.off && f.size == last.size { // WiX stores equal files of an MSI once
+			if err := cmp.Or(w.budget.member(), w.link(f.name, last.name)); err != nil {
+				return err
+			}
+			continue
+		}
+		last = f
 		if f.folder != open {
 			blocks, err := w.openFolder(c, f.folder)
 			if err != nil {

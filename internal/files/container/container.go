@@ -52,7 +52,7 @@ type Member struct {
 	Path string
 	Size int64 // bytes; -1 where only the end tells
 
-	Modified time.Time // zero unless a tar or zip archive records it with a known time zone
+	Modified time.Time // zero unless a tar, zip or 7z archive records it with a known time zone
 
 	// Reader gives the content; it need not be read to the end. A hard link has none: its
 	// bytes are those of the member before it whose Path is Link, if there is one.
@@ -62,7 +62,7 @@ type Member struct {
 }
 
 // Opens reports whether Walk knows files of format f; it refuses some of them with
-// a reason, such as 7z.
+// a reason, such as the files of COMPRESS.EXE.
 func Opens(f symfile.Format) bool {
 	_, ok := walkers[f]
 	return ok
@@ -107,7 +107,11 @@ func (w *walk) run(src Source) error {
 		w.format, err = symfile.Sniff(w.in, src.Size)
 	}
 	if err == nil {
-		if open, ok := walkers[w.format]; ok {
+		open := walkers[w.format]
+		if open == nil && w.shipped {
+			open = w.installer()
+		}
+		if open != nil {
 			err = open(w)
 		} else {
 			err = unsupported("%s: not an archive of a known kind", src.Name)
@@ -135,6 +139,7 @@ type walk struct {
 	format   symfile.Format
 	links    bool // the archive may hold hard links
 	skim     bool // see Skim
+	shipped  bool // see WalkShipped
 	visitErr error
 	modified time.Time // of the next member
 }
@@ -285,10 +290,6 @@ func unpackedName(name string) string {
 		return stem + ".tar"
 	}
 	return base
-}
-
-func (w *walk) sevenZip() error {
-	return unsupported("%s is a 7z archive: unpack it, or pack it again as zip or tar.xz", w.name)
 }
 
 func (w *walk) oldCompress() error {

@@ -16,7 +16,7 @@ var fuzzLimits = container.Limits{Members: 1000, Names: 1 << 20, Bytes: 8 << 20,
 func fuzz(f *testing.F, name string) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		src := container.Source{ReaderAt: bytes.NewReader(b), Size: int64(len(b)), Name: name}
-		err := container.Walk(t.Context(), src, container.NewBudget(fuzzLimits, src.Size), func(m container.Member) error {
+		err := container.WalkShipped(t.Context(), src, container.NewBudget(fuzzLimits, src.Size), func(m container.Member) error {
 			if m.Reader == nil {
 				return nil
 			}

@@ -33,7 +33,7 @@ type member struct {
 func walk(name string, b []byte, l container.Limits) ([]member, error) {
 	var all []member
 	src := container.Source{ReaderAt: bytes.NewReader(b), Size: int64(len(b)), Name: name}
-	err := container.Walk(context.Background(), src, container.NewBudget(l, src.Size), func(m container.Member) error {
+	err := container.WalkShipped(context.Background(), src, container.NewBudget(l, src.Size), func(m container.Member) error {
 		if m.Reader == nil {
 			for _, target := range all {
 				if target.path == m.Link {
@@ -338,7 +338,7 @@ func TestRefusals(t *testing.T) {
 	io.WriteString(raw, "hello")
 	z.Close()
 	for name, b := range map[string][]byte{
-		"a.7z": []byte("7z\xbc\xaf\x27\x1c" + strings.Repeat("\x00", 40)), "old.kw_": []byte("KWAJ\x88\xf0\x27\xd1" + strings.Repeat("\x00", 40)),
+		"old.kw_":     []byte("KWAJ\x88\xf0\x27\xd1" + strings.Repeat("\x00", 40)),
 		"app.pd_":     []byte("SZDD\x88\xf0\x27\x33A" + strings.Repeat("\x00", 40)),
 		"quantum.cab": quantum, "secret.zip": encrypted.Bytes(), "plain.txt": []byte("not an archive"),
 	} {

@@ -44,7 +44,7 @@ func testPrintedSettings(t *testing.T, w *network, dir string) {
 	d.look("connect-refused", evaluate[string](d.tab, "location.href"), "http://"+w.addr(3), axeCore(t))
 	d.debug("", "")
 	d.do("the test sees the debuggers", chromedp.WaitVisible("#test .message.good"))
-	d.sh("mkdir job; cp -r ca.crt build job; cd job; export SYMKEEP_CONFIG_DIR=none SYMKEEP_TOKEN=$(cat ../admin.token) CI_COMMIT_REF_NAME=1\n"+
+	d.sh("mkdir job; cp -r ca.crt build job; cd job; export SYMKEEP_CONFIG_DIR=none SYMKEEP_TOKEN=$(cat ../admin.token) CI_PIPELINE_IID=1\n"+
 		d.text("#program-0")+"\n./"+strings.TrimPrefix(d.text("#gitlab-0"), "- "), "verdict: good")
 	d.openCrash()
 	d.debug("", "")

@@ -70,11 +70,12 @@ func (s server) builds() builds {
 	}
 	return builds{Token: s.pushToken, HTTPS: isHTTPS(s.pushURL()), Guides: []guide{
 		{ID: "github", Program: "GitHub Actions", Where: "Add this step after the build." + ifToken(" Store the token as the secret SYMKEEP_TOKEN of the repository."),
-			Settings: []string{"- run: " + push(`"$GITHUB_REF_NAME"`) + "\n  shell: bash" + ifToken("\n  env:\n    SYMKEEP_TOKEN: ${{ secrets.SYMKEEP_TOKEN }}")}},
+			Settings: []string{"- run: " + push(`"$VERSION"`) + "\n  shell: bash\n  env:\n    VERSION: ${{ github.ref_type == 'tag' && github.ref_name || github.run_number }}" +
+				ifToken("\n    SYMKEEP_TOKEN: ${{ secrets.SYMKEEP_TOKEN }}")}},
 		{ID: "gitlab", Program: "GitLab CI", Where: "Add this line to the script of the job." + ifToken(" Store the token as the masked variable SYMKEEP_TOKEN of the project."),
-			Settings: []string{"- " + push(`"$CI_COMMIT_REF_NAME"`)}},
+			Settings: []string{"- " + push(`"${CI_COMMIT_TAG:-$CI_PIPELINE_IID}"`)}},
 		{ID: "azure", Program: "Azure Pipelines", Where: "Add this step after the build." + ifToken(" Store the token as the secret variable SYMKEEP_TOKEN of the pipeline."),
-			Settings: []string{"- bash: " + push(`"$BUILD_SOURCEBRANCHNAME"`) + ifToken("\n  env:\n    SYMKEEP_TOKEN: $(SYMKEEP_TOKEN)")}},
+			Settings: []string{"- bash: " + push(`"$BUILD_BUILDNUMBER"`) + ifToken("\n  env:\n    SYMKEEP_TOKEN: $(SYMKEEP_TOKEN)")}},
 		{ID: "jenkins", Program: "Jenkins", Where: "Add this to the steps of the stage." + ifToken(" Store the token as a secret text with the id symkeep."),
 			Settings: []string{jenkins}},
 		{ID: "push", Program: "Command line", Where: "Push after the build, with your product, version and folder." + ifToken(" Log in once, with a token for the role pusher.") +

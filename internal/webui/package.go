@@ -1,7 +1,9 @@
 package webui
 
 import (
+	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,10 +25,15 @@ type packageView struct {
 	MayChange bool   // the visitor may change the package
 	Causes    int    // of the errors; 0 if each error is a cause, or if not all files were searched
 	Searched  int    // number of files whose findings are listed; 0 means all
+	Unserved  int    // searched files that debuggers cannot get
 
 	Problems, Notes []findingGroup // errors and warnings; infos
 	Lines           []fileLine
+	CommonFolder    string // of all Lines
 }
+
+// Served returns how many of the searched files debuggers get, if the package is good.
+func (v packageView) Served() int { return cmp.Or(v.Searched, v.Files) - v.Unserved }
 
 // Running reports whether the package does not have a verdict yet.
 func (v packageView) Running() bool {
@@ -60,15 +67,16 @@ func (u *UI) packagePage(r request) (*Page, error) {
 	if st.Origin != nil {
 		v.Who = st.Origin.Pusher()
 	}
-	findings := &Table{ID: "findings", Caption: "Findings", Columns: []string{"Severity", "Finding", "File", "Message"}}
-	if st.Errors+st.Warnings+st.Infos > 0 {
-		if err := u.addFindings(r, &v, findings); err != nil {
-			return nil, err
-		}
-	}
 	files, err := u.addFiles(r, &v)
 	if err != nil {
 		return nil, err
+	}
+	v.CommonFolder = groupByFolder(v.Lines)
+	findings := &Table{ID: "findings", Caption: "Findings", Columns: []string{"Severity", "Finding", "File", "Message"}}
+	if st.Errors+st.Warnings+st.Infos > 0 || st.Files <= fileRows { // an index of symbols has no finding, and is not served
+		if err := u.addFindings(r, &v, findings); err != nil {
+			return nil, err
+		}
 	}
 	return &Page{Title: strings.TrimSpace(st.Product + " " + st.Version), Template: "package", Tables: []*Table{findings, files}, Content: v}, nil
 }
@@ -76,13 +84,30 @@ func (u *UI) packagePage(r request) (*Page, error) {
 // A findingGroup has the findings with one code.
 type findingGroup struct {
 	render.Group
-	More int // files that Found does not name
+	More   int    // files that Found does not name
+	Folder string // of the files in Found, if their lines omit it
+}
+
+// trimFolder moves the folder that several lines begin with to Folder, without the folder of the whole page.
+func (g *findingGroup) trimFolder(common string) {
+	if len(g.Found) < 2 {
+		return
+	}
+	folder, _, _ := strings.Cut(g.Found[0], ": ")
+	for _, line := range g.Found {
+		folder = sharedFolder(folder, line)
+	}
+	for i, line := range g.Found {
+		g.Found[i] = line[len(folder):]
+	}
+	g.Folder = strings.TrimPrefix(folder, common)
 }
 
 // Badge returns the severity as a cell.
 func (g findingGroup) Badge() Cell { return severity(g.Severity) }
 
-// addFindings adds the findings of a package to its view, grouped by code. For an export it adds every finding to a table.
+// addFindings adds the findings of a package to its view, grouped by code, and counts the files that are not served.
+// For an export it adds every finding to a table.
 func (u *UI) addFindings(r request, v *packageView, t *Table) error {
 	var all render.Findings
 	add := func(path string, findings []catalog.Finding) {
@@ -102,6 +127,9 @@ func (u *UI) addFindings(r request, v *packageView, t *Table) error {
 		}
 		for _, f := range page.Files {
 			add(f.Path, f.Findings)
+			if !isServed(f) {
+				v.Unserved++
+			}
 		}
 		if after = page.Next; after == 0 {
 			break
@@ -116,7 +144,10 @@ func (u *UI) addFindings(r request, v *packageView, t *Table) error {
 	}
 	for _, g := range all.Groups() {
 		g.Found = g.Found[:min(len(g.Found), 5)]
-		group := findingGroup{g, max(g.Files-len(g.Found), 0)}
+		group := findingGroup{Group: g, More: max(g.Files-len(g.Found), 0)}
+		if !slices.ContainsFunc(v.Findings, func(f catalog.Finding) bool { return f.Label() == g.Label }) { // their lines have no path
+			group.trimFolder(v.CommonFolder)
+		}
 		if g.Severity == catalog.Info {
 			v.Notes = append(v.Notes, group)
 		} else {

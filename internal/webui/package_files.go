@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -10,7 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/validate"
+	"symkeep/internal/symid"
 )
 
 const (
@@ -21,6 +22,7 @@ const (
 // A fileLine is a file on the page of its package.
 type fileLine struct {
 	catalog.File
+	Heading  string // its folder below the common one, if it is the first file there
 	Builds   string // address of the page with all builds of the file; empty if it has no key
 	ID       string
 	Marks    []Cell // codes of its errors and warnings
@@ -28,6 +30,50 @@ type fileLine struct {
 	Download string // address; empty unless the package is good
 	Paths    []Link // of its first keys
 	MoreKeys int
+}
+
+// Name returns the name of the file without its folder.
+func (l fileLine) Name() string { return symid.BaseName(l.Path) }
+
+func (l fileLine) folder() string { return strings.TrimSuffix(l.Path, l.Name()) }
+
+// groupByFolder sorts lines by their folders, sets their headings, and returns the folder that contains all of them. Source files
+// come last.
+func groupByFolder(lines []fileLine) (common string) {
+	if len(lines) == 0 {
+		return ""
+	}
+	slices.SortStableFunc(lines, func(a, b fileLine) int {
+		return cmp.Or(min(len(a.Source), 1)-min(len(b.Source), 1), strings.Compare(a.folder(), b.folder()))
+	})
+	common = lines[0].folder()
+	for _, l := range lines {
+		common = sharedFolder(common, l.Path)
+	}
+	previous := common
+	for i, l := range lines {
+		if l.folder() != previous {
+			previous = l.folder()
+			lines[i].Heading = cmp.Or(previous[len(common):], "./")
+		}
+	}
+	return common
+}
+
+// sharedFolder returns the folder that contains two paths, with a slash at its end, or "".
+func sharedFolder(a, b string) (folder string) {
+	for i := 0; i < min(len(a), len(b)) && a[i] == b[i]; i++ {
+		if a[i] == '/' {
+			folder = a[:i+1]
+		}
+	}
+	return folder
+}
+
+// isServed reports whether debuggers can get a file of a good package. They request a source file by its path.
+func isServed(f catalog.File) bool {
+	ownedByOthers := slices.ContainsFunc(f.Findings, func(x catalog.Finding) bool { return x.Code == "GEN-OWNER" })
+	return !ownedByOthers && (len(f.Keys) > 0 || f.Source != "")
 }
 
 // ShortID returns the beginning of the id.
@@ -116,8 +162,10 @@ func newFileLine(f catalog.File, p catalog.Package) fileLine {
 		return l
 	}
 	l.Download = fmt.Sprintf("/api/v1/packages/%s/files/%d", p.ID, f.No)
-	if !validate.NotServed(f.Findings) {
+	if isServed(f) {
 		l.Tags = tagsOf(f)
+	} else {
+		l.Marks = append(l.Marks, Cell{Text: "not served", Mark: "quiet"})
 	}
 	if i := slices.Index(l.Tags, qualityTags[catalog.QualityLines]); i >= 0 && render.LineShare(f.Coverage) != "" {
 		l.Tags[i].Text += " " + f.Coverage.Percent()

@@ -170,10 +170,25 @@ func TestPackagePages(t *testing.T) {
 func TestPackageFiles(t *testing.T) {
 	target := "/ui/packages/" + string(pageID)
 	wantPage(t, newFakeAPI(catalog.RoleReader, catalog.StateFailed).visit("GET", target), 200,
-		"PDB-TRUNC", "What to do", "bin/a b.pdb</a>", `"mark bad">PDB-TRUNC`, "<details>", "a b.pdb/0100", "!Download", "!source lines")
+		"PDB-TRUNC", "What to do", "In bin/", ">a b.pdb</a>", `"mark bad">PDB-TRUNC`, "<details>", "a b.pdb/0100", "!Download", "!source lines")
 	f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
-	wantPage(t, f.visit("GET", target), 200, "bin/a b.pdb</a>", "ABC1", "source lines for 97% of the code", ">lines 97%<", `href="/api/v1/packages/`+string(pageID)+`/files/0" download`)
+	wantPage(t, f.visit("GET", target), 200, "Debuggers get the 1 file of", ">a b.pdb</a>", "ABC1", "source lines for 97% of the code", ">lines 97%<", `href="/api/v1/packages/`+string(pageID)+`/files/0" download`)
 	wantPage(t, f.visit("GET", target+"?export=csv&table=files"), 200, "bin/a b.pdb,pdb,x64,1000,source lines,a b.pdb/0100")
+}
+
+func TestPartlyServedPackage(t *testing.T) {
+	f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
+	keys := []symid.Key{symid.PDBKey("a.pdb", symid.DebugID{GUID: symid.GUID{1}, Age: 1})}
+	warning := func(code string) []catalog.Finding { return []catalog.Finding{{Code: code, Severity: catalog.Warning}} }
+	route := "GET /api/v1/packages/" + string(pageID)
+	f.answers[route] = api.PackageStatus{Package: catalog.Package{ID: pageID, State: catalog.StateGood, Files: 5, Warnings: 3}}
+	f.answers[route+"/files"] = api.FilesPage{Files: []catalog.File{
+		{Path: "app.zip/lib/a.so", Findings: warning("ELF-NOID")}, {Path: "app.zip/lib/c/a.c", Source: "/a.c"},
+		{Path: "app.zip/lib64/a.pdb", Keys: keys}, {Path: "app.zip/lib/b.pdb", Keys: keys, Findings: warning("GEN-OWNER")},
+		{Path: "app.zip/lib/d.so", Findings: warning("ELF-NOID")},
+	}}
+	wantPage(t, f.visit("GET", "/ui/packages/"+string(pageID)), 200, "Debuggers get 2 of the 5 files", ">In lib/<", "<li>a.so", "<li>d.so", ">In app.zip/<",
+		">lib/<", ">a.so<", "not served", ">b.pdb<", "not served", ">lib64/<", ">a.pdb<", ">lib/c/<", ">a.c<")
 }
 
 func TestEmptyOverview(t *testing.T) {

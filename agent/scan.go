@@ -264,7 +264,11 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		}
 		return fmt.Errorf("%d bytes, a file may have at most %d (4 TiB): leave it out with --exclude: %w", f.Size, catalog.MaxFileBytes, ErrUsage)
 	}
-	if opens(f) {
+	installer, err := s.dir.IsInstaller(ctx, file, f.Size, f.Path)
+	if err != nil {
+		return err
+	}
+	if installer || opens(f) {
 		if s.members[no], err = s.expand(ctx, file, no); err != nil {
 			return err
 		}

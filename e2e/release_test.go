@@ -58,7 +58,7 @@ const releaseSteps = `
 3 check shop 2.3.0 @/2.2.0/linux/libpay-2.2.0.so | is from shop 2.2.0
 3 check shop 2.3.0 @/wasm | WebAssembly: pay.wasm No good package
 3 check shop 2.3.0 @/universal | macOS x64: shop
-3 check shop 2.3.0 @/installer @/garbled | shop.msi A shipped file cannot be read | pay.pdb A shipped file cannot be read
+3 check shop 2.3.0 @/installer @/garbled | shop.msi A shipped file is not checked | pay.pdb A shipped file cannot be read
 3 check shop 2.3.0 @/resources | no program with code
 2 check shop 2.3.0 @/stripped @/empty | nothing to check
 2 check shop 2.3.0 @/empty/README | nothing to check

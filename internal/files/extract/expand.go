@@ -122,7 +122,11 @@ func (e *expansion) drop(f File) error {
 
 func (e *expansion) open(r io.ReaderAt, size int64, path string) error {
 	src := container.Source{ReaderAt: r, Size: size, Name: symid.BaseName(path)}
-	return container.Walk(e.ctx, src, e.budget, func(m container.Member) error {
+	walk := container.Walk
+	if e.d.shipped {
+		walk = container.WalkShipped
+	}
+	return walk(e.ctx, src, e.budget, func(m container.Member) error {
 		archive, path := path, path+"/"+m.Path
 		if err := e.budget.Name(path); err != nil {
 			return err
@@ -217,7 +221,7 @@ func (e *expansion) take(m container.Member, path string) (*File, error) {
 		return nil, err
 	}
 	head = head[:n]
-	if Useless(path, head) {
+	if !e.d.shipped && Useless(path, head) { // the first bytes do not reveal every installer
 		if skipped {
 			return &File{Path: path, skipped: true}, nil
 		}
@@ -238,7 +242,12 @@ func (e *expansion) take(m container.Member, path string) (*File, error) {
 
 // settle decides what becomes of a file that is identified. The result is that of take.
 func (e *expansion) settle(f *File) (*File, error) {
-	switch {
+	switch installer, err := e.isInstaller(f); {
+	case err != nil:
+		return nil, err
+	case installer:
+		f.Ignored = false
+		return e.nested(f)
 	case f.Ignored:
 		return e.ignore(f)
 	case validate.Opened(f.Path, f.Identity) && container.Opens(f.Identity.Format):

@@ -34,6 +34,8 @@ type Dir struct {
 	room   Room
 	limits container.Limits
 
+	shipped bool // see NewShipped
+
 	surveyAfter int // tests lower it
 
 	mu       sync.Mutex

@@ -16,8 +16,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	var readable []catalog.File
 	for _, f := range q.Shipped {
 		if i := slices.IndexFunc(f.Findings, isDamage); i >= 0 {
-			c.gap(gap{kind: api.GapUnchecked, text: "A shipped file cannot be read (" + f.Findings[i].Code + ").",
-				next: "If it is an installer, an archive or a link, name a folder with its files instead. To skip it, use `--ignore NAME`."}, f.Path)
+			c.gap(uncheckedGap(f.Findings[i]), f.Path)
 		} else {
 			readable = append(readable, f)
 		}

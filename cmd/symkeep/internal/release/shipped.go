@@ -8,12 +8,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/walk"
 	"symkeep/internal/render"
@@ -47,27 +47,32 @@ func linkedFolders(paths []string, skipped map[string]bool) (links []catalog.Fil
 	}
 	walk.Readable(paths, func(name string, err error) {
 		if errors.Is(err, walk.ErrLinkedFolder) && skipped[filepath.Base(name)] {
-			links = append(links, unopened(filepath.ToSlash(name)))
+			links = append(links, unopened(filepath.ToSlash(name), "it is a link to a folder"))
 		}
 	})
 	return links
 }
 
-func unopened(name string) catalog.File {
-	return catalog.File{Path: name, Findings: []catalog.Finding{{Code: "GEN-CONTAINER", Severity: catalog.Error}}}
+func unopened(name, why string) catalog.File {
+	return catalog.File{Path: name, Findings: []catalog.Finding{{Code: "GEN-CONTAINER", Severity: catalog.Error, Message: why}}}
 }
 
 func nothingToCheck(name string) error {
 	return ops.Usage("%s: nothing to check, wanted the programs that you will ship, or a folder or archive with them", name)
 }
 
-// installers are the extensions of files with programs inside, which a scan does not open.
-var installers = []string{".msi", ".msm", ".msp", ".dmg", ".pkg", ".appimage", ".snap", ".flatpak", ".iso", ".rar", ".7z", ".lz4", ".lz", ".lzma", ".squashfs", ".run"}
+// withUnpacked adds the folder in which Electron keeps the native modules of an asar archive.
+func withUnpacked(name string) []string {
+	if _, err := os.Stat(name + ".unpacked"); err == nil && filepath.Ext(name) == ".asar" {
+		return []string{name, name + ".unpacked"}
+	}
+	return []string{name}
+}
 
 func readPath(ctx context.Context, name string, exclude []string, report skipReporter) (files []catalog.File, err error) {
-	dir := extract.New("", nil)
+	dir := extract.NewShipped()
 	defer dir.Close()
-	scanned, err := agent.Scan(ctx, agent.Config{Paths: []string{name}, Exclude: exclude}, dir, report)
+	scanned, err := agent.Scan(ctx, agent.Config{Paths: withUnpacked(name), Exclude: exclude}, dir, report)
 	if err != nil && len(scanned) == 0 { // with files, the error says that a push of them would be empty or too large
 		return nil, err
 	}
@@ -76,8 +81,8 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 		subject := validate.File{No: len(subjects), Path: f.Path, Size: f.Size, SHA256: f.SHA256, Archive: f.Archive}
 		subject.Open = func() (validate.ReaderAtCloser, error) { return os.Open(f.Local) }
 		switch {
-		case slices.Contains(installers, strings.ToLower(path.Ext(f.Path))), f.Archive != nil && !errors.Is(f.Archive, validate.ErrNoSymbols):
-			files = append(files, unopened(f.Path))
+		case f.Archive != nil && !errors.Is(f.Archive, validate.ErrNoSymbols):
+			files = append(files, unopened(f.Path, strings.TrimSuffix(f.Archive.Error(), ": "+container.ErrUnsupported.Error())))
 		case !f.Ignored && !validate.Ignored(subject, f.Identity):
 			subjects = append(subjects, subject)
 		}

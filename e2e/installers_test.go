@@ -1,0 +1,68 @@
+//go:build slow
+
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"symkeep/internal/testenv/tooltest"
+)
+
+// TestInstallers checks a release against installers and images from the real tools.
+func TestInstallers(t *testing.T) {
+	t.Parallel()
+	for _, tool := range strings.Fields("gcc clang-19 lld-link-19 7z wixl mksquashfs makensis mke2fs cpio genisoimage") {
+		tooltest.Need(t, tool)
+	}
+	dir := t.TempDir()
+	script, _ := filepath.Abs("testdata/installers.sh")
+	if r := command(t, "sh", "-c", `cd "$0" && sh "$1" "$2"`, dir, script, needNPM(t, ".bin/asar")); r.code != 0 {
+		t.Fatalf("installers.sh = exit %d\n%s", r.code, r.stderr)
+	}
+	server := newCluster(t, 1, nil).nodes[0].url()
+	expect := func(t *testing.T, code int, line string, texts ...string) {
+		t.Helper()
+		r := symkeep(t, strings.Fields(strings.ReplaceAll(line, "@", dir)+" --server "+server)...)
+		for _, text := range texts {
+			if r.code != code || !strings.Contains(strings.Join(strings.Fields(r.stdout+r.stderr), " "), text) {
+				t.Errorf("%s = exit %d, want %d and %q\n%s%s", line, r.code, code, text, r.stdout, r.stderr)
+			}
+		}
+	}
+	const check = "release check shop 1.0 "
+	expect(t, 0, "push --product shop --version 1.0 @/pushed/shop.7z", "in 3 files")
+	for _, name := range strings.Fields("shop.msi shop.7z app.asar split.asar shop.snap shop.AppImage nested.tgz") {
+		expect(t, 0, check+"@/pushed/"+name, "shipped program")
+		expect(t, 3, check+"--json @/other/"+name, `"other-build"`)
+	}
+	for _, name := range []string{"closed", "closed.tar"} {
+		expect(t, 3, check+"@/pushed/linux @/"+name, "not checked: it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
+			"a cpio archive", "an ISO image", "a self-extracting archive", "cut short", "is encrypted", "the folder from which you made it")
+	}
+	// A push ignores installers, or takes them for programs.
+	expect(t, 0, "push --product tools --version 1 --exclude *.7z @/closed", "in 2 files")
+
+	t.Run("dotnet", func(t *testing.T) {
+		dotnet, project := needDotnet(t), t.TempDir()
+		os.WriteFile(project+"/App.cs", []byte(`System.Console.WriteLine("shop");`), 0o644)
+		os.WriteFile(project+"/nuget.config", []byte(`<configuration><packageSources><clear/></packageSources></configuration>`), 0o644)
+		// The restore would download analyzers and runtimes if it saw PublishSingleFile.
+		os.WriteFile(project+"/App.csproj", []byte(`<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><OutputType>Exe</OutputType>
+<TargetFramework>net$(BundledNETCoreAppTargetFrameworkVersion)</TargetFramework>
+<SelfContained>false</SelfContained><EnableSingleFileAnalyzer>false</EnableSingleFileAnalyzer></PropertyGroup></Project>`), 0o644)
+		cmd := exec.Command("sh", "-c", `"$0" restore --ucr --disable-build-servers &&
+"$0" publish --ucr --no-restore --disable-build-servers -p:PublishSingleFile=true -o out`, dotnet)
+		cmd.Dir, cmd.Env = project, append(os.Environ(), dotnetEnv(t)...)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("dotnet: %v\n%s", err, out)
+		}
+		expect(t, 3, check+project+"/out/App", "not checked: it is a single-file program of .NET")
+		if r := symkeep(t, strings.Fields(check+project+"/bin --json --server "+server)...); !strings.Contains(r.stdout, "App.dll") || strings.Contains(r.stdout, "single-file") {
+			t.Errorf("the check of the plain launcher and its assembly prints %s%s", r.stdout, r.stderr)
+		}
+	})
+}

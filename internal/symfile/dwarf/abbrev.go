@@ -13,7 +13,7 @@ const (
 	maxOps       = 1 << 22 // of one table
 	maxTables    = 64      // kept at once; units that share one mostly follow each other
 	maxKeptOps   = 1 << 20 // of all tables kept
-	abbrevWindow = 64 << 10
+	abbrevWindow = 8 << 10
 	maxReads     = 64 << 20 // bytes of tables read, some of them again; past it and some times the section, units go unjudged
 )
 
@@ -33,11 +33,13 @@ type decl struct {
 	function bool
 	typ      bool
 	dwoName  bool
+	seen     bool // an entry had its code
 }
 
 // A table is one abbreviation table, compiled for units of one shape.
 type table struct {
 	dense []*decl // by code
+	flats []flat  // by code; usable after the first entry with the code, which adds to the Facts
 	large map[uint64]*decl
 	ops   int
 }
@@ -131,6 +133,7 @@ func (a *abbrevs) table(off uint64, sh shape) (*table, error) {
 	case err != nil:
 		return nil, &errTable{ErrDamaged, fmt.Sprintf("%v at %#x of %s", err, off+r.at(), a.section.Name), "an abbreviation declaration"}
 	}
+	t.flats = make([]flat, len(t.dense))
 	a.keep(key, t)
 	return t, nil
 }
@@ -178,7 +181,7 @@ func readTable(r *reader, sh shape) (*table, error) {
 func readDecl(r *reader, sh shape) (*decl, error) {
 	tag := r.uleb()
 	children := r.u8()
-	d := &decl{tag: tag, children: children == 1, function: tag == tagSubprogram, typ: typeTags[tag]}
+	d := &decl{ops: make([]op, 0, 4), tag: tag, children: children == 1, function: tag == tagSubprogram, typ: typeTags[tag]}
 	for {
 		attr, form := r.uleb(), r.uleb()
 		wide := r.wide

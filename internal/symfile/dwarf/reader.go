@@ -55,7 +55,14 @@ func (r *reader) ok() bool { return !r.short && r.err == nil }
 // fill makes the next n bytes available, or as many as the section has; n is at
 // most the capacity of the buffer.
 func (r *reader) fill(n int) {
-	if len(r.buf)-r.pos >= n || r.err != nil || r.off+uint64(len(r.buf)) >= r.size {
+	if len(r.buf)-r.pos < n {
+		r.refill()
+	}
+}
+
+// refill is separate from fill, so that the compiler inlines fill.
+func (r *reader) refill() {
+	if r.err != nil || r.off+uint64(len(r.buf)) >= r.size {
 		return
 	}
 	r.off += uint64(r.pos)
@@ -150,6 +157,10 @@ func (r *reader) finish() error {
 }
 
 func (r *reader) u8() byte {
+	if r.pos < len(r.buf) {
+		r.pos++
+		return r.buf[r.pos-1]
+	}
 	if p := r.take(1); p != nil {
 		return p[0]
 	}
@@ -200,6 +211,13 @@ func (r *reader) uleb() uint64 {
 		return uint64(r.buf[r.pos-1])
 	}
 	var v uint64
+	for i, c := range r.buf[r.pos:min(r.pos+9, len(r.buf))] { // 9 bytes have at most 63 bits
+		if v |= uint64(c&0x7f) << (7 * i & 63); c < 0x80 {
+			r.pos += i + 1
+			return v
+		}
+	}
+	v = 0
 	for shift := uint(0); ; shift += 7 {
 		p := r.take(1)
 		if p == nil {

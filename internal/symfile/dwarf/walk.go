@@ -197,7 +197,11 @@ func (w *walker) noteSplit(u *unit) {
 func (w *walker) entries(u *unit, t *table) error {
 	r := w.in
 	depth := 0
+	limits, little := w.flatLimits(u), w.order == binary.LittleEndian
 	for n := 0; r.at() < u.end; n++ {
+		if little && depth > 0 {
+			depth = w.flatEntries(u, t, limits, depth)
+		}
 		r.fill(ahead)
 		off := r.at()
 		code := r.uleb()
@@ -215,8 +219,9 @@ func (w *walker) entries(u *unit, t *table) error {
 			return err
 		}
 		w.facts.Entries++
-		w.facts.Functions = w.facts.Functions || d.function
-		w.facts.Types = w.facts.Types || d.typ
+		if !d.seen {
+			w.firstEntry(t, code, d)
+		}
 		if n == 0 {
 			u.dwoName = d.dwoName
 			if !d.children {
@@ -231,6 +236,16 @@ func (w *walker) entries(u *unit, t *table) error {
 		return nil
 	}
 	return fault(ErrUnjudged, &w.section, "unit", u.off, fmt.Sprintf("%d open lists of children at its end", depth), "the zero bytes that close them")
+}
+
+// firstEntry records that a declaration is in use. Its later entries add no facts, so flatEntries may skip them.
+func (w *walker) firstEntry(t *table, code uint64, d *decl) {
+	d.seen = true
+	w.facts.Functions = w.facts.Functions || d.function
+	w.facts.Types = w.facts.Types || d.typ
+	if code < uint64(len(t.flats)) {
+		t.flats[code] = d.flatten()
+	}
 }
 
 // attributes passes over the values of one entry at off.

@@ -10,8 +10,8 @@ import (
 // strictInflater decodes the deflate bytes that a Writer of version 1 can have
 // written, and refuses all others, RFC 1951 or not: the readers of cabinets differ
 // in what they bear, and the strictest of them bears what a Writer writes. It
-// shares no code with the encoder, nor with the inflater by which VerifyRaw checks: this one reads
-// every blob when it is packed, taken in or served, that one before its content is judged for the first time.
+// shares no code with the encoder, nor with the inflater of Proof and VerifyRaw: this one reads
+// every blob when it is packed, taken in or served, that one when its content is judged for the first time.
 //
 // It is reused, not shared; its memory is fixed.
 type strictInflater struct {

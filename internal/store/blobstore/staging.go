@@ -18,6 +18,9 @@ import (
 // the last sync of a large blob is short.
 const syncEvery = 64 << 20
 
+// maxGrouped is the size of the largest file that is synced in a group.
+const maxGrouped = 4 << 20
+
 // A Staging is a blob on its way into the store: a file in tmp. It is an
 // io.Writer, io.ReaderAt and io.WriterAt for one goroutine. The first
 // error of a write or sync is final: Commit refuses, since the kernel may have
@@ -147,11 +150,19 @@ func (st *Staging) finish(e Entry, rule onConflict) (Entry, error) {
 	if st.end < e.Packed.Size {
 		return Entry{}, fmt.Errorf("blob %s: %d bytes staged, %d announced: %w", e.Digest, st.end, e.Packed.Size, cab.ErrCorrupt)
 	}
-	if err := st.f.Sync(); err != nil {
+	if err := st.sync(); err != nil {
 		return Entry{}, fmt.Errorf("blob %s: sync: %w", e.Digest, FullError(err))
 	}
 	fault.Point("blob-synced")
 	return st.s.adopt(st, e, rule)
+}
+
+// sync makes the file durable. A large file is synced alone, so that no group waits for it.
+func (st *Staging) sync() error {
+	if st.end > maxGrouped {
+		return st.f.Sync()
+	}
+	return st.s.syncs.sync(st.f.Sync)
 }
 
 // adopt moves a synced file into place under the digest's lock.
@@ -253,11 +264,14 @@ func (s *Store) syncShard(blob string) error {
 		}
 	}
 	s.mu.Unlock()
-	var g errgroup.Group
-	for _, dir := range dirs { // at the same time: a journal writes them in one go
-		g.Go(func() error { return s.fs.Sync(dir) })
-	}
-	if err := g.Wait(); err != nil {
+	err := s.syncs.sync(func() error {
+		var g errgroup.Group
+		for _, dir := range dirs { // at the same time: a journal writes them in one go
+			g.Go(func() error { return s.fs.Sync(dir) })
+		}
+		return g.Wait()
+	})
+	if err != nil {
 		return err
 	}
 	s.mu.Lock()

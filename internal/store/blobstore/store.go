@@ -63,13 +63,15 @@ type Store struct {
 	evicting sync.Mutex  // held while files of caches are deleted, so that two pushes do not count on the same space
 	caches   []Evictable // see SetCaches
 
-	cfg   Config
-	fs    FS
-	log   *slog.Logger
-	db    *bolt.DB
-	index *index
-	locks keyLocks
-	dirty atomic.Bool // a process did not close the store, and Reconcile has not been through since
+	cfg        Config
+	fs         FS
+	log        *slog.Logger
+	db         *bolt.DB
+	index      *index
+	locks      keyLocks
+	syncs      syncGroup
+	closeSyncs func()
+	dirty      atomic.Bool // a process did not close the store, and Reconcile has not been through since
 
 	mu       sync.Mutex      // guards what follows
 	reserved int64           // bytes promised to stagings and not written yet
@@ -100,6 +102,10 @@ func Open(cfg Config) (*Store, error) {
 			s.db.Close()
 		}
 		return nil, fmt.Errorf("blob store %s: %w", cfg.Dir, err)
+	}
+	s.syncs.turn, s.closeSyncs = make(chan struct{}, 1), func() {}
+	if _, plain := cfg.FS.(OS); plain {
+		s.syncs.syncAll, s.closeSyncs = openSyncAll(s.path("blobs"))
 	}
 	return s, nil
 }
@@ -176,6 +182,7 @@ func (s *Store) newEpoch(previous string) error {
 
 // Close closes the store. Open files stay readable.
 func (s *Store) Close() error {
+	s.closeSyncs()
 	if s.dirty.Load() { // the next start is to know
 		return s.db.Close()
 	}

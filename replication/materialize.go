@@ -23,12 +23,27 @@ func (r *Replicator) Materialize(ctx context.Context, d catalog.Digest) (path st
 			return path, release, nil
 		}
 	}
-	r.Notify(d) // if the catalog says that this node has a copy, it has to be told
+	r.Notify(d)             // if the catalog says that this node has a copy, it has to be told
+	if r.repairsSoon(row) { // share the transfer of the repair, or save it
+		if _, err := r.pull(ctx, Wanted{d, row.RawSize, row.Packed}, r.sources(row), awaited); err != nil {
+			return "", nil, err
+		}
+		if path, release, ok := r.linked(d); ok {
+			return path, release, nil
+		}
+	}
 	st, _, err := r.download(ctx, transfer{want: Wanted{d, row.RawSize, row.Packed}, sources: r.sources(row)})
 	if err != nil {
 		return "", nil, err
 	}
 	return st.Path(), st.Abort, nil
+}
+
+// repairsSoon reports whether a blob has too few copies, and repair is to make one on this node.
+func (r *Replicator) repairsSoon(row catalog.Blob) bool {
+	v := r.view()
+	rank := v.rankOf(row)
+	return rank != rankMoves && rank != rankFetch && !r.cfg.Catalog.Settings().RepairPaused && r.decide(v, row.Digest, &row, nil) == pull
 }
 
 // linked gives the file a second name in tmp, which neither a retirement nor a

@@ -256,11 +256,19 @@ func TestMaterialize(t *testing.T) {
 		if len(n.tmp()) > 0 {
 			t.Errorf("tmp holds %q after the release", n.tmp())
 		}
-		if !had && n.store.Has(e.Digest) {
-			t.Error("a materialized blob became a copy of the node")
+		if !n.store.Has(e.Digest) {
+			t.Error("an owner has not kept the blob, so repair downloads it again")
 		}
 	}
 	c.honest(e.Digest)
+	c.change(func() { c.set.Replicas = 2 })
+	other := ns[0].push("b", raw(2, 1000))
+	n, _ := without(ns, other.Digest)
+	if _, release, err := n.r.Materialize(bg, other.Digest); err != nil || n.store.Has(other.Digest) {
+		t.Errorf("Materialize of a blob with enough copies = %v, want no new copy", err)
+	} else {
+		release()
+	}
 	if _, _, err := ns[0].r.Materialize(bg, catalog.Digest{9}); !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("Materialize of an unknown blob = %v, want ErrNotFound", err)
 	}

@@ -62,7 +62,7 @@ func (n *Node) connectParts(c cluster.Client) {
 	runner := n.childRunner()
 	n.validator = validation.New(validation.Config{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Replicator: n.repl, Logger: n.log,
-		Child: runner, KnownDir: filepath.Join(n.cfg.DataDir, "known"),
+		Child: runner, KnownDir: filepath.Join(n.cfg.DataDir, "known"), Peers: n.peers,
 	})
 	n.validator.RegisterMetrics(n.metrics)
 	n.fileReader = child.NewKeyReader(runner, n.blobs, n.log)

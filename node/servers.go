@@ -52,6 +52,7 @@ func (n *Node) newServers() (s servers, err error) {
 		peerv1.Copies(n),
 		peerv1.Parked(n.ingester),
 		peerv1.Chunks(n.chunks),
+		peerv1.Results(n.validator.Results),
 		peerv1.Members(n.memberChanges),
 		peerv1.Missing(n.missingSymbols),
 		peerv1.Reports(n.reporter),

@@ -82,7 +82,7 @@ func (p *pkg) compareAnswers(earlier, s *subject, k symid.Key) (precedence, erro
 		return earlierFirst, nil
 	}
 	if of := oneLink[s.Kind]; of != nil && earlier.Kind == s.Kind {
-		linked, err := p.compare(earlier, s, of)
+		linked, err := p.compare(earlier, s, "one link", of)
 		if err != nil {
 			return conflicting, err
 		}
@@ -99,7 +99,7 @@ func (p *pkg) compareAnswers(earlier, s *subject, k symid.Key) (precedence, erro
 		return earlierFirst, nil
 	}
 	if s.Kind == catalog.KindPDB && earlier.Kind == s.Kind {
-		gained, err := p.compare(earlier, s, gainedIndex)
+		gained, err := p.compare(earlier, s, "gained index", gainedIndex)
 		if err != nil {
 			return conflicting, err
 		}
@@ -143,7 +143,7 @@ func (s *subject) warnOtherProgram(earlier *subject, richer bool) {
 func (p *pkg) addOtherForm(earlier, s *subject) error {
 	hint := ""
 	if s.Kind == catalog.KindPE && !earlier.Stored {
-		alike, err := p.compare(earlier, s, signedAlike)
+		alike, err := p.compare(earlier, s, "signed alike", signedAlike)
 		if err != nil {
 			return err
 		}

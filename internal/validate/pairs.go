@@ -210,25 +210,37 @@ func (q *pePairs) compareChecksums() error {
 
 // compareChecksum wants one of the image's checksums to be that of s.
 func (q *pePairs) compareChecksum(image *subject, sums []pe.Checksum, s *subject) error {
-	in, c, err := q.p.open(s)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	f, err := portablepdb.Open(in, s.size)
-	if err != nil {
-		return fmt.Errorf("check %q: it changed while it was read: %w", s.Path, err)
-	}
 	var got []byte
+	var idOff int64
 	for _, sum := range sums {
-		if got, err = f.Checksum(portablepdb.NewHash(sum.Algorithm)); err != nil {
-			return fmt.Errorf("check %q: %w", s.Path, err)
+		answer, err := q.p.noted(s, "checksum "+sum.Algorithm, func() ([]byte, error) { return q.portableChecksum(s, sum.Algorithm) })
+		if err != nil {
+			return err
 		}
+		idOff, got = int64(binary.BigEndian.Uint64(answer)), answer[8:]
 		if bytes.Equal(got, sum.Digest) {
 			return nil
 		}
 	}
 	last := sums[len(sums)-1]
-	s.add("PPDB-CHECKSUM", f.IDOff, "its %s checksum, which leaves out the id, is %x, but %s was compiled with a PDB whose checksum is %x", last.Algorithm, got, image.name, last.Digest)
+	s.add("PPDB-CHECKSUM", idOff, "its %s checksum, which leaves out the id, is %x, but %s was compiled with a PDB whose checksum is %x", last.Algorithm, got, image.name, last.Digest)
 	return nil
+}
+
+// portableChecksum returns the offset of the id of a portable PDB in 8 bytes, followed by its checksum.
+func (q *pePairs) portableChecksum(s *subject, algorithm string) ([]byte, error) {
+	in, c, err := q.p.open(s)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	f, err := portablepdb.Open(in, s.size)
+	if err != nil {
+		return nil, fmt.Errorf("check %q: it changed while it was read: %w", s.Path, err)
+	}
+	sum, err := f.Checksum(portablepdb.NewHash(algorithm))
+	if err != nil {
+		return nil, fmt.Errorf("check %q: %w", s.Path, err)
+	}
+	return append(binary.BigEndian.AppendUint64(nil, uint64(f.IDOff)), sum...), nil
 }

@@ -2,26 +2,27 @@ package validate
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
 )
 
-// A Memory keeps what the checks of single files came to, so that content which is
-// known under its path need not be read again: only the checks across the package
-// are. What comes back must be what was kept, or nothing; entries of another build
-// are passed over. It is called from several goroutines.
+// A Memory stores the results of the checks of single files, so that known content is not read again. Recall returns the
+// latest entry that Keep got for a file with the same SHA256 and Variant, or nil. Other entries are ignored. A Memory is called
+// from several goroutines.
 type Memory interface {
 	Recall(f File) []byte
 	Keep(f File, entry []byte)
 }
 
 // Bounds of what is remembered: reading less than MinRemembered again is cheaper, and
-// entries over MaxRemembered are those of files with hundreds of keys.
+// entries over MaxRemembered are those of files with hundreds of keys, or many thousands of source files.
 const (
-	MinRemembered = 4 << 10  // bytes of content
-	MaxRemembered = 64 << 10 // bytes of an entry
+	MinRemembered = 4 << 10   // bytes of content
+	MaxRemembered = 128 << 10 // bytes of an entry
 )
 
 // entryForm is MessagePack without names of fields, since there are many small entries.
@@ -29,15 +30,15 @@ var entryForm = &codec.MsgpackHandle{BasicHandle: codec.BasicHandle{EncodeOption
 
 // remembered is the form of an entry: strings inside are raw bytes of files.
 type remembered struct {
-	Version  string // of the checks, see checksVersion
 	SHA256   catalog.Digest
-	Path     string // some checks judge it
+	Variant  string
 	Identity Identity
 	Quality  []catalog.Quality
 	Found    []rememberedFinding
 	Facts    rememberedFacts
 	Programs []program
 	Coverage catalog.Coverage
+	Notes    []note
 }
 
 type rememberedFinding struct {
@@ -45,57 +46,93 @@ type rememberedFinding struct {
 	Off     int64
 }
 
-// check is checkFile, or what m remembers of it.
-func check(ctx context.Context, f File, m Memory) (*subject, error) {
-	if f.Source != "" {
-		return sourceSubject(ctx, f)
+// Variant returns everything besides the content on which the checks of a single file depend: the build of this program, the
+// name of the file, and its role in a dSYM bundle. It returns "" for a file that is not remembered.
+func Variant(f File) string {
+	if !f.Explicit || f.Archive != nil || f.SHA256.IsZero() || f.Size < MinRemembered || catalog.CheckPath(f.Path) != nil {
+		return ""
 	}
-	if m == nil || !f.Explicit || f.Archive != nil || f.SHA256.IsZero() || f.Size < MinRemembered {
+	version, err := checksVersion()
+	switch {
+	case err != nil:
+		return ""
+	case f.Source != "":
+		return fmt.Sprintf("%s source %q", version, symid.BaseName(f.Source))
+	}
+	return fmt.Sprintf("%s %t %t %q", version, bundleDWARF(f.Path), bundleList(f.Path), ServedName(f.Path, f.SHA256))
+}
+
+// check is checkFile, unless the result is remembered. Copies of a file in other folders wait for the check of the first one.
+func (p *pkg) check(ctx context.Context, f File) (s *subject, err error) {
+	if p.memory == nil || Variant(f) == "" {
 		return checkFile(ctx, f)
 	}
-	if s := thaw(f, m.Recall(f)); s != nil {
-		return s, nil
+	_, err, _ = p.checking.Do(f.SHA256.String()+Variant(f), func() (_ any, err error) {
+		s, err = p.recallOrCheck(ctx, f)
+		return nil, err
+	})
+	if s == nil && err == nil {
+		return p.recallOrCheck(ctx, f)
+	}
+	return s, err
+}
+
+func (p *pkg) recallOrCheck(ctx context.Context, f File) (*subject, error) {
+	if r := p.recall(f); r != nil {
+		return r.thaw(f), nil
 	}
 	s, err := checkFile(ctx, f)
 	if err != nil {
 		return nil, err
 	}
-	if entry, ok := s.freeze(); ok && len(entry) <= MaxRemembered {
-		m.Keep(f, entry)
+	if r := s.freeze(); r != nil {
+		p.keep(f, r)
 	}
 	return s, nil
 }
 
-// freeze encodes a subject as its check left it. It reports false where that cannot
-// be told in full, and for more findings than are listed.
-func (s *subject) freeze() ([]byte, bool) {
-	version, err := checksVersion()
-	facts, ok := freezeFacts(s.facts)
-	if err != nil || !ok || len(s.found) > MaxFindings {
-		return nil, false
+// recall returns the entry of f, or nil.
+func (p *pkg) recall(f File) *remembered {
+	if p.memory == nil {
+		return nil
 	}
-	r := remembered{Version: version, SHA256: s.SHA256, Path: s.Path, Identity: s.Identity, Quality: s.qualities(), Facts: facts, Programs: s.programs, Coverage: s.coverage}
+	variant := Variant(f)
+	if variant == "" {
+		return nil
+	}
+	var r remembered
+	entry := p.memory.Recall(f)
+	if len(entry) == 0 || codec.NewDecoderBytes(entry, entryForm).Decode(&r) != nil || r.SHA256 != f.SHA256 || r.Variant != variant {
+		return nil
+	}
+	return &r
+}
+
+func (p *pkg) keep(f File, r *remembered) {
+	var entry []byte
+	if codec.NewEncoderBytes(&entry, entryForm).Encode(r) == nil && len(entry) <= MaxRemembered {
+		p.memory.Keep(f, entry)
+	}
+}
+
+// freeze returns the entry for a subject as its check left it. It returns nil if the entry would be incomplete, and for more
+// findings than are listed.
+func (s *subject) freeze() *remembered {
+	facts, ok := freezeFacts(s.facts)
+	if !ok || len(s.found) > MaxFindings {
+		return nil
+	}
+	r := &remembered{SHA256: s.SHA256, Variant: Variant(s.File), Identity: s.Identity, Quality: s.qualities(), Facts: facts, Programs: s.programs, Coverage: s.coverage}
 	for _, l := range s.found {
 		r.Found = append(r.Found, rememberedFinding{l.Finding, l.off})
 	}
-	var entry []byte
-	err = codec.NewEncoderBytes(&entry, entryForm).Encode(r)
-	return entry, err == nil
+	return r
 }
 
-// thaw returns the subject of an entry of f, nil if it is none of this build.
-func thaw(f File, entry []byte) *subject {
-	var r remembered
-	version, err := checksVersion()
-	if len(entry) == 0 || err != nil || codec.NewDecoderBytes(entry, entryForm).Decode(&r) != nil {
-		return nil
-	}
-	if r.Version != version || r.SHA256 != f.SHA256 || r.Path != f.Path {
-		return nil
-	}
+// thaw returns the subject that the check of f would return. A remembered file is explicit, so it is not ignored.
+func (r *remembered) thaw(f File) *subject {
 	s := newSubject(f)
-	s.Identity = r.Identity
-	s.ignored = Ignored(f, s.Identity)
+	s.Identity, s.notes = r.Identity, r.Notes
 	for _, q := range r.Quality {
 		s.gives(q)
 	}

@@ -17,6 +17,7 @@ type rememberedFacts struct {
 	Portable *portablepdb.ID
 	MachO    *rememberedMachO
 	ELF      *rememberedELF
+	Sym      *symFacts
 }
 
 type rememberedPE struct {
@@ -59,6 +60,8 @@ func freezeFacts(facts any) (rememberedFacts, bool) {
 	switch f := facts.(type) {
 	case nil:
 		return rememberedFacts{}, true
+	case *symFacts:
+		return rememberedFacts{Sym: f}, true
 	case *peFacts:
 		return rememberedFacts{PE: &rememberedPE{f.records, f.checksums, f.embedded}}, true
 	case *pdbFacts:
@@ -84,6 +87,8 @@ func freezeFacts(facts any) (rememberedFacts, bool) {
 // thaw returns the facts as the check left them.
 func (r rememberedFacts) thaw() any {
 	switch {
+	case r.Sym != nil:
+		return r.Sym
 	case r.PE != nil:
 		return &peFacts{r.PE.Records, r.PE.Checksums, r.PE.Embedded}
 	case r.PDB != nil:

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"symkeep/internal/catalog"
@@ -22,7 +24,7 @@ type notebook struct {
 	recalled int
 }
 
-func noteKey(f validate.File) string { return fmt.Sprintf("%s %s", f.SHA256, f.Path) }
+func noteKey(f validate.File) string { return fmt.Sprintf("%s %s", f.SHA256, validate.Variant(f)) }
 
 func (n *notebook) Recall(f validate.File) []byte {
 	n.mu.Lock()
@@ -84,11 +86,12 @@ func sameReport(t *testing.T, files []validate.File) int {
 	var mu sync.Mutex
 	proved := 0
 	for i := range files {
-		files[i].Prove = func(context.Context) error {
+		files[i].Prove = func() (validate.Proof, error) {
 			mu.Lock()
 			defer mu.Unlock()
 			proved++
-			return nil
+			r, err := files[i].Open()
+			return proof{r, nil}, err
 		}
 	}
 	for round, unread := range []int{0, len(files)} {
@@ -112,6 +115,33 @@ func sameReport(t *testing.T, files []validate.File) int {
 		}
 	}
 	return len(m.entries)
+}
+
+// proof is a Proof that ends with err.
+type proof struct {
+	validate.ReaderAtCloser
+	err error
+}
+
+func (p proof) Finish(context.Context) error { return p.err }
+
+// Copies of a file share one proof. If it fails, there is no verdict, and nothing is remembered.
+func TestProofOfCopies(t *testing.T) {
+	m := &notebook{entries: map[string][]byte{}}
+	f := known("a.pdb", symfiletest.PDB{GUID: guid, Age: 1, Types: 1}.Bytes())
+	for _, want := range []error{errors.New("other bytes"), nil} {
+		var proofs atomic.Int64
+		f.Prove = func() (validate.Proof, error) {
+			proofs.Add(1)
+			r, err := f.Open()
+			return proof{r, want}, err
+		}
+		files := []validate.File{f, f, f}
+		files[1].Path, files[2].Path = "x/a.pdb", "y/a.pdb"
+		if _, err := validate.Package(t.Context(), files, validate.Options{Memory: m}); !errors.Is(err, want) || err == nil && proofs.Load() != 1 {
+			t.Errorf("Package = %v after %d proofs, want %v after one", err, proofs.Load(), want)
+		}
+	}
 }
 
 // An entry of another file, of another build, or that was damaged is passed over.

@@ -175,27 +175,16 @@ func ofToolchain(f functions.SourceFile) bool {
 	return runtimeSource(f.Unit) || runtimeSource(f.Path) || strings.HasPrefix(f.Unit, "/_/GOROOT/")
 }
 
-// sourceSubject is a source file: nothing in it can be wrong. Its SHA-1 is the id of its
+// checkSource identifies a source file: nothing in it can be wrong. Its SHA-1 is the id of its
 // key in the symbol servers of .NET, SSQP_Key_Conventions.md, "SHA1".
-func sourceSubject(ctx context.Context, f File) (*subject, error) {
-	if f.Prove != nil {
-		if err := f.Prove(ctx); err != nil {
-			return nil, fmt.Errorf("check %q: %w", f.Path, err)
-		}
-	}
-	s := newSubject(f)
+func (s *subject) checkSource() error {
 	s.Identity = SourceIdentity
-	r, err := f.Open()
-	if err != nil {
-		return nil, fmt.Errorf("check %q: %w", f.Path, err)
-	}
-	defer r.Close()
 	h := sha1.New()
-	if _, err := io.Copy(h, io.NewSectionReader(newInput(ctx, r, f.Size), 0, f.Size)); err != nil {
-		return nil, fmt.Errorf("check %q: %w", f.Path, err)
+	if _, err := io.Copy(h, io.NewSectionReader(s.in, 0, s.size)); err != nil {
+		return err
 	}
-	s.addKey(symid.StoreKey(symid.BaseName(f.Source), "sha1-"+hex.EncodeToString(h.Sum(nil))), RankFull)
-	return s, nil
+	s.addKey(symid.StoreKey(symid.BaseName(s.Source), "sha1-"+hex.EncodeToString(h.Sum(nil))), RankFull)
+	return nil
 }
 
 // checkSources is GEN-SOURCE and GEN-NOSOURCE, and gives the source files of a package
@@ -238,15 +227,14 @@ func checkSources(p *pkg) error {
 				common = &last
 			}
 		}
-		if err := p.namedSources(s, common, func(f functions.SourceFile) {
-			path := symid.CleanSource(f.Path)
-			if stored[path] == nil {
-				if !isPDB(s.Format) && !ofToolchain(f) { // debuggers on Windows do not ask for sources
-					missing.Add(path)
+		if err := p.namedSources(s, common, func(f namedSource) {
+			if stored[f.Path] == nil {
+				if !isPDB(s.Format) && !f.Toolchain { // debuggers on Windows do not ask for sources
+					missing.Add(f.Path)
 				}
 				return
 			}
-			named[path] = true
+			named[f.Path] = true
 			s.gives(catalog.QualitySources)
 		}); err != nil {
 			return err
@@ -261,23 +249,6 @@ func checkSources(p *pkg) error {
 	}
 	if n := missing.Len(); n > 0 {
 		p.add("GEN-NOSOURCE", "%d of the %d source files that debug information names are not in the package, such as %s", n, n+len(named), missing)
-	}
-	return nil
-}
-
-// namedSources calls visit for each source file that s names. common is what dwz
-// moved out of s, or nil.
-func (p *pkg) namedSources(s *subject, common *Common, visit func(functions.SourceFile)) error {
-	in, c, err := p.open(s)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if err := sourceFiles(in, common, s.Format, func(f functions.SourceFile) error {
-		visit(f)
-		return nil
-	}); err != nil {
-		return fmt.Errorf("check %q: %w", s.Path, err)
 	}
 	return nil
 }

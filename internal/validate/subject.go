@@ -30,6 +30,7 @@ type subject struct {
 	runtime  bool // line information was found, as program.Runtime has it
 	coverage catalog.Coverage
 	found    []located
+	notes    []note // of earlier packages
 }
 
 func newSubject(f File) *subject {

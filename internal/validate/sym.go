@@ -99,7 +99,7 @@ func rankOfRecords(f breakpad.Facts) int {
 	return RankBare
 }
 
-// checkModule is SYM-MODULE, SYM-ID and SYM-NAME.
+// checkModule is SYM-MODULE and SYM-ID.
 func (s *subject) checkModule(facts breakpad.Facts) {
 	if facts.ModuleErr != nil {
 		s.add("SYM-MODULE", 0, "%s", errorText(facts.ModuleErr, breakpad.ErrModule))
@@ -120,7 +120,7 @@ func (s *subject) checkModule(facts breakpad.Facts) {
 	if build, err := symid.ParseBuildID(facts.CodeID); err == nil && (m.OS == "Linux" || m.OS == "Android") && !sameID(build, debug) {
 		s.addAs(catalog.Warning, "SYM-ID", 0, "id %s does not match the code id %s", m.ID, facts.CodeID)
 	}
-	s.checkSymPath(m, debug)
+	s.facts = &symFacts{symid.BaseName(m.Name), debug}
 }
 
 // sameID reports whether debug is one of the two forms that build has.
@@ -133,8 +133,20 @@ func sameID(build symid.BuildID, debug symid.DebugID) bool {
 	return false
 }
 
+// symFacts are the name and the id in the MODULE line.
+type symFacts struct {
+	Name  string
+	Debug symid.DebugID
+}
+
+// checkSymPaths is SYM-NAME. It is a check of the package, so that the result for a file does not depend on its folder.
+func checkSymPaths(p *pkg) error {
+	factsOf(p, func(s *subject, f *symFacts) { s.checkSymPath(f.Name, f.Debug) })
+	return nil
+}
+
 // checkSymPath compares the MODULE line with a path of the form name/id/stem.sym.
-func (s *subject) checkSymPath(m breakpad.Module, debug symid.DebugID) {
+func (s *subject) checkSymPath(name string, debug symid.DebugID) {
 	parts := strings.Split(s.Path, "/")
 	if len(parts) < 3 {
 		return
@@ -144,7 +156,6 @@ func (s *subject) checkSymPath(m breakpad.Module, debug symid.DebugID) {
 	if err != nil {
 		return
 	}
-	name := symid.BaseName(m.Name)
 	stem := symid.Fold(symid.SymStem(name)) + ".sym"
 	if inPath != debug || symid.Fold(parts[0]) != symid.Fold(name) || symid.Fold(parts[2]) != stem {
 		s.add("SYM-NAME", 0, "its path ends in %s, but its MODULE record says %s/%s/%s.sym", strings.Join(parts, "/"), name, debug, symid.SymStem(name))

@@ -3,12 +3,22 @@ package validate
 import (
 	"bytes"
 	"io"
+	"strconv"
 
 	"symkeep/internal/symfile/pdb"
 )
 
-// compare opens two files for equal. Its error is that of a reader.
-func (p *pkg) compare(a, b *subject, equal func(a, b *input) bool) (same bool, err error) {
+// compare returns the result of equal for two files whose digests are known. It is remembered under the name of the comparison.
+func (p *pkg) compare(a, b *subject, name string, equal func(a, b *input) bool) (same bool, err error) {
+	answer, err := p.noted(b, name+" "+a.SHA256.String(), func() ([]byte, error) {
+		same, err := p.compareContent(a, b, equal)
+		return strconv.AppendBool(nil, same), err
+	})
+	return string(answer) == "true", err
+}
+
+// compareContent opens two files for equal. Its error is that of a reader.
+func (p *pkg) compareContent(a, b *subject, equal func(a, b *input) bool) (same bool, err error) {
 	x, cx, err := p.open(a)
 	if err != nil {
 		return false, err

@@ -3,6 +3,7 @@ package validate
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
@@ -36,10 +38,30 @@ type File struct {
 	Archive  error          // why nothing came of an archive that was looked into; ErrNoSymbols if nothing is inside
 	Open     func() (ReaderAtCloser, error)
 
-	// Prove, where it is set, is called before the first check of the content: its
-	// error says that Open does not give the bytes of SHA256. What is remembered of
-	// SHA256 needs no proof.
-	Prove func(ctx context.Context) error
+	// Prove, if it is set, replaces Open for the checks of the file alone. A remembered file needs no proof.
+	Prove func() (Proof, error)
+	// CRC32, if it is set, returns the CRC-32 of the content without reading it.
+	CRC32 func() (uint32, error)
+}
+
+// A Proof is an open file that verifies its content while the checks read it.
+type Proof interface {
+	ReaderAtCloser
+	// Finish verifies the rest. Its error says that the checks may have read wrong bytes.
+	Finish(ctx context.Context) error
+}
+
+// unproved is the Proof of a File without Prove.
+type unproved struct{ ReaderAtCloser }
+
+func (unproved) Finish(context.Context) error { return nil }
+
+func (f File) openProof() (Proof, error) {
+	if f.Prove != nil {
+		return f.Prove()
+	}
+	r, err := f.Open()
+	return unproved{r}, err
 }
 
 // Options bound the work.
@@ -81,13 +103,13 @@ func Package(ctx context.Context, files []File, opt Options) (Report, error) {
 	if opt.Workers <= 0 {
 		opt.Workers = 4
 	}
-	p := &pkg{ctx: ctx, subjects: make([]*subject, len(files)), sums: map[*subject]uint32{}, sources: opt.Sources, policy: opt.Policy}
+	p := &pkg{ctx: ctx, subjects: make([]*subject, len(files)), sums: map[*subject]uint32{}, sources: opt.Sources, policy: opt.Policy, memory: opt.Memory}
 	var checked atomic.Int64
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(min(opt.Workers, runtime.GOMAXPROCS(0)))
 	for i, f := range files {
 		g.Go(func() (err error) {
-			p.subjects[i], err = check(gctx, f, opt.Memory)
+			p.subjects[i], err = p.check(gctx, f)
 			if n := int(checked.Add(1)); opt.Checked != nil {
 				opt.Checked(n)
 			}
@@ -133,33 +155,41 @@ func recovered(err *error, format string, args ...any) {
 // checkFile runs the checks of one file.
 func checkFile(ctx context.Context, f File) (s *subject, err error) {
 	defer recovered(&err, "check %q", f.Path)
-	if f.Prove != nil {
-		if err := f.Prove(ctx); err != nil {
-			return nil, fmt.Errorf("check %q: %w", f.Path, err)
-		}
-	}
-	s = newSubject(f)
-	r, err := f.Open()
+	r, err := f.openProof()
 	if err != nil {
 		return nil, fmt.Errorf("check %q: %w", f.Path, err)
 	}
 	defer r.Close()
+	s = newSubject(f)
 	s.in = newInput(ctx, r, f.Size)
-	if s.Identity, err = identify(s.in, s.name); err != nil {
+	if f.Source != "" {
+		err = s.checkSource()
+	} else {
+		err = s.checkContent()
+	}
+	if err == nil {
+		err = r.Finish(ctx)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("check %q: %w", f.Path, err)
 	}
-	if s.ignored = Ignored(f, s.Identity); !s.ignored {
+	s.in = nil
+	return s, nil
+}
+
+// checkContent runs the checks of a file that is no source file. They may use only the parts of the path that Variant covers.
+func (s *subject) checkContent() (err error) {
+	if s.Identity, err = identify(s.in, s.name); err != nil {
+		return err
+	}
+	if s.ignored = Ignored(s.File, s.Identity); !s.ignored {
 		s.checkName()
 	}
 	s.checkGeneral()
 	if fm, ok := formats[s.Format]; ok && !s.ignored {
 		fm.check(s)
 	}
-	if err := s.in.failure(); err != nil {
-		return nil, fmt.Errorf("check %q: %w", f.Path, err)
-	}
-	s.in = nil
-	return s, nil
+	return s.in.failure()
 }
 
 func runPackageCheck(p *pkg, check func(*pkg) error) (err error) {
@@ -177,8 +207,10 @@ type pkg struct {
 	found    []catalog.Finding
 	sums     map[*subject]uint32 // of checksum
 	needs    []Need
-	sources  bool           // as in Options
-	policy   catalog.Policy // the same
+	sources  bool               // as in Options
+	policy   catalog.Policy     // the same
+	memory   Memory             // the same
+	checking singleflight.Group // by content and Variant
 }
 
 // need notes that the findings of code about s are for want of what k leads to.
@@ -231,11 +263,19 @@ func (p *pkg) checksum(s *subject) (uint32, error) {
 	if sum, ok := p.sums[s]; ok {
 		return sum, nil
 	}
-	h := crc32.NewIEEE()
-	if err := p.hash(s, h); err != nil {
+	sum, err := p.noted(s, "crc32", func() ([]byte, error) {
+		if s.CRC32 != nil {
+			sum, err := s.CRC32()
+			return binary.BigEndian.AppendUint32(nil, sum), err
+		}
+		h := crc32.NewIEEE()
+		err := p.hash(s, h)
+		return h.Sum(nil), err
+	})
+	if err != nil {
 		return 0, err
 	}
-	p.sums[s] = h.Sum32()
+	p.sums[s] = binary.BigEndian.Uint32(sum)
 	return p.sums[s], nil
 }
 

@@ -1,11 +1,9 @@
 package child
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
@@ -38,49 +36,45 @@ func openPacked(path string) (packedFile, error) {
 	return packedFile{r, file}, nil
 }
 
-// packedBlobs opens packed files, and reads the bytes that debuggers would receive. Each read verifies the checksums of the
-// bytes that it returns.
-type packedBlobs struct {
-	mu       sync.Mutex
-	verified map[string]bool // by path
-}
-
-func (b *packedBlobs) open(f File) (validate.ReaderAtCloser, error) {
+// open returns the bytes that debuggers would receive. Each read verifies the checksums of the bytes that it returns.
+func (f File) open() (packedFile, error) {
 	r, err := openPacked(f.Packed)
 	if err != nil {
-		return nil, err
+		return packedFile{}, err
 	}
 	if got := r.Info(); catalog.Digest(got.RawSHA256) != f.SHA256 || got.RawSize != f.Size {
 		r.Close()
-		return nil, fmt.Errorf("%s: packed blob holds %x of %d bytes, wanted %s of %d", f.Packed, got.RawSHA256, got.RawSize, f.SHA256, f.Size)
+		return packedFile{}, fmt.Errorf("%s: packed blob holds %x of %d bytes, wanted %s of %d", f.Packed, got.RawSHA256, got.RawSize, f.SHA256, f.Size)
 	}
 	return r, nil
 }
 
-// verify compares all bytes of a packed file with its digest. It reads each file only once.
-func (b *packedBlobs) verify(ctx context.Context, f File) error {
-	b.mu.Lock()
-	verified := b.verified[f.Packed]
-	b.mu.Unlock()
-	if verified {
-		return nil
-	}
-	file, err := durable.Open(f.Packed)
+// prove is open with a decoder that we did not write.
+func (f File) prove() (validate.Proof, error) {
+	r, err := f.open()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer file.Close()
-	info, err := file.Stat()
+	return provedFile{r.Prove(), r}, nil
+}
+
+// crc32 returns the checksum in the header, which a proof has verified.
+func (f File) crc32() (uint32, error) {
+	r, err := f.open()
 	if err != nil {
-		return err
+		return 0, fmt.Errorf("check %q: %w", f.Path, err)
 	}
-	if _, err := cab.VerifyRaw(ctx, file, info.Size()); err != nil {
-		return err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.verified[f.Packed] = true
-	return nil
+	return r.Info().RawCRC32, r.Close()
+}
+
+type provedFile struct {
+	*cab.Proof
+	file io.Closer
+}
+
+func (p provedFile) Close() error {
+	p.Proof.Close()
+	return p.file.Close()
 }
 
 type packedFile struct {

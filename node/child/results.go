@@ -3,6 +3,7 @@ package child
 import (
 	"sync"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/validate"
 )
 
@@ -19,22 +20,37 @@ const maxNewResults = 32 << 20
 
 // resultMemory is the validate.Memory of a child process.
 type resultMemory struct {
-	known map[int][]byte // stored results that the node has sent, by number of the file
+	known map[resultKey][]byte // stored results that the node has sent
 
 	mu      sync.Mutex
-	results []Result
+	results map[resultKey]Result
 	bytes   int
 }
 
+type resultKey struct {
+	content catalog.Digest
+	variant string
+}
+
+func resultKeyOf(f validate.File) resultKey { return resultKey{f.SHA256, validate.Variant(f)} }
+
 // Recall implements validate.Memory.
-func (m *resultMemory) Recall(f validate.File) []byte { return m.known[f.No] }
+func (m *resultMemory) Recall(f validate.File) []byte {
+	key := resultKeyOf(f)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r, ok := m.results[key]; ok {
+		return r.Entry
+	}
+	return m.known[key]
+}
 
 // Keep implements validate.Memory.
 func (m *resultMemory) Keep(f validate.File, entry []byte) {
+	key := resultKeyOf(f)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.bytes+len(entry) <= maxNewResults {
-		m.bytes += len(entry)
-		m.results = append(m.results, Result{f.No, entry})
+	if bytes := m.bytes + len(entry) - len(m.results[key].Entry); bytes <= maxNewResults {
+		m.bytes, m.results[key] = bytes, Result{f.No, entry}
 	}
 }

@@ -24,7 +24,7 @@ type File struct {
 	Source string         `json:"source,omitempty"` // as in catalog.File
 	Size   int64          `json:"size"`
 	SHA256 catalog.Digest `json:"sha256"`
-	Packed string         `json:"packed"`           // path of the packed blob on this node's disk
+	Packed string         `json:"packed"`           // path of the packed blob on this node's disk; may be empty if Known is set
 	Stored bool           `json:"stored,omitempty"` // as in validate.File
 	Known  []byte         `json:"known,omitempty"`  // Result.Entry of an earlier validation
 }
@@ -83,18 +83,17 @@ func (v Validation) receive(l answerLine, report *validate.Report) error {
 // answerValidation runs a Validation in the child. line is the first line of the request.
 func answerValidation(ctx context.Context, line requestLine, r request, a *answer) (last lastAnswer, err error) {
 	var files []validate.File
-	memory := &resultMemory{known: map[int][]byte{}}
-	blobs := &packedBlobs{verified: map[string]bool{}}
+	memory := &resultMemory{known: map[resultKey][]byte{}, results: map[resultKey]Result{}}
 	for !line.End {
 		f := line.File
-		if len(f.Known) > 0 {
-			memory.known[f.No] = f.Known
-		}
-		files = append(files, validate.File{
+		file := validate.File{
 			No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: true, Stored: f.Stored,
-			Open:  func() (validate.ReaderAtCloser, error) { return blobs.open(f) },
-			Prove: func(ctx context.Context) error { return blobs.verify(ctx, f) },
-		})
+			Open: func() (validate.ReaderAtCloser, error) { return f.open() }, Prove: f.prove, CRC32: f.crc32,
+		}
+		if len(f.Known) > 0 {
+			memory.known[resultKeyOf(file)] = f.Known
+		}
+		files = append(files, file)
 		if line, err = r.next(); err != nil {
 			return last, err
 		}
@@ -102,20 +101,17 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 	ctx, cancel := r.untilClosed(ctx)
 	defer cancel()
 	report, err := validate.Package(ctx, files, validate.Options{Policy: line.Policy, Memory: memory, Checked: newProgress(a).count})
-	if err != nil {
-		return last, err
-	}
 	for i := range report.Files {
 		if err := a.write(answerLine{File: &report.Files[i]}); err != nil {
 			return last, err
 		}
 	}
-	for i := range memory.results {
-		if err := a.write(answerLine{Result: &memory.results[i]}); err != nil {
+	for _, result := range memory.results { // also after an error, so that the next attempt need not check these files
+		if err := a.write(answerLine{Result: &result}); err != nil {
 			return last, err
 		}
 	}
-	return lastAnswer{Findings: report.Findings, Needs: report.Needs}, nil
+	return lastAnswer{Findings: report.Findings, Needs: report.Needs}, err
 }
 
 // countEvery is how often a child writes the number of checked files.

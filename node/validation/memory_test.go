@@ -21,9 +21,7 @@ func symbolFile(t *testing.T, path string, size int) child.File {
 // check validates one file in a child process, with the stored results of v.
 func check(t *testing.T, v *Validator, f child.File) (catalog.FileReport, error) {
 	t.Helper()
-	files := []child.File{f}
-	v.addStoredResults(files)
-	report, err := v.cfg.Child.Validate(t.Context(), child.Validation{Files: files, Store: v.storeResults(files)})
+	report, err := v.checkFiles(t.Context(), child.Validation{Files: []child.File{f}})
 	if err != nil {
 		return catalog.FileReport{}, err
 	}
@@ -33,8 +31,8 @@ func check(t *testing.T, v *Validator, f child.File) (catalog.FileReport, error)
 	return report.Files[0], nil
 }
 
-// TestKnown expects that a large file which was validated before is not read again, also after a restart. Under another path
-// it is read, because the report may differ.
+// TestKnown expects that a large file which was validated before is not read again, also after a restart and in another folder.
+// Under another name it is read, because the report may differ.
 func TestKnown(t *testing.T) {
 	c := clustertest.New(t)
 	v := newTestValidator(t, c, childtest.Command(t, "none"))
@@ -43,16 +41,17 @@ func TestKnown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := check(t, v, small); err != nil || v.known.Get(small.SHA256, small.Path) != nil {
-		t.Errorf("a small file: %v, stored %t, want it not stored", err, v.known.Get(small.SHA256, small.Path) != nil)
+	stored := v.known.Bytes()
+	if _, err := check(t, v, small); err != nil || v.known.Bytes() != stored {
+		t.Errorf("a small file: %v, stored %t, want it not stored", err, v.known.Bytes() != stored)
 	}
 	restarted := New(v.cfg)
-	large.Packed = "nowhere"
+	large.Packed, large.Path = "nowhere", "elsewhere/"+large.Path
 	if got, err := check(t, restarted, large); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("report on a known file = %+v, %v, want %+v", got, err, want)
 	}
-	large.Path = "elsewhere/" + large.Path
+	large.Path = "other.sym"
 	if got, err := check(t, restarted, large); err == nil {
-		t.Errorf("report on a file that is known under another path = %+v, want an error, because the file is gone", got)
+		t.Errorf("report on a file that is known under another name = %+v, want an error, because the file is gone", got)
 	}
 }

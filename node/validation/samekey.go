@@ -26,14 +26,13 @@ func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files 
 	}
 	var both []child.File
 	for _, c := range served {
-		f, release, err := v.servedFile(ctx, c)
+		f, err := v.servedFile(c)
 		if errors.Is(err, errLost) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		defer release()
 		both = append(both, f)
 	}
 	first := len(both)
@@ -43,7 +42,7 @@ func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files 
 	for i := range both {
 		both[i].No = i
 	}
-	joint, err := v.cfg.Child.Validate(ctx, child.Validation{Files: both}) // without a policy, because a policy applies to the files of one package
+	joint, err := v.checkFiles(ctx, child.Validation{Files: both}) // without a policy, because a policy applies to the files of one package
 	if err != nil {
 		return err
 	}
@@ -131,17 +130,13 @@ func (v *Validator) conflictsWith(p catalog.Package, k catalog.RankedKey, digest
 // errLost says that no member has a copy of a served file, so it cannot be compared.
 var errLost = errors.New("no copy is left")
 
-// servedFile copies a file of another package to this node's disk, if necessary, and prepares it for the child process.
-func (v *Validator) servedFile(ctx context.Context, c catalog.Candidate) (f child.File, release func(), err error) {
+// servedFile describes a file of another package for the child process.
+func (v *Validator) servedFile(c catalog.Candidate) (child.File, error) {
 	b, err := v.fsm.Blob(c.Digest)
-	if err != nil {
-		return f, nil, err
+	if err == nil && !b.HasCopy() {
+		err = errLost
 	}
-	if !b.HasCopy() {
-		return f, nil, errLost
-	}
-	path, release, err := v.cfg.Replicator.Materialize(ctx, c.Digest)
-	return child.File{Path: storedPath(c), Size: b.RawSize, SHA256: c.Digest, Packed: path, Stored: true}, release, err
+	return child.File{Path: storedPath(c), Size: b.RawSize, SHA256: c.Digest, Stored: true}, err
 }
 
 // keyRanks has the blob for each rank of each key.

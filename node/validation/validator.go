@@ -9,10 +9,8 @@ package validation
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,6 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/child"
@@ -39,7 +38,7 @@ const (
 	maxSuspects  = 1000             // copies that are verified after one failed validation
 )
 
-// Config of a Validator. All fields are required.
+// Config of a Validator. All fields but Peers are required.
 type Config struct {
 	Self       catalog.NodeID
 	Catalog    *raftfsm.FSM
@@ -48,7 +47,8 @@ type Config struct {
 	Logger     *slog.Logger
 
 	Child    child.Runner
-	KnownDir string // directory for results, so that a file is not read again
+	KnownDir string          // directory for results, so that a file is not read again
+	Peers    *peerapi.Client // asks other members for their results
 }
 
 // A Validator claims and validates packages on one member.
@@ -81,25 +81,22 @@ func New(cfg Config) *Validator {
 // RegisterMetrics adds the number of verdicts.
 func (v *Validator) RegisterMetrics(metrics prometheus.Registerer) { metrics.MustRegister(v.verdicts) }
 
-// Run validates one package at a time until ctx ends.
+// Run validates packages until ctx ends, one at a time in each lane.
 func (v *Validator) Run(ctx context.Context) error {
 	if v.releaseOwnClaims(ctx) && !sleep.For(ctx, failurePause) {
 		return nil
 	}
 	sub := v.fsm.Subscribe()
 	defer sub.Close()
-	seen := map[catalog.PackageID]attempts{}
+	q := newQueue()
+	defer q.running.Wait()
 	for {
-		worked := v.validateNext(ctx, seen)
-		if ctx.Err() != nil {
-			return nil
-		}
-		if worked {
-			continue
-		}
+		v.startWaiting(ctx, q)
 		select {
 		case <-ctx.Done():
 			return nil
+		case p := <-q.ended:
+			q.end(p)
 		case <-sub.Ready():
 			sub.Take()
 		case <-time.After(turnTime):
@@ -130,50 +127,6 @@ func (v *Validator) releaseOwnClaims(ctx context.Context) (died bool) {
 		v.log.Warn("this node died while it validated a package, which goes back to the queue", "package", string(p.ID), "err", err)
 	}
 	return died
-}
-
-// attempts are the attempts of this node to validate one package.
-type attempts struct {
-	since time.Time // time of the last attempt, or when the package was first seen
-	count int
-}
-
-// validateNext claims and validates one package, and reports whether it did. Packages that this node has tried before come
-// last, and wait longer after each attempt. Their files may be unavailable for a long time, and must not delay other
-// packages.
-func (v *Validator) validateNext(ctx context.Context, seen map[catalog.PackageID]attempts) bool {
-	waiting, err := v.fsm.Claimable(maxWaiting)
-	if err != nil {
-		v.log.Error("cannot list packages to validate", "err", err)
-		return false
-	}
-	now := time.Now()
-	for id, a := range seen {
-		if now.Sub(a.since) > forgetAfter {
-			delete(seen, id)
-		}
-	}
-	slices.SortStableFunc(waiting, func(a, b catalog.Package) int { return seen[a.ID].count - seen[b.ID].count })
-	others, alarms := v.livingOthers(), v.fsm.Alarms()
-	for _, p := range waiting {
-		a, ok := seen[p.ID]
-		if !ok {
-			a.since = now
-			seen[p.ID] = a
-		}
-		if now.Sub(a.since) < time.Duration(turn(v.cfg.Self, others, p.ID, alarms))*turnTime+time.Duration(a.count)*attemptPause {
-			continue
-		}
-		claim, _, err := cluster.Value[catalog.Claim](v.cluster.Propose(ctx, raftfsm.ClaimValidation{Package: p.ID, Node: v.cfg.Self}))
-		if err != nil {
-			continue // another member was faster, or there is no leader
-		}
-		fault.Point("claim-taken")
-		v.validateClaimed(ctx, p, claim.Token)
-		seen[p.ID] = attempts{time.Now(), a.count + 1}
-		return true
-	}
-	return false
 }
 
 // validateClaimed checks a package that this node has claimed, and records the verdict. Meanwhile it renews the claim.
@@ -263,16 +216,14 @@ func (v *Validator) renewClaim(ctx context.Context, id catalog.PackageID, token 
 }
 
 func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, token uint64) (verdict raftfsm.VerdictValue, err error) {
-	files, release, err := v.localFiles(ctx, p)
+	files, err := v.packageFiles(p.ID)
 	if err != nil {
 		return verdict, err
 	}
-	defer release()
-	v.addStoredResults(files)
 	policy := catalog.PolicyOf(p.Policy).Under(catalog.PolicyOf(v.fsm.Settings().Policy)) // later changes apply to later packages
 	count, end := v.checked.begin(p.ID)
 	defer end()
-	report, err := v.cfg.Child.Validate(ctx, child.Validation{Files: files, Policy: policy, Store: v.storeResults(files), Progress: count})
+	report, err := v.checkFiles(ctx, child.Validation{Files: files, Policy: policy, Progress: count})
 	if err != nil {
 		return verdict, err
 	}
@@ -296,42 +247,4 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	}))
 	fault.Point("verdict-after-propose")
 	return verdict, err
-}
-
-// localFiles copies the files of a package to this node's disk, if necessary. The caller calls release when the child
-// process has ended.
-func (v *Validator) localFiles(ctx context.Context, p catalog.Package) (files []child.File, release func(), err error) {
-	var releases []func()
-	releaseAll := func() {
-		for _, r := range releases {
-			r()
-		}
-	}
-	defer func() {
-		if err != nil {
-			releaseAll()
-		}
-	}()
-	paths := map[catalog.Digest]string{}
-	for after := -1; ; {
-		page, err := v.fsm.Files(p.ID, after, 400)
-		if err != nil || len(page) == 0 {
-			return files, releaseAll, err
-		}
-		for _, f := range page {
-			after = f.No
-			if paths[f.SHA256] == "" {
-				path, rel, err := v.cfg.Replicator.Materialize(ctx, f.SHA256)
-				if err != nil {
-					if b, missing := v.fsm.Blob(f.SHA256); missing == nil && !b.HasCopy() { // no member has the file, so the error must count as an attempt, and does not wrap err
-						return nil, nil, fmt.Errorf("file %q: no member has a copy any more: push it again, then retry the package: %v", f.Path, err)
-					}
-					return nil, nil, fmt.Errorf("file %q: %w", f.Path, err)
-				}
-				releases = append(releases, rel)
-				paths[f.SHA256] = path
-			}
-			files = append(files, child.File{No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Packed: paths[f.SHA256]})
-		}
-	}
 }

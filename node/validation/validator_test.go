@@ -31,10 +31,13 @@ func TestTurns(t *testing.T) {
 		order := make([]catalog.NodeID, len(nodes))
 		for k, self := range nodes {
 			others := slices.Delete(slices.Clone(nodes), k, k+1)
-			order[turn(self, others, id, full)] = self
+			order[turn(self, others, id, full, nil)] = self
 		}
 		if slices.Contains(order, "") || order[2] != "b" {
 			t.Fatalf("package %s: turns %q, want one each, and b with its full disk last", id, order)
+		}
+		if got := turn("c", nodes[:2], id, full, nodes[1:]); got != 0 {
+			t.Errorf("package %s: turn of the only healthy member with its large blob = %d, want 0", id, got)
 		}
 		firsts[order[0]]++
 	}

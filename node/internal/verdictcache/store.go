@@ -1,5 +1,5 @@
 // Package verdictcache keeps small entries in files below one directory, as a bounded cache:
-// what the checks of a file came to, by content and path. Losing an entry costs time
+// what the checks of a file came to, by content and variant. Losing an entry costs time
 // and nothing else, so writes are not synced, and what does not read back as it was
 // written is no entry. FORMAT.md specifies version 2.
 package verdictcache
@@ -56,9 +56,9 @@ func Open(dir string, limit int64) (*Store, error) {
 // blocks is what a file of n bytes takes of the disk.
 func blocks(n int64) int64 { return (n + block - 1) / block * block }
 
-// nameOf is the name of the entry for content under a path.
-func nameOf(d catalog.Digest, path string) string {
-	sum := sha256.Sum256([]byte(path))
+// nameOf is the name of the entry for a variant of content.
+func nameOf(d catalog.Digest, variant string) string {
+	sum := sha256.Sum256([]byte(variant))
 	return d.String() + "-" + hex.EncodeToString(sum[:16])
 }
 
@@ -69,9 +69,9 @@ func contentOf(name string) (d catalog.Digest, ok bool) {
 	return d, ok && err == nil
 }
 
-// Get returns the entry for content under a path, nil if there is none.
-func (s *Store) Get(d catalog.Digest, path string) []byte {
-	e := s.files.Get(nameOf(d, path))
+// Get returns the entry for a variant of content, nil if there is none.
+func (s *Store) Get(d catalog.Digest, variant string) []byte {
+	e := s.files.Get(nameOf(d, variant))
 	if e == nil {
 		return nil
 	}
@@ -87,10 +87,10 @@ func (s *Store) Get(d catalog.Digest, path string) []byte {
 	return entry
 }
 
-// Put keeps an entry in the place of any other for the same content and path, and
+// Put keeps an entry in the place of any other for the same content and variant, and
 // removes those that were not used for longest where there are too many bytes.
-func (s *Store) Put(d catalog.Digest, path string, entry []byte) error {
-	name, sum := nameOf(d, path), sha256.Sum256(entry)
+func (s *Store) Put(d catalog.Digest, variant string, entry []byte) error {
+	name, sum := nameOf(d, variant), sha256.Sum256(entry)
 	folder := filepath.Join(s.dir, name[:2])
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err

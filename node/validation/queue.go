@@ -1,0 +1,92 @@
+package validation
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/sys/fault"
+	"symkeep/node/cluster"
+	"symkeep/raftfsm"
+)
+
+// laneLimits has the largest package of each lane, in bytes. A node validates one package of each lane at a time. So a small
+// package does not wait for a large one, and the number of child processes is bounded.
+var laneLimits = [...]int64{16 << 20, 256 << 20, math.MaxInt64}
+
+// fileCost is added to the size of a package for each file, because it takes as long as checking so many bytes.
+const fileCost = 32 << 10
+
+func laneOf(p catalog.Package) int {
+	lane, _ := slices.BinarySearch(laneLimits[:], p.Bytes+int64(p.Files)*fileCost)
+	return lane
+}
+
+// A queue is the state of Run.
+type queue struct {
+	seen    map[catalog.PackageID]attempts
+	busy    [len(laneLimits)]bool
+	running sync.WaitGroup
+	ended   chan catalog.Package // has room for all lanes
+}
+
+// attempts are the attempts of this node to validate one package.
+type attempts struct {
+	since time.Time // time of the last attempt, or when the package was first seen
+	count int
+	large catalog.Digest // of largeBlob
+}
+
+func newQueue() *queue {
+	return &queue{seen: map[catalog.PackageID]attempts{}, ended: make(chan catalog.Package, len(laneLimits))}
+}
+
+// end records that an attempt has ended.
+func (q *queue) end(p catalog.Package) {
+	a := q.seen[p.ID]
+	a.since, a.count = time.Now(), a.count+1
+	q.seen[p.ID], q.busy[laneOf(p)] = a, false
+}
+
+// startWaiting claims a package for each free lane, and starts its validation. Packages that this node has tried before come
+// last, and wait longer after each attempt. Their files may be unavailable for a long time, and must not delay other
+// packages.
+func (v *Validator) startWaiting(ctx context.Context, q *queue) {
+	waiting, err := v.fsm.Claimable(maxWaiting)
+	if err != nil {
+		v.log.Error("cannot list packages to validate", "err", err)
+		return
+	}
+	now := time.Now()
+	maps.DeleteFunc(q.seen, func(_ catalog.PackageID, a attempts) bool { return now.Sub(a.since) > forgetAfter })
+	slices.SortStableFunc(waiting, func(a, b catalog.Package) int { return q.seen[a.ID].count - q.seen[b.ID].count })
+	others, alarms := v.livingOthers(), v.fsm.Alarms()
+	for _, p := range waiting {
+		a, ok := q.seen[p.ID]
+		if !ok {
+			a = attempts{since: now, large: v.largeBlob(p)}
+			q.seen[p.ID] = a
+		}
+		if q.busy[laneOf(p)] || ctx.Err() != nil {
+			continue
+		}
+		large, _ := v.fsm.Blob(a.large) // without it, no member is preferred
+		if now.Sub(a.since) < time.Duration(turn(v.cfg.Self, others, p.ID, alarms, large.Holders))*turnTime+time.Duration(a.count)*attemptPause {
+			continue
+		}
+		claim, _, err := cluster.Value[catalog.Claim](v.cluster.Propose(ctx, raftfsm.ClaimValidation{Package: p.ID, Node: v.cfg.Self}))
+		if err != nil {
+			continue // another member was faster, or there is no leader
+		}
+		fault.Point("claim-taken")
+		q.busy[laneOf(p)] = true
+		q.running.Go(func() {
+			v.validateClaimed(ctx, p, claim.Token)
+			q.ended <- p
+		})
+	}
+}

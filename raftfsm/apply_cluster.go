@@ -61,6 +61,7 @@ func (c RaiseFeature) apply(s *state) (any, error) {
 		s.scanPrivate(&left) // Sweep continues with the rest
 	}
 	s.updateBucketLayout()
+	s.startLastingGaps()
 	s.updateLayout()
 	return nil, nil
 }

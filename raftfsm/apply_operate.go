@@ -47,6 +47,8 @@ func Requires(c Command) int {
 		return c.level()
 	case RecordChain:
 		return FeatureChain
+	case ChangeAcceptances, RecordGaps:
+		return FeatureReaders
 	case PutRounds:
 		return FeatureOwners
 	case AddKeys:
@@ -71,6 +73,9 @@ func Requires(c Command) int {
 		rules = c.NotifyRules != nil || c.IgnoredModules != nil || c.Retention != nil || c.PinTags != nil
 		access = c.Access != nil || c.URL != nil
 	case OpenPackage:
+		if c.Origin != nil && c.Origin.JobName+c.Origin.Run != "" {
+			return FeatureReaders
+		}
 		if c.Origin != nil && c.Origin.Repository+c.Origin.Checkout != "" {
 			return FeatureBucket
 		}

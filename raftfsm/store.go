@@ -27,6 +27,9 @@ func bucketsOf(feature int) [][]byte {
 	if feature >= FeatureUpstreams {
 		all = append(all, schema.BucketPrivate)
 	}
+	if feature >= FeatureReaders {
+		all = append(all, schema.BucketReleases)
+	}
 	return all
 }
 

@@ -1,0 +1,107 @@
+package raftfsm
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm/schema"
+)
+
+// ChangeAcceptances stores or removes acceptances of a product. Pattern, Kind and After identify one. The command is refused with
+// ErrConflict if the product would have more than catalog.MaxAcceptances.
+type ChangeAcceptances struct {
+	Product     string               `json:"product"`
+	Acceptances []catalog.Acceptance `json:"acceptances"`
+	Withdraw    bool                 `json:"withdraw,omitempty"`
+}
+
+func (c ChangeAcceptances) key(a catalog.Acceptance) []byte {
+	return schema.ReleaseKey(schema.ReleaseAcceptance, c.Product, a.Pattern, a.Kind, a.After)
+}
+
+func (c ChangeAcceptances) apply(s *state) (any, error) {
+	err, changed := catalog.CheckText("product", c.Product, catalog.MaxText), map[string]bool{}
+	for _, a := range c.Acceptances {
+		err = cmp.Or(err, a.Validate())
+		if exists := s.get(schema.BucketReleases, c.key(a)) != nil; exists == c.Withdraw {
+			changed[string(c.key(a))] = true
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	row := schema.ProductByName(s.tx.Bucket(schema.BucketReleases), c.Product)
+	if c.Withdraw {
+		row.Acceptances -= len(changed)
+	} else if row.Acceptances += len(changed); row.Acceptances > catalog.MaxAcceptances {
+		return nil, fmt.Errorf("product %s: more than %d acceptances: withdraw some, and accept folders instead: %w", c.Product, catalog.MaxAcceptances, catalog.ErrConflict)
+	}
+	for _, a := range c.Acceptances {
+		if c.Withdraw {
+			s.delete(schema.BucketReleases, c.key(a))
+		} else {
+			s.put(schema.BucketReleases, c.key(a), schema.MustJSON(a))
+		}
+	}
+	row.Accepted = s.index
+	s.put(schema.BucketReleases, schema.ReleaseKey(schema.ReleaseProduct, c.Product), schema.MustJSON(row))
+	return nil, nil
+}
+
+// RecordGaps replaces the lasting gaps of versions. It changes nothing if the gaps of the product are from a later log index than Seen.
+type RecordGaps struct {
+	Product  string               `json:"product"`
+	Versions []string             `json:"versions,omitempty"`
+	Gaps     []catalog.LastingGap `json:"gaps,omitempty"` // of each of them
+	Seen     uint64               `json:"seen"`           // log index up to which the caller knows the verdicts
+	Last     bool                 `json:"last,omitempty"` // no other version has changed up to Seen
+}
+
+func (c RecordGaps) apply(s *state) (any, error) {
+	err := catalog.CheckText("product", c.Product, catalog.MaxText)
+	for _, version := range c.Versions {
+		err = cmp.Or(err, catalog.CheckText("version", version, catalog.MaxText))
+	}
+	b := s.tx.Bucket(schema.BucketReleases)
+	row := schema.ProductByName(b, c.Product)
+	if err != nil || c.Seen < row.Recorded {
+		return nil, err
+	}
+	digest := sha256.Sum256(schema.MustJSON(c.Gaps))
+	for _, version := range c.Versions {
+		key := schema.ReleaseKey(schema.ReleaseVersion, c.Product, version)
+		if old := b.Get(key); old != nil {
+			list := schema.GapListByDigest(b, old)
+			list.Versions--
+			s.putGapList(old, list)
+			s.delete(schema.BucketReleases, key)
+		}
+		if len(c.Gaps) > 0 {
+			s.putGapList(digest[:], schema.GapList{Versions: schema.GapListByDigest(b, digest[:]).Versions + 1, Gaps: c.Gaps})
+			s.put(schema.BucketReleases, key, digest[:])
+		}
+	}
+	if c.Last {
+		row.Recorded = c.Seen
+		s.put(schema.BucketReleases, schema.ReleaseKey(schema.ReleaseProduct, c.Product), schema.MustJSON(row))
+	}
+	return nil, nil
+}
+
+func (s *state) putGapList(digest []byte, list schema.GapList) {
+	if key := schema.ReleaseKey(schema.ReleaseList, string(digest)); list.Versions == 0 {
+		s.delete(schema.BucketReleases, key)
+	} else {
+		s.put(schema.BucketReleases, key, schema.MustJSON(list))
+	}
+}
+
+// startLastingGaps records when the cluster has reached the feature level.
+func (s *state) startLastingGaps() {
+	if key := schema.ReleaseKey(schema.ReleaseStart); s.head.Feature >= FeatureReaders && s.get(schema.BucketReleases, key) == nil {
+		s.put(schema.BucketReleases, key, binary.BigEndian.AppendUint64(nil, s.index))
+	}
+}

@@ -15,7 +15,10 @@ import (
 // releaseSteps has commands with their exit status, and texts that they print. @ is the folder of testdata/release.sh, and LAST the
 // latest package. The order matters, because all products use the same builds.
 const releaseSteps = `
+0 push bare 1 @/2.2.0/windows/shop.pdb
+3 check bare 1 | the program is missing
 0 push shop 2.2.0 @/2.2.0
+0 check bare 1
 0 check shop 2.2.0 | not compared | is complete
 
 0 push split 1 @/stripped
@@ -67,6 +70,22 @@ const releaseSteps = `
 3 push shop 2.4.0 @/garbled
 0 push shop 2.4.0 @/2.3.0/linux/shop @/universal @/wasm @/mobile
 3 check shop 2.4.0 | Windows: pay.pdb The push failed | libpay-2.3.0.so In 2.3.0, but not | macOS x64 1 0 0 of 1 | WebAssembly 1 0 1 of 1 | Android arm64 1 | iOS arm64 1
+
+0 push till 1.0.0 @/2.2.0
+0 push till 1.0.1 @/2.3.0/linux
+0 push till 1.0.2 @/2.3.0/linux/shop --label commit=aaaaaaa
+0 push till v1.0.2 @/2.3.0/linux/libpay-2.3.0.so --label commit=bbbbbbb
+3 check till 1.0.2 | but 1.0.0 has it | count as one version
+0 release accept till windows --reason ended
+0 release accept till --all 1.0.2 | Linux arm64/shop (not pushed)
+0 check till 1.0.2 | (accepted) | ended | is complete, but mixes 2 commits
+0 release accepted till | windows any | not pushed, as in 1.0.2
+0 get /ui/audit | accepted gaps of till: windows (ended)
+1 release withdraw till absent | no acceptance has the pattern
+0 release withdraw till --all 1.0.2
+3 check till 1.0.2
+2 release accept till * | cannot accept
+3 release accept shop --all 2.4.0 | cannot be accepted
 `
 
 // TestRelease checks versions of real programs, with the command and on the pages.

@@ -102,7 +102,7 @@ func scopeRequests(dir string, packages []string) (all []scopeRequest) {
 	get("/api/v1/openapi.json", "/api/v1/findings", "/api/v1/whoami", "/api/v1/packages", "/api/v1/packages?limit=1&platforms=true", "/api/v1/modules",
 		"/api/v1/files?search=.so", "/api/v1/releases", "/api/v1/releases/failures", "/metadata?key=glob&value=*", "/ui/", "/ui/packages", "/ui/crashes")
 	for _, product := range []string{"app", "tool", "hidden", "HIDDEN"} {
-		get("/api/v1/packages?product="+product, "/api/v1/releases?product="+product, "/ui/releases?product="+product)
+		get("/api/v1/packages?product="+product, "/api/v1/releases?product="+product, "/ui/releases?product="+product, "/api/v1/releases/accepted?product="+product)
 		all = append(all, scopeRequest{"/api/v1/releases/check", fmt.Sprintf(`{"product":%q,"version":"1"}`, product)})
 	}
 	for _, id := range packages {

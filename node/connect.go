@@ -48,7 +48,7 @@ func (n *Node) connectParts(c cluster.Client) {
 	upToDate := func(ctx context.Context) error { return n.vouch(ctx, c) }
 	n.locator = lookup.New(n.fsm, lookup.MissConditions{UpToDate: upToDate, Compared: n.unconfirmedError}, n.members, n.peers, n.started)
 	n.explainer = explain.New(n.id.Node, n.fsm, c, n.peers, n.upstreams)
-	n.releases = releases.New(n.fsm, n.log, n.explainer.Behind)
+	n.releases = releases.New(n.fsm, c, n.upstreams, n.log, n.explainer.Behind)
 	n.missingSymbols = missing.New(missing.Config{
 		DataDir: n.cfg.DataDir, Catalog: n.fsm, Cluster: c, Members: n.members, Peers: n.peers, Explainer: n.explainer, Logger: n.log,
 	})
@@ -58,7 +58,7 @@ func (n *Node) connectParts(c cluster.Client) {
 		Catalog: n.fsm, Cluster: c, Logger: n.log, Joined: n.leader.Joined, Leads: n.leader.Leads, SignIn: n.signIn,
 		AwaitAll: func(ctx context.Context, index uint64) { n.AwaitVisible(ctx, index) },
 	})
-	n.retainer = retention.New(n.fsm, c, n.auditLog, n.log)
+	n.retainer = retention.New(n.fsm, n.releases.Deleter(), n.auditLog, n.log)
 	runner := n.childRunner()
 	n.validator = validation.New(validation.Config{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Replicator: n.repl, Logger: n.log,
@@ -67,7 +67,7 @@ func (n *Node) connectParts(c cluster.Client) {
 	n.validator.RegisterMetrics(n.metrics)
 	n.fileReader = child.NewKeyReader(runner, n.blobs, n.log)
 	n.packageTable = packages.New(packages.Config{
-		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Members: n.members, Locator: n.locator, Checked: n.validator.Checked,
+		Self: n.id.Node, Catalog: n.fsm, Cluster: n.releases.Deleter(), Members: n.members, Locator: n.locator, Checked: n.validator.Checked,
 	})
 }
 

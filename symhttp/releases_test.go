@@ -19,3 +19,15 @@ func (w *world) CheckRelease(context.Context, api.ReleaseRequest) (api.Release, 
 func (w *world) UnfixedFailures(context.Context) (api.UnfixedFailures, error) {
 	return api.UnfixedFailures{}, nil
 }
+
+func (w *world) Acceptances(context.Context, string) (api.Acceptances, error) {
+	return api.Acceptances{}, nil
+}
+
+func (w *world) AcceptGaps(context.Context, api.AcceptRequest) (api.Acceptances, error) {
+	return api.Acceptances{}, nil
+}
+
+func (w *world) WithdrawAcceptances(context.Context, api.WithdrawRequest) (api.Acceptances, error) {
+	return api.Acceptances{}, nil
+}

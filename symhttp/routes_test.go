@@ -31,6 +31,8 @@ POST /api/v1/packages/*/unpin             pusher    request
 POST /api/v1/packages/*/undelete          pusher    request
 POST /api/v1/packages/*/retry             pusher    request
 POST /api/v1/releases/check               reader    refusal
+POST /api/v1/releases/accept              pusher    body
+POST /api/v1/releases/withdraw            pusher    body
 GET  /api/v1/find                         reader    refusal
 POST /api/v1/find                         reader    refusal
 POST /api/v1/find/file                    reader    refusal

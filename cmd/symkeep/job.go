@@ -35,7 +35,7 @@ func jobToken(lookup func(string) (string, bool)) api.JobToken {
 
 // clientInfo is what servers are told about this process.
 func clientInfo(job ci.Job) api.ClientInfo {
-	i := api.ClientInfo{Job: job.URL, Pipeline: job.Pipeline}
+	i := api.ClientInfo{Job: job.URL, Pipeline: job.Pipeline, JobName: job.Name, Run: job.Run}
 	if u, err := user.Current(); err == nil {
 		i.User = u.Username
 	}

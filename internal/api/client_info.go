@@ -30,6 +30,8 @@ type ClientInfo struct {
 	Pipeline int64 // id of the job's pipeline on GitLab, or 0
 
 	Repository, Checkout string // as in catalog.Origin
+
+	JobName, Run string // as in catalog.Origin
 }
 
 // Header returns the value of HeaderClient: the fields as a query string in ASCII. It is empty if all fields
@@ -37,7 +39,8 @@ type ClientInfo struct {
 func (i ClientInfo) Header() string {
 	v := url.Values{}
 	i = i.clean()
-	for name, text := range map[string]string{"user": i.User, "host": i.Host, "job": i.Job, "repository": i.Repository, "checkout": i.Checkout} {
+	for name, text := range map[string]string{"user": i.User, "host": i.Host, "job": i.Job, "repository": i.Repository, "checkout": i.Checkout,
+		"job_name": i.JobName, "run": i.Run} {
 		if text != "" {
 			v.Set(name, text)
 		}
@@ -57,12 +60,12 @@ func ParseClientInfo(header string) ClientInfo {
 	v, _ := url.ParseQuery(header) // returns the valid fields even after an error
 	pipeline, _ := strconv.ParseInt(v.Get("pipeline"), 10, 64)
 	return ClientInfo{User: v.Get("user"), Host: v.Get("host"), Job: v.Get("job"), Pipeline: pipeline,
-		Repository: v.Get("repository"), Checkout: v.Get("checkout")}.clean()
+		Repository: v.Get("repository"), Checkout: v.Get("checkout"), JobName: v.Get("job_name"), Run: v.Get("run")}.clean()
 }
 
 func (i ClientInfo) clean() ClientInfo {
 	return ClientInfo{User: cleanName(i.User), Host: cleanName(i.Host), Job: cleanJob(i.Job), Pipeline: max(i.Pipeline, 0),
-		Repository: cleanJob(i.Repository), Checkout: cleanName(i.Checkout)}
+		Repository: cleanJob(i.Repository), Checkout: cleanName(i.Checkout), JobName: cleanName(i.JobName), Run: cleanName(i.Run)}
 }
 
 // cleanName returns a text as one line of at most maxClientName bytes.

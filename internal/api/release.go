@@ -24,8 +24,10 @@ type ReleaseRequest struct {
 	Product  string         `json:"product"`
 	Version  string         `json:"version"`
 	Previous string         `json:"previous,omitempty"` // version to compare with, or NoPrevious; if it is empty, the node chooses
-	Ignore   []string       `json:"ignore,omitempty"`   // patterns for a platform, a file name, PLATFORM/NAME or a package id
+	Ignore   []string       `json:"ignore,omitempty"`   // patterns for a platform, a file name, a folder, PLATFORM/NAME or a package id
 	Shipped  []catalog.File `json:"shipped,omitempty"`  // files that will be shipped, as the client has validated them
+
+	NoFetch bool `json:"no_fetch,omitempty"` // count only those files of upstreams that the cluster has cached
 }
 
 // A Release says whether debuggers get the symbols of all programs of a version.
@@ -38,7 +40,8 @@ type Release struct {
 	Gaps      []ReleaseGap      `json:"gaps"`
 	Notes     []ReleaseGap      `json:"notes"`             // ignored gaps, and facts that do not make the version incomplete
 	Shipped   int               `json:"shipped,omitempty"` // programs in the shipped files
-	Behind    string            `json:"behind,omitempty"`  // why the node may not know the latest packages
+	Behind    string            `json:"behind,omitempty"`  // why the node may not know the latest packages, or the files of upstreams
+	Commits   []string          `json:"commits,omitempty"` // set if the programs are from several commits of one repository
 
 	Packages     []catalog.Package `json:"packages,omitempty"`      // the 50 newest, with their platforms
 	MorePackages bool              `json:"more_packages,omitempty"` // there are older ones
@@ -63,6 +66,10 @@ type ReleaseGap struct {
 	Text     string            `json:"text"`
 	Next     string            `json:"next,omitempty"`    // what to do; commands are between backticks
 	Ignored  bool              `json:"ignored,omitempty"` // a pattern has turned the gap into a note
+
+	New      bool   `json:"new,omitempty"`      // the previous version does not have the gap
+	After    string `json:"after,omitempty"`    // the last version that had the program or its lines
+	Accepted string `json:"accepted,omitempty"` // who has accepted the gap, when and why; Ignored is set too
 }
 
 // A GapKind classifies a ReleaseGap.
@@ -76,6 +83,8 @@ const (
 	GapDeleted    GapKind = "deleted"
 	GapLost       GapKind = "lost"
 	GapNoLines    GapKind = "no-lines"
+	GapFewerLines GapKind = "fewer-lines"
+	GapSpelling   GapKind = "spelling"
 	GapNoID       GapKind = "no-id"
 	GapSameID     GapKind = "same-id"
 	GapNoImage    GapKind = "no-executable"
@@ -108,6 +117,7 @@ type ReleaseSummary struct {
 	Deleted   bool              `json:"deleted"`   // all its packages are deleted
 	Checked   bool              `json:"checked"`   // the following fields are set; a list skips checks that take too long
 	Gaps      int               `json:"gaps"`
+	NewGaps   int               `json:"new_gaps,omitempty"` // without the pushes that still run
 	Platforms []ReleasePlatform `json:"platforms,omitempty"`
 }
 
@@ -116,6 +126,8 @@ type ReleaseSummary struct {
 type UnfixedFailures struct {
 	Packages []catalog.Package `json:"packages"`       // at most 20, with their platforms
 	More     bool              `json:"more,omitempty"` // there are older ones
+
+	Releases []ReleaseSummary `json:"releases,omitempty"` // the latest version of each product, if it has new gaps
 }
 
 // CheckRelease checks a version.

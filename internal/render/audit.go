@@ -34,6 +34,8 @@ var phrases = map[string]phrase{
 	"POST /api/v1/packages/*/pin":           {"pin", "pinned", "a package", ""},
 	"POST /api/v1/packages/*/unpin":         {"unpin", "unpinned", "a package", ""},
 	"POST /api/v1/packages/*/retry":         {"validate", "validated", "a package again", ""},
+	"POST /api/v1/releases/accept":          {"accept", "accepted", "gaps of", "product"},
+	"POST /api/v1/releases/withdraw":        {"withdraw", "withdrew", "acceptances of", "product"},
 	"POST /api/v1/missing/ignore":           {"change", "changed", "the ignored names", ""},
 	"POST /api/v1/tokens":                   {"create", "created", "the token", "label"},
 	"POST /api/v1/tokens/revoke":            {"revoke", "revoked", "the token", "tokens"},

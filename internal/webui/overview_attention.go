@@ -34,7 +34,7 @@ type ownMiss struct {
 
 // Any reports whether something needs attention.
 func (a attention) Any() bool {
-	return len(a.Problems)+len(a.Failures.Packages)+len(a.Misses)+len(a.Unknown) > 0 || a.NoRecipient || a.OpenAccess != "" ||
+	return len(a.Problems)+len(a.Failures.Packages)+len(a.Failures.Releases)+len(a.Misses)+len(a.Unknown) > 0 || a.NoRecipient || a.OpenAccess != "" ||
 		a.Backup.Do != "" || a.Backup.Restore != nil
 }
 
@@ -46,6 +46,16 @@ func (a attention) NewFailures() []catalog.Package {
 // OlderFailures returns the other failures.
 func (a attention) OlderFailures() []catalog.Package {
 	return a.Failures.Packages[len(a.NewFailures()):]
+}
+
+// NewReleases returns the versions with new gaps that the page shows at once.
+func (a attention) NewReleases() []api.ReleaseSummary {
+	return a.Failures.Releases[:min(len(a.Failures.Releases), attentionRows)]
+}
+
+// OlderReleases returns the other versions with new gaps.
+func (a attention) OlderReleases() []api.ReleaseSummary {
+	return a.Failures.Releases[len(a.NewReleases()):]
 }
 
 func (a *attention) addCluster(st api.ClusterStatus) {

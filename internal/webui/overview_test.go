@@ -29,6 +29,7 @@ func TestAttention(t *testing.T) {
 		{"releases/failures", api.UnfixedFailures{Packages: slices.Repeat([]catalog.Package{failed}, 7)}, []string{pagePath + `">shop`, "windows-x64", "2 more"}},
 		{"releases/failures", &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeUnavailable, Message: "no leader"}, []string{"cannot list the failed packages"}},
 		{"missing", api.MissingSymbols{Missing: []api.MissingSymbol{{Module: "pay.pdb", Own: true, Count: 3}, {Module: "ntdll.pdb"}}}, []string{"pay.pdb", "3 requests", "!ntdll"}},
+		{"releases/failures", api.UnfixedFailures{Releases: []api.ReleaseSummary{{Product: "shop", Version: "2", NewGaps: 3}}}, []string{"shop 2", "3 new gaps"}},
 		{"cluster/mail", api.ClusterMail{}, []string{"Set a recipient"}},
 		{"cluster", api.ClusterStatus{ClusterID: "c", Healthy: true}, []string{"No backup is known"}},
 		{"cluster", api.ClusterStatus{ClusterID: "c", Reasons: []string{"node b is dead"}}, []string{"Node b is dead", "!is healthy"}},

@@ -12,36 +12,56 @@ import (
 // A releaseView is the content of the page of a version.
 type releaseView struct {
 	api.Release
-	Previous, Ignore string // fields of the form
-	Command          string // that does the same check
-	Problems, Minor  []gapView
+	Previous, Ignore        string // fields of the form
+	Command                 string // that does the same check
+	Problems, Minor         []gapView
+	MoreProblems, MoreMinor int    // entries that are not shown
+	Count, Mixed            string // of gaps and of commits
+
+	MayAccept   bool
+	AcceptAll   *acceptForm
+	Acceptances []acceptanceView
 }
 
 // A gapView is a gap with the first of its files.
 type gapView struct {
-	api.ReleaseGap
-	Name string // of its kind
-	More int    // files that are not listed
+	render.GapEntry
+	Accept *acceptForm
+	Name   string // of its kind
+	More   int    // files that are not listed
 }
 
 // Bounds of the page of a version.
 const maxGapCards, maxGapFiles = 100, 30
 
-func (u *UI) release(r request) (*Page, error) {
-	v := &releaseView{Previous: r.param("previous"), Ignore: r.param("ignore")}
-	q := api.ReleaseRequest{Product: r.FormValue("product"), Version: r.FormValue("version"), Previous: v.Previous}
-	for pattern := range strings.SplitSeq(v.Ignore, ",") {
+// releaseRequest reads the check that a page shows. A page never waits for a download from an upstream.
+func releaseRequest(r request) api.ReleaseRequest {
+	q := api.ReleaseRequest{Product: r.FormValue("product"), Version: r.FormValue("version"), Previous: r.param("previous"), NoFetch: true}
+	for pattern := range strings.SplitSeq(r.param("ignore"), ",") {
 		if pattern = strings.TrimSpace(pattern); pattern != "" {
 			q.Ignore = append(q.Ignore, pattern)
 		}
 	}
+	return q
+}
+
+func (u *UI) release(r request) (*Page, error) {
+	q := releaseRequest(r)
+	v := &releaseView{Previous: q.Previous, Ignore: r.param("ignore"), MayAccept: mayAccept(r.who, q.Product)}
 	v.Product, v.Version = q.Product, q.Version
 	p := &Page{Title: q.Product + " " + q.Version, Template: "release", Content: v}
 	checked, err := u.api.CheckRelease(r.Context(), q)
 	if err != nil {
 		return p, err
 	}
-	v.Release, v.Command, v.Problems, v.Minor = checked, checkCommand(q), gapViews(checked.Gaps), gapViews(checked.Notes)
+	stored, err := u.api.Acceptances(r.Context(), q.Product)
+	if err != nil {
+		return p, err
+	}
+	v.Release, v.Command, v.Count, v.Mixed = checked, checkCommand(q), render.GapCount(checked), render.Commits(checked)
+	v.Problems, v.MoreProblems = v.gapViews(checked.Gaps)
+	v.Minor, v.MoreMinor = v.gapViews(checked.Notes)
+	v.AcceptAll, v.Acceptances = v.acceptForm(checked.Gaps), acceptanceViews(stored.Acceptances)
 	p.Tables = []*Table{platformTable(checked), versionPackages(r, checked.Packages)}
 	return p, nil
 }
@@ -60,13 +80,18 @@ func versionPackages(r request, packages []catalog.Package) *Table {
 	return t
 }
 
-func gapViews(gaps []api.ReleaseGap) (views []gapView) {
-	for _, g := range gaps[:min(len(gaps), maxGapCards)] {
-		v := gapView{g, render.GapName(g.Kind), max(0, len(g.Files)-maxGapFiles)}
-		v.Files = g.Files[:len(g.Files)-v.More]
-		views = append(views, v)
+// gapViews returns the first entries, and the number of the others.
+func (v *releaseView) gapViews(gaps []api.ReleaseGap) (views []gapView, more int) {
+	entries := render.GapEntries(gaps)
+	for _, e := range entries[:min(len(entries), maxGapCards)] {
+		g := gapView{GapEntry: e, Name: render.GapName(e.Kind), More: max(0, len(e.Files)-maxGapFiles)}
+		if e.Next != "" {
+			g.Accept = v.acceptForm(e.Gaps)
+		}
+		g.Files, g.New = e.Files[:len(e.Files)-g.More], e.New && len(v.Compared) > 0
+		views = append(views, g)
 	}
-	return views
+	return views, len(entries) - len(views)
 }
 
 func platformTable(r api.Release) *Table {
@@ -98,10 +123,5 @@ func checkCommand(q api.ReleaseRequest) string {
 	for _, pattern := range q.Ignore {
 		args = append(args, "--ignore", pattern)
 	}
-	for i, arg := range args {
-		if strings.Trim(strings.ToLower(arg), "abcdefghijklmnopqrstuvwxyz0123456789._+/-") != "" {
-			args[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
-		}
-	}
-	return "symkeep release check " + strings.Join(args, " ")
+	return "symkeep release check " + render.CommandLine(args...)
 }

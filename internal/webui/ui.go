@@ -81,6 +81,8 @@ func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 		"POST /ui/packages/{id}/undelete": u.undeletePackage,
 		"POST /ui/packages/{id}/retry":    u.retryPackage,
 		"POST /ui/packages/{id}/pin":      u.pinPackage,
+		"POST /ui/releases/accept":        u.acceptGaps,
+		"POST /ui/releases/withdraw":      u.withdrawAcceptance,
 		"POST /ui/retention":              u.setRetention,
 		"POST /ui/packages/retry":         u.retryPackages,
 		"POST /ui/packages/delete":        u.deletePackages,

@@ -133,6 +133,9 @@ func (g *Ingester) origin(ctx context.Context) *catalog.Origin {
 	if g.fsm.FeatureLevel() < raftfsm.FeatureBucket {
 		o.Repository, o.Checkout = "", ""
 	}
+	if g.fsm.FeatureLevel() < raftfsm.FeatureReaders {
+		o.JobName, o.Run = "", ""
+	}
 	if o == (catalog.Origin{}) || g.fsm.FeatureLevel() < raftfsm.FeatureAccess {
 		return nil
 	}

@@ -35,7 +35,8 @@ func WithCaller(ctx context.Context, rc *fasthttp.RequestCtx) context.Context {
 // origin returns the address of the client, and the user, host and job that the client has sent.
 func (g *Gate) origin(rc *fasthttp.RequestCtx) catalog.Origin {
 	self := api.ParseClientInfo(string(rc.Request.Header.Peek(api.HeaderClient)))
-	o := catalog.Origin{User: self.User, Host: self.Host, Job: self.Job, Pipeline: self.Pipeline, Repository: self.Repository, Checkout: self.Checkout}
+	o := catalog.Origin{User: self.User, Host: self.Host, Job: self.Job, Pipeline: self.Pipeline, Repository: self.Repository, Checkout: self.Checkout,
+		JobName: self.JobName, Run: self.Run}
 	if from, _ := g.proxies.Client(rc); from.IsValid() {
 		o.Addr = from.String()
 	}

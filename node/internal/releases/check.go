@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -32,11 +34,15 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	if err != nil {
 		return api.Release{}, err
 	}
-	r, err := s.check(ctx, selected, q)
+	known, err := s.recordsOf(ctx, q.Product)
 	if err != nil {
 		return api.Release{}, err
 	}
-	r.Behind, r.Complete = behind, len(r.Gaps) == 0 && behind == ""
+	r, err := s.check(ctx, selected, q, known)
+	if err != nil {
+		return api.Release{}, err
+	}
+	r.Behind, r.Complete = cmp.Or(behind, r.Behind), len(r.Gaps) == 0 && behind == ""
 	err = s.addPackages(&r, selected[0].pushes)
 	return r, err
 }
@@ -60,15 +66,8 @@ func checkRequest(q api.ReleaseRequest) error {
 	switch {
 	case q.Product == "" || q.Version == "":
 		return errors.New("the product or the version is empty, wanted both")
-	case q.Previous == q.Version:
+	case versionKey(q.Product, q.Previous) == versionKey(q.Product, q.Version):
 		return fmt.Errorf("the previous version is %.80q too, wanted another version or %s", q.Version, api.NoPrevious)
-	case len(q.Ignore) > api.MaxIgnored:
-		return fmt.Errorf("%d patterns to ignore, wanted at most %d", len(q.Ignore), api.MaxIgnored)
-	}
-	for _, pattern := range q.Ignore {
-		if strings.Trim(pattern, "*/ ") == "" || len(pattern) > catalog.MaxText {
-			return fmt.Errorf("cannot ignore %.80q, wanted a platform, a file name such as zlib*.dll, or a package id", pattern)
-		}
 	}
 	parts := 0
 	for _, f := range q.Shipped {
@@ -77,7 +76,7 @@ func checkRequest(q api.ReleaseRequest) error {
 	if parts > api.MaxShippedFiles {
 		return fmt.Errorf("%d shipped programs, wanted at most %d", parts, api.MaxShippedFiles)
 	}
-	return nil
+	return checkPatterns("ignore", q.Ignore)
 }
 
 // A selection has copies of the version to check, and then of its baselines.
@@ -85,7 +84,7 @@ type selection []version
 
 func newSelection(v *version, baselines []*version) (s selection) {
 	for _, v := range append([]*version{v}, baselines...) {
-		s = append(s, version{name: v.name, pushes: slices.Clone(v.pushes[max(0, len(v.pushes)-maxPackages-1):])})
+		s = append(s, version{name: v.name, rank: v.rank, pushes: slices.Clone(v.pushes[max(0, len(v.pushes)-maxPackages-1):])})
 	}
 	return s
 }
@@ -118,8 +117,8 @@ func selectVersions(products map[string]*product, q api.ReleaseRequest) (selecti
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(previous.pushes, (*push).isGood) {
-		return nil, fmt.Errorf("the version %s has no good package, so it cannot be the previous one: %w", previous.name, catalog.ErrInvalid)
+	if !previous.isGood() {
+		return nil, fmt.Errorf("the version %s has no good package, so it cannot be the previous one: %w", q.Previous, catalog.ErrInvalid)
 	}
 	return newSelection(v, []*version{previous}), nil
 }
@@ -130,16 +129,35 @@ type release struct {
 	good, deleted, running []*content
 	failures               []*failure // that are not fixed
 	builds                 []*program // of the good packages
-	programs               []*program // the builds that are not replaced
+	programs               []*program // the builds that are neither replaced nor runtimes
+	lasting                []catalog.LastingGap
 }
 
 var errTooLarge = fmt.Errorf("more than %d packages or %d programs and debug files", maxPackages, maxParts)
+
+// loadAll loads versions with their lasting gaps. l may be nil.
+func (s *Service) loadAll(ctx context.Context, selected selection, l *ledger) (all []*release, err error) {
+	for _, v := range selected {
+		r, err := s.load(ctx, v)
+		if errors.Is(err, errTooLarge) {
+			err = fmt.Errorf("version %s has %w", v.spelling(), err)
+		}
+		if err == nil && l != nil {
+			r.lasting, err = l.gapsOf(v.name)
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, r)
+	}
+	return all, nil
+}
 
 func (s *Service) load(ctx context.Context, v version) (*release, error) {
 	if len(v.pushes) > maxPackages {
 		return nil, errTooLarge
 	}
-	r, parts := &release{name: v.name}, 0
+	r, parts := &release{name: v.spelling()}, 0
 	for _, e := range v.pushes {
 		c, err := s.content(ctx, e.id)
 		switch {
@@ -154,7 +172,7 @@ func (s *Service) load(ctx context.Context, v version) (*release, error) {
 		r.add(c)
 	}
 	r.builds = slices.DeleteFunc(join(r.good), (*program).needsNoLines)
-	r.programs = slices.DeleteFunc(slices.Clone(r.builds), func(g *program) bool { return g.replaced })
+	r.programs = slices.DeleteFunc(slices.Clone(r.builds), (*program).isUncounted)
 	return r, nil
 }
 
@@ -179,45 +197,90 @@ func (r *release) add(c *content) {
 type checker struct {
 	*release
 	*report
-	unchanged []*program // shipped programs whose symbols are in another version
-	err       error      // the first error of the catalog
+	comparison
+	counts    *nameCounts // of programs; see namesakesOf
+	unchanged []*program  // shipped programs whose symbols are in another version
+	err       error       // the first error of the catalog
 
 	fsm view.Views // what the request may read
 }
 
-func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRequest) (api.Release, error) {
-	select {
-	case s.checks <- struct{}{}:
-		defer func() { <-s.checks }()
-	case <-ctx.Done():
-		return api.Release{}, ctx.Err()
+// records are what the catalog stores about the gaps of a product.
+type records struct {
+	*ledger
+	accepted accepted
+}
+
+func (s *Service) recordsOf(ctx context.Context, product string) (records, error) {
+	l, err := s.openLedger(ctx, product, "")
+	if err != nil {
+		return records{}, err
 	}
-	out := newReport(q)
-	var all []*release
-	for _, v := range selected {
-		r, err := s.load(ctx, v)
-		if errors.Is(err, errTooLarge) {
-			out.gap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The version %s has %v.", v.name, err), next: "Push each build with a version of its own."}, "")
-			return out.finish(), nil
-		}
-		if err != nil {
-			return api.Release{}, err
-		}
-		all = append(all, r)
+	all, err := s.fsm.Acceptances(product)
+	return records{l, newAccepted(all)}, err
+}
+
+func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRequest, known records) (api.Release, error) {
+	out := newReport(q, known.accepted)
+	if q.Previous != "" {
+		known.ledger = nil
+	}
+	switch err := s.findGaps(ctx, selected, q, known.ledger, out); {
+	case errors.Is(err, errTooLarge):
+		out.gap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Push each build with a version of its own."}, "")
+	case err != nil:
+		return api.Release{}, err
+	}
+	s.askUpstreams(ctx, out, !q.NoFetch)
+	return out.finish(), nil
+}
+
+func (s *Service) findGaps(ctx context.Context, selected selection, q api.ReleaseRequest, l *ledger, out *report) error {
+	done, err := s.awaitTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if q.Product == systemProduct && q.Previous == "" { // its versions are different systems
+		selected = selected[:1]
+	}
+	all, err := s.loadAll(ctx, selected, l)
+	if err != nil {
+		return err
 	}
 	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: all[0], report: out}
+	c.comparison = c.compareWith(all[1:], c.programs)
 	for _, p := range c.good {
 		c.ignore(strings.Split(p.Labels[labelIgnore], ","))
+	}
+	for _, g := range slices.Concat(c.builds, c.expected) {
+		c.names[foldPattern(g.main.name)] = true
 	}
 	c.checkPackages()
 	c.checkPrograms()
 	c.checkCommits()
+	c.checkSpellings(selected)
 	c.checkShipped(q)
 	c.compare(all[1:])
-	if len(c.programs) == 0 && len(out.Gaps) == 0 {
+	if len(c.builds) == 0 && len(out.Gaps) == 0 {
 		c.gap(gap{kind: api.GapNotPushed, text: "No good package of this version has a program.", next: "Push the build."}, "")
 	}
-	return out.finish(), c.err
+	return c.err
+}
+
+// checkSpellings notes the names that are joined, and a previous version that may be this one under another name.
+func (c *checker) checkSpellings(selected selection) {
+	v, names := selected[0], map[string]bool{}
+	for _, e := range v.pushes {
+		names[e.spelling] = true
+	}
+	if len(names) > 1 {
+		c.note(gap{kind: api.GapSpelling, text: "The packages of " + strings.Join(slices.Sorted(maps.Keys(names)), " and ") + " count as one version."}, "")
+	}
+	if len(selected) > 1 && v.scheme != unordered && v.stage != suffixed && v.channel == "" && v.compare(selected[1].rank) == 0 {
+		c.note(gap{kind: api.GapSpelling, text: v.spelling() + " and " + selected[1].spelling() +
+			" count as two versions. If they are one, give all jobs the same spelling."}, "")
+	}
 }
 
 func (c *checker) checkPackages() {
@@ -262,6 +325,11 @@ func (c *checker) checkCommits() {
 		if newest[repo] = cmp.Or(newest[repo], commit); !strings.HasPrefix(newest[repo], commit) && !strings.HasPrefix(commit, newest[repo]) {
 			c.note(gap{kind: api.GapOtherBuild, platform: g.platform, pkg: from.ID,
 				text: fmt.Sprintf("Built from commit %.10s, but a later push is from %.10s.", commit, newest[repo])}, g.main.name)
+			for _, commit := range []string{newest[repo], commit} {
+				if !slices.Contains(c.Commits, commit) {
+					c.Commits = append(c.Commits, commit)
+				}
+			}
 		}
 	}
 }
@@ -278,10 +346,13 @@ func (c *checker) checkPrograms() {
 		default:
 			c.lacksLines(g)
 		}
-		if g.replaced {
+		if g.isUncounted() {
 			continue
 		}
-		c.checkHidden(g)
+		if c.Product != systemProduct {
+			c.checkHidden(g)
+			c.checkImage(g)
+		}
 		row := c.row(g.platform)
 		if row.Programs++; debug != nil {
 			row.Lines++
@@ -299,19 +370,23 @@ func (c *checker) checkHidden(g *program) {
 		return
 	}
 	if other := c.servedPart(p.key, p.digest); other != nil && (p.link == "" || other.link != p.link) {
-		c.gap(gap{kind: api.GapSameID, platform: g.platform, pkg: other.from.ID,
+		c.gap(gap{kind: api.GapSameID, platform: g.platform, folder: path.Dir(p.path), pkg: other.from.ID,
 			text: "Debuggers get another program with the same id, from " + other.from.Product + " " + other.from.Version + ".",
 			next: fmt.Sprintf("Link again with a new timestamp or build id, and push. If you do not need the other build, delete package %s.", other.from.ID)}, p.name)
 	}
 }
 
-const adviceOnVendors = " If a file is from another vendor, use `--ignore NAME`."
+const adviceOnVendors = " If a file is from another vendor, accept the gap."
 
 func (c *checker) lacksLines(g *program) {
-	x := gap{kind: api.GapNoLines, platform: g.platform, pkg: g.main.from.ID}
+	x, old := g.gap(api.GapNoLines), c.before[g]
+	x.pkg, x.old = g.main.from.ID, g.main.from.ID == "" || old != nil && !old.remembered && c.linesOf(old) == nil
+	if richer := c.richer[g]; richer != nil {
+		x.after = richer.main.from.Version
+	}
 	switch file := cmp.Or(debugFiles[g.main.kind], "debug file"); {
-	case g.isRuntime():
-		x.text = "The runtime of the compiler has no lines."
+	case g.isRuntime() || c.Product == systemProduct:
+		x.text = "Runtimes, launchers and files of the system need no lines."
 		c.note(x, g.main.name)
 		return
 	case g.main.id == "":
@@ -325,8 +400,11 @@ func (c *checker) lacksLines(g *program) {
 	default:
 		x.text, x.next = "No "+file+" was pushed, so stacks have no source lines.", "Push the "+file+" of this build."
 	}
+	if with := g.main.from.with; with != "" && c.namesakesOf(g) > 1 {
+		x.text += " This is the build" + with + "."
+	}
 	x.next += adviceOnVendors
-	c.gap(x, g.main.name)
+	c.gapUnlessUpstream(x, g.main.name, g.main.debugKeys())
 }
 
 // linesOf returns the file from which debuggers get the lines of a program, or nil. It may be in any good package.

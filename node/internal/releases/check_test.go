@@ -25,14 +25,17 @@ type world struct {
 	behind string
 }
 
-func newWorld(t *testing.T) *world {
-	w := &world{Cluster: clustertest.NewAt(t, raftfsm.FeatureOwners), at: time.Now()}
-	w.Service = New(w.FSM, slog.New(slog.DiscardHandler), func(context.Context) string { return w.behind })
+func newWorld(t *testing.T) *world { return newWorldAt(t, raftfsm.FeatureReaders) }
+
+func newWorldAt(t *testing.T, level int) *world {
+	w := &world{Cluster: clustertest.NewAt(t, level), at: time.Now()}
+	w.Service = New(w.FSM, w.Cluster, nil, slog.New(slog.DiscardHandler), func(context.Context) string { return w.behind })
 	return w
 }
 
-// elf returns a new build. A name that ends in - has no lines.
+// elf returns a new build. A name that ends in - has no lines, and a%9 has lines for 9 % of its code.
 func (w *world) elf(name string) catalog.File {
+	name, share, measured := strings.Cut(name, "%")
 	d := catalog.Digest(sha256.Sum256(fmt.Append(nil, name, w.at)))
 	build := symid.BuildID(d[:20])
 	f := catalog.File{Path: strings.TrimSuffix(name, "-"), SHA256: d, Kind: catalog.KindELF, Arch: "x64", Quality: []catalog.Quality{catalog.QualityPublic},
@@ -40,10 +43,16 @@ func (w *world) elf(name string) catalog.File {
 	if f.Path == name {
 		f.Quality = append(f.Quality, catalog.QualityLines)
 	}
+	if measured {
+		f.Coverage = catalog.Coverage{Code: 100_000, Lines: 1000 * uint64(numbersIn(share)[0])}
+	}
+	if strings.HasSuffix(name, ".debug") {
+		f.Keys[0].Artifact = symid.Debuginfo
+	}
 	return f
 }
 
-// push adds a package from a text with its version, state, files and labels.
+// push adds a package from a text with its version, state, files and labels. JOB=NAME/RUN is its origin.
 func (w *world) push(product, text string) catalog.PackageID {
 	w.at = w.at.Add(time.Second)
 	id, fields, labels := catalog.NewPackageID(w.at), strings.Fields(text), map[string]string{}
@@ -57,9 +66,11 @@ func (w *world) push(product, text string) catalog.PackageID {
 		add.Files = append(add.Files, raftfsm.FileEntry{Path: f.Path, Size: 10, SHA256: f.SHA256})
 		put.Receipts = append(put.Receipts, catalog.Receipt{Digest: f.SHA256, RawSize: 10, Holders: []catalog.NodeID{clustertest.Self, clustertest.Away},
 			Packed: catalog.Packed{SHA256: f.SHA256, Size: 5, Container: catalog.ContainerCab}})
-		keys.Reports = append(keys.Reports, catalog.FileReport{No: no, Kind: f.Kind, Arch: f.Arch, IDs: f.IDs, Quality: f.Quality, Keys: []catalog.RankedKey{{Key: f.Keys[0], Rank: 5}}})
+		keys.Reports = append(keys.Reports, catalog.FileReport{No: no, Kind: f.Kind, Arch: f.Arch, IDs: f.IDs, Quality: f.Quality, Coverage: f.Coverage, Keys: []catalog.RankedKey{{Key: f.Keys[0], Rank: 5}}})
 	}
-	w.Apply(raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: product, Version: fields[0], Labels: labels, LeaseMillis: 1000})
+	job, run, _ := strings.Cut(labels["JOB"], "/")
+	delete(labels, "JOB")
+	w.Apply(raftfsm.OpenPackage{ID: id, Origin: &catalog.Origin{JobName: job, Run: run}, IdempotencyKey: string(id), Product: product, Version: fields[0], Labels: labels, LeaseMillis: 1000})
 	w.Apply(add)
 	verdict := raftfsm.RecordVerdict{Package: id, Files: len(add.Files)}
 	switch fields[1] {

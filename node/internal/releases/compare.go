@@ -7,44 +7,48 @@ import (
 	"symkeep/internal/api"
 )
 
-// compare reports the programs that the baselines have and this version lacks.
+// compare reports the programs and lines that earlier versions have and this version lacks.
 func (c *checker) compare(baselines []*release) {
-	var expected []*program
 	for _, b := range baselines {
 		c.Compared = append(c.Compared, b.name)
-		expected = append(expected, without(b.programs, expected)...)
-		for _, f := range b.failures { // a failure does not drop a platform
-			known := platformsOf(expected)
-			expected = append(expected, slices.DeleteFunc(f.missing, func(g *program) bool { return g.arch == "" || slices.Contains(known, g.String()) })...)
-		}
 	}
-	pairs := successors(expected, slices.Concat(c.programs, c.unchanged))
-	var missing []*program
-	for _, old := range expected {
+	programs := slices.Concat(c.programs, c.unchanged)
+	if len(c.unchanged) > 0 {
+		c.comparison = c.compareWith(baselines, programs)
+	}
+	for _, old := range c.expected {
 		c.row(old.platform).Expected++
-		if g := pairs[old]; g != nil {
-			c.compareProgram(old, g)
-		} else if !old.isRuntime() {
-			missing = append(missing, old)
-		}
 	}
-	c.reportMissing(missing)
+	for _, g := range programs {
+		if old := c.before[g]; old != nil {
+			c.compareProgram(old, g)
+		}
+		c.compareLines(g)
+	}
+	c.reportMissing(c.missing)
 }
 
-// without returns the programs that have no counterpart among others.
-func without(programs, others []*program) []*program {
-	pairs := successors(programs, others)
-	return slices.DeleteFunc(slices.Clone(programs), func(g *program) bool { return pairs[g] != nil })
+// compareLines reports a collapse. lacksLines reports a program without any lines.
+func (c *checker) compareLines(g *program) {
+	old := c.richer[g]
+	if old == nil || g.isRuntime() {
+		return
+	}
+	was, is := old.debugPart(), c.linesOf(g)
+	if is == nil || !collapsed(was.coverage, is.coverage) {
+		return
+	}
+	x := g.gap(api.GapFewerLines)
+	x.pkg, x.after, x.old = is.from.ID, old.main.from.Version, old != c.before[g]
+	x.text = fmt.Sprintf("Source lines cover %s of the code, but %s in %s.", is.coverage.Percent(), was.coverage.Percent(), x.after)
+	x.next = "Compile all sources and static libraries with -g (MSVC: /Zi), and push again."
+	c.gap(x, g.main.name)
 }
 
 func (c *checker) compareProgram(old, g *program) {
 	version := old.main.from.Version
 	if was, is := old.main.from, g.main.from; !was.sameVariant(is) {
 		c.note(gap{kind: api.GapOtherBuild, platform: g.platform, text: "Pushed" + is.with + ", but in " + version + was.with + "."}, g.main.name)
-	}
-	if old.main.image && !g.main.image && (old.main.id != g.main.id || !c.isServed(old.main.key)) {
-		c.gap(gap{kind: api.GapNoImage, platform: g.platform, text: "Only the debug file was pushed, but " + version + " has the program too.",
-			next: "Push the program, because debuggers need it to unwind stacks."}, old.main.name)
 	}
 	if !slices.ContainsFunc(old.parts, func(p *part) bool { return p.sources }) {
 		return
@@ -63,7 +67,8 @@ func (c *checker) reportMissing(missing []*program) {
 	deleted = without(deleted, c.programs)
 	inTrash, needed := successors(missing, deleted), map[*program]bool{}
 	for _, old := range missing {
-		x, version := gap{kind: api.GapNotPushed, platform: old.platform}, old.main.from.Version
+		x, version := old.gap(api.GapNotPushed), old.main.from.Version
+		x.after, x.old = version, old.remembered
 		switch g := inTrash[old]; {
 		case slices.ContainsFunc(reported[old.family()], func(g *program) bool { return g.platform == old.platform }):
 			continue
@@ -72,9 +77,12 @@ func (c *checker) reportMissing(missing []*program) {
 			x.text, x.next = "The package was deleted.", fmt.Sprintf("Run `symkeep package undelete %s`, or push the build again.", x.pkg)
 		case c.row(old.platform).Programs == 0:
 			x.text = "No good package has this platform, but " + version + " has it."
-			x.next = fmt.Sprintf("Push its build. If you have dropped the platform, use `--ignore \"%s\"`.", old.platform)
+			x.next = "Push its build. If you have dropped the platform, accept the gap."
 		default:
-			x.text, x.next = "In "+version+old.main.from.with+", but not in this version.", "Push the files. If you have removed or renamed one, use `--ignore NAME`."
+			if c.namesakesOf(old) > 0 {
+				version += old.main.from.with
+			}
+			x.text, x.next = "In "+version+", but not in this version.", "Push the files. If you have removed or renamed one, accept the gap."
 		}
 		c.gap(x, old.main.name)
 	}
@@ -83,4 +91,13 @@ func (c *checker) reportMissing(missing []*program) {
 			c.note(gap{kind: api.GapDeleted, platform: g.platform, pkg: g.main.from.ID, text: "The package was deleted."}, g.main.name)
 		}
 	}
+}
+
+// namesakesOf counts the programs of the version with the name and platform of g. Texts name labels and jobs only to tell these apart,
+// so that the same gap has the same text on all platforms.
+func (c *checker) namesakesOf(g *program) int {
+	if c.counts == nil {
+		c.counts = new(countNames(c.programs))
+	}
+	return c.counts.of(g)
 }

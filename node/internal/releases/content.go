@@ -14,7 +14,8 @@ import (
 type content struct {
 	catalog.Package
 	variant  map[string]string
-	with     string // variantText of variant
+	with     string // variantText of variant, and the job
+	job, run string // as in catalog.Origin
 	parts    []part
 	firstErr string // the first error that is no consequence of another one
 }
@@ -32,11 +33,13 @@ type part struct {
 	key        symid.Key   // the main key
 	wants      []symid.Key // of files that may have the lines
 	dwz        []symid.Key // of a file in another package without which the lines cannot be read
+	coverage   catalog.Coverage
 
 	image          bool // the file that runs
 	lines, sources bool
 	names          bool // of functions
-	types          bool
+	types, unwind  bool
+	runtime        bool // the name is that of a runtime or a launcher
 	warned         bool // a finding says that debug information is missing
 	displaced      bool // another product owns its id
 	ambiguous      bool // a finding says that another program has, or may have, the same key
@@ -60,6 +63,10 @@ func isError(f catalog.Finding) bool { return f.Severity == catalog.Error }
 func newContent(p catalog.Package, files []catalog.File) *content {
 	c := &content{Package: p, variant: variantOf(p)}
 	c.with = variantText(c.variant)
+	if p.Origin != nil && p.Origin.JobName != "" {
+		c.job, c.run = p.Origin.JobName, p.Origin.Run
+		c.with += " from the job " + c.job
+	}
 	var cause, consequence string
 	for _, f := range files {
 		if isProgram(f) {
@@ -78,6 +85,7 @@ func newContent(p catalog.Package, files []catalog.File) *content {
 	c.firstErr = cmp.Or(cause, consequence)
 	refineSystems(c.parts, p.Labels)
 	c.pairReadyToRun()
+	c.markRuntimes()
 	return c
 }
 
@@ -113,6 +121,7 @@ func newPart(f catalog.File, ids catalog.IDs) part {
 	p := part{path: f.Path, name: path.Base(f.Path), kind: f.Kind, digest: f.SHA256, id: ids.DebugID, warned: hasCode(f, uselessCodes...)}
 	p.lines, p.sources, p.names = has(catalog.QualityLines) && !p.warned, has(catalog.QualitySources), has(catalog.QualityPublic)
 	p.types, p.displaced = has(catalog.QualityTypes), hasCode(f, "GEN-OWNER")
+	p.unwind, p.coverage = has(catalog.QualityUnwind), f.Coverage
 	p.ambiguous = hasCode(f, "GEN-SAME-ID") || hasCode(f, "PE-TS0") && !hasCode(f, "GEN-DUP")
 	if f.Kind == catalog.KindPE {
 		p.link = ids.DebugID
@@ -178,6 +187,7 @@ func (p *part) addFinding(x catalog.Finding) {
 		p.dwz = x.NeededKeys()
 	case slices.Contains(lackingCodes, x.Code) || strings.HasSuffix(x.Code, "-NOLINES"):
 		elsewhere := x.NeededKeys()
+		p.runtime = p.runtime || strings.Contains(x.Message, `needs "apphost.dbg"`) // the launcher of .NET
 		p.warned = p.warned || x.Severity != catalog.Info || len(elsewhere) > 0
 		if name, id, ok := x.MissingPDB(); ok {
 			p.wantPDB(name, id)

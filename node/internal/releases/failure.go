@@ -51,6 +51,9 @@ func (f *failure) fixWith(later *content) bool {
 	if f.fixed || !f.sameVariant(later) {
 		return false
 	}
+	if later.Version == f.Version && (f.otherJob(later) || f.State == catalog.StateFailed && f.sameRun(later)) {
+		return false
+	}
 	if len(f.missing) == 0 { // no file says what the job builds
 		f.fixed = maps.Equal(f.variant, later.variant) && (f.State != catalog.StateExpired || later.Files >= f.Files)
 		return f.fixed
@@ -79,7 +82,7 @@ func (f *failure) fixWith(later *content) bool {
 // repeats reports whether f is a failed retry of an earlier failure, so that every fix of f fixes both.
 func (f *failure) repeats(earlier *failure) bool {
 	return f.State == earlier.State && f.State != catalog.StateExpired && f.Product == earlier.Product && f.Version == earlier.Version &&
-		maps.Equal(f.variant, earlier.variant) && slices.EqualFunc(f.missing, earlier.missing, func(a, b *program) bool {
+		f.with == earlier.with && slices.EqualFunc(f.missing, earlier.missing, func(a, b *program) bool {
 		return a.main.path == b.main.path && a.platform == b.platform && a.main.image == b.main.image
 	})
 }
@@ -114,9 +117,18 @@ type history struct {
 	byVersion map[*version][]*push
 }
 
-// UnfixedFailures returns the recent failures that no later push has fixed. Unlike in CheckRelease, a push of a later version on the
-// same branch counts too.
+// UnfixedFailures returns the pushes and the versions that need attention.
 func (s *Service) UnfixedFailures(ctx context.Context) (api.UnfixedFailures, error) {
+	out, err := s.unfixedPushes(ctx)
+	if err == nil {
+		out.Releases, err = s.withNewGaps(ctx)
+	}
+	return out, err
+}
+
+// unfixedPushes returns the recent failures that no later push has fixed. Unlike in CheckRelease, a push of a later version on the
+// same branch counts too.
+func (s *Service) unfixedPushes(ctx context.Context) (api.UnfixedFailures, error) {
 	out := api.UnfixedFailures{Packages: []catalog.Package{}}
 	s.progressMu.Lock()
 	defer s.progressMu.Unlock()

@@ -23,11 +23,14 @@ type product struct {
 	name     string
 	versions []*version // ordered by compareVersions
 	byName   map[string]*version
-	pushes   []*push // ordered by id
+	pushes   []*push     // ordered by id
+	verdict  uint64      // log index of the latest one
+	changes  int         // of its packages
+	checked  *checkedRow // of the latest version, if its check is expensive
 }
 
 type version struct {
-	name string
+	name string // versionKey
 	rank
 	pushes []*push // ordered by id; at least one
 }
@@ -40,6 +43,20 @@ type push struct {
 	built   int64 // Unix time
 	files   int
 	version *version
+
+	spelling        string // of the version
+	opened, verdict uint64 // log indexes; opened is 0 for an import, which has old builds
+	proposed        bool   // built for a pull request
+}
+
+// spelling returns the name of a version as its first package has it.
+func (v *version) spelling() string { return v.pushes[0].spelling }
+
+func (v *version) isGood() bool { return slices.ContainsFunc(v.pushes, (*push).isGood) }
+
+func (p *product) position(v *version) int {
+	at, _ := slices.BinarySearchFunc(p.versions, v, compareVersions)
+	return at
 }
 
 func (p *push) isGood() bool { return p.state == catalog.StateGood }
@@ -109,12 +126,20 @@ func (x *index) newPush(row catalog.Package) (*product, *push) {
 		p = &product{name: row.Product, byName: map[string]*version{}}
 		x.products[p.name] = p
 	}
-	v := p.byName[row.Version]
+	key := versionKey(row.Product, row.Version)
+	v := p.byName[key]
 	if v == nil {
-		v = &version{name: row.Version, rank: parseRank(row.Version)}
+		v = &version{name: key, rank: parseRank(key)}
 		p.byName[v.name] = v
 	}
-	return p, &push{id: row.ID, state: row.State, branch: row.Labels[catalog.LabelBranch], built: row.Built().Unix(), files: row.Files, version: v}
+	p.verdict = max(p.verdict, row.VerdictIndex)
+	p.changes++
+	e := &push{id: row.ID, state: row.State, branch: row.Labels[catalog.LabelBranch], built: row.Built().Unix(), files: row.Files, version: v,
+		spelling: row.Version, verdict: row.VerdictIndex, proposed: row.Labels[catalog.LabelChange] != ""}
+	if !row.Imported() {
+		e.opened = row.OpenedIndex
+	}
+	return p, e
 }
 
 // put adds, replaces or removes a package. That may move its version.

@@ -34,24 +34,35 @@ func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.Releas
 				page.Next = q.Offset + pageRows
 				return
 			}
-			p, v := r.product, r.version
-			selected = append(selected, newSelection(v, p.baselines(v)))
-			page.Releases = append(page.Releases, api.ReleaseSummary{
-				Product: p.name, Version: v.name, Versions: len(p.versions), Packages: len(v.pushes), PushedAt: r.newest().Time().UTC(), Deleted: v.isDeleted(),
-			})
+			selected, page.Releases = append(selected, r.selection()), append(page.Releases, r.summary())
 		})
 	})
+	var known records
 	began, done := time.Now(), 0
 	for i := 0; err == nil && i < len(selected) && (done < listWork || time.Since(began) < listTime); i++ {
 		row, work := &page.Releases[i], selected[i].work()
 		if row.Deleted || work > rowWork {
 			continue
 		}
-		var r api.Release
-		r, err = s.check(ctx, selected[i], api.ReleaseRequest{Product: row.Product, Version: row.Version})
-		row.Checked, row.Gaps, row.Platforms, done = true, len(r.Gaps), r.Platforms, done+work
+		if known.ledger == nil || known.product != row.Product {
+			if known, err = s.recordsOf(ctx, row.Product); err != nil {
+				break
+			}
+		}
+		err, done = s.checkRow(ctx, row, selected[i], known), done+work
 	}
 	return page, err
+}
+
+func (s *Service) checkRow(ctx context.Context, row *api.ReleaseSummary, selected selection, known records) error {
+	r, err := s.check(ctx, selected, api.ReleaseRequest{Product: row.Product, Version: row.Version, NoFetch: true}, known)
+	row.Checked, row.Gaps, row.Platforms = true, len(r.Gaps), r.Platforms
+	for _, g := range r.Gaps {
+		if g.New && g.Kind != api.GapUnfinished {
+			row.NewGaps++
+		}
+	}
+	return err
 }
 
 type listRow struct {
@@ -60,6 +71,17 @@ type listRow struct {
 }
 
 func (r listRow) newest() catalog.PackageID { return r.version.pushes[len(r.version.pushes)-1].id }
+
+func (r listRow) selection() selection {
+	return newSelection(r.version, r.product.baselines(r.version))
+}
+
+func (r listRow) summary() api.ReleaseSummary {
+	p, v := r.product, r.version
+	return api.ReleaseSummary{
+		Product: p.name, Version: v.spelling(), Versions: len(p.versions), Packages: len(v.pushes), PushedAt: r.newest().Time().UTC(), Deleted: v.isDeleted(),
+	}
+}
 
 // eachListed calls f for the rows of all pages, in order.
 func eachListed(products map[string]*product, q api.ReleasesQuery, f func(listRow)) error {
@@ -83,7 +105,7 @@ func eachListed(products map[string]*product, q api.ReleasesQuery, f func(listRo
 		return err
 	}
 	for _, v := range slices.Backward(p.versions) {
-		if matches(v.name) {
+		if matches(v.spelling()) {
 			f(listRow{p, v})
 		}
 	}
@@ -115,16 +137,16 @@ func findProduct(products map[string]*product, name string) (*product, error) {
 }
 
 func (p *product) findVersion(name string) (*version, error) {
-	if v := p.byName[name]; v != nil {
+	if v := p.byName[versionKey(p.name, name)]; v != nil {
 		return v, nil
 	}
 	var similar []string
 	for _, v := range slices.Backward(p.versions) {
 		if len(similar) < 3 && strings.Contains(v.name, strings.TrimPrefix(name, "v")) {
-			similar = append(similar, v.name)
+			similar = append(similar, v.spelling())
 		}
 	}
-	advice := "its latest version is " + p.latest().name
+	advice := "its latest version is " + p.latest().spelling()
 	if len(similar) > 0 {
 		advice = "it has " + strings.Join(similar, ", ")
 	}

@@ -171,3 +171,9 @@ func (c *content) sameVariant(o *content) bool {
 	}
 	return true
 }
+
+// otherJob reports whether a CI system has given the jobs of two packages different names.
+func (c *content) otherJob(o *content) bool { return c.job != o.job && c.job != "" && o.job != "" }
+
+// sameRun reports whether two packages are from one attempt of a workflow, so that neither repeats the other.
+func (c *content) sameRun(o *content) bool { return c.run == o.run && c.run != "" }

@@ -1,10 +1,12 @@
 package releases
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
+	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 )
@@ -15,6 +17,8 @@ type program struct {
 	main     *part   // the image, or else a debug file
 	parts    []*part // all with its id
 	replaced bool    // a later package has another build under the same path
+
+	remembered bool // made from a lasting gap, so it has no ids
 }
 
 // join groups the files of packages into programs. The oldest package comes first.
@@ -69,13 +73,38 @@ func markReplaced(programs []*program) {
 		platform
 		path string
 	}
-	later := map[place][]*content{}
-	for _, g := range programs {
+	type repetition struct {
+		by  *content
+		run string
+		place
+	}
+	later, used := map[place][]*content{}, map[repetition]bool{}
+	for _, g := range flawedFirst(programs) {
 		at, from := place{g.platform, strings.ReplaceAll(g.main.path, g.main.id, "")}, g.main.from // the path of a .sym file has its id
-		if g.replaced = slices.ContainsFunc(later[at], func(c *content) bool { return c != from && c.sameVariant(from) }); !g.replaced {
+		i := slices.IndexFunc(later[at], func(c *content) bool {
+			return c.ID > from.ID && c.sameVariant(from) && !c.otherJob(from) && !c.sameRun(from) && !used[repetition{c, from.run, at}]
+		})
+		if g.replaced = i >= 0; !g.replaced {
 			later[at] = append(later[at], from)
+		} else if from.run != "" { // a push repeats only one job of a matrix
+			used[repetition{later[at][i], from.run, at}] = true
 		}
 	}
+}
+
+// flawedFirst moves the programs without lines to the front of their run, because their job is the most likely to be repeated.
+func flawedFirst(programs []*program) []*program {
+	first, order := map[string]int{}, map[*program]int{}
+	for i, g := range programs {
+		run := g.main.from.run
+		if _, ok := first[run]; !ok || run == "" {
+			first[run] = i
+		}
+		if order[g] = 2 * first[run]; g.debugPart() != nil {
+			order[g]++
+		}
+	}
+	return slices.SortedStableFunc(slices.Values(programs), func(a, b *program) int { return order[a] - order[b] })
 }
 
 // needsNoLines reports whether the validation found no code in a program, as in a DLL with translations.
@@ -95,20 +124,32 @@ func (g *program) needsNoLines() bool {
 	return slices.ContainsFunc(g.parts, func(p *part) bool { return p.kind == catalog.KindPDB || p.kind == catalog.KindPortablePDB })
 }
 
-var runtimeStem = regexp.MustCompile(`^((vcruntime|msvcp|msvcr|concrt|vcomp|vccorlib|d3dcompiler_)\d.*|ucrtbase|api-ms-win-.*|` +
-	`lib(c\+\+_shared|stdc\+\+|gcc_s|winpthread|swift(core|_concurrency))([-_].*)?)$`)
-
-// isRuntime reports whether a program comes with a compiler, so that no build has its lines.
-func (g *program) isRuntime() bool {
-	return runtimeStem.MatchString(g.main.stem) ||
-		slices.ContainsFunc(g.main.wants, func(k symid.Key) bool { return k.Name == "apphost.pdb" }) // the launcher of .NET
+// debugPart returns the file of a program that has the most lines, or nil. Unlike checker.linesOf, it searches no other version.
+func (g *program) debugPart() (best *part) {
+	for _, p := range g.parts {
+		if p.lines && (p.id != "" || g.remembered) && (best == nil || p.coverage.Lines > best.coverage.Lines) {
+			best = p
+		}
+	}
+	return best
 }
 
-var numberInName = regexp.MustCompile(`(^|[-_.])[0-9a-f]{7,}\b|[-_.]?v?\d+([._]\d+)+|[-_.]v?\d+\b`)
+func (g *program) hasBreakpad() bool {
+	return slices.ContainsFunc(g.parts, func(p *part) bool { return p.kind == catalog.KindBreakpad })
+}
+
+// gap returns a gap of the program, for its name.
+func (g *program) gap(kind api.GapKind) gap {
+	return gap{kind: kind, platform: g.platform, folder: path.Dir(g.main.path)}
+}
+
+var numberInName = regexp.MustCompile(`(^|[-_.])[0-9a-f]{7,}\b|[-_.]?v?\d+([._]\d+)+|[-_.](v|cp|py|abi)?\d+\b`)
 
 // family returns the name of a program without the parts that change between versions.
-func (g *program) family() string {
-	name, version := g.main.stem, strings.TrimPrefix(symid.Fold(g.main.from.Version), "v")
+func (g *program) family() string { return family(g.main.stem, g.main.from.Version) }
+
+func family(name, version string) string {
+	version = strings.TrimPrefix(symid.Fold(version[strings.LastIndexAny(version, "@:/")+1:]), "v")
 	if len(version) > 2 {
 		name = strings.ReplaceAll(name, version, "0.0")
 	}
@@ -125,10 +166,17 @@ func successors(older, newer []*program) map[*program]*program {
 	for _, name := range []func(*program) string{
 		func(g *program) string { return g.String() + "/" + g.main.path + g.main.from.with },
 		func(g *program) string { return g.String() + "/" + g.main.path },
+		func(g *program) string { // the name of an archive or folder may have the version
+			_, inside := catalog.SplitArchive(g.main.path)
+			return g.String() + "/" + strings.ReplaceAll(inside, g.main.from.Version, "") + g.main.from.with
+		},
 		func(g *program) string { return g.String() + "/" + g.main.name },
 		func(g *program) string { return g.String() + "/" + g.main.stem },
 		func(g *program) string { return g.String() + "/" + g.family() },
 	} {
+		if len(pairs) == min(len(older), len(newer)) {
+			break
+		}
 		free := map[string][]*program{}
 		for _, g := range newer {
 			if !taken[g] {

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 // labelIgnore has patterns like those of api.ReleaseRequest.Ignore, with commas between them. They apply to the version of the package.
@@ -16,11 +17,14 @@ const labelIgnore = "release-ignore"
 
 // A gap is an api.ReleaseGap without its files.
 type gap struct {
-	kind       api.GapKind
-	platform   platform
-	pkg        catalog.PackageID
-	text, next string
-	ignored    bool
+	kind            api.GapKind
+	platform        platform
+	pkg             catalog.PackageID
+	text, next      string
+	ignored         bool
+	accepted, after string // as in api.ReleaseGap
+	old             bool   // the previous version has the gap too, or may have it
+	folder          string // of the file, if only its name is reported
 }
 
 // A report collects the gaps of a version, and joins the files with the same gap.
@@ -28,44 +32,39 @@ type report struct {
 	api.Release
 	rows     map[string]*api.ReleasePlatform
 	position map[gap]int // in Gaps or Notes
-	patterns map[string]catalog.Pattern
+	patterns map[string]pattern
+	accepted accepted
+	names    map[string]bool // of programs, folded like patterns
+	doubts   []*doubt
 	blocked  []*program // in packages that are gaps
 }
 
-func newReport(q api.ReleaseRequest) *report {
-	r := &report{rows: map[string]*api.ReleasePlatform{}, position: map[gap]int{}, patterns: map[string]catalog.Pattern{}}
+func newReport(q api.ReleaseRequest, a accepted) *report {
+	r := &report{rows: map[string]*api.ReleasePlatform{}, position: map[gap]int{}, patterns: map[string]pattern{}, accepted: a, names: map[string]bool{}}
 	r.Release = api.Release{Product: q.Product, Version: q.Version, Platforms: []api.ReleasePlatform{}, Gaps: []api.ReleaseGap{}, Notes: []api.ReleaseGap{}}
 	r.ignore(q.Ignore)
 	return r
 }
 
-// foldPattern lets linux-arm64 match "Linux arm64".
-func foldPattern(text string) string {
-	return strings.ReplaceAll(strings.ToLower(strings.TrimSpace(text)), " ", "-")
-}
-
 func (r *report) ignore(patterns []string) {
 	for _, text := range patterns {
-		if text = foldPattern(text); strings.Trim(text, "*/") != "" && len(r.patterns) < 2*api.MaxIgnored {
-			r.patterns[text] = catalog.NewPattern(text)
+		if p := newPattern(text); strings.Trim(p.text, "*/") != "" && len(r.patterns) < 2*api.MaxIgnored {
+			r.patterns[p.text] = p
 		}
 	}
 }
 
-func (r *report) isIgnored(g gap, file string) bool {
-	if len(r.patterns) == 0 {
-		return false
-	}
-	on, file := foldPattern(g.platform.String()), foldPattern(file)
-	for text, p := range r.patterns {
-		// Only a pattern that begins with a whole system matches a platform, so that win* is about files alone.
-		system := foldPattern(g.platform.system)
-		if strings.EqualFold(text, string(g.pkg)) || file != "" && (p.Match(path.Base(file)) || strings.Contains(text, "/") && p.Match(file)) ||
-			strings.HasPrefix(text, system) && (text == system || p.Match(on) || p.Match(on+"/"+path.Base(file))) {
-			return true
+// excuse returns a gap as an ignored one if an acceptance or a pattern covers the file.
+func (r *report) excuse(g gap, file string) gap {
+	if a := r.acceptanceOf(g, file); a != nil {
+		g.ignored, g.accepted = true, render.Acceptance(*a)
+	} else if len(r.patterns) > 0 {
+		s := newSubject(g, file)
+		for _, p := range r.patterns {
+			g.ignored = g.ignored || p.matches(s, r.names)
 		}
 	}
-	return false
+	return g
 }
 
 func (r *report) row(p platform) *api.ReleasePlatform {
@@ -78,8 +77,7 @@ func (r *report) row(p platform) *api.ReleasePlatform {
 
 // gap adds a gap, or a note if it is ignored. file may be empty.
 func (r *report) gap(g gap, file string) {
-	if r.isIgnored(g, file) {
-		g.ignored, g.next = true, ""
+	if g = r.excuse(g, file); g.ignored {
 		r.note(g, file)
 		return
 	}
@@ -95,21 +93,26 @@ func (r *report) gapOfAll(g gap, programs []*program) {
 		r.gap(g, "")
 	}
 	for _, p := range programs {
-		g.platform = p.platform
-		if r.gap(g, p.main.name); !r.isIgnored(g, p.main.name) {
+		g.platform, g.folder = p.platform, path.Dir(p.main.path)
+		if r.gap(g, p.main.name); !r.excuse(g, p.main.name).ignored {
 			r.blocked = append(r.blocked, p)
 		}
 	}
 }
 
 // note adds a note. Unlike a gap, it has no advice.
-func (r *report) note(g gap, file string) { r.Notes = r.appendFile(r.Notes, g, file) }
+func (r *report) note(g gap, file string) {
+	g.next, g.old = "", true
+	r.Notes = r.appendFile(r.Notes, g, file)
+}
 
 func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.ReleaseGap {
+	g.folder = ""
 	at, ok := r.position[g]
 	if !ok {
 		at, r.position[g] = len(list), len(list)
-		list = append(list, api.ReleaseGap{Kind: g.kind, Platform: g.platform.String(), Package: g.pkg, Text: g.text, Next: g.next, Ignored: g.ignored})
+		list = append(list, api.ReleaseGap{Kind: g.kind, Platform: g.platform.String(), Package: g.pkg, Text: g.text, Next: g.next, Ignored: g.ignored,
+			New: !g.old && g.kind != api.GapUnchecked, After: g.after, Accepted: g.accepted})
 	}
 	if file != "" {
 		list[at].Files = append(list[at].Files, file)
@@ -119,12 +122,13 @@ func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.Rel
 
 func (r *report) finish() api.Release {
 	byName := func(a, b string) int { return cmp.Compare(strings.ToLower(a), strings.ToLower(b)) }
+	age := map[bool]int{true: 0, false: 1}
 	delete(r.rows, "")
 	for _, name := range slices.SortedFunc(maps.Keys(r.rows), byName) {
 		r.Platforms = append(r.Platforms, *r.rows[name])
 	}
 	for _, list := range [][]api.ReleaseGap{r.Gaps, r.Notes} {
-		slices.SortStableFunc(list, func(a, b api.ReleaseGap) int { return byName(a.Platform, b.Platform) })
+		slices.SortStableFunc(list, func(a, b api.ReleaseGap) int { return cmp.Or(age[a.New]-age[b.New], byName(a.Platform, b.Platform)) })
 		for i := range list {
 			slices.Sort(list[i].Files)
 			list[i].Files = slices.Compact(list[i].Files)

@@ -1,5 +1,5 @@
-// Package releases says whether a version of a product is complete, and which failed pushes still need attention. It only reads the
-// catalog. The catalog has no index of versions, so each node builds one in memory.
+// Package releases says whether a version of a product is complete, and which failed pushes still need attention. The catalog stores
+// accepted and lasting gaps. It has no index of versions, so each node builds one in memory.
 //
 // A file of a package is a part, and the parts with one id are a program. check.go finds the gaps among the programs of a version.
 package releases
@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/lru"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/cluster"
 	"symkeep/raftfsm"
 )
 
@@ -30,10 +31,12 @@ const (
 
 // A Service answers questions about versions. It is safe for concurrent use.
 type Service struct {
-	fsm    *raftfsm.FSM
-	log    *slog.Logger
-	behind func(context.Context) string
-	checks chan struct{} // has an element for each running check
+	fsm       *raftfsm.FSM
+	cluster   cluster.Client
+	upstreams Upstreams
+	log       *slog.Logger
+	behind    func(context.Context) string
+	checks    chan struct{} // has an element for each running check
 
 	indexMu sync.Mutex
 	index   index
@@ -46,9 +49,9 @@ type Service struct {
 }
 
 // New returns a Service. behind waits until the catalog is up to date, or else returns why it may not be.
-func New(fsm *raftfsm.FSM, log *slog.Logger, behind func(context.Context) string) *Service {
+func New(fsm *raftfsm.FSM, c cluster.Client, upstreams Upstreams, log *slog.Logger, behind func(context.Context) string) *Service {
 	return &Service{
-		fsm: fsm, log: log, behind: behind, checks: make(chan struct{}, maxChecks),
+		fsm: fsm, cluster: c, upstreams: upstreams, log: log, behind: behind, checks: make(chan struct{}, maxChecks),
 		index: index{fsm: fsm, changes: fsm.Subscribe()}, progress: map[catalog.PackageID]*progress{},
 	}
 }
@@ -61,7 +64,7 @@ func (s *Service) Run(ctx context.Context) error {
 		err := s.withProducts(ctx, func(map[string]*product) error { return nil })
 		pause := updatePause + 4*time.Since(began) // a burst of changes may force one build after another
 		if err == nil && time.Since(warmed) > warmPause {
-			_, err = s.UnfixedFailures(ctx)
+			_, err = s.unfixedPushes(ctx)
 			warmed = time.Now()
 		}
 		if err != nil && ctx.Err() == nil {
@@ -98,6 +101,26 @@ func (s *Service) withProducts(ctx context.Context, f func(map[string]*product) 
 		}
 	}
 	return f(allowed)
+}
+
+// withProduct is withProducts for one product. It does not call f if there is none.
+func (s *Service) withProduct(ctx context.Context, name string, f func(*product)) error {
+	return s.withProducts(ctx, func(products map[string]*product) error {
+		if p := products[name]; p != nil {
+			f(p)
+		}
+		return nil
+	})
+}
+
+// awaitTurn waits until fewer than maxChecks run.
+func (s *Service) awaitTurn(ctx context.Context) (done func(), err error) {
+	select {
+	case s.checks <- struct{}{}:
+		return func() { <-s.checks }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // shown returns a row as lists of the API have it.

@@ -26,7 +26,11 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		byID[g.main.id], byFamily[g.family()] = append(byID[g.main.id], g), append(byFamily[g.family()], g)
 	}
 	delete(byID, "")
-	for _, g := range newContent(catalog.Package{Version: q.Version}, readable).programs() {
+	shipped, images := newContent(catalog.Package{Version: q.Version}, readable).programs(), map[string]bool{}
+	for _, g := range shipped {
+		images[g.main.id], c.names[foldPattern(g.main.name)] = g.main.image, true
+	}
+	for _, g := range shipped {
 		if g.needsNoLines() {
 			continue
 		}
@@ -34,7 +38,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		if same := byID[g.main.id]; len(same) > 0 {
 			c.checkPushed(g, same[0])
 		} else {
-			c.checkNotPushed(g, byFamily[g.family()])
+			c.checkNotPushed(g, slices.DeleteFunc(slices.Clone(byFamily[g.family()]), func(o *program) bool { return o.main.id != "" && images[o.main.id] }))
 		}
 	}
 	if c.Shipped == 0 && len(c.Gaps) == 0 {
@@ -59,7 +63,10 @@ func (c *checker) checkPushed(g, pushed *program) {
 		return
 	}
 	x := gap{kind: api.GapNoImage, platform: pushed.platform, text: "The symbols were pushed, but not the shipped file itself."}
-	if pushed.system != windows {
+	if !pushed.main.image && !pushed.replaced && pushed.needsImage() && !pushed.hasBreakpad() && !c.isServed(pushed.main.imageKeys()...) {
+		return // checkImage has reported it
+	}
+	if pushed.system != windows || pushed.hasBreakpad() || pushed.isRuntime() {
 		c.note(x, g.main.path)
 		return
 	}
@@ -67,7 +74,8 @@ func (c *checker) checkPushed(g, pushed *program) {
 	c.gap(x, g.main.path)
 }
 
-// checkNotPushed checks a shipped program whose id no package of the version has. namesakes are the pushed programs of its family.
+// checkNotPushed checks a shipped program whose id no package of the version has. namesakes are the pushed programs of its family that
+// are not shipped themselves.
 func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 	at := slices.IndexFunc(namesakes, func(o *program) bool {
 		return o.platform == g.platform || o.main.kind == g.main.kind && o.arch == g.arch && o.main.name == g.main.name
@@ -77,8 +85,15 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 		x.platform = namesakes[at].platform
 	}
 	switch debug := c.linesOf(g); {
-	case debug == nil && (g.main.id == "" || g.isRuntime()):
-		c.lacksLines(g)
+	case g.main.id == "" && slices.ContainsFunc(namesakes, func(o *program) bool { return o.main.digest == g.main.digest && !o.replaced }):
+		return // checkPrograms has reported it
+	case g.isRuntime() && (at < 0 || namesakes[at].isRuntime()), g.main.id == "" && (at < 0 || slices.ContainsFunc(namesakes, func(o *program) bool { return o.main.id == "" })):
+		if debug == nil {
+			c.lacksLines(g)
+		}
+		return
+	case debug == nil && at < 0 && c.isOfSystem(g):
+		c.note(gap{kind: api.GapNoLines, platform: g.platform, text: "The shipped file is from the product " + systemProduct + "."}, g.main.path)
 		return
 	case debug != nil:
 		x.text = "The shipped file is from " + debug.from.Product + " " + debug.from.Version + "."
@@ -93,6 +108,9 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 		x.text, x.next = "The shipped file is another build than the pushed one.", "Push the symbols of this build, or ship the pushed build."
 	default:
 		x.kind, x.text, x.next = api.GapNotPushed, "No good package has the symbols of the shipped file.", "Push them."+adviceOnVendors
+		x.old = true
+		c.gapUnlessUpstream(x, g.main.path, g.main.debugKeys())
+		return
 	}
 	c.gap(x, g.main.path)
 }

@@ -32,51 +32,114 @@ const (
 )
 
 var stages = map[string]stage{
-	"dev": development, "snapshot": development, "nightly": development, "canary": development,
+	"dev": development, "snapshot": development, "nightly": development, "canary": development, "daily": development, "insider": development,
+	"insiders": development, "next": development,
 	"alpha": alpha, "a": alpha, "beta": beta, "b": beta, "pre": beta, "preview": beta, "rc": candidate,
-	"final": final, "release": final, "ga": final, "hotfix": hotfix, "hf": hotfix, "patch": hotfix, "post": hotfix, "sp": hotfix,
+	"final": final, "release": final, "ga": final, "f": final, "r": final,
+	"hotfix": hotfix, "hf": hotfix, "patch": hotfix, "post": hotfix, "sp": hotfix, "p": hotfix, "u": hotfix,
 }
 
 var (
-	versionForm  = lazyre.New(`^[a-z_/ -]*(\d+(?:\.\d+)*)([^+]*)`)
-	revisionForm = lazyre.New(`^-\d{1,5}$`) // as in the versions of deb and rpm
-	suffixForm   = lazyre.New(`^[-._~ ]?([a-z]+)[-._ ]?(\d{0,5})\b`)
+	epochForm    = lazyre.New(`^(\d{1,4})[:!](\d.*)`)
+	dottedForm   = lazyre.New(`^([a-z_/ -]*|[a-z][a-z0-9+_/ .-]*?[-_/ ]v?)(\d+(?:\.\d+)+|\d{1,4}(?:_\d{1,4})+)([^+]*)`) // the prefix may be x264-
+	dateForm     = lazyre.New(`^([a-z_/ -]*)(20\d\d-?[01]\d-?[0-3]\d)\b([^+]*)`)
+	countedForm  = lazyre.New(`^([a-z_/ -]*)(\d+)([^+]*)`)
+	revisionForm = lazyre.New(`^-\d{1,5}($|[.~]|ubuntu|deb|build)`) // as in the versions of deb and rpm
+	letterForm   = lazyre.New(`^(z?[a-z])($|-\d)`)                  // OpenSSL 1.1.1w
+	suffixForm   = lazyre.New(`^[-._~ ]?([a-z]+)[-._ ]?\d*\b`)
 )
+
+// versionKey returns the name under which all spellings of a version are one release: 1.0 for v1.0 and shop-1.0.
+func versionKey(product, version string) string {
+	key := strings.TrimPrefix(version, "refs/tags/")
+	if n := len(product); len(key) > n && strings.EqualFold(key[:n], product) && strings.Contains("@-_/", key[n:n+1]) {
+		key = key[n+1:]
+	}
+	if key = strings.TrimPrefix(strings.TrimPrefix(key, "v"), "V"); key == "" || !isDigit(rune(key[0])) {
+		return version
+	}
+	return key
+}
+
+func isDigit(r rune) bool { return r >= '0' && r <= '9' }
 
 // A rank is the part of a version's name that orders it.
 type rank struct {
-	numbers []int
-	step    int // the 2 of rc2
-	scheme  scheme
-	stage   stage
+	component string // the app of app@2.3 and app/v2.3, as in the tags of a repository with several programs
+	channel   string // the word that gives the stage development
+	epoch     int
+	numbers   []int
+	steps     []int // the 2 of rc2
+	scheme    scheme
+	stage     stage
 }
 
 func parseRank(version string) rank {
 	version = strings.ToLower(version)
-	m := versionForm().FindStringSubmatch(version)
-	if m == nil || !strings.Contains(m[1], ".") && slices.ContainsFunc(words(version), isHash) {
-		return rank{stage: final}
+	r := rank{stage: final}
+	if at := strings.LastIndexByte(version, '@'); at > 0 && !isDigit(rune(version[0])) {
+		r.component, version = version[:at], version[at+1:]
 	}
-	r := rank{scheme: counted, stage: final}
-	for digits := range strings.SplitSeq(m[1], ".") {
-		n, _ := strconv.Atoi(digits) // the largest int if it overflows
-		r.numbers = append(r.numbers, n)
+	if m := epochForm().FindStringSubmatch(version); m != nil {
+		r.epoch, version = numbersIn(m[1])[0], m[2]
 	}
-	if len(r.numbers) > 1 {
+	m := dottedForm().FindStringSubmatch(version)
+	if m != nil {
 		r.scheme = dotted
+	} else if m = dateForm().FindStringSubmatch(version); m != nil {
+		r.scheme, m[2] = counted, strings.ReplaceAll(m[2], "-", "")
+	} else if m = countedForm().FindStringSubmatch(version); m != nil && !slices.ContainsFunc(words(version), isHash) {
+		r.scheme = counted
+	} else {
+		m = []string{version, version, "", ""}
 	}
-	if revisionForm().MatchString(m[2]) {
-		r.step, _ = strconv.Atoi(m[2][1:])
-	} else if m[2] != "" {
-		r.stage = suffixed
+	if component, ok := strings.CutSuffix(m[1], "/v"); ok {
+		r.component = component
 	}
-	if suffix := suffixForm().FindStringSubmatch(m[2]); suffix != nil {
-		if s, known := stages[suffix[1]]; known {
-			r.stage = s
-			r.step, _ = strconv.Atoi(suffix[2]) // 0 without digits
+	r.numbers = numbersIn(m[2])
+	r.parseSuffix(m[3])
+	for _, word := range words(m[1] + " " + m[3]) {
+		word = strings.TrimRightFunc(word, isDigit)
+		if s, known := stages[word]; known && s == development {
+			r.stage, r.channel = development, word
 		}
 	}
 	return r
+}
+
+func (r *rank) parseSuffix(suffix string) {
+	if suffix == "" {
+		return
+	}
+	r.stage = suffixed
+	if m := letterForm().FindStringSubmatch(suffix); m != nil {
+		r.stage, r.steps = hotfix, []int{len(m[1]), int(m[1][len(m[1])-1])}
+	} else if revisionForm().MatchString(suffix) {
+		r.stage = final
+	} else if m := suffixForm().FindStringSubmatch(suffix); m != nil && !isHash(words(suffix)[0]) {
+		if s, known := stages[m[1]]; known {
+			r.stage = s
+		}
+	}
+	for _, word := range words(suffix) {
+		if r.stage == suffixed || isHash(word) && (len(word) == 7 || strings.TrimFunc(word, isDigit) != "") { // a date has 8 digits
+			break
+		}
+		r.steps = append(r.steps, numbersIn(word)...)
+	}
+}
+
+func numbersIn(text string) (numbers []int) {
+	for digits := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isDigit(r) }) {
+		n, _ := strconv.Atoi(digits) // the largest int if it overflows
+		numbers = append(numbers, n)
+	}
+	return numbers
+}
+
+// isComparable reports whether one of two versions can follow the other.
+func (r rank) isComparable(o rank) bool {
+	return r.scheme == o.scheme && (r.component == o.component || r.component == "" || o.component == "")
 }
 
 // words splits a text in lower case at everything but letters and digits.
@@ -113,7 +176,7 @@ func (r rank) compareNumbers(o rank) int {
 }
 
 func (r rank) compare(o rank) int {
-	return cmp.Or(cmp.Compare(r.scheme, o.scheme), r.compareNumbers(o), cmp.Compare(r.stage, o.stage), cmp.Compare(r.step, o.step))
+	return cmp.Or(cmp.Compare(r.scheme, o.scheme), cmp.Compare(r.epoch, o.epoch), r.compareNumbers(o), cmp.Compare(r.stage, o.stage), slices.Compare(r.steps, o.steps))
 }
 
 // maxSkipped bounds the versions that the search for the previous one skips.
@@ -121,15 +184,22 @@ const maxSkipped = 5000
 
 // baselines returns the versions whose programs v should have. The first is the previous version. A hotfix often has only some
 // platforms, so 2.3.0 is compared with 2.2.0 as well as 2.2.1. It is also compared with its last release candidate.
+// A nightly build is compared only with the previous one.
 func (p *product) baselines(v *version) []*version {
-	at, _ := slices.BinarySearchFunc(p.versions, v, compareVersions)
+	at := p.position(v)
 	highest := func(fits func(*version) bool) *version {
 		for _, o := range slices.Backward(p.versions[max(0, at-maxSkipped):at]) {
-			if o.scheme == v.scheme && fits(o) && slices.ContainsFunc(o.pushes, (*push).isGood) {
+			if o.isComparable(v.rank) && fits(o) && o.isGood() {
 				return o
 			}
 		}
 		return nil
+	}
+	if v.channel != "" {
+		onBranch := highest(func(o *version) bool { return o.channel == v.channel && o.pushes[0].branch == v.pushes[0].branch })
+		if previous := cmp.Or(onBranch, highest(func(o *version) bool { return o.channel == v.channel })); previous != nil {
+			return []*version{previous}
+		}
 	}
 	released := func(o *version) bool { return o.stage >= final || o.stage == suffixed && v.stage == suffixed }
 	last := highest(released)
@@ -166,4 +236,11 @@ func (p *product) beforeScheme(v *version) []*version {
 		}
 	}
 	return nil
+}
+
+// isAside reports whether v is from a pull request, or a build of a branch, to which a later version does not belong. Its programs
+// start no lasting gap there.
+func (v *version) isAside(later *version) bool {
+	was, is := v.pushes[0], later.pushes[0]
+	return was.branch != is.branch && (was.proposed || v.scheme != dotted && was.branch != "" && is.branch != "")
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestBaselines(t *testing.T) {
-	for _, tt := range []struct{ pushed, version, want string }{ // @ precedes a branch, and ! marks a failed push
+	for _, tt := range []struct{ pushed, version, want string }{ // @ precedes a branch, # stands for @, and ! marks a failed push
 		{"2.10 2.8 2.9", "2.10", "2.9"},
 		{"2.10 2.9", "2.9", ""},
 		{"v2.2.0 2.3.0+7", "2.3.0+7", "v2.2.0"},
@@ -27,6 +27,20 @@ func TestBaselines(t *testing.T) {
 		{"2.2.0-1 2.2.1-1 2.3.0-1", "2.3.0-1", "2.2.1-1 2.2.0-1"},
 		{"1.0 2.2.0-1 2.3.0", "2.3.0", "2.2.0-1"},
 		{"2.2.0@main 2.2.1 2.2.2@main", "2.2.2", "2.2.0 2.2.1"},
+		{"1.0 1.1-nightly.20261231 1.1-nightly.20261229 1.1-nightly.20261230", "1.1-nightly.20261231", "1.1-nightly.20261230"},
+		{"1.0.dev9 1.0 1.1-canary.1 1.1.dev1", "1.1.dev1", "1.0.dev9"},
+		{"1.0 1.1-nightly.1", "1.1-nightly.1", "1.0"},
+		{"1.0 1.1-nightly.1 1.1", "1.1", "1.0"},
+		{"nightly-2026-12-31 nightly-2026-02-01 57 nightly-2027-01-01", "nightly-2027-01-01", "nightly-2026-12-31"},
+		{"app#2.2.0 app#2.3.0 cli#2.2.0 app#2.2.1", "app#2.2.1", "app#2.2.0"},
+		{"x264-2.2.0 x264-2.3.0 x264-2.2.1", "x264-2.2.1", "x264-2.2.0"},
+		{"1:2.2.0-1 1:2.3.0-1 1:2.2.1-1", "1:2.2.1-1", "1:2.2.0-1"},
+		{"1:1.0 9.0", "1:1.0", "9.0"},
+		{"1.0-1ubuntu10 1.0-1ubuntu9 1.0-1", "1.0-1ubuntu10", "1.0-1ubuntu9"},
+		{"1.1.0 1.1.1b 1.1.1 1.1.1a", "1.1.1a", "1.1.1"},
+		{"1.0.2za 1.0.2z 1.0.2b", "1.0.2za", "1.0.2z"},
+		{"OpenSSL_1_1_1w OpenSSL_1_1_1v OpenSSL_1_1_0", "OpenSSL_1_1_1w", "OpenSSL_1_1_1v"},
+		{"9.9p2 9.9p1 9.8p1", "9.9p2", "9.9p1"},
 		{"1 1.1", "1.1", "1"},
 		{"2.1 2.2! 2.3", "2.3", "2.1"},
 		{"f00dcab 9234567 1e5abcd a123456", "1e5abcd", "9234567"},
@@ -37,7 +51,7 @@ func TestBaselines(t *testing.T) {
 		x := index{products: map[string]*product{}}
 		for i, text := range strings.Fields(tt.pushed) {
 			name, branch, _ := strings.Cut(strings.TrimSuffix(text, "!"), "@")
-			p := catalog.Package{ID: catalog.NewPackageID(time.Unix(int64(i), 0)), Version: name, State: catalog.StateGood, Labels: map[string]string{"branch": branch}}
+			p := catalog.Package{ID: catalog.NewPackageID(time.Unix(int64(i), 0)), Version: strings.ReplaceAll(name, "#", "@"), State: catalog.StateGood, Labels: map[string]string{"branch": branch}}
 			if strings.HasSuffix(text, "!") {
 				p.State = catalog.StateFailed
 			}
@@ -45,8 +59,8 @@ func TestBaselines(t *testing.T) {
 		}
 		var got []string
 		p := x.products[""]
-		for _, v := range p.baselines(p.byName[tt.version]) {
-			got = append(got, v.name)
+		for _, v := range p.baselines(p.byName[versionKey("", strings.ReplaceAll(tt.version, "#", "@"))]) {
+			got = append(got, strings.ReplaceAll(v.spelling(), "@", "#"))
 		}
 		if !slices.Equal(got, strings.Fields(tt.want)) {
 			t.Errorf("baselines(%s) among %s = %q, want %q", tt.version, tt.pushed, got, tt.want)

@@ -22,6 +22,9 @@ type Job struct {
 	Pusher string // mail address of the person who started the job
 
 	Pipeline int64 // id of the GitLab pipeline that can show the status of Commit
+
+	Name string // the same in each run of the job
+	Run  string // id and attempt of a workflow of GitHub, where all jobs of a matrix have one name
 }
 
 // Detect returns the job that getenv describes, and the zero value outside of a job.
@@ -31,10 +34,21 @@ func Detect(getenv func(string) string) Job {
 			if queued := queueBranch.FindStringSubmatch(j.Branch); queued != nil && j.Change == "" {
 				j.Change = queued[1]
 			}
+			j.setName(getenv)
 			return j
 		}
 	}
 	return Job{}
+}
+
+// setName reads the variables that tell two jobs from two runs of one job.
+func (j *Job) setName(getenv func(string) string) {
+	j.Name = cmp.Or(getenv("GITHUB_JOB"), getenv("CI_JOB_NAME"), getenv("BUILDKITE_LABEL"), getenv("TEAMCITY_BUILDCONF_NAME"),
+		strings.TrimSpace(getenv("SYSTEM_PHASENAME")+" "+strings.TrimPrefix(getenv("SYSTEM_JOBNAME"), "__default")), // Azure
+		strings.TrimSpace(getenv("JOB_NAME")+" "+getenv("STAGE_NAME")))                                              // Jenkins
+	if attempt := getenv("GITHUB_RUN_ATTEMPT"); attempt != "" {
+		j.Run = getenv("GITHUB_RUN_ID") + "." + attempt
+	}
 }
 
 // Labels returns the labels of a package that the job pushes.

@@ -1,4 +1,4 @@
-// Package release has the command `symkeep release check`. A node finds the gaps; this package reads the shipped files, and prints
+// Package release has the commands of `symkeep release`. A node finds the gaps; this package reads the shipped files, and prints
 // the answer.
 package release
 
@@ -27,7 +27,7 @@ func Command(env ops.Env) *cobra.Command {
 		Use:   "check PRODUCT VERSION [PATH...]",
 		Short: "check that a version has symbols for all its platforms",
 		Long: "Shows a row for each platform of a version, and its gaps: failed pushes, programs without source\n" +
-			"lines, and platforms and programs that only the previous version has.\n\n" +
+			"lines, and platforms and programs that only earlier versions have.\n\n" +
 			"PATH is a file, folder or archive that you will ship. Each program in it must be the pushed build.\n" +
 			"The command uploads only names and ids.\n\n" +
 			"The exit status is 0 if the version is complete, 3 if it has gaps, and 1 if it does not exist. It\n" +
@@ -54,16 +54,16 @@ func Command(env ops.Env) *cobra.Command {
 	servers.Add(f)
 	ops.JSONFlag(f, &json)
 	f.StringVar(&q.Previous, "previous", "", "compare with this `VERSION` instead of the last lower release; none for no comparison")
-	f.StringSliceVar(&q.Ignore, "ignore", nil, "accept the gaps of this platform, file `NAME`, PLATFORM/NAME or package; * stands for any text; may be repeated")
+	f.StringSliceVar(&q.Ignore, "ignore", nil, "in this run, skip the gaps of this platform, file `NAME`, folder, PLATFORM/NAME or package; * stands for any text; may be repeated")
 	f.StringArrayVar(&exclude, "exclude", nil, "`GLOB` of files and folders to skip, such as '*.7z'; may be repeated")
-	return ops.Group("release", "check that a version is complete", c)
+	return ops.Group("release", "check that a version is complete", c, acceptCommand(env), acceptedCommand(env), withdrawCommand(env))
 }
 
 // ask prefers the answer of a node that is up to date, and skips nodes of former versions.
 func ask(ctx context.Context, servers *ops.Servers, q api.ReleaseRequest) (r api.Release, err error) {
 	err = servers.Try(ctx, ops.AnswerTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
 		answer, err := c.CheckRelease(ctx, q)
-		if errors.Is(err, catalog.ErrNotFound) && strings.Contains(err.Error(), "no such route") {
+		if lacksRoute(err) {
 			return false, nil
 		}
 		if err == nil {
@@ -71,18 +71,31 @@ func ask(ctx context.Context, servers *ops.Servers, q api.ReleaseRequest) (r api
 		}
 		return answer.Behind == "", err
 	})
-	var refusal *api.Error
 	switch {
 	case r.Version != "":
 		return r, nil
 	case err == nil:
 		return r, errors.New("the server cannot check releases, because it runs a former version: upgrade it")
-	case errors.Is(err, catalog.ErrInvalid):
-		return r, ops.Usage("%w", err)
-	case errors.As(err, &refusal) && refusal.Code == api.CodeNotFound:
-		return r, errors.New(strings.TrimSuffix(refusal.Message, fmt.Sprint(": ", catalog.ErrNotFound)))
 	}
-	return r, err
+	return r, explain(err)
+}
+
+func lacksRoute(err error) bool {
+	return errors.Is(err, catalog.ErrNotFound) && strings.Contains(err.Error(), "no such route")
+}
+
+// explain gives a refusal its exit status and a plain text.
+func explain(err error) error {
+	var refusal *api.Error
+	switch {
+	case lacksRoute(err):
+		return errors.New("the server cannot store acceptances, because it runs a former version: upgrade it, or use `release check --ignore`")
+	case errors.Is(err, catalog.ErrInvalid):
+		return ops.Usage("%w", err)
+	case errors.As(err, &refusal) && refusal.Code == api.CodeNotFound:
+		return errors.New(strings.TrimSuffix(refusal.Message, fmt.Sprint(": ", catalog.ErrNotFound)))
+	}
+	return err
 }
 
 func exitStatus(r api.Release) error {

@@ -108,7 +108,7 @@ func shippedFile(f validate.File, r catalog.FileReport) catalog.File {
 		file.Keys = append(file.Keys, r.Keys[0].Key)
 	}
 	for _, x := range r.Findings {
-		if _, _, namesPDB := x.MissingPDB(); !namesPDB {
+		if _, _, namesPDB := x.MissingPDB(); !namesPDB && x.Code != "ELF-DLINK-MISSING" { // the name of the debug file reveals a launcher
 			x.Message = ""
 		}
 		if x.Severity != catalog.Info {

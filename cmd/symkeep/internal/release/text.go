@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -27,16 +28,23 @@ func write(out io.Writer, r api.Release) error {
 	if err := writePlatforms(w, r); err != nil {
 		return err
 	}
-	writeGaps(w, "note  ", r.Notes)
-	writeGaps(w, "gap   ", r.Gaps)
+	writeGaps(w, "note  ", r.Notes, false)
+	writeGaps(w, "gap   ", r.Gaps, len(r.Compared) > 0)
 	fmt.Fprintln(w)
-	switch {
+	if slices.ContainsFunc(r.Gaps, api.ReleaseGap.Acceptable) {
+		render.Wrap(w, "", "To accept a gap, run `symkeep release accept "+render.CommandLine(r.Product)+" PATTERN`. Its help has more forms.")
+	}
+	switch name, commits := r.Product+" "+r.Version, render.Commits(r); {
 	case r.Behind != "":
 		render.Wrap(w, "no verdict: ", "this answer may be outdated: "+r.Behind)
+	case r.Complete && commits != "":
+		fmt.Fprintln(w, render.CleanLine(name+" is complete, but mixes "+commits))
 	case r.Complete:
-		render.Wrap(w, "", r.Product+" "+r.Version+" is complete")
+		render.Wrap(w, "", name+" is complete")
+	case commits != "":
+		fmt.Fprintln(w, render.CleanLine(name+" is incomplete: "+render.GapCount(r)+"; it mixes "+commits))
 	default:
-		render.Wrap(w, "", r.Product+" "+r.Version+" is incomplete: "+render.Count(len(r.Gaps), "gap"))
+		render.Wrap(w, "", name+" is incomplete: "+render.GapCount(r))
 	}
 	_, err := b.WriteTo(out)
 	return err
@@ -60,18 +68,23 @@ func writePlatforms(w io.Writer, r api.Release) error {
 	return render.Table(w, rows, "BEFORE", "SOURCES")
 }
 
-func writeGaps(w io.Writer, head string, gaps []api.ReleaseGap) {
-	for _, g := range gaps {
+func writeGaps(w io.Writer, head string, gaps []api.ReleaseGap, markNew bool) {
+	for _, g := range render.GapEntries(gaps) {
 		files := strings.Join(g.Files[:min(len(g.Files), maxNames)], ", ")
 		if more := len(g.Files) - maxNames; more > 0 {
 			files += fmt.Sprintf(" and %d more, which --json lists", more)
 		}
-		subject := strings.Trim(g.Platform+": "+files, ": ")
+		subject := strings.Trim(strings.Join(g.Platforms, ", ")+": "+files, ": ")
 		if subject == "" {
 			subject = render.GapName(g.Kind)
 		}
-		if g.Ignored {
+		switch {
+		case g.Accepted != "":
+			subject, g.Next = subject+" (accepted)", g.Accepted
+		case g.Ignored:
 			subject += " (ignored)"
+		case g.New && markNew:
+			subject += " (new)"
 		}
 		indent := strings.Repeat(" ", len(head))
 		fmt.Fprintln(w)

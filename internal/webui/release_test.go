@@ -1,0 +1,24 @@
+package webui
+
+import (
+	"testing"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+func TestAcceptOnPage(t *testing.T) {
+	gaps := []api.ReleaseGap{
+		{Kind: api.GapNoLines, Platform: "Linux x64", Files: []string{"libpay.so"}, Text: "No debug file was pushed.", Next: "Push the debug file.", New: true},
+		{Kind: api.GapNoLines, Platform: "Windows x64", Files: []string{"pay.dll"}, Text: "No PDB was pushed.", Next: "Push the PDB.", New: true},
+	}
+	f := wellAPI()
+	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Compared: []string{"1"}, Gaps: gaps}
+	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{{Pattern: "vendor/", By: "nightly", Reason: evil}}}
+	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
+	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200,
+		"2 gaps, 2 new", "knows only what was pushed", "Linux x64, Windows x64", sumOfGaps(gaps), "Accepted by nightly", "Withdraw", "!No PDB")
+	const form = "product=shop&version=2&gaps="
+	wantPage(t, f.submit("/ui/releases/accept", form+sumOfGaps(gaps[:1])), 400, "the gaps have changed")
+	wantPage(t, f.submit("/ui/releases/accept", form+sumOfGaps(gaps)), 200, "acceptances for shop")
+}

@@ -1,0 +1,83 @@
+package releases
+
+import (
+	"path"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+// accepted has the acceptances of a product, prepared for many gaps.
+type accepted struct {
+	patterns []acceptedPattern
+	single   map[singleGap][]*catalog.Acceptance
+}
+
+type acceptedPattern struct {
+	pattern
+	*catalog.Acceptance
+}
+
+// A singleGap is one kind of gap of one program. The name is its stem or its family.
+type singleGap struct {
+	kind           api.GapKind
+	platform, name string
+}
+
+func singleGaps(kind api.GapKind, platform, name, version string) [2]singleGap {
+	if kind == api.GapDeleted { // as it is called after the purge
+		kind = api.GapNotPushed
+	}
+	stem := catalog.Stem(name)
+	return [2]singleGap{{kind, platform, stem}, {kind, platform, family(stem, version)}}
+}
+
+func newAccepted(all []catalog.Acceptance) accepted {
+	x := accepted{single: map[singleGap][]*catalog.Acceptance{}}
+	for i := range all {
+		a := &all[i]
+		if a.Kind == "" {
+			x.patterns = append(x.patterns, acceptedPattern{newPattern(a.Pattern), a})
+			continue
+		}
+		on, name := path.Split(a.Pattern)
+		for _, key := range singleGaps(api.GapKind(a.Kind), strings.TrimSuffix(on, "/"), name, a.Version) {
+			x.single[key] = append(x.single[key], a)
+		}
+	}
+	return x
+}
+
+// acceptanceOf returns the acceptance that covers a file of a gap, or nil.
+func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
+	if !g.kind.Acceptable() || file == "" || len(r.accepted.patterns)+len(r.accepted.single) == 0 {
+		return nil
+	}
+	for _, key := range singleGaps(g.kind, g.platform.String(), path.Base(file), r.Version) {
+		for _, a := range r.accepted.single[key] {
+			if isSameLoss(a, g, r.Version) {
+				return a
+			}
+		}
+	}
+	s := newSubject(g, file)
+	for _, p := range r.accepted.patterns {
+		if p.matches(s, r.names) {
+			return p.Acceptance
+		}
+	}
+	return nil
+}
+
+// isSameLoss reports whether a gap of a version is the accepted one. It is not if the program or its lines have returned in between.
+func isSameLoss(a *catalog.Acceptance, g gap, version string) bool {
+	if g.after == "" {
+		return a.After == "" || g.kind != api.GapNotPushed // a program that was removed must not be shipped
+	}
+	in, after := parseRank(a.Version), parseRank(g.after)
+	if in.channel != "" && in.channel != parseRank(version).channel { // nightly builds often have fewer platforms
+		return false
+	}
+	return a.After == g.after || after.isComparable(in) && after.compare(in) < 0
+}

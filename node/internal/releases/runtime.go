@@ -1,0 +1,72 @@
+package releases
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
+)
+
+// systemProduct is the product that the manual recommends for the libraries of an operating system.
+const systemProduct = "system"
+
+// Stems of files that come with a toolchain.
+var (
+	compilerRuntime = lazyre.New(`^((vcruntime|msvcp|msvcr|concrt|vcomp|vccorlib|d3dcompiler_)\d.*|ucrtbase|api-ms-win-.*|` +
+		`lib(c\+\+_shared|stdc\+\+|gcc_s|winpthread|swift(core|_concurrency))([-_].*)?)$`)
+	nativeRuntime = lazyre.New(`^(mfcm?\d{3}[a-z]*|vcamp\d+|ld-(linux|musl).*|lib(c\+\+(abi)?|gomp|atomic|gfortran|quadmath)([-.][0-9a-f]+)*|` +
+		`createdump|(lib)?(coreclr(traceptprovider)?|clr(jit|gc|gcexp|etwrc)|host(fxr|policy)|nethost|mscor(daccore(_.*)?|dbi|rc)|msquic|system\..*native(\..*)?)|` +
+		`microsoft\.diasymreader\.native\..*|aspnetcorev2_inprocess|ijwhost|directwriteforwarder|.*_cor3)$`)
+	managedRuntime = lazyre.New(`^(mscorlib|netstandard|windows(base|formsintegration)|accessibility|reachframework|presentation(core|ui|framework.*)|` +
+		`uiautomation(client|clientsideproviders|provider|types)|system\..*|` +
+		`microsoft\.(aspnetcore|csharp|extensions|jsinterop|net\.http|visualbasic|win32)(\..*)?)$`)
+)
+
+// pythonLauncher matches the paths of the launchers for Windows that pip, setuptools and distutils have on every platform.
+var pythonLauncher = lazyre.New(`(^|/)(distlib/[tw](32|64)(-arm)?|setuptools/(cli|gui)(-32|-64|-arm64)?|wininst-[^/]*)\.exe$`)
+
+// markRuntimes finds the runtimes and launchers among the parts.
+func (c *content) markRuntimes() {
+	assemblies := map[string]bool{}
+	for i := range c.parts {
+		if p := &c.parts[i]; p.system == dotNET && p.image {
+			assemblies[p.path] = true
+		}
+	}
+	for i := range c.parts {
+		p := &c.parts[i]
+		switch {
+		case strings.HasSuffix(p.name, ".exe") && pythonLauncher().MatchString(p.path):
+			p.runtime, p.platform = true, platform{}
+		case p.kind == catalog.KindMachO && assemblies[p.path+".dll"], // the launcher of .NET names no debug file on macOS
+			slices.ContainsFunc(p.wants, func(k symid.Key) bool { return k.Name == "apphost.pdb" }),
+			p.stem == "system" && p.system == dotNET,
+			strings.EqualFold(path.Ext(p.name), ".dll") && managedRuntime().MatchString(p.stem),
+			nativeRuntime().MatchString(p.stem):
+			p.runtime = true
+		}
+	}
+}
+
+// isRuntime reports whether a program comes with a toolchain, so that no build has its lines. A team that pushes lines for a name
+// such as System.Shop.dll has built the file itself.
+func (g *program) isRuntime() bool {
+	return g.main.runtime && (g.debugPart() == nil || g.main.from.ID == "") || compilerRuntime().MatchString(g.main.stem)
+}
+
+// isUncounted reports whether a build is not among the programs of its version.
+func (g *program) isUncounted() bool {
+	return g.replaced || g.isRuntime() && g.main.from.Product != systemProduct
+}
+
+// isOfSystem reports whether debuggers get a program from the product system.
+func (c *checker) isOfSystem(g *program) bool {
+	if g.main.key.Valid() != nil {
+		return false
+	}
+	p := c.servedPart(g.main.key, catalog.Digest{})
+	return p != nil && p.from.Product == systemProduct
+}

@@ -1,0 +1,48 @@
+package apiv1
+
+import (
+	"context"
+
+	"symkeep/internal/api"
+	"symkeep/symhttp"
+	"symkeep/symhttp/gate"
+	"symkeep/symhttp/openapi"
+)
+
+// A GapAcceptor stores which gaps of a product its team accepts.
+type GapAcceptor interface {
+	Acceptances(ctx context.Context, product string) (api.Acceptances, error)
+	AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acceptances, error)
+	WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest) (api.Acceptances, error)
+}
+
+// Acceptances returns the routes for the accepted gaps of releases.
+func Acceptances(node GapAcceptor) symhttp.Group {
+	h := acceptances{node}
+	list := symhttp.Query(h.list, openapi.InQuery[string]("product", "name of the product"))
+	return group(
+		symhttp.Get("/api/v1/releases/accepted", reader, list, "list the accepted gaps of a product").Filtered(),
+		symhttp.Post("/api/v1/releases/accept", pusher, symhttp.AuditBody, symhttp.Change(h.accept), "accept gaps in all versions of a product"),
+		symhttp.Post("/api/v1/releases/withdraw", pusher, symhttp.AuditBody, symhttp.Change(h.withdraw), "withdraw acceptances"),
+	)
+}
+
+type acceptances struct{ node GapAcceptor }
+
+func (h acceptances) list(ctx context.Context, rq *symhttp.Request) (api.Acceptances, error) {
+	return h.node.Acceptances(ctx, rq.Query("product"))
+}
+
+func (h acceptances) accept(ctx context.Context, q api.AcceptRequest) (api.Acceptances, error) {
+	if err := gate.AuthorizeProduct(ctx, q.Product); err != nil {
+		return api.Acceptances{}, err
+	}
+	return h.node.AcceptGaps(ctx, q)
+}
+
+func (h acceptances) withdraw(ctx context.Context, q api.WithdrawRequest) (api.Acceptances, error) {
+	if err := gate.AuthorizeProduct(ctx, q.Product); err != nil {
+		return api.Acceptances{}, err
+	}
+	return h.node.WithdrawAcceptances(ctx, q)
+}

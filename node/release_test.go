@@ -40,3 +40,35 @@ func TestReleaseWithSameID(t *testing.T) {
 		wantHidden("2", false)
 	})
 }
+
+// TestLastingGapOnAllNodes purges the only version with a program before the leader has recorded the gap.
+func TestLastingGapOnAllNodes(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		nodes := startCluster(t, 3)
+		push := func(version, name string) catalog.PackageID {
+			records := []symfiletest.CodeView{{GUID: symid.GUID{version[0]}, Age: 1, Path: name + ".pdb"}}
+			image := content{name + ".dll", symfiletest.PE{Timestamp: uint32(version[0]), Records: records}.Bytes()}
+			return nodes[0].finish(nodes[0].openAs(api.OpenRequest{IdempotencyKey: version, Product: "shop", Version: version}, image), image)
+		}
+		wantGap := func(want bool) {
+			t.Helper()
+			for _, n := range nodes {
+				r, err := n.c.CheckRelease(t.Context(), api.ReleaseRequest{Product: "shop", Version: "3"})
+				if err != nil || slices.ContainsFunc(r.Gaps, func(g api.ReleaseGap) bool { return g.After == "1" }) != want {
+					t.Errorf("gaps = %+v, %v, want pay.dll: %t", r.Gaps, err, want)
+				}
+			}
+		}
+		first := push("1", "pay")
+		push("2", "cart")
+		if err := nodes[1].c.Purge(t.Context(), first, api.DeleteRequest{By: "test"}); err != nil {
+			t.Fatal(err)
+		}
+		push("3", "cart")
+		wantGap(true)
+		if _, err := nodes[2].c.AcceptGaps(t.Context(), api.AcceptRequest{Product: "shop", Patterns: []string{"pay.dll"}}); err != nil {
+			t.Fatal(err)
+		}
+		wantGap(false)
+	})
+}

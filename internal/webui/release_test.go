@@ -13,6 +13,7 @@ func TestAcceptOnPage(t *testing.T) {
 		{Kind: api.GapNoLines, Platform: "Windows x64", Files: []string{"pay.dll"}, Text: "No PDB was pushed.", Next: "Push the PDB.", New: true},
 	}
 	f := wellAPI()
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RolePusher, Products: []string{"shop"}}
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Compared: []string{"1"}, Gaps: gaps}
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{{Pattern: "vendor/", By: "nightly", Reason: evil}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}

@@ -30,6 +30,11 @@ func Fill(fsm *raftfsm.FSM, n int, now time.Time) error { return FillProducts(fs
 
 // FillProducts is Fill with another number of products.
 func FillProducts(fsm *raftfsm.FSM, n, products int, now time.Time) error {
+	return FillAtLevel(fsm, n, products, raftfsm.FeatureAccess, now) // packages have an origin since then
+}
+
+// FillAtLevel is FillProducts with a higher feature level.
+func FillAtLevel(fsm *raftfsm.FSM, n, products, feature int, now time.Time) error {
 	f := filler{fsm: fsm, products: products, index: fsm.AppliedIndex()}
 	if fsm.ClusterID() == "" {
 		f.add(raftfsm.CreateCluster{ClusterID: "6f0e1d4e-3f9b-4f58-9d0a-0d8f5c2f3a11", At: now, Settings: catalog.Settings{Replicas: 1}})
@@ -38,7 +43,7 @@ func FillProducts(fsm *raftfsm.FSM, n, products int, now time.Time) error {
 			HTTPAddr: "127.0.0.1:8480", GossipAddr: "127.0.0.1:8482", Version: "1.0"}})
 		f.apply()
 	}
-	for level := fsm.FeatureLevel() + 1; level <= 6; level++ { // packages have an origin since then
+	for level := fsm.FeatureLevel() + 1; level <= feature; level++ {
 		f.add(raftfsm.RaiseFeature{Level: level})
 	}
 	f.apply()

@@ -51,11 +51,9 @@ func (f *failure) fixWith(later *content) bool {
 	if f.fixed || !f.sameVariant(later) {
 		return false
 	}
-	if later.Version == f.Version && (f.otherJob(later) || f.State == catalog.StateFailed && f.sameRun(later)) {
-		return false
-	}
+	otherJob := later.Version == f.Version && (f.otherJob(later) || f.State == catalog.StateFailed && f.sameRun(later))
 	if len(f.missing) == 0 { // no file says what the job builds
-		f.fixed = maps.Equal(f.variant, later.variant) && (f.State != catalog.StateExpired || later.Files >= f.Files)
+		f.fixed = !otherJob && maps.Equal(f.variant, later.variant) && (f.State != catalog.StateExpired || later.Files >= f.Files)
 		return f.fixed
 	}
 	name := func(g *program) string { return g.main.stem }
@@ -73,6 +71,9 @@ func (f *failure) fixWith(later *content) bool {
 	}
 	before := len(f.missing)
 	f.missing = slices.DeleteFunc(f.missing, func(g *program) bool {
+		if otherJob { // only the same build helps
+			return g.main.id != "" && slices.ContainsFunc(has[name(g)], func(o *program) bool { return o.main.id == g.main.id && g.isFixedBy(o) })
+		}
 		return archives[g.main.path] || slices.ContainsFunc(has[name(g)], g.isFixedBy)
 	})
 	f.fixed = len(f.missing) == 0

@@ -203,7 +203,7 @@ func (u fixedUpstreams) FinderWithin(catalog.Scope, symid.Key) upstream.Finder {
 
 func TestUpstreams(t *testing.T) {
 	w := newWorld(t)
-	w.Apply(raftfsm.AddUpstream{Upstream: catalog.Upstream{Name: "maps", URL: "http://127.0.0.1:1", Protocol: "debuginfod"}})
+	w.Apply(raftfsm.AddUpstream{Upstream: catalog.Upstream{Name: "maps", URL: "https://127.0.0.1:1", Protocol: "debuginfod"}})
 	w.push("app", "1 good a-")
 	for want, result := range map[string]upstream.Result{
 		"complete true, behind false":  {File: &upstream.File{Upstream: "maps"}},

@@ -19,6 +19,9 @@ func NewWriterLimits(f File, o Options, cabRaw, cabFile int64) (*Writer, error) 
 	return newWriter(f, o, limits{cabRaw, cabFile})
 }
 
+// AssemblerOf returns an Assembler with the file and the limits of a new Writer.
+func AssemblerOf(w *Writer) *Assembler { return &Assembler{w: w} }
+
 // DeflateGroup returns the framed blocks of one group.
 func DeflateGroup(group []byte) []byte {
 	e := encoders.Get().(*encoder)

@@ -24,10 +24,7 @@ func (j *packJob) run(slots chan struct{}, c Container, trust bool) {
 	defer close(j.done)
 	slots <- struct{}{}
 	defer func() { <-slots }()
-	readByInnerLoops(j.raw)
-	e := encoders.Get().(*encoder)
-	j.packed = e.appendGroup(j.packed[:0], j.raw)
-	encoders.Put(e)
+	j.packed = AppendBlocks(j.packed[:0], j.raw)
 
 	if !trust {
 		b, z := inspectBuffers.Get().(*inspectBuffer), strictInflaters.Get().(*strictInflater)
@@ -38,6 +35,11 @@ func (j *packJob) run(slots chan struct{}, c Container, trust bool) {
 			return
 		}
 	}
+	j.convert(c)
+}
+
+// convert turns the blocks in packed into the form of the container, and sets gzip and crc.
+func (j *packJob) convert(c Container) {
 	j.gzip = strippedSize(j.packed, j.end)
 	if c == GZ {
 		if j.packed, j.err = strip(j.packed, len(j.raw), j.end); j.err != nil {

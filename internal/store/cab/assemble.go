@@ -1,0 +1,120 @@
+package cab
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"sync"
+)
+
+// AppendBlocks packs one group of a file, and appends its blocks to dst as the CFDATA records of a cabinet. It does not verify
+// them, because an Assembler does. It is safe for concurrent use.
+func AppendBlocks(dst, group []byte) []byte {
+	readByInnerLoops(group)
+	e := encoders.Get().(*encoder)
+	defer encoders.Put(e)
+	return e.appendGroup(dst, group)
+}
+
+// FirstBlock returns the length of the CFDATA record at the start of p, and the number of raw bytes that it claims to contain.
+// The error wraps ErrCorrupt.
+func FirstBlock(p []byte) (packed, raw int, err error) {
+	if len(p) >= frameHead {
+		packed, raw = 8+int(binary.LittleEndian.Uint16(p[4:])), int(binary.LittleEndian.Uint16(p[6:]))
+	}
+	if raw == 0 || raw > blockSize || packed > min(len(p), maxFrame) {
+		return 0, 0, fmt.Errorf("%w: the last %d bytes do not begin with a whole block", ErrCorrupt, len(p))
+	}
+	return packed, raw, nil
+}
+
+// An Assembler writes a packed file from blocks that another machine has packed. It decodes each block as strictly as an
+// Inspector, and computes the frame and all hashes itself. So the other machine can send blocks before it has packed the whole
+// file. Between calls, an Assembler has no goroutine, and less than one group in memory. It is not safe for concurrent use.
+type Assembler struct {
+	w       *Writer
+	partial []byte // the blocks of a group that is not complete
+}
+
+// assembleJobs has the buffers of groups that were written.
+var assembleJobs = sync.Pool{New: func() any { return &packJob{raw: make([]byte, GroupSize)} }}
+
+// NewAssembler is NewWriter for blocks. Options.Workers is the number of groups that are decoded at the same time.
+func NewAssembler(f File, o Options) (*Assembler, error) {
+	w, err := NewWriter(f, o)
+	if err != nil {
+		return nil, err
+	}
+	return &Assembler{w: w}, nil
+}
+
+// Write appends whole blocks. An error is final, and wraps ErrCorrupt if the blocks are wrong.
+func (a *Assembler) Write(blocks []byte) (int, error) {
+	w := a.w
+	for rest := blocks; w.err == nil && len(rest) > 0; {
+		rest, w.err = a.addBlock(rest)
+	}
+	for w.err == nil && len(w.queue) > 0 {
+		w.err = a.collect()
+	}
+	if w.err != nil {
+		return 0, w.err
+	}
+	return len(blocks), nil
+}
+
+// addBlock adds the first block of p to its group, and starts to decode the group if that is complete.
+func (a *Assembler) addBlock(p []byte) (rest []byte, err error) {
+	w := a.w
+	packed, raw, err := FirstBlock(p)
+	if err != nil {
+		return nil, err
+	}
+	if want := min(blockSize, w.layout.RawSize-w.seen); int64(raw) != want {
+		return nil, fmt.Errorf("%w: block at %d has %d raw bytes, want %d", ErrCorrupt, w.seen, raw, want)
+	}
+	a.partial = append(a.partial, p[:packed]...)
+	size := w.layout.rawGroup(int(w.seen / GroupSize))
+	if w.seen += int64(raw); w.seen%GroupSize != 0 && w.seen < w.layout.RawSize {
+		return p[packed:], nil
+	}
+	j := assembleJobs.Get().(*packJob)
+	j.packed, a.partial = a.partial, j.packed[:0]
+	j.raw, j.end, j.done = j.raw[:size], ending(w.seen == w.layout.RawSize), make(chan struct{})
+	w.queue = append(w.queue, j)
+	go j.decode(w.layout.Container)
+	if len(w.queue) == cap(w.slots) {
+		err = a.collect()
+	}
+	return p[packed:], err
+}
+
+// decode fills raw from packed, and closes done.
+func (j *packJob) decode(c Container) {
+	defer close(j.done)
+	z := strictInflaters.Get().(*strictInflater)
+	defer strictInflaters.Put(z)
+	if j.err = z.group(Cab, j.raw, j.packed, j.end); j.err == nil {
+		j.convert(c)
+	}
+}
+
+// collect waits for the oldest group, writes it, and hashes its raw bytes.
+func (a *Assembler) collect() error {
+	w := a.w
+	j := w.queue[0]
+	if err := w.collect(); err != nil {
+		return err
+	}
+	w.rawSHA.Write(j.raw)
+	w.layout.RawCRC32 = crc32.Update(w.layout.RawCRC32, crc32.IEEETable, j.raw)
+	w.free = nil
+	assembleJobs.Put(j)
+	return nil
+}
+
+// Close is Writer.Close. The caller has to compare Info.RawSHA256 with the digest that it expects.
+func (a *Assembler) Close() (Info, error) { return a.w.Close() }
+
+// Abort is Writer.Abort.
+func (a *Assembler) Abort() { a.w.Abort() }

@@ -51,6 +51,7 @@ func (n *Node) newServers() (s servers, err error) {
 		peerv1.Lookup(n.locator),
 		peerv1.Copies(n),
 		peerv1.Parked(n.ingester),
+		peerv1.Parts(n.ingester),
 		peerv1.Chunks(n.chunks),
 		peerv1.Results(n.validator.Results),
 		peerv1.Members(n.memberChanges),

@@ -24,4 +24,8 @@ const (
 	// HeaderUploadTakes lists, on answers to HEAD, the containers of packed files that
 	// the node takes beside raw bytes, such as "cab, gz". Older nodes do not send it.
 	HeaderUploadTakes = "Upload-Takes"
+	// HeaderUploadPart is the upload.Encoding of an upload in parts. The offset then counts raw bytes.
+	HeaderUploadPart = "Upload-Part"
+	// HeaderUploadNode is the id of the node that collects the parts.
+	HeaderUploadNode = "Upload-Node"
 )

@@ -29,6 +29,7 @@ type OpenResponse struct {
 	Index     uint64            `json:"index"`
 	Policy    *catalog.Policy   `json:"policy,omitempty"`  // that the package has
 	Sources   bool              `json:"sources,omitempty"` // as asked
+	Parts     bool              `json:"parts,omitempty"`   // every node accepts blobs in parts
 }
 
 // A FileEntry announces one file.
@@ -52,6 +53,8 @@ const MaxFilesPerRequest = 500
 // AddFilesResponse says which of the announced blobs the cluster lacks.
 type AddFilesResponse struct {
 	Lacking []catalog.Digest `json:"lacking"`
+	// TookMS is how long the node has worked on the request, so that the client can calculate the round trip.
+	TookMS int64 `json:"took_ms,omitempty"`
 }
 
 // ArchiveResponse answers PUT /api/v1/packages/ID/archives/NAME, whose body is an

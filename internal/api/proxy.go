@@ -26,7 +26,7 @@ func advice(status int) string {
 	case http.StatusProxyAuthRequired:
 		return ": name user and password in HTTP_PROXY"
 	case http.StatusRequestEntityTooLarge:
-		return ": a proxy before the node limits uploads: have it take files of any size (client_max_body_size 0 in nginx)"
+		return ": a proxy before the node limits uploads: have it take files of any size (client_max_body_size 0 in nginx); a push passes such a limit from feature level 14 on"
 	}
 	return ": that is no symkeep server, or a proxy answers for it: check the --server address"
 }

@@ -10,8 +10,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
@@ -28,6 +30,7 @@ import (
 
 // Config of an Ingester. All fields are required.
 type Config struct {
+	Self       catalog.NodeID
 	Catalog    *raftfsm.FSM
 	Cluster    cluster.Client
 	Store      *blobstore.Store
@@ -40,6 +43,7 @@ type Config struct {
 
 // An Ingester accepts packages from agents. It is safe for concurrent use.
 type Ingester struct {
+	self     catalog.NodeID
 	fsm      *raftfsm.FSM
 	cluster  cluster.Client
 	store    *blobstore.Store
@@ -51,16 +55,17 @@ type Ingester struct {
 	parked   *unfinished.Store
 	receipts chan catalog.Receipt
 
-	packing  chan struct{} // capacity maxPacking
-	archives chan struct{} // capacity maxArchives
+	packing    chan struct{}       // capacity maxPacking
+	archives   chan struct{}       // capacity maxArchives
+	earlyBytes *semaphore.Weighted // capacity maxEarlyBytes
 }
 
 // New returns an Ingester. Call Run.
 func New(cfg Config) *Ingester {
 	g := &Ingester{
 		fsm: cfg.Catalog, cluster: cfg.Cluster, store: cfg.Store, repl: cfg.Replicator, peers: cfg.Peers, log: cfg.Logger, refuses: cfg.Refuses,
-		sessions: newSessionTable(), receipts: make(chan catalog.Receipt, receiptQueue),
-		packing: make(chan struct{}, maxPacking), archives: make(chan struct{}, maxArchives),
+		self: cfg.Self, sessions: newSessionTable(), receipts: make(chan catalog.Receipt, receiptQueue),
+		packing: make(chan struct{}, maxPacking), archives: make(chan struct{}, maxArchives), earlyBytes: semaphore.NewWeighted(maxEarlyBytes),
 	}
 	g.parked = unfinished.New(unfinished.Config{
 		Catalog: cfg.Catalog, Disk: cfg.Store, Prefix: "parked-", MaxBytes: catalog.MaxFileBytes, Logger: cfg.Logger, RenewLease: g.RenewLease,
@@ -104,7 +109,10 @@ func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.Open
 	if err := checkReopened(ctx, p, r, policy); err != nil {
 		return api.OpenResponse{}, err
 	}
-	return api.OpenResponse{Package: p.ID, State: p.State, ClusterID: g.fsm.ClusterID(), Index: res.Index, Policy: p.Policy, Sources: r.Sources}, nil
+	return api.OpenResponse{
+		Package: p.ID, State: p.State, ClusterID: g.fsm.ClusterID(), Index: res.Index, Policy: p.Policy, Sources: r.Sources,
+		Parts: g.self != "" && g.fsm.FeatureLevel() >= raftfsm.FeatureReaders, // below it, a load balancer may choose an older node
+	}, nil
 }
 
 // checkReopened returns an error if the idempotency key of a request belongs to another push.
@@ -150,6 +158,7 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 	if err := g.refuses(); err != nil {
 		return api.AddFilesResponse{}, err
 	}
+	began := time.Now()
 	out := api.AddFilesResponse{Lacking: []catalog.Digest{}}
 	cmd := raftfsm.AddFiles{Package: id, First: r.First, LimitedTo: cluster.LimitOf(ctx, g.fsm)}
 	size := 0
@@ -174,7 +183,9 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 		}
 		cmd.Files = append(cmd.Files, raftfsm.FileEntry(f))
 	}
-	return out, flush()
+	err := flush()
+	out.TookMS = time.Since(began).Milliseconds()
+	return out, err
 }
 
 // RenewLease extends the time after which an open package expires.

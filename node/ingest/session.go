@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
 )
@@ -37,6 +38,7 @@ type session struct {
 	// Guarded by lock.
 	staging *blobstore.Staging
 	writer  blobWriter
+	early   []part // by offset
 
 	mu     sync.Mutex
 	offset int64
@@ -47,7 +49,8 @@ type session struct {
 // session, so that an upload with the wrong length does not disturb the other one.
 type sessionKey struct {
 	digest catalog.Digest
-	length int64 // of the raw bytes
+	length int64           // of the raw bytes
+	parts  upload.Encoding // empty unless the blob arrives in parts
 }
 
 // An uploadForm says which bytes a client sends: a packed file, or raw bytes. A blob has one session for all forms, so that
@@ -192,6 +195,7 @@ func (g *Ingester) endSession(s *session) {
 		s.staging.Abort()
 	}
 	s.writer, s.staging = nil, nil
+	g.dropEarly(s, len(s.early))
 	s.mu.Lock()
 	s.offset = 0 // a request that waits for the lock starts at the beginning
 	s.mu.Unlock()
@@ -208,11 +212,15 @@ func (g *Ingester) runSessions(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			g.endIdleSessions(removeAfter)
+			g.eachIdleSession(dropEarlyAfter, func(s *session) { g.dropEarly(s, len(s.early)) })
 		}
 	}
 }
 
-func (g *Ingester) endIdleSessions(idle time.Duration) {
+func (g *Ingester) endIdleSessions(idle time.Duration) { g.eachIdleSession(idle, g.endSession) }
+
+// eachIdleSession locks each session that has been idle for that long, and calls f with it.
+func (g *Ingester) eachIdleSession(idle time.Duration, f func(*session)) {
 	g.sessions.mu.Lock()
 	var old []*session
 	for _, s := range g.sessions.sessions {
@@ -223,7 +231,7 @@ func (g *Ingester) endIdleSessions(idle time.Duration) {
 	g.sessions.mu.Unlock()
 	for _, s := range old {
 		if s.tryLock() {
-			g.endSession(s)
+			f(s)
 			s.unlock()
 		}
 	}

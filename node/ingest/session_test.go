@@ -24,7 +24,7 @@ func newTestIngester(store *blobstore.Store) *Ingester {
 func TestFullSessionTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestIngester(nil)
-		key := func(i int) sessionKey { return sessionKey{catalog.Digest{byte(i)}, 7} }
+		key := func(i int) sessionKey { return sessionKey{digest: catalog.Digest{byte(i)}, length: 7} }
 		for i := range maxSessions {
 			s, err := g.lockSession(t.Context(), key(i), uploadForm{length: 7})
 			if err != nil {
@@ -58,7 +58,7 @@ func TestFullSessionTable(t *testing.T) {
 func TestBusySession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestIngester(nil)
-		key := sessionKey{catalog.Digest{1}, 7}
+		key := sessionKey{digest: catalog.Digest{1}, length: 7}
 		if _, err := g.lockSession(t.Context(), key, uploadForm{length: 7}); err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +73,7 @@ func TestBusySession(t *testing.T) {
 func TestSessionEndsWhileWaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestIngester(nil)
-		key := sessionKey{catalog.Digest{1}, 7}
+		key := sessionKey{digest: catalog.Digest{1}, length: 7}
 		first, err := g.lockSession(t.Context(), key, uploadForm{length: 7})
 		if err != nil {
 			t.Fatal(err)
@@ -150,7 +150,7 @@ func TestUploadAnew(t *testing.T) {
 	f := catalog.File{Path: "a.sym", Size: int64(len(content))}
 	u := upload.Blob{Digest: sha256.Sum256(content), Size: f.Size, Length: f.Size}
 	receive := func(u upload.Blob, body []byte) error {
-		s, err := g.lockSession(t.Context(), sessionKey{u.Digest, f.Size}, formOf(u, f))
+		s, err := g.lockSession(t.Context(), sessionKey{digest: u.Digest, length: f.Size}, formOf(u, f))
 		if err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ func (g *Ingester) UploadState(ctx context.Context, u upload.Blob) (upload.State
 	if r, ok := g.heldReceipt(u.Digest); ok {
 		return upload.State{Offset: r.RawSize, Length: r.RawSize, Receipt: &r}, nil
 	}
-	s := g.sessions.find(sessionKey{u.Digest, f.Size})
+	s := g.sessions.find(sessionKey{digest: u.Digest, length: f.Size})
 	if s == nil || s.form.packed != u.Packed || u.Length > 0 && u.Length != s.form.length {
 		if u.Length > 0 { // the client is about to send this many bytes, so return an error if the disk is full
 			release, err := g.store.Reserve(u.Length)
@@ -104,24 +104,34 @@ func (g *Ingester) Upload(ctx context.Context, u upload.Blob, body io.Reader) (c
 
 // storeBlob is Upload for a blob of which the cluster has too few copies.
 func (g *Ingester) storeBlob(ctx context.Context, u upload.Blob, f catalog.File, body io.Reader) (catalog.Receipt, error) {
-	if s := g.sessions.find(sessionKey{u.Digest, f.Size}); s != nil && s.form == formOf(u, f) {
+	if s := g.sessions.find(sessionKey{digest: u.Digest, length: f.Size}); s != nil && s.form == formOf(u, f) {
 		if err := discardAcked(&u, s.acked(), body); err != nil { // before the lock, because nothing is written
 			return catalog.Receipt{}, err
 		}
 	}
-	s, err := g.lockSession(ctx, sessionKey{u.Digest, f.Size}, formOf(u, f))
+	s, err := g.lockSession(ctx, sessionKey{digest: u.Digest, length: f.Size}, formOf(u, f))
 	if err != nil {
 		return catalog.Receipt{}, err
 	}
 	defer s.unlock()
 	if err := g.receive(ctx, s, u, f, body); err != nil {
-		if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
-			g.log.Error("upload not stored", "package", u.Package, "blob", u.Digest, "err", err)
-		}
+		g.logDiskError(u.Package, u.Digest, err)
 		return catalog.Receipt{}, err
 	}
+	return g.replicateUpload(ctx, u.Digest)
+}
+
+// logDiskError logs the error of an upload if an operator has to act on it.
+func (g *Ingester) logDiskError(id catalog.PackageID, d catalog.Digest, err error) {
+	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
+		g.log.Error("upload not stored", "package", id, "blob", d, "err", err)
+	}
+}
+
+// replicateUpload returns when enough members have a blob that this node has stored.
+func (g *Ingester) replicateUpload(ctx context.Context, d catalog.Digest) (catalog.Receipt, error) {
 	fault.Point("upload-before-replicate")
-	r, err := g.repl.Replicate(ctx, u.Digest, g.copiesNeeded())
+	r, err := g.repl.Replicate(ctx, d, g.copiesNeeded())
 	if err != nil {
 		if len(r.Holders) > 0 { // record the copies although there are too few, so that they are deleted if the push is abandoned
 			g.queueReceipt(r)

@@ -36,11 +36,13 @@ type Ingester interface {
 // Push returns the routes with which a build pushes a package.
 func Push(node Ingester) symhttp.Group {
 	h := pushes{node}
+	put := h.orPart(symhttp.Content(h.upload, h.earlyUpload, uploadParams...), addPart, partParam, nodeParam)
+	state := h.orPart(symhttp.Handler{Handle: h.uploadState, Call: openapi.Call{Params: uploadStateParams}}, findParts, partParam)
 	return group(
 		symhttp.Post("/api/v1/packages", pusher, symhttp.AuditBody, h.openPackage(), "open a package"),
 		symhttp.Post("/api/v1/packages/*/files", pusher, symhttp.AuditRefusal, changePackage(h.addFiles), "add files to a package, and return which blobs to upload"),
-		symhttp.Put("/api/v1/packages/*/blobs/*", pusher, symhttp.AuditRefusal, symhttp.Content(h.upload, h.earlyUpload, uploadParams...), "upload the bytes of a file"),
-		symhttp.Get("/api/v1/packages/*/blobs/*", pusher, symhttp.Handler{Handle: h.uploadState, Call: openapi.Call{Params: uploadStateParams}}, "return the offset at which an interrupted upload continues"),
+		symhttp.Put("/api/v1/packages/*/blobs/*", pusher, symhttp.AuditRefusal, put, "upload the bytes of a file"),
+		symhttp.Get("/api/v1/packages/*/blobs/*", pusher, state, "return the offset at which an interrupted upload continues"),
 		symhttp.Put("/api/v1/packages/*/archives/*", pusher, symhttp.AuditRefusal, symhttp.Content(h.addArchive, h.earlyArchive, archiveParams...), "add the files in an archive to a package"),
 		symhttp.Post("/api/v1/packages/*/commit", pusher, symhttp.AuditRefusal, changePackage(h.commitPackage), "commit a package after its files are uploaded"),
 		symhttp.Post("/api/v1/packages/*/lease", pusher, symhttp.AuditRefusal, onPackage(withoutBody(node.RenewLease)), "renew the lease of an open package, so that it does not expire"),

@@ -44,6 +44,9 @@ func (h pushes) upload(rq *symhttp.Request) (catalog.Receipt, error) {
 
 // earlyUpload answers before the client sends the body, if the cluster has the blob already or would refuse the bytes.
 func (h pushes) earlyUpload(rq *symhttp.Request) (answered bool, err error) {
+	if isPart(rq) {
+		return false, nil
+	}
 	u, err := uploadOf(rq)
 	if err != nil {
 		return false, err

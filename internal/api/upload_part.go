@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strconv"
+
+	"symkeep/internal/api/upload"
+)
+
+// A PartBody is the body of one part.
+type PartBody struct {
+	io.Reader
+	Size int64
+	// Expect sends the body only after the server has agreed. That costs a round trip, but a proxy that refuses the body cannot
+	// reset the connection before the client has read the reason.
+	Expect bool
+}
+
+// FindParts returns the node and the offset with which an upload in parts begins or continues. It needs OpenResponse.Parts.
+func (c *Client) FindParts(ctx context.Context, p upload.Part) (upload.Progress, error) {
+	req, err := c.request(ctx, "GET", Sending{Package: p.Package, Digest: p.Digest}.path(), nil)
+	if err != nil {
+		return upload.Progress{}, err
+	}
+	return c.doPart(req, p)
+}
+
+// SendPart sends one part. If that completes the blob, it returns when enough members have stored the blob. It needs
+// OpenResponse.Parts.
+func (c *Client) SendPart(ctx context.Context, p upload.Part, body PartBody) (upload.Progress, error) {
+	req, err := c.request(ctx, "PUT", Sending{Package: p.Package, Digest: p.Digest}.path(), body)
+	if err != nil {
+		return upload.Progress{}, err
+	}
+	req.ContentLength = body.Size
+	req.Header.Set("Content-Type", "application/octet-stream")
+	req.Header.Set(HeaderUploadOffset, strconv.FormatInt(p.Offset, 10))
+	if p.Node != "" {
+		req.Header.Set(HeaderUploadNode, string(p.Node))
+	}
+	if body.Expect {
+		req.Header.Set("Expect", "100-continue")
+	}
+	return c.doPart(req, p)
+}
+
+func (c *Client) doPart(req *http.Request, p upload.Part) (out upload.Progress, err error) {
+	req.Header.Set(HeaderUploadPart, string(p.Encoding))
+	resp, err := c.do(req)
+	if err != nil {
+		return out, c.explain(req.Context(), err)
+	}
+	defer resp.Body.Close()
+	err = decodeAnswer(c.base, resp.Body, &out)
+	return out, err
+}

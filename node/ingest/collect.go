@@ -1,0 +1,183 @@
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+
+	"symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
+	"symkeep/internal/symid"
+)
+
+// A part is early if bytes before it are missing. Its session has it in memory until they arrive.
+const (
+	maxEarlyBytes  = 64 << 20 // of all sessions
+	maxEarlyParts  = 128      // of one session
+	dropEarlyAfter = time.Minute
+)
+
+// maxDecoders is how many groups of one part are verified at the same time.
+const maxDecoders = 4
+
+// A part contains the raw bytes from one offset up to another.
+type part struct {
+	from, to int64
+	body     []byte
+}
+
+// parsePart returns an error unless the part lies within a file of the given size.
+func parsePart(p upload.Part, size int64, body []byte) (part, error) {
+	length := int64(len(body))
+	if p.Encoding == upload.MSZIP {
+		length = 0
+		for rest := body; len(rest) > 0; {
+			packed, raw, err := cab.FirstBlock(rest)
+			if err != nil {
+				return part{}, err
+			}
+			rest, length = rest[packed:], length+int64(raw)
+		}
+	}
+	if length == 0 || length > upload.MaxPartRaw || p.Offset < 0 || p.Offset > size-length {
+		return part{}, fmt.Errorf("%d raw bytes, wanted 1 to %d that lie within the %d bytes of the file", length, upload.MaxPartRaw, size)
+	}
+	return part{p.Offset, p.Offset + length, body}, nil
+}
+
+// after returns the body from a raw offset within the part.
+func (p part) after(offset int64, e upload.Encoding) ([]byte, error) {
+	if e == upload.Raw {
+		return p.body[offset-p.from:], nil
+	}
+	for p.from < offset {
+		packed, raw, _ := cab.FirstBlock(p.body) // parsePart has checked it
+		p.body, p.from = p.body[packed:], p.from+int64(raw)
+	}
+	if p.from != offset {
+		return nil, fmt.Errorf("%w: no block begins at offset %d", cab.ErrCorrupt, offset)
+	}
+	return p.body, nil
+}
+
+// collectPart adds a part to its session, and returns how many raw bytes this node has without a gap. If these are all, the node
+// has stored the blob.
+func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (int64, error) {
+	next, err := parsePart(p, f.Size, body)
+	if err != nil {
+		return 0, fmt.Errorf("file %q: part at offset %d: %v: %w", f.Path, p.Offset, err, catalog.ErrInvalid)
+	}
+	s, err := g.lockSession(ctx, sessionKey{p.Digest, f.Size, p.Encoding}, uploadForm{length: f.Size})
+	if err != nil {
+		return 0, err
+	}
+	defer s.unlock()
+	if g.store.Has(p.Digest) {
+		g.endSession(s)
+		return f.Size, nil
+	}
+	if next.from > s.acked() {
+		return s.acked(), g.queueEarly(s, next)
+	}
+	err = g.writePart(ctx, s, f, next)
+	for err == nil && len(s.early) > 0 && s.early[0].from <= s.acked() {
+		err = g.writePart(ctx, s, f, s.early[0])
+		g.dropEarly(s, 1)
+	}
+	if err == nil && s.acked() < f.Size {
+		return s.acked(), nil
+	}
+	defer g.endSession(s)
+	switch {
+	case errors.Is(err, cab.ErrCorrupt):
+		return 0, fmt.Errorf("file %q: the packed blocks are not valid: %v: send the raw bytes: %w", f.Path, err, catalog.ErrInvalid)
+	case err != nil:
+		return 0, fmt.Errorf("blob %s: %w", p.Digest, diskError(err))
+	}
+	return f.Size, g.complete(ctx, s, upload.Blob{Digest: p.Digest}, f)
+}
+
+func (g *Ingester) queueEarly(s *session, p part) error {
+	if len(s.early) == maxEarlyParts || !g.earlyBytes.TryAcquire(int64(len(p.body))) {
+		return fmt.Errorf("blob %s: no memory for a part at offset %d: send the bytes from offset %d first: %w", s.digest, p.from, s.acked(), catalog.ErrUnavailable)
+	}
+	s.early = append(s.early, p)
+	slices.SortFunc(s.early, func(a, b part) int { return cmp.Compare(a.from, b.from) })
+	s.advance(0) // the session is not idle
+	return nil
+}
+
+// dropEarly removes the first n early parts of a locked session.
+func (g *Ingester) dropEarly(s *session, n int) {
+	for _, p := range s.early[:n] {
+		g.earlyBytes.Release(int64(len(p.body)))
+	}
+	s.early = slices.Delete(s.early, 0, n)
+}
+
+// writePart writes the bytes of a part that the session does not have yet. The part is not early.
+func (g *Ingester) writePart(ctx context.Context, s *session, f catalog.File, p part) error {
+	offset := s.acked()
+	if p.to <= offset {
+		return nil
+	}
+	body, err := p.after(offset, s.parts)
+	if err != nil {
+		return err
+	}
+	if s.parts == upload.Raw {
+		err = g.openWriter(s, f)
+	} else if s.writer == nil {
+		err = g.openAssembler(s, f, p)
+	}
+	if err != nil {
+		return err
+	}
+	return g.limitPacking(ctx, func() error {
+		_, err := s.writer.Write(body)
+		if err == nil {
+			s.advance(p.to - offset)
+		}
+		return err
+	})
+}
+
+// openAssembler is openWriter for blocks. Nobody knows the packed size yet, so it estimates the size from the first part.
+func (g *Ingester) openAssembler(s *session, f catalog.File, first part) (err error) {
+	estimate := int64(float64(len(first.body)) * (float64(f.Size) / float64(first.to)))
+	if s.staging, err = g.store.CreateFor(blobstore.ForIngest, estimate); err != nil {
+		return err
+	}
+	a, err := cab.NewAssembler(s.staging, cab.Options{RawSize: f.Size, Name: symid.BaseName(f.Path), Workers: min(runtime.GOMAXPROCS(0), maxDecoders)})
+	if err == nil {
+		s.writer = &blockWriter{a, g.store, estimate}
+	}
+	return err
+}
+
+// A blockWriter stores blocks that a client has packed. It verifies them in Write.
+type blockWriter struct {
+	*cab.Assembler
+	store    *blobstore.Store
+	reserved int64 // bytes of disk space that are left of the estimate
+}
+
+// Write implements blobWriter.
+func (w *blockWriter) Write(blocks []byte) (int, error) {
+	if w.reserved -= int64(len(blocks)); w.reserved < 0 {
+		release, err := w.store.Reserve(int64(len(blocks)))
+		if err != nil {
+			return 0, err
+		}
+		defer release()
+	}
+	return w.Assembler.Write(blocks)
+}
+
+func (*blockWriter) check() (bool, error) { return false, nil }

@@ -1,0 +1,111 @@
+package ingest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
+	"symkeep/node/members"
+)
+
+// One node collects all parts of a blob. A load balancer may send each part to another node, which forwards it.
+const (
+	searchFrom    = 8 << 20 // size of a file from which other members are asked whether they have begun to collect it
+	searchTimeout = 2 * time.Second
+	// A forwarded part may take forwardTimeout, and the time to copy the whole blob at copyRate bytes per second.
+	forwardTimeout = 30 * time.Second
+	copyRate       = 8 << 20
+)
+
+// FindParts returns the member that has collected most of a blob, and how much. If none has begun, it returns this node.
+func (g *Ingester) FindParts(ctx context.Context, p upload.Part) (upload.Progress, error) {
+	f, err := g.fileOfPart(ctx, p)
+	if err != nil {
+		return upload.Progress{}, err
+	}
+	if _, ok := g.heldReceipt(p.Digest); ok {
+		return g.storedProgress(f), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	best := g.collected(ctx, p, f)
+	if f.Size < searchFrom {
+		return best, nil
+	}
+	others := slices.DeleteFunc(slices.Clone(g.fsm.Members()), func(m catalog.Member) bool { return m.ID == g.self || !g.cluster.Alive(m.ID) })
+	ask := func(ctx context.Context, m catalog.Member) (upload.Progress, error) {
+		return g.peers.PartsProgress(ctx, g.cluster.PeerAddr(m.ID), p)
+	}
+	for a := range members.Ask(ctx, others, ask) {
+		if a.Err == nil && a.Value.Offset > best.Offset {
+			best = a.Value
+		}
+	}
+	return best, nil
+}
+
+// PartsProgress returns how much of a blob this node has collected.
+func (g *Ingester) PartsProgress(ctx context.Context, p upload.Part) (upload.Progress, error) {
+	f, err := g.fileOfPart(ctx, p)
+	if err != nil {
+		return upload.Progress{}, err
+	}
+	return g.collected(ctx, p, f), g.refuses()
+}
+
+// collected waits for the lock of the session, so that no client is sent back to a node whose disk has stalled.
+func (g *Ingester) collected(ctx context.Context, p upload.Part, f catalog.File) upload.Progress {
+	progress := upload.Progress{Node: g.self}
+	if s := g.sessions.find(sessionKey{p.Digest, f.Size, p.Encoding}); s != nil && s.lockFor(ctx, s.form) == nil {
+		defer s.unlock()
+		progress.Offset = s.acked()
+	}
+	return progress
+}
+
+// AddPart adds a part to its upload, on the node that the part names. If that completes the blob, AddPart verifies it, syncs it
+// to the disk, and returns when enough other members have copied it. The caller must not change body afterwards.
+func (g *Ingester) AddPart(ctx context.Context, p upload.Part, body []byte) (upload.Progress, error) {
+	f, err := g.fileOfPart(ctx, p)
+	if err != nil {
+		return upload.Progress{}, err
+	}
+	if _, ok := g.heldReceipt(p.Digest); ok {
+		return g.storedProgress(f), nil
+	}
+	if p.Node != "" && p.Node != g.self {
+		return g.forwardPart(ctx, p, f, body)
+	}
+	offset, err := g.collectPart(ctx, p, f, body)
+	if err != nil || offset < f.Size {
+		g.logDiskError(p.Package, p.Digest, err)
+		return upload.Progress{Node: g.self, Offset: offset}, err
+	}
+	if _, err := g.replicateUpload(ctx, p.Digest); err != nil {
+		return upload.Progress{}, err
+	}
+	return g.storedProgress(f), nil
+}
+
+func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (upload.Progress, error) {
+	if !slices.ContainsFunc(g.fsm.Members(), func(m catalog.Member) bool { return m.ID == p.Node }) || !g.cluster.Alive(p.Node) {
+		return upload.Progress{}, fmt.Errorf("blob %s: node %.64q, which collects its parts, is not a running member: begin the upload again: %w", p.Digest, p.Node, catalog.ErrUnavailable)
+	}
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout+time.Duration(f.Size/copyRate)*time.Second)
+	defer cancel()
+	return g.peers.ForwardPart(ctx, g.cluster.PeerAddr(p.Node), p, body)
+}
+
+func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File, error) {
+	if p.Encoding != upload.Raw && p.Encoding != upload.MSZIP {
+		return catalog.File{}, fmt.Errorf("blob %s: part with the encoding %.20q, wanted %s or %s: %w", p.Digest, p.Encoding, upload.Raw, upload.MSZIP, catalog.ErrInvalid)
+	}
+	return g.uploadedFile(ctx, upload.Blob{Package: p.Package, Digest: p.Digest})
+}
+
+func (g *Ingester) storedProgress(f catalog.File) upload.Progress {
+	return upload.Progress{Node: g.self, Offset: f.Size, Stored: true}
+}

@@ -1,0 +1,92 @@
+package apiv1
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+// A partIngester is an Ingester that also accepts blobs in parts.
+type partIngester interface {
+	// FindParts returns the node and the offset with which an upload begins or continues.
+	FindParts(ctx context.Context, p upload.Part) (upload.Progress, error)
+	// AddPart adds a part to its upload, on the node that the part names.
+	AddPart(ctx context.Context, p upload.Part, body []byte) (upload.Progress, error)
+}
+
+var (
+	partParam = openapi.InHeader[string](api.HeaderUploadPart, "raw or mszip, if the file is sent in parts; the answer then has the fields node, offset and stored")
+	nodeParam = openapi.InHeader[string](api.HeaderUploadNode, "id of the node that collects the parts")
+)
+
+// orPart returns a handler that calls answer if a request is about an upload in parts, and otherwise whole.
+func (h pushes) orPart(whole symhttp.Handler, answer func(*symhttp.Request, partIngester, upload.Part) (upload.Progress, error), params ...openapi.Param) symhttp.Handler {
+	node, ok := h.node.(partIngester)
+	if !ok {
+		return whole
+	}
+	inParts := symhttp.Answer(func(rq *symhttp.Request) (upload.Progress, error) {
+		p, err := partOf(rq)
+		if err != nil {
+			return upload.Progress{}, err
+		}
+		return answer(rq, node, p)
+	})
+	both := whole
+	both.Params = slices.Concat(whole.Params, params)
+	both.Handle = func(rq *symhttp.Request) error {
+		if isPart(rq) {
+			return inParts.Handle(rq)
+		}
+		return whole.Handle(rq)
+	}
+	return both
+}
+
+func isPart(rq *symhttp.Request) bool { return len(rq.Request.Header.Peek(api.HeaderUploadPart)) > 0 }
+
+func findParts(rq *symhttp.Request, node partIngester, p upload.Part) (upload.Progress, error) {
+	ctx, cancel := rq.Call()
+	defer cancel()
+	return node.FindParts(ctx, p)
+}
+
+// addPart reads the whole body first, so that a slow client never delays another upload of the same blob.
+func addPart(rq *symhttp.Request, node partIngester, p upload.Part) (upload.Progress, error) {
+	size := int64(rq.Request.Header.ContentLength())
+	if size < 1 || size > upload.MaxPartBytes {
+		return upload.Progress{}, symhttp.Refuse(http.StatusBadRequest, "blob %s: part with a Content-Length of %d, wanted 1 to %d", p.Digest, max(size, 0), upload.MaxPartBytes)
+	}
+	var body []byte
+	progress, err := symhttp.Receive(rq, "blob "+p.Digest.String(), size, func(r io.Reader) (upload.Progress, error) {
+		body = make([]byte, size)
+		if _, err := io.ReadFull(r, body); err != nil {
+			return upload.Progress{}, fmt.Errorf("blob %s: part at offset %d: %v: %w", p.Digest, p.Offset, err, catalog.ErrUnavailable)
+		}
+		return node.AddPart(rq.Context(), p, body)
+	})
+	if body == nil { // the node is busy
+		symhttp.Drain(rq.RequestCtx)
+	}
+	return progress, err
+}
+
+// partOf reads the path and the headers of a part.
+func partOf(rq *symhttp.Request) (upload.Part, error) {
+	u, err := uploadTarget(rq)
+	if err != nil {
+		return upload.Part{}, err
+	}
+	h := &rq.Request.Header
+	p := upload.Part{Package: u.Package, Digest: u.Digest, Encoding: upload.Encoding(h.Peek(api.HeaderUploadPart)), Node: catalog.NodeID(h.Peek(api.HeaderUploadNode))}
+	p.Offset, err = lengthHeader(rq, api.HeaderUploadOffset, 0)
+	return p, err
+}

@@ -1,0 +1,40 @@
+package peerv1
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
+	"symkeep/symhttp"
+)
+
+// A PartCollector collects the parts of uploads.
+type PartCollector interface {
+	// PartsProgress returns how much of an upload this node has collected.
+	PartsProgress(ctx context.Context, p upload.Part) (upload.Progress, error)
+	// AddPart adds a part to its upload.
+	AddPart(ctx context.Context, p upload.Part, body []byte) (upload.Progress, error)
+}
+
+// Parts returns the routes with which a member finds the node that collects an upload, and forwards parts to it.
+func Parts(node PartCollector) symhttp.Group {
+	add := func(rq *symhttp.Request) (upload.Progress, error) {
+		var p upload.Part
+		if err := json.Unmarshal(rq.QueryArgs().Peek("part"), &p); err != nil {
+			return upload.Progress{}, symhttp.Refuse(http.StatusBadRequest, "parameter part: %v", err)
+		}
+		body, err := rq.ReadBody(upload.MaxPartBytes)
+		if err != nil { // the other member has checked the size, so the link has failed
+			return upload.Progress{}, fmt.Errorf("blob %s: %v: %w", p.Digest, err, catalog.ErrUnavailable)
+		}
+		p.Node = "" // never forward it again
+		return node.AddPart(rq.Context(), p, body)
+	}
+	return group(
+		route("POST", "/peer/v1/parts", symhttp.Answer(add), "add a part to an upload that this node collects"),
+		route("POST", "/peer/v1/parts/progress", symhttp.Change(node.PartsProgress), "return how much of an upload this node has collected"),
+	)
+}

@@ -62,7 +62,7 @@ func (b *body) skip(ctx context.Context, offset int64) error {
 		b.hash.Write(buf[:n])
 		b.pos += int64(n)
 		if err != nil {
-			return b.broken(err)
+			return b.brokenAt(b.pos, err)
 		}
 		b.moved(b.pos)
 	}
@@ -82,7 +82,7 @@ func (b *body) Read(p []byte) (int, error) {
 	b.pos += int64(n)
 	if b.pos < b.file.Size {
 		if err != nil {
-			return 0, b.fail(b.broken(err))
+			return 0, b.fail(b.brokenAt(b.pos, err))
 		}
 	} else if b.hash != nil {
 		if err := b.verify(); err != nil {
@@ -103,10 +103,10 @@ func (b *body) compare(got catalog.Digest) error {
 	return nil
 }
 
-// broken explains a read that gave less than the scan saw.
-func (b *body) broken(err error) error {
+// brokenAt explains a read that gave less than the scan saw.
+func (b *body) brokenAt(pos int64, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%s: ends at %d, was %d bytes long: %w", b.file.Local, b.pos, b.file.Size, ErrChanged)
+		return fmt.Errorf("%s: ends at %d, was %d bytes long: %w", b.file.Local, pos, b.file.Size, ErrChanged)
 	}
 	return fmt.Errorf("%w: %w", err, errLocal)
 }

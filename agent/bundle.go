@@ -7,6 +7,9 @@ import (
 	"symkeep/internal/validate"
 )
 
+// mayBeClaimed reports whether claimBundles may add an ignored file to the package, which then needs its digest.
+func mayBeClaimed(f *File) bool { return len(validate.EmptyBundles([]string{f.Path})) > 0 }
+
 // claimBundles takes the property list of each dSYM bundle that has no DWARF, which a
 // scan passes over otherwise, so that the verdict says what is missing. The bundle has to
 // be without it on this machine and in the package: where two folders have files of the

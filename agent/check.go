@@ -11,7 +11,7 @@ import (
 )
 
 // Check scans files and validates them as one package, here, without a network. The
-// result is that of Push without a package. Of cfg only Paths, Exclude, Policy, Sources and
+// result is that of Push without a package. Of cfg only Paths, Exclude, Policy, Sources, SkipIgnored and
 // Workers count: what is found is weighed by that policy alone.
 func Check(ctx context.Context, cfg Config, report Reporter) (api.Result, error) {
 	dir := extract.New("", nil)

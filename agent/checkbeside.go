@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -9,44 +10,56 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// checkRate is how many bytes a second the check on this machine may take before the upload starts without
-// its result. Packing and sending them takes several times as long.
+// checkRate limits how long a commit waits for the check on this machine: for one second after the uploads began, and another
+// second for that many bytes.
 const checkRate = 500 << 20
 
-// checkBeside checks the files of the push on this machine and tells about errors: before the upload
-// starts if that takes not too long, or else as soon as they are found. The function that it returns ends it.
-func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (stop func()) {
+// checkBeside checks the files with new content on this machine while they are sent, and reports errors as soon as it has found
+// them. await waits a limited time for the check, and stop ends it.
+func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (await, stop func()) {
+	files, bytes := p.newFiles(lacking)
+	if p.cfg.FailFast || p.cfg.LeaveOut { // these two have checked all files
+		return func() {}, func() {}
+	}
 	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
+	waiting, done := context.WithTimeout(ctx, time.Second+time.Duration(bytes/checkRate)*time.Second)
 	var checking sync.WaitGroup
 	checking.Go(func() {
-		defer close(done)
-		r, err := checkAsCluster(ctx, p.all, p.cfg, p.servers.list, silence{})
+		defer done()
+		cfg := p.cfg
+		if len(files) < len(p.files) { // sources can only be compared with all symbol files
+			cfg.Sources = nil
+			files = slices.DeleteFunc(files, func(f File) bool { return f.Source != "" })
+		}
+		if len(files) == 0 {
+			return
+		}
+		r, err := checkAsCluster(ctx, files, cfg, p.servers.list, silence{})
+		if err == nil && len(r.Failures) > 0 && len(files) < len(p.files) { // the other files may have what is missing
+			r, err = checkAsCluster(ctx, p.all, p.cfg, p.servers.list, silence{})
+		}
 		if err == nil && len(r.Failures) > 0 { // if the check cannot be made, the cluster makes it
 			p.report.Report(Event{Event: EventFound, Package: p.id, Failures: r.Failures})
 		}
 	})
-	select {
-	case <-done:
-	case <-ctx.Done():
-	case <-time.After(time.Second + time.Duration(p.size(lacking)/checkRate)*time.Second):
-	}
-	return func() {
+	return func() { <-waiting.Done() }, func() {
 		cancel()
 		checking.Wait()
 	}
 }
 
-// size adds up the bytes of blobs.
-func (p *push) size(blobs []catalog.Digest) (bytes int64) {
-	files, err := p.sources(blobs)
-	if err != nil {
-		return 0 // the upload says why
+// newFiles returns the files whose content the cluster lacks, and their size.
+func (p *push) newFiles(lacking []catalog.Digest) (files []File, bytes int64) {
+	isNew := make(map[catalog.Digest]bool, len(lacking))
+	for _, d := range lacking {
+		isNew[d] = true
 	}
-	for _, f := range files {
-		bytes += f.Size
+	for _, f := range p.files {
+		if isNew[f.SHA256] {
+			files, bytes = append(files, *f), bytes+f.Size
+		}
 	}
-	return bytes
+	return files, bytes
 }
 
 // checkAsCluster checks files by the rules of the cluster. An error counts as a warning if the cluster may

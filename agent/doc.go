@@ -5,8 +5,8 @@
 // Push and Check are one call each. What happens on the way is told to a
 // Reporter, from several goroutines at once; the renderers of this package are
 // Reporters that write JSON lines, plain lines or progress bars. Nothing outlives
-// the call. Files are read as streams: memory does not grow with their size. Packed
-// files and members of archives are in temporary files while they are needed.
+// the call. Files are read as streams: memory does not grow with their size. Members
+// of archives are in temporary files while they are needed. So are packed files, if the cluster accepts no parts.
 //
 // The rules of the command line, the result object and the exit codes stand in
 // docs/agent.md.

@@ -47,6 +47,9 @@ type Config struct {
 	Workers int               // files read at once, 0 for four per CPU up to 16
 	Raw     bool              // send files unpacked: the nodes pack them, this machine does not
 
+	// SkipIgnored reads only enough of an ignored file to identify it. Its SHA256 in the result is then zero.
+	SkipIgnored bool
+
 	// FailFast ends a push before anything is sent if the check on this machine finds errors that the
 	// cluster does not allow. Push then returns the result of Check, which has no package.
 	FailFast bool
@@ -230,6 +233,9 @@ type push struct {
 	room    *semaphore.Weighted // of packed files, in bytes
 	takes   takes
 
+	parts     bool          // the cluster accepts blobs in parts
+	roundTrip time.Duration // of the fastest request before the uploads
+
 	committing bool // a commit is under way
 	committed  bool
 }
@@ -272,6 +278,7 @@ func (p *push) open(ctx context.Context) error {
 	err := p.servers.do(ctx, "open package", func(ctx context.Context, s Server) error {
 		rctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
+		began := time.Now()
 		resp, err := s.Open(rctx, r)
 		if errors.Is(err, catalog.ErrInvalid) {
 			err = unsupported(rctx, s, p.cfg.Policy, err)
@@ -282,7 +289,8 @@ func (p *push) open(ctx context.Context) error {
 		if err := p.servers.learn(p.servers.number(s), resp.ClusterID); err != nil {
 			return err
 		}
-		p.id = resp.Package
+		p.id, p.roundTrip = resp.Package, time.Since(began)
+		p.parts = resp.Parts && !slices.ContainsFunc(p.servers.list, lacksParts)
 		p.report.Report(Event{Event: EventOpened, Package: p.id, Server: s.Base(), ClusterID: resp.ClusterID})
 		return nil
 	})
@@ -298,13 +306,13 @@ func (p *push) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(lacking) > 0 && !p.cfg.FailFast && !p.cfg.LeaveOut {
-		defer p.checkBeside(ctx, lacking)()
-	}
+	awaitCheck, stopCheck := p.checkBeside(ctx, lacking)
+	defer stopCheck()
 	for range commitRounds {
 		if err := p.upload(ctx, lacking); err != nil {
 			return err
 		}
+		awaitCheck()
 		if lacking, err = p.commit(ctx); err != nil {
 			return err
 		}
@@ -326,7 +334,10 @@ func (p *push) announce(ctx context.Context) ([]catalog.Digest, error) {
 		}
 		var resp api.AddFilesResponse
 		err := p.request(ctx, "announce files", requestTimeout, func(ctx context.Context, s Server) (err error) {
-			resp, err = s.AddFiles(ctx, p.id, r)
+			began := time.Now()
+			if resp, err = s.AddFiles(ctx, p.id, r); err == nil {
+				p.roundTrip = min(p.roundTrip, time.Since(began)-time.Duration(resp.TookMS)*time.Millisecond)
+			}
 			return err
 		})
 		if err != nil {

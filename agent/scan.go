@@ -110,7 +110,7 @@ func (f *File) subject(no int) validate.File {
 // meanwhile, unless it is ignored, as logs are, or gone for good, as temporary files. A file that
 // another program has locked is skipped, unless its name says that it may have symbols.
 // Arguments that are empty, missing or hold nothing to push are an ErrUsage. Of cfg only
-// Paths, Files, Exclude, LeaveOut and Workers count.
+// Paths, Files, Exclude, LeaveOut, SkipIgnored and Workers count.
 //
 // An archive is replaced by its members, and a managed image is followed by the
 // portable PDB inside it; dir keeps both: the files must not be used once it is closed.
@@ -127,7 +127,7 @@ func Scan(ctx context.Context, cfg Config, dir *extract.Dir, report Reporter) ([
 		}
 	}
 	s := &scanner{
-		report: report, dir: dir, exclude: exclude, found: all, leaveOut: cfg.LeaveOut,
+		report: report, dir: dir, exclude: exclude, found: all, leaveOut: cfg.LeaveOut, skipIgnored: cfg.SkipIgnored,
 		files: make([]File, len(all)), members: make([][]File, len(all)), skipped: make([]string, len(all)),
 	}
 	if err := s.stat(); err != nil {
@@ -165,6 +165,8 @@ type scanner struct {
 	dir     *extract.Dir
 	exclude *walk.Exclusion
 	found   []walk.File
+
+	skipIgnored bool // as in Config
 
 	leaveOut bool     // files that cannot be read
 	files    []File   // of found, until archives are replaced
@@ -278,7 +280,8 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		subject.Open = func() (validate.ReaderAtCloser, error) { return kept{file}, nil }
 		f.Findings, _ = validate.Findings(ctx, subject) // a file nobody asked for does not spoil the push
 	}
-	if s.members[no] != nil && f.Archive == nil { // its members stand for it
+	replaced := s.members[no] != nil && f.Archive == nil // by its members
+	if replaced || f.Ignored && s.skipIgnored && !mayBeClaimed(f) {
 		s.done.Add(f.Size)
 		return nil
 	}

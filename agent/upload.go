@@ -100,7 +100,11 @@ func (p *push) upload(ctx context.Context, lacking []catalog.Digest) error {
 		e.Bytes += f.Size
 	}
 	p.report.Report(e)
-	if err := p.uploadAll(ctx, files); err != nil {
+	send := p.uploadAll
+	if p.parts {
+		send = p.uploadInParts
+	}
+	if err := send(ctx, files); err != nil {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -112,7 +116,8 @@ func (p *push) upload(ctx context.Context, lacking []catalog.Digest) error {
 	return nil
 }
 
-// uploadAll shares lanes out: a small file takes one, a larger one its share of all.
+// uploadAll sends each file in one request, for a cluster that accepts no parts. It shares lanes out:
+// a small file takes one, a larger one its share of all.
 func (p *push) uploadAll(ctx context.Context, files []*File) error {
 	share := max(1, min(smallLanes, mostLanes/p.cfg.Uploads))
 	lanes := semaphore.NewWeighted(int64(share * p.cfg.Uploads))
@@ -162,7 +167,21 @@ func (p *push) uploadFile(ctx context.Context, f *File) error {
 	if err := u.prepare(ctx); err != nil {
 		return err
 	}
-	err := p.servers.do(ctx, "upload "+f.Path, u.attempt)
+	return p.retryUpload(ctx, f, u.attempt)
+}
+
+// reportSent reports that the upload of f has reached a raw offset.
+func (p *push) reportSent(f *File, offset int64) {
+	done, total, advanced := p.uploads.reach(f, offset)
+	if advanced {
+		p.servers.advanced()
+	}
+	p.report.Report(Event{Event: EventUploading, Path: f.Path, FileDone: offset, FileSize: f.Size, Done: done, Total: total})
+}
+
+// retryUpload calls attempt until the cluster has stored f.
+func (p *push) retryUpload(ctx context.Context, f *File, attempt func(context.Context, Server) error) error {
+	err := p.servers.do(ctx, "upload "+f.Path, attempt)
 	if err == nil {
 		p.uploads.store(f)
 		p.report.Report(Event{Event: EventUploaded, Path: f.Path, FileSize: f.Size, FileDone: f.Size})
@@ -270,12 +289,7 @@ func (u *upload) put(ctx context.Context, s Server, offset int64) error {
 			patience += time.Duration(f.Size/settleRate) * time.Second
 		}
 		dog.Reset(min(patience, u.cfg.Timeout))
-		raw := scale(pos, what.Size, f.Size)
-		done, total, advanced := u.uploads.reach(f, raw)
-		if advanced {
-			u.servers.advanced()
-		}
-		u.report.Report(Event{Event: EventUploading, Path: f.Path, FileDone: raw, FileSize: f.Size, Done: done, Total: total})
+		u.reportSent(f, scale(pos, what.Size, f.Size))
 	}
 	b, err := u.open(ctx, offset, moved)
 	if err != nil {

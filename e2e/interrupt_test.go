@@ -139,8 +139,7 @@ func (g *gate) carry(client net.Conn) {
 	}
 }
 
-// TestKilledPush kills a push in the middle of a packed file. The next one packs it
-// again, to the same bytes, and goes on where the first one stopped.
+// TestKilledPush kills a push in the middle of a file. The next push sends only the parts that had no answer.
 func TestKilledPush(t *testing.T) {
 	const size, first = 24 << 20, 14 << 20
 	c := newCluster(t, 1, nil)
@@ -154,21 +153,13 @@ func TestKilledPush(t *testing.T) {
 	makeELF(t, dir, "big", size)
 	g := newGate(t, c.nodes[0].http)
 	cutPush(t, g, first, dir, syscall.SIGKILL)
-	left, err := filepath.Glob(filepath.Join(temp, "*", "*"))
-	if err != nil || len(left) != 1 || filepath.Base(left[0]) != "lock" {
-		t.Fatalf("the killed push left %v in its temporary directory, %v, want no file but its lock", left, err)
-	}
-	old := time.Now().Add(-time.Hour)
-	if err := os.Chtimes(left[0], old, old); err != nil {
-		t.Fatal(err)
-	}
 	g.open(1 << 40)
 	r := startPush(t, g.url(), "build", dir).wait(t)
 	if r.code != 0 || strings.Contains(r.stdout, string(agent.EventSentRaw)) {
 		t.Fatalf("push: exit status %d, want 0 and nothing sent raw\n%s", r.code, r.stderr+r.stdout)
 	}
 	res := good(t, r)
-	if _, second := g.shut(); second > size-first+3<<20 {
+	if _, second := g.shut(); second > size-first+9<<20 { // at most 8 parts were on their way
 		t.Errorf("%d bytes sent after %d of %d: too much was sent twice", second, first, size)
 	}
 	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {

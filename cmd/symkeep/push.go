@@ -44,9 +44,9 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			"interrupt a push, it exits with 1. Run the same command again to send only what is missing.\n\n" +
 			"--allow turns errors with a code into warnings, --deny turns warnings into errors. The policy\n" +
 			"of the cluster may deny a code that a push allows. `symkeep findings` lists the codes.\n\n" +
-			"Before the upload, the command checks the files on this machine and prints errors. The push\n" +
+			"During the upload, the command checks new files on this machine and prints errors. The push\n" +
 			"continues, so that the failed package is recorded and people are notified. With --fail-fast,\n" +
-			"it stops there.\n\n" +
+			"it checks all files first, and stops if it finds errors.\n\n" +
 			"In a job of GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity or Buildkite, the\n" +
 			"package gets the labels branch, tag, commit and pr, as far as they are known there. --branch,\n" +
 			"--tag and --label take precedence. GitHub Actions and Azure Pipelines get findings as annotations.\n\n" +
@@ -59,7 +59,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			"  symkeep push --server https://symbols:8480 --product app --version 1.2.3 --sources --source-root /usr/src/app-1.2.3=$PWD build/",
 		Args: ops.Args(1, -1, "one or more PATHs"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg.Paths = args
+			cfg.Paths, cfg.SkipIgnored = args, !out.json
 			var err error
 			if cfg.Labels, err = labels.parse(); err != nil {
 				return err
@@ -106,7 +106,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 	f.BoolVar(&cfg.NoWait, "no-wait", false, "return when the cluster has all files, and do not wait for the verdict")
 	f.BoolVar(&cfg.FailFast, "fail-fast", false, "send nothing if a check on this machine finds errors; exit status 3")
 	f.DurationVar(&cfg.Timeout, "timeout", cfg.Timeout, "give up after this time without progress")
-	f.IntVar(&cfg.Uploads, "uploads", cfg.Uploads, "files sent at the same time; small files up to four times as many, but then at most 16")
+	f.IntVar(&cfg.Uploads, "uploads", cfg.Uploads, "large files sent at the same time; small files and long round trips get up to eight times as many requests")
 	f.BoolVar(&cfg.Raw, "raw", false, "send uncompressed files, which the nodes then compress")
 	f.IntVar(&cfg.Workers, "workers", cfg.Workers, "files read at the same time; 0 for four per CPU, at most 16")
 	return c
@@ -128,7 +128,7 @@ func newCheckCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Com
 		Example: "  symkeep check build/\n  symkeep check --require lines build/\n  symkeep check --json build/bin app.pdb\n  symkeep check --deny PDB-NOLINES build/\n  symkeep check --sources build/",
 		Args:    ops.Args(1, -1, "one or more PATHs"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg.Paths = args
+			cfg.Paths, cfg.SkipIgnored = args, !out.json
 			var err error
 			if cfg.Policy, err = policy.Policy(); err != nil {
 				return err

@@ -82,6 +82,7 @@ func (r *run) configure(ctx context.Context, o options) (cfg agent.Config, found
 		}
 	}
 	cfg = agent.DefaultConfig()
+	cfg.SkipIgnored = true
 	cfg.Product, cfg.Comment, cfg.Labels = o.product, o.comment, r.labels
 	cfg.Version = cmp.Or(strings.TrimSpace(o.version), r.env.Now().Format(time.DateTime)) // packages need one
 	for _, f := range files {

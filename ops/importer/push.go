@@ -114,6 +114,7 @@ func distinct(files []*file) (first, repeated []*file) {
 // push pushes files as the package that follows head in the series. It also returns the files that it did not leave out.
 func (im *importer) push(ctx context.Context, dir *extract.Dir, b *batch, files []*file, head *record) (api.Result, []*file, error) {
 	cfg := agent.DefaultConfig()
+	cfg.SkipIgnored = true
 	cfg.Product, cfg.Version, cfg.Labels, cfg.Comment = b.product, b.version, b.labels, clean(b.comment, catalog.MaxComment)
 	cfg.LeaveOut, cfg.Policy = true, tolerant()
 	var err error

@@ -35,10 +35,7 @@ type body struct {
 func openBody(ctx context.Context, f *File, offset int64, moved func(pos int64)) (*body, error) {
 	disk, err := f.open()
 	if err != nil {
-		if errors.Is(err, ErrChanged) {
-			return nil, err
-		}
-		return nil, fmt.Errorf("%w: %w", err, errLocal)
+		return nil, f.readError(0, err)
 	}
 	b := &body{file: f, disk: disk, hash: sha256.New(), moved: moved}
 	err = b.skip(ctx, offset)
@@ -62,7 +59,7 @@ func (b *body) skip(ctx context.Context, offset int64) error {
 		b.hash.Write(buf[:n])
 		b.pos += int64(n)
 		if err != nil {
-			return b.brokenAt(b.pos, err)
+			return b.file.readError(b.pos, err)
 		}
 		b.moved(b.pos)
 	}
@@ -82,7 +79,7 @@ func (b *body) Read(p []byte) (int, error) {
 	b.pos += int64(n)
 	if b.pos < b.file.Size {
 		if err != nil {
-			return 0, b.fail(b.brokenAt(b.pos, err))
+			return 0, b.fail(b.file.readError(b.pos, err))
 		}
 	} else if b.hash != nil {
 		if err := b.verify(); err != nil {
@@ -103,10 +100,13 @@ func (b *body) compare(got catalog.Digest) error {
 	return nil
 }
 
-// brokenAt explains a read that gave less than the scan saw.
-func (b *body) brokenAt(pos int64, err error) error {
+// readError explains why the bytes from pos on, which the scan saw, cannot be read.
+func (f *File) readError(pos int64, err error) error {
+	if errors.Is(err, ErrChanged) {
+		return err
+	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%s: ends at %d, was %d bytes long: %w", b.file.Local, pos, b.file.Size, ErrChanged)
+		return fmt.Errorf("%s: ends at %d, was %d bytes long: %w", f.Local, pos, f.Size, ErrChanged)
 	}
 	return fmt.Errorf("%w: %w", err, errLocal)
 }

@@ -306,6 +306,7 @@ func (p *push) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.cacheNew(lacking)
 	awaitCheck, stopCheck := p.checkBeside(ctx, lacking)
 	defer stopCheck()
 	for range commitRounds {

@@ -61,6 +61,8 @@ type File struct {
 	outer  *File  // the archive on this machine that the file came in; nil if it came in none
 	inside string // path inside the innermost archive
 	from   string // the file of the user, if Local is an embedded PDB or a copy with a source index
+
+	cached func() ([]byte, error) // nil unless cacheNew has chosen the file
 }
 
 // origin returns the file on this machine that f is, or that f was made from.
@@ -100,7 +102,7 @@ func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z
 func (f *File) subject(no int) validate.File {
 	return validate.File{
 		No: no, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: f.Explicit, Archive: f.Archive,
-		Open: func() (validate.ReaderAtCloser, error) { return f.open() },
+		Open: f.content,
 	}
 }
 
@@ -257,7 +259,8 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		return err
 	}
 	f.Size, f.ModTime = fi.Size(), fi.ModTime()
-	if f.Identity, err = validate.Identify(file, f.Size, validate.ServedName(f.Path, catalog.Digest{})); err != nil {
+	headers := &recorder{file: file, reads: map[int64][]byte{}}
+	if f.Identity, err = validate.Identify(headers, f.Size, validate.ServedName(f.Path, catalog.Digest{})); err != nil {
 		return err
 	}
 	if f.Size > catalog.MaxFileBytes { // hashing it would take hours
@@ -285,11 +288,11 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		s.done.Add(f.Size)
 		return nil
 	}
-	return s.hash(ctx, io.LimitReader(file, f.Size), f)
+	return s.hash(ctx, headers.whole(f.Size), f)
 }
 
 // kept is a file that stays open for others.
-type kept struct{ *os.File }
+type kept struct{ io.ReaderAt }
 
 // Close does nothing.
 func (kept) Close() error { return nil }

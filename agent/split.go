@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"io"
 	"sync"
 
 	blob "symkeep/internal/api/upload"
@@ -76,9 +77,9 @@ func (u *partUpload) firstPiece(p []byte, skip int64) (size, raw int, err error)
 // and packs the following groups. The bytes are valid until use returns.
 func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos int64, bytes []byte) error) error {
 	f := u.file
-	src, err := openBody(ctx, f, 0, nil)
+	src, err := f.content()
 	if err != nil {
-		return err
+		return f.readError(0, err)
 	}
 	defer src.Close()
 	var workers sync.WaitGroup
@@ -118,12 +119,12 @@ func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos i
 	return nil
 }
 
-func (u *partUpload) appendGroup(dst []byte, src *body, pos int64) ([]byte, error) {
+func (u *partUpload) appendGroup(dst []byte, src io.ReaderAt, pos int64) ([]byte, error) {
 	buf := hashBuffers.Get().(*[cab.GroupSize]byte)
 	defer hashBuffers.Put(buf)
 	raw := buf[:min(cab.GroupSize, u.file.Size-pos)]
-	if n, err := src.disk.ReadAt(raw, pos); err != nil {
-		return nil, src.brokenAt(pos+int64(n), err)
+	if n, err := src.ReadAt(raw, pos); err != nil {
+		return nil, u.file.readError(pos+int64(n), err)
 	}
 	if u.encoding == blob.Raw {
 		return append(dst, raw...), nil

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/localpath"
 )
 
 // textHead is how much of a source file is looked at to see that it is text.
@@ -80,10 +81,7 @@ func (c *collector) local(name string) (string, bool) {
 	if !ok {
 		return "", false
 	}
-	path, err := filepath.EvalSymlinks(path)
-	if err == nil {
-		path, err = filepath.Abs(path)
-	}
+	path, err := localpath.Real(path)
 	return path, err == nil
 }
 

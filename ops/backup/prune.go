@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )
@@ -97,7 +98,7 @@ func prune(ctx context.Context, files []string, dir string, remove bool) (prunin
 	out := pruning{Dir: filepath.Clean(dir), Backups: len(files), Deleted: remove}
 	absolute, err := filepath.Abs(dir)
 	if err == nil {
-		dir, err = realPath(dir)
+		dir, err = localpath.Real(dir)
 	}
 	if err != nil {
 		return out, err
@@ -165,7 +166,8 @@ func (s digests) has(short uint64) bool {
 
 // eachKept calls fn for each blob in a directory. It skips all other files.
 func eachKept(ctx context.Context, dir string, fn func(path string, d catalog.Digest, size int64) error) error {
-	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+	// Without the separator, WalkDir would not enter a folder at which Windows has mounted a volume.
+	return filepath.WalkDir(dir+string(filepath.Separator), func(path string, e fs.DirEntry, err error) error {
 		if err = errors.Join(err, ctx.Err()); err != nil || !e.Type().IsRegular() {
 			return err
 		}

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	backupfile "symkeep/raftfsm/backup"
+
+	"symkeep/internal/sys/localpath"
 )
 
 // Names in a directory of blobs. FORMAT.md describes the files.
@@ -41,7 +43,7 @@ func idOf(info backupfile.Info) string {
 
 // writeRecord records in dir that a backup uses it.
 func writeRecord(dir string, b catalogCopy) error {
-	file, err := realPath(b.file)
+	file, err := localpath.Real(b.file)
 	if err != nil {
 		return err
 	}
@@ -57,15 +59,6 @@ func writeRecord(dir string, b catalogCopy) error {
 		out := json.NewEncoder(f)
 		return errors.Join(out.Encode(r), out.Encode(list))
 	})
-}
-
-// realPath returns an absolute path without symbolic links.
-func realPath(path string) (string, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return "", err
-	}
-	return filepath.EvalSymlinks(path)
 }
 
 // recordPaths returns the files of the records in dir, by the ids of their backups.

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"symkeep/internal/sys/localpath"
 )
 
 // searchDepth is how many levels of subfolders prune searches for backups, as in monthly/2026/01.
@@ -24,7 +26,7 @@ func newWalk(visit func(path string, depth int) error) walk { return walk{visit,
 // folder visits the files in a folder and its subfolders. Only a folder at depth 0 must be readable: others may be missing, or be
 // like lost+found.
 func (w walk) folder(ctx context.Context, folder string, depth int) error {
-	resolved, _ := realPath(folder)
+	resolved, _ := localpath.Real(folder)
 	if earlier, ok := w.seen[resolved]; ok && earlier <= depth {
 		return nil
 	}

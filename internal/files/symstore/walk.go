@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/localpath"
 )
 
 // An Item is one file of a tree.
@@ -25,7 +26,7 @@ type Item struct {
 // so a link cannot lead into a loop or through a whole disk. Folders and pointers that cannot be read are passed to bad.
 // Errors of visit are returned as they are.
 func (s *Store) Walk(visit func(Item) error, bad func(error)) error {
-	real, err := filepath.EvalSymlinks(s.root)
+	real, err := localpath.Real(s.root)
 	if err != nil {
 		return err
 	}
@@ -106,7 +107,7 @@ func isRecord(other, name string) bool {
 
 // leadsOut reports whether a symbolic link leads to a file that the walk does not find by itself.
 func (w walker) leadsOut(link string) bool {
-	target, err := filepath.EvalSymlinks(link)
+	target, err := localpath.Real(link)
 	if err != nil {
 		return false
 	}

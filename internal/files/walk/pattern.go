@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"symkeep/internal/sys/localpath"
 )
 
 // This file finds what a PATH with wildcards stands for if no shell has replaced it: on Windows
@@ -59,7 +61,7 @@ func (w *walker) matching(folder string, pattern *glob) error {
 	if fi, err := os.Stat(arg); err != nil || !fi.IsDir() {
 		return fmt.Errorf("%s: there is no folder %s: %w", pattern.text, arg, ErrUsage)
 	}
-	real, err := canonical(arg)
+	real, err := localpath.Real(arg)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/localpath"
 	"symkeep/internal/validate"
 )
 
@@ -103,7 +104,7 @@ func (w *walker) argument(arg string) error {
 	case !fi.IsDir() && !fi.Mode().IsRegular():
 		return fmt.Errorf("%s: %s, wanted a file or folder: %w", arg, modeName(fi.Mode()), ErrUsage)
 	}
-	real, err := canonical(arg)
+	real, err := localpath.Real(arg)
 	if err != nil {
 		return err
 	}
@@ -122,15 +123,6 @@ func (w *walker) argument(arg string) error {
 		w.without[real] = true
 	}
 	return nil
-}
-
-// canonical returns the absolute path of what local leads to.
-func canonical(local string) (string, error) {
-	real, err := filepath.EvalSymlinks(local)
-	if err != nil {
-		return "", err
-	}
-	return filepath.Abs(real)
 }
 
 // dir reads one directory. real is its canonical path, rel its path inside arg.
@@ -162,7 +154,7 @@ func (w *walker) dir(local, real, rel, arg string) error {
 		}
 		switch mode := e.Type(); {
 		case linked:
-			target, err := canonical(f.Local)
+			target, err := localpath.Real(f.Local)
 			if err == nil {
 				err = w.dir(f.Local, target, f.rel, arg)
 			}
@@ -207,7 +199,7 @@ func (w *walker) link(f File) error {
 		return Unreadable(err)
 	case fi.IsDir():
 		w.skipped(f.rel, ErrLinkedFolder.Error())
-		if target, _ := canonical(f.Local); w.failed != nil && !w.folders[target] {
+		if target, _ := localpath.Real(f.Local); w.failed != nil && !w.folders[target] {
 			w.failed(f.Local, ErrLinkedFolder)
 		}
 		return nil
@@ -215,7 +207,7 @@ func (w *walker) link(f File) error {
 		w.skipped(f.rel, modeName(fi.Mode()))
 		return nil
 	}
-	real, err := canonical(f.Local)
+	real, err := localpath.Real(f.Local)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,5 @@
-// Package localpath tells URLs from the paths of files. The operating system would treat s3://bucket as a path in the folder "s3:".
+// Package localpath resolves links in the paths of files, and tells URLs from paths. The operating system would treat s3://bucket as
+// a path in the folder "s3:".
 package localpath
 
 import (

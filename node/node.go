@@ -226,7 +226,7 @@ func New(cfg Config) (n *Node, err error) {
 	n.connectReports()
 	n.shares, err = shares.New(shares.Config{
 		Dir: cfg.ShareDir, UnpackedDir: cfg.UnpackedShareDir, UnpackedBytes: cfg.UnpackedShareBytes,
-		DataDir: cfg.DataDir, ClusterID: n.ClusterID, Marks: cfg.Disk.Marks,
+		DataDir: cfg.DataDir, ClusterID: n.ClusterID, Marks: cfg.Disk.Marks, Alarm: n.alarms.Set,
 		Catalog: n.fsm, Cluster: c, Blobs: n.blobs, Replicator: n.repl, Logger: n.log,
 	})
 	return n, err

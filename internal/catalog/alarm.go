@@ -33,6 +33,7 @@ const (
 	AlarmNodeDead     AlarmCode = "node-dead"        // the node does not run, and is not in maintenance; ends when it is back
 	AlarmBackupOld    AlarmCode = "backup-old"       // the bucket has no recent backup; the leader raises it
 	AlarmBucket       AlarmCode = "bucket-failing"   // the node cannot use the bucket
+	AlarmShare        AlarmCode = "share-incomplete" // a file share of the node lacks files that the cluster serves
 )
 
 // IsDisk reports whether the alarm is about a disk that is slow or full now.
@@ -44,4 +45,4 @@ func (c AlarmCode) IsDisk() bool {
 func (c AlarmCode) IsTemporary() bool { return slices.Contains(TemporaryAlarms, c) }
 
 // TemporaryAlarms are the codes for which IsTemporary is true.
-var TemporaryAlarms = []AlarmCode{AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket}
+var TemporaryAlarms = []AlarmCode{AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket, AlarmShare}

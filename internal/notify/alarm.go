@@ -83,6 +83,10 @@ var advice = map[catalog.AlarmCode][]string{
 		"While this node leads the cluster, notifications wait. Correct the flags of the node,",
 		"or add the secret to the file of --notify-secrets. The alarm ends by itself.",
 	},
+	catalog.AlarmShare: {
+		"Debuggers that use the file share of this node do not get these files. Correct the cause.",
+		"The node retries within an hour and at its start, and the alarm ends by itself.",
+	},
 	catalog.AlarmNodeDead: {
 		"The other nodes still serve files and accept pushes, but the next failure may stop",
 		"the cluster. The alarm ends when the node is back. If the repair takes longer, run:",

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,8 +35,9 @@ type Config struct {
 	UnpackedDir   string // tree of unpacked files; empty: none
 	UnpackedBytes int64  // maximum size of that tree
 	DataDir       string
-	ClusterID     func() catalog.ClusterID // called after Run is called
-	Marks         blobstore.Marks          // of the file system of UnpackedDir; zero: the default
+	ClusterID     func() catalog.ClusterID        // called after Run is called
+	Marks         blobstore.Marks                 // of the file systems of the trees; zero: the default
+	Alarm         func(catalog.AlarmCode, string) // sets an alarm of the node, or ends it if the text is empty; may be nil
 
 	Catalog    *raftfsm.FSM
 	Cluster    cluster.Client
@@ -50,6 +52,9 @@ type Shares struct {
 
 	mu    sync.Mutex
 	trees []*share.Share
+
+	alarmMu sync.Mutex        // orders the calls of Alarm
+	gaps    map[string]string // by directory
 }
 
 // New returns the Shares of a node. Nothing is written to the trees before Run is called. The error wraps catalog.ErrInvalid
@@ -58,7 +63,7 @@ func New(cfg Config) (*Shares, error) {
 	if cfg.Marks == (blobstore.Marks{}) {
 		cfg.Marks = blobstore.DefaultMarks()
 	}
-	s := &Shares{cfg: cfg}
+	s := &Shares{cfg: cfg, gaps: map[string]string{}}
 	if cfg.Dir == "" {
 		return s, nil
 	}
@@ -117,7 +122,7 @@ func (s *Shares) run(ctx context.Context, dir string, unpacked int64) error {
 	cfg := share.DefaultConfig()
 	cfg.Dir, cfg.DataDir, cfg.Cluster, cfg.Unpacked = dir, s.cfg.DataDir, s.cfg.ClusterID(), unpacked
 	tree, err := share.Open(cfg, share.Deps{Catalog: source{s.cfg}, Blobs: source{s.cfg}, Now: time.Now, Log: s.cfg.Logger,
-		Excess: func() int64 { return s.excess(dir) }})
+		Excess: func() int64 { return s.excess(dir) }, Incomplete: func(text string) { s.report(dir, text) }})
 	if err != nil {
 		return err
 	}
@@ -133,13 +138,23 @@ func (s *Shares) run(ctx context.Context, dir string, unpacked int64) error {
 	return tree.Run(ctx)
 }
 
+// report updates the alarm, which covers both trees.
+func (s *Shares) report(dir, gaps string) {
+	s.alarmMu.Lock()
+	defer s.alarmMu.Unlock()
+	s.gaps[dir] = gaps
+	if s.cfg.Alarm != nil {
+		s.cfg.Alarm(catalog.AlarmShare, strings.Trim(s.gaps[s.cfg.Dir]+"; "+s.gaps[s.cfg.UnpackedDir], "; "))
+	}
+}
+
 // excess returns how many bytes have to be deleted on the file system of dir, so that it has space for other data. It
 // returns 0 if the file system does not answer.
 func (s *Shares) excess(dir string) int64 {
 	sp := blobstore.Space{Marks: s.cfg.Marks}
 	var err error
 	if sp.Used, sp.Avail, err = (blobstore.OS{}).Usage(dir); err != nil {
-		s.cfg.Logger.Warn("disk of the unpacked share not measured", "err", err)
+		s.cfg.Logger.Warn("disk of the share not measured", "err", err)
 		return 0
 	}
 	return sp.Excess(blobstore.ForCache)

@@ -9,7 +9,7 @@ import (
 type form int
 
 const (
-	packed   form = 1 // a cabinet for each key of a PE image or a PDB, a link where possible; but see placeOf
+	packed   form = 1 // a cabinet for each key of a PE image or a PDB, a link where possible; but see placeOf and putAny
 	unpacked form = 2 // the files as they are, for clients that unpack nothing; bounded
 )
 
@@ -27,6 +27,14 @@ func (f form) placeOf(key symid.Key) (place, skip) {
 		return place{folded, key.StoreID(), folded}, skipOf(folded)
 	}
 	return place{folded, key.StoreID(), symid.PackedName(folded)}, skipOf(folded)
+}
+
+// places returns all places in the folder of pl at which the node may have put a file.
+func (f form) places(pl place) []place {
+	if f == unpacked {
+		return []place{pl}
+	}
+	return []place{pl.cabinet(), pl.plain()}
 }
 
 // placeFor returns where the file of a candidate belongs. Unpacked files are called as they were pushed: their clients do

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
 	"slices"
 	"strings"
 
@@ -34,6 +33,7 @@ type pass struct {
 // pages, changed packages have the right of way.
 func (p *pass) everything(ctx context.Context) {
 	p.full = true
+	p.s.gaps = gaps{}
 	if p.s.tree.form == unpacked {
 		if err := p.s.measure(); err != nil {
 			p.fail(err)
@@ -161,6 +161,7 @@ func (p *pass) key(ctx context.Context, k symid.Key) {
 	if why == skipKind || ctx.Err() != nil {
 		return
 	}
+	delete(p.s.gaps.files, k.Index())
 	cs, err := p.candidates(ctx, k)
 	switch {
 	case err != nil:
@@ -169,10 +170,11 @@ func (p *pass) key(ctx context.Context, k symid.Key) {
 		p.drop(pl, why)
 	case why != skipNone:
 		p.skip(why)
+		p.s.gaps.add(k, string(why)+": rename the file, and delete its package")
 	default:
 		best := p.s.tree.form.placeFor(pl, cs[0])
-		if p.settle(ctx, best, cs[0]) {
-			p.refs(ctx, best, cs)
+		if at, ok := p.settle(ctx, k, best, cs[0]); ok {
+			p.refs(ctx, at, cs)
 		} else {
 			p.dropDeleted(ctx, best, cs)
 		}
@@ -198,39 +200,36 @@ func (p *pass) candidates(ctx context.Context, k symid.Key) ([]catalog.Candidate
 // dropDeleted removes the file at pl unless it belongs to one of the candidates of its key. The file of a deleted package would stay
 // if the next best file cannot be written, or has a name in another case.
 func (p *pass) dropDeleted(ctx context.Context, pl place, cs []catalog.Candidate) {
-	there, err := p.s.tree.root.Lstat(pl.file())
-	if err != nil {
-		return
-	}
-	belongs := func(c catalog.Candidate) bool {
-		if pl.unpacked() {
-			return there.ModTime().Equal(c.Package.Time())
+	for _, at := range p.s.tree.form.places(pl) {
+		there, err := p.s.tree.root.Lstat(at.file())
+		if err != nil {
+			continue
 		}
-		return p.s.holds(ctx, pl, c.Digest)
-	}
-	if !slices.ContainsFunc(cs, belongs) && ctx.Err() == nil {
-		p.drop(pl, skipNone)
+		belongs := func(c catalog.Candidate) bool {
+			if at.unpacked() {
+				return there.ModTime().Equal(c.Package.Time())
+			}
+			return p.s.holds(ctx, at, c.Digest)
+		}
+		if !slices.ContainsFunc(cs, belongs) && ctx.Err() == nil {
+			p.remove(at)
+			p.s.tree.prune(at)
+		}
 	}
 }
 
-// settle reports whether the tree has the file now.
-func (p *pass) settle(ctx context.Context, pl place, c catalog.Candidate) bool {
-	put := p.s.put
-	if pl.unpacked() {
-		put = p.s.putUnpacked
-	}
-	switch done, err := put(ctx, pl, c); {
+// settle reports whether the tree has the file now, and where.
+func (p *pass) settle(ctx context.Context, k symid.Key, pl place, c catalog.Candidate) (place, bool) {
+	at, done, err := p.s.putAny(ctx, pl, c)
+	switch {
 	case errors.Is(err, errNoRoom):
 		p.drop(pl, skipNone) // it may be the file of an earlier package
 		p.skip(skipNoRoom)
-		return false
-	case errors.Is(err, errNoCabinet):
-		p.drop(pl, skipNone)
-		p.skip(skipNoCabinet)
-		return false
+		return at, false
 	case err != nil:
-		p.fail(fmt.Errorf("key %s, blob %s: %w", pl.file(), c.Digest, err))
-		return false
+		p.retryLater(fmt.Errorf("key %s, blob %s: %w", at.file(), c.Digest, err))
+		p.s.gaps.add(k, err.Error())
+		return at, false
 	case done == putLinked:
 		p.linked++
 	case done == putCopied:
@@ -238,20 +237,35 @@ func (p *pass) settle(ctx context.Context, pl place, c catalog.Candidate) bool {
 	default:
 		p.present++
 	}
-	return true
+	for _, other := range p.s.tree.form.places(pl) {
+		if other != at {
+			p.remove(other) // a debugger might prefer it
+		}
+	}
+	return at, true
 }
 
+// drop removes the file of a key, and the folders that become empty.
 func (p *pass) drop(pl place, why skip) {
 	if why != skipNone {
 		return // nothing of ours can be there
 	}
-	removed, err := p.s.tree.remove(pl)
-	if err != nil {
+	for _, at := range p.s.tree.form.places(pl) {
+		p.remove(at)
+	}
+	p.s.tree.prune(pl)
+}
+
+// remove removes the file at pl, if it is there and ours.
+func (p *pass) remove(pl place) {
+	if !p.s.tree.isOurs(pl) {
+		return
+	}
+	if err := p.s.tree.root.Remove(pl.file()); err != nil {
 		p.fail(err)
+		return
 	}
-	if removed {
-		p.removed++
-	}
+	p.removed++
 }
 
 func (p *pass) skip(why skip) {
@@ -261,7 +275,13 @@ func (p *pass) skip(why skip) {
 	p.skipped[string(why)]++
 }
 
+// fail records an error after which any file may be missing.
 func (p *pass) fail(err error) {
+	p.s.gaps.failure = cmp.Or(p.s.gaps.failure, err)
+	p.retryLater(err)
+}
+
+func (p *pass) retryLater(err error) {
 	if p.failures == 0 {
 		p.first = err
 	}
@@ -310,13 +330,14 @@ func (p *pass) sweepID(ctx context.Context, key symid.Key, pl place) {
 	}
 	gone := len(cs) == 0
 	if p.s.tree.form == packed && pl.unpacked() {
-		p.dropCabinet(pl)
+		p.remove(pl.cabinet()) // earlier versions wrote it
 	}
 	err = p.s.tree.each(pl.dir(), func(e fs.DirEntry) error {
 		if e.Name() == refsName && e.Type().IsRegular() {
 			return nil
 		}
-		if ours := path.Join(pl.dir(), e.Name()) == pl.file() && e.Type().IsRegular(); !ours || gone && !p.s.tree.isOurs(pl) {
+		at := place{pl.name, pl.id, e.Name()}
+		if ours := (at == pl || at == pl.plain()) && e.Type().IsRegular(); !ours || (gone || at != pl) && !p.s.tree.isOurs(at) {
 			p.foreign++
 		}
 		return nil
@@ -326,23 +347,9 @@ func (p *pass) sweepID(ctx context.Context, key symid.Key, pl place) {
 	}
 	if gone {
 		p.drop(pl, skipNone)
-		p.s.tree.prune(pl) // a crash may have left it without the file
 	} else if pl != p.s.tree.form.placeFor(pl, cs[0]) {
 		p.dropDeleted(ctx, pl, cs)
 	}
-}
-
-// dropCabinet removes the cabinet that earlier versions wrote in place of an unpacked file.
-func (p *pass) dropCabinet(pl place) {
-	pl.leaf = symid.PackedName(pl.name)
-	if !p.s.tree.isOurs(pl) {
-		return
-	}
-	if err := p.s.tree.root.Remove(pl.file()); err != nil {
-		p.fail(err)
-		return
-	}
-	p.removed++
 }
 
 // close touches pingme.txt if the tree changed, or has none, and adds to the

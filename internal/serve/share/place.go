@@ -32,17 +32,20 @@ func (p place) refs() string { return path.Join(p.name, p.id, refsName) }
 // unpacked reports whether the file is not in a cabinet.
 func (p place) unpacked() bool { return p.leaf == p.name }
 
+// plain and cabinet return the places of the two forms that the file can have in its folder.
+func (p place) plain() place   { return place{p.name, p.id, p.name} }
+func (p place) cabinet() place { return place{p.name, p.id, symid.PackedName(p.name)} }
+
 // A skip is a reason to keep no file for a key.
 type skip string
 
 // Reasons, as Stats counts them.
 const (
-	skipNone      skip = ""
-	skipKind      skip = "not a SymStore key"
-	skipName      skip = "name that Windows cannot open"
-	skipReserved  skip = "name the store uses itself"
-	skipNoCabinet skip = "too large for a cabinet"
-	skipNoRoom    skip = "no space beside the files of later packages"
+	skipNone     skip = ""
+	skipKind     skip = "not a SymStore key"
+	skipName     skip = "name that Windows cannot open"
+	skipReserved skip = "name the store uses itself"
+	skipNoRoom   skip = "no space beside the files of later packages"
 )
 
 func skipOf(name string) skip {

@@ -24,6 +24,19 @@ const (
 	putCopied
 )
 
+// putAny makes the folder of pl hold the file of c, and returns its place. That is pl, unless the file is too large for a cabinet.
+func (s *Share) putAny(ctx context.Context, pl place, c catalog.Candidate) (place, putResult, error) {
+	if s.holdsUnpacked(pl.plain(), c) {
+		return pl.plain(), putPresent, nil
+	}
+	if !pl.unpacked() {
+		if done, err := s.put(ctx, pl, c); !errors.Is(err, errNoCabinet) {
+			return pl, done, err
+		}
+	}
+	return pl.plain(), putCopied, s.putUnpacked(ctx, pl.plain(), c)
+}
+
 // put makes the file at pl hold blob d: a link to the blob if its member has the
 // right name, else a copy with another head. A right file is left alone. Blobs
 // too large for a cabinet give errNoCabinet.

@@ -100,8 +100,10 @@ type Deps struct {
 	Now     func() time.Time // wall clock, for pingme.txt
 	Log     *slog.Logger
 	// Excess returns how many bytes have to go from the disk of the tree before there is room for what can
-	// be made again, 0 or less if there is some. nil: nothing has to. Only a tree of unpacked files asks.
+	// be made again, 0 or less if there is some. nil: nothing has to.
 	Excess func() int64
+	// Incomplete is called after each update with a text that names the missing files, or with "". It may be nil.
+	Incomplete func(text string)
 }
 
 func (d Deps) excess() int64 {
@@ -125,6 +127,7 @@ type Share struct {
 	tree    *tree
 	budget  budget        // of Run alone
 	numbers numbers       // of Run alone
+	gaps    gaps          // of Run alone
 	wake    chan struct{} // holds a token when changed or all has news
 
 	mu      sync.Mutex
@@ -246,6 +249,7 @@ func (s *Share) work(ctx context.Context) (full bool, failures int) {
 	}
 	p.drain(ctx)
 	p.close()
+	s.reportGaps(ctx)
 	if p.failures > 0 && ctx.Err() == nil {
 		s.deps.Log.Warn("share tree is incomplete, will retry", "failures", p.failures, "err", p.first)
 	}

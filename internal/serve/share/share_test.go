@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -413,28 +412,6 @@ func TestSkips(t *testing.T) {
 	if fmt.Sprint(st.Skipped) != fmt.Sprint(want) {
 		t.Errorf("skipped = %v, want %v", st.Skipped, want)
 	}
-}
-
-// Blobs of the other container have no cabinet; nothing of them is in the tree.
-func TestSkipGzipContainer(t *testing.T) {
-	n := newNode(t)
-	golden := func(name string) []byte {
-		b, err := os.ReadFile(filepath.Join("../../store/cab/testdata/golden", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return b
-	}
-	k, d := pdb("v1.raw", 1), catalog.Digest(sha256.Sum256(golden("v1.raw")))
-	n.publish("P", d, k)
-	replace(t, n.Path(d), golden("v1.cab"))
-	n.sync()
-	n.wantTree(at(k))
-	replace(t, n.Path(d), golden("v1.gz"))
-	if st := n.sync(); st.Skipped["too large for a cabinet"] != 1 || st.Removed != 1 {
-		t.Errorf("stats = %+v, want one skipped and removed", st)
-	}
-	n.wantTree()
 }
 
 func TestRepairs(t *testing.T) {

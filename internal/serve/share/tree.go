@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
 	"symkeep/internal/sys/lockfile"
 )
 
@@ -226,7 +227,7 @@ func (t *tree) open(name string) (*os.File, fs.FileInfo, error) {
 }
 
 // isOurs reports whether the regular file at p starts as the cabinets we make do.
-// Damage further on does not change whose it is. For an unpacked file it is the place that tells.
+// Damage further on does not change whose it is. For an unpacked file its place and size tell.
 func (t *tree) isOurs(p place) bool {
 	f, st, err := t.open(p.file())
 	if err != nil {
@@ -234,7 +235,7 @@ func (t *tree) isOurs(p place) bool {
 	}
 	defer f.Close()
 	if p.unpacked() {
-		return true
+		return t.form == unpacked || !symid.IsASCII(p.name) || st.Size() >= largeFile
 	}
 	if st.Size() == 0 {
 		return false
@@ -259,19 +260,6 @@ func (t *tree) install(tmp string, p place) error {
 		return fmt.Errorf("%s: %s, and not ours: move it away", p.file(), st.Mode().Type())
 	}
 	return t.root.Rename(tmp, p.file())
-}
-
-// remove removes the file at p, if it is there and ours, and the folders that
-// become empty by that.
-func (t *tree) remove(p place) (removed bool, err error) {
-	if t.isOurs(p) {
-		if err := t.root.Remove(p.file()); err != nil {
-			return false, err
-		}
-		removed = true
-	}
-	t.prune(p)
-	return removed, nil
 }
 
 // prune removes refs.ptr of a key that has no file, and the folders of p that are empty.

@@ -18,6 +18,9 @@ import (
 // errNoRoom says that files of later packages need the space.
 var errNoRoom = errors.New("no space beside the files of later packages")
 
+// largeFile is a size below which every file fits into a cabinet. Tests lower it.
+var largeFile int64 = 1 << 30
+
 // oldestMost is how many files one look at the tree can remove.
 const oldestMost = 4096
 
@@ -28,37 +31,39 @@ type budget struct {
 	floor time.Time // of packages up to that time nothing is written: their files would go first
 }
 
-// putUnpacked makes the file at pl hold the bytes of c. The time of a file is that of its package,
+// holdsUnpacked reports whether the file at pl has the bytes of c. The time of a file is that of its package,
 // which also tells whether the file is the right one.
-func (s *Share) putUnpacked(ctx context.Context, pl place, c catalog.Candidate) (putResult, error) {
-	at := c.Package.Time()
+func (s *Share) holdsUnpacked(pl place, c catalog.Candidate) bool {
 	there, err := s.tree.root.Lstat(pl.file())
-	if err == nil && there.Mode().IsRegular() && there.ModTime().Equal(at) && there.Size() == s.rawSize(c.Digest, there.Size()) {
-		return putPresent, nil
-	}
+	return err == nil && there.Mode().IsRegular() && there.ModTime().Equal(c.Package.Time()) && there.Size() == s.rawSize(c.Digest, there.Size())
+}
+
+// putUnpacked writes the bytes of c to pl.
+func (s *Share) putUnpacked(ctx context.Context, pl place, c catalog.Candidate) error {
+	at := c.Package.Time()
 	if !at.After(s.budget.floor) {
-		return 0, errNoRoom
+		return errNoRoom
 	}
 	blob, err := s.openBlob(c.Digest)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err := s.deps.Blobs.Fetch(ctx, c.Digest); err != nil {
-			return 0, fmt.Errorf("fetch: %w", err)
+			return fmt.Errorf("fetch: %w", err)
 		}
 		blob, err = s.openBlob(c.Digest)
 	}
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer blob.f.Close()
 	size := blob.r.Info().RawSize
 	if err := s.makeRoom(size, at); err != nil {
-		return 0, err
+		return err
 	}
 	if err := s.unpack(ctx, blob.r, pl, at); err != nil {
-		return 0, err
+		return err
 	}
 	s.budget.used += size
-	return putCopied, nil
+	return nil
 }
 
 // rawSize returns the size of a blob, unpacked, or other if this node does not have it.
@@ -96,8 +101,14 @@ type oldFile struct {
 // at may go, else the error is errNoRoom.
 func (s *Share) makeRoom(n int64, at time.Time) error {
 	b := &s.budget
-	if s.tree.form == packed {
-		return nil // it has every file, and few of them are unpacked
+	if s.tree.form == packed { // it evicts nothing, but a large file must not take the space that pushes need
+		if n < largeFile {
+			return nil
+		}
+		if excess := s.deps.excess() + n; excess > 0 {
+			return fmt.Errorf("the disk is too full for the unpacked file: free %d MiB", excess>>20+1)
+		}
+		return nil
 	}
 	if n > b.most {
 		return errNoRoom

@@ -53,6 +53,9 @@ func (f *FSM) applyTx(logs []*raft.Log) []any {
 	var events []Event
 	check := false
 	h := f.head.Load().Clone()
+	if err := f.growAhead(); err != nil {
+		panic(fmt.Errorf("raftfsm: log index %d: %w", logs[0].Index, err))
+	}
 	f.swap.RLock()
 	defer f.swap.RUnlock()
 	if f.db == nil {

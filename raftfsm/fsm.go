@@ -38,6 +38,8 @@ type FSM struct {
 	db      *bolt.DB     // nil once closed
 	retired sync.WaitGroup
 
+	growFailed time.Time // see growAhead; only the writer uses it
+
 	head     atomic.Pointer[schema.Head] // immutable; published after each commit
 	lookups  view.Sharer
 	feed     feed.Feed[Event]
@@ -86,11 +88,15 @@ func newFSM(path string, db *bolt.DB, h *schema.Head) *FSM {
 // openDB opens the file with the freelist kept on disk, so that the time to open
 // does not grow with the file, and with every commit synced.
 func openDB(path string) (*bolt.DB, error) {
-	options := &bolt.Options{Timeout: time.Second, FreelistType: bolt.FreelistMapType}
-	if runtime.GOOS != "windows" { // there the file itself would get that size
-		options.InitialMmapSize = mapping.Size()
+	if runtime.GOOS == "windows" { // see growAhead
+		return openMapped(path, 0)
 	}
-	db, err := bolt.Open(path, 0o600, options)
+	return openMapped(path, mapping.Size())
+}
+
+// openMapped is openDB with a mapping of at least size bytes.
+func openMapped(path string, size int) (*bolt.DB, error) {
+	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second, FreelistType: bolt.FreelistMapType, InitialMmapSize: size})
 	if err != nil {
 		return nil, fmt.Errorf("catalog %s: %w", path, mapping.Explain(err))
 	}

@@ -8,8 +8,11 @@ import (
 
 // openCertificate reads the certificate of the public server, if the configuration names one.
 func (n *Node) openCertificate() (err error) {
-	if n.cfg.TLSCert != "" {
+	switch {
+	case n.cfg.TLSKey != "":
 		n.certificate, err = conns.OpenCertificate(n.cfg.TLSCert, n.cfg.TLSKey, n.log)
+	case n.cfg.TLSCert != "":
+		n.certificate, err = conns.OpenPFX(n.cfg.TLSCert, n.cfg.TLSPasswordFile, n.log)
 	}
 	return err
 }

@@ -30,8 +30,9 @@ type Config struct {
 	Advertise  string // host others reach this node at, see members.ParseAdvertisement; required with a wildcard bind
 
 	// TLSCert and TLSKey are PEM files. With them the public server takes HTTPS beside HTTP, on
-	// the same port. Both or neither.
+	// the same port. Without TLSKey, TLSCert is a PFX file.
 	TLSCert, TLSKey string
+	TLSPasswordFile string // has the password of the PFX file; empty: it needs none
 
 	Join       []string // gossip addresses of members
 	NewCluster Choice   // start a new cluster; automatic: see Node
@@ -172,8 +173,11 @@ func (c *Config) Validate() error {
 	} else if a.IsLoopback() && c.keyConfig().Reachable() {
 		bad("advertise %q is a loopback address: other hosts would reach themselves there. Use a host name or address that other hosts can reach, or let --peer-addr and --gossip-addr listen only on 127.0.0.1", c.Advertise)
 	}
-	if (c.TLSCert == "") != (c.TLSKey == "") {
-		bad("tls-cert %q and tls-key %q: wanted both or neither", c.TLSCert, c.TLSKey)
+	if c.TLSCert == "" && c.TLSKey != "" {
+		bad("tls-key %q without tls-cert: wanted both or neither", c.TLSKey)
+	}
+	if c.TLSPasswordFile != "" && (c.TLSCert == "" || c.TLSKey != "") {
+		bad("tls-password-file %q: wanted a PFX file in --tls-cert, and no --tls-key", c.TLSPasswordFile)
 	}
 	if c.InsecureCluster && (c.Secure || c.ClusterKeyFile != "" || c.ClusterKey != "") {
 		bad("insecure-cluster and a cluster key exclude each other: leave out --insecure-cluster, or --secure and --cluster-key-file")

@@ -47,7 +47,7 @@ var flagGroups = map[string][]group{
 		{"Node", "name data-dir zone"},
 		{"Addresses", "http-addr peer-addr gossip-addr advertise"},
 		{"Cluster", "new-cluster restore-from join replicas cluster-key-file secure insecure-cluster"},
-		{"HTTPS, proxies and browsers", "tls-cert tls-key trust-proxy host-name cors-origin"},
+		{"HTTPS, proxies and browsers", "tls-cert tls-key tls-password-file trust-proxy host-name cors-origin"},
 		{"Login with OpenID Connect", "login-issuer login-client login-secret-file login-scopes"},
 		{"Notifications", "smtp-url smtp-password-file mail-from mail-to notify-secrets"},
 		{"Upstreams", "upstream-secrets"},

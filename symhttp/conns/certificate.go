@@ -18,20 +18,27 @@ import (
 // replaces a mounted secret by changing a symbolic link to its directory.
 const certificateEvery = 2 * time.Second
 
-// CertificateFiles are a certificate with its chain, and a key, both in PEM. If the files change, the new certificate is used.
+// CertificateFiles are a certificate with its chain, and a key, in two PEM files or one PFX file. If the files change, the new
+// certificate is used.
 type CertificateFiles struct {
-	cert, key string
+	cert, key string // key is empty for a PFX file
+	password  string // file with the password of a PFX file; may be empty
 	log       *slog.Logger
 	now       atomic.Pointer[tls.Certificate]
 	reload    chan struct{}
 
 	read    [2][]byte // the last contents
+	used    [2][]byte // the contents of the certificate in use
 	refused bool      // the last contents are no certificate, and this was logged
 }
 
 // OpenCertificate reads both files. Errors wrap catalog.ErrInvalid.
 func OpenCertificate(cert, key string, log *slog.Logger) (*CertificateFiles, error) {
-	f := &CertificateFiles{cert: cert, key: key, log: log, reload: make(chan struct{}, 1)}
+	return openCertificate(&CertificateFiles{cert: cert, key: key, log: log})
+}
+
+func openCertificate(f *CertificateFiles) (*CertificateFiles, error) {
+	f.reload = make(chan struct{}, 1)
 	var err error
 	if f.read, err = f.contents(); err != nil {
 		return nil, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
@@ -87,6 +94,9 @@ func (f *CertificateFiles) refresh() {
 	read, err := f.contents()
 	same := bytes.Equal(read[0], f.read[0]) && bytes.Equal(read[1], f.read[1])
 	f.read, f.refused = read, f.refused && same
+	if err == nil && bytes.Equal(read[0], f.used[0]) && bytes.Equal(read[1], f.used[1]) {
+		return // a PFX file is expensive to decrypt
+	}
 	var c *tls.Certificate
 	if err == nil {
 		c, err = f.parse(read)
@@ -95,7 +105,6 @@ func (f *CertificateFiles) refresh() {
 		err = fmt.Errorf("tls-cert %s: expired at %s", f.cert, c.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 	switch {
-	case err == nil && bytes.Equal(c.Leaf.Raw, f.now.Load().Leaf.Raw):
 	case err == nil:
 		f.use(c)
 	case same && !f.refused:
@@ -107,6 +116,7 @@ func (f *CertificateFiles) refresh() {
 // use serves c from now on.
 func (f *CertificateFiles) use(c *tls.Certificate) {
 	f.now.Store(c)
+	f.used = f.read
 	level, msg := slog.LevelInfo, "TLS certificate read"
 	if time.Now().After(c.Leaf.NotAfter) {
 		level, msg = slog.LevelError, "TLS certificate has expired"
@@ -115,6 +125,9 @@ func (f *CertificateFiles) use(c *tls.Certificate) {
 }
 
 func (f *CertificateFiles) contents() (read [2][]byte, err error) {
+	if f.key == "" {
+		return f.pfxContents()
+	}
 	for i, path := range []string{f.cert, f.key} {
 		if read[i], err = symfile.ReadSmallText(path); err != nil {
 			return read, fmt.Errorf("%s: %w", []string{"tls-cert", "tls-key"}[i], err)
@@ -125,6 +138,13 @@ func (f *CertificateFiles) contents() (read [2][]byte, err error) {
 
 // parse reads the certificate and its key.
 func (f *CertificateFiles) parse(read [2][]byte) (*tls.Certificate, error) {
+	if f.key == "" {
+		c, err := parsePFX(read[0], string(read[1]))
+		if err != nil {
+			return nil, fmt.Errorf("tls-cert %s: %w", f.cert, err)
+		}
+		return c, nil
+	}
 	c, err := tls.X509KeyPair(read[0], read[1])
 	if err == nil {
 		return &c, nil
@@ -133,6 +153,8 @@ func (f *CertificateFiles) parse(read [2][]byte) (*tls.Certificate, error) {
 	switch {
 	case strings.Contains(text, "does not match"):
 		hint = "; the first certificate of the file has to be the server's own"
+	case !isPEM(read[0]):
+		hint = "; for a PFX file, leave out --tls-key, and use --tls-password-file"
 	case bytes.Contains(read[1], []byte("ENCRYPTED")):
 		hint = "; it has a passphrase, remove that with openssl pkey"
 	}

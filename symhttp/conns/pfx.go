@@ -1,0 +1,84 @@
+package conns
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+
+	"software.sslmate.com/src/go-pkcs12"
+
+	"symkeep/internal/symfile"
+	"symkeep/internal/sys/durable"
+)
+
+// maxPFX is how many bytes of a PFX file are read.
+const maxPFX = 1 << 20
+
+// OpenPFX is OpenCertificate for a file of PKCS #12, as Windows exports it. If it has no password, passwordFile is empty.
+func OpenPFX(file, passwordFile string, log *slog.Logger) (*CertificateFiles, error) {
+	return openCertificate(&CertificateFiles{cert: file, password: passwordFile, log: log})
+}
+
+// pfxContents returns the PFX file and its password.
+func (f *CertificateFiles) pfxContents() (read [2][]byte, err error) {
+	file, err := durable.Open(f.cert)
+	if err == nil {
+		defer file.Close()
+		read[0], err = io.ReadAll(io.LimitReader(file, maxPFX))
+	}
+	if err != nil {
+		return read, fmt.Errorf("tls-cert: %w", err)
+	}
+	if f.password == "" {
+		return read, nil
+	}
+	lines, err := symfile.ReadLines(f.password)
+	if err != nil {
+		return read, fmt.Errorf("tls-password-file: %w", err)
+	}
+	password, err := symfile.Secret(lines)
+	if err != nil {
+		return read, fmt.Errorf("tls-password-file %s: %w", f.password, err)
+	}
+	read[1] = []byte(password)
+	return read, nil
+}
+
+func isPEM(data []byte) bool { return bytes.Contains(data, []byte("-----BEGIN ")) }
+
+func parsePFX(data []byte, password string) (*tls.Certificate, error) {
+	key, first, others, err := pkcs12.DecodeChain(data, password)
+	switch {
+	case errors.Is(err, pkcs12.ErrIncorrectPassword):
+		return nil, errors.New("the password is wrong or missing: put it into the file of --tls-password-file")
+	case err != nil && isPEM(data):
+		return nil, errors.New("found PEM, which needs --tls-key")
+	case err != nil:
+		return nil, fmt.Errorf("wanted a PFX file with one private key, or PEM and --tls-key: %.100v", err)
+	}
+	// The certificates of the file have no order, but TLS wants each one before its issuer.
+	rest := append(others, first)
+	next := slices.IndexFunc(rest, func(c *x509.Certificate) bool { return hasKey(c, key) })
+	if next < 0 {
+		return nil, errors.New("no certificate in the file belongs to its private key: export it again")
+	}
+	chain := &tls.Certificate{PrivateKey: key, Leaf: rest[next]}
+	for len(rest) > 0 {
+		last := rest[next]
+		chain.Certificate, rest = append(chain.Certificate, last.Raw), slices.Delete(rest, next, next+1)
+		next = max(0, slices.IndexFunc(rest, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, last.RawIssuer) }))
+	}
+	return chain, nil
+}
+
+func hasKey(c *x509.Certificate, key crypto.PrivateKey) bool {
+	signer, signs := key.(crypto.Signer)
+	public, compares := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+	return signs && compares && public.Equal(signer.Public())
+}

@@ -4,13 +4,16 @@ package e2e
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -45,6 +48,8 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	checkServed(t, keysOf(t, mustPush(t, upstream.url(), "other", newFixture(t, "other").path("good/windows/app.pdb"))), s.n)
 	w.run(t, `symkeep upstream remove other`, 0)
 
+	t.Run("guide", s.guide)
+	s.pushDuringBackup(t)
 	s.purgeDuringDownload(t)
 	s.killDuringPush(t)
 	w.run(t, `symkeep bucket set "`+bucket.URL+`" && symkeep bucket backup`, 0)
@@ -61,6 +66,10 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	w.run(t, `symkeep backup restore all.bak --blobs blobs --data-dir `+serviceHome+`\data`, 0)
 	w.run(t, `setup service install && symkeep service start`, 0, "is running")
 	checkServed(t, s.keys, s.n)
+	path := w.run(t, `reg query "HKLM\System\CurrentControlSet\Control\Session Manager\Environment" /v Path`, 0, `system32;`, "REG_EXPAND_SZ")
+	if strings.Count(path, `;C:\Program Files\symkeep`) != 1 {
+		t.Errorf("after two installations, PATH does not have the program once: %s", path)
+	}
 	w.run(t, `symkeep service remove`, 0, "removed")
 
 	linux := c.add("linux", "--secure")
@@ -83,14 +92,14 @@ func (s *wineService) install(t *testing.T, bucketCredentials string) {
 	const config = "../ProgramData/symkeep/symkeep.yaml"
 	defaults, _, _ := strings.Cut(s.read(t, "symkeep.yaml"), "http-addr")
 	s.write(t, config, []byte("colour: red"))
-	s.run(t, `symkeep service start`, 1, `unknown key "colour"`)
+	s.failToStart(t)
 
 	// As with the default settings, only the public port listens at the advertised address.
 	s.n.http = strings.Replace(s.n.http, "127.0.0.1", "127.0.0.2", 1)
 	s.write(t, config, fmt.Appendf([]byte(defaults), "advertise: 127.0.0.2\nhttp-addr: %s\npeer-addr: %s\ngossip-addr: %s\n"+
 		"share-dir: share\nbucket-credentials-file: Z:%s\n", s.n.http, s.n.peer, s.n.gossip, bucketCredentials))
 	s.run(t, `net start symkeep && symkeep service start`, 0)
-	s.run(t, `symkeep token create --role operator admin --data-dir `+serviceHome+`\data >admin.token`, 0)
+	s.run(t, `symkeep token create --role operator first --data-dir `+serviceHome+`\data >admin.token`, 0)
 	if t.Failed() {
 		t.FailNow()
 	}
@@ -101,6 +110,56 @@ func (s *wineService) install(t *testing.T, bucketCredentials string) {
 	s.env = append(s.env, "SYMKEEP_SERVER=https://"+s.n.http, "SYMKEEP_CA="+serviceHome+`\data\security\ca.crt`)
 	s.run(t, `symkeep package list`, 5)
 	s.env = append(s.env, "SYMKEEP_TOKEN_FILE=admin.token")
+}
+
+// reboot ends all programs. The next command starts the services, which inherit its output.
+func (s *wineService) reboot(t *testing.T) {
+	for _, flag := range []string{"--kill", "--wait", "--persistent=120"} {
+		s.exec(t, "wineserver", flag)
+	}
+}
+
+// failToStart expects the unknown key "colour" in the answer and in the event log, which Wine prints.
+func (s *wineService) failToStart(t *testing.T) {
+	s.reboot(t)
+	verbose := wine{append(slices.Clip(s.env), "WINEDEBUG=-all,err+eventlog"), s.dir}
+	verbose.run(t, `symkeep service start`, 1, `unknown key "colour"`, "The node has failed with exit status 2", `unknown key \"colour\"`)
+}
+
+// pushDuringBackup more than doubles the catalog while a client does not read its backup. If the push had to wait for the backup,
+// lookups would wait too, until the node gave up on that client.
+func (s *wineService) pushDuringBackup(t *testing.T) {
+	token := filepath.Join(s.dir, "admin.token")
+	push := func(files int) {
+		dir := fmt.Sprint("files", files)
+		for i := range files {
+			s.write(t, fmt.Sprintf("%s/%0200d/a.sym", dir, i), []byte("MODULE Linux x86_64 "+strings.Repeat("1", 32)+"0 a\nFILE 0 a.c\nFUNC 10 4 0 f\n10 4 1 0\n"))
+		}
+		mustRun(t, 0, "", "push", "--server", "https://"+s.n.http, "--ca", filepath.Join(s.home, "data/security/ca.crt"), "--token-file", token,
+			"--product", "many", "--version", dir, filepath.Join(s.dir, dir))
+	}
+	push(500)
+	narrow := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error { // so that the backup exceeds the buffers
+		return c.Control(func(fd uintptr) {
+			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 16<<10)
+			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 536)
+		})
+	}}
+	transport := http.Transport{DialContext: narrow.DialContext, DisableCompression: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	defer transport.CloseIdleConnections()
+	secret, _ := os.ReadFile(token)
+	req, _ := http.NewRequest(http.MethodGet, "https://"+s.n.http+"/api/v1/backup", nil)
+	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(secret)))
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	push(1000)
+	checkServed(t, s.keys, s.n)
+	if n, err := io.Copy(io.Discard, resp.Body); err != nil || n < 1<<20 {
+		t.Errorf("backup = %s, %d bytes, %v, want a whole one of more than 1 MiB", resp.Status, n, err)
+	}
 }
 
 func (s *wineService) purgeDuringDownload(t *testing.T) {
@@ -142,9 +201,7 @@ func (s *wineService) killDuringPush(t *testing.T) {
 		return errors.New("no large file in tmp")
 	})
 	// Wine has no recovery actions, and does not always notice the end of a service. So boot it again.
-	for _, flag := range []string{"--kill", "--wait", "--persistent=120"} {
-		s.exec(t, "wineserver", flag)
-	}
+	s.reboot(t)
 	cut.Wait()
 	s.run(t, `symkeep service start`, 0)
 	checkServed(t, s.keys, s.n)

@@ -108,6 +108,8 @@ func bootWine(t *testing.T) *wine {
 		{"wineserver", "--persistent=120"},
 		{"wine", "wineboot", "--init"},
 		{"wine", "winecfg", "-v", "win10"},
+		// Go sends files with TransmitFile only on a server edition.
+		{"wine", "reg", "add", `HKLM\System\CurrentControlSet\Control\ProductOptions`, "/v", "ProductType", "/d", "ServerNT", "/f"},
 		{"wineserver", "--kill"}, // the first boot leaves two service managers
 		{"wineserver", "--wait"},
 		{"wineserver", "--persistent=120"},

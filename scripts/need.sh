@@ -30,7 +30,7 @@
 #   m32        the libraries that gcc -m32 links with
 #   qemu       qemu-aarch64 and a C compiler for arm64
 #   samply     samply, and Python with symbolic, in CACHE/samply if micromamba can install them; PDBs in CACHE/npm; wants node
-#   wine       Wine for 64 bits, which runs the program for Windows
+#   wine       Wine for 64 bits, which runs the program for Windows; with micromamba also PowerShell in CACHE/powershell
 #   buckets    Azurite in CACHE/npm; with micromamba also Node.js, and SeaweedFS in CACHE/seaweedfs; wants node
 #   bench      nginx and wrk: what make bench compares with, and the load
 #
@@ -144,6 +144,7 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	openid) "$here/npmtools.sh" openid >&2 ;;
 	profiler) "$here/npmtools.sh" profiler >&2 && nodejs "$("$here/cachedir.sh")/nodejs" ;;
 	sweep) "$here/npmtools.sh" prebuilds >&2 ;;
+	wine) conda_program "$("$here/cachedir.sh")/powershell" pwsh powershell=7.6 ;;
 	symupload) "$here/symupload.sh" >&2 ;;
 	clients) delve "$("$here/cachedir.sh")/delve" ;;
 	samply) samply "$("$here/cachedir.sh")/samply" && "$here/npmtools.sh" prebuilds >&2 ;;

@@ -123,6 +123,15 @@ func readConfig(path string) ([]byte, error) {
 	return data, err
 }
 
+const backslashAdvice = `a backslash between double quotes begins an escape, so write a path in single quotes, as in 'D:\symkeep\data'`
+
+// isGarbledPath reports whether YAML has read the backslashes of a path as valid escapes, as in "D:\new\Logs".
+func isGarbledPath(f *pflag.Flag, n *yaml.Node) bool {
+	placeholder, _ := pflag.UnquoteUsage(f)
+	return onlyPaths(placeholder) && n.Style == yaml.DoubleQuotedStyle && strings.ContainsAny(n.Value, "\x00\a\b\t\n\v\f\r\x1b\u0085\u00a0\u2028\u2029") ||
+		slices.ContainsFunc(n.Content, func(e *yaml.Node) bool { return isGarbledPath(f, e) })
+}
+
 // parseConfig reads UTF-8, and UTF-16 with a byte-order mark, as Windows PowerShell writes it.
 func parseConfig(data []byte) (*yaml.Node, error) {
 	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) {
@@ -135,6 +144,9 @@ func parseConfig(data []byte) (*yaml.Node, error) {
 	doc, next := &yaml.Node{}, &yaml.Node{}
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	if err := d.Decode(doc); err != nil && err != io.EOF {
+		if text := err.Error(); strings.Contains(text, "escape") || strings.Contains(text, "decimal number") || bytes.Contains(data, []byte(`\"`)) {
+			return nil, fmt.Errorf("not YAML: %v: %s", err, backslashAdvice)
+		}
 		return nil, fmt.Errorf("not YAML: %v", err)
 	}
 	switch err := d.Decode(next); {
@@ -210,6 +222,8 @@ func setNode(cmd *cobra.Command, f *pflag.Flag, n *yaml.Node) error {
 	switch {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!null":
 		return fmt.Errorf("no value")
+	case isGarbledPath(f, n):
+		return fmt.Errorf("found a control character: %s", backslashAdvice)
 	case n.Kind == yaml.ScalarNode:
 		return setText(cmd, f, n.Value)
 	case list && n.Kind == yaml.SequenceNode:

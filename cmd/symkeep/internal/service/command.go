@@ -42,9 +42,9 @@ func Command(env ops.Env, node Node) *cobra.Command {
 		return c
 	}
 	add("install", "installed", "install this program as the service, or upgrade a stopped service", install).Long =
-		"Copies this program to %ProgramFiles%\\symkeep, and registers a service that starts with Windows.\n" +
-			"Its data, its logs and symkeep.yaml, which has the flags of `symkeep node`, are in\n" +
-			"%ProgramData%\\symkeep. Existing data and settings stay."
+		"Copies this program to %ProgramFiles%\\symkeep, adds that folder to PATH, and registers a service\n" +
+			"that starts about two minutes after Windows. Its data, its logs and symkeep.yaml, which has the\n" +
+			"flags of `symkeep node`, are in %ProgramData%\\symkeep. Existing data and settings stay."
 	add("start", "running", "start the service, and wait until it runs", start)
 	add("stop", "stopped", "stop the service, and wait until it has stopped", stop)
 	add("remove", "removed", "stop and remove the service, but not its data", remove)

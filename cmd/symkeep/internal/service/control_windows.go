@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/windows"
 	"golang.org/x/sys/windows/svc"
@@ -47,7 +48,16 @@ func install(_ context.Context, out io.Writer) error {
 			return explain(err)
 		}
 	}
-	_, err = fmt.Fprintf(out, "installed %s\nsettings: %s\nlog:      %s\nnext:     symkeep service start, and open its port in the firewall\n",
+	if err := delayStart(m); err != nil {
+		return fmt.Errorf("delay the start of the service: %w", err)
+	}
+	if err := registerEvents(); err != nil {
+		return fmt.Errorf("register with the event log: %w", err)
+	}
+	if err := extendPath(filepath.Dir(program)); err != nil {
+		return fmt.Errorf("add %s to PATH: %w", filepath.Dir(program), err)
+	}
+	_, err = fmt.Fprintf(out, "installed %s, which new terminals find through PATH\nsettings: %s\nlog:      %s\nnext:     symkeep service start, and open its port in the firewall\n",
 		program, filepath.Join(home, configFile), filepath.Join(home, logFile))
 	return err
 }
@@ -72,6 +82,22 @@ func create(m *mgr.Mgr, program string) error {
 	return nil
 }
 
+// delayStart lets the service start after the boot, because a busy machine may need more than the 30 s that Windows allows for loading
+// the program. The setting has no effect if an operator has disabled the automatic start.
+func delayStart(m *mgr.Mgr) error {
+	s, err := m.OpenService(name)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	info := windows.SERVICE_DELAYED_AUTO_START_INFO{IsDelayedAutoStartUp: 1}
+	err = windows.ChangeServiceConfig2(s.Handle, windows.SERVICE_CONFIG_DELAYED_AUTO_START_INFO, (*byte)(unsafe.Pointer(&info)))
+	if errors.Is(err, windows.ERROR_INVALID_LEVEL) { // Wine lacks the setting
+		return nil
+	}
+	return err
+}
+
 func start(ctx context.Context, out io.Writer) error {
 	return control(out, "the service is running", func(s *mgr.Service) error {
 		if _, err := awaitState(ctx, s); err != nil {
@@ -94,7 +120,7 @@ func stop(ctx context.Context, out io.Writer) error {
 		}
 		st, err := s.Query()
 		if code := windows.Errno(st.Win32ExitCode); err == nil && code != 0 && code != windows.ERROR_SERVICE_NEVER_STARTED {
-			_, err = fmt.Fprintln(out, "warning: the service has failed, so Windows may restart it: `sc config symkeep start= disabled` prevents that")
+			_, err = fmt.Fprintln(out, "warning: the service has failed, so Windows may restart it: `sc.exe config symkeep start= disabled` prevents that")
 		}
 		return err
 	})
@@ -164,7 +190,7 @@ func endOfLog() string {
 	path := filepath.Join(home, logFile)
 	log, err := os.ReadFile(path)
 	if err != nil {
-		return ": see the log System in the Event Viewer"
+		return ": see the logs Application and System in the Event Viewer"
 	}
 	text := strings.TrimSpace(string(log))
 	return fmt.Sprintf(": %s ends with:\n%s", path, text[strings.LastIndexByte(text, '\n')+1:])

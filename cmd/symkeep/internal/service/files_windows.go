@@ -29,8 +29,8 @@ secure: true
 http-addr: ":8480"
 advertise: %q
 # share-dir: share
-# tls-cert: cert.pem
-# tls-key: key.pem
+# tls-cert: cert.pfx
+# tls-password-file: cert.password
 `
 
 // folder returns the folder of symkeep in a folder of Windows.

@@ -2,6 +2,8 @@ package service
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -23,7 +25,8 @@ func (n Node) Execute(_ []string, requests <-chan svc.ChangeRequest, report chan
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	ready, ended := make(chan struct{}, 1), make(chan int)
-	go func() { ended <- n.runAtHome(ctx, ready) }()
+	var tail logTail
+	go func() { ended <- n.runAtHome(ctx, &tail, ready) }()
 	for status := (svc.Status{State: svc.StartPending, WaitHint: waitHint}); ; {
 		var progress <-chan time.Time
 		if status.State != svc.Running {
@@ -44,15 +47,22 @@ func (n Node) Execute(_ []string, requests <-chan svc.ChangeRequest, report chan
 			if ctx.Err() != nil {
 				return false, 0 // after another code, Windows would restart the service
 			}
+			if exit != 0 {
+				reportFailure(exit, tail.reason())
+			}
 			return exit != 0, uint32(exit)
 		}
 	}
 }
 
 // runAtHome runs the node in the folder of the service, and sends to ready when the node answers commands.
-func (n Node) runAtHome(ctx context.Context, ready chan<- struct{}) int {
+func (n Node) runAtHome(ctx context.Context, tail *logTail, ready chan<- struct{}) int {
 	home, err := folder(windows.FOLDERID_ProgramData)
-	if err != nil || os.Chdir(home) != nil {
+	if err == nil {
+		err = os.Chdir(home)
+	}
+	if err != nil {
+		fmt.Fprintf(tail, "%v: run `symkeep service install`", err)
 		return 1
 	}
 	if f, err := os.OpenFile(`logs\crash.log`, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600); err == nil {
@@ -67,5 +77,5 @@ func (n Node) runAtHome(ctx context.Context, ready chan<- struct{}) int {
 		}
 		ready <- struct{}{}
 	}
-	return n(ctx, filepath.Join(home, configFile), Host{Log: audit.NewFile(logFile), Opened: func(dataDir string) { go await(dataDir) }})
+	return n(ctx, filepath.Join(home, configFile), Host{Log: io.MultiWriter(tail, audit.NewFile(logFile)), Opened: func(dataDir string) { go await(dataDir) }})
 }

@@ -214,11 +214,7 @@ func (w *Writer) foldedSymbols(symbols []debuginfo.Symbol) []debuginfo.Text {
 	return w.distinct(names[0], names[1:])
 }
 
-// reserved reports whether a name is internal to the C library. glibc starts those of stdio with _IO_.
-func (w *Writer) reserved(n debuginfo.Text) bool {
-	name := w.texts.raw(n)
-	return strings.HasPrefix(name, "__") || strings.HasPrefix(name, "_IO_")
-}
+func (w *Writer) reserved(n debuginfo.Text) bool { return w.texts.list[n].reserved }
 
 // sortSymbols sorts by address, and puts the best name of an address first. It removes the repeats of a global symbol, because
 // a file may have it in two tables. Local symbols with the same name are different functions.
@@ -228,7 +224,7 @@ func (w *Writer) sortSymbols() {
 			return cmp.Compare(a.Addr, b.Addr)
 		}
 		return cmp.Or(trueFirst(a.Name != 0, b.Name != 0), trueFirst(a.Global, b.Global), trueFirst(!w.reserved(a.Name), !w.reserved(b.Name)),
-			cmp.Compare(len(w.texts.raw(a.Name)), len(w.texts.raw(b.Name))), cmp.Compare(a.Name, b.Name), cmp.Compare(b.Size, a.Size))
+			cmp.Compare(w.texts.list[a.Name].size, w.texts.list[b.Name].size), cmp.Compare(a.Name, b.Name), cmp.Compare(b.Size, a.Size))
 	})
 	w.symbols = slices.CompactFunc(w.symbols, func(a, b debuginfo.Symbol) bool {
 		return a.Addr == b.Addr && a.Name == b.Name && (a.Global || b.Global)

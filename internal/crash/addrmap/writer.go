@@ -1,6 +1,7 @@
 package addrmap
 
 import (
+	"cmp"
 	"io"
 	"sort"
 
@@ -10,7 +11,7 @@ import (
 )
 
 // A Writer makes an index. It is a debuginfo.Sink and a cfi.Sink. Readers pass on code in any order, so the writer holds all of
-// it in memory, already encoded, until Finish.
+// it in memory, already encoded, until Finish. Names and paths, which are the larger part, can go to the disk: see SpillTo.
 type Writer struct {
 	Base       uint64          // for Index.Base
 	Code       []symfile.Range // for Index.CodeRanges
@@ -42,6 +43,12 @@ func NewWriter(demangle func(name string) string) *Writer {
 	t := newTexts(demangle)
 	return &Writer{texts: t, rows: rowEncoder{texts: t}, rules: rules{numbers: map[string]int32{}}, facts: map[uint64]string{}}
 }
+
+// SpillTo lets the writer use a temporary file. Call it before the other methods, and call Close at the end.
+func (w *Writer) SpillTo(s Spill) { w.texts.store.spill = s }
+
+// Close removes the temporary file, and returns the first error that the writer had with it.
+func (w *Writer) Close() error { return w.texts.store.close() }
 
 // Name implements debuginfo.Sink.
 func (w *Writer) Name(name []byte) debuginfo.Text { return w.texts.number(w.texts.names, name) }
@@ -76,13 +83,13 @@ func (w *Writer) Function(f *debuginfo.Function) error {
 			*parts = append(*parts, part{r, f.Entry, f.Name, f.Short, first, int32(len(w.rows.blocks) - 1)})
 		}
 	}
-	return nil
+	return w.texts.store.err
 }
 
 // Symbol implements debuginfo.Sink. A symbol without a name only ends the symbol before it, if that has no size.
 func (w *Writer) Symbol(s debuginfo.Symbol) error {
 	w.symbols = append(w.symbols, s)
-	return nil
+	return w.texts.store.err
 }
 
 // Rule implements cfi.Sink. An empty rule, or one of more than 64 KiB, says that the code has no rule.
@@ -91,7 +98,8 @@ func (w *Writer) Rule(code symfile.Range, rule cfi.Rule) error {
 	return nil
 }
 
-// Finish writes the index to out, one page for each call of Write. The error comes from out. The writer cannot be used afterwards.
+// Finish writes the index to out, one page for each call of Write. The error comes from out or from the temporary file. Only
+// Close may follow.
 func (w *Writer) Finish(out io.Writer) error {
 	w.sortSymbols()
 	functions, lines := w.functionLayer(w.named), w.functionLayer(w.nameless)
@@ -109,7 +117,7 @@ func (w *Writer) Finish(out io.Writer) error {
 	w.rules.write(pages)
 	w.sites.write(pages)
 	w.writeFacts(pages)
-	return pages.close()
+	return cmp.Or(w.texts.store.err, pages.close())
 }
 
 // writeCode writes the table of code. A function gives both name and rows. Elsewhere, the name comes from a symbol, and the rows

@@ -5,6 +5,7 @@
 package build
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,13 +25,26 @@ type Input struct {
 	UUID symid.GUID
 	// Dwz and Dwp are the common file of dwz and the package of split DWARF that belong to an ELF file, or nil.
 	Dwz, Dwp *io.SectionReader
-	// TempDir is a folder for large unpacked sections. If it is empty, the folder of the system is used.
+	// TempDir is a folder for large unpacked sections and for names. If it is empty, the folder of the system is used.
 	TempDir string
 }
 
+// size returns the bytes of all files.
+func (in Input) size() (size int64) {
+	for _, f := range []*io.SectionReader{in.File, in.Dwz, in.Dwp} {
+		if f != nil {
+			size += f.Size()
+		}
+	}
+	return size
+}
+
+// namesInMemory is how many bytes of names a build collects before it uses the disk.
+const namesInMemory = 32 << 20
+
 // Index writes the index of in.File to out. A damaged part of the file costs only its own functions, and counts in
 // addrmap.Info.Damaged. After an error, the caller discards what was written.
-func Index(in Input, out io.Writer) error {
+func Index(in Input, out io.Writer) (err error) {
 	format, err := symfile.Sniff(in.File, in.File.Size())
 	if err != nil {
 		return err
@@ -40,6 +54,8 @@ func Index(in Input, out io.Writer) error {
 		return ErrFormat
 	}
 	w := addrmap.NewWriter(Readable)
+	w.SpillTo(addrmap.Spill{Dir: in.TempDir, After: namesInMemory, Limit: in.size()})
+	defer func() { err = cmp.Or(w.Close(), err) }() // a reader may have taken the error of the disk for damage
 	if err := read(in, w); err != nil {
 		return err
 	}

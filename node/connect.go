@@ -136,5 +136,12 @@ func (n *Node) refusesCommand(cmd raftfsm.Command) error {
 
 // childRunner returns the runner of all child processes. A node in a container may write only to its data directory.
 func (n *Node) childRunner() child.Runner {
-	return child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, TempDir: filepath.Join(n.cfg.DataDir, "tmp")}
+	return child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, TempDir: filepath.Join(n.cfg.DataDir, "tmp"), OverMemory: n.raiseMemoryAlarm}
+}
+
+// raiseMemoryAlarm raises an alarm that stands until the node starts again, or an operator clears it.
+func (n *Node) raiseMemoryAlarm(text string) {
+	if err := n.alarms.Raise(context.Background(), catalog.AlarmMemory, text); err != nil { // the next attempt of the job raises it
+		n.log.Error("alarm not raised", "alarm", string(catalog.AlarmMemory), "text", text, "err", err)
+	}
 }

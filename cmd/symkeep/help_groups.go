@@ -60,5 +60,5 @@ var flagGroups = map[string][]group{
 var commonFlags = []group{
 	{"Server", "server token-file ca"},
 	{"General", "json verbose quiet diagnostics config help"},
-	{"Tuning", "uploads workers raw parallel cache-bytes index-cache-bytes upstream-cache-bytes"},
+	{"Tuning", "uploads workers raw parallel cache-bytes index-cache-bytes upstream-cache-bytes validator-memory"},
 }

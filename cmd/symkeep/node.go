@@ -132,6 +132,7 @@ func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
 	f.StringVar(&cfg.SMTPPasswordFile, "smtp-password-file", "", "`FILE` with the relay's password, the client secret for OAuth, or the JSON key of a Google service account")
 	f.Var((*sizeValue)(&cfg.CacheBytes), "cache-bytes", "size limit of the disk cache of unpacked files; 0 turns it off")
 	f.Var((*sizeValue)(&cfg.IndexCacheBytes), "index-cache-bytes", "size limit of the disk cache of indexes for symbolication")
+	f.Var((*sizeValue)(&cfg.ValidatorMemory), "validator-memory", "memory limit of each process that checks a package or builds an index")
 	f.Var((*sizeValue)(&cfg.UpstreamCacheBytes), "upstream-cache-bytes", "size limit of this node's cache of files from upstreams; with 0, other nodes fetch them")
 	f.StringVar(&cfg.BucketCredentialsFile, "bucket-credentials-file", "", "`FILE` with the keys for S3 or the SAS token for Azure, for `symkeep bucket set`")
 	f.BoolVar(&cfg.BucketRole, "bucket-role", false, "use the AWS role or the Azure identity of this machine or pod for the bucket")
@@ -164,6 +165,9 @@ func completeConfig(flags *pflag.FlagSet, given nodeFlags, out io.Writer, cfg *n
 	}
 	if runtime.GOOS == "windows" && len(cfg.Join) > 0 {
 		return ops.Usage("join: clusters on Windows are not supported, so this node works alone: for a cluster, restore its backup on Linux")
+	}
+	if cfg.ValidatorMemory < 128<<20 {
+		return ops.Usage("validator-memory: found %d bytes, wanted 128MiB or more, such as 4GiB", cfg.ValidatorMemory)
 	}
 	log, err := newLogger(out, given.logLevel, given.logFormat)
 	if err != nil {

@@ -34,6 +34,7 @@ const (
 	AlarmBackupOld    AlarmCode = "backup-old"       // the bucket has no recent backup; the leader raises it
 	AlarmBucket       AlarmCode = "bucket-failing"   // the node cannot use the bucket
 	AlarmShare        AlarmCode = "share-incomplete" // a file share of the node lacks files that the cluster serves
+	AlarmMemory       AlarmCode = "memory-limit"     // a child process has exceeded its memory; ends when the node starts again
 )
 
 // IsDisk reports whether the alarm is about a disk that is slow or full now.
@@ -45,4 +46,4 @@ func (c AlarmCode) IsDisk() bool {
 func (c AlarmCode) IsTemporary() bool { return slices.Contains(TemporaryAlarms, c) }
 
 // TemporaryAlarms are the codes for which IsTemporary is true.
-var TemporaryAlarms = []AlarmCode{AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket, AlarmShare}
+var TemporaryAlarms = []AlarmCode{AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket, AlarmShare, AlarmMemory}

@@ -87,6 +87,10 @@ var advice = map[catalog.AlarmCode][]string{
 		"Debuggers that use the file share of this node do not get these files. Correct the cause.",
 		"The node retries within an hour and at its start, and the alarm ends by itself.",
 	},
+	catalog.AlarmMemory: {
+		"A module has no symbols in stacks, or a package gets no verdict. Raise --validator-memory",
+		"on all nodes, and restart them one at a time. That also ends the alarm.",
+	},
 	catalog.AlarmNodeDead: {
 		"The other nodes still serve files and accept pushes, but the next failure may stop",
 		"the cluster. The alarm ends when the node is back. If the repair takes longer, run:",

@@ -22,7 +22,7 @@ type crashRequest struct {
 
 // readCrash reads the stacks in a file, in a child process. The error wraps ErrDied if the process gave no valid answer.
 func (r Runner) readCrash(ctx context.Context, c crashRequest) (dumps.Content, error) {
-	r.Memory = min(r.Memory, keysMemory)
+	r = r.forUploads()
 	j := c.File.job()
 	j.request, j.maxAnswer = []requestLine{{Crash: &c, End: true}}, answerBase+api.MaxCrashBody
 	last, err := r.run(ctx, j)

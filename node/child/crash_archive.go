@@ -110,7 +110,7 @@ func (s *crashSession) start(ctx context.Context) {
 	ctx, s.cancel = context.WithCancel(ctx)
 	s.requests, s.answers = make(chan requestLine, 1), make(chan dumps.Content)
 	r, answers := s.runner, s.answers
-	r.Memory = min(r.Memory, keysMemory)
+	r = r.forUploads()
 	j := job{more: s.requests, timeout: keysTime, maxAnswer: answerBase + api.MaxCrashBody, receive: func(l answerLine) error {
 		if l.Content != nil {
 			answers <- *l.Content

@@ -2,6 +2,7 @@ package child
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,15 +48,26 @@ type indexAnswer struct {
 	Refusal *IndexRefusal `json:"refusal,omitempty"`
 }
 
-// TempBytes estimates the disk space that the job needs: for the unpacked files, and for their unpacked sections.
+// TempBytes estimates the disk space that the job needs: for the unpacked files, their unpacked sections, and their names.
 func (x Index) TempBytes() int64 { return 3 * x.bytes() }
 
 func (x Index) bytes() int64 { return x.File.Size + x.DWZ.Size + x.DWP.Size }
+
+// subject describes the job. Only a cabinet is sure to have the name of its file.
+func (x Index) subject() string {
+	name := "a file"
+	if f, err := openPacked(x.File.Packed); err == nil {
+		defer f.Close()
+		name = cmp.Or(f.Info().Name, name)
+	}
+	return fmt.Sprintf("indexing %s (%d MiB, blob %.12s)", name, x.File.Size>>20, x.File.SHA256)
+}
 
 // BuildIndex writes the index in a child process with a low priority. It does not sync the file. If the files are the reason for an
 // error, it is an *IndexRefusal.
 func (r Runner) BuildIndex(ctx context.Context, x Index) error {
 	j := job{
+		subject:   x.subject(),
 		request:   []requestLine{{Index: &x, End: true}},
 		timeout:   timeBase + time.Duration(x.bytes()>>20)*10*timePerMiB, // other processes come first
 		maxAnswer: answerBase,

@@ -28,7 +28,7 @@ type keysRequest struct {
 // readKeys reads the keys in a file, in a child process. The error wraps catalog.ErrInvalid if the file has no keys, and
 // ErrDied if the process gave no valid answer.
 func (r Runner) readKeys(ctx context.Context, k keysRequest) (dumps.Subject, error) {
-	r.Memory = min(r.Memory, keysMemory)
+	r = r.forUploads()
 	last, err := r.run(ctx, k.job())
 	switch {
 	case err != nil:

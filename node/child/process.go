@@ -2,6 +2,7 @@ package child
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,10 +39,16 @@ type Runner struct {
 	Command []string // starts a process that calls Main
 	Memory  int64    // bytes of resident memory that each process may use
 	TempDir string   // for temporary files; "" is the directory of the system
+
+	// OverMemory is called with a text for operators when a process has exceeded Memory. It may be nil.
+	OverMemory func(text string)
+
+	capped bool // see forUploads
 }
 
 // A job has the request to one child, and the limits for its answer.
 type job struct {
+	subject   string // for operators; empty for a check
 	request   []requestLine
 	more      <-chan requestLine // lines that follow request while the child answers; may be nil
 	timeout   time.Duration
@@ -99,7 +106,7 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 	case last != nil && waitErr == nil:
 		return last, nil
 	case overMemory:
-		return nil, fmt.Errorf("%w: it used more than %d bytes of memory", ErrDied, r.Memory)
+		return nil, r.memoryError(j)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return nil, fmt.Errorf("%w: no answer after %s", ErrDied, j.timeout)
 	case ctx.Err() != nil:
@@ -110,6 +117,24 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 		return nil, signalError{err}
 	}
 	return nil, err
+}
+
+// forUploads returns a runner for the dumps and logs of readers. No setting raises its limit above keysMemory.
+func (r Runner) forUploads() Runner {
+	r.Memory, r.capped = min(r.Memory, keysMemory), r.Memory >= keysMemory
+	return r
+}
+
+// memoryError returns the error for a job that has exceeded the limit, and tells the operators if they can raise it.
+func (r Runner) memoryError(j job) error {
+	used := fmt.Sprintf("used more than %d MiB of memory", r.Memory>>20)
+	if r.capped {
+		return fmt.Errorf("%w: it %s", ErrDied, used)
+	}
+	if r.OverMemory != nil {
+		r.OverMemory(fmt.Sprintf("%s %s: restart the node with a larger --validator-memory", cmp.Or(j.subject, "checking a file"), used))
+	}
+	return fmt.Errorf("%w: it %s: an operator can raise --validator-memory", ErrDied, used)
 }
 
 // A signalError says that a signal has ended a child that was within its limits.

@@ -31,7 +31,7 @@ func TestProcess(t *testing.T) {
 		{"kill", time.Minute, true, "killed"},
 		{"silent", time.Minute, true, "EOF"},
 		{"chatter", time.Minute, true, "more than 1 reports"},
-		{"hungry", time.Minute, true, "bytes of memory"},
+		{"hungry", time.Minute, true, "256 MiB of memory: an operator can raise --validator-memory"},
 		{"hang", 300 * time.Millisecond, true, "no answer after 300ms"},
 		{"orphan", 300 * time.Millisecond, true, "no answer after 300ms"},
 		{"lost", time.Minute, false, "no such file"},

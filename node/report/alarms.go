@@ -134,7 +134,9 @@ func (a *Alarms) runCurrent(ctx context.Context) error {
 	a.raiseSavedAlarm(ctx)
 	raised := map[catalog.AlarmCode]string{}
 	for _, code := range catalog.TemporaryAlarms {
-		raised[code] = "unknown: of an earlier process"
+		if _, stands := a.Standing(a.Self, code); stands || code != catalog.AlarmMemory { // this process may raise it before the first poll
+			raised[code] = "unknown: of an earlier process"
+		}
 	}
 	ends := alarmEnds{}
 	for sleep.For(ctx, alarmPoll) {

@@ -157,8 +157,8 @@ func (s *wineService) pushDuringBackup(t *testing.T) {
 	defer resp.Body.Close()
 	push(1000)
 	checkServed(t, s.keys, s.n)
-	if n, err := io.Copy(io.Discard, resp.Body); err != nil || n < 1<<20 {
-		t.Errorf("backup = %s, %d bytes, %v, want a whole one of more than 1 MiB", resp.Status, n, err)
+	if n, err := io.Copy(io.Discard, resp.Body); err != nil || n < 1<<19 {
+		t.Errorf("backup = %s, %d bytes, %v, want a whole one of more than 512 KiB", resp.Status, n, err)
 	}
 }
 

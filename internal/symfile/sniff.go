@@ -52,6 +52,7 @@ const (
 	PerfMap      // the header of a map of ReadyToRun code
 	SymbolIndex  // symbol_index.json; by its name, since JSON says nothing of itself
 	Namesake     // called like a symbol file, and none by design
+	LZ4          // never a result of Sniff: see container.WalkLZ4
 )
 
 // SniffLen is how many bytes from the start of a file Sniff looks at, at most; it

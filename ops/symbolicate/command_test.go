@@ -1,10 +1,7 @@
 package symbolicate
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -128,27 +125,5 @@ func TestExitStatus(t *testing.T) {
 		if got, out := run(t, tt.stacks); got != tt.want || !strings.Contains(out, tt.stacks.Behind) {
 			t.Errorf("case %d: status %d with %q, want %d", i, got, out, tt.want)
 		}
-	}
-}
-
-func TestPipe(t *testing.T) {
-	tmp := t.TempDir()
-	t.Setenv("TMPDIR", tmp)
-	closePiped(openPipe(t.Context(), os.DevNull))
-	if n, err := readPiped(t.Context(), strings.NewReader("app.dll+0x10\r\n"), io.Discard); err != nil || n != 14 {
-		t.Errorf("readPiped = %d, %v, want 14 bytes", n, err)
-	}
-	if _, err := readPiped(t.Context(), strings.NewReader(""), io.Discard); err == nil || !strings.Contains(err.Error(), "2>&1") {
-		t.Errorf("readPiped of nothing: %v, want a hint at standard error", err)
-	}
-	silent, w := io.Pipe()
-	defer w.Close()
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := readPiped(ctx, silent, io.Discard); !errors.Is(err, context.Canceled) {
-		t.Errorf("readPiped after an interrupt: %v, want context.Canceled", err)
-	}
-	if left, _ := os.ReadDir(tmp); len(left) > 0 {
-		t.Errorf("%v are left", left)
 	}
 }

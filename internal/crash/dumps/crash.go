@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/files/container"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symfile/elf"
@@ -45,7 +46,7 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 		err = cutCore(cause)
 	case id.Class == validate.ClassDump:
 		err = errors.New("a core dump of another system: wanted a minidump or an ELF core dump")
-	case id.Class == validate.ClassCompressed || startsWith(r, lz4Magic):
+	case id.Class == validate.ClassCompressed || container.IsLZ4(r):
 		err = errors.New("compressed: unpack it first")
 	case startsWith(r, "USERDUMP") || startsWith(r, "USERDU64"):
 		err = errors.New("a dump in the old format of `.dump /f`, wanted a minidump: open it in WinDbg, and save it with `.dump /ma`")
@@ -79,9 +80,6 @@ type noCrashError string
 
 func (e noCrashError) Error() string { return string(e) }
 func (noCrashError) Unwrap() error   { return texts.ErrNoFrames }
-
-// lz4Magic starts the core dumps of older versions of systemd.
-const lz4Magic = "\x04\x22\x4d\x18"
 
 func startsWith(r io.ReaderAt, magic string) bool {
 	b := make([]byte, len(magic))

@@ -1,5 +1,5 @@
 // Package dumps finds the keys in a file that a debugger would request. For a symbol file or a program,
-// these are its own keys. For a minidump, an ELF core dump or an Apple crash report, they are the keys of the
+// these are its own keys. For a minidump, an ELF core dump, a profile or an Apple crash report, they are the keys of the
 // loaded modules. For a log of a debugger, they are the keys in its text, even if it was pasted from a
 // chat or a web page. The package also assigns the answers of the cluster to the modules.
 //
@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/loaded"
+	"symkeep/internal/crash/profiles"
 	"symkeep/internal/crash/texts"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/elf"
@@ -30,6 +31,8 @@ type Subject struct {
 	Queries []api.FindQuery `json:"queries"`
 	// Modules has the modules of a dump or crash report, in the order of their queries. It is nil for other files.
 	Modules []Module `json:"modules"`
+	// Profile is the format of a profile. Only the process that has read the file knows it.
+	Profile profiles.Format `json:"-"`
 }
 
 // A Module is an image that a process had loaded.
@@ -68,6 +71,12 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	case id.Class == validate.ClassCompressed:
 		err = errors.New("compressed: unpack it first")
 	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a JSON file may be a crash report
+		if s, err = profileSubject(f, size); err != nil {
+			break
+		}
+		if s.Profile != 0 {
+			return s, nil
+		}
 		if size <= texts.MaxSize {
 			return logSubject(path, f)
 		}

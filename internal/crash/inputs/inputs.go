@@ -79,7 +79,7 @@ func Unpack(ctx context.Context, dir *extract.Dir, f File, visit func(File) erro
 // IsPacked reports whether a file is an archive or is compressed.
 func IsPacked(r io.ReaderAt, size int64) bool {
 	format, err := symfile.Sniff(r, size)
-	return err == nil && container.Opens(format)
+	return err == nil && container.Opens(format) || container.IsLZ4(r)
 }
 
 // IsDump reports whether a file with this start may be a dump.
@@ -99,7 +99,11 @@ type unpacker struct {
 func (u *unpacker) unpack(ctx context.Context, f File) {
 	if f.Err == nil && IsPacked(f.Content, f.Size) {
 		source := container.Source{ReaderAt: f.Content, Size: f.Size, Name: f.Name}
-		if f.Err = container.Walk(ctx, source, u.budget, func(m container.Member) error { return u.member(ctx, f, m) }); f.Err == nil {
+		each := container.Walk
+		if container.IsLZ4(f.Content) {
+			each = container.WalkLZ4
+		}
+		if f.Err = each(ctx, source, u.budget, func(m container.Member) error { return u.member(ctx, f, m) }); f.Err == nil {
 			return
 		}
 	}

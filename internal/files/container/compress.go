@@ -8,6 +8,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+	"github.com/pierrec/lz4/v4"
 	"github.com/therootcompany/xz"
 
 	"symkeep/internal/symfile"
@@ -55,6 +56,8 @@ func decoder(f symfile.Format, in *bufio.Reader) (io.Reader, func(), error) {
 		return &gzipStream{in: in}, func() {}, nil
 	case symfile.Bzip2:
 		return bzip2.NewReader(in), func() {}, nil
+	case symfile.LZ4:
+		return lz4.NewReader(in), func() {}, nil
 	case symfile.XZ:
 		z, err := xz.NewReader(in, xzWindow)
 		return xzStream{z}, func() {}, xzError(err)

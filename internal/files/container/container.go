@@ -76,6 +76,7 @@ func init() {
 		symfile.Zip: (*walk).zip, symfile.Tar: (*walk).tarFile, symfile.Deb: (*walk).deb, symfile.RPM: (*walk).rpm,
 		symfile.Cabinet: (*walk).cabinet, symfile.SZDD: (*walk).oldCompress, symfile.SevenZip: (*walk).sevenZip,
 		symfile.Gzip: (*walk).compressed, symfile.XZ: (*walk).compressed, symfile.Zstd: (*walk).compressed, symfile.Bzip2: (*walk).compressed,
+		symfile.LZ4: (*walk).compressed,
 	}
 }
 
@@ -284,7 +285,7 @@ func unpackedName(name string) string {
 	stem := strings.TrimSuffix(base, path.Ext(base))
 	switch ext := symid.Fold(path.Ext(base)); {
 	case stem == "":
-	case ext == ".gz", ext == ".xz", ext == ".zst", ext == ".bz2":
+	case ext == ".gz", ext == ".xz", ext == ".zst", ext == ".bz2", ext == ".lz4":
 		return stem
 	case ext == ".tgz", ext == ".txz", ext == ".tzst", ext == ".tbz2", ext == ".tbz":
 		return stem + ".tar"

@@ -1,0 +1,36 @@
+package dumps
+
+import (
+	"cmp"
+	"errors"
+	"io"
+
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/crash/profiles"
+	"symkeep/internal/symid"
+)
+
+// profileSubject returns the modules of a profile. For other files, its field Profile is 0.
+func profileSubject(r io.ReaderAt, size int64) (Subject, error) {
+	format, mappings, err := profiles.Read(r, size)
+	if format != 0 && err == nil && len(mappings) == 0 {
+		err = errors.New("a profile that names no program or library")
+	}
+	var ms []loaded.Module
+	for _, from := range mappings {
+		m := loaded.Module{Name: cmp.Or(symid.BaseName(from.Path), from.ID.String()), Path: from.Path}
+		m.Vendor = loaded.IsVendorPath(from.Path) || from.Path == profiles.Kernel
+		if m.AddBuildID(from.ID); len(m.Keys) == 0 {
+			m.Problem = "the profile has no build id of it"
+			if format == profiles.Perf {
+				m.Problem += ": link with --build-id, and record with --buildid-mmap"
+			}
+		}
+		if !loaded.VDSO[m.Name] {
+			ms = append(ms, m)
+		}
+	}
+	s := modulesSubject(ms)
+	s.Profile = format
+	return s, err
+}

@@ -1,0 +1,76 @@
+package inputs
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+
+	"symkeep/internal/crash/texts"
+)
+
+// OpenPipe returns the content of standard input, or of a pipe or device. The caller calls ClosePipe.
+func OpenPipe(ctx context.Context, path string) File {
+	pipe, f := os.Stdin, File{Name: "standard input", Named: true}
+	if path != "-" {
+		f.Name = path
+		if pipe, f.Err = os.Open(path); f.Err != nil {
+			return f
+		}
+		defer pipe.Close()
+	} else if info, err := pipe.Stat(); err == nil && info.Mode().IsRegular() {
+		f.Content, f.Size = pipe, info.Size()
+		return f
+	}
+	if f.Content, f.Err = os.CreateTemp("", "symkeep-crash-"); f.Err == nil { // a dump may be larger than the memory
+		_ = os.Remove(f.Content.Name()) // at once, so that no copy of the dump remains after a kill. Windows refuses this
+		f.Size, f.Err = readPiped(ctx, pipe, f.Content)
+	}
+	return f
+}
+
+// ClosePipe removes the copy that OpenPipe has made.
+func ClosePipe(f File) {
+	if f.Content != nil && f.Content != os.Stdin {
+		f.Content.Close()
+		os.Remove(f.Content.Name())
+	}
+}
+
+// readPiped copies a crash from a pipe or a terminal, and returns its size.
+func readPiped(ctx context.Context, pipe io.Reader, tmp io.Writer) (int64, error) {
+	var size int64
+	done := make(chan error, 1)
+	go func() { // nothing can interrupt a read from a terminal, so this ends with the process at the latest
+		var err error
+		size, err = copyCrash(tmp, pipe)
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	case err := <-done:
+		if err != nil {
+			return 0, err
+		}
+	}
+	if size == 0 {
+		return 0, errors.New("empty, wanted a dump or a crash report: if a program prints the crash, add 2>&1 in front of the pipe")
+	}
+	return size, nil
+}
+
+// copyCrash copies a whole dump, recording or archive. Of other input, which may be endless, it copies only enough for dumps.ReadCrash to refuse it.
+func copyCrash(w io.Writer, pipe io.Reader) (int64, error) {
+	r := bufio.NewReader(pipe)
+	magic, err := r.Peek(1024)
+	switch {
+	case errors.Is(err, io.EOF): // a terminal would wait for more input after it
+		return io.CopyN(w, r, int64(len(magic)))
+	case IsDump(magic) || bytes.HasPrefix(magic, []byte("PERFILE2")) || IsPacked(bytes.NewReader(magic), int64(len(magic))):
+		return io.Copy(w, r)
+	}
+	return io.Copy(w, io.LimitReader(r, texts.MaxSize+1))
+}

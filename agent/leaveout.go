@@ -15,7 +15,10 @@ type GivenFile struct {
 	Path     string // inside the package, slash-separated
 	Local    string // on this machine
 	Explicit bool   // push it whatever it is; otherwise files of no use to a debugger are ignored
+	Source   string // of a source file: its clean path in the debug information, such as /src/app.c
 }
+
+func (f GivenFile) isSource() bool { return f.Source != "" }
 
 func given(files []GivenFile) []walk.File {
 	all := make([]walk.File, len(files))

@@ -272,7 +272,8 @@ func (p *push) stage(ctx context.Context) error {
 func (p *push) open(ctx context.Context) error {
 	r := api.OpenRequest{
 		IdempotencyKey: rand.Text(), Product: p.cfg.Product, Version: p.cfg.Version,
-		Labels: p.cfg.Labels, Comment: p.cfg.Comment, Policy: p.cfg.Policy.Ref(), Sources: p.cfg.Sources != nil,
+		Labels: p.cfg.Labels, Comment: p.cfg.Comment, Policy: p.cfg.Policy.Ref(),
+		Sources: p.cfg.Sources != nil || slices.ContainsFunc(p.cfg.Files, GivenFile.isSource),
 	}
 	p.servers.choose(ctx)
 	err := p.servers.do(ctx, "open package", func(ctx context.Context, s Server) error {

@@ -135,6 +135,9 @@ func Scan(ctx context.Context, cfg Config, dir *extract.Dir, report Reporter) ([
 	if err := s.stat(); err != nil {
 		return nil, err
 	}
+	for i, f := range cfg.Files {
+		s.files[i].Source = f.Source
+	}
 	workers := cfg.Workers
 	if workers <= 0 {
 		workers = min(readersPerCPU*runtime.GOMAXPROCS(0), mostReaders)
@@ -259,6 +262,10 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		return err
 	}
 	f.Size, f.ModTime = fi.Size(), fi.ModTime()
+	if f.Source != "" {
+		f.Identity = validate.SourceIdentity
+		return s.hash(ctx, io.LimitReader(file, f.Size), f)
+	}
 	headers := &recorder{file: file, reads: map[int64][]byte{}}
 	if f.Identity, err = validate.Identify(headers, f.Size, validate.ServedName(f.Path, catalog.Digest{})); err != nil {
 		return err

@@ -22,6 +22,8 @@ type file struct {
 	local string // on this machine
 	err   error  // why the store has no bytes for it
 
+	source string // as in catalog.File; only exported packages have source files
+
 	packed  bool // local is an archive with the file in it
 	size    int64
 	changed time.Time      // of the archive, for a member

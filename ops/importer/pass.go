@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/exported"
 	"symkeep/internal/files/symstore"
 	"symkeep/ops"
 )
@@ -33,6 +35,9 @@ type pass struct {
 
 	read   map[string]string // hashes of the transactions that this pass has read, by series; empty if one is unreadable
 	listed map[uint64]uint64 // for the hash of a file's path, the hash of the series of the last transaction that lists it
+
+	exportedFiles map[uint64]bool // by the hash of the local path in lower case
+	unreadable    string          // folder of the last exported package whose contents are unreadable
 }
 
 // pass imports the transactions, and then the files that belong to none.
@@ -41,7 +46,7 @@ func (im *importer) pass(ctx context.Context, m *memory) error {
 	if err != nil {
 		return &ops.ExitError{Code: ops.ExitUsage, Err: err}
 	}
-	p := &pass{importer: im, store: store, memory: m, read: map[string]string{}, listed: map[uint64]uint64{}}
+	p := &pass{importer: im, store: store, memory: m, read: map[string]string{}, listed: map[uint64]uint64{}, exportedFiles: map[uint64]bool{}}
 	p.imported = sync.OnceValues(func() (map[string][]record, error) { return im.listImported(ctx) })
 	if m.isFirst() { // report a wrong URL even if the store is empty
 		if _, err := p.imported(); err != nil {
@@ -166,6 +171,13 @@ func (p *pass) transaction(ctx context.Context, t symstore.Transaction) error {
 	if !stable || len(found) == 0 {
 		return nil
 	}
+	b.files = found
+	return p.deliverTransaction(ctx, b)
+}
+
+// deliverTransaction pushes the files of a batch that the packages of its series do not have.
+func (p *pass) deliverTransaction(ctx context.Context, b *batch) error {
+	series := b.series()
 	imported, err := p.imported()
 	if err != nil {
 		return err
@@ -176,14 +188,13 @@ func (p *pass) transaction(ctx context.Context, t symstore.Transaction) error {
 			return err
 		}
 	}
-	b.files = found
 	if err := p.deliver(ctx, b); err != nil {
 		return err
 	}
 	if b.pushed == 0 && b.ledger.hasAccepted() {
 		p.out.present()
 	}
-	p.memory.finish(series, found)
+	p.memory.finish(series, b.files)
 	return nil
 }
 
@@ -196,8 +207,11 @@ func (p *pass) tree(ctx context.Context) error {
 	series := looseSeries(p.product)
 	prepare := sync.OnceValue(func() error { return p.addOrphans(ctx) })
 	err := p.store.Walk(func(item symstore.Item) error {
-		if ctx.Err() != nil || p.isListed(item.Path) {
+		if ctx.Err() != nil || p.isListed(item.Path) || p.isExported(item.Place.Path) {
 			return context.Cause(ctx)
+		}
+		if path.Base(item.Path) == exported.ContentsName {
+			return p.exportedPackage(ctx, item.Place.Path)
 		}
 		found, stable := p.memory.changed(series, []*file{p.inspect(item, nil)})
 		if !stable || len(found) == 0 {

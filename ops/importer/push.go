@@ -22,6 +22,7 @@ import (
 // A batch is files of one series.
 type batch struct {
 	transaction string // id; empty if the files belong to none
+	exported    bool   // the files were a package, whose id is transaction, and are pushed as they are
 	product     string
 	version     string
 	comment     string
@@ -36,6 +37,9 @@ func (b *batch) series() string { return seriesOf(b.product, b.version, b.labels
 
 // String names a batch in messages.
 func (b *batch) String() string {
+	if b.exported {
+		return "package " + b.transaction
+	}
 	if b.transaction != "" {
 		return "transaction " + b.transaction
 	}
@@ -65,7 +69,7 @@ func (im *importer) deliver(ctx context.Context, b *batch) error {
 		if files = slices.DeleteFunc(files, skips); len(files) == 0 {
 			return nil
 		}
-		now, later := distinct(files)
+		now, later := b.distinct(files)
 		head := b.ledger.head(b.series())
 		r, now, err := im.push(ctx, dir, b, now, head)
 		switch {
@@ -98,7 +102,10 @@ func (im *importer) deliver(ctx context.Context, b *batch) error {
 
 // distinct splits files into those that fit into one package, and further files with the same paths. A store with mixed
 // tiers may have a path twice.
-func distinct(files []*file) (first, repeated []*file) {
+func (b *batch) distinct(files []*file) (first, repeated []*file) {
+	if b.exported {
+		return files, nil
+	}
 	seen := map[uint64]bool{}
 	seen[hashPath(indexName)] = slices.ContainsFunc(files, func(f *file) bool { return f.foreign })
 	for _, f := range files {

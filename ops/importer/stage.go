@@ -32,7 +32,7 @@ func (im *importer) stage(ctx context.Context, dir *extract.Dir, b *batch, files
 	g.SetLimit(2 * runtime.GOMAXPROCS(0))
 	for i, f := range files {
 		g.Go(func() error {
-			if f.err != nil {
+			if f.err != nil || b.exported {
 				staged[i] = []*file{f}
 				return nil
 			}
@@ -143,7 +143,7 @@ func (im *importer) given(dir *extract.Dir, b *batch, files []*file) ([]agent.Gi
 	var list []agent.GivenFile
 	var index []indexEntry
 	for _, f := range files {
-		list = append(list, agent.GivenFile{Path: f.path, Local: f.local, Explicit: f.keyed})
+		list = append(list, agent.GivenFile{Path: f.path, Local: f.local, Explicit: f.keyed || b.exported, Source: f.source})
 		if f.foreign {
 			im.out.note(b, f.path, "the file has another id than this key, or none, but debuggers get it by this key")
 			index = append(index, indexEntry{f.path, f.path})

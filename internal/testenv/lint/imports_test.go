@@ -17,7 +17,7 @@ var ranks = map[string]int{
 
 	"internal/files/container": 2, "internal/auth/nodeauth": 2, "internal/auth/access": 2, "internal/auth/audit": 2, "internal/auth/oidc": 2,
 	"internal/api/upload": 2, "internal/upstream": 2, "internal/store/diskcache": 2, "internal/crash/addrmap": 2, "internal/store/bucket": 2,
-	"internal/crash/paste": 2,
+	"internal/crash/paste": 2, "internal/crash/profiles": 2, "internal/files/exported": 2,
 
 	"internal/validate": 3, "internal/store/blobstore": 3, "internal/api": 3, "node/internal/gossip": 3, "node/internal/verdictcache": 3,
 	"internal/serve/share": 3, "internal/files/symstore": 3, "internal/files/srcindex": 3, "internal/files/sourcebundle": 3,

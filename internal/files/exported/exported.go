@@ -1,0 +1,112 @@
+// Package exported describes the folder of a package that `symkeep fetch --product` writes and `symkeep import` reads:
+//
+//	contents.symkeep.json   the Contents
+//	files/PATH              each file, under its path in the package
+//	renamed/NUMBER/NAME     files whose paths would collide or fail on some system
+//
+// A walk in the order of names finds the list before its files.
+package exported
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+)
+
+// ContentsName is the name of the file with the Contents.
+const ContentsName = "contents.symkeep.json"
+
+// PartialDir, beside the folders of the packages, has unfinished downloads.
+const PartialDir = ".partial"
+
+const format = 1
+
+// Contents has the facts about a package that its files do not tell.
+type Contents struct {
+	Format  int               `json:"format"`
+	Package catalog.PackageID `json:"package"`
+	Product string            `json:"product"`
+	Version string            `json:"version"`
+	Labels  map[string]string `json:"labels,omitempty"`
+	Comment string            `json:"comment,omitempty"`
+	Built   time.Time         `json:"built_at"`
+	Files   []File            `json:"files"`
+}
+
+// A File is a file of the package.
+type File struct {
+	Local  string         `json:"local"`            // inside the folder, with slashes
+	Path   string         `json:"path"`             // inside the package
+	Source string         `json:"source,omitempty"` // as in catalog.File
+	Size   int64          `json:"size"`
+	SHA256 catalog.Digest `json:"sha256"`
+}
+
+// New returns the contents of a package, with the files in the same order. The paths work on all systems, so people can move the folder.
+func New(p catalog.Package, files []catalog.File) Contents {
+	c := Contents{Format: format, Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels, Comment: p.Comment, Built: p.Built()}
+	taken := paths{}
+	for i, f := range files {
+		local := "files/" + f.Path
+		if !isPortable(f.Path) || !taken.claim(local) {
+			name := symid.BaseName(f.Path)
+			if !isPortable(name) {
+				name = "file"
+			}
+			local = fmt.Sprintf("renamed/%d/%s", i, name)
+		}
+		c.Files = append(c.Files, File{Local: local, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256})
+	}
+	return c
+}
+
+func isPortable(file string) bool {
+	return !slices.ContainsFunc(strings.Split(file, "/"), func(name string) bool { return symid.CheckName(name) != nil || !symid.WindowsOpens(name) })
+}
+
+// paths has the spelling of each folder, and "" for each file, by their paths in lower case.
+type paths map[string]string
+
+// claim adds a file, unless it collides on a file system that ignores case. A package may also have both app.dll and app.dll/app.pdb.
+func (p paths) claim(file string) bool {
+	if _, taken := p[symid.Lower(file)]; taken {
+		return false
+	}
+	for dir := path.Dir(file); dir != "."; dir = path.Dir(dir) {
+		if spelling, taken := p[symid.Lower(dir)]; taken && spelling != dir {
+			return false
+		}
+	}
+	for dir := path.Dir(file); dir != "."; dir = path.Dir(dir) {
+		p[symid.Lower(dir)] = dir
+	}
+	p[symid.Lower(file)] = ""
+	return true
+}
+
+// maxContents allows 1 KiB for each file of the largest package.
+const maxContents = catalog.MaxFiles << 10
+
+// Read decodes contents, and refuses paths that lead out of the folder.
+func Read(r io.Reader) (c Contents, err error) {
+	if err := json.NewDecoder(io.LimitReader(r, maxContents)).Decode(&c); err != nil {
+		return c, fmt.Errorf("damaged: %v: run `symkeep fetch` again", err)
+	}
+	if c.Format != format {
+		return c, fmt.Errorf("format %d, wanted %d: use the version of symkeep that wrote it", c.Format, format)
+	}
+	for _, f := range c.Files {
+		if !isPortable(f.Local) {
+			return c, fmt.Errorf("file %.200q, wanted a path inside the folder", f.Local)
+		}
+	}
+	_, err = catalog.ParsePackageID(string(c.Package))
+	return c, err
+}

@@ -113,25 +113,6 @@ func TestModuleResult(t *testing.T) {
 	}
 }
 
-func TestServerSettings(t *testing.T) {
-	open, closed := server{debuggers: []string{"https://symbols:8480"}}, server{debuggers: []string{"https://symbols:8480"}, token: true}
-	for got, want := range map[string]string{
-		open.symbolPath():   `srv*C:\symbols*https://symbols:8480`,
-		closed.symbolPath(): `srv*C:\symbols*https://symbols:8480/t/skd_TOKEN`,
-		open.debuginfod():   "https://symbols:8480",
-		closed.debuginfod(): "https://_:skd_TOKEN@symbols:8480",
-	} {
-		if got != want {
-			t.Errorf("setting = %s, want %s", got, want)
-		}
-	}
-	for query, want := range map[string]string{"buildid/ab/debuginfo": "gdb", "a/mach-uuid-1/a": "lldb", "a.pdb/1/a.pdb": "windbg"} {
-		if got := open.guidesFor(query)[0].ID; got != want {
-			t.Errorf("guide for %s = %s, want %s", query, got, want)
-		}
-	}
-}
-
 func TestCommon(t *testing.T) {
 	of := lookups([]render.Lookup{{}, {}, {Problem: "b"}, {Problem: "a"}})
 	for range 50 { // the order of a map differs each time

@@ -1,0 +1,221 @@
+package tools
+
+import (
+	"cmp"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+)
+
+// Files is a set of kinds of symbol files.
+type Files int
+
+// Kinds of files.
+const (
+	Windows Files = 1 << iota // PE images and PDBs
+	DWARF                     // ELF files, and the debug files of MinGW
+	MachO
+	Breakpad
+)
+
+// Kinds is a set of kinds of inputs.
+type Kinds int
+
+// Kinds of inputs.
+const (
+	Core Kinds = 1 << iota
+	Minidump
+	Program
+	Perf
+	Pprof
+	BuildIDs // without a file that tools open
+)
+
+// A Folder describes the files that fetch has stored for one input or for all. Paths are absolute.
+type Folder struct {
+	Root    string
+	Files   Files
+	Linux   bool     // a dump has ELF modules
+	Names   string   // has the images of a dump or profile under their names; may be empty
+	Debug   string   // has their debug files under the same names, for Perf
+	Perf    string   // in the layout of perf's cache, for Perf and BuildIDs
+	Sources string   // stands for the root of the build machine; may be empty
+	DSYMs   []string // lldb searches for them only on macOS
+}
+
+// An Input is a file that a tool opens.
+type Input struct {
+	Folder
+	Kind    Kinds
+	Path    string // satisfies IsPrintable
+	Program string // of a core dump; may be empty
+	Stem    string // a path to which commands add an extension for their own files
+}
+
+// A Block has settings that people enter into a tool.
+type Block struct {
+	Title string
+	Lines []string
+}
+
+// Blocks returns the settings of the tools for which the folder has files.
+func (f Folder) Blocks() (blocks []Block) {
+	for _, t := range table {
+		if t.blocks != nil && t.reads&f.Files != 0 {
+			blocks = append(blocks, t.blocks(f)...)
+		}
+	}
+	return blocks
+}
+
+// A Command opens an input in a tool.
+type Command struct {
+	Tool, Line string
+	Script     string // the caller must write it to Stem + "." + Tool, unless it is empty
+}
+
+// Commands returns a command for each tool that fits the input.
+func (in Input) Commands(sh Shell) (commands []Command) {
+	for _, t := range table {
+		if t.reads&in.Files == 0 || t.opens&in.Kind == 0 {
+			continue
+		}
+		steps := t.command(in)
+		if steps == nil {
+			continue
+		}
+		c := Command{Tool: cmp.Or(t.script, steps[0].args[0]), Line: sh.line(steps)}
+		if t.script != "" {
+			c.Script = strings.Join(t.blocks(in.Folder)[0].Lines, "\n") + "\n"
+		}
+		commands = append(commands, c)
+	}
+	return commands
+}
+
+func windbgBlocks(f Folder) []Block {
+	lines := []string{".sympath srv*" + f.Root, ".exepath srv*" + f.Root}
+	if f.Sources != "" {
+		lines = append(lines, ".srcpath "+f.Sources)
+	}
+	return []Block{{"WinDbg and cdb", append(lines, ".reload")}}
+}
+
+func windbgCommand(in Input) []step {
+	args := []string{"windbg", "-y", "srv*" + in.Root, "-i", "srv*" + in.Root}
+	if in.Sources != "" {
+		args = append(args, "-srcpath", in.Sources)
+	}
+	return run(append(args, "-z", in.Path)...)
+}
+
+func visualStudioBlocks(f Folder) []Block {
+	return []Block{{"Visual Studio, in the environment", []string{"_NT_SYMBOL_PATH=srv*" + f.Root}}}
+}
+
+func gdbBlocks(f Folder) []Block {
+	if runtime.GOOS == "linux" {
+		f.Root += ":/usr/lib/debug" // the default
+	}
+	lines := []string{"set debug-file-directory " + f.Root}
+	if f.Names != "" { // without a sysroot, gdb prefers the libraries of this machine, even if they are other builds
+		lines = append(lines, "set sysroot "+f.Names, "set solib-search-path "+f.Names)
+	}
+	if f.Sources != "" { // for absolute and for relative paths
+		lines = append(lines, "set substitute-path / "+quotedPath(f.Sources), "directory "+quotedPath(f.Sources))
+	}
+	return []Block{{"gdb, before it opens a file", lines}}
+}
+
+func gdbCommand(in Input) []step {
+	return run(append([]string{"gdb", "-ix", in.Stem + ".gdb"}, in.target()...)...)
+}
+
+// target returns the arguments by which gdb and lldb open an input. lldb 21 may hang if it has to find the program itself.
+func (in Input) target() []string {
+	switch {
+	case in.Kind == Program:
+		return []string{in.Path}
+	case in.Program == "":
+		return []string{"-c", in.Path}
+	}
+	return []string{in.Program, "-c", in.Path}
+}
+
+func lldbBlocks(f Folder) []Block {
+	if f.Files == Windows && f.Names == "" { // lldb finds a PDB only beside its image
+		return nil
+	}
+	lines := []string{"settings set target.debug-file-search-paths " + quotedPath(f.Root)}
+	if f.Names != "" {
+		lines = append(lines, "settings set target.exec-search-paths "+quotedPath(f.Names))
+	}
+	if f.Linux { // the platform of the host takes this machine's libraries, even if they are other builds
+		lines = append(lines, "platform select remote-linux --sysroot "+quotedPath(f.Names))
+	}
+	if f.Sources != "" {
+		lines = append(lines, "settings set target.source-map / "+quotedPath(f.Sources)+" . "+quotedPath(f.Sources))
+	}
+	blocks := []Block{{"lldb, before it opens a file", lines}}
+	if len(f.DSYMs) > 0 {
+		blocks = append(blocks, Block{"lldb, after it has opened the file", f.addDSYMs()})
+	}
+	return blocks
+}
+
+func (f Folder) addDSYMs() (lines []string) {
+	for _, file := range f.DSYMs {
+		lines = append(lines, "target symbols add "+quotedPath(file))
+	}
+	return lines
+}
+
+func lldbCommand(in Input) []step {
+	if lldbBlocks(in.Folder) == nil {
+		return nil
+	}
+	args := []string{lldbName(), "-S", in.Stem + ".lldb"}
+	if strings.Contains(in.Stem, "'") { // lldb puts the argument of -S between these quotes
+		args[1], args[2] = "-O", "command source "+quotedPath(args[2])
+	}
+	args = append(args, in.target()...)
+	for _, line := range in.addDSYMs() {
+		args = append(args, "-o", line)
+	}
+	return run(args...)
+}
+
+// lldbName returns the name of lldb on this machine. The packages of Debian and LLVM add the version to it.
+func lldbName() string {
+	if _, err := exec.LookPath("lldb"); err != nil {
+		if found, _ := filepath.Glob("/usr/bin/lldb-[1-9][0-9]"); len(found) > 0 {
+			return filepath.Base(slices.Max(found))
+		}
+	}
+	return "lldb"
+}
+
+func perfCommand(in Input) []step {
+	return run("perf", "--buildid-dir", in.Perf, "report", "-i", cmp.Or(in.Path, "perf.data"))
+}
+
+func pprofCommand(in Input) []step {
+	s, images := step{args: []string{"pprof", "-top", in.Path}}, in.Names
+	if strings.ContainsAny(images, " *?[") { // pprof uses the path as a pattern, and passes it to llvm-symbolizer without quotes
+		s.dir, images = images, "."
+	}
+	s.env = []string{"PPROF_BINARY_PATH=" + images, "LLVM_SYMBOLIZER_OPTS=--debug-file-directory=" + quotedPath(in.Root)}
+	return []step{s}
+}
+
+// samplyCommand has two steps, because samply takes the first file with the name of a module. It needs the image to unwind stacks,
+// and the debug file for names.
+func samplyCommand(in Input) []step {
+	profile := in.Stem + ".json.gz"
+	return append(run("samply", "import", "--save-only", "-o", profile, "--symbol-dir", in.Names, in.Path),
+		run("samply", "load", "--symbol-dir", in.Debug, profile)...)
+}
+
+func stackwalkCommand(in Input) []step { return run("minidump_stackwalk", in.Path, in.Root) }

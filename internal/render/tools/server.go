@@ -1,0 +1,210 @@
+package tools
+
+import (
+	"strings"
+)
+
+// A Server describes how tools reach a cluster.
+type Server struct {
+	Addresses []string // at least one; programs that take only one get the first
+	Token     bool     // debuggers need one, at least for source files
+}
+
+// A Guide contains the settings that connect one program.
+type Guide struct {
+	ID       string
+	Program  string
+	Where    string // where to enter the settings
+	Settings []string
+	Note     string
+}
+
+// A Group has the guides below one heading.
+type Group struct {
+	Title  string
+	Guides []Guide
+}
+
+// Groups returns the guides for all programs.
+func (s Server) Groups() (groups []Group) {
+	for i, t := range table {
+		if i == 0 || t.group != table[i-1].group {
+			groups = append(groups, Group{Title: t.group})
+		}
+		last := &groups[len(groups)-1]
+		last.Guides = append(last.Guides, t.guide(s))
+	}
+	return groups
+}
+
+// placeholder stands for the token in settings. Nodes store only hashes of tokens, so the page cannot show
+// the visitor's own token.
+const placeholder = "skd_TOKEN"
+
+// store returns the address for programs that use paths of a SymStore. It contains the placeholder if
+// debuggers need a token.
+func (s Server) store() string { return s.storeAt(s.Addresses[0]) }
+
+func (s Server) storeAt(address string) string {
+	if s.Token {
+		return address + "/t/" + placeholder
+	}
+	return address
+}
+
+// debuginfod returns the addresses for clients of debuginfod, with blanks between them. The clients send the token as a password.
+func (s Server) debuginfod() string {
+	list := strings.Join(s.Addresses, " ")
+	if s.Token {
+		return strings.ReplaceAll(list, "://", "://_:"+placeholder+"@")
+	}
+	return list
+}
+
+// shellWord puts a list of addresses in quotes if a shell would split or expand it.
+func shellWord(list string) string {
+	if strings.ContainsAny(list, " [") {
+		return `"` + list + `"`
+	}
+	return list
+}
+
+// symbolPath returns the symbol path for Microsoft's programs.
+func (s Server) symbolPath() string {
+	var parts []string
+	for _, address := range s.Addresses {
+		parts = append(parts, `srv*C:\symbols*`+s.storeAt(address))
+	}
+	return strings.Join(parts, ";")
+}
+
+func (s Server) windbg() Guide {
+	g := Guide{ID: "windbg", Program: "WinDbg, cdb", Where: "Type this into the command window.", Settings: []string{".sympath+ " + s.symbolPath() + "\n.reload"},
+		Note: ".srcfix also loads source code, if the build pushed with --source-index. !sym noisy prints every request. If a symbol is missing, paste this output into the page Crashes."}
+	if s.Token {
+		g.Where = "Type the first setting into the command window. For source code, also in Visual Studio, add the second to srcsrv.ini beside srcsrv.dll, because PDBs have no token."
+		g.Settings = append(g.Settings, "[variables]\nSYMKEEP_SOURCES="+s.store())
+	}
+	return g
+}
+
+func (s Server) gdb() Guide {
+	return Guide{ID: "gdb", Program: "gdb, elfutils, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + shellWord(s.debuginfod())},
+		Note: "gdb asks in each session whether it may use the server. To stop this question, add “set debuginfod enabled on” to ~/.gdbinit."}
+}
+
+func (s Server) lldb() Guide {
+	return Guide{ID: "lldb", Program: "lldb", Where: "Enter the first line in lldb 19 or later, before you open the program. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
+		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.store() + "'"},
+		Note:     "For a core dump of another machine, use symkeep fetch instead. lldb 19 would take the libraries of your machine, and show a false stack."}
+}
+
+// lldbSource returns a command for lldb that downloads a source file, and maps its folder to the copy.
+func (s Server) lldbSource() Guide {
+	script := []string{
+		"import shlex, tempfile, urllib.request as web",
+		"f = lldb.frame.line_entry.file",
+		"d = tempfile.mkdtemp()",
+		`_ = web.urlretrieve("` + s.store() + `/buildid/" + lldb.frame.module.GetUUIDString().replace("-", "").lower() + "/source/" + web.quote(f.fullpath.lstrip("/")), d + "/" + f.basename)`,
+		`lldb.debugger.HandleCommand("settings append target.source-map " + shlex.join([f.dirname or ".", d]))`,
+		`lldb.debugger.HandleCommand("frame select")`,
+	}
+	return Guide{ID: "lldb-source", Program: "Source code in lldb",
+		Where:    "lldb does not request source files. Add this line to ~/.lldbinit, and enter fetch-source to get the file of the current frame.",
+		Settings: []string{"command alias fetch-source script " + strings.Join(script, "; ")}}
+}
+
+// GuidesFor returns the guides for the debuggers that probably request a key.
+func (s Server) GuidesFor(query string) []Guide {
+	switch {
+	case strings.Contains(query, "mach-uuid"):
+		return []Guide{s.lldb()}
+	case strings.Contains(query, "buildid"):
+		return []Guide{s.gdb(), s.lldb(), s.core(), s.lldbSource()}
+	}
+	return []Guide{s.windbg()}
+}
+
+func (s Server) windows() Guide {
+	return Guide{ID: "windows", Program: "WinDbg, Visual Studio and xperf at once", Where: "Run this in a command prompt, and start the programs again. The last server has the symbols of Windows; leave it out if the cluster has the upstream microsoft.",
+		Settings: []string{`setx _NT_SYMBOL_PATH "` + s.symbolPath() + `;srv*C:\symbols*https://msdl.microsoft.com/download/symbols"`}}
+}
+
+func (s Server) visualStudio() Guide {
+	return Guide{ID: "visual-studio", Program: "Visual Studio", Where: "Tools > Options > Debugging > Symbols: add a location.",
+		Settings: []string{s.store()}}
+}
+
+func (s Server) procmon() Guide {
+	return Guide{ID: "procmon", Program: "Process Monitor", Where: "Options > Configure Symbols: enter the first line as “DbgHelp.dll path” and the second line as “Symbol paths”.",
+		Settings: []string{`C:\Program Files (x86)\Windows Kits\10\Debuggers\x64\dbghelp.dll`, s.symbolPath()},
+		Note:     "The DbgHelp.dll that comes with Windows cannot load symbols from a server. The DbgHelp.dll of the Debugging Tools for Windows can."}
+}
+
+func (s Server) wpa() Guide {
+	return Guide{ID: "wpa", Program: "Windows Performance Analyzer, xperf", Where: "Trace > Configure Symbol Paths, and then Trace > Load Symbols. xperf reads _NT_SYMBOL_PATH.",
+		Settings: []string{s.symbolPath()}}
+}
+
+func (s Server) vscode() Guide {
+	return Guide{ID: "vscode", Program: "Visual Studio Code", Where: "Add this to the configuration in launch.json, for C++ on Windows (cppvsdbg) and for .NET (coreclr). For gdb and lldb, use their settings.",
+		Settings: []string{"\"symbolOptions\": {\n  \"searchPaths\": [\"" + s.store() + "\"],\n  \"searchMicrosoftSymbolServer\": true\n}"}}
+}
+
+func (s Server) rider() Guide {
+	return Guide{ID: "rider", Program: "Rider", Where: "Settings > Tools > External Symbols: add a symbol server.",
+		Settings: []string{s.store()}}
+}
+
+func (s Server) dotnetSymbol() Guide {
+	dotnet := "--server-path " + s.store()
+	if s.Token {
+		dotnet = "--authenticated-server-path " + placeholder + " " + s.Addresses[0]
+	}
+	return Guide{ID: "dotnet-symbol", Program: "dotnet-symbol", Where: "Downloads the symbols for a dump.",
+		Settings: []string{"dotnet-symbol " + dotnet + " core.dmp"}}
+}
+
+func (s Server) sentry() Guide {
+	return Guide{ID: "sentry", Program: "Sentry", Where: "Project Settings > Debug Files > Custom Repositories: add an HTTP symbol server with the layout “Microsoft SSQP”.",
+		Settings: []string{s.store()},
+		Note:     "A Sentry that you host yourself refuses servers with private addresses, unless symbolicator has the setting connect_to_reserved_ips."}
+}
+
+func (s Server) minidump() Guide {
+	return Guide{ID: "minidump", Program: "minidump-stackwalk of rust-minidump", Where: "Prints the stacks of a minidump. It needs .sym files.",
+		Settings: []string{"minidump-stackwalk --symbols-url=" + s.store() + "/ crash.dmp"}}
+}
+
+func (s Server) samply() Guide {
+	return Guide{ID: "samply", Program: "samply", Where: "Opens a profile with symbols.",
+		Settings: []string{"SAMPLY_USE_DEBUGINFOD=1 DEBUGINFOD_URLS=" + shellWord(s.debuginfod()) + " samply load --windows-symbol-server " + s.store() + " --breakpad-symbol-server " + s.store() + " profile.json.gz"}}
+}
+
+// thenRun is the instruction for tools that cannot get their files from a server.
+const thenRun = "Run this, and then the command that it prints."
+
+func (s Server) fetch(file string) string {
+	return "symkeep fetch " + file + " -o symbols --server " + shellWord(s.store())
+}
+
+func (s Server) core() Guide {
+	return Guide{ID: "core", Program: "lldb or gdb, with a core dump of another machine", Where: thenRun, Settings: []string{s.fetch("core")},
+		Note: "Add --sources for source code. This also works if the debugger was built without debuginfod."}
+}
+
+func (s Server) perf() Guide {
+	return Guide{ID: "perf", Program: "perf", Where: "perf report asks no server. Run the first line, and then the command that it prints.",
+		Settings: []string{s.fetch("perf.data"), "perf config record.debuginfod=" + shellWord(s.debuginfod())},
+		Note:     "After the second line, perf record downloads symbols for reports on the same machine, but only if perf was built with debuginfod. The perf of Debian 12 was not."}
+}
+
+func (s Server) breakpad() Guide {
+	return Guide{ID: "breakpad", Program: "minidump_stackwalk of Breakpad", Where: thenRun, Settings: []string{s.fetch("crash.dmp")},
+		Note: "It reads only a folder, and needs the .sym files of dump_syms, so the build must push them."}
+}
+
+func (s Server) pprof() Guide {
+	return Guide{ID: "pprof", Program: "pprof", Where: thenRun, Settings: []string{s.fetch("profile.pb.gz")},
+		Note: "It needs llvm-symbolizer, and the pprof of github.com/google/pprof. go tool pprof reads no separate debug files."}
+}

@@ -1,0 +1,83 @@
+package tools
+
+import (
+	"path/filepath"
+	"strings"
+
+	"symkeep/internal/sys/defuse"
+	"symkeep/internal/sys/lazyre"
+)
+
+// A Shell is a language of command lines.
+type Shell int
+
+// Shells.
+const (
+	Sh Shell = iota
+	PowerShell
+)
+
+// A step runs one program.
+type step struct {
+	env  []string // NAME=VALUE
+	args []string // the first needs no quotes
+	dir  string   // in which it runs; empty for the current folder. Only the last step may have one
+}
+
+func run(args ...string) []step { return []step{{args: args}} }
+
+// line returns a command line that ends at the first step that fails.
+func (sh Shell) line(steps []step) string {
+	var words []string
+	for _, variable := range steps[0].env {
+		name, value, _ := strings.Cut(variable, "=")
+		if sh == PowerShell {
+			words = append(words, "$env:"+name+"="+sh.quote(value)+";")
+		} else {
+			words = append(words, name+"="+sh.Word(value))
+		}
+	}
+	for _, arg := range steps[0].args {
+		words = append(words, sh.Word(arg))
+	}
+	first := strings.Join(words, " ")
+	switch dir := steps[0].dir; {
+	case dir != "" && sh == PowerShell:
+		return "Push-Location -LiteralPath " + sh.quote(dir) + "; " + first + "; Pop-Location"
+	case dir != "":
+		return "(cd " + sh.Word(dir) + " && " + first + ")"
+	case len(steps) == 1:
+		return first
+	case sh == PowerShell: // version 5 has no &&
+		return first + "; if ($?) { " + sh.line(steps[1:]) + " }"
+	}
+	return first + " && " + sh.line(steps[1:])
+}
+
+var bareWords = [...]lazyre.Regexp{Sh: lazyre.New(`^[\w/.:@-][\w/.:@=+,-]*$`), PowerShell: lazyre.New(`^-*[a-zA-Z][\w-]*$`)}
+
+// Word returns a text as one argument, in which the shell expands nothing.
+func (sh Shell) Word(text string) string {
+	if bareWords[sh]().MatchString(text) {
+		return text
+	}
+	return sh.quote(text)
+}
+
+func (sh Shell) quote(text string) string {
+	if sh == PowerShell { // typographic quotes also end its strings
+		return "'" + strings.NewReplacer("'", "''", "‘", "‘‘", "’", "’’", "‚", "‚‚", "‛", "‛‛").Replace(text) + "'"
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// IsPrintable reports whether a path reaches every tool unchanged in a printed command. Quotes for the shell are not enough:
+// lldb evaluates backticks in its arguments, PowerShell 5 drops double quotes, and render.Guard changes some characters.
+func IsPrintable(file string) bool {
+	return !strings.ContainsAny(filepath.ToSlash(file), "`\"\\\n\t") && defuse.Text(file) == file
+}
+
+// quotedPath returns a path as one argument in a command of gdb or lldb, or in the options of LLVM.
+func quotedPath(file string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`").Replace(filepath.ToSlash(file)) + `"`
+}

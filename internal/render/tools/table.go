@@ -1,0 +1,44 @@
+// Package tools has the one table of debuggers and profilers. The page Connect and docs/debuggers.md show its settings for a Server,
+// and `symkeep fetch` prints its settings and commands for a Folder.
+package tools
+
+// A tool is a row of the table.
+type tool struct {
+	group string
+	guide func(Server) Guide
+
+	reads   Files
+	blocks  func(Folder) []Block // may be nil
+	opens   Kinds
+	command func(Input) []step // returns nil if the tool would find no symbols
+	script  string             // extension of the file from which the command reads the first block, or empty
+}
+
+const (
+	onWindows  = "Windows"
+	onUnix     = "Linux and macOS"
+	everywhere = "All systems"
+	forReports = "Crash reports and profiles"
+)
+
+var table = []tool{
+	{group: onWindows, guide: Server.windbg, reads: Windows, blocks: windbgBlocks, opens: Minidump | Program, command: windbgCommand},
+	{group: onWindows, guide: Server.windows},
+	{group: onWindows, guide: Server.visualStudio, reads: Windows, blocks: visualStudioBlocks},
+	{group: onWindows, guide: Server.procmon},
+	{group: onWindows, guide: Server.wpa},
+	{group: onUnix, guide: Server.gdb, reads: DWARF, blocks: gdbBlocks, opens: Core | Program, command: gdbCommand, script: "gdb"},
+	{group: onUnix, guide: Server.lldb, reads: DWARF | MachO | Windows, blocks: lldbBlocks,
+		opens: Core | Minidump | Program, command: lldbCommand, script: "lldb"},
+	{group: onUnix, guide: Server.core},
+	{group: onUnix, guide: Server.lldbSource},
+	{group: onUnix, guide: Server.perf, reads: DWARF, opens: Perf | BuildIDs, command: perfCommand},
+	{group: everywhere, guide: Server.vscode},
+	{group: everywhere, guide: Server.rider},
+	{group: everywhere, guide: Server.dotnetSymbol},
+	{group: forReports, guide: Server.sentry},
+	{group: forReports, guide: Server.minidump},
+	{group: forReports, guide: Server.breakpad, reads: Breakpad, opens: Minidump, command: stackwalkCommand},
+	{group: forReports, guide: Server.samply, reads: DWARF, opens: Perf, command: samplyCommand},
+	{group: forReports, guide: Server.pprof, reads: DWARF, opens: Pprof, command: pprofCommand},
+}

@@ -78,14 +78,14 @@ func (r *remote) printMail(env ops.Env, m api.ClusterMail, err error) error {
 
 // urlCommand shows and changes the URL of the cluster in mails. It is a part of the mail settings.
 func urlCommand(env ops.Env) *cobra.Command {
-	return ops.Group("url", "show and change the URL of the cluster in mails", urlShow(env), urlSet(env), urlRemove(env))
+	return ops.Group("url", "show and change the URL of the cluster in mails and on the page Connect", urlShow(env), urlSet(env), urlRemove(env))
 }
 
 func urlShow(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "show",
-		Short:   "show the URL of the cluster in mails",
+		Short:   "show the URL of the cluster in mails and on the page Connect",
 		Example: "  symkeep cluster url show --server https://symbols:8480",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -101,9 +101,10 @@ func urlSet(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "set URL",
-		Short: "set the URL of the cluster in mails",
+		Short: "set the URL of the cluster in mails and on the page Connect",
 		Long: "Mails link to packages at this URL, and contain commands that use it. It may be the URL of a\n" +
-			"load balancer or of a node. The page Connect gives it to debuggers and builds unchanged.",
+			"load balancer or of a node. The page Connect gives it to debuggers and builds unchanged, so the\n" +
+			"command warns if debuggers would not trust its certificate.",
 		Example: "  symkeep cluster url set https://symbols.example.org --server https://symbols:8480",
 		Args:    ops.Args(1, 1, "URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -122,7 +123,7 @@ func urlRemove(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "remove",
-		Short:   "remove the URL of the cluster from mails",
+		Short:   "remove the URL of the cluster from mails and the page Connect",
 		Example: "  symkeep cluster url remove --server https://symbols:8480",
 		Args:    ops.Args(0, 0, ""),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return r.setURL(cmd.Context(), env, "") },
@@ -137,6 +138,9 @@ func (r *remote) setURL(ctx context.Context, env ops.Env, url string) error {
 	m, err := ops.Send(ctx, &r.Servers, (*api.Client).SetMail, api.MailRequest{URL: &url})
 	if err == nil && m.URL != url {
 		err = fmt.Errorf("the URL is %q, wanted %q: the node runs an older version that ignores the change, upgrade it: %w", m.URL, url, catalog.ErrConflict)
+	}
+	if err == nil {
+		r.warnOfURL(ctx, env, url)
 	}
 	return r.printURL(env, m, err)
 }

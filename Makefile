@@ -63,7 +63,7 @@ test: build ## the check for every change: all tests without the tag slow; needs
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
 needs-full: needs
-	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu samply stacktexts buckets
+	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu samply perf stacktexts buckets
 
 test-full: needs-full build ## every test, as root on an idle machine; STEP=packages, e2e, timed or torture runs one step
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh full $(STEP)

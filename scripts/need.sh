@@ -19,6 +19,7 @@
 #   truth      dump_syms, minidump_stackwalk, their dumps and sentry-cli, in CACHE/npm; wants node
 #   openid     the OpenID Connect provider oidc-provider, in CACHE/npm; wants node
 #   profiler   the Firefox Profiler's profiler-cli in CACHE/npm, and Node.js in CACHE/nodejs if micromamba can install it; wants node
+#   perf       perf, lz4, pprof in CACHE/pprof, and Breakpad's core2md in CACHE/breakpad; wants node and Go
 #   kits       cmake, make and ninja, and the .NET SDK in CACHE/dotnet if micromamba can install it
 #   runtimes   the older runtimes of .NET in CACHE/dotnet-VERSION, if micromamba can install them; wants kits
 #   uploaders  sentry-cli 2 and sentry in CACHE/npm; with micromamba also Node.js, and older SDKs in CACHE/dotnet-sdk-VERSION; wants node
@@ -43,6 +44,7 @@ set -eu
 
 LLVM=19 # Debian 12 has it; its tools carry the suffix
 DELVE=v1.27.2
+PPROF=v0.0.0-20261207092506-5fc685c84086
 DOTNET=10.0
 OLDER_DOTNET="6.0 8.0"
 OLDER_SDKS="8.0 9.0"
@@ -72,6 +74,7 @@ commands() {
 	lb) echo "haproxy nginx" ;;
 	monitoring) echo "promtool prometheus" ;;
 	browser) echo "chromium|chromium-browser|google-chrome certutil" ;;
+	perf) echo "perf lz4 g++" ;;
 	kits) echo "cmake make ninja gcc" ;;
 	symupload) echo "g++" ;;
 	stacktexts) echo "g++ java pkg-config" ;;
@@ -101,6 +104,7 @@ packages() {
 	lb) echo "haproxy nginx-light" ;;
 	monitoring) echo "prometheus" ;;
 	browser) echo "chromium libnss3-tools" ;;
+	perf) echo "linux-perf lz4 g++" ;;
 	kits) echo "cmake make ninja-build gcc libc6-dev" ;;
 	symupload) echo "g++" ;;
 	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc" ;;
@@ -146,6 +150,7 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	sweep) "$here/npmtools.sh" prebuilds >&2 ;;
 	wine) conda_program "$("$here/cachedir.sh")/powershell" pwsh powershell=7.6 ;;
 	symupload) "$here/symupload.sh" >&2 ;;
+	perf) pprof "$("$here/cachedir.sh")/pprof" && "$here/core2md.sh" >&2 ;;
 	clients) delve "$("$here/cachedir.sh")/delve" ;;
 	samply) samply "$("$here/cachedir.sh")/samply" && "$here/npmtools.sh" prebuilds >&2 ;;
 	kits) has dotnet || dotnet_sdk "$("$here/cachedir.sh")/dotnet" $DOTNET ;;
@@ -167,6 +172,10 @@ delve() { # delve DIR: DIR/dlv, of the pinned version
 	mkdir -p "$1"
 	[ "$("$1/dlv" version 2>/dev/null | awk '$1 == "Version:" {print "v" $2}')" = $DELVE ] ||
 		CGO_ENABLED=0 GOBIN=$(cd "$1" && pwd) go install -ldflags=-s "github.com/go-delve/delve/cmd/dlv@$DELVE" >&2
+}
+
+pprof() { # pprof DIR: DIR/pprof
+	[ -x "$1/pprof" ] || CGO_ENABLED=0 GOBIN=$1 go install -ldflags=-s "github.com/google/pprof@$PPROF" >&2
 }
 
 dotnet_sdk() { # dotnet_sdk DIR VERSION: DIR/lib/dotnet/dotnet. Debian has no .NET, so a failure is no error

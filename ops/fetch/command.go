@@ -1,7 +1,7 @@
 // Package fetch holds the command `symkeep fetch`. It downloads the symbols of dumps and programs into a folder that debuggers can
-// use without a network.
+// use without a network, or the packages of a release.
 //
-// The command uses only the routes for debuggers, so it also gets the files of upstreams. It fetches several modules at once, and
+// For modules, the command uses the routes for debuggers, so it also gets the files of upstreams. It fetches several at once, and
 // the files of one module in order, because each file may name the next one. folder.go describes the folder.
 package fetch
 
@@ -24,22 +24,26 @@ const lanes = 16
 func Command(env ops.Env) *cobra.Command {
 	o := options{env: env}
 	c := &cobra.Command{
-		Use:   "fetch DUMP|PROGRAM|FOLDER... -o DIR",
-		Short: "download the symbols of dumps or programs into a folder, to debug without a network",
-		Long: "Downloads symbols into a folder that WinDbg, Visual Studio, gdb and lldb can use without a network,\n" +
-			"and prints the settings for them. Files of upstream servers are included.\n\n" +
-			"DUMP is a minidump, an ELF core dump, or a crash report of macOS or iOS. The command fetches the\n" +
-			"image and the debug information of each module, with dwz and .dwp files. For a PROGRAM or library\n" +
-			"it fetches the debug information of this file only. FOLDER stands for all dumps, programs and\n" +
-			"libraries below it. An argument may be a pattern in quotes, such as 'bin/**/*.dll'.\n\n" +
-			"A second run fetches only what is missing, and one DIR may hold the symbols of many builds. The\n" +
-			"token may be a token for debuggers.\n\n" +
-			"The exit status is 0 if all modules are complete. It is 4 if a download failed, so that another\n" +
-			"run may get more. If the server does not have a file, it is 1.",
+		Use:   "fetch [FILE|FOLDER|KEY|ID|-]... -o DIR",
+		Short: "download the symbols of dumps, profiles or programs into a folder, or a whole version",
+		Long: "Downloads symbols into a folder that debuggers and profilers can use without a network. It prints\n" +
+			"their settings, and a whole command for each tool that fits. Files of upstreams are included.\n\n" +
+			"It takes what find and symbolicate take, also compressed, in archives or from standard input (-):\n" +
+			"dumps, crash reports, logs, keys and ids. It also takes perf.data, profiles of pprof, and lists of\n" +
+			"build ids. It fetches the image and the debug information of each module, with dwz and .dwp files.\n" +
+			"For a program or library it fetches the debug information of this file only. An argument may be a\n" +
+			"pattern in quotes, such as 'bin/**/*.dll'. The token may be a token for debuggers.\n\n" +
+			"With only --product and --version, it downloads all files of the good packages of that version,\n" +
+			"including sources. `symkeep import DIR` reads them again. This needs a token for the API.\n\n" +
+			"A second run fetches only what is missing, and continues cut downloads. DIR may hold many builds.\n\n" +
+			"The exit status is 0 if all modules or packages are complete. It is 4 if another run may get more.\n" +
+			"If the server does not have a file, or an input cannot be read, it is 1.",
 		Example: "  symkeep fetch crash.dmp -o symbols --server https://symbols:8480\n" +
-			"  symkeep fetch core.1234 -o symbols --server https://symbols:8480\n" +
-			"  symkeep fetch /opt/app -o symbols --json --server https://symbols:8480",
-		Args: ops.Args(1, -1, "dumps, programs or folders"),
+			"  symkeep fetch core.1234.zst --sources -o symbols --server https://symbols:8480\n" +
+			"  symkeep fetch perf.data -o symbols --server https://symbols:8480\n" +
+			"  symkeep fetch /opt/app -o symbols --json --server https://symbols:8480\n" +
+			"  symkeep fetch --product app --version 1.2.3 -o release --server https://symbols:8480",
+		Args: ops.Args(0, -1, ""),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args) },
 	}
 	o.servers.Add(c.Flags())
@@ -47,6 +51,12 @@ func Command(env ops.Env) *cobra.Command {
 	ops.JSONFlag(c.Flags(), &o.json)
 	c.Flags().StringVarP(&o.dir, "output", "o", "", "folder `DIR` for the symbols; it is created if it does not exist")
 	c.Flags().DurationVar(&o.timeout, "timeout", 30*time.Minute, "how long to wait for a file that the server still downloads from an upstream; 0 for no limit")
+	c.Flags().BoolVar(&o.sources, "sources", false, "also download the source files that the debug information names")
+	c.Flags().StringVar(&o.product, "product", "", "`PRODUCT` to download, or that a backtrace without ids comes from")
+	c.Flags().StringVar(&o.version, "version", "", "`VERSION` of that product; * stands for any text")
+	for _, name := range []string{"sources", "product", "version"} { // the environment has them for pushes
+		c.Flags().SetAnnotation(name, ops.OnlyTyped, []string{"true"})
+	}
 	return c
 }
 
@@ -57,18 +67,21 @@ type options struct {
 	dir     string
 	timeout time.Duration
 	json    bool
+	sources bool
+
+	product, version string
 }
 
 func (o *options) run(ctx context.Context, args []string) error {
 	switch {
+	case (o.product == "") != (o.version == ""):
+		return ops.Usage("only one of --product and --version, wanted both: --version '*' selects all versions")
+	case len(args) == 0 && o.product == "":
+		return ops.Usage("nothing to fetch, wanted dumps, profiles, programs, folders or ids, or --product and --version")
 	case o.dir == "":
 		return ops.Usage("no folder for the symbols, wanted -o DIR")
 	case o.timeout < 0:
 		return ops.Usage("--timeout %s, wanted 0 or more", o.timeout)
-	}
-	in, err := readInput(ctx, args, o.dir)
-	if err != nil {
-		return err
 	}
 	clients, err := o.servers.Dial()
 	if err != nil {
@@ -76,6 +89,16 @@ func (o *options) run(ctx context.Context, args []string) error {
 	}
 	for _, c := range clients {
 		defer c.Close()
+	}
+	if len(args) == 0 {
+		return o.fetchRelease(ctx, clients)
+	}
+	in, err := o.readInput(ctx, args)
+	if err == nil && o.product != "" {
+		in, err = o.identify(ctx, in)
+	}
+	if err != nil {
+		return err
 	}
 	return o.fetch(ctx, in, clients)
 }
@@ -85,18 +108,21 @@ func (o *options) fetch(ctx context.Context, in *input, clients []*api.Client) e
 	if err != nil {
 		return err
 	}
-	p := &progress{modules: len(in.modules)}
+	p := &progress{total: len(in.modules), unit: "module"}
 	f := newFetcher(dir, newSource(clients, o.timeout, p), p)
 	stop := render.ShowProgress(o.env.Stderr, p.text)
 	err = f.fetchAll(ctx, in)
+	if err == nil && o.sources {
+		err = f.fetchAllSources(ctx, in)
+	}
 	stop()
 	if err != nil {
 		return err
 	}
-	return result{in, dir, p, f.source.unavailable()}.print(ops.Printer{Env: o.env, JSON: o.json})
+	return result{in, dir, p, o.sources, f.source.unavailable()}.print(ops.Printer{Env: o.env, JSON: o.json})
 }
 
-// fetchAll fetches all modules, and links them for their dumps. It returns an error only if no other file could be fetched either,
+// fetchAll fetches all modules, and links them for their subjects. It returns an error only if no other file could be fetched either,
 // for example because the disk is full. Each module records what it lacks.
 func (f *fetcher) fetchAll(ctx context.Context, in *input) error {
 	g, ctx := errgroup.WithContext(ctx)
@@ -110,8 +136,8 @@ func (f *fetcher) fetchAll(ctx context.Context, in *input) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	for _, d := range in.dumps {
-		if err := f.folder.linkDump(d); err != nil {
+	for _, s := range in.subjects {
+		if err := f.folder.linkSubject(s); err != nil {
 			return err
 		}
 	}

@@ -30,6 +30,7 @@ func TestWindowsDump(t *testing.T) {
 
 		w.serve(late)
 		w.run(dump, ops.ExitOK, "2 of 2 modules complete; downloaded 2 files")
+		w.asked = slices.DeleteFunc(w.asked, func(path string) bool { return strings.HasSuffix(path, ".sym") })
 		if want := []string{"pingme.txt", late.imageKey, late.pdbKey}; !slices.Equal(w.asked, want) {
 			w.t.Errorf("the second run requested %q, want %q", w.asked, want)
 		}
@@ -169,10 +170,9 @@ func TestWrongArguments(t *testing.T) {
 		whole, _ := os.ReadFile(w.dump("whole.dmp", m))
 		w.run(filepath.Join(w.home, "nothing"), ops.ExitUsage, "no such file")
 		w.run(w.write("docs/notes.txt", []byte("hello")), ops.ExitUsage, "wanted a dump")
-		w.run(w.write("docs/app.pdb", m.pdb), ops.ExitUsage, "a debug file")
 		w.run(filepath.Join(w.home, "docs"), ops.ExitUsage, "no dump, program or library found")
 		w.run(w.write("cut.dmp", whole[:40]), ops.ExitFailure, "damaged minidump")
-		w.run(w.write("packed.dmp.gz", zipped(whole)), ops.ExitFailure, "unpack it first")
+		w.run(w.write("packed.dmp.gz", zipped(whole)[:60]), ops.ExitFailure, "packed.dmp.gz: ")
 		w.run(w.write("plain.exe", symfiletest.PE{}.Bytes()), ops.ExitFailure, "it names no PDB")
 		w.dir = filepath.Join(w.home, "whole.dmp")
 		w.run(w.dir, ops.ExitFailure, "folder for the symbols")

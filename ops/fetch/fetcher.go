@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"sync"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
-	"symkeep/internal/validate"
 )
 
 // A fetcher gets files from a source into a folder. It is safe for concurrent use.
@@ -49,7 +46,7 @@ func (f *fetcher) get(ctx context.Context, r request) (symid.Key, error) {
 		return !ok
 	})
 	for _, k := range keys {
-		if at, _ := place(k); f.folder.has(at) {
+		if f.folder.hasKey(k) {
 			return k, nil
 		}
 	}
@@ -75,40 +72,19 @@ func (f *fetcher) downloadOnce(ctx context.Context, k symid.Key, checksum string
 	f.mu.Lock()
 	download := f.downloads[id]
 	if download == nil {
-		download = sync.OnceValue(func() error { return f.download(ctx, k, checksum) })
+		at, _ := place(k)
+		t := target{route: route(k), at: at, checksum: checksum, isSource: k.Kind == symid.KindSource}
+		download = sync.OnceValue(func() error { return f.download(ctx, t) })
 		f.downloads[id] = download
 	}
 	f.mu.Unlock()
 	return download()
 }
 
-func (f *fetcher) download(ctx context.Context, k symid.Key, checksum string) error {
-	at, _ := place(k)
-	return f.source.download(ctx, k, checksum, func(body io.Reader) error {
-		var size int64
-		err := f.folder.put(at, func(to *os.File) (err error) {
-			if size, err = io.Copy(to, body); err != nil {
-				return err
-			}
-			return checkSymbols(to, size)
-		})
-		switch {
-		case err == nil:
-			f.progress.files.Add(1)
-			f.progress.stored.Add(size)
-		case !errors.Is(err, catalog.ErrUnavailable):
-			err = &fatalError{err} // of the disk
-		}
-		return err
-	})
-}
-
-// checkSymbols refuses the login page of a proxy and similar answers, because later runs would not replace them. The node has
-// already compared the id.
-func checkSymbols(f io.ReaderAt, size int64) error {
-	id, err := validate.Identify(f, size, "download")
-	if err == nil && id.Class != validate.ClassSymbol && id.Class != validate.ClassHollow {
-		err = fmt.Errorf("the answer is no symbol file, so a proxy may have sent it: %w", catalog.ErrUnavailable)
+// route returns the lookup path of a key, not escaped.
+func route(k symid.Key) string {
+	if k.Kind == symid.KindSource {
+		return fmt.Sprintf("buildid/%x/source%s", k.ID, k.Name)
 	}
-	return err
+	return k.Paths()[0]
 }

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"symkeep/internal/catalog"
+	"symkeep/internal/files/exported"
 	"symkeep/internal/symid"
 )
 
@@ -23,13 +25,21 @@ import (
 //	app.exe/STAMPSIZE/app.exe, app.pdb/GUIDAGE/app.pdb   as in a SymStore
 //	app.pdb/GUIDAGE/app.sym                              as Breakpad expects it
 //	.build-id/ab/cdef, cdef.debug, cdef.dwp              ELF and Mach-O files, as gdb and lldb expect them
+//	.build-id/ab/cdef.source/PATH                        source files
 //
 // gdb and lldb find the libraries of a dump only by name, so each set of modules also gets a folder by-name/HASH with links.
 const (
 	buildIDDir = ".build-id"
 	byNameDir  = "by-name"
-	partialDir = ".partial" // files that are being written
-	dwpExt     = ".dwp"
+	partialDir = exported.PartialDir // files that are being written
+	perfDir    = "perf"              // perf expects a folder where gdb expects the image
+	inputDir   = "inputs"            // unpacked dumps and profiles
+	scriptDir  = "commands"          // files that the printed commands read or write
+
+	dwpExt    = ".dwp"
+	debugExt  = ".debug"  // also a folder in by-name/HASH, for samply
+	sourceExt = ".source" // also a folder in by-name/HASH
+	partExt   = ".part"   // in partialDir: a later run can continue it
 )
 
 // place returns the path of the file of a key inside the folder, with slashes. Keys come from dumps, so it returns false for a key
@@ -40,13 +50,18 @@ func place(k symid.Key) (at string, ok bool) {
 	}
 	id, ext := hex.EncodeToString([]byte(k.ID)), ""
 	switch {
-	case k.Kind == symid.KindStore: // see dwpKeys
+	case k.Kind == symid.KindStore && strings.HasSuffix(k.Name, dwpExt) && strings.Trim(k.ID, "0123456789abcdef") == "": // see dwpKeys
 		id, ext = k.ID, dwpExt
+	case k.Kind == symid.KindSource:
+		if at, ok = sourcePlace(k.Name); !ok {
+			return "", false
+		}
+		ext = sourceExt + "/" + at
 	case k.Kind != symid.KindBuildID && k.Kind != symid.KindMachO:
 		at = k.Paths()[0]
-		return at, isFileName(k.Name) && isFileName(path.Base(at))
+		return at, isFileName(k.Name) && isFilePath(at)
 	case k.Artifact == symid.Debuginfo:
-		ext = ".debug"
+		ext = debugExt
 	}
 	if len(id) <= 2 || len(id) > 2*symid.MaxBuildID {
 		return "", false
@@ -59,6 +74,10 @@ func isFileName(name string) bool {
 	return symid.CheckName(name) == nil && (runtime.GOOS != "windows" || symid.WindowsOpens(name))
 }
 
+func isFilePath(at string) bool {
+	return !slices.ContainsFunc(strings.Split(at, "/"), func(name string) bool { return !isFileName(name) })
+}
+
 // A folder is the output of the command. Files appear whole or not at all, and several processes may write at once. Methods take
 // paths inside the folder, with slashes.
 type folder struct {
@@ -67,6 +86,9 @@ type folder struct {
 
 // abandonedAfter is the age at which a partial file belongs to a process that was killed. It is far above stallLimit.
 const abandonedAfter = 10 * time.Minute
+
+// partsStayFor is how long a later run can continue a download.
+const partsStayFor = 7 * 24 * time.Hour
 
 func openFolder(dir string) (*folder, error) {
 	root, err := filepath.Abs(dir)
@@ -79,7 +101,11 @@ func openFolder(dir string) (*folder, error) {
 	}
 	entries, _ := os.ReadDir(f.path(partialDir))
 	for _, e := range entries {
-		if fi, err := e.Info(); err == nil && time.Since(fi.ModTime()) > abandonedAfter {
+		limit := abandonedAfter
+		if strings.HasSuffix(e.Name(), partExt) {
+			limit = partsStayFor
+		}
+		if fi, err := e.Info(); err == nil && time.Since(fi.ModTime()) > limit {
 			_ = os.Remove(f.path(path.Join(partialDir, e.Name()))) // the next run tries again
 		}
 	}
@@ -92,6 +118,11 @@ func (f *folder) path(at string) string { return filepath.Join(f.root, filepath.
 func (f *folder) has(at string) bool {
 	fi, err := os.Stat(f.path(at))
 	return err == nil && fi.Mode().IsRegular() && fi.Size() > 0
+}
+
+func (f *folder) hasKey(k symid.Key) bool {
+	at, ok := place(k)
+	return ok && f.has(at)
 }
 
 func (f *folder) partial() string { return f.path(path.Join(partialDir, rand.Text())) }
@@ -117,7 +148,7 @@ func (f *folder) publish(at, partial string) error {
 		return err
 	}
 	err := os.Rename(partial, f.path(at))
-	if err != nil && f.has(at) {
+	if err != nil && f.has(at) && f.digest(at) == f.digest(path.Join(partialDir, filepath.Base(partial))) {
 		return nil // another process was faster, and Windows does not replace a file that is open
 	}
 	return err
@@ -151,51 +182,29 @@ func (f *folder) link(at, from string) error {
 	return f.publish(at, tmp)
 }
 
-// byName returns the folder in which the files of a dump have their names. Dumps with the same modules share it.
-func (d dump) byName() string {
-	var ids []string
-	for _, m := range d.modules {
-		ids = append(ids, m.id())
+// write stores a text, unless the folder has it already.
+func (f *folder) write(at, text string) error {
+	if f.digest(at) == sha256.Sum256([]byte(text)) {
+		return nil
 	}
-	slices.Sort(ids)
-	sum := sha256.Sum256([]byte(strings.Join(ids, "\n")))
-	return path.Join(byNameDir, hex.EncodeToString(sum[:6]))
+	return f.put(at, func(to *os.File) error {
+		_, err := to.WriteString(text)
+		return err
+	})
 }
 
-// linkDump fills the folder d.byName. If two modules of the dump have one name, the first one gets it.
-func (f *folder) linkDump(d dump) error {
-	dir := d.byName()
-	for _, m := range d.modules {
-		for _, s := range m.Files {
-			for _, name := range linkNames(m, s) {
-				at := path.Join(dir, name)
-				if _, err := os.Lstat(f.path(at)); !errors.Is(err, os.ErrNotExist) {
-					continue
-				}
-				if err := f.link(at, s.Path); err != nil {
-					return err
-				}
-			}
+// digest returns the SHA-256 of a file, or zero if it cannot be read.
+func (f *folder) digest(at string) catalog.Digest {
+	if r, err := os.Open(f.path(at)); err == nil {
+		defer r.Close()
+		if d, err := digestOf(r); err == nil {
+			return d
 		}
 	}
-	return nil
+	return catalog.Digest{}
 }
 
-// linkNames returns the paths at which gdb and lldb search for a file of a module, relative to the folder of its image.
-func linkNames(m *module, s stored) (names []string) {
-	if s.key.Kind == symid.KindPDB {
-		return []string{s.key.Name}
-	}
-	for _, name := range m.names() {
-		switch {
-		case !isFileName(name):
-		case s.Role == roleImage:
-			names = append(names, name)
-		case s.Role == roleDWP:
-			names = append(names, name+dwpExt)
-		case s.key.Kind == symid.KindMachO:
-			names = append(names, name+".dSYM/Contents/Resources/DWARF/"+name)
-		}
-	}
-	return names
+func shortHash(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:6])
 }

@@ -123,7 +123,7 @@ func (w *world) run(arg string, code int, texts ...string) string {
 		c.UseDialer(w.net.DialContext)
 		clients = append(clients, c)
 	}
-	in, err := readInput(w.t.Context(), []string{arg}, w.dir)
+	in, err := w.readInput(w.t.Context(), []string{arg})
 	if err == nil {
 		err = w.fetch(w.t.Context(), in, clients)
 	}
@@ -137,13 +137,17 @@ func (w *world) run(arg string, code int, texts ...string) string {
 }
 
 // stored returns the files in and near the folder, by their paths relative to it. The hash of a dump is replaced by a star.
+// It omits the scripts of commands.
 func (w *world) stored() map[string][]byte {
 	files := map[string][]byte{}
 	filepath.WalkDir(filepath.Join(w.dir, "../../.."), func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			rel, _ := filepath.Rel(w.dir, path)
 			parts := strings.Split(filepath.ToSlash(rel), "/")
-			if parts[0] == byNameDir {
+			if parts[0] == scriptDir {
+				return nil
+			}
+			if parts[0] == byNameDir || parts[0] == inputDir {
 				parts[1] = "*"
 			}
 			files[strings.Join(parts, "/")], _ = os.ReadFile(path)

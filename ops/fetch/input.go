@@ -1,79 +1,121 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/crash/dumps"
-	"symkeep/internal/files/walk"
+	"symkeep/internal/crash/inputs"
+	"symkeep/internal/crash/profiles"
+	"symkeep/internal/crash/texts"
+	"symkeep/internal/files/extract"
+	"symkeep/internal/render/tools"
 	"symkeep/internal/symfile"
-	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 	"symkeep/ops"
 )
 
-// An input has the dumps and modules that the arguments name.
+// An input has the subjects and modules that the arguments name.
 type input struct {
-	dumps   []dump
-	modules []*module          // each once, even if several dumps have it
-	byID    map[string]*module // see module.id
+	subjects  []*subject
+	modules   []*module          // each once, even if several subjects have it
+	byID      map[string]*module // see module.id
+	unread    []error            // of files that should have modules
+	skipped   []string           // logs and debug files in folders that also have dumps or programs
+	conflicts []string           // see linkSources
 }
 
-// A dump is a dump or crash report.
-type dump struct {
-	path    string
+// A subject is a dump, crash report or profile. The programs and keys of one argument are a subject too.
+type subject struct {
+	name    string // for people
 	modules []*module
+	process bool // one process had loaded the modules, so tools search for them by name
+
+	kind tools.Kinds // 0 if no tool opens it
+	path string      // that tools open; empty for ids, and past maxCommands
+	dir  string      // see byName
 }
 
-// errNoModule says that a file is neither a dump nor a program. Folders have many such files.
-var errNoModule = errors.New("wanted a dump, a crash report, a program or a library")
+// maxCommands bounds the files that get commands, because a packed dump needs an unpacked copy for them.
+const maxCommands = 10
 
-// readInput reads the files that the arguments name. It skips the results of earlier runs, if output is inside a folder.
-func readInput(ctx context.Context, args []string, output string) (*input, error) {
-	in := &input{byID: map[string]*module{}}
+// errNoModule says that a file names no module. Folders have many such files.
+var errNoModule = errors.New("wanted a dump, a crash report, a profile, a program, or a log with keys or build ids")
+
+// A reader fills an input, with the readers of find and symbolicate.
+type reader struct {
+	*input
+	options *options
+	tmp     *extract.Dir
+	opened  int // subjects with a path
+
+	// Of the current argument:
+	loose *subject   // its programs and keys
+	spare []*subject // logs and debug files inside it, which count only if it has nothing else
+}
+
+// readInput reads the arguments. It skips the results of earlier runs, if the output is inside a folder.
+func (o *options) readInput(ctx context.Context, args []string) (*input, error) {
+	r := reader{input: &input{byID: map[string]*module{}}, options: o, tmp: extract.New("", nil)}
+	defer r.tmp.Close()
 	for _, arg := range args {
-		files, err := filesOf(arg)
-		if err != nil {
+		before := len(r.subjects) + len(r.unread)
+		r.loose, r.spare = &subject{name: access.Redact(arg)}, nil
+		if err := r.readArgument(ctx, arg); err != nil {
 			return nil, err
 		}
-		found := false
-		for _, f := range files {
-			if ctx.Err() != nil {
-				return nil, ctx.Err()
-			}
-			if isInside(f.Local, output) && !isInside(arg, output) {
-				continue
-			}
-			switch err := in.read(f); {
-			case err == nil:
-				found = true
-			case !errors.Is(err, errNoModule):
-				return nil, err
-			case f.Explicit:
-				return nil, ops.Usage("%w", err)
-			}
-		}
-		if !found {
+		found := len(r.subjects)+len(r.unread)+len(r.loose.modules) > before
+		if !found && len(r.spare) == 0 {
 			return nil, ops.Usage("%s: no dump, program or library found", arg)
 		}
+		for _, s := range r.spare {
+			if found {
+				r.skipped = append(r.skipped, s.name)
+			} else {
+				r.loose.modules = append(r.loose.modules, s.modules...)
+			}
+		}
+		r.addSubject(r.loose)
 	}
-	return in, nil
+	if len(r.modules) == 0 {
+		return nil, errors.Join(r.unread...)
+	}
+	return r.input, nil
 }
 
-// filesOf returns the files that an argument names, without the advice of package walk about uploads.
-func filesOf(arg string) ([]walk.File, error) {
-	files, err := walk.Files([]string{arg}, &walk.Exclusion{}, func(string, string) {})
-	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {
-		return nil, unreadable
+func (r *reader) readArgument(ctx context.Context, arg string) error {
+	info, err := os.Stat(arg)
+	if arg == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+		f := inputs.OpenPipe(ctx, arg)
+		defer inputs.ClosePipe(f)
+		f.Unpacked = "input" // tools cannot open it again
+		return inputs.Unpack(ctx, r.tmp, f, r.visit)
 	}
-	return files, err
+	files := inputs.List([]string{arg})
+	if err != nil && len(files) == 1 && files[0].Err != nil {
+		if r.addKeys(pastedQueries(arg)); len(r.loose.modules) == 0 {
+			return ops.Usage("%s: %v, and neither a key nor an id in hex", r.loose.name, access.Redact(files[0].Err.Error()))
+		}
+		return nil
+	}
+	for _, f := range files {
+		if isInside(f.Name, r.options.dir) && !isInside(arg, r.options.dir) {
+			continue
+		}
+		if err := inputs.Unpack(ctx, r.tmp, f, r.visit); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func isInside(path, dir string) bool {
@@ -83,48 +125,126 @@ func isInside(path, dir string) bool {
 	return err == nil && filepath.IsLocal(rel)
 }
 
-// read adds the modules of a file.
-func (in *input) read(from walk.File) error {
-	f, err := inspect(from.Local)
+// visit reads one plain file. A damaged file does not stop the others.
+func (r *reader) visit(f inputs.File) error {
+	name, err := cmp.Or(f.Unpacked, f.Name), f.Err
+	if err == nil {
+		err = r.read(f, name)
+	}
+	switch other := errors.Is(err, errNoModule); {
+	case err == nil, errors.As(err, new(*fatalError)):
+		return err
+	case other && f.Named:
+		return ops.Usage("%s: %w", f.Name, err)
+	case !other || dumps.HasCrashName(name):
+		r.unread = append(r.unread, fmt.Errorf("%s: %s", f.Name, strings.TrimPrefix(err.Error(), name+": ")))
+	}
+	return nil
+}
+
+func (r *reader) read(from inputs.File, name string) error {
+	f, err := inspectContent(from.Content, from.Size, name)
 	switch {
 	case err != nil:
 		return err
-	case f.Class == validate.ClassDump, f.Class != validate.ClassSymbol && (from.Explicit || isReportName(from.Local)):
-		return in.readDump(f)
-	case !f.image:
-		return fmt.Errorf("%s: a debug file or a damaged file, %w", from.Local, errNoModule)
+	case f.image:
+		return r.addProgram(from, f)
+	case !from.Named && dumps.IsLongText(from.Content, from.Size):
+		if format, _, _ := profiles.Read(from.Content, from.Size); format == 0 {
+			return errNoModule
+		}
 	}
-	for _, m := range programModules(f) {
-		in.add(m)
-	}
-	return nil
-}
-
-// isReportName reports whether a file may be a crash report of Apple. Reading all text files of a folder would be expensive.
-func isReportName(path string) bool {
-	ext := strings.ToLower(filepath.Ext(path))
-	return ext == ".ips" || ext == ".crash"
-}
-
-func (in *input) readDump(f *file) error {
-	r, err := os.Open(f.path)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	s, err := dumps.Read(r, f.size, f.path)
+	keys, err := dumps.Read(from.Content, from.Size, name)
 	switch {
-	case err != nil && (f.Class == validate.ClassDump || f.Class == validate.ClassCompressed):
+	case err != nil && (f.Class == validate.ClassDump || keys.Profile != 0 || dumps.StartsLikeDump(from.Content)):
 		return err
-	case len(s.Modules) == 0:
-		return fmt.Errorf("%s: no modules found, %w", f.path, errNoModule)
+	case len(keys.Modules) == 0:
+		return r.readText(from, keys.Queries)
 	}
-	d := dump{path: f.path}
-	for _, from := range s.Modules {
-		d.modules = append(d.modules, in.add(dumpModule(from, f.Format)))
+	s := &subject{name: from.Name, process: true, kind: kindOf(f.Format, keys.Profile)}
+	for _, m := range keys.Modules {
+		s.modules = append(s.modules, dumpModule(m, f.Format))
 	}
-	in.dumps = append(in.dumps, d)
+	r.addSubject(s)
+	return r.locate(s, from)
+}
+
+func kindOf(format symfile.Format, profile profiles.Format) tools.Kinds {
+	switch {
+	case profile == profiles.Perf:
+		return tools.Perf
+	case profile == profiles.Pprof:
+		return tools.Pprof
+	case format == symfile.Minidump:
+		return tools.Minidump
+	case format == symfile.ELF:
+		return tools.Core
+	}
+	return 0
+}
+
+func (r *reader) addProgram(from inputs.File, f *file) (err error) {
+	f.path = from.Name
+	r.loose.modules = append(r.loose.modules, programModules(f)...)
+	if from.Unpacked != "" && f.dwarf && r.options.sources { // it names the source files
+		f.path, err = storeInput(r.options.dir, from)
+	}
+	if err != nil || !from.Named {
+		return err
+	}
+	r.loose.kind = tools.Program
+	return r.locate(r.loose, from)
+}
+
+// readText adds a backtrace, a log, a list of ids or a debug file. queries are the keys that find sees in it.
+func (r *reader) readText(from inputs.File, queries []api.FindQuery) error {
+	crash, _ := dumps.ReadCrash(from.Content, from.Size, from.Name, texts.ExactOffsets) // most texts have no frames
+	s := &subject{name: from.Name, modules: textModules(crash, queries)}
+	hasIDs := slices.ContainsFunc(crash.Modules, func(m api.CrashModule) bool { return len(m.Keys) > 0 })
+	switch {
+	case len(s.modules) == 0 && from.Named:
+		if r.addKeys(listedIDs(io.NewSectionReader(from.Content, 0, from.Size))); len(r.loose.modules) == 0 {
+			return fmt.Errorf("no modules found, %w", errNoModule)
+		}
+	case len(s.modules) == 0:
+		return errNoModule
+	case from.Named || hasIDs || len(crash.Modules) > 0 && r.options.product != "":
+		r.loose.modules = append(r.loose.modules, s.modules...)
+	default:
+		r.spare = append(r.spare, s)
+	}
 	return nil
+}
+
+func (r *reader) addKeys(queries []api.FindQuery) {
+	for _, q := range queries {
+		m := queryModule(q)
+		if r.loose.modules = append(r.loose.modules, m); m.bare != "" {
+			r.loose.kind = tools.BuildIDs
+		}
+	}
+}
+
+// locate sets the path at which tools open a subject. That is a copy if they cannot open the file where it is.
+func (r *reader) locate(s *subject, from inputs.File) (err error) {
+	if s.kind == 0 || r.opened == maxCommands {
+		return nil
+	}
+	r.opened++
+	if s.path, err = filepath.Abs(from.Name); err != nil || from.Unpacked != "" || !tools.IsPrintable(s.path) {
+		s.path, err = storeInput(r.options.dir, from)
+	}
+	return err
+}
+
+// addSubject adds a subject with its modules, unless it has none.
+func (in *input) addSubject(s *subject) {
+	for i, m := range s.modules {
+		s.modules[i] = in.add(m)
+	}
+	if len(s.modules) > 0 {
+		in.subjects = append(in.subjects, s)
+	}
 }
 
 // add adds a module, or returns an equal module that was added before.
@@ -134,38 +254,4 @@ func (in *input) add(m *module) *module {
 		in.byID[id], in.modules = m, append(in.modules, m)
 	}
 	return in.byID[id]
-}
-
-func dumpModule(from dumps.Module, format symfile.Format) *module {
-	m := &module{Name: from.Name, System: from.System, origin: from.Path, problem: from.Problem}
-	for i, k := range from.Keys {
-		switch role := from.Roles[i]; {
-		case role == api.KeyImage:
-			m.image = append(m.image, k)
-		case role == api.KeyDebug:
-			m.debug = append(m.debug, k)
-		case k.Kind == symid.KindBreakpad && format == symfile.Minidump: // Breakpad reads no other dumps
-			m.breakpad = append(m.breakpad, k)
-		}
-	}
-	return m
-}
-
-// programModules returns the module of a local image, or one for each slice of a Mach-O file.
-func programModules(f *file) (modules []*module) {
-	name := validate.ServedName(filepath.ToSlash(f.path), catalog.Digest{})
-	for _, k := range f.Keys {
-		if k.Key.Artifact == symid.Executable && (k.Key.Kind == symid.KindMachO || f.Kind == catalog.KindELF && len(modules) == 0) {
-			debug := k.Key
-			debug.Artifact = symid.Debuginfo
-			modules = append(modules, &module{Name: name, program: f, debug: []symid.Key{debug}})
-		}
-	}
-	switch {
-	case f.Kind == catalog.KindPE:
-		modules = []*module{{Name: name, program: f, debug: f.pdbKeys(), problem: "it names no PDB"}}
-	case len(modules) == 0:
-		modules = []*module{{Name: name, program: f, problem: "it has no build id"}}
-	}
-	return modules
 }

@@ -24,9 +24,11 @@ import (
 type file struct {
 	validate.Identity
 	path string
+	name string // from which its keys follow
 	size int64
 
 	image    bool   // it is a program or library
+	main     bool   // ELF: it is a program, and no library
 	dwarf    bool   // it has DWARF
 	split    bool   // a part of its DWARF is in a .dwp file
 	soname   string // ELF: the name by which programs load it
@@ -44,7 +46,11 @@ func inspect(path string) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &file{path: path, size: fi.Size()}
+	return inspectContent(r, fi.Size(), path)
+}
+
+func inspectContent(r io.ReaderAt, size int64, path string) (_ *file, err error) {
+	f := &file{path: path, name: path, size: size}
 	if f.Identity, err = validate.Identify(r, f.size, filepath.Base(path)); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -55,6 +61,7 @@ func inspect(path string) (*file, error) {
 	case symfile.ELF:
 		if e, err := elf.Parse(r, f.size); err == nil {
 			f.image, f.dwarf, f.soname = e.Executable(), e.DebugInfo() != nil, e.Soname()
+			f.main = e.Type == elf.TypeExec || f.soname == "" && e.Section(".interp") != nil // libc has both
 			f.split = f.ref(validate.RefDWO) != nil || namesDWO(e)
 		}
 	case symfile.PE:

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/tools"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 	"symkeep/ops"
@@ -21,15 +23,22 @@ import (
 
 // A module is a program or library. The exported fields are its result, and one line of --json.
 type module struct {
-	Name    string   `json:"module"`
-	System  bool     `json:"system,omitempty"`  // part of macOS or iOS, so only Apple has the symbols
-	Files   []stored `json:"files,omitempty"`   // that the folder has
-	Missing []lack   `json:"missing,omitempty"` // empty if the module is complete
+	Name    string       `json:"module"`
+	System  bool         `json:"system,omitempty"`  // part of macOS or iOS, or the kernel in a profile; it does not count
+	Files   []stored     `json:"files,omitempty"`   // that the folder has
+	Missing []lack       `json:"missing,omitempty"` // empty if the module is complete
+	Sources *sourceCount `json:"sources,omitempty"` // with --sources, if its debug file names any
 
 	program *file  // the image, if an argument names it; nil for a module of a dump
 	origin  string // path of the image according to a dump
 	problem string // why debug is empty, if it is
-	soname  string
+	bare    string // the id, if the input has no whole key
+
+	soname    string
+	isProgram bool     // an ELF image that is no library
+	debugFile *file    // nil if it is missing
+	sources   []string // paths inside the folder
+	units     []string // the same for its compiled source files, even if they are missing
 
 	image, debug, breakpad []symid.Key // of each list, the first key that has a file is enough
 }
@@ -43,6 +52,7 @@ const (
 	roleDWZ      role = "dwz"
 	roleDWP      role = "dwp"
 	roleBreakpad role = "sym"
+	roleSource   role = "source"
 )
 
 // A stored file is in the folder.
@@ -50,19 +60,37 @@ type stored struct {
 	Role role   `json:"role"`
 	Path string `json:"path"` // inside the folder, with slashes
 	key  symid.Key
+	kind tools.Files
 }
 
 // A lack is a file that a module needs and did not get.
 type lack struct {
-	Role   role   `json:"role"`
+	Role   role   `json:"role,omitempty"`
 	Reason string `json:"reason"`
 	Retry  bool   `json:"retry,omitempty"` // another run may get the file
 }
 
+func (m *module) keys() []symid.Key { return slices.Concat(m.image, m.debug, m.breakpad) }
+
+// stored returns the file with a role, or a zero value.
+func (m *module) stored(as role) stored {
+	if i := slices.IndexFunc(m.Files, func(s stored) bool { return s.Role == as }); i >= 0 {
+		return m.Files[i]
+	}
+	return stored{}
+}
+
+func (m *module) pathOf(as role) string { return m.stored(as).Path }
+
+// debugKey returns the key of debugFile, or a zero key.
+func (m *module) debugKey() symid.Key {
+	return cmp.Or(slices.Concat([]symid.Key{m.stored(roleDebug).key}, m.debug, m.debugFile.pdbKeys())...)
+}
+
 // id is equal for modules that need the same files.
 func (m *module) id() string {
-	parts := []string{m.Name}
-	for _, k := range slices.Concat(m.image, m.debug, m.breakpad) {
+	parts := []string{m.Name + m.bare}
+	for _, k := range m.keys() {
 		parts = append(parts, string(k.Index()))
 	}
 	if m.program != nil && m.program.dwarf {
@@ -82,6 +110,9 @@ func (m *module) names() []string {
 
 // fetchModule fetches the files of a module, and records the result in it.
 func (f *fetcher) fetchModule(ctx context.Context, m *module) (err error) {
+	if m.bare != "" {
+		f.resolveID(ctx, m)
+	}
 	image := m.program
 	if len(m.image) > 0 {
 		if err := f.copyOrigin(m); err != nil {
@@ -92,10 +123,14 @@ func (f *fetcher) fetchModule(ctx context.Context, m *module) (err error) {
 		}
 	}
 	if image != nil {
-		m.soname = image.soname
+		m.soname, m.isProgram = image.soname, image.main
 	}
 	debug, err := f.fetchDebug(ctx, m, image)
 	if err != nil {
+		return err
+	}
+	m.debugFile = debug
+	if err := f.fetchBreakpad(ctx, m); err != nil {
 		return err
 	}
 	switch {
@@ -103,12 +138,24 @@ func (f *fetcher) fetchModule(ctx context.Context, m *module) (err error) {
 		return f.fetchParts(ctx, m, debug)
 	case debug != nil && debug.Kind == catalog.KindPE && image != nil:
 		return f.linkForLLDB(image)
-	case debug == nil && len(m.breakpad) > 0: // it is better than nothing
-		lacking := m.Missing
-		if _, err = f.need(ctx, m, roleBreakpad, request{keys: m.breakpad}); len(lacking) > 0 {
-			m.Missing = lacking
+	}
+	return nil
+}
+
+// fetchBreakpad fetches the only file that minidump_stackwalk reads. Few builds have one, so a module with other keys is complete
+// without it, unless its download breaks.
+func (f *fetcher) fetchBreakpad(ctx context.Context, m *module) error {
+	if len(m.breakpad) == 0 {
+		return nil
+	}
+	r := request{keys: m.breakpad}
+	if m.debugFile != nil || len(m.Missing) > 0 {
+		_, err := f.get(ctx, r)
+		if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, errName) || err != nil && f.source.unavailable() != nil {
+			return nil
 		}
 	}
+	_, err := f.need(ctx, m, roleBreakpad, r)
 	return err
 }
 
@@ -241,14 +288,19 @@ func (f *fetcher) need(ctx context.Context, m *module, as role, r request) (*fil
 		return nil, nil
 	}
 	at, _ := place(k)
-	m.Files = append(m.Files, stored{as, at, k})
-	return inspect(f.folder.path(at))
+	got, err := inspect(f.folder.path(at))
+	if err == nil {
+		m.Files = append(m.Files, stored{as, at, k, filesOf(got, k)})
+	}
+	return got, err
 }
 
 func lackOf(as role, err error) lack {
 	switch {
 	case errors.Is(err, api.ErrUpstreamDown):
 		return lack{Role: as, Reason: "not on the server, and an upstream is down", Retry: true}
+	case as == roleSource && errors.Is(err, api.ErrRefused):
+		return lack{Role: as, Reason: "they need a token that may read sources"}
 	case errors.Is(err, catalog.ErrNotFound):
 		return lack{Role: as, Reason: "not on the server"}
 	}

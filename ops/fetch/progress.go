@@ -12,8 +12,9 @@ import (
 
 // progress counts the work of a run. It is safe for concurrent use.
 type progress struct {
-	modules  int
-	done     atomic.Int64 // modules
+	total    int
+	unit     string // of total and done
+	done     atomic.Int64
 	received atomic.Int64 // bytes from the network
 	files    atomic.Int64 // downloaded
 	stored   atomic.Int64 // bytes of these files
@@ -37,7 +38,7 @@ func (p *progress) await(name string) (done func()) {
 
 func (p *progress) text(took time.Duration) string {
 	received := p.received.Load()
-	text := fmt.Sprintf("fetching: %s of %s, %s, %s/s", render.Number(p.done.Load()), render.Count(p.modules, "module"),
+	text := fmt.Sprintf("fetching: %s of %s, %s, %s/s", render.Number(p.done.Load()), render.Count(p.total, p.unit),
 		render.Size(received), render.Size(int64(float64(received)/took.Seconds())))
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"symkeep/internal/render"
+	"symkeep/internal/render/tools"
+	"symkeep/internal/symid"
 	"symkeep/ops"
 )
 
@@ -15,6 +19,7 @@ type result struct {
 	in       *input
 	folder   *folder
 	progress *progress
+	sources  bool  // the run has asked for them
 	down     error // why no server has answered, or nil
 }
 
@@ -40,6 +45,9 @@ func (r result) print(p ops.Printer) error {
 		}
 	}
 	s.Complete = s.Modules - len(lacking)
+	for _, text := range r.warnings() {
+		render.Wrap(p.Env.Stderr, "warning: ", render.CleanLine(text))
+	}
 	var err error
 	if p.JSON {
 		err = r.writeJSON(p.Env.Stdout, s)
@@ -47,7 +55,7 @@ func (r result) print(p ops.Printer) error {
 		err = r.writeText(p.Env.Stdout, s, lacking)
 	}
 	switch {
-	case err != nil || len(lacking) == 0:
+	case err != nil || len(lacking)+len(r.in.unread) == 0 && !r.lacksAllSources():
 		return err
 	case r.down != nil:
 		return r.down
@@ -55,6 +63,62 @@ func (r result) print(p ops.Printer) error {
 		return &ops.ExitError{Code: ops.ExitUnavailable}
 	}
 	return &ops.ExitError{Code: ops.ExitFailure}
+}
+
+func (r result) lacksAllSources() bool {
+	return r.sources && !slices.ContainsFunc(r.in.modules, func(m *module) bool { return len(m.sources) > 0 })
+}
+
+// warnings returns what the run has left out, apart from the files that modules lack.
+func (r result) warnings() (all []string) {
+	for _, err := range r.in.unread {
+		all = append(all, "not read: "+err.Error())
+	}
+	var noCommand, noImage []string
+	for _, s := range r.in.subjects {
+		if s.kind&^tools.BuildIDs != 0 && s.path == "" {
+			noCommand = append(noCommand, s.name)
+		}
+		for _, m := range s.modules {
+			if s.kind == tools.Core && !hasKind(m.image, symid.KindPE) && m.pathOf(roleImage) == "" {
+				noImage = append(noImage, m.Name)
+			}
+		}
+	}
+	add := func(names []string, format string) {
+		if slices.Sort(names); len(names) > 0 {
+			all = append(all, fmt.Sprintf(format, render.FirstNames(slices.Compact(names))))
+		}
+	}
+	add(r.in.skipped, "skipped the logs and debug files %s: name them to fetch their keys")
+	add(noCommand, "too many files, so there is no command for %s: fetch one alone to get it")
+	add(noImage, "the folder lacks the image of %s, so lldb may take another build from this machine, and show false frames")
+	add(r.in.conflicts, "modules may have different source files at %s, so debuggers get none of them: they are in "+buildIDDir)
+	if root := r.folder.root; !tools.IsPrintable(root) || strings.ContainsRune(root, filepath.ListSeparator) {
+		all = append(all, "tools may split or misread the path "+root+": choose a folder without colons, semicolons and quotes")
+	}
+	if r.lacksAllSources() {
+		all = append(all, "got no source file: the build must push with --sources, and your token must be allowed to read them")
+	}
+	return all
+}
+
+// writeSources counts the source files, and names the modules without any.
+func (r result) writeSources(w io.Writer) {
+	var sum sourceCount
+	var without []string
+	for _, m := range r.in.modules {
+		if m.Sources != nil {
+			if sum.Named, sum.Stored = sum.Named+m.Sources.Named, sum.Stored+m.Sources.Stored; m.Sources.Stored == 0 {
+				without = append(without, m.Name)
+			}
+		}
+	}
+	text := fmt.Sprintf("sources: %s of the %s that debug information names", render.Number(sum.Stored), render.Count(sum.Named, "file"))
+	if len(without) > 0 {
+		text += "; none for " + render.CleanLine(render.FirstNames(without))
+	}
+	fmt.Fprintln(w, text)
 }
 
 func (r result) writeJSON(w io.Writer, s summary) error {
@@ -84,6 +148,9 @@ func (r result) writeText(w io.Writer, s summary, lacking []*module) error {
 		fmt.Fprintln(w)
 	}
 	err := writeSettings(w, r.in, r.folder)
+	if r.sources {
+		r.writeSources(w)
+	}
 	text := fmt.Sprintf("%s of %s complete; downloaded %s, %s", render.Number(s.Complete), render.Count(s.Modules, "module"),
 		render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
 	switch {
@@ -96,7 +163,8 @@ func (r result) writeText(w io.Writer, s summary, lacking []*module) error {
 	return cmp.Or(err, last)
 }
 
-var roleTexts = map[role]string{roleImage: "image", roleDebug: "debug information", roleDWZ: "dwz file", roleDWP: ".dwp file", roleBreakpad: "Breakpad file"}
+var roleTexts = map[role]string{roleImage: "image", roleDebug: "debug information", roleDWZ: "dwz file", roleDWP: ".dwp file", roleBreakpad: "Breakpad file",
+	roleSource: "source files"}
 
 // lackRows returns a row for each reason why a module lacks files.
 func lackRows(m *module) (rows [][]string) {

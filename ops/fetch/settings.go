@@ -1,101 +1,142 @@
 package fetch
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"os"
+	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/tools"
 	"symkeep/internal/symid"
 )
 
-// namesPlaceholder stands for the folder by-name/HASH in the settings, if the dumps have several.
+// namesPlaceholder stands for the folder by-name/HASH in the settings, if the subjects have several.
 const namesPlaceholder = "MODULES"
 
-// writeSettings writes the commands with which debuggers use the folder. It omits debuggers for which there is no file.
+// writeSettings writes the settings with which debuggers use the folder, and then the commands that open each subject.
 func writeSettings(w io.Writer, in *input, dir *folder) error {
-	var files []stored
-	for _, m := range in.modules {
-		files = append(files, m.Files...)
-	}
-	has := func(kinds ...symid.Kind) bool {
-		return slices.ContainsFunc(files, func(s stored) bool { return slices.Contains(kinds, s.key.Kind) })
-	}
-	var text strings.Builder
-	section := func(title string, lines ...string) {
-		fmt.Fprintf(&text, "%s\n  %s\n\n", title, strings.Join(lines, "\n  "))
-	}
-	names, rows := namesFolders(in, dir)
-	if has(symid.KindPE, symid.KindPDB) {
-		section("WinDbg and cdb:", ".sympath srv*"+dir.root, ".exepath srv*"+dir.root, ".reload")
-		section("Visual Studio, in the environment:", "_NT_SYMBOL_PATH=srv*"+dir.root)
-	}
-	if has(symid.KindBuildID, symid.KindStore) {
-		section("gdb, before it opens a file:", gdbSettings(dir.root, names)...)
-	}
-	if has(symid.KindBuildID, symid.KindStore, symid.KindMachO) || names != "" && has(symid.KindPE) {
-		section("lldb, before it opens a file:", lldbSettings(dir.root, names)...)
-	}
-	if lines := dSYMSettings(dir, files); len(lines) > 0 {
-		section("lldb, after it has opened the file:", lines...)
-	}
-	if has(symid.KindBreakpad) {
-		section("Breakpad:", `minidump_stackwalk DUMP "`+dir.root+`"`)
-	}
-	if _, err := io.WriteString(w, text.String()); err != nil || len(files) == 0 || names != namesPlaceholder {
-		return err
-	}
-	defer fmt.Fprintln(w)
-	return render.Table(w, rows)
-}
-
-// namesFolders returns the folder in which the modules of the dumps have their names, and a table with the folder of each dump. The
-// folder is empty without dumps.
-func namesFolders(in *input, dir *folder) (names string, rows [][]string) {
-	rows = [][]string{{"DUMP", namesPlaceholder}}
-	for _, d := range in.dumps {
-		own := dir.path(d.byName())
-		rows = append(rows, []string{d.path, own})
-		if names != "" && names != own {
-			own = namesPlaceholder
-		}
-		names = own
-	}
-	return names, rows
-}
-
-func gdbSettings(root, names string) []string {
-	if runtime.GOOS == "linux" {
-		root += ":/usr/lib/debug" // the default
-	}
-	lines := []string{"set debug-file-directory " + root}
-	if names != "" { // without a sysroot, gdb prefers the libraries of this machine, even if they are other builds
-		lines = append(lines, "set sysroot "+names, "set solib-search-path "+names)
-	}
-	return lines
-}
-
-func lldbSettings(root, names string) []string {
-	lines := []string{"settings set target.debug-file-search-paths " + lldbPath(root)}
-	if names != "" {
-		lines = append(lines, "settings set target.exec-search-paths "+lldbPath(names))
-	}
-	return lines
-}
-
-// dSYMSettings returns a command for each dSYM, because lldb searches for them only on macOS.
-func dSYMSettings(dir *folder, files []stored) (lines []string) {
-	for _, s := range files {
-		if s.key.Kind == symid.KindMachO && s.Role == roleDebug {
-			lines = append(lines, "target symbols add "+lldbPath(dir.path(s.Path)))
+	all, rows := dir.describe(&subject{modules: in.modules}), [][]string{{"DUMP", namesPlaceholder}}
+	all.Sources = ""
+	for _, s := range in.subjects {
+		own := dir.describe(s)
+		all.Linux = all.Linux || own.Linux
+		all.Names, all.Sources = common(all.Names, own.Names, namesPlaceholder), common(all.Sources, own.Sources, namesPlaceholder+"/"+sourceExt)
+		if own.Names+own.Sources != "" {
+			rows = append(rows, []string{s.name, dir.path(s.byName())})
 		}
 	}
-	return lines
+	writeBlocks(w, all.Blocks())
+	if all.Files != 0 && (all.Names == namesPlaceholder || strings.HasPrefix(all.Sources, namesPlaceholder)) {
+		if err := render.Table(w, rows); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	commands, err := dir.commands(in.subjects)
+	writeBlocks(w, commands)
+	return err
 }
 
-func lldbPath(path string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`").Replace(filepath.ToSlash(path)) + `"`
+// common returns the one path that is not empty, or the placeholder if there are two.
+func common(a, b, placeholder string) string {
+	if a != "" && b != "" && a != b {
+		return placeholder
+	}
+	return cmp.Or(a, b)
+}
+
+func writeBlocks(w io.Writer, blocks []tools.Block) {
+	for _, b := range blocks {
+		fmt.Fprintf(w, "%s:\n  %s\n\n", b.Title, strings.Join(b.Lines, "\n  "))
+	}
+}
+
+// commands returns a block for each tool, with a line for each subject that it opens. It stores the scripts that the commands read.
+func (f *folder) commands(subjects []*subject) (blocks []tools.Block, _ error) {
+	shell, where := tools.Sh, ""
+	if runtime.GOOS == "windows" {
+		shell, where = tools.PowerShell, ", in PowerShell"
+	}
+	for _, s := range subjects {
+		if s.path == "" && s.kind != tools.BuildIDs {
+			continue
+		}
+		stem := path.Join(scriptDir, path.Base(s.byName()))
+		for _, c := range (tools.Input{Folder: f.describe(s), Kind: s.kind, Path: s.path, Program: f.program(s), Stem: f.path(stem)}).Commands(shell) {
+			err := os.MkdirAll(f.path(scriptDir), 0o777)
+			if err == nil && c.Script != "" {
+				err = f.write(stem+"."+c.Tool, c.Script)
+			}
+			if err != nil {
+				return nil, err
+			}
+			title := "Command for " + c.Tool + where
+			switch i := slices.IndexFunc(blocks, func(b tools.Block) bool { return b.Title == title }); {
+			case i < 0:
+				blocks = append(blocks, tools.Block{Title: title, Lines: []string{c.Line}})
+			case !slices.Contains(blocks[i].Lines, c.Line):
+				blocks[i].Lines = append(blocks[i].Lines, c.Line)
+			}
+		}
+	}
+	return blocks, nil
+}
+
+// describe tells what the folder has for a subject. That includes the sources of earlier runs.
+func (f *folder) describe(s *subject) tools.Folder {
+	own := f.path(s.byName())
+	d := tools.Folder{Root: f.root, Perf: f.path(perfDir)}
+	if s.process {
+		d.Names, d.Debug = own, filepath.Join(own, debugExt)
+	}
+	if _, err := os.Stat(filepath.Join(own, sourceExt)); err == nil {
+		d.Sources = filepath.Join(own, sourceExt)
+	}
+	for _, m := range s.modules {
+		d.Linux = d.Linux || s.process && hasKind(m.image, symid.KindBuildID)
+		if m.program != nil && m.program.dwarf && d.Sources != "" { // it needs nothing else
+			d.Files |= tools.DWARF
+		}
+		for _, file := range m.Files {
+			if d.Files |= file.kind; file.kind == tools.MachO && file.Role == roleDebug {
+				d.DSYMs = append(d.DSYMs, f.path(file.Path))
+			}
+		}
+	}
+	return d
+}
+
+// filesOf returns which tools read a file that has a key.
+func filesOf(f *file, k symid.Key) tools.Files {
+	switch {
+	case f.Kind == catalog.KindMachO:
+		return tools.MachO
+	case f.Kind == catalog.KindBreakpad:
+		return tools.Breakpad
+	case f.Kind == catalog.KindELF, k.Kind == symid.KindBuildID:
+		return tools.DWARF
+	case k.Kind == symid.KindPE, k.Kind == symid.KindPDB:
+		return tools.Windows
+	}
+	return 0
+}
+
+// program returns the path of the program of a core dump, or "". It avoids a name that tools could take for more than text.
+func (f *folder) program(s *subject) string {
+	i := slices.IndexFunc(s.modules, func(m *module) bool { return m.isProgram })
+	if s.kind != tools.Core || i < 0 {
+		return ""
+	}
+	m := s.modules[i]
+	if isLinkName(m.Name) && tools.IsPrintable(m.Name) && !s.sharedNames()[m.Name] {
+		return f.path(path.Join(s.byName(), m.Name))
+	}
+	return f.path(m.pathOf(roleImage))
 }

@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/klauspost/compress/gzip"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -51,29 +50,39 @@ func newSource(clients []*api.Client, patience time.Duration, p *progress) *sour
 	return &source{clients: clients, patience: patience, progress: p}
 }
 
-// download passes the content of a file to store. If reading it fails, the error wraps catalog.ErrUnavailable, and store may be
-// called again. After a miss the error wraps catalog.ErrNotFound. Errors that would affect all files are a *fatalError.
-func (s *source) download(ctx context.Context, k symid.Key, checksum string, store func(io.Reader) error) error {
-	header := http.Header{"Accept-Encoding": {"gzip"}} // nodes store files in this form
-	if checksum != "" {
-		header.Set("SymbolChecksum", checksum)
+// find returns the files that are served for a key or id. It returns none if the token is only for debuggers.
+func (s *source) find(ctx context.Context, query string) ([]api.FoundFile, error) {
+	if err := s.ready(ctx); err != nil {
+		return nil, err
 	}
-	return s.ask(ctx, call{http.MethodGet, k, header, func(resp *http.Response, body io.Reader) error {
-		if resp.Header.Get("Content-Encoding") == "gzip" {
-			z, err := gzip.NewReader(body)
-			if err != nil {
-				return api.BrokenDownload(err)
-			}
-			body = z
-		}
-		return store(api.Download{Body: body})
-	}})
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
+	defer cancel()
+	answer, err := s.clients[s.current.Load()].Find(ctx, api.FindQuery{Q: query})
+	if errors.Is(err, api.ErrRefused) {
+		return nil, nil
+	}
+	return slices.DeleteFunc(answer.Found, func(f api.FoundFile) bool { return !f.Served }), err
+}
+
+// packageOf returns the package that serves a key, with all its files. It returns no files if find returns none.
+func (s *source) packageOf(ctx context.Context, k symid.Key) (catalog.PackageID, []catalog.File, error) {
+	served, err := s.find(ctx, k.Query())
+	if len(served) == 0 {
+		return "", nil, err
+	}
+	id := served[0].Candidate.Package
+	files, err := listFiles(func(after int) (api.FilesPage, error) {
+		ctx, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
+		defer cancel()
+		return s.clients[s.current.Load()].Files(ctx, id, after)
+	})
+	return id, files, err
 }
 
 // pushedNames returns the names under which the debug file and the image with a build id were pushed.
 func (s *source) pushedNames(ctx context.Context, id symid.BuildID) (names []string, err error) {
 	for _, artifact := range []symid.Artifact{symid.Executable, symid.Debuginfo} {
-		err := s.ask(ctx, call{http.MethodHead, symid.BuildIDKey(id, artifact, ""), nil, func(resp *http.Response, _ io.Reader) error {
+		err := s.ask(ctx, call{method: http.MethodHead, route: route(symid.BuildIDKey(id, artifact, "")), read: func(resp *http.Response, _ io.Reader) error {
 			if name := symid.BaseName(resp.Header.Get("X-Debuginfod-File")); name != "" {
 				names = append(names, name)
 			}
@@ -89,23 +98,33 @@ func (s *source) pushedNames(ctx context.Context, id symid.BuildID) (names []str
 // A call is a request, and the function that reads a successful answer.
 type call struct {
 	method string
-	key    symid.Key
-	header http.Header
+	route  string // not escaped
 	read   func(resp *http.Response, body io.Reader) error
+
+	// Only a download has these: see transfer.
+	header   func(last error) http.Header
+	advanced func() bool
 }
 
-// ask repeats a call until the result is final.
-func (s *source) ask(ctx context.Context, c call) error {
+// ready connects at its first call, and returns an error if no server answers.
+func (s *source) ready(ctx context.Context) error {
 	s.first.Do(func() { s.firstErr = s.connect(ctx) })
-	if s.firstErr != nil {
-		return s.firstErr
-	}
+	return cmp.Or(s.firstErr, s.unavailable())
+}
+
+// ask repeats a call until the result is final. A try that brings new bytes does not count as a failure.
+func (s *source) ask(ctx context.Context, c call) (err error) {
 	for begun, retries := time.Now(), 0; ; {
-		if err := s.unavailable(); err != nil {
+		if err := s.ready(ctx); err != nil {
 			return err
 		}
+		var header http.Header
+		if c.header != nil {
+			header = c.header(err)
+		}
+		var late bool
 		at := s.current.Load()
-		late, err := s.try(ctx, s.clients[at], c)
+		late, err = s.try(ctx, s.clients[at], c, header)
 		switch {
 		case err == nil, errors.As(err, new(*fatalError)):
 			return err
@@ -116,10 +135,12 @@ func (s *source) ask(ctx context.Context, c call) error {
 		case late && s.patience > 0 && time.Since(begun) >= s.patience:
 			return fmt.Errorf("the server still waits for an upstream after %s: %w", render.Duration(s.patience), catalog.ErrUnavailable)
 		case late:
-			defer s.progress.await(cmp.Or(c.key.Name, c.key.Paths()[0]))()
+			defer s.progress.await(c.route)()
 			continue
-		case errors.Is(err, catalog.ErrNotFound):
+		case errors.Is(err, catalog.ErrNotFound), errors.Is(err, catalog.ErrConflict): // a conflict means a deleted package
 			return err
+		case c.advanced != nil && c.advanced():
+			retries = 0
 		case retries == maxRetries:
 			return cmp.Or(s.connect(ctx), err)
 		}
@@ -175,11 +196,11 @@ func (s *source) choose(ctx context.Context, from, count int) error {
 }
 
 // try sends one request. late reports that the server has probably given up waiting for an upstream.
-func (s *source) try(ctx context.Context, client *api.Client, c call) (late bool, err error) {
+func (s *source) try(ctx context.Context, client *api.Client, c call, header http.Header) (late bool, err error) {
 	ctx, dog := watchdog.Start(ctx, stallLimit)
 	defer dog.Stop()
 	begun := time.Now()
-	resp, err := client.Symbol(ctx, c.method, c.key.Paths()[0], c.header)
+	resp, err := client.Symbol(ctx, c.method, c.route, header)
 	if err == nil {
 		defer resp.Body.Close()
 		err = c.read(resp, dog.Reader(resp.Body, stallLimit, func(n int) { s.progress.received.Add(int64(n)) }))

@@ -1,0 +1,184 @@
+package fetch
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/crash/dumps"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/crash/profiles"
+	"symkeep/internal/symfile"
+	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/validate"
+)
+
+// This file turns dumps, programs, keys and ids into modules.
+
+func dumpModule(from dumps.Module, format symfile.Format) *module {
+	m := &module{Name: from.Name, System: from.System || from.Path == profiles.Kernel, origin: from.Path, problem: from.Problem}
+	for i, k := range from.Keys {
+		switch role := from.Roles[i]; {
+		case role == api.KeyImage:
+			m.image = append(m.image, k)
+		case role == api.KeyDebug:
+			m.debug = append(m.debug, k)
+		case k.Kind == symid.KindBreakpad && format == symfile.Minidump: // Breakpad reads no other dumps
+			m.breakpad = append(m.breakpad, k)
+		}
+	}
+	return m
+}
+
+// programModules returns the module of a local image, or one for each slice of a Mach-O file.
+func programModules(f *file) (modules []*module) {
+	name := validate.ServedName(filepath.ToSlash(f.name), catalog.Digest{})
+	for _, k := range f.Keys {
+		if k.Key.Artifact == symid.Executable && (k.Key.Kind == symid.KindMachO || f.Kind == catalog.KindELF && len(modules) == 0) {
+			debug := k.Key
+			debug.Artifact = symid.Debuginfo
+			modules = append(modules, &module{Name: name, program: f, debug: []symid.Key{debug}})
+		}
+	}
+	switch {
+	case f.Kind == catalog.KindPE:
+		modules = []*module{{Name: name, program: f, debug: f.pdbKeys(), problem: "it names no PDB"}}
+	case len(modules) == 0:
+		modules = []*module{{Name: name, program: f, problem: "it has no build id"}}
+	}
+	return modules
+}
+
+// textModules returns the modules in the frames of a text, and those that only its keys name.
+func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
+	ids, stems := map[string]bool{}, map[string]bool{}
+	for _, from := range crash.Modules {
+		m := dumps.Module{Name: from.Name, System: from.System}
+		for _, k := range from.Keys {
+			if q, err := symid.ParseQuery(k.Q); err == nil && len(q.Keys) > 0 {
+				m.Roles, m.Keys, ids[q.Keys[0].ID] = append(m.Roles, k.Role), append(m.Keys, q.Keys[0]), true
+			}
+		}
+		if len(m.Keys) > 0 {
+			modules = append(modules, dumpModule(m, symfile.Unknown))
+		}
+	}
+	for _, q := range queries {
+		if m := queryModule(q); !slices.ContainsFunc(m.keys(), func(k symid.Key) bool { return ids[k.ID] }) {
+			modules, stems[stemOf(m.Name)] = append(modules, m), true
+		}
+	}
+	for _, from := range crash.Modules {
+		if len(from.Keys) == 0 && !stems[stemOf(from.Name)] {
+			modules = append(modules, &module{Name: from.Name, System: from.System, problem: noID})
+		}
+	}
+	return modules
+}
+
+const noID = "the text has no id of it: name its build with --product and --version"
+
+// stemOf is equal for the names of an image, of its debug file, and of its module in a backtrace.
+func stemOf(name string) string {
+	name, _ = symid.CutImageExtension(symid.Lower(name))
+	name = strings.TrimSuffix(strings.TrimSuffix(name, ".pdb"), ".debug")
+	if stem, _, versioned := strings.Cut(name, ".so."); versioned {
+		return stem + ".so"
+	}
+	return name
+}
+
+// pastedQueries returns the keys in an argument that is no file: a key, an id, a URL or lines of a log.
+func pastedQueries(arg string) []api.FindQuery {
+	if q, ok := dumps.PastedQuery(arg); ok {
+		return []api.FindQuery{{Q: q}}
+	}
+	log, _ := dumps.FromText("", []byte(arg)) // the caller has a better error
+	return log.Queries
+}
+
+var listedID = lazyre.New(`^([0-9a-fA-F]{16,128})?\s*([/\[].*)?$`)
+
+// listedIDs reads the output of `perf buildid-list`, or one id in each line. It returns nil for all other texts.
+func listedIDs(r io.Reader) (queries []api.FindQuery) {
+	lines := bufio.NewScanner(symfile.NewTextReader(r))
+	for lines.Scan() {
+		switch m := listedID().FindStringSubmatch(strings.TrimSpace(lines.Text())); {
+		case m == nil, len(queries) == catalog.MaxFiles:
+			return nil
+		case m[1] != "" && !loaded.VDSO[m[2]]:
+			queries = append(queries, api.FindQuery{Q: m[1], Name: symid.BaseName(m[2])})
+		}
+	}
+	if lines.Err() != nil {
+		return nil
+	}
+	return queries
+}
+
+// queryModule returns the module of a key or a bare id.
+func queryModule(from api.FindQuery) *module {
+	q, _ := symid.ParseQuery(from.Q) // without keys, the module reports its problem
+	m := &module{Name: from.Name, System: from.Name == profiles.Kernel}
+	if keys := q.Lookup.Keys; len(keys) > 0 {
+		m.Name = cmp.Or(m.Name, symid.BaseName(q.Keys[0].Name), hex.EncodeToString([]byte(keys[0].ID)))
+		m.addKeys(q.Keys...)
+		return m
+	}
+	m.Name, m.bare, m.problem = cmp.Or(m.Name, from.Q), from.Q, "no name is known for this id: give the whole key, such as app.pdb/ID/app.pdb"
+	if len(q.Keys) > 0 {
+		id := symid.BuildID(q.Keys[0].ID)
+		m.image, m.debug = []symid.Key{symid.BuildIDKey(id, symid.Executable, "")}, []symid.Key{symid.BuildIDKey(id, symid.Debuginfo, "")}
+	}
+	return m
+}
+
+// addKeys adds the keys that one lookup path can mean. An image also gets its debug file.
+func (m *module) addKeys(keys ...symid.Key) {
+	k := keys[max(0, slices.IndexFunc(keys, func(k symid.Key) bool { return k.Kind != symid.KindStore }))]
+	switch byID := k.Kind == symid.KindBuildID || k.Kind == symid.KindMachO; {
+	case k.Artifact == symid.SymText:
+		m.breakpad = append(m.breakpad, keys...)
+	case k.Kind == symid.KindPE:
+		m.image = append(m.image, keys...)
+	case byID && k.Artifact == symid.Executable:
+		k.Name = cmp.Or(k.Name, "_") // the path of a Mach-O image needs one
+		m.image = append(m.image, k)
+		fallthrough
+	case byID:
+		k.Artifact = symid.Debuginfo
+		m.debug = append(m.debug, k)
+	default:
+		m.debug = append(m.debug, keys...)
+	}
+}
+
+// resolveID asks the API for the keys of a bare id, unless it is a build id. Other keys contain the name of their file.
+func (f *fetcher) resolveID(ctx context.Context, m *module) {
+	if slices.ContainsFunc(m.keys(), f.folder.hasKey) {
+		return
+	}
+	served, err := f.source.find(ctx, m.bare)
+	if err != nil && len(m.debug) == 0 {
+		m.problem, m.Missing = "", []lack{lackOf(roleDebug, err)}
+	}
+	named := module{}
+	for _, file := range served {
+		if q, err := symid.ParseQuery(strings.ReplaceAll(file.Key, "%", "%25")); err == nil && len(q.Keys) > 0 {
+			named.addKeys(q.Keys...)
+		}
+	}
+	if len(named.keys()) > 0 && (hasKind(named.debug, symid.KindPDB) || !hasKind(named.debug, symid.KindBuildID)) {
+		isBuildID := func(k symid.Key) bool { return k.Kind == symid.KindBuildID }
+		m.image, m.debug = slices.DeleteFunc(named.image, isBuildID), slices.DeleteFunc(named.debug, isBuildID)
+		m.breakpad, m.problem = named.breakpad, ""
+	}
+}

@@ -1,0 +1,259 @@
+package fetch
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/files/exported"
+	"symkeep/internal/render"
+	"symkeep/internal/symid"
+	"symkeep/ops"
+)
+
+// A release has the packages that --product and --version select, oldest first.
+type release struct {
+	good    []catalog.Package
+	skipped []catalog.Package // failed or without a verdict, so nodes do not send their files
+}
+
+func (o *options) findRelease(ctx context.Context) (r release, _ error) {
+	for p, err := range o.servers.EachPackage(ctx, api.PackagesQuery{Product: o.product, Version: o.version}) {
+		if err != nil {
+			return r, err
+		}
+		switch p.State {
+		case catalog.StateGood:
+			r.good = append(r.good, p)
+		case catalog.StateOpen, catalog.StateCommitted, catalog.StateStuck, catalog.StateFailed:
+			r.skipped = append(r.skipped, p)
+		}
+	}
+	if slices.Reverse(r.good); len(r.good) == 0 {
+		return r, fmt.Errorf("product %q has no good package of version %q: see `symkeep package list`", o.product, o.version)
+	}
+	return r, nil
+}
+
+func (o *options) filesOf(ctx context.Context, p catalog.Package) ([]catalog.File, error) {
+	files, err := listFiles(func(after int) (api.FilesPage, error) {
+		return ops.Ask(ctx, &o.servers, func(c *api.Client, ctx context.Context) (api.FilesPage, error) { return c.Files(ctx, p.ID, after) })
+	})
+	if err == nil && len(files) != p.Files {
+		err = fmt.Errorf("package %s: the server lists %d of its %d files: %w", p.ID, len(files), p.Files, catalog.ErrUnavailable)
+	}
+	return files, err
+}
+
+func listFiles(pageAfter func(no int) (api.FilesPage, error)) (files []catalog.File, _ error) {
+	for after := -1; ; {
+		page, err := pageAfter(after)
+		if files = append(files, page.Files...); err != nil || page.Next <= max(0, after) {
+			return files, err
+		}
+		after = page.Next
+	}
+}
+
+// fileRoute leads to the file of a package. A key would lead to the best file of all packages.
+func fileRoute(id catalog.PackageID, no int) string {
+	return fmt.Sprintf("api/v1/packages/%s/files/%d", id, no)
+}
+
+// identify replaces each module without an id by the files of the release that have its name, for all platforms.
+func (o *options) identify(ctx context.Context, in *input) (*input, error) {
+	r, err := o.findRelease(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byStem := map[string][]*module{}
+	for _, p := range r.good {
+		files, err := o.filesOf(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range files {
+			if m := fileModule(f); m != nil {
+				byStem[stemOf(m.Name)] = append(byStem[stemOf(m.Name)], m)
+			}
+		}
+	}
+	out := &input{byID: map[string]*module{}, unread: in.unread, skipped: in.skipped}
+	for _, s := range in.subjects {
+		var modules []*module
+		for _, m := range s.modules {
+			switch builds := byStem[stemOf(m.Name)]; {
+			case m.problem != noID:
+				modules = append(modules, m)
+			case builds == nil:
+				modules = append(modules, &module{Name: m.Name, System: m.System, problem: "this version has no file of that name"})
+			default:
+				modules = append(modules, builds...)
+			}
+		}
+		s.modules = modules
+		out.addSubject(s)
+	}
+	return out, nil
+}
+
+// fileModule returns the module of an image or debug file in a package, or nil.
+func fileModule(f catalog.File) *module {
+	kinds := map[catalog.FileKind]symid.Kind{catalog.KindPE: symid.KindPE, catalog.KindPDB: symid.KindPDB, catalog.KindPortablePDB: symid.KindPDB,
+		catalog.KindELF: symid.KindBuildID, catalog.KindMachO: symid.KindMachO}
+	m := &module{Name: symid.BaseName(f.Path)}
+	for _, k := range f.Keys {
+		if k.Kind == kinds[f.Kind] {
+			m.addKeys(k)
+		}
+	}
+	if len(m.keys()) == 0 {
+		return nil
+	}
+	return m
+}
+
+// A packageResult is one line of --json for a release.
+type packageResult struct {
+	Package catalog.PackageID `json:"package"` // also the name of its folder
+	Product string            `json:"product"`
+	Version string            `json:"version"`
+	State   catalog.State     `json:"state"`
+	Files   int               `json:"files"`
+	Missing map[string]lack   `json:"missing,omitempty"` // by path
+}
+
+// fetchRelease writes a folder for each good package, as package exported describes it.
+func (o *options) fetchRelease(ctx context.Context, clients []*api.Client) error {
+	r, err := o.findRelease(ctx)
+	if err != nil {
+		return err
+	}
+	dir, err := openFolder(o.dir)
+	if err != nil {
+		return err
+	}
+	p := &progress{total: len(r.good), unit: "package"}
+	f := newFetcher(dir, newSource(clients, o.timeout, p), p)
+	var results []packageResult
+	stop := render.ShowProgress(o.env.Stderr, p.text)
+	for _, pkg := range slices.Concat(r.good, r.skipped) {
+		result := packageResult{Package: pkg.ID, Product: pkg.Product, Version: pkg.Version, State: pkg.State, Files: pkg.Files}
+		if pkg.State == catalog.StateGood && err == nil {
+			result.Missing, err = o.fetchPackage(ctx, f, pkg)
+			p.done.Add(1)
+		}
+		results = append(results, result)
+	}
+	if stop(); err != nil {
+		return err
+	}
+	return o.printRelease(results, f)
+}
+
+// fetchPackage writes the list first, so that import notices missing files.
+func (o *options) fetchPackage(ctx context.Context, f *fetcher, p catalog.Package) (map[string]lack, error) {
+	if _, err := catalog.ParsePackageID(string(p.ID)); err != nil {
+		return nil, err
+	}
+	files, err := o.filesOf(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	contents := exported.New(p, files)
+	list, err := json.MarshalIndent(contents, "", "  ")
+	if err == nil {
+		err = f.folder.write(path.Join(string(p.ID), exported.ContentsName), string(list)+"\n")
+	}
+	if err != nil {
+		return nil, err
+	}
+	var mu sync.Mutex
+	missing := map[string]lack{}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(lanes)
+	for i, file := range contents.Files {
+		g.Go(func() error {
+			t := target{route: fileRoute(p.ID, files[i].No), at: path.Join(string(p.ID), file.Local), digest: file.SHA256}
+			if ctx.Err() != nil || f.folder.digest(t.at) == t.digest {
+				return ctx.Err()
+			}
+			err := f.download(ctx, t)
+			if err == nil || endsRun(err) || f.source.unavailable() != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			missing[file.Path] = lackOf("", err)
+			return nil
+		})
+	}
+	return missing, g.Wait()
+}
+
+// A releaseSummary is the last line of --json for a release. Failed packages do not count.
+type releaseSummary struct {
+	Folder     string `json:"folder"`
+	Packages   int    `json:"packages"`
+	Complete   int    `json:"complete"`
+	Downloaded int64  `json:"downloaded"` // files
+	Bytes      int64  `json:"bytes"`      // of these files
+}
+
+// printRelease returns an error with the exit status if the release is incomplete.
+func (o *options) printRelease(results []packageResult, f *fetcher) (err error) {
+	s := releaseSummary{Folder: f.folder.root, Downloaded: f.progress.files.Load(), Bytes: f.progress.stored.Load()}
+	w, code, rows := o.env.Stdout, ops.ExitOK, [][]string{{"PACKAGE", "PRODUCT", "VERSION", "RESULT"}}
+	for _, r := range results {
+		text, own := r.outcome()
+		code, rows = max(code, own), append(rows, []string{string(r.Package), r.Product, r.Version, text})
+		if r.State != catalog.StateFailed {
+			if s.Packages++; own == ops.ExitOK {
+				s.Complete++
+			}
+		}
+		if o.json {
+			err = cmp.Or(err, render.WriteJSON(w, r))
+		}
+	}
+	if o.json {
+		err = cmp.Or(err, render.WriteJSON(w, map[string]releaseSummary{"summary": s}))
+	} else if err = render.Table(w, rows); err == nil {
+		_, err = fmt.Fprintf(w, "\n%s of %s complete; downloaded %s, %s\n", render.Number(s.Complete), render.Count(s.Packages, "package"),
+			render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
+	}
+	if err == nil && code != ops.ExitOK {
+		return &ops.ExitError{Code: code}
+	}
+	return err
+}
+
+func (r packageResult) outcome() (text string, code int) {
+	switch {
+	case r.State == catalog.StateFailed:
+		return "skipped, because it has failed", ops.ExitOK
+	case r.State == catalog.StateStuck:
+		return "skipped, because it is stuck: see `symkeep package show`", ops.ExitFailure
+	case r.State != catalog.StateGood:
+		return "skipped, because it has no verdict yet: run the command again later", ops.ExitUnavailable
+	case len(r.Missing) == 0:
+		return render.Count(r.Files, "file"), ops.ExitOK
+	}
+	first := slices.Min(slices.Collect(maps.Keys(r.Missing)))
+	text = fmt.Sprintf("lacks %s of %s, such as %s: %s", render.Number(len(r.Missing)), render.Count(r.Files, "file"), first, r.Missing[first].Reason)
+	for _, l := range r.Missing {
+		if l.Retry {
+			return text, ops.ExitUnavailable
+		}
+	}
+	return text, ops.ExitFailure
+}

@@ -1,0 +1,60 @@
+package fetch
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"io"
+	"os"
+	"path"
+
+	"symkeep/internal/crash/inputs"
+	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
+)
+
+var oddCharacters = lazyre.New(`[^\w.+-]`)
+
+// storeInput copies an input into the output folder, and returns the absolute path of the copy. Only the user can read it, because a
+// dump has the memory of a process.
+func storeInput(output string, from inputs.File) (string, error) {
+	dir, err := openFolder(output)
+	if err != nil {
+		return "", &fatalError{err}
+	}
+	digest, err := digestOf(io.NewSectionReader(from.Content, 0, from.Size))
+	if err != nil {
+		return "", err
+	}
+	name := oddCharacters().ReplaceAllString(symid.BaseName(cmp.Or(from.Unpacked, from.Name)), "_")
+	if !isFileName(name) {
+		name = "input"
+	}
+	at := path.Join(inputDir, hex.EncodeToString(digest[:6]), name)
+	if !dir.has(at) {
+		err = dir.put(at, func(to *os.File) error {
+			_ = to.Chmod(0o700) // some file systems have no permissions
+			return copySparse(to, from.Content, from.Size)
+		})
+	}
+	if err != nil {
+		return "", &fatalError{err}
+	}
+	return dir.path(at), nil
+}
+
+// copySparse leaves holes for empty pages, which may be almost all of a dump.
+func copySparse(to *os.File, from io.ReaderAt, size int64) error {
+	buffer := make([]byte, 64<<10)
+	for at := int64(0); at < size; at += int64(len(buffer)) {
+		block := buffer[:min(size-at, int64(len(buffer)))]
+		_, err := from.ReadAt(block, at)
+		if err == nil && bytes.Count(block, []byte{0}) < len(block) {
+			_, err = to.WriteAt(block, at)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return to.Truncate(size)
+}

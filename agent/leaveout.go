@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/walk"
+	"symkeep/internal/validate"
 )
 
 // A GivenFile is a file to push under a path of the caller's choice. Paths have to differ.
@@ -111,4 +112,9 @@ func leaveOut(files []File, checked []api.ResultFile) {
 // Validation says so in its own words.
 func unacceptable(f File) bool {
 	return !f.Ignored && (f.Size == 0 || catalog.CheckPath(f.Path) != nil || f.Archive != nil)
+}
+
+// isPrivate reports whether the checks have found private symbols or sources in a file.
+func isPrivate(f api.ResultFile) bool {
+	return slices.ContainsFunc(f.Findings, func(f catalog.Finding) bool { return f.Code == validate.CodePrivate })
 }

@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/validate"
 )
 
 // An Ingester takes a package.
@@ -194,6 +195,13 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 	if cfg.LeaveOut {
 		if cfg.Policy, err = leaveOutFaulty(ctx, files, cfg, list, report); err != nil {
 			return api.Result{}, interrupted(ctx, err, &push{})
+		}
+	}
+	if slices.Contains(cfg.Policy.Deny, validate.CodePrivate) { // so a push that waits for no verdict fails too
+		if r, err := check(ctx, files, cfg, report); err != nil || slices.ContainsFunc(r.Files, isPrivate) {
+			reportUnsent(report, err, "a file is not stripped")
+			r.Sources = sources
+			return r, interrupted(ctx, err, &push{})
 		}
 	}
 	if cfg.FailFast {

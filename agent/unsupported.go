@@ -30,6 +30,9 @@ func unsupported(ctx context.Context, s Server, p catalog.Policy, err error) err
 		if slices.ContainsFunc(table.Findings, func(c catalog.Check) bool { return c.Code == code }) {
 			continue
 		}
+		if code == validate.CodePrivate { // a push without the check could publish private files
+			return fmt.Errorf("%s: the server does not support --require %s, so nothing was sent: upgrade it: %w", s.Base(), validate.Stripped, catalog.ErrConflict)
+		}
 		what := "the code " + code
 		if code == validate.CodeNoLines {
 			what = "--require " + validate.Lines

@@ -38,6 +38,11 @@ func TestSystemLibraries(t *testing.T) {
 	wantSmashed(t, coreStacks(t, n, smashed, "--sysroot", sysroot))
 	copied := coreStacks(t, n, failed, "--sysroot", sysroot)
 	mustPush(t, n.url(), "system", libc)
+	limited := "http://_:" + scopeToken(t, n, "--role", "reader", "--product", "app") + "@" + n.http
+	r := symkeep(t, "symbolicate", "--server", limited, "--sysroot", t.TempDir(), failed)
+	if text := r.stdout + r.stderr; !strings.Contains(text, "token that also has `--product system`") || strings.Contains(text, "nobody pushed") {
+		t.Errorf("with a limited token: want the advice to ask for the product system in\n%s", text)
+	}
 	for _, stacks := range []api.Stacks{copied, coreStacks(t, n, failed, "--sysroot", t.TempDir())} {
 		if compareWithEUStack(t, "assert", app, failed, stacks); !stacks.Certain || len(stacks.Notes) > 0 {
 			t.Errorf("with libc: certain = %t with the notes %q, want a certain stack", stacks.Certain, stacks.Notes)

@@ -49,6 +49,30 @@ func TestUpstreamDebuggers(t *testing.T) {
 	})
 }
 
+// TestSecondSite debugs at a second site. The main site has one build, and its former debuginfod an older one. Both sites name each other.
+func TestSecondSite(t *testing.T) {
+	t.Parallel()
+	latest, old := newFixture(t, "own"), newFixture(t, "foreign")
+	first, second := newCluster(t, 1, nil), newCluster(t, 1, nil)
+	mustPush(t, first.nodes[0].url(), "app", "--sources", latest.path("good"))
+	first.addUpstream("former", startDebuginfod(t, old), "--own")
+	first.addUpstream("second", second.nodes[0].url(), "--own")
+	second.addUpstream("main", first.nodes[0].url(), "--own")
+	t.Run("main site", newDebugging(latest, second).linuxClients)
+	t.Run("former server", newDebugging(old, second).linuxClients)
+	checkSymSrv(t, second, latest, latest.ids["PDB_KEY"], latest.ids["PE_KEY"])
+	for _, n := range []*node{first.nodes[0], second.nodes[0]} {
+		mustRun(t, 0, "", "upstream", "test", "--server", n.url())
+		resp, err := once(n, "/"+old.ids["PDB_KEY"])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.Body.Close(); resp.StatusCode != http.StatusNotFound || resp.Header.Get("X-Symkeep-Reason") != "" {
+			t.Errorf("a PDB that no server has: status %d with %v, want a plain miss", resp.StatusCode, resp.Header)
+		}
+	}
+}
+
 // TestSlowUpstreamBehindProxies has an upstream that needs longer for every request than the proxies wait for a node.
 func TestSlowUpstreamBehindProxies(t *testing.T) {
 	t.Parallel()

@@ -106,6 +106,7 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 		apiv1.Acceptances(n.releases),
 		apiv1.Modules(n.packageTable),
 		apiv1.Find(n.explainer, n.fileReader, served),
+		apiv1.FindAs(n.explainer, served, n.tokenRegistry.TokenScope),
 		apiv1.Symbolicate(scopedStacks{n}, n.fileReader, n.explainer, served),
 		apiv1.Missing(n.missingSymbols),
 		apiv1.Statistics(n.packageCounter),

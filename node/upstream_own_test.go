@@ -157,6 +157,9 @@ func testCachedPrivateName(t *testing.T, nodes []*testNode) {
 	if got := advice(catalog.Scope{}); !strings.Contains(got, "vendor "+v.URL+" --own --replace") || !strings.Contains(got, "--only lib5.so") {
 		t.Errorf("find = %q, want the commands that release the name", got)
 	}
+	if got, err := nodes[0].c.Find(t.Context(), api.FindQuery{Q: old.lookup()}); err != nil || !strings.Contains(got.Remedy, "--own") {
+		t.Errorf("find = %+v, %v, want the remedy for the summary of a dump too", got, err)
+	}
 	_, removeOwn := addVendor(t, nodes, formerServer)
 	defer removeOwn()
 	for _, n := range nodes {

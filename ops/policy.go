@@ -18,7 +18,7 @@ func (p *PolicyFlags) Add(f *pflag.FlagSet) {
 
 // AddRequire adds --require.
 func (p *PolicyFlags) AddRequire(f *pflag.FlagSet) {
-	f.StringSliceVar(&p.require, "require", nil, "fail the package if a program lacks `WHAT`, which can only be lines (line information)")
+	f.StringSliceVar(&p.require, "require", nil, "`WHAT` the package needs to be good: lines (every program has line information) or stripped (no file has private symbols or sources)")
 }
 
 // Policy returns what the flags say. Codes that do not exist or cannot be allowed are

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"symkeep/internal/sys/spelling"
 )
 
 // maxSuggestions bounds the names that an error suggests.
@@ -98,7 +100,7 @@ func closest(word string, names []string) []string {
 	word = strings.ToLower(word)
 	best, found := max(1, len(word)/3), []string(nil)
 	for _, name := range names {
-		d := distance(word, name)
+		d := spelling.Distance(word, name)
 		if len(word) > 1 && strings.HasPrefix(name, word) {
 			d = min(d, 1)
 		}
@@ -111,26 +113,4 @@ func closest(word string, names []string) []string {
 	}
 	slices.Sort(found)
 	return found[:min(len(found), maxSuggestions)]
-}
-
-// distance counts the letters to insert, remove, replace or swap with the next one that make a of b.
-func distance(a, b string) int {
-	d := make([][]int, len(a)+1)
-	for i := range d {
-		d[i] = make([]int, len(b)+1)
-		for j := range d[i] {
-			switch {
-			case i == 0 || j == 0:
-				d[i][j] = i + j
-			case a[i-1] == b[j-1]:
-				d[i][j] = d[i-1][j-1]
-			default:
-				d[i][j] = 1 + min(d[i-1][j], d[i][j-1], d[i-1][j-1])
-			}
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				d[i][j] = min(d[i][j], d[i-2][j-2]+1)
-			}
-		}
-	}
-	return d[len(a)][len(b)]
 }

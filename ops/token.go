@@ -77,6 +77,7 @@ func (r *remote) createToken(ctx context.Context, env Env, req api.TokenRequest)
 	if t.Warning != "" {
 		render.Wrap(env.Stderr, "warning: ", t.Warning)
 	}
+	render.WriteHints(env.Stderr, t.LimitHints)
 	render.Wrap(env.Stderr, "", fmt.Sprintf("token %s (%s): %s, %s; store the secret now, because it cannot be shown again", t.ID, t.Label, grantText(t.Token), expiryText(t.Token)))
 	return Printer{env, r.json}.Line(t, "%s", t.Secret)
 }

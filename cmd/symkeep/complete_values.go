@@ -41,7 +41,7 @@ var (
 		"format":     oneOf(catalog.FormatFull, catalog.FormatText, catalog.FormatTeams),
 		"protocol":   oneOf(catalog.ProtocolSymSrv, catalog.ProtocolDebuginfod, catalog.ProtocolBreakpad),
 		"kind":       oneOf(catalog.ProtocolSymSrv.Kinds()...),
-		"require":    oneOf("lines"),
+		"require":    oneOf("lines", "stripped"),
 		"per":        oneOf("product", "branch", "month"),
 		"log-level":  oneOf("debug", "info", "warn", "error"),
 		"log-format": oneOf("text", "json"),

@@ -81,6 +81,13 @@ type TokenResponse struct {
 	Token
 
 	Warning string `json:"warning,omitempty"` // why the limit of the token protects nothing yet
+	LimitHints
+}
+
+// LimitHints say how the limit of a new token or rule may give less or more than the operator expects.
+type LimitHints struct {
+	Warnings []string `json:"warnings,omitempty"`
+	Notes    []string `json:"notes,omitempty"`
 }
 
 // TokensResponse answers GET /api/v1/tokens. It omits expired tokens of CI jobs.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -191,6 +192,19 @@ func (c *Client) Retry(ctx context.Context, id catalog.PackageID) error {
 // FindAll answers up to MaxFindQueries queries in one request.
 func (c *Client) FindAll(ctx context.Context, queries []FindQuery) ([]FindResponse, error) {
 	out, err := post[FindAnswers](ctx, c, "/api/v1/find", FindRequest{queries, true})
+	return c.answersTo(queries, out, err)
+}
+
+// FindAs is FindAll within the limit of the token with an id or label. It needs an operator.
+func (c *Client) FindAs(ctx context.Context, token string, queries []FindQuery) ([]FindResponse, error) {
+	out, err := post[FindAnswers](ctx, c, "/api/v1/find/as", FindAsRequest{FindRequest{queries, true}, token})
+	if errors.Is(err, catalog.ErrNotFound) {
+		err = fmt.Errorf("%s: the node is too old to answer for another token: upgrade it: %w", c.base, catalog.ErrConflict)
+	}
+	return c.answersTo(queries, out, err)
+}
+
+func (c *Client) answersTo(queries []FindQuery, out FindAnswers, err error) ([]FindResponse, error) {
 	if err == nil && len(out.Answers) != len(queries) {
 		err = fmt.Errorf("%s: %d answers to %d queries: %w", c.base, len(out.Answers), len(queries), catalog.ErrUnavailable)
 	}

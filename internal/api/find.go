@@ -27,6 +27,12 @@ type FindRequest struct {
 	Behind bool `json:"behind,omitempty"`
 }
 
+// FindAsRequest is POST /api/v1/find/as, with which an operator gets the answers that a token would get.
+type FindAsRequest struct {
+	FindRequest
+	Token string `json:"token"` // id or label
+}
+
 // FindAnswers answers a FindRequest, in the order of its queries.
 type FindAnswers struct {
 	Answers []FindResponse `json:"answers"`
@@ -60,13 +66,17 @@ type FindResponse struct {
 	// Older servers leave out what follows.
 	Answer  Answer        `json:"answer,omitempty"`
 	Text    string        `json:"text,omitempty"` // the answer as a sentence
-	Next    string        `json:"next,omitempty"` // what to do about it; empty when served
+	Next    string        `json:"next,omitempty"` // what to do about it; empty when a package serves it
 	Note    string        `json:"note,omitempty"` // names a program that was pushed without its PDB, if the query means either file
 	Near    []NearMiss    `json:"near,omitempty"` // nearest first
 	Waiting []WaitingFile `json:"waiting,omitempty"`
 
 	Upstream  string            `json:"upstream,omitempty"`  // the upstream whose file debuggers get; with AnswerServed, the package has no DWARF
 	Upstreams []upstream.Answer `json:"upstreams,omitempty"` // why no upstream serves it
+
+	// Remedy is the part of Next that is about access, for a key that was never seen: a private name, or the limit of the token.
+	Remedy  string `json:"remedy,omitempty"`
+	Limited bool   `json:"limited,omitempty"` // Remedy is about the limit of the token
 
 	// Behind says why the node cannot tell whether it knows of everything, such as that
 	// there is no leader. What is served is found nevertheless; the rest may be otherwise.

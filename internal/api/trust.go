@@ -22,6 +22,7 @@ type JobRule struct {
 	Creator  string            `json:"creator,omitempty"`
 	Created  time.Time         `json:"created_at,omitzero"`
 	Warning  string            `json:"warning,omitempty"` // reason why the rule does not work yet
+	LimitHints
 
 	NoSources bool `json:"no_sources,omitempty"` // a reader gets no source files
 }

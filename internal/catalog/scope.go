@@ -77,3 +77,11 @@ func (a Access) FirstBypass(tokens []Token, rules map[string]JobRule, now time.T
 	}
 	return "", ""
 }
+
+// SystemProduct is the product under which people push the libraries of their systems.
+const SystemProduct = "system"
+
+// LacksSystem reports whether the scope hides the libraries of the system.
+func (s Scope) LacksSystem() bool {
+	return len(s.Products) > 0 && !slices.Contains(s.Products, SystemProduct)
+}

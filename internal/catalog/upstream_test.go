@@ -42,7 +42,7 @@ func TestUpstreamSkips(t *testing.T) {
 		{catalog.Upstream{Protocol: symsrv, Only: []string{"*.cs"}}, "a.cs/sha1-" + someBuildID + "/a.cs", ""},
 		{catalog.Upstream{Protocol: symsrv, Only: []string{"ACME"}}, pdb("acme.pdb"), ""},
 		{catalog.Upstream{Protocol: symsrv, Only: []string{"acme.*"}}, pdb("ntdll.pdb"), catalog.SkipOnly},
-		{catalog.Upstream{Protocol: symsrv, Only: []string{"*"}}, "buildid/" + someBuildID + "/debuginfo", catalog.SkipOnly},
+		{catalog.Upstream{Protocol: symsrv, Only: []string{"*"}}, "buildid/" + someBuildID + "/debuginfo", ""},
 		{catalog.Upstream{Protocol: symsrv, Only: []string{"*"}, Never: []string{"nt*"}}, pdb("NTDLL.pdb"), catalog.SkipNever},
 		{catalog.Upstream{Protocol: symsrv, Never: []string{"filter"}}, "Filter.aex/5F3A1B2C8000/Filter.aex", catalog.SkipNever},
 		{catalog.Upstream{Protocol: symsrv, Never: []string{"app"}}, "app.ni.r2rmap/r2rmap-v1-" + someGUID + "/app.ni.r2rmap", catalog.SkipNever},

@@ -2,6 +2,7 @@ package render
 
 import (
 	"slices"
+	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -71,6 +72,9 @@ func (l Lookup) Reason() string {
 
 // notPushed says what was pushed instead of a file that no package has.
 func (l Lookup) notPushed() string {
+	if len(l.Key.Near) == 0 && l.Key.Limited {
+		return "no product of this token has it"
+	}
 	if len(l.Key.Near) == 0 {
 		return "nobody pushed it"
 	}
@@ -97,7 +101,7 @@ func (l Lookup) Advice() string {
 	case l.Key.IsUnknownBuild() && UpstreamAdvice(l.Key.Upstreams) != "":
 		return UpstreamAdvice(l.Key.Upstreams)
 	case l.Key.Answer == api.AnswerNeverSeen && (len(l.Key.Near) == 0 || l.Key.Near[0].Relation == api.OtherID):
-		return "push the files of the build that you debug"
+		return strings.TrimSuffix("push the files of the build that you debug; "+l.Key.Remedy, "; ")
 	}
 	return l.Key.Next
 }

@@ -30,6 +30,11 @@ var vendors = []vendor{
 
 // UpstreamsToAdd names the upstreams that have the symbols of modules of the system, and that the cluster does not ask yet.
 func UpstreamsToAdd(modules []Lookup) (advice []string) {
+	for _, l := range modules {
+		if a := l.Key; a != nil && a.Limited && a.Remedy != "" { // its answers do not say which upstreams exist
+			return []string{"for " + CleanLine(l.Name) + ": " + CleanLine(a.Remedy)}
+		}
+	}
 	for _, v := range vendors {
 		names := map[string]bool{}
 		for _, l := range modules {

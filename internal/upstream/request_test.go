@@ -74,3 +74,14 @@ func FuzzPaths(f *testing.F) {
 		}
 	})
 }
+
+func FuzzParseRelay(f *testing.F) {
+	for _, hops := range []string{"", "1", "-1", "x", "99999999999999999999"} {
+		f.Add(hops)
+	}
+	f.Fuzz(func(t *testing.T, hops string) {
+		if r := upstream.ParseRelay([]byte(hops), nil); r.Hops < 0 || r.Hops > upstream.MaxHops || (r.Hops == 0) != (hops == "") {
+			t.Errorf("ParseRelay(%q) = %+v", hops, r)
+		}
+	})
+}

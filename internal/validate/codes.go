@@ -39,6 +39,8 @@ var Codes = []Code{
 		"Push the debug file, PDB or dSYM of the same build; if the build writes no lines, compile with -g (MSVC: /Zi, Cargo: debug = \"line-tables-only\"); leave out programs of other vendors with `symkeep push --exclude`"},
 	{"GEN-FEWLINES", catalog.Warning, "less than 2% of the code has line information, and that part does not seem to be the build's own code",
 		"Compile all of your sources with -g (MSVC: /Zi); with link-time optimization for macOS or iOS, link with -Wl,-object_path_lto,FILE so that dsymutil finds the code"},
+	{"GEN-PRIVATE", catalog.Warning, "the file has private symbols or sources; reported only with --require stripped, and then as an error",
+		"Leave the file out, or strip it: pdbcopy -p for a PDB, strip -S for DWARF, DebugType portable for an assembly, and dump_syms of the stripped file for Breakpad"},
 	{"GEN-MORE", catalog.Info, "the file has more findings than are listed", "Correct the listed findings first"},
 
 	{"PE-HDR", catalog.Error, "a PE header is damaged", "Copy the file again from the link step"},

@@ -51,5 +51,6 @@ var packageChecks = []func(p *pkg) error{
 	checkLines,
 	checkIndexKeys,
 	checkSources,
+	checkPrivate,
 	checkConflicts,
 }

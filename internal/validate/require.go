@@ -8,8 +8,11 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Lines is what --require accepts: every program must have line information.
-const Lines = "lines"
+// Values of --require.
+const (
+	Lines    = "lines"    // every program must have line information
+	Stripped = "stripped" // no file may have private symbols or sources
+)
 
 // Require returns p with the codes denied that cover what people require of every program. Errors
 // wrap catalog.ErrInvalid.
@@ -17,10 +20,16 @@ func Require(p catalog.Policy, what []string) (catalog.Policy, error) {
 	if len(what) == 0 {
 		return p, nil
 	}
+	deny := slices.Clone(p.Deny)
 	for _, w := range what {
-		if !strings.EqualFold(strings.TrimSpace(w), Lines) {
-			return p, fmt.Errorf("require %.80q: wanted %s: %w", w, Lines, catalog.ErrInvalid)
+		switch strings.ToLower(strings.TrimSpace(w)) {
+		case Lines:
+			deny = append(deny, CodeNoLines)
+		case Stripped:
+			deny = append(deny, CodePrivate)
+		default:
+			return p, fmt.Errorf("require %.80q: wanted %s or %s: %w", w, Lines, Stripped, catalog.ErrInvalid)
 		}
 	}
-	return ParsePolicy(p.Allow, append(slices.Clone(p.Deny), CodeNoLines))
+	return ParsePolicy(p.Allow, deny)
 }

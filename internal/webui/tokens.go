@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -127,6 +128,9 @@ func (u *UI) createToken(r request) (outcome, error) {
 	o.Text, o.Secret = fmt.Sprintf("The token %s is created. Copy it now, because nobody can show it again.", t.Label), t.Secret
 	if t.Warning != "" {
 		o.Text += " " + sentence(t.Warning)
+	}
+	for _, hint := range slices.Concat(t.Warnings, t.Notes) {
+		o.Text += " " + sentence(hint)
 	}
 	return o, err
 }

@@ -67,8 +67,10 @@ const levelOfLines = raftfsm.FeatureSharedIDs
 // CheckPolicy refuses a policy that denies a code which members of a former version do not know. Their verdict on every
 // package would be good.
 func CheckPolicy(ctx context.Context, c Client, fsm *raftfsm.FSM, p catalog.Policy) error {
-	need := 0
+	need, what := 0, "line information"
 	switch {
+	case slices.Contains(p.Deny, validate.CodePrivate):
+		need, what = raftfsm.FeatureReaders, "private symbols"
 	case slices.Contains(p.Deny, validate.CodeFewLines):
 		need = raftfsm.FeatureOwners
 	case validate.DeniesNoLines(p):
@@ -81,7 +83,7 @@ func CheckPolicy(ctx context.Context, c Client, fsm *raftfsm.FSM, p catalog.Poli
 		return err
 	}
 	if err := RequireLevel(fsm, need); err != nil {
-		return fmt.Errorf("a check for line information %w", err)
+		return fmt.Errorf("a check for %s %w", what, err)
 	}
 	return nil
 }

@@ -31,7 +31,8 @@ func (q *question) explain(f *finder) {
 	default:
 		q.out.Text, q.out.Next = q.reason(f), q.advice(f)
 	}
-	q.explainUpstreams(f)
+	q.explainUpstreams()
+	q.addRemedy(f)
 }
 
 func (q *question) reason(f *finder) string {

@@ -2,18 +2,14 @@ package explain
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
-	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
 )
@@ -80,7 +76,7 @@ func (q *question) serves(stripped func(k symid.Key, rank int) bool) bool {
 }
 
 // explainUpstreams adds to the text of an answer why no upstream serves the key, or that an upstream has a better file.
-func (q *question) explainUpstreams(f *finder) {
+func (q *question) explainUpstreams() {
 	if q.out.Answer == api.AnswerServed && q.out.Upstream != "" {
 		lack := "DWARF"
 		if q.serves(validate.IsPublicPDB) {
@@ -94,49 +90,4 @@ func (q *question) explainUpstreams(f *finder) {
 	if advice := render.UpstreamAdvice(q.out.Upstreams); advice != "" && q.out.IsUnknownBuild() && q.out.Behind == "" {
 		q.out.Next = advice
 	}
-	if advice := q.privateAdvice(f); advice != "" && q.out.Answer == api.AnswerNeverSeen && q.out.Behind == "" {
-		q.out.Next = strings.TrimSuffix(q.out.Next, addVendor) + advice
-	}
-}
-
-// privateAdvice says how to get a file from an upstream that is not asked because the name is private. The text continues another advice.
-func (q *question) privateAdvice(f *finder) string {
-	l, _ := q.upstreamLookup(f)
-	k, _ := upstream.KeyOf(l)
-	var skipped []catalog.Upstream
-	for _, u := range f.fsm.Upstreams() {
-		if slices.ContainsFunc(q.out.Upstreams, func(a upstream.Answer) bool { return a.Upstream == u.Name && a.Skip == catalog.SkipPrivate }) {
-			skipped = append(skipped, u)
-		}
-	}
-	if len(skipped) == 0 {
-		return ""
-	}
-	u := skipped[max(0, slices.IndexFunc(skipped, func(u catalog.Upstream) bool { return !u.IsPreset() }))]
-	server := "URL"
-	if f.operator || u.IsPreset() { // only operators see the settings of upstreams
-		server = commandWord(u.URL, "URL")
-	}
-	if u.Protocol != catalog.ProtocolSymSrv {
-		server += " --protocol " + string(u.Protocol)
-	}
-	text := ""
-	if !u.IsPreset() {
-		text = fmt.Sprintf("; if %s is your own server, run `symkeep upstream add %[1]s %s --own --replace`", u.Name, server)
-	}
-	text += fmt.Sprintf("; if the file is from the vendor of %s, release its name with `symkeep upstream add %[1]s-names %s --only %s`", u.Name, server, commandWord(k.Name, "NAME"))
-	if !u.IsPreset() && len(u.Details()) > 0 {
-		text += "; repeat the other flags of " + u.Name + ", which `symkeep upstream list` shows"
-	}
-	return text
-}
-
-var plainWord = lazyre.New(`^[0-9A-Za-z_][0-9A-Za-z_.:/+@~-]*$`)
-
-// commandWord returns a text if it needs no quotes in any shell, or else a placeholder. Names come from the dumps of strangers.
-func commandWord(text, placeholder string) string {
-	if plainWord().MatchString(text) {
-		return text
-	}
-	return placeholder
 }

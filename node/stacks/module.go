@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/symfile/cfi"
@@ -153,9 +154,24 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 				why.Problem = "its files have only names of functions: push its debug information"
 			}
 		}
+		if j.modules[i].Vendor && access.ScopeOf(ctx).LacksSystem() {
+			blameLimit(why)
+		}
 		all[i].Why = why
 	}
 	return all, cmp.Or(behind, report.Behind(), j.behind), nil
+}
+
+// askForSystem does not show whether the product system has a file.
+const askForSystem = "your token cannot read the product system, so ask an operator for a token that also has `--product system`"
+
+// blameLimit corrects the report on a library of the system, which somebody may have pushed for other readers.
+func blameLimit(why *api.ModuleReport) {
+	for i := range why.Keys {
+		if k := &why.Keys[i]; k.Answer == api.AnswerNeverSeen {
+			k.Limited, k.Remedy, k.Next = true, askForSystem, askForSystem
+		}
+	}
 }
 
 // addIDs sets the ids of a module as rust-minidump writes them.

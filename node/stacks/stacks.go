@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/cause"
@@ -129,7 +130,7 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	}
 	setCertain(&out)
 	if !out.Certain {
-		out.Notes = slices.Concat(out.Notes, j.adviseOnRules())
+		out.Notes = slices.Concat(out.Notes, j.adviseOnRules(access.ScopeOf(ctx)))
 	}
 	if i := crash.Info.Thread; i != nil {
 		out.Crashing = &api.CrashingThread{Index: *i, Stack: threads[*i]}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/unwind"
 	"symkeep/internal/symfile"
@@ -47,7 +48,7 @@ func (m *module) noteRule(ctx context.Context, offset uint64) (err error) {
 }
 
 // adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them.
-func (j *job) adviseOnRules() []string {
+func (j *job) adviseOnRules(scope catalog.Scope) []string {
 	const maxNames = 4
 	var names []string
 	for _, m := range j.modules {
@@ -61,6 +62,9 @@ func (j *job) adviseOnRules() []string {
 	advice := "push these files once from the machine that crashed, with `symkeep push --product system --version SYSTEM FILE...`"
 	if strings.HasPrefix(j.crash.System.OS, "Windows") {
 		advice = "an operator can run `symkeep upstream add microsoft`"
+	}
+	if scope.LacksSystem() {
+		advice = askForSystem + ". If that does not help, " + advice
 	}
 	return []string{fmt.Sprintf("callers are guesses without the unwind rules of %s: %s. Or run `symkeep symbolicate` on that machine, or with copies of its files in `--sysroot DIR`",
 		strings.Join(names, ", "), advice)}

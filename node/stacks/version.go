@@ -19,8 +19,6 @@ const (
 	maxVersioned = 64 // modules whose packages a request reads
 	maxOwners    = 32 // packages of one module
 	manyOwners   = 12 // from this number on, LookupAll may have left out packages
-
-	systemProduct = "system" // under which the manual and adviseOnRules let people push libraries of the system
 )
 
 // An ownerCatalog is a Catalog that knows the packages of a key. raftfsm/view describes the methods.
@@ -93,7 +91,7 @@ func ownersOf(c ownerCatalog, m *module) (owners []catalog.Package, _ error) {
 		case errors.Is(err, catalog.ErrNotFound): // removed since the lookup
 		case err != nil:
 			return nil, err
-		case p.Product != systemProduct:
+		case p.Product != catalog.SystemProduct:
 			owners = append(owners, p)
 		}
 	}

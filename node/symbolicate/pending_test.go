@@ -27,7 +27,7 @@ func TestDeadlineOfFetch(t *testing.T) {
 		s := &Service{cfg: Config{Upstreams: silentHome{}}}
 		for limit, want := range map[time.Duration]string{time.Millisecond: "still being downloaded", time.Hour: "no node has asked"} {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
-			if _, err := s.fetch(ctx, symid.BreakpadKey("app", symid.DebugID{})); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := s.fetch(ctx, symid.BreakpadKey("app", symid.DebugID{}), anyUpstream); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("fetch within %v: %v, want %q", limit, err, want)
 			}
 			cancel()

@@ -57,6 +57,7 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 	}
 	r.cfg.Logger.Info("rule for CI jobs added", "rule", id, "issuer", rule.Issuer, "claims", rule.Claims, "role", string(rule.Role), "creator", rule.Creator)
 	added := api.NewJobRule(id, rule)
+	added.LimitHints = r.hints(rule.Grant)
 	added.Warning = r.cfg.Catalog.Access().Bypass(rule.Scope())
 	if unreachable != nil {
 		added.Warning = strings.TrimSuffix(catalog.Text(unreachable)+"; "+added.Warning, "; ")

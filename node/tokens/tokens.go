@@ -18,6 +18,14 @@ import (
 
 // CreateToken creates a secret, and stores its hash with the rights of the token. Only the response has the secret itself.
 func (r *Registry) CreateToken(ctx context.Context, req api.TokenRequest) (api.TokenResponse, error) {
+	t, err := r.createToken(ctx, req)
+	if err == nil {
+		t.LimitHints = r.hints(catalog.Grant{Role: req.Role, Products: req.Products, NoSources: req.NoSources})
+	}
+	return t, err
+}
+
+func (r *Registry) createToken(ctx context.Context, req api.TokenRequest) (api.TokenResponse, error) {
 	if err := r.confirm(ctx); err != nil {
 		return api.TokenResponse{}, err
 	}
@@ -107,6 +115,25 @@ func (r *Registry) RevokeTokens(ctx context.Context, req api.RevokeRequest) (api
 	}
 	left := slices.DeleteFunc(all, func(t catalog.Token) bool { return gone[t.Hash] })
 	return api.RevokeResponse{Revoked: r.describe(revoked, now), Operators: CountOperators(left, now)}, nil
+}
+
+// TokenScope returns what the token with an id or label may read.
+func (r *Registry) TokenScope(ctx context.Context, name string) (catalog.Scope, error) {
+	if err := r.confirm(ctx); err != nil {
+		return catalog.Scope{}, err
+	}
+	all, err := r.cfg.Catalog.Tokens()
+	if err != nil {
+		return catalog.Scope{}, err
+	}
+	t, err := tokenNamed(all, name, fault.Now())
+	switch {
+	case err != nil: // not a 404, which says that a node is too old
+		return catalog.Scope{}, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
+	case t.Expired(fault.Now()):
+		return catalog.Scope{}, fmt.Errorf("token %s (%s) has expired, so it gets nothing: create a new one: %w", t.ID(), t.Label, catalog.ErrConflict)
+	}
+	return t.Scope(), nil
 }
 
 // tokenNamed returns the token with an id or label. If several have the label, it returns the only valid one.

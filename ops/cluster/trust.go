@@ -174,6 +174,7 @@ func (r *remote) printJobRules(env ops.Env, rules []api.JobRule, err error) erro
 		if rule.Warning != "" {
 			render.Wrap(env.Stderr, "warning: ", rule.Warning)
 		}
+		render.WriteHints(env.Stderr, rule.LimitHints)
 		if r.json {
 			if err := r.printer(env).Print(rule, nil); err != nil {
 				return err

@@ -51,6 +51,9 @@ func Command(env ops.Env) *cobra.Command {
 			"  symkeep find windbg.log --missing --server https://symbols:8480",
 		Args: ops.Args(1, -1, "one key or id, or files, dumps, logs and folders"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("as") && f.as == "" { // as from an unset shell variable
+				return ops.Usage("--as is empty, wanted the id or label of a token")
+			}
 			if f.namesFiles(args) {
 				return f.runFiles(cmd.Context(), args)
 			}
@@ -68,6 +71,8 @@ func Command(env ops.Env) *cobra.Command {
 	}
 	f.servers.Add(c.Flags())
 	ops.JSONFlag(c.Flags(), &f.json)
+	c.Flags().StringVar(&f.as, "as", "", "answer as for the `TOKEN` with this id or label; only for operators")
+	c.Flags().SetAnnotation("as", ops.OnlyTyped, nil)
 	c.Flags().BoolVar(&f.missing, "missing", false, "list only keys that are not served, and modules that lack something")
 	c.Flags().BoolVar(&f.verbose, "verbose", false, "for a dump, list the keys and the answer for each kind of file, as in a pipe")
 	return c
@@ -78,6 +83,7 @@ type search struct {
 	env                    ops.Env
 	servers                ops.Servers
 	missing, json, verbose bool
+	as                     string
 }
 
 // run asks for all keys of a subject, prints the answers, and returns an error that
@@ -131,7 +137,7 @@ func (f *search) exit(complete bool, behind string) error {
 // does, the first that answers is believed.
 func (f *search) ask(ctx context.Context, queries []api.FindQuery) (best []api.FindResponse, err error) {
 	err = f.servers.Try(ctx, ops.AnswerTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
-		part, err := findPart(ctx, c, queries)
+		part, err := f.findPart(ctx, c, queries)
 		if err != nil {
 			return false, err
 		}
@@ -149,7 +155,10 @@ func (f *search) ask(ctx context.Context, queries []api.FindQuery) (best []api.F
 
 // findPart asks one server in one request, or key by key if it is of a release that
 // answers no more at a time.
-func findPart(ctx context.Context, c *api.Client, queries []api.FindQuery) ([]api.FindResponse, error) {
+func (f *search) findPart(ctx context.Context, c *api.Client, queries []api.FindQuery) ([]api.FindResponse, error) {
+	if f.as != "" {
+		return c.FindAs(ctx, f.as, queries)
+	}
 	if len(queries) > 1 {
 		answers, err := c.FindAll(ctx, queries)
 		var e *api.Error

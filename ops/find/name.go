@@ -19,7 +19,7 @@ const maxBuilds = 20
 // buildsOf returns the newest files of the cluster with a name, if a person has typed a name. For a script it returns none,
 // because there the name means a local file, which is missing.
 func (f *search) buildsOf(ctx context.Context, name string) (page api.ModulePage) {
-	if f.json || render.Columns(f.env.Stdout) == 0 || name == "" || strings.ContainsAny(name, "/\\*?\n") {
+	if f.json || f.as != "" || render.Columns(f.env.Stdout) == 0 || name == "" || strings.ContainsAny(name, "/\\*?\n") {
 		return page
 	}
 	page, _ = ops.Send(ctx, &f.servers, (*api.Client).Module, api.ModuleQuery{Name: name, Limit: maxBuilds}) // the caller has a better error

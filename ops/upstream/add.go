@@ -134,5 +134,8 @@ func writeAdded(w io.Writer, u catalog.Upstream) error {
 	if !u.Own && u.Protocol != catalog.ProtocolDebuginfod && len(u.Only)+len(u.Offers)+len(u.Never) == 0 {
 		render.Wrap(w, "note: ", "this server will see the names of your programs whose symbols were never pushed; --never blocks names")
 	}
+	if !u.Own && u.Secret == "" && !u.IsPreset() {
+		render.Wrap(w, "note: ", "every token can read the files of this server; if it is yours, add --own --replace")
+	}
 	return render.Wrap(w, "next: ", "symkeep upstream test "+u.Name)
 }

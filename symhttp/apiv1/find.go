@@ -47,6 +47,18 @@ func Find(node Explainer, uploaded FileReader, served ServedFiles) symhttp.Group
 	)
 }
 
+// FindAs returns the route on which an operator gets the answers for another token. scopeOf accepts the id or label of a token.
+func FindAs(node Explainer, served ServedFiles, scopeOf func(ctx context.Context, token string) (catalog.Scope, error)) symhttp.Group {
+	find := func(ctx context.Context, r api.FindAsRequest) (api.FindAnswers, error) {
+		scope, err := scopeOf(ctx, access.Redact(r.Token))
+		if err != nil {
+			return api.FindAnswers{}, err
+		}
+		return finder{node: node, served: served}.findAll(access.WithScope(ctx, scope), r.FindRequest)
+	}
+	return group(symhttp.Post("/api/v1/find/as", operator, symhttp.AuditRefusal, symhttp.Change(find), "show which keys a token gets"))
+}
+
 type finder struct {
 	node     Explainer
 	uploaded FileReader

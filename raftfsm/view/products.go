@@ -1,0 +1,21 @@
+package view
+
+import (
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/raftfsm/schema"
+)
+
+// ProductNames returns up to limit products that have a package in any state, in order, beginning at a name. It ignores the scope.
+func (views Views) ProductNames(from string, limit int) (names []string, err error) {
+	err = views.read(func(tx *bolt.Tx) error {
+		c := tx.Bucket(schema.BucketProducts).Cursor()
+		for k, _ := c.Seek([]byte(from)); k != nil && len(names) < limit; {
+			name := string(k[:len(k)-1-schema.PackageLen])
+			names = append(names, name)
+			k, _ = c.Seek([]byte(name + "\x01"))
+		}
+		return nil
+	})
+	return names, err
+}

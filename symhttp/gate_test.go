@@ -168,6 +168,11 @@ func TestForeignProduct(t *testing.T) {
 				t.Errorf("%s %s says %s", r[0], r[1], a.body)
 			}
 		}
+		for _, path := range []string{"/api/v1/releases/accept", "/api/v1/releases/withdraw"} {
+			if a := send("POST", path, `{"product":"`+product+`"}`); a.StatusCode != status {
+				t.Errorf("%s for %s = %d %s, want %d", path, product, a.StatusCode, a.body, status)
+			}
+		}
 		if a := send("POST", "/api/v1/packages", `{"product":"`+product+`"}`); a.StatusCode != status {
 			t.Errorf("open a package of %s = %d %s, want %d", product, a.StatusCode, a.body, status)
 		}

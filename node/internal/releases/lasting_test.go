@@ -192,6 +192,21 @@ func TestLatestAndScopes(t *testing.T) {
 	}
 }
 
+func TestAcceptedInstaller(t *testing.T) {
+	w := newWorld(t)
+	w.play(t, "app", "1.0 good a, 1.1 good a")
+	gaps := []api.ReleaseGap{{Kind: api.GapUnchecked, Files: []string{"dist/Setup 1.0.exe"}}}
+	if _, err := w.AcceptGaps(t.Context(), api.AcceptRequest{Product: "app", Version: "1.0", Gaps: gaps}); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"Setup 1.1.exe": "", "app.dmg": "not-checked[app.dmg]"} {
+		f := catalog.File{Path: name, Findings: []catalog.Finding{{Code: "GEN-CONTAINER", Severity: catalog.Error}}}
+		if got := w.gaps(t, api.ReleaseRequest{Product: "app", Version: "1.1", Shipped: []catalog.File{f}}); got != want {
+			t.Errorf("gaps for %s = %q, want %q", name, got, want)
+		}
+	}
+}
+
 // fixedUpstreams has one result for all keys.
 type fixedUpstreams struct{ upstream.Result }
 

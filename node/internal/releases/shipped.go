@@ -41,7 +41,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 			c.checkNotPushed(g, slices.DeleteFunc(slices.Clone(byFamily[g.family()]), func(o *program) bool { return o.main.id != "" && images[o.main.id] }))
 		}
 	}
-	if c.Shipped == 0 && len(c.Gaps) == 0 {
+	if c.Shipped == 0 && len(c.Gaps) == 0 && len(readable) == len(q.Shipped) { // an accepted installer has programs
 		c.gap(gap{kind: api.GapUnchecked, text: "The paths have no program with code.", next: "Name the files that you will ship."}, "")
 	}
 }

@@ -11,8 +11,8 @@ import (
 func uncheckedGap(f catalog.Finding) gap {
 	if f.Code == "GEN-CONTAINER" && f.Message != "" {
 		return gap{kind: api.GapUnchecked, text: fmt.Sprintf("A shipped file is not checked: %.500s.", f.Message),
-			next: "Name the folder with its files instead, such as the folder from which you made it. To skip it, use `--ignore NAME`."}
+			next: "Name the folder with its files instead, such as the folder from which you made it. To skip it, accept the gap."}
 	}
 	return gap{kind: api.GapUnchecked, text: "A shipped file cannot be read (" + f.Code + ").",
-		next: "If it is an installer, an archive or a link, name a folder with its files instead. To skip it, use `--ignore NAME`."}
+		next: "If it is an installer, an archive or a link, name a folder with its files instead. To skip it, accept the gap."}
 }

@@ -147,3 +147,16 @@ func TestFindAuthor(t *testing.T) {
 		t.Errorf("author = %q, want the one that the CI system named", known.Author)
 	}
 }
+
+func TestJobName(t *testing.T) {
+	for want, e := range map[string]env{
+		"rhel/7.2":     {"GITHUB_ACTIONS": "true", "GITHUB_SHA": sha, "GITHUB_JOB": "rhel", "GITHUB_RUN_ID": "7", "GITHUB_RUN_ATTEMPT": "2"},
+		"build: [el]/": {"GITLAB_CI": "true", "CI_COMMIT_SHA": sha, "CI_JOB_NAME": "build: [el]"},
+		"Linux/":       {"TF_BUILD": "True", "BUILD_SOURCEVERSION": sha, "SYSTEM_PHASENAME": "Linux", "SYSTEM_JOBNAME": "__default"},
+		"/":            {"JOB_NAME": "outside of CI"},
+	} {
+		if j := ci.Detect(func(name string) string { return e[name] }); j.Name+"/"+j.Run != want {
+			t.Errorf("name and run = %s/%s, want %s", j.Name, j.Run, want)
+		}
+	}
+}

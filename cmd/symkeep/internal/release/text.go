@@ -11,8 +11,8 @@ import (
 	"symkeep/internal/render"
 )
 
-// maxNames bounds the files that the text lists for one gap.
-const maxNames = 20
+// Bounds of the files that the text lists for one gap, and for one note.
+const maxNames, maxNoteNames = 20, 5
 
 func write(out io.Writer, r api.Release) error {
 	var b bytes.Buffer
@@ -70,8 +70,12 @@ func writePlatforms(w io.Writer, r api.Release) error {
 
 func writeGaps(w io.Writer, head string, gaps []api.ReleaseGap, markNew bool) {
 	for _, g := range render.GapEntries(gaps) {
-		files := strings.Join(g.Files[:min(len(g.Files), maxNames)], ", ")
-		if more := len(g.Files) - maxNames; more > 0 {
+		limit := maxNames
+		if g.Next == "" {
+			limit = maxNoteNames
+		}
+		files := strings.Join(g.Files[:min(len(g.Files), limit)], ", ")
+		if more := len(g.Files) - limit; more > 0 {
 			files += fmt.Sprintf(" and %d more, which --json lists", more)
 		}
 		subject := strings.Trim(strings.Join(g.Platforms, ", ")+": "+files, ": ")

@@ -17,8 +17,11 @@ import (
 const releaseSteps = `
 0 push bare 1 @/2.2.0/windows/shop.pdb
 3 check bare 1 | the program is missing
+0 package delete LAST
 0 push shop 2.2.0 @/2.2.0
+0 push bare 1 @/2.2.0/windows/shop.pdb
 0 check bare 1
+0 package delete LAST
 0 check shop 2.2.0 | not compared | is complete
 
 0 push split 1 @/stripped
@@ -42,7 +45,7 @@ const releaseSteps = `
 2 check shop 2.3.0 --ignore * | cannot ignore
 
 0 push shop 2.3.0 @/2.3.0/windows/shop.exe @/2.3.0/windows/shop.pdb
-3 check shop 2.3.0 | Windows x64: pay.dll The push failed
+3 check shop 2.3.0 | Windows x64: pay.dll (new) The push failed
 0 push shop 2.3.0 @/2.3.0/windows @/resources
 0 get /api/v1/releases/failures | "packages":[]
 0 push shop 2.3.0 @/2.3.0/dsym
@@ -69,7 +72,7 @@ const releaseSteps = `
 
 3 push shop 2.4.0 @/garbled
 0 push shop 2.4.0 @/2.3.0/linux/shop @/universal @/wasm @/mobile
-3 check shop 2.4.0 | Windows: pay.pdb The push failed | libpay-2.3.0.so In 2.3.0, but not | macOS x64 1 0 0 of 1 | WebAssembly 1 0 1 of 1 | Android arm64 1 | iOS arm64 1
+3 check shop 2.4.0 | Windows: pay.pdb (new) The push failed | Linux arm64, macOS arm64, Windows x64: | libpay-2.3.0.so (new) In 2.3.0, but not | macOS x64 1 0 0 of 1 | WebAssembly 1 0 1 of 1 | Android arm64 1 | iOS arm64 1
 
 0 push till 1.0.0 @/2.2.0
 0 push till 1.0.1 @/2.3.0/linux

@@ -87,8 +87,8 @@ func GapEntries(gaps []api.ReleaseGap) (entries []GapEntry) {
 	for _, g := range gaps {
 		var stems []string
 		for _, file := range g.Files {
-			stem, _, _ := strings.Cut(strings.ToLower(path.Base(file)), ".") // pay of libpay.so.1 and pay.linux-x64.node
-			stems = append(stems, strings.TrimPrefix(stem, "lib"))
+			stem, _, _ := strings.Cut(strings.ToLower(path.Base(file)), ".") // pay of libpay-2.3.so and pay.linux-x64.node
+			stems = append(stems, strings.TrimRight(strings.TrimPrefix(stem, "lib"), "-_0123456789"))
 		}
 		if slices.Sort(stems); g.Ignored {
 			stems = nil // nobody has to know which platform has which file

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/sleep"
 	"symkeep/node/members"
 )
 
@@ -73,11 +75,14 @@ func (g *Ingester) AddPart(ctx context.Context, p upload.Part, body []byte) (upl
 	if err != nil {
 		return upload.Progress{}, err
 	}
-	if _, ok := g.heldReceipt(p.Digest); ok {
-		return g.storedProgress(f), nil
-	}
 	if p.Node != "" && p.Node != g.self {
 		return g.forwardPart(ctx, p, f, body)
+	}
+	if _, ok := g.heldReceipt(p.Digest); ok { // another push was faster, so nobody will complete the session
+		if s := g.sessions.find(sessionKey{p.Digest, f.Size, p.Encoding}); s != nil {
+			g.abandonSession(ctx, s)
+		}
+		return g.storedProgress(f), nil
 	}
 	offset, err := g.collectPart(ctx, p, f, body)
 	if err != nil || offset < f.Size {
@@ -90,13 +95,29 @@ func (g *Ingester) AddPart(ctx context.Context, p upload.Part, body []byte) (upl
 	return g.storedProgress(f), nil
 }
 
+// forwardPart sends a part to the member that collects it. It ends when that member is found dead, because a machine that has lost
+// power closes no connection, and the time limit for a large file is many minutes.
 func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (upload.Progress, error) {
+	gone := fmt.Errorf("blob %s: node %.64q, which collects its parts, does not answer: begin the upload again: %w", p.Digest, p.Node, catalog.ErrUnavailable)
 	if !slices.ContainsFunc(g.fsm.Members(), func(m catalog.Member) bool { return m.ID == p.Node }) || !g.cluster.Alive(p.Node) {
-		return upload.Progress{}, fmt.Errorf("blob %s: node %.64q, which collects its parts, is not a running member: begin the upload again: %w", p.Digest, p.Node, catalog.ErrUnavailable)
+		return upload.Progress{}, gone
 	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout+time.Duration(f.Size/copyRate)*time.Second)
 	defer cancel()
-	return g.peers.ForwardPart(ctx, g.cluster.PeerAddr(p.Node), p, body)
+	watching.Go(func() {
+		for sleep.For(ctx, time.Second) {
+			if !g.cluster.Alive(p.Node) {
+				cancel()
+			}
+		}
+	})
+	progress, err := g.peers.ForwardPart(ctx, g.cluster.PeerAddr(p.Node), p, body)
+	if err != nil && ctx.Err() != nil {
+		err = gone
+	}
+	return progress, err
 }
 
 func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File, error) {

@@ -201,6 +201,16 @@ func (g *Ingester) endSession(s *session) {
 	s.mu.Unlock()
 }
 
+// abandonSession locks and ends a session. If the lock takes too long, it leaves the session to runSessions.
+func (g *Ingester) abandonSession(ctx context.Context, s *session) {
+	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	if s.lockFor(ctx, s.form) == nil {
+		defer s.unlock()
+		g.endSession(s)
+	}
+}
+
 // runSessions ends sessions that are idle for too long, and all of them when ctx ends.
 func (g *Ingester) runSessions(ctx context.Context) error {
 	tick := time.NewTicker(removeAfter / 10)

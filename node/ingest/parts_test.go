@@ -1,0 +1,62 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
+	"symkeep/node/cluster/clustertest"
+)
+
+// TestBlobStoredElsewhere expects that a node frees its session when another push has stored the blob through another node.
+func TestBlobStoredElsewhere(t *testing.T) {
+	p, c := newPartsTest(t, upload.Raw), clustertest.New(t)
+	p.self, p.fsm, p.cluster, p.file.Size = clustertest.Self, c.FSM, c, 10
+	if _, err := p.send(0, []byte("abc")); err != nil {
+		t.Fatal(err)
+	}
+	next := upload.Part{Package: c.OpenBlob("a.sym", p.file.SHA256), Digest: p.file.SHA256, Encoding: upload.Raw, Offset: 3}
+	if got, err := p.AddPart(t.Context(), next, []byte("def")); err != nil || !got.Stored || p.Sessions() != 0 {
+		t.Errorf("AddPart = %+v, %v with %d sessions left, want a stored blob and no session", got, err, p.Sessions())
+	}
+}
+
+// A dyingCluster has members that are alive until dead is set.
+type dyingCluster struct {
+	*clustertest.Cluster
+	dead atomic.Bool
+}
+
+func (c *dyingCluster) Alive(catalog.NodeID) bool { return !c.dead.Load() }
+
+// A silentConn discards all writes, as the connection to a machine without power does.
+type silentConn struct{ net.Conn }
+
+func (silentConn) Write(p []byte) (int, error) { return len(p), nil }
+
+func TestCollectorDiesSilently(t *testing.T) {
+	c := &dyingCluster{Cluster: clustertest.New(t)}
+	synctest.Test(t, func(t *testing.T) {
+		peers := peerapi.NewClient(peerapi.Dialer{Cluster: c.FSM.ClusterID, DialContext: func(context.Context, string, string) (net.Conn, error) {
+			conn, _ := net.Pipe()
+			return silentConn{conn}, nil
+		}})
+		defer peers.Close()
+		g := New(Config{Self: clustertest.Self, Catalog: c.FSM, Cluster: c, Peers: peers, Logger: slog.New(slog.DiscardHandler)})
+		const death = 10 * time.Second
+		began := time.Now()
+		time.AfterFunc(death, func() { c.dead.Store(true) })
+		_, err := g.forwardPart(t.Context(), upload.Part{Node: clustertest.Away}, catalog.File{Size: 5 << 30}, []byte("abc"))
+		if took := time.Since(began); !errors.Is(err, catalog.ErrUnavailable) || took < death || took > 2*death {
+			t.Errorf("forwardPart = %v after %v, want ErrUnavailable soon after %v", err, took, death)
+		}
+	})
+}

@@ -56,12 +56,12 @@ func TestInterruptedPush(t *testing.T) {
 	}
 	t.Logf("sent %d + %d + %d MiB of %d; the last run: deduplicated %v, uploaded %v",
 		first>>20, second>>20, third>>20, total>>20, deduplicated, uploaded)
-	// Of the file before the cut the node may still be making the second copy when the push begins anew.
-	if len(deduplicated) < 3 || len(deduplicated)+len(uploaded) != small+1 {
-		t.Errorf("%d files deduplicated and %d uploaded, want 3 or 4 of %d deduplicated", len(deduplicated), len(uploaded), small+1)
+	// A busy machine looks like a distant link, on which several files are sent at a time. Otherwise 3 or 4 files are complete.
+	if len(deduplicated) == 0 || len(deduplicated)+len(uploaded) != small+1 {
+		t.Errorf("%d files deduplicated and %d uploaded, want some of %d deduplicated", len(deduplicated), len(uploaded), small+1)
 	}
-	// A file below 4 MiB starts over; of a larger one a buffer may be lost.
-	if sent := int64(first) + int64(second) + third; sent > total+smallSize+5<<20 {
+	// At each cut, at most 8 parts were on their way.
+	if sent := int64(first) + int64(second) + third; sent > total+16<<20 {
 		t.Errorf("%d bytes sent in all for %d of contents: too much was sent twice", sent, total)
 	}
 	checkServed(t, keysOf(t, res), c.nodes...)

@@ -9,11 +9,13 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/sys/sleep"
@@ -43,6 +45,7 @@ func TestRollingUpgrade(t *testing.T) {
 	lb := startBalancer(t, c.nodes, nil)
 	base := c.feature()
 	first := mustPush(t, lb.url(), "old", makePackage(t, c.dir, "old"))
+	pushWithBoth(t, old, c.nodes...)
 	const rule = "product=* branch=main last=1000 days=30"
 	if base >= raftfsm.FeatureRules {
 		mustRun(t, 0, "", "retention", "set", rule, "--server", lb.url())
@@ -102,6 +105,7 @@ func TestRollingUpgrade(t *testing.T) {
 	leader := c.leader()
 	others := c.others(leader)
 	change(others[0], bin, "new")
+	pushWithBoth(t, old, c.nodes...)
 	r := symkeep(t, "cluster", "feature", "raise", "--server", others[0].url())
 	if r.code == 0 && base < raftfsm.MaxFeature {
 		t.Error("the feature level was raised with old nodes in the cluster")
@@ -122,6 +126,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if level := c.feature(); level != raftfsm.MaxFeature {
 		t.Errorf("feature level %d after it was raised, want %d", level, raftfsm.MaxFeature)
 	}
+	pushWithBoth(t, old, c.nodes...)
 	if base >= raftfsm.FeatureRules {
 		eventually(t, "the stored rule has a next round", func() error {
 			if out := mustRun(t, 0, "", "retention", "show", "--server", lb.url()).stdout; !strings.Contains(out, rule) || !strings.Contains(out, "next round") {
@@ -183,6 +188,30 @@ func TestRollingUpgrade(t *testing.T) {
 	n.start()
 	c.waitHealthy(3)
 	checkServed(t, keysOf(t, pushed...), n)
+}
+
+// pushWithBoth pushes to each node with the old and the new program, and expects that all nodes serve the files. These are
+// compressible and need several parts. No node may refuse the packed form of the other version.
+func pushWithBoth(t *testing.T, old string, nodes ...*node) {
+	t.Helper()
+	for _, n := range nodes {
+		for _, program := range []string{old, bin} {
+			path := filepath.Join(t.TempDir(), "both.sym")
+			random := seeded(path)
+			text := fmt.Appendf(nil, "MODULE Linux x86_64 %032X0 both\nFILE 0 a.c\nFUNC 1000 10 0 main\n1000 10 1 0\n", random.Uint64())
+			for i := range 120_000 {
+				text = fmt.Appendf(text, "PUBLIC %x 0 f%x\n", 0x2000+16*i, random.Uint64())
+			}
+			if err := os.WriteFile(path, text, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			r := command(t, program, "push", "--json", "--server", n.url(), "--product", "both", "--version", "1", path)
+			if r.code != 0 || strings.Contains(r.stdout, string(agent.EventSentRaw)) {
+				t.Fatalf("%s push to %s: exit status %d, want 0 and nothing sent raw\n%s", program, n.name, r.code, r.stderr+r.stdout)
+			}
+			checkServed(t, keysOf(t, good(t, r)), nodes...)
+		}
+	}
 }
 
 // startBackups makes one backup after the other until end is called. A stopping node may interrupt the command, with exit status 4.

@@ -3,7 +3,8 @@
 #
 # Builds the program of COMMIT (a2a8f5dd, the newest release) from the git history, runs a
 # cluster of it behind haproxy, replaces its nodes one by one by this tree's program, backs up to a bucket and
-# secures the cluster, all under load: e2e/upgrade_test.go. Run it before a release.
+# secures the cluster, all under load: e2e/upgrade_test.go. Both programs push to old, mixed and new nodes.
+# Run it before a release.
 # Needs: git history, go; installs haproxy if it is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -30,8 +30,8 @@ func newFile(r *rand.Rand) *file {
 		seed:  r.Uint64(),
 		lines: 40 << r.IntN(9),
 	}
-	if r.IntN(25) == 0 {
-		f.lines = 40_000 + r.IntN(60_000)
+	if r.IntN(50) == 0 { // even when it is packed, an agent needs more than one part for it
+		f.lines = 130_000 + r.IntN(60_000)
 	}
 	return f.weigh()
 }

@@ -48,11 +48,11 @@ func (c cluster) pushCommand(ctx context.Context, server, path string) *exec.Cmd
 type cost struct {
 	elapsed       float64 // seconds
 	client, nodes float64 // seconds of processor time
+	later         float64 // the same, of children that the nodes still ran at the end
 	read          float64 // bytes, by the client
 }
 
-// measure runs a command on the idle cluster. The time of the nodes includes the copies that they make after its end. It leaves out
-// a child that is still running then, such as one that builds a large index.
+// measure runs a command on the idle cluster. The time of the nodes includes the copies that they make after its end.
 func (c cluster) measure(cmd *exec.Cmd) (cost, error) {
 	if err := c.awaitQuiet(true); err != nil {
 		return cost{}, err
@@ -70,7 +70,9 @@ func (c cluster) measure(cmd *exec.Cmd) (cost, error) {
 		return cost{}, err
 	}
 	after, err := c.used()
-	return cost{elapsed, after.client - before.client, after.nodes - before.nodes, after.read - before.read}, err
+	err = errors.Join(err, c.awaitQuiet(true))
+	last, lastErr := c.used()
+	return cost{elapsed, after.client - before.client, after.nodes - before.nodes, last.nodes - after.nodes, after.read - before.read}, errors.Join(err, lastErr)
 }
 
 // used returns the totals so far. Linux adds the bytes that a child has read to those of its parent, when the child has ended.

@@ -84,15 +84,17 @@ func (p *pushBench) compare(work, peer string, seconds [2][]float64, target, goa
 
 func (p *pushBench) firstPush(ctx context.Context) error {
 	var stored [2]int64
+	var indexed [2][]float64
 	seconds, err := inPairs(p.cfg.rounds, func(_, side int) (float64, error) {
 		used, size, err := p.pushOnce(ctx, []string{p.cfg.bin, p.cfg.released}[side], p.libjvm(), nil)
-		stored[side] = size
+		stored[side], indexed[side] = size, append(indexed[side], used.client+used.nodes+used.later)
 		return used.client + used.nodes, err
 	})
 	if err != nil {
 		return err
 	}
 	p.compare("first push of libjvm: processor time of all processes", "last release", seconds, 0.65, 0.4)
+	p.table.add(line{work: "the same with the index, which a node builds after the verdict", ratios: []ratio{{"last release", indexed[0], indexed[1]}}})
 	p.table.add(line{
 		work:   "the same: stored bytes",
 		values: []value{{"symkeep", float64(stored[0]) / 1e6, "MB"}},

@@ -67,6 +67,7 @@ func TestOwnUpstream(t *testing.T) {
 			{"stripped PDB", testOwnHasBetterPDB},
 			{"purge", testPurgeBeatsOwn},
 			{"cached private name", testCachedPrivateName},
+			{"wildcard", testWildcardGivesNoRights},
 		})
 	})
 }
@@ -90,6 +91,15 @@ func testFormerServer(t *testing.T, nodes []*testNode) {
 	time.Sleep(time.Minute)
 	for _, n := range nodes {
 		n.serves(old)
+	}
+}
+
+func testWildcardGivesNoRights(t *testing.T, nodes []*testNode) {
+	_, remove := addVendor(t, nodes, catalog.Upstream{Name: "inner", Protocol: catalog.ProtocolSymSrv, Only: []string{"*"}})
+	defer remove()
+	debugFile := symid.BuildIDKey("01234567890123456789", symid.Debuginfo, "")
+	if nodes[0].upstreams.Finder(debugFile) == nil || nodes[0].upstreams.FinderWithin(otherTeam, debugFile) != nil {
+		t.Error("want the upstream to be asked for ELF debug files, but not for a limited token")
 	}
 }
 

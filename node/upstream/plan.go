@@ -73,7 +73,8 @@ func (s *Service) plan(k symid.Key, h hidden) plan {
 		if c.readable() && !srv.public && s.cfg.Catalog.KeyPurged(k.Index()) {
 			c.skip = upstream.SkipPurged
 		}
-		if h.secrets && srv.Secret != "" || h.own && srv.Own {
+		byWildcard := c.skip == "" && k.Name == "" && len(srv.Only) > 0 // --only "*", which is typical of an inner server
+		if h.secrets && (srv.Secret != "" || byWildcard) || h.own && srv.Own {
 			p.partial = p.partial || c.skip == ""
 			continue
 		}

@@ -60,6 +60,10 @@ func (c RaiseFeature) apply(s *state) (any, error) {
 		left := MaxSweep
 		s.scanPrivate(&left) // Sweep continues with the rest
 	}
+	if before < FeatureReaders && c.Level >= FeatureReaders && s.head.Limited {
+		s.head.OwnersSince = s.index
+		s.emit(Event{Type: SettingsChanged}) // the leader now restores keys
+	}
 	s.updateBucketLayout()
 	s.startLastingGaps()
 	s.updateLayout()

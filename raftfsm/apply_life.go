@@ -165,6 +165,9 @@ func (s *state) contradicted(r *schema.PackageRow) error {
 			if key.Key.Kind == symid.KindSource {
 				continue // no other package has it
 			}
+			if schema.IsGuest(s.tx, schema.CandidateKey{Rank: key.Rank, Digest: f.Digest, Pkg: id, No: schema.FileNo(k)}.Encode(key.Key.Index())) {
+				continue
+			}
 			for _, d := range s.otherBytes(key.Key.Index(), key.Rank, f.Digest) {
 				if other, ok := s.goodOwner(r, key.Key.Index(), key.Rank, d); ok && !s.mayShare(key.Key, *f.Report, other) {
 					return fmt.Errorf("package %s: %q has sha256 %s under key %s, package %s, which is good, has sha256 %s; delete package %s first: %w",

@@ -41,6 +41,8 @@ func Requires(c Command) int {
 			return FeatureChain
 		}
 		return FeatureBucket
+	case RestoreKeys:
+		return FeatureReaders
 	case MarkObjects:
 		return FeatureBucket
 	case RecordBucketTasks:

@@ -11,8 +11,8 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// codeOwner is the warning on a file that is not served, because its token must not change the product that owns the key.
-const codeOwner = "GEN-OWNER"
+// codeOwner is the warning on a file that not all readers get, because its token must not change another product with its id.
+const codeOwner = catalog.CodeOwner
 
 // limitOf returns the limit of the token that a command comes from.
 func limitOf(c Command) catalog.Limit {
@@ -42,10 +42,17 @@ func (s *state) separated(r *schema.PackageRow, other catalog.PackageID) bool {
 	return s.head.Limited && r.Separated(s.mustRow(other).Package)
 }
 
-// protectOwners demotes the files of limited tokens that would hide files of other products when r becomes good. If the policy
+// protectOwners keeps the files of limited tokens from hiding files of other products when r becomes good. If the policy
 // denies GEN-OWNER for a file of r, r gets errors instead and no key changes. The caller stores r.
 func (s *state) protectOwners(r *schema.PackageRow, policy catalog.Policy) {
 	if !s.head.Limited {
+		return
+	}
+	if s.head.Feature >= FeatureReaders {
+		s.admitAll(r).record(policy)
+		if s.head.OwnersSince > 0 && r.Errors == 0 && r.VerdictIndex == s.index { // older packages may share ids without a succession
+			s.putSeniority(r)
+		}
 		return
 	}
 	demotions := view.Demotions(s.tx, &r.Package)
@@ -129,14 +136,25 @@ func (s *state) demote(d view.Demotion) {
 // checkRestorer refuses to undelete a package for a token that could not have pushed its files. The package keeps its own limit,
 // so that it loses no key only because of who restores it.
 func (s *state) checkRestorer(r *schema.PackageRow, l catalog.Limit) error {
-	p := r.Package
+	p := *r
 	if p.LimitedTo = p.LimitedTo.And(l); len(p.LimitedTo) == len(r.LimitedTo) {
 		return nil
 	}
-	for _, d := range view.Demotions(s.tx, &p) {
+	refuse := func(key symid.Key, owner catalog.PackageID) error {
+		return fmt.Errorf("package %s: %s belongs to product %q (package %s), which this token may not change; undelete it with a token for both products: %w",
+			r.ID, keyText(key), schema.ProductOf(s.tx, owner), owner, catalog.ErrConflict)
+	}
+	if s.head.Feature >= FeatureReaders {
+		for _, c := range s.admitAll(&p).clashes {
+			if c.standing != view.Precedes {
+				return refuse(c.key, c.other.Package)
+			}
+		}
+		return nil
+	}
+	for _, d := range view.Demotions(s.tx, &p.Package) {
 		if d.Package == r.ID && s.noticeable(d) {
-			return fmt.Errorf("package %s: %s belongs to product %q (package %s), which this token may not change; undelete it with a token for both products: %w",
-				r.ID, keyText(d.Key.Key), d.Owner.Product, d.Owner.ID, catalog.ErrConflict)
+			return refuse(d.Key.Key, d.Owner.ID)
 		}
 	}
 	return nil

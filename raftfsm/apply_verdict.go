@@ -260,14 +260,14 @@ func (s *state) mayShare(k symid.Key, r catalog.FileReport, other schema.Candida
 }
 
 // goodOwner returns the first candidate of a good package that has a digest under a key at a rank. It skips packages
-// that are separated from r.
+// that are separated from r, and guest files.
 func (s *state) goodOwner(r *schema.PackageRow, key symid.IndexKey, rank int, d catalog.Digest) (schema.CandidateKey, bool) {
 	prefix := append(schema.RankPrefix(key, rank), d[:]...)
 	n := len(schema.KeyPrefix(key))
 	c := s.tx.Bucket(schema.BucketCandidates).Cursor()
 	for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); k, v = c.Next() {
 		owner := schema.DecodeCandidate(k, n)
-		if token, _, ok := schema.Visible(s.tx, []byte(owner.Pkg)); ok && token == binary.BigEndian.Uint64(v) && !s.separated(r, owner.Pkg) {
+		if token, _, ok := schema.Visible(s.tx, []byte(owner.Pkg)); ok && token == binary.BigEndian.Uint64(v) && !s.separated(r, owner.Pkg) && !schema.IsGuest(s.tx, k) {
 			return owner, true
 		}
 	}

@@ -158,6 +158,8 @@ func TestCommandGolden(t *testing.T) {
 	for _, c := range samples {
 		commandGolden(t, c, "")
 	}
+	seen[raftfsm.KindOf(sampleRestoreKeys)] = true
+	commandGolden(t, sampleRestoreKeys, "-level14")
 	for _, k := range raftfsm.AllKinds() {
 		if !seen[k] {
 			t.Errorf("kind %d has no golden file", k)

@@ -279,6 +279,9 @@ func TestLimitedTokenChangesNothing(t *testing.T) {
 	for seed := range uint64(fulltest.Rounds(6, 100)) {
 		rnd := rand.New(rand.NewPCG(seed, 8))
 		alone, shared := newLimitedCluster(t), newLimitedCluster(t)
+		if seed%4 > 1 {
+			alone, shared = newSharingCluster(t), newSharingCluster(t)
+		}
 		app := []pusher{appTeam, appAdmin}[seed%2]
 		program := keyed{1, 10, appImage}
 		alone.pushAs(app, 1, program)

@@ -28,7 +28,7 @@ func bucketsOf(feature int) [][]byte {
 		all = append(all, schema.BucketPrivate)
 	}
 	if feature >= FeatureReaders {
-		all = append(all, schema.BucketReleases)
+		all = append(all, schema.BucketReleases, schema.BucketOwners)
 	}
 	return all
 }

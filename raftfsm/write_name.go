@@ -23,6 +23,7 @@ func (s *state) deleteCandidate(k []byte) {
 		}
 	}
 	s.delete(schema.BucketCandidates, k)
+	s.forgetOwner(k)
 }
 
 func (s *state) countName(r schema.NameRow, by int64) {

@@ -18,4 +18,4 @@ trap 'rm -rf "$tmp"' EXIT
 mkdir "$tmp/src"
 git archive "$commit" | tar x -C "$tmp/src"
 (cd "$tmp/src" && CGO_ENABLED=0 go build -trimpath -o "$tmp/symkeep-old" ./cmd/symkeep)
-CI=true SYMKEEP_OLD_BIN=$tmp/symkeep-old go test -tags upgrade,slow -count 1 -timeout 10m -v -run 'TestRollingUpgrade|TestOldData' ./e2e/
+CI=true SYMKEEP_OLD_BIN=$tmp/symkeep-old go test -tags upgrade,slow -count 1 -timeout 10m -v -run 'TestRollingUpgrade|TestUpgradeSharedIDs|TestOldData' ./e2e/

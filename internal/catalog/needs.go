@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"regexp"
+	"strconv"
+	"strings"
 
 	"symkeep/internal/symid"
 )
@@ -12,6 +14,7 @@ import (
 // Codes of findings that the catalog reads.
 const (
 	CodeAltLink  = "ELF-ALTLINK"  // a file needs a dwz file that its package does not have
+	CodeOwner    = "GEN-OWNER"    // not all readers get a file, because another product has its id
 	CodeNoSource = "GEN-NOSOURCE" // a package has source files, but not all that its debug information names
 )
 
@@ -54,4 +57,15 @@ func (f Finding) MissingPDB() (name string, id symid.DebugID, ok bool) {
 		id.Age = symid.PortableAge
 	}
 	return m[1], id, err == nil
+}
+
+// DemotedFor returns the other product if the finding says that a file has lost a key or its rank, as below feature level 14.
+func (f Finding) DemotedFor() (product string, ok bool) {
+	if f.Code != CodeOwner || !strings.HasPrefix(f.Message, "not served: ") || strings.HasPrefix(f.Message, "not served: the source file ") {
+		return "", false
+	}
+	_, rest, _ := strings.Cut(f.Message, " belongs to product ")
+	quoted, _ := strconv.QuotedPrefix(rest)
+	product, _ = strconv.Unquote(quoted)
+	return product, true
 }

@@ -145,6 +145,7 @@ type question struct {
 	out   api.FindResponse
 
 	lacking *question      // about a file that the served file needs, and that is not served
+	guest   *api.FoundFile // a better file that the reader does not get, because its id belongs to another product
 	cached  *upstream.File // of api.AnswerUpstream
 
 	foundAnswers   []api.Answer // the answer that follows from each file of out.Found
@@ -195,7 +196,7 @@ func (f *finder) lookUpPath(q *question, keys []symid.Key) error {
 		pkg catalog.PackageID
 		no  int
 	}
-	seen := map[file]bool{}
+	seen, first := map[file]bool{}, len(q.out.Found)
 	add := func(k symid.Key, c catalog.Candidate) error {
 		id := file{c.Package, c.File}
 		if seen[id] {
@@ -214,7 +215,32 @@ func (f *finder) lookUpPath(q *question, keys []symid.Key) error {
 		}
 	}
 	if found { // the served file may be beyond the limit
-		return add(keys[0], served)
+		err = add(keys[0], served)
+	}
+	if err != nil {
+		return err
+	}
+	return f.findGuest(q, q.out.Found[first:], found, served)
+}
+
+// findGuest searches the files of one path for a good one that the reader does not get, although it gets none or a worse one.
+func (f *finder) findGuest(q *question, files []api.FoundFile, found bool, served catalog.Candidate) error {
+	have := -1
+	for _, file := range files {
+		if found && file.Digest == served.Digest {
+			have = max(have, len(file.Quality))
+		}
+	}
+	for _, file := range files {
+		if c := file.Candidate; c.State == catalog.StateGood && len(file.Quality) > have {
+			row, err := f.fsm.File(c.Package, c.File)
+			if err != nil {
+				return err
+			}
+			if !found || slices.ContainsFunc(row.Findings, func(x catalog.Finding) bool { return x.Code == catalog.CodeOwner }) {
+				q.guest = &file
+			}
+		}
 	}
 	return nil
 }

@@ -33,6 +33,26 @@ func (q *question) explain(f *finder) {
 	}
 	q.explainUpstreams()
 	q.addRemedy(f)
+	q.explainGuest()
+}
+
+// explainGuest says why the reader does not get a file of a good package.
+func (q *question) explainGuest() {
+	g := q.guest
+	if g == nil || q.out.Answer == api.AnswerUpstream {
+		return
+	}
+	text := fmt.Sprintf("only readers that are limited to %s get %s from %s, because the id belongs to a product that the token of its push may not change",
+		g.Product, g.Path, packageText(g.Candidate.Package, g.Product, g.Version))
+	switch {
+	case q.out.Answer == api.AnswerNeverSeen:
+		q.out.Text = "not served: " + text
+	case q.out.Answer == api.AnswerPartial && q.lacking == nil:
+		q.out.Text = "only the executable is served: " + text
+	default:
+		q.out.Text += "; " + text
+	}
+	q.out.Next = "push " + g.Path + " again with a token for both products"
 }
 
 func (q *question) reason(f *finder) string {

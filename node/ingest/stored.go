@@ -53,13 +53,11 @@ func (g *Ingester) keysWith(guid symid.GUID) (keys []symid.IndexKey, err error) 
 
 // bestFile returns the best file with a key in the good packages of a product, or the zero value.
 func (g *Ingester) bestFile(key symid.IndexKey, product string) (catalog.File, error) {
-	candidates, err := g.fsm.Lookup(key)
-	for _, c := range candidates {
-		if p, err := g.fsm.Package(c.Package); err == nil && p.Product == product {
-			return g.fsm.File(c.Package, c.File)
-		}
+	candidates, err := g.fsm.Within(catalog.Scope{Products: catalog.Limit{product}}).Lookup(key)
+	if len(candidates) == 0 {
+		return catalog.File{}, err
 	}
-	return catalog.File{}, err
+	return g.fsm.File(candidates[0].Package, candidates[0].File)
 }
 
 // addCopy adds a file of another package, unless the draft has it.

@@ -21,7 +21,15 @@ type missingFinding struct {
 // findNeeded searches good packages for the files that this package needs and does not have. If they have all files that a
 // finding names, the severity of the finding becomes info. A policy that denies its code then no longer applies, because
 // nothing is missing. The result is not stored with the known results, because other packages can be deleted.
-func (v *Validator) findNeeded(files []child.File, report *validate.Report) error {
+func (v *Validator) findNeeded(p catalog.Package, files []child.File, report *validate.Report, policy catalog.Policy) error {
+	if len(report.Needs) == 0 {
+		return nil
+	}
+	readers, err := v.fsm.ReaderLimits()
+	if err != nil {
+		return err
+	}
+	readers = slices.DeleteFunc(readers, func(l catalog.Limit) bool { return l.Excludes(p.Product) })
 	found := map[missingFinding]map[int]string{} // for each needed part: text that names the file and its package, or ""
 	var order []missingFinding
 	for _, need := range report.Needs {
@@ -35,13 +43,16 @@ func (v *Validator) findNeeded(files []child.File, report *validate.Report) erro
 		if found[m][need.Part] != "" {
 			continue
 		}
-		c, err := v.findNeededFile(need, report.Files[need.File])
+		c, err := v.findNeededFile(nil, need, report.Files[need.File])
 		if err != nil {
 			return err
 		}
 		found[m][need.Part] = ""
 		if c != nil {
 			found[m][need.Part] = fmt.Sprintf("%s, which is in package %s", need.Key.Paths()[0], c.Package)
+			if err := v.warnOfReaders(readers, need, *c, &report.Files[need.File], policy); err != nil {
+				return err
+			}
 		}
 	}
 	for _, m := range order {
@@ -59,10 +70,37 @@ func (v *Validator) findNeeded(files []child.File, report *validate.Report) erro
 	return nil
 }
 
-// findNeededFile returns a file of a good package that has more debug information under the needed key than the file of r. If line
+// codeReaders is the warning that some readers of a program cannot read its debug file.
+const codeReaders = "GEN-READERS"
+
+// warnOfReaders adds a warning to r if one of the readers does not get the needed file, which other readers get from c.
+func (v *Validator) warnOfReaders(readers []catalog.Limit, need validate.Need, c catalog.Candidate, r *catalog.FileReport, policy catalog.Policy) error {
+	if slices.ContainsFunc(r.Findings, func(f catalog.Finding) bool { return f.Code == codeReaders }) {
+		return nil
+	}
+	for _, reader := range readers {
+		got, err := v.findNeededFile(reader, need, *r)
+		if err != nil {
+			return err
+		}
+		if got != nil {
+			continue
+		}
+		other, err := v.fsm.Package(c.Package)
+		f := catalog.Finding{Code: codeReaders, Severity: catalog.Warning, Message: fmt.Sprintf(
+			"some readers of this product get no source lines: their tokens cannot read product %q (package %s), which has the debug file %s",
+			other.Product, other.ID, need.Key.Paths()[0])}
+		policy.Weigh(&f)
+		r.Findings = append(r.Findings, f)
+		return err
+	}
+	return nil
+}
+
+// findNeededFile returns a file that a reader may get, and that has more debug information under the needed key than the file of r. If line
 // information is needed, the returned file has it. If there is no such file, it returns nil.
-func (v *Validator) findNeededFile(need validate.Need, r catalog.FileReport) (*catalog.Candidate, error) {
-	found, err := v.fsm.Lookup(need.Key.Index())
+func (v *Validator) findNeededFile(reader catalog.Limit, need validate.Need, r catalog.FileReport) (*catalog.Candidate, error) {
+	found, err := v.fsm.Within(catalog.Scope{Products: reader}).Lookup(need.Key.Index())
 	if err != nil {
 		return nil, err
 	}

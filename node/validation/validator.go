@@ -231,7 +231,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 		return verdict, err
 	}
 	seen := v.fsm.AppliedIndex()
-	if err := v.findNeeded(files, &report); err != nil { // before demoteAltered, because it compares ranks
+	if err := v.findNeeded(p, files, &report, policy); err != nil { // before demoteAltered, because it compares ranks
 		return verdict, err
 	}
 	if err := v.demoteAltered(ctx, p, files, &report, policy); err != nil {

@@ -36,6 +36,7 @@ var (
 	BucketTokens     = []byte("tokens")   // feature level 6
 	BucketJobRules   = []byte("jobrules") // feature level 6
 	BucketPrivate    = []byte("private")  // feature level 9
+	BucketOwners     = []byte("owners")   // feature level 14
 )
 
 // Rows of the meta bucket.

@@ -42,6 +42,8 @@ type Head struct {
 
 	Limited bool `json:"limited,omitempty"` // a package has or had a limit; feature level 8
 
+	OwnersSince uint64 `json:"owners_since,omitempty"` // log index of the raise to feature level 14, if Limited was set then
+
 	UsesSince catalog.ClusterTime `json:"uses_since,omitempty"` // MarkPackagesUsed exists since then; feature level 7
 
 	Rounds catalog.RetentionRounds `json:"rounds,omitzero"` // feature level 8

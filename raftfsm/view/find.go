@@ -17,7 +17,7 @@ import (
 // A SharedTx is one read transaction that all lookups share until the next write. Beginning a transaction takes longer than a
 // lookup, and allocates memory.
 //
-// It is safe for concurrent use, because it only reads, both buckets are opened before lookups share it, and each lookup has its
+// It is safe for concurrent use, because it only reads, its buckets are opened before lookups share it, and each lookup has its
 // own cursors.
 type SharedTx struct {
 	tx      *bolt.Tx
@@ -28,11 +28,25 @@ type SharedTx struct {
 // A seeker has the cursors and the buffer of one lookup. Later lookups reuse it.
 type seeker struct {
 	candidates, visible *bolt.Cursor
+	owners              *bolt.Cursor // nil if no products share an id
 	prefix              []byte
 }
 
-func newSeeker(tx *bolt.Tx) *seeker {
-	return &seeker{candidates: tx.Bucket(schema.BucketCandidates).Cursor(), visible: tx.Bucket(schema.BucketVisible).Cursor()}
+func newSeeker(tx *bolt.Tx) *seeker { return seekersOf(tx)() }
+
+// seekersOf opens the buckets, and returns a function that makes seekers for them.
+func seekersOf(tx *bolt.Tx) func() *seeker {
+	candidates, visible, owners := tx.Bucket(schema.BucketCandidates), tx.Bucket(schema.BucketVisible), tx.Bucket(schema.BucketOwners)
+	return func() *seeker {
+		s := &seeker{candidates: candidates.Cursor(), visible: visible.Cursor()}
+		if owners != nil {
+			s.owners = owners.Cursor()
+			if k, _ := s.owners.First(); k == nil {
+				s.owners = nil
+			}
+		}
+		return s
+	}
 }
 
 func newSharedTx(db *bolt.DB) (*SharedTx, error) {
@@ -41,8 +55,8 @@ func newSharedTx(db *bolt.DB) (*SharedTx, error) {
 		return nil, err
 	}
 	t := &SharedTx{tx: tx}
-	candidates, visible := tx.Bucket(schema.BucketCandidates), tx.Bucket(schema.BucketVisible)
-	t.seekers.New = func() any { return &seeker{candidates: candidates.Cursor(), visible: visible.Cursor()} }
+	next := seekersOf(tx)
+	t.seekers.New = func() any { return next() }
 	t.users.Store(1)
 	return t, nil
 }
@@ -139,19 +153,44 @@ func (t *SharedTx) FindWithin(scope catalog.Scope, keys []symid.Key) (c catalog.
 	return c, found
 }
 
-func (s *seeker) find(tx scopedTx, keys []symid.Key) (c catalog.Candidate, found bool) {
-	for i := 0; i < len(keys) && !found; i++ {
-		c, found = s.first(tx, keys[i])
-		if !found || keys[i].Kind != symid.KindStore {
+func (s *seeker) find(tx scopedTx, keys []symid.Key) (catalog.Candidate, bool) {
+	for _, key := range keys {
+		c, found := s.first(tx, key)
+		if !found {
 			continue
 		}
-		if own, _, ok := schema.Owner(tx.Tx, keys[i], catalog.Digest{}); ok {
-			if owner, allowed := s.first(tx, own); allowed {
-				c = owner
+		if key.Kind == symid.KindStore {
+			if own, _, ok := schema.Owner(tx.Tx, key, catalog.Digest{}); ok {
+				if owner, allowed := s.first(tx, own); allowed {
+					key, c = own, owner
+				}
 			}
 		}
+		if s.owners != nil && slices.ContainsFunc(keys, func(other symid.Key) bool { return other != key && s.shared(other) }) {
+			c = amongAliases(tx, keys, key, c)
+		}
+		return c, true
 	}
-	return c, found
+	return catalog.Candidate{}, false
+}
+
+// setPrefix sets the prefix to schema.KeyPrefix of a key.
+func (s *seeker) setPrefix(key symid.Key) {
+	s.prefix = key.AppendIndex(append(s.prefix[:0], 0, 0))
+	binary.BigEndian.PutUint16(s.prefix, uint16(len(s.prefix)-2))
+}
+
+// shared reports whether a key has a succession.
+func (s *seeker) shared(key symid.Key) bool {
+	s.setPrefix(key)
+	k, _ := s.owners.Seek(s.prefix)
+	return bytes.Equal(k, s.prefix)
+}
+
+// isGuest does the same as schema.IsGuest, but reuses the cursor of the seeker.
+func (s *seeker) isGuest(candidate []byte) bool {
+	k, _ := s.owners.Seek(candidate)
+	return bytes.Equal(k, candidate)
 }
 
 // fewRows is the largest number of candidates of a key that first compares one by one. If there are more, it calls firstOfMany.
@@ -162,17 +201,22 @@ func (s *seeker) first(tx scopedTx, key symid.Key) (best catalog.Candidate, foun
 	if key.Kind == symid.KindSource {
 		return firstOfMany(tx, key.Index())
 	}
-	s.prefix = key.AppendIndex(append(s.prefix[:0], 0, 0))
+	s.setPrefix(key)
 	n := len(s.prefix)
-	binary.BigEndian.PutUint16(s.prefix, uint16(n-2))
 	k, value := s.candidates.Seek(s.prefix)
 	for rows := 0; bytes.HasPrefix(k, s.prefix); rows++ {
 		if rows == fewRows {
 			return firstOfMany(tx, symid.IndexKey(s.prefix[2:]))
 		}
+		if found && int(^binary.BigEndian.Uint32(k[n:]))+nearRanks < best.Rank {
+			break
+		}
 		id := k[len(k)-schema.PackageLen-4 : len(k)-4]
 		if token, index, ok := s.verdict(id); ok && token == binary.BigEndian.Uint64(value) && !tx.skips(k) {
 			c := schema.DecodeCandidate(k, n).Candidate(value, index, catalog.StateGood)
+			if s.owners != nil && (s.isGuest(k) || found && c.Digest != best.Digest) { // the ranks may not decide
+				return firstOfMany(tx, symid.IndexKey(s.prefix[2:]))
+			}
 			if !found || better(c, best) < 0 {
 				best, found = c, true
 			}
@@ -182,13 +226,13 @@ func (s *seeker) first(tx scopedTx, key symid.Key) (best catalog.Candidate, foun
 	return best, found
 }
 
-// firstOfMany returns the same candidate as first. It uses Candidates, which skips packages with the same bytes.
+// firstOfMany is the general form of first. It skips packages with the same bytes, and decides between products.
 func firstOfMany(tx scopedTx, key symid.IndexKey) (catalog.Candidate, bool) {
-	all := goodCandidates(tx, key)
+	all := goodCandidates(tx, key, nearRanks)
 	if len(all) == 0 {
 		return catalog.Candidate{}, false
 	}
-	return slices.MinFunc(all, better), true
+	return all[0], true
 }
 
 // verdict does the same as schema.Visible, but reuses the cursor of the seeker.

@@ -22,45 +22,55 @@ const maxPerDigest = 8
 // newestPerDigest bounds the newer packages with the same file that LookupAll returns in addition.
 const newestPerDigest = 4
 
-// Lookup returns the files of good packages that have a key. Nodes serve the first one: the file with the
-// highest rank, and of these the one with the earliest verdict. If many packages have the same file, Lookup
+// Lookup returns the files of good packages that the reader may get for a key. Nodes serve the first one: the file with the
+// highest rank, and of these the one with the earliest verdict, unless products share the id (see best.go). If many packages have the same file, Lookup
 // returns only the eight oldest.
 func (views Views) Lookup(key symid.IndexKey) ([]catalog.Candidate, error) {
 	var found []catalog.Candidate
 	err := views.read(func(tx *bolt.Tx) error {
-		found = goodCandidates(views.in(tx), key)
+		found = goodCandidates(views.in(tx), key, allRanks)
 		return nil
 	})
-	slices.SortStableFunc(found, better)
 	return found, err
 }
 
-// Candidates does the same as Lookup in an existing transaction, but does not sort the result.
+// Candidates does the same as Lookup in an existing transaction.
 func Candidates(tx *bolt.Tx, key symid.IndexKey) []catalog.Candidate {
-	return goodCandidates(scopedTx{Tx: tx}, key)
+	return goodCandidates(scopedTx{Tx: tx}, key, allRanks)
 }
 
-func goodCandidates(tx scopedTx, key symid.IndexKey) []catalog.Candidate {
+func goodCandidates(tx scopedTx, key symid.IndexKey, depth int) []catalog.Candidate {
 	if symid.Kind(key[0]) == symid.KindSource {
-		return lookupSource(tx, key)
+		return slices.SortedFunc(slices.Values(lookupSource(tx, key)), better)
 	}
-	return lookupRows(tx, key)
+	return newChoice(tx, key).files(depth)
 }
 
 // lookupRows returns the candidates for a key as the rows contain it.
-func lookupRows(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
+func lookupRows(tx scopedTx, key symid.IndexKey) []catalog.Candidate {
+	return (&choice{tx: tx, key: key}).rows(allRanks)
+}
+
+// rows returns the files that the reader may get, in the order of their rows, down to depth ranks below the first one.
+func (ch *choice) rows(depth int) (found []catalog.Candidate) {
+	tx, key := ch.tx, ch.key
 	prefix := schema.KeyPrefix(key)
 	c := tx.candidates(prefix)
 	var digest catalog.Digest
 	rank, same := -1, 0
 	for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix) && len(found) < MaxCandidates; {
 		row := schema.DecodeCandidate(k, len(prefix))
+		if len(found) > 0 && found[0].Rank-row.Rank > depth {
+			break
+		}
 		if row.Rank != rank || row.Digest != digest {
 			rank, digest, same = row.Rank, row.Digest, 0
 		}
 		if token, index, ok := schema.Visible(tx.Tx, k[len(k)-schema.PackageLen-4:len(k)-4]); ok && token == binary.BigEndian.Uint64(v) {
-			found = append(found, row.Candidate(v, index, catalog.StateGood))
-			same++
+			if file := row.Candidate(v, index, catalog.StateGood); !ch.isGone(file.Package) && !ch.withholds(file) {
+				found = append(found, file)
+				same++
+			}
 		}
 		if same < maxPerDigest {
 			k, v = c.Next()
@@ -85,13 +95,17 @@ func better(a, b catalog.Candidate) int {
 }
 
 // LookupAll returns the files that have a key, from packages in any state, good ones first, at most limit. It
-// is for people, not for serving files. If many packages have the same file, it returns the eight oldest and
+// is for people, not for serving files, and includes guest files. If many packages have the same file, it returns the eight oldest and
 // the four newest. It omits keys from a validator that lost its claim, if the package now has a verdict or
 // another claim.
 func (views Views) LookupAll(key symid.IndexKey, limit int) ([]catalog.Candidate, error) {
 	var found []catalog.Candidate
 	err := views.read(func(tx *bolt.Tx) error {
-		found = goodCandidates(views.in(tx), key)
+		if symid.Kind(key[0]) == symid.KindSource {
+			found = lookupSource(views.in(tx), key)
+		} else {
+			found = lookupRows(views.in(tx), key)
+		}
 		found = append(found, newest(views.in(tx), key, found)...)
 		found = found[:min(limit, len(found))]
 		prefix := schema.KeyPrefix(key)

@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 
+	bolt "go.etcd.io/bbolt"
+
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 )
@@ -21,17 +23,28 @@ type Need struct {
 // Needs has the files that good packages need, and that debuggers would no longer get if some packages were deleted.
 //
 // A package needs all files of its modules (symid.Module), their sources, and its dwz files. A file is not lost if a package that
-// stays serves the same key with as much debug information.
+// stays serves the same key with as much debug information, to each reader of the package.
 type Needs struct {
 	packages []*goodPackage // oldest first
 	byID     map[catalog.PackageID]*goodPackage
 	wants    []want         // by module
 	atRisk   []symid.Module // of all risks, also if no package wants them; sorted
+
+	doomed  func(catalog.PackageID) bool
+	certain bool            // all doomed packages will be deleted, so the caller does not use Providers
+	closed  bool            // readers have limits, or need tokens
+	limits  []catalog.Limit // of readers
+}
+
+func (views Views) newNeeds(doomed func(catalog.PackageID) bool) (*Needs, error) {
+	limits, err := views.ReaderLimits()
+	return &Needs{byID: map[catalog.PackageID]*goodPackage{}, doomed: doomed, limits: limits, closed: len(limits) > 0 || views.head().Settings.Access.Debuggers}, err
 }
 
 // A goodPackage has the facts about a package that Needs uses.
 type goodPackage struct {
 	id             catalog.PackageID
+	product        string
 	token, verdict uint64
 	limit          string // catalog.Limit, as the bucket of visible packages has it
 	doomed         bool
@@ -58,8 +71,15 @@ type risk struct {
 // Needs finds out what the good packages would lose if the cluster deleted those for which doomed returns true. It reads the whole
 // catalog in several short transactions, and ignores packages that become good meanwhile: see Affected.
 func (views Views) Needs(ctx context.Context, doomed func(catalog.PackageID) bool) (*Needs, error) {
-	n := &Needs{byID: map[catalog.PackageID]*goodPackage{}}
-	if err := n.readPackages(ctx, views, doomed); err != nil {
+	n, err := views.newNeeds(doomed)
+	if err != nil {
+		return nil, err
+	}
+	return n.scan(ctx, views)
+}
+
+func (n *Needs) scan(ctx context.Context, views Views) (*Needs, error) {
+	if err := n.readPackages(ctx, views); err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(n.packages, func(p *goodPackage) bool { return p.doomed }) {
@@ -86,7 +106,7 @@ func (views Views) Needs(ctx context.Context, doomed func(catalog.PackageID) boo
 	return n, nil
 }
 
-func (n *Needs) addWants(key symid.Key, offers []offer) {
+func (n *Needs) addWants(_ *bolt.Tx, key symid.Key, offers []offer) {
 	var room [4]symid.Module
 	for _, o := range offers {
 		for _, m := range key.AppendAssigned(o.appendModules(room[:0], key)) {
@@ -96,24 +116,33 @@ func (n *Needs) addWants(key symid.Key, offers []offer) {
 }
 
 // addRisks records what debuggers would no longer get for one key.
-func (n *Needs) addRisks(key symid.Key, offers []offer) {
+func (n *Needs) addRisks(tx *bolt.Tx, key symid.Key, offers []offer) {
 	if !slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.doomed }) {
 		return
 	}
 	slices.SortFunc(offers, func(a, b offer) int { // the order of better
 		return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.pkg.verdict, b.pkg.verdict))
 	})
+	for _, reader := range n.readersOf(tx, key.Index(), offers) {
+		if readable := n.offersFor(tx, key.Index(), reader, offers); len(readable) > 0 {
+			n.addRisksOf(reader, key, readable)
+		}
+	}
+}
+
+// addRisksOf is addRisks for one reader, with the offers that it may get.
+func (n *Needs) addRisksOf(reader catalog.Limit, key symid.Key, offers []offer) {
 	wanted := offers[0].quality // with hasSources, the file itself may contain sources or their URLs
 	if offers[0].pkg.sources != nil {
 		wanted &^= hasSources
 	}
 	if key.Kind == symid.KindBuildID && key.Artifact == symid.Executable && wanted&hasLines != 0 {
-		n.addRisk(key, fileProviders(offers, 0), false) // the debug information of this program has its own key
+		n.addRisk(reader, key, fileProviders(offers, 0), false) // the debug information of this program has its own key
 		return
 	}
-	n.addRisk(key, fileProviders(offers, wanted), false)
+	n.addRisk(reader, key, fileProviders(offers, wanted), false)
 	for _, providers := range sourceProviders(offers) {
-		n.addRisk(key, providers, true)
+		n.addRisk(reader, key, providers, true)
 	}
 }
 
@@ -134,8 +163,8 @@ func fileProviders(offers []offer, wanted qualities) (providers []offer) {
 	return providers
 }
 
-// addRisk adds a risk to the needs of each package that wants the module of the file.
-func (n *Needs) addRisk(key symid.Key, providers []offer, sources bool) {
+// addRisk adds a risk to the needs of each package of a reader that wants the module of the file.
+func (n *Needs) addRisk(reader catalog.Limit, key symid.Key, providers []offer, sources bool) {
 	if len(providers) == 0 {
 		return
 	}
@@ -148,7 +177,7 @@ func (n *Needs) addRisk(key symid.Key, providers []offer, sources bool) {
 	for _, m := range n.atRisk[first:] {
 		i, _ := slices.BinarySearchFunc(n.wants, m, func(w want, m symid.Module) int { return cmp.Compare(w.module, m) })
 		for ; i < len(n.wants) && n.wants[i].module == m; i++ {
-			if p := n.wants[i].pkg; p.provides != r && (len(p.needs) == 0 || p.needs[len(p.needs)-1] != r) {
+			if p := n.wants[i].pkg; p.provides != r && !reader.Excludes(p.product) && (len(p.needs) == 0 || p.needs[len(p.needs)-1] != r) {
 				p.needs = append(p.needs, r)
 			}
 		}

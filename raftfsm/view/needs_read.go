@@ -30,6 +30,16 @@ const (
 // qualityNames has the text of each bit of qualities.
 var qualityNames = [][]byte{[]byte(catalog.QualityPublic), []byte(catalog.QualityLines), []byte(catalog.QualityTypes), []byte(catalog.QualitySources)}
 
+// parseQualities reads the list that schema.PeekReport returns.
+func parseQualities(list []byte) (q qualities) {
+	for bit, name := range qualityNames {
+		if bytes.Contains(list, name) {
+			q |= 1 << bit
+		}
+	}
+	return q
+}
+
 // A fileSummary has the facts about a file that its candidate rows lack.
 type fileSummary struct {
 	no      int32
@@ -49,9 +59,9 @@ func (p *goodPackage) file(no int) *fileSummary {
 // An offer is a file of a good package that has a key.
 type offer struct {
 	fileSummary
-	pkg  *goodPackage
-	rank int
-	name []byte // valid only during the transaction
+	pkg          *goodPackage
+	rank         int
+	name, digest []byte // valid only during the transaction
 }
 
 func (o offer) appendModules(to []symid.Module, key symid.Key) []symid.Module {
@@ -61,12 +71,23 @@ func (o offer) appendModules(to []symid.Module, key symid.Key) []symid.Module {
 	return key.AppendModules(to, o.isPE)
 }
 
-func (n *Needs) readPackages(ctx context.Context, views Views, doomed func(catalog.PackageID) bool) error {
-	return views.eachRow(ctx, schema.BucketVisible, func(k, v []byte) {
-		id := catalog.PackageID(k)
-		p := &goodPackage{id: id, token: binary.BigEndian.Uint64(v), verdict: binary.BigEndian.Uint64(v[8:]), limit: string(v[16:]), doomed: doomed(id)}
-		n.packages, n.byID[id] = append(n.packages, p), p
+func (o offer) candidate() catalog.Candidate {
+	return catalog.Candidate{Package: o.pkg.id, File: int(o.no), Name: string(o.name), Digest: catalog.Digest(o.digest), Rank: o.rank}
+}
+
+func (n *Needs) readPackages(ctx context.Context, views Views) error {
+	return views.eachStep(ctx, schema.BucketVisible, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+		n.addPackage(c.Bucket().Tx(), catalog.PackageID(k), v)
+		return c.Next()
 	})
+}
+
+// addPackage adds a package with its row in the bucket of visible packages.
+func (n *Needs) addPackage(tx *bolt.Tx, id catalog.PackageID, v []byte) *goodPackage {
+	p := &goodPackage{id: id, product: schema.ProductOf(tx, id), token: binary.BigEndian.Uint64(v), verdict: binary.BigEndian.Uint64(v[8:]),
+		limit: string(v[16:]), doomed: n.doomed(id)}
+	n.packages, n.byID[id] = append(n.packages, p), p
+	return p
 }
 
 func (n *Needs) readFiles(ctx context.Context, views Views) error {
@@ -77,24 +98,24 @@ func (n *Needs) readFiles(ctx context.Context, views Views) error {
 		if p == nil {
 			return
 		}
-		kind, debugID, quality := schema.PeekReport(v)
-		if string(kind) == string(catalog.KindSource) {
+		if f, ok := summarize(k, v); ok {
+			p.files = append(p.files, f)
+		} else {
 			sources.add(p, schema.PeekSource(v))
-			return
 		}
-		f := fileSummary{no: int32(schema.FileNo(k)), isPE: string(kind) == string(catalog.KindPE)}
-		for bit, name := range qualityNames {
-			if bytes.Contains(quality, name) {
-				f.quality |= 1 << bit
-			}
-		}
-		if f.isPE && len(debugID) > 0 {
-			if id, err := symid.ParseDebugID(string(debugID)); err == nil {
-				f.pdb = id.Module()
-			}
-		}
-		p.files = append(p.files, f)
 	})
+}
+
+// summarize reads a file row. It returns false for a source file.
+func summarize(k, v []byte) (fileSummary, bool) {
+	kind, debugID, quality := schema.PeekReport(v)
+	f := fileSummary{no: int32(schema.FileNo(k)), quality: parseQualities(quality), isPE: string(kind) == string(catalog.KindPE)}
+	if f.isPE && len(debugID) > 0 {
+		if id, err := symid.ParseDebugID(string(debugID)); err == nil {
+			f.pdb = id.Module()
+		}
+	}
+	return f, string(kind) != string(catalog.KindSource)
 }
 
 // readFindings adds the links to dwz files, and marks the packages that lack source files.
@@ -127,7 +148,7 @@ func (n *Needs) addLink(tx *bolt.Tx, p *goodPackage, no int, link catalog.Findin
 }
 
 // eachKey calls visit with the offers for each key, except for the keys of source files.
-func (n *Needs) eachKey(ctx context.Context, views Views, visit func(symid.Key, []offer)) error {
+func (n *Needs) eachKey(ctx context.Context, views Views, visit func(*bolt.Tx, symid.Key, []offer)) error {
 	var offers []offer
 	return views.eachStep(ctx, schema.BucketCandidates, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
 		if schema.OfSource(k) {
@@ -140,7 +161,7 @@ func (n *Needs) eachKey(ctx context.Context, views Views, visit func(symid.Key, 
 			}
 		}
 		if key, err := symid.ParseIndexKey(symid.IndexKey(prefix[2:])); err == nil && len(offers) > 0 {
-			visit(key, offers)
+			visit(c.Bucket().Tx(), key, offers)
 		}
 		return k, v
 	})
@@ -157,7 +178,7 @@ func (n *Needs) offerOf(tail, v []byte) (offer, bool) {
 	if f == nil {
 		return offer{}, false // a source file, under its checksum
 	}
-	return offer{fileSummary: *f, pkg: p, rank: int(^binary.BigEndian.Uint32(tail)), name: v[8:]}, true
+	return offer{fileSummary: *f, pkg: p, rank: int(^binary.BigEndian.Uint32(tail)), name: v[8:], digest: tail[4:36]}, true
 }
 
 // eachRow calls visit for all rows of a bucket.

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"iter"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	bolt "go.etcd.io/bbolt"
@@ -15,7 +14,7 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Apply uses this file, so other results need a new feature level. FORMAT.md has the rules, under "Limited tokens".
+// Apply uses this file at the feature levels 8 to 13, so its results must not change. FORMAT.md has the rules, under "Limited tokens".
 
 // NoRank is the Rank of a Demotion that removes the key.
 const NoRank = -1
@@ -150,17 +149,7 @@ func (d *demoter) firstOfModule(key symid.Key, all []catalog.RankedKey) (first g
 			}
 		}
 	}
-	var prefixes [][]byte
-	for _, k := range distinct(keys) {
-		prefixes = append(prefixes, schema.KeyPrefix(k.Index()))
-	}
-	for _, start := range key.BuildIDStarts() {
-		for _, size := range []int{8, 16, 20, 32} { // of the build ids that linkers compute
-			prefix := schema.KeyPrefix(symid.BuildIDKey(symid.BuildID(strings.Repeat("\x00", size)), symid.Executable, "").Index())
-			prefixes = append(prefixes, append(prefix[:3], start[:min(size, len(start))]...))
-		}
-	}
-	for _, prefix := range prefixes {
+	for _, prefix := range modulePrefixes(key, keys) {
 		for row := range d.rows(prefix) {
 			if !found || row.VerdictIndex < first.VerdictIndex {
 				first, found = row, true

@@ -35,6 +35,8 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 	}
 	seen := map[catalog.PackageID]bool{}
 	earliest := map[string]catalog.Candidate{} // copy of the program, for each limit of a token
+	var shared *choice
+	name := ""
 	for _, program := range programs(asked) {
 		prefix := schema.KeyPrefix(program.Index())
 		c := tx.candidates(prefix)
@@ -46,12 +48,18 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 				continue
 			}
 			seen[id] = true
+			if shared == nil {
+				shared, name = newChoice(tx, program.Index()), string(v[8:])
+			}
 			limit := strings.Join(schema.LimitOf(tx.Tx, id), "\x00")
 			if first, ok := earliest[limit]; !ok || index < first.VerdictIndex {
 				earliest[limit] = row.Candidate(v, index, catalog.StateGood)
 			}
 			found = append(found, lookupRows(tx, schema.StoredKey(id, asked))...)
 		}
+	}
+	if len(found) > 0 && shared.succession != nil {
+		return shared.sources(found, name)
 	}
 	if len(earliest) < 2 {
 		return found
@@ -62,7 +70,7 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 	return withinLimits(tx.Tx, found, owner.Package)
 }
 
-// withinLimits removes the source files from tokens that must not change the owner of the program. Otherwise a copy of the
+// withinLimits is choice.sources for an id without a succession. It removes the source files from tokens that must not change the owner of the program. Otherwise a copy of the
 // program would be enough to add sources to it. If a token without a limit pushed the source file, its product counts as an
 // owner, too.
 func withinLimits(tx *bolt.Tx, files []catalog.Candidate, owner catalog.PackageID) []catalog.Candidate {

@@ -391,8 +391,8 @@ func (c *checker) lacksLines(g *program) {
 		return
 	case g.main.id == "":
 		x.kind, x.text, x.next = api.GapNoID, "Debuggers cannot request symbols, because there is no build id.", "Link with a build id, and push again."
-	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.displaced }):
-		x.text, x.next = "Debuggers do not get the file, because its id belongs to another product.", "Push again with a token for both products."
+	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.displaced && p.lines }):
+		x.text, x.next = "Readers without a limit get no lines, because the id belongs to another product.", "Push again with a token for both products."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.lines && p.dwz != nil }):
 		x.text, x.next = "The dwz file is missing, so stacks have no source lines.", "Push the dwz file."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return !p.image && !p.lines }):
@@ -425,7 +425,18 @@ func (c *checker) linesOf(g *program) (best *part) {
 }
 
 func (c *checker) hasLines(p *part) bool {
-	return p.lines && p.id != "" && (p.dwz == nil || c.isServed(p.dwz...))
+	return p.lines && p.id != "" && (p.dwz == nil || c.isServed(p.dwz...)) && (!p.displaced || c.allGetLines(p))
+}
+
+// allGetLines reports whether readers without a limit get lines for the id of a file, from this file or from another one.
+func (c *checker) allGetLines(p *part) bool {
+	all := checker{fsm: c.fsm.Within(catalog.Scope{})}
+	found := slices.ContainsFunc(append(slices.Clone(p.wants), p.key), func(key symid.Key) bool {
+		served := all.servedPart(key, catalog.Digest{})
+		return served != nil && served.lines
+	})
+	c.err = cmp.Or(c.err, all.err)
+	return found
 }
 
 func (c *checker) isServed(keys ...symid.Key) bool {

@@ -52,7 +52,7 @@ var lackingCodes = []string{
 }
 
 // uselessCodes are the findings that say that debuggers do not get the lines of a file, even if it has some.
-var uselessCodes = []string{"GEN-FEWLINES", "GEN-OWNER", "PDB-FASTLINK"}
+var uselessCodes = []string{"GEN-FEWLINES", "PDB-FASTLINK"}
 
 func hasCode(f catalog.File, codes ...string) bool {
 	return slices.ContainsFunc(f.Findings, func(x catalog.Finding) bool { return slices.Contains(codes, x.Code) })

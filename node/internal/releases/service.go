@@ -139,7 +139,7 @@ func (s *Service) content(ctx context.Context, id catalog.PackageID) (*content, 
 	s.cacheMu.Lock()
 	c, ok := s.cache.Get(id)
 	s.cacheMu.Unlock()
-	if ok && c.State == p.State && c.VerdictIndex == p.VerdictIndex {
+	if ok && c.State == p.State && c.VerdictIndex == p.VerdictIndex && c.Warnings == p.Warnings { // GEN-OWNER may come or go later
 		return c, nil
 	}
 	files, err := s.fsm.SymbolFiles(id, maxParts+1)

@@ -1,0 +1,92 @@
+package raftfsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/raftfsm/schema"
+)
+
+// RestoreKeys gives files of a good package the keys and ranks back that they lost to other products below FeatureReaders. It adds
+// missing keys, raises keys of rank 0, and replaces the warning GEN-OWNER. Only No and Keys of a report count. Applying it again
+// changes nothing. It is refused if the package is not good.
+type RestoreKeys struct {
+	Package catalog.PackageID    `json:"package"`
+	Reports []catalog.FileReport `json:"reports"`
+}
+
+func (c RestoreKeys) apply(s *state) (any, error) {
+	r, err := s.row(c.Package)
+	if err != nil {
+		return nil, err
+	}
+	if r.State != catalog.StateGood {
+		return nil, fmt.Errorf("package %s: %s, only a good one gets its keys back: %w", r.ID, r.State, catalog.ErrConflict)
+	}
+	for _, rep := range c.Reports {
+		if err := checkReport(r, rep); err != nil {
+			return nil, err
+		}
+	}
+	for _, rep := range c.Reports {
+		s.restoreFile(r, rep)
+	}
+	s.putPackage(r)
+	s.emitPackage(PackageUndeleted, r.ID) // subscribers have the same work: more files are served
+	return nil, nil
+}
+
+func (s *state) restoreFile(r *schema.PackageRow, rep catalog.FileReport) {
+	f := schema.FileByNo(s.tx, r.ID, rep.No)
+	owner := s.removeDemotion(r, rep.No)
+	stored := f.Report.Keys
+	var keys, restored, demoted []catalog.RankedKey // keys has the order of the report, which begins with the main key
+	for _, k := range rep.Keys {
+		at := slices.IndexFunc(stored, func(have catalog.RankedKey) bool { return have.Key.Index() == k.Key.Index() })
+		switch {
+		case at < 0:
+			restored = append(restored, k)
+		case stored[at].Rank == 0 && k.Rank > 0: // the other product had precedence, but did not own the id
+			restored, demoted, owner = append(restored, k), append(demoted, stored[at]), ""
+		default:
+			k = stored[at]
+		}
+		if keys = append(keys, k); at >= 0 {
+			stored = slices.Delete(stored, at, at+1)
+		}
+	}
+	f.Report.Keys = append(keys, stored...)
+	a := s.newAdmission(r)
+	a.addKeys(f, restored, owner)
+	row := func(k catalog.RankedKey) []byte {
+		return schema.CandidateKey{Rank: k.Rank, Digest: f.Digest, Pkg: r.ID, No: rep.No}.Encode(schema.StoredKey(r.ID, k.Key))
+	}
+	for _, k := range restored {
+		s.putCandidate(row(k), schema.CandidateValue(f.Token, symid.BaseName(f.Path)))
+	}
+	for _, k := range demoted {
+		s.deleteCandidate(row(k))
+	}
+	s.putFile(r.ID, rep.No, f)
+	s.markPrivate(f)
+	a.record(catalog.Policy{})
+}
+
+// removeDemotion removes the warnings that a file has lost a key, and returns the product that the first one names.
+func (s *state) removeDemotion(r *schema.PackageRow, no int) (owner string) {
+	kept := 0
+	for pos, f := range s.fileFindings(r, no) {
+		s.delete(schema.BucketFindings, schema.FindingKey(r.ID, r.Token, no, pos))
+		if product, demoted := f.DemotedFor(); demoted {
+			owner = cmp.Or(owner, product)
+			r.Warnings--
+			continue
+		}
+		s.put(schema.BucketFindings, schema.FindingKey(r.ID, r.Token, no, kept), schema.MustJSON(f))
+		kept++
+	}
+	return owner
+}

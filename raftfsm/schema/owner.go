@@ -1,0 +1,41 @@
+package schema
+
+import (
+	"bytes"
+	"strings"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+)
+
+// Succession returns the products that share the id of a key, in the order in which they own it. It is nil if the id is not shared,
+// and below feature level 14.
+func Succession(tx *bolt.Tx, key symid.IndexKey) []string {
+	if b := tx.Bucket(BucketOwners); b != nil {
+		if v := b.Get(KeyPrefix(key)); v != nil {
+			return strings.Split(string(v), "\x00")
+		}
+	}
+	return nil
+}
+
+// EncodeSuccession returns the row that Succession reads.
+func EncodeSuccession(products []string) []byte { return []byte(strings.Join(products, "\x00")) }
+
+// IsGuest reports whether a candidate row is from a token that could not change the owner of its id.
+func IsGuest(tx *bolt.Tx, candidate []byte) bool {
+	b := tx.Bucket(BucketOwners)
+	return b != nil && b.Get(candidate) != nil
+}
+
+// ProductOf returns the product of a package that exists. It is many times faster than PackageByID.
+func ProductOf(tx *bolt.Tx, id catalog.PackageID) string {
+	v := tx.Bucket(BucketPackages).Get([]byte(id))
+	_, rest, _ := bytes.Cut(v, []byte(`,"product":"`))
+	if name, _, _ := bytes.Cut(rest, []byte(`"`)); bytes.IndexByte(name, '\\') < 0 {
+		return string(name)
+	}
+	return DecodePackage(v).Product
+}

@@ -1,0 +1,48 @@
+package view
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm/schema"
+)
+
+// Demoted returns the good packages with files that lost keys to other products below feature level 14, the oldest first. Below
+// that level it returns none, because raftfsm.RestoreKeys needs it.
+func (views Views) Demoted(ctx context.Context) (ids []catalog.PackageID, err error) {
+	h := views.head()
+	if h.OwnersSince == 0 {
+		return nil, nil
+	}
+	var limited [][]byte // how the keys of their findings begin
+	err = views.eachRow(ctx, schema.BucketVisible, func(k, v []byte) {
+		if len(v) > 16 && binary.BigEndian.Uint64(v[8:]) < h.OwnersSince {
+			limited = append(limited, append(bytes.Clone(k), v[:8]...))
+		}
+	})
+	for i := 0; i < len(limited) && err == nil; i++ {
+		err = views.read(func(tx *bolt.Tx) error {
+			if hasDemotion(tx, limited[i]) {
+				ids = append(ids, catalog.PackageID(limited[i][:schema.PackageLen]))
+			}
+			return ctx.Err()
+		})
+	}
+	return ids, err
+}
+
+func hasDemotion(tx *bolt.Tx, prefix []byte) bool {
+	c := tx.Bucket(schema.BucketFindings).Cursor()
+	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
+		if bytes.HasPrefix(v, []byte(`{"code":"`+catalog.CodeOwner)) {
+			if _, demoted := schema.DecodeFinding(v).DemotedFor(); demoted {
+				return true
+			}
+		}
+	}
+	return false
+}

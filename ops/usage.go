@@ -23,7 +23,7 @@ func usageCommand(env Env) *cobra.Command {
 			"pushed. It also shows how much space is saved, because equal files are stored only once, and\n" +
 			"compressed. If several packages have the same file, each of them counts an equal part of it.\n\n" +
 			"The forecast is based on the growth in up to four weeks. It is missing until a node has run for\n" +
-			"a week.",
+			"a week. The catalog has its own limit and forecast, for which every file of every push counts.",
 		Example: "  symkeep usage --server https://symbols:8480\n" +
 			"  symkeep usage --per branch --limit 100 --server https://symbols:8480",
 		Args: Args(0, 0, ""),
@@ -88,6 +88,9 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	if u.Deleted > 0 {
 		_, err = fmt.Fprintf(w, "deleted packages use %s of this, until 14 days after their deletion\n", render.Size(u.Deleted))
 	}
+	if c := u.Catalog; c != nil {
+		_, err = fmt.Fprintf(w, "catalog: %s of at most %s files, counting every file of every push; %s\n", render.Number(int(c.Files)), render.Number(int(c.Limit)), catalogForecast(*c))
+	}
 	if age := time.Since(u.At); age > time.Minute {
 		_, err = fmt.Fprintf(w, "counted %s ago\n", render.Count(int(age.Minutes()), "minute"))
 	}
@@ -103,6 +106,23 @@ func writeDisks(w io.Writer, u api.Usage, now time.Time) (err error) {
 		_, err = fmt.Fprintf(w, "no answer from %s\n", render.CleanLine(strings.Join(u.Silent, ", ")))
 	}
 	return err
+}
+
+func catalogForecast(c api.CatalogUse) string {
+	period := "in the last day"
+	if c.Days > 1 {
+		period = fmt.Sprintf("in the last %d days", c.Days)
+	}
+	when := "on " + c.FullAt.Format(time.DateOnly)
+	switch {
+	case c.Files >= c.Limit:
+		return "the limit is reached: delete old builds with `symkeep retention set`"
+	case c.PerDay <= 0:
+		return "no growth " + period
+	case c.FullAt.IsZero():
+		when = "in more than ten years"
+	}
+	return fmt.Sprintf("growth of %s a day %s, so the limit will be reached %s", render.Number(int(c.PerDay)), period, when)
 }
 
 func forecast(g *api.DiskGrowth, now time.Time) string {

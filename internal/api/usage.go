@@ -20,6 +20,17 @@ type Usage struct {
 	Months   []UsagePart `json:"months"`           // months in which the packages were pushed, latest first
 	Disks    []DiskUse   `json:"disks"`            // of all nodes that answered
 	Silent   []string    `json:"silent,omitempty"` // names of the nodes that did not answer
+
+	Catalog *CatalogUse `json:"catalog,omitempty"` // missing until the first count is complete
+}
+
+// A CatalogUse compares the number of files in the catalog with its limit. Every file of every push counts, even an unchanged one.
+type CatalogUse struct {
+	Files  int64     `json:"files"`
+	Limit  int64     `json:"limit"`            // nodes do not enforce it
+	Days   int       `json:"days"`             // number of last days that were measured
+	PerDay int64     `json:"files_per_day"`    // pushed minus removed, without imports; may be negative
+	FullAt time.Time `json:"full_at,omitzero"` // missing if the limit is reached, or more than ten years away
 }
 
 // A UsagePart has the disk space of the packages of one product, branch or month.

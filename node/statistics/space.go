@@ -22,6 +22,7 @@ const (
 type spaceCount struct {
 	began                      time.Time
 	all                        view.Share
+	files                      fileCount
 	deleted                    float64
 	products, branches, months []api.UsagePart
 }
@@ -35,6 +36,7 @@ func (c *Counter) Usage(ctx context.Context) (api.Usage, error) {
 			u.At = time.Now().UTC()
 		}
 		u.Pushed, u.Unique, u.Stored, u.Copies, u.Deleted = n.all.Pushed, round(n.all.Unique), round(n.all.Stored), round(n.all.Copies), round(n.deleted)
+		u.Catalog = n.files.forecast(time.Now().UTC())
 		u.Products, u.Branches, u.Months = n.products, n.branches, n.months
 	}
 	status, err := c.disks(ctx)
@@ -55,6 +57,7 @@ func round(bytes float64) int64 { return int64(math.Round(bytes)) }
 
 func (c *Counter) countSpace(ctx context.Context) (*spaceCount, error) {
 	n := &spaceCount{began: time.Now().UTC(), products: []api.UsagePart{}, branches: []api.UsagePart{}}
+	n.files = fileCount{at: n.began, clock: c.fsm.ClusterTime()}
 	var product string
 	branches, months := groups{}, groups{}
 	work := c.newThrottle()
@@ -63,6 +66,7 @@ func (c *Counter) countSpace(ctx context.Context) (*spaceCount, error) {
 			n.addProduct(product, branches)
 			product, branches = u.Product, groups{}
 		}
+		n.files.add(u)
 		if !u.IsStored() {
 			return nil
 		}

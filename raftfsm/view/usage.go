@@ -13,19 +13,22 @@ import (
 
 // A Usage is the part of a package row that statistics need. It is faster to decode than the whole row.
 type Usage struct {
-	ID          catalog.PackageID `json:"id"`
-	Product     string            `json:"product"`
-	Version     string            `json:"version"`
-	State       catalog.State     `json:"state"`
-	Previous    catalog.State     `json:"previous"`
-	Bytes       int64             `json:"bytes"`
-	OpenedAt    time.Time         `json:"opened_at"`
-	CommittedAt time.Time         `json:"committed_at"`
-	VerdictAt   time.Time         `json:"verdict_at"`
-	Released    bool              `json:"released"` // its files are not stored any more
+	ID          catalog.PackageID   `json:"id"`
+	Product     string              `json:"product"`
+	Version     string              `json:"version"`
+	State       catalog.State       `json:"state"`
+	Previous    catalog.State       `json:"previous"`
+	Bytes       int64               `json:"bytes"`
+	Files       int64               `json:"files"`
+	Terminal    catalog.ClusterTime `json:"terminal"`
+	OpenedAt    time.Time           `json:"opened_at"`
+	CommittedAt time.Time           `json:"committed_at"`
+	VerdictAt   time.Time           `json:"verdict_at"`
+	Released    bool                `json:"released"` // its files are not stored any more
 	Labels      struct {
 		Branch string `json:"branch"`
 		Date   string `json:"symstore-date"` // catalog.LabelTransactionDate
+		From   string `json:"imported-from"`
 	} `json:"labels"`
 }
 

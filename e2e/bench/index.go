@@ -14,39 +14,43 @@ import (
 
 const anonMost = 200 << 20
 
+// grownNode returns a stopped node whose catalog has so many keys, and the size of the catalog in bytes.
+func grownNode(ctx context.Context, cfg config, name string, keys int) (*node, int64, error) {
+	n, err := startNode(ctx, cfg, name, "")
+	if err != nil {
+		return nil, 0, err
+	}
+	f, err := makeFile(filepath.Join(n.dir, "held.debug"), 16<<10, code(9))
+	if err == nil {
+		err = n.push(ctx, f.path)
+	}
+	if n.stop(); err != nil {
+		return nil, 0, err
+	}
+	data := filepath.Join(n.dir, "data")
+	if err := grow(ctx, data, keys, f); err != nil {
+		return nil, 0, err
+	}
+	info, err := os.Stat(filepath.Join(data, "fsm.db"))
+	if err != nil {
+		return nil, 0, err
+	}
+	return n, info.Size(), nil
+}
+
 // index measures the start of a node with millions of keys, and its memory after hits and misses.
 func index(ctx context.Context, cfg config, t *table) error {
-	n, err := startNode(ctx, cfg, "index", "")
+	n, size, err := grownNode(ctx, cfg, "index", cfg.keys)
 	if err != nil {
 		return err
 	}
 	defer func() { n.stop() }() // of the last process
-	dir := filepath.Join(cfg.dir, "index-files")
-	if err := makeDirs(dir); err != nil {
-		return err
-	}
-	f, err := makeFile(filepath.Join(dir, "held.debug"), 16<<10, code(9))
-	if err != nil {
-		return err
-	}
-	if err := n.push(ctx, f.path); err != nil {
-		return err
-	}
-	n.stop()
-	data := filepath.Join(n.dir, "data")
-	if err := grow(ctx, data, cfg.keys, f); err != nil {
-		return err
-	}
-	size, err := os.Stat(filepath.Join(data, "fsm.db"))
-	if err != nil {
-		return err
-	}
 	begun := time.Now()
 	if err := n.start(ctx); err != nil {
 		return err
 	}
 	took := time.Since(begun)
-	l := line{work: fmt.Sprintf("start over a catalog of %d keys, %.1f GB", cfg.keys, float64(size.Size())/1e9)}
+	l := line{work: fmt.Sprintf("start over a catalog of %d keys, %.1f GB", cfg.keys, float64(size)/1e9)}
 	idle, err := n.anonymous()
 	if err != nil {
 		return err

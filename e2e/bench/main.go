@@ -34,6 +34,7 @@ type config struct {
 	rounds int           // of each comparison with a peer
 	shot   time.Duration // one load on one server
 	keys   int           // in the catalog of the part index
+	files  int           // in the catalog of the part years
 	huge   int64         // bytes of the file of the part memory
 
 	base  string // another build of symkeep to compare with; empty: measure the parts
@@ -56,7 +57,7 @@ type part struct {
 }
 
 var parts = []part{
-	{"serve", serve}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index},
+	{"serve", serve}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", years},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
 }
@@ -96,6 +97,7 @@ func main() {
 	flag.IntVar(&cfg.rounds, "rounds", 3, "of each comparison with a peer; the part serve runs three pairs in a round")
 	flag.DurationVar(&cfg.shot, "shot", 2*time.Second, "one load on one server, in whole seconds")
 	flag.IntVar(&cfg.keys, "keys", 5_000_000, "in the catalog of the part index")
+	flag.IntVar(&cfg.files, "files", 1_000_000, "in the catalog of the part years")
 	flag.Int64Var(&cfg.huge, "huge", 6<<30, "bytes of the file of the parts memory and bucket-memory")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

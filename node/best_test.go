@@ -114,6 +114,7 @@ func TestBestFile(t *testing.T) {
 					r.secrets = append(r.secrets, secret)
 				}
 				defer r.addUpstream(catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolDebuginfod}, r.builds[2], r.upstream)()
+				defer r.addUpstream(catalog.Upstream{Name: "former", Protocol: catalog.ProtocolDebuginfod, Own: true}, r.builds[5], r.own)()
 				r.pushWith(catalog.Limit{"first"}, "first", "1", breakpad(1, 100)) // the catalog records owners from the first limited push on
 				answers := r.compare()
 				for step := range 45 {
@@ -147,6 +148,7 @@ func (r *bestRun) step(step int, before map[bestRequest]*build) map[bestRequest]
 	var cmd raftfsm.Command = raftfsm.UndeletePackage{Package: p.id, LimitedTo: p.token}
 	if p.good {
 		cmd = raftfsm.DeletePackage{Package: p.id}
+		defer r.checkPlan(p, before)()
 	}
 	switch _, err := r.leader.Propose(r.t.Context(), cmd); {
 	case err != nil && (p.good || p.path != "lib.pdb" || !errors.Is(err, catalog.ErrConflict)): // the two private PDBs conflict
@@ -157,6 +159,54 @@ func (r *bestRun) step(step int, before map[bestRequest]*build) map[bestRequest]
 		r.admit(p, true, func(path string) bool { return before[bestRequest{0, path}] == p.build })
 	}
 	return r.compare()
+}
+
+// checkPlan plans the deletion of a package. Its result expects that the plan has named each package whose readers lost something.
+func (r *bestRun) checkPlan(doomed *modelPackage, before map[bestRequest]*build) (check func()) {
+	plan, err := r.fsm.PlanDeletion(r.t.Context(), []catalog.PackageID{doomed.id})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	owners := r.owners(before)
+	return func() {
+		losers := r.losers(before, owners)
+		for _, l := range plan.Losses {
+			if losers[l.Package] == "" && r.owner(doomed.module) == owners[doomed.module] {
+				r.t.Errorf("the plan has the loss %+v, but no reader gets less", l)
+			}
+			delete(losers, l.Package)
+		}
+		if len(losers) > 0 {
+			r.t.Errorf("the plan lacks the losses %v", losers)
+		}
+	}
+}
+
+func (r *bestRun) owners(answers map[bestRequest]*build) map[int]string {
+	owners := map[int]string{}
+	for _, b := range answers {
+		owners[b.module] = r.owner(b.module)
+	}
+	return owners
+}
+
+// losers returns the good packages of which a reader has lost debug information or the program, each with an example.
+func (r *bestRun) losers(before map[bestRequest]*build, owners map[int]string) map[catalog.PackageID]string {
+	losers := map[catalog.PackageID]string{}
+	for q, b := range before {
+		reader, want := bestReaders[q.reader], b.quality[q.path]
+		if strings.HasSuffix(q.path, "/executable") {
+			want = 1
+		}
+		_, got := r.best(reader, q.path)
+		for _, p := range r.packages {
+			if got < want && p.good && p.module == b.module && !reader.Excludes(p.product) &&
+				(len(reader) == 1 || r.owner(b.module) == owners[b.module]) { // the readers of a new owner are protected, too
+				losers[p.id] = fmt.Sprintf("%s for %q", q.path, reader)
+			}
+		}
+	}
+	return losers
 }
 
 // pushOne expects that no reader gets less after a push.
@@ -186,10 +236,8 @@ func (r *bestRun) pushOne(step int, before map[bestRequest]*build) map[bestReque
 
 // applyRules expects that no reader of a package that stays loses debug information or the program.
 func (r *bestRun) applyRules() {
-	before, owners := r.compare(), map[int]string{}
-	for _, b := range before {
-		owners[b.module] = r.owner(b.module)
-	}
+	before := r.compare()
+	owners := r.owners(before)
 	_, setErr := r.SetRetention(r.t.Context(), api.RetentionRequest{Rules: &[]string{"last=1"}})
 	deleted, applyErr := r.ApplyRetention(r.t.Context())
 	_, clearErr := r.SetRetention(r.t.Context(), api.RetentionRequest{Rules: &[]string{}})
@@ -201,18 +249,8 @@ func (r *bestRun) applyRules() {
 		row, _ := r.fsm.Package(p.id)
 		p.good = row.State == catalog.StateGood
 	}
-	for q, b := range before {
-		reader, want := bestReaders[q.reader], b.quality[q.path]
-		if !slices.ContainsFunc(r.packages, func(p *modelPackage) bool { return p.good && p.module == b.module && !reader.Excludes(p.product) }) ||
-			len(reader) != 1 && r.owner(b.module) != owners[b.module] { // the readers of a new owner are protected, too
-			continue
-		}
-		if strings.HasSuffix(q.path, "/executable") {
-			want = 1
-		}
-		if _, got := r.best(reader, q.path); got < want {
-			r.t.Fatalf("reader %q gets less for %s after the rules", reader, q.path)
-		}
+	if losers := r.losers(before, owners); len(losers) > 0 {
+		r.t.Fatalf("the rules have caused the losses %v", losers)
 	}
 }
 

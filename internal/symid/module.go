@@ -2,6 +2,7 @@ package symid
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"hash/maphash"
 	"path"
 	"strings"
@@ -55,6 +56,32 @@ func (k Key) AppendAssigned(to []Module) []Module {
 		return to
 	}
 	return append(to, Module(maphash.String(moduleSeed, k.ID)))
+}
+
+// ModuleStarts returns how the ids of the keys begin that may have a module in common with k, see AppendModules.
+func (k Key) ModuleStarts() (starts []BareID) {
+	switch k.Kind {
+	case KindPE:
+		id := Fold(k.StoreID())
+		return []BareID{{Kind: KindPE, ID: k.ID}, {Kind: KindStore, ID: id}, {Kind: KindStore, ID: codePrefix + id}}
+	case KindStore:
+		for _, own := range k.meant() {
+			starts = append(starts, own.ModuleStarts()...)
+		}
+		return starts
+	}
+	var guid GUID
+	copy(guid[:], k.ID)
+	for _, form := range []GUID{guid, GUIDFromLE(guid[:])} {
+		id := strings.TrimRight(string(form[:]), "\x00") // a short build id is padded
+		for _, kind := range []Kind{KindPDB, KindBreakpad, KindBuildID, KindMachO, KindWasm} {
+			starts = append(starts, BareID{Kind: kind, ID: id})
+		}
+		for _, prefix := range []string{"", msfzPrefix, "elf-buildid-", "elf-buildid-sym-", "mach-uuid-", "mach-uuid-sym-"} {
+			starts = append(starts, BareID{Kind: KindStore, ID: prefix + hex.EncodeToString([]byte(id))})
+		}
+	}
+	return starts
 }
 
 // meant returns keys for everything that the id of a KindStore key can mean.

@@ -40,27 +40,18 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	if r.Change == api.ChangePurge {
 		p.plan.Bucket = render.PurgeInBucket(s.fsm.Bucket(), p.plan.Frozen, s.fsm.Alarms())
 	}
-	gone := make(map[catalog.PackageID]bool, len(p.plan.Packages))
-	for _, id := range p.plan.Packages {
-		gone[id] = true
-	}
-	err := s.addEffects(ctx, &p.plan, func(id catalog.PackageID) bool { return gone[id] })
+	err := s.addEffects(ctx, &p.plan)
 	return p.plan, err
 }
 
 // addEffects adds the space that a deletion frees, and the files that other packages lose.
-func (s *Service) addEffects(ctx context.Context, plan *api.PackagesPlan, gone func(catalog.PackageID) bool) error {
-	freed, shared, err := s.fsm.Freed(ctx, gone)
+func (s *Service) addEffects(ctx context.Context, plan *api.PackagesPlan) error {
+	d, err := s.fsm.PlanDeletion(ctx, plan.Packages)
 	if err != nil {
 		return err
 	}
-	needs, err := s.fsm.Needs(ctx, gone)
-	if err != nil {
-		return err
-	}
-	losses := needs.Losses()
-	plan.Freed, plan.Shared, plan.Harmed = freed.Bytes, shared.Bytes, len(losses)
-	for _, l := range losses[:min(len(losses), api.PlannedListed)] {
+	plan.Freed, plan.Shared, plan.Harmed = d.Freed.Bytes, d.Shared.Bytes, len(d.Losses)
+	for _, l := range d.Losses[:min(len(d.Losses), api.PlannedListed)] {
 		p, err := s.fsm.Package(l.Package)
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -173,7 +174,26 @@ func (h randomHistory) losers(change func()) (losers []catalog.PackageID) {
 	return losers
 }
 
+// comparePlans expects that following the files of each package gives the same result as a scan of the catalog.
+func (h randomHistory) comparePlans() {
+	all := h.good()
+	for i := range all {
+		ids := all[i:min(len(all), i+1+i%3)]
+		gone := func(id catalog.PackageID) bool { return slices.Contains(ids, id) }
+		got, planErr := h.fsm.PlanDeletion(h.t.Context(), ids)
+		freed, shared, freedErr := h.fsm.Freed(h.t.Context(), gone)
+		needs, needsErr := h.fsm.Needs(h.t.Context(), gone)
+		if err := errors.Join(planErr, freedErr, needsErr); err != nil {
+			h.t.Fatal(err)
+		}
+		if got.Freed != freed || got.Shared != shared || !slices.Equal(got.Losses, needs.Losses()) {
+			h.t.Errorf("PlanDeletion(%v) = %+v, want %+v, %+v and %+v", ids, got, freed, shared, needs.Losses())
+		}
+	}
+}
+
 func (h randomHistory) deleteOne() {
+	h.comparePlans()
 	doomed := pick(h.rnd, h.good())
 	needs, err := h.fsm.Needs(h.t.Context(), func(id catalog.PackageID) bool { return id == doomed })
 	if err != nil {

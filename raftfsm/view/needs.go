@@ -94,16 +94,24 @@ func (n *Needs) scan(ctx context.Context, views Views) (*Needs, error) {
 	if err := n.eachKey(ctx, views, n.addWants); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(n.wants, func(a, b want) int { return cmp.Compare(a.module, b.module) })
+	n.sortWants()
 	if err := n.eachKey(ctx, views, n.addRisks); err != nil {
 		return nil, err
 	}
+	n.sortNeeds()
+	return n, nil
+}
+
+func (n *Needs) sortWants() {
+	slices.SortFunc(n.wants, func(a, b want) int { return cmp.Compare(a.module, b.module) })
+}
+
+func (n *Needs) sortNeeds() {
 	slices.Sort(n.atRisk)
 	for _, p := range n.packages { // a file with one provider comes first, because this provider may have other files, too
 		slices.SortStableFunc(p.needs, func(a, b *risk) int { return len(a.providers) - len(b.providers) })
 	}
 	n.wants = nil
-	return n, nil
 }
 
 func (n *Needs) addWants(_ *bolt.Tx, key symid.Key, offers []offer) {

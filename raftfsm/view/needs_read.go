@@ -118,33 +118,39 @@ func summarize(k, v []byte) (fileSummary, bool) {
 	return f, string(kind) != string(catalog.KindSource)
 }
 
+// The rows of findings begin with their code.
+var altLinkRow, noSourceRow = []byte(`{"code":"` + catalog.CodeAltLink), []byte(`{"code":"` + catalog.CodeNoSource)
+
 // readFindings adds the links to dwz files, and marks the packages that lack source files.
 func (n *Needs) readFindings(ctx context.Context, views Views) error {
-	altLink, noSource := []byte(`{"code":"`+catalog.CodeAltLink), []byte(`{"code":"`+catalog.CodeNoSource)
 	return views.eachStep(ctx, schema.BucketFindings, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
 		switch p := n.byID[catalog.PackageID(k[:schema.PackageLen])]; {
 		case p == nil || p.token != binary.BigEndian.Uint64(k[schema.PackageLen:]):
-		case bytes.HasPrefix(v, noSource):
+		case bytes.HasPrefix(v, noSourceRow):
 			p.lacksSources = true
-		case bytes.HasPrefix(v, altLink):
-			n.addLink(c.Bucket().Tx(), p, int(binary.BigEndian.Uint32(k[schema.PackageLen+8:]))-1, schema.DecodeFinding(v))
+		case bytes.HasPrefix(v, altLinkRow):
+			link := schema.DecodeFinding(v)
+			n.addLink(p, link)
+			if f := p.file(int(binary.BigEndian.Uint32(k[schema.PackageLen+8:])) - 1); f != nil && !isLinkServed(c.Bucket().Tx(), link) {
+				f.quality &^= hasLines | hasTypes
+			}
 		}
 		return c.Next()
 	})
 }
 
-// addLink adds the link from a file to its dwz file. If no package serves the dwz file, debuggers cannot use the file.
-func (n *Needs) addLink(tx *bolt.Tx, p *goodPackage, no int, link catalog.Finding) {
-	served := false
+// addLink adds the link from a file to its dwz file.
+func (n *Needs) addLink(p *goodPackage, link catalog.Finding) {
 	for _, key := range link.NeededKeys() {
 		for _, m := range key.AppendModules(nil, false) {
 			n.wants = append(n.wants, want{m, p})
 		}
-		served = served || len(Candidates(tx, key.Index())) > 0
 	}
-	if f := p.file(no); f != nil && !served {
-		f.quality &^= hasLines | hasTypes
-	}
+}
+
+// isLinkServed reports whether a package serves a dwz file. Otherwise debuggers cannot use the file that links to it.
+func isLinkServed(tx *bolt.Tx, link catalog.Finding) bool {
+	return slices.ContainsFunc(link.NeededKeys(), func(key symid.Key) bool { return len(Candidates(tx, key.Index())) > 0 })
 }
 
 // eachKey calls visit with the offers for each key, except for the keys of source files.
@@ -178,7 +184,11 @@ func (n *Needs) offerOf(tail, v []byte) (offer, bool) {
 	if f == nil {
 		return offer{}, false // a source file, under its checksum
 	}
-	return offer{fileSummary: *f, pkg: p, rank: int(^binary.BigEndian.Uint32(tail)), name: v[8:], digest: tail[4:36]}, true
+	return newOffer(*f, p, tail, v), true
+}
+
+func newOffer(f fileSummary, p *goodPackage, tail, v []byte) offer {
+	return offer{fileSummary: f, pkg: p, rank: int(^binary.BigEndian.Uint32(tail)), name: v[8:], digest: tail[4:36]}
 }
 
 // eachRow calls visit for all rows of a bucket.

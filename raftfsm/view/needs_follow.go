@@ -1,0 +1,271 @@
+package view
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/raftfsm/schema"
+)
+
+// A follower fills Needs as scan does, but reads only the rows that have to do with the files of the doomed packages.
+type follower struct {
+	*Needs
+	views   Views
+	sources *sourceSets
+	read    map[*goodPackage]bool           // packages whose source files are known
+	covers  map[[2]*goodPackage]bool        // results of hasSourcesOf
+	lengths map[symid.Kind][]uint16         // of the keys in the catalog
+	keys    map[symid.IndexKey]doomedKey    // that readers may lose
+	images  map[symid.Module]symid.IndexKey // doomed PE images, by their PDB
+	related map[symid.IndexKey]bool         // keys of the modules that are at risk
+	dwz     [][]byte                        // build ids, in hex, of files at risk that may be dwz files
+}
+
+// A doomedKey has the facts about a doomed file that its key lacks.
+type doomedKey struct {
+	pdb      symid.DebugID // that a PE image names
+	mayBeDWZ bool
+}
+
+func newFollower(views Views, n *Needs) *follower {
+	return &follower{Needs: n, views: views, sources: newSourceSets(), read: map[*goodPackage]bool{}, covers: map[[2]*goodPackage]bool{},
+		keys: map[symid.IndexKey]doomedKey{}, images: map[symid.Module]symid.IndexKey{}, related: map[symid.IndexKey]bool{}}
+}
+
+// packageOf returns a good package, or nil.
+func (f *follower) packageOf(tx *bolt.Tx, id []byte) *goodPackage {
+	if p := f.byID[catalog.PackageID(id)]; p != nil {
+		return p
+	}
+	if v := tx.Bucket(schema.BucketVisible).Get(id); v != nil {
+		return f.addPackage(tx, catalog.PackageID(id), v)
+	}
+	return nil
+}
+
+// addDoomed adds the keys in the row of a doomed file.
+func (f *follower) addDoomed(tx *bolt.Tx, k, v []byte) {
+	p := f.packageOf(tx, k[:schema.PackageLen])
+	summary, ok := summarize(k, v)
+	if p == nil || !ok {
+		return
+	}
+	row := schema.DecodeFile(v)
+	if row.Report == nil {
+		return
+	}
+	const ofProgram = hasPublic | hasLines
+	facts := doomedKey{mayBeDWZ: len(row.Report.Keys) == 1 && summary.quality&ofProgram != ofProgram}
+	if summary.pdb != 0 {
+		_, id, _ := schema.PeekReport(v)
+		facts.pdb, _ = symid.ParseDebugID(string(id)) // summarize has parsed it
+	}
+	for _, key := range row.Report.Keys {
+		index := key.Key.Index()
+		if key.Key.Kind == symid.KindPE {
+			f.images[summary.pdb] = index
+		}
+		if !f.hasTwin(tx, p, summary, schema.CandidateKey{Rank: key.Rank, Digest: row.Digest, Pkg: p.id, No: int(summary.no)}.Encode(index)) {
+			f.keys[index] = facts
+		}
+	}
+}
+
+// hasTwin reports whether a package that stays gives the same readers the same file as a candidate row of p. Then nobody loses
+// anything, and the thousands of other packages with an unchanged file need not be read. Later packages come first.
+func (f *follower) hasTwin(tx *bolt.Tx, p *goodPackage, file fileSummary, row []byte) bool {
+	same, c := row[:len(row)-schema.PackageLen-4], tx.Bucket(schema.BucketCandidates).Cursor()
+	for _, step := range []func() (k, v []byte){c.Next, c.Prev} {
+		c.Seek(row)
+		for k, v := step(); bytes.HasPrefix(k, same); k, v = step() {
+			q := f.packageOf(tx, candidatePackage(k))
+			if q == nil || q.doomed || q.product != p.product || q.limit != p.limit && q.limit != "" || schema.IsGuest(tx, k) && !schema.IsGuest(tx, row) {
+				continue
+			}
+			if twin, ok := f.offerOf(tx, k, v); ok && twin.quality&file.quality == file.quality && (file.quality&hasSources == 0 || f.hasSourcesOf(tx, q, p)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasSourcesOf reports whether q has all source files of its programs, or at least the paths that p has.
+func (f *follower) hasSourcesOf(tx *bolt.Tx, q, p *goodPackage) bool {
+	pair := [2]*goodPackage{q, p}
+	if _, known := f.covers[pair]; !known {
+		f.readSources(tx, p)
+		f.readSources(tx, q)
+		have := map[uint64]bool{}
+		f.covers[pair] = p.sources == nil || q.hasAllSources() || q.sources != nil && q.sources.addTo(have) && !p.sources.addTo(have)
+	}
+	return f.covers[pair]
+}
+
+func (f *follower) readSources(tx *bolt.Tx, p *goodPackage) {
+	if f.read[p] {
+		return
+	}
+	f.read[p] = true
+	c := tx.Bucket(schema.BucketFiles).Cursor()
+	for k, v := c.Seek([]byte(p.id)); bytes.HasPrefix(k, []byte(p.id)); k, v = c.Next() {
+		if kind, _ := schema.PeekPlatform(v); string(kind) == string(catalog.KindSource) {
+			f.sources.add(p, schema.PeekSource(v))
+		}
+	}
+	f.sources.endPackage()
+	prefix, c := binary.BigEndian.AppendUint64([]byte(p.id), p.token), tx.Bucket(schema.BucketFindings).Cursor()
+	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix) && !p.lacksSources; k, v = c.Next() {
+		p.lacksSources = bytes.HasPrefix(v, noSourceRow)
+	}
+}
+
+// offerOf reads a candidate row, and its package and file. It returns false if the row is not served.
+func (f *follower) offerOf(tx *bolt.Tx, k, v []byte) (offer, bool) {
+	file := k[len(k)-schema.PackageLen-4:]
+	p := f.packageOf(tx, candidatePackage(k))
+	if p == nil || p.token != binary.BigEndian.Uint64(v) {
+		return offer{}, false
+	}
+	summary, ok := summarize(file, tx.Bucket(schema.BucketFiles).Get(file))
+	return newOffer(summary, p, k[len(k)-schema.CandidateTail:], v), ok
+}
+
+// eachKey calls visit with the offers for each of some keys, in the order of the catalog.
+func (f *follower) eachKey(ctx context.Context, keys []symid.IndexKey, visit func(*bolt.Tx, symid.Key, []offer)) (err error) {
+	slices.SortFunc(keys, func(a, b symid.IndexKey) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
+	for i := 0; i < len(keys) && err == nil; i++ {
+		err = f.views.read(func(tx *bolt.Tx) error {
+			var offers []offer
+			prefix, c := schema.KeyPrefix(keys[i]), tx.Bucket(schema.BucketCandidates).Cursor()
+			for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
+				if o, ok := f.offerOf(tx, k, v); ok {
+					offers = append(offers, o)
+				}
+			}
+			if key, err := symid.ParseIndexKey(keys[i]); err == nil && len(offers) > 0 {
+				visit(tx, key, offers)
+			}
+			return ctx.Err()
+		})
+	}
+	return err
+}
+
+// findNeeds finds the keys that are at risk, then the packages that want their modules, and then connects both.
+func (f *follower) findNeeds(ctx context.Context) error {
+	var atRisk []symid.IndexKey
+	err := f.eachKey(ctx, slices.Collect(maps.Keys(f.keys)), func(tx *bolt.Tx, key symid.Key, offers []offer) {
+		before := len(f.atRisk)
+		if f.addRisks(tx, key, offers); len(f.atRisk) > before {
+			atRisk = append(atRisk, key.Index())
+			f.addRelated(tx, key)
+		}
+	})
+	if err = cmp.Or(err, f.eachKey(ctx, slices.Collect(maps.Keys(f.related)), f.addWants), f.addLinks(ctx)); err != nil {
+		return err
+	}
+	f.sortWants()
+	err = f.eachKey(ctx, atRisk, f.addRisks)
+	slices.SortFunc(f.packages, func(a, b *goodPackage) int { return cmp.Compare(a.id, b.id) })
+	f.sortNeeds()
+	return err
+}
+
+// addRisks completes the offers, and calls Needs.addRisks.
+func (f *follower) addRisks(tx *bolt.Tx, key symid.Key, offers []offer) {
+	sources := slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.doomed && o.quality&hasSources != 0 })
+	c := tx.Bucket(schema.BucketFindings).Cursor()
+	for i, o := range offers {
+		if sources && o.quality&hasSources != 0 {
+			f.readSources(tx, o.pkg)
+		}
+		prefix := schema.FindingPrefix(o.pkg.id, o.pkg.token, int(o.no))
+		for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
+			if bytes.HasPrefix(v, altLinkRow) && !isLinkServed(tx, schema.DecodeFinding(v)) {
+				offers[i].quality &^= hasLines | hasTypes
+			}
+		}
+	}
+	f.Needs.addRisks(tx, key, offers)
+}
+
+// addRelated adds the keys of all files that may belong to the module of a key.
+func (f *follower) addRelated(tx *bolt.Tx, key symid.Key) {
+	if f.lengths == nil {
+		f.lengths = keyLengths(tx)
+	}
+	facts, starts := f.keys[key.Index()], key.ModuleStarts()
+	if !facts.pdb.GUID.IsZero() {
+		starts = append(starts, symid.PDBKey("", facts.pdb).ModuleStarts()...)
+	}
+	if facts.mayBeDWZ && key.Kind == symid.KindBuildID && key.Artifact == symid.Debuginfo {
+		f.dwz = append(f.dwz, []byte(symid.BuildID(key.ID).String()))
+	}
+	var prefixes [][]byte
+	for _, start := range starts {
+		for _, n := range f.lengths[start.Kind] {
+			if int(n) > len(start.ID)+1 {
+				prefixes = append(prefixes, append(append(binary.BigEndian.AppendUint16(nil, n), byte(start.Kind)), start.ID...))
+			}
+		}
+	}
+	hasImage := false
+	for related := range keysWith(tx, prefixes) {
+		f.related[related] = true
+		hasImage = hasImage || symid.Kind(related[0]) == symid.KindBuildID
+	}
+	if key.Kind == symid.KindPDB {
+		f.addOldImages(tx, key, hasImage)
+	}
+}
+
+// addOldImages adds the images of a PDB that an early version has validated. These lack the key with the id of their PDB, so only
+// a doomed copy or their name leads to them.
+func (f *follower) addOldImages(tx *bolt.Tx, pdb symid.Key, hasImage bool) {
+	if image, ok := f.images[pdb.AppendModules(nil, false)[0]]; ok {
+		f.related[image], hasImage = true, true
+	}
+	c := tx.Bucket(schema.BucketNames).Cursor()
+	for _, extension := range []string{".exe", ".dll", ".sys"} {
+		name := symid.SymStem(pdb.Name) + extension
+		for k, _ := c.Seek(schema.NamePrefix(name)); !hasImage && bytes.HasPrefix(k, schema.NamePrefix(name)); k, _ = c.Next() {
+			key := schema.DecodeName(k, len(name)).Key()
+			if hasImage = symid.Kind(key[0]) == symid.KindBuildID; !hasImage { // from this package on, images have that key
+				f.related[key] = true
+			}
+		}
+	}
+}
+
+// keyLengths returns the lengths that the keys of each kind have. A search for the start of an id needs them.
+func keyLengths(tx *bolt.Tx) map[symid.Kind][]uint16 {
+	lengths, c := map[symid.Kind][]uint16{}, tx.Bucket(schema.BucketCandidates).Cursor()
+	for k, _ := c.First(); k != nil; k, _ = c.Seek([]byte{k[0], k[1], k[2] + 1}) {
+		lengths[symid.Kind(k[2])] = append(lengths[symid.Kind(k[2])], binary.BigEndian.Uint16(k))
+	}
+	return lengths
+}
+
+// addLinks adds the links to dwz files that are at risk. No index has them, so it searches the findings.
+func (f *follower) addLinks(ctx context.Context) error {
+	if len(f.dwz) == 0 {
+		return nil
+	}
+	return f.views.eachStep(ctx, schema.BucketFindings, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+		if bytes.HasPrefix(v, altLinkRow) && slices.ContainsFunc(f.dwz, func(id []byte) bool { return bytes.Contains(v, id) }) {
+			if p := f.packageOf(c.Bucket().Tx(), k[:schema.PackageLen]); p != nil && p.token == binary.BigEndian.Uint64(k[schema.PackageLen:]) {
+				f.addLink(p, schema.DecodeFinding(v))
+			}
+		}
+		return c.Next()
+	})
+}

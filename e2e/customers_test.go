@@ -3,9 +3,13 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"symkeep/internal/auth/oidc/oidctest"
+	"symkeep/internal/files/sourcebundle/bundletest"
 )
 
 // strippedBuilds makes files that customers may get in public/, and others in private/.
@@ -44,6 +48,9 @@ func TestRequireStripped(t *testing.T) {
 		t.Fatal(r.stderr)
 	}
 	args := []string{"push", "--server", n.url(), "--product", "app-public", "--version", "1", "--require", "stripped"}
+	if err := os.WriteFile(dir+"/private/a.src.zip", bundletest.Sources(map[string]string{"/src/a.c": "int secret;\n"}), 0o666); err != nil {
+		t.Fatal(err)
+	}
 	private, _ := filepath.Glob(dir + "/private/*")
 	for _, file := range private {
 		mustPrint(t, 3, "GEN-PRIVATE", append(args, "--no-wait", dir+"/public/a.exe", file)...)
@@ -74,14 +81,18 @@ func TestLimitHints(t *testing.T) {
 		return mustPrint(t, code, says, append(args, "--server", "http://_:"+admin+"@"+n.http)...)
 	}
 	do(0, "", "cluster", "access", "--api", "token", "--debuggers", "token")
-	for _, typed := range []string{"Shop.*", "Shop.Core,Shop.Web", "shop.core", "Shop.Cor", "Shop"} {
-		got := do(0, "", "token", "create", "--debugger", "--product", typed, "typo").stderr
+	wantHints := func(what, got string) {
 		for _, want := range []string{`nearest name is "Shop.Core"`, "--product system", "former", "--own"} {
 			if !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
-				t.Errorf("token for %s: no %q in %s", typed, want, got)
+				t.Errorf("%s: no %q in %s", what, want, got)
 			}
 		}
 	}
+	for _, typed := range []string{"Shop.*", "Shop.Core,Shop.Web", "shop.core", "Shop.Cor", "Shop"} {
+		wantHints("token for "+typed, do(0, "", "token", "create", "--debugger", "--product", typed, "typo").stderr)
+	}
+	rule := do(0, "", "cluster", "trust", "add", "--issuer", oidctest.New(t).URL, "--claim", "repository=acme/shop", "--role", "reader", "--product", "Shop")
+	wantHints("rule", rule.stderr)
 	do(0, "", "upstream", "add", "former", former.url(), "--own", "--replace")
 	team := do(0, "", "token", "create", "--debugger", "--product", "Shop.Core", "--product", "system", "team")
 	if strings.Contains(team.stderr, "warning") || strings.Contains(team.stderr, "note") {

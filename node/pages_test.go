@@ -99,6 +99,7 @@ func TestOperatorPages(t *testing.T) {
 		developer.want("/ui/login", url.Values{"token": {secret}, "next": {"/ui/tokens"}}, "needs the role operator")
 		admin.want("/ui/tokens?revoke="+token.ID, nil, "Revoke the token admin?", "the last token of an operator")
 		admin.want("/ui/tokens/revoke", url.Values{"token": {"dev"}}, "The token dev is revoked.")
+		admin.want("/ui/tokens", url.Values{"label": {"team"}, "role": {"reader"}, "products": {"typo"}}, "No package has the product", "--product system")
 		developer.want("/ui/", nil, "Your login is no longer valid.")
 
 		admin.want("/ui/retention", url.Values{"rules": {"last=50"}}, "The rules are saved.")

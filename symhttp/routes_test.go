@@ -35,6 +35,7 @@ POST /api/v1/releases/accept              pusher    body
 POST /api/v1/releases/withdraw            pusher    body
 GET  /api/v1/find                         reader    refusal
 POST /api/v1/find                         reader    refusal
+POST /api/v1/find/as                      operator  refusal
 POST /api/v1/find/file                    reader    refusal
 POST /api/v1/symbolicate                  reader    refusal
 POST /api/v1/symbolicate/file             reader    refusal

@@ -1,9 +1,11 @@
 package symhttp_test
 
 import (
+	"context"
 	"log/slog"
 	"testing"
 
+	"symkeep/internal/catalog"
 	"symkeep/symhttp"
 	"symkeep/symhttp/apiv1"
 	"symkeep/symhttp/debugger"
@@ -77,6 +79,7 @@ func newPublic(cfg symhttp.Config, p public) (*symhttp.Server, error) {
 	groups := []symhttp.Group{
 		apiv1.About(s), apiv1.Push(p.Ingester), apiv1.Packages(p.Packages), apiv1.Modules(w), apiv1.Releases(w), apiv1.Acceptances(w), apiv1.Find(w, w, served), apiv1.Missing(w),
 		apiv1.Symbolicate(w, w, w, served), apiv1.GoProfiles(),
+		apiv1.FindAs(w, served, func(context.Context, string) (catalog.Scope, error) { return catalog.Scope{}, nil }),
 		apiv1.Downloads(p.Packages, served), apiv1.Statistics(w), apiv1.Status(w), apiv1.Members(p.Membership), apiv1.Backup(w), apiv1.Programs(w),
 		apiv1.Maintenance(w), apiv1.Checks(w), apiv1.Policy(w), apiv1.Retention(w), apiv1.Notifications(w), apiv1.Tokens(w), apiv1.Upstreams(w), apiv1.Bucket(w), apiv1.BucketChain(w),
 	}

@@ -30,6 +30,8 @@ func TestRequireStripped(t *testing.T) {
 		{"private.pdb", symfiletest.PDB{GUID: id, Age: 1, Types: 1, Modules: lines}.Bytes(), true},
 		{"false-flag.pdb", symfiletest.PDB{GUID: id, Age: 1, Flags: 2, Modules: lines}.Bytes(), true},
 		{"types.pdb", symfiletest.PDB{GUID: id, Age: 1, Flags: 2, Types: 1}.Bytes(), true},
+		{"public-msfz.pdb", symfiletest.MSFZ{Streams: symfiletest.PDB{GUID: id, Age: 1, Flags: 2}.Streams()}.Bytes(), false},
+		{"private-msfz.pdb", symfiletest.MSFZ{Streams: symfiletest.PDB{GUID: id, Age: 1, Modules: lines}.Streams()}.Bytes(), true},
 		{"public.sym", []byte(module + "FUNC 10 10 0 f\nPUBLIC 40 0 g\n"), false},
 		{"few-lines.sym", []byte(module + "FILE 0 a.c\nFUNC 10 1 0 f\n10 1 1 0\nFUNC 100 900000 0 main\n"), true},
 		{"damaged.sym", []byte(module + "PUBLIC 40 0 g\nint secret;\n"), true},

@@ -39,7 +39,7 @@ func (e *fatalError) Unwrap() error { return e.error }
 
 var errName = errors.New("its name or id cannot be the name of a file")
 
-// get returns a key whose file is in the folder. It downloads the file if the folder has none.
+// get returns a key whose file is in the folder. It downloads the file if the folder has none, or only a stripped one.
 func (f *fetcher) get(ctx context.Context, r request) (symid.Key, error) {
 	keys := slices.DeleteFunc(slices.Clone(r.keys), func(k symid.Key) bool {
 		_, ok := place(k)
@@ -47,7 +47,7 @@ func (f *fetcher) get(ctx context.Context, r request) (symid.Key, error) {
 	})
 	for _, k := range keys {
 		if f.folder.hasKey(k) {
-			return k, nil
+			return k, f.replaceStripped(ctx, k, r.checksum)
 		}
 	}
 	if len(keys) == 0 {

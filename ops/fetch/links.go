@@ -39,9 +39,13 @@ func (s *subject) sharedNames() map[string]bool {
 
 // linkSubject fills the folder s.byName, and the folder of perf. If two modules have one name, the first one gets it.
 func (f *folder) linkSubject(s *subject) (err error) {
+	taken := map[string]bool{}
 	link := func(from string, elems ...string) {
 		at := path.Join(elems...)
-		if _, missing := os.Lstat(f.path(at)); err == nil && from != "" && errors.Is(missing, os.ErrNotExist) {
+		if err != nil || from == "" || taken[at] {
+			return
+		}
+		if taken[at] = true; f.lacksLink(at, from) {
 			err = f.link(at, from)
 		}
 	}
@@ -74,6 +78,16 @@ func (f *folder) linkSubject(s *subject) (err error) {
 		}
 	}
 	return err
+}
+
+// lacksLink reports whether a path is free, or has a file that is older than from, such as a stripped one that from has replaced.
+func (f *folder) lacksLink(at, from string) bool {
+	old, err := os.Lstat(f.path(at))
+	if err != nil {
+		return errors.Is(err, os.ErrNotExist)
+	}
+	now, err := os.Stat(f.path(from))
+	return err == nil && old.Mode().IsRegular() && !os.SameFile(old, now) && !old.ModTime().After(now.ModTime())
 }
 
 // isLinkName reports whether a file in the folder of a subject can have a name.

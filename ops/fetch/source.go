@@ -39,7 +39,7 @@ type source struct {
 
 	current atomic.Int32 // index of the client that is asked first
 
-	// The servers get no request until a file is missing, so that a second run needs no network.
+	// The servers get no request until a file is missing or stripped, so that a second run needs no network.
 	first    sync.Once
 	firstErr error
 

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/validate"
 	"symkeep/internal/validate/causes"
 )
 
@@ -39,6 +40,7 @@ type Notification struct {
 	invented bool             // the package of the test does not exist
 	found    *render.Findings // errors and warnings
 	listed   []causes.Cause   // the most important ones
+	unserved int              // files that debuggers cannot get
 }
 
 // NewNotification collects the findings of p. It reads files until it has all findings, and returns the
@@ -62,6 +64,9 @@ func NewNotification(p catalog.Package, files iter.Seq2[catalog.File, error], c 
 			return nil, err
 		}
 		add(f.Path, f.Findings)
+		if validate.NotServed(f.Findings) {
+			s.unserved++
+		}
 		if left -= len(f.Findings); left <= 0 {
 			break
 		}
@@ -125,7 +130,15 @@ func (s *Notification) meaning() string {
 	case p.State != catalog.StateGood:
 		return fmt.Sprintf("The package is %s now.", p.State)
 	case s.Outcome == catalog.OutcomeFixed:
-		return "The previous package failed. Debuggers get the files of this package."
+		return "The previous package failed. " + s.served()
+	}
+	return s.served()
+}
+
+// served says how many files of a good package debuggers get.
+func (s *Notification) served() string {
+	if all := s.Package.Files; s.unserved > 0 {
+		return fmt.Sprintf("Debuggers get %s of the %s of this package.", render.Number(all-s.unserved), render.Count(all, "file"))
 	}
 	return "Debuggers get the files of this package."
 }

@@ -210,6 +210,16 @@ func TestMailOutcomes(t *testing.T) {
 	}
 }
 
+func TestMailCountsServedFiles(t *testing.T) {
+	p := catalog.Package{ID: pkgID, Product: "P", Version: "1", State: catalog.StateGood, Files: 3, Warnings: 1}
+	files := []catalog.File{{Path: "a.so", Findings: []catalog.Finding{{Code: "ELF-NOID", Severity: catalog.Warning}}}}
+	for _, outcome := range []catalog.Outcome{catalog.OutcomeGood, catalog.OutcomeFixed} {
+		if m, want := mailOf(t, p, files, home, outcome), "Debuggers get 2 of the 3 files"; !strings.Contains(m.Text, want) {
+			t.Errorf("%s: text\n%s\nwant %q", outcome, m.Text, want)
+		}
+	}
+}
+
 // hostile is text that a pusher may write into names and labels.
 const hostile = "<script>alert(1)</script>\r\nBcc: x@example.org\x1b[31m\u202egnp.exe&\""
 

@@ -41,8 +41,11 @@ func TestInstallers(t *testing.T) {
 	}
 	for _, name := range []string{"closed", "closed.tar"} {
 		expect(t, 3, check+"@/pushed/linux @/"+name, "not checked: it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
-			"a cpio archive", "an ISO image", "a self-extracting archive", "cut short", "is encrypted", "the folder from which you made it")
+			"a cpio archive", "an ISO image", "a self-extracting archive", "cut short", "is encrypted", "split.asar.unpacked, which is missing",
+			"the folder from which you made it")
 	}
+	expect(t, 0, check+"@/pushed", "is complete")
+	expect(t, 0, check+"--exclude *.unpacked @/pushed", "is complete")
 	// A push ignores installers, or takes them for programs.
 	expect(t, 0, "push --product tools --version 1 --exclude *.7z @/closed", "in 2 files")
 

@@ -22,7 +22,7 @@ for build in pushed other; do
 	"$1" pack linux split.asar --unpack shop
 	mksquashfs app.asar shop.snap -comp xz -mem 64M
 	cat /bin/true shop.snap >shop.AppImage
-	tar czf nested.tgz shop.msi shop.AppImage
+	tar czf nested.tgz shop.msi shop.AppImage split.asar split.asar.unpacked
 	cd ..
 done
 
@@ -36,4 +36,5 @@ genisoimage -quiet -o closed/disc other/linux
 cat pushed/win/shop.exe other/shop.7z >closed/unpack.exe
 head -c 3000 pushed/shop.msi >closed/cut.msi
 7z a -psecret closed/secret.7z pushed/win
+cp other/split.asar closed
 tar cf closed.tar closed

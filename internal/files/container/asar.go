@@ -59,8 +59,14 @@ func (w *walk) asarEntry(path string, e asarEntry, data uint64) error {
 			return err
 		}
 	}
-	if e.Files != nil || e.Link != "" || e.Unpacked {
+	if e.Files != nil || e.Link != "" {
 		return nil
+	}
+	if e.Unpacked {
+		if err := w.budget.member(); err != nil {
+			return err
+		}
+		return w.show(Member{Path: memberPath(path), Unpacked: true})
 	}
 	start := data + min(e.Offset, 1<<62)
 	if end := start + uint64(e.Size); end > uint64(w.size) {

@@ -59,6 +59,8 @@ type Member struct {
 	Reader io.Reader
 	Link   string
 	Shared bool // hard links to it may follow
+
+	Unpacked bool // the member of an asar has no Reader, because its bytes are in the folder NAME.unpacked
 }
 
 // Opens reports whether Walk knows files of format f; it refuses some of them with

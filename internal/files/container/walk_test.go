@@ -34,6 +34,9 @@ func walk(name string, b []byte, l container.Limits) ([]member, error) {
 	var all []member
 	src := container.Source{ReaderAt: bytes.NewReader(b), Size: int64(len(b)), Name: name}
 	err := container.WalkShipped(context.Background(), src, container.NewBudget(l, src.Size), func(m container.Member) error {
+		if m.Unpacked {
+			return nil
+		}
 		if m.Reader == nil {
 			for _, target := range all {
 				if target.path == m.Link {

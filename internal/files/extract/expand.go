@@ -138,9 +138,12 @@ func (e *expansion) open(r io.ReaderAt, size int64, path string) error {
 		}
 		var f *File
 		var err error
-		if m.Reader == nil {
+		switch {
+		case m.Unpacked:
+			e.noteUnpacked(archive, m.Path)
+		case m.Reader == nil:
 			f, err = e.link(archive+"/"+m.Link, path)
-		} else {
+		default:
 			f, err = e.take(m, path)
 		}
 		if err != nil || f == nil {

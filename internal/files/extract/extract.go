@@ -39,6 +39,7 @@ type Dir struct {
 	surveyAfter int // tests lower it
 
 	mu       sync.Mutex
+	split    map[string]bool // see SplitArchives
 	path     string
 	lock     *os.File // tells other processes that path is in use; nil before it is
 	files    int

@@ -63,18 +63,38 @@ func nothingToCheck(name string) error {
 
 // withUnpacked adds the folder in which Electron keeps the native modules of an asar archive.
 func withUnpacked(name string) []string {
-	if _, err := os.Stat(name + ".unpacked"); err == nil && filepath.Ext(name) == ".asar" {
+	if entries, _ := os.ReadDir(name + ".unpacked"); len(entries) > 0 && filepath.Ext(name) == ".asar" {
 		return []string{name, name + ".unpacked"}
 	}
 	return []string{name}
 }
 
+// lackingUnpacked returns the asar archives whose folder has none of the scanned files. Single files may be missing, because builds
+// delete the modules of other platforms from that folder.
+func lackingUnpacked(archives []string, scanned []agent.File) (files []catalog.File) {
+	found := map[string]bool{}
+	for _, f := range scanned {
+		for dir := f.Path; strings.Contains(dir, ".unpacked/"); found[dir] = true {
+			dir = dir[:strings.LastIndex(dir, ".unpacked/")]
+		}
+	}
+	for _, name := range archives {
+		if !found[name] {
+			files = append(files, unopened(name, "some of its files are in the folder "+path.Base(name)+".unpacked, which is missing or empty"))
+		}
+	}
+	return files
+}
+
 func readPath(ctx context.Context, name string, exclude []string, report skipReporter) (files []catalog.File, err error) {
-	dir := extract.NewShipped()
+	dir, paths := extract.NewShipped(), withUnpacked(name)
 	defer dir.Close()
-	scanned, err := agent.Scan(ctx, agent.Config{Paths: withUnpacked(name), Exclude: exclude}, dir, report)
+	scanned, err := agent.Scan(ctx, agent.Config{Paths: paths, Exclude: exclude}, dir, report)
 	if err != nil && len(scanned) == 0 { // with files, the error says that a push of them would be empty or too large
 		return nil, err
+	}
+	if len(paths) == 1 { // otherwise withUnpacked has found the folder
+		files = lackingUnpacked(dir.SplitArchives(), scanned)
 	}
 	var subjects []validate.File
 	for _, f := range scanned {

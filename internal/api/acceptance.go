@@ -24,7 +24,7 @@ func (q *AcceptRequest) AddGaps(gaps []ReleaseGap) (others []ReleaseGap) {
 			others = append(others, g)
 			continue
 		}
-		short := ReleaseGap{Kind: g.Kind, Platform: g.Platform, After: g.After}
+		short := ReleaseGap{Kind: g.Kind, Platform: g.Platform, After: g.After, Folder: g.Folder}
 		for _, file := range g.Files {
 			short.Files = append(short.Files, path.Base(file))
 		}

@@ -70,6 +70,7 @@ type ReleaseGap struct {
 	New      bool   `json:"new,omitempty"`      // the previous version does not have the gap
 	After    string `json:"after,omitempty"`    // the last version that had the program or its lines
 	Accepted string `json:"accepted,omitempty"` // who has accepted the gap, when and why; Ignored is set too
+	Folder   string `json:"folder,omitempty"`   // of Files inside their archive; set if programs with the same names have no gap
 }
 
 // A GapKind classifies a ReleaseGap.

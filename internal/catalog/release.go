@@ -10,7 +10,7 @@ const MaxAcceptances = 10_000
 
 // An Acceptance turns gaps of a product into notes, in all its versions.
 type Acceptance struct {
-	Pattern string `json:"pattern"` // as for `release check --ignore`; with Kind, it is PLATFORM/NAME of one program
+	Pattern string `json:"pattern"` // as for `release check --ignore`; with Kind, it is PLATFORM/[FOLDER/]NAME of one program
 
 	// These fields are set if somebody has accepted a present gap. Other gaps of the program stay.
 	Kind    string `json:"kind,omitempty"`

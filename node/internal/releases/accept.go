@@ -65,7 +65,7 @@ func acceptancesOf(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
 			return nil, fmt.Errorf("cannot accept a gap of the kind %.40q, wanted a version, files, and a gap that is not about a push, a lost file or another build", g.Kind)
 		}
 		for _, file := range g.Files {
-			list = append(list, catalog.Acceptance{Pattern: path.Join(g.Platform, path.Base(file)), Kind: string(g.Kind), Version: q.Version, After: g.After})
+			list = append(list, catalog.Acceptance{Pattern: path.Join(g.Platform, g.Folder, path.Base(file)), Kind: string(g.Kind), Version: q.Version, After: g.After})
 		}
 	}
 	if len(list) == 0 {

@@ -2,6 +2,7 @@ package releases
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -42,8 +43,13 @@ func newAccepted(all []catalog.Acceptance) accepted {
 			continue
 		}
 		on, name := path.Split(a.Pattern)
-		for _, key := range singleGaps(api.GapKind(a.Kind), strings.TrimSuffix(on, "/"), name, a.Version) {
+		on, _, _ = strings.Cut(on, "/")
+		for _, key := range singleGaps(api.GapKind(a.Kind), on, name, a.Version) {
 			x.single[key] = append(x.single[key], a)
+			if key.kind == api.GapNoID { // a new id must not fail the check
+				key.kind = api.GapNoLines
+				x.single[key] = append(x.single[key], a)
+			}
 		}
 	}
 	return x
@@ -56,7 +62,7 @@ func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
 	}
 	for _, key := range singleGaps(g.kind, g.platform.String(), path.Base(file), r.Version) {
 		for _, a := range r.accepted.single[key] {
-			if isSameLoss(a, g, r.Version) {
+			if !r.namesOther(a, g, file) && isSameLoss(a, g, r.Version) {
 				return a
 			}
 		}
@@ -70,8 +76,31 @@ func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
 	return nil
 }
 
+// exactPatterns returns the two patterns that an acceptance of a present gap of a file can have.
+func exactPatterns(on platform, file string) []string {
+	_, inside := catalog.SplitArchive(file)
+	return []string{path.Join(on.String(), path.Base(file)), path.Join(on.String(), inside)}
+}
+
+func (r *report) markPresent(programs []*program) {
+	for _, g := range programs {
+		for _, p := range exactPatterns(g.platform, path.Join(path.Dir(g.main.path), g.main.name)) {
+			r.present[p] = true
+		}
+	}
+}
+
+// namesOther reports whether the accepted program is another program of this version. An acceptance follows a program that is renamed,
+// but an acceptance of conpty.dll must not cover the conpty.node beside it.
+func (r *report) namesOther(a *catalog.Acceptance, g gap, file string) bool {
+	return r.present[a.Pattern] && !slices.Contains(exactPatterns(g.platform, path.Join(g.folder, file)), a.Pattern)
+}
+
 // isSameLoss reports whether a gap of a version is the accepted one. It is not if the program or its lines have returned in between.
 func isSameLoss(a *catalog.Acceptance, g gap, version string) bool {
+	if a.After != "" && a.After != g.after && isUpTo(version, a.After) { // the accepted loss came later
+		return false
+	}
 	if g.after == "" {
 		return a.After == "" || g.kind != api.GapNotPushed // a program that was removed must not be shipped
 	}
@@ -79,5 +108,11 @@ func isSameLoss(a *catalog.Acceptance, g gap, version string) bool {
 	if in.channel != "" && in.channel != parseRank(version).channel { // nightly builds often have fewer platforms
 		return false
 	}
-	return a.After == g.after || after.isComparable(in) && after.compare(in) < 0
+	return a.After == g.after || a.After != "" && after.isComparable(in) && after.compare(in) < 0
+}
+
+// isUpTo reports whether a version is last, or is known to be lower.
+func isUpTo(version, last string) bool {
+	v, l := parseRank(version), parseRank(last)
+	return version == last || v.isComparable(l) && v.compare(l) < 0
 }

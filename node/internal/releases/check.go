@@ -198,9 +198,10 @@ type checker struct {
 	*release
 	*report
 	comparison
-	counts    *nameCounts // of programs; see namesakesOf
-	unchanged []*program  // shipped programs whose symbols are in another version
-	err       error       // the first error of the catalog
+	counts    *nameCounts       // of programs; see namesakesOf
+	withLines map[string]string // path inside its archive of a program with lines, by PLATFORM/NAME
+	unchanged []*program        // shipped programs whose symbols are in another version
+	err       error             // the first error of the catalog
 
 	fsm view.Views // what the request may read
 }
@@ -256,6 +257,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 	for _, g := range slices.Concat(c.builds, c.expected) {
 		c.names[foldPattern(g.main.name)] = true
 	}
+	c.markPresent(c.programs)
 	c.checkPackages()
 	c.checkPrograms()
 	c.checkCommits()
@@ -337,6 +339,12 @@ func (c *checker) checkCommits() {
 var debugFiles = map[catalog.FileKind]string{catalog.KindPE: "PDB", catalog.KindMachO: "dSYM"}
 
 func (c *checker) checkPrograms() {
+	c.withLines = map[string]string{}
+	for _, g := range c.programs {
+		if g.debugPart() != nil {
+			_, c.withLines[g.String()+"/"+g.main.name] = catalog.SplitArchive(g.main.path)
+		}
+	}
 	for _, g := range c.builds {
 		debug := c.linesOf(g)
 		switch {
@@ -391,6 +399,7 @@ func (c *checker) lacksLines(g *program) {
 		return
 	case g.main.id == "":
 		x.kind, x.text, x.next = api.GapNoID, "Debuggers cannot request symbols, because there is no build id.", "Link with a build id, and push again."
+		x.old = x.old && (old == nil || old.main.id == "")
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.displaced && p.lines }):
 		x.text, x.next = "Readers without a limit get no lines, because the id belongs to another product.", "Push again with a token for both products."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.lines && p.dwz != nil }):
@@ -403,8 +412,21 @@ func (c *checker) lacksLines(g *program) {
 	if with := g.main.from.with; with != "" && c.namesakesOf(g) > 1 {
 		x.text += " This is the build" + with + "."
 	}
+	if x.inside = c.distinctFolder(g); x.inside != "" {
+		x.text += " The folder is " + x.inside + "."
+	}
 	x.next += adviceOnVendors
 	c.gapUnlessUpstream(x, g.main.name, g.main.debugKeys())
+}
+
+// distinctFolder returns the folder of a program without lines if a program with its name has lines in another folder, or else "".
+func (c *checker) distinctFolder(g *program) string {
+	_, file := catalog.SplitArchive(g.main.path)
+	other := c.withLines[g.String()+"/"+g.main.name]
+	if other == "" || other == file || path.Dir(file) == "." || g.String() == "" || len(g.String()+file) >= catalog.MaxText {
+		return ""
+	}
+	return path.Dir(file)
 }
 
 // linesOf returns the file from which debuggers get the lines of a program, or nil. It may be in any good package.

@@ -33,15 +33,19 @@ func newWorldAt(t *testing.T, level int) *world {
 	return w
 }
 
-// elf returns a new build. A name that ends in - has no lines, and a%9 has lines for 9 % of its code.
+// elf returns a new build. A name that ends in - has no lines, a name with ? has no id, and a%9 has lines for 9 % of its code.
 func (w *world) elf(name string) catalog.File {
 	name, share, measured := strings.Cut(name, "%")
+	name, noID := strings.CutSuffix(name, "?")
 	d := catalog.Digest(sha256.Sum256(fmt.Append(nil, name, w.at)))
 	build := symid.BuildID(d[:20])
 	f := catalog.File{Path: strings.TrimSuffix(name, "-"), SHA256: d, Kind: catalog.KindELF, Arch: "x64", Quality: []catalog.Quality{catalog.QualityPublic},
 		IDs: []catalog.IDs{{Arch: "x64", BuildID: build.String(), DebugID: fmt.Sprintf("%X0", d[:16])}}, Keys: []symid.Key{symid.BuildIDKey(build, symid.Executable, "")}}
 	if f.Path == name {
 		f.Quality = append(f.Quality, catalog.QualityLines)
+	}
+	if noID {
+		f.IDs = nil
 	}
 	if measured {
 		f.Coverage = catalog.Coverage{Code: 100_000, Lines: 1000 * uint64(numbersIn(share)[0])}

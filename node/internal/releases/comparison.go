@@ -72,7 +72,16 @@ func (c comparison) lasting(r *release) (gaps []catalog.LastingGap) {
 		gaps = append(gaps, gap)
 	}
 	names := countNames(r.programs)
+	failing := map[platform]bool{}
+	for _, f := range r.failures {
+		for _, g := range f.missing {
+			failing[g.platform] = true
+		}
+	}
 	for _, old := range c.missing {
+		if failing[old.platform] && !old.remembered && old.main.from.State != catalog.StateGood {
+			continue // it was never good, and has not vanished, so the gap ends when the failed packages are deleted
+		}
 		names.add(old)
 		add(old, names.of(old))
 	}

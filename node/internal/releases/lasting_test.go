@@ -89,11 +89,33 @@ func TestHistories(t *testing.T) {
 		"1 good a b, 2 good a, all 2, 3 good a, 3 =, 4 good a b, 5 good a, 5 = +not-pushed[b]",
 		"1 good a-, all 1, 2 good a, 3 good a-, 4 good a-, 4 = no-lines[a], all 4, 4 =",
 		"1 good a%98, 2 good a%40, all 2, 3 good a%40, 3 =, 4 good a%1, 4 = +fewer-lines[a]",
+		"1 good a.so-, all 1, 2 good a.so- a-, 2 = +no-lines[a]",
+		"1 good z-1.so-, all 1, 2 good z-1.so- z-2.so-, 2 = +no-lines[z-2.so]",
+		"1 good a venv/a-, all 1, 1 =, 2 good a moved/a-, 2 =, 1 good a-, 1 = +no-lines[a]",
+		"1.0 good a, 2.0 good a, 3.0 good a-, all 3.0, 3.0 =, 1.1 good a-, 1.1 = +no-lines[a]",
+		"1.2 good py- py12.so, all 1.2, 1.3 good py- py13.so-, record, 1.3 = +no-lines[py13.so], 1.3 good py13.so, 1.3 =",
+		"1 good x1.5/a x1.5/venv/a-, all 1, 2 good x2.6/venv/a- x2.6/a, 2 =",
+		"3 good a-, all 3, 1 good a, 2 good a-, 2 = +no-lines[a]",
+		"1 good a- b?, all 1, 2 good a? b-, 2 = +no-id[a], 3 good a? b-, 3 = no-id[a]",
+		"1 good a, 1 failed a os=android, 2 failed a os=android, 2 good a, record, purge 2, purge 3, 2 =",
+		"1 good a, 1 failed a os=android, 2 good a, record, 2 failed a os=android, record, purge 2, purge 4, 2 =",
+		"1 good a, 1 failed a os=android, 2 good a, 3 good a, 3 = not-pushed[a]",
 		"1.0 good a b, 1.1-dev1 good a, all 1.1-dev1, 1.1-dev2 good a, 1.1-dev2 =, 1.1 good a, 1.1 = +not-pushed[b]",
 	} {
 		w.play(t, fmt.Sprint("p", i), steps)
 	}
 	w.play(t, systemProduct, "1 good a- b-, 2 good a-, 2 =")
+}
+
+func TestShippedWithDebugFileOfOtherProduct(t *testing.T) {
+	w := newWorld(t)
+	w.play(t, "app", "1 good a")
+	w.play(t, "lib", "1 good b.debug")
+	image := w.elf("b.debug")
+	image.Path, image.Keys[0].Artifact = "b", symid.Executable
+	if got := w.gaps(t, api.ReleaseRequest{Product: "app", Version: "1", Shipped: []catalog.File{image}}); got != "+no-executable[b.debug]" {
+		t.Errorf("gaps = %q, want the missing program", got)
+	}
 }
 
 func TestGapsBeforeUpgrade(t *testing.T) {

@@ -170,8 +170,13 @@ func successors(older, newer []*program) map[*program]*program {
 			_, inside := catalog.SplitArchive(g.main.path)
 			return g.String() + "/" + strings.ReplaceAll(inside, g.main.from.Version, "") + g.main.from.with
 		},
+		func(g *program) string { // lib/python3.12/
+			_, inside := catalog.SplitArchive(g.main.path)
+			return g.String() + "/" + numberInName.ReplaceAllString(path.Dir(inside), "") + "/" + g.main.name
+		},
 		func(g *program) string { return g.String() + "/" + g.main.name },
 		func(g *program) string { return g.String() + "/" + g.main.stem },
+		func(g *program) string { return g.String() + "/" + g.family() + path.Ext(g.main.name) }, // python313.dll, and not python.exe
 		func(g *program) string { return g.String() + "/" + g.family() },
 	} {
 		if len(pairs) == min(len(older), len(newer)) {

@@ -25,6 +25,7 @@ type gap struct {
 	accepted, after string // as in api.ReleaseGap
 	old             bool   // the previous version has the gap too, or may have it
 	folder          string // of the file, if only its name is reported
+	inside          string // as api.ReleaseGap.Folder
 }
 
 // A report collects the gaps of a version, and joins the files with the same gap.
@@ -35,12 +36,14 @@ type report struct {
 	patterns map[string]pattern
 	accepted accepted
 	names    map[string]bool // of programs, folded like patterns
+	present  map[string]bool // PLATFORM/NAME and PLATFORM/PATH of the programs of this version
 	doubts   []*doubt
 	blocked  []*program // in packages that are gaps
 }
 
 func newReport(q api.ReleaseRequest, a accepted) *report {
 	r := &report{rows: map[string]*api.ReleasePlatform{}, position: map[gap]int{}, patterns: map[string]pattern{}, accepted: a, names: map[string]bool{}}
+	r.present = map[string]bool{}
 	r.Release = api.Release{Product: q.Product, Version: q.Version, Platforms: []api.ReleasePlatform{}, Gaps: []api.ReleaseGap{}, Notes: []api.ReleaseGap{}}
 	r.ignore(q.Ignore)
 	return r
@@ -112,7 +115,7 @@ func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.Rel
 	if !ok {
 		at, r.position[g] = len(list), len(list)
 		list = append(list, api.ReleaseGap{Kind: g.kind, Platform: g.platform.String(), Package: g.pkg, Text: g.text, Next: g.next, Ignored: g.ignored,
-			New: !g.old && g.kind != api.GapUnchecked, After: g.after, Accepted: g.accepted})
+			New: !g.old && g.kind != api.GapUnchecked, After: g.after, Accepted: g.accepted, Folder: g.inside})
 	}
 	if file != "" {
 		list[at].Files = append(list[at].Files, file)

@@ -27,6 +27,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	}
 	delete(byID, "")
 	shipped, images := newContent(catalog.Package{Version: q.Version}, readable).programs(), map[string]bool{}
+	c.markPresent(shipped)
 	for _, g := range shipped {
 		images[g.main.id], c.names[foldPattern(g.main.name)] = g.main.image, true
 	}
@@ -74,6 +75,13 @@ func (c *checker) checkPushed(g, pushed *program) {
 	c.gap(x, g.main.path)
 }
 
+// checkUnchangedImage reports a shipped program of which another version has only the debug file.
+func (c *checker) checkUnchangedImage(g *program, debug *part) {
+	if g.main.image && !debug.image && g.main.key.Valid() == nil && !c.isServed(g.main.key) {
+		c.checkImage(&program{platform: g.platform, main: debug, parts: []*part{debug}})
+	}
+}
+
 // checkNotPushed checks a shipped program whose id no package of the version has. namesakes are the pushed programs of its family that
 // are not shipped themselves.
 func (c *checker) checkNotPushed(g *program, namesakes []*program) {
@@ -100,6 +108,7 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 		if row := c.rows[g.String()]; at < 0 && (debug.from.Product != c.Product || row != nil && row.Programs > 0) {
 			c.unchanged = append(c.unchanged, g)
 			c.checkHidden(g)
+			c.checkUnchangedImage(g, debug)
 			c.note(x, g.main.path)
 			return
 		}

@@ -23,6 +23,18 @@ type releaseView struct {
 	Acceptances []acceptanceView
 }
 
+// WithLines returns a text such as "2 of 5" if some programs lack lines, or else "".
+func (v releaseView) WithLines() string {
+	lines, all := 0, 0
+	for _, p := range v.Platforms {
+		lines, all = lines+p.Lines, all+p.Programs
+	}
+	if lines == all {
+		return ""
+	}
+	return render.OutOf(lines, all)
+}
+
 // A gapView is a gap with the first of its files.
 type gapView struct {
 	render.GapEntry

@@ -22,4 +22,6 @@ func TestAcceptOnPage(t *testing.T) {
 	const form = "product=shop&version=2&gaps="
 	wantPage(t, f.submit("/ui/releases/accept", form+sumOfGaps(gaps[:1])), 400, "the gaps have changed")
 	wantPage(t, f.submit("/ui/releases/accept", form+sumOfGaps(gaps)), 200, "acceptances for shop")
+	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Complete: true, Platforms: []api.ReleasePlatform{{Programs: 3, Lines: 1}}}
+	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "lines for 1 of 3 pushed programs", "!every pushed")
 }

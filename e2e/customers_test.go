@@ -17,6 +17,7 @@ const strippedBuilds = `set -e; cd "$1"; clang=$2; PATH=$(dirname "$(realpath "$
 echo 'int start(int *p) { return *p; }' >a.c
 gcc -g -shared -nostdlib -Wl,--build-id a.c -o private/a.so; strip -g private/a.so -o public/a.so
 gcc -g -shared -nostdlib -Wl,--build-id=none a.c -o private/no-id.so
+for types in ctf btf; do gcc -g$types -shared -nostdlib a.c -o private/$types.so; strip private/$types.so; done
 objcopy --only-keep-debug --compress-debug-sections private/a.so private/a.debug
 objcopy -R .debug_info -R .debug_abbrev -R .debug_aranges -R .debug_str private/a.so private/only-lines.so
 tar czf private/inside.tar.gz private/a.so; tar czf public/inside.tar.gz public/a.so

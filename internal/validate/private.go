@@ -60,11 +60,7 @@ func (s *subject) privateContent(r io.ReaderAt) (string, error) {
 	case symfile.PE:
 		return privateDWARF(pe.Open(r, s.size))
 	case symfile.ELF:
-		f, err := elf.Parse(r, s.size)
-		if err == nil && slices.ContainsFunc(f.Sections, func(c elf.Section) bool { return c.Name == ".stab" && c.HasContent() }) {
-			return "has debug information in .stab", nil
-		}
-		return privateDWARF(f, err)
+		return privateELF(elf.Parse(r, s.size))
 	case symfile.Wasm:
 		return privateDWARF(wasm.Parse(r, s.size))
 	case symfile.MachO, symfile.FatMachO:
@@ -97,6 +93,18 @@ func privateDWARF(f dwarf.File, err error) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+func privateELF(f *elf.File, err error) (string, error) {
+	if err != nil {
+		return "", err
+	}
+	for _, c := range f.Sections {
+		if slices.Contains([]string{".stab", ".ctf", ".BTF"}, c.Name) && c.HasContent() { // strip does not remove the types in the last two
+			return "has debug information in " + c.Name, nil
+		}
+	}
+	return privateDWARF(f, nil)
 }
 
 func privateMachO(f *macho.File, err error) (what string, _ error) {

@@ -3,14 +3,14 @@ package validate
 import (
 	"slices"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/klauspost/compress/snappy"
 )
 
 // A note is an answer for which a check across the package has read a file. It is stored in the entry of that file, so its
 // question must name everything else that the answer depends on.
 type note struct {
 	Question string
-	Answer   []byte // compressed with S2
+	Answer   []byte // compressed with Snappy
 }
 
 // noted returns the answer that is remembered for s. Otherwise it calls compute, and remembers the result.
@@ -28,7 +28,7 @@ func (p *pkg) noted(s *subject, question string, compute func() ([]byte, error))
 func (s *subject) recallNote(question string) (answer []byte, ok bool) {
 	for _, n := range s.notes {
 		if n.Question == question {
-			answer, err := s2.Decode(nil, n.Answer)
+			answer, err := snappy.Decode(nil, n.Answer)
 			return answer, err == nil
 		}
 	}
@@ -39,7 +39,7 @@ func (s *subject) recallNote(question string) (answer []byte, ok bool) {
 func (p *pkg) keepNote(s *subject, question string, answer []byte) {
 	if r := p.recall(s.File); r != nil {
 		r.Notes = slices.DeleteFunc(r.Notes, func(n note) bool { return n.Question == question }) // a copy of the file may have asked
-		r.Notes = append(r.Notes, note{question, s2.EncodeBetter(nil, answer)})
+		r.Notes = append(r.Notes, note{question, snappy.Encode(nil, answer)})
 		p.keep(s.File, r)
 	}
 }

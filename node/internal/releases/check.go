@@ -242,7 +242,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 		return err
 	}
 	defer done()
-	if q.Product == systemProduct && q.Previous == "" { // its versions are different systems
+	if q.Product == catalog.SystemProduct && q.Previous == "" { // its versions are different systems
 		selected = selected[:1]
 	}
 	all, err := s.loadAll(ctx, selected, l)
@@ -357,7 +357,7 @@ func (c *checker) checkPrograms() {
 		if g.isUncounted() {
 			continue
 		}
-		if c.Product != systemProduct {
+		if c.Product != catalog.SystemProduct {
 			c.checkHidden(g)
 			c.checkImage(g)
 		}
@@ -393,7 +393,7 @@ func (c *checker) lacksLines(g *program) {
 		x.after = richer.main.from.Version
 	}
 	switch file := cmp.Or(debugFiles[g.main.kind], "debug file"); {
-	case g.isRuntime() || c.Product == systemProduct:
+	case g.isRuntime() || c.Product == catalog.SystemProduct:
 		x.text = "Runtimes, launchers and files of the system need no lines."
 		c.note(x, g.main.name)
 		return

@@ -48,7 +48,7 @@ func (l *ledger) isHistory(v *version) bool { return v.pushes[0].opened < l.star
 func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, error) {
 	row, err := s.fsm.ProductRow(name)
 	l := &ledger{fsm: s.fsm, product: name, start: row.Start, unrecorded: map[string][]catalog.LastingGap{}}
-	if err != nil || row.Start == 0 || name == systemProduct {
+	if err != nil || row.Start == 0 || name == catalog.SystemProduct {
 		return l, err
 	}
 	seen, changed := s.fsm.AppliedIndex(), map[string]bool{}

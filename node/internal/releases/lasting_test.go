@@ -104,7 +104,7 @@ func TestHistories(t *testing.T) {
 	} {
 		w.play(t, fmt.Sprint("p", i), steps)
 	}
-	w.play(t, systemProduct, "1 good a- b-, 2 good a-, 2 =")
+	w.play(t, catalog.SystemProduct, "1 good a- b-, 2 good a-, 2 =")
 }
 
 func TestShippedWithDebugFileOfOtherProduct(t *testing.T) {

@@ -10,9 +10,6 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// systemProduct is the product that the manual recommends for the libraries of an operating system.
-const systemProduct = "system"
-
 // Stems of files that come with a toolchain.
 var (
 	compilerRuntime = lazyre.New(`^((vcruntime|msvcp|msvcr|concrt|vcomp|vccorlib|d3dcompiler_)\d.*|ucrtbase|api-ms-win-.*|` +
@@ -59,7 +56,7 @@ func (g *program) isRuntime() bool {
 
 // isUncounted reports whether a build is not among the programs of its version.
 func (g *program) isUncounted() bool {
-	return g.replaced || g.isRuntime() && g.main.from.Product != systemProduct
+	return g.replaced || g.isRuntime() && g.main.from.Product != catalog.SystemProduct
 }
 
 // isOfSystem reports whether debuggers get a program from the product system.
@@ -68,5 +65,5 @@ func (c *checker) isOfSystem(g *program) bool {
 		return false
 	}
 	p := c.servedPart(g.main.key, catalog.Digest{})
-	return p != nil && p.from.Product == systemProduct
+	return p != nil && p.from.Product == catalog.SystemProduct
 }

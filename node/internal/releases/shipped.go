@@ -101,7 +101,7 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 		}
 		return
 	case debug == nil && at < 0 && c.isOfSystem(g):
-		c.note(gap{kind: api.GapNoLines, platform: g.platform, text: "The shipped file is from the product " + systemProduct + "."}, g.main.path)
+		c.note(gap{kind: api.GapNoLines, platform: g.platform, text: "The shipped file is from the product " + catalog.SystemProduct + "."}, g.main.path)
 		return
 	case debug != nil:
 		x.text = "The shipped file is from " + debug.from.Product + " " + debug.from.Version + "."

@@ -93,7 +93,6 @@ func TestPeersOfFullDisk(t *testing.T) {
 		own, small, large := breakpad(1, 100<<10), breakpad(2, 100), breakpad(2, 1200<<10) // the last two have the same key
 		nodes[0].push("own", own)
 		v, remove := addVendor(t, nodes, symbolStore)
-		defer remove()
 		v.offer(large.lookup(), small.bytes)
 
 		first := 0
@@ -107,7 +106,9 @@ func TestPeersOfFullDisk(t *testing.T) {
 
 		nodes[0].serves(small)
 		home, _ := homeOf(t, nodes, small)
-		nodes[home].upstreams.Erase(func(catalog.Digest) bool { return true })
+		remove() // with its cached file
+		v, remove = addVendor(t, nodes, symbolStore)
+		defer remove()
 		v.offer(large.lookup(), large.bytes)
 		disks[home].fill(98.45) // enough for a small file
 		nodes[home].serves(large)

@@ -130,12 +130,22 @@ func (n *Node) takeOffice(ctx context.Context, term uint64) error {
 	return nil
 }
 
-// raiseNew gives a new cluster the feature level of its founder at once.
+// raiseNew gives a new cluster the feature level of its founder at once. A restore must bring packages back as they were, so
+// only an operator raises a level that would change some.
 func (n *Node) raiseNew(ctx context.Context) error {
 	if n.fsm.FeatureLevel() >= raftfsm.MaxFeature {
 		return nil
 	}
-	_, err := n.leader.Propose(ctx, raftfsm.RaiseFeature{Level: cmp.Or(n.cfg.firstLevel, raftfsm.MaxFeature)})
+	level := cmp.Or(n.cfg.firstLevel, raftfsm.MaxFeature)
+	demoted, err := n.fsm.Demoted(ctx)
+	if err != nil {
+		return err
+	}
+	if len(demoted) > 0 && n.fsm.FeatureLevel() < raftfsm.FeatureReaders {
+		level = raftfsm.FeatureReaders - 1
+		n.log.Warn("an older version has hidden files with shared ids: run `symkeep cluster feature raise` to serve them", "packages", len(demoted))
+	}
+	_, err = n.leader.Propose(ctx, raftfsm.RaiseFeature{Level: level})
 	return err
 }
 

@@ -115,6 +115,9 @@ func TestRestoreKeys(t *testing.T) {
 	w.pushAs(appTeam, 5, program)
 	w.ok(raftfsm.DeletePackage{Package: pkg(3)})
 	w.refuse(sampleRestoreKeys, catalog.ErrConflict)
+	if got, err := w.fsm.Demoted(t.Context()); err != nil || len(got) != 2 {
+		t.Errorf("Demoted before the raise = %v, %v, want two packages", got, err)
+	}
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureReaders})
 	for _, want := range [][]catalog.PackageID{{pkg(1), pkg(4)}, nil} {
 		if got, err := w.fsm.Demoted(t.Context()); err != nil || !slices.Equal(got, want) {

@@ -21,7 +21,7 @@ func (v *Validator) RestoreKeys(ctx context.Context) error {
 	for {
 		level := v.fsm.FeatureLevel()
 		var retry <-chan time.Time
-		if !v.restoreAll(ctx) {
+		if level >= raftfsm.FeatureReaders && !v.restoreAll(ctx) {
 			retry = time.After(restorePause)
 		}
 		for due := false; !due; {

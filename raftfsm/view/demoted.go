@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"math"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -11,16 +12,22 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Demoted returns the good packages with files that lost keys to other products below feature level 14, the oldest first. Below
-// that level it returns none, because raftfsm.RestoreKeys needs it.
+// levelReaders is raftfsm.FeatureReaders, whose package imports this one.
+const levelReaders = 14
+
+// Demoted returns the good packages with files that lost keys to other products below feature level 14, the oldest first.
 func (views Views) Demoted(ctx context.Context) (ids []catalog.PackageID, err error) {
 	h := views.head()
-	if h.OwnersSince == 0 {
+	before := h.OwnersSince // log index of their verdicts
+	if h.Limited && h.Feature < levelReaders {
+		before = math.MaxUint64
+	}
+	if before == 0 {
 		return nil, nil
 	}
 	var limited [][]byte // how the keys of their findings begin
 	err = views.eachRow(ctx, schema.BucketVisible, func(k, v []byte) {
-		if len(v) > 16 && binary.BigEndian.Uint64(v[8:]) < h.OwnersSince {
+		if len(v) > 16 && binary.BigEndian.Uint64(v[8:]) < before {
 			limited = append(limited, append(bytes.Clone(k), v[:8]...))
 		}
 	})

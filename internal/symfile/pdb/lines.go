@@ -22,6 +22,7 @@ type lineParser struct {
 	from, end int64   // of the line information, in the stream of the module
 	stream    *Stream // nil if buf has all of the line information
 	buf       []byte
+	at, until int64    // the part of stream that is in buf
 	files     []uint64 // bitmap: where in the checksums a row begins
 }
 
@@ -48,16 +49,18 @@ func (f *File) loadLines(m Module, buf *bytes.Buffer) (p *lineParser, err error)
 // loaded returns the bytes between two offsets. The parser must come from loadLines.
 func (p *lineParser) loaded(off, end int64) []byte { return p.buf[off-p.from : end-p.from] }
 
-// read returns n bytes at off, which are valid until the next call.
+// read returns n bytes at off, which are valid until the next call. It reads ahead, because most pieces have only a few bytes.
 func (p *lineParser) read(off, n int64) ([]byte, error) {
 	if p.stream == nil {
 		return p.loaded(off, off+n), nil
 	}
-	b := p.buf[:n]
-	if k, err := p.stream.ReadAt(b, off); k < len(b) {
-		return nil, fmt.Errorf("line information at %#x: %w", off, err)
+	if off < p.at || off+n > p.until {
+		k, err := p.stream.ReadAt(p.buf[:min(int64(len(p.buf)), max(n, p.end-off))], off)
+		if p.at, p.until = off, off+int64(k); int64(k) < n {
+			return nil, fmt.Errorf("line information at %#x: %w", off, err)
+		}
 	}
-	return b, nil
+	return p.buf[off-p.at:][:n], nil
 }
 
 // subsections calls visit for each subsection of the wanted kind.

@@ -241,7 +241,7 @@ func (s *Stream) ReadAt(p []byte, off int64) (int, error) {
 // hold only zeros, and returns the file offset of the first.
 func (s *Stream) ZeroBlocks(from, to int64) (count int, first int64, err error) {
 	bs := int64(s.m.BlockSize)
-	buf := make([]byte, max(bs, 256<<10))
+	buf := make([]byte, max(bs, min(min(to, s.size)/bs*bs, 256<<10)))
 	for off := (from + bs - 1) / bs * bs; off+bs <= min(to, s.size); {
 		at, n := s.run(off, min(int64(len(buf)), (min(to, s.size)-off)/bs*bs))
 		if k, err := s.m.r.ReadAt(buf[:n], at); int64(k) < n {

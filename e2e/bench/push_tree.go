@@ -5,7 +5,9 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -13,7 +15,7 @@ import (
 	"symkeep/internal/symfile/elf"
 )
 
-// changedShare is the share of the bytes of a tree that the next build changes.
+// changedShare is the share of the files of a tree, and the least share of its bytes, that the next build changes.
 const changedShare = 0.05
 
 // changedTree pushes a tree, and then the next build of it from a folder with another name.
@@ -52,38 +54,50 @@ func rebuild(to, from string) (files int, size int64, _ error) {
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		return 0, 0, err
 	}
-	entries, err := os.ReadDir(to)
-	if err != nil {
-		return 0, 0, err
-	}
-	if size, err = folderSize(to); err != nil {
-		return 0, 0, err
-	}
-	left := int(changedShare * float64(size))
-	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(len(entries)) {
-		path := filepath.Join(to, entries[i].Name())
-		data, err := os.ReadFile(path)
-		if err == nil && len(data) <= left && changeBuildID(data) {
-			left -= len(data)
-			err = os.WriteFile(path, data, 0o644)
-		}
+	paths, _ := filepath.Glob(filepath.Join(to, "*.debug"))
+	sizes := make([]int64, len(paths))
+	for i, path := range paths {
+		info, err := os.Stat(path)
 		if err != nil {
 			return 0, 0, err
 		}
+		sizes[i], size = info.Size(), size+info.Size()
 	}
-	return len(entries), size, nil
+	chosen, err := chooseChanged(sizes, size)
+	for _, i := range chosen {
+		err = errors.Join(err, changeBuildID(paths[i]))
+	}
+	return len(paths), size, err
 }
 
-// changeBuildID reports false for a file without a build id, and for a file of dwz, to whose id others refer.
-func changeBuildID(data []byte) bool {
+// chooseChanged draws files until a draw also has the right share of the bytes.
+func chooseChanged(sizes []int64, total int64) ([]int, error) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 10_000 {
+		chosen, share := random.Perm(len(sizes))[:int(math.Ceil(changedShare*float64(len(sizes))))], 0.0
+		for _, i := range chosen {
+			share += float64(sizes[i]) / float64(total)
+		}
+		if share >= changedShare && share < 1.1*changedShare {
+			return chosen, nil
+		}
+	}
+	return nil, errors.New("the sizes in the tree are too uneven to change the same share of files and bytes")
+}
+
+func changeBuildID(path string) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
 	f, err := elf.Parse(bytes.NewReader(data), int64(len(data)))
-	if err != nil || !bytes.Contains(data, []byte(".text\x00")) {
-		return false
+	if err != nil {
+		return err
 	}
 	id, err := f.Identity()
 	if err != nil || len(id.BuildIDs) == 0 {
-		return false
+		return errors.Join(fmt.Errorf("%s: no build id", path), err)
 	}
 	data[bytes.Index(data, []byte(id.BuildIDs[0]))]++
-	return true
+	return os.WriteFile(path, data, 0o644)
 }

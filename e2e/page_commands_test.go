@@ -50,6 +50,9 @@ func TestPageCommands(t *testing.T) {
 	values["FOLDER"] = t.TempDir()
 	write(t, filepath.Join(values["FOLDER"], "tombstone"), "#00 pc 0000000000001140  /bin/hello (BuildId: "+e.ids["hello"]+")\n")
 	values["BACKUP"], values["DIR"] = filepath.Join(t.TempDir(), "backup"), t.TempDir()
+	for _, input := range []string{"core", "perf.data", "crash.dmp", "profile.pb.gz"} { // TestFetchCommands has real ones
+		values[input], values["symbols"] = values["FILE"], t.TempDir()
+	}
 	special := strings.NewReplacer("save FILE", "save BACKUP", "bucket set URL", "bucket set --help")
 	for _, line := range slices.Compact(commands) {
 		args := strings.Fields(special.Replace(line))

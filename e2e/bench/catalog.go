@@ -122,7 +122,9 @@ func (g *grower) encode(p int) (log []*raft.Log, err error) {
 	for chunk := range slices.Chunk(grownReports(p), grownFiles/4) {
 		commands = append(commands, raftfsm.AddKeys{Package: id, Token: token, Reports: chunk})
 	}
-	for _, c := range append(commands, raftfsm.RecordVerdict{Package: id, Token: token, Files: grownFiles, At: at}) {
+	commands = append(commands, raftfsm.RecordVerdict{Package: id, Token: token, Files: grownFiles, At: at})
+	compared := raftfsm.RecordGaps{Product: "bench", Seen: g.index + uint64(len(commands)), Last: true} // as the leader does after a verdict
+	for _, c := range append(commands, compared) {
 		b, err := raftfsm.Encode(c)
 		if err != nil {
 			return nil, err

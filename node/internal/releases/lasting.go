@@ -22,6 +22,9 @@ const (
 	maxDistance     = 1000      // in versions, over which a late push reaches a version that follows it directly
 	maxLastingBytes = 180 << 10 // of one version, as JSON; it has to fit into a command
 	recordedAtOnce  = 10        // versions
+
+	// afterDeletion limits the time for the gaps that a deletion causes. In an old version, these may reach years of later ones.
+	afterDeletion = 3 * time.Second
 )
 
 // A ledger has the lasting gaps of a product.
@@ -261,6 +264,8 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 	}
 	res, err := d.Client.Propose(ctx, cmd)
 	if err == nil && !byRule { // the rest of the version may have a gap now
+		ctx, cancel := context.WithTimeout(ctx, afterDeletion)
+		defer cancel()
 		if err := d.s.record(ctx, p.Product, versionKey(p.Product, p.Version)); err != nil {
 			d.s.log.Warn("lasting gaps not recorded", "err", err)
 		}

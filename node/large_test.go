@@ -88,10 +88,14 @@ func TestLargeReleases(t *testing.T) {
 				}
 				return true
 			}, func() string { return "the lasting gaps are not recorded" })
+			page, err := n.c.Packages(t.Context(), api.PackagesQuery{State: catalog.StateGood, Limit: 1})
+			if err != nil || len(page.Packages) != 1 {
+				t.Fatalf("Packages = %+v, %v", page, err)
+			}
 			const product = "/ui/releases?product=product-00"
 			for _, path := range []string{
 				"/api/v1/releases/failures", "/ui/", "/ui/packages", "/ui/releases", product, product + "&offset=2000", product + "&search=1.5.",
-				product + "&version=1.9.99960", product + "&version=1.5.50000", product + "&version=absent",
+				product + "&version=1.9.99960", product + "&version=1.5.50000", product + "&version=absent", "/ui/packages/" + string(page.Packages[0].ID),
 			} {
 				first, took := n.measure(path, 1), n.measure(path, 10)
 				t.Logf("first %6.1f ms, median %6.1f ms, at most %6.1f ms  %s", millis(first[0]), millis(took[5]), millis(took[9]), path)

@@ -42,9 +42,12 @@ const (
 	FeatureChain = 13
 	// FeatureReaders is the level of the best file for each reader, of own upstreams, and of accepted gaps.
 	FeatureReaders = 14
+	// FeatureReleases adds more retention filters, release dependencies, fixed baselines for release checks,
+	// purges that are scoped to products, and notification rules for alarms.
+	FeatureReleases = 15
 
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 14
+	MaxFeature = 15
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

@@ -142,6 +142,8 @@ func MappedModule(from elf.Mapped) Module {
 		m.Problem = "its first page is not in the dump, so its build id is not known (see `ulimit -c`, and coredump_filter in core(5); qemu may leave it out)"
 	case from.GoID:
 		m.Problem = "it has no build id: use Go 1.24 or later, or build with -ldflags='-B gobuildid'"
+	case from.NotesAbsent:
+		m.Problem = "it has no build id in the pages that the dump contains: link it with -Wl,--build-id"
 	default:
 		m.Problem = "it has no build id"
 	}

@@ -36,7 +36,11 @@ type Mapped struct {
 	Start    uint64 // address of its first byte
 	BuildIDs []symid.BuildID
 	GoID     bool // the linker of Go has made it
-	Absent   bool // its first page or its notes were not dumped: there may be an id
+	Absent   bool // its first page was not dumped: there may be an id
+
+	// NotesAbsent is set if the first page contains no build ID, and notes in other pages were not dumped. Linkers put the build ID in
+	// the first page, so the file probably has none.
+	NotesAbsent bool
 }
 
 // Core returns the ELF files that the process had mapped when it was dumped, by the
@@ -217,14 +221,7 @@ func (c *coreReader) image(rows []mapping) (Mapped, []Segment, bool, error) {
 		return m, nil, false, nil
 	}
 	if err == nil {
-		err = g.readSegments(h, Section{})
-	}
-	var id Identity
-	if err == nil {
-		id, err = g.Identity()
-	}
-	if err == nil && len(id.BuildIDs) == 0 {
-		id.BuildIDs, err = g.strayBuildID()
+		err = g.identifyMapped(h, &m)
 	}
 	switch {
 	case errors.Is(err, errAbsent):
@@ -235,24 +232,50 @@ func (c *coreReader) image(rows []mapping) (Mapped, []Segment, bool, error) {
 	case err != nil:
 		return m, nil, false, err
 	}
-	m.BuildIDs, m.GoID = id.BuildIDs, id.GoID
 	return m, g.Segments, true, nil
 }
 
-// strayBuildID searches the first page for a build id. The linker of Go puts its note there, but outside of PT_NOTE.
-func (f *File) strayBuildID() ([]symid.BuildID, error) {
-	page := make([]byte, min(f.size, minPage))
-	n, err := f.r.ReadAt(page, 0)
-	if err != nil && !errors.Is(err, errAbsent) {
-		return nil, err
+// identifyMapped reads the program headers of a mapped file, and sets the IDs of m. A core dump normally contains only the first page
+// and the modified pages of a file. That may exclude some notes (GNU ld 2.44 and later) or the program headers (BOLT), so this function
+// uses whatever is there. The error wraps errAbsent only if it finds no build ID and the first page is incomplete.
+func (f *File) identifyMapped(h header, m *Mapped) error {
+	err := f.readSegments(h, Section{})
+	headersAbsent := errors.Is(err, errAbsent)
+	if err != nil && !headersAbsent {
+		return err
 	}
-	for b := page[:n]; len(b) >= 16; b = b[4:] {
+	id, err := f.Identity()
+	if err != nil {
+		return err
+	}
+	m.BuildIDs, m.GoID = id.BuildIDs, id.GoID
+	if len(m.BuildIDs) > 0 {
+		return nil
+	}
+
+	page := make([]byte, min(f.size, minPage))
+	n, pageErr := f.r.ReadAt(page, 0)
+	if pageErr != nil && !errors.Is(pageErr, errAbsent) {
+		return pageErr
+	}
+	m.BuildIDs = f.strayBuildID(page[:n])
+	readAllNotes := !headersAbsent && !id.notesAbsent
+	if len(m.BuildIDs) > 0 || readAllNotes {
+		return nil
+	}
+	m.NotesAbsent = pageErr == nil
+	return pageErr
+}
+
+// strayBuildID searches a page for a build ID note without using the program headers. The Go linker puts the note outside of PT_NOTE.
+func (f *File) strayBuildID(page []byte) []symid.BuildID {
+	for b := page; len(b) >= 16; b = b[4:] {
 		size := f.Order.Uint32(b[4:])
 		if f.Order.Uint32(b) == 4 && f.Order.Uint32(b[8:]) == 3 && string(b[12:16]) == "GNU\x00" && size > 0 && size <= uint32(min(len(b)-16, maxBuildID)) {
-			return []symid.BuildID{symid.BuildID(b[16 : 16+size])}, nil
+			return []symid.BuildID{symid.BuildID(b[16 : 16+size])}
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // code returns the addresses between which the executable mappings lie.

@@ -1,6 +1,7 @@
 package elf
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -22,6 +23,8 @@ type Identity struct {
 	BuildIDs []symid.BuildID // distinct GNU build ids, the first few in the order found; more than one is a fault
 	GoID     bool            // the Go linker's own note is there; it is not a build id
 	Damage   error           // the first note that could not be read; wraps ErrNote
+
+	notesAbsent bool // the file is read from a core dump that does not contain all of its notes
 }
 
 // noteArea is a segment or section that holds notes.
@@ -50,7 +53,10 @@ func (f *File) Identity() (Identity, error) {
 			}
 			break
 		}
-		if err := f.scanArea(a, &id); err != nil {
+		err := f.scanArea(a, &id)
+		if errors.Is(err, errAbsent) {
+			id.notesAbsent = true
+		} else if err != nil {
 			return id, err
 		}
 	}

@@ -144,7 +144,10 @@ func TestGenuine(t *testing.T) {
 		}
 		mc := memberlist.DefaultLocalConfig()
 		mc.Name, mc.BindAddr, mc.BindPort, mc.AdvertisePort = name, "127.0.0.1", inner.GetAutoBindPort(), inner.GetAutoBindPort()
-		mc.ProbeInterval, mc.GossipInterval, mc.LogOutput, mc.Logger = 20*time.Millisecond, 5*time.Millisecond, nil, discard
+		mc.LogOutput, mc.Logger = nil, discard
+		// Without timers, the test decides which packets are sent and which broadcasts they carry.
+		mc.ProbeInterval, mc.GossipInterval, mc.PushPullInterval = 0, 0, 0
+		mc.ProbeTimeout, mc.TCPTimeout = time.Millisecond, 2*time.Minute
 		mc.Transport = inner
 		if name == "a" {
 			r.NetTransport, mc.Transport = inner, r
@@ -161,39 +164,50 @@ func TestGenuine(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, size := range []int{1, 1000} {
-		if err := errors.Join(a.SendBestEffort(b, make([]byte, size)), a.SendReliable(b, make([]byte, size)), a.UpdateNode(2*time.Minute)); err != nil {
+		if err := errors.Join(a.SendBestEffort(b, make([]byte, size)), a.SendReliable(b, make([]byte, size))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	seen := func(r *recorder) (kinds [crcMsg + 1]bool) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		for _, p := range r.packets {
-			out, err := openPacket(p)
-			if err != nil {
-				t.Fatalf("openPacket(%x) = %v", p, err)
-			}
-			kinds[p[0]], kinds[out[0]] = true, true
-			if p[0] == crcMsg {
-				kinds[p[5]] = true
-			}
-		}
-		for _, s := range r.streams {
-			if _, err := readStream(bytes.NewReader(s)); err != nil {
-				t.Fatalf("readStream(%x) = %v", s, err)
-			}
-		}
-		return kinds
+	// The first pings carry the queued alive messages in compound packets. Once the queue is empty, pings are sent alone.
+	for range 20 {
+		_, _ = a.Ping(b.Name, &net.UDPAddr{IP: b.Addr, Port: int(b.Port)}) // the response does not matter
 	}
-	for late := time.Now().Add(2 * time.Minute); ; {
-		kinds := seen(r)
-		if kinds[pingMsg] && kinds[aliveMsg] && kinds[compressMsg] && kinds[crcMsg] && kinds[userMsg] && kinds[compoundMsg] {
-			return
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	seen := map[byte]bool{}
+	for _, p := range r.packets {
+		out, err := openPacket(p)
+		if err != nil {
+			t.Fatalf("openPacket(%x) = %v", p, err)
 		}
-		if time.Now().After(late) {
-			t.Fatalf("types of messages seen: %v", kinds)
+		seen[p[0]], seen[out[0]] = true, true
+		if p[0] == crcMsg {
+			seen[p[5]] = true
 		}
-		_ = a.UpdateNode(time.Second) // gives pings something to take along
+		if out[0] != compoundMsg {
+			continue
+		}
+		count := int(out[1])
+		parts := out[2+2*count:]
+		for i := range count {
+			length := binary.BigEndian.Uint16(out[2+2*i:])
+			if _, err := openPacket(parts[:length]); err != nil {
+				t.Fatalf("openPacket(%x) = %v", parts[:length], err)
+			}
+			seen[parts[0]] = true
+			parts = parts[length:]
+		}
+	}
+	for _, kind := range []byte{pingMsg, aliveMsg, compressMsg, crcMsg, userMsg, compoundMsg} {
+		if !seen[kind] {
+			t.Errorf("no message of type %d was sent", kind)
+		}
+	}
+	for _, s := range r.streams {
+		if _, err := readStream(bytes.NewReader(s)); err != nil {
+			t.Fatalf("readStream(%x) = %v", s, err)
+		}
 	}
 }
 

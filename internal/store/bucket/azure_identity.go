@@ -28,8 +28,7 @@ var azureCloud = lazyre.New(`^https://[a-z0-9.-]+\.blob\.(core\.(windows\.net|us
 // An azureIdentity gets the tokens of a workload identity or a managed identity. The platform describes these in variables, so this
 // file reads the environment.
 type azureIdentity struct {
-	source azcore.TokenCredential // caches and renews the token
-	turn   chan struct{}          // full while a request asks source, because token servers allow few requests per second
+	tokens tokenCache
 }
 
 // newAzureIdentity sends no request.
@@ -40,13 +39,13 @@ func newAzureIdentity(u URL, client *http.Client) (*azureIdentity, error) {
 	if origin != public && origin != urlOrigin().FindString(strings.ToLower(os.Getenv(endpointVariable))) {
 		return nil, fmt.Errorf("this machine does not allow the endpoint: if it may get the token, set the variable %s=%s", endpointVariable, origin)
 	}
-	client.Timeout = 0 // authorize sets the limit
+	client.Timeout = 0 // tokenCache sets the limit
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	source, err := tokenSource(origin, azcore.ClientOptions{Transport: client, Retry: policy.RetryOptions{MaxRetries: -1}})
 	if err != nil {
 		return nil, err
 	}
-	return &azureIdentity{source, make(chan struct{}, 1)}, nil
+	return &azureIdentity{tokens: tokenCache{source: source}}, nil
 }
 
 // tokenSource chooses one source. If that fails, no other is tried, because it would be another identity.
@@ -82,37 +81,30 @@ func tokenSource(origin string, options azcore.ClientOptions) (azcore.TokenCrede
 func (a *azureIdentity) authorize(req *http.Request) error {
 	ctx, dog := watchdog.Start(req.Context(), roleTimeout)
 	defer dog.Stop()
-	token, err := a.token(ctx)
+	token, err := a.tokens.token(ctx)
 	if err != nil {
 		err = dog.Explain(err)
-		return errors.Join(tokenFailure(err), err) // retry looks for a stall, and the caller gets only the failure
+		return errors.Join(a.tokenFailure(err), err) // retry looks for a stall, and the caller gets only the failure
 	}
-	req.Header.Set("Authorization", "Bearer "+token.Token)
+	req.Header.Set("Authorization", "Bearer "+token)
 	return nil
 }
 
-func (a *azureIdentity) token(ctx context.Context) (azcore.AccessToken, error) {
-	select {
-	case a.turn <- struct{}{}:
-		defer func() { <-a.turn }()
-		return a.source.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{"https://storage.azure.com/.default"}})
-	case <-ctx.Done():
-		return azcore.AccessToken{}, ctx.Err()
-	}
-}
-
 // tokenFailure tells an outage of the token server from a refusal, and shortens the report of azidentity.
-func tokenFailure(err error) error {
+func (a *azureIdentity) tokenFailure(err error) error {
 	kind := ErrRefused
 	reason, _, _ := strings.Cut(err.Error(), ". To troubleshoot")
 	if failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err); ok && failed.RawResponse != nil {
 		status := failed.RawResponse.StatusCode
 		body, _ := runtime.Payload(failed.RawResponse) // the status says enough
 		reason = fmt.Sprintf("the token server answered %d %s", status, body)
-		if status >= 500 || status == http.StatusTooManyRequests || status == http.StatusGone { // 410 during an update of the host
+		// The instance metadata service responds with 404 or 410 while it is being updated, so azidentity retries both.
+		_, managed := a.tokens.source.(*azidentity.ManagedIdentityCredential)
+		updating := status == http.StatusGone || (managed && status == http.StatusNotFound)
+		if updating || status >= 500 || status == http.StatusTooManyRequests {
 			kind = ErrUnavailable
 		}
-	} else if ok || errors.Is(err, watchdog.ErrStalled) {
+	} else if ok || errors.Is(err, watchdog.ErrStalled) || errors.Is(err, context.DeadlineExceeded) {
 		kind = ErrUnavailable
 	}
 	return &failure{kind, fmt.Sprintf("got no token for the Azure identity of this machine (%.350s): "+

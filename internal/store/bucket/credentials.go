@@ -25,12 +25,22 @@ type secrets struct {
 	origins         string // that may get the SAS token, as SCHEME://HOST:PORT with spaces between them
 }
 
-// expiry returns the end of the SAS token, or the zero time. The forms are from "Formatting DateTime values" in the REST reference.
+// expiry returns when the SAS token expires, or the zero time. A user delegation SAS also expires with its signing key (ske).
 func (s secrets) expiry() time.Time {
 	sas, _ := url.ParseQuery(s.sas)
+	token, key := parseSASTime(sas.Get("se")), parseSASTime(sas.Get("ske"))
+	keyExpiresFirst := !key.IsZero() && key.Before(token)
+	if token.IsZero() || keyExpiresFirst {
+		return key
+	}
+	return token
+}
+
+// parseSASTime accepts the formats in "Formatting DateTime values" in the REST reference. It returns the zero time for others.
+func parseSASTime(text string) time.Time {
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if end, err := time.Parse(layout, sas.Get("se")); err == nil {
-			return end.UTC()
+		if t, err := time.Parse(layout, text); err == nil {
+			return t.UTC()
 		}
 	}
 	return time.Time{}

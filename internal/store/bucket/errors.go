@@ -142,7 +142,7 @@ func (b *Bucket) rightsAdvice(verb string) string {
 	case verb == "write" && kms:
 		return "They also need kms:GenerateDataKey and kms:Decrypt for the KMS key, and a policy may demand other values of sse and kms in the URL"
 	case verb == "write":
-		return "If a policy demands encryption, the URL needs the matching option, sse=AES256 or sse=aws:kms"
+		return "If the bucket policy requires encryption, add sse=AES256 to the URL, or kms=ARN with the full ARN of a key in the bucket's account"
 	}
 	return ""
 }

@@ -19,6 +19,7 @@ import (
 
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/sys/sleep"
 )
 
 // A tokenServer on loopback follows the managed identity of App Service, and the flow for client credentials of Microsoft Entra.
@@ -68,7 +69,8 @@ func (s *tokenServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.issued.Add(1)
 		now, encode := time.Now().Unix(), base64.RawURLEncoding.EncodeToString
 		claims := fmt.Appendf(nil, `{"aud":%q,"iss":"https://sts.windows.net/tenant/","iat":%d,"nbf":%[2]d,"exp":%d}`, audience, now, now+s.lifetime.Load())
-		fmt.Fprintf(w, `{"token_type":"Bearer","access_token":"%s.%s.x","expires_in":%d}`, encode([]byte(`{"alg":"RS256"}`)), encode(claims), s.lifetime.Load())
+		expiry := fmt.Sprintf(`"expires_in":%d,"refresh_in":%d`, s.lifetime.Load(), s.lifetime.Load()/2)
+		fmt.Fprintf(w, `{"token_type":"Bearer","access_token":"%s.%s.x",%s}`, encode([]byte(`{"alg":"RS256"}`)), encode(claims), expiry)
 	default:
 		w.WriteHeader(http.StatusUnauthorized)
 	}
@@ -98,6 +100,10 @@ func TestAzureIdentity(t *testing.T) {
 				s.refuse.Store(status)
 				wantError(t, b.Delete(t.Context(), "key"), want, "not_now")
 			}
+			// The instance metadata service responds with 404 while it is being updated. From Entra, it means a wrong URL.
+			s.refuse.Store(http.StatusNotFound)
+			notFound := map[string]error{"managed": bucket.ErrUnavailable, "workload": bucket.ErrRefused}
+			wantError(t, b.Delete(t.Context(), "key"), notFound[kind], "not_now")
 			s.refuse.Store(0)
 			s.lifetime.Store(60) // so short that the next request renews it
 			must(t, b.Delete(t.Context(), "key"))
@@ -127,6 +133,68 @@ func TestSilentTokenServer(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
 		wantError(t, b.Delete(ctx, "key"), bucket.ErrUnavailable, "got no token")
+		time.Sleep(time.Minute) // the token request times out
+	})
+}
+
+// delayed calls the server without a network, for tests in virtual time. Each token request first waits for delay().
+func (s *tokenServer) delayed(delay func() time.Duration) bucket.Access {
+	return bucket.Access{Role: true, Transport: network(func(r *http.Request) (*http.Response, error) {
+		if r.URL.Path == "/managed" && !sleep.For(r.Context(), delay()) {
+			return nil, r.Context().Err()
+		}
+		recorder := httptest.NewRecorder()
+		s.ServeHTTP(recorder, r)
+		response := recorder.Result()
+		response.Request = r
+		return response, nil
+	})}
+}
+
+func TestSlowTokenServer(t *testing.T) {
+	s := newTokenServer(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := open(t, buckettest.AzureURL(s.URL), s.delayed(func() time.Duration { return 50 * time.Second }))
+		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrUnavailable, "got no token")
+		time.Sleep(time.Minute)
+		must(t, b.Delete(t.Context(), "key"))
+	})
+}
+
+func TestValidTokenOutlastsTokenServer(t *testing.T) {
+	s := newTokenServer(t)
+	s.lifetime.Store(24 * 3600)
+	synctest.Test(t, func(t *testing.T) {
+		var hanging atomic.Bool
+		var requests atomic.Int64
+		b := open(t, buckettest.AzureURL(s.URL), s.delayed(func() time.Duration {
+			requests.Add(1)
+			if hanging.Load() {
+				return time.Hour
+			}
+			return time.Millisecond
+		}))
+		must(t, b.Delete(t.Context(), "key"))
+
+		time.Sleep(13 * time.Hour) // a refresh is due after half of the token's lifetime
+		hanging.Store(true)
+		for range 120 {
+			start := time.Now()
+			must(t, b.Delete(t.Context(), "key"))
+			if waited := time.Since(start); waited > 0 {
+				t.Fatalf("a request waited %v, although the token is valid", waited)
+			}
+			time.Sleep(time.Second)
+		}
+		if got := requests.Load(); got != 3 {
+			t.Errorf("%d token requests, want the first one and two refreshes", got)
+		}
+
+		time.Sleep(12 * time.Hour)
+		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrUnavailable, "got no token")
+		hanging.Store(false)
+		time.Sleep(time.Minute)
+		must(t, b.Delete(t.Context(), "key"))
 	})
 }
 

@@ -74,6 +74,7 @@ func TestEncryption(t *testing.T) {
 	plain := onS3(t, m.RoundTrip)
 	_, err := plain.Check(t.Context())
 	wantError(t, err, bucket.ErrRefused, "sse=AES256")
+	wantError(t, err, bucket.ErrRefused, "kms=ARN")
 	for options, headers := range map[string][2]string{
 		"&sse=AES256":        {"AES256"},
 		"&kms=alias/symbols": {"aws:kms", "alias/symbols"},

@@ -9,12 +9,13 @@ import (
 	"github.com/ianlancetaylor/demangle"
 
 	"symkeep/internal/symfile/msvc"
+	"symkeep/internal/symfile/swift"
 )
 
 // demangling spells names as llvm-symbolizer does. The limit is debuginfo.MaxText, as a power of two.
 var demangling = []demangle.Option{demangle.LLVMStyle, demangle.MaxLength(14)}
 
-// Readable returns the demangled form of a name of C++ or Rust. It returns other names, and malformed ones, as they are.
+// Readable returns the demangled form of a C++, Rust or Swift name. It returns other names, and malformed ones, as they are.
 func Readable(name string) (result string) {
 	defer func() {
 		if recover() != nil { // the library recovers only from the errors that it expects
@@ -22,6 +23,9 @@ func Readable(name string) (result string) {
 		}
 	}()
 	if plain, ok := msvc.Demangle(name); ok {
+		return plain
+	}
+	if plain, ok := swift.Name(name); ok {
 		return plain
 	}
 	mangled := name

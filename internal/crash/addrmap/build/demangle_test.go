@@ -15,6 +15,7 @@ func TestReadable(t *testing.T) {
 		"_RNvCs123_7mycrate3foo.0": "mycrate::foo",
 		"_ZN4core3ptr23drop_in_place$LT$u8$GT$17h0123456789abcdefE.llvm.1":  "core::ptr::drop_in_place<u8>",
 		"_ZN4_app6__init28_$u7b$$u7b$closure$u7d$$u7d$17h0123456789abcdefE": "_app::__init::{{closure}}",
+		"$s4Shop4CartC3payyyFyycfU_":                                        "Shop.Cart.pay.closure#1",
 		"_ZN4_app17handle_everythingEv":                                     "_app::handle_everything()",
 	} {
 		if got := Readable(name); got != want {

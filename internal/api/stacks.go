@@ -97,6 +97,8 @@ type Place struct {
 	Line     uint32   `json:"line,omitempty"`
 	Source   *Excerpt `json:"source,omitempty"`     // if the Crash asks for context, and a package has the file
 	URL      string   `json:"source_url,omitempty"` // of the line in the repository, if the push has recorded one
+	// Excluded says that one of the user's rules matches the call, so it is not application code.
+	Excluded bool `json:"excluded,omitempty"`
 }
 
 // An Excerpt has lines of a source file.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/signature"
 )
 
 // A Crash has the stacks of a crash, as the page Find and the command `symkeep symbolicate` show them. Its texts come from a dump
@@ -27,6 +28,9 @@ type Thread struct {
 	Crashed bool
 	Calls   []Call // the innermost first
 	Notice  string // such as "frames may be missing: ..."; empty if the stack is whole
+	Count   int    // of threads with this stack
+	// Idle says that the thread has no part in the crash and runs no application code, so a terminal may leave it out.
+	Idle bool
 }
 
 // A Call is one row of a stack: a frame, or a call that was inlined into the frame of the next rows.
@@ -47,7 +51,7 @@ type Call struct {
 	IncompleteSymbols bool
 
 	module  string
-	foreign bool // its module is
+	foreign bool // not application code
 	other   *api.Place
 }
 
@@ -113,10 +117,14 @@ func (c Call) Marks() (marks []string) {
 
 // groupThreads returns one Thread for each different stack. The crashing thread is never grouped with others.
 func groupThreads(s api.Stacks) (threads []Thread) {
-	var others []int // for each of threads, the number of further threads with its stack
+	var classifier signature.Classifier
+	anyApplication := false
 	add := func(i int) {
 		t := s.Threads[i]
-		threads, others = append(threads, Thread{Title: threadTitle(i, t), Calls: calls(t.Frames), Notice: notice(t)}), append(others, 0)
+		foldable, hasApplication := classifier.Foldable(t.Frames)
+		anyApplication = anyApplication || hasApplication
+		idle := !hasApplication && mayBeIdle(s, i)
+		threads = append(threads, Thread{Title: threadTitle(i, t), Calls: calls(t.Frames, foldable), Notice: notice(t), Count: 1, Idle: idle})
 	}
 	crashed := -1
 	if i := s.Info.Thread; i != nil && *i >= 0 && *i < len(s.Threads) {
@@ -138,18 +146,28 @@ func groupThreads(s api.Stacks) (threads []Thread) {
 			key = fmt.Appendf(key, "%v", identify(f))
 		}
 		if g, ok := groups[string(key)]; ok {
-			others[g]++
+			threads[g].Count++
+			threads[g].Idle = threads[g].Idle && mayBeIdle(s, i)
 			continue
 		}
 		groups[string(key)] = len(threads)
 		add(i)
 	}
-	for i, n := range others {
-		if n > 0 {
-			threads[i].Title += ", and " + Number(n) + " more with the same stack"
+	for i, t := range threads {
+		threads[i].Idle = t.Idle && anyApplication
+		if t.Count > 1 {
+			threads[i].Title += ", and " + Number(t.Count-1) + " more with the same stack"
 		}
 	}
 	return threads
+}
+
+// mayBeIdle is false for a thread that explains the crash, or whose missing frames may be application code.
+func mayBeIdle(s api.Stacks, thread int) bool {
+	t := s.Threads[thread]
+	crashed := s.Info.Thread != nil && *s.Info.Thread == thread
+	isEarlierEvent := t.ID == 0 && strings.Contains(t.Name, " by ") // such as a sanitizer's "freed by thread T0 here"
+	return !crashed && thread != s.Signature.Thread && !isEarlierEvent && !t.Truncated && len(t.Frames) > 0
 }
 
 func notice(t api.Stack) string {
@@ -193,7 +211,7 @@ func identify(f api.Frame) frameID {
 }
 
 // calls returns the rows of a stack. It leaves out the repetitions of a deep recursion.
-func calls(frames []api.Frame) (rows []Call) {
+func calls(frames []api.Frame, foldable [][]bool) (rows []Call) {
 	ids := make([]frameID, len(frames))
 	for i, f := range frames {
 		ids[i] = identify(f)
@@ -201,13 +219,15 @@ func calls(frames []api.Frame) (rows []Call) {
 	for i := 0; i < len(frames); i++ {
 		f := frames[i]
 		row := Call{Frame: f.Frame, Address: address(f), Inlined: true, Scanned: ids[i].scanned, Guess: f.Guess, Text: f.Text}
-		row.module, row.foreign, row.other = f.Module, f.Foreign, f.Other
+		row.module, row.other = f.Module, f.Other
 		if f.Other != nil {
 			row.Other = strings.TrimSuffix(f.Other.Function+" at "+Call{Place: *f.Other}.Location(), " at ")
 		}
-		for _, row.Place = range f.Inlines {
+		for n, place := range f.Inlines {
+			row.Place, row.foreign = place, foldable[i][n]
 			rows = append(rows, row)
 		}
+		row.foreign = foldable[i][len(f.Inlines)]
 		row.Place, row.Inlined, row.Folded, row.Problem = f.Place, false, f.Folded, f.Problem
 		row.Function, row.IncompleteSymbols = cmp.Or(f.Function, f.Export), f.IncompleteSymbols
 		if period, n := repetition(ids, i+1); n > 0 {

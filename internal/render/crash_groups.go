@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/signature"
 )
 
 // A CrashGroup has the crashes with one signature, as the page Crashes and the command `symkeep symbolicate` show them.
@@ -74,7 +75,8 @@ func newCrashGroup(g api.CrashGroup) CrashGroup {
 	if blocked != "" {
 		out.Facts = append(out.Facts, GroupFact{"threads", []string{blocked}})
 	}
-	out.Thread = Thread{Title: "stack of " + g.Example.File, Calls: calls(g.Example.Frames), Notice: notice(g.Example.Stack)}
+	foldable, _ := new(signature.Classifier).Foldable(g.Example.Frames)
+	out.Thread = Thread{Title: "stack of " + g.Example.File, Calls: calls(g.Example.Frames, foldable), Notice: notice(g.Example.Stack)}
 	out.Causes = slices.DeleteFunc(g.CountBy(CrashCause), func(c api.CrashCount) bool { return c.Name == "" })
 	if i := slices.IndexFunc(g.Crashes, func(c api.GroupedCrash) bool { return c.Guess != "" }); i >= 0 {
 		if out.Doubt = g.Crashes[i].Guess; g.Guessed < g.Count {

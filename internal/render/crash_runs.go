@@ -7,7 +7,7 @@ import (
 	"symkeep/internal/crash/signature"
 )
 
-// A Run has adjacent calls of a stack that are all own code, or all foreign: of the system, a runtime or a standard library.
+// A Run has adjacent calls of a stack that are all own code, or all foreign: in the system, a runtime or a dependency.
 type Run struct {
 	Calls   []Call
 	Foreign bool
@@ -16,9 +16,8 @@ type Run struct {
 // Runs divides a stack for a terminal or a page. If the stack has no own code, it is one run that does not count as foreign.
 func (t Thread) Runs() (runs []Run) {
 	for _, c := range t.Calls {
-		foreign := c.foreign || signature.InRuntime(c.Place)
-		if len(runs) == 0 || runs[len(runs)-1].Foreign != foreign {
-			runs = append(runs, Run{Foreign: foreign})
+		if len(runs) == 0 || runs[len(runs)-1].Foreign != c.foreign {
+			runs = append(runs, Run{Foreign: c.foreign})
 		}
 		last := &runs[len(runs)-1]
 		last.Calls = append(last.Calls, c)

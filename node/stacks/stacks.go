@@ -141,7 +141,6 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	if misfit != "" {
 		out.Notes, out.Build.Note = append([]string{misfit}, out.Notes...), guessOtherBuild
 	}
-	signature.MarkForeign(crash, &out)
 	out.Signature = signature.Of(crash, &out)
 	out.Info.Cause = cause.Of(crash.Info.Cause, &out)
 	out.Pending = slices.ContainsFunc(j.modules, func(m module) bool { return m.pending })

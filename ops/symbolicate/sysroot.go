@@ -27,6 +27,9 @@ func checkSysroot(dir string) error {
 // stacks returns the stacks of a crash. If the cluster lacks the unwind rules of a module and this machine has its file, stacks
 // repeats the request with those rules. So it sends nothing of other files. forGroup asks for the path of the signature.
 func (o *options) stacks(ctx context.Context, crash api.Crash, forGroup bool) (*api.Stacks, error) {
+	limited, cancel := context.WithTimeout(ctx, ruleTime)
+	o.sysroot.MarkSystemLibraries(limited, &crash)
+	cancel()
 	tried := map[int]bool{}
 	for i, m := range crash.Modules {
 		if len(m.Rules) == 0 && o.sysroot.HasRead(m) { // an earlier crash has shown that the cluster lacks it
@@ -44,9 +47,8 @@ func (o *options) stacks(ctx context.Context, crash api.Crash, forGroup bool) (*
 		}
 		adoptFacts(&crash, stacks.Info)
 		stacks.Info.Cause = crash.Info.Cause
-		if forGroup || o.rules.String() != "" || stacks.Signature.Version == 0 { // the node lacks the rules, and may be older
+		if forGroup || o.rules.String() != "" || stacks.Signature.Version < signature.Version { // the node lacks the rules, and may be older
 			stacks.Signature = o.rules.Of(&crash, stacks)
-			signature.MarkForeign(&crash, stacks)
 		}
 		o.addLocalFacts(ctx, &crash, stacks)
 		return stacks, nil

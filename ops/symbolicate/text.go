@@ -13,7 +13,7 @@ import (
 // A layout says how to write stacks.
 type layout struct {
 	links bool // to the repository
-	short bool // names are short, and a run of foreign calls has one row
+	short bool // names are short, and idle threads and runs of foreign calls are folded
 }
 
 func (o *options) layout() layout {
@@ -26,13 +26,22 @@ func writeCrash(w io.Writer, c render.Crash, l layout) error {
 	if c.Reason != "" {
 		writeLine(out, "crash: "+c.Reason)
 	}
+	idle := 0
 	for i, t := range c.Threads {
+		if l.short && t.Idle {
+			idle += t.Count
+			continue
+		}
 		if i > 0 || c.Reason != "" {
 			writeLine(out, "")
 		}
 		writeThread(out, t, l)
 	}
-	if l.short && slices.ContainsFunc(c.Threads, hasSummary) {
+	if idle > 0 {
+		writeLine(out, "")
+		writeLine(out, render.Count(idle, "other thread")+" without application code")
+	}
+	if idle > 0 || l.short && slices.ContainsFunc(c.Threads, hasSummary) {
 		writeLine(out, "--verbose shows all calls, with their full names")
 	}
 	for i, note := range c.Notes {

@@ -24,6 +24,8 @@ type Sysroot struct {
 	Dir     string // has copies of the files. If it is empty, they are at their own paths
 	tables  lru.Map[string, *ruleTable]
 	exports lru.Map[string, *exportTable]
+
+	installed lru.Map[string, bool] // whether a system directory contains the module
 }
 
 // cacheKey returns the path and the ids of a module.
@@ -61,7 +63,7 @@ func (s *Sysroot) AddRules(ctx context.Context, c *api.Crash, module int) bool {
 }
 
 // readImage returns the table that read makes of the first image of m among some files, or nil.
-func readImage[T ruleTable | exportTable](ctx context.Context, paths []string, m api.CrashModule, read func(build.Input) *T) *T {
+func readImage[T ruleTable | exportTable | bool](ctx context.Context, paths []string, m api.CrashModule, read func(build.Input) *T) *T {
 	found := make(chan *T, 1)
 	go func() { // nothing can interrupt a read, so this ends with the process at the latest
 		var table *T
@@ -93,8 +95,9 @@ func (s *Sysroot) paths(named string) (all []string) {
 			return []string{filepath.Clean(slashed), places[1], places[2]}
 		}
 	}
+	all = s.systemPaths(named)
 	if s.Dir == "" {
-		return nil
+		return all
 	}
 	for _, place := range places {
 		for _, spelled := range []string{place, strings.ToLower(place)} {
@@ -107,7 +110,7 @@ func (s *Sysroot) paths(named string) (all []string) {
 }
 
 // readFile calls read for the file at path. It returns nil unless that is a regular file with the id of m.
-func readFile[T ruleTable | exportTable](path string, m api.CrashModule, read func(build.Input) *T) *T {
+func readFile[T ruleTable | exportTable | bool](path string, m api.CrashModule, read func(build.Input) *T) *T {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // opening a device may have effects
 		return nil
 	}

@@ -47,6 +47,8 @@ func TestSysroot(t *testing.T) {
 		{"", "/" + library, id, false}, // a file server of Windows
 		{"", filepath.Join(dir, "pipe"), id, false},
 		{dir, "/lib/liba.so", id, true},
+		{dir, "liba.so", id, true}, // as Crashpad names it
+		{dir, "liba.so", otherID, false},
 		{dir, `C:\USR\lib\LibA.so`, id, true},
 		{filepath.Dir(library), "/opt/liba.so", id, true},
 		{t.TempDir(), library, id, false},
@@ -60,6 +62,10 @@ func TestSysroot(t *testing.T) {
 		}
 		if r := c.Modules[0].Rules; tt.want && (len(r) != 2 || r[0].Offset != function+5 || !r[0].Call || r[1].Call || len(r[1].Rule) == 0) {
 			t.Errorf("rules of %q = %v, want those of the call and of the byte after it", tt.path, r)
+		}
+		(&dumps.Sysroot{Dir: tt.sysroot}).MarkSystemLibraries(t.Context(), &c)
+		if want := tt.want && tt.path == "liba.so"; c.Modules[0].Vendor != want {
+			t.Errorf("MarkSystemLibraries(%q, build ID %x) = %t, want %t", tt.path, tt.id, !want, want)
 		}
 		if sent, _ := json.Marshal(c); strings.Contains(string(sent), dir) {
 			t.Errorf("the request has a path: %s", sent)

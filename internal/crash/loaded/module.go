@@ -53,7 +53,10 @@ func MinidumpModules(d *minidump.Dump) []Module {
 // MinidumpModule returns a module with its keys. The keys depend on the system: the same record contains the id of a PDB on
 // Windows, a part of the build id on Linux, and a UUID on macOS.
 func MinidumpModule(d *minidump.Dump, from minidump.Module) Module {
-	m := Module{Name: symid.BaseName(from.Name), Path: from.Name, Vendor: IsVendorPath(from.Name)}
+	m := Module{Name: symid.BaseName(from.Name), Path: from.Name, Vendor: IsVendorModule(from.Name)}
+	if d.OS == minidump.Android && androidLibrary().MatchString(from.Name) {
+		m.Vendor = true
+	}
 	switch {
 	case from.Debug.Record == minidump.ELF:
 		m.AddBuildID(from.Debug.BuildID)

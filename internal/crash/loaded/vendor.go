@@ -26,9 +26,9 @@ func IsVendorPath(path string) bool {
 var vendorNames = lazyre.New(`^(?:(?:ntdll|kernel32|kernelbase|user32|win32u|ucrtbase|msvcrt|combase|rpcrt4)(?:\.dll)?|` +
 	`(?:lib(?:c|m|dl|pthread|stdc\+\+|gcc_s|[altm]san|ubsan)|ld-linux[\w-]*)\.so[.\d]*)$`)
 
-// IsVendorModule is IsVendorPath for a text, which may have only the name of a module.
+// IsVendorModule is IsVendorPath for a text or a minidump, which may have only the name of a module.
 func IsVendorModule(path string) bool {
-	return IsVendorPath(path) || VDSO[path] || vendorNames().MatchString(strings.ToLower(path))
+	return IsVendorPath(path) || VDSO[path] || vendorNames().MatchString(strings.ToLower(path)) || linuxLibrary().MatchString(path)
 }
 
 // IsVendorAssembly reports whether a .NET assembly has the name of a part of the framework.

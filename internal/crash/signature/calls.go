@@ -15,22 +15,23 @@ type call struct {
 	frame       *api.Frame
 	module      *api.StackModule // nil if the frame has none
 	name        string           // the result of plainName
-	own         bool
-	interrupted bool // by a signal
+	origin      origin
+	packageDir  string // the result of packageDirectory
+	interrupted bool   // by a signal
 }
 
 // A reader turns the stacks of one crash into calls.
 type reader struct {
-	crash   *api.Crash
-	stacks  *api.Stacks
-	rules   *Rules
-	modules map[string]*api.StackModule
-	own     map[string]bool
-	known   map[api.Place]call // saves most of the time for a recursion, and for equal threads
+	crash      *api.Crash
+	stacks     *api.Stacks
+	rules      *Rules
+	modules    map[string]*api.StackModule
+	own        map[string]bool
+	classifier Classifier
 }
 
 func newReader(crash *api.Crash, s *api.Stacks, rules *Rules) *reader {
-	r := &reader{crash, s, rules, map[string]*api.StackModule{}, map[string]bool{}, map[api.Place]call{}}
+	r := &reader{crash: crash, stacks: s, rules: rules, modules: map[string]*api.StackModule{}, own: map[string]bool{}}
 	for i, m := range s.Modules[:min(len(s.Modules), len(crash.Modules))] {
 		if m.LoadedSymbols || m.MissingSymbols {
 			r.modules[m.Filename], r.own[m.Filename] = &s.Modules[i], IsOwn(crash.Modules[i], m)
@@ -48,23 +49,17 @@ func (r *reader) registers(thread int) map[string]api.Hex {
 }
 
 // calls returns the calls in the first frames of a thread, up to main.
-func (r *reader) calls(thread, depth int) (calls []call) {
+func (r *reader) calls(thread, depth int) []call {
 	frames := r.stacks.Threads[thread].Frames
-	for i := range frames[:min(len(frames), depth)] {
-		f := &frames[i]
-		for n, p := range append(slices.Clip(f.Inlines), f.Place) {
-			p.Source = nil
-			c, ok := r.known[p]
-			if !ok {
-				c = call{Place: p, name: plainName(p.Function)}
-				c.own = !isRuntime(c.name, p.File)
-				r.known[p] = c
-			}
-			c.frame, c.module, c.interrupted = f, r.modules[f.Module], f.Interrupted && n == 0
-			c.own = c.own && (r.own[f.Module] || f.Module == "" && c.name != "")
-			if calls = append(calls, c); c.name == "main" && c.own {
-				return calls
-			}
+	calls := r.classifier.classify(frames[:min(len(frames), depth)])
+	for i := range calls {
+		c := &calls[i]
+		c.module = r.modules[c.frame.Module]
+		if c.module == nil && c.frame.Module != "" { // the response doesn't describe the module
+			c.origin = originRuntime
+		}
+		if c.name == "main" && c.isOwn() {
+			return calls[:i+1]
 		}
 	}
 	return calls
@@ -79,11 +74,11 @@ func withoutHandlers(calls []call, depth int) []call {
 			break
 		}
 		// In a text, a callback of libc may look like a signal frame.
-		certain := !c.own && dispatcher().MatchString(c.name) || c.interrupted && (c.own || c.frame.Trust != api.TrustPrewalked)
+		certain := !c.isOwn() && dispatcher().MatchString(c.name) || c.interrupted && (c.isOwn() || c.frame.Trust != api.TrustPrewalked)
 		if certain && c.frame.Trust != api.TrustScan || own <= depth && (certain || c.interrupted || terminates(calls[i:])) {
 			start, own = i, 0
 		}
-		if c.own && c.name != "" && own <= depth && !ownHandler().MatchString(c.name) {
+		if c.isOwn() && c.name != "" && own <= depth && !ownHandler().MatchString(c.name) {
 			own++
 		}
 		if c.name == "runtime.sigpanic" { // a fault in a deferred function is a cause of its own
@@ -95,10 +90,13 @@ func withoutHandlers(calls []call, depth int) []call {
 
 // terminates recognizes a throw that has called std::terminate, in a runtime of C++ without symbols. It takes three frames.
 func terminates(calls []call) bool {
-	return len(calls) > 3 && !slices.ContainsFunc(calls[:3], func(c call) bool { return c.own || c.name != "" || !strings.Contains(c.frame.Module, "c++") })
+	return len(calls) > 3 && !slices.ContainsFunc(calls[:3], func(c call) bool { return c.isOwn() || c.name != "" || !strings.Contains(c.frame.Module, "c++") })
 }
 
-func (c call) isOwn() bool { return c.own }
+// isOwn reports whether the call is in the application or one of its dependencies, as opposed to a runtime.
+func (c call) isOwn() bool { return c.origin != originRuntime }
+
+func (c call) isUnknown() bool { return c.frame.Module == "" && c.name == "" }
 
 // short returns the place without the parts that depend on the compiler and on the folder of the build.
 func (c call) short() api.Place {

@@ -50,13 +50,17 @@ func (r *reader) waiters(except int) (list []waiter, locked bool) {
 		if locks && !locked {
 			found, locked = map[string]waiter{}, true
 		}
-		own := r.withoutReporters(filter(calls, call.isOwn))
-		if w := (waiter{i, own[sharedCalls(own, false):]}); locks == locked {
+		own := withoutReporters(filter(calls, call.isOwn))
+		if w := (waiter{i, applicationCalls(own[sharedCalls(own, false):])}); locks == locked {
 			found[w.key()] = w
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(found)) {
 		list = append(list, found[key])
+	}
+	// Threads that run only a dependency, such as the workers of tokio, are idle.
+	if !locked && slices.ContainsFunc(list, func(w waiter) bool { return w.own[0].origin == originApplication }) {
+		list = slices.DeleteFunc(list, func(w waiter) bool { return w.own[0].origin == originDependency })
 	}
 	// The main thread often only waits for the others, so it comes last.
 	if i := slices.IndexFunc(list, func(w waiter) bool { return w.own[len(w.own)-1].name == "main" }); i >= 0 {

@@ -23,7 +23,7 @@ func numberedName(calls []call) string {
 	if !isLambda {
 		return first.name
 	}
-	next := 1 + slices.IndexFunc(calls[1:], func(c call) bool { return c.own || c.module != first.module || storedCall().MatchString(c.name) })
+	next := 1 + slices.IndexFunc(calls[1:], func(c call) bool { return c.isOwn() || c.module != first.module || storedCall().MatchString(c.name) })
 	if calls[next].name == parent {
 		return first.name
 	}

@@ -1,8 +1,10 @@
 package signature
 
 import (
+	"cmp"
 	"strings"
 
+	"symkeep/internal/symfile/swift"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -16,13 +18,22 @@ var (
 	// variant matches the suffixes of parts and copies of a function, the hash of Rust, and the decorations of linkers.
 	variant  = lazyre.New(`(?:\.(?:cold|abi0|(?:cold|part|isra|constprop|lto_priv|llvm|__uniq)\.\d+)|::h[0-9a-f]{16}|@+[\w.]+)+$`)
 	operator = lazyre.New(`^operator(?:\(\)|\[\]|<=>|<<=?|>>=?|->\*?|[-+*/%^&|~!=<>,]=?| \w+)`)
+	// block matches a C or Objective-C block, such as __11-[Cart pay]_block_invoke_2.7. Its group omits the length of the method's name,
+	// and the suffix that changes between builds.
+	block = lazyre.New(`^__+\d*((?:[-+]\[.*\]|\w+)_block_invoke(?:_\d+)?)(?:\.\w+)*$`)
 )
+
+// ShortName returns a function without its return type, its parameters and its template arguments.
+func ShortName(function string) string { return cmp.Or(plainName(function), function) }
 
 // plainName returns the name of a function without the parts that depend on the compiler and the format of the symbols: parameters,
 // return type, arguments of templates and suffixes.
 func plainName(function string) string {
 	const maxName = 300 // bytes
-	name := function
+	name := block().ReplaceAllString(function, "$1")
+	if readable, ok := swift.Name(name); ok { // from a crash report or an older node
+		name = readable
+	}
 	if !strings.HasPrefix(name, "-[") && !strings.HasPrefix(name, "+[") && !strings.HasPrefix(name, "Swift runtime") {
 		name = anonymous.Replace(name)
 		if strings.Contains(name, "lambda") || strings.Contains(name, "$_") {
@@ -31,7 +42,8 @@ func plainName(function string) string {
 		if strings.Contains(name, ".<") {
 			name = generated().ReplaceAllString(name, "$1")
 		}
-		if name = withoutTypes(name); strings.ContainsAny(name, ".@") || strings.Contains(name, "::h") {
+		name = withoutTypes(plainRustName(name))
+		if strings.ContainsAny(name, ".@") || strings.Contains(name, "::h") {
 			name = variant().ReplaceAllString(name, "")
 		}
 	}

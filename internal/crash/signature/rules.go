@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"symkeep/internal/api"
 	"symkeep/internal/crash/paste"
 	"symkeep/internal/symid"
 )
@@ -93,6 +94,10 @@ func (r *Rules) matches(kind, text string) bool {
 	return text != "" && r.patterns[kind] != nil && r.patterns[kind].MatchString(text)
 }
 
-func (r *Rules) isShared(c call) bool {
-	return r.text != "" && (r.matches("function", c.name) || r.matches("path", plainPath(c.File)) || r.matches("module", c.frame.Module))
+// excludes reports whether a rule says that a call is not application code.
+func (r *Rules) excludes(p api.Place, module string) bool {
+	if r.text == "" {
+		return false
+	}
+	return r.matches("function", plainName(p.Function)) || r.matches("path", plainPath(p.File)) || r.matches("module", module)
 }

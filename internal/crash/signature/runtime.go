@@ -1,14 +1,12 @@
 package signature
 
 import (
-	"slices"
 	"strings"
 
-	"symkeep/internal/api"
 	"symkeep/internal/sys/lazyre"
 )
 
-// This file decides whether a function is own code. Runtimes may be linked into the program, so its module does not always say.
+// This file recognizes runtimes by name. Runtimes may be linked into the program, so its module does not always say.
 // A doubtful function counts as own code, because skipping it could merge the crashes of two causes.
 
 // whole returns an expression that matches a text which is one of the alternatives. Blanks separate them.
@@ -20,29 +18,37 @@ var (
 	// runtimeModule matches libraries that are no own code, even if a product ships and pushes them.
 	runtimeModule = whole(`(?:ntdll|kernel32|kernelbase|user32|win32u|combase|rpcrt4|ucrtbased?|msvc[rp]\w+|vcruntime\w+|coreclr|clr)(?:\.dll)?
 		lib(?:c|m|dl|rt|pthread|winpthread|stdc\+\+|c\+\+(?:abi|_shared)?|gcc_s\w*|unwind|[altm]san|ubsan|objc|swift(?:core|_\w+)|coreclr|art)(?:-[\d.]+)?(?:\.\w)?\.(?:so|dll|dylib)[.\d]*
-		(?:lib)?clang_rt\..* ld-(?:linux|musl).* libsystem_.* libdyld\.dylib dyld (?:lib)?std-[0-9a-f]{16}\..*`)
+		(?:lib)?clang_rt\..* libc\.musl-.* ld-(?:linux|musl).* libsystem_.* libdyld\.dylib dyld (?:lib)?std-[0-9a-f]{16}\..*`)
 
-	// runtimeFunction matches functions of C, C++, sanitizers, Rust, Swift, Objective-C and .NET, and of libraries that report crashes.
-	runtimeFunction = whole(`__.* <?std::.* stdext::.* operator\s(?:new|delete).* abort raise gsignal terminate _w?assert _purecall _invoke_watson
+	// runtimeFunction matches the known functions of language runtimes, sanitizers and crash reporters, whatever their source path is.
+	runtimeFunction = whole(`std::.* stdext::.* operator\s(?:new|delete).* abort raise gsignal terminate _w?assert _purecall _invoke_watson
 		_invalid_parameter.* _CxxThrowException _Unwind_.* _start invoke_main w?(?:main|WinMain)CRTStartup _sigtramp <signal\shandler\scalled>
-		rust_(?:panic\w*|begin_unwind|oom) core::panicking::.* panic_(?:abort|unwind)::.*
-		_?swift_.* swift::.* Swift[.\s].* _?\$s[sS].* _assertionFailure _fatalErrorMessage objc_(?:exception_\w+|msgSend\w*|terminate)
+		__(?:GI|libc|pthread|futex|lll|stack_chk|fortify|chk|kernel|vdso|cxa|cxx|gxx|gnu|gthread|libcpp|clang)_.* __cxxabiv1::.* __\w+_chk
+		__assert(?:2|_fail\w*|_perror_fail|_rtn)? __restore(?:_rt|_sigs)? __clone3? __run_exit_handlers
+		__static_initialization_and_destruction_\d+ __tcf_\w+ __tls_init __invoke __(?:copy|destroy)_helper_block_.* __Block_byref_.*
+		__(?:[almt]|ub|hwa)san(?:_|::).* __sanitizer.* _?__interceptor_.*
+		__(?:scrt|acrt|vcrt|crt|std|security|mingw)_.* __report_(?:gs|rangecheck)failure __(?:t|Dll)[mM]ainCRTStartup _?__chkstk\w*
+		__(?:Cxx|ExceptionPtr|FrameHandler|GSHandler|C_specific_).* __Pyx_.* _gfortran_.*
+		rust_(?:panic\w*|begin_unwind|oom) core::panicking::.* panic_(?:abort|unwind)::.* __(?:rust|rdl|rg)_.* __rustc::.*
+		_cgo(?:exp)?_\w+ x_cgo_\w+ crosscall(?:\d|_\w+) .*\._(?:C2?func|cgo)_\w+
+		swift::.* Swift[.\s].* __swift_.* _assertionFailure _fatalErrorMessage objc_(?:exception_\w+|msgSend\w*|terminate)
 		System\..* Microsoft\.(?:AspNetCore|Extensions)\..*
 		google::(?:LogMessage|glog_internal|logging_).* absl::.*(?:log_internal|raw_log).* logging::(?:LogMessage|Check\w*Error).*
 		google_breakpad::.* crashpad::.* boost::(?:throw_exception|assertion_failed\w*) qt_assert\w* qAbort QMessageLogger::fatal`)
 
-	// linelessFunction matches functions of runtimes whose names a program may use too. Own functions have a source file.
-	linelessFunction = whole(`_(?:int|IO|dl|nl|itoa)_.* malloc\w* [cm]?free calloc realloc sysmalloc munmap_chunk unlink_chunk tcache_\w+ \w*printf\w*
-		mem(?:cpy|move|set|cmp|chr) str(?:n?len|n?cpy|n?cmp|n?cat|r?chr|dup|str) f?puts f(?:read|write|close|flush) qsort\w* msort_with_tmp
-		t?g?kill pthread_\w+ start_thread clone3? <?(?:core|alloc)::.*`)
+	// Applications may use the names in the next three expressions too, so they apply only to frames without a source path.
+	libcFunction = whole(`__.* _(?:int|IO|dl|nl|itoa)_.* malloc\w* [cm]?free calloc realloc sysmalloc munmap_chunk unlink_chunk tcache_\w+
+		aligned_alloc posix_memalign \w*printf\w* v?[fs]?scanf w?mem(?:p?cpy|move|set|cmp|r?chr|mem) stpn?cpy ato(?:[if]|ll?)
+		(?:str|wcs)(?:n?len|[nl]?cpy|n?(?:case)?cmp|[nl]?cat|r?chr|chrnul|n?dup|str|c?spn|pbrk|sep|tok(?:_r)?|tou?ll?|to[df]|[fp]time|coll)
+		f?puts f(?:open|read|write|close|flush|get[cs]|putc|seeko?|tello?|eof|error|ileno) get(?:line|delim) (?:read|close)dir(?:64)?
+		(?:get|set|put)env (?:local|gm|mk)time(?:_r)? reg(?:comp|exec|free) qsort\w* bsearch msort_with_tmp
+		t?g?kill pthread_\w+ start_thread clone3? libc_start_main_stage2 _start_c`)
+	standardFunction = whole(`<?(?:std|core|alloc)::.* <(?:\[.*\]|str|char|[iuf]\d+|[iu]size|\*\w+\s\S+)>::.*
+		<(?:[^:]+|&(?:mut\s)?(?:std|core|alloc)::.*)\sas\s(?:std|core|alloc)::.* _?swift_.* _?\$s[sS].* _?\$s.*(?:T[RrW](?:TA)?|WO\w)`)
+	commonCrate = whole(`<?(?:tokio|hashbrown|futures_(?:util|core|executor)|rayon(?:_core)?|mio|parking_lot(?:_core)?)::.*`)
 
-	// goFunction matches the packages of Go that raise panics for their callers.
-	goFunction = whole(`(?:runtime|internal|sync|syscall|reflect|os|log|fmt|sort|slices|maps|strings|bytes|testing)[./].*`)
-
-	// runtimeFolders are parts of the paths of source files, in lower case and with slashes.
-	runtimeFolders = []string{"/usr/include/", "/include/c++/", "/sysdeps/", "/libstdc++-v3/", "/libsanitizer/", "/compiler-rt/", "/vc/tools/msvc/",
-		"/vctools/crt/", "minkernel/crts/", "/windows kits/", "/mingw-w64-crt/", "mingw32/include/", "/mingw-w64/include/", "/rustc/", "/rustc-1.", "library/core/src/", "library/std/src/",
-		"library/alloc/src/", "./malloc/", "./nptl/", "./libio/", "./stdio-common/"}
+	// compiledFunction matches the names that gfortran and Cython give to application functions.
+	compiledFunction = whole(`__\w+_MOD_\w+ __pyx_(?:f|pf|pw|gb)_\w+`)
 
 	// dispatcher matches functions of runtimes that call handlers. All calls above one of them follow from the crash.
 	dispatcher = whole(`(?:__GI_)?(?:abort|raise) (?:std::)?terminate __cxa_(?:re)?throw _CxxThrowException __assert_fail __restore_rt _sigtramp
@@ -65,20 +71,15 @@ var (
 	overflow = lazyre.New(`(?i)stack[-_ ]?overflow|^runtime\.newstack$`)
 )
 
-// IsOwn reports whether a module is neither a part of the system nor a runtime. A module in a folder of the system is own code if a
-// product has pushed it.
-func IsOwn(m api.CrashModule, answer api.StackModule) bool {
-	otherBuild := answer.MissingSymbols && answer.Why != nil && !answer.Why.Vendor
-	return !m.System && (!m.Vendor || answer.Pushed || otherBuild) && !runtimeModule().MatchString(strings.ToLower(m.Name))
-}
-
-// isRuntime reports whether a function with a plainName belongs to a runtime or a standard library.
+// isRuntime reports whether a function belongs to a runtime or a standard library. It expects the results of plainName and sourcePath.
 func isRuntime(name, file string) bool {
-	file = plainPath(file)
-	return runtimeFunction().MatchString(name) || goFunction().MatchString(name) || file == "" && linelessFunction().MatchString(name) ||
-		strings.HasSuffix(file, ".s") && strings.Contains(file, "runtime/") ||
-		slices.ContainsFunc(runtimeFolders, func(folder string) bool { return strings.Contains(file, folder) })
+	switch {
+	case runtimeFunction().MatchString(name):
+		return true
+	case file != "":
+		return isRuntimeFile(name, file)
+	case compiledFunction().MatchString(name):
+		return false
+	}
+	return libcFunction().MatchString(name) || standardFunction().MatchString(name) || goStandardFunction().MatchString(name)
 }
-
-// plainPath returns a path in lower case and with slashes.
-func plainPath(file string) string { return strings.ToLower(strings.ReplaceAll(file, `\`, "/")) }

@@ -18,7 +18,7 @@ var (
 	libraryModule   = lazyre.New(`(?i)^(?:lib)?(?:python\d|jvm\.|node\.|qt\d)`)
 	// libraryFile matches headers, and the folders in which projects and package managers store libraries.
 	libraryFile = lazyre.New(`\.(?:h|hh|hpp|hxx|inl|ipp|tcc)$|` +
-		`(?:^|/)(?:(?:third|3rd)[-_]?party|vendor|extern(?:als?)?|_?deps|contrib|subprojects|vcpkg\w*|\.conan2?|\.cargo|pkg/mod)/`)
+		`(?:^|/)(?:(?:third|3rd)[-_]?party|vendor|extern(?:als?)?|_?deps|contrib|subprojects|vcpkg\w*|\.conan2?)/`)
 
 	smartPointer = whole(`(?:.*::)?(?:Ref|\w*(?:Ptr|_ptr|refptr)|RefCount\w*)::[^:]+`)
 	// These functions call only helpers, so the calls above them are shared too.
@@ -27,8 +27,8 @@ var (
 )
 
 // withoutReporters removes the first own calls if they only end the program, and all calls that the rules name. It leaves at least one.
-func (r *reader) withoutReporters(own []call) []call {
-	if rest := filter(own, func(c call) bool { return !r.rules.isShared(c) }); len(rest) > 0 {
+func withoutReporters(own []call) []call {
+	if rest := filter(own, func(c call) bool { return c.origin != originExcluded }); len(rest) > 0 {
 		own = rest
 	}
 	for len(own) > 1 && (ownHandler().MatchString(own[0].name) || failedCheck().MatchString(own[0].name)) {
@@ -37,8 +37,8 @@ func (r *reader) withoutReporters(own []call) []call {
 	return own
 }
 
-// sharedCalls returns the number of shared calls at the top of a stack, if they would fill a signature and have a caller. Otherwise it
-// returns 0.
+// sharedCalls returns the number of calls to skip at the top of a stack. Dependencies are skipped if application code has called them.
+// Other shared code is skipped only if it would fill the signature and has a caller.
 func sharedCalls(own []call, aborted bool) (n int) {
 	const maxHelpers = 4 // calls
 	for i, c := range own {
@@ -51,13 +51,17 @@ func sharedCalls(own []call, aborted bool) (n int) {
 		}
 	}
 	if n == len(own) || own[n].name == "" || len(firstDistinct(own[:n], ownDepth, call.stableName)) < ownDepth {
-		return 0
+		firstApplication := slices.IndexFunc(own, func(c call) bool { return c.origin == originApplication })
+		if firstApplication < 0 || own[firstApplication].name == "" {
+			return 0
+		}
+		return firstApplication
 	}
 	return n
 }
 
 func isLibrary(c call) bool {
-	return libraryModule().MatchString(c.frame.Module) || libraryFile().MatchString(plainPath(c.File)) ||
+	return c.origin == originDependency || libraryModule().MatchString(c.frame.Module) || libraryFile().MatchString(plainPath(c.File)) ||
 		slices.ContainsFunc([]lazyre.Regexp{libraryFunction, smartPointer}, func(e lazyre.Regexp) bool { return e().MatchString(c.name) })
 }
 

@@ -20,8 +20,8 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// version rises if the ids of some kinds of crashes change. docs/upgrade.md names these kinds.
-const version = 2
+// Version rises if the ids of some kinds of crashes change. docs/upgrade.md names these kinds.
+const Version = 3
 
 // Limits of the rule, in calls.
 const (
@@ -34,16 +34,18 @@ const (
 	deepStack   = 200 // sanitizers and Android print about 250
 )
 
-// Of returns the signature of a crash with its stacks, without rules.
+// Of is Rules.Of without rules.
 func Of(crash *api.Crash, s *api.Stacks) api.Signature { return new(Rules).Of(crash, s) }
 
-// Of returns the signature of a crash with its stacks.
+// Of returns the signature of a crash with its stacks. It also sets Frame.Foreign and Place.Excluded in s, which a Classifier needs.
 func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	if len(s.Threads) == 0 {
 		return api.Signature{}
 	}
-	sig := api.Signature{Thread: threadOf(s), Frames: []string{}, Version: version}
-	used, key := newReader(crash, s, r).choose(&sig)
+	sig := api.Signature{Thread: threadOf(s), Frames: []string{}, Version: Version}
+	reader := newReader(crash, s, r)
+	reader.markFrames()
+	used, key := reader.choose(&sig)
 	sum := sha256.Sum256([]byte(strings.Join(key, "\n")))
 	sig.ID = hex.EncodeToString(sum[:6])
 	if len(used) == 0 {
@@ -64,10 +66,19 @@ func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 func (r *reader) choose(sig *api.Signature) (used []call, key []string) {
 	s, cause, all := r.stacks, r.crash.Info.Cause, r.calls(sig.Thread, deepStack)
 	calls := r.belowHandlers(sig.Thread, all)
-	own := r.withoutReporters(filter(calls, call.isOwn))
-	if cycle, depth := recursion(own); 2*depth > min(len(own), cycleWindow) && overflows(s, s.Threads[sig.Thread], r.registers(sig.Thread), all, depth) {
+	own := withoutReporters(filter(calls, call.isOwn))
+	repeating := own
+	if len(own) == 0 { // a recursion within a standard library, such as a JSON encoder
+		repeating = filter(calls, func(c call) bool { return c.name != "" && !c.frame.Foreign })
+	}
+	cycle, depth := recursion(repeating)
+	if 2*depth > min(len(repeating), cycleWindow) && overflows(s, s.Threads[sig.Thread], r.registers(sig.Thread), all, depth) {
 		sig.Overflow, sig.Path = true, cyclePath(cycle)
-		return cycle, append(names(cycle, call.exactName), "overflow")
+		key = append(names(cycle, call.exactName), "overflow")
+		if len(own) > 0 {
+			cycle = applicationCalls(cycle)
+		}
+		return cycle, key
 	}
 	if waiters := r.hang(sig, own); waiters != nil {
 		for _, w := range waiters {
@@ -119,10 +130,13 @@ func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call,
 		used, sig.Note = firstDistinct(own, exactDepth, call.exactName), "no symbols, so each build has its own group"
 		return used, names(used, call.exactName)
 	}
-	aborted := !fault().MatchString(s.Info.Type) && !(calls[0].interrupted && calls[0].own)
+	aborted := !fault().MatchString(s.Info.Type) && !(calls[0].interrupted && calls[0].isOwn())
 	if n := sharedCalls(own, aborted); n > 0 {
 		// The scope may have the version of a library, and compilers merge equal functions of different classes.
 		sig.Shared, key, own = own[0].name, []string{unscoped(own[0].name), "shared"}, own[n:]
+	}
+	if application := applicationCalls(own); application[0].name != "" {
+		own = application
 	}
 	used, sig.Path = firstDistinct(own, ownDepth, call.stableName), pathOf(own)
 	used[0].name = numberedName(calls[slices.Index(calls, own[0]):])
@@ -131,8 +145,8 @@ func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call,
 
 // beginsWith reports whether a function of a runtime is above the first own call.
 func beginsWith(calls []call, function lazyre.Regexp) bool {
-	i := slices.IndexFunc(calls, func(c call) bool { return c.own || function().MatchString(c.name) })
-	return i >= 0 && !calls[i].own
+	i := slices.IndexFunc(calls, func(c call) bool { return c.isOwn() || function().MatchString(c.name) })
+	return i >= 0 && !calls[i].isOwn()
 }
 
 func pathOf(own []call) (path []api.Place) {
@@ -182,7 +196,7 @@ func recursion(own []call) (cycle []call, depth int) {
 // overflows tells a stack overflow from another crash within a recursion.
 func overflows(s *api.Stacks, stack api.Stack, registers map[string]api.Hex, calls []call, depth int) bool {
 	const maxFrame, minDepth = 1 << 20, 24 // bytes, calls
-	if overflow().MatchString(s.Info.Type) || slices.ContainsFunc(calls, func(c call) bool { return !c.own && overflow().MatchString(c.name) }) {
+	if overflow().MatchString(s.Info.Type) || slices.ContainsFunc(calls, func(c call) bool { return !c.isOwn() && overflow().MatchString(c.name) }) {
 		return true
 	}
 	hasAddress := s.Info.Address != nil && fault().MatchString(s.Info.Type) && !strings.Contains(s.Info.Type, "SI_KERNEL")

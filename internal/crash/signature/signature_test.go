@@ -13,14 +13,21 @@ func TestPlainName(t *testing.T) {
 		"shop::Cart::add": {"shop::Cart::add(int) const", "std::vector<int, A<int> > const& shop::Cart<unsigned int>::add<void (*)(int)>(int) [clone .cold]",
 			"public: int __cdecl shop::Cart::add(int)", "shop::(anonymous namespace)::Cart::add[abi:cxx11]()", "shop::`anonymous namespace'::Cart::add",
 			"shop::Cart::add::h0123456789abcdef"},
-		"parse":                   {"parse.part.0.cold", "parse.llvm.123", "parse@8", "parse (.cold)"},
-		"run::lambda::operator()": {"run(int)::{lambda(int)#1}::operator()(int) const", "run(int)::$_0::operator()(int) const", "run::<lambda_1>::operator()"},
-		"A::operator<<":           {"A::operator<<(int)"},
-		"operator new":            {"operator new(unsigned long)"},
-		"main.(*Cart).Add":        {"main.(*Cart).Add[go.shape.int]"},
-		"<a::B as c::D>::drop":    {"<a::B as c::D>::drop"},
-		"-[Cart add:to:]":         {"-[Cart add:to:]"},
-		"Shop.<>c.<Run>b__":       {"Shop.<>c.<Run>b__3_0(Int32 n)"},
+		"parse":                            {"parse.part.0.cold", "parse.llvm.123", "parse@8", "parse (.cold)"},
+		"run::lambda::operator()":          {"run(int)::{lambda(int)#1}::operator()(int) const", "run(int)::$_0::operator()(int) const", "run::<lambda_1>::operator()"},
+		"A::operator<<":                    {"A::operator<<(int)"},
+		"operator new":                     {"operator new(unsigned long)"},
+		"main.(*Cart).Add":                 {"main.(*Cart).Add[go.shape.int]"},
+		"<a::B as c::D>::drop":             {"<a::B as c::D>::drop"},
+		"till::Cart::price":                {"till::Cart<T>::price", "<till::Cart<u8>>::price::<fn(u8) -> u8>", "<till::Cart>::price", "till::ops::<impl till::Cart<T>>::price"},
+		"<a::B as c::D>::run":              {"<a::B<T> as c::D<U>>::run", "<a::B<[u8; 3]> as c::D<&str>>::run::<u8>", "a::ops::<impl c::D<U> for a::B<T>>::run"},
+		"a::pay::{{closure}}":              {"a::pay::{{closure}}", "a::pay::<u8, dyn a::B>::{closure#0}"},
+		"A::<unnamed-tag>::f":              {"A::<unnamed-tag>::f"},
+		"-[Cart(Tax) add:]_block_invoke_2": {"__17-[Cart(Tax) add:]_block_invoke_2", "___17-[Cart(Tax) add:]_block_invoke_2.31.cold.1"},
+		"order_block_invoke":               {"__order_block_invoke"},
+		"Shop.Cart.pay.closure#1":          {"$s4Shop4CartC3payyyFyycfU_", "Shop.Cart.pay.closure#1 [thunk]"},
+		"-[Cart add:to:]":                  {"-[Cart add:to:]"},
+		"Shop.<>c.<Run>b__":                {"Shop.<>c.<Run>b__3_0(Int32 n)"},
 	} {
 		for _, name := range spellings {
 			if got := plainName(name); got != want {
@@ -32,6 +39,7 @@ func TestPlainName(t *testing.T) {
 
 func FuzzPlainName(f *testing.F) {
 	f.Add("int a::b<c(d)>::operator()(e) const [clone .cold]")
+	f.Add("a::<impl b::C<u8> for [d::E; 3]>::f::<u8>::{closure#0}")
 	f.Fuzz(func(_ *testing.T, name string) { plainName(name) })
 }
 

@@ -79,7 +79,8 @@ const releaseSteps = `
 0 push till 1.0.2 @/2.3.0/linux/shop --label commit=aaaaaaa
 0 push till v1.0.2 @/2.3.0/linux/libpay-2.3.0.so --label commit=bbbbbbb
 3 check till 1.0.2 | but 1.0.0 has it | count as one version
-0 release accept till windows --reason ended
+0 release accept till windows --reason ended | windows matches 2 gaps
+0 release accept till linux-x86_64 | warning: linux-x86_64 matches 0 gaps
 0 release accept till --all 1.0.2 | Linux arm64/shop (not pushed)
 0 check till 1.0.2 | (accepted) | ended | is complete, but mixes 2 commits
 0 release accepted till | windows any | not pushed, as in 1.0.2
@@ -89,6 +90,12 @@ const releaseSteps = `
 3 check till 1.0.2
 2 release accept till * | cannot accept
 3 release accept shop --all 2.4.0 | cannot be accepted
+
+0 package pin LAST
+0 release list till | 1.0.2 incomplete: 2 gaps 1 of 2 pinned | 1.0.0 complete -
+0 release list till --limit 1 | Showing 1 of 3
+0 release list --json | "product":"shop" | "pins":{"good":2,"pinned":1}
+1 release list Till | a similar product is "till"
 `
 
 // TestRelease checks versions of real programs, with the command and on the pages.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -70,5 +71,23 @@ func TestLastingGapOnAllNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantGap(false)
+	})
+}
+
+// TestAcceptLongPaths accepts more paths than fit into one request.
+func TestAcceptLongPaths(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		records := []symfiletest.CodeView{{GUID: symid.GUID{1}, Age: 1, Path: "pay.pdb"}}
+		image := content{"pay.dll", symfiletest.PE{Timestamp: 1, Records: records}.Bytes()}
+		n.finish(n.openAs(api.OpenRequest{IdempotencyKey: "1", Product: "shop", Version: "1"}, image), image)
+		gap := api.ReleaseGap{Kind: api.GapUnchecked, Files: []string{"setup.exe"}}
+		for i := range 1200 {
+			gap.Paths = append(gap.Paths, fmt.Sprintf("%0900d/setup.exe", i))
+		}
+		stored, err := n.c.AcceptGaps(t.Context(), api.AcceptRequest{Product: "shop", Version: "1", Gaps: []api.ReleaseGap{gap}})
+		if err != nil || len(stored.Acceptances) != len(gap.Paths) {
+			t.Errorf("AcceptGaps = %d acceptances, %v, want %d", len(stored.Acceptances), err, len(gap.Paths))
+		}
 	})
 }

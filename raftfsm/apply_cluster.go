@@ -66,6 +66,7 @@ func (c RaiseFeature) apply(s *state) (any, error) {
 	}
 	s.updateBucketLayout()
 	s.startLastingGaps()
+	s.startFixedBaselines()
 	s.updateLayout()
 	return nil, nil
 }

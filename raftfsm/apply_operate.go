@@ -49,7 +49,11 @@ func Requires(c Command) int {
 		return c.level()
 	case RecordChain:
 		return FeatureChain
-	case ChangeAcceptances, RecordGaps:
+	case RecordBaselines, RecordInventory:
+		return FeatureReleases
+	case ChangeAcceptances:
+		return c.level()
+	case RecordGaps:
 		return FeatureReaders
 	case PutRounds:
 		return FeatureOwners

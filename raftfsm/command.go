@@ -42,7 +42,7 @@ var kinds = map[byte]Command{
 	80: PutToken{}, 81: RevokeTokens{}, 82: MarkTokensUsed{}, 83: PutJobRule{}, 84: RemoveJobRule{},
 	96: AddUpstream{}, 97: RemoveUpstream{},
 	112: SetBucket{}, 113: MarkObjects{}, 114: RecordBucketTasks{}, 115: RecordChain{},
-	128: ChangeAcceptances{}, 129: RecordGaps{},
+	128: ChangeAcceptances{}, 129: RecordGaps{}, 130: RecordBaselines{}, 131: RecordInventory{},
 }
 
 var numbers = func() map[reflect.Type]byte {

@@ -152,7 +152,7 @@ func ptr[T any](v T) *T { return &v }
 // to one: these files are kept forever.
 func TestCommandGolden(t *testing.T) {
 	seen := map[byte]bool{}
-	for _, c := range slices.Concat(samples, samplesRules, samplesOwners, samplesUpstreams, samplesBucket, samplesReleases, samplesChain) {
+	for _, c := range slices.Concat(samples, samplesRules, samplesOwners, samplesUpstreams, samplesBucket, samplesReleases, samplesBaselines, samplesChain) {
 		seen[raftfsm.KindOf(c)] = true
 	}
 	for _, c := range samples {

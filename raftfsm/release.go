@@ -5,12 +5,13 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm/schema"
 )
 
-// ChangeAcceptances stores or removes acceptances of a product. Pattern, Kind and After identify one. The command is refused with
+// ChangeAcceptances stores or removes acceptances of a product. Acceptance.Key identifies one. The command is refused with
 // ErrConflict if the product would have more than catalog.MaxAcceptances.
 type ChangeAcceptances struct {
 	Product     string               `json:"product"`
@@ -19,7 +20,14 @@ type ChangeAcceptances struct {
 }
 
 func (c ChangeAcceptances) key(a catalog.Acceptance) []byte {
-	return schema.ReleaseKey(schema.ReleaseAcceptance, c.Product, a.Pattern, a.Kind, a.After)
+	return schema.ReleaseKey(schema.ReleaseAcceptance, c.Product, a.Key())
+}
+
+func (c ChangeAcceptances) level() int {
+	if slices.ContainsFunc(c.Acceptances, catalog.Acceptance.Scoped) {
+		return FeatureReleases
+	}
+	return FeatureReaders
 }
 
 func (c ChangeAcceptances) apply(s *state) (any, error) {

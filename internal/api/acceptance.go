@@ -2,8 +2,10 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"path"
+	"slices"
 
 	"symkeep/internal/catalog"
 )
@@ -24,10 +26,7 @@ func (q *AcceptRequest) AddGaps(gaps []ReleaseGap) (others []ReleaseGap) {
 			others = append(others, g)
 			continue
 		}
-		short := ReleaseGap{Kind: g.Kind, Platform: g.Platform, After: g.After, Folder: g.Folder}
-		for _, file := range g.Files {
-			short.Files = append(short.Files, path.Base(file))
-		}
+		short := ReleaseGap{Kind: g.Kind, Platform: g.Platform, After: g.After, Folder: g.Folder, Files: baseNames(g.Files), Paths: g.Paths}
 		q.Gaps = append(q.Gaps, short)
 	}
 	return others
@@ -46,16 +45,78 @@ type WithdrawRequest struct {
 	Product  string   `json:"product"`
 	Patterns []string `json:"patterns,omitempty"` // as the acceptances have them
 	Version  string   `json:"version,omitempty"`  // withdraws all gaps that were accepted in this version
+
+	// Acceptances of several branches or files may share a pattern. These fields limit Patterns to one of them.
+	OnlyVersion string `json:"only_version,omitempty"`
+	OnlyPath    string `json:"only_path,omitempty"`
 }
 
 // Acceptances answers GET /api/v1/releases/accepted. After a change, it has the stored or withdrawn acceptances.
 type Acceptances struct {
 	Acceptances []catalog.Acceptance `json:"acceptances"`
+
+	// These fields are set after patterns were accepted, so that users notice a pattern that matches nothing.
+	Matches []PatternMatches `json:"matches,omitempty"`
+	Checked []string         `json:"checked,omitempty"` // the most recently pushed versions, in which the matches were counted
 }
 
-// AcceptGaps stores acceptances.
+// PatternMatches counts the current gaps that a pattern matches. Each file counts once per platform, however many versions have its gap.
+type PatternMatches struct {
+	Pattern string `json:"pattern"`
+	Gaps    int    `json:"gaps"`
+}
+
+// AcceptGaps stores acceptances. It sends several requests if the paths exceed the server's size limit for JSON.
 func (c *Client) AcceptGaps(ctx context.Context, q AcceptRequest) (Acceptances, error) {
-	return post[Acceptances](ctx, c, "/api/v1/releases/accept", q)
+	files := 0
+	for _, g := range q.Gaps {
+		files += len(g.Paths)
+	}
+	if files > catalog.MaxAcceptances { // fail before the first batch is stored
+		return Acceptances{}, fmt.Errorf("cannot accept %d files, the limit is %d: accept their directories instead: %w",
+			files, catalog.MaxAcceptances, catalog.ErrConflict)
+	}
+	var all Acceptances
+	for _, batch := range gapBatches(q.Gaps) {
+		q.Gaps = batch
+		stored, err := post[Acceptances](ctx, c, "/api/v1/releases/accept", q)
+		if err != nil {
+			return all, err
+		}
+		stored.Acceptances = append(all.Acceptances, stored.Acceptances...)
+		all = stored
+	}
+	return all, nil
+}
+
+// gapBatches splits gaps into at least one batch. Even with the longest paths, each fits into a request.
+func gapBatches(gaps []ReleaseGap) (batches [][]ReleaseGap) {
+	const pathsPerBatch = 400
+	var batch []ReleaseGap
+	size := 0
+	for _, g := range gaps {
+		if len(g.Paths) == 0 {
+			batch = append(batch, g)
+		}
+		for paths := range slices.Chunk(g.Paths, pathsPerBatch) {
+			if size+len(paths) > pathsPerBatch {
+				batches = append(batches, batch)
+				batch, size = nil, 0
+			}
+			part := g
+			part.Paths, part.Files = paths, baseNames(paths)
+			batch = append(batch, part)
+			size += len(paths)
+		}
+	}
+	return append(batches, batch)
+}
+
+func baseNames(paths []string) (names []string) {
+	for _, file := range paths {
+		names = append(names, path.Base(file))
+	}
+	return names
 }
 
 // WithdrawAcceptances removes acceptances.

@@ -43,8 +43,25 @@ type Release struct {
 	Behind    string            `json:"behind,omitempty"`  // why the node may not know the latest packages, or the files of upstreams
 	Commits   []string          `json:"commits,omitempty"` // set if the programs are from several commits of one repository
 
+	ComparedDeleted []string `json:"compared_deleted,omitempty"` // the versions in Compared that no longer have a good package
+
+	// All good packages of the version, by whether they are protected from deletion.
+	Pinned   []catalog.PackageID `json:"pinned,omitempty"`
+	Unpinned []catalog.PackageID `json:"unpinned,omitempty"`
+
 	Packages     []catalog.Package `json:"packages,omitempty"`      // the 50 newest, with their platforms
 	MorePackages bool              `json:"more_packages,omitempty"` // there are older ones
+}
+
+// ReleasePins says how much of a version is protected from deletion.
+type ReleasePins struct {
+	Good   int `json:"good"`   // packages with the verdict good
+	Pinned int `json:"pinned"` // good packages that are pinned, manually or by their tag
+}
+
+// CountPins counts the good packages of a version.
+func CountPins(pinned, unpinned []catalog.PackageID) ReleasePins {
+	return ReleasePins{Good: len(pinned) + len(unpinned), Pinned: len(pinned)}
 }
 
 // A ReleasePlatform counts the programs and libraries of a version for one system and architecture.
@@ -71,6 +88,8 @@ type ReleaseGap struct {
 	After    string `json:"after,omitempty"`    // the last version that had the program or its lines
 	Accepted string `json:"accepted,omitempty"` // who has accepted the gap, when and why; Ignored is set too
 	Folder   string `json:"folder,omitempty"`   // of Files inside their archive; set if programs with the same names have no gap
+
+	Paths []string `json:"paths,omitempty"` // full paths of Files, if the gap can be accepted; several may share a file name
 }
 
 // A GapKind classifies a ReleaseGap.
@@ -106,6 +125,8 @@ type ReleasesPage struct {
 	Releases []ReleaseSummary `json:"releases"`
 	Total    int              `json:"total"`          // on all pages
 	Next     int              `json:"next,omitempty"` // offset of the next page
+
+	Behind string `json:"behind,omitempty"` // why the node may not know the latest packages
 }
 
 // A ReleaseSummary is a version in a list.
@@ -120,6 +141,18 @@ type ReleaseSummary struct {
 	Gaps      int               `json:"gaps"`
 	NewGaps   int               `json:"new_gaps,omitempty"` // without the pushes that still run
 	Platforms []ReleasePlatform `json:"platforms,omitempty"`
+
+	Pins *ReleasePins `json:"pins,omitempty"` // older servers don't report pins
+}
+
+// SetResult fills in the result of the version's check.
+func (s *ReleaseSummary) SetResult(r Release) {
+	s.Checked, s.Gaps, s.Platforms = true, len(r.Gaps), r.Platforms
+	for _, g := range r.Gaps {
+		if g.New && g.Kind != GapUnfinished {
+			s.NewGaps++
+		}
+	}
 }
 
 // UnfixedFailures answers GET /api/v1/releases/failures. It has the failed and stuck packages of the last 14 days that no later push

@@ -56,7 +56,48 @@ func AcceptedGaps(a catalog.Acceptance) string {
 	if a.Kind == "" {
 		return "any"
 	}
-	return GapName(api.GapKind(a.Kind)) + ", as in " + a.Version
+	text := GapName(api.GapKind(a.Kind)) + ", as in " + a.Version
+	if !a.Scoped() {
+		return text + " (on all branches)"
+	}
+	if path.Dir(a.Path) != "." {
+		text += " (" + a.Path + ")"
+	}
+	return text
+}
+
+// PatternMatches says how many gaps a newly accepted pattern matches in the checked versions.
+func PatternMatches(m api.PatternMatches, checked []string) string {
+	where := ""
+	if len(checked) > 0 {
+		where = " in " + FirstOf(checked, 3)
+	}
+	text := m.Pattern + " matches " + Count(m.Gaps, "gap") + where + "."
+	if m.Gaps > 0 {
+		return text
+	}
+	switch {
+	case strings.Contains(m.Pattern, ","):
+		text += " Commas don't separate patterns, so accept each one separately."
+	case strings.Contains(m.Pattern, "**"):
+		text += " A single * already matches subdirectories, as in vendor/*.so."
+	case strings.ContainsAny(m.Pattern, `/\`):
+		text += " Paths begin below the directory that you push or check."
+	default:
+		text += " Spell platforms and files as the check prints them, such as linux-x64."
+	}
+	return text + " Files that you ship but never pushed are not counted."
+}
+
+// Pins returns "pinned", a text such as "1 of 3 pinned", or "" if no package is pinned.
+func Pins(p api.ReleasePins) string {
+	switch p.Pinned {
+	case 0:
+		return ""
+	case p.Good:
+		return "pinned"
+	}
+	return OutOf(p.Pinned, p.Good) + " pinned"
 }
 
 // Commits names the commits of a version if it has several, as in "2 commits: 4f2a91c, 83a20ec".

@@ -2,6 +2,7 @@ package webui
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -18,7 +19,7 @@ type releaseView struct {
 	MoreProblems, MoreMinor int    // entries that are not shown
 	Count, Mixed            string // of gaps and of commits
 
-	MayAccept   bool
+	MayPush     bool
 	AcceptAll   *acceptForm
 	Acceptances []acceptanceView
 }
@@ -33,6 +34,11 @@ func (v releaseView) WithLines() string {
 		return ""
 	}
 	return render.OutOf(lines, all)
+}
+
+// IsDeleted reports whether a compared version is deleted, so that it may have no page.
+func (v releaseView) IsDeleted(version string) bool {
+	return slices.Contains(v.ComparedDeleted, version)
 }
 
 // A gapView is a gap with the first of its files.
@@ -59,7 +65,7 @@ func releaseRequest(r request) api.ReleaseRequest {
 
 func (u *UI) release(r request) (*Page, error) {
 	q := releaseRequest(r)
-	v := &releaseView{Previous: q.Previous, Ignore: r.param("ignore"), MayAccept: mayAccept(r.who, q.Product)}
+	v := &releaseView{Previous: q.Previous, Ignore: r.param("ignore"), MayPush: mayPush(r.who, q.Product)}
 	v.Product, v.Version = q.Product, q.Version
 	p := &Page{Title: q.Product + " " + q.Version, Template: "release", Content: v}
 	checked, err := u.api.CheckRelease(r.Context(), q)

@@ -10,7 +10,7 @@ import (
 	"symkeep/internal/render"
 )
 
-func mayAccept(who api.Identity, product string) bool {
+func mayPush(who api.Identity, product string) bool {
 	return who.Role.Includes(catalog.RolePusher) && (len(who.Products) == 0 || slices.Contains(who.Products, product))
 }
 
@@ -22,7 +22,7 @@ type acceptForm struct {
 
 // acceptForm returns nil if the visitor can accept none of the gaps.
 func (v *releaseView) acceptForm(gaps []api.ReleaseGap) *acceptForm {
-	if !v.MayAccept || !slices.ContainsFunc(gaps, api.ReleaseGap.Acceptable) {
+	if !v.MayPush || !slices.ContainsFunc(gaps, api.ReleaseGap.Acceptable) {
 		return nil
 	}
 	return &acceptForm{v, sumOfGaps(gaps)}
@@ -53,11 +53,14 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	}
 	stored, err := u.api.AcceptGaps(r.Context(), q)
 	o.Text = "Stored " + render.Count(len(stored.Acceptances), "acceptance") + " for " + q.Product + "."
+	for _, m := range stored.Matches {
+		o.Text += " " + render.PatternMatches(m, stored.Checked)
+	}
 	return o, err
 }
 
 func (u *UI) withdrawAcceptance(r request) (outcome, error) {
-	q := api.WithdrawRequest{Product: r.FormValue("product"), Version: r.FormValue("all")}
+	q := api.WithdrawRequest{Product: r.FormValue("product"), Version: r.FormValue("all"), OnlyVersion: r.FormValue("only_version"), OnlyPath: r.FormValue("only_path")}
 	if q.Version == "" {
 		q.Patterns = []string{r.FormValue("pattern")}
 	}
@@ -70,6 +73,7 @@ func (u *UI) withdrawAcceptance(r request) (outcome, error) {
 // An acceptanceView is one acceptance, or all those of a version if they are many.
 type acceptanceView struct {
 	Pattern, Gaps, Who string
+	Version, Path      string
 	All                string // the version, if the row stands for many
 }
 
@@ -84,7 +88,7 @@ func acceptanceViews(all []catalog.Acceptance) (views []acceptanceView) {
 	for _, a := range all {
 		switch same := patterns[a.Version]; {
 		case a.Version == "" || len(same) <= maxSingleAcceptances:
-			views = append(views, acceptanceView{Pattern: a.Pattern, Gaps: render.AcceptedGaps(a), Who: render.Acceptance(a)})
+			views = append(views, acceptanceView{Pattern: a.Pattern, Version: a.Version, Path: a.Path, Gaps: render.AcceptedGaps(a), Who: render.Acceptance(a)})
 		case !listed[a.Version]:
 			listed[a.Version] = true
 			views = append(views, acceptanceView{Pattern: render.FirstOf(same, 2), Gaps: "as in " + a.Version, All: a.Version})

@@ -25,3 +25,24 @@ func TestAcceptOnPage(t *testing.T) {
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Complete: true, Platforms: []api.ReleasePlatform{{Programs: 3, Lines: 1}}}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "lines for 1 of 3 pushed programs", "!every pushed")
 }
+
+func TestPinOnReleasePage(t *testing.T) {
+	const check, form = "POST /api/v1/releases/check", "product=shop&version=2"
+	release := api.Release{Product: "shop", Version: "2", Pinned: []catalog.PackageID{"A"}, Unpinned: []catalog.PackageID{"B", "C"}}
+	f := wellAPI()
+	f.answers[check] = release
+	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{}
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RolePusher, Products: []string{"till"}}
+	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "1 of 3 pinned", "!Pin 2 packages")
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RolePusher, Products: []string{"shop"}}
+	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "Pin 2 packages")
+
+	f.answers["POST /api/v1/packages/B/pin"] = struct{}{}
+	f.answers["POST /api/v1/packages/C/pin"] = &api.Error{Status: 409, Code: api.CodeConflict, Message: "it was deleted"}
+	wantPage(t, f.submit("/ui/releases/pin", form), 409, "was deleted", "!Pinned 2")
+	f.answers["POST /api/v1/packages/C/pin"] = struct{}{}
+	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned 2 packages")
+	release.Behind = "no leader"
+	f.answers[check] = release
+	wantPage(t, f.submit("/ui/releases/pin", form), 400, "Nothing was pinned")
+}

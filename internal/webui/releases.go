@@ -75,6 +75,9 @@ func releaseRow(s api.ReleaseSummary, withProduct bool) (row []Cell) {
 	case s.Gaps > 0:
 		state = Cell{Text: render.Count(s.Gaps, "gap"), Mark: "bad", Link: link}
 	}
+	if s.Pins != nil {
+		state.Badge = render.Pins(*s.Pins)
+	}
 	var platforms Cell
 	var names []string
 	for _, p := range s.Platforms {

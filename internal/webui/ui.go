@@ -81,6 +81,7 @@ func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 		"POST /ui/packages/{id}/undelete": u.undeletePackage,
 		"POST /ui/packages/{id}/retry":    u.retryPackage,
 		"POST /ui/packages/{id}/pin":      u.pinPackage,
+		"POST /ui/releases/pin":           u.pinRelease,
 		"POST /ui/releases/accept":        u.acceptGaps,
 		"POST /ui/releases/withdraw":      u.withdrawAcceptance,
 		"POST /ui/retention":              u.setRetention,

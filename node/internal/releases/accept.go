@@ -42,6 +42,12 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 	if err != nil {
 		return api.Acceptances{}, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
 	}
+	if len(q.Gaps) > 0 && s.fsm.FeatureLevel() >= raftfsm.FeatureReleases {
+		list, err = s.withPaths(ctx, q, list)
+		if err != nil {
+			return api.Acceptances{}, err
+		}
+	}
 	origin := access.CallerOf(ctx).Origin
 	origin.Job = ""
 	by, now := cmp.Or(origin.String(), origin.Addr), time.Now().UTC().Truncate(time.Second)
@@ -52,8 +58,55 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 	if err = cmp.Or(err, checkRoom(slices.Concat(stored.Acceptances, list))); err != nil {
 		return api.Acceptances{}, err
 	}
+	result := api.Acceptances{Acceptances: list}
+	if len(q.Patterns) > 0 {
+		result.Matches, result.Checked, err = s.countMatches(ctx, q.Product, q.Patterns)
+		if err != nil {
+			return api.Acceptances{}, err
+		}
+	}
 	audit.Describe(ctx, "accepted gaps of %s: %s", strings.TrimSpace(q.Product+" "+q.Version), describe(list, q.Reason))
-	return s.change(ctx, raftfsm.ChangeAcceptances{Product: q.Product}, list)
+	return result, s.change(ctx, raftfsm.ChangeAcceptances{Product: q.Product}, list)
+}
+
+// withPaths replaces each accepted file name with a scoped acceptance for each of its paths. Older clients send only names, so
+// their paths come from a check. That check doesn't know shipped files, for which the name has to do.
+func (s *Service) withPaths(ctx context.Context, q api.AcceptRequest, list []catalog.Acceptance) ([]catalog.Acceptance, error) {
+	gaps := q.Gaps
+	if !slices.ContainsFunc(gaps, func(g api.ReleaseGap) bool { return len(g.Paths) > 0 }) {
+		checked, err := s.CheckRelease(ctx, api.ReleaseRequest{Product: q.Product, Version: q.Version, NoFetch: true})
+		if err != nil {
+			return nil, err
+		}
+		gaps = checked.Gaps
+	}
+	paths := map[catalog.Acceptance][]string{}
+	for _, g := range gaps {
+		for _, file := range g.Paths {
+			a := acceptanceFor(g, file, q.Version)
+			paths[a] = append(paths[a], file)
+		}
+	}
+	var scoped []catalog.Acceptance
+	for _, a := range list {
+		if a.Kind == "" {
+			scoped = append(scoped, a)
+			continue
+		}
+		files := paths[a]
+		if files == nil {
+			files = []string{path.Base(a.Pattern)}
+		}
+		for _, file := range files {
+			a.Path = path.Clean(file)
+			scoped = append(scoped, a)
+		}
+	}
+	return distinct(scoped), nil
+}
+
+func acceptanceFor(g api.ReleaseGap, file, version string) catalog.Acceptance {
+	return catalog.Acceptance{Pattern: path.Join(g.Platform, g.Folder, path.Base(file)), Kind: string(g.Kind), Version: version, After: g.After}
 }
 
 func acceptancesOf(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
@@ -65,7 +118,7 @@ func acceptancesOf(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
 			return nil, fmt.Errorf("cannot accept a gap of the kind %.40q, wanted a version, files, and a gap that is not about a push, a lost file or another build", g.Kind)
 		}
 		for _, file := range g.Files {
-			list = append(list, catalog.Acceptance{Pattern: path.Join(g.Platform, g.Folder, path.Base(file)), Kind: string(g.Kind), Version: q.Version, After: g.After})
+			list = append(list, acceptanceFor(g, file, q.Version))
 		}
 	}
 	if len(list) == 0 {
@@ -76,9 +129,7 @@ func acceptancesOf(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
 
 // distinct sorts a list, and removes the acceptances that would share a row of the catalog.
 func distinct(list []catalog.Acceptance) []catalog.Acceptance {
-	compare := func(a, b catalog.Acceptance) int {
-		return cmp.Or(cmp.Compare(a.Pattern, b.Pattern), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.After, b.After))
-	}
+	compare := func(a, b catalog.Acceptance) int { return cmp.Compare(a.Key(), b.Key()) }
 	slices.SortFunc(list, compare)
 	return slices.CompactFunc(list, func(a, b catalog.Acceptance) bool { return compare(a, b) == 0 })
 }
@@ -103,13 +154,16 @@ func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest
 	byPattern := map[string][]catalog.Acceptance{}
 	var list []catalog.Acceptance
 	for _, a := range stored.Acceptances {
-		byPattern[foldPattern(a.Pattern)] = append(byPattern[foldPattern(a.Pattern)], a)
+		selected := (q.OnlyVersion == "" || q.OnlyVersion == a.Version) && (q.OnlyPath == "" || q.OnlyPath == a.Path)
+		if selected {
+			byPattern[foldPattern(a.Pattern)] = append(byPattern[foldPattern(a.Pattern)], a)
+		}
 		if q.Version != "" && versionKey(q.Product, a.Version) == versionKey(q.Product, q.Version) {
 			list = append(list, a)
 		}
 	}
 	notFound := func(what, name string) (api.Acceptances, error) {
-		return api.Acceptances{}, fmt.Errorf("no acceptance has the %s %.80q; `symkeep release accepted %s` lists them: %w", what, name, q.Product, catalog.ErrNotFound)
+		return api.Acceptances{}, fmt.Errorf("no acceptance has the %s %.80q; `symkeep release accepted %s` lists them: %w", what, name, render.CommandLine(q.Product), catalog.ErrNotFound)
 	}
 	if len(list) == 0 && (q.Version != "" || len(q.Patterns) == 0) {
 		return notFound("version", q.Version)
@@ -123,18 +177,18 @@ func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest
 	}
 	list = distinct(list)
 	audit.Describe(ctx, "withdrew acceptances of %s: %s", q.Product, describe(list, ""))
-	return s.change(ctx, raftfsm.ChangeAcceptances{Product: q.Product, Withdraw: true}, list)
+	return api.Acceptances{Acceptances: list}, s.change(ctx, raftfsm.ChangeAcceptances{Product: q.Product, Withdraw: true}, list)
 }
 
 // change proposes a command for each part of a list.
-func (s *Service) change(ctx context.Context, cmd raftfsm.ChangeAcceptances, list []catalog.Acceptance) (api.Acceptances, error) {
+func (s *Service) change(ctx context.Context, cmd raftfsm.ChangeAcceptances, list []catalog.Acceptance) error {
 	for rest := list; len(rest) > 0; rest = rest[len(cmd.Acceptances):] {
 		cmd.Acceptances = fitting(rest, raftfsm.MaxCommandBytes/2)
 		if _, err := s.cluster.Propose(ctx, cmd); err != nil {
-			return api.Acceptances{}, err
+			return err
 		}
 	}
-	return api.Acceptances{Acceptances: list}, nil
+	return nil
 }
 
 // describe names the first acceptances of a list for the audit log.

@@ -12,7 +12,9 @@ import (
 // accepted has the acceptances of a product, prepared for many gaps.
 type accepted struct {
 	patterns []acceptedPattern
-	single   map[singleGap][]*catalog.Acceptance
+	single   map[singleGap][]*catalog.Acceptance // stored below raftfsm.FeatureReleases; they apply by name, on every branch
+	files    map[fileKey][]*acceptedFile         // scoped acceptances
+	ancestry *ancestry
 }
 
 type acceptedPattern struct {
@@ -26,16 +28,22 @@ type singleGap struct {
 	platform, name string
 }
 
-func singleGaps(kind api.GapKind, platform, name, version string) [2]singleGap {
-	if kind == api.GapDeleted { // as it is called after the purge
-		kind = api.GapNotPushed
+// acceptedKind treats a deleted program as not pushed, because that is how it is reported once the trash is emptied.
+func acceptedKind(kind api.GapKind) api.GapKind {
+	if kind == api.GapDeleted {
+		return api.GapNotPushed
 	}
+	return kind
+}
+
+func singleGaps(kind api.GapKind, platform, name, version string) [2]singleGap {
+	kind = acceptedKind(kind)
 	stem := catalog.Stem(name)
 	return [2]singleGap{{kind, platform, stem}, {kind, platform, family(stem, version)}}
 }
 
-func newAccepted(all []catalog.Acceptance) accepted {
-	x := accepted{single: map[singleGap][]*catalog.Acceptance{}}
+func newAccepted(all []catalog.Acceptance, versions *ancestry) accepted {
+	x := accepted{single: map[singleGap][]*catalog.Acceptance{}, files: map[fileKey][]*acceptedFile{}, ancestry: versions}
 	for i := range all {
 		a := &all[i]
 		if a.Kind == "" {
@@ -44,6 +52,10 @@ func newAccepted(all []catalog.Acceptance) accepted {
 		}
 		on, name := path.Split(a.Pattern)
 		on, _, _ = strings.Cut(on, "/")
+		if a.Scoped() {
+			x.addFile(a, on)
+			continue
+		}
 		for _, key := range singleGaps(api.GapKind(a.Kind), on, name, a.Version) {
 			x.single[key] = append(x.single[key], a)
 			if key.kind == api.GapNoID { // a new id must not fail the check
@@ -57,8 +69,11 @@ func newAccepted(all []catalog.Acceptance) accepted {
 
 // acceptanceOf returns the acceptance that covers a file of a gap, or nil.
 func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
-	if !g.kind.Acceptable() || file == "" || len(r.accepted.patterns)+len(r.accepted.single) == 0 {
+	if !g.kind.Acceptable() || file == "" || len(r.accepted.patterns)+len(r.accepted.single)+len(r.accepted.files) == 0 {
 		return nil
+	}
+	if a := r.scopedAcceptanceOf(g, file); a != nil {
+		return a
 	}
 	for _, key := range singleGaps(g.kind, g.platform.String(), path.Base(file), r.Version) {
 		for _, a := range r.accepted.single[key] {

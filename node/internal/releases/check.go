@@ -24,8 +24,12 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	}
 	behind := s.behind(ctx)
 	var selected selection
+	var pinned, unpinned []catalog.PackageID
 	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
-		selected, err = selectVersions(products, q)
+		selected, err = s.selectVersions(products, q)
+		if err == nil { // the selection may omit packages
+			pinned, unpinned = products[q.Product].byName[selected[0].name].pins(s.fsm.Settings())
+		}
 		return err
 	})
 	if behind != "" && errors.Is(err, catalog.ErrNotFound) {
@@ -43,6 +47,7 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 		return api.Release{}, err
 	}
 	r.Behind, r.Complete = cmp.Or(behind, r.Behind), len(r.Gaps) == 0 && behind == ""
+	r.Pinned, r.Unpinned = pinned, unpinned
 	err = s.addPackages(&r, selected[0].pushes)
 	return r, err
 }
@@ -99,7 +104,7 @@ func (s selection) work() (rows int) {
 	return rows
 }
 
-func selectVersions(products map[string]*product, q api.ReleaseRequest) (selection, error) {
+func (s *Service) selectVersions(products map[string]*product, q api.ReleaseRequest) (selection, error) {
 	p, err := findProduct(products, q.Product)
 	if err != nil {
 		return nil, err
@@ -109,7 +114,9 @@ func selectVersions(products map[string]*product, q api.ReleaseRequest) (selecti
 	case err != nil:
 		return nil, err
 	case q.Previous == "":
-		return newSelection(v, p.baselines(v)), nil
+		l := s.lineageOf(p)
+		selected := l.selection(v)
+		return selected, l.err
 	case q.Previous == api.NoPrevious:
 		return newSelection(v, nil), nil
 	}
@@ -135,15 +142,18 @@ type release struct {
 
 var errTooLarge = fmt.Errorf("more than %d packages or %d programs and debug files", maxPackages, maxParts)
 
-// loadAll loads versions with their lasting gaps. l may be nil.
+// loadAll loads versions with their lasting gaps. l is nil if the request names the previous version.
 func (s *Service) loadAll(ctx context.Context, selected selection, l *ledger) (all []*release, err error) {
-	for _, v := range selected {
+	for i, v := range selected {
 		r, err := s.load(ctx, v)
 		if errors.Is(err, errTooLarge) {
 			err = fmt.Errorf("version %s has %w", v.spelling(), err)
 		}
 		if err == nil && l != nil {
 			r.lasting, err = l.gapsOf(v.name)
+		}
+		if err == nil && i > 0 && selected[0].fixed != nil {
+			err = s.addInventory(l.product, &v, r)
 		}
 		if err != nil {
 			return nil, err
@@ -218,7 +228,7 @@ func (s *Service) recordsOf(ctx context.Context, product string) (records, error
 		return records{}, err
 	}
 	all, err := s.fsm.Acceptances(product)
-	return records{l, newAccepted(all)}, err
+	return records{l, newAccepted(all, s.newAncestry(ctx, product, all))}, err
 }
 
 func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRequest, known records) (api.Release, error) {
@@ -226,14 +236,21 @@ func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRe
 	if q.Previous != "" {
 		known.ledger = nil
 	}
-	switch err := s.findGaps(ctx, selected, q, known.ledger, out); {
+	if err := s.fillReport(ctx, selected, q, known.ledger, out); err != nil {
+		return api.Release{}, err
+	}
+	return out.finish(), known.accepted.ancestry.err
+}
+
+func (s *Service) fillReport(ctx context.Context, selected selection, q api.ReleaseRequest, l *ledger, out *report) error {
+	switch err := s.findGaps(ctx, selected, q, l, out); {
 	case errors.Is(err, errTooLarge):
 		out.gap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Push each build with a version of its own."}, "")
 	case err != nil:
-		return api.Release{}, err
+		return err
 	}
 	s.askUpstreams(ctx, out, !q.NoFetch)
-	return out.finish(), nil
+	return nil
 }
 
 func (s *Service) findGaps(ctx context.Context, selected selection, q api.ReleaseRequest, l *ledger, out *report) error {
@@ -250,6 +267,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 		return err
 	}
 	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: all[0], report: out}
+	c.listBaselines(all[1:])
 	c.comparison = c.compareWith(all[1:], c.programs)
 	for _, p := range c.good {
 		c.ignore(strings.Split(p.Labels[labelIgnore], ","))
@@ -258,6 +276,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 		c.names[foldPattern(g.main.name)] = true
 	}
 	c.markPresent(c.programs)
+	c.assignAmong(c.programs)
 	c.checkPackages()
 	c.checkPrograms()
 	c.checkCommits()

@@ -25,7 +25,7 @@ type world struct {
 	behind string
 }
 
-func newWorld(t *testing.T) *world { return newWorldAt(t, raftfsm.FeatureReaders) }
+func newWorld(t *testing.T) *world { return newWorldAt(t, raftfsm.FeatureReleases) }
 
 func newWorldAt(t *testing.T, level int) *world {
 	w := &world{Cluster: clustertest.NewAt(t, level), at: time.Now()}
@@ -234,4 +234,43 @@ func TestPages(t *testing.T) {
 			t.Errorf("Releases at %d = %s, want %s", offset, got, want)
 		}
 	}
+}
+
+func TestPatternMatches(t *testing.T) {
+	w := newWorld(t)
+	w.play(t, "my app", "1.0 good a vendor/b.so- old.so-, 2.0 good a vendor/b.so- vendor/c.so- old.so")
+	for pattern, want := range map[string]int{
+		"vendor/": 2, "linux-x64": 3, "old.so": 1, "dist/vendor/": 0, "linux-x86_64": 0, "b.so,c.so": 0, "vendor/**/*.so": 0,
+	} {
+		got, err := w.AcceptGaps(t.Context(), api.AcceptRequest{Product: "my app", Patterns: []string{pattern}})
+		if err != nil || len(got.Matches) != 1 || got.Matches[0].Gaps != want {
+			t.Errorf("AcceptGaps(%s) = %+v, %v, want %d matches", pattern, got.Matches, err, want)
+		}
+	}
+	_, err := w.WithdrawAcceptances(t.Context(), api.WithdrawRequest{Product: "my app", Patterns: []string{"x"}})
+	if err == nil || !strings.Contains(err.Error(), "accepted 'my app'") {
+		t.Errorf("WithdrawAcceptances = %v, want a hint with the quoted product", err)
+	}
+}
+
+func TestListPins(t *testing.T) {
+	w := newWorld(t)
+	w.Apply(raftfsm.ChangeSettings{PinTags: &[]string{"v*"}})
+	tagged, untagged := w.push("app", "v1 good a tag=v1"), w.push("app", "1 good b")
+	w.push("app", "1 failed c")
+	want := func(pinned int) {
+		t.Helper()
+		page, err := w.Releases(t.Context(), api.ReleasesQuery{Product: "app"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := *page.Releases[0].Pins; got != (api.ReleasePins{Good: 2, Pinned: pinned}) {
+			t.Errorf("pins = %+v, want %d of 2", got, pinned)
+		}
+	}
+	want(1)
+	w.Apply(raftfsm.PinPackage{Package: untagged, Pinned: true})
+	want(2)
+	w.Apply(raftfsm.PinPackage{Package: tagged})
+	want(1)
 }

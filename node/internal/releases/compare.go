@@ -7,11 +7,17 @@ import (
 	"symkeep/internal/api"
 )
 
-// compare reports the programs and lines that earlier versions have and this version lacks.
-func (c *checker) compare(baselines []*release) {
+func (c *checker) listBaselines(baselines []*release) {
 	for _, b := range baselines {
 		c.Compared = append(c.Compared, b.name)
+		if len(b.good) == 0 {
+			c.ComparedDeleted = append(c.ComparedDeleted, b.name)
+		}
 	}
+}
+
+// compare reports the programs and lines that earlier versions have and this version lacks.
+func (c *checker) compare(baselines []*release) {
 	programs := slices.Concat(c.programs, c.unchanged)
 	if len(c.unchanged) > 0 {
 		c.comparison = c.compareWith(baselines, programs)
@@ -19,12 +25,14 @@ func (c *checker) compare(baselines []*release) {
 	for _, old := range c.expected {
 		c.row(old.platform).Expected++
 	}
+	c.assignAmong(programs)
 	for _, g := range programs {
 		if old := c.before[g]; old != nil {
 			c.compareProgram(old, g)
 		}
 		c.compareLines(g)
 	}
+	c.assignAmong(c.expected)
 	c.reportMissing(c.missing)
 }
 

@@ -14,9 +14,10 @@ import (
 
 // An index has the packages of the catalog by product and version, except for purged ones. It is not safe for concurrent use.
 type index struct {
-	fsm      *raftfsm.FSM
-	changes  *raftfsm.Subscription
-	products map[string]*product // nil if the index has to be built
+	fsm       *raftfsm.FSM
+	changes   *raftfsm.Subscription
+	products  map[string]*product  // nil if the index has to be built
+	timelines map[string]*timeline // by product
 }
 
 type product struct {
@@ -33,6 +34,9 @@ type version struct {
 	name string // versionKey
 	rank
 	pushes []*push // ordered by id; at least one
+
+	track track              // only in a timeline
+	fixed *catalog.Baselines // only in the first version of a selection, if its baselines are fixed
 }
 
 // A push is a package in the index.
@@ -47,6 +51,9 @@ type push struct {
 	spelling        string // of the version
 	opened, verdict uint64 // log indexes; opened is 0 for an import, which has old builds
 	proposed        bool   // built for a pull request
+
+	tag              string
+	pinned, unpinned bool // manually
 }
 
 // spelling returns the name of a version as its first package has it.
@@ -75,6 +82,20 @@ func (v *version) isDeleted() bool {
 	return !slices.ContainsFunc(v.pushes, func(p *push) bool { return p.state != catalog.StateTrashed && p.state != catalog.StateExpired })
 }
 
+// pins splits the good packages of a version by whether they are pinned, as Settings.PinOf defines it.
+func (v *version) pins(settings catalog.Settings) (pinned, unpinned []catalog.PackageID) {
+	for _, e := range v.pushes {
+		switch {
+		case !e.isGood():
+		case e.pinned, !e.unpinned && settings.PinsTag(e.tag):
+			pinned = append(pinned, e.id)
+		default:
+			unpinned = append(unpinned, e.id)
+		}
+	}
+	return pinned, unpinned
+}
+
 // update applies the changes of the catalog since the last call.
 func (x *index) update(ctx context.Context) error {
 	events, overflow := x.changes.Take()
@@ -98,15 +119,22 @@ func (x *index) update(ctx context.Context) error {
 
 func (x *index) build(ctx context.Context) error {
 	x.products = map[string]*product{}
+	x.timelines = map[string]*timeline{}
 	for row, err := range x.fsm.EachPackage(ctx, view.PackageFilter{}, "") {
 		if err != nil {
 			x.products = nil
 			return err
 		}
+		if wasGood(row) {
+			x.timelineOf(row.Product).add(row)
+		}
 		if row.State != catalog.StatePurged {
 			p, e := x.newPush(row)
 			p.pushes, e.version.pushes = append(p.pushes, e), append(e.version.pushes, e)
 		}
+	}
+	for _, t := range x.timelines {
+		t.sort()
 	}
 	for _, p := range x.products {
 		slices.Reverse(p.pushes)
@@ -134,21 +162,28 @@ func (x *index) newPush(row catalog.Package) (*product, *push) {
 	}
 	p.verdict = max(p.verdict, row.VerdictIndex)
 	p.changes++
+	return p, pushOf(row, v)
+}
+
+func pushOf(row catalog.Package, v *version) *push {
 	e := &push{id: row.ID, state: row.State, branch: row.Labels[catalog.LabelBranch], built: row.Built().Unix(), files: row.Files, version: v,
-		spelling: row.Version, verdict: row.VerdictIndex, proposed: row.Labels[catalog.LabelChange] != ""}
+		spelling: row.Version, verdict: row.VerdictIndex, proposed: row.Labels[catalog.LabelChange] != "",
+		tag: row.Labels[catalog.LabelTag], pinned: row.Pin != "", unpinned: row.Unpinned}
 	if !row.Imported() {
 		e.opened = row.OpenedIndex
 	}
-	return p, e
+	return e
 }
 
 // put adds, replaces or removes a package. That may move its version.
 func (x *index) put(row catalog.Package) {
+	if wasGood(row) {
+		x.timelineOf(row.Product).put(row)
+	}
 	p, e := x.newPush(row)
 	v := e.version
 	if len(v.pushes) > 0 {
-		at, _ := slices.BinarySearchFunc(p.versions, v, compareVersions)
-		p.versions = slices.Delete(p.versions, at, at+1)
+		p.versions = deleteSorted(p.versions, v, compareVersions)
 	}
 	p.pushes, v.pushes = withPush(p.pushes, e), withPush(v.pushes, e)
 	switch {
@@ -157,8 +192,7 @@ func (x *index) put(row catalog.Package) {
 	case len(v.pushes) == 0:
 		delete(p.byName, v.name)
 	default:
-		at, _ := slices.BinarySearchFunc(p.versions, v, compareVersions)
-		p.versions = slices.Insert(p.versions, at, v)
+		p.versions = insertSorted(p.versions, v, compareVersions)
 	}
 }
 

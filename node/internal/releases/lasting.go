@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -34,7 +35,8 @@ type ledger struct {
 	start      uint64 // as in schema.ProductRow
 	seen       uint64 // log index; 0 if the catalog is current
 	unrecorded map[string][]catalog.LastingGap
-	order      []string // keys of unrecorded, the lowest version first
+	order      []string            // keys of unrecorded, baselines before their descendants
+	baselines  []catalog.Baselines // that are not recorded yet
 }
 
 func (l *ledger) gapsOf(version string) ([]catalog.LastingGap, error) {
@@ -56,7 +58,8 @@ func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, 
 	}
 	seen, changed := s.fsm.AppliedIndex(), map[string]bool{}
 	var next selection
-	err = s.withProduct(ctx, name, func(p *product) {
+	err = s.withLineage(ctx, name, func(versions *lineage) {
+		p := versions.product
 		if p.verdict <= row.Recorded && stale == "" {
 			return
 		}
@@ -66,7 +69,9 @@ func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, 
 				changed[e.version.name], first = true, min(first, p.position(e.version))
 			}
 		}
-		l.seen, next = seen, l.nextAffected(p, first, changed)
+		l.seen = seen
+		l.baselines = versions.unrecorded(row.Recorded)
+		next = l.nextAffected(versions, first, changed)
 	})
 	for err == nil && next != nil {
 		v := &next[0]
@@ -77,26 +82,58 @@ func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, 
 			changed[v.name] = true
 		}
 		next = nil
-		err = s.withProduct(ctx, name, func(p *product) {
-			at, found := slices.BinarySearchFunc(p.versions, v, compareVersions)
+		err = s.withLineage(ctx, name, func(versions *lineage) {
+			if v.fixed != nil {
+				next = versions.nextFixed(versions.byName[v.name].firstGood()+1, changed)
+				return
+			}
+			at, found := slices.BinarySearchFunc(versions.product.versions, v, compareVersions)
 			if found {
 				at++
 			}
-			next = l.nextAffected(p, at, changed)
+			next = l.nextAffected(versions, at, changed)
 		})
 	}
 	return l, err
 }
 
-// nextAffected returns the first version from a position on that has changed, or whose baseline has. It returns nil if there is none.
-func (l *ledger) nextAffected(p *product, from int, changed map[string]bool) selection {
+// nextAffected returns the next version that has changed, or whose baseline has, or else nil. Baselines have to come before their
+// descendants, so it first searches the versions without fixed baselines from a position on, and then the others by age.
+func (l *ledger) nextAffected(versions *lineage, from int, changed map[string]bool) selection {
 	hasChanged := func(v *version) bool { return changed[v.name] }
-	for i, v := range p.versions[from:] {
+	for i, v := range versions.product.versions[from:] {
 		if i > maxDistance && !hasChanged(v) || l.isHistory(v) || !v.isGood() || len(v.pushes) > maxPackages {
 			continue
 		}
-		if baselines := p.baselines(v); hasChanged(v) || slices.ContainsFunc(baselines, hasChanged) {
+		entry := versions.byName[v.name]
+		if versions.isFixed(entry) {
+			continue
+		}
+		baselines := versions.product.baselines(v, func(o *version) bool {
+			return o.isGood() && versions.precedes(versions.byName[o.name], entry)
+		})
+		if hasChanged(v) || slices.ContainsFunc(baselines, hasChanged) {
 			return newSelection(v, baselines)
+		}
+	}
+	oldest := uint64(math.MaxUint64)
+	for name := range changed {
+		if v := versions.byName[name]; v != nil {
+			oldest = min(oldest, v.firstGood())
+		}
+	}
+	return versions.nextFixed(oldest, changed)
+}
+
+// nextFixed is nextAffected for the versions with fixed baselines that became good at or after a log index.
+func (l *lineage) nextFixed(index uint64, changed map[string]bool) selection {
+	hasChanged := func(name string) bool { return changed[name] }
+	for _, v := range l.since(index) {
+		if !l.isFixed(v) || !v.isGood() {
+			continue
+		}
+		if hasChanged(v.name) || slices.ContainsFunc(l.fixedBaselines(v).Compared, hasChanged) {
+			return l.selection(l.product.byName[v.name])
 		}
 	}
 	return nil
@@ -139,6 +176,9 @@ func (s *Service) update(ctx context.Context, l *ledger, selected selection) err
 
 // ofDeleted returns the gaps that a version inherits if all lower versions are deleted.
 func (l *ledger) ofDeleted(v *version) ([]catalog.LastingGap, error) {
+	if v.fixed != nil {
+		return l.gapsOf(v.fixed.Deleted)
+	}
 	names, err := l.fsm.VersionsWithGaps(l.product)
 	var highest version
 	for _, name := range names {
@@ -178,7 +218,7 @@ func fitLasting(gaps []catalog.LastingGap) (kept []catalog.LastingGap, cut int) 
 }
 
 // fitting returns the longest beginning of a list whose JSON has at most a size.
-func fitting[T catalog.LastingGap | catalog.Acceptance](list []T, size int) []T {
+func fitting[T catalog.LastingGap | catalog.Acceptance | catalog.Baselines | catalog.InventoryEntry](list []T, size int) []T {
 	for i, e := range list {
 		if size -= len(schema.MustJSON(e)) + 1; size < 0 {
 			return list[:i]
@@ -187,11 +227,14 @@ func fitting[T catalog.LastingGap | catalog.Acceptance](list []T, size int) []T 
 	return list
 }
 
-// record writes the lasting gaps of a product to the catalog. It begins with the highest version, because after an interruption
+// record writes the baselines and lasting gaps of a product to the catalog. It begins with the highest version, because after an interruption
 // openLedger would stop at a lower version that is recorded.
 func (s *Service) record(ctx context.Context, product, stale string) error {
 	l, err := s.openLedger(ctx, product, stale)
 	if err != nil || l.seen == 0 {
+		return err
+	}
+	if err := s.recordBaselines(ctx, product, l.baselines); err != nil {
 		return err
 	}
 	cmd := raftfsm.RecordGaps{Product: product, Seen: l.seen}
@@ -235,7 +278,7 @@ func (s *Service) Lead(ctx context.Context) error {
 	return nil
 }
 
-// Deleter returns the client for the parts that delete packages. It first records the gaps that only the package reveals.
+// Deleter returns the client for the parts that delete packages. It first records whatever can be derived only while the package exists.
 func (s *Service) Deleter() cluster.Client { return deleter{s.cluster, s} }
 
 type deleter struct {
@@ -252,6 +295,8 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 		id, byRule = c.Package, c.Rules != ""
 	case raftfsm.PurgePackage:
 		id = c.Package
+	case raftfsm.UndeletePackage:
+		return d.undelete(ctx, c)
 	default:
 		return d.Client.Propose(ctx, cmd)
 	}
@@ -262,6 +307,11 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 	if err := d.s.record(ctx, p.Product, ""); err != nil {
 		return raftfsm.Result{}, err
 	}
+	if byRule {
+		if err := d.s.recordInventory(ctx, p); err != nil {
+			return raftfsm.Result{}, err
+		}
+	}
 	res, err := d.Client.Propose(ctx, cmd)
 	if err == nil && !byRule { // the rest of the version may have a gap now
 		ctx, cancel := context.WithTimeout(ctx, afterDeletion)
@@ -271,4 +321,14 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 		}
 	}
 	return res, err
+}
+
+// undelete first records the baselines that were chosen without the package.
+func (d deleter) undelete(ctx context.Context, cmd raftfsm.UndeletePackage) (raftfsm.Result, error) {
+	if p, err := d.s.fsm.Package(cmd.Package); err == nil {
+		if err := d.s.record(ctx, p.Product, ""); err != nil {
+			return raftfsm.Result{}, err
+		}
+	}
+	return d.Client.Propose(ctx, cmd)
 }

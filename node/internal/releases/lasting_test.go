@@ -31,7 +31,14 @@ func (w *world) gaps(t *testing.T, q api.ReleaseRequest) (text string) {
 	return text
 }
 
-// play runs steps: a text for push, "VERSION = GAPS", "purge NUMBER-OF-PUSH", "record", "accept PATTERN", "all VERSION" or "withdraw PATTERN".
+// play runs steps, which are separated by commas. A step is a text for push, or one of these:
+//
+//	VERSION = GAPS                   asserts the gaps
+//	VERSION < BASELINES              asserts what the version is compared with
+//	purge N, expire N                deletes the Nth push, manually or by retention
+//	accept PATTERN, all VERSION      accepts gaps
+//	withdraw PATTERN
+//	record, restart, upgrade
 func (w *world) play(t *testing.T, product, steps string) {
 	t.Helper()
 	var pushed []catalog.PackageID
@@ -42,6 +49,18 @@ func (w *world) play(t *testing.T, product, steps string) {
 			if got := w.gaps(t, api.ReleaseRequest{Product: product, Version: verb}); got != strings.TrimSpace(rest[1:]) {
 				t.Errorf("%s\n%q: got %q", steps, step, got)
 			}
+		case rest != "" && rest[0] == '<':
+			var r api.Release
+			r, err = w.CheckRelease(t.Context(), api.ReleaseRequest{Product: product, Version: verb})
+			if !slices.Equal(r.Compared, strings.Fields(rest[1:])) {
+				t.Errorf("%s\n%q: got %q", steps, step, r.Compared)
+			}
+		case verb == "expire":
+			w.expire(t, pushed[rest[0]-'1'])
+		case verb == "restart":
+			w.Service = New(w.FSM, w.Cluster, nil, slog.New(slog.DiscardHandler), w.Service.behind)
+		case verb == "upgrade":
+			w.Apply(raftfsm.RaiseFeature{Level: raftfsm.FeatureReleases})
 		case verb == "purge":
 			_, err = w.Deleter().Propose(t.Context(), raftfsm.PurgePackage{Package: pushed[rest[0]-'1']})
 		case verb == "record":
@@ -64,9 +83,24 @@ func (w *world) play(t *testing.T, product, steps string) {
 	}
 }
 
+// expire deletes a package as retention does, and empties the trash.
+func (w *world) expire(t *testing.T, id catalog.PackageID) {
+	t.Helper()
+	_, err := w.Deleter().Propose(t.Context(), raftfsm.DeletePackage{Package: id, Rules: w.FSM.Settings().RetentionSum()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Apply(raftfsm.PurgePackage{Package: id})
+}
+
 func TestHistories(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	for _, level := range []int{raftfsm.FeatureReaders, raftfsm.FeatureReleases} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { testHistories(t, newWorldAt(t, level)) })
+	}
+}
+
+func testHistories(t *testing.T, w *world) {
 	for i, steps := range []string{
 		"1 good a b, 2 good a, 3 good a c-, 2 = +not-pushed[b], 3 = +no-lines[c]not-pushed[b], 4 good a b c-, 4 = no-lines[c]",
 		"1 good a b, 2 good a, purge 1, 2 = not-pushed[b], purge 2, 3 good a, 3 = not-pushed[b], record, 3 good b, 3 =",
@@ -128,10 +162,11 @@ func TestGapsBeforeUpgrade(t *testing.T) {
 	w.play(t, "app", "3 good a, 4 good a, 4 = not-pushed[b]")
 }
 
-// TestLastingInAnyOrder pushes, records and restarts at random. A version lacks exactly the programs that only lower versions have.
+// TestLastingInAnyOrder pushes, records and restarts at random. Without fixed baselines, a version lacks
+// exactly the programs that only lower versions have.
 func TestLastingInAnyOrder(t *testing.T) {
 	t.Parallel()
-	w, random := newWorld(t), rand.New(rand.NewPCG(1, 2))
+	w, random := newWorldAt(t, raftfsm.FeatureReaders), rand.New(rand.NewPCG(1, 2))
 	var has [12][]string
 	for range 40 {
 		v, name := random.IntN(len(has)), string(rune('a'+random.IntN(8)))

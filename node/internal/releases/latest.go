@@ -47,14 +47,15 @@ func (s *Service) checkLatest(ctx context.Context, name string) (api.ReleaseSumm
 	}
 	row, shared := checkedRow{accepted: stored.Accepted, at: time.Now()}, !access.ScopeOf(ctx).Limited()
 	var selected selection
-	err = s.withProduct(ctx, name, func(p *product) {
+	err = s.withLineage(ctx, name, func(l *lineage) {
+		p := l.product
 		if c := p.checked; shared && c != nil && c.changes == p.changes && c.accepted == row.accepted && time.Since(c.at) < checkedAge {
 			row = *c
 		} else if r := (listRow{p, p.latest()}); r.version.isGood() && r.version.pushes[0].opened > 0 {
-			row.ReleaseSummary, row.changes, selected = r.summary(), p.changes, r.selection()
+			row.ReleaseSummary, row.changes, selected = r.summary(), p.changes, l.selection(r.version)
 		}
 	})
-	if selected == nil {
+	if err != nil || selected == nil {
 		return row.ReleaseSummary, err
 	}
 	known, err := s.recordsOf(ctx, name)

@@ -23,19 +23,29 @@ const (
 
 // Releases returns a page of products, the latest push first, or of the versions of a product.
 func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.ReleasesPage, error) {
-	page := api.ReleasesPage{Releases: []api.ReleaseSummary{}}
+	page := api.ReleasesPage{Releases: []api.ReleaseSummary{}, Behind: s.behind(ctx)}
 	var selected []selection
 	err := s.withProducts(ctx, func(products map[string]*product) error {
-		return eachListed(products, q, func(r listRow) {
+		var rows []listRow
+		err := eachListed(products, q, func(r listRow) {
 			if page.Total++; page.Total <= q.Offset {
 				return
 			}
-			if len(selected) == pageRows {
+			if len(rows) == pageRows {
 				page.Next = q.Offset + pageRows
 				return
 			}
-			selected, page.Releases = append(selected, r.selection()), append(page.Releases, r.summary())
+			rows = append(rows, r)
 		})
+		for _, r := range rows {
+			summary := r.summary()
+			summary.Pins = new(api.CountPins(r.version.pins(s.fsm.Settings())))
+			page.Releases = append(page.Releases, summary)
+			l := s.lineageOf(r.product)
+			selected = append(selected, l.selection(r.version))
+			err = cmp.Or(err, l.err)
+		}
+		return err
 	})
 	var known records
 	began, done := time.Now(), 0
@@ -56,12 +66,7 @@ func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.Releas
 
 func (s *Service) checkRow(ctx context.Context, row *api.ReleaseSummary, selected selection, known records) error {
 	r, err := s.check(ctx, selected, api.ReleaseRequest{Product: row.Product, Version: row.Version, NoFetch: true}, known)
-	row.Checked, row.Gaps, row.Platforms = true, len(r.Gaps), r.Platforms
-	for _, g := range r.Gaps {
-		if g.New && g.Kind != api.GapUnfinished {
-			row.NewGaps++
-		}
-	}
+	row.SetResult(r)
 	return err
 }
 
@@ -71,10 +76,6 @@ type listRow struct {
 }
 
 func (r listRow) newest() catalog.PackageID { return r.version.pushes[len(r.version.pushes)-1].id }
-
-func (r listRow) selection() selection {
-	return newSelection(r.version, r.product.baselines(r.version))
-}
 
 func (r listRow) summary() api.ReleaseSummary {
 	p, v := r.product, r.version

@@ -39,10 +39,16 @@ type report struct {
 	present  map[string]bool // PLATFORM/NAME and PLATFORM/PATH of the programs of this version
 	doubts   []*doubt
 	blocked  []*program // in packages that are gaps
+
+	assignment assignment
+	assigned   map[gapQuery]*catalog.Acceptance // results of scopedAcceptanceOf
+	onGap      func(g gap, file string)         // if set, it is called for every gap, even an ignored one
 }
 
 func newReport(q api.ReleaseRequest, a accepted) *report {
 	r := &report{rows: map[string]*api.ReleasePlatform{}, position: map[gap]int{}, patterns: map[string]pattern{}, accepted: a, names: map[string]bool{}}
+	r.assigned = map[gapQuery]*catalog.Acceptance{}
+	r.assignAmong(nil)
 	r.present = map[string]bool{}
 	r.Release = api.Release{Product: q.Product, Version: q.Version, Platforms: []api.ReleasePlatform{}, Gaps: []api.ReleaseGap{}, Notes: []api.ReleaseGap{}}
 	r.ignore(q.Ignore)
@@ -80,9 +86,16 @@ func (r *report) row(p platform) *api.ReleasePlatform {
 
 // gap adds a gap, or a note if it is ignored. file may be empty.
 func (r *report) gap(g gap, file string) {
+	if r.onGap != nil {
+		r.onGap(g, file)
+	}
 	if g = r.excuse(g, file); g.ignored {
 		r.note(g, file)
 		return
+	}
+	if partial := r.acceptedOnlyInBaseline(g, file); partial != nil {
+		g.old = false
+		g.text += " The acceptance for " + partial.Version + " doesn't cover this release."
 	}
 	r.Gaps = r.appendFile(r.Gaps, g, file)
 	if row := r.row(g.platform); !slices.Contains(row.Gaps, g.kind) {
@@ -110,6 +123,7 @@ func (r *report) note(g gap, file string) {
 }
 
 func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.ReleaseGap {
+	fullPath := path.Join(g.folder, file)
 	g.folder = ""
 	at, ok := r.position[g]
 	if !ok {
@@ -119,6 +133,9 @@ func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.Rel
 	}
 	if file != "" {
 		list[at].Files = append(list[at].Files, file)
+	}
+	if file != "" && g.next != "" && g.kind.Acceptable() {
+		list[at].Paths = append(list[at].Paths, fullPath)
 	}
 	return list
 }
@@ -135,7 +152,31 @@ func (r *report) finish() api.Release {
 		for i := range list {
 			slices.Sort(list[i].Files)
 			list[i].Files = slices.Compact(list[i].Files)
+			slices.Sort(list[i].Paths)
+			list[i].Paths = slices.Compact(list[i].Paths)
 		}
 	}
+	r.explainNamesakes()
 	return r.Release
+}
+
+// explainNamesakes adds paths to the text of a gap if an accepted file has the same name. The gap would look accepted otherwise.
+func (r *report) explainNamesakes() {
+	accepted := map[[2]string]bool{}
+	for query, a := range r.assigned {
+		if a != nil {
+			accepted[[2]string{query.platform, path.Base(query.text)}] = true
+		}
+	}
+	for i, g := range r.Gaps {
+		var paths []string
+		for _, file := range g.Paths {
+			if accepted[[2]string{g.Platform, path.Base(file)}] {
+				paths = append(paths, file)
+			}
+		}
+		if len(paths) > 0 {
+			r.Gaps[i].Text += " This gap is not accepted for " + render.FirstOf(paths, 3) + "."
+		}
+	}
 }

@@ -1,7 +1,8 @@
 // Package releases says whether a version of a product is complete, and which failed pushes still need attention. The catalog stores
-// accepted and lasting gaps. It has no index of versions, so each node builds one in memory.
+// baselines, acceptances and lasting gaps. It has no index of versions, so each node builds one in memory.
 //
 // A file of a package is a part, and the parts with one id are a program. check.go finds the gaps among the programs of a version.
+// lineage.go chooses its baselines, which are the versions that it is compared with and inherits gaps and acceptances from.
 package releases
 
 import (

@@ -14,6 +14,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		return
 	}
 	var readable []catalog.File
+	c.assignAmong(unreadablePrograms(q))
 	for _, f := range q.Shipped {
 		if i := slices.IndexFunc(f.Findings, isDamage); i >= 0 {
 			c.gap(uncheckedGap(f.Findings[i]), f.Path)
@@ -28,6 +29,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	delete(byID, "")
 	shipped, images := newContent(catalog.Package{Version: q.Version}, readable).programs(), map[string]bool{}
 	c.markPresent(shipped)
+	c.assignAmong(shipped)
 	for _, g := range shipped {
 		images[g.main.id], c.names[foldPattern(g.main.name)] = g.main.image, true
 	}

@@ -2,6 +2,8 @@ package releases
 
 import (
 	"fmt"
+	"path"
+	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -15,4 +17,15 @@ func uncheckedGap(f catalog.Finding) gap {
 	}
 	return gap{kind: api.GapUnchecked, text: "A shipped file cannot be read (" + f.Code + ").",
 		next: "If it is an installer, an archive or a link, name a folder with its files instead. To skip it, accept the gap."}
+}
+
+// unreadablePrograms returns the shipped files that the command could not read, as programs without a platform.
+func unreadablePrograms(q api.ReleaseRequest) (programs []*program) {
+	from := &content{Package: catalog.Package{Version: q.Version}}
+	for _, f := range q.Shipped {
+		if slices.ContainsFunc(f.Findings, isDamage) {
+			programs = append(programs, &program{main: &part{from: from, path: f.Path, name: path.Base(f.Path)}})
+		}
+	}
+	return programs
 }

@@ -29,6 +29,7 @@ const (
 	suffixed // any other suffix, such as a commit
 	final
 	hotfix
+	afterTag // commits after a tag, as in v1.0-3-gabc1234; only in a timeline
 )
 
 var stages = map[string]stage{
@@ -67,6 +68,7 @@ func isDigit(r rune) bool { return r >= '0' && r <= '9' }
 type rank struct {
 	component string // the app of app@2.3 and app/v2.3, as in the tags of a repository with several programs
 	channel   string // the word that gives the stage development
+	suffix    string // everything after the numbers
 	epoch     int
 	numbers   []int
 	steps     []int // the 2 of rc2
@@ -97,6 +99,7 @@ func parseRank(version string) rank {
 		r.component = component
 	}
 	r.numbers = numbersIn(m[2])
+	r.suffix = m[3] + version[len(m[0]):]
 	r.parseSuffix(m[3])
 	for _, word := range words(m[1] + " " + m[3]) {
 		word = strings.TrimRightFunc(word, isDigit)
@@ -182,18 +185,31 @@ func (r rank) compare(o rank) int {
 // maxSkipped bounds the versions that the search for the previous one skips.
 const maxSkipped = 5000
 
-// baselines returns the versions whose programs v should have. The first is the previous version. A hotfix often has only some
+// baselines returns the baselines of a version among the eligible versions that exist now.
+func (p *product) baselines(v *version, eligible func(*version) bool) []*version {
+	at := p.position(v)
+	if found := baselinesAmong(p.versions[max(0, at-maxSkipped):at], v, eligible); len(found) > 0 {
+		return found
+	}
+	return p.beforeScheme(v, eligible)
+}
+
+// lastOf returns the last version of a list that fits, or nil.
+func lastOf(list []*version, fits func(*version) bool) *version {
+	for _, v := range slices.Backward(list) {
+		if fits(v) {
+			return v
+		}
+	}
+	return nil
+}
+
+// baselinesAmong returns the versions whose programs v should have. The first is the previous version. A hotfix often has only some
 // platforms, so 2.3.0 is compared with 2.2.0 as well as 2.2.1. It is also compared with its last release candidate.
 // A nightly build is compared only with the previous one.
-func (p *product) baselines(v *version) []*version {
-	at := p.position(v)
+func baselinesAmong(lowerVersions []*version, v *version, eligible func(*version) bool) []*version {
 	highest := func(fits func(*version) bool) *version {
-		for _, o := range slices.Backward(p.versions[max(0, at-maxSkipped):at]) {
-			if o.isComparable(v.rank) && fits(o) && o.isGood() {
-				return o
-			}
-		}
-		return nil
+		return lastOf(lowerVersions, func(o *version) bool { return o.isComparable(v.rank) && fits(o) && eligible(o) })
 	}
 	if v.channel != "" {
 		onBranch := highest(func(o *version) bool { return o.channel == v.channel && o.pushes[0].branch == v.pushes[0].branch })
@@ -201,7 +217,9 @@ func (p *product) baselines(v *version) []*version {
 			return []*version{previous}
 		}
 	}
-	released := func(o *version) bool { return o.stage >= final || o.stage == suffixed && v.stage == suffixed }
+	released := func(o *version) bool {
+		return o.stage == final || o.stage == hotfix || o.stage == v.stage && v.stage >= suffixed
+	}
 	last := highest(released)
 	previous := highest(func(o *version) bool { // branches may share a counter of builds
 		return released(o) && o.pushes[0].branch == v.pushes[0].branch && o.compareFirst(v.rank, len(v.numbers)-1) == 0
@@ -211,7 +229,7 @@ func (p *product) baselines(v *version) []*version {
 	}
 	lower := highest(func(*version) bool { return true })
 	if previous = cmp.Or(previous, lower); previous == nil {
-		return p.beforeScheme(v)
+		return nil
 	}
 	all := []*version{previous}
 	if last != nil && last.pushes[0].branch == "" { // the job of a tag has no branch
@@ -228,10 +246,10 @@ func (p *product) baselines(v *version) []*version {
 }
 
 // beforeScheme returns the baseline for the first version of a scheme, such as 1.1 after 1: the version that was pushed before it.
-func (p *product) beforeScheme(v *version) []*version {
+func (p *product) beforeScheme(v *version, eligible func(*version) bool) []*version {
 	at, _ := slices.BinarySearchFunc(p.pushes, v.pushes[0].id, comparePush)
 	for _, e := range slices.Backward(p.pushes[max(0, at-maxSkipped):at]) {
-		if e.isGood() && e.version.scheme != v.scheme {
+		if e.isGood() && e.version.scheme != v.scheme && eligible(e.version) {
 			return []*version{e.version}
 		}
 	}

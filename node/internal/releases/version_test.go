@@ -48,10 +48,11 @@ func TestBaselines(t *testing.T) {
 		{"9@main 11@main 10@topic", "11", "9"},
 		{"1.0.0@main 2.0.0@stable 3.0.0@main", "3.0.0", "2.0.0"},
 	} {
-		x := index{products: map[string]*product{}}
+		x := index{products: map[string]*product{}, timelines: map[string]*timeline{}}
 		for i, text := range strings.Fields(tt.pushed) {
 			name, branch, _ := strings.Cut(strings.TrimSuffix(text, "!"), "@")
 			p := catalog.Package{ID: catalog.NewPackageID(time.Unix(int64(i), 0)), Version: strings.ReplaceAll(name, "#", "@"), State: catalog.StateGood, Labels: map[string]string{"branch": branch}}
+			p.OpenedIndex, p.VerdictIndex = uint64(i+2), uint64(i+2)
 			if strings.HasSuffix(text, "!") {
 				p.State = catalog.StateFailed
 			}
@@ -59,7 +60,7 @@ func TestBaselines(t *testing.T) {
 		}
 		var got []string
 		p := x.products[""]
-		for _, v := range p.baselines(p.byName[versionKey("", strings.ReplaceAll(tt.version, "#", "@"))]) {
+		for _, v := range p.baselines(p.byName[versionKey("", strings.ReplaceAll(tt.version, "#", "@"))], (*version).isGood) {
 			got = append(got, strings.ReplaceAll(v.spelling(), "@", "#"))
 		}
 		if !slices.Equal(got, strings.Fields(tt.want)) {
@@ -72,7 +73,7 @@ func TestBaselines(t *testing.T) {
 func FuzzRank(f *testing.F) {
 	f.Add("v2.3-rc1", "2.3.0", "99999999999999999999.1")
 	f.Fuzz(func(t *testing.T, x, y, z string) {
-		a, b, c := parseRank(x), parseRank(y), parseRank(z)
+		a, b, c := parseRank(x), timelineRank(y), timelineRank(z)
 		if a.compare(b) != -b.compare(a) || a.compare(b) <= 0 && b.compare(c) <= 0 && a.compare(c) > 0 {
 			t.Errorf("%q, %q and %q have no order", x, y, z)
 		}

@@ -2,6 +2,7 @@ package release
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -14,7 +15,7 @@ import (
 	"symkeep/ops"
 )
 
-// A session has the flags that the commands for acceptances share.
+// A session has the flags that the commands share.
 type session struct {
 	ops.Printer
 	servers ops.Servers
@@ -30,11 +31,12 @@ func newSession(env ops.Env, c *cobra.Command) *session {
 func acceptCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "accept PRODUCT {PATTERN... | --all VERSION [PATH...]}",
-		Short: "accept gaps in all versions of a product",
+		Short: "accept gaps, so that they no longer fail the check",
 		Long: "Turns gaps into notes for everybody. PATTERN is a platform, a file name, a folder or PLATFORM/NAME,\n" +
-			"and * stands for any text.\n\n" +
-			"--all accepts exactly the gaps that `release check` finds for VERSION and the PATHs. Any other gap\n" +
-			"of the same programs still fails the check.\n\n" +
+			"and * stands for any text. A pattern applies to all versions of the product.\n\n" +
+			"--all accepts exactly the gaps that `release check` finds for VERSION and the PATHs. It covers\n" +
+			"those files in VERSION and its descendants, but not on other release branches. What a hotfix or\n" +
+			"beta leaves out is still expected in the next full release.\n\n" +
 			"Nobody can accept a failed push, a lost file or another build. If such a gap remains after --all,\n" +
 			"the exit status is that of the check.",
 		Example: "  symkeep release accept shop vendor/ \"zlib*.dll\" --reason \"no symbols from the vendor\"\n  symkeep release accept shop --all 2.3.0 dist/",
@@ -99,7 +101,15 @@ func (s *session) printChange(done string, changed api.Acceptances, err error) e
 		if names == nil {
 			return render.Wrap(w, "", "nothing to accept")
 		}
-		return render.Wrap(w, "", done+": "+render.FirstOf(names, maxNames))
+		err := render.Wrap(w, "", done+": "+render.FirstOf(names, maxNames))
+		for _, m := range changed.Matches {
+			head := ""
+			if m.Gaps == 0 {
+				head = "warning: "
+			}
+			err = errors.Join(err, render.Wrap(w, head, render.PatternMatches(m, changed.Checked)))
+		}
+		return err
 	})
 }
 

@@ -56,7 +56,7 @@ func Command(env ops.Env) *cobra.Command {
 	f.StringVar(&q.Previous, "previous", "", "compare with this `VERSION` instead of the last lower release; none for no comparison")
 	f.StringSliceVar(&q.Ignore, "ignore", nil, "in this run, skip the gaps of this platform, file `NAME`, folder, PLATFORM/NAME or package; * stands for any text; may be repeated")
 	f.StringArrayVar(&exclude, "exclude", nil, "`GLOB` of files and folders to skip, such as '*.7z'; may be repeated")
-	return ops.Group("release", "check that a version is complete", c, acceptCommand(env), acceptedCommand(env), withdrawCommand(env))
+	return ops.Group("release", "check that a version is complete", c, listCommand(env), acceptCommand(env), acceptedCommand(env), withdrawCommand(env))
 }
 
 // ask prefers the answer of a node that is up to date, and skips nodes of former versions.

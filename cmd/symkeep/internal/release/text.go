@@ -19,7 +19,13 @@ func write(out io.Writer, r api.Release) error {
 	w := render.Like(out, &b, 0)
 	compared := "not compared with another version"
 	if len(r.Compared) > 0 {
-		compared = "compared with " + strings.Join(r.Compared, " and ")
+		names := slices.Clone(r.Compared)
+		for i, name := range names {
+			if slices.Contains(r.ComparedDeleted, name) {
+				names[i] += " (deleted)"
+			}
+		}
+		compared = "compared with " + strings.Join(names, " and ")
 	}
 	if r.Shipped > 0 {
 		compared += "; checked " + render.Count(r.Shipped, "shipped program")

@@ -1,0 +1,121 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/ops"
+)
+
+func listCommand(env ops.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "list [PRODUCT]",
+		Short: "list versions with their status and pin",
+		Long: "Lists the versions of a product, the highest first. Without PRODUCT, it lists the latest version of\n" +
+			"each product.\n\n" +
+			"STATUS is the result of `release check` without shipped files, and doesn't affect the exit status.\n" +
+			"PIN says whether the version's good packages are protected from deletion.",
+		Example: "  symkeep release list shop\n  symkeep release list shop --search 2.3",
+		Args:    ops.Args(0, 1, "at most one PRODUCT"),
+	}
+	s := newSession(env, c)
+	var q api.ReleasesQuery
+	limit := 50
+	c.Flags().StringVar(&q.Search, "search", "", "list only the versions, or without PRODUCT the products, that contain this `TEXT`")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of versions; 0 for all")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if limit < 0 {
+			return ops.Usage("--limit %d: wanted a number of versions, or 0 for all", limit)
+		}
+		if len(args) > 0 {
+			q.Product = args[0]
+		}
+		list, err := s.list(cmd.Context(), q, limit)
+		if lacksRoute(err) {
+			return errors.New("the server is too old to list releases: upgrade it")
+		}
+		if err != nil {
+			return explain(err)
+		}
+		return s.Print(list, func(w io.Writer) error { return writeList(w, list) })
+	}
+	return c
+}
+
+// list joins the server's pages, and checks the versions that the server skipped to respond quickly.
+func (s *session) list(ctx context.Context, q api.ReleasesQuery, limit int) (api.ReleasesPage, error) {
+	all := api.ReleasesPage{Releases: []api.ReleaseSummary{}}
+	for {
+		page, err := s.currentPage(ctx, q)
+		if err != nil {
+			return all, err
+		}
+		all.Total = page.Total
+		for _, row := range page.Releases {
+			if !row.Checked && !row.Deleted {
+				checked, err := ask(ctx, &s.servers, api.ReleaseRequest{Product: row.Product, Version: row.Version, NoFetch: true})
+				if err != nil {
+					return all, err
+				}
+				row.SetResult(checked)
+			}
+			all.Releases = append(all.Releases, row)
+			if len(all.Releases) == limit {
+				return all, nil
+			}
+		}
+		if page.Next <= q.Offset {
+			return all, nil
+		}
+		q.Offset = page.Next
+	}
+}
+
+// currentPage returns a page from a node that is up to date.
+func (s *session) currentPage(ctx context.Context, q api.ReleasesQuery) (page api.ReleasesPage, err error) {
+	err = s.servers.Try(ctx, ops.AnswerTimeout, func(ctx context.Context, c *api.Client) (done bool, err error) {
+		response, err := c.Releases(ctx, q)
+		if err == nil {
+			page = response
+		}
+		return response.Behind == "", err
+	})
+	if page.Behind != "" {
+		return page, fmt.Errorf("no node is up to date: %s: %w", page.Behind, catalog.ErrUnavailable)
+	}
+	return page, err
+}
+
+func writeList(w io.Writer, list api.ReleasesPage) error {
+	if len(list.Releases) == 0 {
+		return render.Wrap(w, "", "no versions found")
+	}
+	rows := [][]string{{"PRODUCT", "VERSION", "STATUS", "PIN", "PACKAGES", "PUSHED"}}
+	for _, r := range list.Releases {
+		status := "complete"
+		if r.Deleted {
+			status = "deleted"
+		} else if r.Gaps > 0 {
+			status = "incomplete: " + render.Count(r.Gaps, "gap")
+		}
+		pin := "unknown"
+		if r.Pins != nil {
+			pin = render.OrDash(render.Pins(*r.Pins))
+		}
+		rows = append(rows, []string{r.Product, r.Version, status, pin, render.Number(r.Packages), render.Stamp(r.PushedAt)})
+	}
+	if err := render.Table(w, rows, "PACKAGES", "PUSHED"); err != nil {
+		return err
+	}
+	if len(list.Releases) < list.Total {
+		return render.Wrap(w, "", "Showing "+render.OutOf(len(list.Releases), list.Total)+". Use --limit 0 to list all.")
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package webui
+
+import (
+	"symkeep/internal/api"
+	"symkeep/internal/render"
+)
+
+// Pin describes how much of the version is pinned. It is empty if nothing is.
+func (v releaseView) Pin() string { return render.Pins(api.CountPins(v.Pinned, v.Unpinned)) }
+
+// pinRelease pins the good packages of a version, including those that were pushed after the page was loaded.
+func (u *UI) pinRelease(r request) (outcome, error) {
+	q := releaseRequest(r)
+	o := outcome{Next: releasePath(q.Product, q.Version)}
+	checked, err := u.api.CheckRelease(r.Context(), q)
+	switch {
+	case err != nil:
+		return o, err
+	case checked.Behind != "":
+		return o, badInput("Nothing was pinned, because this node may not know all packages: %s. Try again.", checked.Behind)
+	case len(checked.Pinned)+len(checked.Unpinned) == 0:
+		return o, badInput("Nothing was pinned, because this version has no good package.")
+	}
+	for _, id := range checked.Unpinned {
+		if err := u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")}); err != nil {
+			return o, err
+		}
+	}
+	o.Text = "Pinned " + render.Count(len(checked.Unpinned), "package") + "."
+	if len(checked.Unpinned) == 0 {
+		o.Text = "This version was already pinned."
+	}
+	return o, nil
+}

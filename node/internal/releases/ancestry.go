@@ -1,0 +1,117 @@
+package releases
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+// An ancestry decides which versions a scoped acceptance applies to. It caches its results for one request.
+type ancestry struct {
+	product     string
+	withLineage func(func(*lineage)) error
+	accepting   map[string]rank     // versions with scoped acceptances
+	ancestors   map[string][]string // for each version, the sorted accepting versions among itself and its ancestors
+	err         error               // the first catalog error
+}
+
+func (s *Service) newAncestry(ctx context.Context, product string, all []catalog.Acceptance) *ancestry {
+	x := &ancestry{product: product, accepting: map[string]rank{}, ancestors: map[string][]string{}}
+	x.withLineage = func(f func(*lineage)) error { return s.withLineage(ctx, product, f) }
+	for _, a := range all {
+		name := versionKey(product, a.Version)
+		if _, known := x.accepting[name]; a.Scoped() && !known {
+			x.accepting[name] = timelineRank(name)
+		}
+	}
+	return x
+}
+
+// applies reports whether an acceptance applies to a gap of a version, provided that both are about the same file.
+func (x *ancestry) applies(a *catalog.Acceptance, g gap, version string) bool {
+	in, version := versionKey(x.product, a.Version), versionKey(x.product, version)
+	switch {
+	case !x.descends(version, in):
+		return false
+	case a.After == "": // the file never had what it lacks, so this doesn't accept a loss
+		return g.after == ""
+	case g.after == "" && g.kind == api.GapNotPushed: // a program that was removed must not be shipped
+		return false
+	case g.after != "" && g.after != a.After && x.descends(versionKey(x.product, g.after), in): // it returned, and was lost again
+		return false
+	}
+	before := timelineRank(versionKey(x.product, a.After))
+	return !isNextFullRelease(timelineRank(version), x.accepting[in], before)
+}
+
+// isNextFullRelease reports whether v has to bring back what a prerelease or hotfix left out. before is the last version that had it.
+func isNextFullRelease(v, partial, before rank) bool {
+	if partial.isPrerelease() {
+		return !v.isPrerelease() || v.channel != partial.channel
+	}
+	if before.isPrerelease() {
+		return false
+	}
+	shared := 0 // leading numbers
+	for shared < len(partial.numbers) && partial.number(shared) == before.number(shared) {
+		shared++
+	}
+	isHotfix := shared >= 2 || shared == len(partial.numbers)
+	return isHotfix && v.compareFirst(partial, shared) != 0
+}
+
+// descends reports whether a version is the accepting one or one of its descendants.
+func (x *ancestry) descends(name, accepting string) bool {
+	if name == accepting {
+		return true
+	}
+	if _, known := x.ancestors[name]; !known {
+		err := x.withLineage(func(l *lineage) { x.visit(l, name) })
+		x.err = cmp.Or(x.err, err)
+	}
+	_, found := slices.BinarySearch(x.ancestors[name], accepting)
+	return found
+}
+
+func (x *ancestry) visit(l *lineage, name string) []string {
+	found, known := x.ancestors[name]
+	if known {
+		return found
+	}
+	x.ancestors[name] = nil // versions without fixed baselines may form a cycle across naming schemes
+	v := l.find(name)
+	if v == nil || x.isBelowAll(v) {
+		return nil
+	}
+	for _, parent := range l.parents(v) {
+		found = union(found, x.visit(l, parent))
+	}
+	if _, ok := x.accepting[name]; ok {
+		found = union(found, []string{name})
+	}
+	x.ancestors[name] = found
+	return found
+}
+
+// isBelowAll reports whether v is lower than every accepting version, so that the search can stop.
+func (x *ancestry) isBelowAll(v *version) bool {
+	for _, r := range x.accepting {
+		if v.scheme != r.scheme || v.compare(r) >= 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// union merges sorted lists. It returns b itself if a is empty, so that a long chain of versions shares one list.
+func union(a, b []string) []string {
+	if len(a) == 0 {
+		return b
+	}
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
+}

@@ -1,0 +1,125 @@
+package releases
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
+)
+
+// An inventory lists the programs of a version that retention deletes, so that the version can still be a baseline. To keep the
+// catalog small, only the last version of a series gets one. A manual deletion leaves none, because it usually removes a mistake.
+
+// knowsPrograms reports whether a version has a good package or an inventory.
+func (l *lineage) knowsPrograms(v *version) bool {
+	if v.isGood() {
+		return true
+	}
+	inventory, err := l.fsm.Inventory(l.product.name, v.name)
+	l.err = cmp.Or(l.err, err)
+	return len(inventory) > 0
+}
+
+// isSuperseded reports whether future versions will be compared with a higher version instead of v.
+func (l *lineage) isSuperseded(v *version) bool {
+	for _, o := range l.byRank[len(l.lowerThan(v))+1:] {
+		leavesSeries := !o.sameSeries(v.rank) || o.compareFirst(v.rank, len(v.numbers)-1) != 0
+		if leavesSeries && !v.isPrerelease() {
+			break
+		}
+		sameKind := o.channel == v.channel && (o.stage == v.stage || o.stage == final || o.stage == hotfix)
+		if sameKind && o.isComparable(v.rank) && o.track == v.track && l.knowsPrograms(o) {
+			return true
+		}
+	}
+	return false
+}
+
+// recordInventory stores the programs of a package's version, if a future version may need them.
+func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error {
+	if s.fsm.FeatureLevel() < raftfsm.FeatureReleases || p.Product == catalog.SystemProduct {
+		return nil
+	}
+	name := versionKey(p.Product, p.Version)
+	var selected selection
+	err := s.withLineage(ctx, p.Product, func(l *lineage) {
+		v := l.byName[name]
+		if v != nil && v.isGood() && v.track.branch == "" && !l.isSuperseded(v) {
+			selected = newSelection(l.product.byName[name], nil)
+		}
+	})
+	if err != nil || selected == nil {
+		return err
+	}
+	done, err := s.awaitTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	r, err := s.load(ctx, selected[0])
+	if errors.Is(err, errTooLarge) { // no check can use this version
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	stored, err := s.fsm.Inventory(p.Product, name)
+	if err != nil {
+		return err
+	}
+	added := without(r.programs, programsOfInventory(stored, &selected[0]))
+	all := append(slices.Clone(stored), inventoryOf(added)...)
+	kept := fitting(all, maxLastingBytes)
+	if len(kept) == len(stored) {
+		return nil
+	}
+	if len(kept) < len(all) {
+		s.log.Warn("too many programs to remember them for later versions", "product", p.Product, "version", name, "skipped", len(all)-len(kept))
+	}
+	_, err = s.cluster.Propose(ctx, raftfsm.RecordInventory{Product: p.Product, Version: name, Programs: kept})
+	return err
+}
+
+// inventoryOf lists one program of each platform first, in case the list is truncated.
+func inventoryOf(programs []*program) []catalog.InventoryEntry {
+	var first, rest []catalog.InventoryEntry
+	seen := map[platform]bool{}
+	for _, g := range programs {
+		entry := catalog.InventoryEntry{System: g.system, Arch: g.arch, Path: g.main.path, Name: g.main.name, With: g.main.from.with, Image: g.main.image}
+		if debug := g.debugPart(); debug != nil {
+			entry.Lines, entry.Coverage = true, debug.coverage
+		}
+		if seen[g.platform] {
+			rest = append(rest, entry)
+		} else {
+			first = append(first, entry)
+		}
+		seen[g.platform] = true
+	}
+	return append(first, rest...)
+}
+
+// unknownID stands for the build ID of a program in an inventory. It equals no real ID.
+const unknownID = "unknown"
+
+func programsOfInventory(inventory []catalog.InventoryEntry, v *version) (programs []*program) {
+	row := catalog.Package{ID: v.pushes[0].id, Version: v.spelling(), State: catalog.StateGood}
+	for _, e := range inventory {
+		p := &part{
+			platform: platform{e.System, e.Arch}, path: e.Path, name: e.Name, stem: catalog.Stem(e.Name), id: unknownID,
+			image: e.Image, lines: e.Lines, coverage: e.Coverage, from: &content{Package: row, with: e.With},
+		}
+		programs = append(programs, &program{platform: p.platform, main: p, parts: []*part{p}})
+	}
+	return programs
+}
+
+// addInventory adds the programs that retention has deleted to a baseline.
+func (s *Service) addInventory(product string, v *version, r *release) error {
+	inventory, err := s.fsm.Inventory(product, v.name)
+	r.programs = append(r.programs, without(programsOfInventory(inventory, v), r.programs)...)
+	return err
+}

@@ -1,0 +1,193 @@
+package releases
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
+)
+
+// A lineage finds the baselines of a product's versions. It may be used only while the index is locked.
+//
+// From raftfsm.FeatureReleases on, baselines are fixed: they are chosen among the versions that existed at the first good push.
+// Until the choice is recorded in the catalog, every node derives the same one from the order of verdicts. It is recorded before
+// any package is deleted or restored. Older and imported versions are compared with whichever lower versions exist now.
+type lineage struct {
+	*timeline
+	product *product
+	fsm     *raftfsm.FSM
+	start   uint64 // log index from which baselines are fixed; 0 below the feature level
+	err     error  // the first catalog error
+}
+
+func (s *Service) lineageOf(p *product) *lineage {
+	start, err := s.fsm.BaselinesStart()
+	return &lineage{timeline: s.index.timelineOf(p.name), product: p, fsm: s.fsm, start: start, err: err}
+}
+
+// withLineage locks the index and calls f, unless the product doesn't exist.
+func (s *Service) withLineage(ctx context.Context, name string, f func(*lineage)) error {
+	return s.withProducts(ctx, func(products map[string]*product) error {
+		if products[name] == nil {
+			return nil
+		}
+		l := s.lineageOf(products[name])
+		f(l)
+		return l.err
+	})
+}
+
+// find returns a version of the timeline, or nil. A version without a good push is treated as if it became good now.
+func (l *lineage) find(name string) *version {
+	if v := l.byName[name]; v != nil {
+		return v
+	}
+	pending := l.product.byName[name]
+	if pending == nil {
+		return nil
+	}
+	first := *pending.pushes[0]
+	first.verdict = math.MaxUint64
+	v := &version{name: name, rank: timelineRank(name), pushes: []*push{&first}}
+	v.track = trackOf(v)
+	return v
+}
+
+// isFixed reports whether a version of the timeline has fixed baselines.
+func (l *lineage) isFixed(v *version) bool { return l.start > 0 && v.pushes[0].opened > l.start }
+
+// selection returns a version of the product with the baselines for its check.
+func (l *lineage) selection(v *version) selection {
+	entry := l.find(v.name)
+	if !l.isFixed(entry) {
+		return newSelection(v, l.product.baselines(v, (*version).isGood))
+	}
+	fixed := l.fixedBaselines(entry)
+	var baselines []*version
+	for _, name := range fixed.Compared {
+		if b := cmp.Or(l.product.byName[name], l.byName[name]); b != nil {
+			baselines = append(baselines, b)
+		}
+	}
+	selected := newSelection(v, baselines)
+	selected[0].fixed = fixed
+	return selected
+}
+
+// precedes reports whether a version without fixed baselines may inherit lasting gaps and acceptances from another one. Versions
+// that arrived after it and after the upgrade don't count, because their effect would reach descendants with fixed baselines.
+func (l *lineage) precedes(other, v *version) bool {
+	return l.start == 0 || other.firstGood() < max(l.start, v.firstGood())
+}
+
+// parents returns the names of the versions from which a version of the timeline inherits acceptances.
+func (l *lineage) parents(v *version) []string {
+	if !l.isFixed(v) {
+		imported := v.pushes[0].opened == 0 // an import pushes its versions in any order
+		return l.search(v, func(o *version) bool { return l.precedes(o, v) || imported && !l.isFixed(o) })
+	}
+	fixed := l.fixedBaselines(v)
+	if fixed.Deleted != "" {
+		return []string{fixed.Deleted}
+	}
+	return fixed.Compared
+}
+
+func (l *lineage) fixedBaselines(v *version) *catalog.Baselines {
+	if recorded := l.recordOf(v); recorded != nil {
+		return recorded
+	}
+	return l.choose(v)
+}
+
+func (l *lineage) recordOf(v *version) *catalog.Baselines {
+	if l.recorded[v.name] == nil {
+		row, err := l.fsm.Baselines(l.product.name, v.name)
+		l.err = cmp.Or(l.err, err)
+		l.recorded[v.name] = row
+	}
+	return l.recorded[v.name]
+}
+
+// unrecorded returns the baselines that still have to be recorded for the versions that became good after a log index.
+func (l *lineage) unrecorded(after uint64) (list []catalog.Baselines) {
+	for _, v := range l.since(after + 1) {
+		if l.isFixed(v) && l.recordOf(v) == nil {
+			list = append(list, *l.choose(v))
+		}
+	}
+	return list
+}
+
+// choose selects the baselines of a version among those that became good before it.
+func (l *lineage) choose(v *version) *catalog.Baselines {
+	chosen := &catalog.Baselines{Version: v.name}
+	isEarlier := func(o *version) bool { return o.firstGood() < v.firstGood() }
+	chosen.Compared = l.searchTracks(v, func(o *version) bool { return isEarlier(o) && l.knowsPrograms(o) })
+	if len(chosen.Compared) > 0 {
+		return chosen
+	}
+	if deleted := l.searchTracks(v, isEarlier); len(deleted) > 0 {
+		chosen.Deleted = deleted[0]
+	}
+	return chosen
+}
+
+// searchTracks prefers the track of v and the main track. The first version of a track may also follow any track of an earlier
+// series, because some teams give each release a new branch name or code name.
+func (l *lineage) searchTracks(v *version, eligible func(*version) bool) []string {
+	startsTrack := lastOf(l.olderThan(v), func(o *version) bool { return o.track == v.track }) == nil
+	preferred := baselinesAmong(l.lowerThan(v), v, func(o *version) bool {
+		related := v.track.continues(o.track) || startsTrack && !o.sameSeries(v.rank)
+		return related && eligible(o)
+	})
+	if len(preferred) > 0 {
+		return namesOf(preferred)
+	}
+	return l.search(v, func(o *version) bool {
+		isSibling := !o.track.sharesFlavor(v.track) && o.compareNumbers(v.rank) == 0
+		return !isSibling && eligible(o)
+	})
+}
+
+// search is product.baselines for the timeline.
+func (l *lineage) search(v *version, eligible func(*version) bool) []string {
+	if found := baselinesAmong(l.lowerThan(v), v, eligible); len(found) > 0 {
+		return namesOf(found)
+	}
+	if previous := lastOf(l.olderThan(v), func(o *version) bool { return o.scheme != v.scheme && eligible(o) }); previous != nil {
+		return []string{previous.name}
+	}
+	return nil
+}
+
+func (l *lineage) lowerThan(v *version) []*version {
+	at, _ := slices.BinarySearchFunc(l.byRank, v, compareVersions)
+	return l.byRank[:at]
+}
+
+func (l *lineage) olderThan(v *version) []*version {
+	at, _ := slices.BinarySearchFunc(l.byAge, v, compareAges)
+	return l.byAge[:at]
+}
+
+func namesOf(versions []*version) (names []string) {
+	for _, v := range versions {
+		names = append(names, v.name)
+	}
+	return names
+}
+
+func (s *Service) recordBaselines(ctx context.Context, product string, list []catalog.Baselines) error {
+	for len(list) > 0 {
+		batch := fitting(list, raftfsm.MaxCommandBytes/2)
+		if _, err := s.cluster.Propose(ctx, raftfsm.RecordBaselines{Product: product, Versions: batch}); err != nil {
+			return err
+		}
+		list = list[len(batch):]
+	}
+	return nil
+}

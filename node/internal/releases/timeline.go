@@ -1,0 +1,90 @@
+package releases
+
+import (
+	"cmp"
+	"slices"
+
+	"symkeep/internal/catalog"
+)
+
+// A timeline lists every version of a product that ever had a good package, including deleted and purged ones. Its versions are
+// separate from those of the product: they contain only pushes that became good, in the order of their verdicts.
+type timeline struct {
+	byName map[string]*version
+	byRank []*version // ordered by compareVersions
+	byAge  []*version // ordered by firstGood
+
+	recorded map[string]*catalog.Baselines // cached catalog rows, which never change
+}
+
+func (x *index) timelineOf(product string) *timeline {
+	if x.timelines[product] == nil {
+		x.timelines[product] = &timeline{byName: map[string]*version{}, recorded: map[string]*catalog.Baselines{}}
+	}
+	return x.timelines[product]
+}
+
+func wasGood(row catalog.Package) bool {
+	return row.State == catalog.StateGood || row.Previous == catalog.StateGood
+}
+
+// firstGood returns the log index of the first good verdict of a version in a timeline.
+func (v *version) firstGood() uint64 { return v.pushes[0].verdict }
+
+func compareAges(a, b *version) int { return cmp.Compare(a.firstGood(), b.firstGood()) }
+
+// since returns the versions that first became good at or after a log index, the oldest first.
+func (t *timeline) since(index uint64) []*version {
+	at, _ := slices.BinarySearchFunc(t.byAge, index, func(v *version, index uint64) int { return cmp.Compare(v.firstGood(), index) })
+	return t.byAge[at:]
+}
+
+// add adds a package while the index is being built. The caller calls sort afterwards.
+func (t *timeline) add(row catalog.Package) *version {
+	name := versionKey(row.Product, row.Version)
+	v := t.byName[name]
+	if v == nil {
+		v = &version{name: name, rank: timelineRank(name)}
+		t.byName[name] = v
+	}
+	v.pushes = append(v.pushes, pushOf(row, v))
+	return v
+}
+
+func (t *timeline) sort() {
+	for _, v := range t.byName {
+		v.sortByVerdict()
+		t.byRank = append(t.byRank, v)
+	}
+	t.byAge = slices.Clone(t.byRank)
+	slices.SortFunc(t.byRank, compareVersions)
+	slices.SortFunc(t.byAge, compareAges)
+}
+
+// put adds or replaces a package, and keeps the lists sorted.
+func (t *timeline) put(row catalog.Package) {
+	if v := t.byName[versionKey(row.Product, row.Version)]; v != nil {
+		t.byRank = deleteSorted(t.byRank, v, compareVersions)
+		t.byAge = deleteSorted(t.byAge, v, compareAges)
+		v.pushes = slices.DeleteFunc(v.pushes, func(e *push) bool { return e.id == row.ID })
+	}
+	v := t.add(row)
+	v.sortByVerdict()
+	t.byRank = insertSorted(t.byRank, v, compareVersions)
+	t.byAge = insertSorted(t.byAge, v, compareAges)
+}
+
+func (v *version) sortByVerdict() {
+	slices.SortFunc(v.pushes, func(a, b *push) int { return cmp.Compare(a.verdict, b.verdict) })
+	v.track = trackOf(v)
+}
+
+func insertSorted(list []*version, v *version, compare func(a, b *version) int) []*version {
+	at, _ := slices.BinarySearchFunc(list, v, compare)
+	return slices.Insert(list, at, v)
+}
+
+func deleteSorted(list []*version, v *version, compare func(a, b *version) int) []*version {
+	at, _ := slices.BinarySearchFunc(list, v, compare)
+	return slices.Delete(list, at, at+1)
+}

@@ -45,6 +45,13 @@ func runTests(m *testing.M) (code int, err error) {
 	if err := os.Setenv("SYMKEEP_CONFIG_DIR", buildDir); err != nil { // commands must not use the login of the developer
 		return 0, err
 	}
+	checkout, err := filepath.Abs("..")
+	if err != nil {
+		return 0, err
+	}
+	if err := os.Setenv("GIT_CEILING_DIRECTORIES", checkout); err != nil { // a release tag on this checkout must not pin test packages
+		return 0, err
+	}
 	if bin = os.Getenv("SYMKEEP_BIN"); bin == "" {
 		if bin, err = buildVariant(ownVariant()); err != nil {
 			return 0, err

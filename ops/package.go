@@ -206,7 +206,6 @@ type shown struct {
 	CommittedAt string            `json:"committed_at,omitempty"`
 	VerdictAt   string            `json:"verdict_at,omitempty"`
 	BuiltAt     string            `json:"built_at,omitempty"`
-	Pin         string            `json:"pin,omitempty"`
 	Origin      *catalog.Origin   `json:"origin,omitempty"` // who pushed it
 }
 
@@ -238,10 +237,10 @@ func (r *remote) shown(ctx context.Context, id catalog.PackageID) (shown, error)
 
 func newShown(st api.PackageStatus) shown {
 	d := shown{
-		Result:  api.Result{Package: st.ID, Verdict: agent.VerdictOf(st.Package), State: st.State, Findings: []catalog.Finding{}, Files: []api.ResultFile{}, Policy: st.Policy, Judged: st.Judged},
+		Result:  api.Result{Package: st.ID, Verdict: agent.VerdictOf(st.Package), State: st.State, Findings: []catalog.Finding{}, Files: []api.ResultFile{}, Policy: st.Policy, Judged: st.Judged, Pin: st.Pin},
 		Product: st.Product, Version: st.Version, Labels: st.Labels, Comment: st.Comment, Bytes: st.Bytes, Reason: st.Reason,
 		Checked: st.Checked, Errors: st.Errors, Warnings: st.Warnings, OpenedAt: rfc3339(st.OpenedAt),
-		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), BuiltAt: rfc3339(st.BuiltAt), Pin: st.Pin, Origin: st.Origin,
+		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), BuiltAt: rfc3339(st.BuiltAt), Origin: st.Origin,
 	}
 	d.Findings = append(d.Findings, st.Findings...)
 	return d

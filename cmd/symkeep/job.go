@@ -7,10 +7,13 @@ import (
 	"os/user"
 	"slices"
 
+	"symkeep/agent"
 	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/internal/api"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/ops"
+	"symkeep/ops/dropin"
 )
 
 // ciJob returns the CI job that this process runs in.
@@ -50,13 +53,14 @@ func withCheckout(ctx context.Context, job ci.Job, labels map[string]string) con
 	return api.WithClientInfo(ctx, i)
 }
 
-// ciLabels returns a function that finds the labels of a push in this CI job.
-func ciLabels(lookup func(string) (string, bool)) func(context.Context) map[string]string {
-	return func(ctx context.Context) map[string]string {
-		job, labels := ciJob(lookup), map[string]string{}
+// ciLabels returns a function that labels a push from its CI job and Git checkout.
+func ciLabels(lookup func(string) (string, bool)) dropin.Labeler {
+	return func(ctx context.Context, cfg *agent.Config, servers *ops.Servers) {
+		job := ciJob(lookup)
 		job.FindHead(ctx, getenv(lookup))
-		addJobLabels(labels, job)
-		return labels
+		cfg.Labels = map[string]string{}
+		addJobLabels(cfg.Labels, job)
+		addGitTag(ctx, cfg, servers, lookup)
 	}
 }
 

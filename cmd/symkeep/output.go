@@ -74,6 +74,9 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		}
 		return err
 	}
+	if r.Pin != "" && r.Verdict == catalog.Good {
+		render.Wrap(o.notes(env), "note: ", "the package is "+r.Pin+", so retention will not delete it")
+	}
 	_ = o.readers.Write(render.Unguarded(env.Stderr), o.diagnostics(r)) // before the report, so that the verdict stays the last line of a log
 	if err = o.write(env, r); err == nil && !o.json && !o.quiet {
 		err = link.write(env.Stdout)

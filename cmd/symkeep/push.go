@@ -50,6 +50,8 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			"In a job of GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity or Buildkite, the\n" +
 			"package gets the labels branch, tag, commit and pr, as far as they are known there. --branch,\n" +
 			"--tag and --label take precedence. GitHub Actions and Azure Pipelines get findings as annotations.\n\n" +
+			"If neither a flag nor the CI system provides a tag, the Git tag of HEAD is used, except for pull\n" +
+			"requests and the system product. By default, v* tags pin the package. --label tag= turns this off.\n\n" +
 			requireHelp + "\n\n" + excludeHelp + "\n\n" + sourcesHelp + "\n\n" + sourceIndexHelp,
 		Example: "  symkeep push --server https://symbols:8480 --product app --version 1.2.3 build/\n" +
 			"  symkeep push --server https://symbols:8480 --product app --version 1.2.3 --require lines build/\n" +
@@ -81,6 +83,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err
 			}
+			addGitTag(cmd.Context(), &cfg, &servers, lookup)
 			return out.show(env, func(r agent.Reporter) (api.Result, error) {
 				if sources.indexesServer() && strings.HasPrefix(cfg.Sources.Index, "https:") {
 					if cfg.Sources.Index, err = indexAddress(cmd.Context(), &servers, cfg.Sources.Index, out.notes(env)); err != nil {

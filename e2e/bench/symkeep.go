@@ -66,7 +66,7 @@ func (n *node) push(ctx context.Context, path string) error {
 
 // pushWith is push with more arguments; it returns the events.
 func (n *node) pushWith(ctx context.Context, args ...string) ([]byte, error) {
-	args = append([]string{"push", "--json", "--server", n.url(), "--product", "bench", "--version", "1"}, args...)
+	args = append([]string{"push", "--json", "--server", n.url(), "--product", "bench", "--version", "1", "--label", "tag="}, args...)
 	cmd := n.client(ctx, args...)
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut

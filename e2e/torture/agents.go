@@ -37,7 +37,7 @@ func (c *client) runAgent(ctx context.Context, p *pkg) {
 	rctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	cmd := exec.CommandContext(rctx, c.bin, "push", "--json", "--server", strings.Join(c.someURLs(), ","),
-		"--product", c.product, "--version", p.version(), "--timeout", "60s", fmt.Sprintf("--raw=%t", p.seq%4 == 0), dir)
+		"--product", c.product, "--version", p.version(), "--label", "tag=", "--timeout", "60s", fmt.Sprintf("--raw=%t", p.seq%4 == 0), dir)
 	cmd.Env = append(os.Environ(), raceLog(c.dir).Env(), "SYMKEEP_CONFIG_DIR="+c.dir) // without the login of the developer
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr

@@ -13,6 +13,8 @@ type Result struct {
 	Judged   *catalog.Policy   `json:"judged,omitempty"`  // what held for the verdict
 	Sources  *ResultSources    `json:"sources,omitempty"` // only if source files were asked for
 	Failures []Failure         `json:"failures"`          // the errors among all findings, see ListFailures
+
+	Pin string `json:"pin,omitempty"` // why the package is protected from deletion, if it is
 }
 
 // ResultSources says what became of the source files that debug information names.

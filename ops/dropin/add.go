@@ -83,8 +83,9 @@ func (r *run) configure(ctx context.Context, o options) (cfg agent.Config, found
 	}
 	cfg = agent.DefaultConfig()
 	cfg.SkipIgnored = true
-	cfg.Product, cfg.Comment, cfg.Labels = o.product, o.comment, r.labels
+	cfg.Product, cfg.Comment = o.product, o.comment
 	cfg.Version = cmp.Or(strings.TrimSpace(o.version), r.env.Now().Format(time.DateTime)) // packages need one
+	r.label(ctx, &cfg, &r.servers)
 	for _, f := range files {
 		cfg.Files = append(cfg.Files, f.GivenFile)
 	}

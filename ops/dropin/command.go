@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"symkeep/agent"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
@@ -22,8 +23,16 @@ import (
 
 // Command is `symkeep symstore`. Packages get the labels, as far as they have none of that name.
 func Command(env ops.Env, labels func(context.Context) map[string]string) *cobra.Command {
+	return CommandWithLabeler(env, func(ctx context.Context, cfg *agent.Config, _ *ops.Servers) { cfg.Labels = labels(ctx) })
+}
+
+// A Labeler sets cfg.Labels for a push to servers. The product and version are already set.
+type Labeler func(ctx context.Context, cfg *agent.Config, servers *ops.Servers)
+
+// CommandWithLabeler is Command for labels that depend on the product, the version or the cluster.
+func CommandWithLabeler(env ops.Env, label Labeler) *cobra.Command {
 	var o options
-	r := run{env: env}
+	r := run{env: env, label: label}
 	c := &cobra.Command{
 		Use:   "symstore add|query|del OPTION...",
 		Short: "replace symstore.exe in a build script",
@@ -61,7 +70,6 @@ func Command(env ops.Env, labels func(context.Context) map[string]string) *cobra
 			if r.help {
 				return cmd.Help()
 			}
-			r.labels = labels(cmd.Context())
 			return r.command(cmd.Context(), cmd.Flags(), o)
 		},
 	}
@@ -80,7 +88,7 @@ type run struct {
 	env     ops.Env
 	servers ops.Servers
 	stores  []string
-	labels  map[string]string
+	label   Labeler
 	json    bool
 	help    bool
 	out     io.Writer // of what symstore.exe prints

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/agent"
+	"symkeep/cmd/symkeep/internal/ci"
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/ops"
+)
+
+// addGitTag labels a push with the Git tag of HEAD, unless a flag or the CI system has already set that label. It deliberately
+// infers no branch or commit, because existing retention rules would start to match them.
+func addGitTag(ctx context.Context, cfg *agent.Config, servers *ops.Servers, lookup func(string) (string, bool)) {
+	_, hasTag := cfg.Labels[catalog.LabelTag]
+	isPullRequest := cfg.Labels[catalog.LabelChange] != "" || ci.IsPullRequest(getenv(lookup))
+	product := strings.TrimSpace(cfg.Product)
+	if hasTag || isPullRequest || product == catalog.SystemProduct {
+		return
+	}
+	tags := ci.HeadTags(ctx)
+	if len(tags) == 0 {
+		return
+	}
+	if len(tags) > 1 {
+		tags = preferPinningTags(ctx, tags, servers)
+	}
+	version := catalog.VersionKey(product, strings.TrimSpace(cfg.Version))
+	matching := slices.IndexFunc(tags, func(tag string) bool { return catalog.VersionKey(product, tag) == version })
+	addJobLabels(cfg.Labels, ci.Job{Tag: tags[max(matching, 0)]})
+}
+
+// preferPinningTags returns the tags that pin a package in this cluster, or all tags if none does. A package stores only one
+// tag, and a tag such as "latest" must not cost a release its pin.
+func preferPinningTags(ctx context.Context, tags []string, servers *ops.Servers) []string {
+	var settings catalog.Settings
+	// If no server responds, the default patterns apply, and the push itself reports the problem.
+	_ = servers.Try(ctx, 10*time.Second, func(ctx context.Context, c *api.Client) (bool, error) {
+		retention, err := c.Retention(ctx)
+		settings.PinTags = retention.PinTags
+		return true, err
+	})
+	pinning := slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return !settings.PinsTag(tag) })
+	if len(pinning) == 0 {
+		return tags
+	}
+	return pinning
+}

@@ -59,6 +59,7 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 	example := func(args, more string) string {
 		return strings.TrimRight("  symkeep package "+string(what)+" "+args+" --server https://symbols:8480 "+more, " ")
 	}
+	acceptsVersion := what == api.ChangePin || what == api.ChangeUnpin
 	c := &cobra.Command{
 		Use: string(what) + " [ID...]", Short: short,
 		Example: example("01JD3Z8QGQ4T6V2W8XN5RAYE7B", examples[0]) + "\n" + example(examples[1], ""),
@@ -72,6 +73,8 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 				return Usage("no package named, wanted package IDs, or filters such as --product")
 			case filter != "" && len(args) > 0:
 				return Usage("%s and %s: wanted package IDs or filters", filter, args[0])
+			case acceptsVersion && namesVersion(args):
+				return b.version(cmd.Context(), args[0], args[1])
 			case filter == "":
 				return b.named(cmd.Context(), args)
 			}
@@ -87,6 +90,10 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 			}
 			return b.selected(cmd.Context(), plan.Packages)
 		},
+	}
+	if acceptsVersion {
+		c.Use = string(what) + " [ID... | PRODUCT VERSION]"
+		c.Example = example("app 1.2.3", examples[0]) + "\n" + c.Example
 	}
 	b.flags(c.Flags())
 	s.changeFlags(c.Flags())

@@ -33,7 +33,7 @@ func (s *Servers) packageID(ctx context.Context, arg string) (catalog.PackageID,
 	if id, err := catalog.ParsePackageID(arg); err == nil {
 		return id, nil
 	}
-	if len(arg) < minIDPrefix || !isIDPrefix(arg) || arg[0] != '0' { // words such as "yesterday" have only valid characters
+	if !isAbbreviatedID(arg) {
 		return "", Usage("package id %.64q: wanted an id from `symkeep package list`, or at least its first %d characters", arg, minIDPrefix)
 	}
 	found, err := s.PackagesWithPrefix(ctx, arg, maxListed+1)
@@ -53,6 +53,10 @@ func (s *Servers) packageID(ctx context.Context, arg string) (catalog.PackageID,
 		names[maxListed] = "and more"
 	}
 	return "", Usage("several package ids begin with %s: %s", arg, strings.Join(names, ", "))
+}
+
+func isAbbreviatedID(s string) bool {
+	return len(s) >= minIDPrefix && isIDPrefix(s) && s[0] == '0' // words such as "yesterday" have only valid characters
 }
 
 func isIDPrefix(s string) bool {

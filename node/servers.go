@@ -104,6 +104,7 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 		apiv1.Downloads(n.packageTable, served),
 		apiv1.Releases(n.releases),
 		apiv1.Acceptances(n.releases),
+		apiv1.Dependencies(n.releases),
 		apiv1.Modules(n.packageTable),
 		apiv1.Find(n.explainer, n.fileReader, served),
 		apiv1.FindAs(n.explainer, served, n.tokenRegistry.TokenScope),

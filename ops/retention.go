@@ -14,13 +14,17 @@ import (
 	"symkeep/internal/render"
 )
 
-const retentionHelp = "A rule is text such as \"product=app branch=main last=50 days=90 used=30\". The first rule that\n" +
-	"matches the product and branch of a package applies. * stands for any text. This rule keeps a\n" +
-	"package if it belongs to one of the 50 newest builds of its product and branch, if its verdict is\n" +
-	"younger than 90 days, or if a debugger has used it in the last 30 days. A build is all packages\n" +
-	"with the same version and commit. \"product='My App',tools forever\" keeps all packages of both.\n\n" +
+const retentionHelp = "A rule consists of filters and limits, as in \"product=app version=*nightly* last=10 days=30\".\n" +
+	"The first rule whose filters all match a package applies. * stands for any text.\n\n" +
+	"The filters are product=, branch=, version=, label=KEY=VALUE, and imported=yes or no. The first\n" +
+	"three accept lists, as in \"product='My App',tools\". label= may be repeated.\n\n" +
+	"A package is kept while it is within any limit. last=10 keeps the 10 newest builds of each product\n" +
+	"and branch, days=30 keeps packages for 30 days, used=30 keeps them for 30 days after their last\n" +
+	"use, and forever keeps them all. A build is all packages with the same version and commit.\n\n" +
 	"Pinned packages, packages with a Git tag that --pin-tags matches, packages with a file that a\n" +
 	"kept package needs, and packages to which no rule applies are always kept."
+
+const exampleRules = `"imported=yes forever" "product=system forever" "version=*nightly* last=10 days=30"`
 
 func retentionCommand(env Env) *cobra.Command {
 	return Group("retention", "set how long packages are kept", retentionShow(env), retentionSet(env), retentionPreview(env))
@@ -57,7 +61,30 @@ func printRetention(env Env, json bool, v api.Retention) error {
 		lines = append(lines, fmt.Sprintf("packages with these Git tags are always kept: %q", v.PinTags))
 	}
 	_, err := fmt.Fprintln(env.Stdout, strings.Join(append(lines, render.Rounds(v.RetentionRounds)...), "\n"))
-	return err
+	if err != nil || v.Forecast == nil {
+		return err
+	}
+	fmt.Fprintf(env.Stdout, "\n%s of %s will be deleted in the next round.\n", render.Number(v.Forecast.Delete), render.Count(v.Forecast.Packages, "good package"))
+	return writeForecast(env.Stdout, v)
+}
+
+// writeForecast prints what will expire later, and the losses of each product.
+func writeForecast(w io.Writer, v api.Retention) error {
+	if v.Forecast == nil {
+		_, err := fmt.Fprintln(w, "The server is too old to report what will expire later.")
+		return err
+	}
+	_, err := fmt.Fprintln(w, strings.Join(render.LaterExpiry(*v.Forecast), "\n"))
+	if err != nil || len(v.ByProduct) == 0 {
+		return err
+	}
+	rows := [][]string{{"PRODUCT", "PACKAGES", "PINNED", "DELETE NOW", "EXPIRE BY AGE", "AFTER NEWER BUILDS"}}
+	for _, f := range v.ByProduct {
+		byAge := strings.TrimSpace(render.Number(f.Expire) + " " + render.ExpiryPeriod(f))
+		rows = append(rows, []string{f.Product, render.Number(f.Packages), render.Number(f.Pinned), render.Number(f.Delete), byAge, render.Number(f.Displace)})
+	}
+	fmt.Fprintln(w)
+	return render.Table(w, rows)
 }
 
 func printWarnings(env Env, v api.Retention) {
@@ -103,7 +130,7 @@ func retentionSet(env Env) *cobra.Command {
 	var f retentionFlags
 	c := &cobra.Command{
 		Use: "set RULE...", Short: "replace the rules; --none removes them", Long: retentionHelp,
-		Example: "  symkeep retention set \"branch=main last=50 days=90\" \"days=30 used=30\" --server https://symbols:8480\n" +
+		Example: "  symkeep retention set " + exampleRules + " --server https://symbols:8480\n" +
 			"  symkeep retention set --none --server https://symbols:8480",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -132,9 +159,9 @@ func retentionPreview(env Env) *cobra.Command {
 	var f retentionFlags
 	limit := 50
 	c := &cobra.Command{
-		Use: "preview [RULE...]", Short: "show what the current or the given rules would delete now, and why", Long: retentionHelp,
+		Use: "preview [RULE...]", Short: "show what the current or the given rules would delete now and later, and why", Long: retentionHelp,
 		Example: "  symkeep retention preview --server https://symbols:8480\n" +
-			"  symkeep retention preview \"days=30\" --limit 1000 --server https://symbols:8480",
+			"  symkeep retention preview \"branch=feature/* days=30\" --limit 1000 --server https://symbols:8480",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if limit < 1 || limit > api.MaxRetentionPreview {
@@ -174,13 +201,20 @@ func writePreview(w io.Writer, v api.RetentionPreview) error {
 	if err := render.Table(w, counts); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\n%d of %s would be deleted. That frees %s on each disk with a copy; %s stay, because other packages have the same files.\n\n",
+	fmt.Fprintf(w, "\n%d of %s would be deleted. That frees %s on each disk with a copy; %s stay, because other packages have the same files.\n",
 		v.Delete, render.Count(v.Packages, "good package"), render.Size(v.Freed), render.Size(v.Shared))
+	if err := writeForecast(w, v.Retention); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
 	rows := [][]string{{"PACKAGE", "PRODUCT", "VERSION", "BRANCH", "", "WHY"}}
 	for _, d := range v.Listed {
 		what := "keep"
 		if d.Delete {
 			what = "delete"
+		}
+		if expiry := render.Expiry(d); expiry != "" {
+			d.Why += "; expires " + expiry
 		}
 		rows = append(rows, []string{render.PackageID(w, d.Package), d.Product, d.Version, d.Branch, what, d.Why})
 	}

@@ -22,6 +22,9 @@ func (c DeletePackage) apply(s *state) (any, error) {
 	if c.Rules != "" && c.Rules != s.head.Settings.RetentionSum() {
 		return nil, fmt.Errorf("package %s: not deleted, because the retention rules have changed: %w", c.Package, catalog.ErrConflict)
 	}
+	if c.Planned != 0 && s.recordedAfter(schema.ReleaseKey(schema.ReleaseDependencyIndex), c.Planned) {
+		return nil, fmt.Errorf("package %s: not deleted, because a release has recorded new dependencies: %w", c.Package, catalog.ErrConflict)
+	}
 	switch r.State {
 	case catalog.StateTrashed, catalog.StatePurged:
 		return nil, nil

@@ -13,6 +13,9 @@ import (
 // is refused with ErrConflict, and members of an earlier version could not decode it: a leader proposes
 // nothing above the level in use.
 func Requires(c Command) int {
+	if extendsRetention(c) {
+		return FeatureReleases
+	}
 	if len(limitOf(c)) > 0 {
 		return FeatureOwners
 	}

@@ -89,6 +89,10 @@ type DeletePackage struct {
 	// Rules is the Settings.RetentionSum of the rules that delete the package. If they have changed, the command is
 	// refused with ErrConflict. Level 8.
 	Rules string `json:"rules,omitempty"`
+
+	// Planned is the log index up to which retention has considered dependencies. If one was recorded later, the command
+	// is rejected with ErrConflict. Level 15.
+	Planned uint64 `json:"planned,omitempty"`
 }
 
 // PutRounds records the last and the next round of retention. Level 8.

@@ -158,6 +158,9 @@ func TestCommandGolden(t *testing.T) {
 	for _, c := range samples {
 		commandGolden(t, c, "")
 	}
+	for _, c := range samplesDependencies {
+		seen[raftfsm.KindOf(c)] = true
+	}
 	seen[raftfsm.KindOf(sampleRestoreKeys)] = true
 	commandGolden(t, sampleRestoreKeys, "-level14")
 	for _, k := range raftfsm.AllKinds() {

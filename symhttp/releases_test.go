@@ -31,3 +31,7 @@ func (w *world) AcceptGaps(context.Context, api.AcceptRequest) (api.Acceptances,
 func (w *world) WithdrawAcceptances(context.Context, api.WithdrawRequest) (api.Acceptances, error) {
 	return api.Acceptances{}, nil
 }
+
+func (w *world) RecordDependencies(context.Context, api.ReleaseRequest) (api.ReleaseDependencies, error) {
+	return api.ReleaseDependencies{}, nil
+}

@@ -33,6 +33,7 @@ POST /api/v1/packages/*/retry             pusher    request
 POST /api/v1/releases/check               reader    refusal
 POST /api/v1/releases/accept              pusher    body
 POST /api/v1/releases/withdraw            pusher    body
+POST /api/v1/releases/dependencies        pusher    request
 GET  /api/v1/find                         reader    refusal
 POST /api/v1/find                         reader    refusal
 POST /api/v1/find/as                      operator  refusal

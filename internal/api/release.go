@@ -49,6 +49,8 @@ type Release struct {
 	Pinned   []catalog.PackageID `json:"pinned,omitempty"`
 	Unpinned []catalog.PackageID `json:"unpinned,omitempty"`
 
+	Dependencies []ReleaseDependency `json:"dependencies,omitempty"` // other builds that provide symbols of the shipped files
+
 	Packages     []catalog.Package `json:"packages,omitempty"`      // the 50 newest, with their platforms
 	MorePackages bool              `json:"more_packages,omitempty"` // there are older ones
 }

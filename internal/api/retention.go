@@ -13,6 +13,24 @@ type Retention struct {
 
 	Warnings []string `json:"warnings,omitempty"` // about rules that probably do not do what their author means
 	catalog.RetentionRounds
+
+	ExtendedFilters bool `json:"extended_filters,omitempty"` // the feature level allows version=, label= and imported=
+
+	// Only the responses to a preview and to a change include these.
+	Forecast  *RetentionForecast  `json:"forecast,omitempty"`
+	ByProduct []RetentionForecast `json:"by_product,omitempty"` // the products that lose packages, now or later
+}
+
+// A RetentionForecast counts the good packages that rules delete now and later. It assumes that nobody pins or uses them meanwhile.
+type RetentionForecast struct {
+	Product   string `json:"product,omitempty"` // empty for the whole cluster
+	Packages  int    `json:"packages"`
+	Pinned    int    `json:"pinned"`
+	Delete    int    `json:"delete"`               // in the next round
+	Expire    int    `json:"expire"`               // later, because of their age
+	Displace  int    `json:"displace"`             // later, once newer builds are pushed
+	FirstDays int    `json:"first_days,omitempty"` // until the first of Expire expires
+	LastDays  int    `json:"last_days,omitempty"`  // until the last one does
 }
 
 // RetentionRequest is the body of POST /api/v1/cluster/retention, which replaces the settings that are not
@@ -53,6 +71,9 @@ type RetentionDecision struct {
 	Delete  bool              `json:"delete"`
 	Rule    string            `json:"rule,omitempty"`
 	Why     string            `json:"why"`
+
+	ExpiresDays int  `json:"expires_days,omitempty"` // the package is kept for this many more days
+	Displace    bool `json:"displace,omitempty"`     // the package is kept until newer builds are pushed
 }
 
 // Retention returns the rules that decide how long packages are stored.

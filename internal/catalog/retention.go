@@ -15,11 +15,25 @@ type RetentionRule struct {
 	Product string `json:"product,omitempty"` // as in MatchPattern; empty: all
 	Branch  string `json:"branch,omitempty"`  // of the label branch, likewise
 
+	// The extended filters require feature level 15.
+	Version  string       `json:"version,omitempty"` // a pattern, like Product
+	Labels   LabelFilter  `json:"labels,omitempty"`
+	Imported ImportFilter `json:"imported,omitempty"`
+
 	Last    int  `json:"last,omitempty"`      // keep the newest builds of each product and branch, this many
 	Days    int  `json:"days,omitempty"`      // keep a package for so long after its verdict
 	Used    int  `json:"used_days,omitempty"` // keep a package if a debugger has fetched a file of it within so many days
 	Forever bool `json:"forever,omitempty"`
 }
+
+// An ImportFilter selects packages by whether they were imported. The empty filter matches both kinds.
+type ImportFilter string
+
+// Values of ImportFilter.
+const (
+	OnlyImported ImportFilter = "yes"
+	NotImported  ImportFilter = "no"
+)
 
 // Bounds of retention rules.
 const (
@@ -36,9 +50,28 @@ func (r RetentionRule) Applies(product, branch string) bool {
 	return fits(r.Product, product) && fits(r.Branch, branch)
 }
 
+// Matches reports whether a package passes all filters of the rule.
+func (r RetentionRule) Matches(p Package) bool {
+	if r.Imported != "" && p.Imported() != (r.Imported == OnlyImported) {
+		return false
+	}
+	return r.Applies(p.Product, p.Labels[LabelBranch]) && fits(r.Version, p.Version) && r.Labels.matches(p.Labels)
+}
+
+// HasExtendedFilters reports whether the rule filters by version, label or import.
+func (r RetentionRule) HasExtendedFilters() bool {
+	return r.Version != "" || r.Labels != "" || r.Imported != ""
+}
+
 // Hides reports whether r applies to every package that the later rule applies to, so that the later rule never decides.
 func (r RetentionRule) Hides(later RetentionRule) bool {
-	return r.Applies(cmp.Or(later.Product, "*"), cmp.Or(later.Branch, "*")) // only a * of r can match a * of the later rule
+	if r.Imported != "" && r.Imported != later.Imported {
+		return false
+	}
+	// The later rule's patterns are matched as plain text, so only a * of r can match a * in them.
+	return r.Applies(cmp.Or(later.Product, "*"), cmp.Or(later.Branch, "*")) &&
+		fits(r.Version, cmp.Or(later.Version, "*")) &&
+		r.Labels.matches(later.Labels.Patterns())
 }
 
 // Validate refuses a rule that would delete every package at once. Errors wrap ErrInvalid.
@@ -50,8 +83,15 @@ func (r RetentionRule) Validate() error {
 		return fmt.Errorf("retention rule %q: forever and a limit exclude each other: %w", r, ErrInvalid)
 	case r.Last < 0 || r.Last > maxRetentionLast || min(r.Days, r.Used) < 0 || max(r.Days, r.Used) > MaxRetentionDays:
 		return fmt.Errorf("retention rule %q: wanted up to %d builds and %d days: %w", r, maxRetentionLast, MaxRetentionDays, ErrInvalid)
+	case r.Imported != "" && r.Imported != OnlyImported && r.Imported != NotImported:
+		return fmt.Errorf("retention rule %q: use imported=yes or imported=no: %w", r, ErrInvalid)
 	}
-	return cmp.Or(CheckText("product of a retention rule", r.Product, maxPattern), CheckText("branch of a retention rule", r.Branch, maxPattern))
+	return cmp.Or(
+		CheckText("product of a retention rule", r.Product, maxPattern),
+		CheckText("branch of a retention rule", r.Branch, maxPattern),
+		CheckText("version of a retention rule", r.Version, maxPattern),
+		CheckText("labels of a retention rule", string(r.Labels), maxPattern),
+	)
 }
 
 // checkRetention reports what is wrong with the rules and the tags of pinned packages.
@@ -77,6 +117,9 @@ func (s Settings) RetentionSum() string {
 	h := sha256.New()
 	for _, r := range s.Retention {
 		fmt.Fprintf(h, "%q %q %d %d %d %t\n", r.Product, r.Branch, r.Last, r.Days, r.Used, r.Forever)
+		if r.HasExtendedFilters() { // older nodes must compute the same sum for the rules that they understand
+			fmt.Fprintf(h, "+ %q %q %q\n", r.Version, r.Labels, r.Imported)
+		}
 	}
 	fmt.Fprintf(h, "%q", s.PinTags)
 	return fmt.Sprintf("%x", h.Sum(nil)[:8])

@@ -26,7 +26,9 @@ func TestParseRetentionRule(t *testing.T) {
 	}
 	for _, text := range []string{"", "branch=main", "last=0", "last=-1", "last=x", "days=1 days=2", "keep=3", "forever days=2", "days=40000", "product= days=1", "forever=1 days=1",
 		"product=My Game forever", `product="app forever`, "last=14d", "days=3m", "days=1.5", "days=", "product=, forever", "product='' forever", "days=99999999999",
-		`days="6 months"`, `last="1,000"`, "last=1,000", "last=1; days=30"} {
+		`days="6 months"`, `last="1,000"`, "last=1,000", "last=1; days=30",
+		"version= days=1", "label= days=1", "label=os days=1", "label=os= days=1", "label=os=a,b days=1", "label=a=1,b=2 days=1", "label=a=1 label=a=2 days=1",
+		"imported days=1", "imported=maybe days=1", "product=app, versoin=1.* days=1"} {
 		if r, err := catalog.ParseRetentionRules(text); !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("ParseRetentionRules(%q) = %+v, %v, want ErrInvalid", text, r, err)
 		}
@@ -44,6 +46,10 @@ var typedRules = map[string]string{
 	"days=30 days used=1 week":                     "[days=30 used=7]",
 	"product=forever forever":                      "[product=forever forever]",
 	"product=Bob's days=1":                         "[product=Bob's days=1]",
+
+	"product=app, Version=1.*,2.* days=1":        "[product=app version=1.* days=1 product=app version=2.* days=1]",
+	"label=os='Mac OS', label='a b=c' days=1":    `[label="a b=c" label=os="Mac OS" days=1]`,
+	"product=app,imported imported=True forever": "[product=app imported=yes forever product=imported imported=yes forever]",
 }
 
 func TestTypedRules(t *testing.T) {
@@ -79,6 +85,11 @@ func TestHides(t *testing.T) {
 		{catalog.RetentionRule{Branch: "rel*"}, catalog.RetentionRule{Product: "app", Branch: "release/*"}, true},
 		{catalog.RetentionRule{Branch: "release/1"}, catalog.RetentionRule{Branch: "release/*"}, false},
 		{catalog.RetentionRule{Product: "app"}, catalog.RetentionRule{Branch: "main"}, false},
+		{catalog.RetentionRule{Version: "1.*"}, catalog.RetentionRule{}, false},
+		{catalog.RetentionRule{Version: "1.*"}, catalog.RetentionRule{Version: "1.2.*", Imported: catalog.NotImported}, true},
+		{catalog.RetentionRule{Labels: "pr=*"}, catalog.RetentionRule{}, false},
+		{catalog.RetentionRule{Labels: "pr=*"}, catalog.RetentionRule{Labels: "os=mac\npr=7"}, true},
+		{catalog.RetentionRule{Imported: catalog.OnlyImported}, catalog.RetentionRule{}, false},
 	} {
 		if got := tt.first.Hides(tt.later); got != tt.want {
 			t.Errorf("%q hides %q: %t, want %t", tt.first, tt.later, got, tt.want)
@@ -99,5 +110,23 @@ func TestPinsTag(t *testing.T) {
 		if got := (catalog.Settings{PinTags: tt.tags}).PinsTag(tt.tag); got != tt.want {
 			t.Errorf("tags %q pin %q: %t, want %t", tt.tags, tt.tag, got, tt.want)
 		}
+	}
+}
+
+func TestRetentionSum(t *testing.T) {
+	sum := func(r catalog.RetentionRule) string {
+		return catalog.Settings{Retention: []catalog.RetentionRule{r}}.RetentionSum()
+	}
+	const released = "b6fe19b0940d0230" // older nodes compute this during a rolling upgrade
+	if got := sum(catalog.RetentionRule{Days: 1}); got != released {
+		t.Errorf("sum of days=1 = %s, want %s", got, released)
+	}
+	seen := map[string]bool{released: true}
+	for _, r := range []catalog.RetentionRule{{Version: "a=b"}, {Labels: "a=b"}, {Imported: catalog.OnlyImported}, {Imported: catalog.NotImported}} {
+		r.Days = 1
+		if seen[sum(r)] {
+			t.Errorf("%q has the same sum as a different rule", r)
+		}
+		seen[sum(r)] = true
 	}
 }

@@ -15,26 +15,28 @@ import (
 const maxRuleText = 8 << 10
 
 // ParseRetentionRules reads one rule as people type it: fields of the form NAME=VALUE, and forever. A name with blanks needs
-// quotes. A list of products or branches results in one rule for each of them, which has the same effect. It also reads what
+// quotes. A list of products, branches or versions results in one rule for each of them, which has the same effect. It also reads what
 // RetentionRule.String writes. Errors wrap ErrInvalid.
 func ParseRetentionRules(text string) ([]RetentionRule, error) {
 	if len(text) > maxRuleText {
 		return nil, fmt.Errorf("retention rule %.40q: %d bytes, at most %d are accepted: %w", text, len(text), maxRuleText, ErrInvalid)
 	}
-	p := ruleParser{rest: invisible.Replace(text), products: []string{""}, branches: []string{""}}
+	p := ruleParser{rest: invisible.Replace(text), products: []string{""}, branches: []string{""}, versions: []string{""}}
 	if err := p.parse(); err != nil {
 		return nil, fmt.Errorf("retention rule %.80q: %w: %w", text, err, ErrInvalid)
 	}
-	if n := len(p.products) * len(p.branches); n > MaxRetentionRules {
+	if n := len(p.products) * len(p.branches) * len(p.versions); n > MaxRetentionRules {
 		return nil, fmt.Errorf("retention rule %.80q: its lists result in %d rules, at most %d are accepted: %w", text, n, MaxRetentionRules, ErrInvalid)
 	}
 	var rules []RetentionRule
 	for _, p.rule.Product = range p.products {
 		for _, p.rule.Branch = range p.branches {
-			if err := p.rule.Validate(); err != nil {
-				return nil, err
+			for _, p.rule.Version = range p.versions {
+				if err := p.rule.Validate(); err != nil {
+					return nil, err
+				}
+				rules = append(rules, p.rule)
 			}
-			rules = append(rules, p.rule)
 		}
 	}
 	return rules, nil
@@ -45,14 +47,17 @@ var invisible = strings.NewReplacer("\ufeff", "", "\u200b", "")
 
 // A ruleParser reads the text of one rule.
 type ruleParser struct {
-	rest               string
-	rule               RetentionRule
-	products, branches []string
+	rest                         string
+	rule                         RetentionRule
+	products, branches, versions []string
 }
 
 var (
-	ruleField  = regexp.MustCompile(`^(?i)(?:(product|branch|last|days|used)[\s\pZ]*=|(forever)(?:$|[\s\pZ,]))`)
-	ruleNumber = regexp.MustCompile(`^(?i)(\d{1,9})(?:[\s\pZ]*(d|days?|w|weeks?))?(?:$|[\s\pZ,])`)
+	ruleField     = regexp.MustCompile(`^(?i)(?:(product|branch|version|label|imported|last|days|used)[\s\pZ]*=|(forever)(?:$|[\s\pZ,]))`)
+	anyField      = regexp.MustCompile(`^[\w.:-]+=`)
+	extendedField = regexp.MustCompile(`^(?i)(version|label|imported)=`)
+	labelKey      = regexp.MustCompile(`^[\w./:-]+=`)
+	ruleNumber    = regexp.MustCompile(`^(?i)(\d{1,9})(?:[\s\pZ]*(d|days?|w|weeks?))?(?:$|[\s\pZ,])`)
 )
 
 func (p *ruleParser) parse() error {
@@ -67,7 +72,7 @@ func (p *ruleParser) parse() error {
 			return p.unknownField(seen)
 		}
 		name := strings.ToLower(m[1] + m[2])
-		if slices.Contains(seen, name) {
+		if name != "label" && slices.Contains(seen, name) {
 			return fmt.Errorf("%s is there twice", name)
 		}
 		seen, p.rest = append(seen, name), strings.TrimLeftFunc(p.rest[len(m[0]):], unicode.IsSpace)
@@ -78,11 +83,19 @@ func (p *ruleParser) parse() error {
 }
 
 func (p *ruleParser) unknownField(seen []string) error {
-	hint := ""
-	if n := len(seen); n > 0 && (seen[n-1] == "product" || seen[n-1] == "branch") {
-		hint = fmt.Sprintf("; put a name with blanks in quotes, as in %s='My App'", seen[n-1])
+	previous, hint := "", ""
+	if len(seen) > 0 {
+		previous = seen[len(seen)-1]
 	}
-	return fmt.Errorf("%.40q is unknown, wanted product=, branch=, last=, days=, used= or forever%s", p.word(), hint)
+	word := p.word()
+	switch {
+	case previous == "label":
+		hint = "; label= takes one KEY=VALUE, and may be repeated"
+	case strings.Contains(word, "="):
+	case previous == "product" || previous == "branch" || previous == "version":
+		hint = fmt.Sprintf("; put a name with blanks in quotes, as in %s='My App'", previous)
+	}
+	return fmt.Errorf("%.40q is unknown, wanted product=, branch=, version=, label=, imported=, last=, days=, used= or forever%s", word, hint)
 }
 
 func (p *ruleParser) parseValue(name string) (err error) {
@@ -91,6 +104,12 @@ func (p *ruleParser) parseValue(name string) (err error) {
 		p.products, err = p.names(name)
 	case "branch":
 		p.branches, err = p.names(name)
+	case "version":
+		p.versions, err = p.names(name)
+	case "label":
+		err = p.parseLabel()
+	case "imported":
+		err = p.parseImported()
 	case "last":
 		p.rule.Last, err = p.number(name)
 	case "days":
@@ -101,6 +120,45 @@ func (p *ruleParser) parseValue(name string) (err error) {
 		p.rule.Forever = true
 	}
 	return err
+}
+
+// parseLabel reads KEY=VALUE. Quotes may surround the value or the whole pair.
+func (p *ruleParser) parseLabel() error {
+	key := labelKey.FindString(p.rest)
+	p.rest = p.rest[len(key):]
+	value, err := p.value()
+	if err != nil {
+		return err
+	}
+	p.rule.Labels, err = p.rule.Labels.with(key + value)
+	return err
+}
+
+func (p *ruleParser) parseImported() error {
+	value, err := p.value()
+	if err != nil {
+		return err
+	}
+	switch strings.ToLower(value) {
+	case "yes", "true":
+		p.rule.Imported = OnlyImported
+	case "no", "false":
+		p.rule.Imported = NotImported
+	default:
+		return fmt.Errorf("imported=%.20q: use imported=yes or imported=no", value)
+	}
+	return nil
+}
+
+// MisreadFilter returns the product or branch of the rule if it looks like an extended filter, and otherwise "". Older clients
+// read "product=app, version=1.* days=7" as a list of two products, and so send a rule for every version of app.
+func (r RetentionRule) MisreadFilter() string {
+	for _, name := range []string{r.Product, r.Branch} {
+		if extendedField.MatchString(name) {
+			return name
+		}
+	}
+	return ""
 }
 
 // names reads names that are separated by commas. A comma may also precede the next field.
@@ -125,7 +183,10 @@ func (p *ruleParser) names(field string) (names []string, err error) {
 // atField reports whether the next field begins here. The first name of a list may be "forever".
 func (p *ruleParser) atField(afterName bool) bool {
 	m := ruleField.FindStringSubmatch(p.rest)
-	return m != nil && (afterName || m[2] == "")
+	if m == nil {
+		return afterName && anyField.MatchString(p.rest) // a misspelled filter must not become another name in the list
+	}
+	return afterName || m[2] == ""
 }
 
 func (p *ruleParser) number(field string) (int, error) {
@@ -202,17 +263,27 @@ func isSeparator(r rune) bool { return unicode.IsSpace(r) || r == ',' }
 // String returns the rule as people write it.
 func (r RetentionRule) String() string {
 	var fields []string
-	for _, f := range []struct {
-		name, text string
-		number     int
-	}{{"product", quoteName(r.Product), 0}, {"branch", quoteName(r.Branch), 0}, {"last", "", r.Last}, {"days", "", r.Days}, {"used", "", r.Used}} {
-		if f.number > 0 {
-			f.text = strconv.Itoa(f.number)
-		}
-		if f.text != "" {
-			fields = append(fields, f.name+"="+f.text)
+	add := func(name, value string) {
+		if value != "" {
+			fields = append(fields, name+"="+value)
 		}
 	}
+	addNumber := func(name string, n int) {
+		if n > 0 {
+			add(name, strconv.Itoa(n))
+		}
+	}
+	add("product", quoteName(r.Product))
+	add("branch", quoteName(r.Branch))
+	add("version", quoteName(r.Version))
+	for _, pair := range r.Labels.Pairs() {
+		key := labelKey.FindString(pair)
+		add("label", key+quoteName(pair[len(key):]))
+	}
+	add("imported", string(r.Imported))
+	addNumber("last", r.Last)
+	addNumber("days", r.Days)
+	addNumber("used", r.Used)
 	if r.Forever {
 		fields = append(fields, "forever")
 	}

@@ -36,6 +36,7 @@ var phrases = map[string]phrase{
 	"POST /api/v1/packages/*/retry":         {"validate", "validated", "a package again", ""},
 	"POST /api/v1/releases/accept":          {"accept", "accepted", "gaps of", "product"},
 	"POST /api/v1/releases/withdraw":        {"withdraw", "withdrew", "acceptances of", "product"},
+	"POST /api/v1/releases/dependencies":    {"record", "recorded", "the dependencies of a release", ""},
 	"POST /api/v1/missing/ignore":           {"change", "changed", "the ignored names", ""},
 	"POST /api/v1/tokens":                   {"create", "created", "the token", "label"},
 	"POST /api/v1/tokens/revoke":            {"revoke", "revoked", "the token", "tokens"},

@@ -124,6 +124,7 @@ func newFakeAPI(role catalog.Role, state catalog.State) *fakeAPI {
 		"POST /api/v1/packages/" + string(pageID) + "/undelete": struct{}{},
 		"POST /api/v1/packages/plan":                            api.PackagesPlan{},
 		"GET /api/v1/modules/a b.pdb":                           api.ModulePage{Builds: []api.ModuleBuild{{File: file, Package: pageID, Product: evil, Version: "1", State: state}}},
+		"GET /api/v1/cluster/retention":                         api.Retention{},
 		"GET /api/v1/connect":                                   api.ClientSettings{},
 		"GET /api/v1/cluster/mail":                              api.ClusterMail{},
 		"GET /api/v1/releases/failures":                         api.UnfixedFailures{},

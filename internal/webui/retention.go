@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 const retentionPath = "/ui/retention"
@@ -16,10 +17,21 @@ type retentionView struct {
 	*api.RetentionPreview // nil after an error
 	Rows                  []ruleRow
 	Tried                 bool // the visitor tries other rules than those of the cluster, and may save them
+
+	// ShowExtended is false during a rolling upgrade, because an older node could receive the form and ignore these filters.
+	ShowExtended bool
 }
 
 // Text returns the rules of the preview, one in a line.
 func (v *retentionView) Text() string { return strings.Join(v.Rules, "\n") }
+
+// Later describes what will expire later.
+func (v *retentionView) Later() string {
+	if v.Forecast == nil {
+		return ""
+	}
+	return strings.Join(render.LaterExpiry(*v.Forecast), " ")
+}
 
 // Form returns the numbered rows, and an empty row for a new rule.
 func (v *retentionView) Form() []ruleRow {
@@ -52,7 +64,7 @@ func (v *retentionView) tryRules(query url.Values) (_ *[]string, err error) {
 	return nil, nil
 }
 
-// retention shows which packages the rules would delete now. The visitor can also try other rules.
+// retention shows which packages the rules would delete, now and later. The visitor can also try other rules.
 func (u *UI) retention(r request) (*Page, error) {
 	req := api.RetentionRequest{Limit: 200}
 	if r.exporting() {
@@ -60,14 +72,23 @@ func (u *UI) retention(r request) (*Page, error) {
 	}
 	v := &retentionView{}
 	p := &Page{Title: "Retention", Template: "retention", Content: v}
+	query := r.URL.Query()
+	if query.Has("product") && !query.Has("version") {
+		if err := u.checkOlderForm(r); err != nil {
+			return p, err
+		}
+	}
 	var err error
-	if req.Rules, err = v.tryRules(r.URL.Query()); err != nil {
+	req.Rules, err = v.tryRules(query)
+	v.ShowExtended = query.Has("version") || slices.ContainsFunc(v.Rows, ruleRow.hasExtendedFilters)
+	if err != nil {
 		return p, err
 	}
 	preview, err := u.api.PreviewRetention(r.Context(), req)
 	if err != nil {
 		return p, err
 	}
+	v.ShowExtended = preview.ExtendedFilters
 	counts := &Table{ID: "rules", Caption: "Effect of each rule", Columns: []string{"Rule", "Keeps", "Deletes"}}
 	for i := range preview.ByRule {
 		c := preview.ByRule[(i+1)%len(preview.ByRule)] // packages without a rule come last
@@ -77,7 +98,7 @@ func (u *UI) retention(r request) (*Page, error) {
 		}
 		counts.Rows = append(counts.Rows, []Cell{rule, number(c.Keep), number(c.Delete)})
 	}
-	packages := &Table{ID: "packages", Caption: "Packages", Columns: []string{"Product", "Version", "Branch", "Decision", "Why", "Rule"}, Minor: []string{"Rule"},
+	packages := &Table{ID: "packages", Caption: "Packages", Columns: []string{"Product", "Version", "Branch", "Decision", "Why", "Rule", "Expires"}, Minor: []string{"Rule"},
 		Empty: "There are no good packages."}
 	for _, d := range preview.Listed {
 		decision := Cell{Text: "keep", Mark: "good"}
@@ -85,11 +106,39 @@ func (u *UI) retention(r request) (*Page, error) {
 			decision = Cell{Text: "delete", Mark: "bad"}
 		}
 		packages.Rows = append(packages.Rows, []Cell{
-			text(d.Product).withLink(packagePath(d.Package)), text(d.Version), text(d.Branch), decision, text(d.Why), text(d.Rule),
+			text(d.Product).withLink(packagePath(d.Package)), text(d.Version), text(d.Branch), decision, text(d.Why), text(d.Rule), text(render.Expiry(d)),
 		})
 	}
-	v.RetentionPreview, v.Rows, p.Tables = &preview, rowsOfRules(preview.Rules), []*Table{counts, packages}
+	v.RetentionPreview, v.Rows, p.Tables = &preview, rowsOfRules(preview.Rules), []*Table{counts, packages, forecastTable(preview.ByProduct)}
 	return p, nil
+}
+
+func forecastTable(products []api.RetentionForecast) *Table {
+	t := &Table{ID: "products", Caption: "Products that lose packages",
+		Columns: []string{"Product", "Packages", "Pinned", "Deleted now", "Expire by age", "When", "Expire after newer builds"}}
+	for _, f := range products {
+		t.Rows = append(t.Rows, []Cell{
+			text(f.Product), number(f.Packages), number(f.Pinned), number(f.Delete), number(f.Expire), text(render.ExpiryPeriod(f)), number(f.Displace),
+		})
+	}
+	return t
+}
+
+// checkOlderForm rejects a form without the extended filters if the saved rules use them. Such a form comes from a bookmark, or
+// from a tab that was opened before an upgrade.
+func (u *UI) checkOlderForm(r request) error {
+	saved, err := u.api.Retention(r.Context())
+	if err != nil {
+		return err
+	}
+	if usesExtendedFilters(saved.Rules) {
+		return badInput("This form is out of date and would drop the version, label or import filters of the saved rules. Open the Retention page again.")
+	}
+	return nil
+}
+
+func usesExtendedFilters(rules []string) bool {
+	return slices.ContainsFunc(rowsOfRules(rules), ruleRow.hasExtendedFilters)
 }
 
 // setRetention replaces the rules of the cluster.
@@ -99,6 +148,11 @@ func (u *UI) setRetention(r request) (outcome, error) {
 		return o, badInput("The form has no field for the rules, so nothing was changed.")
 	}
 	text := r.PostFormValue("rules")
+	if !r.PostForm.Has("extended") && !usesExtendedFilters(*rulesOf(text)) {
+		if err := u.checkOlderForm(r); err != nil {
+			return o, err
+		}
+	}
 	o.Back = retentionPath + "?" + url.Values{"rules": {text}}.Encode()
 	saved, err := u.api.SetRetention(r.Context(), api.RetentionRequest{Rules: rulesOf(text)})
 	if o.Text = "The rules are saved."; len(saved.Rules) == 0 {

@@ -14,14 +14,21 @@ import (
 
 // A ruleRow has the fields of one retention rule, as the visitor has typed them.
 type ruleRow struct {
-	Product, Branch  string // names or patterns, separated by commas
-	Last, Days, Used string
-	Forever          bool
+	Product, Branch, Version string // names or patterns, separated by commas
+	Labels                   string // KEY=VALUE pairs, separated by commas
+	Imported                 string // a catalog.ImportFilter
+	Last, Days, Used         string
+	Forever                  bool
 
 	No    int    // position in the form, from 1
 	Error string // shown below the fields
 	Wrong string // name of the field that Error is about; may be empty
 }
+
+// extendedFields are missing from the forms of older versions, and below the feature level of these filters.
+var extendedFields = []string{"version", "labels", "imported"}
+
+func (r ruleRow) hasExtendedFilters() bool { return r.Version+r.Labels+r.Imported != "" }
 
 // rowsOfForm returns the rows of a submitted form, after the button Up or Remove has changed them. It omits empty rows.
 func rowsOfForm(form url.Values) ([]ruleRow, error) {
@@ -29,7 +36,12 @@ func rowsOfForm(form url.Values) ([]ruleRow, error) {
 	if n > catalog.MaxRetentionRules+1 { // the form ends with an empty row
 		return nil, badInput("The form has %d rules, but at most %d are accepted.", n, catalog.MaxRetentionRules)
 	}
-	for _, name := range []string{"branch", "last", "days", "used"} {
+	required := []string{"branch", "last", "days", "used"}
+	extended := slices.ContainsFunc(extendedFields, form.Has)
+	if extended {
+		required = append(required, extendedFields...)
+	}
+	for _, name := range required {
 		if len(form[name]) != n {
 			return nil, badInput("The address lacks fields of a rule. Open the page Retention again.")
 		}
@@ -40,6 +52,9 @@ func rowsOfForm(form url.Values) ([]ruleRow, error) {
 		field := func(name string) string { return strings.TrimSpace(form[name][i]) }
 		row := ruleRow{Product: field("product"), Branch: field("branch"), Last: field("last"), Days: field("days"), Used: field("used"),
 			Forever: slices.Contains(form["forever"], no)}
+		if extended {
+			row.Version, row.Labels, row.Imported = field("version"), field("labels"), field("imported")
+		}
 		switch {
 		case row == ruleRow{} || form.Get("remove") == no:
 		case form.Get("up") == no:
@@ -71,7 +86,14 @@ func rowsOfRules(texts []string) (rows []ruleRow) {
 			rows = append(rows, ruleRow{Error: ruleError(err)})
 		}
 		for _, r := range rules {
-			rows = append(rows, ruleRow{Product: name(r.Product), Branch: name(r.Branch), Last: number(r.Last), Days: number(r.Days), Used: number(r.Used), Forever: r.Forever})
+			var labels []string
+			for _, pair := range r.Labels.Pairs() {
+				labels = append(labels, name(pair))
+			}
+			rows = append(rows, ruleRow{
+				Product: name(r.Product), Branch: name(r.Branch), Version: name(r.Version), Labels: strings.Join(labels, ", "), Imported: string(r.Imported),
+				Last: number(r.Last), Days: number(r.Days), Used: number(r.Used), Forever: r.Forever,
+			})
 		}
 		if len(rows) > catalog.MaxRetentionRules {
 			break
@@ -95,9 +117,14 @@ func rulesOfRows(rows []ruleRow) (rules []string, err error) {
 // rule returns the row in the form of the command line, or sets its Error.
 func (r *ruleRow) rule() string {
 	var fields []string
-	for _, f := range [][2]string{{"product", r.Product}, {"branch", r.Branch}} {
+	for _, f := range [][2]string{{"product", r.Product}, {"branch", r.Branch}, {"version", r.Version}, {"imported", r.Imported}} {
 		if f[1] != "" {
-			fields = append(fields, f[0]+"="+quotedList(f[1]))
+			fields = append(fields, f[0]+"="+strings.Join(quotedList(f[1]), ","))
+		}
+	}
+	if r.Labels != "" {
+		for _, pair := range quotedList(r.Labels) {
+			fields = append(fields, "label="+pair)
 		}
 	}
 	days := fmt.Sprintf("a number of days from 1 to %s, such as 14 or 2w", render.Number(catalog.MaxRetentionDays))
@@ -133,17 +160,17 @@ func ruleError(err error) string {
 }
 
 // quotedList puts each name of a list in quotes. In the list, only a name with a comma needs them.
-func quotedList(list string) string {
+func quotedList(list string) []string {
 	r := csv.NewReader(strings.NewReader(list))
 	r.LazyQuotes, r.TrimLeadingSpace = true, true
 	names, err := r.Read()
 	if err != nil {
-		return quoted(list)
+		return []string{quoted(list)}
 	}
 	for i, name := range names {
 		names[i] = quoted(name)
 	}
-	return strings.Join(names, ",")
+	return names
 }
 
 func quoted(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
@@ -156,6 +183,18 @@ func (r ruleRow) Words() string {
 	}
 	if r.Branch != "" {
 		scope += ", branch " + r.Branch
+	}
+	if r.Version != "" {
+		scope += ", version " + r.Version
+	}
+	if r.Labels != "" {
+		scope += ", labelled " + r.Labels
+	}
+	switch catalog.ImportFilter(r.Imported) {
+	case catalog.OnlyImported:
+		scope += ", imports only"
+	case catalog.NotImported:
+		scope += ", except imports"
 	}
 	if r.Forever {
 		return scope + ": keep every package."

@@ -14,7 +14,10 @@ import (
 func formOf(rows ...ruleRow) url.Values {
 	form := url.Values{}
 	for i, r := range rows {
-		for name, value := range map[string]string{"product": r.Product, "branch": r.Branch, "last": r.Last, "days": r.Days, "used": r.Used} {
+		for name, value := range map[string]string{
+			"product": r.Product, "branch": r.Branch, "version": r.Version, "labels": r.Labels, "imported": r.Imported,
+			"last": r.Last, "days": r.Days, "used": r.Used,
+		} {
 			form.Add(name, value)
 		}
 		if r.Forever {
@@ -85,7 +88,8 @@ func TestRuleFormErrors(t *testing.T) {
 
 // FuzzRuleForm expects that a rule does not change when the form shows it and the visitor submits it.
 func FuzzRuleForm(f *testing.F) {
-	for _, text := range []string{"last=1", `product='a, b' branch='"x" y' days=3 used=4`, `product="'a'",forever forever`, `branch="last=1" last=2`} {
+	for _, text := range []string{"last=1", `product='a, b' branch='"x" y' days=3 used=4`, `product="'a'",forever forever`, `branch="last=1" last=2`,
+		`version=1.*,'a,b' label=os='x, "y"' label=pr=* imported=no days=1`} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

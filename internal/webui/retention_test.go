@@ -38,3 +38,27 @@ func TestDeleteNeededPackage(t *testing.T) {
 		t.Errorf("GET %s lacks the loss or the reason: %s", next, body)
 	}
 }
+
+func TestRetentionFormKeepsFilters(t *testing.T) {
+	f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
+	respond := func(r api.Retention) {
+		f.answers["GET /api/v1/cluster/retention"] = r
+		f.answers["POST /api/v1/cluster/retention/preview"] = api.RetentionPreview{Retention: r, ByRule: make([]api.RetentionCount, 2)}
+	}
+	const olderForm = retentionPath + "?product=&branch=&last=&days=7&used="
+	respond(api.Retention{Rules: []string{"days=7"}})
+	wantPage(t, f.visit("GET", olderForm), 200, "Save these rules", `!name="version"`)
+
+	forecast := api.RetentionForecast{Product: evil, Packages: 5, Expire: 4, FirstDays: 7, LastDays: 7}
+	respond(api.Retention{
+		Rules: []string{"version=1.* label=os=mac imported=no days=7"}, ExtendedFilters: true, Forecast: &forecast, ByProduct: []api.RetentionForecast{forecast},
+	})
+	wantPage(t, f.visit("GET", retentionPath), 200,
+		"4 of 5 packages will expire in 7 days", `value="1.*"`, `value="os=mac"`, `value="no" selected`, "Products that lose packages")
+	wantPage(t, f.visit("GET", olderForm), 400, "out of date", "!Save these rules")
+	wantPage(t, f.visit("GET", olderForm+"&version=1"), 400, "lacks fields")
+
+	f.answers["POST /api/v1/cluster/retention"] = api.Retention{Rules: []string{"days=7"}}
+	wantPage(t, f.submit(retentionPath, "rules=days%3D7"), 400, "out of date")
+	wantPage(t, f.submit(retentionPath, "rules=days%3D7&extended=1"), 200, "The rules are saved")
+}

@@ -14,10 +14,16 @@ type decision struct {
 	delete bool
 	rule   int    // number of the rule that decides, from 0; -1 if none does
 	why    string // reason that the web interface and the command line show
+
+	lifetime time.Duration // how much longer the package is kept, unless it is used or pinned
 }
 
-// A line is a line of development: all packages with the same product and branch.
-type line struct{ product, branch string }
+// A line is a line of development: all packages with the same product and branch that match the same rule. So builds that
+// another rule selects by version or label do not count for last=.
+type line struct {
+	product, branch string
+	firstMatch      int // index of the first rule that matches, even if the package is pinned; -1 if none does
+}
 
 // A build is all packages of a line with the same version and commit, such as one package for each platform.
 type build struct {
@@ -30,6 +36,7 @@ type entry struct {
 	build
 	id            catalog.PackageID
 	built         time.Time
+	imported      bool
 	undated       bool   // imported without the date of its build
 	uploaded      bool   // by an uploader of another project
 	transaction   string // orders imported packages of the same second
@@ -48,11 +55,12 @@ type evaluator struct {
 }
 
 func (e *evaluator) add(p catalog.Package) {
+	firstMatch := slices.IndexFunc(e.settings.Retention, func(r catalog.RetentionRule) bool { return r.Matches(p) })
 	e.entries = append(e.entries, &entry{
-		build: build{line{p.Product, p.Labels[catalog.LabelBranch]}, p.Version, p.Labels[catalog.LabelCommit]},
+		build: build{line{p.Product, p.Labels[catalog.LabelBranch], firstMatch}, p.Version, p.Labels[catalog.LabelCommit]},
 		id:    p.ID, built: p.Built(), undated: p.Imported() && p.TransactionTime().IsZero(),
 		transaction: p.Labels[catalog.LabelTransaction], pin: e.settings.PinOf(p), verdict: p.Terminal, used: p.Used,
-		uploaded: p.Labels[catalog.LabelClient] != "",
+		uploaded: p.Labels[catalog.LabelClient] != "", imported: p.Imported(),
 	})
 }
 
@@ -75,15 +83,32 @@ func (e *evaluator) decideAll() {
 // decide applies the rules to a package. newer is the number of newer builds in its line.
 func (e *evaluator) decide(p *entry, newer int) decision {
 	if p.pin != "" {
-		return decision{rule: -1, why: p.pin}
+		return decision{rule: -1, why: p.pin, lifetime: forever}
 	}
-	for i, r := range e.settings.Retention {
-		if r.Applies(p.product, p.branch) {
-			why, keep := e.keeps(r, p, newer)
-			return decision{delete: !keep, rule: i, why: why}
-		}
+	if p.firstMatch < 0 {
+		return decision{rule: -1, why: "no rule applies", lifetime: forever}
 	}
-	return decision{rule: -1, why: "no rule applies"}
+	r := e.settings.Retention[p.firstMatch]
+	why, keep := e.keeps(r, p, newer)
+	if !keep {
+		return decision{delete: true, rule: p.firstMatch, why: why, lifetime: expired}
+	}
+	return decision{rule: p.firstMatch, why: why, lifetime: e.lifetime(r, p, newer)}
+}
+
+// lifetime returns how much longer keeps will report true for a package.
+func (e *evaluator) lifetime(r catalog.RetentionRule, p *entry, newer int) time.Duration {
+	switch {
+	case r.Forever, r.Last > 0 && p.undated:
+		return forever
+	case newer < r.Last:
+		return untilDisplaced
+	}
+	left := max(days(r.Days)-e.since(p.verdict), days(r.Used)-e.since(max(p.verdict, e.usesSince)))
+	if r.Used > 0 && p.used > 0 {
+		left = max(left, days(r.Used+1)-e.since(p.used))
+	}
+	return left
 }
 
 // keeps reports whether a condition of the rule keeps the package, and why.

@@ -192,9 +192,14 @@ type part struct {
 // push adds a package of the product app. labels have the form KEY=VALUE. The package may fail.
 func (h *history) push(version string, labels []string, parts ...part) catalog.PackageID {
 	h.t.Helper()
+	return h.pushProduct("app", version, labels, parts...)
+}
+
+func (h *history) pushProduct(product, version string, labels []string, parts ...part) catalog.PackageID {
+	h.t.Helper()
 	time.Sleep(time.Second) // so that ids are in the order of the pushes
 	id := catalog.NewPackageID(time.Now())
-	open := raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: "app", Version: version, Labels: map[string]string{}, LeaseMillis: 1000}
+	open := raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: product, Version: version, Labels: map[string]string{}, LeaseMillis: 1000}
 	for _, l := range labels {
 		k, v, _ := strings.Cut(l, "=")
 		open.Labels[k] = v

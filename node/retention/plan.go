@@ -13,12 +13,14 @@ import (
 type plan struct {
 	entries []*entry // the latest push first
 	byID    map[catalog.PackageID]*entry
+	index   uint64 // the plan accounts for the dependencies recorded up to this log index
 	needs   *view.Needs
 	needed  int // packages that stay only because kept packages need them
 }
 
 // makePlan applies the rules, and then keeps the packages that other kept packages need.
 func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*plan, error) {
+	index := s.fsm.AppliedIndex()
 	e := evaluator{settings: settings, now: s.fsm.ClusterTime(), usesSince: s.fsm.UsesSince()}
 	for p, err := range s.fsm.EachPackage(ctx, view.PackageFilter{State: catalog.StateGood}, "") {
 		if err != nil {
@@ -27,7 +29,7 @@ func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*pla
 		e.add(p)
 	}
 	e.decideAll()
-	p := &plan{entries: e.entries, byID: make(map[catalog.PackageID]*entry, len(e.entries))}
+	p := &plan{index: index, entries: e.entries, byID: make(map[catalog.PackageID]*entry, len(e.entries))}
 	for _, entry := range p.entries {
 		p.byID[entry.id] = entry
 	}
@@ -42,6 +44,7 @@ func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*pla
 			by += fmt.Sprintf(", %s %s,", user.product, user.version)
 		}
 		p.byID[id].delete, p.byID[id].why = false, by+" needs "+render.NeededFile(need.Name, need.Sources)
+		p.byID[id].lifetime = 0 // extendLifetimes computes the real value
 	}
 	return p, nil
 }

@@ -21,6 +21,9 @@ import (
 // listedUsual is the number of packages that a preview lists by default.
 const listedUsual = 1000
 
+// forecastTimeout limits the forecast after a change, so that the client learns in time that the change was saved.
+const forecastTimeout = 15 * time.Second
+
 // A Service shows, changes and applies the rules. It is safe for concurrent use.
 type Service struct {
 	fsm     *raftfsm.FSM
@@ -51,14 +54,17 @@ func (s *Service) describe(ctx context.Context, settings catalog.Settings) (r ap
 	if r.PinTags == nil {
 		r.PinTags = catalog.DefaultPinTags
 	}
+	r.ExtendedFilters = s.hasExtendedFilters()
 	r.Warnings, err = s.ruleWarnings(ctx, settings.Retention)
 	return r, err
 }
 
+func (s *Service) hasExtendedFilters() bool { return s.fsm.FeatureLevel() >= raftfsm.FeatureReleases }
+
 // SetRetention changes the rules. A running round stops, and the next round applies them.
 func (s *Service) SetRetention(ctx context.Context, r api.RetentionRequest) (api.Retention, error) {
 	old := s.fsm.Settings()
-	next, err := changed(old, r)
+	next, err := s.changed(old, r)
 	if err != nil {
 		return api.Retention{}, err
 	}
@@ -77,7 +83,16 @@ func (s *Service) SetRetention(ctx context.Context, r api.RetentionRequest) (api
 	}
 	audit.DescribeSetting(ctx, "the retention rules", rulesText(old), rulesText(next))
 	audit.DescribeSetting(ctx, "the pinned tags", pinTagsText(old), pinTagsText(next))
-	return s.describe(ctx, next)
+	out, err := s.describe(ctx, next)
+	if err != nil || len(next.Retention) == 0 {
+		return out, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, forecastTimeout)
+	defer cancel()
+	if _, err := s.forecast(ctx, next, &out); err != nil {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the rules are saved, but their effect could not be computed (%v); run `symkeep retention preview`", err))
+	}
+	return out, nil
 }
 
 func rulesText(s catalog.Settings) string {
@@ -98,7 +113,7 @@ func pinTagsText(s catalog.Settings) string {
 func isNoTag(pattern string) bool { return pattern == "" }
 
 // changed returns the settings with the rules and tags of a request.
-func changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Settings, error) {
+func (s *Service) changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Settings, error) {
 	if r.PinTags != nil {
 		settings.PinTags = catalog.ParsePinTags(*r.PinTags)
 		if len(settings.PinTags) == 0 {
@@ -112,6 +127,9 @@ func changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Setting
 			if err != nil {
 				return settings, err
 			}
+			if err := s.checkFilters(rules); err != nil {
+				return settings, err
+			}
 			if settings.Retention = append(settings.Retention, rules...); len(settings.Retention) > catalog.MaxRetentionRules {
 				break // Validate refuses them
 			}
@@ -120,10 +138,28 @@ func changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Setting
 	return settings, settings.Validate()
 }
 
-// PreviewRetention returns which packages the rules would delete now: the rules in the request, or the rules of the cluster
+// checkFilters rejects rules with a filter that an older node would ignore, or that an older client has misread.
+func (s *Service) checkFilters(rules []catalog.RetentionRule) error {
+	for _, r := range rules {
+		filter := r.MisreadFilter()
+		if filter != "" && !slices.Contains(s.fsm.Settings().Retention, r) {
+			return fmt.Errorf("the filter %q was sent as a product or branch name, so the rule would match too many packages; "+
+				"upgrade the client, and write the filter as a separate field: %w", filter, catalog.ErrInvalid)
+		}
+		if !r.HasExtendedFilters() {
+			continue
+		}
+		if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureReleases); err != nil {
+			return fmt.Errorf("retention rule %q: filtering by version, label or import %w", r, err)
+		}
+	}
+	return nil
+}
+
+// PreviewRetention returns which packages the rules would delete, now and later: the rules in the request, or the rules of the cluster
 // if the request has none.
 func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) (api.RetentionPreview, error) {
-	settings, err := changed(s.fsm.Settings(), r)
+	settings, err := s.changed(s.fsm.Settings(), r)
 	if err != nil {
 		return api.RetentionPreview{}, err
 	}
@@ -135,11 +171,10 @@ func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) 
 	if out.Retention, err = s.describe(ctx, settings); err != nil {
 		return out, err
 	}
-	p, err := s.makePlan(ctx, settings)
+	p, err := s.forecast(ctx, settings, &out.Retention)
 	if err != nil {
 		return out, err
 	}
-	out.Warnings = append(out.Warnings, p.warnings(settings.Retention)...)
 	p.fill(&out, limit)
 	if out.Delete == 0 {
 		return out, nil
@@ -164,7 +199,10 @@ func (p *plan) fill(out *api.RetentionPreview, limit int) {
 			count.Keep++
 		}
 		if len(*list) < limit {
-			*list = append(*list, api.RetentionDecision{Package: e.id, Product: e.product, Version: e.version, Branch: e.branch, Delete: e.delete, Rule: count.Rule, Why: e.why})
+			*list = append(*list, api.RetentionDecision{
+				Package: e.id, Product: e.product, Version: e.version, Branch: e.branch, Delete: e.delete, Rule: count.Rule, Why: e.why,
+				ExpiresDays: e.daysLeft(), Displace: e.lifetime == untilDisplaced,
+			})
 		}
 	}
 	out.Packages, out.Listed = len(p.entries), append(out.Listed, kept[:min(len(kept), limit-len(out.Listed))]...)

@@ -81,7 +81,11 @@ func (s *Service) ApplyRetention(ctx context.Context) (deleted int, err error) {
 		return 0, nil
 	}
 	for {
-		if err = r.planAndDelete(ctx); !errors.Is(err, errPlanOutdated) {
+		err = r.planAndDelete(ctx)
+		if err == nil {
+			return r.deleted, s.forgetDependencies(ctx)
+		}
+		if !errors.Is(err, errPlanOutdated) {
 			return r.deleted, err
 		}
 		sleep.For(ctx, replanPause)
@@ -107,10 +111,7 @@ func (r *round) planAndDelete(ctx context.Context) error {
 		if !e.delete {
 			continue
 		}
-		if err := r.checkPlan(p, e, changes); err != nil {
-			return err
-		}
-		if err := r.deletePackage(ctx, e); err != nil {
+		if err := r.checkAndDelete(ctx, p, e, changes); err != nil {
 			return err
 		}
 		if !sleep.For(ctx, deletePause) {
@@ -118,6 +119,29 @@ func (r *round) planAndDelete(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// checkAndDelete deletes one package of a plan. The catalog rejects the deletion if any dependency was recorded meanwhile. Most
+// of those don't affect the plan, so it retries instead of planning again, which could stall the round on a busy cluster.
+func (r *round) checkAndDelete(ctx context.Context, p *plan, e *entry, changes *raftfsm.Subscription) error {
+	for {
+		if err := r.checkPlan(p, e, changes); err != nil {
+			return err
+		}
+		err := r.deletePackage(ctx, p, e)
+		if !errors.Is(err, errPlanOutdated) {
+			return err
+		}
+		affected, checked, err := r.fsm.AffectedByDependencies(p.needs, p.index)
+		if err != nil {
+			return err
+		}
+		otherConflict := checked == p.index
+		if affected || otherConflict {
+			return errPlanOutdated
+		}
+		p.index = checked
+	}
 }
 
 // checkPlan returns an error unless the plan is still right about the next package.
@@ -160,15 +184,21 @@ func (r *round) checkEvent(p *plan, event raftfsm.Event) error {
 	return nil
 }
 
-func (r *round) deletePackage(ctx context.Context, e *entry) error {
+func (r *round) deletePackage(ctx context.Context, p *plan, e *entry) error {
 	rule := r.settings.Retention[e.rule].String()
 	cmd := raftfsm.DeletePackage{Package: e.id, By: deletedBy, Reason: fmt.Sprintf("%s (rule %s)", e.why, rule), At: time.Now().UTC()}
 	if r.fsm.FeatureLevel() >= raftfsm.FeatureOwners {
 		cmd.Rules = r.settings.RetentionSum()
 	}
+	if r.fsm.FeatureLevel() >= raftfsm.FeatureReleases {
+		cmd.Planned = p.index
+	}
+	if len(cmd.Reason) > catalog.MaxText {
+		cmd.Reason = fmt.Sprintf("%s (rule %d)", e.why, e.rule+1)
+	}
 	_, err := r.cluster.Propose(ctx, cmd)
 	if errors.Is(err, catalog.ErrConflict) {
-		return errPlanOutdated // somebody has pinned the package or changed the rules a moment ago
+		return errPlanOutdated // somebody has pinned the package, recorded a dependency or changed the rules a moment ago
 	}
 	details, _ := json.Marshal(map[string]string{"product": e.product, "version": e.version, "branch": e.branch, "rule": rule, "reason": e.why})
 	record := audit.Entry{Time: cmd.At, Action: "retention delete", Object: string(e.id), Details: details, Outcome: audit.Done, Origin: catalog.Origin{User: deletedBy}}

@@ -130,7 +130,7 @@ func TestRoundsAreRecorded(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		h := newHistory(t)
-		h.push("1", []string{"branch=main"}, part{elfModule(t, "1"), "text"})
+		h.push("1", []string{"branch=main", "tag=v1"}, part{elfModule(t, "1"), "text"})
 		for rules, want := range map[string]string{
 			"product=app branch=m* forever\nproduct=a* days=9\nbranch=* last=1": "",
 			"product=App forever\nlast=1":                                       "rule 1 (product=App forever) matches no product",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,16 +37,27 @@ func (s *Service) ruleWarnings(ctx context.Context, rules []catalog.RetentionRul
 // mismatch says why a rule applies to no good package. It returns "" if the rule applies to one, or is meant for all.
 func (s *Service) mismatch(ctx context.Context, r catalog.RetentionRule) (string, error) {
 	const advice = "; check the spelling and the letter case"
-	filter := view.PackageFilter{State: catalog.StateGood, Product: r.Product}
+	if r == (catalog.RetentionRule{Product: catalog.SystemProduct, Forever: true}) {
+		return "", nil // a useful precaution even before the first system library is pushed
+	}
+	filter := view.PackageFilter{State: catalog.StateGood, Product: r.Product, Labels: map[string]string{}}
 	if strings.Trim(r.Product, "*") != "" {
 		if found, err := s.anyPackage(ctx, filter); err != nil || !found {
 			return "matches no product" + advice, err
 		}
 	}
 	if strings.Trim(r.Branch, "*") != "" {
-		filter.Labels = map[string]string{catalog.LabelBranch: r.Branch}
+		filter.Labels[catalog.LabelBranch] = r.Branch
 		if found, err := s.anyPackage(ctx, filter); err != nil || !found {
 			return "matches no package, because none has this branch" + advice, err
+		}
+	}
+	if r.Version != "" || r.Labels != "" {
+		filter.Version = r.Version
+		maps.Copy(filter.Labels, r.Labels.Patterns())
+		found, err := s.anyPackage(ctx, filter)
+		if err != nil || !found {
+			return "matches no package, because of its version or label filter" + advice, err
 		}
 	}
 	return "", nil

@@ -23,12 +23,15 @@ type Need struct {
 // Needs has the files that good packages need, and that debuggers would no longer get if some packages were deleted.
 //
 // A package needs all files of its modules (symid.Module), their sources, and its dwz files. A file is not lost if a package that
-// stays serves the same key with as much debug information, to each reader of the package.
+// stays serves the same key with as much debug information, to each reader of the package. A package also needs the modules
+// that are recorded as dependencies of its version.
 type Needs struct {
 	packages []*goodPackage // oldest first
 	byID     map[catalog.PackageID]*goodPackage
 	wants    []want         // by module
 	atRisk   []symid.Module // of all risks, also if no package wants them; sorted
+
+	protected map[productModule]bool // recorded dependencies of versions that are not doomed
 
 	doomed  func(catalog.PackageID) bool
 	certain bool            // all doomed packages will be deleted, so the caller does not use Providers
@@ -52,7 +55,16 @@ type goodPackage struct {
 	lacksSources   bool          // it has some source files, but not all that its debug information names
 	files          []fileSummary // by number, without source files
 	needs          []*risk
-	provides       *risk // the latest risk for which it is a provider
+	dependencies   []*risk // needs of its version; the packages of a version share the slice
+	provides       *risk   // the latest risk for which it is a provider
+}
+
+func (p *goodPackage) ownNeeds() []*risk { return p.needs }
+func (p *goodPackage) allNeeds() []*risk { return slices.Concat(p.needs, p.dependencies) }
+
+// sortNeeds puts files with one provider first, because that provider may have other needed files, too.
+func (p *goodPackage) sortNeeds() {
+	slices.SortStableFunc(p.needs, func(a, b *risk) int { return len(a.providers) - len(b.providers) })
 }
 
 // A want says that a package has a file of a module, or a link to one.
@@ -94,8 +106,15 @@ func (n *Needs) scan(ctx context.Context, views Views) (*Needs, error) {
 	if err := n.eachKey(ctx, views, n.addWants); err != nil {
 		return nil, err
 	}
+	holders, err := n.wantDependencies(ctx, views)
+	if err != nil {
+		return nil, err
+	}
 	n.sortWants()
 	if err := n.eachKey(ctx, views, n.addRisks); err != nil {
+		return nil, err
+	}
+	if err := n.shareDependencies(ctx, views, holders); err != nil {
 		return nil, err
 	}
 	n.sortNeeds()
@@ -108,8 +127,8 @@ func (n *Needs) sortWants() {
 
 func (n *Needs) sortNeeds() {
 	slices.Sort(n.atRisk)
-	for _, p := range n.packages { // a file with one provider comes first, because this provider may have other files, too
-		slices.SortStableFunc(p.needs, func(a, b *risk) int { return len(a.providers) - len(b.providers) })
+	for _, p := range n.packages {
+		p.sortNeeds()
 	}
 	n.wants = nil
 }
@@ -199,12 +218,13 @@ func (r *risk) need(by *goodPackage) Need {
 // Losses returns one lost file for each package that stays and would lose something, the newest package first.
 func (n *Needs) Losses() (losses []Need) {
 	for _, p := range slices.Backward(n.packages) {
-		if p.doomed || len(p.needs) == 0 {
+		needs := p.allNeeds()
+		if p.doomed || len(needs) == 0 {
 			continue
 		}
-		first := max(0, slices.IndexFunc(p.needs, func(r *risk) bool { return !r.sources }))
-		loss := p.needs[first].need(p)
-		loss.More = slices.ContainsFunc(p.needs, func(r *risk) bool { return r.name != loss.Name || r.sources != loss.Sources })
+		first := max(0, slices.IndexFunc(needs, func(r *risk) bool { return !r.sources }))
+		loss := needs[first].need(p)
+		loss.More = slices.ContainsFunc(needs, func(r *risk) bool { return r.name != loss.Name || r.sources != loss.Sources })
 		losses = append(losses, loss)
 	}
 	return losses
@@ -214,33 +234,49 @@ func (n *Needs) Losses() (losses []Need) {
 // the providers themselves.
 func (n *Needs) Providers() map[catalog.PackageID]Need {
 	saved := map[catalog.PackageID]Need{}
+	// Recorded dependencies come second, so that they only ever add to the packages that are kept without them.
+	n.saveProviders(saved, (*goodPackage).ownNeeds)
+	n.saveProviders(saved, (*goodPackage).allNeeds)
+	return saved
+}
+
+func (n *Needs) saveProviders(saved map[catalog.PackageID]Need, needsOf func(*goodPackage) []*risk) {
 	isSaved := func(p *goodPackage) bool { _, ok := saved[p.id]; return ok }
 	covered := map[*risk]bool{}
-	queue := slices.DeleteFunc(slices.Clone(n.packages), func(p *goodPackage) bool { return p.doomed })
+	queue := slices.DeleteFunc(slices.Clone(n.packages), func(p *goodPackage) bool { return p.doomed && !isSaved(p) })
 	for ; len(queue) > 0; queue = queue[1:] {
-		for _, r := range queue[0].needs {
+		for _, r := range needsOf(queue[0]) {
 			if best := r.providers[0]; !covered[r] && !slices.ContainsFunc(r.providers, isSaved) {
 				saved[best.id], queue = r.need(queue[0]), append(queue, best)
 			}
 			covered[r] = true
 		}
 	}
-	return saved
+}
+
+func (n *Needs) isAtRisk(m symid.Module) bool {
+	_, found := slices.BinarySearch(n.atRisk, m)
+	return found
 }
 
 // Affected reports whether a package that became good after Needs began may need a file of a doomed package.
 func (views Views) Affected(n *Needs, id catalog.PackageID) (bool, error) {
+	p, err := views.Package(id)
+	if err != nil {
+		return false, err
+	}
 	for after := -1; ; {
 		files, err := views.Files(id, after, eachPage)
-		if err != nil || len(files) == 0 {
+		if err != nil {
 			return false, err
+		}
+		if len(files) == 0 {
+			return views.hasDependencyAtRisk(n, p.Product, catalog.VersionKey(p.Product, p.Version))
 		}
 		for _, f := range files {
 			after = f.No
-			for _, m := range modulesOf(f) {
-				if _, found := slices.BinarySearch(n.atRisk, m); found {
-					return true, nil
-				}
+			if slices.ContainsFunc(modulesOf(f), n.isAtRisk) {
+				return true, nil
 			}
 		}
 	}

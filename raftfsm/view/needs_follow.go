@@ -173,8 +173,18 @@ func (f *follower) findNeeds(ctx context.Context) error {
 	if err = cmp.Or(err, f.eachKey(ctx, slices.Collect(maps.Keys(f.related)), f.addWants), f.addLinks(ctx)); err != nil {
 		return err
 	}
+	if len(atRisk) == 0 {
+		return nil
+	}
+	holders, err := f.wantDependencies(ctx, f.views)
+	if err != nil {
+		return err
+	}
 	f.sortWants()
-	err = f.eachKey(ctx, atRisk, f.addRisks)
+	if err := f.eachKey(ctx, atRisk, f.addRisks); err != nil {
+		return err
+	}
+	err = f.shareDependencies(ctx, f.views, holders)
 	slices.SortFunc(f.packages, func(a, b *goodPackage) int { return cmp.Compare(a.id, b.id) })
 	f.sortNeeds()
 	return err

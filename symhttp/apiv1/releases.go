@@ -51,8 +51,16 @@ func (h releases) list(ctx context.Context, rq *symhttp.Request) (api.ReleasesPa
 // maxReleaseValues bounds the values in the JSON of a check, because "{}," needs a hundred times its size in memory.
 const maxReleaseValues = 25 * api.MaxShippedFiles
 
-// check reads the body itself, because the shipped files may exceed the usual limit for JSON.
-func (h releases) check(ctx context.Context, rq *symhttp.Request) (out api.Release, err error) {
+func (h releases) check(ctx context.Context, rq *symhttp.Request) (api.Release, error) {
+	r, err := readReleaseRequest(rq)
+	if err != nil {
+		return api.Release{}, err
+	}
+	return h.node.CheckRelease(ctx, r)
+}
+
+// readReleaseRequest reads the body itself, because the shipped files may exceed the usual limit for JSON.
+func readReleaseRequest(rq *symhttp.Request) (out api.ReleaseRequest, err error) {
 	body, err := rq.ReadBody(api.MaxReleaseRequest)
 	if err != nil {
 		return out, err
@@ -60,9 +68,8 @@ func (h releases) check(ctx context.Context, rq *symhttp.Request) (out api.Relea
 	if n := bytes.Count(body, []byte(",")); n > maxReleaseValues {
 		return out, symhttp.Refuse(http.StatusRequestEntityTooLarge, "body with %d values, at most %d are accepted: check fewer files at once", n, maxReleaseValues)
 	}
-	var r api.ReleaseRequest
-	if err := json.Unmarshal(body, &r); err != nil {
+	if err := json.Unmarshal(body, &out); err != nil {
 		return out, symhttp.Refuse(http.StatusBadRequest, "body is not the expected JSON object: %v", err)
 	}
-	return h.node.CheckRelease(ctx, r)
+	return out, nil
 }

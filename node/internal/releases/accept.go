@@ -158,7 +158,7 @@ func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest
 		if selected {
 			byPattern[foldPattern(a.Pattern)] = append(byPattern[foldPattern(a.Pattern)], a)
 		}
-		if q.Version != "" && versionKey(q.Product, a.Version) == versionKey(q.Product, q.Version) {
+		if q.Version != "" && catalog.VersionKey(q.Product, a.Version) == catalog.VersionKey(q.Product, q.Version) {
 			list = append(list, a)
 		}
 	}

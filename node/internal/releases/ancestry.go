@@ -22,7 +22,7 @@ func (s *Service) newAncestry(ctx context.Context, product string, all []catalog
 	x := &ancestry{product: product, accepting: map[string]rank{}, ancestors: map[string][]string{}}
 	x.withLineage = func(f func(*lineage)) error { return s.withLineage(ctx, product, f) }
 	for _, a := range all {
-		name := versionKey(product, a.Version)
+		name := catalog.VersionKey(product, a.Version)
 		if _, known := x.accepting[name]; a.Scoped() && !known {
 			x.accepting[name] = timelineRank(name)
 		}
@@ -32,7 +32,7 @@ func (s *Service) newAncestry(ctx context.Context, product string, all []catalog
 
 // applies reports whether an acceptance applies to a gap of a version, provided that both are about the same file.
 func (x *ancestry) applies(a *catalog.Acceptance, g gap, version string) bool {
-	in, version := versionKey(x.product, a.Version), versionKey(x.product, version)
+	in, version := catalog.VersionKey(x.product, a.Version), catalog.VersionKey(x.product, version)
 	switch {
 	case !x.descends(version, in):
 		return false
@@ -40,10 +40,10 @@ func (x *ancestry) applies(a *catalog.Acceptance, g gap, version string) bool {
 		return g.after == ""
 	case g.after == "" && g.kind == api.GapNotPushed: // a program that was removed must not be shipped
 		return false
-	case g.after != "" && g.after != a.After && x.descends(versionKey(x.product, g.after), in): // it returned, and was lost again
+	case g.after != "" && g.after != a.After && x.descends(catalog.VersionKey(x.product, g.after), in): // it returned, and was lost again
 		return false
 	}
-	before := timelineRank(versionKey(x.product, a.After))
+	before := timelineRank(catalog.VersionKey(x.product, a.After))
 	return !isNextFullRelease(timelineRank(version), x.accepting[in], before)
 }
 

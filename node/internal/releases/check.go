@@ -48,6 +48,10 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	}
 	r.Behind, r.Complete = cmp.Or(behind, r.Behind), len(r.Gaps) == 0 && behind == ""
 	r.Pinned, r.Unpinned = pinned, unpinned
+	r.Dependencies, err = s.listDependencies(ctx, q)
+	if err != nil {
+		return api.Release{}, err
+	}
 	err = s.addPackages(&r, selected[0].pushes)
 	return r, err
 }
@@ -71,7 +75,7 @@ func checkRequest(q api.ReleaseRequest) error {
 	switch {
 	case q.Product == "" || q.Version == "":
 		return errors.New("the product or the version is empty, wanted both")
-	case versionKey(q.Product, q.Previous) == versionKey(q.Product, q.Version):
+	case catalog.VersionKey(q.Product, q.Previous) == catalog.VersionKey(q.Product, q.Version):
 		return fmt.Errorf("the previous version is %.80q too, wanted another version or %s", q.Version, api.NoPrevious)
 	}
 	parts := 0
@@ -281,6 +285,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 	c.checkPrograms()
 	c.checkCommits()
 	c.checkSpellings(selected)
+	c.checkDependencies(q)
 	c.checkShipped(q)
 	c.compare(all[1:])
 	if len(c.builds) == 0 && len(out.Gaps) == 0 {

@@ -31,7 +31,7 @@ type product struct {
 }
 
 type version struct {
-	name string // versionKey
+	name string // catalog.VersionKey
 	rank
 	pushes []*push // ordered by id; at least one
 
@@ -154,7 +154,7 @@ func (x *index) newPush(row catalog.Package) (*product, *push) {
 		p = &product{name: row.Product, byName: map[string]*version{}}
 		x.products[p.name] = p
 	}
-	key := versionKey(row.Product, row.Version)
+	key := catalog.VersionKey(row.Product, row.Version)
 	v := p.byName[key]
 	if v == nil {
 		v = &version{name: key, rank: parseRank(key)}

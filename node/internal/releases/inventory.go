@@ -43,7 +43,7 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 	if s.fsm.FeatureLevel() < raftfsm.FeatureReleases || p.Product == catalog.SystemProduct {
 		return nil
 	}
-	name := versionKey(p.Product, p.Version)
+	name := catalog.VersionKey(p.Product, p.Version)
 	var selected selection
 	err := s.withLineage(ctx, p.Product, func(l *lineage) {
 		v := l.byName[name]

@@ -218,7 +218,7 @@ func fitLasting(gaps []catalog.LastingGap) (kept []catalog.LastingGap, cut int) 
 }
 
 // fitting returns the longest beginning of a list whose JSON has at most a size.
-func fitting[T catalog.LastingGap | catalog.Acceptance | catalog.Baselines | catalog.InventoryEntry](list []T, size int) []T {
+func fitting[T catalog.LastingGap | catalog.Acceptance | catalog.Baselines | catalog.InventoryEntry | catalog.Dependency](list []T, size int) []T {
 	for i, e := range list {
 		if size -= len(schema.MustJSON(e)) + 1; size < 0 {
 			return list[:i]
@@ -316,7 +316,7 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 	if err == nil && !byRule { // the rest of the version may have a gap now
 		ctx, cancel := context.WithTimeout(ctx, afterDeletion)
 		defer cancel()
-		if err := d.s.record(ctx, p.Product, versionKey(p.Product, p.Version)); err != nil {
+		if err := d.s.record(ctx, p.Product, catalog.VersionKey(p.Product, p.Version)); err != nil {
 			d.s.log.Warn("lasting gaps not recorded", "err", err)
 		}
 	}

@@ -138,7 +138,7 @@ func findProduct(products map[string]*product, name string) (*product, error) {
 }
 
 func (p *product) findVersion(name string) (*version, error) {
-	if v := p.byName[versionKey(p.name, name)]; v != nil {
+	if v := p.byName[catalog.VersionKey(p.name, name)]; v != nil {
 		return v, nil
 	}
 	var similar []string

@@ -41,7 +41,7 @@ func (t *timeline) since(index uint64) []*version {
 
 // add adds a package while the index is being built. The caller calls sort afterwards.
 func (t *timeline) add(row catalog.Package) *version {
-	name := versionKey(row.Product, row.Version)
+	name := catalog.VersionKey(row.Product, row.Version)
 	v := t.byName[name]
 	if v == nil {
 		v = &version{name: name, rank: timelineRank(name)}
@@ -63,7 +63,7 @@ func (t *timeline) sort() {
 
 // put adds or replaces a package, and keeps the lists sorted.
 func (t *timeline) put(row catalog.Package) {
-	if v := t.byName[versionKey(row.Product, row.Version)]; v != nil {
+	if v := t.byName[catalog.VersionKey(row.Product, row.Version)]; v != nil {
 		t.byRank = deleteSorted(t.byRank, v, compareVersions)
 		t.byAge = deleteSorted(t.byAge, v, compareAges)
 		v.pushes = slices.DeleteFunc(v.pushes, func(e *push) bool { return e.id == row.ID })

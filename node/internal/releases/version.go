@@ -50,18 +50,6 @@ var (
 	suffixForm   = lazyre.New(`^[-._~ ]?([a-z]+)[-._ ]?\d*\b`)
 )
 
-// versionKey returns the name under which all spellings of a version are one release: 1.0 for v1.0 and shop-1.0.
-func versionKey(product, version string) string {
-	key := strings.TrimPrefix(version, "refs/tags/")
-	if n := len(product); len(key) > n && strings.EqualFold(key[:n], product) && strings.Contains("@-_/", key[n:n+1]) {
-		key = key[n+1:]
-	}
-	if key = strings.TrimPrefix(strings.TrimPrefix(key, "v"), "V"); key == "" || !isDigit(rune(key[0])) {
-		return version
-	}
-	return key
-}
-
 func isDigit(r rune) bool { return r >= '0' && r <= '9' }
 
 // A rank is the part of a version's name that orders it.

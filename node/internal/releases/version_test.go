@@ -60,7 +60,7 @@ func TestBaselines(t *testing.T) {
 		}
 		var got []string
 		p := x.products[""]
-		for _, v := range p.baselines(p.byName[versionKey("", strings.ReplaceAll(tt.version, "#", "@"))], (*version).isGood) {
+		for _, v := range p.baselines(p.byName[catalog.VersionKey("", strings.ReplaceAll(tt.version, "#", "@"))], (*version).isGood) {
 			got = append(got, strings.ReplaceAll(v.spelling(), "@", "#"))
 		}
 		if !slices.Equal(got, strings.Fields(tt.want)) {

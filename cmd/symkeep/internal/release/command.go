@@ -29,7 +29,9 @@ func Command(env ops.Env) *cobra.Command {
 		Long: "Shows a row for each platform of a version, and its gaps: failed pushes, programs without source\n" +
 			"lines, and platforms and programs that only earlier versions have.\n\n" +
 			"PATH is a file, folder or archive that you will ship. Each program in it must be the pushed build.\n" +
-			"The command uploads only names and ids.\n\n" +
+			"The command uploads only names and ids. If the symbols of a shipped file belong to another build,\n" +
+			"it records that dependency, and retention keeps them as long as it keeps this version. Recording\n" +
+			"requires permission to push PRODUCT; without it, the command prints a warning.\n\n" +
 			"The exit status is 0 if the version is complete, 3 if it has gaps, and 1 if it does not exist. It\n" +
 			"is 4 if a push has no verdict yet, or if no node is up to date.",
 		Example: "  symkeep release check shop 2.3.0\n  symkeep release check shop 2.3.0 dist/\n" +
@@ -40,7 +42,7 @@ func Command(env ops.Env) *cobra.Command {
 			if q.Shipped, err = readShipped(cmd.Context(), args[2:], exclude, env.Stderr); err != nil {
 				return err
 			}
-			r, err := ask(cmd.Context(), &servers, q)
+			r, err := checkAndRecord(cmd.Context(), &servers, q, env.Stderr)
 			if err != nil {
 				return err
 			}

@@ -37,6 +37,7 @@ func write(out io.Writer, r api.Release) error {
 	writeGaps(w, "note  ", r.Notes, false)
 	writeGaps(w, "gap   ", r.Gaps, len(r.Compared) > 0)
 	fmt.Fprintln(w)
+	writeDependencies(w, r)
 	if slices.ContainsFunc(r.Gaps, api.ReleaseGap.Acceptable) {
 		render.Wrap(w, "", "To accept a gap, run `symkeep release accept "+render.CommandLine(r.Product)+" PATTERN`. Its help has more forms.")
 	}

@@ -1,0 +1,90 @@
+//go:build linux && upgrade
+
+package e2e
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"testing"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/tooltest"
+	"symkeep/raftfsm"
+)
+
+// TestRollingUpgradeOfRetention expects rules to make the same decisions before and after an upgrade, and checks that neither
+// an older client nor an older node drops a filter.
+func TestRollingUpgradeOfRetention(t *testing.T) {
+	tooltest.Need(t, "gcc")
+	old := os.Getenv("SYMKEEP_OLD_BIN")
+	c := &cluster{t: t, dir: diskDir(t)}
+	n := c.add("n1")
+	n.bin = old
+	n.start()
+	c.waitHealthy(1)
+	if c.feature() != raftfsm.FeatureReleases-1 {
+		t.Skip("the older build must be the last one without extended retention filters")
+	}
+	sh := buildShell{t, t.TempDir(), n.url()}
+	sh.want(0, `for n in 1 2 3; do
+			build engine $n --branch main
+			build game $n.0 --tag v$n.0
+			build game $n.1-nightly --label channel=nightly
+			build game 0.$n --label symstore-hash=$n --label "`+catalog.LabelTransactionDate+`=201$n-01-01 00:00:00"
+			build system $n
+		done
+		build game archive --label imported-from=/mnt
+		strip -o stripped.so engine-1.so; symkeep push --product tool --version 1 --tag v1 stripped.so
+		symkeep retention set "branch=main last=1" "last=3"`)
+
+	type decision struct {
+		rule string
+		id   catalog.PackageID
+	}
+	deletions := func() map[decision]bool {
+		all := map[decision]bool{}
+		for _, rule := range []string{"", "last=1", "last=2", "last=7", "days=1", "used=1", "product=g*,system last=4", "branch=* last=1"} {
+			args := []string{"retention", "preview", "--json", "--server", n.url()}
+			if rule != "" {
+				args = append(args, rule)
+			}
+			var preview api.RetentionPreview
+			if err := json.Unmarshal([]byte(mustRun(t, 0, "", args...).stdout), &preview); err != nil {
+				t.Fatal(err)
+			}
+			for _, d := range preview.Listed {
+				all[decision{rule, d.Package}] = d.Delete
+			}
+		}
+		return all
+	}
+	before := deletions()
+	wantSameDecisions := func() {
+		t.Helper()
+		if after := deletions(); len(after) == 0 || !maps.Equal(after, before) {
+			t.Errorf("deletions = %v, want %v", after, before)
+		}
+	}
+	const set = ` retention set "product=game, version=*nightly last=1"`
+	const check = "symkeep release check game 1.0 game-1.0.so engine-2.so"
+	sh.want(1, "symkeep"+set, "is unknown")
+	sh.want(0, check, "warning:", "too old")
+
+	n.stop()
+	n.bin = bin
+	n.start()
+	c.waitHealthy(1)
+	sh.want(1, "symkeep"+set, "feature level 15")
+	sh.want(0, check, "warning:", "feature level 15")
+	wantSameDecisions()
+
+	sh.want(0, "symkeep cluster feature raise")
+	wantSameDecisions()
+	sh.want(0, check, "Retention keeps", "!warning:")
+	sh.want(0, "symkeep"+set)
+	sh.want(1, old+set, "upgrade the client")
+	sh.want(2, old+` retention set "version=*nightly last=1"`, "is unknown")
+	sh.want(0, old+" retention set --pin-tags 'v*'", "1. product=game version=*nightly last=1")
+}

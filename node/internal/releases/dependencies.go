@@ -1,0 +1,230 @@
+package releases
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/symid"
+	"symkeep/node/cluster"
+	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
+)
+
+// A dependency is a shipped binary, together with the other builds that currently serve its files.
+type dependency struct {
+	catalog.Dependency
+	providers []buildName
+	recorded  bool
+}
+
+type buildName struct{ product, version string }
+
+// RecordDependencies records the shipped binaries whose symbols are in other builds, so that retention keeps them as long as the
+// version. It only considers builds that the request may read. The caller has checked the permission to push the product.
+func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) (api.ReleaseDependencies, error) {
+	var out api.ReleaseDependencies
+	if err := checkRequest(q); err != nil {
+		return out, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+	}
+	if len(q.Shipped) == 0 {
+		return out, fmt.Errorf("the request lists no shipped files: %w", catalog.ErrInvalid)
+	}
+	if err := s.cluster.ConfirmApplied(ctx); err != nil {
+		return out, err
+	}
+	if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureReleases); err != nil {
+		return out, fmt.Errorf("recording dependencies %w", err)
+	}
+	found, err := s.findDependencies(ctx, q)
+	if errors.Is(err, errTooLarge) {
+		return out, fmt.Errorf("the version contains %v: %w", err, catalog.ErrInvalid)
+	}
+	if err != nil {
+		return out, err
+	}
+	var pending []catalog.Dependency
+	for _, d := range found {
+		if !d.recorded {
+			pending = append(pending, d.Dependency)
+			d.recorded = true
+		}
+	}
+	cmd := raftfsm.RecordDependencies{Product: q.Product, Version: catalog.VersionKey(q.Product, q.Version)}
+	for len(pending) > 0 {
+		cmd.Dependencies = fitting(pending, raftfsm.MaxCommandBytes/2)
+		if _, err := s.cluster.Propose(ctx, cmd); err != nil {
+			return out, err
+		}
+		pending = pending[len(cmd.Dependencies):]
+	}
+	out.Dependencies = groupByProvider(found)
+	audit.Describe(ctx, "recorded the dependencies of %s %s: %s", q.Product, q.Version, cmp.Or(render.Dependencies(out.Dependencies), "none"))
+	return out, nil
+}
+
+// listDependencies returns the dependencies for the response to a check.
+func (s *Service) listDependencies(ctx context.Context, q api.ReleaseRequest) ([]api.ReleaseDependency, error) {
+	if len(q.Shipped) == 0 {
+		return nil, nil
+	}
+	found, err := s.findDependencies(ctx, q)
+	if errors.Is(err, errTooLarge) {
+		return nil, nil // the check reports this as a gap
+	}
+	return groupByProvider(found), err
+}
+
+// findDependencies looks up the shipped binaries that were not pushed with the version. The others need no record, because
+// retention derives their needs from the pushed files.
+func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest) ([]*dependency, error) {
+	done, err := s.awaitTurn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	pushed, err := s.pushedIDs(ctx, q.Product, q.Version)
+	if err != nil {
+		return nil, err
+	}
+	self := buildName{q.Product, catalog.VersionKey(q.Product, q.Version)}
+	stored, err := s.fsm.Dependencies(self.product, self.version)
+	if err != nil {
+		return nil, err
+	}
+	rowKey := func(d catalog.Dependency) string { return string(schema.DependencyKey(self.product, self.version, d)) }
+	recorded := map[string]bool{}
+	for _, d := range stored {
+		recorded[rowKey(d)] = true
+	}
+
+	var found []*dependency
+	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx))}
+	for _, g := range newContent(catalog.Package{Version: q.Version}, q.Shipped).programs() {
+		if g.main.id == "" || pushed[g.main.id] {
+			continue
+		}
+		if d := c.dependencyOf(g, self); len(d.Keys) > 0 {
+			d.recorded = recorded[rowKey(d.Dependency)]
+			found = append(found, d)
+		}
+	}
+	return found, c.err
+}
+
+// pushedIDs returns the IDs of the binaries in the good packages of a version.
+func (s *Service) pushedIDs(ctx context.Context, name, version string) (map[string]bool, error) {
+	var selected selection
+	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
+		selected, err = s.selectVersions(products, api.ReleaseRequest{Product: name, Version: version, Previous: api.NoPrevious})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.load(ctx, selected[0])
+	if err != nil {
+		return nil, err
+	}
+	ids := map[string]bool{}
+	for _, c := range r.good {
+		for i := range c.parts {
+			ids[c.parts[i].id] = true
+		}
+	}
+	return ids, nil
+}
+
+// dependencyOf collects the keys of a shipped binary that builds other than self serve.
+func (c *checker) dependencyOf(g *program, self buildName) *dependency {
+	// The client chooses the names, so these limits ensure that a dependency fits into one command.
+	const maxName, maxKeys = 255, 16
+	d := &dependency{Dependency: catalog.Dependency{Name: render.Short(g.main.name, maxName), System: g.system, Arch: render.Short(g.arch, maxName)}}
+	var keys []symid.IndexKey
+	for _, p := range g.parts {
+		keys = append(keys, p.key.Index())
+		for _, key := range p.wants {
+			keys = append(keys, key.Index())
+		}
+	}
+	slices.Sort(keys)
+	for _, index := range slices.Compact(keys) {
+		key, err := symid.ParseIndexKey(index)
+		if err != nil || key.Kind == symid.KindSource || len(d.Keys) == maxKeys {
+			continue
+		}
+		served := c.servedPart(key, catalog.Digest{})
+		if served == nil {
+			continue
+		}
+		from := buildName{served.from.Product, served.from.Version}
+		if from.product == self.product && catalog.VersionKey(from.product, from.version) == self.version {
+			continue
+		}
+		d.Keys = append(d.Keys, key)
+		d.providers = append(d.providers, from)
+		if c.hasLines(served) && !g.isRuntime() && from.product != catalog.SystemProduct {
+			d.Required = true
+		}
+	}
+	return d
+}
+
+func groupByProvider(found []*dependency) []api.ReleaseDependency {
+	list := []api.ReleaseDependency{}
+	position := map[buildName]int{}
+	for _, d := range found {
+		for _, from := range d.providers {
+			if _, known := position[from]; !known {
+				position[from] = len(list)
+				list = append(list, api.ReleaseDependency{Product: from.product, Version: from.version, Recorded: true})
+			}
+			entry := &list[position[from]]
+			entry.Files = append(entry.Files, d.Name)
+			entry.Recorded = entry.Recorded && d.recorded
+		}
+	}
+	for i := range list {
+		slices.Sort(list[i].Files)
+		list[i].Files = slices.Compact(list[i].Files)
+	}
+	slices.SortFunc(list, func(a, b api.ReleaseDependency) int {
+		return cmp.Or(cmp.Compare(a.Product, b.Product), cmp.Compare(a.Version, b.Version))
+	})
+	return list
+}
+
+// checkDependencies reports recorded dependencies whose symbols someone has deleted. A check with shipped files examines those
+// files instead.
+func (c *checker) checkDependencies(q api.ReleaseRequest) {
+	if len(q.Shipped) > 0 {
+		return
+	}
+	recorded, err := c.fsm.Dependencies(q.Product, catalog.VersionKey(q.Product, q.Version))
+	var shipped []*program
+	from := &content{Package: catalog.Package{Version: q.Version}}
+	for _, d := range recorded {
+		shipped = append(shipped, &program{platform: platform{d.System, d.Arch}, main: &part{from: from, path: d.Name, name: d.Name}})
+	}
+	c.assignAmong(shipped)
+	unscoped := checker{fsm: c.fsm.Within(catalog.Scope{})} // symbols that this reader may not see are not deleted
+	for _, d := range recorded {
+		if !d.Required || unscoped.lookUpLines(d.Keys) != nil {
+			continue
+		}
+		c.names[foldPattern(d.Name)] = true
+		x := gap{kind: api.GapNotPushed, platform: platform{d.System, d.Arch},
+			text: "This version ships the file, but the build that provided its symbols was deleted.",
+			next: "Restore that build with `symkeep package undelete`, or push the symbols again."}
+		debugKeys := slices.DeleteFunc(d.Keys, func(k symid.Key) bool { return k.Artifact == symid.Executable })
+		c.gapUnlessUpstream(x, d.Name, debugKeys)
+	}
+	c.err = cmp.Or(c.err, err, unscoped.err)
+}

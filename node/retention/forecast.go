@@ -1,0 +1,152 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+)
+
+// Special values of decision.lifetime, in ascending order. All real durations lie between the first two.
+const (
+	expired        time.Duration = -1
+	untilDisplaced time.Duration = math.MaxInt64 - 1 // kept by last= until newer builds are pushed
+	forever        time.Duration = math.MaxInt64
+)
+
+// forecast makes a plan, and adds to out what the rules delete now and later.
+func (s *Service) forecast(ctx context.Context, settings catalog.Settings, out *api.Retention) (*plan, error) {
+	p, err := s.makePlan(ctx, settings)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.extendLifetimes(ctx, p); err != nil {
+		return nil, err
+	}
+	out.Forecast = &api.RetentionForecast{}
+	var imports api.RetentionForecast
+	products := map[string]*api.RetentionForecast{}
+	for _, e := range p.entries {
+		if products[e.product] == nil {
+			products[e.product] = &api.RetentionForecast{Product: e.product}
+		}
+		e.countIn(out.Forecast)
+		e.countIn(products[e.product])
+		if e.imported {
+			e.countIn(&imports)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(products)) {
+		if losses(*products[name]) > 0 {
+			out.ByProduct = append(out.ByProduct, *products[name])
+		}
+	}
+	out.Warnings = slices.Concat(out.Warnings, p.warnings(settings.Retention), s.lossWarnings(imports, out.ByProduct))
+	return p, nil
+}
+
+// extendLifetimes lets needed packages last as long as the packages that need them.
+func (s *Service) extendLifetimes(ctx context.Context, p *plan) error {
+	lifetimes := map[catalog.PackageID]time.Duration{}
+	anyKept := false
+	for _, e := range p.entries {
+		if e.lifetime != forever {
+			lifetimes[e.id] = e.lifetime
+			anyKept = anyKept || !e.delete
+		}
+	}
+	if !anyKept {
+		return nil
+	}
+	needs, err := s.fsm.Needs(ctx, func(id catalog.PackageID) bool {
+		_, expires := lifetimes[id]
+		return expires
+	})
+	if err != nil {
+		return err
+	}
+	needs.ExtendLifetimes(lifetimes)
+	for id, lifetime := range lifetimes {
+		if e := p.byID[id]; !e.delete {
+			e.lifetime = lifetime
+		}
+	}
+	return nil
+}
+
+// daysLeft returns the days until a kept package expires by age, rounded up. It returns 0 for all other packages.
+func (d decision) daysLeft() int {
+	if d.delete || d.lifetime >= untilDisplaced {
+		return 0
+	}
+	return wholeDays(d.lifetime-1) + 1
+}
+
+func (e *entry) countIn(f *api.RetentionForecast) {
+	f.Packages++
+	switch left := e.daysLeft(); {
+	case e.pin != "":
+		f.Pinned++
+	case e.delete:
+		f.Delete++
+	case e.lifetime == untilDisplaced:
+		f.Displace++
+	case left > 0:
+		if f.Expire == 0 || left < f.FirstDays {
+			f.FirstDays = left
+		}
+		f.LastDays = max(f.LastDays, left)
+		f.Expire++
+	}
+}
+
+func losses(f api.RetentionForecast) int { return f.Delete + f.Expire + f.Displace }
+
+// lossWarnings points out deletions that probably include symbols of shipped software.
+func (s *Service) lossWarnings(imports api.RetentionForecast, products []api.RetentionForecast) (warnings []string) {
+	if losses(imports) > 0 {
+		remedy := `put the rule "imported=yes forever" first`
+		if !s.hasExtendedFilters() {
+			remedy = "pin them"
+		}
+		warnings = append(warnings, fmt.Sprintf("the rules delete %s (%s); imports often contain shipped releases; to keep them, %s",
+			render.Count(losses(imports), "imported package"), lossTimes(imports), remedy))
+	}
+	var unpinned []string
+	for _, f := range products {
+		switch {
+		case f.Product == catalog.SystemProduct:
+			warnings = append(warnings, fmt.Sprintf(`the rules delete %s of system libraries (%s), which stack traces need; to keep them, put the rule "product=system forever" first`,
+				render.Count(losses(f), "package"), lossTimes(f)))
+		case f.Pinned == 0:
+			unpinned = append(unpinned, f.Product)
+		}
+	}
+	if len(unpinned) > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s will lose packages, and none is pinned; pin shipped releases with `symkeep package pin PRODUCT VERSION`",
+			render.FirstOf(unpinned, 20)))
+	}
+	return warnings
+}
+
+// lossTimes returns a text such as "2 now, 3 in 30 days".
+func lossTimes(f api.RetentionForecast) string {
+	var times []string
+	if f.Delete > 0 {
+		times = append(times, render.Number(f.Delete)+" now")
+	}
+	if f.Expire > 0 {
+		times = append(times, render.Number(f.Expire)+" "+render.ExpiryPeriod(f))
+	}
+	if f.Displace > 0 {
+		times = append(times, render.Number(f.Displace)+" once newer builds are pushed")
+	}
+	return strings.Join(times, ", ")
+}

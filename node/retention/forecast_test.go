@@ -1,0 +1,71 @@
+package retention
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/raftfsm"
+)
+
+// TestForecastComesTrue expects the daily rounds to delete each package on the day that the preview announced.
+func TestForecastComesTrue(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		h := newHistory(t)
+		shipped, shared := elfModule(t, "shipped"), elfModule(t, "shared")
+		h.push("old", nil, part{elfModule(t, "old"), "text"})
+		h.push("old-copy", nil, part{shipped, "debug"})
+		h.push("needed-for-a-while", nil, part{shared, "debug"})
+		used := h.push("used", []string{"branch=dev"}, part{elfModule(t, "used"), "text"})
+		h.passDays(1)
+		h.c.Apply(raftfsm.MarkPackagesUsed{Packages: []catalog.PackageID{used}})
+		h.push("needed-forever", nil, part{shipped, "debug"})
+		h.push("new", nil, part{shared, "stripped"})
+		h.push("1.0", []string{"tag=v1.0"}, part{shipped, "stripped"})
+		h.push("latest", []string{"branch=main"}, part{elfModule(t, "latest"), "text"})
+
+		got := h.setRules("branch=main last=1", "branch=dev used=2", "days=2").Forecast
+		want := api.RetentionForecast{Packages: 8, Pinned: 1, Expire: 5, Displace: 1, FirstDays: 1, LastDays: 3}
+		if got == nil || *got != want {
+			t.Errorf("forecast = %+v, want %+v", got, want)
+		}
+		announced := h.preview().Listed
+		for today := 1; today <= want.LastDays; today++ {
+			h.passDays(1)
+			h.applyRules()
+			for _, d := range announced {
+				if kept := d.ExpiresDays == 0 || today < d.ExpiresDays; h.isGood(d.Package) != kept {
+					t.Errorf("day %d: %s is kept: %t, but the preview was %+v", today, d.Version, !kept, d)
+				}
+			}
+		}
+	})
+}
+
+func TestLossWarnings(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		h := newHistory(t)
+		h.push("0.1", []string{"symstore-hash=1", catalog.LabelTransactionDate + "=1999-05-17 08:30:00"}, part{elfModule(t, "0"), "text"})
+		h.push("1.0", []string{"tag=v1.0"}, part{elfModule(t, "1"), "text"})
+		h.push("2.0-nightly", nil, part{elfModule(t, "2"), "text"})
+		h.pushProduct("system", "1", nil, part{elfModule(t, "libc"), "text"})
+		h.pushProduct("tool", "1", nil, part{elfModule(t, "tool"), "text"})
+		for rules, want := range map[string][]string{
+			"days=30":                 {"1 imported package (1 in 30 days)", "system libraries (1 in 30 days)", "tool will lose packages"},
+			"product=app last=1":      {"1 imported package (1 now)"},
+			"product=app last=9":      {"1 imported package (1 once newer builds are pushed)"},
+			"version=*Nightly days=1": {"matches no package"},
+			"imported=yes forever;product=system forever;version=*nightly* last=10 days=30": nil,
+		} {
+			saved := h.setRules(strings.Split(rules, ";")...)
+			for _, got := range [][]string{saved.Warnings, h.preview().Warnings} {
+				if !slices.EqualFunc(got, want, strings.Contains) {
+					t.Errorf("warnings for %q = %q, want %q", rules, got, want)
+				}
+			}
+		}
+	})
+}

@@ -41,7 +41,7 @@ func TestLocationFoldingAndSignatureAgree(t *testing.T) {
 		"Go lookalike":        {"", "shop/net.Dial=/src/net/dial.go log.Write=/app/log.go", "shop/net.Dial log.Write"},
 		"Go modules":          {"", "a.io/b.F=a.io/b@v1.2.0/f.go c.io/d.G=/app/vendor/c.io/d/g.go shop/vendor.H=/app/vendor/h.go", "shop/vendor.H"},
 		"go install":          {"", "a.io/b.F=/go/pkg/mod/a.io/b@v1.2.0/f.go main.main=/go/pkg/mod/a.io/shop@v1.0.0/m.go", "main.main"},
-		"cgo":                 {"", "store=/app/a.c _cgo_12ab_Cfunc_store=cgo-gcc-prolog main._Cfunc_store=_cgo_gotypes.go main.pay=/app/a.go", "store main.pay"},
+		"cgo":                 {"", "store=/app/a.c _cgo_12ab_Cfunc_store=cgo-gcc-prolog main._Cfunc_store=_cgo_gotypes.go runtime.cgocall=./runtime/cgocall.go main.pay=/app/a.go", "store main.pay"},
 		"crates": {"", "hashbrown::get=/rust/deps/hashbrown-0.15.2/src/map.rs wire::take=" + registry + "wire-1.0.0/src/lib.rs shop::pay=src/main.rs " +
 			"tokio::poll=/usr/share/cargo/registry/tokio-1.24.2/src/task.rs shop::main=src/main.rs", "shop::pay shop::main"},
 		"crate on Windows": {"", `wire::take=C:\Users\ci\.cargo\git\checkouts\wire-12\ab\src\lib.rs shop::pay=C:\shop\main.rs`, "shop::pay"},

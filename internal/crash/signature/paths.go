@@ -34,7 +34,7 @@ var (
 		`(?:^|/)(?:lib|zig)/(?:std|compiler_rt)/.*\.zig$|runtime/.*\.s$`)
 
 	goStandardFunction = lazyre.New(`^` + goPackages + `[./]`)
-	goStandardFile     = lazyre.New(`(?:^|/src/)` + goPackages + `/.*\.(?:go|s)$`) // -trimpath removes everything up to src
+	goStandardFile     = lazyre.New(`(?:^|/)` + goPackages + `/.*\.(?:go|s)$`) // -trimpath removes GOROOT/src
 	goRootFile         = lazyre.New(`(?:/local/go|/go-?1\.[\d.]+|/lib/go(?:lang)?|goroot)/src/` + goPackages + `/`)
 
 	// These expressions match a path up to the root directory of a package.

@@ -47,7 +47,14 @@ func stacks(ctx context.Context, cfg config, t *table) (err error) {
 	if err := errors.Join(os.Mkdir(empty, 0o755), s.push(ctx, own)); err != nil {
 		return err
 	}
-	without, err := s.score(ctx, "without the system libraries", s.programs, s.symbolicate("--sysroot", empty))
+	client, err := api.NewClient(s.node.url())
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	blanking := &blankingCheck{client: client}
+	withEmptySysroot := blanking.wrap(s.symbolicate("--sysroot", empty))
+	without, err := s.score(ctx, "without the system libraries", s.programs, withEmptySysroot)
 	if err != nil {
 		return err
 	}
@@ -60,7 +67,7 @@ func stacks(ctx context.Context, cfg config, t *table) (err error) {
 	if err := s.push(ctx, libraries); err != nil {
 		return err
 	}
-	pushed, err := s.score(ctx, "with the system libraries on the node", s.programs, s.symbolicate("--sysroot", empty))
+	pushed, err := s.score(ctx, "with the system libraries on the node", s.programs, withEmptySysroot)
 	if err != nil {
 		return err
 	}
@@ -68,6 +75,8 @@ func stacks(ctx context.Context, cfg config, t *table) (err error) {
 	t.add(local.exactLine())
 	t.add(pushed.exactLine())
 	t.add(without.ownLine())
+	t.add(blanking.line())
+	s.listing.WriteString(strings.Join(blanking.differences, "\n"))
 	if err := s.besideStackwalk(ctx, cfg, t, without, pushed); err != nil {
 		return err
 	}
@@ -144,16 +153,20 @@ func (s *stackTrial) symbolicate(flags ...string) stackReader {
 		if err := json.Unmarshal(out, &found); err != nil {
 			return nil, fmt.Errorf("%s: %w: %s", cmd, errors.Join(exit, err), errOut.String())
 		}
-		answers := map[uint64]crashes.Answer{}
-		for _, thread := range found.Threads {
-			a := crashes.Answer{Notice: thread.Truncated, Certain: thread.Certain}
-			for _, f := range thread.Frames {
-				a.Frames = append(a.Frames, scoredFrame(f))
-			}
-			answers[thread.ID] = a
-		}
-		return answers, nil
+		return answersOf(found), nil
 	}
+}
+
+func answersOf(found api.Stacks) map[uint64]crashes.Answer {
+	answers := map[uint64]crashes.Answer{}
+	for _, thread := range found.Threads {
+		a := crashes.Answer{Notice: thread.Truncated, Certain: thread.Certain}
+		for _, f := range thread.Frames {
+			a.Frames = append(a.Frames, scoredFrame(f))
+		}
+		answers[thread.ID] = a
+	}
+	return answers
 }
 
 func scoredFrame(f api.Frame) crashes.Frame {

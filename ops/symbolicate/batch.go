@@ -116,8 +116,7 @@ func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
 	if err != nil {
 		return crash, err
 	}
-	isDump := slices.ContainsFunc(crash.Threads, func(t api.CrashThread) bool { return len(t.Registers) > 0 })
-	if isDump && crash.Info.Time.IsZero() {
+	if isDump(crash) && crash.Info.Time.IsZero() {
 		crash.Info.FileTime = f.Modified
 	}
 	crash.Product, crash.Version, crash.Context = b.product, b.version, b.context
@@ -167,11 +166,11 @@ func (b *batch) crashingStack(ctx context.Context, crash api.Crash) (*api.Stacks
 		short, t := crash, crash.Threads[0]
 		t.Stack, t.Interrupted, t.Cut = t.Stack[:min(len(t.Stack), top)], t.Interrupted[:min(len(t.Interrupted), top)], true
 		short.Threads, short.Modules = []api.CrashThread{t}, slices.Clone(crash.Modules)
-		if s, err := b.stacks(ctx, short, true); err != nil || s.Signature.Overflow && s.Signature.Guess == "" && b.groups.Has(s.Signature) {
+		if s, err := b.stacks(ctx, short); err != nil || s.Signature.Overflow && s.Signature.Guess == "" && b.groups.Has(s.Signature) {
 			return s, err
 		}
 	}
-	return b.stacks(ctx, crash, true)
+	return b.stacks(ctx, crash)
 }
 
 // write prints the groups. The error has the exit status.

@@ -32,13 +32,14 @@ func Command(env ops.Env) *cobra.Command {
 		Use:   "symbolicate FILE|FOLDER|-...",
 		Short: "print the stacks of a crash, or group many crashes",
 		Long: "Prints the cause of a crash, its stacks with the crashing thread first, and then the modules\n" +
-			"without symbols. On a terminal, names are short, and calls outside your own code are collapsed.\n\n" +
+			"without symbols. On a terminal, names are short, and library calls and idle threads are folded.\n\n" +
 			"FILE is a minidump, an ELF core dump, or text: a crash report, an event of Windows, a backtrace of\n" +
 			"a debugger, a sanitizer, glibc, systemd or .NET, or lines such as app.dll+0x1234. A dash stands\n" +
-			"for standard input. The command reads the file on this machine, and sends only registers, stacks\n" +
-			"and the list of modules. If the cluster lacks a library that this machine has, it also sends the\n" +
-			"unwind rules for these stacks. Of a cause, it sends the kind and the type, but not the message.\n" +
-			"Nodes store none of it.\n\n" +
+			"for standard input.\n\n" +
+			"The file is read on this machine. The server receives the module list, and the code and stack\n" +
+			"addresses in registers and stack memory. Other stack data, environment variables, arguments and\n" +
+			"crash messages are not sent. If the cluster lacks a library that this machine has, the command\n" +
+			"also sends the unwind rules for these stacks. Nodes store none of it.\n\n" +
 			"Files may be compressed or in archives. For several crashes, a folder or a pattern, the command\n" +
 			"prints groups by signature: the first three functions of your own code. Each group has its count,\n" +
 			"its versions and one stack. A file that cannot be read is named, and makes the exit status 1.\n\n" +
@@ -113,7 +114,7 @@ func (o *options) runSingle(ctx context.Context, crash api.Crash) error {
 	if err := crash.NameModules(o.modules); err != nil {
 		return moduleError(err)
 	}
-	stacks, err := o.stacks(ctx, crash, false)
+	stacks, err := o.stacks(ctx, crash)
 	if err != nil {
 		return err
 	}
@@ -151,9 +152,6 @@ func (o *options) waitFor(ctx context.Context, crash api.Crash) (*api.Stacks, er
 
 // ask returns the first answer that is up to date, or else the first answer. It skips nodes that cannot symbolicate.
 func (o *options) ask(ctx context.Context, crash api.Crash) (best *api.Stacks, err error) {
-	crash.Info.Cause.Message = "" // it may be private
-	crash.Parts = nil             // they have messages too
-	crash = crash.WithoutDumpTexts()
 	if o.client != nil {
 		limited, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()

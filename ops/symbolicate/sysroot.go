@@ -8,7 +8,6 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/cause"
-	"symkeep/internal/crash/signature"
 	"symkeep/ops"
 )
 
@@ -25,8 +24,8 @@ func checkSysroot(dir string) error {
 }
 
 // stacks returns the stacks of a crash. If the cluster lacks the unwind rules of a module and this machine has its file, stacks
-// repeats the request with those rules. So it sends nothing of other files. forGroup asks for the path of the signature.
-func (o *options) stacks(ctx context.Context, crash api.Crash, forGroup bool) (*api.Stacks, error) {
+// repeats the request with those rules. So it sends nothing of other files.
+func (o *options) stacks(ctx context.Context, crash api.Crash) (*api.Stacks, error) {
 	limited, cancel := context.WithTimeout(ctx, ruleTime)
 	o.sysroot.MarkSystemLibraries(limited, &crash)
 	cancel()
@@ -38,7 +37,7 @@ func (o *options) stacks(ctx context.Context, crash api.Crash, forGroup bool) (*
 		}
 	}
 	for round := 0; ; round++ {
-		stacks, err := o.waitFor(ctx, crash)
+		stacks, err := o.send(ctx, crash)
 		if err != nil {
 			return nil, err
 		}
@@ -47,9 +46,7 @@ func (o *options) stacks(ctx context.Context, crash api.Crash, forGroup bool) (*
 		}
 		adoptFacts(&crash, stacks.Info)
 		stacks.Info.Cause = crash.Info.Cause
-		if forGroup || o.rules.String() != "" || stacks.Signature.Version < signature.Version { // the node lacks the rules, and may be older
-			stacks.Signature = o.rules.Of(&crash, stacks)
-		}
+		stacks.Signature = o.rules.Of(&crash, stacks) // the node lacks the rules and the private data, and may be older
 		o.addLocalFacts(ctx, &crash, stacks)
 		return stacks, nil
 	}

@@ -67,7 +67,6 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 	if err != nil {
 		return api.Crash{}, fmt.Errorf("%s: %w", name, err)
 	}
-	blankMessages(&c)
 	return c, nil
 }
 

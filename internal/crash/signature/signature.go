@@ -20,8 +20,8 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// Version rises if the ids of some kinds of crashes change. docs/upgrade.md names these kinds.
-const Version = 3
+// version rises if the ids of some kinds of crashes change. docs/upgrade.md names these kinds.
+const version = 3
 
 // Limits of the rule, in calls.
 const (
@@ -42,7 +42,7 @@ func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	if len(s.Threads) == 0 {
 		return api.Signature{}
 	}
-	sig := api.Signature{Thread: threadOf(s), Frames: []string{}, Version: Version}
+	sig := api.Signature{Thread: threadOf(s), Frames: []string{}, Version: version}
 	reader := newReader(crash, s, r)
 	reader.markFrames()
 	used, key := reader.choose(&sig)

@@ -63,7 +63,7 @@ func walkGo(t *testing.T, cpu string, pc, sp api.Hex, g *api.GoThread, user, sys
 	if g != nil {
 		g.StackAt, g.Stack = stack, user
 	}
-	stacks, err := unwind.Walk(t.Context(), crash, func(int) (unwind.Module, error) {
+	stacks, err := walkBothWays(t, crash, func(int) (unwind.Module, error) {
 		return goModule{module{files: unwind.Files{Debug: true, Image: true}}, a}, nil
 	})
 	if err != nil {

@@ -71,7 +71,7 @@ func TestGuesses(t *testing.T) {
 			words{24: app + 0x1520, 56: app + 0x1250, 72: libc + 0x1110}, "501010 401520? 401250? 501110?"},
 	} {
 		s := scene{os: "Linux", cpu: "amd64", app: program, registers: tt.registers, stack: tt.stack}
-		stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+		stacks, err := walkBothWays(t, s.crash(), s.load)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		} else if got := marks(stacks[0]); got != tt.want {
@@ -88,7 +88,7 @@ func TestTailCallProvesNothing(t *testing.T) {
 		s := scene{os: "Linux", cpu: "amd64", registers: regs{"rip": libc + 0x1010, "rsp": stack},
 			app:   withCalls(r, call(0x1010, calls.Import), callOf(0x1110, 0x1000), last, callOf(0x1210, 0x1100), callOf(0x1310, 0x1200)),
 			stack: words{8: app + 0x1010, 24: app + 0x1110, 40: app + 0x1210, 56: app + 0x1310}}
-		stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+		stacks, err := walkBothWays(t, s.crash(), s.load)
 		if got := marks(stacks[0]); err != nil || got != want {
 			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
@@ -100,7 +100,7 @@ func TestGuessesOfFramePointers(t *testing.T) {
 	for system, want := range map[string]string{"Mac OS X": "401010 401110? 401210 501010.", "Linux": "401010 401110? 401210? 501010?"} {
 		s := scene{os: system, cpu: "amd64", app: debugOnly, registers: regs{"rip": app + 0x1010, "rsp": stack, "rbp": stack},
 			stack: words{0: stack + 16, 8: app + 0x1110, 16: stack + 32, 24: app + 0x1210, 40: libc + 0x1010}}
-		stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+		stacks, err := walkBothWays(t, s.crash(), s.load)
 		if got := marks(stacks[0]); err != nil || got != want {
 			t.Errorf("%s: got %s, %v; want %s", system, got, err, want)
 		}
@@ -113,7 +113,7 @@ func TestLostFramePointerOfWindows(t *testing.T) {
 	s := scene{os: "Windows NT", cpu: "amd64", registers: regs{"rip": libc + 0x1010, "rsp": stack, "rbp": 1},
 		app:   withCalls(rules{0x1000: inside, 0x1100: inside, 0x1200: outermost}, call(0x1010, calls.Import), call(0x1110, calls.Import), callOf(0x1210, 0x1100)),
 		stack: words{8: app + 0x1010, 32: stack + 80, 40: app + 0x1110, 104: app + 0x1210}}
-	stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+	stacks, err := walkBothWays(t, s.crash(), s.load)
 	if got, want := marks(stacks[0]), "501010 401110? 401210?."; err != nil || got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
@@ -132,7 +132,7 @@ func TestPrologueOfApple(t *testing.T) {
 		{"arm64", regs{"pc": app + 0x1020, "sp": stack, "fp": stack + 16, "lr": app + 0x1010}, "401020 401210."},
 	} {
 		s := scene{os: "Mac OS X", cpu: tt.cpu, app: withRules(rules{0x1000: framed(cfi.ArchOf(tt.cpu)), 0x1200: outermost}), registers: tt.registers, stack: words{24: app + 0x1210}}
-		stacks, err := unwind.Walk(t.Context(), s.crash(), s.load)
+		stacks, err := walkBothWays(t, s.crash(), s.load)
 		if got := marks(stacks[0]); err != nil || got != tt.want {
 			t.Errorf("%v: got %s, %v; want %s", tt.registers, got, err, tt.want)
 		}

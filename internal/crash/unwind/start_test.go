@@ -2,8 +2,6 @@ package unwind_test
 
 import (
 	"testing"
-
-	"symkeep/internal/crash/unwind"
 )
 
 func TestStartOfThreadWithoutRules(t *testing.T) {
@@ -25,7 +23,7 @@ func TestStartOfThreadWithoutRules(t *testing.T) {
 		if tt.os != "Linux" {
 			crash.Modules[1].Name, crash.Modules[3].Name = "ntdll.dll", "KERNEL32.DLL"
 		}
-		stacks, err := unwind.Prepare(crash, s.load).Walk(t.Context(), crash.Threads)
+		stacks, err := walkBothWays(t, crash, s.load)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,7 @@
 // It finds the caller of a frame in the first of these ways that gives a plausible result: by the rule of the module, by the
 // layout that the system defines for signal frames and leaf functions, by the frame pointer, and by a scan of the stack. It checks
 // a guess against the call before its address (calls.go, anchor.go), and says which frames remain guesses (guess.go).
-// It follows the runtime of Go from one stack to another (golang.go).
+// It follows the runtime of Go from one stack to another (golang.go). Clients remove all values that it doesn't need (blank.go).
 // Registers and stacks come from clients, so the work for each thread is bounded, whatever they contain.
 package unwind
 

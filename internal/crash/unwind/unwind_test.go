@@ -252,7 +252,7 @@ func TestWalk(t *testing.T) {
 			stack:     words{0: stack + 512, 8: app + 0x1210, 88: app + 0x1310, 520: libc + 0x1110}},
 			"501010! context, 401210 frame_pointer, 401310 scan"},
 	} {
-		stacks, err := unwind.Walk(t.Context(), tt.crash(), tt.load)
+		stacks, err := walkBothWays(t, tt.crash(), tt.load)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		} else if got := describe(stacks[0]); got != tt.want {

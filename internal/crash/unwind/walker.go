@@ -34,12 +34,6 @@ type frame struct {
 	guessedFP bool
 }
 
-// A region is memory that the dump has.
-type region struct {
-	start uint64
-	data  []byte
-}
-
 // A walker walks one thread.
 type walker struct {
 	*process

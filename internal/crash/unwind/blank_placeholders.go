@@ -1,0 +1,99 @@
+package unwind
+
+import (
+	"cmp"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/cfi"
+)
+
+const (
+	// blankByte fills unused memory, and is the placeholder for small numbers. Zeros would look like the regular end of a stack.
+	blankByte = 0xfe
+	// highPlaceholder is added to the placeholder of a value that is too large for an address.
+	highPlaceholder = 0xfefe << 48
+	// placeholderStep keeps placeholders even, so that they can't be mistaken for the segment selectors of a signal frame.
+	placeholderStep = 4
+
+	guessBlanked = "the address is not in any code, so its real value was not sent"
+)
+
+// placeholders numbers the blanked values of a crash. A placeholder reveals only whether its value could be the address of
+// JIT-compiled code, because the unwinder's decisions depend on that. Equal values get different placeholders.
+type placeholders struct {
+	process   *process
+	unused    symfile.Range // addresses that no module or stack occupies
+	originals []uint64      // by the number of the placeholder
+}
+
+func newPlaceholders(p *process, threads []api.CrashThread) *placeholders {
+	var used []symfile.Range
+	for _, m := range p.modules {
+		used = append(used, m.image)
+	}
+	for i := range threads {
+		for _, stack := range stacksOf(&threads[i]) {
+			used = append(used, symfile.RangeAt(stack.start, uint64(len(stack.data))))
+		}
+		for _, pc := range exceptionAddresses(p.arch, &threads[i]) {
+			used = append(used, symfile.RangeAt(pc, 1))
+		}
+	}
+	limit := uint64(1 << minAddressBits)
+	if p.arch == cfi.X86 {
+		limit = 0xf000_0000 // below a word of blankByte
+	}
+	return &placeholders{process: p, unused: largestGap(used, limit)}
+}
+
+// largestGap returns the largest aligned range below limit that keeps a distance from all used ranges.
+func largestGap(used []symfile.Range, limit uint64) symfile.Range {
+	const distance = 64 << 10
+	used = append(used, symfile.RangeAt(limit, 0))
+	slices.SortFunc(used, func(a, b symfile.Range) int { return cmp.Compare(a.Start, b.Start) })
+	var largest symfile.Range
+	start := uint64(distance)
+	for _, r := range used {
+		end := min(r.Start, limit)
+		if end > start+largest.Size()+distance {
+			largest = symfile.Range{Start: start, End: end - distance}
+		}
+		start = max(start, (min(r.End, limit)+distance)&^(placeholderStep-1))
+	}
+	return largest
+}
+
+// add returns a new placeholder for a value.
+func (p *placeholders) add(value uint64) uint64 {
+	next := p.unused.Start + placeholderStep*uint64(len(p.originals))
+	if value < firstAddress || next >= p.unused.End {
+		return blankByte
+	}
+	if m := p.process.moduleAt(value); m != nil && !contains(m.code, value) {
+		return blankByte // module data can't be JIT-compiled code either
+	}
+	p.originals = append(p.originals, value)
+	if value >= lastAddress {
+		return highPlaceholder + next
+	}
+	return next
+}
+
+func (p *placeholders) restore(stack *api.Stack) {
+	for i := range stack.Frames {
+		f := &stack.Frames[i]
+		if f.Module != "" || f.Trust == api.TrustContext || f.Trust == api.TrustPrewalked {
+			continue
+		}
+		number := (uint64(f.Offset)&^highPlaceholder - p.unused.Start) / placeholderStep
+		switch {
+		case number < uint64(len(p.originals)):
+			f.Offset = api.Hex(p.originals[number])
+		case f.Offset == blankByte:
+			f.Guess = cmp.Or(f.Guess, guessBlanked)
+			stack.Certain = false
+		}
+	}
+}

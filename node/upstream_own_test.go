@@ -48,7 +48,7 @@ func (n *testNode) fetches(scope catalog.Scope, f content, want bool) {
 
 func (n *testNode) addSite(other *testNode) {
 	n.t.Helper()
-	if _, err := n.c.AddUpstream(n.t.Context(), api.AddUpstreamRequest{Upstream: catalog.Upstream{Name: "site", URL: other.c.Base(), Own: true}}); err != nil {
+	if _, err := n.c.AddUpstream(n.t.Context(), api.AddUpstreamRequest{Upstream: catalog.Upstream{Name: other.cfg.Name, URL: other.c.Base(), Own: true}}); err != nil {
 		n.t.Fatal(err)
 	}
 }

@@ -51,6 +51,7 @@ func (c PurgePackage) apply(s *state) (any, error) {
 	}
 	if r := s.mustRow(c.Package); r.State == catalog.StateTrashed {
 		r.AtOnce, r.Reason = true, who("purged", c.By, c.Reason)
+		r.PurgedFor = c.LimitedTo
 		s.purge(r)
 		if s.head.Bucket.Chained() {
 			s.head.Bucket.Chain.DueAt = s.head.Clock + catalog.ClusterTime(catalog.PurgeBackupDelay.Milliseconds())

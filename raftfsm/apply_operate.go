@@ -27,7 +27,12 @@ func Requires(c Command) int {
 		return levelOfGrant(c.Rule.Grant)
 	case RevokeTokens, MarkTokensUsed, RemoveJobRule:
 		access = true
-	case PinPackage, PurgePackage, MarkPackagesUsed, RetryNotices:
+	case PurgePackage:
+		if len(c.LimitedTo) > 0 {
+			return FeatureReleases
+		}
+		rules = true
+	case PinPackage, MarkPackagesUsed, RetryNotices:
 		rules = true
 	case AddUpstream:
 		if c.Upstream.Own {

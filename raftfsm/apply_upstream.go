@@ -76,8 +76,15 @@ func (s *state) markPurged(r *schema.PackageRow, f *schema.FileRow) {
 	if s.head.Feature < FeatureReaders || !r.PurgedOnRequest() {
 		return
 	}
-	s.put(schema.BucketPrivate, schema.PurgedBlobKey(f.Digest), []byte{1})
+	s.putPurgeMark(schema.PurgedBlobKey(f.Digest), r.PurgedFor)
 	for _, k := range schema.PurgedKeys(r, f) {
-		s.put(schema.BucketPrivate, schema.PurgedKeyKey(sha256.Sum256([]byte(k))), []byte{1})
+		s.putPurgeMark(schema.PurgedKeyKey(sha256.Sum256([]byte(k))), r.PurgedFor)
 	}
+}
+
+// putPurgeMark blocks a file for the readers of some products, or for all readers if products is empty. It never narrows a block.
+func (s *state) putPurgeMark(key []byte, products catalog.Limit) {
+	block := schema.DecodePurgeBlock(s.get(schema.BucketPrivate, key))
+	block.Add(products)
+	s.put(schema.BucketPrivate, key, block.Encode())
 }

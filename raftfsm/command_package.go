@@ -115,6 +115,10 @@ type PurgePackage struct {
 	Package catalog.PackageID `json:"package"`
 	By      string            `json:"by,omitempty"`
 	Reason  string            `json:"reason,omitempty"`
+
+	// LimitedTo lists the products of a scoped token. Upstream copies of the files are then blocked only for readers who are
+	// limited to these products. Since feature level 15.
+	LimitedTo catalog.Limit `json:"limited_to,omitempty"`
 }
 
 // MarkPackagesUsed records that debuggers fetch files of packages now. Packages that do not exist are left out.

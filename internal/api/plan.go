@@ -90,6 +90,7 @@ type PackagesPlan struct {
 	Shared    int64               `json:"shared_bytes,omitempty"` // bytes that are not freed, because other packages have the same files
 	Frozen    int64               `json:"frozen_ms,omitempty"`    // no bytes are freed for so long, because the catalog was restored
 	Bucket    string              `json:"bucket,omitempty"`       // says when a purge reaches the bucket, and what delays it
+	Upstreams string              `json:"upstreams,omitempty"`    // says who can still get purged files from an upstream
 
 	Harmed int    `json:"harmed,omitempty"` // good packages that stay, and would lose a file that they need
 	Losses []Loss `json:"losses,omitempty"` // the first PlannedListed of them

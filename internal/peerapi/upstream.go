@@ -27,6 +27,8 @@ type UpstreamQuery struct {
 type UpstreamResult struct {
 	upstream.Result
 	ValidMS int64 `json:"valid_ms,omitempty"` // how long the caller may use the result for other requests
+
+	Rating *upstream.Rating `json:"rating,omitempty"` // of the file, if the node knows it
 }
 
 // An UpstreamNotice names an upstream.

@@ -65,7 +65,7 @@ func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 	return lines
 }
 
-// Losses returns a line for each package that would lose a file by a deletion.
+// Losses returns the warnings of a deletion: a line for each package that would lose a file, and the effect of a purge on upstreams.
 func Losses(p api.PackagesPlan) (lines []string) {
 	for _, l := range p.Losses {
 		line := fmt.Sprintf("package %s, %s %s, loses %s, which it needs from %s", l.Package, l.Product, l.Version, NeededFile(l.File, l.Sources), l.From)
@@ -76,6 +76,9 @@ func Losses(p api.PackagesPlan) (lines []string) {
 	}
 	if more := p.Harmed - len(p.Losses); more > 0 {
 		lines = append(lines, fmt.Sprintf("%s lose a file that they need", Count(more, "more package")))
+	}
+	if p.Upstreams != "" {
+		lines = append(lines, p.Upstreams)
 	}
 	return lines
 }

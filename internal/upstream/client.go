@@ -21,6 +21,9 @@ import (
 // ErrMiss says that the upstream does not have the file.
 var ErrMiss = errors.New("the upstream does not have the file")
 
+// ErrUncertainMiss is the cause of an OutageError if another site does not have the file, but could not ask all of its upstreams.
+var ErrUncertainMiss = errors.New("it is a symkeep cluster, and one of its own upstreams has failed")
+
 // An OutageError says that the upstream may not work now for any key. Other errors concern one key only.
 type OutageError struct {
 	Err        error
@@ -244,7 +247,7 @@ func (c *Client) statusError(resp *http.Response, checksum string) error {
 	text := strings.TrimSpace(fmt.Sprintf("status %d %s", status, http.StatusText(status)))
 	switch {
 	case status == http.StatusNotFound && resp.Header.Get(HeaderDown)+resp.Header.Get(HeaderReason) != "":
-		return &OutageError{Err: errors.New("it is a symkeep cluster, and one of its own upstreams has failed"), Status: status}
+		return &OutageError{Err: ErrUncertainMiss, Status: status}
 	case status == http.StatusNotFound, status == http.StatusGone, status == http.StatusForbidden && c.upstream.ForbiddenIsMiss:
 		return ErrMiss
 	case status >= 500, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:

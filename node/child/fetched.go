@@ -35,7 +35,8 @@ type Fetched struct {
 
 // A fetchedAnswer is the result of a Fetched.
 type fetchedAnswer struct {
-	Refusal string `json:"refusal,omitempty"` // empty if the file was packed
+	Refusal string          `json:"refusal,omitempty"` // empty if the file was packed
+	Rating  upstream.Rating `json:"rating,omitzero"`
 }
 
 // A refusal says why the answer of an upstream is not the file for its key.
@@ -47,6 +48,12 @@ func refuse(format string, args ...any) error { return refusal(fmt.Sprintf(forma
 
 // PackFetched writes the packed file in a child process, if the answer is whole and has the id of the key. It does not sync the file.
 func (r Runner) PackFetched(ctx context.Context, f Fetched) error {
+	_, err := r.PackAndRate(ctx, f)
+	return err
+}
+
+// PackAndRate is PackFetched, and also returns the rating of the file.
+func (r Runner) PackAndRate(ctx context.Context, f Fetched) (upstream.Rating, error) {
 	last, err := r.run(ctx, job{
 		request:   []requestLine{{Fetched: &f, End: true}},
 		timeout:   timeBase + time.Duration(f.Size>>20)*10*timePerMiB, // the unpacked file may be ten times as large
@@ -55,44 +62,49 @@ func (r Runner) PackFetched(ctx context.Context, f Fetched) error {
 	})
 	switch {
 	case err != nil:
-		return err
+		return upstream.Rating{}, err
 	case last.Fetched == nil:
-		return errors.New("the program of this node was replaced by an older one: restart the node")
+		return upstream.Rating{}, errors.New("the program of this node was replaced by an older one: restart the node")
 	case last.Fetched.Refusal != "":
-		return refusal(last.Fetched.Refusal)
+		return upstream.Rating{}, refusal(last.Fetched.Refusal)
 	}
-	return nil
+	return last.Fetched.Rating, nil
 }
 
 // answerFetched runs a Fetched in the child.
 func answerFetched(ctx context.Context, f Fetched, r request) (lastAnswer, error) {
 	ctx, cancel := r.untilClosed(ctx)
 	defer cancel()
-	err := f.run(ctx)
+	rating, err := f.run(ctx)
 	if why, ok := errors.AsType[refusal](err); ok {
 		return lastAnswer{Fetched: &fetchedAnswer{Refusal: string(why)}}, nil
 	}
-	return lastAnswer{Fetched: &fetchedAnswer{}}, err
+	return lastAnswer{Fetched: &fetchedAnswer{Rating: rating}}, err
 }
 
-func (f Fetched) run(ctx context.Context) error {
+func (f Fetched) run(ctx context.Context) (upstream.Rating, error) {
+	var rating upstream.Rating
 	for range maxLayers {
 		if err := f.unpack(ctx); err != nil {
-			return err
+			return rating, err
 		}
 	}
 	file, err := os.Open(f.Path)
 	if err != nil {
-		return err
+		return rating, err
 	}
 	defer file.Close()
 	if err := checkIdentity(file, f.Size, f.Key); err != nil {
-		return err
+		return rating, err
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return checkWhole(ctx, file, f.Size, f.Key) })
+	g.Go(func() (err error) {
+		rating, err = rateWhole(ctx, file, f.Size, f.Key)
+		return err
+	})
 	g.Go(func() error { return f.pack(ctx, file) })
-	return g.Wait()
+	err = g.Wait()
+	return rating, err
 }
 
 // errUnpacked ends the walk through a container at the file with the wanted name.

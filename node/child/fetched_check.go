@@ -36,23 +36,12 @@ func checkIdentity(file *os.File, size int64, k symid.Key) error {
 		return err
 	case id.Kind == catalog.KindUnknown || id.Kind == catalog.KindContainer:
 		return refuse("the answer of %d bytes is no symbol file", size)
-	case !upstream.HasOwnID(k) || slices.ContainsFunc(id.Keys, func(have catalog.RankedKey) bool { return answers(have.Key, k) }):
+	case !upstream.HasOwnID(k) || slices.ContainsFunc(id.Keys, func(have catalog.RankedKey) bool { return upstream.Satisfies(have.Key, k) }):
 		return nil
 	case len(id.Keys) == 0:
 		return refuse("the answer is a file of the kind %s that is damaged or has no id", id.Kind)
 	}
 	return refuse("the answer is the file for %s, wanted %s", id.Keys[0].Key.Paths()[0], k.Paths()[0])
-}
-
-// answers reports whether a file with one key is the file for another key.
-func answers(have, want symid.Key) bool {
-	forms := append(want.OwnKeys(), want)
-	if want.Kind == symid.KindBuildID {
-		forms = want.Aliases()
-	}
-	return slices.ContainsFunc(forms, func(k symid.Key) bool {
-		return k.Kind == have.Kind && k.ID == have.ID && k.Artifact == have.Artifact
-	})
 }
 
 func isWebPage(r io.ReaderAt) bool {
@@ -81,27 +70,33 @@ func checkSourceHash(r io.Reader, k symid.Key) error {
 // the file of another vendor.
 var cutOff = []string{"PE-TRUNC", "PDB-TRUNC", "PDB-DIR", "PPDB-TRUNC", "ELF-TRUNC", "MO-TRUNC", "MO-FAT", "WASM-HDR", "DBG-HDR", "R2RMAP-RECORD"}
 
-// checkWhole refuses a file whose end is missing.
-func checkWhole(ctx context.Context, file *os.File, size int64, k symid.Key) error {
+// rateWhole validates a file and returns its rating. It rejects a truncated file.
+func rateWhole(ctx context.Context, file *os.File, size int64, k symid.Key) (upstream.Rating, error) {
 	switch catalog.SymbolKindOf(k) {
 	case catalog.SymbolSource:
-		return nil
+		return upstream.Rating{}, nil
 	case catalog.SymbolBreakpad: // the format has no other sign of its end
 		var last [1]byte
-		if _, err := file.ReadAt(last[:], size-1); err != nil || last[0] == '\n' {
-			return err
+		if _, err := file.ReadAt(last[:], size-1); err != nil {
+			return upstream.Rating{}, err
 		}
-		return refuse("the answer is incomplete: its last line has no line end")
+		if last[0] != '\n' {
+			return upstream.Rating{}, refuse("the answer is incomplete: its last line has no line end")
+		}
 	}
-	findings, err := validate.Findings(ctx, validate.File{
+	input := validate.File{
 		Path: upstream.FileName(k), Size: size, Explicit: true,
 		Open: func() (validate.ReaderAtCloser, error) { return os.Open(file.Name()) },
-	})
-	for _, f := range findings {
+	}
+	report, err := validate.Package(ctx, []validate.File{input}, validate.Options{Workers: 1})
+	if err != nil {
+		return upstream.Rating{}, err
+	}
+	for _, f := range report.Files[0].Findings {
 		if f.Severity == catalog.Error && slices.Contains(cutOff, f.Code) {
 			found, _, _ := strings.Cut(f.Message, ". ") // the advice is for the author of the file
-			return refuse("the answer is incomplete: %s: %s", f.Code, found)
+			return upstream.Rating{}, refuse("the answer is incomplete: %s: %s", f.Code, found)
 		}
 	}
-	return err
+	return upstream.RatingOf(k, report.Files[0]), nil
 }

@@ -73,7 +73,8 @@ func runFetched(t *testing.T, request string, answer []byte) (string, error) {
 	if err := os.WriteFile(f.Path, answer, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return f.Packed, f.run(t.Context())
+	_, err = f.run(t.Context())
+	return f.Packed, err
 }
 
 func TestFetched(t *testing.T) {

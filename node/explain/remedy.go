@@ -38,7 +38,7 @@ const limitAdvice = "if the file is not yours, ask an operator to run `symkeep f
 
 // privateAdvice says how to get a file from an upstream that is not asked because the name is private.
 func (q *question) privateAdvice(f *finder) string {
-	l, _ := q.upstreamLookup(f)
+	l, _ := q.upstreamLookup()
 	k, _ := upstream.KeyOf(l)
 	var skipped []catalog.Upstream
 	for _, u := range f.fsm.Upstreams() {

@@ -2,13 +2,15 @@ package explain
 
 import (
 	"context"
-	"slices"
+	"iter"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/render"
+	"symkeep/internal/serve/ranking"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
@@ -26,7 +28,7 @@ const (
 	homeTimeout  = 5 * time.Second
 )
 
-// findUpstream adds what the upstreams have for the keys that no package serves, or serves only without DWARF.
+// findUpstream adds what the upstreams have for the keys that no package serves, or serves only with a stripped file.
 func (f *finder) findUpstream(ctx context.Context, all []*question) {
 	if len(f.fsm.Upstreams()) == 0 {
 		return
@@ -36,31 +38,62 @@ func (f *finder) findUpstream(ctx context.Context, all []*question) {
 	var g errgroup.Group
 	g.SetLimit(homeRequests)
 	for _, q := range all {
-		l, ok := q.upstreamLookup(f)
+		l, ok := q.upstreamLookup()
 		if !ok || ctx.Err() != nil {
 			continue
 		}
 		g.Go(func() error {
-			switch result := f.upstreams.Explain(ctx, l); {
-			case result.File != nil && q.out.Answer == api.AnswerServed:
-				q.out.Upstream = result.File.Upstream
-			case result.File != nil:
-				q.out.Answer, q.out.Upstream, q.cached = api.AnswerUpstream, result.File.Upstream, result.File
-			case q.out.Answer == api.AnswerServed && q.serves(validate.IsPublicPDB): // only own upstreams are asked
-			case f.limited: // the answers would show which names other products have made private
-			case ctx.Err() == nil: // otherwise the result would blame the upstreams
-				q.out.Upstreams = result.Answers
+			if q.out.Answer == api.AnswerServed {
+				f.findBetter(ctx, q)
+				return nil
 			}
+			result := f.upstreams.Explain(ctx, l)
+			if result.File != nil {
+				q.out.Answer, q.out.Upstream, q.cached = api.AnswerUpstream, result.File.Upstream, result.File
+			}
+			f.addAnswers(ctx, q, result)
 			return nil
 		})
 	}
 	_ = g.Wait()
 }
 
-// upstreamLookup returns the request of a debugger for which nodes would ask upstreams. An id without a path stands for the debug file.
-func (q *question) upstreamLookup(f *finder) (symid.Lookup, bool) {
+// findBetter adds the upstream whose file debuggers get instead of a stripped file of a package.
+func (f *finder) findBetter(ctx context.Context, q *question) {
+	rater, _ := f.upstreams.(ranking.Rater)
+	for served, rank := range q.servedRanks() {
+		l := q.query.Lookup
+		if len(l.Keys) == 0 {
+			l.Keys = []symid.Key{served}
+		}
+		k, _ := upstream.KeyOf(l)
+		relay, stripped := ranking.SearchBetter(access.ScopeOf(ctx), k, rank)
+		if !stripped {
+			continue
+		}
+		result := f.upstreams.Explain(ctx, l)
+		if result.File != nil && ranking.Prefers(ctx, rater, k, result.File, rank) {
+			q.out.Upstream = result.File.Upstream
+		}
+		if !relay.OwnOnly { // otherwise the answers would include upstreams that are not asked
+			f.addAnswers(ctx, q, result)
+		}
+		return
+	}
+}
+
+// addAnswers adds why the upstreams have supplied no file. Scoped tokens do not get this, because it shows which names other products
+// have made private. After a timeout it would wrongly blame the upstreams.
+func (f *finder) addAnswers(ctx context.Context, q *question, result upstream.Result) {
+	if !f.limited && ctx.Err() == nil {
+		q.out.Upstreams = result.Answers
+	}
+}
+
+// upstreamLookup returns the request of a debugger for which nodes might ask upstreams. An id without a path stands for the debug file.
+func (q *question) upstreamLookup() (symid.Lookup, bool) {
 	switch a := q.out.Answer; {
-	case a == api.AnswerServed && !q.serves(validate.LacksDWARF) && (f.limited || !q.serves(validate.IsPublicPDB)), a == api.AnswerUnreachable, a == api.AnswerLost, q.lacking != nil:
+	case a == api.AnswerUnreachable, a == api.AnswerLost, q.lacking != nil:
 		return symid.Lookup{}, false
 	case len(q.query.Lookup.Keys) > 0:
 		return q.query.Lookup, true
@@ -68,21 +101,36 @@ func (q *question) upstreamLookup(f *finder) (symid.Lookup, bool) {
 	return symid.Lookup{Keys: q.query.Keys}, len(q.query.Keys) > 0
 }
 
-// serves reports whether the served file is stripped, as a function says for its key and rank.
-func (q *question) serves(stripped func(k symid.Key, rank int) bool) bool {
-	return slices.ContainsFunc(q.out.Found, func(f api.FoundFile) bool {
-		return f.Served && slices.ContainsFunc(q.query.Keys, func(k symid.Key) bool { return stripped(k, f.Candidate.Rank) && shownPath(k) == f.Key })
-	})
+// servedRanks returns the keys of the query that a package serves, each with the rank of its file.
+func (q *question) servedRanks() iter.Seq2[symid.Key, int] {
+	return func(yield func(symid.Key, int) bool) {
+		for _, k := range q.query.Keys {
+			for _, f := range q.out.Found {
+				if f.Served && shownPath(k) == f.Key && !yield(k, f.Candidate.Rank) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// shortcoming says why the served file is worse than the file of an upstream.
+func (q *question) shortcoming() string {
+	for k, rank := range q.servedRanks() {
+		if validate.LacksDWARF(k, rank) {
+			return "has no DWARF"
+		}
+		if validate.IsPublicPDB(k, rank) {
+			return "has no private symbols"
+		}
+	}
+	return "is stripped"
 }
 
 // explainUpstreams adds to the text of an answer why no upstream serves the key, or that an upstream has a better file.
 func (q *question) explainUpstreams() {
 	if q.out.Answer == api.AnswerServed && q.out.Upstream != "" {
-		lack := "DWARF"
-		if q.serves(validate.IsPublicPDB) {
-			lack = "private symbols"
-		}
-		q.out.Text += "; this file has no " + lack + ", so debuggers get the debug file of upstream " + q.out.Upstream
+		q.out.Text += "; this file " + q.shortcoming() + ", so debuggers get the debug file of upstream " + q.out.Upstream
 	}
 	if text := render.UpstreamAnswers(q.out.Upstreams); text != "" {
 		q.out.Text += "; " + text

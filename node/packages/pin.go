@@ -36,7 +36,7 @@ func (s *Service) PurgePackage(ctx context.Context, id catalog.PackageID, r api.
 	if err := s.checkUnpinned(ctx, id); err != nil {
 		return err
 	}
-	return s.changeIfSupported(ctx, raftfsm.PurgePackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason})
+	return s.changeIfSupported(ctx, raftfsm.PurgePackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason, LimitedTo: s.purgeLimit(ctx)})
 }
 
 // checkUnpinned refuses the deletion of a pinned package. The catalog itself only refuses it for a pin by hand.

@@ -39,6 +39,7 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	}
 	if r.Change == api.ChangePurge {
 		p.plan.Bucket = render.PurgeInBucket(s.fsm.Bucket(), p.plan.Frozen, s.fsm.Alarms())
+		p.plan.Upstreams = s.upstreamWarning(ctx)
 	}
 	err := s.addEffects(ctx, &p.plan)
 	return p.plan, err

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
+	"symkeep/internal/serve/ranking"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
@@ -181,11 +182,9 @@ func (q *search) add(ctx context.Context, role api.KeyRole, f file, err error) {
 	q.found[role] = f.stored.Package == "" || !validate.LacksDWARF(f.key, f.stored.Rank)
 	if f.stored.Package != "" {
 		q.s.cfg.Used(f.stored.Package)
-		if validate.IsPublicPDB(f.key, f.stored.Rank) && len(access.ScopeOf(ctx).Products) == 0 { // as for debuggers
-			if better, err := q.s.findForeign(ctx, role, symid.Lookup{Keys: []symid.Key{f.key}}, ownOnly); err == nil {
-				q.add(ctx, role, better, nil)
-				return
-			}
+		if better, ok := q.s.findBetter(ctx, f); ok {
+			q.add(ctx, role, better, nil)
+			return
 		}
 	}
 	if i := slices.IndexFunc(q.parts, func(p *part) bool { return p.Digest == f.Digest }); i >= 0 { // an image with debug information
@@ -230,6 +229,22 @@ func (s *Service) findForeign(ctx context.Context, role api.KeyRole, l symid.Loo
 		return file{}, cmp.Or(err, catalog.ErrNotFound)
 	}
 	return file{IndexFile: peerapi.IndexFile{Digest: found.Digest, Upstream: &k}, role: role, key: l.Keys[0]}, nil
+}
+
+// findBetter returns the file that debuggers get from an own upstream instead of a stripped file of a package. It skips ELF files,
+// for which addForeign asks all upstreams.
+func (s *Service) findBetter(ctx context.Context, local file) (file, bool) {
+	k, ok := upstream.KeyOf(symid.Lookup{Keys: []symid.Key{local.key}})
+	relay, stripped := ranking.SearchBetter(access.ScopeOf(ctx), k, local.stored.Rank)
+	if !ok || !stripped || !relay.OwnOnly {
+		return file{}, false
+	}
+	found, _ := s.fetch(ctx, k, relay) // after an error, the local file is used
+	rater, _ := s.cfg.Upstreams.(ranking.Rater)
+	if found == nil || !ranking.Prefers(ctx, rater, k, found, local.stored.Rank) {
+		return file{}, false
+	}
+	return file{IndexFile: peerapi.IndexFile{Digest: found.Digest, Upstream: &k}, role: local.role, key: local.key}, true
 }
 
 // findAnywhere is findStored and then findForeign.

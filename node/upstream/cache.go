@@ -58,7 +58,7 @@ func parseFile(folder string, file fs.FileInfo) (fileID, upstream.File, bool) {
 
 // add moves a packed file into the cache. The file gets its name after it is synced, so a crash leaves no incomplete file.
 func (c *cache) add(folder string, id fileID, packed string) error {
-	digest, size, err := inspect(packed)
+	header, size, err := inspect(packed)
 	if err != nil {
 		return err
 	}
@@ -68,25 +68,25 @@ func (c *cache) add(folder string, id fileID, packed string) error {
 	if err := durable.Sync(packed); err != nil {
 		return err
 	}
-	return c.Add(packed, folder, id.String()+"-"+digest.String(), nil)
+	return c.Add(packed, folder, id.String()+"-"+catalog.Digest(header.RawSHA256).String(), nil)
 }
 
-// inspect returns the digest that a packed file has in its header, and the size of the file.
-func inspect(path string) (catalog.Digest, int64, error) {
+// inspect returns the header of a packed file, and the size of the file.
+func inspect(path string) (cab.Info, int64, error) {
 	f, err := durable.Open(path)
 	if err != nil {
-		return catalog.Digest{}, 0, err
+		return cab.Info{}, 0, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return catalog.Digest{}, 0, err
+		return cab.Info{}, 0, err
 	}
 	r, err := cab.Open(f, info.Size())
 	if err != nil {
-		return catalog.Digest{}, 0, err
+		return cab.Info{}, 0, err
 	}
-	return r.Info().RawSHA256, info.Size(), nil
+	return r.Info(), info.Size(), nil
 }
 
 // keepOnly deletes the folders of all other upstreams.

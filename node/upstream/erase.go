@@ -21,12 +21,29 @@ func (s *Service) isPurged(srv *server, d catalog.Digest) bool {
 	return (srv == nil || !srv.public) && s.cfg.Catalog.BlobPurged(d)
 }
 
-// withoutPurged hides a purged file that Erase has not deleted yet.
-func (s *Service) withoutPurged(p plan, r upstream.Result) upstream.Result {
-	if f := r.File; f != nil && s.isPurged(p.supplier(f), f.Digest) {
-		return upstream.Result{Answers: []upstream.Answer{{Upstream: f.Upstream, Outcome: upstream.Skipped, Skip: upstream.SkipPurged}}}
+// withoutPurged hides a file that a purge blocks for a reader. The cache contains such a file until Erase deletes it, or for as long
+// as other readers may get it.
+func (s *Service) withoutPurged(scope catalog.Scope, p plan, r upstream.Result) upstream.Result {
+	views := s.cfg.Catalog.Within(scope)
+	var supplier string
+	var blocked bool
+	if r.File != nil {
+		supplier = r.File.Upstream
+		blocked = views.BlobPurged(r.File.Digest)
+	} else if download := r.With(upstream.Downloading); download != nil { // the reader might be redirected to it
+		supplier = download.Upstream
+	} else {
+		return r
 	}
-	return r
+	if !blocked && len(scope.Products) > 0 { // the plan considers only the keys that are blocked for all readers
+		blocked = views.KeyPurged(p.key.Index())
+	}
+	srv := p.serverNamed(supplier)
+	isPublic := srv != nil && srv.public
+	if !blocked || isPublic {
+		return r
+	}
+	return upstream.Result{Answers: []upstream.Answer{{Upstream: supplier, Outcome: upstream.Skipped, Skip: upstream.SkipPurged}}}
 }
 
 // Erase deletes the cached files of removed upstreams, and purged files. It also forgets that other nodes have them. Below feature

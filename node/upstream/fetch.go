@@ -200,11 +200,15 @@ func (s *Service) ask(ctx context.Context, a *attempt) (*upstream.Download, erro
 	}
 }
 
-// claim notes that the answer of an attempt has begun. It fails if another upstream was faster.
+// claim notes that the answer of an attempt has begun. It fails if another upstream was faster, unless this file may be better.
 func (s *Service) claim(a *attempt, d *upstream.Download) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a.search.downloading() || s.cached(a.search.plan) != nil {
+	if a.search.downloading() {
+		return errUnwanted
+	}
+	if f := s.cached(a.search.plan); f != nil && !s.mayReplace(a, f, d.Digest) {
+		a.server.postponeComparison(f, a.search.comparisonInterval(a.server, f))
 		return errUnwanted
 	}
 	a.download = d

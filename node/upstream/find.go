@@ -50,7 +50,7 @@ func (s *Service) FinderWithin(scope catalog.Scope, k symid.Key) upstream.Finder
 		if r.Relay.OwnOnly && !s.hasReaderRules() { // an older home node would ask foreign servers
 			return p.skipped()
 		}
-		result, ok := s.known(p, id)
+		result, ok := s.known(p, id, r.Relay)
 		switch {
 		case ok:
 		case w.Until.IsZero():
@@ -58,16 +58,16 @@ func (s *Service) FinderWithin(scope catalog.Scope, k symid.Key) upstream.Finder
 		default:
 			result = s.await(p, r, id, w)
 		}
-		return s.withoutPurged(p, result)
+		return s.withoutPurged(scope, p, result)
 	}
 }
 
 // known returns the result if this node has it without asking the home node.
-func (s *Service) known(p plan, id requestID) (upstream.Result, bool) {
+func (s *Service) known(p plan, id requestID, relay upstream.Relay) (upstream.Result, bool) {
 	f := s.cached(p)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f != nil && p.supplier(f).validFor(p.file) > 0 {
+	if f != nil && s.isSettled(p, f, relay) {
 		s.places.put(f.Digest, p.placeOf(s.cfg.Self, f))
 		return upstream.Result{File: f}, true
 	}
@@ -76,6 +76,12 @@ func (s *Service) known(p plan, id requestID) (upstream.Result, bool) {
 		_, ok = s.places.get(saved.File.Digest)
 	}
 	return saved.Result, ok && time.Until(saved.until) > 0 && slices.Equal(saved.choices, p.choices)
+}
+
+// isSettled reports whether a cached file can be served without any request to an upstream. The caller has locked s.mu.
+func (s *Service) isSettled(p plan, f *upstream.File, relay upstream.Relay) bool {
+	check, current := p.supplier(f).lastCheck(p.file, f, relay)
+	return current && check.withheld == "" && len(s.alternatives(p, f)) == 0
 }
 
 // await polls the home node until the result is final or the time is over. Requests for the same key share their polls.
@@ -100,15 +106,27 @@ func (s *Service) await(p plan, r upstream.Request, id requestID, w upstream.Wai
 // poll asks the home node once, and saves the result.
 func (s *Service) poll(p plan, q peerapi.UpstreamQuery, id requestID) upstream.Result {
 	result, home := s.askHome(s.base, p, q)
+	s.rememberFile(p, home, result)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f := result.File; f != nil {
-		s.places.put(f.Digest, p.placeOf(home, f))
-	}
 	if result.ValidMS > 0 && (result.File == nil || home != s.cfg.Self) { // the cache itself knows whether it still has a file
 		s.results.put(id, savedResult{result.Result, p.choices, time.Now().Add(time.Duration(result.ValidMS) * time.Millisecond)})
 	}
 	return result.Result
+}
+
+// rememberFile records which node stores the file of a result, and its rating if that node knows it.
+func (s *Service) rememberFile(p plan, home catalog.NodeID, result peerapi.UpstreamResult) {
+	f := result.File
+	if f == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.places.put(f.Digest, p.placeOf(home, f))
+	if result.Rating != nil {
+		s.ratings.put(ratingIDOf(p.key, f.Digest), *result.Rating)
+	}
 }
 
 // askHome returns the result of the first home node that answers, and that has space for the file.
@@ -189,15 +207,19 @@ func (s *Service) Explain(ctx context.Context, l symid.Lookup) upstream.Result {
 	if !ok {
 		return upstream.Result{}
 	}
-	p := s.plan(k, s.hiddenFrom(access.ScopeOf(ctx), k))
+	scope := access.ScopeOf(ctx)
+	p := s.plan(k, s.hiddenFrom(scope, k))
 	if f := s.cached(p); f != nil {
-		return s.withoutPurged(p, upstream.Result{File: f})
+		result := upstream.Result{File: f}
+		s.rememberFile(p, s.cfg.Self, peerapi.UpstreamResult{Result: result})
+		return s.withoutPurged(scope, p, result)
 	}
 	if !p.readsAny() {
 		return p.skipped()
 	}
-	result, _ := s.askHome(ctx, p, peerapi.UpstreamQuery{Request: upstream.Request{Key: k}, Peek: true})
-	return s.withoutPurged(p, result.Result)
+	result, home := s.askHome(ctx, p, peerapi.UpstreamQuery{Request: upstream.Request{Key: k}, Peek: true})
+	s.rememberFile(p, home, result)
+	return s.withoutPurged(scope, p, result.Result)
 }
 
 func (c choice) skipped() upstream.Answer {

@@ -70,6 +70,7 @@ func (s *Service) find(ctx context.Context, q peerapi.UpstreamQuery, since time.
 		case <-time.After(recheck):
 		case <-ctx.Done():
 		}
+		s.refresh(ctx, p, q.Request) // a request with another number of hops may have cached the file
 	}
 }
 
@@ -117,11 +118,39 @@ func (q search) attemptID() attemptID { return attemptID{q.file, q.request.Relay
 func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-chan struct{}, recheck time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	valid := saveFor
-	if result.File = s.cached(q.plan); result.File != nil {
-		result.ValidMS = max(1, q.supplier(result.File).validFor(q.file).Milliseconds())
-		return result, nil, 0
+	if f := s.cached(q.plan); f != nil {
+		result, recheck = s.advanceCached(q, f)
+		return result, s.changed, recheck
 	}
+	result, recheck = s.askChoices(q)
+	if f := s.cachedForOthers(q.plan); f != nil && !result.Pending() {
+		result.Result = upstream.Result{File: f}
+	}
+	return result, s.changed, recheck
+}
+
+// advanceCached is advance for a search whose file is in the cache. The caller has locked s.mu.
+func (s *Service) advanceCached(q search, f *upstream.File) (result peerapi.UpstreamResult, recheck time.Duration) {
+	if outcome := q.withholds(f); outcome != "" {
+		result.Answers = []upstream.Answer{{Upstream: f.Upstream, Outcome: outcome}}
+		return result, upstream.HeadStart
+	}
+	result.Answers = s.askAlternatives(q, f)
+	if result.Pending() {
+		return result, upstream.HeadStart
+	}
+	result.File = f
+	if rating, ok := s.ratings.get(ratingIDOf(q.key, f.Digest)); ok {
+		result.Rating = &rating
+	}
+	check, _ := q.supplier(f).lastCheck(q.file, f, q.request.Relay)
+	result.ValidMS = max(1, time.Until(check.until).Milliseconds())
+	return result, 0
+}
+
+// askChoices returns what is known of each upstream of a search, and starts the next attempt if it is due. The caller has locked s.mu.
+func (s *Service) askChoices(q search) (result peerapi.UpstreamResult, recheck time.Duration) {
+	valid := saveFor
 	mayStart, recheck := !q.peek && !q.downloading(), pollTime/2
 	for _, c := range q.choices {
 		a, validFor, due := q.answer(c)
@@ -136,11 +165,8 @@ func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-ch
 		}
 		result.Answers, valid = append(result.Answers, a), min(valid, validFor)
 	}
-	if f := s.cachedForOthers(q.plan); f != nil && !result.Pending() {
-		result.Result = upstream.Result{File: f}
-	}
 	result.ValidMS = valid.Milliseconds()
-	return result, s.changed, recheck
+	return result, recheck
 }
 
 // downloading reports whether an upstream that may be asked is sending the file. The caller has locked Service.mu.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 )
@@ -13,6 +14,12 @@ import (
 const (
 	ownMissTime = 5 * time.Second
 	ownFileTime = 30 * time.Second
+
+	// relayedFileTime replaces ownFileTime for requests from other sites, because the times add up along a chain of sites.
+	relayedFileTime = time.Second
+	// relayedPatience is how long an upstream must be silent before other sites get its cached files unchecked. It leaves time for a
+	// probe, so that a slow check is not mistaken for an outage.
+	relayedPatience = 10 * time.Second
 )
 
 // requestTo returns a request as an upstream gets it. Another site cannot know which names are private here, so the request says so.
@@ -23,17 +30,57 @@ func (s *Service) requestTo(srv *server, r upstream.Request) upstream.Request {
 	return r
 }
 
-// validFor returns how long a cached file may be served without a refresh. The caller has locked Service.mu.
-func (srv *server) validFor(id fileID) time.Duration {
-	if !srv.Own {
-		return saveFor
-	}
-	checked, _ := srv.checked.get(id)
-	return time.Until(checked.Add(ownFileTime))
+// A checkID identifies the revalidation of a cached file with the own upstream that supplied it.
+//
+// A check counts only for requests that have passed through the same number of sites. The upstream answers it from a check with one
+// more hop, and at upstream.MaxHops only from its packages. So the caches of several sites cannot confirm each other in a loop.
+type checkID struct {
+	file   fileID
+	digest catalog.Digest
+	hops   int
 }
 
-// refresh deletes the cached file of a plan if its own upstream no longer has it, or has another one. If the upstream does not
-// answer before ctx ends, the caller uses the cached file.
+// A check is the result of a revalidation that left the file in the cache.
+type check struct {
+	until    time.Time
+	withheld upstream.Outcome // if it is set, the requesting site gets this outcome instead of the file
+}
+
+// lastCheck returns the latest check of a cached file, and whether it is still valid. Files of third-party servers need no checks.
+// The caller has locked Service.mu.
+func (srv *server) lastCheck(id fileID, f *upstream.File, relay upstream.Relay) (c check, current bool) {
+	if !srv.Own {
+		return check{until: time.Now().Add(saveFor)}, true
+	}
+	c, _ = srv.checked.get(checkID{id, f.Digest, relay.Hops})
+	return c, time.Until(c.until) > 0
+}
+
+// isReachable reports whether a request should wait for a check. Otherwise it gets the cached file.
+func (srv *server) isReachable(relay upstream.Relay) bool {
+	patience := pollTime
+	if relay.Hops > 0 {
+		patience = relayedPatience
+	}
+	outlook, _ := srv.monitor.Outlook(patience)
+	return outlook == upstream.Answering
+}
+
+// withholds returns the outcome that another site gets instead of a cached file, or "" if the search may return the file.
+// The caller has locked Service.mu.
+func (q search) withholds(f *upstream.File) upstream.Outcome {
+	srv, relay := q.supplier(f), q.request.Relay
+	c, current := srv.lastCheck(q.file, f, relay)
+	switch {
+	case current:
+		return c.withheld
+	case relay.Hops > 0 && srv.isReachable(relay):
+		return upstream.Asking
+	}
+	return ""
+}
+
+// refresh revalidates the cached file of a plan if that is due. The check continues in the background when ctx ends.
 func (s *Service) refresh(ctx context.Context, p plan, r upstream.Request) {
 	f := s.cached(p)
 	if f == nil {
@@ -41,49 +88,77 @@ func (s *Service) refresh(ctx context.Context, p plan, r upstream.Request) {
 	}
 	srv := p.supplier(f)
 	s.mu.Lock()
-	valid := srv.validFor(p.file) > 0
+	_, current := srv.lastCheck(p.file, f, r.Relay)
 	s.mu.Unlock()
-	if outlook, _ := srv.monitor.Outlook(pollTime); valid || outlook != upstream.Answering {
+	if current || !srv.isReachable(r.Relay) {
 		return
 	}
 	id := requestIDOf(r)
+	done := s.refreshes.DoChan(string(p.file[:])+string(id[:]), func() (any, error) {
+		s.revalidate(srv, r, checkID{p.file, f.Digest, r.Relay.Hops})
+		return nil, nil
+	})
 	select {
 	case <-ctx.Done():
-	case <-s.refreshes.DoChan(string(p.file[:])+string(id[:]), func() (any, error) {
-		if e := s.cache.Get(p.file); e != nil && s.isOutdated(srv, r, &e.Value) {
-			s.cache.Remove(e)
-			s.forget(e.Value.Digest)
-		}
-		s.noteChecked(srv, p.file)
-		return nil, nil
-	}):
+	case <-done:
 	}
 }
 
-// isOutdated requests a file, and reads only the header of the answer. Some servers refuse the method HEAD.
-func (s *Service) isOutdated(srv *server, r upstream.Request, f *upstream.File) bool {
+// revalidate deletes a cached file if its upstream has removed or replaced it. Otherwise it records a check.
+func (s *Service) revalidate(srv *server, r upstream.Request, id checkID) {
 	ctx, cancel := context.WithTimeout(srv.ctx, ownFileTime)
 	defer cancel()
+	digest, err := s.currentDigest(ctx, srv, r)
+	if errors.Is(err, upstream.ErrUncertainMiss) && !r.Relay.OwnOnly { // an outage of a third-party server must not delay a deletion
+		r.Relay.OwnOnly = true
+		digest, err = s.currentDigest(ctx, srv, r)
+	}
+	replaced := !digest.IsZero() && digest != id.digest
+	outdated := replaced || errors.Is(err, upstream.ErrMiss)
+	undecided := errors.Is(err, upstream.ErrUncertainMiss) || ctx.Err() != nil
+	switch {
+	case outdated && id.hops+1 >= upstream.MaxHops: // the site did not ask its upstreams, so local debuggers may still get the file
+		s.noteChecked(srv, id, upstream.Missed)
+	case outdated:
+		if e := s.cache.Get(id.file); e != nil && e.Value.Digest == id.digest {
+			s.cache.Remove(e)
+			s.forget(id.digest)
+		}
+	case undecided && id.hops > 0:
+		s.noteChecked(srv, id, upstream.Down)
+	default: // confirmed, or the link is down
+		s.noteChecked(srv, id, "")
+	}
+}
+
+// currentDigest returns the digest of the file that an upstream has now, or zero if the upstream does not report digests. It reads
+// only the response header of a GET request, because some servers reject HEAD.
+func (s *Service) currentDigest(ctx context.Context, srv *server, r upstream.Request) (catalog.Digest, error) {
 	release, err := acquire(ctx, srv.slots)
 	if err != nil {
-		return false
+		return catalog.Digest{}, err
 	}
 	defer release()
 	began := time.Now()
 	srv.monitor.Expect()
 	d, err := srv.client.Get(ctx, s.requestTo(srv, r))
 	if err != nil {
-		return errors.Is(err, upstream.ErrMiss) && r.Relay.Hops+1 < upstream.MaxHops // at the last hop, a site omits its upstreams
+		return catalog.Digest{}, err
 	}
 	defer d.Close()
 	srv.monitor.Answered(time.Since(began))
-	return !d.Digest.IsZero() && d.Digest != f.Digest
+	return d.Digest, nil
 }
 
-func (s *Service) noteChecked(srv *server, id fileID) {
+func (s *Service) noteChecked(srv *server, id checkID, withheld upstream.Outcome) {
+	if !srv.Own {
+		return
+	}
+	validFor := ownFileTime
+	if id.hops > 0 {
+		validFor = relayedFileTime
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if srv.Own {
-		srv.checked.put(id, time.Now())
-	}
+	srv.checked.put(id, check{time.Now().Add(validFor), withheld})
 }

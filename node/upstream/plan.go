@@ -132,9 +132,11 @@ func (p plan) skipped() (r upstream.Result) {
 }
 
 // supplier returns the upstream that has sent a file, or nil if the plan does not have it.
-func (p plan) supplier(f *upstream.File) *server {
+func (p plan) supplier(f *upstream.File) *server { return p.serverNamed(f.Upstream) }
+
+func (p plan) serverNamed(name string) *server {
 	for _, c := range p.choices {
-		if c.server.Name == f.Upstream {
+		if c.server.Name == name {
 			return c.server
 		}
 	}

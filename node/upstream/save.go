@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/upstream"
 	"symkeep/node/child"
 )
 
@@ -29,44 +30,52 @@ func (s *Service) fetch(a *attempt) (size int64, err error) {
 	if job.Size, err = s.download(a, job.Path); err != nil {
 		return job.Size, err
 	}
-	checks := s.small
-	if job.Size >= largeFile {
-		checks = s.large
-	}
-	release, err := acquire(a.server.ctx, checks)
+	release, err := acquire(a.server.ctx, s.childSlots(job.Size))
 	if err != nil {
 		return job.Size, err
 	}
 	defer release()
-	if err = s.pack(a.server.ctx, job); err != nil {
+	rating, err := s.pack(a.server.ctx, job)
+	if err != nil {
 		return job.Size, err
 	}
-	if d, _, err := inspect(job.Packed); err == nil && s.isPurged(a.server, d) {
+	header, _, err := inspect(job.Packed)
+	if err != nil {
+		return job.Size, err
+	}
+	if s.isPurged(a.server, header.RawSHA256) {
 		return job.Size, errPurged
 	}
-	s.noteChecked(a.server, a.search.file)
-	return job.Size, s.cache.add(a.server.folder, a.search.file, job.Packed)
+	return job.Size, s.cacheIfBest(a, job.Packed, header.RawSHA256, rating)
+}
+
+// childSlots returns the semaphore for child processes that read a file of some size.
+func (s *Service) childSlots(size int64) chan struct{} {
+	if size >= largeFile {
+		return s.large
+	}
+	return s.small
 }
 
 // pack runs a job within the free space. Nobody knows the unpacked size of a compressed answer, so it cannot be reserved. Instead, each
 // child that may run gets an equal part of the last free bytes.
-func (s *Service) pack(ctx context.Context, job child.Fetched) error {
+func (s *Service) pack(ctx context.Context, job child.Fetched) (upstream.Rating, error) {
 	free, err := s.reserve(job.Size)
 	if err != nil {
-		return err
+		return upstream.Rating{}, err
 	}
 	defer free()
 	sp, err := s.cfg.Store.Space()
 	if err != nil {
-		return err
+		return upstream.Rating{}, err
 	}
 	ample, scarce := (s.cache.Bytes()-sp.Excess(blobstore.ForCache))/2, -sp.Excess(blobstore.ForAnswer)/(smallChecks+largeChecks)
 	job.MaxBytes = min(s.maxFileBytes(), max(ample, scarce, 1))
-	err = s.cfg.Child.PackFetched(ctx, job)
+	rating, err := s.cfg.Child.PackAndRate(ctx, job)
 	if err != nil && job.MaxBytes == scarce {
-		return fmt.Errorf("%w (the disk of node %s is nearly full, and has space for %d unpacked bytes)", err, s.name(), scarce)
+		return rating, fmt.Errorf("%w (the disk of node %s is nearly full, and has space for %d unpacked bytes)", err, s.name(), scarce)
 	}
-	return err
+	return rating, err
 }
 
 // save writes a download to a file. announced is its size, or -1. Older files leave the cache if the disk needs the space.

@@ -54,8 +54,8 @@ type Service struct {
 	tasksMu sync.Mutex // orders the start of a task and the end of base
 	tasks   sync.WaitGroup
 
-	queries, checks, refreshes singleflight.Group
-	small, large               chan struct{} // limit the child processes, so that large files do not delay small ones
+	queries, checks, refreshes, rates singleflight.Group
+	small, large                      chan struct{} // limit the child processes, so that large files do not delay small ones
 
 	list atomic.Pointer[serverList]
 
@@ -63,6 +63,7 @@ type Service struct {
 	changed chan struct{}                   // closed and replaced when an attempt changes
 	results bounded[requestID, savedResult] // of home nodes
 	places  bounded[catalog.Digest, place]  // of the files that finders have returned
+	ratings bounded[ratingID, upstream.Rating]
 }
 
 // A serverList has the upstreams of the catalog at a log index.
@@ -86,9 +87,10 @@ type server struct {
 	hits, misses, failures atomic.Int64
 
 	// Service.mu guards these fields.
-	running map[attemptID]*attempt
-	notes   bounded[requestID, note]
-	checked bounded[fileID, time.Time] // when an own upstream was last asked about a cached file
+	running  map[attemptID]*attempt
+	notes    bounded[requestID, note]
+	checked  bounded[checkID, check]
+	compared bounded[catalog.Digest, time.Time] // until when the upstream is not asked for a better file than a cached one
 }
 
 // Open opens the cache. The caller calls Run.

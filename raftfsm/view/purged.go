@@ -12,45 +12,45 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// BlobPurged reports whether somebody has purged a file with this content, from feature level 14 on.
+// BlobPurged reports whether a purge blocks files with this content, from feature level 14 on. A purge by a scoped token counts only
+// if the scope of the views is limited to the products of that token.
 func (views Views) BlobPurged(d catalog.Digest) bool {
-	return views.purged(schema.PurgedBlobKey(d), func(tx *bolt.Tx, pending map[catalog.PackageID]bool) bool {
+	return views.purged(schema.PurgedBlobKey(d), func(tx *bolt.Tx, pending map[catalog.PackageID]bool, block *schema.PurgeBlock) {
 		c := tx.Bucket(schema.BucketRefs).Cursor()
 		for k, _ := c.Seek(d[:]); bytes.HasPrefix(k, d[:]); k, _ = c.Next() {
-			if purgedRow(tx, pending, catalog.PackageID(k[len(d):][:schema.PackageLen])) != nil {
-				return true
+			if r := purgedRow(tx, pending, catalog.PackageID(k[len(d):][:schema.PackageLen])); r != nil {
+				block.Add(r.PurgedFor)
 			}
 		}
-		return false
 	})
 }
 
-// KeyPurged reports whether somebody has purged the debug information of a key, from feature level 14 on.
+// KeyPurged is BlobPurged for the debug information of a key.
 func (views Views) KeyPurged(key symid.IndexKey) bool {
-	return views.purged(schema.PurgedKeyKey(sha256.Sum256([]byte(key))), func(tx *bolt.Tx, pending map[catalog.PackageID]bool) bool {
+	return views.purged(schema.PurgedKeyKey(sha256.Sum256([]byte(key))), func(tx *bolt.Tx, pending map[catalog.PackageID]bool, block *schema.PurgeBlock) {
 		prefix, c := schema.KeyPrefix(key), tx.Bucket(schema.BucketCandidates).Cursor()
 		for k, _ := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, _ = c.Next() {
 			at := schema.DecodeCandidate(k, len(prefix))
 			if r := purgedRow(tx, pending, at.Pkg); r != nil && slices.Contains(schema.PurgedKeys(r, schema.FileByNo(tx, at.Pkg, at.No)), key) {
-				return true
+				block.Add(r.PurgedFor)
 			}
 		}
-		return false
 	})
 }
 
 // KeySumPurged is KeyPurged for the SHA-256 of a key. It knows only the files that Sweep has released.
 func (views Views) KeySumPurged(sum catalog.Digest) (found bool) {
 	_ = views.read(func(tx *bolt.Tx) error {
-		found = isMarked(tx, schema.PurgedKeyKey(sum))
+		block := storedBlock(tx, schema.PurgedKeyKey(sum))
+		found = block.Blocks(views.scope.Products)
 		return nil
 	})
 	return found
 }
 
-// purged reports whether a mark exists. Sweep writes the marks some time after a purge, so search looks for the file in the packages
-// for which a Sweep is pending. The result is also true if the catalog cannot be read.
-func (views Views) purged(mark []byte, search func(tx *bolt.Tx, pending map[catalog.PackageID]bool) bool) bool {
+// purged reports whether a mark blocks the reader. Sweep writes the marks some time after a purge, so search adds the packages with
+// the file for which a Sweep is pending. The result is also true if the catalog cannot be read.
+func (views Views) purged(mark []byte, search func(tx *bolt.Tx, pending map[catalog.PackageID]bool, block *schema.PurgeBlock)) bool {
 	found, now := true, views.head().Clock
 	_ = views.read(func(tx *bolt.Tx) error {
 		pending := map[catalog.PackageID]bool{}
@@ -60,15 +60,22 @@ func (views Views) purged(mark []byte, search func(tx *bolt.Tx, pending map[cata
 				pending[catalog.PackageID(k[9:])] = true
 			}
 		}
-		found = isMarked(tx, mark) || len(pending) > 0 && search(tx, pending)
+		block := storedBlock(tx, mark)
+		if len(pending) > 0 {
+			search(tx, pending, &block)
+		}
+		found = block.Blocks(views.scope.Products)
 		return nil
 	})
 	return found
 }
 
-func isMarked(tx *bolt.Tx, mark []byte) bool {
+func storedBlock(tx *bolt.Tx, mark []byte) schema.PurgeBlock {
 	b := tx.Bucket(schema.BucketPrivate)
-	return b != nil && b.Get(mark) != nil
+	if b == nil {
+		return schema.PurgeBlock{}
+	}
+	return schema.DecodePurgeBlock(b.Get(mark))
 }
 
 // purgedRow returns the row of a package if it is pending and somebody has purged it, and otherwise nil.

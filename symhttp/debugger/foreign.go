@@ -1,6 +1,7 @@
 package debugger
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/deliver"
+	"symkeep/internal/serve/ranking"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
@@ -88,23 +90,32 @@ func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders 
 	return missed(rc)
 }
 
-// serveBetter answers a request for a debug file from the upstreams, if the file c of a package has no DWARF. Products ship such
-// libraries of other vendors. For a stripped PDB it asks only own upstreams. It reports whether it has answered.
+// serveBetter answers a request from the upstreams if the file c of a package is stripped, and they have a better one. It reports
+// whether it has answered.
 func (d *Handler) serveBetter(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog.Candidate) (lookupResult, bool) {
-	if c.Rank > validate.RankPublic || l.Source != "" {
+	if c.Rank > ranking.MaxStripped || l.Source != "" {
 		return 0, false
 	}
-	var finders []finder
-	switch k, _ := upstream.KeyOf(l); {
-	case validate.LacksDWARF(k, c.Rank):
-		finders = d.finders(gate.ScopeOf(rc), l)
-	case validate.IsPublicPDB(k, c.Rank) && len(gate.ScopeOf(rc).Products) == 0:
-		finders = ownOnly(d.finders(gate.ScopeOf(rc), l))
-	default:
+	k, _ := upstream.KeyOf(l)
+	relay, stripped := ranking.SearchBetter(gate.ScopeOf(rc), k, c.Rank)
+	if !stripped {
 		return 0, false
 	}
-	r := foreignRequest{rc: rc, lookup: l, start: time.Now(), fallback: true}
+	finders := d.finders(gate.ScopeOf(rc), l)
+	if relay.OwnOnly {
+		finders = ownOnly(finders)
+	}
+	r := foreignRequest{rc: rc, lookup: l, start: time.Now(), fallback: true, fallbackRank: c.Rank}
 	return d.tryFinders(&r, finders)
+}
+
+// outranksFallback reports whether a file from an upstream is better than the file that a package has for a request.
+func (d *Handler) outranksFallback(r *foreignRequest, f *upstream.File) bool {
+	ctx, cancel := context.WithTimeout(d.base, firstHold)
+	defer cancel()
+	k, _ := upstream.KeyOf(r.lookup)
+	rater, _ := d.cfg.Upstreams.(ranking.Rater)
+	return ranking.Prefers(ctx, rater, k, f, r.fallbackRank)
 }
 
 // tryFinders answers a request with the first file that a finder has. It reports whether it has answered.
@@ -139,6 +150,9 @@ func (d *Handler) tryForeign(q *foreignRequest, f finder) (lookupResult, error) 
 	rc, l, found := q.rc, q.lookup, d.await(q, f.find)
 	if found.File == nil {
 		return q.answerWithoutFile(found)
+	}
+	if q.fallback && !d.outranksFallback(q, found.File) {
+		return 0, errMiss
 	}
 	r := representation{file: catalog.Candidate{Name: f.name, Digest: found.File.Digest}, fetched: found.File.Fetched}
 	until := time.Now().Add(d.reachTimeout)

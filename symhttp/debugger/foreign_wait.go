@@ -23,11 +23,13 @@ const (
 
 // A foreignRequest is a request that may have to wait for an upstream. internal/upstream/wait.go decides how long.
 type foreignRequest struct {
-	rc       *fasthttp.RequestCtx
-	lookup   symid.Lookup
-	start    time.Time
-	fallback bool // a package has a file with less information
-	relay    upstream.Relay
+	rc     *fasthttp.RequestCtx
+	lookup symid.Lookup
+	start  time.Time
+	relay  upstream.Relay
+
+	fallback     bool // a package has a stripped file
+	fallbackRank int  // of that file
 
 	waiter     upstream.Waiter // zero before identify
 	redirected int

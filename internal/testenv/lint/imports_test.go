@@ -25,7 +25,7 @@ var ranks = map[string]int{
 
 	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/loaded": 4, "internal/crash/cause": 4, "internal/crash/unwind": 4,
 	"internal/crash/signature":  4,
-	"internal/serve/requestlog": 4, "internal/serve/deliver": 4, "internal/peerapi": 4,
+	"internal/serve/requestlog": 4, "internal/serve/deliver": 4, "internal/serve/ranking": 4, "internal/peerapi": 4,
 
 	"internal/crash/texts": 5, "internal/render": 5, "internal/crash/dumps": 6,
 

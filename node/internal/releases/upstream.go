@@ -7,16 +7,20 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/serve/ranking"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
+	"symkeep/raftfsm/view"
 )
 
 // Upstreams finds files on other symbol servers. node/upstream implements it.
 type Upstreams interface {
 	FinderWithin(catalog.Scope, symid.Key) upstream.Finder
 	Explain(context.Context, symid.Lookup) upstream.Result
+	ranking.Rater
 }
 
 const (
@@ -25,23 +29,24 @@ const (
 	maxFetches = 16               // at the same time
 )
 
-// A doubt is a gap unless an upstream has a file for one of the keys.
+// A doubt is a gap unless debuggers get a sufficient file from an upstream for one of the keys.
 type doubt struct {
 	gap
-	file string
-	keys []symid.Key
+	file  string
+	keys  []symid.Key
+	local view.Views // the packages that the caller may read
 
 	upstream string // that has the file
 	pending  bool   // an upstream may still send it
 }
 
-// gapUnlessUpstream leaves a gap to askUpstreams. Debuggers never get a file of an upstream for a key that a package has.
+// gapUnlessUpstream leaves a gap to askUpstreams.
 func (c *checker) gapUnlessUpstream(x gap, file string, keys []symid.Key) {
-	if len(c.fsm.Upstreams()) == 0 || len(keys) == 0 || c.excuse(x, file).ignored || c.isServed(keys...) {
+	if len(c.fsm.Upstreams()) == 0 || len(keys) == 0 || c.excuse(x, file).ignored {
 		c.gap(x, file)
 		return
 	}
-	c.doubts = append(c.doubts, &doubt{gap: x, file: file, keys: keys})
+	c.doubts = append(c.doubts, &doubt{gap: x, file: file, keys: keys, local: c.fsm})
 }
 
 // askUpstreams turns the doubts of a report into gaps and notes.
@@ -70,26 +75,77 @@ func (s *Service) askUpstreams(ctx context.Context, r *report, fetch bool) {
 	}
 }
 
+// resolve finds the upstream whose file closes the gap of a doubt.
 func (s *Service) resolve(ctx context.Context, d *doubt, fetch bool) {
-	until, _ := ctx.Deadline()
 	for _, key := range d.keys {
-		lookup := symid.Lookup{Keys: []symid.Key{key}}
-		key, ok := upstream.KeyOf(lookup)
-		if !ok {
+		f, rating := s.servedFromUpstream(ctx, d, key, fetch)
+		if f == nil {
 			continue
 		}
-		var result upstream.Result
-		if !fetch {
-			result = s.upstreams.Explain(ctx, lookup)
-		} else if find := s.upstreams.FinderWithin(access.ScopeOf(ctx), key); find != nil {
-			result = find("", upstream.Wait{Until: until, Patience: upstream.Patience})
-			d.pending = d.pending || result.Pending() || result.Unknown()
-		}
-		if result.File != nil {
-			d.upstream = result.File.Upstream
+		if d.kind == api.GapNoImage || s.hasReadableLines(ctx, d, rating, fetch) {
+			d.upstream = f.Upstream
 			return
 		}
 	}
+}
+
+// hasReadableLines is checker.hasLines for a file from an upstream.
+func (s *Service) hasReadableLines(ctx context.Context, d *doubt, rating upstream.Rating, fetch bool) bool {
+	isUseless := func(code string) bool { return slices.Contains(uselessCodes, code) }
+	if !rating.Lines || slices.ContainsFunc(rating.Codes, isUseless) {
+		return false
+	}
+	if len(rating.DWZ) == 0 {
+		return true
+	}
+	if _, pushed, _ := d.local.Find(rating.DWZ); pushed { // servedFromUpstream handles an error
+		return true
+	}
+	dwz, _ := s.servedFromUpstream(ctx, d, rating.DWZ[0], fetch)
+	return dwz != nil
+}
+
+// servedFromUpstream returns the file that debuggers get for a key, or nil if it does not come from an upstream. It sets d.pending if
+// that is not known yet.
+func (s *Service) servedFromUpstream(ctx context.Context, d *doubt, key symid.Key, fetch bool) (*upstream.File, upstream.Rating) {
+	var none upstream.Rating
+	scope := access.ScopeOf(ctx)
+	lookup := symid.Lookup{Keys: []symid.Key{key}}
+	local, pushed, err := d.local.Find(lookup.Keys)
+	if err != nil {
+		d.pending = true
+		return nil, none
+	}
+	key, ask := upstream.KeyOf(lookup)
+	var relay upstream.Relay
+	if ask && pushed {
+		relay, ask = ranking.SearchBetter(scope, key, local.Rank)
+	}
+	if !ask {
+		return nil, none
+	}
+
+	var result upstream.Result
+	if !fetch {
+		result = s.upstreams.Explain(ctx, lookup)
+	} else if find := s.upstreams.FinderWithin(scope, key); find != nil {
+		until, _ := ctx.Deadline()
+		result = find("", upstream.Wait{Until: until, Patience: upstream.Patience, Relay: relay})
+		d.pending = d.pending || result.Pending() || result.Unknown()
+	}
+	if result.File == nil {
+		return nil, none
+	}
+
+	rating, err := s.upstreams.Rate(ctx, key, result.File)
+	if err != nil {
+		d.pending = true
+		return nil, none
+	}
+	if pushed && !ranking.Outranks(key, rating.Rank, local.Rank) {
+		return nil, none
+	}
+	return result.File, rating
 }
 
 // debugKeys returns the keys under which an upstream may have the lines of a program.

@@ -107,6 +107,9 @@ func WithClientInfo(ctx context.Context, i ClientInfo) context.Context {
 	return context.WithValue(ctx, clientInfoKey{}, i.Header())
 }
 
+// ClientInfoOf returns the value of WithClientInfo, or the zero value.
+func ClientInfoOf(ctx context.Context) ClientInfo { return ParseClientInfo(clientInfo(ctx)) }
+
 // clientInfo returns the header for a request of ctx, or "".
 func clientInfo(ctx context.Context) string {
 	s, _ := ctx.Value(clientInfoKey{}).(string)

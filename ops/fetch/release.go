@@ -207,11 +207,14 @@ type releaseSummary struct {
 	Complete   int    `json:"complete"`
 	Downloaded int64  `json:"downloaded"` // files
 	Bytes      int64  `json:"bytes"`      // of these files
+
+	LeftBehind []string `json:"left_behind"` // what an import does not restore
 }
 
 // printRelease returns an error with the exit status if the release is incomplete.
 func (o *options) printRelease(results []packageResult, f *fetcher) (err error) {
 	s := releaseSummary{Folder: f.folder.root, Downloaded: f.progress.files.Load(), Bytes: f.progress.stored.Load()}
+	s.LeftBehind = exported.LeftBehind()
 	w, code, rows := o.env.Stdout, ops.ExitOK, [][]string{{"PACKAGE", "PRODUCT", "VERSION", "RESULT"}}
 	for _, r := range results {
 		text, own := r.outcome()
@@ -230,6 +233,10 @@ func (o *options) printRelease(results []packageResult, f *fetcher) (err error) 
 	} else if err = render.Table(w, rows); err == nil {
 		_, err = fmt.Fprintf(w, "\n%s of %s complete; downloaded %s, %s\n", render.Number(s.Complete), render.Count(s.Packages, "package"),
 			render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
+		fmt.Fprintln(o.env.Stderr, "note: if you import this folder into another cluster, the following is left behind:")
+		for _, item := range s.LeftBehind {
+			render.Wrap(o.env.Stderr, "  - ", item)
+		}
 	}
 	if err == nil && code != ops.ExitOK {
 		return &ops.ExitError{Code: code}

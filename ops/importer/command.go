@@ -34,7 +34,7 @@ func command(env ops.Env, t timing) *cobra.Command {
 			"package with its product, version and comment, and with the labels symstore-id and\n" +
 			"symstore-date. Files that belong to no transaction become packages of up to 2,000 files, and so\n" +
 			"do the files of other symbol stores. Packages that `symkeep fetch` has downloaded keep their\n" +
-			"product, version, labels and sources.\n\n" +
+			"product, version, labels, sources, pin and CI job.\n\n" +
 			"You can interrupt the command and run it again. It skips files that are in the cluster or were\n" +
 			"deleted there, and imports files that an earlier run left out. It does not change DIR.\n\n" +
 			"If a file is damaged, the command skips it, prints the reason, and exits with status 3.\n" +

@@ -46,7 +46,11 @@ func (p *pass) exportedPackage(ctx context.Context, list string) error {
 			return nil
 		}
 	}
-	return p.deliverTransaction(ctx, b)
+	p.out.sawExport()
+	if err := p.deliverTransaction(withJob(ctx, c.Job), b); err != nil {
+		return err
+	}
+	return p.restoreMetadata(ctx, b, c)
 }
 
 func readContents(list string) (exported.Contents, error) {

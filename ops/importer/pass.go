@@ -191,7 +191,7 @@ func (p *pass) deliverTransaction(ctx context.Context, b *batch) error {
 	if err := p.deliver(ctx, b); err != nil {
 		return err
 	}
-	if b.pushed == 0 && b.ledger.hasAccepted() {
+	if len(b.pushed) == 0 && b.ledger.hasAccepted() {
 		p.out.present()
 	}
 	p.memory.finish(series, b.files)

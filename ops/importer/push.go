@@ -29,8 +29,8 @@ type batch struct {
 	labels      map[string]string
 	files       []*file
 
-	ledger *ledger // has the packages of the series
-	pushed int     // good packages
+	ledger *ledger             // has the packages of the series
+	pushed []catalog.PackageID // good packages
 }
 
 func (b *batch) series() string { return seriesOf(b.product, b.version, b.labels) }
@@ -83,7 +83,7 @@ func (im *importer) deliver(ctx context.Context, b *batch) error {
 			files = append(now, later...)
 			continue
 		case r.Verdict == catalog.Good:
-			b.pushed++
+			b.pushed = append(b.pushed, r.Package)
 			im.out.imported(b, r)
 			if now = nil; len(later) == 0 && b.transaction != "" {
 				return nil // nobody reads this ledger any more

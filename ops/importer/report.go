@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/exported"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -35,6 +36,8 @@ type totals struct {
 	Deleted  int    `json:"deleted"`  // files that were deleted in the cluster
 	LeftOut  int    `json:"left_out"` // files
 	Problems int    `json:"problems"` // records and folders of the store that cannot be read
+
+	LeftBehind []string `json:"left_behind,omitempty"` // what exported packages do not contain
 }
 
 // An output prints events and counts them. It is safe for concurrent use.
@@ -122,6 +125,13 @@ func (o *output) problem(err error) {
 	o.tell(event{Event: "problem", Message: err.Error()}, "problem: "+err.Error(), func(t *totals) { t.Problems++ })
 }
 
+// sawExport makes the summary list what exported packages do not contain.
+func (o *output) sawExport() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.total.LeftBehind = exported.LeftBehind()
+}
+
 // present counts a transaction that needed no new package.
 func (o *output) present() { o.countSkipped(&o.total.Present) }
 
@@ -166,6 +176,9 @@ func (o *output) summary() error {
 	if o.json {
 		t.Event = "done"
 		return render.WriteJSON(o.w, t)
+	}
+	for _, item := range t.LeftBehind {
+		render.Wrap(o.w, "left behind: ", item)
 	}
 	parts := []string{fmt.Sprintf("%s with %s, %s", render.Count(t.Packages, "package"), render.Count(t.Files, "file"), render.Size(t.Bytes))}
 	if t.Present > 0 {

@@ -37,7 +37,39 @@ type Contents struct {
 	Labels  map[string]string `json:"labels,omitempty"`
 	Comment string            `json:"comment,omitempty"`
 	Built   time.Time         `json:"built_at"`
+	Pin     string            `json:"pin,omitempty"` // who or which tag pinned the package, and why
+	Job     Job               `json:"job,omitzero"`
 	Files   []File            `json:"files"`
+}
+
+// A Job describes the CI job that pushed a package, as in catalog.Origin. The release check uses Name and Run to tell a repeated
+// job from a second build with the same file names.
+type Job struct {
+	URL        string `json:"url,omitempty"`
+	Name       string `json:"name,omitempty"`
+	Run        string `json:"run,omitempty"`
+	Repository string `json:"repository,omitempty"`
+	Checkout   string `json:"checkout,omitempty"`
+}
+
+// JobOf returns the job that pushed a package, or the zero value.
+func JobOf(p catalog.Package) Job {
+	o := p.Origin
+	if o == nil {
+		return Job{}
+	}
+	return Job{URL: o.Job, Name: o.JobName, Run: o.Run, Repository: o.Repository, Checkout: o.Checkout}
+}
+
+// LeftBehind lists what a cluster knows about packages that an export does not contain.
+func LeftBehind() []string {
+	return []string{
+		"accepted gaps: repeat `symkeep release accept` on the new cluster",
+		"failed and deleted packages, and gaps inherited from versions that were not exported: `symkeep release check` may give another result",
+		"dependencies on other builds: export those too, then run `symkeep release check` with the shipped files",
+		"retention rules, download dates, and `package unpin` of tagged builds: see `symkeep retention preview` on the new cluster",
+		"who pushed each package, with which token and policy",
+	}
 }
 
 // A File is a file of the package.
@@ -52,6 +84,8 @@ type File struct {
 // New returns the contents of a package, with the files in the same order. The paths work on all systems, so people can move the folder.
 func New(p catalog.Package, files []catalog.File) Contents {
 	c := Contents{Format: format, Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels, Comment: p.Comment, Built: p.Built()}
+	c.Pin = p.Pin
+	c.Job = JobOf(p)
 	taken := paths{}
 	for i, f := range files {
 		local := "files/" + f.Path

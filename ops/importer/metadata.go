@@ -1,0 +1,72 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/files/exported"
+)
+
+// tagPin begins the pin of a package that only its Git tag protects. See catalog.Settings.PinOf.
+const tagPin = "pinned by its tag "
+
+// withJob returns a context whose pushes are attributed to the job that built an exported package, and not to the job that runs the
+// import.
+func withJob(ctx context.Context, job exported.Job) context.Context {
+	self := api.ClientInfoOf(ctx)
+	return api.WithClientInfo(ctx, api.ClientInfo{
+		User: self.User, Host: self.Host,
+		Job: job.URL, JobName: job.Name, Run: job.Run, Repository: job.Repository, Checkout: job.Checkout,
+	})
+}
+
+// restoreMetadata pins the imported copy of an exported package, and reports a job name that the cluster has not stored. It also
+// covers packages of earlier runs, which may have been interrupted between the push and the pin.
+func (im *importer) restoreMetadata(ctx context.Context, b *batch, c exported.Contents) error {
+	if c.Pin == "" && c.Job.Name == "" {
+		return nil
+	}
+	ids := slices.Clone(b.pushed)
+	for id, r := range b.ledger.packages {
+		if r.isAccepted() && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	for _, id := range ids {
+		status, err := b.ledger.status(ctx, id, 0)
+		if err != nil {
+			return err
+		}
+		if c.Job.Name != "" && exported.JobOf(status.Package).Name == "" {
+			im.out.note(b, "", "its job name is left behind, because an older version imported it, or the cluster's feature level is too low")
+		}
+		if err := im.restorePin(ctx, b, status.Package, c.Pin); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restorePin pins a package, unless it is already protected as well as the original was. A pin by a tag becomes a manual pin if this
+// cluster does not pin that tag.
+func (im *importer) restorePin(ctx context.Context, b *batch, p catalog.Package, original string) error {
+	pinnedManually := p.Pin != "" && !strings.HasPrefix(p.Pin, tagPin)
+	if original == "" || p.Pin == original || pinnedManually {
+		return nil
+	}
+	if !p.State.Decided() {
+		im.out.note(b, "", fmt.Sprintf("its pin is left behind, because package %s was deleted in this cluster", p.ID))
+		return nil
+	}
+	request := api.DeleteRequest{By: im.env.User, Reason: line("imported, originally " + original)}
+	err := im.servers.Do(ctx, func(ctx context.Context, c *api.Client) error { return c.Pin(ctx, p.ID, request) })
+	if err != nil {
+		return fmt.Errorf("%s: imported as %s, but not pinned, so retention may delete it: %w", b, p.ID, err)
+	}
+	im.out.note(b, "", "pinned, because the original was "+original)
+	return nil
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/mail"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -20,7 +21,8 @@ func (n *Node) ShowMail(context.Context) (api.ClusterMail, error) {
 		return api.ClusterMail{}, leader.ErrNoCluster
 	}
 	s := n.settings()
-	return api.ClusterMail{From: s.MailFrom, To: append([]string{}, s.MailTo...), URL: s.URL}, nil
+	hasAlarmRule := slices.ContainsFunc(s.NotifyRules, catalog.NotifyRule.WantsAlarms)
+	return api.ClusterMail{From: s.MailFrom, To: append([]string{}, s.MailTo...), URL: s.URL, HasAlarmRule: hasAlarmRule}, nil
 }
 
 // SetMail changes who is told, of what waits to be sent too.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -114,7 +115,7 @@ func completeRule(r *catalog.NotifyRule) error {
 	if !r.Mails() {
 		return nil
 	}
-	return checkAddresses(slices.DeleteFunc(slices.Clone(r.To), func(to string) bool { return to == catalog.TargetAuthor || to == catalog.TargetPusher }))
+	return checkAddresses(r.Addresses())
 }
 
 // checkTarget returns an error if requests cannot be sent to the URL, or if they would send a secret to another host without
@@ -159,6 +160,11 @@ func (n *Node) describeNotice(x catalog.Notice) api.QueuedNotice {
 	}
 	if x.Alarm != nil {
 		q.About = fmt.Sprintf("alarm %s of %s", x.Alarm.Code, n.members.NameOf(x.Alarm.Node))
+	} else if len(x.Cleared) == 1 {
+		a := x.Cleared[0]
+		q.About = fmt.Sprintf("cleared alarm %s of %s", a.Code, cmp.Or(a.RemovedNode, n.members.NameOf(a.Node)))
+	} else if len(x.Cleared) > 1 {
+		q.About = fmt.Sprintf("%d cleared alarms", len(x.Cleared))
 	} else if p, err := n.fsm.Package(x.Package); err == nil {
 		q.About = p.Product + " " + p.Version
 	}

@@ -12,7 +12,9 @@ import (
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/explain"
+	"symkeep/node/internal/releases"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
 )
 
 // newNotifier makes the worker that tells people of verdicts while this node leads.
@@ -48,6 +50,25 @@ func loadRelay(cfg Config, log *slog.Logger) (*notify.Relay, error) {
 type outbox struct{ n *Node }
 
 func (o outbox) Settings() catalog.Settings { return o.n.settings() }
+
+func (o outbox) URL(ctx context.Context) string {
+	settings, _ := o.n.ClientSettings(ctx) // reads only local state, and cannot fail
+	settings.Nodes = nil                   // the public list may be incomplete
+	for _, m := range o.n.fsm.Members() {
+		settings.Nodes = append(settings.Nodes, m.HTTPAddr)
+	}
+	return settings.LoginURL()
+}
+
+func (o outbox) Alarms() []catalog.Alarm { return o.n.fsm.Alarms() }
+
+func (o outbox) Unsent(context.Context) ([]catalog.Notice, error) {
+	return o.n.fsm.Notices(catalog.NoticePending, schema.MaxScan)
+}
+
+func (o outbox) Platforms(_ context.Context, p catalog.Package) ([]string, error) {
+	return releases.Platforms(o.n.fsm, p)
+}
 
 func (o outbox) HasRules() bool { return o.n.fsm.FeatureLevel() >= raftfsm.FeatureRules }
 

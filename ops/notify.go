@@ -16,11 +16,11 @@ import (
 )
 
 func notifyCommand(env Env) *cobra.Command {
-	c := Group("notify", "set who is notified about packages, and list notifications that did not arrive",
+	c := Group("notify", "set who is notified about packages and alarms, and list notifications that did not arrive",
 		notifyRules(env), notifySet(env), notifyRemove(env), notifyTest(env), notifyQueue(env), notifyRetry(env))
 	c.Long = "The cluster notifies people if a package fails, and when the next package is good again. Without\n" +
 		"a rule, the mail goes to the author of the commit and to the addresses of\n" +
-		"`symkeep cluster mail`."
+		"`symkeep cluster mail`. Rules with --on alarm send alarms (alerts) to chats, webhooks or email."
 	return c
 }
 
@@ -87,10 +87,13 @@ func notifySet(env Env) *cobra.Command {
 			"packages, --to replaces the addresses of `symkeep cluster mail`. It also accepts two names:\n" +
 			"author is the author of the commit, or else the person who pushed, and pusher is always the\n" +
 			"person who pushed.\n\n" +
+			"With --on alarm, the rule sends every alarm (alert) of the cluster, and another message when the\n" +
+			"alarm clears. The addresses of `symkeep cluster mail` still get alarms too.\n\n" +
 			"Secrets are stored only on the nodes. --secret is the name of a secret in the file that each\n" +
 			"node reads with --notify-secrets.",
 		Example: "  symkeep notify set app --product app --to author,app@example.org --server https://symbols:8480\n" +
 			"  symkeep notify set chat --webhook https://chat.example.org/hook --secret chat --server https://symbols:8480\n" +
+			"  symkeep notify set ops --on alarm --webhook https://chat.example.org/hook --server https://symbols:8480\n" +
 			"  symkeep notify set github --github 'example/*' --secret github --server https://symbols:8480\n" +
 			"  symkeep notify set gitlab --gitlab 'example/*' --api https://gitlab.example.org/api/v4 --secret gitlab --server https://symbols:8480",
 		Args: Args(1, 1, "one NAME"),
@@ -122,7 +125,7 @@ func notifySet(env Env) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&rule.Product, "product", "", "`PRODUCT`, such as app* (default all)")
 	f.StringVar(&rule.Branch, "branch", "", "`BRANCH`, such as release/* (default all)")
-	f.StringSliceVar(&on, "on", nil, "`VERDICT[,VERDICT]` to notify about: failed, fixed, good or stuck (default failed,fixed,stuck; for --github and --gitlab failed,good,stuck)")
+	f.StringSliceVar(&on, "on", nil, "`EVENT[,EVENT]` to notify about: failed, fixed, good, stuck or alarm (default failed,fixed,stuck; for --github and --gitlab failed,good,stuck)")
 	f.StringSliceVar(&rule.To, "to", nil, "`ADDRESS[,ADDRESS]` of people who get mail; can also be author or pusher")
 	f.StringSliceVar(&rule.Domains, "domain", nil, "`DOMAIN[,DOMAIN]` at which author and pusher get mail, such as *.example.org (default the domains of the cluster's addresses)")
 	f.StringVar(&webhook, "webhook", "", "`URL` that receives a JSON description; the secret replaces {secret} in it")

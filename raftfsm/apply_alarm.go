@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"slices"
+	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm/schema"
@@ -51,24 +52,47 @@ func (c ClearAlarm) apply(s *state) (any, error) {
 			return nil, err
 		}
 	}
-	s.clearAlarms(func(a catalog.Alarm) bool {
+	cleared := s.clearAlarms(func(a catalog.Alarm) bool {
 		return (c.Node == "" || c.Node == a.Node) && (c.Code == "" || c.Code == a.Code)
 	})
+	s.notifyCleared(cleared, c.At)
 	return nil, nil
 }
 
 // clearAlarmsOf ends the alarms of a member that leaves: nobody can act on its disk
 // or clock any more. A catalog that came out different stands until a person
 // clears it, because the cause may be in every build.
-func (s *state) clearAlarmsOf(id catalog.NodeID) {
-	s.clearAlarms(func(a catalog.Alarm) bool { return a.Node == id && a.Code != catalog.AlarmDiverged })
+func (s *state) clearAlarmsOf(m catalog.Member) {
+	cleared := s.clearAlarms(func(a catalog.Alarm) bool { return a.Node == m.ID && a.Code != catalog.AlarmDiverged })
+	for i := range cleared {
+		cleared[i].RemovedNode = m.Name
+	}
+	s.notifyCleared(cleared, time.Time{})
 }
 
-func (s *state) clearAlarms(over func(catalog.Alarm) bool) {
-	alarms := slices.DeleteFunc(s.head.Alarms, over)
-	if len(alarms) < len(s.head.Alarms) {
-		s.putAlarms(alarms)
+// clearAlarms removes the alarms that over selects, and returns them.
+func (s *state) clearAlarms(over func(catalog.Alarm) bool) (cleared []catalog.ClearedAlarm) {
+	for _, a := range s.head.Alarms {
+		if over(a) {
+			cleared = append(cleared, catalog.ClearedAlarm{Alarm: a})
+		}
 	}
+	if len(cleared) > 0 {
+		s.putAlarms(slices.DeleteFunc(s.head.Alarms, over))
+	}
+	return cleared
+}
+
+// notifyCleared queues a notice about cleared alarms if a rule wants it. Such rules exist only from feature level 15 on. A command may
+// call it only once, because the log index identifies the notice.
+func (s *state) notifyCleared(cleared []catalog.ClearedAlarm, at time.Time) {
+	if len(cleared) > 0 && hasAlarmRule(s.head.Settings.NotifyRules) {
+		s.notify(catalog.Notice{Kind: catalog.NoticeCleared, At: at, Cleared: cleared})
+	}
+}
+
+func hasAlarmRule(rules []catalog.NotifyRule) bool {
+	return slices.ContainsFunc(rules, catalog.NotifyRule.WantsAlarms)
 }
 
 // putAlarms replaces the list, oldest first. An empty one has no row, like

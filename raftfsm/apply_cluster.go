@@ -205,7 +205,7 @@ func (s *state) removeMember(m schema.Member) {
 	s.head.Departed++
 	s.delete(schema.BucketMembers, []byte(m.ID))
 	s.put(schema.BucketDeparted, departedKey(m.No), schema.MustJSON(departedRow{ID: m.ID}))
-	s.clearAlarmsOf(m.ID)
+	s.clearAlarmsOf(m.Member)
 	s.emit(Event{Type: MembersChanged})
 }
 

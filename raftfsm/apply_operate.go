@@ -78,6 +78,9 @@ func Requires(c Command) int {
 	case PutSettings:
 		return requiredBy(c.Settings)
 	case ChangeSettings:
+		if c.NotifyRules != nil && hasAlarmRule(*c.NotifyRules) {
+			return FeatureReleases
+		}
 		if c.Access != nil && c.Access.Sources {
 			return FeatureScopes
 		}
@@ -97,6 +100,10 @@ func Requires(c Command) int {
 			return FeatureOwners
 		}
 		access = c.Origin != nil
+	case ClearAlarm:
+		if !c.At.IsZero() {
+			return FeatureReleases
+		}
 	case MarkNotice:
 		access = len(c.Told) > 0
 	}
@@ -115,6 +122,9 @@ func levelOfGrant(g catalog.Grant) int {
 }
 
 func requiredBy(s catalog.Settings) int {
+	if hasAlarmRule(s.NotifyRules) {
+		return FeatureReleases
+	}
 	if s.Access.Sources {
 		return FeatureScopes
 	}

@@ -1,6 +1,10 @@
 package raftfsm
 
-import "symkeep/internal/catalog"
+import (
+	"time"
+
+	"symkeep/internal/catalog"
+)
 
 // ChangeSettings changes those cluster-wide settings that are set here.
 type ChangeSettings struct {
@@ -68,6 +72,7 @@ const MaxAlarms = 100
 type ClearAlarm struct {
 	Node catalog.NodeID    `json:"node,omitempty"`
 	Code catalog.AlarmCode `json:"code,omitempty"`
+	At   time.Time         `json:"at,omitzero"` // shown in notifications; since feature level 15
 }
 
 // FreezeRetiring stops RetireBlobs, and with it the removal of bytes, for Millis of

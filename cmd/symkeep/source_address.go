@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"strings"
 	"time"
 
 	"symkeep/internal/api"
@@ -35,14 +36,33 @@ func indexAddress(ctx context.Context, servers *ops.Servers, first string, notes
 		fmt.Fprintln(notes, "source indexes name this machine only, and its debuggers must trust the certificate: --source-index=URL sets another address")
 	} else if s.Certificate == api.CertificateOwn {
 		address = s.DebuggerURL(first)
+		if address == s.URL && s.URLHasNodePort() && hasOwnCertificate(ctx, s.URL) { // a DNS alias of the nodes
+			address = s.DebuggerURL(s.URL)
+		}
 	}
 	switch {
 	case s.Access.ClosesSources():
 		fmt.Fprintln(notes, "source indexes have no token, so debuggers need the setting for srcsrv.ini from the page Connect")
-	case address != first && s.URL == "":
+	case address != first && address != s.URL:
 		fmt.Fprintln(notes, "source indexes use http, because debuggers do not trust the cluster's own certificate")
 	}
 	return address, nil
+}
+
+// hasOwnCertificate reports whether the server at an https address presents a certificate that a cluster has made. It sends no token.
+func hasOwnCertificate(ctx context.Context, address string) bool {
+	if !strings.HasPrefix(address, "https:") {
+		return false
+	}
+	c, err := api.NewClient(address)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, indexPatience)
+	defer cancel()
+	a, err := c.Authority(ctx)
+	return err == nil && a.Certificate != nil && nodeauth.IsAuthority(a.Certificate)
 }
 
 // seenSettings returns the settings of a cluster with the kind of certificate that this client sees, which may belong to a proxy.

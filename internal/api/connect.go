@@ -1,8 +1,11 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,12 +28,19 @@ const (
 	CertificateGiven = "given" // by an operator
 )
 
-// DebuggerURL returns the address that debuggers should use if a client reaches a node at the URL reached.
+// DebuggerURL returns the address that debuggers should use if a client reaches a node at the URL reached. The URL of the cluster
+// takes precedence. Its scheme changes only if it certainly leads to a node, because a proxy may accept only one scheme.
 func (s ClientSettings) DebuggerURL(reached string) string {
+	if s.URL != "" {
+		configured := strings.TrimRight(s.URL, "/")
+		sameAddress := func(other string) bool { return strings.EqualFold(withoutScheme(other), withoutScheme(configured)) }
+		if !sameAddress(reached) && !slices.ContainsFunc(s.Nodes, sameAddress) {
+			return configured
+		}
+		reached = configured
+	}
 	u, err := url.Parse(reached)
 	switch token := s.Access.ClosesSources(); {
-	case s.URL != "":
-		return strings.TrimRight(s.URL, "/")
 	case err != nil, s.Certificate == "":
 	case s.Certificate == CertificateGiven && catalog.IsLoopback(u.Hostname()): // the certificate is for other names
 	case token:
@@ -39,6 +49,39 @@ func (s ClientSettings) DebuggerURL(reached string) string {
 		return WithScheme(reached, "http")
 	}
 	return reached
+}
+
+// withoutScheme returns the host, port and path of a URL. It returns host:port unchanged.
+func withoutScheme(address string) string {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" {
+		return address
+	}
+	return net.JoinHostPort(u.Hostname(), portOf(u)) + strings.TrimRight(u.Path, "/")
+}
+
+func portOf(u *url.URL) string {
+	return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+}
+
+// LoginURL returns the URL of the cluster for commands and browsers, or "" if none is set. They send a token, so they get https if
+// the URL seems to lead to the nodes, which accept both schemes on one port.
+func (s ClientSettings) LoginURL() string {
+	needsTLS := s.Access.API == AccessToken && s.Certificate != ""
+	if needsTLS && s.URLHasNodePort() {
+		return WithScheme(s.URL, "https")
+	}
+	return s.URL
+}
+
+// URLHasNodePort reports whether the URL of the cluster has the port of a node and no path. It is then probably a node or a DNS alias,
+// and not a proxy.
+func (s ClientSettings) URLHasNodePort() bool {
+	u, err := url.Parse(s.URL)
+	if err != nil || strings.Trim(u.Path, "/") != "" {
+		return false
+	}
+	return slices.ContainsFunc(s.Nodes, func(node string) bool { return strings.HasSuffix(node, ":"+portOf(u)) })
 }
 
 // WithScheme returns the URL of a node with http or https. The port stays, because a node accepts both on one port.

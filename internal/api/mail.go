@@ -8,6 +8,8 @@ type ClusterMail struct {
 	From string   `json:"from"`
 	To   []string `json:"to"`
 	URL  string   `json:"url,omitempty"` // of the cluster, as mails print it
+
+	HasAlarmRule bool `json:"has_alarm_rule,omitempty"` // a notification rule sends alarms
 }
 
 // MailRequest is POST /api/v1/cluster/mail: it replaces what is set here. A list that is

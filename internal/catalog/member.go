@@ -168,6 +168,14 @@ type Notice struct {
 	At       time.Time   `json:"at"`              // display and Date header: wall clock of the cause
 	Alarm    *Alarm      `json:"alarm,omitempty"` // of a NoticeAlarm
 	Told     []string    `json:"told,omitempty"`  // targets that need nothing more, see GivenUp; since feature level 6
+
+	Cleared []ClearedAlarm `json:"cleared,omitempty"` // of a NoticeCleared; one command can clear several alarms
+}
+
+// A ClearedAlarm is an alarm that has ended.
+type ClearedAlarm struct {
+	Alarm
+	RemovedNode string `json:"removed_node,omitempty"` // name of the node, if the alarm ended because the node was removed
 }
 
 // GivenUp is in front of an entry of Notice.Told if the target was not told and will not be, unless somebody retries the notice.
@@ -180,7 +188,8 @@ type NoticeKind string
 const (
 	NoticeVerdict NoticeKind = "verdict"
 	NoticeStuck   NoticeKind = "stuck"
-	NoticeAlarm   NoticeKind = "alarm" // Notice.Alarm says which; there is no package
+	NoticeAlarm   NoticeKind = "alarm"         // Notice.Alarm says which; there is no package
+	NoticeCleared NoticeKind = "alarm-cleared" // Notice.Cleared says which; Notice.At may be zero; since feature level 15
 )
 
 // A NoticeState says what became of a notice.

@@ -17,7 +17,10 @@ const (
 	OutcomeStuck  Outcome = "stuck" // no verdict
 )
 
-var outcomes = []Outcome{OutcomeGood, OutcomeFixed, OutcomeFailed, OutcomeStuck}
+// OutcomeAlarm asks for a message when an alarm is raised, and another when it clears. Since feature level 15.
+const OutcomeAlarm Outcome = "alarm"
+
+var outcomes = []Outcome{OutcomeGood, OutcomeFixed, OutcomeFailed, OutcomeStuck, OutcomeAlarm}
 
 // Targets of a NotifyRule that are neither a mail address nor TargetWebhook with a URL.
 const (
@@ -40,7 +43,7 @@ const (
 	FormatTeams WebhookFormat = "teams" // a card for Microsoft Teams
 )
 
-// A NotifyRule says who is told of packages. Rules exist since feature level 7.
+// A NotifyRule says who is told of packages and alarms. Rules exist since feature level 7.
 type NotifyRule struct {
 	Name    string    `json:"name"`              // unique among the rules
 	Product string    `json:"product,omitempty"` // as in MatchPattern; empty: all
@@ -79,6 +82,17 @@ func fits(pattern, text string) bool { return pattern == "" || MatchPattern(patt
 // Wants reports whether the rule asks for an outcome.
 func (r NotifyRule) Wants(o Outcome) bool {
 	return slices.Contains(r.On, o) || o == OutcomeFixed && slices.Contains(r.On, OutcomeGood)
+}
+
+// WantsAlarms reports whether the rule sends alarms. Its product and branch do not limit them.
+func (r NotifyRule) WantsAlarms() bool { return r.Wants(OutcomeAlarm) }
+
+// OnlyAlarms reports whether the rule sends nothing about packages.
+func (r NotifyRule) OnlyAlarms() bool { return r.WantsAlarms() && len(r.On) == 1 }
+
+// Addresses returns the targets of an email rule without TargetAuthor and TargetPusher.
+func (r NotifyRule) Addresses() []string {
+	return slices.DeleteFunc(slices.Clone(r.To), func(to string) bool { return to == TargetAuthor || to == TargetPusher })
 }
 
 // Mails reports whether the targets of the rule are people to mail.
@@ -151,7 +165,7 @@ func (r NotifyRule) validate(from string) error {
 	}
 	for i, o := range r.On {
 		if !slices.Contains(outcomes, o) || slices.Contains(r.On[:i], o) {
-			return fmt.Errorf("verdict %.32q: wanted good, fixed, failed and stuck, each once: %w", o, ErrInvalid)
+			return fmt.Errorf("invalid --on value %.32q: use good, fixed, failed, stuck or alarm, each at most once: %w", o, ErrInvalid)
 		}
 	}
 	switch {
@@ -175,6 +189,12 @@ func (r NotifyRule) validate(from string) error {
 		return fmt.Errorf("format %.32q: wanted it for a webhook only: %w", r.Format, ErrInvalid)
 	case r.Format != "" && r.Format != FormatText && r.Format != FormatTeams:
 		return fmt.Errorf("format %.32q: wanted full, text or teams: %w", r.Format, ErrInvalid)
+	case r.WantsAlarms() && r.SetsStatus():
+		return fmt.Errorf("an alarm cannot be a commit status: use --webhook or --to: %w", ErrInvalid)
+	case r.WantsAlarms() && len(r.Addresses()) == 0:
+		return fmt.Errorf("an alarm has no author or pusher: add an email address: %w", ErrInvalid)
+	case r.OnlyAlarms() && r.Product+r.Branch != "":
+		return fmt.Errorf("alarms concern the whole cluster: remove --product and --branch: %w", ErrInvalid)
 	}
 	return nil
 }

@@ -1,13 +1,6 @@
 package notify
 
-import (
-	"fmt"
-	"strings"
-	"time"
-
-	"symkeep/internal/catalog"
-	"symkeep/internal/render"
-)
+import "symkeep/internal/catalog"
 
 const maxAlarmText = 16 << 10 // bytes
 
@@ -102,35 +95,4 @@ var advice = map[catalog.AlarmCode][]string{
 		"The node could not hand over leadership, so it ended its process. Start it, unless its",
 		"supervisor has done so. If the alarm returns, report it with the logs of the node.",
 	},
-}
-
-// RenderAlarm writes the message for a notice of an alarm; n.Alarm is set. Name is
-// that of the node the alarm is about. From and To are left to the caller.
-func RenderAlarm(name string, c Cluster, n catalog.Notice) Message {
-	a := n.Alarm
-	name = render.Clip(oneLine(name), maxSubjectText)
-	code := render.Clip(oneLine(string(a.Code)), maxSubjectText)
-	b := &body{}
-	b.line("alarm:    %s", code)
-	b.line("node:     %s (%s)", name, oneLine(string(a.Node)))
-	b.line("raised:   %s", n.At.UTC().Format(time.RFC3339))
-	b.line("cluster:  %s", oneLine(string(c.ID)))
-	b.line("")
-	b.line("%s", render.Clip(oneLine(a.Text), maxAlarmText))
-	b.line("")
-	if lines := advice[a.Code]; len(lines) > 0 {
-		for _, l := range lines {
-			b.line("%s", strings.NewReplacer("NODE", name, "--server URL", c.server()).Replace(l))
-		}
-		b.line("")
-	}
-	b.line("To list all alarms, and to clear this alarm after you have fixed the cause:")
-	b.line("  symkeep cluster status %s", c.server())
-	b.line("  symkeep cluster alarms clear %s --code %s %s", name, code, c.server())
-	return Message{
-		ID:      fmt.Sprintf("%d.alarm@%s", n.Seq, c.ID),
-		Date:    n.At,
-		Subject: fmt.Sprintf("[symkeep] ALARM %s on %s", code, name),
-		Text:    b.String(),
-	}
 }

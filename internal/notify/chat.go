@@ -9,6 +9,9 @@ import (
 
 const maxChatText = 2000 - len(render.Ellipsis) // bytes; Discord refuses more than 2000 characters
 
+// chatEscaper escapes the characters that begin links and mentions. Source: api.slack.com/reference/surfaces/formatting, "Escaping text".
+var chatEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+
 // A textMessage is the body in catalog.FormatText.
 type textMessage struct {
 	Text string `json:"text"`
@@ -20,18 +23,22 @@ func (s *Notification) chat() string {
 	if link := s.link(); link != "" {
 		lines = append(lines, link)
 	}
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(strings.Join(lines, "\n"))
+	return chatEscaper.Replace(strings.Join(lines, "\n"))
 }
 
 // chatLines returns the title, and the reason if the package is not good.
 func (s *Notification) chatLines() []string {
+	title := s.title()
+	if platforms := s.platforms(); platforms != "" {
+		title += " for " + platforms
+	}
 	switch s.Outcome {
 	case catalog.OutcomeFailed:
-		return []string{s.title(), s.codes(catalog.Error)}
+		return []string{title, s.codes(catalog.Error)}
 	case catalog.OutcomeStuck:
-		return []string{s.title(), s.meaning()}
+		return []string{title, s.meaning()}
 	default:
-		return []string{s.title()}
+		return []string{title}
 	}
 }
 
@@ -55,11 +62,22 @@ type card struct {
 	Actions []cardAction `json:"actions,omitempty"`
 }
 
+// A cardText is a TextBlock, a RichTextBlock, or one of the TextRuns of a RichTextBlock.
 type cardText struct {
-	Type   string `json:"type"`
-	Text   string `json:"text"`
-	Weight string `json:"weight,omitempty"`
-	Wrap   bool   `json:"wrap"`
+	Type     string     `json:"type"`
+	Text     string     `json:"text,omitempty"`
+	Weight   string     `json:"weight,omitempty"`
+	Color    string     `json:"color,omitempty"`
+	FontType string     `json:"fontType,omitempty"`
+	Wrap     bool       `json:"wrap,omitempty"`
+	Inlines  []cardText `json:"inlines,omitempty"`
+}
+
+// literal returns a paragraph that Teams shows as it is. A TextBlock would read the backslashes and underscores of a path as Markdown.
+// Source: learn.microsoft.com/adaptive-cards/schema-explorer/text-run.
+func literal(run cardText) cardText {
+	run.Type = "TextRun"
+	return cardText{Type: "RichTextBlock", Inlines: []cardText{run}}
 }
 
 type cardAction struct {
@@ -69,13 +87,21 @@ type cardAction struct {
 }
 
 func (s *Notification) teamsMessage() teamsMessage {
-	c := card{Schema: "http://adaptivecards.io/schemas/adaptive-card.json", Type: "AdaptiveCard", Version: "1.2"}
+	var body []cardText
 	for _, line := range s.chatLines() {
-		c.Body = append(c.Body, cardText{Type: "TextBlock", Text: line, Wrap: true})
+		if line != "" {
+			body = append(body, cardText{Type: "TextBlock", Text: line, Wrap: true})
+		}
 	}
-	c.Body[0].Weight = "bolder"
-	if link := s.link(); link != "" {
-		c.Actions = []cardAction{{"Action.OpenUrl", "Show the package", link}}
+	body[0].Weight = "bolder"
+	return newTeamsMessage(body, "Show the package", s.link())
+}
+
+// newTeamsMessage returns a message with one card. The card has a button unless link is empty.
+func newTeamsMessage(body []cardText, button, link string) teamsMessage {
+	c := card{Schema: "http://adaptivecards.io/schemas/adaptive-card.json", Type: "AdaptiveCard", Version: "1.2", Body: body}
+	if link != "" {
+		c.Actions = []cardAction{{"Action.OpenUrl", button, link}}
 	}
 	return teamsMessage{"message", []teamsAttachment{{"application/vnd.microsoft.card.adaptive", c}}}
 }

@@ -156,7 +156,12 @@ func (w *Worker) mark(ctx context.Context, m Mark) {
 }
 
 func (w *Worker) notification(ctx context.Context, j job) (*Notification, error) {
-	return NewNotification(j.pkg, w.files(ctx, j.pkg.ID), Cluster{w.cfg.Cluster, w.Outbox.Settings().URL}, j.notice, j.outcome)
+	j.pkg.Platforms, _ = w.Outbox.Platforms(ctx, j.pkg) // the message is useful without them
+	return NewNotification(j.pkg, w.files(ctx, j.pkg.ID), w.cluster(ctx), j.notice, j.outcome)
+}
+
+func (w *Worker) cluster(ctx context.Context) Cluster {
+	return Cluster{w.cfg.Cluster, w.Outbox.URL(ctx)}
 }
 
 // files returns all files of a package. It reads them page by page.

@@ -83,12 +83,13 @@ func (d *dispatcher) poll(ctx context.Context) error {
 	if len(d.rounds) == 0 { // labels can name any number of repositories
 		maps.DeleteFunc(d.channels, func(c channel, t *channelState) bool { return c.repo != "" && t.works })
 	}
+	order := sync.OnceValues(func() (alarmOrder, error) { return d.readAlarmOrder(ctx) })
 	for range maxPages {
 		notices, err := d.Outbox.Pending(ctx, batch, d.skip)
 		if err != nil {
 			return err
 		}
-		if err := d.start(ctx, notices); err != nil {
+		if err := d.start(ctx, notices, order); err != nil {
 			return err
 		}
 		if len(notices) < batch {
@@ -143,7 +144,7 @@ func (d *dispatcher) next(c channel, due []uint64) []uint64 {
 }
 
 // start finds the targets of notices, and starts the deliveries for which their channels have room.
-func (d *dispatcher) start(ctx context.Context, notices []catalog.Notice) error {
+func (d *dispatcher) start(ctx context.Context, notices []catalog.Notice, order func() (alarmOrder, error)) error {
 	jobs, queues, now := []job{}, map[channel][]uint64{}, time.Now()
 	for _, n := range notices {
 		if told := d.told[n.Seq]; len(told) > 0 {
@@ -158,6 +159,13 @@ func (d *dispatcher) start(ctx context.Context, notices []catalog.Notice) error 
 		}
 		if r := d.rounds[n.Seq]; r != nil {
 			j.todo = slices.DeleteFunc(j.todo, func(part delivery) bool { return part.channel == noChannel || slices.Contains(r.started, part.channel) })
+		}
+		if isAboutAlarms(n) {
+			first, err := order()
+			if err != nil {
+				return err
+			}
+			d.postponeOutOfOrder(j, first)
 		}
 		jobs = append(jobs, j)
 		for _, part := range j.todo {

@@ -4,10 +4,11 @@
 // owed are replicated state, which it reads and marks through Outbox.
 //
 // The mail relay, each webhook and each repository is a channel with its own pace, so one that is down delays no other
-// (dispatch.go). An older verdict never replaces a newer one in the status of a commit (order.go).
+// (dispatch.go). An older verdict never replaces a newer one in the status of a commit (order.go), and the
+// messages about an alarm arrive in order (alarm_order.go).
 //
 // A notice is sent at least once: if a leader dies between the answer to a message and the mark, the next
-// leader sends it again. Its id and date are always the same, so receivers can drop duplicates.
+// leader sends it again. Its id is always the same, so receivers can drop duplicates.
 //
 // A Worker runs on the leader only, one per leadership term. A Relay is safe for concurrent use. SMTP is
 // RFC 5321, STARTTLS RFC 3207, AUTH RFC 4954, the message format RFC 5322, Auto-Submitted RFC 3834.

@@ -52,3 +52,8 @@ var (
 
 // Summary returns the text for the status of a commit.
 func (s *Notification) Summary() string { return s.summary() }
+
+// RenderAlarm returns the email about an active alarm on the node with a name.
+func RenderAlarm(name string, c Cluster, n catalog.Notice) Message {
+	return newAlarmMessage(c, n, []catalog.Alarm{*n.Alarm}, func(catalog.NodeID) string { return name }).mail()
+}

@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -23,11 +22,24 @@ const (
 // A Cluster identifies the sender of messages.
 type Cluster struct {
 	ID  catalog.ClusterID
-	URL string // catalog.Settings.URL
+	URL string // see Outbox.URL
 }
 
-// server returns the flag with which a command connects to the cluster.
-func (c Cluster) server() string { return "--server " + cmp.Or(c.URL, "URL") }
+// command completes a command line with the address of the cluster. Without an address, the command uses the reader's login.
+func (c Cluster) command(line string) string {
+	if c.URL == "" {
+		return line
+	}
+	return line + " --server " + c.URL
+}
+
+// page returns the URL of a page of the web interface, or "" if the cluster has no address.
+func (c Cluster) page(path string) string {
+	if c.URL == "" {
+		return ""
+	}
+	return c.URL + "/ui/" + path
+}
 
 // A Notification has the content of a message about a package, for all channels.
 type Notification struct {
@@ -145,18 +157,23 @@ func (s *Notification) served() string {
 
 // link returns the URL of the package's page, or an empty text if the cluster has no address.
 func (s *Notification) link() string {
-	if s.Cluster.URL == "" {
-		return ""
+	if s.invented {
+		return s.Cluster.page("")
 	}
-	return s.Cluster.URL + "/ui/packages/" + string(s.Package.ID)
+	return s.Cluster.page("packages/" + string(s.Package.ID))
+}
+
+// platforms tells apart the packages that the jobs of one build push, such as "Linux arm64". It may be empty.
+func (s *Notification) platforms() string {
+	return render.Clip(oneLine(strings.Join(s.Package.Platforms, ", ")), maxSubjectText)
 }
 
 // command returns the command that shows the package, or validates it again if it is stuck.
 func (s *Notification) command() string {
 	if s.Outcome == catalog.OutcomeStuck {
-		return fmt.Sprintf("symkeep package retry %s %s", s.Package.ID, s.Cluster.server())
+		return s.Cluster.command(fmt.Sprintf("symkeep package retry %s", s.Package.ID))
 	}
-	return fmt.Sprintf("symkeep package show %s --verbose %s", s.Package.ID, s.Cluster.server())
+	return s.Cluster.command(fmt.Sprintf("symkeep package show %s --verbose", s.Package.ID))
 }
 
 // codes returns the codes of the causes with one severity.

@@ -31,17 +31,19 @@ type job struct {
 	outcome catalog.Outcome
 	todo    []delivery
 	err     error // the notice cannot be sent
+
+	testNode string // name of the sending node if the notice is a test alarm
 }
 
 // plan returns the deliveries that a notice still needs. The error wraps catalog.ErrNotFound if the package
 // does not exist any more.
 func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 	s, j := w.Outbox.Settings(), job{notice: n}
-	if n.Kind == catalog.NoticeAlarm {
-		if n.Alarm == nil {
+	if isAboutAlarms(n) {
+		if len(alarmsOf(n)) == 0 {
 			return j, fmt.Errorf("notice %d: about an alarm, but it contains none: %w", n.Seq, catalog.ErrNotFound)
 		}
-		j.mailTo(settingsRecipients(s.MailTo))
+		j.addAlarmDeliveries(s)
 		return j, nil
 	}
 	p, err := w.Outbox.Package(ctx, n.Package)
@@ -72,6 +74,25 @@ func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 		}
 	}
 	return j, nil
+}
+
+// addAlarmDeliveries adds the rules that ask for alarms. Settings.MailTo also gets every alarm, but no message when it clears.
+func (j *job) addAlarmDeliveries(s catalog.Settings) {
+	var to []recipient
+	if j.notice.Kind == catalog.NoticeAlarm {
+		to = settingsRecipients(s.MailTo)
+	}
+	for _, r := range s.NotifyRules {
+		if !r.WantsAlarms() {
+			continue
+		}
+		if r.Mails() {
+			to = append(to, settingsRecipients(r.Addresses())...)
+		} else {
+			j.add(delivery{channel: ruleChannel(r, catalog.Package{}), rule: r})
+		}
+	}
+	j.mailTo(distinct(to))
 }
 
 // isSilent reports whether nobody is told of an outcome, because the package is only the good part of a build that failed.
@@ -112,7 +133,7 @@ var defaultOn = []catalog.Outcome{catalog.OutcomeFailed, catalog.OutcomeFixed, c
 func recipients(s catalog.Settings, p catalog.Package, o catalog.Outcome) (to []recipient) {
 	ruled, people := false, addressFinder{s, p}
 	for _, r := range s.NotifyRules {
-		if !r.Mails() || !r.Applies(p.Product, p.Labels[catalog.LabelBranch]) {
+		if !r.Mails() || r.OnlyAlarms() || !r.Applies(p.Product, p.Labels[catalog.LabelBranch]) {
 			continue
 		}
 		ruled = true
@@ -123,6 +144,11 @@ func recipients(s catalog.Settings, p catalog.Package, o catalog.Outcome) (to []
 	if !ruled && len(s.MailTo) > 0 && slices.Contains(defaultOn, o) {
 		to = people.resolve(append([]string{catalog.TargetAuthor}, s.MailTo...), nil)
 	}
+	return distinct(to)
+}
+
+// distinct removes repeated addresses.
+func distinct(to []recipient) []recipient {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(to, func(r recipient) bool {
 		key := strings.ToLower(plainAddress(r.addr))
@@ -193,7 +219,7 @@ func (f addressFinder) person(text string, domains []string) string {
 func (f addressFinder) ownAddresses() []string {
 	all := append([]string{f.settings.MailFrom}, f.settings.MailTo...)
 	for _, r := range f.settings.NotifyRules {
-		if r.Mails() {
+		if r.Mails() && !r.OnlyAlarms() {
 			all = append(all, r.To...)
 		}
 	}

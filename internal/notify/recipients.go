@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"symkeep/internal/catalog"
 )
 
 // errNoRelay is the error of a node without --smtp-url.
@@ -24,7 +22,7 @@ func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, notificati
 	if w.Relay == nil {
 		return result{err: fmt.Errorf("%w: %w", ErrDown, errNoRelay)}
 	}
-	m, err := w.message(j, notification)
+	m, err := w.message(ctx, j, notification)
 	m.From = w.Outbox.Settings().MailFrom
 	for _, r := range to {
 		m.To = append(m.To, r.addr)
@@ -81,13 +79,9 @@ func (w *Worker) raiseLoginAlarm(ctx context.Context, err error) {
 	}
 }
 
-func (w *Worker) message(j job, notification func() (*Notification, error)) (Message, error) {
-	if j.notice.Kind == catalog.NoticeAlarm {
-		name := string(j.notice.Alarm.Node)
-		if w.Node != nil {
-			name = w.Node(j.notice.Alarm.Node)
-		}
-		return RenderAlarm(name, Cluster{w.cfg.Cluster, w.Outbox.Settings().URL}, j.notice), nil
+func (w *Worker) message(ctx context.Context, j job, notification func() (*Notification, error)) (Message, error) {
+	if isAboutAlarms(j.notice) {
+		return w.alarmMessage(ctx, j).mail(), nil
 	}
 	s, err := notification()
 	if err != nil {

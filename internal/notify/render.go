@@ -56,7 +56,7 @@ func (s *Notification) content() content {
 	if judged := catalog.PolicyOf(p.Judged); !judged.IsZero() {
 		policy = judged.String()
 	}
-	c.Build = facts(fact{"Branch", p.Labels[catalog.LabelBranch]}, fact{"Commit", p.Labels[catalog.LabelCommit]}, fact{jobFact, job})
+	c.Build = facts(fact{"Platform", s.platforms()}, fact{"Branch", p.Labels[catalog.LabelBranch]}, fact{"Commit", p.Labels[catalog.LabelCommit]}, fact{jobFact, job})
 	c.Details = facts(
 		fact{"Package", string(p.ID)},
 		fact{"Files", fmt.Sprintf("%s, %s", render.Number(p.Files), render.Size(p.Bytes))},
@@ -77,7 +77,7 @@ func (c content) text() string {
 		b.line("\n%s", next)
 	}
 	for _, f := range c.Build {
-		b.line("%-*s%s", render.Indent, f.Name+":", f.Text)
+		b.line("%-*s %s", render.Indent-1, f.Name+":", f.Text)
 	}
 	if len(c.Findings) > 0 {
 		b.line("\n%s", strings.Join(c.Findings, "\n"))

@@ -88,7 +88,7 @@ func TestMail(t *testing.T) {
 	want := `failed: Frob 1.2.3 (3 errors)
 Debuggers get no files of this package. Correct the errors and push the build again.
 
-symkeep package show 01JD3Z0000000000000000ABCD --verbose --server URL
+symkeep package show 01JD3Z0000000000000000ABCD --verbose
 
 error    X-EMPTY
          found nothing

@@ -13,7 +13,7 @@ import (
 func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, notification func() (*Notification, error)) result {
 	target := part.channel.target
 	log := w.Log.With("seq", j.notice.Seq, "package", j.notice.Package, "to", target)
-	err := w.request(ctx, j.notice.Seq, part, notification)
+	err := w.request(ctx, j, part, notification)
 	if answerOf(err).Status == http.StatusUnauthorized {
 		w.raiseUnauthorized(ctx, part.rule)
 	}
@@ -34,22 +34,26 @@ func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, notifica
 	return result{told: []string{target}}
 }
 
-// request makes one attempt to send a notification. seq is the log index of its cause.
-func (w *Worker) request(ctx context.Context, seq uint64, part delivery, notification func() (*Notification, error)) error {
-	s, err := notification()
-	if err != nil {
-		return fmt.Errorf("%w: %w", errLater, err)
-	}
+// request makes one attempt to send a notification.
+func (w *Worker) request(ctx context.Context, j job, part delivery, notification func() (*Notification, error)) error {
+	var err error
 	r, secret := part.rule, ""
 	if r.Secret != "" {
 		if secret, err = w.Secrets.Secret(r.Secret); err != nil {
 			return fmt.Errorf("%w: %w", ErrDown, err)
 		}
 	}
+	if isAboutAlarms(j.notice) {
+		return w.client.callWebhook(ctx, w.alarmMessage(ctx, j), r, secret)
+	}
+	s, err := notification()
+	if err != nil {
+		return fmt.Errorf("%w: %w", errLater, err)
+	}
 	if !r.SetsStatus() {
 		return w.client.callWebhook(ctx, s, r, secret)
 	}
-	if err := w.checkOrder(ctx, seq, s.Package, part); err != nil {
+	if err := w.checkOrder(ctx, j.notice.Seq, s.Package, part); err != nil {
 		return err
 	}
 	return w.client.setStatus(ctx, s, r, secret)

@@ -43,6 +43,10 @@ func (w *Worker) SendTest(ctx context.Context, node, rule string, p *catalog.Pac
 			continue
 		}
 		found = true
+		j := j
+		if r.OnlyAlarms() {
+			j = testAlarm(node, j.notice.Seq)
+		}
 		if r.Mails() {
 			results = append(results, w.testMail(ctx, j, addressFinder{s, j.pkg}.resolve(r.To, r.Domains), notification)...)
 			continue
@@ -53,6 +57,12 @@ func (w *Worker) SendTest(ctx context.Context, node, rule string, p *catalog.Pac
 		return nil, fmt.Errorf("notification rule %q: no such rule: `symkeep notify rules` lists all rules: %w", rule, catalog.ErrNotFound)
 	}
 	return results, nil
+}
+
+// testAlarm returns the job for an alarm that does not exist.
+func testAlarm(node string, seq uint64) job {
+	alarm := catalog.Alarm{Code: "test", Text: "This is a test. Nothing is wrong with the cluster.", Index: seq, At: time.Now()}
+	return job{notice: catalog.Notice{Seq: seq, Kind: catalog.NoticeAlarm, At: alarm.At, Alarm: &alarm}, testNode: node}
 }
 
 func (w *Worker) testMail(ctx context.Context, j job, to []recipient, notification func() (*Notification, error)) (results []TestResult) {
@@ -76,5 +86,8 @@ func (w *Worker) testRequest(ctx context.Context, j job, r catalog.NotifyRule, n
 	if r.SetsStatus() && (!hasStatus(r, j.pkg) || j.pkg.VerdictIndex == 0) {
 		return errors.New("a commit status needs a package with a verdict, whose labels repo and commit match the rule: set --package to its id")
 	}
-	return w.request(ctx, j.pkg.VerdictIndex, delivery{rule: r}, notification)
+	if r.SetsStatus() {
+		j.notice.Seq = j.pkg.VerdictIndex // so that the test does not replace the status of a later verdict
+	}
+	return w.request(ctx, j, delivery{rule: r}, notification)
 }

@@ -45,6 +45,8 @@ type Event struct {
 	Findings []EventFinding    `json:"findings"`       // the first 20, errors first, and among them causes first
 	URL      string            `json:"url,omitempty"`  // page of the package
 	Test     bool              `json:"test,omitempty"` // sent by symkeep notify test
+
+	Platforms []string `json:"platforms,omitempty"` // such as "Linux arm64"
 }
 
 // An EventFinding is one finding in an Event.
@@ -68,6 +70,7 @@ func (s *Notification) Event() Event {
 	e := Event{
 		ID: s.id(), Text: s.chat(), Outcome: s.Outcome, Time: s.Notice.At.UTC(), Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels,
 		Files: p.Files, Errors: p.Errors, Warnings: p.Warnings, Infos: p.Infos, Findings: []EventFinding{}, URL: s.link(), Test: s.Test,
+		Platforms: p.Platforms,
 	}
 	switch s.Outcome {
 	case catalog.OutcomeGood, catalog.OutcomeFixed:
@@ -90,8 +93,13 @@ func (s *Notification) Event() Event {
 
 var severities = map[catalog.Severity]int{catalog.Error: 2, catalog.Warning: 1}
 
+// webhookContent is a message about a package or about alarms.
+type webhookContent interface {
+	webhookBody(catalog.WebhookFormat) ([]byte, error)
+}
+
 // callWebhook sends the notification. It signs the request if there is a secret.
-func (c client) callWebhook(ctx context.Context, s *Notification, r catalog.NotifyRule, secret string) error {
+func (c client) callWebhook(ctx context.Context, s webhookContent, r catalog.NotifyRule, secret string) error {
 	body, err := s.webhookBody(r.Format)
 	if err != nil {
 		return err

@@ -18,12 +18,18 @@ import (
 type Outbox interface {
 	// Settings says who is told.
 	Settings() catalog.Settings
+	// URL returns the address of the cluster for links and commands, or "" if none is set.
+	URL(ctx context.Context) string
+	// Alarms returns the active alarms.
+	Alarms() []catalog.Alarm
 	// HasRules reports whether the cluster knows rules for notifications. Otherwise Settings.MailTo is told of everything.
 	HasRules() bool
 	// Retries changes when somebody asks to retry notices.
 	Retries() uint64
 	// Pending returns at most limit notices that are pending and due, by Seq, without those that skip reports true for.
 	Pending(ctx context.Context, limit int, skip func(seq uint64) bool) ([]catalog.Notice, error)
+	// Unsent returns the pending notices by Seq, including those that are not due.
+	Unsent(ctx context.Context) ([]catalog.Notice, error)
 	// AnyLater reports whether match is true for a notice after seq and its package. It sees all notices that the
 	// cluster has committed, in any state. match must not call the Outbox.
 	AnyLater(ctx context.Context, seq uint64, match func(catalog.Notice, catalog.Package) bool) (bool, error)
@@ -31,6 +37,8 @@ type Outbox interface {
 	FailedBefore(ctx context.Context, p catalog.Package) (bool, error)
 	// Package returns a package; errors wrap catalog.ErrNotFound for a lost one.
 	Package(ctx context.Context, id catalog.PackageID) (catalog.Package, error)
+	// Platforms returns the value for catalog.Package.Platforms.
+	Platforms(ctx context.Context, p catalog.Package) ([]string, error)
 	// Files returns at most limit files of a package, numbered from first on, by
 	// number; none at the end.
 	Files(ctx context.Context, id catalog.PackageID, first, limit int) ([]catalog.File, error)

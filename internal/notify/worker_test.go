@@ -25,6 +25,7 @@ type outbox struct {
 	files    map[catalog.PackageID][]catalog.File
 	marks    []notify.Mark
 	alarms   []string
+	active   []catalog.Alarm
 	due      map[uint64]time.Time
 	term     context.Context // of the worker that looked last
 	failMark int             // so many marks fail first
@@ -63,6 +64,24 @@ func (o *outbox) alarm(_ context.Context, code catalog.AlarmCode, text string) e
 	defer o.mu.Unlock()
 	o.alarms = append(o.alarms, string(code)+" "+text)
 	return nil
+}
+
+func (o *outbox) URL(context.Context) string { return o.Settings().URL }
+
+func (o *outbox) Alarms() []catalog.Alarm {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.active
+}
+
+func (o *outbox) Unsent(context.Context) ([]catalog.Notice, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(o.notices), func(n catalog.Notice) bool { return n.State != catalog.NoticePending }), nil
+}
+
+func (o *outbox) Platforms(_ context.Context, p catalog.Package) ([]string, error) {
+	return p.Platforms, nil
 }
 
 func (o *outbox) HasRules() bool { return o.rules }

@@ -15,8 +15,9 @@ const notificationsPath = "/ui/notifications"
 
 // A notificationsView has the settings for mail, and the rules.
 type notificationsView struct {
-	From, To string
-	Rules    []catalog.NotifyRule
+	From, To  string
+	Rules     []catalog.NotifyRule
+	AlarmRule bool // one of the rules sends alarms
 }
 
 // notifications shows who is notified, and the notifications that did not arrive.
@@ -33,7 +34,7 @@ func (u *UI) notifications(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := notificationsView{From: mail.From, To: strings.Join(mail.To, ", "), Rules: rules.Rules}
+	v := notificationsView{From: mail.From, To: strings.Join(mail.To, ", "), Rules: rules.Rules, AlarmRule: mail.HasAlarmRule}
 	tables := []*Table{notifyRuleTable(rules.Rules), queueTable(queue.Notices)}
 	return &Page{Title: "Notifications", Template: "notifications", Tables: tables, Content: v}, nil
 }
@@ -83,7 +84,7 @@ func (u *UI) setMail(r request) (outcome, error) {
 		return o, badInput("The sender is empty. Enter an address that your mail relay accepts.")
 	}
 	mail, err := u.api.SetMail(r.Context(), api.MailRequest{From: new(r.param("from")), To: new(r.list("to"))})
-	if len(mail.To) == 0 {
+	if len(mail.To) == 0 && !mail.HasAlarmRule {
 		o.Text = "The addresses are saved. Nobody gets mail about alarms."
 	}
 	return o, err

@@ -81,7 +81,7 @@ func (u *UI) overview(r request) (*Page, error) {
 	if mail, err := u.api.Mail(r.Context()); err != nil {
 		v.Attention.addUnknown("the recipients of alarms", err)
 	} else {
-		v.Attention.NoRecipient = len(mail.To) == 0
+		v.Attention.NoRecipient = len(mail.To) == 0 && !mail.HasAlarmRule
 	}
 	use, err := usage(waitCtx)
 	if err != nil {

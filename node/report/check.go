@@ -447,7 +447,13 @@ func (in *inspection) catalogs(l *checklist) string {
 }
 
 func (in *inspection) mails(l *checklist) string {
-	if len(in.settings.MailTo) == 0 {
+	targets := slices.Clone(in.settings.MailTo)
+	for _, rule := range in.settings.NotifyRules {
+		if rule.WantsAlarms() {
+			targets = append(targets, "rule "+rule.Name)
+		}
+	}
+	if len(targets) == 0 {
 		l.add(api.CheckWarning, "", "start the nodes with --smtp-url, and run `symkeep cluster mail set --from SENDER --to ADDRESS`", "nobody gets mail about alarms")
 	}
 	if slices.ContainsFunc(in.status.Alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmNotifySetup }) {
@@ -456,17 +462,23 @@ func (in *inspection) mails(l *checklist) string {
 		l.add(api.CheckWarning, "", in.cannotNotify, "a node cannot send all notifications")
 	}
 	for _, m := range in.mail {
-		late := in.now.Sub(m.At)
+		var late time.Duration
+		if !m.At.IsZero() { // see catalog.NoticeCleared
+			late = in.now.Sub(m.At)
+		}
 		if m.Error == "" && late < mailLate {
 			continue
 		}
-		found := fmt.Sprintf("%d mails wait, the oldest for %s", in.status.MailQueue, late.Round(time.Second))
+		found := fmt.Sprintf("%d mails wait", in.status.MailQueue)
+		if !m.At.IsZero() {
+			found += fmt.Sprintf(", the oldest for %s", late.Round(time.Second))
+		}
 		if m.Error != "" {
 			found += ": " + m.Error
 		}
 		l.add(api.CheckWarning, "", "`symkeep notify queue` shows which mails wait, and why", "%s", found)
 	}
-	return fmt.Sprintf("%d mails wait; alarms go to %s", in.status.MailQueue, strings.Join(in.settings.MailTo, ", "))
+	return fmt.Sprintf("%d mails wait; alarms go to %s", in.status.MailQueue, strings.Join(targets, ", "))
 }
 
 func (in *inspection) backup(l *checklist) string {

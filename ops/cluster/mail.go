@@ -102,9 +102,10 @@ func urlSet(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set URL",
 		Short: "set the URL of the cluster in mails and on the page Connect",
-		Long: "Mails link to packages at this URL, and contain commands that use it. It may be the URL of a\n" +
-			"load balancer or of a node. The page Connect gives it to debuggers and builds unchanged, so the\n" +
-			"command warns if debuggers would not trust its certificate.",
+		Long: "Notifications, the Connect page and source indexes use this URL. It may be the URL of a load\n" +
+			"balancer or of a node. A node accepts http and https on the same port, so each client gets the\n" +
+			"scheme that works for it. The URL of a proxy is used unchanged, and the command warns if\n" +
+			"debuggers would not trust its certificate.",
 		Example: "  symkeep cluster url set https://symbols.example.org --server https://symbols:8480",
 		Args:    ops.Args(1, 1, "URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {

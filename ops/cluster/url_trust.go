@@ -21,10 +21,10 @@ import (
 
 const handshakeTimeout = 5 * time.Second
 
-// warnOfURL says if debuggers would refuse the new address of the cluster, because they hide that from their users.
+// warnOfURL says if the new address of the cluster does not work for logins or for debuggers, which hide such errors from their users.
 func (r *remote) warnOfURL(ctx context.Context, env ops.Env, address string) {
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "https" {
+	if err != nil || address == "" {
 		return
 	}
 	var s api.ClientSettings
@@ -34,10 +34,34 @@ func (r *remote) warnOfURL(ctx context.Context, env ops.Env, address string) {
 		s.Nodes = append(s.Nodes, host)
 		return err == nil, err
 	})
+	s.URL = address
+	if warning := r.loginWarning(s); warning != "" {
+		render.Wrap(env.Stderr, "warning: ", warning)
+	}
+	debuggersGetHTTP := s.Certificate == api.CertificateOwn && s.URLHasNodePort() && !s.Access.ClosesSources()
+	if u.Scheme != "https" || debuggersGetHTTP {
+		return
+	}
 	if why := distrust(ctx, u, s, nil); why != "" {
 		render.Wrap(env.Stderr, "warning: ", "the page Connect now gives this address to debuggers, but "+why+
-			". Use a certificate that their machines trust, in a proxy or with --tls-cert, or set a URL with http")
+			". Use a certificate that their machines trust, in a proxy or with --tls-cert")
 	}
+}
+
+// loginWarning returns why the commands in notifications may not work for this user, or "".
+func (r *remote) loginWarning(s api.ClientSettings) string {
+	if s.Access.API != api.AccessToken {
+		return ""
+	}
+	address := s.LoginURL()
+	clients, _ := r.Servers.Clients() // they have just been used
+	if slices.ContainsFunc(clients, func(c *api.Client) bool { return strings.EqualFold(c.Base(), address) }) {
+		return ""
+	}
+	if !strings.HasPrefix(address, "https:") {
+		return "links and commands in notifications need a login, which is not safe over http: set a URL with https"
+	}
+	return "commands in notifications now use " + address + ". A login is valid only for the addresses that it lists, so include this one in `symkeep login`"
 }
 
 // distrust returns why debuggers would refuse an https address, or "". It connects to the address only if that has the host of a node or

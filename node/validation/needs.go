@@ -21,13 +21,12 @@ type missingFinding struct {
 // findNeeded searches good packages for the files that this package needs and does not have. If they have all files that a
 // finding names, the severity of the finding becomes info. A policy that denies its code then no longer applies, because
 // nothing is missing. The result is not stored with the known results, because other packages can be deleted.
-func (v *Validator) findNeeded(p catalog.Package, files []child.File, report *validate.Report, policy catalog.Policy) error {
-	if len(report.Needs) == 0 {
-		return nil
-	}
+//
+// It returns one missing file for each finding that remains.
+func (v *Validator) findNeeded(p catalog.Package, files []child.File, report *validate.Report, policy catalog.Policy) (map[missingFinding]missingFile, error) {
 	readers, err := v.fsm.ReaderLimits()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	readers = slices.DeleteFunc(readers, func(l catalog.Limit) bool { return l.Excludes(p.Product) })
 	found := map[missingFinding]map[int]string{} // for each needed part: text that names the file and its package, or ""
@@ -45,13 +44,13 @@ func (v *Validator) findNeeded(p catalog.Package, files []child.File, report *va
 		}
 		c, err := v.findNeededFile(nil, need, report.Files[need.File])
 		if err != nil {
-			return err
+			return nil, err
 		}
 		found[m][need.Part] = ""
 		if c != nil {
 			found[m][need.Part] = fmt.Sprintf("%s, which is in package %s", need.Key.Paths()[0], c.Package)
 			if err := v.warnOfReaders(readers, need, *c, &report.Files[need.File], policy); err != nil {
-				return err
+				return nil, err
 			}
 		}
 	}
@@ -67,7 +66,24 @@ func (v *Validator) findNeeded(p catalog.Package, files []child.File, report *va
 		r.Findings = append(slices.DeleteFunc(r.Findings, func(f catalog.Finding) bool { return f.Code == m.code }),
 			catalog.Finding{Code: m.code, Severity: catalog.Info, Message: fmt.Sprintf("%s: needs %s", symid.BaseName(files[m.file].Path), strings.Join(where, ", and "))})
 	}
-	return nil
+	return firstMissingFiles(report, found), nil
+}
+
+// firstMissingFiles returns the first part of each finding for which findNeeded found no file.
+func firstMissingFiles(report *validate.Report, found map[missingFinding]map[int]string) map[missingFinding]missingFile {
+	missing := map[missingFinding]missingFile{}
+	for _, need := range report.Needs {
+		m := missingFinding{need.File, need.Code}
+		where, searched := found[m][need.Part]
+		if !searched || where != "" {
+			continue
+		}
+		needs := missing[m].needs
+		if len(needs) == 0 || needs[0].Part == need.Part {
+			missing[m] = missingFile{needs: append(needs, need), keys: report.Files[need.File].Keys}
+		}
+	}
+	return missing
 }
 
 // codeReaders is the warning that some readers of a program cannot read its debug file.

@@ -31,7 +31,7 @@ type queue struct {
 	seen    map[catalog.PackageID]attempts
 	busy    [len(laneLimits)]bool
 	running sync.WaitGroup
-	ended   chan catalog.Package // has room for all lanes
+	ended   chan endedAttempt // has room for all lanes
 }
 
 // attempts are the attempts of this node to validate one package.
@@ -39,17 +39,32 @@ type attempts struct {
 	since time.Time // time of the last attempt, or when the package was first seen
 	count int
 	large catalog.Digest // of largeBlob
+
+	postponed     *postponement // set while the package waits for an earlier one
+	everPostponed bool
+}
+
+// An endedAttempt tells Run that a lane is free again.
+type endedAttempt struct {
+	pkg       catalog.Package
+	postponed *postponement // nil unless the verdict was postponed
 }
 
 func newQueue() *queue {
-	return &queue{seen: map[catalog.PackageID]attempts{}, ended: make(chan catalog.Package, len(laneLimits))}
+	return &queue{seen: map[catalog.PackageID]attempts{}, ended: make(chan endedAttempt, len(laneLimits))}
 }
 
-// end records that an attempt has ended.
-func (q *queue) end(p catalog.Package) {
-	a := q.seen[p.ID]
-	a.since, a.count = time.Now(), a.count+1
-	q.seen[p.ID], q.busy[laneOf(p)] = a, false
+// end records that an attempt has ended. A postponed package keeps its place in the queue.
+func (q *queue) end(ended endedAttempt) {
+	a := q.seen[ended.pkg.ID]
+	a.since, a.postponed = time.Now(), ended.postponed
+	if ended.postponed == nil {
+		a.count++
+	} else {
+		a.everPostponed = true
+	}
+	q.seen[ended.pkg.ID] = a
+	q.busy[laneOf(ended.pkg)] = false
 }
 
 // startWaiting claims a package for each free lane, and starts its validation. Packages that this node has tried before come
@@ -57,6 +72,9 @@ func (q *queue) end(p catalog.Package) {
 // packages.
 func (v *Validator) startWaiting(ctx context.Context, q *queue) {
 	waiting, err := v.fsm.Claimable(maxWaiting)
+	if err == nil {
+		waiting, err = v.withoutPostponed(q, waiting)
+	}
 	if err != nil {
 		v.log.Error("cannot list packages to validate", "err", err)
 		return
@@ -84,9 +102,12 @@ func (v *Validator) startWaiting(ctx context.Context, q *queue) {
 		}
 		fault.Point("claim-taken")
 		q.busy[laneOf(p)] = true
+		previous := a.postponed
+		a.postponed = nil // the new goroutine owns it from now on
+		q.seen[p.ID] = a
 		q.running.Go(func() {
-			v.validateClaimed(ctx, p, claim.Token)
-			q.ended <- p
+			postponed := v.validateClaimed(ctx, p, claim.Token, previous)
+			q.ended <- endedAttempt{p, postponed}
 		})
 	}
 }

@@ -95,8 +95,8 @@ func (v *Validator) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case p := <-q.ended:
-			q.end(p)
+		case attempt := <-q.ended:
+			q.end(attempt)
 		case <-sub.Ready():
 			sub.Take()
 		case <-time.After(turnTime):
@@ -129,8 +129,9 @@ func (v *Validator) releaseOwnClaims(ctx context.Context) (died bool) {
 	return died
 }
 
-// validateClaimed checks a package that this node has claimed, and records the verdict. Meanwhile it renews the claim.
-func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, token uint64) {
+// validateClaimed checks a package that this node has claimed, and records the verdict. Meanwhile it renews the claim. If the
+// verdict has to wait for an earlier package, it releases the claim and returns the reason. previous is its last result for the package.
+func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, token uint64, previous *postponement) *postponement {
 	started := time.Now()
 	log := v.log.With("package", string(p.ID), "product", p.Product, "version", p.Version)
 	log.Info("validating", "files", p.Files, "bytes", p.Bytes)
@@ -140,18 +141,24 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 	var verdict raftfsm.VerdictValue
 	g.Go(func() (err error) {
 		defer done()
-		verdict, err = v.determineVerdict(work, p, token)
+		verdict, err = v.determineVerdict(work, p, token, previous)
 		return err
 	})
 	err := g.Wait()
 	if err == nil {
 		v.verdicts.WithLabelValues(string(verdict.Verdict)).Inc()
 		log.Info("verdict", "verdict", string(verdict.Verdict), "index", verdict.Index, "took", time.Since(started).Round(time.Millisecond))
-		return
+		return nil
 	}
 	if errors.Is(err, catalog.ErrStaleToken) {
 		log.Warn(v.whyClaimEnded(p.ID), "err", err)
-		return
+		return nil
+	}
+	var postponed *postponement
+	if errors.As(err, &postponed) {
+		log.Info("validation postponed", "err", err)
+		v.releaseClaim(ctx, log, raftfsm.ReleaseClaim{Package: p.ID, Token: token})
+		return postponed
 	}
 	if ctx.Err() != nil {
 		log.Info("validation interrupted, another node goes on", "took", time.Since(started).Round(time.Millisecond))
@@ -161,14 +168,20 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 	failed := ctx.Err() == nil && isAttempt(err)
 	rctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
-	if _, err := v.cluster.Propose(rctx, raftfsm.ReleaseClaim{Package: p.ID, Token: token, Died: failed, At: fault.Now().UTC()}); err != nil {
-		log.Warn("claim not released, it expires within a minute", "err", err)
-	}
+	v.releaseClaim(rctx, log, raftfsm.ReleaseClaim{Package: p.ID, Token: token, Died: failed})
 	if failed && !errors.Is(err, child.ErrDied) {
 		v.verifyCopies(p.ID, err)
 	}
 	if errors.As(err, new(*fs.PathError)) { // a disk of this node may be broken, or its program is missing
 		sleep.For(ctx, failurePause)
+	}
+	return nil
+}
+
+func (v *Validator) releaseClaim(ctx context.Context, log *slog.Logger, release raftfsm.ReleaseClaim) {
+	release.At = fault.Now().UTC()
+	if _, err := v.cluster.Propose(ctx, release); err != nil {
+		log.Warn("claim not released, it expires within a minute", "err", err)
 	}
 }
 
@@ -215,7 +228,7 @@ func (v *Validator) renewClaim(ctx context.Context, id catalog.PackageID, token 
 	return nil
 }
 
-func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, token uint64) (verdict raftfsm.VerdictValue, err error) {
+func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, token uint64, previous *postponement) (verdict raftfsm.VerdictValue, err error) {
 	files, err := v.packageFiles(p.ID)
 	if err != nil {
 		return verdict, err
@@ -223,7 +236,8 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	policy := catalog.PolicyOf(p.Policy).Under(catalog.PolicyOf(v.fsm.Settings().Policy)) // later changes apply to later packages
 	count, end := v.checked.begin(p.ID)
 	defer end()
-	report, err := v.checkFiles(ctx, child.Validation{Files: files, Policy: policy, Progress: count})
+	job := child.Validation{Files: files, Policy: policy, Progress: count}
+	report, err := v.checkFiles(ctx, job)
 	if err != nil {
 		return verdict, err
 	}
@@ -231,7 +245,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 		return verdict, err
 	}
 	seen := v.fsm.AppliedIndex()
-	if err := v.findNeeded(p, files, &report, policy); err != nil { // before demoteAltered, because it compares ranks
+	if err := v.resolveNeeds(p, job, &report, previous); err != nil { // before demoteAltered, because it compares ranks
 		return verdict, err
 	}
 	if err := v.demoteAltered(ctx, p, files, &report, policy); err != nil {

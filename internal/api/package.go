@@ -109,6 +109,14 @@ type PackageStatus struct {
 	LeaseOut []string `json:"lease_out,omitempty"`
 	// Progress of validation, 0 to Files.
 	Checked int `json:"checked,omitempty"`
+	// Queue is set in a response to ?wait while the package is committed.
+	Queue QueueProgress `json:"queue,omitzero"`
+}
+
+// QueueProgress describes the packages of all products that were committed before a package, and have no verdict yet.
+type QueueProgress struct {
+	Ahead   int `json:"ahead"`   // number of these packages
+	Checked int `json:"checked"` // files that their running validations have checked
 }
 
 // FilesPage is GET /api/v1/packages/ID/files?after=NO&limit=N.

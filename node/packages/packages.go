@@ -61,6 +61,10 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 		if st.Checked, err = s.checkedFiles(ctx, p); err != nil {
 			return st, err
 		}
+		if wait > 0 {
+			st.Queue, err = s.queueProgress(ctx, p)
+			return st, err
+		}
 	case catalog.StateGood, catalog.StateFailed:
 		if wait > 0 {
 			st.LeaseOut = s.cfg.Locator.AwaitVisible(ctx, p.VerdictIndex)

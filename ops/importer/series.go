@@ -82,7 +82,9 @@ func (im *importer) await(ctx context.Context, b *batch, id catalog.PackageID) e
 		if err != nil {
 			return err
 		}
-		if st.State != last.State || st.Lease != last.Lease || st.Files != last.Files || st.Checked != last.Checked {
+		uploading := st.Lease != last.Lease || st.Files != last.Files
+		validating := st.Checked != last.Checked || st.Queue != last.Queue
+		if st.State != last.State || uploading || validating {
 			last, moved = st, time.Now()
 		}
 		isOpen, idle := st.State == catalog.StateOpen, time.Since(moved)

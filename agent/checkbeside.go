@@ -74,7 +74,7 @@ func checkAsCluster(ctx context.Context, files []File, cfg Config, list []Server
 		return r, err
 	}
 	r.Policy = own.Ref()
-	elsewhere := rules.elsewhere(ctx, r, needs, cfg.Probe)
+	elsewhere := rules.elsewhere(ctx, r, needs, cfg)
 	excuse := func(no int, findings []catalog.Finding) {
 		for i, f := range findings {
 			if f.Severity == catalog.Error && (elsewhere[missing{no, f.Code}] || f.Policy != catalog.Denied && !rules.fails[f.Code]) {

@@ -63,7 +63,7 @@ const (
 	EventUploaded    EventKind = "uploaded"     // Path is stored
 	EventRetry       EventKind = "retry"        // Server did not do it, Message says why
 	EventCommitted   EventKind = "committed"    // Package will be validated whatever the agent does
-	EventValidating  EventKind = "validating"   // Checked of Files
+	EventValidating  EventKind = "validating"   // Checked of Files; Message gives the position in the queue while the package waits
 	EventVerdict     EventKind = "verdict"      // Verdict, or the State stuck
 	EventError       EventKind = "error"        // the end, Message says why; there is no result
 )

@@ -31,7 +31,8 @@ func NewJSONLines(w io.Writer, now func() time.Time) *JSONLines {
 func (j *JSONLines) Report(e Event) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if e.Event == EventValidating && e.State == j.seen.State && e.Checked == j.seen.Checked && j.seen.Event != "" {
+	unchanged := e.State == j.seen.State && e.Checked == j.seen.Checked && e.Message == j.seen.Message
+	if e.Event == EventValidating && unchanged && j.seen.Event != "" {
 		return
 	}
 	if isProgress(e) {

@@ -21,12 +21,8 @@ import (
 	"symkeep/internal/sys/watchdog"
 )
 
-const (
-	// leastPartLimit is the smallest limit for the body of a part. One block fits into it.
-	leastPartLimit = 50_000
-	// usualRatio is about the raw size of a symbol file divided by its packed size.
-	usualRatio = 4
-)
+// usualRatio is about the raw size of a symbol file divided by its packed size.
+const usualRatio = 4
 
 // errSmallerParts ends an attempt whose parts were too large for a proxy.
 var errSmallerParts = errors.New("the parts are too large")
@@ -48,15 +44,14 @@ type partSender struct {
 	*push
 	window  *window
 	packers chan struct{} // one element for each group that is read or packed
-	limit   atomic.Int64  // of the body of a part, in bytes
+	limit   *partLimit
 }
 
 // uploadInParts sends files while it packs them. It works on Config.Uploads large files at a time, or on enough small files to
 // fill the window.
 func (p *push) uploadInParts(ctx context.Context, files []*File) error {
 	w := newWindow(p.cfg.Uploads, p.roundTrip)
-	sender := &partSender{push: p, window: w, packers: make(chan struct{}, min(runtime.GOMAXPROCS(0), maxPackers))}
-	sender.limit.Store(blob.MaxPartBytes)
+	sender := &partSender{push: p, window: w, limit: newPartLimit(), packers: make(chan struct{}, min(runtime.GOMAXPROCS(0), maxPackers))}
 	room := semaphore.NewWeighted(w.most)
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(w.requests)
@@ -120,7 +115,7 @@ func (u *partUpload) attempt(ctx context.Context, s Server) error {
 // send sends the bytes that no node has yet. A file that fits into one part needs only one request.
 func (u *partUpload) send(ctx context.Context, s partServer) error {
 	start := blob.Part{Package: u.id, Digest: u.file.SHA256, Encoding: u.encoding}
-	if u.tried || cab.MaxPacked(u.file.Size) > u.limit.Load() {
+	if u.tried || cab.MaxPacked(u.file.Size) > u.limit.current() {
 		rctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		found, err := s.FindParts(rctx, start)
@@ -187,6 +182,7 @@ func (p *pipeline) run(ctx context.Context) error {
 		if err := p.await(ctx, r); err != nil {
 			return err
 		}
+		p.limit.succeeded(int64(len(r.body)))
 		if r.stored {
 			p.reportSent(p.file, p.file.Size)
 			return nil
@@ -200,8 +196,8 @@ func (p *pipeline) run(ctx context.Context) error {
 	return p.lostError()
 }
 
-// await waits for the answer to the oldest part, and repeats the request once if that may help. Some proxies cut a body that is too
-// large without an answer, so parts also become smaller if the connection breaks twice.
+// await waits for the answer to the oldest part, and repeats the request if that may help. Some proxies cut a body that is too
+// large without an answer, so parts also become smaller if their connections keep breaking while other requests succeed.
 func (p *pipeline) await(ctx context.Context, r *partRequest) error {
 	if <-r.done; r.err == nil {
 		return nil
@@ -213,13 +209,21 @@ func (p *pipeline) await(ctx context.Context, r *partRequest) error {
 		}
 	}
 	size := int64(len(r.body))
+	if size <= leastPartLimit {
+		return r.err
+	}
+	if isDropped(r.err) {
+		if !p.isReachable(ctx) {
+			return r.err // the link is down, so the size is not the cause
+		}
+		r.stored, r.err = p.put(ctx, r) // the link may have come back only now
+	}
 	switch {
-	case size <= leastPartLimit:
 	case isTooLarge(r.err):
-		p.lowerLimit(size / 2)
+		p.limit.rejected(size)
 		return errSmallerParts
-	case errors.Is(r.err, catalog.ErrUnavailable) && !errors.As(r.err, new(*api.Error)) && !isRefusedConnection(r.err):
-		p.lowerLimit(size / 2)
+	case isDropped(r.err), errors.Is(r.err, watchdog.ErrStalled):
+		p.limit.dropped(size)
 	}
 	return r.err
 }
@@ -229,11 +233,21 @@ func isTooLarge(err error) bool {
 	return errors.As(err, &answer) && answer.Status == http.StatusRequestEntityTooLarge
 }
 
-func (s *partSender) lowerLimit(limit int64) {
-	limit = max(limit, leastPartLimit)
-	for old := s.limit.Load(); limit < old && !s.limit.CompareAndSwap(old, limit); {
-		old = s.limit.Load()
+// isDropped reports whether the connection broke before a response arrived.
+func isDropped(err error) bool {
+	responded := errors.As(err, new(*api.Error)) || errors.Is(err, errLost)
+	if responded || isRefusedConnection(err) || errors.Is(err, watchdog.ErrStalled) {
+		return false
 	}
+	return errors.Is(err, catalog.ErrUnavailable)
+}
+
+// isReachable reports whether a request without a body succeeds.
+func (p *pipeline) isReachable(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(requestTimeout, p.cfg.Timeout))
+	defer cancel()
+	_, err := p.server.FindParts(ctx, p.start)
+	return err == nil
 }
 
 // put sends one part, and reports whether the cluster has the whole blob now.

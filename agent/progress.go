@@ -11,8 +11,9 @@ import (
 type progress struct {
 	phase       EventKind // empty between phases
 	begun       time.Time
-	done, total int64 // bytes, or files where they are validated
-	files, of   int   // stored and to be stored, while they are uploaded
+	done, total int64  // bytes, or files where they are validated
+	files, of   int    // stored and to be stored, while they are uploaded
+	queued      string // position in the validation queue, if the package waits there
 }
 
 // isProgress reports whether e only moves a bar.
@@ -42,6 +43,10 @@ func (p *progress) follow(e Event, now time.Time) (begins bool) {
 	if !isProgress(e) {
 		return false
 	}
+	if p.queued != "" && e.Message == "" { // the time in the queue says nothing about the speed
+		p.begun, p.done = now, 0
+	}
+	p.queued = e.Message
 	if begins = p.phase != phaseOf(e); begins {
 		p.phase, p.begun, p.done = phaseOf(e), now, 0
 	}
@@ -60,6 +65,8 @@ func (p *progress) text(now time.Time) string {
 		text = fmt.Sprintf("%s of %s", render.Number(p.done), render.Count(p.total, "file"))
 	}
 	switch {
+	case p.queued != "":
+		return p.queued
 	case took <= time.Second:
 		return text
 	case p.done == 0:

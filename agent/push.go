@@ -363,6 +363,9 @@ func (p *push) commit(ctx context.Context) ([]catalog.Digest, error) {
 	p.committing = true
 	err := p.request(ctx, "commit package "+string(p.id), commitTimeout+api.CommitTime(len(p.files)), func(ctx context.Context, s Server) (err error) {
 		resp, err = s.Commit(ctx, p.id, api.CommitRequest{Files: len(p.files)})
+		if err == nil && resp.State == "" && len(resp.Lacking) == 0 {
+			return errNoState(s)
+		}
 		return err
 	})
 	if err == nil {

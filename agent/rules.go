@@ -14,6 +14,7 @@ type ruler interface {
 	Policy(ctx context.Context) (api.ClusterPolicy, error)
 	Findings(ctx context.Context) (api.FindingsResponse, error)
 	FindAll(ctx context.Context, queries []api.FindQuery) ([]api.FindResponse, error)
+	Packages(ctx context.Context, q api.PackagesQuery) (api.PackagesPage, error)
 }
 
 // clusterRules is by what a cluster judges a package.
@@ -59,7 +60,7 @@ type missing struct {
 
 // elsewhere returns which errors about missing files do not count, because another package may have the file.
 // The cluster is asked for its key.
-func (rules clusterRules) elsewhere(ctx context.Context, r api.Result, needs []validate.Need, limit time.Duration) map[missing]bool {
+func (rules clusterRules) elsewhere(ctx context.Context, r api.Result, needs []validate.Need, cfg Config) map[missing]bool {
 	errs := map[missing]bool{}
 	for no, f := range r.Files {
 		for _, x := range f.Findings {
@@ -80,15 +81,25 @@ func (rules clusterRules) elsewhere(ctx context.Context, r api.Result, needs []v
 	if len(queries) == 0 {
 		return found
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, cfg.Probe)
 	defer cancel()
+	// Ask for pending packages first, because one may become good between the requests. LeaveOut does not rely on them, because a
+	// wrong guess would fail the whole package.
+	pending := !cfg.LeaveOut && rules.hasPending(ctx, cfg.Product)
 	answers, err := rules.server.FindAll(ctx, queries)
 	for i, m := range asked {
-		if err != nil || !isAbsent(answers[i].Answer) {
+		if pending || err != nil || !isAbsent(answers[i].Answer) {
 			found[m] = true
 		}
 	}
 	return found
+}
+
+// hasPending reports whether a package of the product is waiting for its verdict. It may contain any file, because its keys are not
+// known yet. If the request fails, hasPending assumes that there is one, which leaves the decision to the cluster.
+func (rules clusterRules) hasPending(ctx context.Context, product string) bool {
+	page, err := rules.server.Packages(ctx, api.PackagesQuery{Product: product, State: catalog.StateCommitted, Limit: 1})
+	return err != nil || len(page.Packages) > 0
 }
 
 // isAbsent reports whether no good package has a key, nor one that may become good.

@@ -32,7 +32,7 @@ type Server interface {
 }
 
 const (
-	// refusedGrace is how long every server may refuse the connection: a node that
+	// refusedGrace is how long every server may refuse the connection before the package is open: a node that
 	// restarts is back before; a wrong URL never is.
 	refusedGrace = 4 * time.Second
 	firstWait    = 100 * time.Millisecond // between rounds, doubled each time
@@ -72,14 +72,19 @@ func newServers(list []Server, start int, cfg Config, report Reporter) *servers 
 	}
 }
 
-// do calls f with one server after the other until one does it. What a server
-// refuses for good is returned at once. When all refuse the connection it gives
-// up after refusedGrace, otherwise after the timeout without progress; those
-// errors wrap catalog.ErrUnavailable. what names the request in errors.
+// do calls f with one server after the other until one succeeds. It returns a node's rejection at once, and retries other errors
+// with backoff until the timeout passes without progress. Before the package is open the address may be wrong, so it gives up early
+// if all servers refuse the connection or are not symkeep nodes. what names the request in errors.
 func (p *servers) do(ctx context.Context, what string, f func(context.Context, Server) error) error {
+	return p.doResumable(ctx, what, func() int64 { return 0 }, f)
+}
+
+// doResumable is do for a request that can advance although it fails. The backoff starts over whenever offset has grown.
+func (p *servers) doResumable(ctx context.Context, what string, offset func() int64, f func(context.Context, Server) error) error {
 	var refusedSince time.Time
 	wait, stubborn := firstWait, 0
 	for {
+		before := offset()
 		r := p.round(ctx, f)
 		if r.final {
 			if r.err == nil {
@@ -87,9 +92,12 @@ func (p *servers) do(ctx context.Context, what string, f func(context.Context, S
 			}
 			return r.err
 		}
+		if offset() > before {
+			wait, stubborn = firstWait, 0
+		}
 		now := time.Now()
 		pause := wait/2 + rand.N(wait/2)
-		if r.refused {
+		if r.refused && !p.served() {
 			if refusedSince.IsZero() {
 				refusedSince = now
 			}
@@ -131,18 +139,21 @@ func (p *servers) round(ctx context.Context, f func(context.Context, Server) err
 	r := outcome{refused: true, stubborn: true}
 	start := p.sticky()
 	var denied []error
+	allTransient := true
 	goOn := func() {} // tells of the last failure, once it is clear that another attempt follows
 	for i := range p.list {
 		goOn()
 		no := (start + i) % len(p.list)
 		err := p.try(ctx, no, f)
+		transient := p.served() && isProxyError(err)
+		allTransient = allTransient && transient
 		switch {
 		case err == nil:
 			p.stick(no)
 			return outcome{final: true}
 		case ctx.Err() != nil:
 			return outcome{err: context.Cause(ctx), final: true}
-		case isFinal(err):
+		case isFinal(err) && !transient:
 			return outcome{err: err, final: true}
 		case IsRefused(err):
 			denied = append(denied, err)
@@ -155,9 +166,11 @@ func (p *servers) round(ctx context.Context, f func(context.Context, Server) err
 			r.err = err
 		}
 		r.refused = r.refused && (wrong || isRefusedConnection(err))
-		r.stubborn = r.stubborn && isStubborn(err)
+		r.stubborn = r.stubborn && isStubborn(err) && !transient
 	}
-	if len(denied) == len(p.list) || len(denied) > 0 && !p.served() {
+	deniedByAll := len(denied) == len(p.list) && !allTransient
+	deniedAtStart := len(denied) > 0 && !p.served()
+	if deniedByAll || deniedAtStart {
 		return outcome{err: denied[0], final: true}
 	}
 	goOn()
@@ -198,7 +211,7 @@ func (p *servers) verify(ctx context.Context, no int) error {
 	return p.learn(no, st.ClusterID)
 }
 
-// served reports whether a server has answered: it is there again soon, whoever else refuses.
+// served reports whether a node has opened the package, which proves that its address and the credentials are right.
 func (p *servers) served() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -302,6 +315,20 @@ func isFinal(err error) bool {
 
 // IsRefused reports whether a server wants to be convinced who asks.
 func IsRefused(err error) bool { return errors.Is(err, api.ErrRefused) }
+
+// isProxyError reports whether something other than a node responded, in a way that may be temporary. A body limit is not temporary.
+func isProxyError(err error) bool {
+	var response *api.Error
+	if errors.As(err, &response) {
+		return response.Node == "" && response.Status != 0 && !isTooLarge(err)
+	}
+	return errors.Is(err, api.ErrWrongServer)
+}
+
+// errNoState is the error for a successful response without the state of the package, such as a proxy's maintenance notice in JSON.
+func errNoState(s Server) error {
+	return fmt.Errorf("%s: the response contains no package state, so it probably came from a proxy: %w", s.Base(), catalog.ErrUnavailable)
+}
 
 func isStubborn(err error) bool {
 	var e *api.Error

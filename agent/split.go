@@ -41,7 +41,7 @@ func (u *partUpload) split(ctx context.Context, offset int64, send func(part) er
 			if rest, pos = rest[size:], pos+int64(raw); pos <= offset {
 				continue
 			}
-			limit := u.limit.Load()
+			limit := u.limit.current()
 			if int64(len(next.body)+size) > limit || pos-next.from > blob.MaxPartRaw {
 				if err := send(next); err != nil {
 					return err

@@ -74,6 +74,13 @@ func (t *transfer) reach(f *File, pos int64) (done, total int64, advanced bool) 
 	return t.done, t.total, advanced
 }
 
+// offset returns the highest offset that the upload of f has reached.
+func (t *transfer) offset(f *File) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.pos[f.SHA256]
+}
+
 func (t *transfer) totals() (done, total int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -181,7 +188,8 @@ func (p *push) reportSent(f *File, offset int64) {
 
 // retryUpload calls attempt until the cluster has stored f.
 func (p *push) retryUpload(ctx context.Context, f *File, attempt func(context.Context, Server) error) error {
-	err := p.servers.do(ctx, "upload "+f.Path, attempt)
+	offset := func() int64 { return p.uploads.offset(f) }
+	err := p.servers.doResumable(ctx, "upload "+f.Path, offset, attempt)
 	if err == nil {
 		p.uploads.store(f)
 		p.report.Report(Event{Event: EventUploaded, Path: f.Path, FileSize: f.Size, FileDone: f.Size})

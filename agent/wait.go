@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -21,16 +22,28 @@ type Watcher interface {
 // validation is.
 const longPoll = 2 * time.Second
 
+// A waitState contains the fields of a package's status that show progress.
+type waitState struct {
+	state    catalog.State
+	claimed  bool
+	attempts int
+	checked  int
+	queue    api.QueueProgress
+}
+
 // verdict waits until the package is judged and every member shows it, or until
-// nothing moves for the timeout.
+// neither its validation nor the queue ahead of it has advanced for the timeout.
 func (p *push) verdict(ctx context.Context) (api.PackageStatus, error) {
-	var last api.PackageStatus
+	seen := map[waitState]bool{} // a repeated state is no progress: nodes retry forever while a file is unreachable
 	moved := time.Now()
 	for {
 		asked := time.Now()
 		var st api.PackageStatus
 		err := p.request(ctx, p.known(catalog.StateCommitted, "verdict"), longPoll+requestTimeout, func(ctx context.Context, s Server) (err error) {
 			st, err = s.Package(ctx, p.id, min(longPoll, p.cfg.Timeout))
+			if err == nil && st.State == "" {
+				return errNoState(s)
+			}
 			return err
 		})
 		if err != nil {
@@ -39,10 +52,12 @@ func (p *push) verdict(ctx context.Context) (api.PackageStatus, error) {
 		if over, err := p.judged(st); over || err != nil {
 			return st, err
 		}
-		if st.State != last.State || st.Checked != last.Checked {
-			last, moved = st, time.Now()
+		current := waitState{state: st.State, claimed: st.Claim != nil, attempts: st.Attempts, checked: st.Checked, queue: st.Queue}
+		if !seen[current] {
+			seen[current] = true
+			moved = time.Now()
 		}
-		p.report.Report(Event{Event: EventValidating, Package: p.id, State: st.State, Checked: st.Checked, Files: st.Files})
+		p.report.Report(Event{Event: EventValidating, Package: p.id, State: st.State, Checked: st.Checked, Files: st.Files, Message: queuePosition(st)})
 		if idle := time.Since(moved); idle >= p.cfg.Timeout {
 			return st, p.overdue(st, idle)
 		}
@@ -52,6 +67,14 @@ func (p *push) verdict(ctx context.Context) (api.PackageStatus, error) {
 			}
 		}
 	}
+}
+
+// queuePosition describes what a package waits for. It is empty while the package is being validated.
+func queuePosition(st api.PackageStatus) string {
+	if st.Claim != nil || st.Queue.Ahead == 0 {
+		return ""
+	}
+	return "queued behind " + render.Count(st.Queue.Ahead, "earlier package")
 }
 
 // known names a request for what is still missing of a package whose state is known, so that
@@ -80,6 +103,9 @@ func (p *push) judged(st api.PackageStatus) (bool, error) {
 
 func (p *push) overdue(st api.PackageStatus, idle time.Duration) error {
 	what := "no verdict"
+	if position := queuePosition(st); position != "" {
+		what += ", " + position
+	}
 	if st.State == catalog.StateGood {
 		what = "good, but not confirmed by every member"
 	}

@@ -17,7 +17,7 @@ func Proxied(hasHeader func(name string) bool) bool {
 }
 
 // advice says what to do about the status of an answer that no node gave.
-func advice(status int) string {
+func (c *caller) advice(status int) string {
 	switch status {
 	case http.StatusUnauthorized:
 		return ": a proxy before the node asks who you are: name user and password in --server, as in https://user:password@symbols"
@@ -27,6 +27,9 @@ func advice(status int) string {
 		return ": name user and password in HTTP_PROXY"
 	case http.StatusRequestEntityTooLarge:
 		return ": a proxy before the node limits uploads: have it take files of any size (client_max_body_size 0 in nginx); a push passes such a limit from feature level 14 on"
+	}
+	if c.reachedNode.Load() {
+		return ": this response came from a proxy, not from the node"
 	}
 	return ": that is no symkeep server, or a proxy answers for it: check the --server address"
 }

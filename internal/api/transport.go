@@ -31,6 +31,8 @@ type caller struct {
 	user  *url.Userinfo // of requests, with the password
 	token atomic.Pointer[clientToken]
 
+	reachedNode atomic.Bool // a node has responded at base, so the address is right
+
 	logins singleflight.Group
 }
 
@@ -96,7 +98,7 @@ func (c *caller) call(ctx context.Context, method, path string, in, out any) (ht
 		return resp.Header, nil
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case c.typed && isStrange(resp, err):
+	case c.typed && !c.reachedNode.Load() && isStrange(resp, err):
 		return nil, c.wrongServer()
 	}
 	return nil, fmt.Errorf("%s%s: answer cut or not JSON: %v: %w", c.base, path, err, catalog.ErrUnavailable)
@@ -116,11 +118,14 @@ func (c *caller) send(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, c.sendError(req, err)
 	}
+	if resp.Header.Get(HeaderNode) != "" {
+		c.reachedNode.Store(true)
+	}
 	if resp.StatusCode < 300 {
 		return resp, nil
 	}
 	defer resp.Body.Close()
-	e := readError(resp, c.typed)
+	e := c.readError(resp)
 	e.Node = cmp.Or(e.Node, resp.Header.Get(HeaderNode))
 	switch {
 	case resp.Header.Get(HeaderNode) == "":
@@ -145,6 +150,8 @@ func (c *caller) sendError(req *http.Request, err error) error {
 			return fmt.Errorf("%s%s: %s: %w", c.base, c.through(req), text, ErrWrongServer)
 		case speaksOther(err):
 			return c.wrongServer()
+		case isHungUp(err) && c.reachedNode.Load():
+			return fmt.Errorf("%s%s: the connection closed without a response: %w", c.base, c.through(req), &unreachable{err})
 		case isHungUp(err):
 			return fmt.Errorf("%s%s: no answer, check the --server address if this lasts: %w", c.base, c.through(req), &unreachable{err})
 		}
@@ -158,7 +165,7 @@ func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse
 
 // readError makes an *Error of an answer, whatever its body is: a proxy in front
 // of a node answers with pages of its own.
-func readError(resp *http.Response, typed bool) *Error {
+func (c *caller) readError(resp *http.Response) *Error {
 	b, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	e := &Error{}
 	var wrapped ErrorBody
@@ -173,10 +180,10 @@ func readError(resp *http.Response, typed bool) *Error {
 		u := resp.Request.URL
 		e.Message = strings.TrimSpace(fmt.Sprintf("%s://%s%s: answered %s %s", u.Scheme, u.Host, u.Path, resp.Status, text))
 		if resp.Header.Get(HeaderNode) == "" && e.Code != CodeUnavailable {
-			e.Message += advice(resp.StatusCode)
+			e.Message += c.advice(resp.StatusCode)
 			switch resp.StatusCode {
 			case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented:
-				if typed { // a peer is a node, whoever answers
+				if c.typed { // a peer is a node, whoever answers
 					e.Code = CodeWrongServer
 				}
 			case http.StatusBadRequest: // no node has found fault with the request

@@ -16,7 +16,6 @@ import (
 	"testing"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container/containertest"
@@ -204,15 +203,19 @@ func TestCheckIgnoresArchives(t *testing.T) {
 // A member is read more than once after the scan: hashed, sent, and sent again
 // from where a connection broke.
 func TestPushSendsMembers(t *testing.T) {
+	eachProtocol(t, testPushSendsMembers)
+}
+
+func testPushSendsMembers(t *testing.T, proto protocol) {
+	c := newCluster(t, sharedNode(t), proto, 1)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
-	c := agenttest.New(t, 1)
-	big := string(sym("libbig.so", 9, 6<<20))
+	big := string(uniqueSym("libbig.so", 4<<20))
 	dir := tree(t, map[string]string{
-		"app.snupkg": zipped(t, map[string]string{"lib/liba.so.sym": string(sym("liba.so", 1, 0)), "app.nuspec": "<package/>", "lib/libbig.so.sym": big}),
+		"app.snupkg": zipped(t, map[string]string{"lib/liba.so.sym": string(uniqueSym("liba.so", 0)), "app.nuspec": "<package/>", "lib/libbig.so.sym": big}),
 	})
 	var told events
-	r, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), &told)
+	r, err := agent.Push(t.Context(), config(dir), c.servers(), &told)
 	if err != nil || r.Verdict != catalog.Good {
 		t.Fatalf("Push = %+v, %v, want good", r, err)
 	}
@@ -232,13 +235,13 @@ func TestPushSendsMembers(t *testing.T) {
 
 // What was unpacked is removed when the push is interrupted, too.
 func TestInterruptedPushRemovesMembers(t *testing.T) {
+	c := newCluster(t, sharedNode(t), inParts, 1)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
-	c := agenttest.New(t, 1)
-	dir := tree(t, map[string]string{"app.zip": zipped(t, map[string]string{"liba.so.sym": string(sym("liba.so", 1, 0))})})
+	dir := tree(t, map[string]string{"app.zip": zipped(t, map[string]string{"liba.so.sym": string(uniqueSym("liba.so", 0))})})
 	ctx, cancel := context.WithCancel(t.Context())
 	sawFiles := false
-	_, err := agent.Push(ctx, config(dir), dial(t, c.URLs()...), reporterFunc(func(e agent.Event) {
+	_, err := agent.Push(ctx, config(dir), c.servers(), reporterFunc(func(e agent.Event) {
 		if e.Event == agent.EventOpened {
 			left, _ := os.ReadDir(tmp)
 			sawFiles = len(left) == 1
@@ -260,10 +263,10 @@ func (f reporterFunc) Report(e agent.Event) { f(e) }
 
 // An archive that cannot be opened fails the push before anything is sent.
 func TestPushOfDamagedArchive(t *testing.T) {
-	c := agenttest.New(t, 1)
-	b := zipped(t, map[string]string{"liba.so.sym": string(sym("liba.so", 1, 0))})
-	dir := tree(t, map[string]string{"app.zip": b[:len(b)-10], "b.sym": string(sym("b", 2, 0))})
-	r, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), &events{})
+	c := newCluster(t, sharedNode(t), inParts, 1)
+	b := zipped(t, map[string]string{"liba.so.sym": string(uniqueSym("liba.so", 0))})
+	dir := tree(t, map[string]string{"app.zip": b[:len(b)-10], "b.sym": string(uniqueSym("b", 0))})
+	r, err := agent.Push(t.Context(), config(dir), c.servers(), &events{})
 	if err != nil || r.Package != "" || r.Verdict != catalog.Failed {
 		t.Errorf("Push = package %q, %s, %v; want no package and failed", r.Package, r.Verdict, err)
 	}

@@ -27,6 +27,11 @@ func (p Pool) Do(ctx context.Context, f func(context.Context, Server) error) err
 	return p.s.do(ctx, "test", f)
 }
 
+// DoResumable is servers.doResumable.
+func (p Pool) DoResumable(ctx context.Context, offset func() int64, f func(context.Context, Server) error) error {
+	return p.s.doResumable(ctx, "test", offset, f)
+}
+
 // Round is servers.round.
 func (p Pool) Round(ctx context.Context, f func(context.Context, Server) error) error {
 	return p.s.round(ctx, f).err

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/catalog"
 )
 
 // TestLanes holds uploads back until as many have come as are to be sent at once, and a
 // moment longer, in which no more may come: 16 small files where 4 large ones are.
 func TestLanes(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name    string
 		size    int
@@ -30,12 +30,12 @@ func TestLanes(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			files := map[string]string{}
 			for i := range tt.files {
-				files[fmt.Sprintf("f%d.sym", i)] = string(sym("f", byte(i+1), tt.size))
+				files[fmt.Sprintf("f%d.sym", i)] = string(uniqueSym("f", tt.size))
 			}
-			c := agenttest.New(t, 1)
+			c := newCluster(t, sharedNode(t), wholeFiles, 1)
 			var mu sync.Mutex
 			come, open := 0, make(chan struct{})
-			c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
+			c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 				if r.Method != "PUT" {
 					return false
 				}
@@ -55,7 +55,7 @@ func TestLanes(t *testing.T) {
 			}
 			cfg := config(tree(t, files))
 			cfg.Uploads = tt.uploads
-			r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
+			r, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 			if err != nil || r.Verdict != catalog.Good {
 				t.Errorf("Push = %s, %v, want good after %d uploads at once; %d came", r.Verdict, err, tt.want, come)
 			}

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
@@ -17,7 +16,8 @@ import (
 
 // TestLeaveOut pushes given files but for those that are missing or damaged, and allows only what they need.
 func TestLeaveOut(t *testing.T) {
-	c, dir := agenttest.New(t, 1), t.TempDir()
+	t.Parallel()
+	c, dir := newCluster(t, privateNode(t), inParts, 1), t.TempDir()
 	file := func(path string, content []byte) agent.GivenFile {
 		local := filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
 		if content != nil {
@@ -34,7 +34,7 @@ func TestLeaveOut(t *testing.T) {
 	cfg.Policy = catalog.Policy{Allow: []string{"PDB-FASTLINK", "PDB-TYPES"}}
 	cfg.Files = []agent.GivenFile{file("a/app.pdb", pdb(1)), file("b/app.pdb", pdb(2)[:5000]), file("c/app.pdb", nil), file("d/app.pdb", fast), file("e/app.pdb", []byte{})}
 	told := &events{}
-	r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), told)
+	r, err := agent.Push(t.Context(), cfg, c.servers(), told)
 	if err != nil || r.Verdict != catalog.Good {
 		t.Fatalf("Push() = %+v, %v, want good", r, err)
 	}
@@ -46,11 +46,11 @@ func TestLeaveOut(t *testing.T) {
 	if want := []string{"b/app.pdb", "c/app.pdb", "e/app.pdb"}; !slices.Equal(left, want) {
 		t.Errorf("left out are %q, want %q", left, want)
 	}
-	if p := c.Packages()[0]; p.Files != 2 || p.Policy == nil || !slices.Equal(p.Policy.Allow, []string{"PDB-FASTLINK"}) {
+	if p := c.packages()[0]; p.Files != 2 || p.Policy == nil || !slices.Equal(p.Policy.Allow, []string{"PDB-FASTLINK"}) {
 		t.Errorf("package of %d files with the policy %v, want 2 files and PDB-FASTLINK", p.Files, p.Policy)
 	}
 	cfg.Files = cfg.Files[1:3]
-	if _, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), told); !errors.Is(err, agent.ErrNothing) {
+	if _, err := agent.Push(t.Context(), cfg, c.servers(), told); !errors.Is(err, agent.ErrNothing) {
 		t.Errorf("Push of damaged files = %v, want ErrNothing", err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 )
@@ -21,13 +20,13 @@ import (
 // TestPushMemory sends a file that is far larger than the memory it may take: packed,
 // and raw once that is refused.
 func TestPushMemory(t *testing.T) {
-	c := agenttest.New(t, 1)
-	dir := tree(t, map[string]string{"big.sym": string(sym("big", 1, 0))})
+	c := newCluster(t, sharedNode(t), wholeFiles, 1)
+	dir := tree(t, map[string]string{"big.sym": string(uniqueSym("big", 0))})
 	if err := os.Truncate(filepath.Join(dir, "big.sym"), 256<<20); err != nil {
 		t.Fatal(err)
 	}
 	var bodies atomic.Int32
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != "PUT" {
 			return false
 		}
@@ -36,14 +35,13 @@ func TestPushMemory(t *testing.T) {
 			t.Errorf("body = %d bytes, %v, want 256 MiB, or below 1 if it is packed: %v", n, err, packed)
 		}
 		bodies.Add(1)
-		n1 := c.Nodes[0]
-		n1.Fail(w, fmt.Errorf("nothing is stored: %w", catalog.ErrInvalid))
+		failAsNode(w, fmt.Errorf("nothing is stored: %w", catalog.ErrInvalid))
 		return true
 	}
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	_, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), reporterFunc(func(agent.Event) {})) // a list of events would grow with the time
+	_, err := agent.Push(t.Context(), config(dir), c.servers(), reporterFunc(func(agent.Event) {})) // a list of events would grow with the time
 	runtime.ReadMemStats(&after)
 	if err == nil || bodies.Load() != 2 {
 		t.Fatalf("Push = %v after %d bodies, want the error of a server that stores nothing after 2", err, bodies.Load())

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
@@ -38,54 +37,57 @@ func packedSize(t *testing.T, name string, content []byte) int64 {
 // TestPushPacks: what goes over the line is the packed file, or the raw one where
 // nobody takes the other.
 func TestPushPacks(t *testing.T) {
-	content := sym("a", 1, 6<<20) // over the size from which every server is asked first
-	raw, packed := int64(len(content)), packedSize(t, "a.sym", content)
 	for _, tt := range []struct {
 		name    string
-		prepare func(*testing.T, *agenttest.Cluster, *agent.Config)
+		prepare func(*testing.T, *cluster, *agent.Config)
 		bodies  int
-		want    int64
+		raw     bool
 		sentRaw bool // with a reason that is told
 	}{
-		{"packed", func(*testing.T, *agenttest.Cluster, *agent.Config) {}, 1, packed, false},
-		{"asked for raw", func(_ *testing.T, _ *agenttest.Cluster, cfg *agent.Config) { cfg.Raw = true }, 1, raw, false},
-		{"older nodes", func(_ *testing.T, c *agenttest.Cluster, _ *agent.Config) {
-			for _, n := range c.Nodes {
-				n.RawOnly = true
+		{"packed", func(*testing.T, *cluster, *agent.Config) {}, 1, false, false},
+		{"asked for raw", func(_ *testing.T, _ *cluster, cfg *agent.Config) { cfg.Raw = true }, 1, true, false},
+		{"older nodes", func(_ *testing.T, c *cluster, _ *agent.Config) {
+			for _, n := range c.proxies {
+				n.rawOnly = true
 			}
-		}, 1, raw, false},
-		{"an older node behind the same URL", func(_ *testing.T, c *agenttest.Cluster, _ *agent.Config) {
-			c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
+		}, 1, true, false},
+		{"an older node behind the same URL", func(_ *testing.T, c *cluster, _ *agent.Config) {
+			c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 				if r.Method == "PUT" {
 					r.Header.Del(api.HeaderUploadPacked)
 				}
 				return false
 			}
-		}, 1, raw, true},
-		{"no temporary directory", func(t *testing.T, _ *agenttest.Cluster, _ *agent.Config) {
+		}, 1, true, true},
+		{"no temporary directory", func(t *testing.T, _ *cluster, _ *agent.Config) {
 			t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "none"))
-		}, 1, raw, true},
+		}, 1, true, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := agenttest.New(t, 2)
+			c := newCluster(t, sharedNode(t), wholeFiles, 2)
+			content := uniqueSym("a", 4<<20) // from this size on, every server is asked first
+			want := int64(len(content))
+			if !tt.raw {
+				want = packedSize(t, "a.sym", content)
+			}
 			dir := tree(t, map[string]string{"a.sym": string(content)})
 			cfg := config(dir)
 			tt.prepare(t, c, &cfg)
 			var es events
-			r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &es)
+			r, err := agent.Push(t.Context(), cfg, c.servers(), &es)
 			if err != nil || r.Verdict != catalog.Good || statuses(r)["a.sym"] != api.FileUploaded {
 				t.Fatalf("Push = %+v, %v, want good", r, err)
 			}
-			if n, bytes := c.Uploaded(); n != tt.bodies || bytes != tt.want {
-				t.Errorf("%d bodies with %d bytes arrived, want %d with %d", n, bytes, tt.bodies, tt.want)
+			if n, bytes := c.uploaded(); n != tt.bodies || bytes != want {
+				t.Errorf("%d bodies with %d bytes arrived, want %d with %d", n, bytes, tt.bodies, want)
 			}
 			if told := len(es.of(agent.EventSentRaw)) > 0; told != tt.sentRaw {
 				t.Errorf("event %s = %v, want %v", agent.EventSentRaw, told, tt.sentRaw)
 			}
-			if r, err = agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &es); err != nil || statuses(r)["a.sym"] != api.FileDeduplicated {
+			if r, err = agent.Push(t.Context(), cfg, c.servers(), &es); err != nil || statuses(r)["a.sym"] != api.FileDeduplicated {
 				t.Fatalf("second Push = %+v, %v, want it deduplicated", r, err)
 			}
-			if n, _ := c.Uploaded(); n != tt.bodies {
+			if n, _ := c.uploaded(); n != tt.bodies {
 				t.Errorf("second push sent %d bodies, want none", n-tt.bodies)
 			}
 		})
@@ -96,21 +98,21 @@ func TestPushPacks(t *testing.T) {
 // of one.
 func TestPushFailsOverToAnOlderNode(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{100_000, 6 << 20} {
-		c := agenttest.New(t, 2)
-		content := sym("a", 1, size)
-		c.Nodes[1].RawOnly = true
-		c.Intercept = func(n *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
-			if r.Method == "PUT" && n == c.Nodes[0] {
-				panic(http.ErrAbortHandler)
+	for _, size := range []int{100_000, 4 << 20} {
+		c := newCluster(t, sharedNode(t), wholeFiles, 2)
+		content := uniqueSym("a", size)
+		c.proxies[1].rawOnly = true
+		c.intercept = func(n *proxy, _ http.ResponseWriter, r *http.Request) bool {
+			if r.Method == "PUT" && n == c.proxies[0] {
+				dropConnection()
 			}
 			return false
 		}
-		r, err := agent.Push(t.Context(), config(tree(t, map[string]string{"a.sym": string(content)})), dial(t, c.URLs()...), &events{})
+		r, err := agent.Push(t.Context(), config(tree(t, map[string]string{"a.sym": string(content)})), c.servers(), &events{})
 		if err != nil || r.Verdict != catalog.Good {
 			t.Fatalf("Push = %+v, %v, want good", r, err)
 		}
-		if n, bytes := c.Uploaded(); n != 1 || bytes != int64(len(content)) {
+		if n, bytes := c.uploaded(); n != 1 || bytes != int64(len(content)) {
 			t.Errorf("%d bodies with %d bytes arrived, want 1 with %d", n, bytes, len(content))
 		}
 	}
@@ -119,31 +121,36 @@ func TestPushFailsOverToAnOlderNode(t *testing.T) {
 // TestPushAsksBeforePacking: a large file that somebody else has sent since it was
 // announced is neither packed nor sent.
 func TestPushAsksBeforePacking(t *testing.T) {
-	c := agenttest.New(t, 1)
-	content := sym("a", 1, 6<<20)
-	c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
-		if r.Method == "HEAD" {
-			c.Put(content)
+	eachProtocol(t, func(t *testing.T, proto protocol) {
+		c, other := newCluster(t, sharedNode(t), proto, 1), newCluster(t, sharedNode(t), proto, 1)
+		cfg := symConfig(t, uniqueSym("a", 4<<20))
+		var es events
+		r, err := agent.Push(t.Context(), cfg, c.servers(), reporterFunc(func(e agent.Event) {
+			es.Report(e)
+			if e.Event == agent.EventLacking {
+				other.pushGood(cfg)
+			}
+		}))
+		if err != nil || r.Verdict != catalog.Good {
+			t.Fatalf("Push = %+v, %v, want good", r, err)
 		}
-		return false
-	}
-	var es events
-	r, err := agent.Push(t.Context(), config(tree(t, map[string]string{"a.sym": string(content)})), dial(t, c.URLs()...), &es)
-	if err != nil || r.Verdict != catalog.Good {
-		t.Fatalf("Push = %+v, %v, want good", r, err)
-	}
-	if n, _ := c.Uploaded(); n != 0 || len(es.of(agent.EventPacking)) > 0 {
-		t.Errorf("%d bodies arrived, %d events of packing; want none", n, len(es.of(agent.EventPacking)))
-	}
+		if n, _ := c.uploaded(); n != 0 || len(es.of(agent.EventPacking)) > 0 {
+			t.Errorf("%d bodies arrived, %d events of packing; want none", n, len(es.of(agent.EventPacking)))
+		}
+	})
 }
 
 // TestPushLeavesNoFiles: packed files are gone after a push.
 func TestPushLeavesNoFiles(t *testing.T) {
+	eachProtocol(t, testPushLeavesNoFiles)
+}
+
+func testPushLeavesNoFiles(t *testing.T, proto protocol) {
+	c := newCluster(t, sharedNode(t), proto, 1)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
-	c := agenttest.New(t, 1)
-	dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 6<<20)), "b.sym": string(sym("b", 2, 1000))})
-	if _, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), &events{}); err != nil {
+	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 4<<20)), "b.sym": string(uniqueSym("b", 1000))})
+	if _, err := agent.Push(t.Context(), config(dir), c.servers(), &events{}); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {

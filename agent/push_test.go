@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,8 +22,8 @@ import (
 	"symkeep/agent"
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
-	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/validate"
 )
@@ -42,7 +43,7 @@ func dial(t *testing.T, urls ...string) []agent.Server {
 	return list
 }
 
-// simulatedNode returns a cluster of one node and its client, for a test in virtual time.
+// simulatedNode returns a fake cluster of one node and its client, for a test in virtual time.
 func simulatedNode(t *testing.T) (*agenttest.Cluster, []agent.Server) {
 	t.Helper()
 	network := new(memnet.Network)
@@ -55,6 +56,7 @@ func simulatedNode(t *testing.T) (*agenttest.Cluster, []agent.Server) {
 func config(paths ...string) agent.Config {
 	cfg := agent.DefaultConfig()
 	cfg.Product, cfg.Version, cfg.Paths, cfg.Timeout = "app", "1.2.3", paths, time.Minute
+	cfg.Probe = time.Minute // so that a busy machine causes no retries
 	cfg.Labels = map[string]string{"branch": "main"}
 	return cfg
 }
@@ -78,10 +80,11 @@ func codes(findings []catalog.Finding) []string {
 
 // A policy goes with the push.
 func TestPushPolicy(t *testing.T) {
-	c := agenttest.New(t, 1)
+	t.Parallel()
+	c := newCluster(t, privateNode(t), inParts, 1)
 	cfg := config(tree(t, map[string]string{"a.sym": "MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 a\n"}))
 	cfg.Policy = catalog.Policy{Allow: []string{"SYM-EMPTY"}}
-	r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
+	r, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 	if err != nil || r.Verdict != catalog.Good || r.Judged == nil || !r.Judged.Equal(cfg.Policy) || r.Files[0].Findings[0].Policy != catalog.Allowed {
 		t.Errorf("Push = %+v, %v, want good under the policy", r, err)
 	}
@@ -90,8 +93,8 @@ func TestPushPolicy(t *testing.T) {
 // A former version refuses codes that it does not know. The push says what that means, before
 // anything is uploaded.
 func TestPushToFormerVersion(t *testing.T) {
-	c := agenttest.New(t, 1)
-	c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	c := newCluster(t, sharedNode(t), inParts, 1)
+	c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 		switch r.URL.Path {
 		case "/api/v1/packages":
 			w.WriteHeader(http.StatusBadRequest)
@@ -103,28 +106,32 @@ func TestPushToFormerVersion(t *testing.T) {
 		}
 		return true
 	}
-	cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))}))
+	cfg := config(tree(t, map[string]string{"a.sym": string(uniqueSym("a", 1000))}))
 	for code, want := range map[string]string{
 		validate.CodeNoLines: "does not support --require lines: upgrade it", "ELF-NOLINES": "does not support the code ELF-NOLINES: upgrade it",
 		"PDB-NOLINES": "no code of a finding", // refused for another reason
 	} {
 		cfg.Policy = catalog.Policy{Deny: []string{code}}
-		if _, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Push that denies %s = %v, want %q", code, err, want)
 		}
 	}
 }
 
 func TestPushGood(t *testing.T) {
-	c := agenttest.New(t, 1)
+	eachProtocol(t, testPushGood)
+}
+
+func testPushGood(t *testing.T, proto protocol) {
+	c := newCluster(t, sharedNode(t), proto, 1)
 	files := map[string]string{"README.txt": "hi", "bin/copy.sym": ""}
 	for i := range 8 { // more than one page of files
-		files[fmt.Sprintf("bin/lib%d.sym", i)] = string(sym(fmt.Sprintf("lib%d", i), byte(i+1), 1000))
+		files[fmt.Sprintf("bin/lib%d.sym", i)] = string(uniqueSym(fmt.Sprintf("lib%d", i), 1000))
 	}
 	files["bin/copy.sym"] = files["bin/lib3.sym"]
 	dir := tree(t, files)
 	var told events
-	r, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), &told)
+	r, err := agent.Push(t.Context(), config(dir), c.servers(), &told)
 	if err != nil || r.Verdict != catalog.Good || r.Package == "" || len(r.Files) != 10 {
 		t.Fatalf("Push = %+v, %v, want a good package of 10 files", r, err)
 	}
@@ -146,54 +153,59 @@ func TestPushGood(t *testing.T) {
 			t.Errorf("file %s holds a null list: %+v", f.Path, f)
 		}
 	}
-	if p := c.Packages(); len(p) != 1 || p[0].Product != "app" || p[0].Version != "1.2.3" || p[0].Labels["branch"] != "main" || p[0].Files != 9 {
+	if p := c.packages(); len(p) != 1 || p[0].Product != "app" || p[0].Version != "1.2.3" || p[0].Labels["branch"] != "main" || p[0].Files != 9 {
 		t.Errorf("server has %+v, want the package as described", p)
 	}
-	if n, _ := c.Uploaded(); n != 8 {
+	if n, _ := c.uploaded(); n != 8 {
 		t.Errorf("%d bodies were sent, want 8", n)
 	}
 
-	r, err = agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), &events{})
+	r, err = agent.Push(t.Context(), config(dir), c.servers(), &events{})
 	if err != nil || r.Verdict != catalog.Good {
 		t.Fatalf("second Push = %+v, %v, want good", r, err)
 	}
-	if n, _ := c.Uploaded(); n != 8 || statuses(r)["bin/lib0.sym"] != api.FileDeduplicated {
+	if n, _ := c.uploaded(); n != 8 || statuses(r)["bin/lib0.sym"] != api.FileDeduplicated {
 		t.Errorf("second push sent %d bodies, want none", n-8)
 	}
 }
 
 func TestPushOutcomes(t *testing.T) {
-	good := string(sym("foo", 1, 0))
+	t.Parallel()
+	good := string(uniqueSym("foo", 0))
 	for _, tt := range []struct {
 		name   string
 		files  map[string]string
-		judge  func(catalog.Package) catalog.State
+		fault  string // of the validator
 		noWait bool
 		want   api.Result // Verdict and State
 		codes  []string   // of a.pdb
 		pushed int        // packages
 	}{
-		{"failed", map[string]string{"a.pdb": "garbage in a PDB", "b.sym": good}, nil, false,
+		{"failed", map[string]string{"a.pdb": "garbage in a PDB", "b.sym": good}, "", false,
 			api.Result{Verdict: catalog.Failed, State: catalog.StateFailed}, []string{"error GEN-UNKNOWN"}, 1},
-		{"stuck", map[string]string{"b.sym": good}, func(catalog.Package) catalog.State { return catalog.StateStuck }, false,
+		{"stuck", map[string]string{"b.sym": good}, "exit", false,
 			api.Result{State: catalog.StateStuck}, nil, 1},
-		{"no wait", map[string]string{"b.sym": good}, nil, true, api.Result{State: catalog.StateCommitted}, nil, 1},
-		{"an empty file cannot be stored", map[string]string{"a.pdb": "", "b.sym": good}, nil, false,
+		{"no wait", map[string]string{"b.sym": good}, "", true, api.Result{State: catalog.StateCommitted}, nil, 1},
+		{"an empty file cannot be stored", map[string]string{"a.pdb": "", "b.sym": good}, "", false,
 			api.Result{Verdict: catalog.Failed}, []string{"error GEN-EMPTY"}, 0},
-		{"an empty program is left out", map[string]string{"a.dll": "", "b.sym": good}, nil, false,
+		{"an empty program is left out", map[string]string{"a.dll": "", "b.sym": good}, "", false,
 			api.Result{Verdict: catalog.Good, State: catalog.StateGood}, nil, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := agenttest.New(t, 1)
-			c.Judge = tt.judge
+			n := sharedNode(t)
+			if tt.fault != "" {
+				n = privateNode(t)
+				n.breakValidator(t, tt.fault)
+			}
+			c := newCluster(t, n, inParts, 1)
 			cfg := config(tree(t, tt.files))
 			cfg.NoWait = tt.noWait
-			r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
+			r, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 			if err != nil || r.Verdict != tt.want.Verdict || r.State != tt.want.State {
 				t.Fatalf("Push = %+v, %v, want %+v", r, err, tt.want)
 			}
-			if len(c.Packages()) != tt.pushed || (r.Package != "") != (tt.pushed > 0) {
-				t.Errorf("%d packages at the server, result names %q, want %d", len(c.Packages()), r.Package, tt.pushed)
+			if len(c.packages()) != tt.pushed || (r.Package != "") != (tt.pushed > 0) {
+				t.Errorf("%d packages at the server, result names %q, want %d", len(c.packages()), r.Package, tt.pushed)
 			}
 			for _, f := range r.Files {
 				if f.Path == "a.pdb" && !slices.Equal(codes(f.Findings), tt.codes) {
@@ -206,13 +218,13 @@ func TestPushOutcomes(t *testing.T) {
 
 // TestPushTidies: the line ends of Windows are no part of a version.
 func TestPushTidies(t *testing.T) {
-	c := agenttest.New(t, 1)
-	cfg := config(tree(t, map[string]string{"b.sym": string(sym("foo", 1, 0))}))
+	c := newCluster(t, sharedNode(t), inParts, 1)
+	cfg := config(tree(t, map[string]string{"b.sym": string(uniqueSym("foo", 0))}))
 	cfg.Product, cfg.Version, cfg.Comment, cfg.Labels = "app ", "1.2.3\r", "Fix it\r\n\r\nAt last\r\n", map[string]string{"branch": "main\r\n"}
-	if _, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{}); err != nil {
+	if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); err != nil {
 		t.Fatal(err)
 	}
-	got := c.Packages()[0]
+	got := c.packages()[0]
 	if got.Product != "app" || got.Version != "1.2.3" || got.Comment != "Fix it\n\nAt last" || got.Labels["branch"] != "main" {
 		t.Errorf("package is %q %q, %q, %q, want no carriage returns and blanks at the ends", got.Product, got.Version, got.Comment, got.Labels)
 	}
@@ -220,16 +232,16 @@ func TestPushTidies(t *testing.T) {
 
 func TestPushErrors(t *testing.T) {
 	t.Parallel()
-	dir := tree(t, map[string]string{"b.sym": string(sym("foo", 1, 0))})
-	fail := func(status error) func(*agenttest.Node, http.ResponseWriter, *http.Request) bool {
-		return func(n *agenttest.Node, w http.ResponseWriter, _ *http.Request) bool {
-			n.Fail(w, status)
+	dir := tree(t, map[string]string{"b.sym": string(uniqueSym("foo", 0))})
+	fail := func(status error) func(*proxy, http.ResponseWriter, *http.Request) bool {
+		return func(_ *proxy, w http.ResponseWriter, _ *http.Request) bool {
+			failAsNode(w, status)
 			return true
 		}
 	}
 	for _, tt := range []struct {
 		name      string
-		intercept func(*agenttest.Node, http.ResponseWriter, *http.Request) bool
+		intercept func(*proxy, http.ResponseWriter, *http.Request) bool
 		cfg       func(*agent.Config)
 		is        error
 		text      string
@@ -244,14 +256,14 @@ func TestPushErrors(t *testing.T) {
 		{"no files", nil, func(c *agent.Config) { c.Paths = nil }, agent.ErrUsage, "no PATH"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := agenttest.New(t, 1)
-			c.Intercept = tt.intercept
+			c := newCluster(t, sharedNode(t), inParts, 1)
+			c.intercept = tt.intercept
 			cfg := config(dir)
 			cfg.Timeout = time.Second
 			if tt.cfg != nil {
 				tt.cfg(&cfg)
 			}
-			_, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
+			_, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 			if !errors.Is(err, tt.is) || !strings.Contains(err.Error(), tt.text) {
 				t.Errorf("Push = %v, want %q", err, tt.text)
 			}
@@ -261,156 +273,209 @@ func TestPushErrors(t *testing.T) {
 
 // TestPushFailsOver takes each node away at another step.
 func TestPushFailsOver(t *testing.T) {
-	for _, step := range []string{"POST /api/v1/packages", "/files", "/blobs/", "/commit", "GET /api/v1/packages/"} {
-		t.Run(step, func(t *testing.T) {
-			c := agenttest.New(t, 3)
-			var victim atomic.Pointer[agenttest.Node]
-			c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
-				if strings.Contains(r.Method+" "+r.URL.Path, step) {
+	t.Parallel()
+	eachProtocol(t, testPushFailsOver)
+}
+
+func testPushFailsOver(t *testing.T, proto protocol) {
+	for _, at := range []step{stepOpen, stepAnnounce, stepOffset, stepUpload, stepCommit, stepVerdict} {
+		t.Run(string(at), func(t *testing.T) {
+			c := newCluster(t, sharedNode(t), proto, 3)
+			var victim atomic.Pointer[proxy]
+			c.intercept = func(n *proxy, w http.ResponseWriter, r *http.Request) bool {
+				if stepOf(r) == at {
 					victim.CompareAndSwap(nil, n)
 				}
 				if victim.Load() == n {
-					panic(http.ErrAbortHandler) // the connection drops; it never answers again
+					dropConnection() // the connection drops; it never answers again
 				}
 				return false
 			}
-			dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 200_000)), "b.sym": string(sym("b", 2, 100))})
+			size := 1000
+			if at == stepOffset {
+				size = 1_100_000 // a file that fits into one part needs no offset
+			}
+			dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", size)), "b.sym": string(uniqueSym("b", 100))})
 			var told events
-			r, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), &told)
+			r, err := agent.Push(t.Context(), config(dir), c.servers(), &told)
 			if err != nil || r.Verdict != catalog.Good {
 				t.Fatalf("Push = %+v, %v, want good", r, err)
 			}
 			if victim.Load() == nil || len(told.of(agent.EventRetry)) == 0 {
 				t.Error("no server failed, so nothing was proved")
 			}
-			if len(c.Packages()) != 1 {
-				t.Errorf("%d packages were opened, want 1", len(c.Packages()))
+			if len(c.packages()) != 1 {
+				t.Errorf("%d packages were opened, want 1", len(c.packages()))
 			}
 		})
 	}
 }
 
 func TestPushDeadServers(t *testing.T) {
-	dead := httptest.NewServer(http.NotFoundHandler())
-	dead.Close()
-	c := agenttest.New(t, 1)
-	dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
-	r, err := agent.Push(t.Context(), config(dir), dial(t, dead.URL, c.Nodes[0].URL), &events{})
+	t.Parallel()
+	dead := "http://127.0.0.1:" + freeport.Port(t)
+	c := newCluster(t, sharedNode(t), inParts, 1)
+	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 0))})
+	r, err := agent.Push(t.Context(), config(dir), dial(t, dead, c.proxies[0].URL), &events{})
 	if err != nil || r.Verdict != catalog.Good {
 		t.Errorf("Push with one dead server = %+v, %v, want good", r, err)
 	}
 	// TestGivesUp checks how soon this error comes.
-	_, err = agent.Push(t.Context(), config(dir), dial(t, dead.URL), &events{})
+	_, err = agent.Push(t.Context(), config(dir), dial(t, dead), &events{})
 	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "no server accepts connections") {
 		t.Errorf("Push with dead servers only = %v, want ErrUnavailable because no server accepts connections", err)
 	}
 }
 
 func TestPushRefusesOtherCluster(t *testing.T) {
-	one, two := agenttest.New(t, 1), agenttest.New(t, 1)
-	dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
-	_, err := agent.Push(t.Context(), config(dir), dial(t, one.Nodes[0].URL, two.Nodes[0].URL), &events{})
-	if !errors.Is(err, agent.ErrOtherCluster) || !strings.Contains(err.Error(), string(one.ID)) || !strings.Contains(err.Error(), string(two.ID)) {
+	t.Parallel()
+	one, two := newCluster(t, sharedNode(t), inParts, 1), newCluster(t, privateNode(t), inParts, 1)
+	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 0))})
+	_, err := agent.Push(t.Context(), config(dir), dial(t, one.proxies[0].URL, two.proxies[0].URL), &events{})
+	if !errors.Is(err, agent.ErrOtherCluster) || !strings.Contains(err.Error(), string(one.clusterID)) || !strings.Contains(err.Error(), string(two.clusterID)) {
 		t.Errorf("Push = %v, want ErrOtherCluster with both ids", err)
 	}
-	n1, _ := one.Uploaded()
-	n2, _ := two.Uploaded()
+	n1, _ := one.uploaded()
+	n2, _ := two.uploaded()
 	if n1+n2 != 0 {
 		t.Errorf("%d files were sent, want none", n1+n2)
 	}
 }
 
-// TestPushResumes cuts an upload; the next attempt sends the rest only.
+// TestPushResumes cuts the upload of a whole file; the next attempt sends the rest only. See also TestPartsResume.
 func TestPushResumes(t *testing.T) {
-	content := sym("a", 1, 1_000_000)
-	cfg := config(tree(t, map[string]string{"a.sym": string(content)}))
-	t.Run("packed", func(t *testing.T) { testPushResumes(t, cfg, 3000, packedSize(t, "a.sym", content)) })
-	cfg.Raw = true
-	t.Run("raw", func(t *testing.T) { testPushResumes(t, cfg, 300_000, int64(len(content))) })
+	t.Parallel()
+	for _, raw := range []bool{false, true} {
+		c := newCluster(t, sharedNode(t), wholeFiles, 1)
+		var puts atomic.Int32
+		c.intercept = func(p *proxy, _ http.ResponseWriter, r *http.Request) bool {
+			if stepOf(r) == stepUpload && puts.Add(1) == 1 {
+				interruptUpload(t, p, r, 300_000)
+			}
+			return false
+		}
+		content := noisySym("a", 500_000)
+		cfg := symConfig(t, content)
+		cfg.Raw = raw
+		c.pushGood(cfg)
+		want := int64(len(content)) - 300_000
+		if !raw {
+			want = packedSize(t, "a.sym", content) - 300_000
+		}
+		if _, size := c.uploaded(); puts.Load() != 2 || size != want {
+			t.Errorf("raw %t: %d requests, the last with %d bytes, want 2 and %d", raw, puts.Load(), size, want)
+		}
+	}
 }
 
-func testPushResumes(t *testing.T, cfg agent.Config, cut, want int64) {
-	c := agenttest.New(t, 1)
-	var puts atomic.Int32
-	c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
-		if r.Method == "PUT" && puts.Add(1) == 1 {
-			r.Body = struct {
-				io.Reader
-				io.Closer
-			}{io.MultiReader(io.LimitReader(r.Body, cut), brokenReader{}), r.Body}
-		}
-		return false
-	}
-	r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
-	if err != nil || r.Verdict != catalog.Good {
-		t.Fatalf("Push = %+v, %v, want good", r, err)
-	}
-	if _, bytes := c.Uploaded(); puts.Load() != 2 || bytes != want {
-		t.Errorf("%d bodies with %d bytes arrived, want 2 with %d", puts.Load(), bytes, want)
-	}
+// interruptUpload forwards the beginning of a whole file, waits until the node has stored it, and drops the connection.
+func interruptUpload(t *testing.T, p *proxy, r *http.Request, after int64) {
+	truncateBody(r, after)
+	p.forward(httptest.NewRecorder(), r)
+	head := r.Clone(t.Context())
+	head.Method, head.Body, head.ContentLength = http.MethodHead, nil, 0
+	head.Header.Del("Expect")
+	eventually(t, "the node acknowledges the beginning of the file", func() bool {
+		response := httptest.NewRecorder()
+		p.forward(response, head)
+		return response.Header().Get(api.HeaderUploadOffset) == fmt.Sprint(after)
+	})
+	dropConnection()
 }
 
 // TestPushBalanced: behind a balancer that goes through its nodes in turn, the one that gets
 // the bytes never is the one that was asked what it has.
 func TestPushBalanced(t *testing.T) {
 	t.Parallel()
-	c := agenttest.New(t, 1)
+	c := newCluster(t, sharedNode(t), wholeFiles, 1)
 	var puts atomic.Int32
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	c.intercept = func(p *proxy, w http.ResponseWriter, r *http.Request) bool {
 		if r.Method == "PUT" && puts.Add(1) == 1 {
-			r.Body = struct {
-				io.Reader
-				io.Closer
-			}{io.MultiReader(io.LimitReader(r.Body, 300_000), brokenReader{}), r.Body}
+			interruptUpload(t, p, r, 300_000)
 		}
 		if r.Method == "HEAD" {
 			w.Header().Set(api.HeaderUploadOffset, "0")
 		}
 		return r.Method == "HEAD"
 	}
-	cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1_000_000))}))
+	cfg := symConfig(t, uniqueSym("a", 1_000_000))
 	cfg.Raw = true
-	r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
-	if err != nil || r.Verdict != catalog.Good || puts.Load() != 4 {
-		t.Errorf("Push = %+v, %v after %d bodies, want good after 4", r, err, puts.Load())
+	c.pushGood(cfg)
+	if puts.Load() != 4 {
+		t.Errorf("Push sent %d bodies, want 4", puts.Load())
 	}
 }
 
-type brokenReader struct{}
-
-func (brokenReader) Read([]byte) (int, error) { return 0, errors.New("the line is cut") }
-
-// TestPushCommitLacks loses a blob between upload and commit.
+// TestPushCommitLacks tells the agent that the cluster has a blob, which the commit then finds missing.
 func TestPushCommitLacks(t *testing.T) {
-	c := agenttest.New(t, 1)
-	content := sym("a", 1, 0)
-	d := c.Put(content)
-	var commits atomic.Int32
-	c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
-		if strings.HasSuffix(r.URL.Path, "/commit") && commits.Add(1) == 1 {
-			c.Forget(d)
+	eachProtocol(t, func(t *testing.T, proto protocol) {
+		c := newCluster(t, sharedNode(t), proto, 1)
+		var commits atomic.Int32
+		c.intercept = func(p *proxy, w http.ResponseWriter, r *http.Request) bool {
+			if stepOf(r) == stepCommit {
+				commits.Add(1)
+			}
+			if stepOf(r) != stepAnnounce {
+				return false
+			}
+			p.forward(httptest.NewRecorder(), r)
+			json.NewEncoder(w).Encode(api.AddFilesResponse{})
+			return true
 		}
-		return false
-	}
-	r, err := agent.Push(t.Context(), config(tree(t, map[string]string{"a.sym": string(content)})), dial(t, c.URLs()...), &events{})
-	if err != nil || r.Verdict != catalog.Good || statuses(r)["a.sym"] != api.FileUploaded || commits.Load() != 2 {
-		t.Errorf("Push = %+v, %v after %d commits, want good, uploaded, 2", r, err, commits.Load())
-	}
+		r, _ := c.pushGood(symConfig(t, uniqueSym("a", 0)))
+		if statuses(r)["a.sym"] != api.FileUploaded || commits.Load() != 2 {
+			t.Errorf("Push = %+v after %d commits, want an uploaded file after 2", r, commits.Load())
+		}
+	})
+}
+
+// TestPushSameFileTogether holds the uploads of two pushes until both send the same file.
+func TestPushSameFileTogether(t *testing.T) {
+	t.Parallel()
+	eachProtocol(t, func(t *testing.T, proto protocol) {
+		c := newCluster(t, sharedNode(t), proto, 1)
+		var started atomic.Int32
+		var gate freezer
+		gate.freeze()
+		c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
+			if stepOf(r) != stepUpload {
+				return false
+			}
+			if uploadOffset(r) == 0 && started.Add(1) == 2 {
+				gate.resume()
+			}
+			gate.waitWhileFrozen(t.Context())
+			return false
+		}
+		cfg := symConfig(t, uniqueSym("a", 1_100_000))
+		cfg.Raw = true
+		var pushes sync.WaitGroup
+		for range 2 {
+			servers := c.servers()
+			pushes.Go(func() {
+				r, err := agent.Push(t.Context(), cfg, servers, &events{})
+				if err != nil || r.Verdict != catalog.Good {
+					t.Errorf("Push = %+v, %v, want good", r, err)
+				}
+			})
+		}
+		pushes.Wait()
+	})
 }
 
 // TestPushBesideAnother: while another push sends the same file, the acknowledged offset
 // is a different one each time.
 func TestPushBesideAnother(t *testing.T) {
-	c := agenttest.New(t, 1)
+	c := newCluster(t, sharedNode(t), wholeFiles, 1)
 	var puts atomic.Int32
-	c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != "PUT" || puts.Add(1) > 6 {
 			return false
 		}
-		n.Fail(w, fmt.Errorf("upload starts at 0, wanted %d: %w", puts.Load(), catalog.ErrConflict))
+		failAsNode(w, fmt.Errorf("upload starts at 0, wanted %d: %w", puts.Load(), catalog.ErrConflict))
 		return true
 	}
-	r, err := agent.Push(t.Context(), config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})), dial(t, c.URLs()...), &events{})
+	r, err := agent.Push(t.Context(), config(tree(t, map[string]string{"a.sym": string(uniqueSym("a", 0))})), c.servers(), &events{})
 	if err != nil || r.Verdict != catalog.Good {
 		t.Errorf("Push = %+v, %v, want good", r, err)
 	}
@@ -419,36 +484,40 @@ func TestPushBesideAnother(t *testing.T) {
 // TestPushInterrupted stops a push during its second upload; the same command
 // then sends what is missing.
 func TestPushInterrupted(t *testing.T) {
-	c := agenttest.New(t, 1)
+	eachProtocol(t, testPushInterrupted)
+}
+
+func testPushInterrupted(t *testing.T, proto protocol) {
+	c := newCluster(t, sharedNode(t), proto, 1)
 	ctx, cancel := context.WithCancel(t.Context())
-	var once sync.Once
-	c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
-		if done, _ := c.Uploaded(); r.Method == "PUT" && done == 1 {
-			held := false
-			once.Do(func() { held = true })
-			if held {
-				io.CopyN(io.Discard, r.Body, 1000)
-				cancel()
-				io.Copy(io.Discard, r.Body) // until the agent hangs up
-				return true
+	defer cancel()
+	large, small := uniqueSym("large", 500_000), uniqueSym("small", 200_000)
+	smallDigest := catalog.Digest(sha256.Sum256(small)).String()
+	largeStored := make(chan struct{})
+	c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
+		if stepOf(r) == stepUpload && strings.HasSuffix(r.URL.Path, smallDigest) && ctx.Err() == nil {
+			select {
+			case <-largeStored:
+			case <-ctx.Done():
 			}
+			cancel()
+			dropConnection()
 		}
 		return false
 	}
-	large, small := sym("large", 1, 500_000), sym("small", 2, 200_000)
 	cfg := config(tree(t, map[string]string{"large.sym": string(large), "small.sym": string(small)}))
 	cfg.Uploads = 1
-	r, err := agent.Push(ctx, cfg, dial(t, c.URLs()...), &events{})
+	r, err := agent.Push(ctx, cfg, c.servers(), stopper{agent.EventUploaded, func() { close(largeStored) }})
 	var stopped *agent.Interrupted
 	if !errors.As(err, &stopped) || !errors.Is(err, context.Canceled) || stopped.Committed || stopped.Package != r.Package || stopped.Done != int64(len(large)) {
 		t.Fatalf("Push = %+v, %v, want an Interrupted that counts the large file alone", r, err)
 	}
-	_, before := c.Uploaded()
-	r, err = agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
+	_, before := c.uploaded()
+	r, err = agent.Push(t.Context(), cfg, c.servers(), &events{})
 	if err != nil || r.Verdict != catalog.Good || statuses(r)["large.sym"] != api.FileDeduplicated {
 		t.Fatalf("second Push = %+v, %v, want good without the large file", r, err)
 	}
-	if _, after := c.Uploaded(); after-before > int64(len(small)) {
+	if _, after := c.uploaded(); after-before > int64(len(small)) {
 		t.Errorf("second push sent %d bytes, want at most %d", after-before, len(small))
 	}
 }
@@ -479,7 +548,7 @@ func (s stopper) Report(e agent.Event) {
 }
 
 func TestPushInterruptedLate(t *testing.T) {
-	dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
+	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 0))})
 	for _, tt := range []struct {
 		name      string
 		at        agent.EventKind
@@ -491,10 +560,9 @@ func TestPushInterruptedLate(t *testing.T) {
 		{"committing", "", true, "was committed: see `symkeep package show"},
 		{"committed", agent.EventCommitted, false, "is committed and will be validated"},
 	} {
-		c := agenttest.New(t, 1)
-		c.Judge = func(catalog.Package) catalog.State { return catalog.StateCommitted }
+		c := newCluster(t, sharedNode(t), inParts, 1)
 		ctx, cancel := context.WithCancel(t.Context())
-		c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
+		c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 			if !tt.intercept || !strings.HasSuffix(r.URL.Path, "/commit") {
 				return false
 			}
@@ -503,7 +571,7 @@ func TestPushInterruptedLate(t *testing.T) {
 			<-r.Context().Done()
 			return true
 		}
-		_, err := agent.Push(ctx, config(dir), dial(t, c.URLs()...), stopper{tt.at, cancel})
+		_, err := agent.Push(ctx, config(dir), c.servers(), stopper{tt.at, cancel})
 		cancel()
 		var stopped *agent.Interrupted
 		if !errors.As(err, &stopped) || !strings.Contains(err.Error(), tt.text) {
@@ -514,39 +582,43 @@ func TestPushInterruptedLate(t *testing.T) {
 
 // TestPushSeesChange lets a file change after the scan, the second time without a trace.
 func TestPushSeesChange(t *testing.T) {
+	eachProtocol(t, testPushSeesChange)
+}
+
+func testPushSeesChange(t *testing.T, proto protocol) {
 	then := time.Now().Add(-time.Hour)
-	for name, after := range map[string][]byte{"longer": sym("a", 1, 5000), "as long and as old": sym("a", 2, 1000)} {
-		c := agenttest.New(t, 1)
-		dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))})
+	for name, after := range map[string][]byte{"longer": uniqueSym("a", 5000), "as long and as old": uniqueSym("a", 1000)} {
+		c := newCluster(t, sharedNode(t), proto, 1)
+		dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 1000))})
 		file := filepath.Join(dir, "a.sym")
 		os.Chtimes(file, then, then)
-		c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
+		c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 			if strings.HasSuffix(r.URL.Path, "/files") {
 				os.WriteFile(file, after, 0o644)
 				os.Chtimes(file, then, then)
 			}
 			return false
 		}
-		_, err := agent.Push(t.Context(), config(dir), dial(t, c.URLs()...), &events{})
+		_, err := agent.Push(t.Context(), config(dir), c.servers(), &events{})
 		if !errors.Is(err, agent.ErrChanged) || !strings.Contains(err.Error(), "a.sym") {
 			t.Errorf("%s: Push = %v, want ErrChanged that names a.sym", name, err)
 		}
-		if n, _ := c.Uploaded(); n != 0 {
-			t.Errorf("%s: %d bodies were sent, want none", name, n)
+		if n, _ := c.uploaded(); n != 0 {
+			t.Errorf("%s: %d bodies were accepted, want none", name, n)
 		}
 	}
 }
 
 // TestIgnoredMayGo removes an ignored file after the scan.
 func TestIgnoredMayGo(t *testing.T) {
-	c := agenttest.New(t, 1)
+	c := newCluster(t, sharedNode(t), inParts, 1)
 	for name, run := range map[string]func(agent.Config, agent.Reporter) (api.Result, error){
 		"Check": func(cfg agent.Config, r agent.Reporter) (api.Result, error) { return agent.Check(t.Context(), cfg, r) },
 		"Push": func(cfg agent.Config, r agent.Reporter) (api.Result, error) {
-			return agent.Push(t.Context(), cfg, dial(t, c.URLs()...), r)
+			return agent.Push(t.Context(), cfg, c.servers(), r)
 		},
 	} {
-		dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0)), "b.log": "hi"})
+		dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 0)), "b.log": "hi"})
 		r, err := run(config(dir), stopper{agent.EventScanned, func() { os.Remove(filepath.Join(dir, "b.log")) }})
 		if err != nil || r.Verdict != catalog.Good || len(r.Files) != 2 {
 			t.Fatalf("%s = %+v, %v, want two files and good", name, r, err)
@@ -557,10 +629,14 @@ func TestIgnoredMayGo(t *testing.T) {
 	}
 }
 
+// TestPushPackageGone deletes the package before the agent has seen its verdict.
 func TestPushPackageGone(t *testing.T) {
-	c := agenttest.New(t, 1)
-	c.Judge = func(catalog.Package) catalog.State { return catalog.StateTrashed }
-	_, err := agent.Push(t.Context(), config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})), dial(t, c.URLs()...), &events{})
+	c := newCluster(t, sharedNode(t), inParts, 1)
+	deletePackage := func() {
+		id := c.packages()[0].ID
+		eventually(t, "the package is deleted", func() bool { return c.client.Delete(t.Context(), id, api.DeleteRequest{By: "test"}) == nil })
+	}
+	_, err := agent.Push(t.Context(), symConfig(t, uniqueSym("a", 0)), c.servers(), stopper{agent.EventCommitted, deletePackage})
 	if err == nil || !strings.Contains(err.Error(), "is trashed, wanted a verdict") {
 		t.Errorf("Push = %v, want an error about the state", err)
 	}
@@ -639,24 +715,23 @@ func TestCheck(t *testing.T) {
 
 // TestPushToken: every request of a push comes with the token.
 func TestPushToken(t *testing.T) {
-	c, secret := agenttest.New(t, 1), access.NewSecret(access.API)
-	c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
-		if r.URL.Path == "/livez" || r.Header.Get("Authorization") == "Bearer "+secret {
-			return false
-		}
-		n.Fail(w, api.ErrRefused)
-		return true
-	}
+	t.Parallel()
+	eachProtocol(t, testPushToken)
+}
+
+func testPushToken(t *testing.T, proto protocol) {
+	c := newCluster(t, privateNode(t), proto, 1)
+	secret := c.requireToken(t)
 	cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))}))
-	if _, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{}); !agent.IsRefused(err) || !strings.Contains(err.Error(), "SYMKEEP_TOKEN") {
+	if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); !agent.IsRefused(err) || !strings.Contains(err.Error(), "SYMKEEP_TOKEN") {
 		t.Errorf("Push without a token = %v, want a refusal that names SYMKEEP_TOKEN", err)
 	}
 	cfg.Token = secret[:20]
-	if _, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{}); !errors.Is(err, agent.ErrUsage) {
+	if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); !errors.Is(err, agent.ErrUsage) {
 		t.Errorf("Push with a part of a token = %v, want ErrUsage", err)
 	}
 	cfg.Token = secret
-	if r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{}); err != nil || r.Verdict != catalog.Good {
+	if r, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); err != nil || r.Verdict != catalog.Good {
 		t.Errorf("Push with a token = %+v, %v", r, err)
 	}
 }

@@ -6,18 +6,17 @@ import (
 	"testing/synctest"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/catalog"
 )
 
 // TestSkipIgnored expects a digest for an ignored file only by default. The property list of an empty bundle is pushed, so it
 // always has one.
 func TestSkipIgnored(t *testing.T) {
-	files := map[string]string{"a.sym": string(sym("a", 1, 0)), "level.pak": "assets", "b.dSYM/Contents/Info.plist": "<?xml version=\"1.0\"?><plist/>"}
+	files := map[string]string{"a.sym": string(uniqueSym("a", 0)), "level.pak": "assets", "b.dSYM/Contents/Info.plist": "<?xml version=\"1.0\"?><plist/>"}
 	for _, skip := range []bool{false, true} {
 		cfg := config(tree(t, files))
 		cfg.SkipIgnored = skip
-		r, err := agent.Push(t.Context(), cfg, dial(t, agenttest.New(t, 1).URLs()...), &events{})
+		r, err := agent.Push(t.Context(), cfg, newCluster(t, sharedNode(t), inParts, 1).servers(), &events{})
 		if err != nil || len(r.Files) != len(files) {
 			t.Fatalf("Push = %+v, %v, want all files", r, err)
 		}

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 )
@@ -131,11 +130,11 @@ func TestSourcesOfCommonFile(t *testing.T) {
 }
 
 func TestPushSources(t *testing.T) {
-	c := agenttest.New(t, 1)
+	c := newCluster(t, privateNode(t), inParts, 1)
 	dir := tree(t, map[string]string{"tiny.c": "int x;\n"})
 	cfg := config(tree(t, map[string]string{"tiny.so": library(t, "/src")}))
 	cfg.Sources = &agent.Sources{Roots: []agent.SourceRoot{{From: "/src", To: dir}}}
-	r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
+	r, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 	if err != nil || r.Verdict != catalog.Good || len(r.Files) != 2 {
 		t.Fatalf("Push = %+v, %v, want two good files", r, err)
 	}
@@ -149,11 +148,7 @@ func TestPushSources(t *testing.T) {
 
 // TestNoSourceAtAll wants the gate to hold where a mistyped root finds nothing.
 func TestNoSourceAtAll(t *testing.T) {
-	c := agenttest.New(t, 1)
-	operator := dial(t, c.URLs()...)[0].(*api.Client)
-	if _, err := operator.RaiseFeature(t.Context(), api.FeatureRequest{Level: 3}); err != nil {
-		t.Fatal(err)
-	}
+	c := newCluster(t, privateNode(t), inParts, 1)
 	deny, wrong := catalog.Policy{Deny: []string{"GEN-NOSOURCE"}}, &agent.Sources{Roots: []agent.SourceRoot{{From: "/src", To: t.TempDir()}}}
 	for _, tt := range []struct {
 		name        string
@@ -175,7 +170,7 @@ func TestNoSourceAtAll(t *testing.T) {
 			if got := strings.Join(codes(r.Findings), " "); err != nil || got != tt.check {
 				t.Errorf("Check = %q, %v, want %q", got, err, tt.check)
 			}
-			r, err = agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &events{})
+			r, err = agent.Push(t.Context(), cfg, c.servers(), &events{})
 			if got := strings.Join(codes(r.Findings), " "); err != nil || got != tt.push || (r.Package != "") != tt.pushed || (r.Verdict == catalog.Good) != tt.pushed {
 				t.Errorf("Push = %+v, %v, want %q and a good package: %t", r, err, tt.push, tt.pushed)
 			}

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -166,45 +167,52 @@ func TestCommitBehindBalancer(t *testing.T) {
 // TestPushStopped stops the node that a push has come to, at each of its steps.
 func TestPushStopped(t *testing.T) {
 	t.Parallel()
-	large := sym("large", 1, 8<<20) // more than a connection buffers
+	eachProtocol(t, testPushStopped)
+}
+
+func testPushStopped(t *testing.T, proto protocol) {
+	blocking := 1_100_000
+	if fulltest.Enabled {
+		blocking = 8 << 20 // more than a connection buffers
+	}
 	for _, tt := range []struct {
-		name   string
-		at     func(r *http.Request) bool
-		read   int64 // bytes of the body until it stops
-		upload bool  // whether it stops during the upload
+		at   step
+		size int   // of the larger file
+		read int64 // bytes of the body until it stops
 	}{
-		{"open", func(r *http.Request) bool { return r.Method == "POST" && r.URL.Path == "/api/v1/packages" }, 0, false},
-		{"add files", func(r *http.Request) bool { return r.Method == "POST" && strings.HasSuffix(r.URL.Path, "/files") }, 0, false},
-		{"ask for the offset", func(r *http.Request) bool { return r.Method == "HEAD" }, 0, true},
-		{"upload, nothing read", func(r *http.Request) bool { return r.Method == "PUT" }, 0, true},
-		{"upload, some read", func(r *http.Request) bool { return r.Method == "PUT" }, 300_000, true},
-		{"commit", func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/commit") }, 0, false},
-		{"wait for the verdict", func(r *http.Request) bool { return r.Method == "GET" && r.URL.Query().Has("wait") }, 0, false},
-		{"read the findings", func(r *http.Request) bool { return r.Method == "GET" && strings.HasSuffix(r.URL.Path, "/files") }, 0, false},
+		{stepOpen, 1000, 0},
+		{stepAnnounce, 1000, 0},
+		{stepOffset, 4 << 20, 0},
+		{stepUpload, 1000, 0},
+		{stepUpload, blocking, 300_000},
+		{stepCommit, 1000, 0},
+		{stepVerdict, 1000, 0},
+		{stepFindings, 1000, 0},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
+		t.Run(fmt.Sprintf("%s after %d bytes", tt.at, tt.read), func(t *testing.T) {
 			t.Parallel()
-			c := agenttest.New(t, 2)
-			var victim atomic.Pointer[agenttest.Node]
-			c.Intercept = func(n *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
-				if !tt.at(r) || !victim.CompareAndSwap(nil, n) {
+			c := newCluster(t, sharedNode(t), proto, 2)
+			var victim atomic.Pointer[proxy]
+			c.intercept = func(n *proxy, _ http.ResponseWriter, r *http.Request) bool {
+				if r.URL.Path == "/livez" {
+					return true // a busy node could miss the short deadline of the probes
+				}
+				if stepOf(r) != tt.at || r.ContentLength < tt.read || !victim.CompareAndSwap(nil, n) {
 					return false
 				}
-				if tt.read == 0 {
-					n.Stop()
-				} else {
-					r.Body = stopping{io.LimitReader(r.Body, tt.read), r.Body, n}
+				if tt.read > 0 {
+					var beginning bytes.Buffer
+					io.CopyN(&beginning, r.Body, tt.read)
+					r.Body = io.NopCloser(io.MultiReader(&beginning, r.Body))
 				}
+				n.freeze()
 				return false
 			}
-			content := large
-			if !tt.upload && !fulltest.Enabled { // packing is expensive, and the size matters only to the upload
-				content = sym("large", 1, 1000)
-			}
-			cfg := config(tree(t, map[string]string{"large.sym": string(content), "b.sym": string(sym("b", 2, 100))}))
+			cfg := config(tree(t, map[string]string{"large.sym": string(uniqueSym("large", tt.size)), "b.sym": string(uniqueSym("b", 100))}))
+			cfg.Raw = tt.read > 0 // the packed file would be too small
 			cfg.Probe, cfg.Timeout = 200*time.Millisecond, 2*time.Minute
 			var told events
-			r, err := agent.Push(t.Context(), cfg, dial(t, c.URLs()...), &told)
+			r, err := agent.Push(t.Context(), cfg, c.servers(), &told)
 			if err != nil || r.Verdict != catalog.Good {
 				t.Fatalf("Push = %+v, %v, want good", r, err)
 			}
@@ -222,42 +230,24 @@ func TestPushStopped(t *testing.T) {
 					t.Errorf("retry %+v: a request waited for its time limit, although the server gave no sign of life", e)
 				}
 			}
-			n.Resume()
+			n.resume()
 			n.Close() // waits for what it does with the requests it still had
-			if p := c.Packages(); len(p) != 1 || p[0].State != catalog.StateGood || p[0].Files != 2 {
+			if p := c.packages(); len(p) != 1 || p[0].State != catalog.StateGood || p[0].Files != 2 {
 				t.Errorf("after the node went on there are packages %+v, want one good one of 2 files", p)
 			}
 		})
 	}
 }
 
-// stopping is a body that makes the node stop once it was read.
-type stopping struct {
-	io.Reader
-	rest io.ReadCloser
-	n    *agenttest.Node
-}
-
-func (s stopping) Read(p []byte) (int, error) {
-	n, err := s.Reader.Read(p)
-	if err == io.EOF {
-		s.n.Stop()
-		return s.rest.Read(p)
-	}
-	return n, err
-}
-
-func (s stopping) Close() error { return s.rest.Close() }
-
 // resumer makes a node go on when the agent has given it up so many times.
 type resumer struct {
-	n    *agenttest.Node
+	n    *freezer
 	left *atomic.Int32
 }
 
 func (r resumer) Report(e agent.Event) {
 	if e.Event == agent.EventRetry && r.left.Add(-1) == 0 {
-		r.n.Resume()
+		r.n.resume()
 	}
 }
 
@@ -278,10 +268,12 @@ func TestPushStoppedAlone(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, servers := simulatedNode(t)
 				var once sync.Once
-				c.Intercept = func(n *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
+				var frozen freezer
+				c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
 					if strings.HasSuffix(r.URL.Path, "/commit") {
-						once.Do(n.Stop)
+						once.Do(frozen.freeze)
 					}
+					frozen.waitWhileFrozen(t.Context())
 					return false
 				}
 				cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))}))
@@ -292,7 +284,7 @@ func TestPushStoppedAlone(t *testing.T) {
 				var left atomic.Int32
 				left.Store(tt.retries)
 				begun := time.Now()
-				r, err := agent.Push(t.Context(), cfg, servers, resumer{c.Nodes[0], &left})
+				r, err := agent.Push(t.Context(), cfg, servers, resumer{&frozen, &left})
 				took := time.Since(begun)
 				if !errors.Is(err, tt.is) || tt.is == nil && r.Verdict != catalog.Good || tt.is != nil && took < cfg.Timeout {
 					t.Errorf("Push = %+v, %v after %v, want %v", r, err, took, tt.is)

@@ -1,19 +1,17 @@
-// Package agenttest is a cluster for tests of the build side: servers on loopback
-// that speak /api/v1 over one state in memory and in a temporary directory. They
-// stage uploads, keep leases, and give verdicts by really validating what was
-// stored. There is no consensus and nothing is replicated; faults are injected.
+// Package agenttest is a fake cluster for the tests of ops and cmd, and for the agent's tests in virtual time. Its servers share one
+// state in memory, and really validate the files. They accept only whole, raw files, so don't test uploads with them: the agent's
+// tests use a real node for that (agent/proxy_test.go).
 package agenttest
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"hash/crc32"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 
@@ -32,7 +30,6 @@ type Cluster struct {
 	// Judge replaces validation when it is set.
 	Judge func(p catalog.Package) catalog.State
 
-	dir     string
 	ctx     context.Context
 	workers sync.WaitGroup
 
@@ -42,30 +39,20 @@ type Cluster struct {
 	order    []catalog.PackageID
 	byKey    map[string]catalog.PackageID // idempotency keys
 	opens    uint64                       // requests to open a package; it stands for the index of the log
-	blobs    map[catalog.Digest]bool      // whole and checked
-	uploads  int                          // bodies received
-	received int64                        // bytes of them
-	staging  map[string]*sync.Mutex       // by node and blob; held during an upload
+	blobs    map[catalog.Digest][]byte
 	office   office
 }
 
 // A Node is one server of a Cluster.
 type Node struct {
 	*httptest.Server
-	Name string
-	// RawOnly has the node take raw bytes only, as older ones do: it knows nothing of
-	// packed files. It may be set before the first request.
-	RawOnly bool
+	Name    string
 	cluster *Cluster
-
-	mu      sync.Mutex
-	resumed chan struct{} // nil unless stopped; closed when it goes on
 }
 
 type pkg struct {
 	catalog.Package
-	files   []catalog.File
-	renewed int
+	files []catalog.File
 }
 
 // New starts a cluster of n nodes and stops it when the test ends.
@@ -78,12 +65,10 @@ func New(t testing.TB, n int) *Cluster {
 func NewOn(t testing.TB, n int, listen func(network, addr string) (net.Listener, error)) *Cluster {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	dir := t.TempDir()
 	c := &Cluster{
-		ID:  catalog.ClusterID(fmt.Sprintf("%08x-0000-4000-8000-000000000000", crc32.ChecksumIEEE([]byte(dir)))),
-		dir: dir, ctx: ctx, changed: make(chan struct{}),
-		packages: map[catalog.PackageID]*pkg{}, byKey: map[string]catalog.PackageID{}, blobs: map[catalog.Digest]bool{},
-		staging: map[string]*sync.Mutex{},
+		ID:  catalog.ClusterID(fmt.Sprintf("%08x-0000-4000-8000-000000000000", rand.Uint32())),
+		ctx: ctx, changed: make(chan struct{}),
+		packages: map[catalog.PackageID]*pkg{}, byKey: map[string]catalog.PackageID{}, blobs: map[catalog.Digest][]byte{},
 	}
 	for i := range n {
 		node := &Node{Name: fmt.Sprintf("n%d", i+1), cluster: c}
@@ -118,13 +103,6 @@ func (c *Cluster) URLs() []string {
 	return urls
 }
 
-// Uploaded returns how many bodies were received, and how many bytes.
-func (c *Cluster) Uploaded() (bodies int, bytes int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.uploads, c.received
-}
-
 // Packages returns the packages in the order they were opened.
 func (c *Cluster) Packages() []catalog.Package {
 	c.mu.Lock()
@@ -141,18 +119,14 @@ func (c *Cluster) Forget(d catalog.Digest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.blobs, d)
-	os.Remove(c.path(d))
 }
 
 // Put stores a blob without a package.
 func (c *Cluster) Put(content []byte) catalog.Digest {
 	d := catalog.Digest(sha256.Sum256(content))
-	if err := os.WriteFile(c.path(d), content, 0o600); err != nil {
-		panic(err)
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.blobs[d] = true
+	c.blobs[d] = content
 	return d
 }
 
@@ -183,7 +157,10 @@ func (c *Cluster) ForgetFiles(id catalog.PackageID) {
 	c.packages[id].files = nil
 }
 
-func (c *Cluster) path(d catalog.Digest) string { return filepath.Join(c.dir, d.String()) }
+type blobReader struct{ *bytes.Reader }
+
+// Close implements io.Closer.
+func (blobReader) Close() error { return nil }
 
 // wake tells waiters that something changed. The caller holds mu.
 func (c *Cluster) wake() {
@@ -198,9 +175,10 @@ func (c *Cluster) validate(id catalog.PackageID) {
 		p := c.packages[id].Package
 		var files []validate.File
 		for _, f := range c.packages[id].files {
+			content := blobReader{bytes.NewReader(c.blobs[f.SHA256])}
 			files = append(files, validate.File{
 				No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: true,
-				Open: func() (validate.ReaderAtCloser, error) { return os.Open(c.path(f.SHA256)) },
+				Open: func() (validate.ReaderAtCloser, error) { return content, nil },
 			})
 		}
 		policy := catalog.PolicyOf(p.Policy).Under(c.office.policy)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 
 	"symkeep/internal/api"
@@ -16,10 +15,8 @@ import (
 func (c *Cluster) planned(r api.LayoutRequest) (api.LayoutPlan, error) {
 	o := &c.office
 	p := api.LayoutPlan{Base: o.layout, Replicas: cmp.Or(r.Replicas, o.replicas), Blobs: int64(len(c.blobs))}
-	for d := range c.blobs {
-		if fi, err := os.Stat(c.path(d)); err == nil {
-			p.Bytes += fi.Size()
-		}
+	for _, content := range c.blobs {
+		p.Bytes += int64(len(content))
 	}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(r.Weights)), r.Drain, r.Remove) {
 		if _, err := o.member(name); err != nil {

@@ -24,13 +24,6 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set(api.HeaderCluster, string(c.ID))
 	w.Header().Set(api.HeaderNode, n.Name)
-	n.stand()
-	r.Body = halting{r.Body, n}
-	if n.RawOnly {
-		r.Header.Del(api.HeaderUploadPacked)
-	} else {
-		w.Header().Set(api.HeaderUploadTakes, api.UploadTakes)
-	}
 	if c.Intercept != nil && c.Intercept(n, w, r) {
 		return
 	}
@@ -38,7 +31,6 @@ func (n *Node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		n.Fail(w, err)
 		return
 	}
-	n.stand()
 	mux := http.NewServeMux()
 	routes := c.operatorRoutes(n.Name)
 	maps.Copy(routes, map[string]func(http.ResponseWriter, *http.Request) (any, error){
@@ -161,7 +153,7 @@ func (c *Cluster) addFiles(_ http.ResponseWriter, r *http.Request) (any, error) 
 		if in.First+i == len(p.files) {
 			p.files = append(p.files, catalog.File{No: len(p.files), Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256})
 		}
-		if !c.blobs[f.SHA256] && !named[f.SHA256] {
+		if c.blobs[f.SHA256] == nil && !named[f.SHA256] {
 			out.Lacking = append(out.Lacking, f.SHA256)
 			named[f.SHA256] = true
 		}
@@ -173,10 +165,7 @@ func (c *Cluster) addFiles(_ http.ResponseWriter, r *http.Request) (any, error) 
 func (c *Cluster) lease(_ http.ResponseWriter, r *http.Request) (any, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p, err := c.lookupOpen(r)
-	if err == nil {
-		p.renewed++
-	}
+	_, err := c.lookupOpen(r)
 	return struct{}{}, err
 }
 
@@ -199,7 +188,7 @@ func (c *Cluster) commit(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, fmt.Errorf("%d files, wanted %d: %w", in.Files, len(p.files), catalog.ErrConflict)
 	}
 	for _, f := range p.files {
-		if !c.blobs[f.SHA256] {
+		if c.blobs[f.SHA256] == nil {
 			out.Lacking = append(out.Lacking, f.SHA256)
 		}
 	}
@@ -304,7 +293,7 @@ func (c *Cluster) retry(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	for _, f := range p.files {
-		if !c.blobs[f.SHA256] {
+		if c.blobs[f.SHA256] == nil {
 			return nil, fmt.Errorf("package %s: its blobs are no longer kept; push it again: %w", p.ID, catalog.ErrConflict)
 		}
 	}

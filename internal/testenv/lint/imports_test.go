@@ -85,6 +85,9 @@ func TestImportDirection(t *testing.T) {
 		if path.Base(f.path) == "example_test.go" {
 			continue // an example combines packages as a program in another module does
 		}
+		if f.path == "agent/node_test.go" {
+			continue // the agent's tests run against a real node
+		}
 		from := room(f.dir())
 		rank, known := ranks[from]
 		if !known {

@@ -101,10 +101,20 @@ func (j *job) openFiles(ctx context.Context, index int) error {
 		}
 	}
 	files, err := j.Open(ctx, m.Keys)
-	if err == nil {
-		m.files, m.Keys, m.Problem = files, files.Keys(), files.Problem()
+	if err != nil {
+		return err
 	}
-	return err
+	m.files, m.Keys, m.Problem = files, files.Keys(), files.Problem()
+	if r, ok := files.(rebaser); ok {
+		guess := r.SetLoadAddress(uint64(m.Base))
+		m.guess = cmp.Or(m.guess, guess)
+	}
+	return nil
+}
+
+// A rebaser is a Module whose files may have another base than the copy that crashed. node/symbolicate describes the method.
+type rebaser interface {
+	SetLoadAddress(address uint64) (guess string)
 }
 
 func (j *job) closeModules() {

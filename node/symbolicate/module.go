@@ -30,6 +30,8 @@ type Module struct {
 	parts   []*part // those with the most detail first
 	detail  detail  // of the first part
 	problem string
+
+	loadAddress uint64 // 0 if it is unknown
 }
 
 // addPart adds an open index.
@@ -76,7 +78,11 @@ func (m *Module) Problem() string { return m.problem }
 // Lookup returns the function, file, line and inlined calls at an offset. Many offsets are faster in ascending order.
 func (m *Module) Lookup(ctx context.Context, offset uint64) (best addrmap.Location, err error) {
 	for _, p := range m.parts {
-		l, err := read(ctx, m.s, p, func(x *index) (addrmap.Location, error) { return x.Lookup(offset) })
+		shift := m.shift(p)
+		l, err := read(ctx, m.s, p, func(x *index) (addrmap.Location, error) { return x.Lookup(offset + shift) })
+		if l.Function != "" {
+			l.Entry -= shift
+		}
 		if err != nil || l.Function != "" {
 			return l, err
 		}
@@ -95,7 +101,7 @@ func (m *Module) Rule(ctx context.Context, offset uint64) (cfi.Rule, error) {
 			if p.role != role {
 				continue
 			}
-			rule, err := read(ctx, m.s, p, func(x *index) (cfi.Rule, error) { return x.Rule(offset) })
+			rule, err := read(ctx, m.s, p, func(x *index) (cfi.Rule, error) { return x.Rule(offset + m.shift(p)) })
 			if err != nil || len(rule) > 0 {
 				return rule, err
 			}
@@ -107,7 +113,7 @@ func (m *Module) Rule(ctx context.Context, offset uint64) (cfi.Rule, error) {
 // ThrownType returns the type of the C++ exception whose ThrowInfo of Microsoft's runtime is at an offset.
 func (m *Module) ThrownType(ctx context.Context, offset uint64) (string, error) {
 	for _, p := range m.parts {
-		name, err := read(ctx, m.s, p, func(x *index) (string, error) { return x.ThrownType(offset) })
+		name, err := read(ctx, m.s, p, func(x *index) (string, error) { return x.ThrownType(offset + m.shift(p)) })
 		if err != nil || name != "" {
 			return name, err
 		}
@@ -126,7 +132,16 @@ func (m *Module) Sites(ctx context.Context, ends symfile.Range) ([]calls.Site, e
 	if i < 0 {
 		return nil, nil
 	}
-	return read(ctx, m.s, m.parts[i], func(x *index) ([]calls.Site, error) { return x.Sites(ends) })
+	shift := m.shift(m.parts[i])
+	ends = symfile.Range{Start: ends.Start + shift, End: ends.End + shift}
+	sites, err := read(ctx, m.s, m.parts[i], func(x *index) ([]calls.Site, error) { return x.Sites(ends) })
+	for n := range sites {
+		sites[n].End -= shift
+		if sites[n].Kind.HasTarget() {
+			sites[n].Target -= shift
+		}
+	}
+	return sites, err
 }
 
 // Candidates returns the functions with a name in all files, as addrmap.Index.Candidates does, so it may repeat a function.
@@ -137,6 +152,7 @@ func (m *Module) Candidates(ctx context.Context, name string, distance uint64) (
 			return nil, err
 		}
 		for _, c := range some {
+			c.Start -= m.shift(p)
 			if p.role == api.KeyImage {
 				if c.Holds, err = m.exportHolds(ctx, c, distance); err != nil {
 					return nil, err
@@ -156,22 +172,19 @@ func (m *Module) exportHolds(ctx context.Context, c addrmap.Candidate, distance 
 	if !holds || debug < 0 {
 		return holds, nil
 	}
-	l, err := read(ctx, m.s, m.parts[debug], func(x *index) (addrmap.Location, error) { return x.Lookup(c.Start + distance) })
+	offset := c.Start + distance + m.shift(m.parts[debug])
+	l, err := read(ctx, m.s, m.parts[debug], func(x *index) (addrmap.Location, error) { return x.Lookup(offset) })
 	return l.Function != "", err
-}
-
-// Base returns the address that the linker gave to offset 0. It is 0 if the module has only a Breakpad file.
-func (m *Module) Base() (base uint64) {
-	for _, p := range m.parts {
-		base = max(base, p.index.Base())
-	}
-	return base
 }
 
 // CodeRanges returns where an ELF module has its code, as addrmap.Index.CodeRanges does.
 func (m *Module) CodeRanges() []symfile.Range {
 	for _, p := range m.parts {
-		if ranges := p.index.CodeRanges(); len(ranges) > 0 {
+		var ranges []symfile.Range
+		for _, r := range p.index.CodeRanges() {
+			ranges = append(ranges, symfile.RangeAt(r.Start-m.shift(p), r.Size()))
+		}
+		if len(ranges) > 0 {
 			return ranges
 		}
 	}

@@ -48,6 +48,7 @@ const (
 	hasSymbols
 	hasRanges
 	lacksSplit
+	fixedAddresses
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -73,6 +74,8 @@ type Info struct {
 	Damaged   int   // how many parts of the file, such as units or modules, were left out because they are damaged
 	// LacksSplit says that some functions and inlined calls are in split DWARF that was not available.
 	LacksSplit bool
+	// FixedAddresses is set for a non-PIE ELF executable, which always runs at the addresses that the linker assigned.
+	FixedAddresses bool
 }
 
 // Open reads the directory of the index r, which has size bytes. The index reads pages from r until Close. Errors of Open and
@@ -118,6 +121,7 @@ func (x *Index) decodeDirectory(directory string, end int64) bool {
 	has := d.number()
 	x.info = Info{Functions: has&hasFunctions != 0, Lines: has&hasLines != 0, Symbols: has&hasSymbols != 0, Damaged: int(d.number())}
 	x.info.LacksSplit = has&lacksSplit != 0
+	x.info.FixedAddresses = has&fixedAddresses != 0
 	if has&hasRanges != 0 {
 		x.ranges = make([]symfile.Range, min(d.count(), MaxCodeRanges))
 		for i := range x.ranges {

@@ -18,6 +18,8 @@ type Writer struct {
 	Damaged    int             // for Info.Damaged
 	LacksSplit bool            // for Info.LacksSplit
 
+	FixedAddresses bool // for Info.FixedAddresses
+
 	texts    *texts
 	rows     rowEncoder
 	named    []part
@@ -176,6 +178,9 @@ func (o *owner) blockAt(address, limit uint64) (block, uint64) {
 
 // head returns the part of the directory in front of the tables.
 func (w *Writer) head() []byte {
+	if w.FixedAddresses {
+		w.has |= fixedAddresses
+	}
 	if w.LacksSplit {
 		w.has |= lacksSplit
 	}

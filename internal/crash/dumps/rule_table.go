@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/addrmap/build"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/calls"
@@ -28,6 +29,8 @@ type ruleTable struct {
 	rules   []string
 	numbers map[string]uint32 // indexes in rules
 	bytes   int64
+
+	fixedBase uint64 // the base of a non-PIE executable, otherwise 0
 }
 
 type ruleRange struct {
@@ -41,6 +44,9 @@ func readRuleTable(image build.Input) *ruleTable {
 	code, err := build.Unwinding(image, t)
 	if err != nil || len(code.Sections) == 0 {
 		return nil
+	}
+	if code.FixedAddresses {
+		t.fixedBase = code.Base
 	}
 	err = code.Find(slices.Values([]uint64{}), func(s calls.Site) {
 		if !s.Jump && s.Kind != calls.Entry && s.End <= math.MaxUint32 && t.bytes <= maxTableBytes {
@@ -100,6 +106,25 @@ func (t *ruleTable) rulesAt(offsets []uint64) (rules []api.CrashRule) {
 		if _, r.Call = slices.BinarySearch(t.calls, at); r.Call || len(r.Rule) > 0 {
 			rules = append(rules, r)
 		}
+	}
+	return rules
+}
+
+// rulesFrom is rulesAt for offsets from a load address, which may differ from the base of the file: see addrmap.BaseShift.
+func (t *ruleTable) rulesFrom(loadAddress api.Hex, offsets []uint64) []api.CrashRule {
+	if t == nil {
+		return nil
+	}
+	shift := addrmap.BaseShift(uint64(loadAddress), t.fixedBase)
+	var inFile []uint64
+	for _, offset := range offsets {
+		if int64(offset+shift) >= 0 {
+			inFile = append(inFile, offset+shift)
+		}
+	}
+	rules := t.rulesAt(inFile)
+	for i := range rules {
+		rules[i].Offset -= api.Hex(shift)
 	}
 	return rules
 }

@@ -58,7 +58,7 @@ func (s *Sysroot) AddRules(ctx context.Context, c *api.Crash, module int) bool {
 		s.tables.Trim(max(0, maxTableBytes-cost))
 		s.tables.Put(key, table, cost)
 	}
-	m.Rules = table.rulesAt(offsets)
+	m.Rules = table.rulesFrom(m.Base, offsets)
 	return len(m.Rules) > 0
 }
 

@@ -67,6 +67,8 @@ type Image struct {
 	Slot func(offset uint64) Callee
 	// Base is the address that the linker gave to offset 0, and GOT is the offset that stubs expect in ebx. Only x86 needs them.
 	Base, GOT uint64
+	// FixedAddresses is set for a non-PIE ELF executable.
+	FixedAddresses bool
 }
 
 const (

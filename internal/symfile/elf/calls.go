@@ -14,7 +14,7 @@ var fatalFunctions = []string{"abort", "__assert_fail", "__assert_perror_fail", 
 
 // Calls returns the code for package calls, with addresses that count from base. The error is the reader's.
 func (f *File) Calls(base uint64) (calls.Image, error) {
-	m := calls.Image{Arch: f.processor(), Base: base}
+	m := calls.Image{Arch: f.processor(), Base: base, FixedAddresses: f.Type == TypeExec}
 	for i := range f.Sections {
 		if s := &f.Sections[i]; s.Executable() && s.Allocated() && s.HasContent() && s.Addr >= base && f.fits(s.Offset, s.Size) {
 			m.Sections = append(m.Sections, calls.Section{Start: s.Addr - base, Content: f.Raw(s)})

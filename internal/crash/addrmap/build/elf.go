@@ -15,6 +15,7 @@ func readELF(in Input, w *addrmap.Writer) error {
 		return errRelocatable
 	}
 	w.Base = elfBase(f)
+	w.FixedAddresses = f.Type == elf.TypeExec
 	w.Code = elfCodeRanges(f, w.Base)
 	if err := addELFDWARF(in, f, w); err != nil {
 		return err

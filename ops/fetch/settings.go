@@ -27,6 +27,9 @@ func writeSettings(w io.Writer, in *input, dir *folder) error {
 	for _, s := range in.subjects {
 		own := dir.describe(s)
 		all.Linux = all.Linux || own.Linux
+		if len(own.BuildDirs) > len(all.BuildDirs) {
+			all.BuildDirs = own.BuildDirs
+		}
 		all.Names, all.Sources = common(all.Names, own.Names, namesPlaceholder), common(all.Sources, own.Sources, namesPlaceholder+"/"+sourceExt)
 		if own.Names+own.Sources != "" {
 			rows = append(rows, []string{s.name, dir.path(s.byName())})
@@ -98,6 +101,7 @@ func (f *folder) describe(s *subject) tools.Folder {
 	}
 	if _, err := os.Stat(filepath.Join(own, sourceExt)); err == nil {
 		d.Sources = filepath.Join(own, sourceExt)
+		d.BuildDirs = buildDirs(d.Sources)
 	}
 	for _, m := range s.modules {
 		d.Linux = d.Linux || s.process && hasKind(m.image, symid.KindBuildID)

@@ -139,7 +139,7 @@ func (m *module) lacksSources(err error) {
 }
 
 // namedSources returns the clean paths of the source files of a module. They are true for a file that was compiled, and false
-// for a header.
+// for a header. It also records the directories that the original paths traverse.
 func (f *fetcher) namedSources(m *module) (map[string]bool, error) {
 	if m.debugFile == nil || m.debugFile.Embedded {
 		return nil, nil
@@ -164,6 +164,7 @@ func (f *fetcher) namedSources(m *module) (map[string]bool, error) {
 	defer r.Close()
 	named := map[string]bool{}
 	return named, validate.SourceFiles(io.NewSectionReader(r, 0, m.debugFile.size), common, m.debugFile.Format, func(s functions.SourceFile) error {
+		m.addTraversedDirs(s.Path)
 		source := symid.CleanSource(s.Path)
 		if named[source] = named[source] || s.Path == s.Unit; len(named) > maxSources {
 			return fmt.Errorf("%s: names more than %d source files: fetch it without --sources", m.Name, maxSources)
@@ -195,5 +196,5 @@ func (f *folder) linkSources(s *subject) (conflicts []string, _ error) {
 			}
 		}
 	}
-	return conflicts, nil
+	return conflicts, f.createTraversedDirs(s)
 }

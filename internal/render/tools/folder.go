@@ -43,6 +43,8 @@ type Folder struct {
 	Perf    string   // in the layout of perf's cache, for Perf and BuildIDs
 	Sources string   // stands for the root of the build machine; may be empty
 	DSYMs   []string // lldb searches for them only on macOS
+
+	BuildDirs []string // directories below Sources from which paths such as ../src/main.c lead to the right file
 }
 
 // An Input is a file that a tool opens.
@@ -125,6 +127,9 @@ func gdbBlocks(f Folder) []Block {
 	}
 	if f.Sources != "" { // for absolute and for relative paths
 		lines = append(lines, "set substitute-path / "+quotedPath(f.Sources), "directory "+quotedPath(f.Sources))
+		for _, dir := range f.BuildDirs {
+			lines = append(lines, "directory "+quotedPath(f.Sources+"/"+dir))
+		}
 	}
 	return []Block{{"gdb, before it opens a file", lines}}
 }

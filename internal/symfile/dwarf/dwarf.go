@@ -32,6 +32,8 @@ var (
 	// ErrUnjudged means that the data is odd or not known here. Debuggers may well
 	// read it, and nothing behind it in the same unit or table was looked at.
 	ErrUnjudged = errors.New("DWARF that cannot be judged")
+	// ErrVersion6 is the ErrUnjudged for a unit in DWARF 6, which this package cannot read.
+	ErrVersion6 = fmt.Errorf("version 6: %w", ErrUnjudged)
 )
 
 // Bounds on what one walk remembers.

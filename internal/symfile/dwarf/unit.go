@@ -48,7 +48,7 @@ func (w *walker) header() (unit, error) {
 		return u, w.bad(u.off, fmt.Sprintf("a unit of %s", bytesText(u.end-u.off)), "a header")
 	}
 	if u.version < 2 || u.version > 5 { // the length still leads to the next unit
-		w.facts.fault(fault(ErrUnjudged, &w.section, "unit", u.off, fmt.Sprintf("version %d", u.version), "2 to 5"))
+		w.reportVersion(u.off, u.version)
 		u.version = 0 // so the tables of version 5 are not checked, because they may have the unknown version too
 		return u, nil
 	}
@@ -117,4 +117,16 @@ func (w *walker) padding() (bool, error) {
 // bad is damage at off of the section of units.
 func (w *walker) bad(off uint64, found, want string) error {
 	return fault(ErrDamaged, &w.section, "unit", off, found, want)
+}
+
+// reportVersion reports a unit of an unknown version. DWARF 6 comes from a compiler option, so it is reported only once per file.
+func (w *walker) reportVersion(off uint64, version uint16) {
+	kind := ErrUnjudged
+	if version == 6 {
+		if w.sawVersion6 {
+			return
+		}
+		kind, w.sawVersion6 = ErrVersion6, true
+	}
+	w.facts.fault(fault(kind, &w.section, "unit", off, fmt.Sprintf("version %d", version), "2 to 5"))
 }

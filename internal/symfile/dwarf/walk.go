@@ -31,6 +31,8 @@ type walker struct {
 	locations []uint64        // location lists that entries name, of version 5
 	old       oldLists
 	oldest    uint16 // version of any unit
+
+	sawVersion6 bool
 }
 
 // A limit is where offsets into a section must stay below. It is 0 for a section

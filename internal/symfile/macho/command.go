@@ -120,11 +120,24 @@ func (s *Slice) sections(b []byte, count uint32, entry int, at int64) error {
 		}
 		flags := o.Uint32(rest[16:])
 		c.Offset, c.relocOff, c.relocs = uint64(o.Uint32(rest)), o.Uint32(rest[8:]), o.Uint32(rest[12:])
+		c.Offset = unwrapOffset(c, s.Segments[c.in])
 		c.kind, c.code = byte(flags), flags&0x8000_0400 != 0
 		s.Sections = append(s.Sections, c)
 		b = b[entry:]
 	}
 	return nil
+}
+
+// unwrapOffset returns the file offset of a section. A section header stores only the low 32 bits, which is not enough for a dSYM over
+// 4 GiB. The full offset is the one that is closest to the position of the section's address within its segment.
+func unwrapOffset(c Section, segment Segment) uint64 {
+	position := c.Address - segment.Address
+	if segment.Offset+segment.FileSize <= 1<<32 || position >= segment.FileSize {
+		return c.Offset
+	}
+	expected := segment.Offset + position
+	padding := int32(uint32(c.Offset) - uint32(expected))
+	return expected + uint64(padding)
 }
 
 // name16 is a name of up to 16 bytes, padded with zero bytes.

@@ -19,6 +19,9 @@ func Check(ctx context.Context, cfg Config, report Reporter) (api.Result, error)
 	var sources *api.ResultSources
 	files, err := Scan(ctx, cfg, dir, report)
 	if err == nil {
+		err = screenBuildSystemFiles(ctx, files, cfg)
+	}
+	if err == nil {
 		reportPairs(files, report)
 		files, sources, err = addSources(ctx, files, cfg.Sources, dir, report)
 	}
@@ -42,12 +45,7 @@ func check(ctx context.Context, files []File, cfg Config, report Reporter) (api.
 // validateFiles returns the result and what files of other packages could change in it. A need names a file by
 // its position in the result.
 func validateFiles(ctx context.Context, files []File, cfg Config, report Reporter) (api.Result, []validate.Need, error) {
-	var subjects []validate.File
-	for i := range files {
-		if !files[i].Ignored {
-			subjects = append(subjects, files[i].subject(i))
-		}
-	}
+	subjects := subjectsOf(files)
 	found, err := validate.Package(ctx, subjects, validate.Options{Workers: cfg.Workers, Policy: cfg.Policy, Sources: cfg.Sources != nil,
 		Checked: func(n int) { report.Report(Event{Event: EventValidating, Checked: n, Files: len(subjects)}) }})
 	if err != nil {
@@ -65,6 +63,17 @@ func validateFiles(ctx context.Context, files []File, cfg Config, report Reporte
 	}
 	r.ListFailures()
 	return r, found.Needs, nil
+}
+
+// subjectsOf returns the files that are not ignored, numbered by their position in files.
+func subjectsOf(files []File) []validate.File {
+	var subjects []validate.File
+	for i := range files {
+		if !files[i].Ignored {
+			subjects = append(subjects, files[i].subject(i))
+		}
+	}
+	return subjects
 }
 
 func checkedFile(f File, fr catalog.FileReport) api.ResultFile {

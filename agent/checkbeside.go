@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
 )
 
 // checkRate limits how long a commit waits for the check on this machine: for one second after the uploads began, and another
@@ -68,7 +69,7 @@ func (p *push) newFiles(lacking []catalog.Digest) (files []File, bytes int64) {
 func checkAsCluster(ctx context.Context, files []File, cfg Config, list []Server, report Reporter) (api.Result, error) {
 	own := cfg.Policy
 	rules := learnRules(ctx, list, cfg.Probe)
-	cfg.Policy = own.Under(rules.policy)
+	cfg.Policy = validate.EffectivePolicy(cfg.Product, own, rules.policy)
 	r, needs, err := validateFiles(ctx, files, cfg, report)
 	if err != nil {
 		return r, err

@@ -169,6 +169,9 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 	dir := extract.New("", nil)
 	defer dir.Close()
 	files, err := Scan(ctx, cfg, dir, report)
+	if err == nil {
+		err = screenBuildSystemFiles(ctx, files, cfg)
+	}
 	if err != nil {
 		return api.Result{}, interrupted(ctx, err, &push{})
 	}
@@ -204,10 +207,14 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 			return r, interrupted(ctx, err, &push{})
 		}
 	}
-	if cfg.FailFast {
+	if cfg.FailFast || slices.ContainsFunc(files, isNamedBuildSystemFile) {
+		why := "--fail-fast stops a push with errors"
+		if !cfg.FailFast {
+			why = "the check on this machine found errors"
+		}
 		r, err := checkAsCluster(ctx, files, cfg, list, report)
 		if err != nil || r.Verdict == catalog.Failed {
-			reportUnsent(report, err, "--fail-fast stops a push with errors")
+			reportUnsent(report, err, why)
 			r.Sources = sources
 			return r, interrupted(ctx, err, &push{})
 		}

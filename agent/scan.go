@@ -62,6 +62,8 @@ type File struct {
 	inside string // path inside the innermost archive
 	from   string // the file of the user, if Local is an embedded PDB or a copy with a source index
 
+	buildSystem bool // as in validate.File
+
 	cached func() ([]byte, error) // nil unless cacheNew has chosen the file
 }
 
@@ -102,7 +104,7 @@ func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z
 func (f *File) subject(no int) validate.File {
 	return validate.File{
 		No: no, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: f.Explicit, Archive: f.Archive,
-		Open: f.content,
+		Open: f.content, BuildSystem: f.buildSystem,
 	}
 }
 

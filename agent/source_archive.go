@@ -28,6 +28,7 @@ type wish struct {
 	sums     []string // MD5 that debug information has for it
 	by       string   // path of the archive, or the file, that names it
 	why      reason   // it was not taken from this machine
+	expected bool     // it belongs to neither the toolchain nor a build system file, so its absence is reported
 	best     *offer
 }
 
@@ -66,6 +67,9 @@ func (c *collector) wish(f *File, source string, s functions.SourceFile, why rea
 		c.wishes[source] = w
 	}
 	w.why = max(w.why, why)
+	if !f.buildSystem && !validate.IsToolchainSource(s) {
+		w.expected = true
+	}
 	if s.Sum != "" && !slices.Contains(w.sums, s.Sum) && len(w.sums) < maxSums {
 		w.sums = append(w.sums, s.Sum)
 	}

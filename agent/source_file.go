@@ -47,6 +47,9 @@ func (c *collector) permit(f *File, s functions.SourceFile) (reason, bool) {
 // compiledHere reports whether the source of a unit is on this machine. It is true as well where
 // the name of the unit is that of no file: Go has the path of a package there.
 func (c *collector) compiledHere(unit string) bool {
+	if unit == "" { // PDBs name no units
+		return true
+	}
 	if unit != c.unit {
 		name, _, _ := strings.Cut(unit, "/@/") // rustc adds the name of the part that it compiled
 		_, _, placed := c.mapped(name)

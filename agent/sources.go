@@ -73,7 +73,9 @@ func addSources(ctx context.Context, files []File, from *Sources, dir *extract.D
 		return nil, nil, err
 	}
 	for _, w := range c.wishes {
-		c.left[w.why].Add(w.name)
+		if w.expected || w.why == changed || w.why == tooMuch {
+			c.left[w.why].Add(w.name)
+		}
 	}
 	r := c.summary()
 	note, err := indexSources(ctx, files, c.files, server, dir)
@@ -177,7 +179,11 @@ func (c *collector) collect(f *File) error {
 		common = &c.common
 	}
 	err = validate.SourceFiles(io.NewSectionReader(file, 0, f.Size), common, f.Identity.Format, func(s functions.SourceFile) error {
-		if !c.seen.Add(c.evidence(f, s) + s.Path + "\x00" + s.Sum) {
+		key := c.evidence(f, s) + s.Path + "\x00" + s.Sum
+		if f.buildSystem { // the product may need the same file, which is then missing after all
+			key += "\x00optional"
+		}
+		if !c.seen.Add(key) {
 			return nil
 		}
 		if err := c.ctx.Err(); err != nil {

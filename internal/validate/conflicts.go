@@ -21,7 +21,7 @@ func checkConflicts(p *pkg) error {
 		shared         bool
 	}
 	told := map[pair]precedence{}
-	for _, s := range p.subjects {
+	for _, s := range p.productFirst() {
 		if s.ignored || s.Source != "" { // copies of a source file are no mistake
 			continue
 		}
@@ -78,7 +78,7 @@ const (
 // compareAnswers reports what it means that s answers the key of an earlier file.
 func (p *pkg) compareAnswers(earlier, s *subject, k symid.Key) (precedence, error) {
 	if earlier.SHA256 == s.SHA256 {
-		s.addDuplicate(earlier)
+		p.addDuplicate(earlier, s)
 		return earlierFirst, nil
 	}
 	if of := oneLink[s.Kind]; of != nil && earlier.Kind == s.Kind {
@@ -151,7 +151,12 @@ func (p *pkg) addOtherForm(earlier, s *subject) error {
 			hint = "; one of them is signed, so push only the signed file"
 		}
 	}
-	s.add("GEN-DUP", 0, "comes from the same link as %s, in another form%s", earlier.Path, hint)
+	severity := catalog.Warning
+	isUnixBinary := (s.Kind == catalog.KindELF || s.Kind == catalog.KindMachO) && len(s.programs) > 0
+	if isUnixBinary && !earlier.Stored { // installing or packaging a binary rewrites its library search path
+		severity = p.harmlessDuplicate()
+	}
+	s.addAs(severity, "GEN-DUP", 0, "comes from the same link as %s, in another form%s", earlier.Path, hint)
 	return nil
 }
 
@@ -221,12 +226,20 @@ func (a *answers) add(s *subject, d catalog.Digest, rank int) {
 }
 
 // addDuplicate says that s holds the bytes of an earlier file.
-func (s *subject) addDuplicate(earlier *subject) {
+func (p *pkg) addDuplicate(earlier, s *subject) {
 	if s.name != earlier.name && symid.Lower(s.name) == symid.Lower(earlier.name) {
 		s.add("GEN-CASE", 0, "the name differs from %s only in case, and the content is the same", earlier.Path)
 		return
 	}
-	s.add("GEN-DUP", 0, "the same file as %s", earlier.Path)
+	s.addAs(p.harmlessDuplicate(), "GEN-DUP", 0, "the same file as %s", earlier.Path)
+}
+
+// harmlessDuplicate returns the severity of a GEN-DUP that needs no action unless the policy denies it. An info has no advice.
+func (p *pkg) harmlessDuplicate() catalog.Severity {
+	if p.denies("GEN-DUP") {
+		return catalog.Warning
+	}
+	return catalog.Info
 }
 
 // keyPath shows a key as the path a debugger sends.

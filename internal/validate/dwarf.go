@@ -32,12 +32,16 @@ func (s *subject) walkDWARF(code string, f image, suffix string) dwarf.Facts {
 	return facts
 }
 
+const dwarf6Advice = "Compile with -gdwarf-5, because symkeep does not support DWARF 6"
+
 // faultDWARF reports one fault: damage as the code has it, what cannot be judged as a
 // warning. Other errors are of the reader or of the compression, and reported there.
 func (s *subject) faultDWARF(code string, err error) {
 	var fe *symfile.FormatError
 	switch {
 	case !errors.As(err, &fe):
+	case errors.Is(err, dwarf.ErrVersion6):
+		s.addWithAdvice(catalog.Warning, code, fe.Off, faultText(fe), dwarf6Advice)
 	case errors.Is(err, dwarf.ErrUnjudged):
 		s.addAs(catalog.Warning, code, fe.Off, "%s", faultText(fe))
 	case errors.Is(err, dwarf.ErrDamaged):

@@ -391,11 +391,11 @@ func TestELFOneLink(t *testing.T) {
 		want  string // finding of the last file
 		ranks []int  // of the first key of each
 	}{
-		{"installed", [][]byte{full, installed}, "warning GEN-DUP", []int{30, 29}},
-		{"another name in the data, as in launchers of .NET", [][]byte{full, edit(full, ".got.plt", 9)}, "warning GEN-DUP", []int{30, 29}},
-		{"installed twice", [][]byte{full, installed, installed}, "warning GEN-DUP", []int{30, 29, 29}},
-		{"stripped and installed", [][]byte{bare, edit(bare, ".gnu_debuglink", 13)}, "warning GEN-DUP", []int{10, 9}},
-		{"other DWARF data for the code, as by dwz", [][]byte{full, edit(full, ".debug_info", 30)}, "warning GEN-DUP", []int{30, 29}},
+		{"installed", [][]byte{full, installed}, "info GEN-DUP", []int{30, 29}},
+		{"another name in the data, as in launchers of .NET", [][]byte{full, edit(full, ".got.plt", 9)}, "info GEN-DUP", []int{30, 29}},
+		{"installed twice", [][]byte{full, installed, installed}, "info GEN-DUP", []int{30, 29, 29}},
+		{"stripped and installed", [][]byte{bare, edit(bare, ".gnu_debuglink", 13)}, "info GEN-DUP", []int{10, 9}},
+		{"other DWARF data for the code, as by dwz", [][]byte{full, edit(full, ".debug_info", 30)}, "info GEN-DUP", []int{30, 29}},
 		{"debug files", [][]byte{debug, edit(debug, ".comment", 1)}, "warning GEN-DUP", []int{30, 29}},
 		{"debug files with other DWARF units for the same lines, as by dwz", [][]byte{debug, edit(debug, ".debug_info", 30)}, "warning GEN-DUP", []int{30, 29}},
 		{"other code", [][]byte{full, edit(full, ".text", 1)}, "error GEN-CONFLICT", []int{30, 30}},

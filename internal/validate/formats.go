@@ -42,6 +42,7 @@ var formats = map[symfile.Format]format{
 // files again. They return errors of I/O only. Those that add keys come before
 // checkConflicts.
 var packageChecks = []func(p *pkg) error{
+	ignoreInvalidBuildSystemFiles,
 	checkSymPaths,
 	checkPEPairs,
 	checkELFPairs,

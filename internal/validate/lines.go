@@ -61,6 +61,8 @@ func checkLines(p *pkg) error {
 		case s.ignored:
 		case slices.ContainsFunc(s.Keys, func(k catalog.RankedKey) bool { return x.noCode[k.Key.Index()] }):
 			p.drop(s, debugMissing...)
+		case p.denies(CodeNoLines) && s.lacksIDForLines():
+			s.requireID()
 		case p.denies(CodeNoLines):
 			if len(without) > 0 || x.loneHalf(s) {
 				p.requireLines(s, without)
@@ -70,6 +72,38 @@ func checkLines(p *pkg) error {
 		}
 	}
 	return nil
+}
+
+// missingIDCode returns the code of the finding that s, or one of its slices, has no usable ID. It is empty if there is none.
+func (s *subject) missingIDCode() string {
+	for _, l := range s.found {
+		tooLongForKey := l.Code == "ELF-ID-SIZE" && len(s.Keys) == 0
+		if tooLongForKey || slices.Contains(notServed, l.Code) {
+			return l.Code
+		}
+	}
+	return ""
+}
+
+// lacksIDForLines reports whether s is a binary or a debug file that debuggers cannot request.
+func (s *subject) lacksIDForLines() bool {
+	return s.missingIDCode() != "" && (len(s.programs) > 0 || s.quality[catalog.QualityLines])
+}
+
+// requireID reports a file without an ID. It records no Need, because no other package can help.
+func (s *subject) requireID() {
+	advice := codeByID[s.missingIDCode()].Advice
+	s.addWithAdvice(catalog.Warning, CodeNoLines, 0, "debuggers cannot fetch line information for a file without a usable ID", advice)
+}
+
+// addMissingLines reports that s has no line information, with advice that fits the cause.
+func (s *subject) addMissingLines(code, text string) {
+	hasDWARF6 := slices.ContainsFunc(s.found, func(l located) bool { return strings.HasSuffix(l.Message, dwarf6Advice+".") })
+	if hasDWARF6 {
+		s.addWithAdvice(catalog.Warning, code, 0, "no line information in a supported DWARF version", dwarf6Advice)
+		return
+	}
+	s.add(code, 0, "%s", text)
 }
 
 // requireLines reports a program that has no lines under the one code for all formats. What
@@ -86,7 +120,7 @@ func (p *pkg) requireLines(s *subject, without []program) {
 		reason = ": " + s.plainText(s.found[i].Finding)
 	}
 	p.drop(s, append([]string{"MO-OSO"}, debugMissing...)...)
-	s.add(CodeNoLines, 0, "no line information%s", reason)
+	s.addMissingLines(CodeNoLines, "no line information"+reason)
 	p.needLines(s, CodeNoLines, without)
 }
 
@@ -106,7 +140,7 @@ func (p *pkg) warnOfLines(s *subject, without []program, x *lineIndex) {
 	}
 	p.drop(s, replaced[code])
 	if !s.hasFound(debugMissing...) {
-		s.add(code, 0, "%s", text)
+		s.addMissingLines(code, text)
 		p.needLines(s, code, without)
 	}
 }
@@ -149,16 +183,19 @@ func (s *subject) plainText(f catalog.Finding) string {
 // A lineIndex holds what leads to the files of a package that have line information.
 type lineIndex struct {
 	keys  map[symid.IndexKey]bool
-	ids   map[string]bool // debug ids, which Breakpad files share with programs
-	files map[string]bool // folded base names, for debug links without an id
-	named map[string]bool // debug ids of files with function names, with or without lines
-	whole map[string]bool // debug ids of programs
+	ids   map[string][]string // by debug ID, which Breakpad files share with programs: the fullBuildID of each file
+	links map[uint32]bool     // CRC-32 of the PE debug files that are served for a debug link
+	named map[string]bool     // debug ids of files with function names, with or without lines
+	whole map[string]bool     // debug ids of programs
 
 	noCode map[symid.IndexKey]bool // keys of the PDBs of images without code
 }
 
 func indexLines(p *pkg) *lineIndex {
-	x := &lineIndex{map[symid.IndexKey]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[symid.IndexKey]bool{}}
+	x := &lineIndex{
+		keys: map[symid.IndexKey]bool{}, ids: map[string][]string{}, links: map[uint32]bool{},
+		named: map[string]bool{}, whole: map[string]bool{}, noCode: map[symid.IndexKey]bool{},
+	}
 	for _, s := range p.subjects {
 		if s.ignored {
 			continue
@@ -175,17 +212,19 @@ func indexLines(p *pkg) *lineIndex {
 		if !s.quality[catalog.QualityLines] {
 			continue
 		}
-		x.files[symid.Fold(s.name)] = true
+		if sum, linked := p.sums[s]; linked && s.Kind == catalog.KindPE {
+			x.links[sum] = true
+		}
 		if len(s.programs) > 0 { // a slice may have lines, and another one none
 			for _, g := range s.programs {
 				if g.Lines {
-					x.ids[g.Debug] = true
+					x.ids[g.Debug] = append(x.ids[g.Debug], s.fullBuildID())
 				}
 			}
 			continue
 		}
 		for _, id := range s.IDs {
-			x.ids[id.DebugID] = true
+			x.ids[id.DebugID] = append(x.ids[id.DebugID], s.fullBuildID())
 		}
 		for _, k := range s.Keys {
 			x.keys[k.Key.Index()] = true
@@ -198,16 +237,29 @@ func indexLines(p *pkg) *lineIndex {
 
 // has reports whether another file of the package has the lines of g, a program of s.
 func (x *lineIndex) has(s *subject, g program) bool {
-	return x.ids[g.Debug] ||
+	if own := s.fullBuildID(); own != "" {
+		// A Breakpad file may record only the start of the build ID, or none of it.
+		return slices.ContainsFunc(x.ids[g.Debug], func(other string) bool { return strings.HasPrefix(own, other) })
+	}
+	return len(x.ids[g.Debug]) > 0 ||
 		slices.ContainsFunc(g.Keys, func(k symid.Key) bool { return x.keys[k.Index()] }) ||
-		slices.ContainsFunc(s.Refs, func(r Ref) bool { return r.Kind == RefDebugLink && r.Build == "" && x.files[symid.Fold(r.Name)] })
+		slices.ContainsFunc(s.Refs, func(r Ref) bool { return r.Kind == RefDebugLink && x.links[r.CRC32] })
+}
+
+// fullBuildID returns the build ID in hex if it is longer than the 16 bytes that a debug ID contains. The rest matters, because BOLT
+// changes only the last bit.
+func (s *subject) fullBuildID() string {
+	if len(s.IDs) == 0 || len(s.IDs[0].CodeID) <= 2*len(symid.GUID{}) {
+		return ""
+	}
+	return strings.ToLower(s.IDs[0].CodeID)
 }
 
 // loneHalf reports whether s is a PDB, a debug file or a Breakpad file without line information, and
 // the package has neither its program nor another file with the lines. It stands for the program
 // then.
 func (x *lineIndex) loneHalf(s *subject) bool {
-	known := func(id catalog.IDs) bool { return x.whole[id.DebugID] || x.ids[id.DebugID] }
+	known := func(id catalog.IDs) bool { return x.whole[id.DebugID] || len(x.ids[id.DebugID]) > 0 }
 	if len(s.programs) > 0 || s.quality[catalog.QualityLines] || slices.ContainsFunc(s.IDs, known) {
 		return false
 	}

@@ -78,7 +78,7 @@ func TestMachOOneLink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for at, want := range map[int]string{len(demo) - 1: "warning GEN-DUP", int(f.Section("__text").Offset): "warning GEN-SAME-ID"} {
+	for at, want := range map[int]string{len(demo) - 1: "info GEN-DUP", int(f.Section("__text").Offset): "warning GEN-SAME-ID"} {
 		copied := bytes.Clone(demo)
 		copied[at] ^= 1
 		if got := codes(check(t, file("build/demo", demo), file("stage/demo", copied)), 1); !slices.Contains(got, want) {

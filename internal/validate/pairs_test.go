@@ -224,7 +224,7 @@ func TestConflicts(t *testing.T) {
 		verdict catalog.Verdict
 		second  string // finding of the second file
 	}{
-		{"same file twice", []validate.File{file("app.pdb", a), file("copy/app.pdb", a)}, catalog.Good, "warning GEN-DUP"},
+		{"same file twice", []validate.File{file("app.pdb", a), file("copy/app.pdb", a)}, catalog.Good, "info GEN-DUP"},
 		{"case only", []validate.File{file("app.pdb", a), file("APP.pdb", a)}, catalog.Good, "warning GEN-CASE"},
 		{"case only, beyond ASCII", []validate.File{file("Übung.pdb", a), file("übung.pdb", a)}, catalog.Good, "warning GEN-CASE"},
 		{"other content", []validate.File{file("app.pdb", a), file("x/app.pdb", b.Bytes())}, catalog.Failed, "error GEN-CONFLICT"},
@@ -255,7 +255,7 @@ func TestConflicts(t *testing.T) {
 	}
 	// Of two kinds, three files: one finding for each that is too many.
 	rep := check(t, file("app.pdb", a), file("x/app.pdb", b.Bytes()), file("y/app.pdb", a))
-	if !hasCode(rep, 1, catalog.Error, "GEN-CONFLICT") || !hasCode(rep, 2, catalog.Warning, "GEN-DUP") || hasCode(rep, 2, catalog.Error, "GEN-CONFLICT") {
+	if !hasCode(rep, 1, catalog.Error, "GEN-CONFLICT") || !hasCode(rep, 2, catalog.Info, "GEN-DUP") || hasCode(rep, 2, catalog.Error, "GEN-CONFLICT") {
 		t.Errorf("three files: findings %v and %v", codes(rep, 1), codes(rep, 2))
 	}
 }

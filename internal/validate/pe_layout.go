@@ -59,10 +59,20 @@ func (s *subject) checkPETables(f *pe.File) {
 	} else {
 		s.damagedAs(sev, "PE-SYMS", f.CheckSymbols())
 	}
-	s.damaged("PE-UNWIND", f.CheckUnwind())
+	s.checkPEUnwind(f)
 	if !s.failed() { // what is cut or out of place explains the rest
 		s.damaged("PE-TABLES", f.CheckTables())
 	}
+}
+
+func (s *subject) checkPEUnwind(f *pe.File) {
+	err := f.CheckUnwind()
+	if !errors.Is(err, pe.ErrUnwindVersion3) {
+		s.damaged("PE-UNWIND", err)
+		return
+	}
+	s.addWithAdvice(catalog.Warning, "PE-UNWIND", 0, "some functions have x64 unwind information of version 3",
+		"Use a debugger for stack traces through them, because `symkeep symbolicate` supports only versions 1 and 2")
 }
 
 // checkPEManaged wants the metadata of a managed image to be there: debuggers take

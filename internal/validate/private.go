@@ -27,7 +27,8 @@ func checkPrivate(p *pkg) error {
 		return nil
 	}
 	for _, s := range p.subjects {
-		if s.ignored || s.Stored || s.size == 0 || s.Source == "" && (s.Class == ClassIndex || bundleList(s.Path)) {
+		neverUploaded := s.ignored && !s.BuildSystem
+		if neverUploaded || s.Stored || s.size == 0 || s.Source == "" && (s.Class == ClassIndex || bundleList(s.Path)) {
 			continue
 		}
 		in, c, err := p.open(s)

@@ -169,10 +169,11 @@ func generatedByGo(p string) bool {
 		strings.HasPrefix(name, "cgo-") && path.Ext(name) == "" // names in #line directives, such as cgo-gcc-prolog
 }
 
-// ofToolchain reports whether a source file belongs to a library that came compiled with the toolchain. Nobody who builds
+// IsToolchainSource reports whether a source file belongs to a library that came compiled with the toolchain. Nobody who builds
 // a program has these files under their paths, so no package lacks them.
-func ofToolchain(f functions.SourceFile) bool {
-	return runtimeSource(f.Unit) || runtimeSource(f.Path) || strings.HasPrefix(f.Unit, "/_/GOROOT/")
+func IsToolchainSource(f functions.SourceFile) bool {
+	isModuleName := f.Path == f.Unit && path.Ext(symid.BaseName(f.Path)) == "" // Zig names a unit after its module, which is not a file
+	return isModuleName || runtimeSource(f.Unit) || runtimeSource(f.Path) || strings.HasPrefix(f.Unit, "/_/GOROOT/")
 }
 
 // checkSource identifies a source file: nothing in it can be wrong. Its SHA-1 is the id of its
@@ -229,7 +230,7 @@ func checkSources(p *pkg) error {
 		}
 		if err := p.namedSources(s, common, func(f namedSource) {
 			if stored[f.Path] == nil {
-				if !isPDB(s.Format) && !f.Toolchain { // debuggers on Windows do not ask for sources
+				if !isPDB(s.Format) && !f.Toolchain && !s.BuildSystem { // debuggers on Windows do not ask for sources
 					missing.Add(f.Path)
 				}
 				return

@@ -15,7 +15,7 @@ const maxNotedSources = 16 * MaxRemembered
 // A namedSource is a source file that debug information names.
 type namedSource struct {
 	Path      string // of symid.CleanSource
-	Toolchain bool   // see ofToolchain
+	Toolchain bool   // see IsToolchainSource
 }
 
 // namedSources calls visit at least once for each source file that s names. common is what dwz moved out of s, or nil. Names
@@ -56,7 +56,7 @@ func (p *pkg) readSources(s *subject, common *Common, visit func(namedSource)) e
 	}
 	defer c.Close()
 	if err := sourceFiles(in, common, s.Format, func(f functions.SourceFile) error {
-		visit(namedSource{symid.CleanSource(f.Path), ofToolchain(f)})
+		visit(namedSource{symid.CleanSource(f.Path), IsToolchainSource(f)})
 		return nil
 	}); err != nil {
 		return fmt.Errorf("check %q: %w", s.Path, err)

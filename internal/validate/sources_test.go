@@ -104,7 +104,7 @@ func TestSourcesAreNotJudged(t *testing.T) {
 		}
 	}
 	rep := check(t, lib, source(path, "x"), source("/a/tiny.c", "x"))
-	if rep.Verdict != catalog.Good || hasCode(rep, 2, catalog.Warning, "GEN-DUP") {
+	if rep.Verdict != catalog.Good || hasCode(rep, 2, catalog.Info, "GEN-DUP") {
 		t.Errorf("a copy: verdict %s, %q", rep.Verdict, codes(rep, 2))
 	}
 }

@@ -57,14 +57,23 @@ func (s *subject) add(code string, off int64, format string, args ...any) {
 // addAs is add with another severity than the table's.
 func (s *subject) addAs(sev catalog.Severity, code string, off int64, format string, args ...any) {
 	c := codeByID[code] // a code outside the table is a bug that tests find: it panics
-	msg := s.name + ": " + fmt.Sprintf(format, args...)
-	if c.Advice != "" && (sev != catalog.Info || c.Severity == catalog.Info) { // else nothing is to be done
-		msg += ". " + c.Advice + "."
+	advice := c.Advice
+	if sev == catalog.Info && c.Severity != catalog.Info { // nothing is to be done
+		advice = ""
+	}
+	s.addWithAdvice(sev, c.ID, off, fmt.Sprintf(format, args...), advice)
+}
+
+// addWithAdvice is addAs for a cause that the usual advice for the code would not fix.
+func (s *subject) addWithAdvice(sev catalog.Severity, code string, off int64, text, advice string) {
+	msg := s.name + ": " + text
+	if advice != "" {
+		msg += ". " + advice + "."
 	}
 	if len(msg) > mostMessage {
 		msg = strings.ToValidUTF8(msg[:mostMessage], "") + "..."
 	}
-	s.found = append(s.found, located{catalog.Finding{Code: c.ID, Severity: sev, Message: msg}, off})
+	s.found = append(s.found, located{catalog.Finding{Code: code, Severity: sev, Message: msg}, off})
 }
 
 // damaged reports the error of a parser. What is not a *symfile.FormatError came

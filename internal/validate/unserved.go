@@ -38,9 +38,10 @@ func (s *subject) excuseUnserved() {
 }
 
 // requireServed makes these findings errors if the package has nothing that can be served. A package of
-// a symbol index alone fails, too.
+// a symbol index alone fails, too. Source files and build system files do not count.
 func (p *pkg) requireServed() {
-	if slices.ContainsFunc(p.subjects, func(s *subject) bool { return !s.ignored && len(s.Keys) > 0 }) {
+	servesSymbols := func(s *subject) bool { return !s.ignored && s.Source == "" && !s.BuildSystem && len(s.Keys) > 0 }
+	if slices.ContainsFunc(p.subjects, servesSymbols) {
 		return
 	}
 	for _, s := range p.subjects {

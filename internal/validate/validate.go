@@ -38,6 +38,9 @@ type File struct {
 	Archive  error          // why nothing came of an archive that was looked into; ErrNoSymbols if nothing is inside
 	Open     func() (ReaderAtCloser, error)
 
+	// BuildSystem marks a file that cannot fail the package: see MarkBuildSystemFiles.
+	BuildSystem bool
+
 	// Prove, if it is set, replaces Open for the checks of the file alone. A remembered file needs no proof.
 	Prove func() (Proof, error)
 	// CRC32, if it is set, returns the CRC-32 of the content without reading it.
@@ -128,6 +131,7 @@ func Package(ctx context.Context, files []File, opt Options) (Report, error) {
 		s.excuseUnserved()
 		s.weigh(opt.Policy)
 	}
+	p.excuseBuildSystemFiles()
 	p.requireServed()
 	for i := range p.found {
 		opt.Policy.Weigh(&p.found[i])

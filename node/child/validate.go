@@ -98,6 +98,7 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 			return last, err
 		}
 	}
+	validate.MarkBuildSystemFiles(files)
 	ctx, cancel := r.untilClosed(ctx)
 	defer cancel()
 	report, err := validate.Package(ctx, files, validate.Options{Policy: line.Policy, Memory: memory, Checked: newProgress(a).count})

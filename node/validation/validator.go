@@ -21,6 +21,7 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/validate"
 	"symkeep/node/child"
 	"symkeep/node/cluster"
 	"symkeep/node/internal/verdictcache"
@@ -233,7 +234,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	if err != nil {
 		return verdict, err
 	}
-	policy := catalog.PolicyOf(p.Policy).Under(catalog.PolicyOf(v.fsm.Settings().Policy)) // later changes apply to later packages
+	policy := validate.EffectivePolicy(p.Product, catalog.PolicyOf(p.Policy), catalog.PolicyOf(v.fsm.Settings().Policy)) // later changes apply to later packages
 	count, end := v.checked.begin(p.ID)
 	defer end()
 	job := child.Validation{Files: files, Policy: policy, Progress: count}
@@ -251,6 +252,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	if err := v.demoteAltered(ctx, p, files, &report, policy); err != nil {
 		return verdict, err
 	}
+	report.ExcuseSystemLibraries(p.Product)
 	v.nameOrigins(p, files, report.Files)
 	if err := v.recordReports(ctx, p.ID, token, report.Files); err != nil {
 		return verdict, err

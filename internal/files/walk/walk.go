@@ -190,7 +190,7 @@ func (w *walker) link(f File) error {
 	fi, err := os.Stat(f.Local)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENOTDIR):
-		if IsSymbolName(f.rel) && !linkerName(f.rel) {
+		if IsSymbolName(f.rel) && !linkerName(f.rel) && !validate.IsBuildSystemPath(f.rel) {
 			return fmt.Errorf("%s: a link to nothing under the name of a symbol file; nothing was uploaded: repair or remove it", f.Local)
 		}
 		w.skipped(f.rel, "a link to nothing")

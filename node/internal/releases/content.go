@@ -83,6 +83,7 @@ func newContent(p catalog.Package, files []catalog.File) *content {
 		}
 	}
 	c.firstErr = cmp.Or(cause, consequence)
+	c.dropBuildSystemFiles()
 	refineSystems(c.parts, p.Labels)
 	c.pairReadyToRun()
 	c.markRuntimes()

@@ -1,0 +1,50 @@
+package agent
+
+import (
+	"context"
+	"slices"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
+)
+
+// screenBuildSystemFiles marks the files that a build system keeps for its own use, and ignores the invalid ones, so that they are not
+// uploaded.
+func screenBuildSystemFiles(ctx context.Context, files []File, cfg Config) error {
+	subjects := subjectsOf(files)
+	validate.MarkBuildSystemFiles(subjects)
+	subjects = slices.DeleteFunc(subjects, func(s validate.File) bool { return !s.BuildSystem || isNamedBuildSystemFile(files[s.No]) })
+	report, err := validate.Package(ctx, subjects, validate.Options{Workers: cfg.Workers, Policy: cfg.Policy})
+	if err != nil {
+		return err
+	}
+	for _, no := range report.Ignored {
+		files[no].Ignored = true
+	}
+	for _, checked := range report.Files {
+		f := &files[checked.No]
+		f.buildSystem = true
+		for i, finding := range checked.Findings {
+			if finding.Code == validate.CodePrivate { // harmless once the file is left out
+				f.Ignored = true
+				checked.Findings[i] = catalog.Finding{Code: finding.Code, Severity: catalog.Info, Message: finding.Message}
+			}
+		}
+		if f.Ignored {
+			f.Findings = checked.Findings
+		}
+	}
+	return nil
+}
+
+// isNamedBuildSystemFile reports whether the user has named a file whose path in the package is still that of a build system file. That
+// happens if the build directory is an argument too. A node sees only the path, so the agent has to report the errors in such a file.
+func isNamedBuildSystemFile(f File) bool {
+	if f.Source != "" || mayBeClaimed(&f) { // the agent marks these as explicit, not the user
+		return false
+	}
+	if f.outer != nil {
+		f = *f.outer
+	}
+	return f.Explicit && validate.IsBuildSystemPath(f.Path)
+}

@@ -1,7 +1,7 @@
 # Checks code that is newer than the first release, which commit 08e4caf is. Run it with `make lint`.
 version: "2"
 run:
-  build-tags: [corpus, sweep, upgrade, large, faults, slow]
+  build-tags: [corpus, sweep, upgrade, large, faults, slow, toolchains]
   timeout: 15m
 issues:
   new-from-rev: 08e4caf61ff19766db4e130a17df8f1ebd076ce4

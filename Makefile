@@ -72,6 +72,12 @@ test-release: needs-full ## like test-full, but all with the race detector; STEP
 	CGO_ENABLED=1 $(BUILD) -race -o tmp/symkeep-race ./cmd/symkeep
 	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh release $(STEP)
 
+.PHONY: test-toolchains
+test-toolchains: build ## push and debug projects that current compilers and linkers have built; needs micromamba
+	@scripts/need.sh debuggers toolchains
+	PATH="$$(scripts/cachedir.sh)/toolchains/bin:$$PATH" SYMKEEP_BIN=$(CURDIR)/$(BIN) \
+	  go test -tags slow,toolchains -count 1 -timeout 30m -v ./e2e -run '^Test(Toolchains.*|OutOfTreeSources|PatchedExecutable)$$'
+
 lint: ## gofmt, go vet, and golangci-lint on code that is newer than the first release
 	@scripts/lint.sh
 

@@ -29,16 +29,6 @@ dsymutil public/a.dylib -o private/a.dSYM
 $clang --target=wasm32 -g -c a.c -o w.o; wasm="wasm-ld --no-entry --export-all --build-id w.o"
 $wasm -o private/a.wasm; $wasm --strip-debug -o public/a.wasm`
 
-// mustPrint is mustRun for a text in the standard output.
-func mustPrint(t *testing.T, code int, says string, args ...string) run {
-	t.Helper()
-	r := mustRun(t, code, "", args...)
-	if !strings.Contains(r.stdout, says) {
-		t.Errorf("symkeep %q: want %q in\n%s", args, says, r.stdout)
-	}
-	return r
-}
-
 func TestRequireStripped(t *testing.T) {
 	t.Parallel()
 	need(t, "gcc")

@@ -24,7 +24,8 @@
 #   runtimes   the older runtimes of .NET in CACHE/dotnet-VERSION, if micromamba can install them; wants kits
 #   uploaders  sentry-cli 2 and sentry in CACHE/npm; with micromamba also Node.js, and older SDKs in CACHE/dotnet-sdk-VERSION; wants node
 #   symupload  g++, and Breakpad's sym_upload in CACHE/breakpad; wants node and curl
-#   compilers  g++, MinGW and rustc, whose debug information tests read; wants debuggers and clients
+#   compilers  g++, MinGW and rustc, whose debug information tests read, and patchelf; wants debuggers and clients
+#   toolchains current compilers, linkers and build systems in CACHE/toolchains; needs micromamba. Delete that directory to update them
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
 #   stacktexts g++, the JDK, glog and Abseil, which print stacks that tests read
 #   planted    the libraries of the programs in which make bench plants bugs
@@ -78,8 +79,9 @@ commands() {
 	kits) echo "cmake make ninja gcc" ;;
 	symupload) echo "g++" ;;
 	stacktexts) echo "g++ java pkg-config" ;;
-	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc" ;;
+	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc patchelf" ;;
 	truth | sweep | openid | profiler | planted | m32 | samply | runtimes | uploaders | buckets) ;; # files, not commands: see missing and beyond_apt
+	toolchains) ;; # see beyond_apt
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	wine) echo "wine wineserver" ;;
 	bench) echo "nginx wrk" ;;
@@ -107,7 +109,7 @@ packages() {
 	perf) echo "linux-perf lz4 g++" ;;
 	kits) echo "cmake make ninja-build gcc libc6-dev" ;;
 	symupload) echo "g++" ;;
-	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc" ;;
+	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc patchelf" ;;
 	stacktexts) echo "g++ default-jdk-headless pkgconf libgoogle-glog-dev libabsl-dev" ;;
 	planted) echo "nlohmann-json3-dev libfmt-dev libboost-dev qtbase5-dev libpython3.11-dev libpython3.11-dbg" \
 		"libeigen3-dev rapidjson-dev libspdlog-dev libyaml-cpp-dev libsqlite3-dev liblua5.4-dev libglib2.0-dev libstb-dev" ;;
@@ -151,6 +153,7 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	wine) conda_program "$("$here/cachedir.sh")/powershell" pwsh powershell=7.6 ;;
 	symupload) "$here/symupload.sh" >&2 ;;
 	perf) pprof "$("$here/cachedir.sh")/pprof" && "$here/core2md.sh" >&2 ;;
+	toolchains) toolchains "$("$here/cachedir.sh")/toolchains" ;;
 	clients) delve "$("$here/cachedir.sh")/delve" ;;
 	samply) samply "$("$here/cachedir.sh")/samply" && "$here/npmtools.sh" prebuilds >&2 ;;
 	kits) has dotnet || dotnet_sdk "$("$here/cachedir.sh")/dotnet" $DOTNET ;;
@@ -200,6 +203,18 @@ samply() { # samply DIR: DIR/bin/samply and DIR/bin/python. Debian has neither t
 	[ -x "$1/bin/samply" ] ||
 		{ has micromamba && micromamba create -q -y -p "$1" --override-channels -c conda-forge samply=0.13.1 symbolic=12.17.0 >&2; } ||
 		echo "need.sh: no micromamba that can install samply: the comparison of PDBs will skip" >&2
+}
+
+toolchains() { # toolchains DIR: installs the newest versions unless DIR has all of them, and prints the versions
+	tools="gcc gxx clang clangxx binutils lld mold rust zig cmake meson ninja gdb patchelf"
+	for tool in $tools; do
+		ls "$1/conda-meta/$tool"-[0-9]*.json >/dev/null 2>&1 && continue
+		has micromamba || { echo "need.sh: the toolchains come from conda-forge: install micromamba" >&2; return 1; }
+		# shellcheck disable=SC2086 # tools is a list
+		micromamba create -q -y -p "$1" --override-channels -c conda-forge $tools >&2
+		break
+	done
+	for tool in $tools; do basename "$1/conda-meta/$tool"-[0-9]*.json | cut -d- -f1,2; done | xargs echo "need.sh: toolchains:" >&2
 }
 
 conda_program() { # conda_program DIR PROGRAM PACKAGE: DIR/bin/PROGRAM. A failure is no error

@@ -1,0 +1,3 @@
+fn main() {
+    println!("cargo:rustc-link-arg=-Wl,--build-id");
+}

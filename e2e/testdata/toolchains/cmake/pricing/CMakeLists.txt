@@ -1,0 +1,1 @@
+add_library(pricing SHARED price.c)

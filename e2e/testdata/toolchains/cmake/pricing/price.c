@@ -1,0 +1,4 @@
+int price(const int *item)
+{
+    return *item; // crash
+}

@@ -1,0 +1,6 @@
+int price(const int *item);
+
+int main(void)
+{
+    return price(0) + 1; // caller
+}

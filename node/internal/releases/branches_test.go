@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/raftfsm"
 )
 
@@ -108,7 +109,7 @@ func TestWithdrawOnOneBranch(t *testing.T) {
 // change the status of a release.
 func TestStatusIsStable(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for seed := range uint64(fulltest.Rounds(2, 30)) {
 		w, random := newWorld(t), rand.New(rand.NewPCG(seed, 1))
 		type release struct {
 			id       catalog.PackageID

@@ -196,8 +196,14 @@ func lastOf(list []*version, fits func(*version) bool) *version {
 // platforms, so 2.3.0 is compared with 2.2.0 as well as 2.2.1. It is also compared with its last release candidate.
 // A nightly build is compared only with the previous one.
 func baselinesAmong(lowerVersions []*version, v *version, eligible func(*version) bool) []*version {
-	highest := func(fits func(*version) bool) *version {
-		return lastOf(lowerVersions, func(o *version) bool { return o.isComparable(v.rank) && fits(o) && eligible(o) })
+	highestOf := func(list []*version, fits func(*version) bool) *version {
+		return lastOf(list, func(o *version) bool { return o.isComparable(v.rank) && fits(o) && eligible(o) })
+	}
+	highest := func(fits func(*version) bool) *version { return highestOf(lowerVersions, fits) }
+	from := func(numbers []int) []*version { // keeps a search within one series from reading the whole history
+		lowest := rank{scheme: v.scheme, numbers: numbers}
+		at, _ := slices.BinarySearchFunc(lowerVersions, lowest, (*version).compare)
+		return lowerVersions[at:]
 	}
 	if v.channel != "" {
 		onBranch := highest(func(o *version) bool { return o.channel == v.channel && o.pushes[0].branch == v.pushes[0].branch })
@@ -209,8 +215,9 @@ func baselinesAmong(lowerVersions []*version, v *version, eligible func(*version
 		return o.stage == final || o.stage == hotfix || o.stage == v.stage && v.stage >= suffixed
 	}
 	last := highest(released)
-	previous := highest(func(o *version) bool { // branches may share a counter of builds
-		return released(o) && o.pushes[0].branch == v.pushes[0].branch && o.compareFirst(v.rank, len(v.numbers)-1) == 0
+	prefix := v.numbers[:max(0, len(v.numbers)-1)]
+	previous := highestOf(from(prefix), func(o *version) bool { // branches may share a counter of builds
+		return released(o) && o.pushes[0].branch == v.pushes[0].branch && o.compareFirst(v.rank, len(prefix)) == 0
 	})
 	if previous == nil || v.scheme == dotted && previous.pushes[0].branch == "" {
 		previous = last
@@ -225,7 +232,7 @@ func baselinesAmong(lowerVersions []*version, v *version, eligible func(*version
 	}
 	if v.scheme == dotted && previous.compareFirst(v.rank, 2) != 0 {
 		series := rank{numbers: previous.numbers[:2]}
-		all = append(all, highest(func(o *version) bool { return released(o) && o.stage != hotfix && o.compareFirst(series, 3) == 0 }))
+		all = append(all, highestOf(from(series.numbers), func(o *version) bool { return released(o) && o.stage != hotfix && o.compareFirst(series, 3) == 0 }))
 	}
 	if lower.stage > development && lower.stage <= candidate && lower.compareNumbers(v.rank) == 0 {
 		all = append(all, lower)

@@ -15,7 +15,7 @@ import (
 // TestInstallers checks a release against installers and images from the real tools.
 func TestInstallers(t *testing.T) {
 	t.Parallel()
-	for _, tool := range strings.Fields("gcc clang-19 lld-link-19 7z wixl mksquashfs makensis mke2fs cpio genisoimage") {
+	for _, tool := range strings.Fields("gcc clang-19 lld-link-19 7z wixl msiinfo msibuild mksquashfs makensis mke2fs cpio genisoimage") {
 		tooltest.Need(t, tool)
 	}
 	dir := t.TempDir()
@@ -35,7 +35,7 @@ func TestInstallers(t *testing.T) {
 	}
 	const check = "release check shop 1.0 "
 	expect(t, 0, "push --product shop --version 1.0 @/pushed/shop.7z", "in 3 files")
-	for _, name := range strings.Fields("shop.msi shop.7z app.asar split.asar shop.snap shop.AppImage nested.tgz") {
+	for _, name := range strings.Fields("shop.msi shop.7z app.asar split.asar shop.snap shop.AppImage nested.tgz external external/shop.msi external.tar") {
 		expect(t, 0, check+"@/pushed/"+name, "shipped program")
 		expect(t, 3, check+"--json @/other/"+name, `"other-build"`)
 	}
@@ -44,6 +44,12 @@ func TestInstallers(t *testing.T) {
 			"a cpio archive", "an ISO image", "a self-extracting archive", "cut short", "is encrypted", "split.asar.unpacked, which is missing",
 			"the folder from which you made it")
 	}
+	for _, name := range []string{"msi", "msi.tar"} {
+		expect(t, 3, check+"@/pushed/linux @/"+name, "wrapper.msi", "readme.msi", "may wrap another installer", "mixed.msi/Binary.Setup",
+			`its cabinet "a.cab" is not beside it`)
+	}
+	expect(t, 3, check+"@/truncated", "shop.msi A shipped file is not checked", "1 gap")
+	expect(t, 0, check+"@/pushed/external/A.CAB @/pushed/external/shop.msi", "1 shipped program")
 	expect(t, 0, check+"@/pushed", "is complete")
 	expect(t, 0, check+"--exclude *.unpacked @/pushed", "is complete")
 	// A push ignores installers, or takes them for programs.

@@ -4,7 +4,7 @@
 #   race       a C compiler, for go test -race
 #   cab        cabextract, gcab, 7z, bsdtar: other people's cabinet readers
 #   archives   xz, zstd, bzip2, dpkg-deb, rpmbuild: what archives are made with, beside those
-#   installers wixl, mksquashfs, makensis, cpio, genisoimage, and asar in CACHE/npm; wants node
+#   installers wixl, msitools, mksquashfs, makensis, cpio, genisoimage, and asar in CACHE/npm; wants node
 #   debuggers  gdb, debuginfod-find, elfutils, lldb, llvm tools, clang, lld, binutils
 #   clients    valgrind, dwz, and delve in CACHE/delve; wants debuggers and Go
 #   smb        smbd and smbclient
@@ -58,7 +58,7 @@ commands() {
 	race) echo "gcc" ;;
 	cab) echo "cabextract gcab 7z|7za bsdtar" ;;
 	archives) echo "xz zstd bzip2 dpkg-deb rpmbuild" ;;
-	installers) echo "wixl mksquashfs makensis cpio genisoimage" ;;
+	installers) echo "wixl msiinfo msibuild mksquashfs makensis cpio genisoimage" ;;
 	debuggers)
 		echo "gdb debuginfod-find eu-readelf eu-stack eu-addr2line objcopy strip readelf gcc" \
 			"lldb-$LLVM|lldb clang-$LLVM|clang lld-link-$LLVM|lld-link" \
@@ -94,7 +94,7 @@ packages() {
 	race) echo "gcc libc6-dev" ;;
 	cab) echo "cabextract gcab p7zip-full libarchive-tools" ;;
 	archives) echo "xz-utils zstd bzip2 dpkg rpm" ;;
-	installers) echo "wixl squashfs-tools nsis cpio genisoimage" ;;
+	installers) echo "wixl msitools squashfs-tools nsis cpio genisoimage" ;;
 	debuggers) echo "gdb debuginfod elfutils binutils gcc libc6-dev lldb-$LLVM llvm-$LLVM clang-$LLVM lld-$LLVM" ;;
 	clients) echo "valgrind dwz" ;;
 	smb) echo "samba smbclient" ;;

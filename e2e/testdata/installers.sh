@@ -17,6 +17,11 @@ for build in pushed other; do
 		<Feature Id="F" Level="1"><ComponentRef Id="C"/></Feature></Product></Wix>
 	END
 	wixl -o shop.msi shop.wxs
+	mkdir external
+	cp shop.msi external
+	msiinfo extract shop.msi a.cab >external/A.CAB
+	msibuild external/shop.msi -q "UPDATE Media SET Cabinet='a.cab'"
+	tar cf external.tar external/A.CAB external/shop.msi
 	7z a shop.7z win linux
 	"$1" pack linux app.asar
 	"$1" pack linux split.asar --unpack shop
@@ -38,3 +43,19 @@ head -c 3000 pushed/shop.msi >closed/cut.msi
 7z a -psecret closed/secret.7z pushed/win
 cp other/split.asar closed
 tar cf closed.tar closed
+
+mkdir msi truncated
+cp pushed/external/shop.msi msi/lonely.msi
+cp pushed/external/shop.msi truncated
+head -c 200 pushed/external/A.CAB >truncated/a.cab
+variant() { # output, file for the Binary table, another sed command
+	sed -e "s|<Media|<Binary Id=\"Setup\" SourceFile=\"$2\"/>&|" -e 's|win/|pushed/win/|' -e "$3" pushed/shop.wxs >variant.wxs
+	wixl -o "$1" variant.wxs
+}
+variant msi/wrapper.msi closed/nsis.exe 's|<File [^>]*>|<CreateFolder/>|'
+variant msi/readme.msi other/linux/shop 's|<File [^>]*>|<File Id="f1" Name="readme.txt" Source="shop.nsi"/>|'
+variant msi/mixed.msi closed/nsis.exe ''
+tar cf msi.tar msi
+lld-link-19 /dll /noentry /nodefaultlib other/main.o /out:action.dll
+cat other/external/A.CAB >>action.dll
+variant pushed/action.msi action.dll ''

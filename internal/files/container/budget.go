@@ -51,6 +51,9 @@ func NewBudget(l Limits, packed int64) *Budget { return &Budget{limits: l, packe
 // Take counts bytes that are unpacked out of a member as if they were one.
 func (b *Budget) Take(bytes int64) error { return b.add(&b.read, int(bytes)) }
 
+// AddPacked counts another file of the same archive, which raises the number of bytes that it may unpack to.
+func (b *Budget) AddPacked(bytes int64) { b.packed += bytes }
+
 // Name counts the name that a caller keeps of a member. Names may be up to 1 MiB long
 // each, and cost an archive next to nothing.
 func (b *Budget) Name(name string) error {

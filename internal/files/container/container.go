@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"os"
 	"path"
 	"strings"
 	"time"
@@ -40,6 +41,9 @@ type Source struct {
 	io.ReaderAt
 	Size int64
 	Name string // base name, from which that of a compressed file follows
+
+	// OpenSibling opens a file in the same directory, such as an external cabinet of an MSI. It may be nil.
+	OpenSibling func(name string) (*os.File, error)
 }
 
 // A Member is one regular file of a container, or another name of one. It is valid until
@@ -145,6 +149,8 @@ type walk struct {
 	shipped  bool // see WalkShipped
 	visitErr error
 	modified time.Time // of the next member
+
+	openSibling func(name string) (*os.File, error) // as in Source
 }
 
 // errStop ends a walk whose visit failed; visitErr has the reason.

@@ -29,7 +29,7 @@ func IsInstaller(ctx context.Context, src Source) (bool, error) {
 // WalkShipped is Walk that also opens MSI, squashfs, AppImage and asar. For any other file that IsInstaller recognizes, the error
 // wraps ErrUnsupported and says what the file is.
 func WalkShipped(ctx context.Context, src Source, b *Budget, visit func(Member) error) error {
-	return (&walk{ctx: ctx, budget: b, visit: visit, shipped: true}).run(src)
+	return (&walk{ctx: ctx, budget: b, visit: visit, shipped: true, openSibling: src.OpenSibling}).run(src)
 }
 
 // A signature is a sequence of bytes that reveals a kind of file.

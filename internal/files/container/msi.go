@@ -2,13 +2,18 @@ package container
 
 import (
 	"cmp"
+	"debug/pe"
+	"encoding/binary"
 	"errors"
 	"io"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/richardlehane/mscfb"
+
+	"symkeep/internal/symfile"
 )
 
 // An MSI is a compound file ([MS-CFB]) whose streams are tables and cabinets. The cabinets name each file by its key in the table
@@ -29,7 +34,7 @@ func (w *walk) msi() error {
 	if err != nil {
 		return w.fault("%s: MSI: %v", w.name, err)
 	}
-	cabinets, err := db.cabinets()
+	cabinets, external, err := db.cabinets()
 	if err != nil {
 		return w.fault("%s: MSI: %v", w.name, err)
 	}
@@ -45,22 +50,97 @@ func (w *walk) msi() error {
 			return w.fault("%s: MSI: %v", w.name, err)
 		}
 	}
+	for _, name := range external {
+		if len(missing) == 0 || w.openSibling == nil {
+			break
+		}
+		if err := w.externalCabinet(name, rename); err != nil {
+			return err
+		}
+	}
 	if len(missing) > 0 {
 		return unsupported("it installs files that are stored outside of it, such as %s", slices.Min(slices.Collect(maps.Values(missing))))
+	}
+	if len(paths) == 0 { // the caller reports the whole MSI
+		return nil
+	}
+	return w.wrappedInstallers(db)
+}
+
+// externalCabinet visits the members of a cabinet beside the MSI.
+func (w *walk) externalCabinet(name string, visit func(Member) error) error {
+	file, err := w.openSibling(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return unsupported("its cabinet %.80q is not beside it", name)
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	inner := &walk{ctx: w.ctx, budget: w.budget, visit: visit, in: &input{r: file}, size: info.Size(), name: name, links: true}
+	if !inner.has(0, "MSCF") {
+		return inner.fault("%s: %v", name, errors.New("not a cabinet"))
+	}
+	return inner.cabinet()
+}
+
+// wrappedInstallers visits the installers in the Binary table, which custom actions run. It skips DLLs: those are the custom
+// actions themselves, and WiX appends a cabinet to managed ones.
+func (w *walk) wrappedInstallers(db *database) error {
+	for _, name := range slices.Sorted(maps.Keys(db.streams)) {
+		if !strings.HasPrefix(name, "Binary.") {
+			continue
+		}
+		f := db.streams[name]
+		if err := w.budget.Take(f.Size); err != nil {
+			return err
+		}
+		r := stream{w, f}
+		inner := &walk{ctx: w.ctx, in: &input{r: r}, size: f.Size, name: name}
+		inner.format, _ = symfile.Sniff(inner.in, f.Size) // inner.in records a read error
+		wrapped := !inner.isDLL() && inner.installer() != nil
+		if inner.in.err != nil {
+			return inner.in.err
+		}
+		if !wrapped {
+			continue
+		}
+		if err := w.member(name, f.Size, io.NewSectionReader(r, 0, f.Size)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// cabinets returns the embedded cabinets.
-func (db *database) cabinets() (list []*mscfb.File, err error) {
+func (w *walk) isDLL() bool {
+	const headerPointer, characteristics = 0x3c, 22
+	pointer := w.peek(headerPointer, 4)
+	if w.format != symfile.PE || len(pointer) < 4 {
+		return false
+	}
+	flags := w.peek(int64(binary.LittleEndian.Uint32(pointer))+characteristics, 2)
+	return len(flags) == 2 && binary.LittleEndian.Uint16(flags)&pe.IMAGE_FILE_DLL != 0
+}
+
+// cabinets returns the embedded cabinets, and the file names of the external ones.
+func (db *database) cabinets() (embedded []*mscfb.File, external []string, err error) {
 	media, err := db.rows("Media", "Cabinet")
 	for _, row := range append(media, []string{"#" + moduleCabinet}) {
-		if name, embedded := strings.CutPrefix(row[0], "#"); embedded && db.streams[name] != nil {
-			list = append(list, db.streams[name])
+		name, isStream := strings.CutPrefix(row[0], "#")
+		switch {
+		case isStream && db.streams[name] != nil:
+			embedded = append(embedded, db.streams[name])
 			delete(db.streams, name) // several rows may name it
+		case !isStream && name != "":
+			external = append(external, name)
 		}
 	}
-	return list, err
+	slices.Sort(external)
+	return embedded, slices.Compact(external), err
 }
 
 // filePaths returns the installed paths by the keys of the files.

@@ -32,7 +32,7 @@ var (
 	}
 	// finalMarkers are at the end of the file, or in front of its signature.
 	finalMarkers = []marker{
-		{"MEI\x0c\x0b\x0a\x0b\x0e", "a program of PyInstaller"}, {"ADVINSTSFX", "an installer of Advanced Installer"},
+		{pyInstallerMagic, "a single-file PyInstaller program"}, {"ADVINSTSFX", "an installer of Advanced Installer"},
 		{"\xf8\x68\xd6\x99\x1c\x0a\x63\xc2", "an installer of Qt"},
 	}
 	// resourceMarkers are in resources that make up most of a program.
@@ -113,7 +113,10 @@ func (w *walk) payloadKind(p programParts) string {
 	if w.isDotnetBundle() {
 		return "a single-file program of .NET"
 	}
-	tail := min(w.size, 64<<10+w.size/100) // a signature of macOS grows with the file
+	if w.isPyInstallerLauncher() {
+		return ""
+	}
+	tail := w.tailSize()
 	if kind := cmp.Or(w.findMarker(p.end, 32<<10, appendedMarkers), w.findMarker(w.size-tail, tail, finalMarkers)); kind != "" {
 		return kind
 	}
@@ -133,6 +136,9 @@ func (w *walk) payloadKind(p programParts) string {
 	}
 	return ""
 }
+
+// tailSize returns how far from the end a final marker may be. A macOS code signature, which follows it, grows with the file.
+func (w *walk) tailSize() int64 { return min(w.size, 64<<10+w.size/100) }
 
 func (w *walk) findMarker(off, n int64, markers []marker) string {
 	for _, m := range markers {
@@ -163,7 +169,7 @@ func (w *walk) endsWithZippedPrograms() bool {
 		return false
 	}
 	found := errors.New("a member may have code")
-	err := WalkZip(w.ctx, Source{w.in, w.size, w.name}, NewBudget(DefaultLimits(), w.size), func(m Member) error {
+	err := WalkZip(w.ctx, Source{ReaderAt: w.in, Size: w.size, Name: w.name}, NewBudget(DefaultLimits(), w.size), func(m Member) error {
 		head, err := io.ReadAll(io.LimitReader(m.Reader, symfile.SniffLen))
 		if format, _ := symfile.Sniff(bytes.NewReader(head), int64(len(head))); err != nil || mayHaveCode(format) || bytes.HasPrefix(head, []byte(compoundMagic)) {
 			return found

@@ -155,6 +155,17 @@ func TestShippedFaults(t *testing.T) {
 	}
 }
 
+// pyInstallerArchive returns a table of contents with entries of the given types, and its cookie.
+func pyInstallerArchive(types string) string {
+	var b []byte
+	for _, kind := range []byte(types) {
+		entry := [32]byte{3: 32, 17: kind, 18: 'a'}
+		b = append(b, entry[:]...)
+	}
+	cookie := [88]byte{'M', 'E', 'I', 12, 11, 10, 11, 14, 19: byte(len(b))}
+	return string(b) + string(cookie[:])
+}
+
 func TestIsInstaller(t *testing.T) {
 	path, _ := os.Executable()
 	self, err := os.ReadFile(path) // has every marker among its constants
@@ -168,6 +179,8 @@ func TestIsInstaller(t *testing.T) {
 		{"symkeep", string(self), false},
 		{"game", string(self) + string(zipOf(t, small)), false},
 		{"unpacker", string(self) + string(zipOf(t, []member{{"a.so", "\x7fELF"}})), true},
+		{"onedir", string(self) + pyInstallerArchive("msoz"), false},
+		{"onefile", string(self) + pyInstallerArchive("msbz"), true},
 		{"a.test.js.snap", "// Jest Snapshot v1\n", false},
 		{"start.sh", "#!/bin/sh\nexec ./shop\n", false},
 		{"install", "#!/usr/bin/env bash\nbase64 -d <<END | tar xz\nH4sIAAAA\nEND\n", true},
@@ -202,11 +215,13 @@ func FuzzAsar(f *testing.F) {
 
 func FuzzMSI(f *testing.F) {
 	f.Add(msiOf(f, tree[4:], embedded))
+	f.Add(msiOf(f, tree[4:], embedded+`<Binary Id="Setup" SourceFile="a.wxs"/>`))
 	fuzz(f, "a.msi")
 }
 
 func FuzzPayload(f *testing.F) {
 	f.Add([]byte("\x7fELF\x02\x01\x01\x00AI\x02\x00\x00\x00\x00\x00\x02\x00\x3e\x00\x01" + strings.Repeat("\x00", 100)))
 	f.Add([]byte("MZ" + strings.Repeat("\x00", 58) + "\x40\x00\x00\x00PE\x00\x00\x64\x86\x01" + strings.Repeat("\x00", 100)))
+	f.Add([]byte("\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 100) + pyInstallerArchive("sz")))
 	fuzz(f, "setup")
 }

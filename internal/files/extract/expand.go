@@ -56,7 +56,11 @@ func (d *Dir) Expand(ctx context.Context, r io.ReaderAt, size int64, path string
 		e.files = slices.Grow(e.files, max(s.members-len(e.files), 0)) // append would copy a long list many times
 		return nil
 	}
+	e.root = path
 	err := e.open(r, size, path)
+	if err == nil {
+		err = e.expandPostponed()
+	}
 	if err != nil {
 		clear(e.linked)
 		for _, f := range e.files {
@@ -92,6 +96,9 @@ type expansion struct {
 	visited int             // members so far
 	refusal error           // of survey; it refuses the outermost archive
 	ahead   map[string]bool // answers of skip that survey asked for
+
+	root      string // path of the outermost archive
+	postponed postponed
 }
 
 // skips reports whether path is left out. It does not ask again about a second member with
@@ -125,6 +132,7 @@ func (e *expansion) open(r io.ReaderAt, size int64, path string) error {
 	walk := container.Walk
 	if e.d.shipped {
 		walk = container.WalkShipped
+		src.OpenSibling = func(name string) (*os.File, error) { return e.openSibling(r, path, name) }
 	}
 	return walk(e.ctx, src, e.budget, func(m container.Member) error {
 		archive, path := path, path+"/"+m.Path
@@ -340,6 +348,9 @@ func (f *File) subject() validate.File {
 
 // nested expands an archive that is a member.
 func (e *expansion) nested(f *File) (*File, error) {
+	if e.postpone(f) {
+		return nil, nil
+	}
 	file, err := os.Open(f.Local)
 	if err != nil {
 		return nil, err

@@ -38,15 +38,16 @@ type Dir struct {
 
 	surveyAfter int // tests lower it
 
-	mu       sync.Mutex
-	split    map[string]bool // see SplitArchives
-	path     string
-	lock     *os.File // tells other processes that path is in use; nil before it is
-	files    int
-	closed   bool
-	step     int64  // bytes of the last promise
-	promised int64  // bytes of space that nothing was written to yet
-	release  func() // gives the newest promise back; nil before the first
+	mu          sync.Mutex
+	split       map[string]bool // see SplitArchives
+	msiCabinets []string
+	path        string
+	lock        *os.File // tells other processes that path is in use; nil before it is
+	files       int
+	closed      bool
+	step        int64  // bytes of the last promise
+	promised    int64  // bytes of space that nothing was written to yet
+	release     func() // gives the newest promise back; nil before the first
 }
 
 // New returns a Dir below parent; an empty parent is the system's directory for

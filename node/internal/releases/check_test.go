@@ -127,6 +127,8 @@ func TestGaps(t *testing.T) {
 		{"2.2 good a.so.1 b-2.2.so c22.so d-58.so e-0123abcd.so, 2.3 good a.so.2 b-2.3.so c23.so d-59.so e-fedc4567.so", ""},
 		{"2.2 good h264.so p-1.so p-2.so, 2.3 good h265.so p-2.so", "not-pushed[h264.so p-1.so]"},
 		{"2.2 good a b, 2.3 good a libz.so- libc++_shared.so- release-ignore=b,libz*", ""},
+		{"2.3 good app/app- app/_internal/libpython3.12.so b-", "no-lines[b]"},
+		{"2.3 good app- tool- _internal/libpython3.12.so", "no-lines[app tool]"},
 		{"2.3 good a- release-ignore=l*", "no-lines[a]"},
 	} {
 		for text := range strings.SplitSeq(tt.pushes, ", ") {

@@ -87,6 +87,7 @@ func newContent(p catalog.Package, files []catalog.File) *content {
 	refineSystems(c.parts, p.Labels)
 	c.pairReadyToRun()
 	c.markRuntimes()
+	c.markPyInstallerLaunchers()
 	return c
 }
 

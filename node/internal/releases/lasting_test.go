@@ -226,6 +226,16 @@ func TestLaunchers(t *testing.T) {
 	}
 }
 
+func TestPyInstallerLauncherWithoutID(t *testing.T) {
+	programs := newContent(catalog.Package{ID: "pushed"}, []catalog.File{
+		{Path: "app/app", Kind: catalog.KindELF, Arch: "x64"},
+		{Path: "app/_internal/libpython3.13.so.1.0", Kind: catalog.KindELF, Arch: "x64"},
+	}).programs()
+	if !programs[0].isRuntime() || programs[1].isRuntime() {
+		t.Errorf("isRuntime = %t and %t, want only the launcher", programs[0].isRuntime(), programs[1].isRuntime())
+	}
+}
+
 func TestLatestAndScopes(t *testing.T) {
 	w := newWorld(t)
 	w.play(t, "old", "1 good a-, 2 good a-")

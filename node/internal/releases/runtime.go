@@ -48,6 +48,36 @@ func (c *content) markRuntimes() {
 	}
 }
 
+// pyInstallerLibrary matches the Python library of a PyInstaller directory, and captures the directory of the launcher.
+var pyInstallerLibrary = lazyre.New(`^(.*/)?_internal/(libpython3[^/]*|python3\d*\.dll|Python(\.framework/.*)?)$`)
+
+// markPyInstallerLaunchers marks the only executable beside the _internal directory of a pushed PyInstaller build. Among shipped
+// files, the client has already recognized the launcher by its content.
+func (c *content) markPyInstallerLaunchers() {
+	images := map[string][]*part{} // by the directory of a launcher
+	for i := range c.parts {
+		if file := c.parts[i].path; c.ID != "" && strings.Contains(file, "_internal/") {
+			if m := pyInstallerLibrary().FindStringSubmatch(file); m != nil {
+				images[m[1]] = nil
+			}
+		}
+	}
+	for i := range c.parts {
+		p := &c.parts[i]
+		dir, _ := path.Split(p.path)
+		mayRun := p.image || p.id == "" // without a build ID, no key says whether it is an executable
+		if _, isBundle := images[dir]; isBundle && mayRun {
+			images[dir] = append(images[dir], p)
+		}
+	}
+	for _, parts := range images {
+		isOneFile := !slices.ContainsFunc(parts, func(p *part) bool { return p.path != parts[0].path }) // a universal binary has several parts
+		for _, p := range parts {
+			p.runtime = p.runtime || isOneFile
+		}
+	}
+}
+
 // isRuntime reports whether a program comes with a toolchain, so that no build has its lines. A team that pushes lines for a name
 // such as System.Shop.dll has built the file itself.
 func (g *program) isRuntime() bool {

@@ -25,8 +25,12 @@ import (
 // error, because its build may have failed. Another file, such as the README that dist/* matches, only gets a note.
 func readShipped(ctx context.Context, paths, exclude []string, notes io.Writer) (all []catalog.File, err error) {
 	report := skipReporter{notes, map[string]bool{}}
-	for _, name := range paths {
-		files, err := readPath(ctx, name, exclude, report)
+	var cabinets msiCabinets
+	for _, name := range cabinetsLast(paths) {
+		if cabinets.contains(name) {
+			continue
+		}
+		files, err := readPath(ctx, name, exclude, report, &cabinets)
 		if err != nil {
 			return nil, err
 		}
@@ -86,23 +90,34 @@ func lackingUnpacked(archives []string, scanned []agent.File) (files []catalog.F
 	return files
 }
 
-func readPath(ctx context.Context, name string, exclude []string, report skipReporter) (files []catalog.File, err error) {
+func readPath(ctx context.Context, name string, exclude []string, report skipReporter, cabinets *msiCabinets) (files []catalog.File, err error) {
 	dir, paths := extract.NewShipped(), withUnpacked(name)
 	defer dir.Close()
 	scanned, err := agent.Scan(ctx, agent.Config{Paths: paths, Exclude: exclude}, dir, report)
 	if err != nil && len(scanned) == 0 { // with files, the error says that a push of them would be empty or too large
 		return nil, err
 	}
+	*cabinets = append(*cabinets, dir.MSICabinets()...)
+	scanned, err = cabinets.removeFrom(scanned, name, exclude)
+	if err != nil {
+		return nil, err
+	}
 	if len(paths) == 1 { // otherwise withUnpacked has found the folder
 		files = lackingUnpacked(dir.SplitArchives(), scanned)
 	}
 	var subjects []validate.File
+	launchers := 0
 	for _, f := range scanned {
 		subject := validate.File{No: len(subjects), Path: f.Path, Size: f.Size, SHA256: f.SHA256, Archive: f.Archive}
 		subject.Open = func() (validate.ReaderAtCloser, error) { return os.Open(f.Local) }
 		switch {
 		case f.Archive != nil && !errors.Is(f.Archive, validate.ErrNoSymbols):
 			files = append(files, unopened(f.Path, strings.TrimSuffix(f.Archive.Error(), ": "+container.ErrUnsupported.Error())))
+		case f.Archive != nil && hasExt(f.Path, ".msi"):
+			files = append(files, unopened(f.Path, "it installs no program itself, so it may wrap another installer"))
+		case isPyInstallerLauncher(f):
+			launchers++
+			report.Report(agent.Event{Event: agent.EventSkipped, Path: f.Path, Message: "the PyInstaller launcher needs no symbols"})
 		case !f.Ignored && !validate.Ignored(subject, f.Identity):
 			subjects = append(subjects, subject)
 		}
@@ -111,7 +126,9 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 		if len(scanned) != 1 || !scanned[0].Explicit || scanned[0].Archive != nil || scanned[0].Identity.Class == validate.ClassDisguise {
 			return nil, nothingToCheck(name)
 		}
-		report.Report(agent.Event{Event: agent.EventSkipped, Path: name, Message: "it is no program"})
+		if launchers == 0 {
+			report.Report(agent.Event{Event: agent.EventSkipped, Path: name, Message: "it is no program"})
+		}
 		return nil, nil
 	}
 	found, err := validate.Package(ctx, subjects, validate.Options{})
@@ -119,6 +136,20 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 		files = append(files, shippedFile(subjects[i], r))
 	}
 	return files, err
+}
+
+// isPyInstallerLauncher is false for a file that can't be read, so that the validation reports the error.
+func isPyInstallerLauncher(f agent.File) bool {
+	if f.Ignored {
+		return false
+	}
+	file, err := os.Open(f.Local)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	found, err := container.IsPyInstallerLauncher(file, f.Size)
+	return found && err == nil
 }
 
 // shippedFile returns the facts that a node reads.

@@ -43,7 +43,7 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 		return api.Acceptances{}, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
 	}
 	if len(q.Gaps) > 0 && s.fsm.FeatureLevel() >= raftfsm.FeatureReleases {
-		list, err = s.withPaths(ctx, q, list)
+		list, err = s.withPaths(ctx, q, list, len(stored.Acceptances))
 		if err != nil {
 			return api.Acceptances{}, err
 		}
@@ -70,8 +70,9 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 }
 
 // withPaths replaces each accepted file name with a scoped acceptance for each of its paths. Older clients send only names, so
-// their paths come from a check. That check doesn't know shipped files, for which the name has to do.
-func (s *Service) withPaths(ctx context.Context, q api.AcceptRequest, list []catalog.Acceptance) ([]catalog.Acceptance, error) {
+// their paths come from a check. That check doesn't know shipped files, so each of those gets a placeholder directory, numbered
+// after the stored acceptances.
+func (s *Service) withPaths(ctx context.Context, q api.AcceptRequest, list []catalog.Acceptance, stored int) ([]catalog.Acceptance, error) {
 	gaps := q.Gaps
 	if !slices.ContainsFunc(gaps, func(g api.ReleaseGap) bool { return len(g.Paths) > 0 }) {
 		checked, err := s.CheckRelease(ctx, api.ReleaseRequest{Product: q.Product, Version: q.Version, NoFetch: true})
@@ -87,6 +88,12 @@ func (s *Service) withPaths(ctx context.Context, q api.AcceptRequest, list []cat
 			paths[a] = append(paths[a], file)
 		}
 	}
+	requested := map[catalog.Acceptance]int{}
+	for _, g := range q.Gaps {
+		for _, file := range g.Files {
+			requested[acceptanceFor(g, file, q.Version)]++
+		}
+	}
 	var scoped []catalog.Acceptance
 	for _, a := range list {
 		if a.Kind == "" {
@@ -95,7 +102,9 @@ func (s *Service) withPaths(ctx context.Context, q api.AcceptRequest, list []cat
 		}
 		files := paths[a]
 		if files == nil {
-			files = []string{path.Base(a.Pattern)}
+			for i := range requested[a] {
+				files = append(files, fmt.Sprintf("unknown-%d/%s", stored+len(scoped)+i, path.Base(a.Pattern)))
+			}
 		}
 		for _, file := range files {
 			a.Path = path.Clean(file)

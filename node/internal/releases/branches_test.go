@@ -62,6 +62,8 @@ func TestAcceptanceScope(t *testing.T) {
 		"third-party file":          "1.0.0 good a z-, 1.0.1 good a z-, all 1.0.1, 1.1.0 good a z-, 1.1.0 =",
 		"older loss":                "1.0.0 good a b, 1.1.0 good a, 1.1.1 good a, all 1.1.1, 1.2.0 good a, 1.2.0 =",
 		"expired ancestors":         "1 good a-, all 1, 2 good a-, expire 1, expire 2, 3 good a-, 3 =",
+		"expired namesakes":         "1.0.0 good x/c y/c-, all 1.0.0, 1.1.0 good x/c- y/c, 1.1.1 good x/c y/c-, expire 2, 1.1.1 = +no-lines[c]",
+		"expired first baseline":    "1.0.0 good a b, 1.0.1 good a, 1.0.2 good a b-, 1.1.0 good a b-, all 1.1.0, 1.0.3 good a, expire 3, 1.1.0 =",
 		"deleted ancestors":         "1 good a b, 2 good a, all 2, purge 1, purge 2, 3 good a, 3 =",
 		"imported ancestors":        "1 good a- imported-from=x, 2 good a- imported-from=x, all 1, 3 good a-, expire 1, expire 2, 3 =",
 		"pattern":                   "1.4.0 good a b, 2.0.0 good a, accept b, 1.4.1 good a, 1.4.1 =",
@@ -95,6 +97,19 @@ func TestAcceptWithoutPaths(t *testing.T) {
 	w.play(t, "app", "1 =, 2 good w/u- x/u- y/u-, 2 = +no-lines[u]")
 }
 
+func TestAcceptShippedWithoutPaths(t *testing.T) {
+	w := newWorld(t)
+	w.play(t, "app", "1 good a")
+	gaps := []api.ReleaseGap{{Kind: api.GapNotPushed, Platform: "Linux x64", Files: []string{"u", "u"}}}
+	if _, err := w.AcceptGaps(t.Context(), api.AcceptRequest{Product: "app", Version: "1", Gaps: gaps}); err != nil {
+		t.Fatal(err)
+	}
+	shipped := []catalog.File{w.elf("x/u-"), w.elf("y/u-"), w.elf("z/u-")}
+	if got := w.gaps(t, api.ReleaseRequest{Product: "app", Version: "1", Shipped: shipped}); got != "not-pushed[z/u]" {
+		t.Errorf("gaps = %q, want only the third file", got)
+	}
+}
+
 func TestWithdrawOnOneBranch(t *testing.T) {
 	w := newWorld(t)
 	w.play(t, "app", "1.0 good a b, 2.0 good a, 1.1 good a, all 2.0, all 1.1")
@@ -109,7 +124,7 @@ func TestWithdrawOnOneBranch(t *testing.T) {
 // change the status of a release.
 func TestStatusIsStable(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(fulltest.Rounds(2, 30)) {
+	for seed := range uint64(fulltest.Rounds(2, 12)) {
 		w, random := newWorld(t), rand.New(rand.NewPCG(seed, 1))
 		type release struct {
 			id       catalog.PackageID
@@ -117,6 +132,7 @@ func TestStatusIsStable(t *testing.T) {
 			complete bool
 		}
 		var releases []release
+		var history []string
 		patches := map[int]int{}
 		for step := range 40 {
 			minor := step/6 + random.IntN(3)
@@ -127,22 +143,25 @@ func TestStatusIsStable(t *testing.T) {
 				files += []string{name, name, name, name + "-", ""}[random.IntN(5)]
 			}
 			r.id = w.push("app", r.version+" good "+files)
+			history = append(history, r.version+" good "+files)
 			r.complete = w.gaps(t, api.ReleaseRequest{Product: "app", Version: r.version}) == ""
 			if !r.complete && random.IntN(2) == 0 {
 				w.play(t, "app", "all "+r.version)
 				r.complete = true
+				history = append(history, "all "+r.version)
 			}
 			releases = append(releases, r)
 			if random.IntN(2) == 0 {
 				i := random.IntN(len(releases))
 				w.expire(t, releases[i].id)
+				history = append(history, "expire "+releases[i].version)
 				releases = append(releases[:i], releases[i+1:]...)
 				w.play(t, "app", "restart")
 			}
 			for _, r := range releases {
 				gaps := w.gaps(t, api.ReleaseRequest{Product: "app", Version: r.version})
 				if r.complete != (gaps == "") {
-					t.Fatalf("seed %d, step %d: gaps of %s = %q, want complete: %t", seed, step, r.version, gaps, r.complete)
+					t.Fatalf("seed %d, after %q: gaps of %s = %q, want complete: %t", seed, history, r.version, gaps, r.complete)
 				}
 			}
 		}

@@ -148,7 +148,7 @@ var errTooLarge = fmt.Errorf("more than %d packages or %d programs and debug fil
 
 // loadAll loads versions with their lasting gaps. l is nil if the request names the previous version.
 func (s *Service) loadAll(ctx context.Context, selected selection, l *ledger) (all []*release, err error) {
-	for i, v := range selected {
+	for _, v := range selected {
 		r, err := s.load(ctx, v)
 		if errors.Is(err, errTooLarge) {
 			err = fmt.Errorf("version %s has %w", v.spelling(), err)
@@ -156,15 +156,15 @@ func (s *Service) loadAll(ctx context.Context, selected selection, l *ledger) (a
 		if err == nil && l != nil {
 			r.lasting, err = l.gapsOf(v.name)
 		}
-		if err == nil && i > 0 && selected[0].fixed != nil {
-			err = s.addInventory(l.product, &v, r)
-		}
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, r)
 	}
-	return all, nil
+	if selected[0].fixed != nil {
+		err = s.restoreDeleted(l.product, selected[1:], all[1:])
+	}
+	return all, err
 }
 
 func (s *Service) load(ctx context.Context, v version) (*release, error) {

@@ -37,7 +37,8 @@ func (r *release) compareWith(baselines []*release, programs []*program) compari
 	vanished, withLines := r.remembered(programs) // the baseline that had them may be deleted
 	vanished = without(vanished, c.missing)
 	c.expected, c.missing = append(c.expected, vanished...), append(c.missing, vanished...)
-	for _, pairs := range []map[*program]*program{successors(append(richer, without(withLines, richer)...), programs), pairs} {
+	// Later pairs take precedence. Recorded losses are paired on their own, so that an inherited loss with the same name can't hide one.
+	for _, pairs := range []map[*program]*program{successors(withLines, programs), successors(richer, programs), pairs} {
 		for old, g := range pairs {
 			if was, is := old.debugPart(), g.debugPart(); was != nil && (is == nil || collapsed(was.coverage, is.coverage)) {
 				c.richer[g] = old

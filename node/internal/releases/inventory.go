@@ -117,9 +117,22 @@ func programsOfInventory(inventory []catalog.InventoryEntry, v *version) (progra
 	return programs
 }
 
-// addInventory adds the programs that retention has deleted to a baseline.
-func (s *Service) addInventory(product string, v *version, r *release) error {
-	inventory, err := s.fsm.Inventory(product, v.name)
-	r.programs = append(r.programs, without(programsOfInventory(inventory, v), r.programs)...)
-	return err
+// restoreDeleted adds the programs that retention has deleted to fixed baselines. If one was deleted without an inventory, the
+// comparison can't be repeated from there on. The lasting gaps of the checked version already contain its result.
+func (s *Service) restoreDeleted(product string, versions []version, baselines []*release) error {
+	repeatable := true
+	for i, b := range baselines {
+		inventory, err := s.fsm.Inventory(product, versions[i].name)
+		if err != nil {
+			return err
+		}
+		repeatable = repeatable && len(b.good)+len(inventory) > 0
+		if !repeatable {
+			b.programs, b.lasting, b.failures = nil, nil, nil
+			continue
+		}
+		deleted := without(programsOfInventory(inventory, &versions[i]), b.programs)
+		b.programs = append(b.programs, deleted...)
+	}
+	return nil
 }

@@ -67,7 +67,7 @@ func TestBaselines(t *testing.T) {
 			t.Errorf("baselines(%s) among %s = %q, want %q", tt.version, tt.pushed, got, tt.want)
 		}
 		l := &lineage{timeline: x.timelineOf(""), product: p}
-		v := l.find(versionKey("", strings.ReplaceAll(tt.version, "#", "@")))
+		v := l.find(catalog.VersionKey("", strings.ReplaceAll(tt.version, "#", "@")))
 		fixed, want := l.searchTracks(v, (*version).isGood), namesOf(p.baselines(p.byName[v.name], (*version).isGood))
 		if !slices.Equal(fixed, want) {
 			t.Errorf("fixed baselines of %s among %s = %q, want %q", tt.version, tt.pushed, fixed, want)

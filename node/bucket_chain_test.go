@@ -63,7 +63,7 @@ func TestBucketSetBack(t *testing.T) {
 		newer := m.fsm.Bucket().Backup.Key
 		m.halt()
 
-		old.boot().awaitAlarm(newer, "backup restore", "take-over")
+		old.boot().awaitAlarm(newer, "backup restore")
 		own := old.pushBuild("own", nil, breakpad(3, 300))
 		wantError(t, "backup", second(old.c.StartBucketBackup(t.Context())), catalog.ErrConflict)
 		if _, err := old.c.TakeOverBucket(t.Context()); !strings.Contains(errText(err), "app tuesday") || old.isOK() || old.link.writes.Load() != 1 {

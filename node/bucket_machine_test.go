@@ -87,14 +87,21 @@ func (m machine) boot() machine {
 func (m machine) snapshot() machine {
 	m.t.Helper()
 	m.halt()
-	twin := newMachine(m.t, m.server)
+	twin := m.copyWith(m.server)
+	m.boot()
+	return twin
+}
+
+// copyWith returns a copy of a stopped machine that uses the bucket of server.
+func (m machine) copyWith(server *buckettest.Memory) machine {
+	m.t.Helper()
+	twin := newMachine(m.t, server)
 	twin.cfg.firstLevel = m.cfg.firstLevel
 	if err := os.CopyFS(twin.cfg.DataDir, os.DirFS(m.cfg.DataDir)); err != nil {
 		m.t.Fatal(err)
 	}
 	os.Chmod(twin.cfg.DataDir, 0o700)
 	os.Chmod(filepath.Join(twin.cfg.DataDir, "security"), 0o700)
-	m.boot()
 	return twin
 }
 
@@ -102,11 +109,17 @@ func (m machine) snapshot() machine {
 func (m machine) restore(object string) (machine, api.RestoreResult, error) {
 	fresh := newMachine(m.t, m.server)
 	fresh.cfg.firstLevel = m.cfg.firstLevel
-	r, err := offline.RestoreFrom(m.t.Context(), api.RestoreRequest{
-		Source: testBucketURL, Object: object, DataDir: fresh.cfg.DataDir,
-		BucketCredentialsFile: fresh.cfg.BucketCredentialsFile, BucketTransport: fresh.link, BucketPatience: api.RestorePatience,
-	}, nil)
+	request := fresh.restoreRequest()
+	request.Object = object
+	r, err := offline.RestoreFrom(m.t.Context(), request, nil)
 	return fresh, r, err
+}
+
+func (m machine) restoreRequest() api.RestoreRequest {
+	return api.RestoreRequest{
+		Source: testBucketURL, DataDir: m.cfg.DataDir,
+		BucketCredentialsFile: m.cfg.BucketCredentialsFile, BucketTransport: m.link, BucketPatience: api.RestorePatience,
+	}
 }
 
 // restores expects a restore with so many whole packages.

@@ -21,7 +21,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-var firstSeed = flag.Uint64("bucket-seed", 0, "first seed of TestBucketMonths")
+var firstSeed = flag.Uint64("bucket-seed", 0, "first seed of TestBucketMonths and TestBucketCorruptObjects")
 
 // TestBucketMonths uses a bucket for months, with the mistakes of operators. At random moments it restores, and expects every package
 // that a backup has reported, unless somebody has deleted it on purpose. Nodes run for minutes, and are stopped for the days between.

@@ -27,12 +27,15 @@ type bucketCluster struct {
 	objects *backing.Store
 }
 
-func startBucketCluster(t *testing.T, size int) *bucketCluster {
+func startBucketCluster(t *testing.T, size int, configure ...func(*Config)) *bucketCluster {
 	c := &bucketCluster{server: buckettest.NewMemory()}
 	c.server.Versioning.Store(true)
 	for i := range size {
 		n := newTestNode(t, fmt.Sprintf("n%d", i+1))
 		n.cfg.BucketCredentialsFile, n.cfg.bucketTransport, n.cfg.CacheBytes = buckettest.Credentials(t), c.server, 64<<20
+		for _, change := range configure {
+			change(&n.cfg)
+		}
 		if i > 0 {
 			n.cfg.Join = []string{c.nodes[0].gossip.Addr()}
 		}

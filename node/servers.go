@@ -116,6 +116,8 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 		apiv1.Members(n.memberChanges),
 		apiv1.Backup(n),
 		apiv1.SavedBackups(n.reporter.BackupSaved),
+		apiv1.BlobRepair(n.repairBlob),
+		apiv1.BackupList(n.offsite.ListBackups),
 		apiv1.Bucket(n.offsite),
 		apiv1.BucketChain(n.offsite),
 		apiv1.Programs(programs.Beside(self)),

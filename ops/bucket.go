@@ -74,7 +74,7 @@ func bucketSetCommand(env Env) *cobra.Command {
 		}
 		st, err = askLong(ctx, s, func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.SetBucket(ctx, r) })
 		if err == nil && r.URL != "" && st.Chain.DisplacedBy != "" {
-			err = errDisplaced
+			err = errNotBackingUp
 		}
 		return st, err
 	})
@@ -90,14 +90,14 @@ func bucketSetCommand(env Env) *cobra.Command {
 	return c
 }
 
-var errDisplaced = errors.New("the cluster saves no backup, because the bucket has a newer one")
+var errNotBackingUp = errors.New("the cluster is not backing up")
 
 func bucketBackupCommand(env Env) *cobra.Command {
 	return bucketTaskCommand(env, "backup", "make a backup now, and wait until it is complete", (*api.Client).StartBucketBackup,
 		func(asked, now api.BucketStatus) (bool, error) {
 			switch {
-			case now.Chain.DisplacedBy != "":
-				return true, errDisplaced
+			case now.Stopped() != nil:
+				return true, errNotBackingUp
 			case now.Upload.Index >= asked.BackupAsked && now.Upload.Lost > 0:
 				return true, errors.New(render.IncompleteBackup(now.Upload).Found)
 			}
@@ -116,6 +116,8 @@ func bucketCompareCommand(env Env) *cobra.Command {
 	c := bucketTaskCommand(env, "compare", "compare the bucket with the catalog now, and verify a sample or all objects", start,
 		func(asked, now api.BucketStatus) (bool, error) {
 			switch {
+			case now.Stopped() != nil && asked.Stopped() == nil:
+				return true, errNotBackingUp
 			case now.Compare.Index < asked.CompareAsked:
 				return false, nil
 			case now.Compare.Faulty():
@@ -163,11 +165,28 @@ func bucketTaskCommand(env Env, name, short string, start bucketRequest, ended f
 			progress.Store(new(render.BucketProgress(now)))
 			return done, "the cluster continues: see `symkeep bucket status`", err
 		})
+		foundFaults := st.Compare.Index > asked.Compare.Index && st.Compare.Faulty()
+		if err != nil && foundFaults {
+			progress.Store(new("waiting for the nodes to replace objects"))
+			st = awaitRepairs(ctx, s, st)
+		}
 		return st, err
 	})
 	timeout.Add(c.Flags(), time.Hour)
 	AcceptYes(c.Flags())
 	return c
+}
+
+// awaitRepairs waits briefly for the backup that follows a failed comparison, so that the printed status includes the repairs.
+func awaitRepairs(ctx context.Context, s *Servers, st api.BucketStatus) api.BucketStatus {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	for st.Stopped() == nil && st.Upload.Index < st.BackupAsked && sleep.For(ctx, pollEvery) {
+		if now, err := Ask(ctx, s, (*api.Client).Bucket); err == nil {
+			st = now
+		}
+	}
+	return st
 }
 
 func bucketTakeOverCommand(env Env) *cobra.Command {
@@ -187,7 +206,7 @@ func bucketTakeOverCommand(env Env) *cobra.Command {
 		}
 		return st, err
 	}
-	c := bucketPlanCommand(env, "take-over", "let a restored or displaced cluster write to the bucket, or end an objection", takeOver,
+	c := bucketPlanCommand(env, "take-over", "make this cluster the one that backs up to the bucket, for example after a restore", takeOver,
 		func(st api.BucketStatus) []string {
 			return []string{"make this cluster the owner of " + st.URL,
 				"if the former owner still runs, its backups stop, and this cluster may delete its cold files: never do this in a drill"}

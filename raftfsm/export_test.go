@@ -2,10 +2,12 @@ package raftfsm
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"maps"
 	"runtime/debug"
 	"slices"
@@ -15,6 +17,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/integrity"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
@@ -104,7 +107,7 @@ func CheckInvariants(f *FSM) []string {
 		c.names()
 		c.notices()
 		c.operate()
-		return nil
+		return checkIntegrity(tx)
 	})
 	if err != nil {
 		c.fail("%v", err)
@@ -113,6 +116,19 @@ func CheckInvariants(f *FSM) []string {
 		c.fail("stored head is %s, views see %s", stored, seen)
 	}
 	return c.broken
+}
+
+// checkIntegrity runs the checks of a backup, which must accept every state that commands can produce.
+func checkIntegrity(tx *bolt.Tx) error {
+	var file bytes.Buffer
+	if _, err := tx.WriteTo(&file); err != nil {
+		return err
+	}
+	pages := io.NewSectionReader(bytes.NewReader(file.Bytes()), 0, tx.Size())
+	if err := integrity.Pages(context.Background(), pages, [integrity.MetaSize]byte(file.Bytes())); err != nil {
+		return err
+	}
+	return integrity.Rows(context.Background(), tx)
 }
 
 type checker struct {

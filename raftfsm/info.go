@@ -23,6 +23,9 @@ type Info struct {
 // Info returns the Info of the current state.
 func (f *FSM) Info() Info { return infoOf(f.head.Load()) }
 
+// Path returns the path of the catalog file.
+func (f *FSM) Path() string { return f.path }
+
 func infoOf(h *schema.Head) Info {
 	return Info{Schema: h.Schema, ClusterID: h.ClusterID, AppliedIndex: h.AppliedIndex, AppliedTerm: h.AppliedTerm,
 		Feature: h.Feature, Hash: h.Hash}

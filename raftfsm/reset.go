@@ -60,6 +60,9 @@ func (f *FSM) ResetForNewCluster(id catalog.ClusterID, freezeMillis int64) (Rese
 		}
 		h.ClusterID = id
 		h.Bucket.ReadOnly, h.Bucket.Compare = h.Bucket.URL != "", catalog.BucketRun{}
+		if h.Bucket.ReadOnly {
+			h.Bucket.BackupAsked = h.AppliedIndex // see catalog.Bucket.BackedUpIndex
+		}
 		h.FrozenUntil = h.Clock + catalog.ClusterTime(freezeMillis)
 		s.putAlarms(nil)
 		s.updateLayout()

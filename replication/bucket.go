@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/bucket"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -128,7 +130,12 @@ func (r *Replicator) runHere(ctx context.Context, t peerapi.ObjectTask, row cata
 		}
 		return s.Erase(ctx, row)
 	case peerapi.VerifyObject:
-		return s.Verify(ctx, row)
+		err := s.Verify(ctx, row)
+		if errors.Is(err, bucket.ErrUnreadable) && len(row.Holders) == 0 {
+			// No node could replace the object, so keep trying it for debuggers. The next comparison decides whether it is lost.
+			return fmt.Errorf("%v: %w", err, bucket.ErrUnavailable)
+		}
+		return err
 	case peerapi.ReadBackObject:
 		return r.readBack(ctx, s, row)
 	case peerapi.ProbeObject:
@@ -216,7 +223,9 @@ func (r *Replicator) bucketLoop(ctx context.Context) error {
 			continue
 		}
 		away := slices.DeleteFunc(r.members(), r.cfg.Alive)
-		changed := b.Number != seen.Number || b.BucketSettings != seen.BucketSettings || b.BackupAsked != seen.BackupAsked || !slices.Equal(away, wereAway)
+		newSettings := b.Number != seen.Number || b.BucketSettings != seen.BucketSettings
+		newBackup := b.BackupAsked != seen.BackupAsked || b.AwaitsChain() != seen.AwaitsChain() // the first backup allows cold files
+		changed := newSettings || newBackup || !slices.Equal(away, wereAway)
 		every := time.Minute
 		if b.KeepLocalMillis > 0 {
 			every = min(every, time.Duration(b.KeepLocalMillis)*time.Millisecond/4)

@@ -36,7 +36,7 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 	}
 	var logged time.Time
 	r, err := offline.RestoreFrom(ctx, api.RestoreRequest{
-		Source: url, DataDir: cfg.DataDir,
+		Source: url, DataDir: cfg.DataDir, Alarm: true,
 		BucketCredentialsFile: cfg.BucketCredentialsFile, BucketRole: cfg.BucketRole, BucketCAFile: cfg.BucketCAFile, BucketPatience: api.RestorePatience,
 		Progress: func(status string) {
 			if time.Since(logged) >= logProgressEvery {
@@ -48,6 +48,9 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 	if err != nil {
 		return err
 	}
+	if r.Corrupt != "" {
+		log.Error("restored a corrupt catalog, because the bucket has no intact one", "err", r.Corrupt)
+	}
 	for _, why := range r.Skipped {
 		log.Error("newer backup skipped", "err", why)
 	}
@@ -58,7 +61,7 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 		log.Error("package was purged after the backup, and is served again", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
 	if r.PurgesUnknown {
-		log.Error("list of purges is archived, so purged packages may be served again")
+		log.Error("list of purges is unreadable, so purged packages may be served again")
 	}
 	for _, o := range r.Others {
 		log.Error("backup of another history has packages that this restore lacks", "key", o.Key, "packages", o.Count)

@@ -40,6 +40,21 @@ func (c *Client) Blob(ctx context.Context, d catalog.Digest) (body io.ReadCloser
 	return c.stream(ctx, "/api/v1/blobs/"+d.String())
 }
 
+// RepairBlob uploads the packed file of a blob that the cluster has lost.
+func (c *Client) RepairBlob(ctx context.Context, d catalog.Digest, packed io.Reader, size int64) error {
+	req, err := c.request(ctx, "PUT", "/api/v1/blobs/"+d.String(), packed)
+	if err != nil {
+		return err
+	}
+	req.ContentLength = size
+	req.Header.Set("Content-Type", "application/octet-stream")
+	resp, err := c.do(req)
+	if err != nil {
+		return err
+	}
+	return resp.Body.Close()
+}
+
 func (c *Client) stream(ctx context.Context, path string) (io.ReadCloser, int64, error) {
 	req, err := c.request(ctx, "GET", path, nil)
 	if err != nil {
@@ -78,6 +93,8 @@ type RestoreRequest struct {
 	Blobs   []string  // directories with packed blobs: backups of blobs, or old data directories
 	Before  time.Time // selects the newest backup of a bucket that is older; zero selects the newest of all
 	Object  string    // selects the backup of a bucket by its key
+	ReadAll bool      // verifies every blob in the bucket instead of a sample
+	Alarm   bool      // makes the new node raise an alarm if the restore is incomplete
 
 	BucketCredentialsFile string
 	BucketRole            bool
@@ -115,12 +132,16 @@ type RestoreResult struct {
 	Objector string               `json:"objector,omitempty"` // a node of a second cluster with the same identity
 	Proven   time.Time            `json:"proven,omitzero"`    // when the old cluster had last read all objects
 
-	PurgesUnknown bool `json:"purges_unknown,omitempty"` // the list of purges is archived, so Purged is empty
+	PurgesUnknown bool `json:"purges_unknown,omitempty"` // the list of purges cannot be read, so Purged may be incomplete
+
+	Corrupt    string   `json:"corrupt,omitempty"`    // what is wrong with the restored catalog, if there was no intact one to use
+	Unreadable []string `json:"unreadable,omitempty"` // keys of bookkeeping objects that the restore had to do without
 }
 
 // Lacks reports whether a restore with blobs has not brought back the newest state whole.
 func (r RestoreResult) Lacks() bool {
-	return r.Servable < r.Packages || len(r.Skipped)+len(r.Purged)+len(r.Others) > 0 || r.PurgesUnknown
+	knownLoss := r.Servable < r.Packages || len(r.Skipped)+len(r.Purged)+len(r.Others) > 0
+	return knownLoss || r.PurgesUnknown || r.Corrupt != ""
 }
 
 // An OtherBackup is a backup in the bucket with packages that a cluster never had.

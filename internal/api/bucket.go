@@ -18,18 +18,63 @@ type BucketStatus struct {
 	Problems         []string `json:"problems,omitempty"`        // of the cluster, and of single nodes
 	Unchecked        bool     `json:"unchecked,omitempty"`       // since its start, this node could not check that the newest backup is its own
 
+	// NotBackingUp is set while the cluster saves no backups. Older nodes do not send it, so clients call Stopped.
+	NotBackingUp *NotBackingUp `json:"not_backing_up,omitempty"`
+
 	// Revived is only in the answer to a take-over. This cluster serves these packages, although the former owner has purged them.
 	Revived []catalog.PackageName `json:"revived,omitempty"`
+}
+
+// NotBackingUp explains why a cluster with a bucket saves no backups, and what to do about it.
+type NotBackingUp struct {
+	Reason        string `json:"reason"`
+	Before        string `json:"before"` // what to check or do before running Command
+	Command       string `json:"command"`
+	UnsavedPushes bool   `json:"unsaved_pushes"` // the cluster has accepted a push since its last backup
+}
+
+// NotBackingUpPrefix begins every description of that state.
+const NotBackingUpPrefix = "not backing up: "
+
+// NeedsTakeOver returns the state with its default advice. A plain take-over is always safe to recommend, because it changes
+// nothing if it would leave packages behind.
+func NeedsTakeOver(reason string) *NotBackingUp {
+	return &NotBackingUp{Reason: reason, Before: "unless this is a drill, stop any other cluster that uses the bucket", Command: "symkeep bucket take-over --yes"}
+}
+
+// Problem describes the state without the advice.
+func (n NotBackingUp) Problem() string {
+	if n.UnsavedPushes {
+		return NotBackingUpPrefix + n.Reason + ", and no backup of the latest pushes is saved"
+	}
+	return NotBackingUpPrefix + n.Reason
+}
+
+// Advice says what to do.
+func (n NotBackingUp) Advice() string { return n.Before + ", then run `" + n.Command + "`" }
+
+// String returns the problem and the advice.
+func (n NotBackingUp) String() string { return n.Problem() + "; " + n.Advice() }
+
+// Stopped returns why the cluster is not backing up, or nil if it is.
+func (s BucketStatus) Stopped() *NotBackingUp {
+	switch {
+	case s.NotBackingUp != nil:
+		return s.NotBackingUp
+	case s.ReadOnly:
+		return NeedsTakeOver("this cluster was restored and only reads the bucket")
+	case s.Chain.DisplacedBy != "":
+		return NeedsTakeOver("another cluster or a copy of this one has taken the bucket over or saved a newer backup (" + s.Chain.DisplacedBy + ")")
+	}
+	return nil
 }
 
 // BackupText returns the age of the backup for people.
 func (s BucketStatus) BackupText() string {
 	age := time.Duration(s.BackupAgeSeconds) * time.Second
 	switch {
-	case s.ReadOnly:
-		return "none, because this restored cluster only reads the bucket"
-	case s.Chain.DisplacedBy != "":
-		return "none, because the bucket has a newer one from another history"
+	case s.Stopped() != nil:
+		return s.Stopped().String()
 	case s.Backup.At.IsZero():
 		return "none yet"
 	case age < 2*time.Minute:
@@ -55,6 +100,16 @@ type RemoveBucketRequest struct {
 // Bucket returns the state of the bucket and of the backup.
 func (c *Client) Bucket(ctx context.Context) (BucketStatus, error) {
 	return get[BucketStatus](ctx, c, "/api/v1/bucket")
+}
+
+// BackupList is the response to GET /api/v1/bucket/backups.
+type BackupList struct {
+	Backups []catalog.BackupEntry `json:"backups"` // oldest first
+}
+
+// BucketBackups lists the backups in the cluster's bucket.
+func (c *Client) BucketBackups(ctx context.Context) (BackupList, error) {
+	return get[BackupList](ctx, c, "/api/v1/bucket/backups")
 }
 
 // SetBucket tests a bucket from every node, and makes it the bucket of the cluster.

@@ -35,6 +35,9 @@ const (
 	AlarmBucket       AlarmCode = "bucket-failing"   // the node cannot use the bucket
 	AlarmShare        AlarmCode = "share-incomplete" // a file share of the node lacks files that the cluster serves
 	AlarmMemory       AlarmCode = "memory-limit"     // a child process has exceeded its memory; ends when the node starts again
+
+	AlarmNotBackingUp      AlarmCode = "not-backing-up"     // backups have stopped, and some pushes are in no backup; the leader raises it
+	AlarmRestoreIncomplete AlarmCode = "restore-incomplete" // --restore-from could not restore everything
 )
 
 // IsDisk reports whether the alarm is about a disk that is slow or full now.
@@ -46,4 +49,4 @@ func (c AlarmCode) IsDisk() bool {
 func (c AlarmCode) IsTemporary() bool { return slices.Contains(TemporaryAlarms, c) }
 
 // TemporaryAlarms are the codes for which IsTemporary is true.
-var TemporaryAlarms = []AlarmCode{AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket, AlarmShare, AlarmMemory}
+var TemporaryAlarms = []AlarmCode{AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket, AlarmShare, AlarmMemory, AlarmNotBackingUp}

@@ -64,7 +64,7 @@ type BucketRun struct {
 	At    time.Time `json:"at"`             // when it began
 	Lost  int       `json:"lost,omitempty"` // needed blobs that the bucket lacks; a comparison omits those that a member has
 
-	// Only for a catalog:
+	// The uploaded catalog. In a comparison, Key names an unusable object that is not a blob.
 	Key   string `json:"key,omitempty"`
 	Bytes int64  `json:"bytes,omitempty"`
 
@@ -104,6 +104,15 @@ func (b Bucket) AwaitsChain() bool { return b.Chained() && b.Chain.Newest.Number
 
 // Writable reports whether the cluster has a bucket, and may change it as long as OwnerKey names the cluster.
 func (b Bucket) Writable() bool { return b.URL != "" && !b.ReadOnly && b.Chain.DisplacedBy == "" }
+
+// BackedUpIndex returns the log index up to which the cluster's changes are in a backup. A restore requests the new cluster's first
+// backup, so until the take-over, BackupAsked is the index of the restored backup.
+func (b Bucket) BackedUpIndex() uint64 {
+	if b.ReadOnly {
+		return max(b.BackupAsked, b.Upload.Index)
+	}
+	return b.Upload.Index
+}
 
 // Evicts reports whether more blobs may become cold.
 func (b Bucket) Evicts() bool {

@@ -56,5 +56,15 @@ func (l ChainLink) Displaces(own ChainLink) bool { return l.Number >= own.Number
 // A KeptBackup has packages that a cluster never had when it took the bucket over. The backup and its blobs stay.
 type KeptBackup struct {
 	Key      string `json:"key"`
-	Packages int    `json:"packages"`
+	Packages int    `json:"packages"` // 0 if the backup was kept because it could not be read
+}
+
+// A BackupEntry describes one backup in a bucket.
+type BackupEntry struct {
+	Key          string    `json:"key"`
+	Saved        time.Time `json:"saved"`
+	Bytes        int64     `json:"bytes"`                   // of the compressed catalog
+	MissingBlobs int       `json:"missing_blobs,omitempty"` // known to be missing when it was saved
+	Archived     bool      `json:"archived,omitempty"`
+	Kept         bool      `json:"kept,omitempty"` // see KeptBackup
 }

@@ -66,6 +66,7 @@ var phrases = map[string]phrase{
 	"POST /api/v1/cluster/keys":             {"run", "ran", "a step of the change of the cluster key", ""},
 	"GET /api/v1/backup":                    {"download", "downloaded", "a backup", ""},
 	"POST /api/v1/backup/saved":             {"report", "reported", "a complete backup", ""},
+	"PUT /api/v1/blobs/*":                   {"upload", "uploaded", "a lost blob", ""},
 	"POST /api/v1/bucket/set":               {"set", "set", "the bucket", ""},
 	"POST /api/v1/bucket/remove":            {"remove", "removed", "the bucket", ""},
 	"POST /api/v1/bucket/take-over":         {"take", "took", "the bucket over", ""},

@@ -22,12 +22,10 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	}
 	row("bucket", st.URL)
 	row("versioning", map[bool]string{true: "on", false: "off, so a deleted object is gone for good"}[st.Versioned])
-	switch {
-	case st.ReadOnly:
-		row("backup", st.BackupText()+": unless this is a drill, run `symkeep bucket take-over`")
-	case st.Backup.At.IsZero(), st.Chain.DisplacedBy != "":
+	stopped := st.Stopped()
+	if stopped != nil || st.Backup.At.IsZero() {
 		row("backup", st.BackupText())
-	default:
+	} else {
 		row("backup", st.BackupText(), st.Backup.Key)
 	}
 	row("copied", Count(st.Blobs, "blob"), Size(st.Bytes))
@@ -52,7 +50,7 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("newer", Count(c.Unknown, "object")+" of pushes that this cluster never had, such as "+c.UnknownKey+"; they stay")
 	}
 	for _, k := range st.Chain.Kept {
-		row("kept", k.Key, "with "+Count(k.Packages, "package")+" that this cluster never had, until `symkeep bucket discard`")
+		row("kept", k.Key, KeptReason(k), "until `symkeep bucket discard`")
 	}
 	if st.Chained() {
 		row("proven", Proven(st.Proven))
@@ -75,9 +73,19 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("purged", PackageNames([]catalog.PackageName{p})+" is served, although the former owner has purged it: purge it again")
 	}
 	for _, p := range st.Problems {
-		row("problem", p)
+		if stopped == nil || p != stopped.String() {
+			row("problem", p)
+		}
 	}
 	return err
+}
+
+// KeptReason says why a take-over has kept a backup.
+func KeptReason(k catalog.KeptBackup) string {
+	if k.Packages == 0 {
+		return "which could not be read"
+	}
+	return "with " + Count(k.Packages, "package") + " that this cluster never had"
 }
 
 // Proven says when a comparison had last read all objects without a fault.
@@ -118,12 +126,10 @@ var unchained = BucketFault{
 // BucketFaults returns the reasons why the backup is not ok, the most important first.
 func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	add := func(grave bool, found, do string) { faults = append(faults, BucketFault{found, do, grave}) }
-	switch {
-	case b.ReadOnly:
-		add(false, "this cluster was restored and only reads the bucket, so it makes no backup", "unless this is a drill, run `symkeep bucket take-over`")
-	case b.Chain.DisplacedBy != "":
-		add(true, "this cluster saves no backup, because it does not descend from the newer backup "+b.Chain.DisplacedBy,
-			"restore that backup with `symkeep backup restore`, or continue with this cluster by `symkeep bucket take-over`")
+	switch stopped := b.Stopped(); {
+	case stopped != nil:
+		mayBeDrill := b.ReadOnly && !stopped.UnsavedPushes
+		add(!mayBeDrill, stopped.Problem(), stopped.Advice())
 	case b.Upload.Lost > 0:
 		faults = append(faults, IncompleteBackup(b.Upload))
 	case b.Backup.At.IsZero():
@@ -177,7 +183,11 @@ func FaultyComparison(run catalog.BucketRun) BucketFault {
 	if run.Lost > 0 {
 		found = append(found, "no copy of "+Count(run.Lost, "blob"))
 	}
-	return BucketFault{Found: "the last comparison found " + strings.Join(found, " and ") + ofPackages(run), Do: findDeleter}
+	text := "the last comparison found " + strings.Join(found, " and ") + ofPackages(run)
+	if run.Key != "" {
+		text += fmt.Sprintf(", including the object %q", run.Key)
+	}
+	return BucketFault{Found: text, Do: findDeleter}
 }
 
 func ofPackages(run catalog.BucketRun) string {
@@ -208,11 +218,11 @@ func PurgeInBucket(b catalog.Bucket, frozenMillis int64, alarms []catalog.Alarm)
 	case !b.Writable():
 		return text + "stay until a take-over, because this cluster may not change the bucket"
 	case b.Chain.Objector != "":
-		return text + "stay until a take-over, because a second cluster with this identity has objected"
+		return text + "stay until a take-over, because a second cluster has objected"
 	case frozenMillis > 0:
 		text += "go after " + Duration(time.Duration(frozenMillis)*time.Millisecond) + ", because the catalog was restored"
 	case b.Chained():
-		text += "go " + Duration(catalog.ObjectionTime) + " after the backup that this purge starts, so that a copy of this cluster can object"
+		text += "go " + Duration(catalog.ObjectionTime) + " after the backup that this purge starts, so that a copy of this cluster can object; a full bucket needs room for that backup first"
 	default:
 		text += "go within a minute"
 	}

@@ -28,6 +28,9 @@ const (
 
 	// RestoringFile exists until a restore into the directory has finished. Until then no node starts on the directory.
 	RestoringFile = "restoring"
+
+	// AlarmFile contains the code and the text of an alarm, separated by a space. The node raises it when it next starts.
+	AlarmFile = "last-alarm"
 )
 
 // An Identity has the ids of the node and of the cluster to which a data directory belongs. The node id never changes. The

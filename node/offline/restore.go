@@ -68,7 +68,6 @@ type restore struct {
 	cfg      api.RestoreRequest
 	log      *slog.Logger
 	bucket   *bucket.Bucket // nil if the source is a file
-	file     string         // the source, or the download from the bucket
 	info     backup.Info
 	history  history
 	unusable map[catalog.Digest]bool // objects that are archived, or that the old cluster had found bad
@@ -81,23 +80,30 @@ type restore struct {
 }
 
 func (r *restore) fromFile(ctx context.Context) error {
-	r.file = r.cfg.Source
-	mark, err := r.readBackup()
+	file, err := os.Open(r.cfg.Source)
 	if err != nil {
-		return fmt.Errorf("%s: %w", r.file, err)
+		return err
+	}
+	defer file.Close()
+	mark, size, err := r.identify(file)
+	if err != nil {
+		return fmt.Errorf("%s: %w", r.cfg.Source, err)
 	}
 	lock, err := r.claimDir(mark)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = lockfile.Close(lock) }() // a directory has nothing to write
-	return r.createNode(ctx)
+	err = r.unpack(ctx, io.NewSectionReader(file, 0, size), size)
+	return r.finish(ctx, err)
 }
 
-// createNode fills the data directory from the verified backup file.
+// createNode fills the data directory around the unpacked catalog.
 func (r *restore) createNode(ctx context.Context) error {
 	r.result.Node, r.result.ClusterID = catalog.NodeID(uuid.NewString()), catalog.ClusterID(uuid.NewString())
-	fsm, err := r.restoreCatalog(ctx)
+	r.result.From, r.result.Index, r.result.Created = r.info.ClusterID, r.info.AppliedIndex, r.info.Created
+	r.result.Blobs.Wanted = r.info.Blobs
+	fsm, err := r.openCatalog()
 	if err != nil {
 		return err
 	}
@@ -125,32 +131,26 @@ func (r *restore) createNode(ctx context.Context) error {
 	if err := datadir.Write(r.cfg.DataDir, r.result.Node, r.result.ClusterID); err != nil {
 		return err
 	}
-	if err := removeFile(filepath.Join(r.cfg.DataDir, downloadFile)); err != nil {
+	if err := r.saveAlarm(); err != nil {
 		return err
 	}
 	return os.Remove(filepath.Join(r.cfg.DataDir, datadir.RestoringFile))
 }
 
-// readBackup verifies the whole backup file. It returns the last bytes of the file, which have its hash. With them a repeated
-// restore recognizes the file.
-func (r *restore) readBackup() (string, error) {
-	f, err := os.Open(r.file)
+// identify verifies the hash of a backup file before the restore creates anything. It returns the last bytes of the file, by which
+// a repeated restore recognizes it.
+func (r *restore) identify(file *os.File) (mark string, size int64, err error) {
+	r.report("verifying the backup file")
+	if _, err := backup.Verify(file, nil); err != nil {
+		return "", 0, err
+	}
+	size, err = file.Seek(0, io.SeekEnd)
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
-	defer f.Close()
-	r.report("verifying the catalog")
-	if r.info, err = backup.Verify(f, nil); err != nil {
-		return "", err
-	}
-	r.result.From, r.result.Index, r.result.Created = r.info.ClusterID, r.info.AppliedIndex, r.info.Created
-	r.result.Blobs.Wanted = r.info.Blobs
 	var trailer [32]byte
-	if _, err := f.Seek(-int64(len(trailer)), io.SeekEnd); err != nil {
-		return "", err
-	}
-	_, err = io.ReadFull(f, trailer[:])
-	return hex.EncodeToString(trailer[:]), err
+	_, err = file.ReadAt(trailer[:], size-int64(len(trailer)))
+	return hex.EncodeToString(trailer[:]), size, err
 }
 
 // claimDir creates and prepares the data directory. Until the caller closes the lock, another restore cannot mistake this one for
@@ -173,7 +173,7 @@ func (r *restore) claimDir(mark string) (lock *os.File, err error) {
 }
 
 // prepareDir marks an empty directory as being restored. If a restore of the same file was interrupted there, it removes
-// everything except the blobs and the downloaded catalog.
+// everything except the blobs.
 func (r *restore) prepareDir(mark string) error {
 	dir := r.cfg.DataDir
 	entries, err := os.ReadDir(dir)
@@ -194,45 +194,12 @@ func (r *restore) prepareDir(mark string) error {
 	case strings.TrimSpace(string(old)) != mark:
 		return fmt.Errorf("the directory contains an interrupted restore of another backup file: empty the directory: %w", catalog.ErrConflict)
 	}
-	for _, name := range []string{"fsm.db", "fsm.db.new", "raft", "local.db", "cluster-id", "node-id", "tmp"} {
+	for _, name := range []string{"fsm.db", "fsm.db.new", "raft", "local.db", "cluster-id", "node-id", "tmp", datadir.AlarmFile, oldDownload} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// restoreCatalog writes fsm.db and makes it the catalog of the new cluster.
-func (r *restore) restoreCatalog(ctx context.Context) (*raftfsm.FSM, error) {
-	f, err := os.Open(r.file)
-	if err != nil {
-		return nil, err
-	}
-	snapshot, err := backup.Catalog(f)
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	fsm, err := raftfsm.Open(filepath.Join(r.cfg.DataDir, "fsm.db"))
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	err = fsm.Restore(struct {
-		io.Reader
-		io.Closer
-	}{r.watch(ctx, "writing the catalog", snapshot, r.info.SnapshotSize), f})
-	if err == nil && r.bucket != nil {
-		err = r.noteLostObjects(fsm)
-	}
-	if err == nil {
-		r.report("removing the old members from the catalog")
-		var did raftfsm.ResetResult
-		did, err = fsm.ResetForNewCluster(r.result.ClusterID, freezeTime.Milliseconds())
-		r.result.Expired, r.result.Requeued, r.result.Notices = did.Expired, did.Requeued, did.Dropped
-	}
-	if err != nil {
-		return nil, errors.Join(err, fsm.Close())
-	}
-	return fsm, nil
 }
 
 // beginLog creates a raft log that begins after the applied index of the catalog, with the new node as the only voter.

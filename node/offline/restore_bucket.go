@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -16,11 +16,12 @@ import (
 	"symkeep/node/datadir"
 	"symkeep/node/internal/saved"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
 )
 
 const (
-	downloadFile = datadir.RestoringFile + ".bak.zst" // stays after an interruption
-	maxSkipped   = 20                                 // in a result
+	oldDownload = datadir.RestoringFile + ".bak.zst" // left by an interrupted restore of an older version
+	maxSkipped  = 20                                 // in a result
 )
 
 // fromBucket restores the newest usable backup of a bucket.
@@ -42,7 +43,8 @@ func (r *restore) fromBucket(ctx context.Context) error {
 	if err := r.readHistory(ctx); err != nil {
 		return err
 	}
-	r.file = filepath.Join(r.cfg.DataDir, downloadFile)
+	var lastResort catalog.ChainLink // the newest backup that is intact as a file, but has a corrupt catalog
+	var newerThanLastResort []string
 	var lock *os.File
 	defer func() { lock.Close() }()
 	for l, err := range r.backups(ctx) {
@@ -50,22 +52,25 @@ func (r *restore) fromBucket(ctx context.Context) error {
 			lock, err = r.claimDir("bucket") // not the key, because the bucket may have a newer backup when the restore is repeated
 		}
 		if err == nil {
-			l, err = r.withSuccessor(ctx, l)
+			l, err = r.preferUnlinked(ctx, l)
 		}
 		if err != nil {
 			return err
 		}
-		switch err := r.download(ctx, l); {
-		case err == nil:
-			r.result.Object = l.Key
-			return r.createNode(ctx)
-		case !saved.IsLost(err) || r.cfg.Object != "": // the backup may be valid, and an older one would lose packages
-			return fmt.Errorf("%s: %w", l.Key, err)
-		case len(r.result.Skipped) < maxSkipped:
-			r.result.Skipped = append(r.result.Skipped, fmt.Sprintf("%s: %v", l.Key, err))
+		err = r.download(ctx, l)
+		if !saved.IsLost(err) || r.cfg.Object != "" { // after any other error the backup may be valid, and an older one would lose packages
+			return r.finish(ctx, err)
 		}
+		if lastResort.Key == "" && errors.Is(err, schema.ErrDamaged) {
+			lastResort, newerThanLastResort = l, r.result.Skipped
+		}
+		r.skip(l.Key, err)
 	}
 	switch {
+	case lastResort.Key != "":
+		r.result.Skipped = newerThanLastResort
+		err := r.download(ctx, lastResort)
+		return r.finish(ctx, err)
 	case len(r.result.Skipped) > 0:
 		return fmt.Errorf("every backup in %s is damaged or deleted: recover an earlier version of these objects, or use another backup; the newest is %s", u, r.result.Skipped[0])
 	case r.history.oldest != "":
@@ -74,36 +79,30 @@ func (r *restore) fromBucket(ctx context.Context) error {
 	return fmt.Errorf("%s has no backup below %s: use the URL of `symkeep bucket set`, with the same prefix: %w", u, catalog.CatalogPrefix, catalog.ErrNotFound)
 }
 
-// download copies a backup to r.file unless an interrupted restore has done so, and verifies it.
+// download unpacks the catalog of a backup into the data directory.
 func (r *restore) download(ctx context.Context, l catalog.ChainLink) error {
-	if _, err := r.readBackup(); err == nil && r.info.Hash == l.State {
-		return nil
-	}
-	body, size, err := r.bucket.Get(ctx, l.Key, 0)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	f, err := os.Create(r.file)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(f, r.watch(ctx, "downloading "+l.Key, body, size))
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if _, err = r.readBackup(); err == nil && l.Number != l.TakeOver && r.info.Hash != l.State {
-		r.result.Skipped = append(r.result.Skipped, l.Key+": another cluster has replaced it with its own backup of the same name, which this restore uses")
+	r.result.Object = l.Key
+	err := saved.Read(ctx, r.bucket, l.Key, func(body io.Reader, size int64) error { return r.unpack(ctx, body, size) })
+	if err == nil && l.Number != l.TakeOver && r.info.Hash != l.State {
+		r.skip(l.Key, errors.New("another cluster has replaced it with its own backup of the same name, which this restore uses"))
 	}
 	return err
+}
+
+func (r *restore) skip(key string, why error) {
+	prefix := key + ": "
+	isListed := slices.ContainsFunc(r.result.Skipped, func(s string) bool { return strings.HasPrefix(s, prefix) })
+	if !isListed && len(r.result.Skipped) < maxSkipped {
+		r.result.Skipped = append(r.result.Skipped, prefix+strings.TrimPrefix(why.Error(), prefix))
+	}
 }
 
 // namePurged names the packages that the new cluster will serve although the old one has purged them, unless the result names them
 // already. They stay in the catalog, because a restore is also the way to undo a purge.
 func (r *restore) namePurged(ctx context.Context, fsm *raftfsm.FSM) error {
 	revived, err := saved.Revived(ctx, r.bucket, fsm)
-	if r.result.PurgesUnknown = errors.Is(err, bucket.ErrArchived); r.result.PurgesUnknown {
-		return nil
+	if saved.IsLost(err) || errors.Is(err, bucket.ErrArchived) {
+		r.result.PurgesUnknown, err = true, nil
 	}
 	r.result.Purged = slices.DeleteFunc(revived, func(p catalog.PackageName) bool { return slices.Contains(r.result.Lacking, p.ID) })
 	return err

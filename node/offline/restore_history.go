@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/backing"
@@ -22,7 +21,7 @@ const maxGone = 10
 // A history is what a restore knows about the backups of a bucket.
 type history struct {
 	newest    catalog.ChainLink // zero if the bucket has no chain
-	outsider  string            // the greatest name of a catalog, if it is greater than the chain's
+	unlinked  string            // the greatest name of a catalog, if it is greater than the chain's
 	objection backing.Objection
 	oldest    string // of the backups that are too new for the request
 }
@@ -30,15 +29,15 @@ type history struct {
 func (r *restore) readHistory(ctx context.Context) (err error) {
 	r.report("searching the bucket for backups")
 	h := &r.history
-	if h.newest, _, err = backing.NewestLink(ctx, r.bucket); err != nil || h.newest.Number == 0 {
+	chain, err := backing.ReadChain(ctx, r.bucket)
+	r.result.Unreadable = chain.Unreadable
+	if err != nil || chain.Newest.Number == 0 {
 		return err
 	}
-	if h.objection, err = backing.StandingObjection(ctx, r.bucket, h.newest); err != nil {
-		return err
-	}
+	h.newest, h.objection = chain.Newest, chain.Objection
 	listed, err := backing.SearchCatalogs(ctx, r.bucket, h.newest.Key)
 	if n := len(listed); n > 0 && listed[n-1].Key > h.newest.Key {
-		h.outsider = listed[n-1].Key
+		h.unlinked = listed[n-1].Key
 	}
 	return err
 }
@@ -55,7 +54,7 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 		}
 		seen := map[string]bool{}
 		offer := func(l catalog.ChainLink, exists bool) bool {
-			if seen[l.Key] = true; r.cfg.Before.IsZero() || savedAt(l).Before(r.cfg.Before) {
+			if seen[l.Key] = true; r.cfg.Before.IsZero() || backing.SavedAt(l).Before(r.cfg.Before) {
 				return yield(l, nil)
 			}
 			if exists {
@@ -90,32 +89,21 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 	}
 }
 
-// savedAt returns the time in the name of a backup, unless an earlier wrong clock has pushed the names into the future.
-func savedAt(l catalog.ChainLink) time.Time {
-	at, _ := catalog.ParseCatalogKey(l.Key)
-	if !l.At.IsZero() && at.Sub(l.At) > time.Minute {
-		return l.At
-	}
-	return at
-}
-
-// withSuccessor returns a newer backup instead of the end of the chain if the cluster was lost before it could add the link.
-func (r *restore) withSuccessor(ctx context.Context, l catalog.ChainLink) (catalog.ChainLink, error) {
-	if err := os.MkdirAll(r.tmp(), 0o755); err != nil || r.history.outsider == "" || !l.Is(r.history.newest) || !r.wantsNewest() {
+// preferUnlinked returns a newer backup instead of the end of the chain if the cluster was lost before it could add the link.
+func (r *restore) preferUnlinked(ctx context.Context, l catalog.ChainLink) (catalog.ChainLink, error) {
+	if err := os.MkdirAll(r.tmp(), 0o755); err != nil || r.history.unlinked == "" || !l.Is(r.history.newest) || !r.wantsNewest() {
 		return l, err
 	}
-	r.report("reading %s", r.history.outsider)
-	err := saved.Verify(ctx, r.bucket, r.history.outsider, nil)
-	if saved.IsLost(err) { // no cluster has ever reported it as a backup of the chain
+	r.report("reading %s", r.history.unlinked)
+	err := saved.Open(ctx, r.bucket, r.history.unlinked, r.tmp(), func(fsm *raftfsm.FSM) error {
+		if fsm.Bucket().Chain.Newest.Is(l) {
+			l = catalog.ChainLink{Key: r.history.unlinked, State: fsm.Info().Hash}
+		}
+		return nil
+	})
+	if saved.IsLost(err) {
+		r.skip(r.history.unlinked, err)
 		return l, nil
-	}
-	if err == nil {
-		err = saved.Open(ctx, r.bucket, r.history.outsider, r.tmp(), func(fsm *raftfsm.FSM) error {
-			if fsm.Bucket().Chain.Newest.Is(l) {
-				l = catalog.ChainLink{Key: r.history.outsider, State: fsm.Info().Hash}
-			}
-			return nil
-		})
 	}
 	return l, err
 }
@@ -130,17 +118,16 @@ func (r *restore) nameOthers(ctx context.Context, fsm *raftfsm.FSM) error {
 	}
 	r.result.Objector = h.objection.From
 	r.result.Kept = slices.DeleteFunc(slices.Clone(h.newest.Kept), func(k catalog.KeptBackup) bool { return k.Key == r.result.Object })
-	for _, key := range slices.Compact([]string{h.outsider, h.objection.Backup}) {
+	for _, key := range slices.Compact([]string{h.unlinked, h.objection.Backup}) {
 		if key == "" || key == r.result.Object || (catalog.Chain{Kept: h.newest.Kept}).Keeps(key) {
 			continue
 		}
 		r.report("comparing with %s", key)
 		switch other, err := saved.Compare(ctx, r.bucket, key, r.tmp(), fsm); {
-		case saved.IsLost(err):
 		case err != nil:
 			return err
 		case other.Count > 0:
-			r.result.Others = append(r.result.Others, other)
+			r.result.Others = append(r.result.Others, other.OtherBackup)
 		}
 	}
 	return nil

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	listedAtOnce = 8    // how many of the 256 folders of blobs a restore lists in parallel, and holds in memory
-	maxDoubts    = 1000 // a restore trusts the listing after so many requests in a row have confirmed it
+	listedAtOnce   = 8    // how many of the 256 folders of blobs a restore lists in parallel, and holds in memory
+	maxFailedReads = 1000 // a restore trusts the listing after so many requests in a row have confirmed it
 
 	sampleBlobs = 16      // a restore reads objects until so many were whole
 	maxSampled  = 4 << 20 // bytes of one of them
@@ -41,10 +41,10 @@ func (r *restore) noteLostObjects(fsm *raftfsm.FSM) error {
 // An inventory compares the rows of a restored catalog with the objects, in the order of the digests.
 type inventory struct {
 	*restore
-	fsm     *raftfsm.FSM
-	listed  int                      // folders
-	objects map[string]bucket.Object // of the last folders, without those that a row has named
-	doubts  int
+	fsm         *raftfsm.FSM
+	listed      int                      // folders
+	objects     map[string]bucket.Object // of the last folders, without those that a row has named
+	failedReads int                      // in a row
 }
 
 // adoptBucket records in the catalog which blobs the bucket has now. The backup does not know of later uploads and purges.
@@ -69,22 +69,23 @@ func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
 	o, listed := in.objects[b.ObjectKey()]
 	delete(in.objects, o.Key)
 	sampled := b.Refs > 0 && b.Packed.Size <= maxSampled && in.result.Blobs.Verified < sampleBlobs
+	worthReading := (in.unusable[b.Digest] || sampled) && in.failedReads < maxFailedReads
 	var err error
 	switch {
-	case (in.unusable[b.Digest] || sampled) && in.doubts < maxDoubts:
+	case worthReading, in.cfg.ReadAll && b.Refs > 0:
 		object := in.bucket.Reader(ctx, b.ObjectKey(), b.Packed.Size)
 		defer object.Close()
 		if err = backing.VerifyForm(ctx, object, b); err == nil {
 			in.result.Blobs.Verified++
 		}
-	case b.Refs == 0, !o.Archived && (listed || in.doubts >= maxDoubts):
+	case b.Refs == 0, !o.Archived && (listed || in.failedReads >= maxFailedReads):
 		return o.Size == b.Packed.Size && !in.unusable[b.Digest], nil
-	case in.doubts >= maxDoubts:
+	case in.failedReads >= maxFailedReads:
 		err = bucket.ErrArchived
 	default:
 		_, err = backing.StatBlob(ctx, in.bucket, b)
 	}
-	in.doubts++
+	in.failedReads++
 	switch {
 	case backing.IsBad(err):
 		return false, nil
@@ -93,7 +94,7 @@ func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
 		in.result.Blobs.Archived++
 		return true, nil
 	}
-	in.doubts = 0
+	in.failedReads = 0
 	delete(in.unusable, b.Digest)
 	return true, err
 }

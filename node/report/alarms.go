@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
+	"symkeep/node/datadir"
 	"symkeep/raftfsm"
 )
 
@@ -197,22 +198,19 @@ func (a *Alarms) Standing(node catalog.NodeID, code catalog.AlarmCode) (catalog.
 	return alarms[i], true
 }
 
-// savedAlarmFile is the file for the code and the text of an alarm that stopped this process. The next process raises the alarm.
-const savedAlarmFile = "last-alarm"
-
 // FailWith stops the node because of an error. The next process raises an alarm with this error, which stands until an
 // operator clears it.
 func (a *Alarms) FailWith(code catalog.AlarmCode, err error) {
 	a.Set(code, err.Error())
-	if werr := durable.WriteFile(a.DataDir, savedAlarmFile, []byte(string(code)+" "+standing(err.Error()))); werr != nil {
+	if werr := durable.WriteFile(a.DataDir, datadir.AlarmFile, []byte(string(code)+" "+standing(err.Error()))); werr != nil {
 		a.Logger.Warn("alarm not left for the next start", "node", a.Name, "alarm", string(code), "err", werr)
 	}
 	a.Fail(err)
 }
 
-// raiseSavedAlarm raises the alarm in the file savedAlarmFile, and removes the file.
+// raiseSavedAlarm raises the alarm in the file datadir.AlarmFile, and removes the file.
 func (a *Alarms) raiseSavedAlarm(ctx context.Context) {
-	path := filepath.Join(a.DataDir, savedAlarmFile)
+	path := filepath.Join(a.DataDir, datadir.AlarmFile)
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return

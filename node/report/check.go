@@ -499,7 +499,7 @@ func (in *inspection) alarms(l *checklist) string {
 	}
 	for _, a := range in.status.Alarms {
 		level, name, do := api.CheckWarning, names[a.Node], "fix the cause, then run `symkeep cluster alarms clear`"
-		if makesUnhealthy(a.Code) {
+		if makesUnhealthy(a.Code) || a.Code == catalog.AlarmNotBackingUp || a.Code == catalog.AlarmRestoreIncomplete {
 			level = api.CheckError
 		}
 		switch {

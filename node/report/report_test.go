@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/node/cluster/clustertest"
+	"symkeep/node/datadir"
 	"symkeep/node/leader"
 	"symkeep/node/members"
 	"symkeep/node/membership"
@@ -89,7 +90,7 @@ func TestDamageAlarms(t *testing.T) {
 // valid alarm.
 func TestSavedAlarm(t *testing.T) {
 	a, c := newAlarms(t)
-	path := filepath.Join(a.DataDir, savedAlarmFile)
+	path := filepath.Join(a.DataDir, datadir.AlarmFile)
 	for text, want := range map[string][]string{
 		string(catalog.AlarmStuck) + " a hand-over has not ended\n": {"self " + string(catalog.AlarmStuck)},
 		strings.Repeat("x", 2000) + " text\n":                       nil,

@@ -1,4 +1,4 @@
-// Package backup holds the commands `symkeep backup save`, `verify`, `prune` and `restore`: the catalog of a
+// Package backup holds the commands `symkeep backup save`, `list`, `verify`, `prune`, `restore` and `repair`: the catalog of a
 // cluster in one file, and its blobs in a directory.
 package backup
 
@@ -18,7 +18,8 @@ import (
 
 // Command is `symkeep backup`.
 func Command(env ops.Env) *cobra.Command {
-	return ops.Group("backup", "save, verify and restore the catalog and the blobs of a cluster", saveCommand(env), verifyCommand(env), pruneCommand(env), restoreCommand(env))
+	return ops.Group("backup", "save, verify and restore the catalog and the blobs of a cluster",
+		saveCommand(env), listCommand(env), verifyCommand(env), pruneCommand(env), restoreCommand(env), repairCommand(env))
 }
 
 // A result is what save and verify print with --json.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -39,7 +40,7 @@ func restoreCommand(env ops.Env) *cobra.Command {
 			"blob is deleted for 7 days. If the restore was interrupted, repeat the command.\n\n" +
 			"With a URL or --blobs, the exit status is 1 if good packages lack files or were purged after the\n" +
 			"backup, if a newer backup was damaged, or if the backup of another history has further packages.\n" +
-			"You can use the data directory even then.",
+			"You can use the data directory even then. It is also 1 if the only catalog available is corrupt.",
 		Example: "  symkeep backup restore /backup/symkeep.bak --data-dir /var/lib/symkeep --blobs /backup/blobs\n" +
 			"  symkeep backup restore s3://symbols --data-dir /var/lib/symkeep --bucket-credentials-file keys",
 		Args: ops.Args(1, 1, "one file or URL"),
@@ -53,7 +54,9 @@ func restoreCommand(env ops.Env) *cobra.Command {
 				return err
 			}
 			err = ops.Printer{Env: env, JSON: json}.Print(r, func(w io.Writer) error { return writeRestored(w, r) })
-			if withBlobs := len(req.Blobs) > 0 || r.Object != ""; err == nil && withBlobs && r.Lacks() {
+			withBlobs := len(req.Blobs) > 0 || r.Object != ""
+			failed := r.Corrupt != "" || (withBlobs && r.Lacks())
+			if err == nil && failed {
 				err = &ops.ExitError{Code: ops.ExitFailure}
 			}
 			return err
@@ -64,14 +67,24 @@ func restoreCommand(env ops.Env) *cobra.Command {
 	f.StringSliceVar(&req.Blobs, "blobs", nil, "`DIR[,DIR]` with packed blobs, or old data directories")
 	f.StringVar(&before, "saved-before", "", "use the bucket's last backup before this `TIME`, such as 2026-01-31 or 2026-01-31T12:00:00Z")
 	f.SetAnnotation("saved-before", ops.OnlyTyped, []string{"true"})
+	f.BoolVar(&req.ReadAll, "read-all", false, "verify every blob in the bucket instead of a sample")
+	bucketSourceFlags(f, &req)
+	ops.JSONFlag(f, &json)
+	return c
+}
+
+// bucketSourceFlags adds the flags for reading a backup from a bucket.
+func bucketSourceFlags(f *pflag.FlagSet, req *api.RestoreRequest) {
 	f.StringVar(&req.Object, "object", "", "use the bucket's backup with this `NAME`, such as catalog/20260131T120000Z.bak.zst")
 	f.SetAnnotation("object", ops.OnlyTyped, []string{"true"})
 	f.DurationVar(&req.BucketPatience, "max-outage", api.RestorePatience, "wait this long if the bucket is down, then exit with status 4")
+	bucketAccessFlags(f, req)
+}
+
+func bucketAccessFlags(f *pflag.FlagSet, req *api.RestoreRequest) {
 	f.StringVar(&req.BucketCredentialsFile, "bucket-credentials-file", "", "`FILE` with the keys for S3 or the SAS token for Azure")
 	f.BoolVar(&req.BucketRole, "bucket-role", false, "use the AWS role or the Azure identity of this machine or pod for the bucket")
 	f.StringVar(&req.BucketCAFile, "bucket-ca-file", "", "PEM `FILE` with the certificate authority of the bucket's endpoint")
-	ops.JSONFlag(f, &json)
-	return c
 }
 
 // completeRequest checks a request, and adds the time of --saved-before. Errors are of usage.
@@ -134,11 +147,23 @@ func needFolders(dirs []string) error {
 }
 
 func writeRestored(w io.Writer, r api.RestoreResult) error {
+	_, err := fmt.Fprintf(w, "%s is node %s of the new cluster %s\n", r.DataDir, r.Node, r.ClusterID)
+	writeContents(w, r)
+	if r.Bucket != "" {
+		_, err = fmt.Fprintf(w, "the new cluster is not backing up, and only reads %s: if the old cluster is gone, start the nodes and run `symkeep bucket take-over --yes`\n", r.Bucket)
+	}
+	return err
+}
+
+// writeContents says what a backup contains, and what is missing.
+func writeContents(w io.Writer, r api.RestoreResult) {
 	b := r.Blobs
-	fmt.Fprintf(w, "%s is node %s of the new cluster %s\n", r.DataDir, r.Node, r.ClusterID)
 	fmt.Fprintf(w, "catalog of cluster %s at index %d, saved %s\n", r.From, r.Index, render.Stamp(r.Created))
 	for _, why := range r.Skipped {
 		fmt.Fprintf(w, "SKIPPED a newer backup: %s\n", why)
+	}
+	if len(r.Skipped) > 0 {
+		fmt.Fprintf(w, "  missing: all pushes and other changes after %s\n", render.Stamp(r.Created))
 	}
 	if local := b.Linked + b.Copied + b.There; r.Object != "" {
 		fmt.Fprintf(w, "blobs: %d of %d (%s), %d in the bucket, %d on this node; %d missing\n",
@@ -150,7 +175,7 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 	for _, d := range b.Lost[:min(20, len(b.Lost))] {
 		fmt.Fprintf(w, "  missing or damaged: blob %s\n", d)
 	}
-	_, err := fmt.Fprintf(w, "%d of %d good packages have all files; %s expired, %s to validate again, %s dropped\n",
+	fmt.Fprintf(w, "%d of %d good packages have all files; %s expired, %s to validate again, %s dropped\n",
 		r.Servable, r.Packages, render.Count(int64(r.Expired), "upload"), render.Count(int64(r.Requeued), "package"), render.Count(int64(r.Notices), "mail"))
 	writeIncomplete(w, r)
 	if n := len(r.Purged); n > 0 {
@@ -160,23 +185,26 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 	if r.Object != "" {
 		writeLeftBehind(w, r)
 	}
-	if r.Bucket != "" {
-		_, err = fmt.Fprintf(w, "the new cluster only reads %s: if the old cluster is gone, start the nodes and run `symkeep bucket take-over`\n", r.Bucket)
+	if r.Corrupt != "" {
+		fmt.Fprintf(w, "CORRUPT: %s\n", render.CleanLine(r.Corrupt))
+		fmt.Fprintln(w, "files of any package may be missing despite the counts above: use an intact backup, or start the node only to download what it still serves")
 	}
-	return err
 }
 
 // writeLeftBehind says what the bucket has beyond the restored backup.
 func writeLeftBehind(w io.Writer, r api.RestoreResult) {
+	for _, key := range r.Unreadable {
+		fmt.Fprintf(w, "the object %q is corrupt or archived, but a restore works without it\n", key)
+	}
 	if r.PurgesUnknown {
-		fmt.Fprintln(w, "ARCHIVED: the list of purges cannot be read, so packages that were purged after the backup may be back")
+		fmt.Fprintln(w, "PURGED: the object \"purged\" is corrupt or archived, so packages that were purged after the backup may be back")
 	}
 	for _, o := range r.Others {
 		writePackages(w, "not restored", o.Packages)
 		fmt.Fprintf(w, "ANOTHER HISTORY: %s has %s that this backup lacks: push them again, or restore with --object %[1]s\n", o.Key, render.Count(o.Count, "package"))
 	}
 	for _, k := range r.Kept {
-		fmt.Fprintf(w, "a take-over has set %s aside, with %s: --object restores it\n", k.Key, render.Count(k.Packages, "other package"))
+		fmt.Fprintf(w, "a take-over has set %s aside, %s: --object restores it\n", k.Key, render.KeptReason(k))
 	}
 	if r.Objector != "" {
 		fmt.Fprintf(w, "a second cluster has used the bucket (%s): no backup has its later pushes\n", render.CleanLine(r.Objector))
@@ -185,7 +213,7 @@ func writeLeftBehind(w io.Writer, r api.RestoreResult) {
 		for _, key := range b.NewerKeys[:min(5, len(b.NewerKeys))] {
 			fmt.Fprintf(w, "  newer: %s\n", key)
 		}
-		fmt.Fprintf(w, "NEWER: the bucket has %s of pushes that this catalog lacks: push these builds again, or download the objects and push them\n", render.Count(b.Newer, "blob"))
+		fmt.Fprintf(w, "NEWER: the bucket has %s of pushes that this catalog lacks: push these builds again, or download the objects and push them, which recovers everything except source files\n", render.Count(b.Newer, "blob"))
 	}
 	if b := r.Blobs; b.Verified < b.InBucket {
 		fmt.Fprintf(w, "the restore has read only %d of the blobs; last proven: %s\n", b.Verified, render.Proven(r.Proven))

@@ -129,16 +129,16 @@ func (r *run) saveCatalog(ctx context.Context, file string) (info backupfile.Inf
 }
 
 func saveFrom(ctx context.Context, c *api.Client, file string) (info backupfile.Info, err error) {
-	ctx, dog := watchdog.Start(ctx, stallTime)
+	downloading, dog := watchdog.Start(ctx, stallTime)
 	defer dog.Stop()
-	body, _, err := c.Backup(ctx)
+	body, _, err := c.Backup(downloading)
 	if err != nil {
 		return info, stallAsUnavailable(dog.Explain(err))
 	}
 	defer body.Close()
 	err = writeWhole(file, func(f *os.File) error {
-		info, err = backupfile.Verify(io.TeeReader(api.Download{Body: dog.Reader(body, stallTime, nil)}, f), nil)
-		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // cut on the way: another server may do better
+		info, err = checkBackup(ctx, io.TeeReader(api.Download{Body: dog.Reader(body, stallTime, nil)}, f), file)
+		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // truncated or corrupt: another server may do better
 			err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
 		}
 		return err

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )
@@ -21,14 +22,29 @@ import (
 func verifyCommand(env ops.Env) *cobra.Command {
 	r := run{env: env}
 	var blobs string
+	var req api.RestoreRequest
 	c := &cobra.Command{
-		Use:   "verify FILE",
-		Short: "verify a backup file and its blobs, and check if the cluster still has them",
-		Long: "Verifies the hash of FILE. With --blobs, the command also verifies every byte of every blob that\n" +
-			"the backup needs. With --server, it asks the cluster whether it still has each of these blobs.",
-		Example: "  symkeep backup verify /backup/symkeep.bak --blobs /backup/blobs",
-		Args:    ops.Args(1, 1, "one file"),
+		Use:   "verify FILE|URL",
+		Short: "check that a backup file or the backup in a bucket can be restored",
+		Long: "Reads a backup as a restore does, and checks that its catalog is consistent. The catalog is\n" +
+			"unpacked into the system's temporary directory.\n\n" +
+			"With the URL of a bucket, the command also downloads and verifies every blob. It needs no\n" +
+			"cluster, and changes nothing in the bucket.\n\n" +
+			"With a FILE, add --blobs to verify every blob, or --server to ask a cluster whether it still has\n" +
+			"the blobs.",
+		Example: "  symkeep backup verify /backup/symkeep.bak --blobs /backup/blobs\n" +
+			"  symkeep backup verify s3://symbols --bucket-credentials-file keys",
+		Args: ops.Args(1, 1, "one file or URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			switch isURL := localpath.IsURL(args[0]); {
+			case isURL && blobs != "":
+				return ops.Usage("--blobs is for a backup file, and a bucket contains its own blobs")
+			case isURL:
+				req.Source = args[0]
+				return r.verifyBucket(cmd.Context(), req)
+			case req.Object != "":
+				return ops.Usage("--object selects a backup in a bucket, but %s is a file", args[0])
+			}
 			if !cmd.Flags().Changed("server") {
 				r.Servers = ops.Servers{} // a stored login must not make the check of a file depend on the cluster
 			}
@@ -38,14 +54,20 @@ func verifyCommand(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	c.Flags().Lookup("server").Usage = "also ask the cluster at this `URL` whether it still has the blobs"
 	c.Flags().StringVar(&blobs, "blobs", "", "also verify the blobs in this `DIR`, which may be an old data directory")
+	bucketSourceFlags(c.Flags(), &req)
 	return c
 }
 
 func (r *run) verify(ctx context.Context, file, dir string) error {
 	out := result{File: file}
-	info, err := eachBlob(file, nil)
+	f, err := os.Open(file)
 	if err != nil {
 		return err
+	}
+	defer f.Close()
+	info, err := checkBackup(ctx, f, filepath.Join(os.TempDir(), "symkeep-verify"))
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
 	}
 	out.describe(info)
 	if data := filepath.Join(dir, "blobs"); dir != "" && isFolder(data) { // restore takes old data directories, too
@@ -77,6 +99,19 @@ func (r *run) verify(ctx context.Context, file, dir string) error {
 		}
 		return errors.Join(err, writeLost(w, out, "missing or damaged"))
 	})
+}
+
+// checkBackup reads a backup file as a restore does. It unpacks the catalog into a temporary file whose path begins with tempPrefix.
+func checkBackup(ctx context.Context, r io.Reader, tempPrefix string) (backupfile.Info, error) {
+	temp, err := os.CreateTemp(filepath.Dir(tempPrefix), filepath.Base(tempPrefix)+".*.tmp") // writeWhole removes leftovers with such names
+	if err != nil {
+		return backupfile.Info{}, err
+	}
+	defer os.Remove(temp.Name())
+	if err := temp.Close(); err != nil {
+		return backupfile.Info{}, err
+	}
+	return backupfile.Unpack(ctx, r, temp.Name())
 }
 
 // eachBlob reads a whole backup file.

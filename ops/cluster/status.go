@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
@@ -124,7 +126,7 @@ func writeStatus(w io.Writer, v view) error {
 	for _, text := range unusual(v.ClusterStatus) {
 		render.Wrap(b, "", text)
 	}
-	fmt.Fprintln(b, render.CleanLine(summary(v.ClusterStatus)))
+	fmt.Fprintln(b, render.CleanLine(summary(v.ClusterStatus)+backupWarning(v.ClusterStatus)))
 	_, err := io.WriteString(w, lines.String())
 	return err
 }
@@ -218,6 +220,21 @@ func summary(st api.ClusterStatus) string {
 		why = strings.Join(st.Reasons, "; ")
 	}
 	return "not healthy: " + why + "; " + failures
+}
+
+// backupWarning returns an addition to the summary if the cluster has accepted pushes that it does not back up.
+func backupWarning(st api.ClusterStatus) string {
+	if st.Bucket == nil {
+		return ""
+	}
+	unsaved := slices.ContainsFunc(st.Alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmNotBackingUp })
+	if stopped := st.Bucket.NotBackingUp; stopped != nil { // the alarm follows a few seconds later
+		unsaved = stopped.UnsavedPushes
+	}
+	if !unsaved {
+		return ""
+	}
+	return "; " + api.NotBackingUpPrefix + "no backup of the latest pushes is saved, see `symkeep bucket status`"
 }
 
 func spanMS(ms int64) string { return render.Duration(time.Duration(ms) * time.Millisecond) }

@@ -14,8 +14,11 @@ import (
 
 // Verify reads a whole backup file, and compares its hash. If each is not nil, Verify calls it for every blob, in the order of the
 // digests. If Verify returns an error, these blobs may be wrong, because the hash is at the end of the file. Errors wrap
-// ErrUnusable unless they come from r or each.
-func Verify(r io.Reader, each func(Blob) error) (Info, error) {
+// ErrUnusable unless they come from r or each. Verify does not look inside the catalog; Unpack does.
+func Verify(r io.Reader, each func(Blob) error) (Info, error) { return read(r, io.Discard, each) }
+
+// read is Verify, and also copies the catalog's database file to db.
+func read(r io.Reader, db io.Writer, each func(Blob) error) (Info, error) {
 	b, err := newReader(r)
 	if err != nil {
 		return Info{}, err
@@ -26,6 +29,9 @@ func Verify(r io.Reader, each func(Blob) error) (Info, error) {
 	}
 	if err != nil && !errors.Is(err, ErrUnusable) {
 		err = fmt.Errorf("backup: %w: use another backup: %w", err, ErrUnusable)
+	}
+	if err == nil {
+		_, err = io.Copy(db, io.LimitReader(&b.catalog, info.Size))
 	}
 	if err == nil {
 		_, err = io.Copy(io.Discard, &b.catalog)

@@ -23,17 +23,21 @@ var scanLimit = 5 * time.Second
 // A Writer writes the state that the catalog had when New was called. It keeps a read transaction open until Close.
 type Writer struct {
 	tx   *bolt.Tx
+	path string // of the catalog file
 	info Info
 }
 
-// New begins a backup of the present catalog. created is the time in the header of the file. If the row of a blob cannot be read,
+// New begins a backup of the present catalog. created is the time in the header of the file. If the catalog is known to be corrupt,
 // the error wraps schema.ErrDamaged, and also catalog.ErrUnavailable, because another member may have an undamaged catalog.
 func New(f *raftfsm.FSM, created time.Time) (*Writer, error) {
+	if err := f.Damage(); err != nil {
+		return nil, fmt.Errorf("backup: this node's catalog is corrupt, so it is not backed up: %w: %w", err, catalog.ErrUnavailable)
+	}
 	tx, state, err := f.Begin()
 	if err != nil {
 		return nil, err
 	}
-	b := &Writer{tx, Info{Info: state, Created: created.UTC().Truncate(time.Millisecond),
+	b := &Writer{tx, f.Path(), Info{Info: state, Created: created.UTC().Truncate(time.Millisecond),
 		SnapshotSize: raftfsm.SnapshotHeadLen + tx.Size() + sha256.Size}}
 	if err := b.countBlobs(); err != nil {
 		b.Close()

@@ -118,3 +118,23 @@ func (h backups) blobStates(ctx context.Context, r api.BlobsRequest) (api.BlobsR
 	v, err := h.node.BlobStates(ctx, r.Digests)
 	return api.BlobsResponse{Blobs: v}, err
 }
+
+// BlobRepair returns the route at which an operator uploads the packed file of a lost blob.
+func BlobRepair(repair func(ctx context.Context, d catalog.Digest, packed io.Reader, size int64) error) symhttp.Group {
+	put := func(rq *symhttp.Request) (symhttp.Done, error) {
+		d, err := rq.Digest(0)
+		if err != nil {
+			return symhttp.Done{}, err
+		}
+		size := int64(rq.Request.Header.ContentLength())
+		if size < 0 {
+			return symhttp.Done{}, symhttp.Refuse(http.StatusLengthRequired, "blob %s: the request needs a Content-Length", d)
+		}
+		return symhttp.Receive(rq, "blob "+d.String(), size, func(body io.Reader) (symhttp.Done, error) {
+			return symhttp.Done{}, repair(rq.Context(), d, body, size)
+		})
+	}
+	anySize := func(*symhttp.Request) (answered bool, err error) { return false, nil }
+	handler := symhttp.Content(put, anySize, digestParam)
+	return group(symhttp.Put("/api/v1/blobs/*", operator, symhttp.AuditRequest, handler, "upload the packed bytes of a lost blob"))
+}

@@ -43,3 +43,8 @@ func BucketChain(node bucketChain) symhttp.Group {
 		symhttp.Post("/api/v1/bucket/compare/all", operator, symhttp.AuditRequest, symhttp.Show(node.StartBucketProof), "start a comparison that reads every object"),
 	)
 }
+
+// BackupList returns the route that lists the backups in the bucket.
+func BackupList(list func(context.Context) (api.BackupList, error)) symhttp.Group {
+	return group(symhttp.Get("/api/v1/bucket/backups", operator, symhttp.Show(list), "list the backups in the bucket"))
+}

@@ -1,12 +1,9 @@
 package backing
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 
@@ -18,95 +15,119 @@ import (
 const (
 	HeadKey      = "newest"
 	LinkPrefix   = "chain/"
-	objectionKey = "objection"
-
-	maxRecord = 128 << 10
+	ObjectionKey = "objection"
 )
 
 func linkKey(number uint64) string { return fmt.Sprintf("%s%010d", LinkPrefix, number) }
 
-// readRecord returns nothing for a missing object.
-func readRecord(ctx context.Context, b *bucket.Bucket, key string) ([]byte, error) {
-	body, _, err := b.Get(ctx, key, 0)
-	if errors.Is(err, bucket.ErrMissing) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	return io.ReadAll(io.LimitReader(body, maxRecord))
+// maxUnreadableLinks ends the search for the last link on a server that fails even for keys that do not exist.
+const maxUnreadableLinks = 4
+
+// A Chain is what a bucket says about its newest backup.
+type Chain struct {
+	Newest     catalog.ChainLink // the last readable link; zero if there is none
+	LastNumber uint64            // of the last link; greater than Newest.Number if that link is unreadable
+	Published  bool              // Newest is stored both under its number and under HeadKey, or there is no chain
+	Objection  Objection         // zero if there is none, or if a take-over has ended it
+	Unreadable []string          // keys of the objects above that are corrupt or archived
 }
 
-func writeRecord[T catalog.ChainLink | Objection](ctx context.Context, b *bucket.Bucket, key string, record T) error {
-	data, err := json.Marshal(record)
-	if err != nil {
-		return err
-	}
-	return b.Put(ctx, key, bytes.NewReader(append(data, '\n')), int64(len(data)+1))
+// Displaces reports whether a cluster whose newest link is own cannot descend from the end of the chain.
+func (c Chain) Displaces(own catalog.ChainLink) bool {
+	return c.Newest.Displaces(own) || c.LastNumber > own.Number
 }
 
-// readLink returns the zero link if the object is missing or damaged.
-func readLink(ctx context.Context, b *bucket.Bucket, key string) (catalog.ChainLink, error) {
-	data, err := readRecord(ctx, b, key)
-	if err != nil {
-		return catalog.ChainLink{}, err
+// LastKey names the end of the chain in messages: its catalog, or the link itself if that is unreadable.
+func (c Chain) LastKey() string {
+	if c.LastNumber > c.Newest.Number {
+		return linkKey(c.LastNumber)
 	}
-	return parseLink(key, data)
+	return c.Newest.Key
 }
 
-func parseLink(key string, data []byte) (l catalog.ChainLink, err error) {
-	err = json.Unmarshal(data, &l)
-	if l.Layout > catalog.ChainLayout {
-		return catalog.ChainLink{}, problem{bucket.ErrRefused,
-			fmt.Sprintf("the bucket has layout %d, but this program knows only %d: use a newer version of symkeep", l.Layout, catalog.ChainLayout)}
+// ReadChain finds the end of the chain and the objection to it. Missing and unreadable objects are not errors.
+func ReadChain(ctx context.Context, b *bucket.Bucket) (Chain, error) {
+	var c Chain
+	head, err := readLink(ctx, b, HeadKey)
+	if err := c.tolerate(HeadKey, err); err != nil {
+		return c, err
 	}
-	valid := err == nil && l.Number > 0 && (key == HeadKey || key == linkKey(l.Number)) && isCatalog(l.Key) && (l.Previous == "" || isCatalog(l.Previous))
-	for _, k := range l.Kept {
-		valid = valid && isCatalog(k.Key)
+	c.Newest, c.LastNumber = head, head.Number
+	first := head.Number
+	if first == 0 {
+		first, err = highestListedLink(ctx, b)
+		if err != nil {
+			return c, err
+		}
 	}
-	if !valid {
-		return catalog.ChainLink{}, nil
-	}
-	return l, nil
-}
-
-func isCatalog(key string) bool {
-	_, ok := catalog.ParseCatalogKey(key)
-	return ok
-}
-
-// NewestLink returns the end of the chain, or the zero link if the bucket has none. named is false if HeadKey does not name this
-// link, because a writer was interrupted, an old request arrived late, or the object was lost.
-func NewestLink(ctx context.Context, b *bucket.Bucket) (newest catalog.ChainLink, named bool, err error) {
-	if newest, err = readLink(ctx, b, HeadKey); err != nil {
-		return newest, false, err
-	}
-	next := newest.Number + 1
-	if newest.Number == 0 {
-		err = b.List(ctx, LinkPrefix, func(o bucket.Object) error {
-			if number, err := strconv.ParseUint(strings.TrimPrefix(o.Key, LinkPrefix), 10, 64); err == nil {
-				next = max(next, number)
-			}
-			return nil
-		})
-	}
-	for named = true; err == nil; next++ {
-		var l catalog.ChainLink
-		if l, err = readLink(ctx, b, linkKey(next)); l.Number == 0 {
+	// HeadKey is behind if a writer was interrupted, or if an old request arrived late.
+	for number := first; ; number++ {
+		link, err := readLink(ctx, b, linkKey(number))
+		if errors.Is(err, bucket.ErrMissing) && number > head.Number {
 			break
 		}
-		newest, named = l, false
+		if err != nil && len(c.Unreadable) > maxUnreadableLinks {
+			return c, err
+		}
+		if err := c.tolerate(linkKey(number), err); err != nil {
+			return c, err
+		}
+		c.LastNumber = number
+		c.Published = err == nil && number == head.Number
+		if link.Number > c.Newest.Number {
+			c.Newest = link
+		}
 	}
-	return newest, named, err
+	if c.LastNumber == 0 {
+		c.Published = true
+	}
+	objection, err := readObjection(ctx, b)
+	if objection.Against >= c.Newest.TakeOver {
+		c.Objection = objection
+	}
+	err = c.tolerate(ObjectionKey, err)
+	return c, err
+}
+
+// tolerate records an unreadable object and ignores a missing one. It returns any other error.
+func (c *Chain) tolerate(key string, err error) error {
+	switch {
+	case isUnreadable(err):
+		c.Unreadable = append(c.Unreadable, key)
+		return nil
+	case errors.Is(err, bucket.ErrMissing):
+		return nil
+	}
+	return err
+}
+
+// highestListedLink returns at least 1, because a listing may omit objects.
+func highestListedLink(ctx context.Context, b *bucket.Bucket) (uint64, error) {
+	highest := uint64(1)
+	err := b.List(ctx, LinkPrefix, func(o bucket.Object) error {
+		if number, err := strconv.ParseUint(strings.TrimPrefix(o.Key, LinkPrefix), 10, 64); err == nil {
+			highest = max(highest, number)
+		}
+		return nil
+	})
+	return highest, err
+}
+
+// readOldLink returns the zero link if the object is missing or unreadable.
+func readOldLink(ctx context.Context, b *bucket.Bucket, number uint64) (catalog.ChainLink, error) {
+	link, err := readLink(ctx, b, linkKey(number))
+	if errors.Is(err, bucket.ErrMissing) || isUnreadable(err) {
+		return link, nil
+	}
+	return link, err
 }
 
 // Predecessor returns the link of the backup before l. Its key is empty if there is none. It has only a key if its object is lost,
 // or if the backup is older than the chain.
 func Predecessor(ctx context.Context, b *bucket.Bucket, l catalog.ChainLink) (catalog.ChainLink, error) {
 	for number := l.Number; number > 1; number-- {
-		before, err := readLink(ctx, b, linkKey(number-1))
-		if err != nil && !errors.Is(err, bucket.ErrArchived) || before.Key == l.Previous {
+		before, err := readOldLink(ctx, b, number-1)
+		if err != nil || before.Key == l.Previous {
 			return before, err
 		}
 		if before.Key != l.Key { // the link of a take-over repeats the key
@@ -131,26 +152,7 @@ type Objection struct {
 	Backup  string `json:"backup,omitempty"` // key of its own newest backup
 }
 
-// StandingObjection returns the objection to a chain. From is empty if there is none, or if a take-over has ended it.
-func StandingObjection(ctx context.Context, b *bucket.Bucket, newest catalog.ChainLink) (Objection, error) {
-	data, err := readRecord(ctx, b, objectionKey)
-	if errors.Is(err, bucket.ErrArchived) { // a cluster that still objects replaces an object that it cannot read
-		err = nil
-	}
-	if o := parseObjection(data); o.Against >= newest.TakeOver {
-		return o, err
-	}
-	return Objection{}, err
-}
-
-func parseObjection(data []byte) (o Objection) {
-	if json.Unmarshal(data, &o) != nil || catalog.CheckText("from", o.From, 500) != nil || o.Backup != "" && !isCatalog(o.Backup) {
-		return Objection{}
-	}
-	return o
-}
-
-// Object writes an objection. It is the only change that a displaced cluster makes.
+// Object writes an objection. It is the only change that a displaced cluster makes. The zero Objection clears it.
 func (s *Store) Object(ctx context.Context, o Objection) error {
-	return writeRecord(ctx, s.Bucket, objectionKey, o)
+	return writeRecord(ctx, s.Bucket, ObjectionKey, o)
 }

@@ -2,6 +2,8 @@ package backing
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +31,7 @@ func TestRecords(t *testing.T) {
 	if _, err := parseLink(HeadKey, []byte(`{"layout":3,"number":"other"}`)); !errors.Is(err, bucket.ErrRefused) {
 		t.Errorf("a newer layout gives %v, want a refusal", err)
 	}
-	if o := parseObjection([]byte(sampleObjection)); o != (Objection{7, "node n1", l.Previous}) {
+	if o, _ := parseObjection([]byte(sampleObjection)); o != (Objection{7, "node n1", l.Previous}) {
 		t.Errorf("objection = %+v", o)
 	}
 }
@@ -39,7 +41,8 @@ func FuzzRecords(f *testing.F) {
 	f.Add([]byte(sampleObjection))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		l, _ := parseLink(HeadKey, data)
-		for _, key := range []string{l.Key, l.Previous, parseObjection(data).Backup} {
+		o, _ := parseObjection(data)
+		for _, key := range []string{l.Key, l.Previous, o.Backup} {
 			if key != "" && !strings.HasPrefix(key, catalog.CatalogPrefix) {
 				t.Errorf("a record names %q", key)
 			}
@@ -67,6 +70,25 @@ func TestSearchCatalogs(t *testing.T) {
 		}
 		if found, err := SearchCatalogs(t.Context(), b, ""); err != nil || len(found) != live || found[live-1].Key != catalog.CatalogKey(newest) {
 			t.Errorf("%d days from now: found %v, %v", days, found, err)
+		}
+	}
+}
+
+// TestFlippedBitInLink expects that no single bit turns a link into another valid link, or into one of a newer layout.
+func TestFlippedBitInLink(t *testing.T) {
+	b := buckettest.Double(t).Open(t)
+	want, _ := parseLink(HeadKey, []byte(sampleLink))
+	writeRecord(t.Context(), b, HeadKey, want)
+	data, _ := readRecord(t.Context(), b, HeadKey)
+	if _, err := parseLink(HeadKey, data); err != nil {
+		t.Fatal(err)
+	}
+	for bit := range 8 * len(data) {
+		flipped := slices.Clone(data)
+		flipped[bit/8] ^= 1 << (bit % 8)
+		got, err := parseLink(HeadKey, flipped)
+		if !errors.Is(err, bucket.ErrDamaged) && fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("parseLink(%q) = %+v, %v", flipped, got, err)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (l *Link) Open(url string) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{Bucket: b, url: url, catalog: l.Catalog, checking: make(chan struct{}, 1)}, nil
+	return &Store{Bucket: b, url: url, catalog: l.Catalog, ownerCheck: newCachedCheck(), deleteCheck: newCachedCheck()}, nil
 }
 
 // Close closes the idle connections, and forgets the failures.

@@ -18,17 +18,19 @@ func (p problem) Error() string { return p.text }
 // Unwrap returns the kind.
 func (p problem) Unwrap() error { return p.kind }
 
-// Displaced returns the error of a cluster that does not descend from the backup with a key. It wraps ErrNotOwner.
-func Displaced(key string) error {
-	return problem{ErrNotOwner, fmt.Sprintf("the bucket has the newer backup %s from another history: this cluster was set back or cloned, "+
-		"so it saves no backup, deletes nothing, and makes no file cold. To continue with that backup, stop this cluster, and run "+
-		"`symkeep backup restore` unless a copy still runs. To continue with this cluster, stop any copy, and run `symkeep bucket take-over`", key)}
+// ErrNotBackingUp says that the cluster was restored or does not descend from the newest backup. It wraps ErrNotOwner.
+var ErrNotBackingUp error = problem{ErrNotOwner, "this cluster is not backing up and only reads the bucket: see `symkeep bucket status`"}
+
+// DeletionsPaused returns the error for an unreadable object that may say that another cluster needs the bucket. It wraps ErrNotOwner.
+func DeletionsPaused(key string) error {
+	return problem{ErrNotOwner, fmt.Sprintf("the object %q cannot be read, so nothing is deleted from the bucket: "+
+		"stop any other cluster that uses the bucket, then run `symkeep bucket take-over --yes`", key)}
 }
 
 // Objected returns the error of a cluster to which another one has objected. It wraps ErrNotOwner.
 func Objected(objector string) error {
-	return problem{ErrNotOwner, fmt.Sprintf("two clusters write to the bucket with one identity, and the other has objected (%s), "+
-		"so nothing is deleted, and no file becomes cold: stop one cluster, and run `symkeep bucket take-over` in the remaining one", objector)}
+	return problem{ErrNotOwner, fmt.Sprintf("two clusters use the bucket, and the other one has objected (%s), "+
+		"so nothing is deleted, and no file becomes cold: stop the cluster that does not receive your pushes, and run `symkeep bucket take-over --yes` in the remaining one", objector)}
 }
 
 // Expiring returns the error for a lifecycle rule that deletes current objects. It wraps bucket.ErrRefused.

@@ -21,7 +21,10 @@ const OwnerValid = time.Second
 var ErrNotOwner = errors.New("if this cluster should write to the bucket, run `symkeep bucket take-over`")
 
 // ErrNoOwner says that the bucket has lost its owner, and so perhaps everything else.
-var ErrNoOwner = fmt.Errorf("the object %q is missing or archived: first check the disk of the server, and its lifecycle rules; %w", catalog.OwnerKey, ErrNotOwner)
+var ErrNoOwner = fmt.Errorf("the object %q is missing or unreadable: first check the disk of the server, and its lifecycle rules; %w", catalog.OwnerKey, ErrNotOwner)
+
+// ErrOtherOwner says that the bucket names another cluster as its owner. It wraps ErrNotOwner.
+var ErrOtherOwner = fmt.Errorf("%w", ErrNotOwner)
 
 // errOtherHead is usually temporary, because the local catalog may be behind. If it is not, the node soon finds that it is displaced.
 var errOtherHead = fmt.Errorf("the object %q does not name the newest backup of this cluster", HeadKey)
@@ -34,9 +37,34 @@ type Store struct {
 	url     string
 	catalog Catalog
 
-	checking chan struct{} // guards the following fields, also during the request
-	checked  time.Time
-	ownerErr error
+	ownerCheck, deleteCheck *cachedCheck
+}
+
+// A cachedCheck shares the result of a check between callers for OwnerValid.
+type cachedCheck struct {
+	running chan struct{} // guards the following fields, also during the requests
+	at      time.Time
+	err     error
+}
+
+func newCachedCheck() *cachedCheck { return &cachedCheck{running: make(chan struct{}, 1)} }
+
+func (c *cachedCheck) run(ctx context.Context, check func(context.Context) error) error {
+	select {
+	case c.running <- struct{}{}:
+		defer func() { <-c.running }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if time.Since(c.at) < OwnerValid && !errors.Is(c.err, errOtherHead) {
+		return c.err
+	}
+	err := check(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	c.at, c.err = time.Now(), err
+	return err
 }
 
 // Owner reads the id of the cluster that owns the bucket. It is empty if the bucket has no owner.
@@ -68,15 +96,33 @@ func (s *Store) IsCurrent() bool {
 
 // CheckID returns nil if the bucket names this cluster as its owner. A copy of the cluster has the same id.
 func (s *Store) CheckID(ctx context.Context) error {
-	switch owner, err := s.Owner(ctx); {
-	case err != nil && !errors.Is(err, bucket.ErrArchived):
-		return err
-	case owner == "":
+	owner, err := s.Owner(ctx)
+	switch {
+	case isUnreadable(err):
 		return ErrNoOwner
-	case owner != s.catalog.ClusterID():
-		return fmt.Errorf("the bucket belongs to cluster %q: %w", owner, ErrNotOwner)
+	case err != nil:
+		return err
+	case owner == s.catalog.ClusterID():
+		return nil
+	case isCorruptID(string(owner), string(s.catalog.ClusterID())):
+		return ErrNoOwner
 	}
-	return nil
+	return fmt.Errorf("the bucket belongs to cluster %q: %w", owner, ErrOtherOwner)
+}
+
+// isCorruptID reports whether found is binary garbage, or the ID own after truncation or with one changed byte. Cluster IDs are
+// random, so another cluster's ID is never that similar.
+func isCorruptID(found, own string) bool {
+	changed := 0
+	for i, c := range []byte(found) {
+		if c < ' ' || c > '~' {
+			return true
+		}
+		if i >= len(own) || c != own[i] {
+			changed++
+		}
+	}
+	return changed <= 1
 }
 
 // CheckOwner returns nil if this cluster may change the bucket now: it has the id of the owner, and descends from the newest backup.
@@ -84,41 +130,33 @@ func (s *Store) CheckOwner(ctx context.Context) error {
 	switch state := s.catalog.Bucket(); {
 	case !s.IsCurrent():
 		return ErrNoBucket
-	case state.ReadOnly:
-		return fmt.Errorf("this cluster was restored, and only reads: %w", ErrNotOwner)
-	case state.Chain.DisplacedBy != "":
-		return Displaced(state.Chain.DisplacedBy)
+	case !state.Writable():
+		return ErrNotBackingUp
 	}
-	select {
-	case s.checking <- struct{}{}:
-		defer func() { <-s.checking }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if time.Since(s.checked) < OwnerValid && !errors.Is(s.ownerErr, errOtherHead) {
-		return s.ownerErr
-	}
-	err := s.CheckID(ctx)
-	if err == nil {
-		err = s.checkHead(ctx)
-	}
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	s.checked, s.ownerErr = time.Now(), err
-	return err
+	return s.ownerCheck.run(ctx, s.checkOwnerAndHead)
 }
 
-// checkHead accepts the link before the newest too, because the catalog gets each link before the bucket does.
-func (s *Store) checkHead(ctx context.Context) error {
+// checkOwnerAndHead accepts the link before the newest too, because the catalog gets each link before the bucket does.
+// Its errors never satisfy IsBad, because callers would blame the blob that they are working on.
+func (s *Store) checkOwnerAndHead(ctx context.Context) error {
+	if err := s.CheckID(ctx); err != nil {
+		return err
+	}
 	head, err := readLink(ctx, s.Bucket, HeadKey)
-	if own := s.catalog.Bucket().Chain.Newest; err == nil && !head.Is(own) && head.Number+1 != own.Number {
+	if isUnreadable(err) {
 		return errOtherHead
 	}
-	return err
+	if err != nil && !errors.Is(err, bucket.ErrMissing) {
+		return err
+	}
+	own := s.catalog.Bucket().Chain.Newest
+	if !head.Is(own) && head.Number+1 != own.Number {
+		return errOtherHead
+	}
+	return nil
 }
 
-// Remove deletes an object if this cluster owns the bucket, and knows of no objection.
+// Remove deletes an object, but only if this cluster can confirm that it owns the bucket and that no other cluster objects.
 func (s *Store) Remove(ctx context.Context, key string) error {
 	if err := s.CheckOwner(ctx); err != nil {
 		return err
@@ -126,7 +164,25 @@ func (s *Store) Remove(ctx context.Context, key string) error {
 	if objector := s.catalog.Bucket().Chain.Objector; objector != "" {
 		return Objected(objector)
 	}
+	if err := s.deleteCheck.run(ctx, s.checkChainAllowsDeletion); err != nil {
+		return err
+	}
 	return s.Delete(ctx, key)
+}
+
+func (s *Store) checkChainAllowsDeletion(ctx context.Context) error {
+	chain, err := ReadChain(ctx, s.Bucket)
+	switch {
+	case err != nil:
+		return err
+	case len(chain.Unreadable) > 0:
+		return DeletionsPaused(chain.Unreadable[0])
+	case chain.Objection.From != "":
+		return Objected(chain.Objection.From)
+	case chain.Displaces(s.catalog.Bucket().Chain.Newest):
+		return errOtherHead
+	}
+	return nil
 }
 
 // Erase deletes the objects of all retired generations of a blob.
@@ -185,8 +241,9 @@ func (s *Store) Verify(ctx context.Context, row catalog.Blob) error {
 	defer r.Close()
 	err := VerifyForm(ctx, r, row)
 	if errors.Is(err, bucket.ErrMissing) {
-		if owner, err := s.Owner(ctx); err != nil || owner == "" { // the server may have started without its disk
-			return cmp.Or(err, ErrNoOwner)
+		owner, ownerErr := s.Owner(ctx)
+		if owner == "" && !isUnreadable(ownerErr) { // the server may have started without its disk
+			return cmp.Or(ownerErr, ErrNoOwner)
 		}
 	}
 	return err

@@ -60,6 +60,7 @@ type Bucket struct {
 	credentials *credentialsFile
 	transport   *transport
 	service     service
+	reads       readHistory
 }
 
 // Open reads the files of a, and sends no request.

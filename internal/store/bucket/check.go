@@ -75,7 +75,9 @@ func (zeros) ReadAt(p []byte, _ int64) (int, error) {
 	return len(p), nil
 }
 
-func probeKey() string { return "check/" + rand.Text() }
+const probePrefix = "check/"
+
+func probeKey() string { return probePrefix + rand.Text() }
 
 // withProbe writes an object, calls test, and deletes the object.
 func (b *Bucket) withProbe(ctx context.Context, key string, test func(part) error) (Traits, error) {

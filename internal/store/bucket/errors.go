@@ -25,6 +25,18 @@ var (
 	ErrUnavailable = errors.New("the bucket is unavailable")
 )
 
+// ErrUnreadable is the kind of ErrDamaged for an object that keeps failing while other objects can be read.
+var ErrUnreadable = fmt.Errorf("%w and cannot be read", ErrDamaged)
+
+// errThrottled is the kind of ErrUnavailable with which a server asks for fewer requests.
+var errThrottled = fmt.Errorf("%w because it is busy", ErrUnavailable)
+
+// errInternal is the kind of ErrUnavailable for a server error that names no cause.
+var errInternal = fmt.Errorf("%w because of an internal error", ErrUnavailable)
+
+const fullAdvice = "make room by raising the quota, adding storage, or expiring old object versions. " +
+	"Purging packages is not enough: nothing is deleted until the bucket accepts writes again, because each deletion waits for a new backup"
+
 // errDenied is the kind of ErrRefused for which rightsAdvice may know the reason.
 var errDenied = fmt.Errorf("%w for lack of rights", ErrRefused)
 
@@ -65,11 +77,19 @@ func answerFailure(status int, code, message string) *failure {
 		advice = "use --bucket-role, or a SAS token with user delegation"
 	case "RequestTimeTooSkewed":
 		advice = "correct the clock of this machine"
-	case "RequestTimeout", "IncompleteBody", "OperationAborted", "NoSuchUpload", "InvalidBlockList", "InternalError", "SlowDown", "KMS.ThrottlingException":
+	case "RequestTimeout", "IncompleteBody", "OperationAborted", "NoSuchUpload", "InvalidBlockList":
 		kind = ErrUnavailable
+	case "InternalError":
+		kind = errInternal
+	case "SlowDown", "KMS.ThrottlingException", "ServerBusy", "OperationTimedOut":
+		kind = errThrottled
 	default:
 		switch {
-		case status >= 500 && status != http.StatusNotImplemented, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
+		case status == http.StatusServiceUnavailable, status == http.StatusTooManyRequests:
+			kind = errThrottled
+		case status == http.StatusInsufficientStorage, strings.Contains(code, "Quota"):
+			advice = "the bucket is full: " + fullAdvice
+		case status >= 500 && status != http.StatusNotImplemented, status == http.StatusRequestTimeout:
 			kind = ErrUnavailable
 		case status == http.StatusRequestedRangeNotSatisfiable:
 			kind = ErrDamaged
@@ -125,6 +145,10 @@ func (b *Bucket) explain(ctx context.Context, verb, key string, err error) error
 	text := fmt.Sprintf("%s %q in the bucket: %.600s", verb, key, printable(b.credentials.redact(f.text)))
 	if advice := b.rightsAdvice(verb); advice != "" && errors.Is(f, errDenied) {
 		text += ". " + advice
+	}
+	mayBeFull := errors.Is(f, errDenied) || errors.Is(f, errInternal) // some servers have no error code for a full bucket
+	if verb == "write" && mayBeFull && !strings.HasPrefix(key, probePrefix) {
+		text += ". If the bucket is full, " + fullAdvice
 	}
 	return &failure{f.kind, text}
 }

@@ -3,6 +3,10 @@
 package bucket_test
 
 import (
+	"bytes"
+	"crypto/rand"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -33,4 +37,25 @@ func TestRealServers(t *testing.T) {
 		_, err := get(t, absent, "key", 0)
 		wantError(t, err, bucket.ErrRefused, "create the bucket")
 	})
+}
+
+// TestFlippedBitInSeaweedFS corrupts an object in the server's volume file.
+func TestFlippedBitInSeaweedFS(t *testing.T) {
+	s := buckettest.SeaweedFS(t)
+	b := s.Open(t)
+	content := make([]byte, 5000)
+	rand.Read(content) // so that the server cannot compress it
+	b.Put(t.Context(), "other", strings.NewReader("x"), 1)
+	b.Put(t.Context(), "object", bytes.NewReader(content), int64(len(content)))
+	volumes, _ := filepath.Glob(filepath.Join(filepath.Dir(s.CredentialsFile), "*.dat"))
+	for _, volume := range volumes {
+		data, _ := os.ReadFile(volume)
+		if at := bytes.Index(data, content); at >= 0 {
+			f, _ := os.OpenFile(volume, os.O_WRONLY, 0)
+			f.WriteAt([]byte{content[0] ^ 1}, int64(at))
+			f.Close()
+		}
+	}
+	_, err := get(t, b, "object", 0)
+	wantError(t, err, bucket.ErrUnreadable, "corrupt")
 }

@@ -37,7 +37,14 @@ func retry(ctx context.Context, request func() error) error {
 func (b *Bucket) read(ctx context.Context, key string, request func() error) error {
 	o := outage{bucket: b, verb: "read", key: key}
 	for {
-		if err := retry(ctx, request); !o.wait(ctx, err) {
+		err := retry(ctx, request)
+		if ctx.Err() == nil && mayBeCorruption(err) {
+			err = b.recheck(ctx, key, request, err)
+		}
+		if err == nil {
+			b.reads.lastKey.Store(&key)
+		}
+		if !o.wait(ctx, err) {
 			return b.explain(ctx, o.verb, key, err)
 		}
 	}

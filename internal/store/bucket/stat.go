@@ -29,7 +29,8 @@ func (b *Bucket) stat(ctx context.Context, key, byteRange string) (Object, error
 		return Object{}, err
 	}
 	defer body.Close()
-	if _, err := io.ReadAll(io.LimitReader(body, 2)); err != nil { // reaching the end makes the connection reusable
+	start, err := io.ReadAll(io.LimitReader(body, 2)) // reaching the end makes the connection reusable
+	if err != nil {
 		return Object{}, err
 	}
 	total := header.Get("Content-Length")
@@ -43,6 +44,9 @@ func (b *Bucket) stat(ctx context.Context, key, byteRange string) (Object, error
 	modified, err := http.ParseTime(header.Get("Last-Modified"))
 	if err != nil {
 		return Object{}, errNoService
+	}
+	if size > 0 && len(start) == 0 {
+		return Object{}, io.ErrUnexpectedEOF
 	}
 	return Object{Key: key, Size: size, Modified: modified, Expires: expiryRule(header.Get("X-Amz-Expiration"))}, nil
 }

@@ -21,7 +21,7 @@ const (
 
 // awaitBlobs waits until the bucket has the blobs of a saved catalog, or until waiting does not help. Then it counts the blobs that
 // the bucket lacks.
-func (v *survey) awaitBlobs(ctx context.Context, file *io.SectionReader) error {
+func (v *bucketScan) awaitBlobs(ctx context.Context, file *io.SectionReader) error {
 	each := func(f func(backup.Blob, catalog.Blob) error) error {
 		_, err := backup.Verify(io.NewSectionReader(file, 0, file.Size()), func(b backup.Blob) error {
 			row, err := v.Catalog.Blob(b.Digest)
@@ -60,7 +60,7 @@ func isUnsent(row catalog.Blob) bool { return !row.InBucket && row.Refs > 0 && l
 
 // awaitUploads reports whether all blobs have arrived. Without a known fault it waits until the deadline, because the upload of a
 // large blob shows no progress.
-func (v *survey) awaitUploads(ctx context.Context, awaited []catalog.Digest, deadline time.Time) bool {
+func (v *bucketScan) awaitUploads(ctx context.Context, awaited []catalog.Digest, deadline time.Time) bool {
 	for progress := time.Now(); ; {
 		began, before, reachable := time.Now(), len(awaited), false
 		awaited = slices.DeleteFunc(awaited, func(d catalog.Digest) bool {
@@ -83,7 +83,7 @@ func (v *survey) awaitUploads(ctx context.Context, awaited []catalog.Digest, dea
 }
 
 // countIfLacking counts a blob of a saved catalog if a restore would not find it. row is its present row.
-func (v *survey) countIfLacking(ctx context.Context, b backup.Blob, row catalog.Blob) error {
+func (v *bucketScan) countIfLacking(ctx context.Context, b backup.Blob, row catalog.Blob) error {
 	if row.Gen != b.Gen || row.Retired || row.InBucket && row.Packed == b.Packed {
 		return nil
 	}

@@ -3,18 +3,15 @@ package offsite
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"io"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
-
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/backing"
-	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
+	"symkeep/node/internal/saved"
 	"symkeep/raftfsm"
-	"symkeep/raftfsm/backup"
 )
 
 func (s *Service) backupDue(b catalog.Bucket) bool {
@@ -27,11 +24,14 @@ func (s *Service) backupDue(b catalog.Bucket) bool {
 // backUp uploads the present catalog as soon as the bucket has its blobs. If some do not arrive, it uploads the catalog to protect all
 // other packages, and marks it as incomplete.
 func (s *Service) backUp(ctx context.Context, store *backing.Store, deletions *deleter) error {
-	if err := cmp.Or(s.Cluster.ConfirmApplied(ctx), s.examine(ctx, store)); err != nil {
+	if err := s.Cluster.ConfirmApplied(ctx); err != nil {
+		return err
+	}
+	if err := s.reconcileChain(ctx, store); err != nil {
 		return err
 	}
 	before, clock := s.Catalog.Bucket(), s.Catalog.ClusterTime()
-	v := &survey{Service: s, store: store}
+	v := &bucketScan{Service: s, store: store}
 	file, state, err := s.saveCatalog(ctx, &v.run)
 	if err != nil {
 		return err
@@ -48,6 +48,9 @@ func (s *Service) backUp(ctx context.Context, store *backing.Store, deletions *d
 	}
 	if err := store.PutPaced(ctx, v.run.Key, file, v.run.Bytes, s.Link.Pace); err != nil {
 		return err
+	}
+	if err := saved.EachBlob(ctx, store.Bucket, v.run.Key, nil); err != nil { // older backups expire because this one exists
+		return fmt.Errorf("read the uploaded catalog back: %w", err)
 	}
 	if !store.IsCurrent() {
 		return backing.ErrNoBucket
@@ -79,15 +82,24 @@ func (s *Service) nextKey(ctx context.Context, store *backing.Store, b catalog.B
 	} else {
 		catalogs, err = backing.SearchCatalogs(ctx, store.Bucket, cmp.Or(last, catalog.CatalogKey(now.Add(-keepCatalogs))))
 	}
-	if err := cmp.Or(err, s.examine(ctx, store), store.CheckOwner(ctx)); err != nil {
+	if err != nil {
+		return "", err
+	}
+	if err := s.reconcileChain(ctx, store); err != nil {
+		return "", err
+	}
+	if err := store.CheckOwner(ctx); err != nil {
 		return "", err
 	}
 	if b.Chained() {
-		switch other, err := s.outsider(ctx, store, catalogs, last); {
-		case err != nil:
+		unlinked, err := s.compareUnlinked(ctx, store, catalogs, last)
+		if err != nil {
 			return "", err
-		case other.Count > 0:
-			return "", s.displace(ctx, b, other.Key)
+		}
+		for _, other := range unlinked {
+			if other.Count > 0 {
+				return "", s.displace(ctx, b, other.Key)
+			}
 		}
 	}
 	if len(catalogs) > 0 {
@@ -102,48 +114,7 @@ func (s *Service) nextKey(ctx context.Context, store *backing.Store, b catalog.B
 func (s *Service) appendLink(ctx context.Context, store *backing.Store, link catalog.ChainLink, began catalog.ClusterTime) error {
 	_, err := s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: store.Number, After: link.Number - 1, Append: &link, Clock: began})
 	if err == nil {
-		err = s.examine(ctx, store) // publishes it, unless another cluster was faster
+		err = s.reconcileChain(ctx, store) // publishes it, unless another cluster was faster
 	}
 	return cmp.Or(err, ctx.Err())
-}
-
-// saveCatalog writes the catalog to a local file, so that a slow bucket holds no transaction. It describes the file in run, and
-// returns the rolling hash of the catalog. The caller aborts the file.
-func (s *Service) saveCatalog(ctx context.Context, run *catalog.BucketRun) (_ *blobstore.Staging, state catalog.Digest, err error) {
-	run.At = s.Now().UTC()
-	b, err := backup.New(s.Catalog, run.At)
-	if err != nil {
-		return nil, state, err
-	}
-	defer b.Close()
-	file, err := s.Blobs.CreateFor(blobstore.ForIngest, b.Size()/2) // a catalog shrinks to about a third
-	if err != nil {
-		return nil, state, err
-	}
-	out := &countingWriter{ctx: ctx, to: file}
-	packer, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
-	if err == nil {
-		_, err = b.WriteTo(packer)
-		err = errors.Join(err, packer.Close())
-	}
-	if err != nil {
-		file.Abort()
-		return nil, state, err
-	}
-	run.Index, run.Bytes = b.Info().AppliedIndex, out.bytes
-	return file, b.Info().Hash, nil
-}
-
-// A countingWriter counts its bytes, and fails when ctx has ended.
-type countingWriter struct {
-	ctx   context.Context
-	to    io.Writer
-	bytes int64
-}
-
-// Write implements io.Writer.
-func (w *countingWriter) Write(p []byte) (int, error) {
-	n, err := w.to.Write(p)
-	w.bytes += int64(n)
-	return n, errors.Join(err, w.ctx.Err())
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
@@ -16,23 +16,26 @@ import (
 	"symkeep/raftfsm"
 )
 
-// examine compares the chain in the bucket with the catalog, and returns nil if this cluster may continue it. If the cluster is
-// displaced, it objects. Otherwise it records the objection of another cluster, and the leader repairs the end of the chain.
-func (s *Service) examine(ctx context.Context, store *backing.Store) error {
+// errNewerLayout says that a cluster below the feature level of the chain has found one, for example after a rollback.
+var errNewerLayout = fmt.Errorf("it was saved at a higher feature level: %w", backing.ErrNotOwner)
+
+// reconcileChain compares the chain in the bucket with the catalog, and returns nil if this cluster may continue it. If the cluster
+// is displaced, it writes an objection. Otherwise it repairs the end of the chain, and records the objection of another cluster.
+func (s *Service) reconcileChain(ctx context.Context, store *backing.Store) error {
 	ownerErr := store.CheckID(ctx)
-	if ownerErr != nil && !errors.Is(ownerErr, backing.ErrNoOwner) {
+	if ownerErr != nil && !errors.Is(ownerErr, backing.ErrNotOwner) {
 		return ownerErr
 	}
-	found, named, err := backing.NewestLink(ctx, store.Bucket)
+	chain, err := backing.ReadChain(ctx, store.Bucket)
 	if err != nil {
 		return err
 	}
-	objection, err := backing.StandingObjection(ctx, store.Bucket, found)
-	if err != nil {
-		return err
+	s.objectionUnreadable.Store(slices.Contains(chain.Unreadable, backing.ObjectionKey))
+	if ownerErr != nil || len(chain.Unreadable) > 0 { // another cluster may not have been able to object, so the wait starts again
+		s.reachedSince.Store(new(time.Now()))
 	}
 	b := s.Catalog.Bucket()
-	if !named || !found.Is(b.Chain.Newest) || ownerErr != nil {
+	if !chain.Published || !chain.Newest.Is(b.Chain.Newest) || ownerErr != nil {
 		if err := s.Cluster.ConfirmApplied(ctx); err != nil { // afterwards the catalog has each own link that the bucket has
 			return err
 		}
@@ -42,65 +45,106 @@ func (s *Service) examine(ctx context.Context, store *backing.Store) error {
 	switch {
 	case !store.IsCurrent():
 		return backing.ErrNoBucket
-	case ownerErr != nil && (own.Number == 0 || !found.Is(own)):
-		return ownerErr
-	case found.Displaces(own):
-		if objection.From == "" {
-			from := fmt.Sprintf("node %s with the peer address %s", s.Members.NameOf(s.Self), s.PeerAddr())
-			err = store.Object(ctx, backing.Objection{Against: found.Number, From: from, Backup: own.Key})
-		}
-		return cmp.Or(err, s.displace(ctx, b, found.Key))
+	case chain.Displaces(own):
+		return s.objectTo(ctx, store, b, chain)
 	case b.Chain.DisplacedBy != "":
-		return backing.Displaced(b.Chain.DisplacedBy)
-	case ownerErr != nil: // a lifecycle rule deletes or archives this object first. Another owner would have added a link
-		s.Logger.Warn("object is missing in the bucket, and is written again", "key", catalog.OwnerKey)
-		err = cmp.Or(store.Claim(ctx), store.CheckID(ctx))
-	case s.leading.Load() && (!named || !found.Is(own)):
-		err = store.Publish(ctx, own)
+		return backing.ErrNotBackingUp
+	case ownerErr != nil:
+		endsWithOwnLink := own.Number > 0 && chain.Newest.Is(own) // another owner would have added a link
+		if !errors.Is(ownerErr, backing.ErrNoOwner) || !endsWithOwnLink {
+			return ownerErr
+		}
+		s.Logger.Warn("replacing a missing or unreadable object in the bucket", "key", catalog.OwnerKey)
+		if err := store.Claim(ctx); err != nil {
+			return err
+		}
 	}
-	if err == nil && s.leading.Load() && own.Number > own.TakeOver && b.Missed == 0 {
-		err = s.checkNewestExists(ctx, store, own.Key)
+	if s.leading.Load() {
+		if err := s.repairChainEnd(ctx, store, b, chain); err != nil {
+			return err
+		}
 	}
-	if err == nil && b.Chained() && objection.From != "" && objection.Against >= own.TakeOver && b.Chain.Objector == "" {
-		_, err = s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: b.Number, After: own.Number, Objector: objection.From})
+	objectionStands := chain.Objection.From != "" && chain.Objection.Against >= own.TakeOver
+	if objectionStands && b.Chained() && b.Chain.Objector == "" {
+		_, err = s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: b.Number, After: own.Number, Objector: chain.Objection.From})
 	}
 	return err
 }
 
-// checkNewestExists notices if somebody has deleted the newest catalog, or has set the bucket back.
-func (s *Service) checkNewestExists(ctx context.Context, store *backing.Store, key string) error {
-	_, err := store.Stat(ctx, key)
-	if errors.Is(err, bucket.ErrMissing) || errors.Is(err, bucket.ErrArchived) {
-		s.Logger.Warn("catalog is missing or damaged in the bucket", "key", key, "err", err)
+// repairChainEnd writes the newest link again if necessary, and requests a backup if the newest catalog is gone.
+func (s *Service) repairChainEnd(ctx context.Context, store *backing.Store, b catalog.Bucket, chain backing.Chain) error {
+	own := b.Chain.Newest
+	if !chain.Published || !chain.Newest.Is(own) {
+		if len(chain.Unreadable) > 0 {
+			s.Logger.Warn("bucket has unreadable objects, writing the newest link again", "key", strings.Join(chain.Unreadable, ", "))
+		}
+		if err := store.Publish(ctx, own); err != nil {
+			return err
+		}
+	}
+	if own.Number == own.TakeOver || b.Missed > 0 { // a backup is already due
+		return nil
+	}
+	_, err := store.Stat(ctx, own.Key)
+	if isUnusable(err) {
+		s.Logger.Warn("catalog is missing or damaged in the bucket", "key", own.Key, "err", err)
 		_, err = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, Miss: true})
 	}
 	return err
 }
 
+// isUnusable reports whether an object is missing, corrupt or archived, so that retrying would not help.
+func isUnusable(err error) bool { return saved.IsLost(err) || errors.Is(err, bucket.ErrArchived) }
+
+// objectTo tells the cluster that wrote the end of the chain that this one still needs the bucket. It always returns an error.
+func (s *Service) objectTo(ctx context.Context, store *backing.Store, b catalog.Bucket, chain backing.Chain) error {
+	var writeErr error
+	if chain.Objection.From == "" {
+		from := fmt.Sprintf("node %s with the peer address %s", s.Members.NameOf(s.Self), s.PeerAddr())
+		writeErr = store.Object(ctx, backing.Objection{Against: chain.LastNumber, From: from, Backup: b.Chain.Newest.Key})
+	}
+	displaced := s.displace(ctx, b, chain.LastKey()) // also with read-only credentials
+	return cmp.Or(writeErr, displaced)
+}
+
 // displace records that the cluster does not descend from a backup. It always returns an error.
 func (s *Service) displace(ctx context.Context, b catalog.Bucket, key string) error {
-	if b.Chained() && b.Chain.DisplacedBy == "" {
+	if !b.Chained() { // the catalog cannot record it
+		return fmt.Errorf("the bucket has the newer backup %s: %w", key, errNewerLayout)
+	}
+	if b.Chain.DisplacedBy == "" {
 		if _, err := s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: b.Number, After: b.Chain.Newest.Number, DisplacedBy: key}); err != nil {
 			return err
 		}
 	}
-	return backing.Displaced(cmp.Or(b.Chain.DisplacedBy, key))
+	return backing.ErrNotBackingUp
 }
 
-// outsider compares this cluster with the newest readable catalog whose name is greater than after. No link names such a catalog. It
-// is from an interrupted backup, or from a cluster below the feature level of the chain.
-func (s *Service) outsider(ctx context.Context, store *backing.Store, catalogs []bucket.Object, after string) (api.OtherBackup, error) {
+// compareUnlinked compares this cluster with the catalogs whose names are greater than after, from the newest down to the first
+// readable one. No link names them: they are from an interrupted backup, or from a cluster below the feature level of the chain.
+func (s *Service) compareUnlinked(ctx context.Context, store *backing.Store, catalogs []bucket.Object, after string) ([]saved.Difference, error) {
+	var found []saved.Difference
 	for _, o := range slices.Backward(catalogs) {
 		if o.Key <= after || s.Catalog.Bucket().Chain.Keeps(o.Key) {
 			break
 		}
-		if other, err := s.compareWith(ctx, store, o.Key); !saved.IsLost(err) {
-			return other, err
+		other, err := s.compareWith(ctx, store, o.Key)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, other)
+		if !other.Unreadable {
+			break
 		}
 	}
-	return api.OtherBackup{}, nil
+	return found, nil
 }
 
-func (s *Service) compareWith(ctx context.Context, store *backing.Store, key string) (api.OtherBackup, error) {
-	return saved.Compare(ctx, store.Bucket, key, filepath.Join(s.Blobs.Dir(), "tmp"), s.Catalog)
+func (s *Service) compareWith(ctx context.Context, store *backing.Store, key string) (saved.Difference, error) {
+	tmp, release, err := s.reserveUnpackSpace()
+	if err != nil {
+		return saved.Difference{}, err
+	}
+	defer release()
+	return saved.Compare(ctx, store.Bucket, key, tmp, s.Catalog)
 }

@@ -27,22 +27,22 @@ type claimKind int
 const (
 	claimSettings claimKind = iota
 	claimURL                // also tests a large upload
-	claimTakeOver           // accepts another owner, and a bucket that is unfit for cold files
+	claimTakeOver           // accepts another owner, members that are down, and a bucket that is unfit for cold files
 )
 
 // claim tests a bucket from every node, records in set whether it has versioning, and makes this cluster its owner.
 func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, kind claimKind) error {
 	store, err := s.Link.Open(set.URL)
 	if err != nil {
-		return s.refusal(err)
+		return s.rejection(err)
 	}
 	defer store.Close()
 	if kind != claimTakeOver {
 		if err := s.checkFree(ctx, store); err != nil {
-			return s.refusal(err)
+			return s.rejection(err)
 		}
 	}
-	traits, err := s.testEverywhere(ctx, peerapi.BucketTest{URL: set.URL, Large: kind == claimURL})
+	traits, err := s.testEverywhere(ctx, peerapi.BucketTest{URL: set.URL, Large: kind == claimURL}, kind)
 	if err != nil {
 		return err
 	}
@@ -55,13 +55,14 @@ func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, kind c
 		}
 	}
 	if err := store.Claim(ctx); err != nil {
-		return s.refusal(err)
+		return s.rejection(err)
 	}
+	s.conflict.Store(nil)
 	return nil
 }
 
-// refusal hides the kind of an error of the bucket. Otherwise the client would take it for an outage of this node.
-func (s *Service) refusal(err error) error {
+// rejection hides the kind of an error of the bucket. Otherwise the client would take it for an outage of this node.
+func (s *Service) rejection(err error) error {
 	return fmt.Errorf("node %s: %s: %w", s.Members.NameOf(s.Self), catalog.Text(explainTimeout(err)), catalog.ErrConflict)
 }
 
@@ -106,13 +107,16 @@ func timeOf(t peerapi.BucketTest) time.Duration {
 	return testTime
 }
 
-func (s *Service) testEverywhere(ctx context.Context, t peerapi.BucketTest) (bucket.Traits, error) {
+func (s *Service) testEverywhere(ctx context.Context, t peerapi.BucketTest, kind claimKind) (bucket.Traits, error) {
 	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
 		return s.testAt(ctx, m, t)
 	}
 	var failed []string
 	traits := bucket.Traits{Versioned: true}
 	for a := range members.Ask(ctx, s.Members.All(), test) {
+		if a.Err != nil && kind == claimTakeOver { // the member checks the bucket itself when it is back
+			continue
+		}
 		if a.Err != nil {
 			a.Value.Error = catalog.Text(a.Err)
 		}
@@ -121,7 +125,8 @@ func (s *Service) testEverywhere(ctx context.Context, t peerapi.BucketTest) (buc
 		}
 		traits = bucket.Traits{Versioned: traits.Versioned && a.Value.Versioned, Expires: cmp.Or(traits.Expires, a.Value.Expires)}
 	}
-	if slices.Sort(failed); len(failed) > 0 {
+	slices.Sort(failed)
+	if len(failed) > 0 {
 		return traits, fmt.Errorf("the test of the bucket failed, and nothing was changed: %s: %w", strings.Join(failed, "; "), catalog.ErrConflict)
 	}
 	return traits, nil

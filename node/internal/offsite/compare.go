@@ -29,13 +29,18 @@ func (s *Service) compareDue(b catalog.Bucket) bool {
 // compare lists the bucket, corrects the catalog, and verifies a sample or all objects. If this cluster does not own the bucket, it
 // only reads.
 func (s *Service) compare(ctx context.Context, store *backing.Store) error {
-	err := store.CheckOwner(ctx)
-	if err != nil && !errors.Is(err, backing.ErrNotOwner) || errors.Is(err, backing.ErrNoOwner) { // the server may have started without its disk
+	snapshot, err := s.checkedSnapshot(ctx, s.Now()) // corrupt rows would hide blobs from the comparison
+	if err != nil {
+		return err
+	}
+	snapshot.Close()
+	isOwner, err := s.ownsBucket(ctx, store)
+	if err != nil {
 		return err
 	}
 	index := s.Catalog.AppliedIndex()
 	b := s.Catalog.Bucket()
-	v := &survey{Service: s, store: store, comparing: true, deletes: err == nil && !b.Chained(), run: catalog.BucketRun{Index: index, At: s.Now().UTC()}}
+	v := &bucketScan{Service: s, store: store, comparing: true, deletes: isOwner && !b.Chained(), run: catalog.BucketRun{Index: index, At: s.Now().UTC()}}
 	result := raftfsm.RecordBucketTasks{Number: store.Number}
 	if b.Proof.Asked > 0 {
 		result.Proof, err = &catalog.BucketProof{Asked: b.Proof.Asked}, v.verifyAll(ctx, b.Proof)
@@ -45,11 +50,18 @@ func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 	if err != nil {
 		return err
 	}
-	if err = store.CheckOwner(ctx); err != nil && !errors.Is(err, backing.ErrNotOwner) {
+	isOwner, err = s.ownsBucket(ctx, store)
+	if err != nil {
 		return err
 	}
-	if err == nil {
-		if err := errors.Join(s.addTraits(ctx, store, &result), v.checkCatalog(ctx)); err != nil {
+	if isOwner {
+		if err := s.addTraits(ctx, store, &result); err != nil {
+			return err
+		}
+		if err := v.checkPurgeList(ctx); err != nil {
+			return err
+		}
+		if err := v.checkCatalog(ctx); err != nil {
 			return err
 		}
 		// The next backup replaces a bad catalog, lets a restore know of bad blobs, or shows that they are back.
@@ -62,7 +74,19 @@ func (s *Service) compare(ctx context.Context, store *backing.Store) error {
 	return err
 }
 
-func (v *survey) verifySample(ctx context.Context) error {
+// ownsBucket reports whether this cluster may change the bucket, after repairing the objects that say so.
+func (s *Service) ownsBucket(ctx context.Context, store *backing.Store) (bool, error) {
+	if !s.Catalog.Bucket().Writable() {
+		return false, nil
+	}
+	err := s.reconcileChain(ctx, store)
+	if errors.Is(err, backing.ErrNotOwner) && !errors.Is(err, backing.ErrNoOwner) { // without an owner, the server may have lost its disk
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (v *bucketScan) verifySample(ctx context.Context) error {
 	err := v.list(ctx)
 	for bytes := int64(0); err == nil && v.run.Sampled < len(v.sample) && bytes < sampleBytes; v.run.Sampled++ {
 		row := v.sample[v.run.Sampled]
@@ -72,7 +96,7 @@ func (v *survey) verifySample(ctx context.Context) error {
 }
 
 // verifyAll reads the objects from where a proof has stopped. The listing comes last, because reading may take days.
-func (v *survey) verifyAll(ctx context.Context, proof catalog.BucketProof) error {
+func (v *bucketScan) verifyAll(ctx context.Context, proof catalog.BucketProof) error {
 	v.run, v.run.Packages = proof.Found, slices.Clone(proof.Found.Packages)
 	for recorded := time.Now(); ; {
 		rows, err := v.Catalog.Blobs(proof.After, 4*readsAtOnce)
@@ -103,7 +127,7 @@ func (v *survey) verifyAll(ctx context.Context, proof catalog.BucketProof) error
 	return err
 }
 
-func (v *survey) verifyRows(ctx context.Context, rows []catalog.Blob) error {
+func (v *bucketScan) verifyRows(ctx context.Context, rows []catalog.Blob) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readsAtOnce)
 	for _, row := range rows {
@@ -115,18 +139,44 @@ func (v *survey) verifyRows(ctx context.Context, rows []catalog.Blob) error {
 	return g.Wait()
 }
 
-// checkCatalog reads the newest catalog.
-func (v *survey) checkCatalog(ctx context.Context) error {
+// checkCatalog reads the newest catalog as a restore would.
+func (v *bucketScan) checkCatalog(ctx context.Context) error {
 	b := v.Catalog.Bucket()
 	if b.Backup.Key == "" { // after a take-over, Upload is from the former owner
 		return nil
 	}
-	err := saved.Verify(ctx, v.store.Bucket, b.Upload.Key, nil)
-	if saved.IsLost(err) || errors.Is(err, bucket.ErrArchived) {
-		v.Logger.Warn("catalog is missing or damaged in the bucket", "key", b.Upload.Key, "err", err)
-		v.run.Bad, err = v.run.Bad+1, nil
+	tmp, release, err := v.reserveUnpackSpace()
+	if err != nil {
+		return err
 	}
-	return err
+	defer release()
+	err = saved.Open(ctx, v.store.Bucket, b.Upload.Key, tmp, func(*raftfsm.FSM) error { return nil })
+	if !isUnusable(err) {
+		return err
+	}
+	v.countUnusable(b.Upload.Key, err)
+	return nil
+}
+
+// checkPurgeList reads the list of purges as a restore would.
+func (v *bucketScan) checkPurgeList(ctx context.Context) error {
+	_, err := saved.Revived(ctx, v.store.Bucket, v.Catalog)
+	if !isUnusable(err) {
+		return err
+	}
+	v.countUnusable(catalog.PurgedKey, err)
+	v.purgeListRepairs.Add(1)
+	return nil
+}
+
+func (v *bucketScan) countUnusable(key string, err error) {
+	v.Logger.Warn("object cannot be used, and will be replaced", "key", key, "err", err)
+	v.run.Key = key
+	if errors.Is(err, bucket.ErrArchived) {
+		v.run.Archived++
+	} else {
+		v.run.Bad++
+	}
 }
 
 // addTraits adds to a result whether the bucket has versioning, and whether it expires objects.

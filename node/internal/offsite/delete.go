@@ -62,12 +62,18 @@ func (d *deleter) add(store *backing.Store, published catalog.ChainLink, blobs r
 func (d *deleter) next(b catalog.Bucket) (batch, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	reached := d.reachedSince.Load()
-	if len(d.batches) == 0 || reached == nil || !b.Writable() || b.Chain.Objector != "" {
+	if len(d.batches) == 0 {
 		return batch{}, false
 	}
-	first, wait := d.batches[0], time.Duration(fault.Number("objection-seconds", uint64(catalog.ObjectionTime/time.Second)))*time.Second
-	return first, first.bucket == b.Number && first.takeOver == b.Chain.Newest.TakeOver && min(time.Since(first.published), time.Since(*reached)) >= wait
+	first := d.batches[0]
+	reached := d.reachedSince.Load()
+	wait := time.Duration(fault.Number("objection-seconds", uint64(catalog.ObjectionTime/time.Second))) * time.Second
+
+	mayDelete := b.Writable() && b.Chain.Objector == "" && d.catalogCorruption() == nil
+	sameHistory := first.bucket == b.Number && first.takeOver == b.Chain.Newest.TakeOver
+	waitedSinceBackup := time.Since(first.published) >= wait
+	waitedSinceOutage := reached != nil && time.Since(*reached) >= wait
+	return first, mayDelete && sameHistory && waitedSinceBackup && waitedSinceOutage
 }
 
 func (d *deleter) due(b catalog.Bucket) bool {
@@ -76,7 +82,7 @@ func (d *deleter) due(b catalog.Bucket) bool {
 }
 
 func (d *deleter) deleteNext(ctx context.Context, store *backing.Store) error {
-	if err := d.examine(ctx, store); err != nil {
+	if err := d.reconcileChain(ctx, store); err != nil {
 		return err
 	}
 	b := d.Catalog.Bucket()
@@ -125,14 +131,15 @@ func (d *deleter) withoutKept(ctx context.Context, store *backing.Store, kept []
 		if len(digests) == 0 {
 			break
 		}
-		err := saved.Verify(ctx, store.Bucket, k.Key, func(b backup.Blob) error {
+		err := saved.EachBlob(ctx, store.Bucket, k.Key, func(b backup.Blob) error {
 			if b.Gen <= blobs[b.Digest] {
 				d.spared[b.Digest] = true
 			}
 			return nil
 		})
-		if err != nil && !errors.Is(err, bucket.ErrMissing) {
-			return nil, fmt.Errorf("the blobs of a kept backup are unknown: %w: if it is damaged, see `symkeep bucket discard`", err)
+		if err != nil {
+			return nil, fmt.Errorf("no blobs are deleted while a kept backup is unreadable: %w: "+
+				"recover that object, or give it up with `symkeep bucket discard %s`", err, k.Key)
 		}
 	}
 	return slices.DeleteFunc(digests, isSpared), nil
@@ -145,18 +152,33 @@ const keepCatalogs = 14 * 24 * time.Hour
 func (s *Service) expireCatalogs(ctx context.Context, store *backing.Store, previous catalog.BucketRun) error {
 	b := s.Catalog.Bucket()
 	now := b.Upload.At
-	mayHaveJumped := now.Sub(cmp.Or(previous.At, now)) > keepCatalogs/2
-	if mayHaveJumped || b.Chain.Objector != "" || s.hasAlarm(catalog.AlarmClock) {
+	clockMayHaveJumped := now.Sub(cmp.Or(previous.At, now)) > keepCatalogs/2
+	if b.Backup.Key == "" || clockMayHaveJumped || s.hasAlarm(catalog.AlarmClock) {
 		return nil
 	}
 	limit := now.Add(-keepCatalogs)
 	catalogs, err := backing.ListCatalogs(ctx, store.Bucket, limit.Add(-keepCatalogs), limit)
+	if err != nil {
+		return err
+	}
 	for _, o := range catalogs {
-		at, _ := catalog.ParseCatalogKey(o.Key)
-		old := at.Before(limit) || !o.Modified.IsZero() && o.Modified.Before(limit)
-		if err == nil && old && !slices.Contains([]string{b.Upload.Key, b.Backup.Key, previous.Key}, o.Key) && b.Backup.Key != "" && !b.Chain.Keeps(o.Key) {
-			err = store.Remove(ctx, o.Key)
+		isLatest := o.Key == b.Upload.Key || o.Key == b.Backup.Key || o.Key == previous.Key
+		if !isExpired(o, limit) || isLatest || b.Chain.Keeps(o.Key) {
+			continue
+		}
+		err := store.Remove(ctx, o.Key)
+		if errors.Is(err, backing.ErrNotOwner) { // the backup has succeeded, and the status says why nothing is deleted
+			return nil
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
+}
+
+func isExpired(o bucket.Object, limit time.Time) bool {
+	named, _ := catalog.ParseCatalogKey(o.Key)
+	storedLongAgo := !o.Modified.IsZero() && o.Modified.Before(limit) // a wrong clock may have given it a name in the future
+	return named.Before(limit) || storedLongAgo
 }

@@ -5,9 +5,11 @@ package offsite
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +23,7 @@ import (
 	"symkeep/node/cluster"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
 	"symkeep/replication"
 )
 
@@ -51,8 +54,17 @@ type Service struct {
 
 	leading      atomic.Bool
 	hasLost      atomic.Bool               // see watchLost
-	examined     atomic.Bool               // this process has compared the chain with the catalog
+	chainChecked atomic.Bool               // this process has compared the chain with the catalog
 	reachedSince atomic.Pointer[time.Time] // nil if the last check of the bucket has failed
+
+	conflict            atomic.Pointer[api.NotBackingUp] // see noteConflict
+	objectionUnreadable atomic.Bool                      // at the last check of the bucket
+	failedCheck         atomic.Pointer[error]            // see checkedSnapshot
+	purgeListRepairs    atomic.Int64                     // counts the comparisons that found the list of purges corrupt
+	lastHandOver        atomic.Pointer[time.Time]        // see handOverIfUnfit
+
+	comparison                   atomic.Pointer[backupComparison] // see watchOtherBackups
+	sinceBackup, sinceComparison pushSearch
 }
 
 // Status returns the state in the local catalog.
@@ -67,13 +79,14 @@ func (s *Service) Status() api.BucketStatus {
 	}
 	st := api.BucketStatus{
 		Bucket: b, BackupAgeSeconds: int64(max(age, 0) / time.Second), BackupOld: age > oldAfter*b.BackupEvery(),
-		Waiting: max(0, s.Catalog.Counts().Blobs-b.Blobs), Problems: clusterProblems(b), Unchecked: !s.examined.Load(),
+		Waiting: max(0, s.Catalog.Counts().Blobs-b.Blobs), NotBackingUp: s.notBackingUp(b), Problems: s.clusterProblems(b), Unchecked: !s.chainChecked.Load(),
 	}
 	if st.Waiting > 0 {
 		st.WaitingSeconds = int64(s.Catalog.ClusterTime()-s.Replicator.OldestWaiting()) / 1000
 	}
 	for _, a := range s.Catalog.Alarms() {
-		if a.Code == catalog.AlarmBucket && !slices.Contains(st.Problems, a.Text) {
+		repeatsState := st.NotBackingUp != nil && strings.HasPrefix(a.Text, api.NotBackingUpPrefix)
+		if a.Code == catalog.AlarmBucket && !repeatsState && !slices.Contains(st.Problems, a.Text) {
 			st.Problems = append(st.Problems, fmt.Sprintf("node %s: %s", s.Members.NameOf(a.Node), a.Text))
 		}
 	}
@@ -100,12 +113,18 @@ func (s *Service) Lead(ctx context.Context) error {
 	tasks.Go(func() { s.repeat(ctx, backing.Purges, purges.due, purges.upload) })
 	tasks.Go(func() { s.watchLost(ctx) })
 	defer s.SetAlarm(catalog.AlarmBackupOld, "")
+	defer s.SetAlarm(catalog.AlarmNotBackingUp, "")
 	for sleep.For(ctx, firstRetry) {
-		text := ""
-		if st := s.Status(); st.BackupOld {
-			text = fmt.Sprintf("the bucket has no complete backup of the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
+		st := s.Status()
+		var old, stopped string
+		if st.BackupOld {
+			old = fmt.Sprintf("the bucket has no complete backup of the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
 		}
-		s.SetAlarm(catalog.AlarmBackupOld, text)
+		if st.NotBackingUp != nil && st.NotBackingUp.UnsavedPushes {
+			stopped = st.NotBackingUp.String()
+		}
+		s.SetAlarm(catalog.AlarmBackupOld, old)
+		s.SetAlarm(catalog.AlarmNotBackingUp, stopped)
 	}
 	return nil
 }
@@ -120,17 +139,22 @@ func (s *Service) repeat(ctx context.Context, work backing.Work, due func(catalo
 		if b.Number != tried.Number || b.BackupAsked != tried.BackupAsked || b.CompareAsked != tried.CompareAsked {
 			next, pause = time.Time{}, firstRetry
 		}
-		if tried = b; b.URL == "" || !due(b) || time.Now().Before(next) {
+		tried = b
+		if b.URL == "" || !due(b) || time.Now().Before(next) {
 			continue
 		}
 		store, err := s.Link.Current()
 		if err == nil {
 			err = task(ctx, store)
 		}
-		if s.isRecorded(err) {
+		if errors.Is(err, catalog.ErrFull) || errors.Is(err, schema.ErrDamaged) {
+			s.handOverIfUnfit(ctx, err)
+		}
+		if errors.Is(err, backing.ErrNotBackingUp) { // the status reports that
 			err = nil
 		}
-		if s.Link.Note(work, err); err == nil || ctx.Err() != nil {
+		s.Link.Note(work, err)
+		if err == nil || ctx.Err() != nil {
 			pause = firstRetry
 			continue
 		}

@@ -20,8 +20,6 @@ import (
 
 const maxKeepLocal = 100 * 365 * 24 * time.Hour
 
-var errReadOnly = fmt.Errorf("this cluster was restored, and only reads: %w: %w", backing.ErrNotOwner, catalog.ErrConflict)
-
 var errUnversioned = fmt.Errorf("the bucket has no versioning, so one wrong delete would destroy the only copy of a cold file: "+
 	"turn versioning on, or add --allow-unversioned: %w", catalog.ErrConflict)
 
@@ -33,6 +31,18 @@ func (s *Service) ShowBucket(ctx context.Context) (api.BucketStatus, error) {
 		return api.BucketStatus{}, err
 	}
 	return s.Status(), nil
+}
+
+// ListBackups lists the backups in the bucket.
+func (s *Service) ListBackups(ctx context.Context) (list api.BackupList, err error) {
+	store, err := s.Link.Current()
+	if err == nil {
+		list.Backups, err = backing.ListBackups(ctx, store.Bucket)
+	}
+	if err != nil {
+		return list, s.rejection(err)
+	}
+	return list, nil
 }
 
 // SetBucket tests a bucket from every node, and stores its settings.
@@ -66,7 +76,7 @@ func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api
 	}
 	if c.Replace {
 		if c.Chain, err = s.resumeChain(ctx, set.URL); err != nil {
-			return st, s.refusal(err)
+			return st, s.rejection(err)
 		}
 	}
 	audit.Describe(ctx, "set the bucket to %s (keep_local_ms %d, allow_unversioned %t)", set.URL, set.KeepLocalMillis, set.AllowUnversioned)
@@ -83,14 +93,14 @@ func (s *Service) resumeChain(ctx context.Context, url string) (*catalog.Chain, 
 		return nil, err
 	}
 	defer store.Close()
-	found, _, err := backing.NewestLink(ctx, store.Bucket)
-	if err != nil || found.Number == 0 {
+	chain, err := backing.ReadChain(ctx, store.Bucket)
+	if err != nil || chain.LastNumber == 0 {
 		return nil, err
 	}
-	if objection, err := backing.StandingObjection(ctx, store.Bucket, found); err != nil || objection.From != "" {
-		return &catalog.Chain{DisplacedBy: found.Key}, err // only a take-over ends an objection
+	if chain.Objection.From != "" { // only a take-over ends an objection
+		return &catalog.Chain{DisplacedBy: chain.LastKey()}, nil
 	}
-	next, err := s.planSuccession(ctx, store, catalog.Bucket{})
+	next, err := s.planTakeOver(ctx, store, catalog.Bucket{})
 	if len(next.others) > 0 { // the cluster was set back to a time without this bucket, so an operator has to decide
 		return &catalog.Chain{DisplacedBy: next.others[0].Key}, err
 	}
@@ -110,7 +120,7 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	c.Replace = err != nil || !u.SamePlace(former)
 	if c.Replace && s.isCopy(ctx, u, former, old) {
 		if err := s.checkOnlyCopiesAt(ctx, u); err != nil {
-			return c, s.refusal(err)
+			return c, s.rejection(err)
 		}
 		c.Replace, c.TakeOver = false, !old.ReadOnly // the marks stay, and the leader compares
 	}
@@ -148,14 +158,16 @@ func (s *Service) RemoveBucket(ctx context.Context, r api.RemoveBucketRequest) (
 // StartBucketBackup asks the leader for a backup.
 func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, err error) {
 	b, err := s.current(ctx)
-	if err != nil || b.ReadOnly {
-		return st, cmp.Or(err, errReadOnly)
+	if err != nil {
+		return st, err
 	}
-	switch err := s.reach(ctx, firstRetry); { // waiting would not help after these errors
-	case errors.Is(err, backing.ErrNotOwner), errors.Is(err, bucket.ErrRefused) && len(s.peersWithAccess(ctx, peerapi.BucketTest{URL: b.URL})) == 0:
-		return st, s.refusal(err)
-	case s.Catalog.Bucket().Chain.DisplacedBy != "":
-		return st, s.refusal(backing.Displaced(s.Catalog.Bucket().Chain.DisplacedBy))
+	err = s.reach(ctx, firstRetry)
+	if err := s.errIfStopped(); err != nil {
+		return st, err
+	}
+	deniedEverywhere := errors.Is(err, bucket.ErrRefused) && len(s.peersWithAccess(ctx, peerapi.BucketTest{URL: b.URL})) == 0
+	if errors.Is(err, backing.ErrNotOwner) || deniedEverywhere { // waiting would not help
+		return st, s.rejection(err)
 	}
 	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskBackup: true})
 }
@@ -178,8 +190,13 @@ func (s *Service) startCompare(ctx context.Context, all bool) (st api.BucketStat
 	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil && all {
 		return st, fmt.Errorf("reading all objects %w", err)
 	}
+	if s.catalogCorruption() != nil {
+		if err := s.errIfStopped(); err != nil {
+			return st, err
+		}
+	}
 	if err := s.reach(ctx, firstRetry); errors.Is(err, backing.ErrNoOwner) { // waiting would not help
-		return st, s.refusal(err)
+		return st, s.rejection(err)
 	}
 	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true, AskProof: all})
 }

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
 	"symkeep/internal/store/backing"
 	"symkeep/internal/sys/sleep"
-	"symkeep/node/members"
 )
 
 const (
@@ -25,6 +24,9 @@ const (
 // Run checks regularly that this node may use the bucket, and updates its alarm, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	defer s.Link.Close()
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() { s.watchOtherBackups(ctx) })
 	var reached time.Time
 	var failed error
 	for sleep.For(ctx, poll) {
@@ -36,11 +38,13 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		if s.Catalog.Bucket().URL == "" {
 			s.Link.Close()
-			s.examined.Store(true)
+			s.chainChecked.Store(true)
+			s.conflict.Store(nil)
 			reached = time.Time{}
 		} else if time.Since(reached) >= every {
 			err := s.reach(ctx, testTime)
-			if s.noteReach(err); err == nil && failed != nil {
+			s.noteReach(err)
+			if err == nil && failed != nil {
 				s.Replicator.Hurry()
 			}
 			reached, failed = time.Now(), err
@@ -60,21 +64,23 @@ func (s *Service) reach(ctx context.Context, limit time.Duration) error {
 	}
 	if s.Catalog.Bucket().ReadOnly {
 		_, err = store.Owner(ctx)
-	} else if err = s.examine(ctx, store); s.isRecorded(err) {
+		if isUnusable(err) { // the take-over replaces the object
+			return nil
+		}
+		return explainTimeout(err)
+	}
+	err = s.reconcileChain(ctx, store)
+	s.noteConflict(err)
+	if errors.Is(err, backing.ErrNotBackingUp) {
 		return nil
 	}
 	return explainTimeout(err)
 }
 
-// isRecorded reports whether an error only repeats a conflict with another cluster that the catalog has.
-func (s *Service) isRecorded(err error) bool {
-	return errors.Is(err, backing.ErrNotOwner) && s.Catalog.Bucket().Chain.DisplacedBy != ""
-}
-
 func (s *Service) noteReach(err error) {
 	if err == nil {
 		s.reachedSince.CompareAndSwap(nil, new(time.Now()))
-		s.examined.Store(true)
+		s.chainChecked.Store(true)
 	} else {
 		s.reachedSince.Store(nil)
 	}
@@ -94,7 +100,10 @@ func explainTimeout(err error) error {
 func (s *Service) alarmText() string {
 	b := s.Catalog.Bucket()
 	text, _ := s.Link.Problem()
-	if shared := clusterProblems(b); len(shared) > 0 && s.leading.Load() && (text == "" || b.Chain.DisplacedBy+b.Chain.Objector != "") {
+	shared := s.clusterProblems(b)
+	hasSecondCluster := b.Chain.DisplacedBy != "" || b.Chain.Objector != ""
+	reportsShared := s.leading.Load() && (text == "" || hasSecondCluster)
+	if len(shared) > 0 && (reportsShared || s.conflict.Load() != nil) {
 		return shared[0]
 	}
 	if text == "" && s.hasLost.Load() {
@@ -108,12 +117,16 @@ func (s *Service) alarmText() string {
 	return text
 }
 
-// clusterProblems returns the problems that the catalog has recorded, the worst first.
-func clusterProblems(b catalog.Bucket) (problems []string) {
-	if b.Chain.DisplacedBy != "" {
-		problems = append(problems, backing.Displaced(b.Chain.DisplacedBy).Error())
-	} else if b.Chain.Objector != "" {
+// clusterProblems returns the problems that concern the whole cluster, the worst first.
+func (s *Service) clusterProblems(b catalog.Bucket) (problems []string) {
+	switch stopped := s.notBackingUp(b); {
+	case b.URL == "", b.ReadOnly: // a restored cluster has no problem with the bucket, and stays healthy with cold files
+	case stopped != nil:
+		problems = append(problems, stopped.String())
+	case b.Chain.Objector != "":
 		problems = append(problems, backing.Objected(b.Chain.Objector).Error())
+	case s.objectionUnreadable.Load():
+		problems = append(problems, backing.DeletionsPaused(backing.ObjectionKey).Error())
 	}
 	if b.Compare.Archived > 0 || b.Upload.Archived > 0 && b.Upload.Index > b.Compare.Index {
 		problems = append(problems, "the bucket has archived objects: restore them, remove the lifecycle rule that moved them, and run `symkeep bucket compare`")
@@ -139,42 +152,4 @@ func (s *Service) watchLost(ctx context.Context) {
 		}
 		pause = lostEvery + 100*time.Since(began) // the count reads the rows of all blobs
 	}
-}
-
-// watchAccess hands the leadership over if this node cannot use the bucket, and another voter can. Only the leader saves catalogs.
-func (s *Service) watchAccess(ctx context.Context) {
-	for pause := handOverEvery; sleep.For(ctx, pause); {
-		if !s.Link.Fails(backing.Reach, backing.Backup) || !s.Catalog.Bucket().Writable() {
-			pause = handOverEvery
-			continue
-		}
-		pause = min(2*pause, lastRetry)
-		test := peerapi.BucketTest{URL: s.Catalog.Bucket().URL, Large: !s.Link.Unreachable()}
-		for _, id := range s.peersWithAccess(ctx, test) {
-			own, _ := s.TestBucket(ctx, test)
-			if own.Error == "" {
-				break
-			}
-			if err := s.HandOver(ctx, id); err == nil {
-				s.Logger.Warn("leadership handed over, because this node cannot use the bucket", "peer", string(id), "err", own.Error)
-				break
-			}
-		}
-	}
-}
-
-// peersWithAccess returns the other members that pass the test of the bucket.
-func (s *Service) peersWithAccess(ctx context.Context, t peerapi.BucketTest) (ids []catalog.NodeID) {
-	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
-		if m.ID == s.Self {
-			return peerapi.BucketTestResult{}, errors.ErrUnsupported
-		}
-		return s.testAt(ctx, m, t)
-	}
-	for a := range members.Ask(ctx, s.Members.All(), test) {
-		if a.Err == nil && a.Value.Error == "" {
-			ids = append(ids, a.Member.ID)
-		}
-	}
-	return ids
 }

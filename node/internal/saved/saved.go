@@ -19,71 +19,97 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// IsLost reports whether an error of this package proves that a catalog is missing or damaged.
+// IsLost reports whether an error of this package proves that an object is missing or corrupt.
 func IsLost(err error) bool {
-	damaged := errors.Is(err, backup.ErrUnusable) || errors.Is(err, raftfsm.ErrSnapshot)
-	return errors.Is(err, bucket.ErrMissing) || damaged && !errors.Is(err, raftfsm.ErrVersion)
+	invalid := errors.Is(err, backup.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion)
+	return invalid || errors.Is(err, bucket.ErrMissing) || errors.Is(err, bucket.ErrDamaged)
 }
 
-// Verify is backup.Verify for a catalog in a bucket.
-func Verify(ctx context.Context, b *bucket.Bucket, key string, each func(backup.Blob) error) error {
-	return read(ctx, b, key, func(r io.Reader) error {
+// EachBlob downloads a catalog, verifies its hash, and calls each, if not nil, for the blobs that it lists. It needs no disk space.
+func EachBlob(ctx context.Context, b *bucket.Bucket, key string, each func(backup.Blob) error) error {
+	return Read(ctx, b, key, func(r io.Reader, _ int64) error {
 		_, err := backup.Verify(r, each)
 		return err
 	})
 }
 
-// Open unpacks a catalog below the folder tmp, and calls use with it.
+// Open unpacks a catalog below the directory tmp, checks it as a restore does, and calls use with it.
 func Open(ctx context.Context, b *bucket.Bucket, key, tmp string, use func(*raftfsm.FSM) error) error {
 	dir, err := os.MkdirTemp(tmp, "catalog-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	fsm, err := raftfsm.Open(filepath.Join(dir, "fsm.db"))
+	path := filepath.Join(dir, "fsm.db")
+	err = Read(ctx, b, key, func(r io.Reader, _ int64) error {
+		_, err := backup.Unpack(ctx, r, path)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	fsm, err := raftfsm.OpenReadOnly(path)
 	if err != nil {
 		return err
 	}
 	defer fsm.Close()
-	err = read(ctx, b, key, func(r io.Reader) error {
-		snapshot, err := backup.Catalog(r)
-		if err != nil {
-			return err
-		}
-		return fsm.Restore(io.NopCloser(snapshot)) // verifies the hash of the snapshot
-	})
-	if IsLost(err) { // Restore also takes a full disk for a damaged snapshot, and Verify needs no disk
-		return cmp.Or(Verify(ctx, b, key, nil), fmt.Errorf("unpack %v: check that %s has room for a second catalog", err, tmp))
-	}
-	if err != nil {
-		return err
-	}
 	return use(fsm)
 }
 
-// Compare returns the packages of a catalog in a bucket that own never had. They are good, or may still become good.
-func Compare(ctx context.Context, b *bucket.Bucket, key, tmp string, own *raftfsm.FSM) (api.OtherBackup, error) {
-	other := api.OtherBackup{Key: key}
+// A Difference compares the packages of a backup with those of a cluster.
+type Difference struct {
+	api.OtherBackup      // the packages that only the backup has
+	LacksOwn        bool // the cluster has packages that the backup never had
+	Unreadable      bool // the backup is missing or corrupt, so its packages are unknown
+}
+
+// Compare compares a catalog in a bucket with own.
+func Compare(ctx context.Context, b *bucket.Bucket, key, tmp string, own *raftfsm.FSM) (Difference, error) {
+	var d Difference
 	err := Open(ctx, b, key, tmp, func(theirs *raftfsm.FSM) error {
-		for p, err := range theirs.EachPackage(ctx, view.PackageFilter{}, "") {
-			if err != nil {
-				return err
-			}
-			if !wasCommitted(p) || p.State == catalog.StateFailed || p.State == catalog.StatePurged {
-				continue
-			}
-			switch mine, err := own.Package(p.ID); {
-			case err != nil && !errors.Is(err, catalog.ErrNotFound):
-				return err
-			case err != nil || !wasCommitted(mine):
-				if other.Count++; other.Count <= catalog.MaxNamed {
-					other.Packages = append(other.Packages, catalog.PackageName{ID: p.ID, Product: p.Product, Version: p.Version})
-				}
-			}
+		onlyOwn, err := packagesOnlyIn(ctx, own, theirs)
+		if err != nil {
+			return err
 		}
-		return nil
+		d.LacksOwn = onlyOwn.Count > 0
+		d.OtherBackup, err = packagesOnlyIn(ctx, theirs, own)
+		return err
 	})
-	return other, err
+	d.Key = key
+	if IsLost(err) {
+		d.Unreadable = true
+		return d, nil
+	}
+	return d, err
+}
+
+// packagesOnlyIn returns the accepted packages of a that b never had.
+func packagesOnlyIn(ctx context.Context, a, b *raftfsm.FSM) (only api.OtherBackup, _ error) {
+	for p, err := range a.EachPackage(ctx, view.PackageFilter{}, "") {
+		if err != nil {
+			return only, err
+		}
+		if !IsAccepted(p) {
+			continue
+		}
+		same, err := b.Package(p.ID)
+		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+			return only, err
+		}
+		if err == nil && wasCommitted(same) {
+			continue
+		}
+		only.Count++
+		if only.Count <= catalog.MaxNamed {
+			only.Packages = append(only.Packages, catalog.PackageName{ID: p.ID, Product: p.Product, Version: p.Version})
+		}
+	}
+	return only, nil
+}
+
+// IsAccepted reports whether a package is good or may still become good, so that losing it would lose a push.
+func IsAccepted(p catalog.Package) bool {
+	return wasCommitted(p) && p.State != catalog.StateFailed && p.State != catalog.StatePurged
 }
 
 // wasCommitted reports whether the upload of a package has ended. The catalog never deletes the row of such a package.
@@ -92,11 +118,18 @@ func wasCommitted(p catalog.Package) bool {
 }
 
 // Revived returns the packages that own serves or will serve, although the bucket's list says that they were purged.
+// If the list is corrupt, it also returns what it could read.
 func Revived(ctx context.Context, b *bucket.Bucket, own *raftfsm.FSM) (revived []catalog.PackageName, err error) {
-	err = read(ctx, b, catalog.PurgedKey, func(r io.Reader) error {
+	err = Read(ctx, b, catalog.PurgedKey, func(r io.Reader, _ int64) error {
 		lines := bufio.NewScanner(r)
+		malformed := false
 		for lines.Scan() {
-			switch p, err := own.Package(catalog.PackageID(lines.Text())); {
+			id, err := catalog.ParsePackageID(lines.Text())
+			if err != nil {
+				malformed = true
+				continue
+			}
+			switch p, err := own.Package(id); {
 			case errors.Is(err, catalog.ErrNotFound): // it was pushed later
 			case err != nil:
 				return err
@@ -104,8 +137,8 @@ func Revived(ctx context.Context, b *bucket.Bucket, own *raftfsm.FSM) (revived [
 				revived = append(revived, catalog.PackageName{ID: p.ID, Product: p.Product, Version: p.Version})
 			}
 		}
-		if err := lines.Err(); err != nil {
-			return fmt.Errorf("%w: if this object is damaged, delete it and repeat the command", err)
+		if malformed || lines.Err() != nil {
+			return fmt.Errorf("a line is not a package ID: %w", bucket.ErrDamaged)
 		}
 		return nil
 	})
@@ -115,15 +148,16 @@ func Revived(ctx context.Context, b *bucket.Bucket, own *raftfsm.FSM) (revived [
 	return revived, err
 }
 
-// read prefers an error of the download to the error of parse, which would take a broken connection for a cut file.
-func read(ctx context.Context, b *bucket.Bucket, key string, parse func(io.Reader) error) error {
-	body, _, err := b.Get(ctx, key, 0)
+// Read passes an object to parse. It prefers a download error to the error of parse, which would mistake a broken connection for
+// a truncated file.
+func Read(ctx context.Context, b *bucket.Bucket, key string, parse func(r io.Reader, size int64) error) error {
+	body, size, err := b.Get(ctx, key, 0)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 	d := &download{body: body}
-	if err := parse(d); err != nil {
+	if err := parse(d, size); err != nil {
 		return fmt.Errorf("%s: %w", key, cmp.Or(d.err, err))
 	}
 	return nil

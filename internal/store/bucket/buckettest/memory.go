@@ -49,6 +49,7 @@ type object struct {
 	LastModified time.Time
 	StorageClass string
 	data         []byte
+	failure      int // see FailReads
 }
 
 // NewMemory returns an empty bucket.
@@ -127,7 +128,38 @@ func (m *Memory) get(w http.ResponseWriter, r *http.Request, key string) {
 		return
 	}
 	w.Header().Set("ETag", o.ETag)
+	if o.failure == http.StatusOK {
+		w = headersOnly{w}
+	} else if o.failure != 0 {
+		Refuse(w, o.failure, strings.ReplaceAll(http.StatusText(o.failure), " ", ""))
+		return
+	}
 	http.ServeContent(w, r, "", o.LastModified, bytes.NewReader(o.data))
+}
+
+// FailReads makes every read of the object with a key below Prefix fail with an HTTP status, until the object is replaced. With 200
+// the response has headers but no body, which is how SeaweedFS reports a checksum error. 0 ends the failure.
+func (m *Memory) FailReads(key string, status int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if o, ok := m.objects[Prefix+"/"+key]; ok {
+		o.failure = status
+		m.objects[o.Key] = o
+	}
+}
+
+type headersOnly struct{ http.ResponseWriter }
+
+// Write implements io.Writer.
+func (headersOnly) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+// Clone returns a bucket with the same objects and default settings.
+func (m *Memory) Clone() *Memory {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	clone := NewMemory()
+	clone.objects = maps.Clone(m.objects)
+	return clone
 }
 
 func (m *Memory) isArchived(key string) bool {
@@ -179,7 +211,7 @@ func (m *Memory) change(w http.ResponseWriter, r *http.Request, key string, data
 				return
 			}
 		}
-		m.objects[key] = object{key, w.Header().Get("ETag"), len(data), time.Now().UTC(), "STANDARD", data}
+		m.objects[key] = object{key, w.Header().Get("ETag"), len(data), time.Now().UTC(), "STANDARD", data, 0}
 		delete(m.deleted, key)
 	}
 	query := r.URL.Query()

@@ -20,8 +20,8 @@ const (
 	maxMarks      = 256  // in one command
 )
 
-// A survey corrects the marks of the catalog by the objects of one bucket. Each backup and each comparison makes one.
-type survey struct {
+// A bucketScan corrects the marks of the catalog by the objects of one bucket. Each backup and each comparison makes one.
+type bucketScan struct {
 	*Service
 	store     *backing.Store
 	comparing bool // it also finds unknown objects, and objects that an operator has brought back
@@ -38,7 +38,7 @@ type survey struct {
 }
 
 // list compares the rows of all blobs with listings.
-func (v *survey) list(ctx context.Context) error {
+func (v *bucketScan) list(ctx context.Context) error {
 	v.retired = retiredBlobs{}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(foldersAtOnce)
@@ -50,7 +50,7 @@ func (v *survey) list(ctx context.Context) error {
 
 // listFolder compares the blobs whose digest begins with a byte. It reads the rows first, so each object that they name was complete
 // before the listing.
-func (v *survey) listFolder(ctx context.Context, first byte) error {
+func (v *bucketScan) listFolder(ctx context.Context, first byte) error {
 	var rows []catalog.Blob
 	used := v.comparing
 	err := v.eachBlob(ctx, first, func(row catalog.Blob) error {
@@ -100,7 +100,7 @@ func (v *survey) listFolder(ctx context.Context, first byte) error {
 }
 
 // noteSurplus handles an object that no row names. An unknown object stays, because a newer catalog may need it.
-func (v *survey) noteSurplus(ctx context.Context, key string) error {
+func (v *bucketScan) noteSurplus(ctx context.Context, key string) error {
 	object, ok := catalog.ParseObjectKey(key)
 	switch row, err := v.Catalog.Blob(object.Digest); {
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
@@ -117,7 +117,7 @@ func (v *survey) noteSurplus(ctx context.Context, key string) error {
 	return nil
 }
 
-func (v *survey) noteUnknown(key string) {
+func (v *bucketScan) noteUnknown(key string) {
 	if !v.comparing {
 		return
 	}
@@ -131,7 +131,7 @@ func (v *survey) noteUnknown(key string) {
 	}
 }
 
-func (v *survey) noteRetired(b catalog.Blob) {
+func (v *bucketScan) noteRetired(b catalog.Blob) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.retired) < maxRetired {
@@ -140,7 +140,7 @@ func (v *survey) noteRetired(b catalog.Blob) {
 }
 
 // offerToSample gives each blob the same chance for each place in the sample.
-func (v *survey) offerToSample(row catalog.Blob) {
+func (v *bucketScan) offerToSample(row catalog.Blob) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.offered++
@@ -150,7 +150,7 @@ func (v *survey) offerToSample(row catalog.Blob) {
 }
 
 // verify reads the object of a blob, and notes a mark if the row is wrong.
-func (v *survey) verify(ctx context.Context, row catalog.Blob) error {
+func (v *bucketScan) verify(ctx context.Context, row catalog.Blob) error {
 	row, err := v.Catalog.Blob(row.Digest)
 	if err != nil || row.Packed.Size == 0 { // it was retired meanwhile
 		return err
@@ -173,7 +173,7 @@ func (v *survey) verify(ctx context.Context, row catalog.Blob) error {
 	return err
 }
 
-func (v *survey) countIfLost(row catalog.Blob) error {
+func (v *bucketScan) countIfLost(row catalog.Blob) error {
 	if row.HasCopy() || !v.comparing {
 		return nil
 	}
@@ -181,7 +181,7 @@ func (v *survey) countIfLost(row catalog.Blob) error {
 }
 
 // countNeeded counts a blob and names its packages, unless all of them are deleted.
-func (v *survey) countNeeded(row catalog.Blob, counters ...*int) error {
+func (v *bucketScan) countNeeded(row catalog.Blob, counters ...*int) error {
 	names, err := v.Catalog.NeededBy(row.Digest, catalog.MaxNamed)
 	for _, counter := range counters {
 		v.add(counter, min(len(names), 1))
@@ -197,20 +197,20 @@ func (v *survey) countNeeded(row catalog.Blob, counters ...*int) error {
 }
 
 // add changes a counter of the run, and returns its new value.
-func (v *survey) add(counter *int, n int) int {
+func (v *bucketScan) add(counter *int, n int) int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	*counter += n
 	return *counter
 }
 
-func (v *survey) mark(row catalog.Blob, state catalog.ObjectState) {
+func (v *bucketScan) mark(row catalog.Blob, state catalog.ObjectState) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.marks = append(v.marks, row.Mark(v.store.Number, state))
 }
 
-func (v *survey) commit(ctx context.Context) error {
+func (v *bucketScan) commit(ctx context.Context) error {
 	v.mu.Lock()
 	all := v.marks
 	v.marks = nil
@@ -224,7 +224,7 @@ func (v *survey) commit(ctx context.Context) error {
 }
 
 // result returns the run without the fields that the feature level does not allow.
-func (v *survey) result() *catalog.BucketRun {
+func (v *bucketScan) result() *catalog.BucketRun {
 	run := v.run
 	if !v.Catalog.Bucket().Chained() {
 		run.Unsent, run.UnknownKey, run.Packages = 0, "", nil

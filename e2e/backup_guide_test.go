@@ -1,0 +1,63 @@
+//go:build linux && slow
+
+package e2e
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/bucket/buckettest"
+)
+
+// TestBackupGuide runs the commands of docs/backup.md against SeaweedFS, and forgets the take-over at first.
+func TestBackupGuide(t *testing.T) {
+	t.Parallel()
+	s := buckettest.SeaweedFS(t)
+	old := newBackedUp(t, s, 1)
+	first := old.pushNew("first")
+	newest := runBucket(t, old.nodes[0].url(), "backup").Backup.Key
+	wantText := func(output, text string) {
+		t.Helper()
+		if !strings.Contains(output, text) {
+			t.Errorf("output lacks %q:\n%s", text, output)
+		}
+	}
+	wantText(old.operator("backup", "list"), newest)
+	verify := []string{"backup", "verify", s.URL, old.credentials}
+	mustRun(t, 0, "", verify...)
+	blobs := filepath.Join(old.dir, "blobs")
+	old.operator("backup", "save", filepath.Join(old.dir, "night.bak"), "--blobs", blobs)
+	old.destroy()
+
+	for key := range old.list(catalog.BlobPrefix) {
+		old.objects.Delete(t.Context(), key)
+	}
+	wantText(mustRun(t, 0, "", "backup", "list", s.URL, old.credentials).stdout, newest)
+	wantText(mustRun(t, 1, "", verify...).stdout, string(first.Package))
+
+	fresh := &cluster{t: t, dir: diskDir(t)}
+	node := fresh.add("n1", old.credentials, "--restore-from", s.URL)
+	node.start()
+	fresh.operator("cluster", "wait", "--leader")
+	eventually(t, "the alarm about the restore", func() error {
+		if alarms := fresh.operator("cluster", "alarms"); !strings.Contains(alarms, string(catalog.AlarmRestoreIncomplete)) {
+			return errors.New(alarms)
+		}
+		return nil
+	})
+	mustRun(t, 1, "still lost", "backup", "repair", t.TempDir(), "--server", node.url())
+	fresh.operator("backup", "repair", blobs)
+	fresh.operator("cluster", "alarms", "clear", "n1", "--code", string(catalog.AlarmRestoreIncomplete))
+	checkServed(t, keysOf(t, first), node)
+
+	fresh.pushNew("second")
+	fresh.waitHealthy(1)
+	wantText(fresh.operator("cluster", "status"), "healthy: tolerates 0 failures; not backing up")
+	mustRun(t, 1, "", "cluster", "check", "--server", node.url())
+	fresh.operator("bucket", "take-over", "--yes")
+	fresh.operator("bucket", "backup")
+	wantText(mustRun(t, 0, "", verify...).stdout, "2 of 2 good packages")
+}

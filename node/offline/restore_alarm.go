@@ -1,0 +1,45 @@
+package offline
+
+import (
+	"fmt"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/sys/durable"
+	"symkeep/node/datadir"
+)
+
+// saveAlarm leaves an alarm for the new node if the restore is incomplete. A node that restores at startup has no exit status
+// with which to report that.
+func (r *restore) saveAlarm() error {
+	if !r.cfg.Alarm || !r.result.Lacks() {
+		return nil
+	}
+	text := fmt.Sprintf("%s the restore of %s is incomplete: %s", catalog.AlarmRestoreIncomplete, r.result.Object, strings.Join(losses(r.result), "; "))
+	return durable.WriteFile(r.cfg.DataDir, datadir.AlarmFile, []byte(text))
+}
+
+func losses(r api.RestoreResult) (list []string) {
+	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
+	if r.Corrupt != "" {
+		add("its catalog is corrupt, so some files cannot be served")
+	}
+	if len(r.Skipped) > 0 {
+		add("it skipped %s, so push the builds since %s again", render.Count(len(r.Skipped), "unusable newer backup"), render.Stamp(r.Created))
+	}
+	if r.Servable < r.Packages {
+		add("files of %s are missing, see `symkeep package list --lost`", render.Count(r.Packages-r.Servable, "package"))
+	}
+	for _, o := range r.Others {
+		add("%s contains %s", o.Key, render.Count(o.Count, "other package"))
+	}
+	if r.PurgesUnknown {
+		add("the list of purges is unreadable, so purged packages may be served again")
+	}
+	if len(r.Purged) > 0 {
+		add("purged packages are served again: %s", render.PackageNames(r.Purged[:min(len(r.Purged), catalog.MaxNamed)]))
+	}
+	return list
+}

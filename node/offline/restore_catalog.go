@@ -1,0 +1,62 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"runtime/debug"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
+	"symkeep/raftfsm/schema"
+)
+
+func (r *restore) catalogPath() string { return filepath.Join(r.cfg.DataDir, "fsm.db") }
+
+// unpack writes the catalog of a backup into the data directory, and checks it.
+func (r *restore) unpack(ctx context.Context, from io.Reader, size int64) (err error) {
+	r.info, err = backup.Unpack(ctx, r.watch(ctx, "reading and checking the catalog", from, size), r.catalogPath())
+	return err
+}
+
+// finish creates the node after unpack has returned unpackErr. If the catalog was already corrupt when it was saved, it still
+// tries, because the caller has no better backup, and most files may be served.
+func (r *restore) finish(ctx context.Context, unpackErr error) (err error) {
+	if unpackErr == nil {
+		return r.createNode(ctx)
+	}
+	if !errors.Is(unpackErr, schema.ErrDamaged) {
+		return unpackErr
+	}
+	r.result.Corrupt = catalog.Text(unpackErr)
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if recover() != nil || errors.Is(err, schema.ErrDamaged) { // bbolt panics on a corrupt page
+			err = fmt.Errorf("%w: use another backup", unpackErr)
+		}
+	}()
+	return r.createNode(ctx)
+}
+
+// openCatalog makes the unpacked catalog the catalog of the new cluster.
+func (r *restore) openCatalog() (*raftfsm.FSM, error) {
+	fsm, err := raftfsm.Open(r.catalogPath())
+	if err != nil {
+		return nil, err
+	}
+	if r.bucket != nil {
+		if err := r.noteLostObjects(fsm); err != nil {
+			return nil, errors.Join(err, fsm.Close())
+		}
+	}
+	r.report("removing the old members from the catalog")
+	reset, err := fsm.ResetForNewCluster(r.result.ClusterID, freezeTime.Milliseconds())
+	if err != nil {
+		return nil, errors.Join(err, fsm.Close())
+	}
+	r.result.Expired, r.result.Requeued, r.result.Notices = reset.Expired, reset.Requeued, reset.Dropped
+	return fsm, nil
+}

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
+	"symkeep/node/cluster"
+)
+
+// repairBlob stores a packed file from a backup as this node's copy of a blob. Unlike a push, it accepts any kind of file, because
+// the catalog already lists the digest. Replication makes the other copies.
+func (n *Node) repairBlob(ctx context.Context, d catalog.Digest, packed io.Reader, size int64) error {
+	row, err := cluster.FindRow(ctx, n.leader, func() (catalog.Blob, error) { return n.fsm.Blob(d) })
+	if err != nil {
+		return err
+	}
+	if row.Refs == 0 || row.Packed.Size == 0 {
+		return fmt.Errorf("blob %s: no package needs it: %w", d, catalog.ErrNotFound)
+	}
+	if limit := cab.MaxPacked(row.RawSize); size < 1 || size > limit {
+		return fmt.Errorf("blob %s: Content-Length %d, wanted 1 to %d: %w", d, size, limit, catalog.ErrInvalid)
+	}
+	file, err := n.blobs.CreateFor(blobstore.ForIngest, size)
+	if err != nil {
+		return err
+	}
+	defer file.Abort()
+	if _, err := io.CopyN(file, packed, size); err != nil {
+		return err
+	}
+	info, err := cab.VerifyRaw(ctx, file, size)
+	if errors.Is(err, cab.ErrCorrupt) || errors.Is(err, cab.ErrFormat) {
+		return fmt.Errorf("blob %s: the file is corrupt: %v: %w", d, err, catalog.ErrInvalid)
+	}
+	if err != nil {
+		return err
+	}
+	if info.RawSHA256 != d {
+		return fmt.Errorf("blob %s: the file contains blob %x: %w", d, info.RawSHA256, catalog.ErrInvalid)
+	}
+	if info.PackedSHA256 != row.Packed.SHA256 && row.HasCopy() {
+		return fmt.Errorf("blob %s: the file is compressed differently from the copies that the catalog lists: "+
+			"remove the dead members that had them, and try again: %w", d, catalog.ErrConflict)
+	}
+	stored, err := file.Replace(info)
+	if err != nil {
+		return err
+	}
+	receipt := catalog.Receipt{Digest: d, RawSize: stored.RawSize, Packed: stored.Packed, Holders: []catalog.NodeID{n.id.Node}}
+	return cluster.PutReceipts(ctx, n.leader.Propose, []catalog.Receipt{receipt})
+}

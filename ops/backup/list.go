@@ -1,0 +1,102 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/store/backing"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/sys/localpath"
+	"symkeep/ops"
+)
+
+func listCommand(env ops.Env) *cobra.Command {
+	r := run{env: env}
+	var req api.RestoreRequest
+	c := &cobra.Command{
+		Use:   "list [URL]",
+		Short: "list the backups in a bucket",
+		Long: "Lists the backups in the cluster's bucket, oldest first. With the URL of a bucket, the command\n" +
+			"reads the bucket directly, so it also works when the cluster is gone. Pass a NAME to the --object\n" +
+			"flag of `symkeep backup restore` or `symkeep backup verify`. Listing does not verify the backups.",
+		Example: "  symkeep backup list --server https://symbols:8480\n" +
+			"  symkeep backup list s3://symbols --bucket-credentials-file keys",
+		Args: ops.Args(0, 1, "at most one URL"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var list api.BackupList
+			if len(args) == 0 {
+				list, err = r.listThroughCluster(cmd.Context())
+			} else {
+				req.Source = args[0]
+				list.Backups, err = listBucket(cmd.Context(), req)
+			}
+			if err != nil {
+				return err
+			}
+			return ops.Printer{Env: env, JSON: r.json}.Print(list, func(w io.Writer) error { return writeBackups(w, list.Backups) })
+		},
+	}
+	r.flags(c.Flags())
+	bucketAccessFlags(c.Flags(), &req)
+	return c
+}
+
+const listTimeout = 2 * time.Minute
+
+func (r *run) listThroughCluster(ctx context.Context) (list api.BackupList, err error) {
+	err = r.Try(ctx, listTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
+		list, err = c.BucketBackups(ctx)
+		return true, err
+	})
+	if errors.Is(err, catalog.ErrNotFound) {
+		err = fmt.Errorf("%w: older nodes cannot list backups, so pass the URL of the bucket", err)
+	}
+	return list, err
+}
+
+func listBucket(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEntry, error) {
+	if !localpath.IsURL(req.Source) {
+		return nil, ops.Usage("%q is not the URL of a bucket: to describe a backup file, run `symkeep backup verify FILE`", req.Source)
+	}
+	u, err := bucket.Parse(req.Source)
+	if err != nil {
+		return nil, ops.Usage("%w", err)
+	}
+	b, err := bucket.Open(u, bucket.Access{CredentialsFile: req.BucketCredentialsFile, Role: req.BucketRole, CAFile: req.BucketCAFile})
+	if err != nil {
+		return nil, err
+	}
+	defer b.Close()
+	return backing.ListBackups(ctx, b)
+}
+
+func writeBackups(w io.Writer, backups []catalog.BackupEntry) error {
+	if len(backups) == 0 {
+		_, err := fmt.Fprintln(w, "the bucket contains no backups")
+		return err
+	}
+	rows := [][]string{{"NAME", "SAVED", "CATALOG", "NOTE"}}
+	for _, b := range backups {
+		var notes []string
+		if b.MissingBlobs > 0 {
+			notes = append(notes, "incomplete: "+render.Count(b.MissingBlobs, "blob")+" missing")
+		}
+		if b.Kept {
+			notes = append(notes, "kept by a take-over")
+		}
+		if b.Archived {
+			notes = append(notes, "archived")
+		}
+		rows = append(rows, []string{b.Key, render.Stamp(b.Saved), render.Size(b.Bytes), strings.Join(notes, ", ")})
+	}
+	return render.Table(w, rows)
+}

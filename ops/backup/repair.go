@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/ops"
+)
+
+func repairCommand(env ops.Env) *cobra.Command {
+	r := run{env: env}
+	c := &cobra.Command{
+		Use:   "repair DIR",
+		Short: "upload the files that a running cluster has lost from a backup directory",
+		Long: "Searches DIR for blobs that neither a running node nor the bucket has, and uploads them. DIR can\n" +
+			"be the --blobs directory of a backup, an old data directory, or objects downloaded from a bucket.\n" +
+			"The command creates no package, and works for every kind of file, including source files.\n\n" +
+			"The exit status is 1 if files are still lost afterwards.",
+		Example: "  symkeep backup repair /backup/blobs --server https://symbols:8480",
+		Args:    ops.Args(1, 1, "one directory"),
+		RunE:    func(cmd *cobra.Command, args []string) error { return r.repair(cmd.Context(), args[0]) },
+	}
+	r.flags(c.Flags())
+	return c
+}
+
+// A repairResult is what repair prints with --json.
+type repairResult struct {
+	Uploaded  int `json:"uploaded"`
+	Rejected  int `json:"rejected"`
+	StillLost int `json:"still_lost"`
+}
+
+// A repairer uploads the lost blobs among the files that it is given.
+type repairer struct {
+	*run
+	running map[catalog.NodeID]bool
+	digests []catalog.Digest // of the current batch
+	paths   []string
+	result  repairResult
+}
+
+func (r *run) repair(ctx context.Context, dir string) error {
+	if !isFolder(dir) {
+		return ops.Usage("%s is not a directory", dir)
+	}
+	status, err := ops.Ask(ctx, &r.Servers, (*api.Client).Cluster)
+	if err != nil {
+		return err
+	}
+	rep := &repairer{run: r, running: map[catalog.NodeID]bool{}}
+	for _, node := range status.Nodes {
+		rep.running[node.ID] = node.Running()
+	}
+	if err := rep.uploadFrom(ctx, dir); err != nil {
+		return err
+	}
+	status, err = ops.Ask(ctx, &r.Servers, (*api.Client).Cluster)
+	if err != nil {
+		return err
+	}
+	rep.result.StillLost = status.Lost
+	err = ops.Printer{Env: r.env, JSON: r.json}.Print(rep.result, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "%s uploaded, %d rejected, %d still lost\n", render.Count(rep.result.Uploaded, "blob"), rep.result.Rejected, status.Lost)
+		return err
+	})
+	if err == nil && status.Lost > 0 {
+		return errors.New("some files are still lost: `symkeep package list --lost` lists their packages")
+	}
+	return err
+}
+
+func (r *repairer) uploadFrom(ctx context.Context, dir string) error {
+	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		name, _, _ := strings.Cut(entry.Name(), ".") // the name of an object continues after the digest
+		if digest, err := catalog.ParseDigest(name); err == nil {
+			r.digests = append(r.digests, digest)
+			r.paths = append(r.paths, filepath.Join(dir, path))
+		}
+		if len(r.digests) < api.MaxHave {
+			return nil
+		}
+		return r.uploadBatch(ctx)
+	})
+	if err != nil {
+		return err
+	}
+	return r.uploadBatch(ctx)
+}
+
+func (r *repairer) uploadBatch(ctx context.Context) error {
+	states, err := ops.Send(ctx, &r.Servers, (*api.Client).BlobStates, r.digests)
+	if err != nil {
+		return err
+	}
+	for i, state := range states {
+		hasCopy := state.InBucket || slices.ContainsFunc(state.Holders, func(id catalog.NodeID) bool { return r.running[id] })
+		if state.Packed.Size == 0 || hasCopy {
+			continue
+		}
+		err := r.Try(ctx, 0, func(ctx context.Context, c *api.Client) (bool, error) {
+			return true, uploadBlob(ctx, c, r.digests[i], r.paths[i])
+		})
+		switch {
+		case err == nil:
+			r.result.Uploaded++
+		case errors.Is(err, catalog.ErrInvalid), errors.Is(err, catalog.ErrConflict), errors.Is(err, catalog.ErrNotFound):
+			r.result.Rejected++
+			fmt.Fprintln(r.env.Stderr, render.CleanLine(r.paths[i]+": "+err.Error()))
+		default:
+			return err
+		}
+	}
+	r.digests, r.paths = nil, nil
+	return nil
+}
+
+func uploadBlob(ctx context.Context, c *api.Client, digest catalog.Digest, path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	stat, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	return c.RepairBlob(ctx, digest, file, stat.Size())
+}

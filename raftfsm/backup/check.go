@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+
+	"symkeep/raftfsm"
+	"symkeep/raftfsm/internal/integrity"
+	"symkeep/raftfsm/schema"
+)
+
+// Unpack reads a backup file, writes its catalog to path, and checks the file's hash, the catalog's pages, and the consistency of
+// its rows. Everything that verifies or restores a backup calls it, so they all accept the same backups.
+//
+// Errors about the content wrap ErrUnusable. They also wrap schema.ErrDamaged if the file is intact, but the catalog was already
+// corrupt when it was saved. The caller removes path, also after an error.
+func Unpack(ctx context.Context, r io.Reader, path string) (Info, error) {
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return Info{}, err
+	}
+	info, err := read(r, file, nil)
+	err = errors.Join(err, file.Close())
+	if err != nil {
+		return info, err
+	}
+	err = checkFile(ctx, path, info)
+	if errors.Is(err, schema.ErrDamaged) {
+		return info, fmt.Errorf("backup: the catalog was corrupt when it was saved: %w: %w", err, ErrUnusable)
+	}
+	return info, err
+}
+
+func checkFile(ctx context.Context, path string, header Info) error {
+	if err := checkPages(ctx, path); err != nil {
+		return err
+	}
+	fsm, err := raftfsm.OpenReadOnly(path)
+	if errors.As(err, new(syscall.Errno)) { // a problem of this machine says nothing about the backup
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %v", schema.ErrDamaged, err)
+	}
+	defer fsm.Close()
+	tx, state, err := fsm.Begin()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // fails only if the transaction has already ended
+	if state.AppliedIndex != header.AppliedIndex || state.Hash != header.Hash {
+		return fmt.Errorf("%w: its state at log index %d does not match the header", schema.ErrDamaged, state.AppliedIndex)
+	}
+	return integrity.Rows(ctx, tx)
+}
+
+func checkPages(ctx context.Context, path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	stat, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	var meta [integrity.MetaSize]byte
+	if _, err := file.ReadAt(meta[:], 0); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	return integrity.Pages(ctx, io.NewSectionReader(file, 0, stat.Size()), meta)
+}
+
+// Check runs the checks of Unpack on the catalog that WriteTo will write. It needs no disk space. If the catalog is corrupt, the
+// error wraps schema.ErrDamaged.
+func (b *Writer) Check(ctx context.Context) error {
+	file, err := os.Open(b.path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	// Later commits have overwritten the meta pages in the file, so take the one that the transaction writes first.
+	var meta metaCapture
+	if _, err := b.tx.WriteTo(&meta); !meta.captured {
+		return err
+	}
+	if err := integrity.Pages(ctx, io.NewSectionReader(file, 0, b.tx.Size()), meta.page); err != nil {
+		return err
+	}
+	return integrity.Rows(ctx, b.tx)
+}
+
+// A metaCapture keeps the start of the first write, and then fails to stop the writer.
+type metaCapture struct {
+	page     [integrity.MetaSize]byte
+	captured bool
+}
+
+// Write implements io.Writer.
+func (m *metaCapture) Write(p []byte) (int, error) {
+	n := copy(m.page[:], p)
+	m.captured = n == len(m.page)
+	return n, io.ErrShortWrite
+}

@@ -1,0 +1,194 @@
+package integrity
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"runtime/debug"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
+	"symkeep/raftfsm/schema"
+	"symkeep/raftfsm/view"
+)
+
+// unmapEvery is the number of rows after which the pages that were read are released from the memory of the process.
+const unmapEvery = 20_000
+
+// Rows checks that the rows can be decoded, and that the indexes and reference counts match the packages and files from which they
+// are derived. It scans each table once, in constant memory. Call Pages first.
+func Rows(ctx context.Context, tx *bolt.Tx) error {
+	c := &rowChecker{tx: tx, balance: map[string]uint64{}, states: map[catalog.State]int{}}
+	err := tx.ForEach(func(table []byte, rows *bolt.Bucket) error {
+		if err := c.checkTable(ctx, table, rows); err != nil {
+			return fmt.Errorf("table %.32q: %w", table, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, table := range slices.Sorted(maps.Keys(c.balance)) {
+		if c.balance[table] != 0 {
+			return corrupt("table %q does not match the other tables", table)
+		}
+	}
+	for state, difference := range c.states {
+		if difference != 0 {
+			return corrupt("the number of packages in state %.32q is off by %d", state, difference)
+		}
+	}
+	return nil
+}
+
+// A rowChecker compares tables without looking rows up. It adds the hash of each row that a table should contain to that table's
+// balance, and subtracts the hash of each row that it does contain. In a consistent catalog, every balance ends at zero.
+type rowChecker struct {
+	tx      *bolt.Tx
+	hash    maphash.Hash
+	balance map[string]uint64
+	states  map[catalog.State]int // packages found, minus the counters in the head row
+	rows    int
+	pkg     *schema.PackageRow // of the previous file row
+}
+
+func (c *rowChecker) expect(table, key, value []byte, times uint64) {
+	c.hash.Reset()
+	maphash.WriteComparable(&c.hash, len(key))
+	c.hash.Write(key)
+	c.hash.Write(value)
+	c.balance[string(table)] += times * c.hash.Sum64()
+}
+
+func (c *rowChecker) found(table, key, value []byte, times uint64) {
+	c.expect(table, key, value, -times)
+}
+
+func (c *rowChecker) checkTable(ctx context.Context, table []byte, rows *bolt.Bucket) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if r := recover(); r != nil { // the decoders of package schema panic on a malformed row
+			err = corrupt("%v", r)
+		}
+	}()
+	return rows.ForEach(func(key, value []byte) error {
+		c.rows++
+		if c.rows%unmapEvery == 0 {
+			view.ForgetPages(c.tx)
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return c.checkRow(table, key, value)
+	})
+}
+
+func (c *rowChecker) checkRow(table, key, value []byte) error {
+	switch string(table) {
+	case string(schema.BucketMeta):
+		if bytes.Equal(key, schema.KeyHead) {
+			return c.checkHead(value)
+		}
+	case string(schema.BucketPackages):
+		return c.checkPackage(key, value)
+	case string(schema.BucketFiles):
+		return c.checkFile(key, value)
+	case string(schema.BucketBlobs):
+		blob := schema.MustBlob(value)
+		c.found(table, key, nil, blob.Refs)
+		if blob.Idle() {
+			c.expect(schema.BucketIdle, schema.TimeKey(blob.IdleAt, key), nil, 1)
+		}
+	case string(schema.BucketCandidates):
+		c.found(table, key, value, 1)
+		if !schema.OfSource(key) {
+			c.expect(schema.BucketNames, schema.NameOf(key, value).Encode(), nil, 1)
+		}
+	case string(schema.BucketNames):
+		count, _ := binary.Uvarint(value)
+		c.found(table, key, nil, count)
+	case string(schema.BucketSweep):
+		if key[8] != schema.SweepNotice {
+			c.found(table, key, value, 1)
+		}
+	case string(schema.BucketProducts), string(schema.BucketIdempotent), string(schema.BucketLeases), string(schema.BucketQueue),
+		string(schema.BucketClaims), string(schema.BucketVisible), string(schema.BucketRefs), string(schema.BucketIdle),
+		string(schema.BucketPending):
+		c.found(table, key, value, 1)
+	case string(schema.BucketNotices):
+		if schema.DecodeNotice(value).State == catalog.NoticePending {
+			c.expect(schema.BucketPending, key, nil, 1)
+		}
+	case string(schema.BucketFindings):
+		schema.DecodeFinding(value)
+	case string(schema.BucketTokens):
+		schema.DecodeToken(value)
+	}
+	return nil
+}
+
+func (c *rowChecker) checkHead(value []byte) error {
+	var head schema.Head
+	if err := json.Unmarshal(value, &head); err != nil {
+		return corrupt("head row: %v", err)
+	}
+	for state, count := range head.States {
+		c.states[state] -= count
+	}
+	return nil
+}
+
+func (c *rowChecker) checkPackage(key, value []byte) error {
+	p := schema.DecodePackage(value)
+	if string(p.ID) != string(key) {
+		return corrupt("package %.32q is stored under the key %.32q", p.ID, key)
+	}
+	c.states[p.State]++
+	for _, e := range p.IndexEntries() {
+		c.expect(e.Bucket, e.Key, e.Value, 1)
+	}
+	if p.State == catalog.StateGood {
+		c.expect(schema.BucketFiles, key, nil, uint64(p.Files))
+	}
+	return nil
+}
+
+func (c *rowChecker) checkFile(key, value []byte) (err error) {
+	id, no := catalog.PackageID(key[:schema.PackageLen]), schema.FileNo(key)
+	file := schema.DecodeFile(value)
+	if file.Released {
+		return nil
+	}
+	if c.pkg == nil || c.pkg.ID != id {
+		c.pkg, err = schema.PackageByID(c.tx, id)
+		if err != nil {
+			return corrupt("file %d belongs to the unknown package %q", no, id)
+		}
+	}
+	if c.pkg.State == catalog.StateGood {
+		c.found(schema.BucketFiles, []byte(id), nil, 1)
+		blob := schema.BlobByDigest(c.tx, file.Digest)
+		isStored := blob != nil && blob.IsPacked() && !blob.Retired
+		if !isStored || blob.RawSize != file.Size {
+			return corrupt("file %d of package %s does not match blob %s", no, id, file.Digest)
+		}
+	}
+	c.expect(schema.BucketRefs, schema.RefKey(file.Digest, id, no), nil, 1)
+	c.expect(schema.BucketBlobs, file.Digest[:], nil, 1)
+	if file.Report == nil {
+		return nil
+	}
+	candidateValue := schema.CandidateValue(file.Token, symid.BaseName(file.Path))
+	for _, k := range file.Report.Keys {
+		candidate := schema.CandidateKey{Rank: k.Rank, Digest: file.Digest, Pkg: id, No: no}
+		c.expect(schema.BucketCandidates, candidate.Encode(schema.StoredKey(id, k.Key)), candidateValue, 1)
+	}
+	return nil
+}

@@ -63,7 +63,7 @@ test: build ## the check for every change: all tests without the tag slow; needs
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
 needs-full: needs
-	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu samply perf stacktexts buckets
+	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu samply perf stacktexts causes buckets
 
 test-full: needs-full build ## every test, as root on an idle machine; STEP=packages, e2e, timed or torture runs one step
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh full $(STEP)
@@ -121,7 +121,7 @@ ifneq ($(BASE),)
 else
 	@scripts/need.sh bench $(if $(if $(PARTS),$(filter symbolicate,$(BENCH_PARTS)),all),debuggers samply) \
 	  $(if $(filter crashes,$(BENCH_PARTS)),debuggers clients compilers node) \
-	  $(if $(if $(PARTS),$(filter groups,$(BENCH_PARTS)),all),debuggers clients compilers stacktexts wine planted) \
+	  $(if $(if $(PARTS),$(filter groups,$(BENCH_PARTS)),all),debuggers clients compilers stacktexts wine causes planted) \
 	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets) \
 	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
 ifneq ($(if $(PARTS),$(filter push,$(BENCH_PARTS)),all),)

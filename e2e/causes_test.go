@@ -33,6 +33,11 @@ var plantedCauses = map[string]string{
 	"noexcept":          `uncaught shop::OutOfStock "no tea"`,
 	"rethrow":           `uncaught shop::OutOfStock "no tea"`,
 	"member":            `uncaught shop::Declined "the card has expired" [guess]`,
+	"overridden":        `uncaught shop::Full "unknown" [guess]`,
+	"catch-terminates":  `uncaught std::out_of_range "map::at" [guess]`,
+	"unjoined":          "std::thread destroyed without join or detach [guess]",
+	"division":          "division by zero",
+	"handled-division":  "division by zero",
 	"int":               "uncaught int",
 	"memory":            "out of memory std::bad_alloc",
 	"null":              "null pointer",
@@ -41,13 +46,13 @@ var plantedCauses = map[string]string{
 	"handled-overflow":  "stack overflow",
 	"outside":           "signal from outside",
 	"again-null":        "null pointer",
-	"again-wild":        "",
+	"again-wild":        "invalid memory access [guess]",
 	"raise":             "",
 	"abort":             "",
 	"caught":            "",
 	"kill":              "",
-	"wild":              "",
-	"handled-wild":      "",
+	"wild":              "invalid memory access [guess]",
+	"handled-wild":      "invalid memory access [guess]",
 	"handled-alarm":     "",
 }
 
@@ -60,12 +65,15 @@ func TestCauses(t *testing.T) {
 		runTool(t, "g++", link, code, "-g", "-O2", "-w", "-pthread", "-fstack-protector-strong", "-U_FORTIFY_SOURCE", "-Wl,--build-id", "-o", app, "testdata/causes.cc")
 		mustPush(t, n.url(), link[1:], app)
 		for how, want := range plantedCauses {
+			if link == "-static" && how == "terminate-handler" { // nothing shows which what() the class uses
+				want += " [guess]"
+			}
 			core := dumpCore(t, app, how)
 			stacks := coreStacks(t, n, core)
 			if got := stacks.Info.Cause; got.String() != want {
 				t.Errorf("%s %s: cause %s (%s), want %s", link, how, got, got.Guess, want)
 			}
-			if link == "-pie" && slices.Contains([]string{"assert", "thread", "own", "rethrow", "memory"}, how) {
+			if link == "-pie" && slices.Contains([]string{"assert", "thread", "own", "rethrow", "memory", "catch-terminates"}, how) {
 				checkLocalNames(t, n, core, stacks)
 			}
 			os.Remove(core)
@@ -83,6 +91,15 @@ func checkLocalNames(t *testing.T, n *node, core string, with api.Stacks) {
 	if without := coreStacks(t, n, core, "--sysroot", t.TempDir()); without.Info.Cause != with.Info.Cause || without.Signature.ID != with.Signature.ID {
 		t.Errorf("without libraries: %s, %+v, want %s, %+v", without.Info.Cause, without.Signature, with.Info.Cause, with.Signature)
 	}
+	proxy := privateProxy(t, n, "how !=", "map::at", "no tea", `"abort"`)
+	if r := symkeep(t, "symbolicate", "--server", proxy, core); !strings.Contains(r.stdout, "abort (libc.so.6+") {
+		t.Errorf("%s: no row names abort:\n%s%s", with.Info.Cause, r.stdout, r.stderr)
+	}
+}
+
+// privateProxy returns the URL of a proxy for a node. It fails the test if a request contains a message or one of the texts.
+func privateProxy(t *testing.T, n *node, texts ...string) string {
+	texts = append(texts, `"message"`)
 	target, _ := url.Parse(n.url())
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -92,18 +109,19 @@ func checkLocalNames(t *testing.T, n *node, core string, with api.Stacks) {
 		}
 		sent := slices.Clone(body)
 		for _, thread := range crash.Threads {
-			sent = append(sent, thread.Stack...)
+			sent = slices.Concat(sent, thread.Stack, thread.Interrupted)
+			if thread.Go != nil {
+				sent = append(sent, thread.Go.Stack...)
+			}
 		}
-		for _, private := range []string{`"message"`, "how !=", "map::at", "no tea", `"abort"`} {
+		for _, private := range texts {
 			if bytes.Contains(sent, []byte(private)) {
-				t.Errorf("%s: the node got %s", with.Info.Cause, private)
+				t.Errorf("the node got %s", private)
 			}
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
 	}))
-	defer proxy.Close()
-	if r := symkeep(t, "symbolicate", "--server", proxy.URL, core); !strings.Contains(r.stdout, "abort (libc.so.6+") {
-		t.Errorf("%s: no row names abort:\n%s%s", with.Info.Cause, r.stdout, r.stderr)
-	}
+	t.Cleanup(proxy.Close)
+	return proxy.URL
 }

@@ -28,6 +28,7 @@
 #   toolchains current compilers, linkers and build systems in CACHE/toolchains; needs micromamba. Delete that directory to update them
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
 #   stacktexts g++, the JDK, glog and Abseil, which print stacks that tests read
+#   causes     libc++, zlib, and Chromium for its Crashpad handler
 #   planted    the libraries of the programs in which make bench plants bugs
 #   m32        the libraries that gcc -m32 links with
 #   qemu       qemu-aarch64 and a C compiler for arm64
@@ -80,7 +81,7 @@ commands() {
 	symupload) echo "g++" ;;
 	stacktexts) echo "g++ java pkg-config" ;;
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc patchelf" ;;
-	truth | sweep | openid | profiler | planted | m32 | samply | runtimes | uploaders | buckets) ;; # files, not commands: see missing and beyond_apt
+	truth | sweep | openid | profiler | causes | planted | m32 | samply | runtimes | uploaders | buckets) ;; # files, not commands: see missing and beyond_apt
 	toolchains) ;; # see beyond_apt
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	wine) echo "wine wineserver" ;;
@@ -111,8 +112,10 @@ packages() {
 	symupload) echo "g++" ;;
 	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc patchelf" ;;
 	stacktexts) echo "g++ default-jdk-headless pkgconf libgoogle-glog-dev libabsl-dev" ;;
+	causes) echo "chromium libc++-$LLVM-dev libc++abi-$LLVM-dev zlib1g-dev" ;;
 	planted) echo "nlohmann-json3-dev libfmt-dev libboost-dev qtbase5-dev libpython3.11-dev libpython3.11-dbg" \
-		"libeigen3-dev rapidjson-dev libspdlog-dev libyaml-cpp-dev libsqlite3-dev liblua5.4-dev libglib2.0-dev libstb-dev" ;;
+		"libeigen3-dev rapidjson-dev libspdlog-dev libyaml-cpp-dev libsqlite3-dev liblua5.4-dev libglib2.0-dev libstb-dev" \
+		"cargo librust-tokio-dev" ;;
 	sweep) echo "libc6-dbg cupt-dbg" ;;
 	m32) echo "libc6-dev-i386 lib32gcc-12-dev" ;; # gcc-multilib would remove the cross compilers
 	qemu) echo "qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross" ;;
@@ -137,7 +140,7 @@ missing() { # missing GROUP: the commands that are not there
 	stacktexts) for d in glog absl; do [ -d "/usr/include/$d" ] || echo "/usr/include/$d"; done; has javac || echo javac ;;
 	m32) [ -e /usr/lib32/crt1.o ] || echo "/usr/lib32/crt1.o" ;;
 	dovecot) [ -x /usr/lib/dovecot/submission ] || echo "/usr/lib/dovecot/submission" ;;
-	sweep | planted) for p in $(packages "$1"); do [ -d "/usr/share/doc/$p" ] || echo "$p"; done ;;
+	sweep | causes | planted) for p in $(packages "$1"); do [ -d "/usr/share/doc/$p" ] || echo "$p"; done ;;
 	esac
 }
 

@@ -11,6 +11,7 @@
 
 namespace shop {
 struct OutOfStock : std::runtime_error { using runtime_error::runtime_error; };
+struct Full : std::runtime_error { Full() : runtime_error("unknown") {} const char *what() const noexcept { return "disk full"; } };
 struct Declined { int code; std::string why; };
 }
 volatile int sink;
@@ -22,6 +23,9 @@ APART void ship() { char b[99]; snprintf(b, size, "no %s", "tea"); throw shop::O
 APART void promise() noexcept { ship(); }
 APART void recurse() { recurse(); sink = 1; }
 APART void smash() { char b[8]; memset(b, 'x', size); sink = b[sink]; }
+APART void retry() { std::thread t(pause); }
+APART void failInCatch(void (*end)()) { try { price(); } catch (std::exception &e) { void *volatile onStack = &e; end(); } }
+APART void stop() { std::terminate(); } // in main, the compiler would merge this call with the one in ~thread
 APART void giveUp(int) { abort(); }
 
 void handle(int signal) {
@@ -49,13 +53,17 @@ int main(int, char **v) {
   if (how == "future") std::async(std::launch::async, price).get();
   if (how == "terminate-handler") { std::set_terminate(abort); price(); }
   if (how == "memory") pointer = (int *)operator new(-size);
-  if (how == "catching") try { price(); } catch (...) { abort(); }
-  if (how == "caught") { try { price(); } catch (...) {} std::terminate(); }
-  if (how.find("handled-") == 0) { handle(SIGSEGV); handle(SIGALRM); how.erase(0, 8); }
+  if (how == "catching") failInCatch(abort);
+  if (how == "catch-terminates") failInCatch(std::terminate);
+  if (how == "unjoined") try { ship(); } catch (...) { retry(); }
+  if (how == "overridden") throw shop::Full();
+  if (how == "caught") { try { price(); } catch (...) {} stop(); }
+  if (how.find("handled-") == 0) { handle(SIGSEGV); handle(SIGFPE); handle(SIGALRM); how.erase(0, 8); }
   if (how.find("again-") == 0) { signal(SIGSEGV, [](int s) { signal(s, SIG_DFL); raise(s); }); how.erase(0, 6); }
   if (how == "raise") raise(SIGSEGV);
   if (how == "null") pointer[2] = 1;
   if (how == "wild") { pointer = (int *)0xdeadbeefdeadbeef; *pointer = 1; }
+  if (how == "division") sink = 100 / sink;
   if (how == "overflow") recurse();
   if (how == "alarm") raise(SIGALRM);
   if (how == "kill") kill(getpid(), SIGABRT);

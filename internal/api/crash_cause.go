@@ -13,6 +13,10 @@ type Cause struct {
 	Rethrown bool `json:"rethrown,omitempty"`
 	// Guess says why the cause may be wrong. It never quotes the message.
 	Guess string `json:"guess,omitempty"`
+	// Source is set if the cause could be left over from an earlier event, and so has to be checked against the crashing thread's frames.
+	Source CauseSource `json:"source,omitempty"`
+	// Signal is the original signal, such as SIGFPE, if its handler then ended the program with another one.
+	Signal string `json:"signal,omitempty"`
 }
 
 // String returns a text such as `uncaught std::out_of_range "map::at"`. It is empty if nothing is known.
@@ -20,8 +24,8 @@ func (c Cause) String() string {
 	text := strings.ReplaceAll(string(c.Kind), "_", " ") + " " + c.Exception
 	if c.Kind == CauseException && c.Exception != "" {
 		text = "uncaught " + c.Exception
-	} else if c.Kind == CauseOutsideSignal {
-		text = "signal from outside"
+	} else if description, ok := causeDescriptions[c.Kind]; ok {
+		text = description
 	}
 	if c.Message != "" {
 		text += ` "` + c.Message + `"`
@@ -30,6 +34,10 @@ func (c Cause) String() string {
 		text += " [guess]"
 	}
 	return strings.Join(strings.Fields(text), " ")
+}
+
+func (c Cause) longestText() int {
+	return longest(string(c.Kind), c.Exception, c.Message, c.Guess, string(c.Source), c.Signal)
 }
 
 // A CauseKind is a class of bugs.
@@ -47,4 +55,33 @@ const (
 	CausePanic         CauseKind = "panic"
 	CauseHang          CauseKind = "hang"
 	CauseOutsideSignal CauseKind = "outside_signal" // another process or the terminal has sent it
+
+	CauseInvalidAccess      CauseKind = "invalid_memory_access" // through a wild pointer, or to protected memory
+	CauseDivisionByZero     CauseKind = "division_by_zero"
+	CauseIllegalInstruction CauseKind = "illegal_instruction"
+	CauseMappedFile         CauseKind = "mapped_file_error"
+	CausePureVirtual        CauseKind = "pure_virtual_call"
+	CauseUnjoinedThread     CauseKind = "unjoined_thread"
+)
+
+// causeDescriptions describes the kinds whose names do not explain themselves.
+var causeDescriptions = map[CauseKind]string{
+	CauseOutsideSignal:      "signal from outside",
+	CauseIllegalInstruction: "trap or illegal instruction",
+	CauseMappedFile:         "memory-mapped file truncated or unavailable",
+	CauseUnjoinedThread:     "std::thread destroyed without join or detach",
+}
+
+// A CauseSource identifies the record from which a cause was read.
+type CauseSource string
+
+// The sources of causes.
+const (
+	SourceAbortMessage     CauseSource = "abort_message"     // of glibc
+	SourceAnnotation       CauseSource = "annotation"        // of Crashpad
+	SourceTerminateHandler CauseSource = "terminate_handler" // the exception that libstdc++ printed
+	SourceGoPanic          CauseSource = "go_panic"
+	SourceGoFatalError     CauseSource = "go_fatal_error"
+	SourceRustPanic        CauseSource = "rust_panic"
+	SourceRustUnwind       CauseSource = "rust_unwind" // a panic that was unwinding the stack
 )

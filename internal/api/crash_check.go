@@ -55,7 +55,8 @@ func (c *Crash) MemoryBytes() int {
 			n += entry + len(name)
 		}
 		for _, e := range t.Exceptions {
-			n += record + len(e.Type) + len(e.Cause.Kind) + len(e.Cause.Exception) + len(e.Cause.Message) + len(e.Cause.Guess)
+			n += record + len(e.Type) + len(e.Cause.Kind) + len(e.Cause.Exception) + len(e.Cause.Message) + len(e.Cause.Guess) +
+				len(e.Cause.Source) + len(e.Cause.Signal)
 			for name := range e.Registers {
 				n += entry + len(name)
 			}
@@ -96,7 +97,7 @@ func (c *Crash) validate() error {
 		within("bytes of os_ver", len(c.System.Version), 0, MaxCrashName),
 		within("notes", len(c.Notes), 0, MaxCrashNotes),
 		within("bytes of a note", longest(c.Notes...), 0, MaxCrashText),
-		within("bytes of cause", longest(string(c.Info.Cause.Kind), c.Info.Cause.Exception, c.Info.Cause.Message, c.Info.Cause.Guess), 0, MaxCrashText),
+		within("bytes of cause", c.Info.Cause.longestText(), 0, MaxCrashText),
 		within("bytes of type", len(c.Info.Type), 0, MaxCrashText),
 	)
 	if err == nil && c.Info.Thread != nil {

@@ -64,7 +64,7 @@ func (t CrashThread) validateExceptions() error {
 	err := within("exceptions", len(t.Exceptions), 0, limit)
 	for _, e := range t.Exceptions {
 		err = cmp.Or(err, within("registers of an exception", len(e.Registers), 0, maxRegisters),
-			within("bytes of a text of an exception", longest(e.Type, string(e.Cause.Kind), e.Cause.Exception, e.Cause.Message, e.Cause.Guess), 0, MaxCrashText))
+			within("bytes of a text of an exception", max(len(e.Type), e.Cause.longestText()), 0, MaxCrashText))
 	}
 	return err
 }

@@ -67,12 +67,9 @@ type Gap struct {
 
 // NewCrash arranges stacks for people.
 func NewCrash(s api.Stacks) Crash {
-	c := Crash{Reason: s.Info.Type, Threads: groupThreads(s), Gaps: gaps(s.Modules), Notes: s.Notes}
+	c := Crash{Reason: crashReason(s.Info), Threads: groupThreads(s), Gaps: gaps(s.Modules), Notes: s.Notes}
 	c.Machine = joinSet(", ", CrashSystem(s.System), CrashTime(s.Info))
-	if s.Info.Address != nil && c.Reason != "" {
-		c.Reason += " at " + s.Info.Address.String()
-	}
-	c.Headline = newHeadline(s, c.Reason)
+	c.Headline = newHeadline(s)
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // A Headline says what went wrong in a crash, and where. Unknown parts are empty.
@@ -16,12 +17,8 @@ type Headline struct {
 	Doubt   string // why the cause may be wrong
 }
 
-func newHeadline(s api.Stacks, reason string) Headline {
-	cause := s.Info.Cause
-	h := Headline{What: cause.String(), Where: where(s), Doubt: cause.Guess}
-	if cause.Kind == "" {
-		h.What = joinSet(" ", reason, h.What)
-	}
+func newHeadline(s api.Stacks) Headline {
+	h := Headline{What: what(s.Info), Where: where(s), Doubt: s.Info.Cause.Guess}
 	if s.Build.Package != "" || s.Build.Candidates != nil {
 		h.Version = s.Build.Name()
 	}
@@ -30,6 +27,57 @@ func newHeadline(s api.Stacks, reason string) Headline {
 
 // Title returns a text such as `till 2.2.0: uncaught std::out_of_range "map::at"`.
 func (h Headline) Title() string { return joinSet(": ", h.Version, h.What) }
+
+// what describes the cause of a crash, or else its signal.
+func what(info api.CrashInfo) string {
+	cause := info.Cause
+	switch {
+	case cause.Kind == "" && strings.HasSuffix(info.Type, "SI_TKILL"): // the address is only that of raise
+		return joinSet(" ", info.Type, cause.String())
+	case cause.Kind == "":
+		return joinSet(" ", crashReason(info), cause.String())
+	case cause.Kind == api.CauseInvalidAccess:
+		details := api.Cause{Message: cause.Message, Guess: cause.Guess}
+		return joinSet(" ", "invalid memory access", describeAccess(info), details.String())
+	}
+	return cause.String()
+}
+
+// describeAccess says what kind of memory an invalid access touched, as far as the system reports it.
+func describeAccess(info api.CrashInfo) string {
+	switch {
+	case isProtectionFault(info):
+		return "through a wild pointer"
+	case info.Address == nil || !accessFault().MatchString(info.Type): // a signal handler has ended the program
+		return ""
+	case unmappedFault().MatchString(info.Type):
+		return "through a wild pointer to " + info.Address.String()
+	}
+	return "at " + info.Address.String()
+}
+
+var (
+	accessFault   = lazyre.New(`SEGV_|ACCESS|segfault|Sanitizer`)
+	unmappedFault = lazyre.New(`SEGV_MAPERR|KERN_INVALID_ADDRESS`)
+)
+
+// isProtectionFault recognizes the x86 fault for which the kernel has no address, and reports 0 instead.
+func isProtectionFault(info api.CrashInfo) bool {
+	isZero := info.Address == nil || *info.Address == 0
+	return isZero && (strings.HasSuffix(info.Type, "SI_KERNEL") || strings.HasSuffix(info.Type, "GPFLT"))
+}
+
+// crashReason returns a text such as "SIGSEGV / SEGV_MAPERR at 0x8".
+func crashReason(info api.CrashInfo) string {
+	reason := info.Type
+	if reason != "" && info.Address != nil && !isProtectionFault(info) {
+		reason += " at " + info.Address.String()
+	}
+	if info.Cause.Signal != "" {
+		reason += ", from the handler for " + info.Cause.Signal
+	}
+	return reason
+}
 
 // where returns the first call of the signature, or the functions of a recursion.
 func where(s api.Stacks) string {
@@ -50,7 +98,9 @@ func where(s api.Stacks) string {
 	if len(s.Threads) > 1 && thread.Name != api.LastException && (s.Info.Thread == nil || *s.Info.Thread != sig.Thread) {
 		text += ", " + threadTitle(sig.Thread, thread)
 	}
-	if !f.Certain() {
+	// The signature may blame a blocked thread, although the headline shows the crashing thread's own assertion or panic.
+	blamesOtherThread := sig.Cause == api.CauseHang && s.Info.Cause.Kind != api.CauseHang
+	if !f.Certain() || blamesOtherThread {
 		text += " [guess]"
 	}
 	return text

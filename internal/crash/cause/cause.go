@@ -6,7 +6,6 @@ package cause
 
 import (
 	"cmp"
-	"strings"
 
 	"symkeep/internal/api"
 )
@@ -14,16 +13,24 @@ import (
 // Of returns the cause of a crash whose stacks have their signature. found has the facts from the file.
 func Of(found api.Cause, s *api.Stacks) api.Cause {
 	frames := crashingFrames(s)
-	called := fromFrames(frames, s.Info)
+	calls := callsOf(frames)
+	called := fromCalls(calls, s.Info)
 	if found.Guess == guessHandled && called.Guess == "" && (called.Kind == api.CauseException || called.Kind == api.CauseOutOfMemory) ||
 		found.Guess == guessEarlierFault && isInterrupted(frames) {
 		found.Guess = ""
 	}
+	found.Guess = cmp.Or(found.Guess, doubtLeftover(found, called, calls))
 	if found.Guess != "" && s.Info.ExceptionFrame != 0 && called.Kind == "" { // the reason is from the same doubtful record
 		return found
 	}
 	if found.Guess == "" && found.Kind != api.CausePanic && found.Message+found.Exception != "" && s.Info.Type == "" && faultsInOwnCode(s, frames) {
 		found.Guess = guessEarlierMessage
+	}
+	if found.Kind == api.CauseInvalidAccess && s.Signature.Overflow { // the recursion is the better explanation
+		found = api.Cause{Signal: found.Signal}
+	}
+	if found.Guess != "" && called.Kind == api.CauseUnjoinedThread { // it explains the abort better than an exception that may be caught
+		found = api.Cause{}
 	}
 	c := best(found, doubtSent(fromReason(s.Info), s.Info, frames), called, fromSignature(s))
 	if c.Kind == api.CauseNullPointer && called.Kind == api.CauseCorruptHeap { // the pointer is one of the allocator
@@ -31,6 +38,9 @@ func Of(found api.Cause, s *api.Stacks) api.Cause {
 	}
 	if c.Kind == api.CauseException && (isLackOfMemory(c.Exception) || c.Exception == "" && called.Kind == api.CauseOutOfMemory) {
 		c.Kind = api.CauseOutOfMemory
+	}
+	if c.Kind == "" && !isInAbort(calls) {
+		return best(c, doubtSent(describeFault(s.Info), s.Info, frames))
 	}
 	return c
 }
@@ -56,9 +66,9 @@ func faultsInOwnCode(s *api.Stacks, frames []api.Frame) bool {
 	return i > 0 && i < len(frames) && isInterrupted(frames[i-1:i+1]) && !inLibc(frames[i]) // in a text, the trampoline may have the mark
 }
 
-func inLibc(f api.Frame) bool {
-	return strings.HasPrefix(f.Module, "libc.") || strings.HasPrefix(f.Module, "libc-")
-}
+func inLibc(f api.Frame) bool { return isLibc(f.Module) }
+
+func isLibc(module string) bool { return hasAnyPrefix(module, []string{"libc.", "libc-"}) }
 
 func crashingFrames(s *api.Stacks) []api.Frame {
 	if i := s.Info.Thread; i != nil && *i >= 0 && *i < len(s.Threads) {

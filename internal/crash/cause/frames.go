@@ -15,6 +15,8 @@ func functions(kind api.CauseKind, list string) rule {
 	return newRule(kind, `^(?:__GI_)?(?:`+strings.Join(strings.Fields(list), "|")+`)(?:$|[(<.@ ]|::h[0-9a-f]{16})`)
 }
 
+const rustPanicFunctions = `core::panicking::panic\w* std::panicking::(?:(?:rust_)?panic_with_hook|begin_panic\w*) rust_panic rust_begin_unwind`
+
 // reporters never return. The first rule that matches a frame counts, because the general functions serve the special ones.
 var reporters = []rule{
 	functions(api.CauseSmashedStack, `__stack_chk_fail(?:_local)? __report_gsfailure`),
@@ -22,18 +24,22 @@ var reporters = []rule{
 	functions(api.CauseOutOfMemory, `std::__throw_bad_alloc __scrt_throw_std_bad_alloc (?:alloc::alloc::)?handle_alloc_error (?:std::alloc::)?rust_oom qBadAlloc`),
 	functions(api.CauseAssertion, `__assert_(?:fail|perror_fail|rtn) __assert2 _w?assert std::__glibcxx_assert_fail qt_assert(?:_x)? g_assertion_message\w*
 		boost::assertion_failed(?:_msg)? _PyObject_AssertFailed`),
-	functions(api.CausePanic, `core::panicking::panic\w* std::panicking::(?:rust_)?panic_with_hook rust_panic runtime\.(?:fatalpanic|fatalthrow)
+	functions(api.CausePanic, rustPanicFunctions+` runtime\.(?:fatalpanic|fatalthrow)
 		(?:Swift\.)?_assertionFailure Swift\sruntime\sfailure: _?Py_FatalError\w* QMessageLogger::fatal jni_FatalError JNIEnv_::FatalError`),
+	functions(api.CausePureVirtual, `(?:__cxxabiv1::)?__cxa_pure_virtual _purecall`),
 }
 
 var (
 	thrower = functions(api.CauseException, `__cxa_(?:throw|rethrow|call_terminate) __clang_call_terminate __gxx_personality_\w+
 		std::(?:\w+::)?rethrow_exception _CxxThrowException objc_exception_(?:re)?throw`)
-	terminator  = functions(api.CauseException, `(?:std::|__cxxabiv1::)?(?:__)?terminate`)
-	operatorNew = functions(api.CauseOutOfMemory, `operator\snew(?:\[\])?`)
-	allocator   = functions(api.CauseCorruptHeap, `(?:__libc_|_int_)?(?:malloc|free|realloc|calloc) malloc_consolidate unlink_chunk tcache_get`)
-	goThrow     = functions(api.CauseStackOverflow, `runtime\.throw`)
-	goGrowth    = functions(api.CauseStackOverflow, `runtime\.newstack`)
+	terminator    = functions(api.CauseException, `(?:std::|__cxxabiv1::)?(?:__)?terminate`)
+	operatorNew   = functions(api.CauseOutOfMemory, `operator\snew(?:\[\])?`)
+	allocator     = functions(api.CauseCorruptHeap, `(?:__libc_|_int_)?(?:malloc|free|realloc|calloc) malloc_consolidate unlink_chunk tcache_get`)
+	aborter       = functions("", `abort`)
+	threadCheck   = functions(api.CauseUnjoinedThread, `std::(?:__\w+::)?thread::(?:~thread|operator=)(?:\[abi:\w+\])?`)
+	rustPanicking = functions(api.CausePanic, rustPanicFunctions)
+	goThrow       = functions(api.CauseStackOverflow, `runtime\.throw`)
+	goGrowth      = functions(api.CauseStackOverflow, `runtime\.newstack`)
 )
 
 // maxFrames bounds the frames of a runtime and of the handlers that it calls.
@@ -42,10 +48,14 @@ const maxFrames = 32
 // A call is a frame, or a function that was inlined into one.
 type call struct {
 	name    string
+	module  string
 	guessed bool
+	inlined bool
 }
 
 func (r rule) matches(c call) bool { return c.name != "" && r.pattern().MatchString(c.name) }
+
+func (r rule) matchesAny(calls []call) bool { return slices.ContainsFunc(calls, r.matches) }
 
 func (c call) proves(kind api.CauseKind) api.Cause {
 	if c.guessed {
@@ -54,15 +64,21 @@ func (c call) proves(kind api.CauseKind) api.Cause {
 	return api.Cause{Kind: kind}
 }
 
-func fromFrames(frames []api.Frame, info api.CrashInfo) api.Cause {
-	var calls []call
+func callsOf(frames []api.Frame) (calls []call) {
 	for _, f := range frames[:min(len(frames), maxFrames)] {
 		guessed := f.Guess != "" || f.Trust == api.TrustScan || len(f.Folded) > 0
 		for _, p := range f.Inlines {
-			calls = append(calls, call{p.Function, guessed})
+			calls = append(calls, call{name: p.Function, module: f.Module, guessed: guessed, inlined: true})
 		}
-		calls = append(calls, call{cmp.Or(f.Function, f.Export), guessed})
+		calls = append(calls, call{name: cmp.Or(f.Function, f.Export), module: f.Module, guessed: guessed})
 	}
+	return calls
+}
+
+// isInAbort reports whether abort itself has faulted, as it does in PID 1.
+func isInAbort(calls []call) bool { return len(calls) > 0 && aborter.matches(calls[0]) }
+
+func fromCalls(calls []call, info api.CrashInfo) api.Cause {
 	if len(calls) > 0 && anyFault().MatchString(info.Type) && allocator.matches(calls[0]) {
 		return api.Cause{Kind: api.CauseCorruptHeap, Guess: "the allocator has crashed, but has not reported why"}
 	}
@@ -74,14 +90,40 @@ func fromFrames(frames []api.Frame, info api.CrashInfo) api.Cause {
 			return calls[i].proves(r.kind)
 		}
 	}
+	if c, ok := abortingAllocator(calls); ok {
+		return c.proves(api.CauseCorruptHeap)
+	}
+	aborted := strings.Contains(info.Type, "ABRT") || isInAbort(calls)
+	if i := slices.IndexFunc(calls, threadCheck.matches); i > 0 {
+		callee := calls[i-1]
+		mayBeTerminate := aborted && callee.name == "" && hasAnyPrefix(callee.module, cxxRuntimes)
+		if terminator.matches(callee) || mayBeTerminate {
+			c := calls[i].proves(api.CauseUnjoinedThread)
+			if calls[i].inlined {
+				c.Guess = "the compiler may have merged this call to std::terminate with another one in the same function"
+			}
+			return c
+		}
+	}
 	i := slices.IndexFunc(calls, thrower.matches)
 	switch {
-	case i < 0 || !slices.ContainsFunc(calls[:i], terminator.matches) && !strings.Contains(info.Type, "ABRT"): // a catch block may run above its throw
+	case i < 0 || !terminator.matchesAny(calls[:i]) && !aborted: // a catch block may run above its throw
 		return api.Cause{}
 	case i+1 < len(calls) && operatorNew.matches(calls[i+1]):
 		return calls[i+1].proves(api.CauseOutOfMemory)
 	}
 	return calls[i].proves(api.CauseException)
+}
+
+// abortingAllocator finds a call such as free that has led to abort without leaving the C library. The function that reports the error
+// is not exported, so it has no name unless the library's symbols are available.
+func abortingAllocator(calls []call) (call, bool) {
+	for i := slices.IndexFunc(calls, aborter.matches); i >= 0 && i < len(calls) && isLibc(calls[i].module); i++ {
+		if allocator.matches(calls[i]) {
+			return calls[i], true
+		}
+	}
+	return call{}, false
 }
 
 func isInterrupted(frames []api.Frame) bool {

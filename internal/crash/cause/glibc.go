@@ -7,14 +7,21 @@ import (
 	"symkeep/internal/api"
 )
 
+const guessOtherSignal = "the C library has recorded this message, but another signal has ended the program"
+
+// glibc returns the module that contains the C library.
+func (p *process) glibc() api.CrashModule {
+	libc, ok := p.library("libc.so", "libc-2.")
+	if !ok && len(p.Modules) > 0 { // the program is linked statically
+		return p.Modules[0]
+	}
+	return libc
+}
+
 // abortMessage finds the last message of glibc. Its variable __abort_msg points to pages that have only their size, in 4 bytes, and the
 // text. A dump lacks the symbols of the library, so abortMessage searches its variables for such a pointer.
 func (p *process) abortMessage() api.Cause {
-	libc, ok := p.library("libc.so", "libc-2.")
-	if !ok && len(p.Modules) > 0 { // the program is linked statically
-		libc = p.Modules[0]
-	}
-	for at := range p.data(libc) {
+	for at := range p.data(p.glibc()) {
 		if at == 0 || at%pageSize != 0 {
 			continue
 		}
@@ -28,8 +35,9 @@ func (p *process) abortMessage() api.Cause {
 			continue
 		}
 		c := fromMessage(text)
+		c.Source = api.SourceAbortMessage
 		if !strings.Contains(p.Info.Type, "ABRT") {
-			c.Guess = "the C library has recorded this message, but another signal has ended the program"
+			c.Guess = guessOtherSignal
 		}
 		return c
 	}

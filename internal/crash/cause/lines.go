@@ -9,8 +9,9 @@ import (
 
 // Lines finds the message in front of a stack in a text. The zero value is ready for use.
 type Lines struct {
-	last  match
-	since int // lines after it
+	last   match
+	since  int // lines after it
+	fields reportFields
 }
 
 // Distances between a message in a log and its stack, in lines that are not empty.
@@ -26,6 +27,12 @@ var otherEvent = lazyre.New(`FPE|SIG(?:TERM|INT|QUIT|PIPE|ALRM|SYS)|Sanitizer: (
 
 // Add reads a line that is no frame.
 func (l *Lines) Add(line string) {
+	if !l.addAppleField(line) {
+		l.addMessage(line)
+	}
+}
+
+func (l *Lines) addMessage(line string) {
 	if l.last.continues {
 		l.last.Message, l.last.continues = api.Shorten(line), false
 		return
@@ -38,7 +45,8 @@ func (l *Lines) Add(line string) {
 	}
 	m, ok := findMessage(line, messages)
 	// Runtimes follow a precise message with a general one.
-	isEcho := l.last.Message != "" && l.since < nearLines && (m.Exception == "NSException" || strings.HasPrefix(m.Message, "terminate called"))
+	isPrecise := l.last.Message != "" || l.last.Kind == api.CausePureVirtual
+	isEcho := isPrecise && l.since < nearLines && (m.Exception == "NSException" || strings.HasPrefix(m.Message, "terminate called"))
 	if l.since++; ok && !isEcho {
 		l.last, l.since = m, 0
 	}
@@ -46,10 +54,17 @@ func (l *Lines) Add(line string) {
 
 // Next returns the cause for the stack that starts now, and resets l. reason is as in api.CrashInfo, and may be empty.
 func (l *Lines) Next(reason string) api.Cause {
-	m, since := l.last, l.since
+	c := l.fields.cause(l.lastMessage(reason))
 	*l = Lines{}
+	return c
+}
+
+func (l *Lines) lastMessage(reason string) api.Cause {
+	m, since := l.last, l.since
 	switch {
-	case m.place == inReport || m.Cause == api.Cause{}:
+	case m.place == inProcess && anyFault().MatchString(reason):
+		m.Guess = guessOtherSignal
+	case m.place != inLog || m.Cause == api.Cause{}:
 	case since > farLines:
 		return api.Cause{}
 	case since > nearLines || anyFault().MatchString(reason) || otherEvent().MatchString(reason):

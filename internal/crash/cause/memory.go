@@ -2,25 +2,34 @@ package cause
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
-	"io"
 	"iter"
+	"maps"
 	"slices"
+	"sort"
 	"strings"
+	"unicode/utf8"
 
 	"symkeep/internal/api"
+	"symkeep/internal/symfile/assembly"
 	"symkeep/internal/symfile/cfi"
 )
 
-// InMemory sets the cause of a crash on Linux or macOS from the memory of its process. Memory that the dump lacks must read as zeros.
-// Errors come from memory.
-func InMemory(c *api.Crash, memory io.ReaderAt) error {
+// InMemory sets the cause of a crash on Linux or macOS from the memory of its process. blocked is the signal mask of the crashing thread,
+// or 0 if it is unknown. For an abort in PID 1, InMemory also corrects the signal. Errors come from memory.
+func InMemory(c *api.Crash, memory *assembly.Memory, blocked uint64) error {
 	arch := cfi.ArchOf(c.System.CPU)
 	if c.Info.Thread == nil || arch == nil {
 		return nil
 	}
-	p := &process{Crash: c, thread: c.Threads[*c.Info.Thread], arch: arch, memory: memory}
-	for _, source := range []func() api.Cause{p.overflow, p.abortMessage, p.exception, p.raisedAgain, p.handledFault} {
+	p := &process{Crash: c, thread: c.Threads[*c.Info.Thread], arch: arch, memory: memory, blocked: blocked}
+	p.modules = slices.SortedFunc(slices.Values(c.Modules), func(a, b api.CrashModule) int { return cmp.Compare(a.Base, b.Base) })
+	p.restoreAbortSignal()
+	sources := []func() api.Cause{
+		p.overflow, p.divisionOverflow, p.abortMessage, p.goFatalError, p.goPanic, p.rustPanic, p.exception, p.raisedAgain, p.handledFault,
+	}
+	for _, source := range sources {
 		if c.Info.Cause == (api.Cause{}) {
 			c.Info.Cause = source()
 		}
@@ -31,10 +40,12 @@ func InMemory(c *api.Crash, memory io.ReaderAt) error {
 // A process follows pointers in a dump. Memory that it cannot read counts as zeros, so the caller checks err only at the end.
 type process struct {
 	*api.Crash
-	thread api.CrashThread // that has crashed
-	arch   *cfi.Arch
-	memory io.ReaderAt
-	err    error
+	thread  api.CrashThread // that has crashed
+	arch    *cfi.Arch
+	memory  *assembly.Memory
+	blocked uint64
+	modules []api.CrashModule // sorted by address
+	err     error
 }
 
 func (p *process) bytes(at, size uint64) []byte {
@@ -71,10 +82,69 @@ func (p *process) text(at uint64) string {
 	return string(text)
 }
 
+// sizedText returns a Go or Rust string as a message, or "" if the dump does not contain text there.
+func (p *process) sizedText(at, length uint64) string {
+	const maxLength = 16 << 20
+	if length > maxLength {
+		return ""
+	}
+	return readableText(p.bytes(at, min(length, maxMessage)))
+}
+
+// readableText returns bytes as a message, or "" if they are not text. The last character may be truncated.
+func readableText(b []byte) string {
+	text := strings.ToValidUTF8(string(b), "")
+	isBinary := strings.ContainsFunc(text, func(r rune) bool { return r < '\t' })
+	if isBinary || len(b)-len(text) >= utf8.UTFMax {
+		return ""
+	}
+	return oneLine(text)
+}
+
+// stackWords returns the words at the top of the crashing thread's stacks, the innermost first.
+func (p *process) stackWords() []uint64 {
+	t := p.thread
+	words := slices.Collect(p.words(uint64(t.StackAt), t.Stack[:min(len(t.Stack), maxSearched)]))
+	return slices.AppendSeq(words, p.words(uint64(t.InterruptedAt), t.Interrupted[:min(len(t.Interrupted), maxSearched)]))
+}
+
+// pointers returns the registers of the crashing thread, followed by its stackWords.
+func (p *process) pointers() (all []uint64) {
+	for _, name := range slices.Sorted(maps.Keys(p.thread.Registers)) {
+		all = append(all, uint64(p.thread.Registers[name]))
+	}
+	return append(all, p.stackWords()...)
+}
+
+// isOnStack reports whether an address is in the part of the crashing thread's stacks that is in use.
+func (p *process) isOnStack(at uint64) bool {
+	t := p.thread
+	return at-uint64(t.StackAt) < uint64(len(t.Stack)) || at-uint64(t.InterruptedAt) < uint64(len(t.Interrupted))
+}
+
+func (p *process) moduleAt(at uint64) (api.CrashModule, bool) {
+	i := sort.Search(len(p.modules), func(i int) bool { return uint64(p.modules[i].Base) > at })
+	if i == 0 || !contains(p.modules[i-1], at) {
+		return api.CrashModule{}, false
+	}
+	return p.modules[i-1], true
+}
+
+func (p *process) isInModule(at uint64) bool {
+	_, ok := p.moduleAt(at)
+	return ok
+}
+
+func contains(m api.CrashModule, at uint64) bool { return at-uint64(m.Base) < uint64(m.Size) }
+
+func hasAnyPrefix(name string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
 // library returns the first module whose name has one of some prefixes.
 func (p *process) library(prefixes ...string) (api.CrashModule, bool) {
 	for _, m := range p.Modules {
-		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(m.Name, prefix) }) {
+		if hasAnyPrefix(m.Name, prefixes) {
 			return m, true
 		}
 	}

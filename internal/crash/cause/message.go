@@ -21,8 +21,9 @@ type message struct {
 type place int
 
 const (
-	inLog    place = iota // only its position ties it
-	inReport              // it is a field of the same report
+	inLog     place = iota // only its position ties it
+	inReport               // it is a field of the same report
+	inProcess              // it is a field with the last abort message of any thread
 )
 
 func logged(kind api.CauseKind, mark, pattern string) message {
@@ -33,11 +34,12 @@ func field(kind api.CauseKind, mark, pattern string) message {
 	return message{mark, kind, lazyre.New(pattern), inReport}
 }
 
+const rustPanicMark = " panicked at "
+
 // messages has the known lines. The first match counts. If a row has no kind, the other rows may find one in its text.
 var messages = []message{
 	// Android
-	field("", "Abort message: ", `Abort message: ['‘](?P<text>.*?)['’]?$`),
-	field(api.CauseStackOverflow, "Cause: stack", `Cause: stack pointer is .*stack overflow`),
+	{mark: "Abort message: ", pattern: lazyre.New(`Abort message: ['‘](?P<text>.*?)['’]?$`), place: inProcess},
 	logged(api.CauseAssertion, `assertion "`, `: assertion "(?P<text>.*)" failed`),
 	logged(api.CauseCorruptHeap, "Scudo ERROR", `(?P<text>Scudo ERROR: (?:corrupted|invalid chunk|misaligned|race on).*)`),
 	logged(api.CauseSmashedStack, "stack corruption", `(?P<text>stack corruption detected)`),
@@ -47,7 +49,8 @@ var messages = []message{
 	logged(api.CauseException, "terminating ", `terminating (?:with|due to) uncaught exception of type (?P<type>.+?)(?:: (?P<text>.*))?$`),
 	logged(api.CauseException, "Terminating app", `Terminating app due to uncaught exception ['‘](?P<type>[\w.]+)['’], reason: ['‘](?P<text>.*?)['’]?$`),
 	field(api.CauseException, "Fatal Exception: ", `^(?:#?\d+\. )?Fatal Exception: (?P<type>[\w.:]+)$`),
-	logged("", " called", `(?P<text>pure virtual method called|terminate called without an active exception)$`),
+	logged(api.CausePureVirtual, "ure virtual ", `[Pp]ure virtual (?:method|function) called!?$`),
+	logged("", " called", `(?P<text>terminate called without an active exception)$`),
 
 	// glibc, musl and libstdc++
 	logged(api.CauseCorruptHeap, "malloc", `(?P<text>(?:Fatal glibc error: malloc|\bmalloc\.c:\d+: \w+: Assertion).*)`),
@@ -63,10 +66,9 @@ var messages = []message{
 	logged(api.CauseCorruptHeap, "malloc: ", `malloc: (?:\*\*\* error for object \w+: )?(?P<text>(?:pointer being \w+ was not allocated|[Dd]ouble free|Heap corruption|[Ii]ncorrect checksum).*)`),
 	logged(api.CausePanic, ".swift:", `\.swift:\d+: (?:Fatal error|Precondition failed): (?P<text>.+)`),
 	field(api.CauseStackOverflow, "stack size exceeded", `Thread stack size exceeded`),
-	field(api.CauseHang, "Termination Reason", `^Termination Reason:.*(?i:8badf00d|2343432205)`),
 
 	// glog, Abseil, Qt, GLib and CPython
-	logged(api.CauseAssertion, "Check failed: ", `(?:^|\] )Check failed: (?P<text>.+)`),
+	logged(api.CauseAssertion, "Check failed: ", `(?:^|\] |:\d+: )Check failed: (?P<text>.+)`),
 	logged(api.CauseAssertion, "RAW: Check ", `RAW: Check (?P<text>.+ failed: .*)`),
 	logged("", "F", `(?:^|\s)F\d{4,8} [\d:.]+ +\w+ \S+:\d+\] (?P<text>.+)`), // LOG(FATAL)
 	logged(api.CauseAssertion, "ASSERT", `ASSERT(?: failure in .*?)?: "(?P<text>.*)",? (?:in )?file `),
@@ -76,12 +78,13 @@ var messages = []message{
 	// WinDbg's !analyze
 	field(api.CauseStackOverflow, "ExceptionCode: ", `^ExceptionCode: c00000fd`),
 	field(api.CauseCorruptHeap, "ExceptionCode: ", `^ExceptionCode: c0000374`),
+	field(api.CauseDivisionByZero, "ExceptionCode: ", `^ExceptionCode: c0000094`),
 	field(api.CauseException, "ExceptionCode: ", `^ExceptionCode: e06d7363`),
 	field(api.CauseSmashedStack, "Subcode: ", `^Subcode: 0x2 FAST_FAIL_STACK_COOKIE_CHECK_FAILURE`),
 	field(api.CauseNullPointer, "Attempt to ", `^Attempt to (?:read from|write to|execute non-executable) address (?:0{5}|0{13})[0-9a-f]{3}$`),
 
 	// Rust and Go
-	logged(api.CausePanic, " panicked at ", `thread .+ panicked at (?:'(?P<text>.*)', \S+|.+:\d+:(?P<next>))$`),
+	logged(api.CausePanic, rustPanicMark, `thread .+ panicked at (?:'(?P<text>.*)', \S+|.+:\d+:(?P<next>))$`),
 	logged(api.CauseStackOverflow, "overflowed its stack", `thread .+ has overflowed its stack`),
 	logged(api.CauseOutOfMemory, "memory allocation of", `(?P<text>memory allocation of \d+ bytes failed)`),
 	logged(api.CausePanic, "panic: ", `^panic: (?P<text>.+)`),
@@ -121,6 +124,9 @@ func findMessage(line string, rows []message) (match, bool) {
 				found.Cause = inner.Cause
 			}
 		}
+		if m.mark == rustPanicMark { // Rust also prints the panics that a program catches
+			found.Source = api.SourceRustPanic
+		}
 		return found, true
 	}
 	return match{}, false
@@ -140,6 +146,9 @@ func fromMessage(text string) api.Cause {
 	}
 	return api.Cause{Message: api.Shorten(text)}
 }
+
+// oneLine returns a text as a message of bounded length, without line breaks.
+func oneLine(text string) string { return api.Shorten(strings.Join(strings.Fields(text), " ")) }
 
 // FromDotNet returns the cause for the heading of an exception of .NET. Programs also log the exceptions that they catch.
 func FromDotNet(heading string, unhandled bool) api.Cause {

@@ -15,6 +15,8 @@ var reasons = []rule{
 	newRule(api.CauseCorruptHeap, `STATUS_HEAP_CORRUPTION|Sanitizer: attempting (?:double-)?free`),
 	newRule(api.CauseOutOfMemory, `Sanitizer: (?:allocator is )?out[- ]of[- ]memory`),
 	newRule(api.CauseNullPointer, `^runtime error: (?:load of|store to|member access within|member call on|reference binding to) null pointer`),
+	newRule(api.CauseDivisionByZero, `FPE_(?:INT|FLT)DIV|DIVIDE_BY_ZERO|EXC_I386_DIV|EXC_ARM_FP_DZ|divide error|^runtime error: division by zero`),
+	newRule(api.CauseMappedFile, `BUS_ADRERR|IN_PAGE_ERROR|KERN_MEMORY_ERROR`),
 }
 
 var (
@@ -39,11 +41,34 @@ func fromReason(info api.CrashInfo) api.Cause {
 	return api.Cause{}
 }
 
-// doubtSent marks a null pointer that may be a signal from kill or raise. A sanitizer then prints the id of the sender as the address,
+// protectionFault is the cause of an x86 general protection fault.
+var protectionFault = api.Cause{Kind: api.CauseInvalidAccess,
+	Guess: "the CPU reports no address for this fault; misaligned data and privileged instructions also cause it"}
+
+var (
+	generalProtection  = lazyre.New(`^SIG(?:SEGV|BUS) / SI_KERNEL|EXC_I386_GPFLT|^general protection`)
+	illegalInstruction = lazyre.New(`ILL_ILLOP[CN]|ILLEGAL_INSTRUCTION|^EXC_BAD_INSTRUCTION|invalid opcode`)
+)
+
+// describeFault puts a fault into plain words when nothing more specific is known.
+func describeFault(info api.CrashInfo) api.Cause {
+	switch {
+	case generalProtection().MatchString(info.Type):
+		return protectionFault
+	case pageFault().MatchString(info.Type) && info.Address != nil:
+		return api.Cause{Kind: api.CauseInvalidAccess}
+	case illegalInstruction().MatchString(info.Type):
+		return api.Cause{Kind: api.CauseIllegalInstruction}
+	}
+	return api.Cause{}
+}
+
+// doubtSent marks a memory fault that may be a signal from kill or raise. A sanitizer then prints the id of the sender as the address,
 // and ids are small in a container.
 func doubtSent(c api.Cause, info api.CrashInfo, frames []api.Frame) api.Cause {
-	if c.Kind == api.CauseNullPointer && strings.HasSuffix(info.Type, "Sanitizer: SEGV") && len(frames) > 0 && inLibc(frames[0]) {
-		c.Guess = "a sanitizer also prints a low address if a process has sent the signal"
+	isAccess := c.Kind == api.CauseNullPointer || c.Kind == api.CauseInvalidAccess
+	if isAccess && strings.HasSuffix(info.Type, "Sanitizer: SEGV") && len(frames) > 0 && inLibc(frames[0]) {
+		c.Guess = "a sanitizer also prints an address if a process has sent the signal"
 	}
 	return c
 }

@@ -17,6 +17,7 @@ var (
 	exceptionKinds = map[uint32]api.CauseKind{
 		0x20474343: api.CauseException, // of gcc
 		0xc0000017: api.CauseOutOfMemory,
+		0xc0000094: api.CauseDivisionByZero,
 		0xc00000fd: api.CauseStackOverflow,
 		0xc000012d: api.CauseOutOfMemory,
 		0xc0000194: api.CauseHang,

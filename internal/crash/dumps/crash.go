@@ -1,7 +1,6 @@
 package dumps
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -121,8 +120,13 @@ func minidumpCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	if err == nil && d.OS == minidump.Windows {
 		err = windowsDump{&c, p.Arch, memory}.complete(r, size, d)
 	} else if err == nil {
-		err = cause.InMemory(&c, memory)
+		err = cause.InMemory(&c, memory, 0)
 	}
+	if err != nil {
+		return c, err
+	}
+	annotations, err := minidump.Annotations(r, size)
+	cause.AddAnnotations(&c.Info, annotations)
 	return c, err
 }
 
@@ -151,10 +155,17 @@ func coreCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	}
 	addVDSORules(&c, core.CoreMemory())
 	outside, err := core.SignalFromOutside()
+	if err != nil {
+		return c, err
+	}
 	if outside && c.Info.Thread != nil {
 		c.Info.Cause.Kind = api.CauseOutsideSignal
 	}
-	err = cmp.Or(err, cause.InMemory(&c, core.CoreMemory()))
+	blocked, err := core.BlockedSignals()
+	if err != nil {
+		return c, err
+	}
+	err = cause.InMemory(&c, core.CoreMemory(), blocked)
 	return c, err
 }
 

@@ -92,6 +92,7 @@ func TestOneGroupForEachBug(t *testing.T) {
 		"two functions":   {[]string{"Cart::price@1 main", "price@3 main"}, "1 Cart::price, 1 price"},
 		"watchdog":        {[]string{"~ watch | ~ idle" + lock + "pay", "~ watch" + lock + "pay" + lock + "pay", "~ watch" + lock + "ship"}, "2 pay, 1 ship"},
 		"unknown watcher": {[]string{"~ guard" + lock + "pay", "~ guard" + lock + "ship"}, "2 guard by thread"},
+		"class Watchdog":  {[]string{"kind=assertion; ~ Watchdog::configure main | ~ idle", "kind=assertion; ~ Watchdog::run | ~ spin"}, "1 Watchdog::configure, 1 spin"},
 		"no watchdog":     {[]string{"~ watch_files | ~ idle", "~ change_price | ~ idle"}, "1 change_price, 1 watch_files"},
 		"from outside":    {[]string{"kind=outside_signal; ~ idle main | ~ pay", "kind=outside_signal; ~ idle main | ~ ship"}, "1 pay, 1 ship"},
 		"WER":             {[]string{"file=d/Report.wer; x cut", "file=d/WER1.tmp.mdmp; a b", "file=d/memory.hdmp; a b", "file=e/Report.wer; y cut"}, "1 a, 1 y"},

@@ -90,8 +90,13 @@ func (r *reader) hang(sig *api.Signature, own []call) []waiter {
 		except = -1
 	}
 	list, locked := r.waiters(except)
+	// A watchdog has a thread of its own, so a failed check on the main thread is an ordinary bug, whatever its function is called.
+	onMainThread := slices.ContainsFunc(own, func(c call) bool { return c.name == "main" })
+	isOrdinaryCheck := info.Cause.Kind != "" && onMainThread && !locked
 	isWatchdog := func(c call) bool {
-		return r.rules.matches("watchdog", c.name) || watchdog().MatchString(c.name) || locked && info.Cause.Kind == "" && watcher().MatchString(c.name)
+		hasClearName := !isOrdinaryCheck && watchdog().MatchString(c.name)
+		hasVagueName := locked && info.Cause.Kind != api.CauseAssertion && watcher().MatchString(c.name)
+		return r.rules.matches("watchdog", c.name) || hasClearName || hasVagueName
 	}
 	switch {
 	case len(list) == 0:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -216,24 +217,43 @@ func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) 
 	t.appleField("Exception Subtype", exception.Subtype)
 	t.appleField("Code Type", ipsField[string](text, "cpuType"))
 	t.appleField("OS Version", ipsField[struct{ Train string }](text, "osVersion").Train)
-	t.setCause(ipsCause(text))
+	t.setCause(ipsCause(text, exception.Type))
+}
+
+type ipsTermination struct {
+	Namespace, Indicator string
+	Code                 uint64
+	Reasons, Details     []string
+}
+
+// lines returns the termination reason as a text report prints it.
+func (t ipsTermination) lines() []string {
+	if t.Namespace == "" && t.Code == 0 {
+		return nil
+	}
+	heading := fmt.Sprintf("Code %#x %s", t.Code, t.Indicator)
+	if t.Namespace != "" {
+		heading = "Namespace " + t.Namespace + ", " + heading
+	}
+	return slices.Concat([]string{heading}, t.Reasons, t.Details)
 }
 
 // ipsCause reads the messages that libraries have left, and the reason for which the system has ended the program.
-func ipsCause(text string) api.Cause {
-	const watchdog = 0x8badf00d
-	if ipsField[struct{ Code uint64 }](text, "termination").Code == watchdog {
-		return api.Cause{Kind: api.CauseHang}
-	}
+func ipsCause(text, reason string) api.Cause {
 	var lines cause.Lines
+	if end := ipsField[ipsTermination](text, "termination"); end.Namespace != "SIGNAL" {
+		for _, line := range end.lines() {
+			lines.AddTerminationReason(line)
+		}
+	}
 	messages := ipsField[map[string][]string](text, "asi")
 	for _, library := range slices.Sorted(maps.Keys(messages)) {
 		for _, message := range messages[library] {
-			lines.Add(strings.Join(strings.Fields(message), " "))
+			lines.AddLibraryMessage(message)
 		}
 	}
 	lines.Add(ipsField[struct{ Message string }](text, "exception").Message)
-	return lines.Next("")
+	return lines.Next(reason)
 }
 
 // ipsField returns the value of the first field with a name, or the zero value if it is missing or damaged. It does not need the rest

@@ -87,10 +87,15 @@ var machExceptions = map[int]string{1: "EXC_BAD_ACCESS", 2: "EXC_BAD_INSTRUCTION
 
 // metricReason reads the first description of a crash in a text.
 func (t *crashText) metricReason(text string) {
-	about := ipsField[struct{ ExceptionType, Signal int }](text, "diagnosticMetaData")
+	about := ipsField[struct {
+		ExceptionType, Signal int
+		TerminationReason     string
+	}](text, "diagnosticMetaData")
 	if name := machExceptions[about.ExceptionType]; name != "" {
 		t.crash.Info.Type = fmt.Sprintf("%s (signal %d)", name, about.Signal)
 	}
+	t.messages.AddTerminationReason(about.TerminationReason)
+	t.setCause(t.messages.Next(t.crash.Info.Type))
 }
 
 func (t *crashText) addMetricStack(s metricStack, kind, name string) {

@@ -23,11 +23,12 @@ type tombstoneReader struct{ *crashText }
 
 var (
 	//	#01 pc 0001cd8f  /data/app/base.apk!libapp.so (offset 0x8000) (net::send(int)+34) (BuildId: 0123abcd)
-	tombstoneFrame = newForm("pc ", `#(\d{1,6})\s+pc\s+(?:0x)?(HEX)\s*(.*?)(?: \(deleted\))?(?: \(offset (?:0x)?HEX\))?(?: \((.*?)(?:\+\d+)?\))??$`)
-	tombstoneName  = newForm("tid: ", `pid: \d+, (?:ppid: \d+, )?tid: (\d{1,18}), name: (.*?)\s*(?:>>>|$)`)
-	tombstoneCause = newForm("fault addr", `signal \d+ \((\w+)\), code -?\d+(?: \((\w+)[^)]*\))?, fault addr (?:0x(HEX))?`)
-	tombstoneABI   = newForm("ABI: ", `ABI: ['‘](\w+)`)
-	tombstoneHeap  = newForm("allocated by", `((?:de)?allocated by thread \d+):$`)
+	tombstoneFrame     = newForm("pc ", `#(\d{1,6})\s+pc\s+(?:0x)?(HEX)\s*(.*?)(?: \(deleted\))?(?: \(offset (?:0x)?HEX\))?(?: \((.*?)(?:\+\d+)?\))??$`)
+	tombstoneName      = newForm("tid: ", `pid: \d+, (?:ppid: \d+, )?tid: (\d{1,18}), name: (.*?)\s*(?:>>>|$)`)
+	tombstoneCause     = newForm("fault addr", `signal \d+ \((\w+)\), code -?\d+(?: \((\w+)[^)]*\))?, fault addr (?:0x(HEX))?`)
+	tombstoneDiagnosis = newForm("ause", `(?:^|\s)(?:Cause: (.+)|Note: (multiple potential causes))`)
+	tombstoneABI       = newForm("ABI: ", `ABI: ['‘](\w+)`)
+	tombstoneHeap      = newForm("allocated by", `((?:de)?allocated by thread \d+):$`)
 )
 
 func (t *tombstoneReader) frame(line string) bool {
@@ -49,6 +50,8 @@ func (t *tombstoneReader) context(line string) bool {
 		t.start(m[2], parseDecimal(m[1]))
 	} else if m := tombstoneCause.match(line); m != nil {
 		t.setReason(strings.TrimSuffix(m[1]+" / "+m[2], " / "), m[3])
+	} else if m := tombstoneDiagnosis.match(line); m != nil && t.heading != nil { // between the signal and its stack
+		t.messages.AddTombstoneCause(m[1] + m[2])
 	} else if m := tombstoneABI.match(line); m != nil {
 		t.crash.System.CPU = api.CPUNames[m[1]]
 	} else if m := tombstoneHeap.match(line); m != nil {

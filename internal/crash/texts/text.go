@@ -57,6 +57,9 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 	}
 	p := pasted{raw: string(paste.AsUTF8(data)), plain: paste.PlainText(data)}
 	p.lines = splitJoined(withoutPrefixes(paste.ExpandJSON(paste.WithoutRecords(p.plain))))
+	if isANR(p.lines) {
+		return api.Crash{}, errANR
+	}
 	var lineForms []*form
 	var lack error
 	for _, f := range forms {

@@ -3,6 +3,7 @@ package assembly
 import (
 	"cmp"
 	"io"
+	"iter"
 	"math"
 	"slices"
 )
@@ -59,6 +60,9 @@ func (m *Memory) Held(addr, limit uint64) uint64 {
 	}
 	return min(end-addr, limit)
 }
+
+// Ranges returns the memory that the dump holds, by address.
+func (m *Memory) Ranges() iter.Seq[Range] { return slices.Values(m.ranges) }
 
 // from returns the ranges from the last one that starts at or before addr.
 func (m *Memory) from(addr uint64) []Range {

@@ -70,19 +70,59 @@ func (a *Arch) signalContext(sp uint64, b []byte) []byte {
 	return nil
 }
 
-// SignalFault returns the address that could not be accessed, if the signal of a SignalFrame is a page fault.
-func (a *Arch) SignalFault(sp uint64, stack []byte) (address uint64, ok bool) {
+// A Trap is the CPU exception that caused a signal.
+type Trap int
+
+// The traps that SignalFault recognizes. On arm64, it recognizes only page faults.
+const (
+	NoTrap Trap = iota
+	PageFault
+	DivideError
+	InvalidOpcode
+	ProtectionFault
+)
+
+// x86Traps maps interrupt vectors to traps.
+var x86Traps = map[uint64]Trap{0: DivideError, 6: InvalidOpcode, 12: ProtectionFault, 13: ProtectionFault, 14: PageFault}
+
+// SignalFault returns the trap behind a SignalFrame and, for a page fault, the address that could not be accessed.
+func (a *Arch) SignalFault(sp uint64, stack []byte) (trap Trap, address uint64) {
 	// The number of the last trap stays in later signals, but only a fault sets the resume flag.
-	const pageFault, resume, segv = 14, 1 << 16, 11
+	const resume, segv = 1 << 16, 11
 	le := binary.LittleEndian
 	switch c := a.signalContext(sp, stack); {
 	case len(c) < 88:
-		return 0, false
-	case a == X64:
-		return le.Uint64(c[176:]), le.Uint64(c[160:]) == pageFault && le.Uint64(c[136:])&resume != 0
-	case a == X86:
-		return uint64(le.Uint32(c[84:])), le.Uint32(c[48:]) == pageFault && le.Uint32(c[64:])&resume != 0
+	case a == X64 && le.Uint64(c[136:])&resume != 0:
+		return x86Traps[le.Uint64(c[160:])], le.Uint64(c[176:])
+	case a == X86 && le.Uint32(c[64:])&resume != 0:
+		return x86Traps[uint64(le.Uint32(c[48:]))], uint64(le.Uint32(c[84:]))
+	case a == ARM64:
+		address = le.Uint64(stack[304:]) // siginfo_t comes first, but is only filled for a handler with SA_SIGINFO
+		if le.Uint32(stack) == segv && int32(le.Uint32(stack[8:])) > 0 && le.Uint64(stack[16:]) == address {
+			return PageFault, address
+		}
 	}
-	address = le.Uint64(stack[304:]) // siginfo_t comes first, but is only filled for a handler with SA_SIGINFO
-	return address, le.Uint32(stack) == segv && int32(le.Uint32(stack[8:])) > 0 && le.Uint64(stack[16:]) == address
+	return NoTrap, 0
+}
+
+// FaultSignal returns the signal number for a frame in which SignalFault has found a trap, or 0 if the frame does not record it. Only a
+// handler with SA_SIGINFO gets a siginfo_t, so its address has to agree with the saved registers.
+func (a *Arch) FaultSignal(sp uint64, stack []byte) uint32 {
+	const x64Info, maxSignal = 304, 31
+	le := binary.LittleEndian
+	trap, address := a.SignalFault(sp, stack)
+	switch {
+	case trap != NoTrap && a == ARM64:
+		return le.Uint32(stack)
+	case trap == NoTrap || a != X64 || len(stack) < x64Info+24:
+		return 0
+	case trap != PageFault:
+		address, _ = a.SignalFrame(sp, stack).Value(a.PC)
+	}
+	info := stack[x64Info:]
+	signal, code := le.Uint32(info), int32(le.Uint32(info[8:]))
+	if signal > maxSignal || code <= 0 || le.Uint64(info[16:]) != address {
+		return 0
+	}
+	return signal
 }

@@ -25,3 +25,17 @@ func (f *File) SignalFromOutside() (bool, error) {
 	isSent := code == byKill || code == byQueue
 	return signal != 0 && self != 0 && isSent && sender != self || signal == quit && code == byKernel, err
 }
+
+// BlockedSignals returns the signal mask of the first thread in a core dump. Bit 0 is signal 1. Errors are as those of Core.
+//
+// Source: pr_sighold of struct elf_prstatus in linux/elfcore.h.
+func (f *File) BlockedSignals() (mask uint64, err error) {
+	found := false
+	err = f.eachCoreNote(func(n coreNote) error {
+		if n.kind == noteStatus && !found && len(n.start) >= 32 {
+			mask, found = f.word(n.start[16+f.wordSize():]), true
+		}
+		return nil
+	})
+	return mask, err
+}

@@ -89,7 +89,7 @@ func main() {
 	flag.StringVar(&cfg.base, "base", "", "another build of symkeep: compare the speed with it, instead of measuring the parts")
 	flag.StringVar(&cfg.released, "released", "tmp/symkeep-base", "the build that the part push compares with")
 	flag.IntVar(&cfg.pairs, "pairs", 17, "of each step, with -base")
-	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the part stacks, that contain this text, such as miss or gcc; "+
+	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the parts stacks and groups, that contain this text, such as miss or gcc; "+
 		"or one step of the part push: first, slow, pdb, tree or far; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")
 	flag.IntVar(&cfg.dumps, "dumps", 1000, "of the part crashes; at least 20")

@@ -17,7 +17,7 @@ import (
 // plantedBugs measures whether a group is one bug, without a rules file. The bugs that were written after tuning have their own line.
 func plantedBugs(ctx context.Context, cfg config, t *table) error {
 	wine := &crashes.Wine{Prefix: filepath.Join(cfg.dir, "planted-wine")}
-	products, err := planted.Make(ctx, filepath.Join(cmp.Or(cfg.crashes, cfg.dir), "planted"), wine)
+	products, err := planted.Make(ctx, filepath.Join(cmp.Or(cfg.crashes, cfg.dir), "planted"), cfg.work, wine)
 	if wine.Stop(); err != nil {
 		return err
 	}
@@ -26,14 +26,20 @@ func plantedBugs(ctx context.Context, cfg config, t *table) error {
 		return err
 	}
 	defer n.stop()
-	scores := map[bool]*planted.Score{false: {}, true: {}}
-	for _, p := range products {
-		if err := scoreProduct(ctx, n, p, scores[p.HeldOut]); err != nil {
-			return err
+	for _, set := range planted.Sets {
+		var score planted.Score
+		for _, p := range products {
+			if p.Set != set {
+				continue
+			}
+			if err := scoreProduct(ctx, n, p, &score); err != nil {
+				return err
+			}
+		}
+		if score.Bugs > 0 {
+			addScore(t, set, &score)
 		}
 	}
-	addScore(t, "tuning", scores[false])
-	addScore(t, "held-out", scores[true])
 	return nil
 }
 
@@ -46,7 +52,9 @@ func scoreProduct(ctx context.Context, n *node, p planted.Product, s *planted.Sc
 	}
 	var dumps []string
 	for _, bug := range p.Bugs {
-		dumps = append(dumps, bug.Dumps...)
+		for _, dump := range bug.Dumps {
+			dumps = append(dumps, dump.Path)
+		}
 	}
 	answer, err := groupDumps(ctx, n, dumps)
 	if err != nil {
@@ -55,18 +63,23 @@ func scoreProduct(ctx context.Context, n *node, p planted.Product, s *planted.Sc
 	return s.Add(p.Bugs, answer.CrashGroups)
 }
 
-func addScore(t *table, set string, s *planted.Score) {
+func addScore(t *table, set planted.Set, s *planted.Score) {
 	for _, fault := range s.Faults {
 		fmt.Fprintf(os.Stderr, "bench: the %s bug %s\n", set, fault)
 	}
-	t.add(line{
+	result := line{
 		work:   fmt.Sprintf("groups: %d dumps of %d %s bugs in %d builds", s.Dumps, s.Bugs, set, planted.Builds),
 		values: []value{{"symkeep", float64(s.Alarmed), "groups of one bug with a notice"}},
 		checks: []check{
 			{"bugs that share a group without a notice", float64(s.Silent), 0, true},
-			{"dumps with a wrong cause without a mark", float64(s.Wrong), 0, true},
-			{"% of bugs with exactly one group of their own", 100 * float64(s.Alone) / float64(s.Bugs), 85, false},
+			{"dumps with a wrong cause or location, not marked as a guess", float64(s.Wrong), 0, true},
+			{"% of bugs with exactly one group of their own", 100 * float64(s.Alone) / float64(s.Bugs), 90, false},
 			{fmt.Sprintf("%% of %d causes named", s.WithCause), 100 * float64(s.Named) / float64(s.WithCause), 95, false},
 		},
-	})
+	}
+	if s.WithMessage > 0 {
+		shown := 100 * float64(s.Shown) / float64(s.WithMessage)
+		result.checks = append(result.checks, check{fmt.Sprintf("%% of %d messages shown", s.WithMessage), shown, 90, false})
+	}
+	t.add(result)
 }

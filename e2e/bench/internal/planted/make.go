@@ -3,6 +3,7 @@
 package planted
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"embed"
@@ -22,29 +23,55 @@ import (
 //go:embed testdata
 var testdata embed.FS
 
-var bugLine = regexp.MustCompile(`(?m)^BUG\((\w+), (\w+)\)`)
+//go:embed testdata/bugs.h
+var bugsHeader string
+
+//go:embed testdata/crashpad.h
+var crashpadHeader string
+
+// bugLine matches the declaration of a bug, which is a macro call in C++ and a comment in other languages.
+var bugLine = regexp.MustCompile(`(?:^|// )BUG\((\w+), (\w+)\)(?:.* message: (.+))?`)
+
+// lineShift is the number of lines by which each build moves the source code down.
+const lineShift = 7
 
 // A Bug is one fault in a program.
 type Bug struct {
-	Name  string
-	Cause string // a key of causes
-	Dumps []string
+	Name    string
+	Cause   string // a key of causes
+	Message string // a part of the correct message; empty if the crash has none
+	Dumps   []Dump
+
+	line int
+}
+
+// A Dump is one crash of a bug.
+type Dump struct {
+	Path string
+	// Location is the correct file and line. If it is empty, neither the location nor the message is scored.
+	Location string
+	// HasMessage is set if the bug's message occurs anywhere in the file.
+	HasMessage bool
 }
 
 // A Product is a program with the dumps of its bugs.
 type Product struct {
-	Name    string
-	HeldOut bool
-	Files   [Builds][]string // to push, by version
-	Bugs    []Bug
+	Name  string
+	Set   Set
+	Files [Builds][]string // to push, by version
+	Bugs  []Bug
 }
 
-// Make builds all programs in dir, and lets them crash. It reuses the builds and dumps of an earlier call, unless their source has changed.
-func Make(ctx context.Context, dir string, wine *crashes.Wine) (all []Product, _ error) {
+// Make builds the programs whose file name or set contains filter, and runs each bug to get its dumps in dir.
+// It reuses the builds and dumps of an earlier call, unless their source has changed.
+func Make(ctx context.Context, dir, filter string, wine *crashes.Wine) (all []Product, _ error) {
 	for _, p := range programs {
-		made, err := p.make(ctx, filepath.Join(dir, p.name), wine)
+		if !strings.Contains(p.file+" "+string(p.set), filter) {
+			continue
+		}
+		made, err := p.make(ctx, filepath.Join(dir, p.name()), wine)
 		if err != nil {
-			return nil, fmt.Errorf("program %s: %w", p.name, err)
+			return nil, fmt.Errorf("program %s: %w", p.name(), err)
 		}
 		all = append(all, made)
 	}
@@ -53,20 +80,22 @@ func Make(ctx context.Context, dir string, wine *crashes.Wine) (all []Product, _
 
 func (p program) make(ctx context.Context, root string, wine *crashes.Wine) (Product, error) {
 	runs := 2 // of each bug in each build
-	if p.windows {
+	if p.runs == inWine {
 		runs = 1
 	}
-	made := Product{Name: p.name, HeldOut: p.heldOut}
-	source, err := testdata.ReadFile("testdata/" + p.name + ".cc")
+	made := Product{Name: p.name(), Set: p.set}
+	source, err := testdata.ReadFile("testdata/" + p.file)
 	if err != nil {
 		return made, err
 	}
-	for _, m := range bugLine.FindAllStringSubmatch(string(source), -1) {
-		made.Bugs = append(made.Bugs, Bug{Name: m[1], Cause: m[2]})
+	for i, line := range strings.Split(string(source), "\n") {
+		if m := bugLine.FindStringSubmatch(line); m != nil {
+			made.Bugs = append(made.Bugs, Bug{Name: m[1], Cause: m[2], Message: m[3], line: i + 1})
+		}
 	}
 	for build := range Builds {
 		dir := filepath.Join(root, strconv.Itoa(build))
-		if err := compile(ctx, dir, strings.Repeat("\n", 7*build)+string(source), p.compile(build)); err != nil {
+		if err := p.build(ctx, dir, strings.Repeat("\n", lineShift*build)+string(source), p.compile(build)); err != nil {
 			return made, err
 		}
 		if made.Files[build], err = filepath.Glob(filepath.Join(dir, "push", "*")); err != nil {
@@ -74,8 +103,12 @@ func (p program) make(ctx context.Context, root string, wine *crashes.Wine) (Pro
 		}
 		for i := range runs * len(made.Bugs) {
 			bug, run := &made.Bugs[i/runs], strconv.Itoa(i%runs)
-			dump := filepath.Join(dir, bug.Name+"-"+run+".dmp")
-			if err := p.dump(ctx, dump, wine, bug.Name, run); err != nil {
+			path := filepath.Join(dir, bug.Name+"-"+run+".dmp")
+			if err := p.dump(ctx, path, wine, bug.Name, run); err != nil {
+				return made, err
+			}
+			dump, err := p.describeDump(path, *bug, build)
+			if err != nil {
 				return made, err
 			}
 			bug.Dumps = append(bug.Dumps, dump)
@@ -84,14 +117,28 @@ func (p program) make(ctx context.Context, root string, wine *crashes.Wine) (Pro
 	return made, nil
 }
 
-func compile(ctx context.Context, dir, source, script string) error {
-	header, err := testdata.ReadFile("testdata/bugs.h")
+// describeDump returns what symkeep should report for a dump.
+func (p program) describeDump(path string, bug Bug, build int) (Dump, error) {
+	dump := Dump{Path: path}
+	if p.set == deployment || p.set == heldOutDeployment {
+		dump.Location = fmt.Sprintf("%s:%d", p.sourceName(), bug.line+lineShift*build)
+	}
+	if bug.Message == "" {
+		return dump, nil
+	}
+	content, err := os.ReadFile(path)
+	dump.HasMessage = bytes.Contains(content, []byte(bug.Message))
+	return dump, err
+}
+
+func (p program) build(ctx context.Context, dir, source, script string) error {
 	write := func(name, text string) error { return os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644) }
-	inputs := script + string(header) + source
+	inputs := script + bugsHeader + crashpadHeader + source
 	if built, _ := os.ReadFile(filepath.Join(dir, "built")); string(built) == inputs {
 		return nil
 	}
-	err = errors.Join(err, os.RemoveAll(dir), os.MkdirAll(filepath.Join(dir, "push"), 0o755), write("bugs.h", string(header)), write("app.cc", source))
+	err := errors.Join(os.RemoveAll(dir), os.MkdirAll(filepath.Join(dir, "push"), 0o755),
+		write("bugs.h", bugsHeader), write("crashpad.h", crashpadHeader), write(p.sourceName(), source))
 	if err != nil {
 		return err
 	}
@@ -110,8 +157,9 @@ func (p program) dump(ctx context.Context, path string, wine *crashes.Wine, bug,
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // includes the setup of Wine
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-ec", "rm -f core*; "+p.crash(), "sh", bug, run)
-	if cmd.Dir = filepath.Dir(path); p.windows {
+	cmd := exec.CommandContext(ctx, "sh", "-ec", "rm -f core*; "+p.crash(bug, run))
+	cmd.Dir = filepath.Dir(path)
+	if p.runs == inWine {
 		if cmd.Env, err = wine.Environment(ctx); err != nil {
 			return err
 		}

@@ -3,9 +3,11 @@
 package planted
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"symkeep/internal/api"
 )
@@ -14,7 +16,8 @@ import (
 var causes = map[string]api.CauseKind{
 	"none": "", "assertion": api.CauseAssertion, "exception": api.CauseException, "heap": api.CauseCorruptHeap, "smashed": api.CauseSmashedStack,
 	"null": api.CauseNullPointer, "overflow": api.CauseStackOverflow, "memory": api.CauseOutOfMemory, "hang": api.CauseHang,
-	"panic": api.CausePanic, "outside": api.CauseOutsideSignal,
+	"panic": api.CausePanic, "outside": api.CauseOutsideSignal, "access": api.CauseInvalidAccess, "division": api.CauseDivisionByZero,
+	"mapped": api.CauseMappedFile, "virtual": api.CausePureVirtual, "unjoined": api.CauseUnjoinedThread,
 }
 
 // A Score compares groups with bugs.
@@ -27,43 +30,72 @@ type Score struct {
 	Dumps     int
 	WithCause int // dumps that show a kind of cause
 	Named     int // those for which the answer has that kind
-	Wrong     int // dumps for which the answer has another kind, and does not mark it as a guess
+	Wrong     int // dumps with a wrong kind, message or location that is not marked as a guess
+
+	WithMessage int // dumps that contain the message of their bug
+	Shown       int // those for which the answer shows it
 
 	Faults []string // one line for each result that is not ideal
 }
 
 // Add counts the answer for the dumps of some bugs. It fails if a dump is in no group.
 func (s *Score) Add(bugs []Bug, answer api.CrashGroups) error {
-	groupOf, causeOf := map[string]int{}, map[string]api.Cause{}
+	groupOf, crashOf := map[string]int{}, map[string]api.GroupedCrash{}
 	for i, g := range answer.Groups {
 		for _, c := range g.Crashes {
-			groupOf[c.File], causeOf[c.File] = i, c.Info.Cause
+			groupOf[c.File], crashOf[c.File] = i, c
 		}
 	}
 	for _, bug := range bugs {
 		dumpsIn := map[int]int{} // by group
 		for _, dump := range bug.Dumps {
-			i, found := groupOf[dump]
+			i, found := groupOf[dump.Path]
 			if !found {
-				return fmt.Errorf("%s is in no group", dump)
+				return fmt.Errorf("%s is in no group", dump.Path)
 			}
 			dumpsIn[i]++
-			s.addCause(bug, causeOf[dump])
+			s.addDump(bug, dump, crashOf[dump.Path])
 		}
 		s.addBug(bug, dumpsIn, answer.Groups)
 	}
 	return nil
 }
 
-func (s *Score) addCause(bug Bug, got api.Cause) {
-	want := causes[bug.Cause]
+func (s *Score) addDump(bug Bug, dump Dump, got api.GroupedCrash) {
 	s.Dumps++
+	wrong := s.addKind(bug, got.Info.Cause)
+	if dump.Location != "" {
+		wrongMessage := s.addMessage(bug, dump, got.Info.Cause)
+		wrongLocation := got.Place != dump.Location && got.Guess == ""
+		wrong = wrong || wrongMessage || wrongLocation
+		if got.Place != dump.Location {
+			s.fault(bug, "has the location %q, wanted %q (guess: %q)", got.Place, dump.Location, got.Guess)
+		}
+	}
+	s.Wrong += count(wrong)
+}
+
+// addKind reports whether the kind is wrong without being marked as a guess.
+func (s *Score) addKind(bug Bug, got api.Cause) bool {
+	want := causes[bug.Cause]
 	s.WithCause += count(want != "")
 	s.Named += count(want != "" && got.Kind == want)
-	s.Wrong += count(got.Kind != "" && got.Kind != want && got.Guess == "")
 	if got.Kind != want {
-		s.fault(bug, "has the cause %q, wanted %q", got.Kind, want)
+		s.fault(bug, "has the cause %s, wanted %q", cmp.Or(got.String(), "none"), want)
 	}
+	return got.Kind != "" && got.Kind != want && got.Guess == ""
+}
+
+// addMessage reports whether the message is wrong without being marked as a guess.
+func (s *Score) addMessage(bug Bug, dump Dump, got api.Cause) bool {
+	correct := bug.Message != "" && strings.Contains(got.Message, bug.Message)
+	wrong := !correct && got.Message != "" && got.Guess == ""
+	s.WithMessage += count(dump.HasMessage)
+	s.Shown += count(dump.HasMessage && correct)
+	if wrong || dump.HasMessage && !correct {
+		s.fault(bug, "has the message %q, wanted %q", got.Message, bug.Message)
+	}
+	return wrong
 }
 
 func (s *Score) addBug(bug Bug, dumpsIn map[int]int, groups []api.CrashGroup) {

@@ -21,7 +21,7 @@ func TestScore(t *testing.T) {
 	}
 	var bugs []Bug
 	for name, cause := range map[string]string{"a": "hang", "b": "hang", "c": "null", "d": "none"} {
-		bugs = append(bugs, Bug{name, cause, []string{name + "1", name + "2"}})
+		bugs = append(bugs, Bug{Name: name, Cause: cause, Dumps: []Dump{{Path: name + "1"}, {Path: name + "2"}}})
 	}
 	var got Score
 	err := got.Add(bugs, answer)
@@ -30,5 +30,26 @@ func TestScore(t *testing.T) {
 	}
 	if got.Add(bugs, api.CrashGroups{}) == nil {
 		t.Error("an answer without the dumps is no error")
+	}
+}
+
+func TestScoreMessageAndLocation(t *testing.T) {
+	for _, tt := range []struct {
+		message, location, guess string
+		shown, wrong             int
+	}{
+		{"no card 4711", "app.go:3", "", 1, 0},
+		{"", "app.go:3", "", 0, 0},
+		{"timeout", "app.go:3", "", 0, 1},
+		{"no card 4711", "bufio.go:9", "", 1, 1},
+		{"timeout", "bufio.go:9", "marked", 0, 0},
+	} {
+		cause := api.Cause{Kind: api.CausePanic, Message: tt.message, Guess: tt.guess}
+		crash := api.GroupedCrash{Info: api.CrashInfo{Cause: cause}, Place: tt.location, Guess: tt.guess}
+		var got Score
+		got.addDump(Bug{Cause: "panic", Message: "no card"}, Dump{Location: "app.go:3", HasMessage: true}, crash)
+		if got.WithMessage != 1 || got.Shown != tt.shown || got.Wrong != tt.wrong {
+			t.Errorf("%+v: score = %+v", tt, got)
+		}
 	}
 }

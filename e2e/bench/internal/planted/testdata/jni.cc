@@ -11,6 +11,6 @@ APART JNIEnv *start_java() {
 	return env;
 }
 BUG(scale_image, null) { start_java(); *nil = 1; }
-BUG(split_bill, none) { start_java(); sink = 7 / zero; }
+BUG(split_bill, division) { start_java(); sink = 7 / zero; }
 BUG(measure_text, null) { sink = start_java()->GetStringUTFLength((jstring)nil); }
 BUG(give_up, panic) { start_java()->FatalError("no licence"); sink++; }

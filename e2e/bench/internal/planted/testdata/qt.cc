@@ -13,7 +13,7 @@ APART void rename_one(int which) {
 	o[which].setObjectName("new");
 }
 BUG(first_slot, null) { rename_one(0); sink = 1; }
-BUG(second_slot, none) { rename_one(1); sink = 2; }
+BUG(second_slot, division) { rename_one(1); sink = 2; }
 BUG(third_slot, null) { rename_one(2); sink = 3; }
 BUG(pick_row, assertion) { sink = QVector<int>(2).at(5 + run); }
 BUG(open_till, panic) { qFatal("no till %d", run); }

@@ -17,7 +17,7 @@ struct OutOfStock { int item; };
 struct CardRefused { int code; };
 APART int by_price(const void *, const void *) { return *nil; }
 BUG(show_price, null) { sink = nil[1]; }
-BUG(show_tax, none) { sink = 1900 / zero; }
+BUG(show_tax, division) { sink = 1900 / zero; }
 BUG(sort_cart, null) { int items[3] = {}; qsort(items, 3, 4, by_price); sink++; }
 BUG(take_item, exception) { throw OutOfStock{7}; }
 BUG(take_card, exception) { throw CardRefused{51}; }

@@ -1,0 +1,337 @@
+package node
+
+import (
+	"bytes"
+	"crypto/sha1"
+	"encoding/hex"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/fulltest"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/raftfsm"
+)
+
+var releaseSeed = flag.Uint64("release-seed", 1, "seed of TestReleaseYears")
+
+// The guarantees that TestReleaseYears checks.
+const (
+	releasesServed = "pinned releases serve their shipped files"
+	importsServed  = "imported files are served"
+	statusStable   = "releases keep their status"
+	lossesReported = "a release is complete exactly if it dropped nothing"
+)
+
+// TestReleaseYears simulates two teams under the manual's retention rules. The engine team publishes a shared library. The shop
+// team ships that library from three release branches, with partial hotfixes, backports and late tags. The slow run covers two
+// years, and the quick run three months.
+func TestReleaseYears(t *testing.T) {
+	t.Parallel()
+	weeks := fulltest.Rounds(13, 104)
+	t.Run("current level", func(t *testing.T) {
+		memnet.Simulate(t, func(t *testing.T) {
+			for guarantee, violation := range simulateReleases(t, *releaseSeed, weeks, raftfsm.MaxFeature, manualRules(t)) {
+				t.Errorf("want that %s, but %s", guarantee, violation)
+			}
+		})
+	})
+	// This shows that the simulation reaches the situations that need the newer level.
+	t.Run("level without dependencies and baselines", func(t *testing.T) {
+		memnet.Simulate(t, func(t *testing.T) {
+			violations := simulateReleases(t, 1, 8, raftfsm.FeatureReleases-1, []string{"days=30"})
+			t.Log(violations)
+			for _, guarantee := range []string{releasesServed, importsServed, statusStable} {
+				if violations[guarantee] == "" {
+					t.Errorf("the simulation did not disprove that %s", guarantee)
+				}
+			}
+		})
+	})
+}
+
+// manualRules returns the rules of the retention guide's last example, which deletes the most.
+func manualRules(t *testing.T) []string {
+	page, err := os.ReadFile("../docs/retention.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	examples := regexp.MustCompile(`symkeep retention preview(?:[\s\\]+"[^"]+")+`).FindAllString(string(page), -1)
+	if len(examples) == 0 {
+		t.Fatal("the retention guide has no example")
+	}
+	var rules []string
+	for _, quoted := range regexp.MustCompile(`"[^"]+"`).FindAllString(examples[len(examples)-1], -1) {
+		rules = append(rules, strings.Trim(quoted, `"`))
+	}
+	return rules
+}
+
+// A releaseSimulation records what the teams have done, independently of the catalog.
+type releaseSimulation struct {
+	*testNode
+	rnd     *rand.Rand
+	week    int
+	library []byte                   // the template of all binaries
+	tokens  map[string]catalog.Token // by product
+
+	engine     pushedBinary // the newest build of the shared library
+	branches   []*releaseBranch
+	releases   []*shippedRelease
+	imported   []pushedBinary
+	violations map[string]string // the first for each guarantee
+}
+
+type releaseBranch struct {
+	name                string
+	major, minor, patch int
+	binaries            []string
+}
+
+type shippedRelease struct {
+	version  string
+	id       catalog.PackageID
+	files    []pushedBinary
+	complete bool
+	pinWeek  int // when a release without a tag gets pinned
+}
+
+type pushedBinary struct {
+	content
+	buildID [sha1.Size]byte
+	row     catalog.File
+}
+
+// simulateReleases returns the violated guarantees.
+func simulateReleases(t *testing.T, seed uint64, weeks, level int, rules []string) map[string]string {
+	n := newTestNode(t, "n1")
+	n.cfg.firstLevel = level
+	n.start()
+	awaitHealthy(t, n)
+	library, err := os.ReadFile("../internal/symfile/elf/testdata/tiny.so")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &releaseSimulation{testNode: n, rnd: rand.New(rand.NewPCG(seed, 15)), library: library,
+		tokens: map[string]catalog.Token{}, violations: map[string]string{}}
+	for _, product := range []string{"engine", "shop"} {
+		_, s.tokens[product] = n.addToken(access.API, catalog.Grant{Role: catalog.RolePusher, Products: []string{product}})
+	}
+	_, err = n.SetRetention(t.Context(), api.RetentionRequest{Rules: &rules})
+	s.check(err)
+
+	for s.week = 1; s.week <= weeks; s.week++ {
+		s.pushNightlies()
+		if slices.Contains([]int{1, weeks / 4, weeks / 2}, s.week) {
+			s.startMajorVersion()
+		}
+		if s.week == 2 {
+			_, s.imported = s.pushBinaries("shop", "0.9.0", map[string]string{catalog.LabelTransactionHash: "1"}, "shop", "liblegacy.so")
+		}
+		for _, branch := range s.branches {
+			s.develop(branch)
+		}
+		s.passWeek()
+		if (weeks-s.week)%4 == 0 { // checking every release is slow, and violations persist
+			s.verify()
+		}
+	}
+
+	counts := n.fsm.Counts().Packages
+	t.Logf("%d releases in %d weeks; packages: %v", len(s.releases), weeks, counts)
+	if counts[catalog.StateTrashed]+counts[catalog.StatePurged] == 0 {
+		t.Error("retention deleted nothing")
+	}
+	return s.violations
+}
+
+func (s *releaseSimulation) pushNightlies() {
+	labels := map[string]string{catalog.LabelBranch: "main"}
+	_, files := s.pushBinaries("engine", fmt.Sprintf("1.0.0-nightly.%d", s.week), labels, "libengine.so")
+	s.engine = files[0]
+	if len(s.branches) > 0 {
+		main := s.branches[len(s.branches)-1]
+		s.pushBinaries("shop", fmt.Sprintf("%d.%d.0-nightly.%d", main.major, main.minor+1, s.week), labels, main.binaries...)
+	}
+}
+
+// startMajorVersion moves the current major version to a release branch.
+func (s *releaseSimulation) startMajorVersion() {
+	main := &releaseBranch{name: "main", major: len(s.branches) + 1, binaries: []string{"shop", "libpay.so", "libcart.so"}}
+	if len(s.branches) > 0 {
+		previous := s.branches[len(s.branches)-1]
+		previous.name = fmt.Sprintf("release/%d.x", previous.major)
+		main.binaries = slices.Clone(previous.binaries)
+	}
+	s.branches = append(s.branches, main)
+	s.release(main, main.binaries)
+}
+
+// develop sometimes makes a release from a branch.
+func (s *releaseSimulation) develop(b *releaseBranch) {
+	switch s.rnd.IntN(8) {
+	case 0: // a feature release
+		b.minor++
+		b.patch = 0
+		s.release(b, b.binaries)
+	case 1: // a backport adds a library that newer branches never get
+		b.patch++
+		b.binaries = append(b.binaries, fmt.Sprintf("lib%c%c%c.so", 'a'+b.major, 'a'+s.week/26, 'a'+s.week%26))
+		s.release(b, b.binaries)
+	case 2: // a hotfix contains only the main binary
+		b.patch++
+		s.acceptAll(s.release(b, b.binaries[:1]))
+	case 3: // a feature release drops a library by mistake, and its patch release restores it
+		b.minor++
+		b.patch = 0
+		s.release(b, b.binaries[:len(b.binaries)-1])
+		b.patch++
+		s.release(b, b.binaries)
+	}
+}
+
+// release pushes the branch's current version, and checks its shipped files as `release check` does.
+func (s *releaseSimulation) release(b *releaseBranch, binaries []string) *shippedRelease {
+	r := &shippedRelease{version: fmt.Sprintf("%d.%d.%d", b.major, b.minor, b.patch)}
+	labels := map[string]string{catalog.LabelBranch: b.name}
+	if s.rnd.IntN(2) == 0 {
+		labels[catalog.LabelTag] = "v" + r.version
+	} else {
+		r.pinWeek = s.week + s.rnd.IntN(3)
+	}
+	r.id, r.files = s.pushBinaries("shop", r.version, labels, binaries...)
+	r.files = append(r.files, s.engine)
+	s.releases = append(s.releases, r)
+
+	if s.fsm.FeatureLevel() >= raftfsm.FeatureReleases {
+		_, err := s.c.RecordDependencies(s.t.Context(), releaseRequest(r.version, r.files))
+		s.check(err)
+	}
+	status := s.status(r.version, r.files)
+	r.complete = status.Complete
+	full := len(binaries) == len(b.binaries)
+	hotfix := !full && b.patch > 0 // an earlier acceptance may cover it
+	if !hotfix && r.complete != full {
+		s.violate(lossesReported, "%s with %v of %v has the gaps %+v", r.version, binaries, b.binaries, status.Gaps)
+	}
+	return r
+}
+
+func (s *releaseSimulation) acceptAll(r *shippedRelease) {
+	if r.complete {
+		return
+	}
+	request := api.AcceptRequest{Product: "shop", Version: r.version, Reason: "partial hotfix"}
+	request.AddGaps(s.status(r.version, r.files).Gaps)
+	_, err := s.c.AcceptGaps(s.t.Context(), request)
+	s.check(err)
+	r.complete = true
+}
+
+func (s *releaseSimulation) passWeek() {
+	for _, r := range s.releases {
+		if r.pinWeek == s.week {
+			s.check(s.c.Pin(s.t.Context(), r.id, api.DeleteRequest{By: "test", Reason: "tagged after the build"}))
+		}
+	}
+	var ticks errgroup.Group // Raft writes concurrent commands in batches, which is much faster
+	ticks.SetLimit(64)
+	for range (7 * 24 * time.Hour).Milliseconds() / raftfsm.MaxTick {
+		ticks.Go(func() error {
+			_, err := s.leader.Propose(s.t.Context(), raftfsm.Tick{Millis: raftfsm.MaxTick, At: time.Now()})
+			return err
+		})
+	}
+	s.check(ticks.Wait())
+	_, err := s.ApplyRetention(s.t.Context())
+	s.check(err)
+	time.Sleep(15 * time.Second) // the leader empties the trash
+}
+
+func (s *releaseSimulation) verify() {
+	for _, r := range s.releases {
+		s.wantServed(releasesServed, r.version, r.files)
+		status := s.status(r.version, nil)
+		if status.Complete != r.complete {
+			s.violate(statusStable, "%s changed to complete=%t, compared with %v: %+v", r.version, status.Complete, status.Compared, status.Gaps)
+		}
+	}
+	s.wantServed(importsServed, "the import", s.imported)
+}
+
+func (s *releaseSimulation) wantServed(guarantee, version string, files []pushedBinary) {
+	for _, f := range files {
+		status, body := s.get(fmt.Sprintf("/buildid/%x/debuginfo", f.buildID))
+		if status != http.StatusOK || !bytes.Equal(body, f.bytes) {
+			s.violate(guarantee, "the download of %s from %s has status %d", f.path, version, status)
+		}
+	}
+}
+
+// pushBinaries pushes new builds of the binaries with the scoped token of the product's team.
+func (s *releaseSimulation) pushBinaries(product, version string, labels map[string]string, names ...string) (catalog.PackageID, []pushedBinary) {
+	templateID, _ := hex.DecodeString("73a9d786065a824045e602818939a32deb15d8a7")
+	var binaries []pushedBinary
+	var files []content
+	var entries []api.FileEntry
+	for _, name := range names {
+		buildID := sha1.Sum([]byte(product + version + name))
+		f := content{name, bytes.ReplaceAll(s.library, templateID, buildID[:])}
+		binaries = append(binaries, pushedBinary{content: f, buildID: buildID})
+		files = append(files, f)
+		entries = append(entries, f.entry())
+	}
+	time.Sleep(time.Millisecond) // package IDs sort by time
+	ctx := access.WithCaller(s.t.Context(), access.Caller{Token: s.tokens[product]})
+	opened, err := s.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: product + version, Product: product, Version: version, Labels: maps.Clone(labels)})
+	s.check(err)
+	_, err = s.AddFiles(ctx, opened.Package, api.AddFilesRequest{Files: entries})
+	s.check(err)
+	s.finish(opened.Package, files...)
+	rows, err := s.fsm.Files(opened.Package, -1, len(names))
+	s.check(err)
+	for i := range binaries {
+		binaries[i].row = rows[i]
+	}
+	return opened.Package, binaries
+}
+
+func (s *releaseSimulation) status(version string, shipped []pushedBinary) api.Release {
+	status, err := s.c.CheckRelease(s.t.Context(), releaseRequest(version, shipped))
+	s.check(err)
+	return status
+}
+
+func releaseRequest(version string, shipped []pushedBinary) api.ReleaseRequest {
+	request := api.ReleaseRequest{Product: "shop", Version: version}
+	for _, f := range shipped {
+		request.Shipped = append(request.Shipped, f.row)
+	}
+	return request
+}
+
+func (s *releaseSimulation) violate(guarantee, format string, args ...any) {
+	if s.violations[guarantee] == "" {
+		s.violations[guarantee] = fmt.Sprintf("in week %d, ", s.week) + fmt.Sprintf(format, args...)
+	}
+}
+
+func (s *releaseSimulation) check(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatalf("week %d: %v", s.week, err)
+	}
+}

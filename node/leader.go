@@ -131,9 +131,10 @@ func (n *Node) takeOffice(ctx context.Context, term uint64) error {
 }
 
 // raiseNew gives a new cluster the feature level of its founder at once. A restore must bring packages back as they were, so
-// only an operator raises a level that would change some.
+// only an operator raises a level that would change some. A backup from FeatureReaders or later always keeps its level, so the
+// version that saved it can still run on the restored data.
 func (n *Node) raiseNew(ctx context.Context) error {
-	if n.fsm.FeatureLevel() >= raftfsm.MaxFeature {
+	if n.fsm.FeatureLevel() >= raftfsm.FeatureReaders {
 		return nil
 	}
 	level := cmp.Or(n.cfg.firstLevel, raftfsm.MaxFeature)

@@ -28,7 +28,7 @@ func TestParseRetentionRule(t *testing.T) {
 		"product=My Game forever", `product="app forever`, "last=14d", "days=3m", "days=1.5", "days=", "product=, forever", "product='' forever", "days=99999999999",
 		`days="6 months"`, `last="1,000"`, "last=1,000", "last=1; days=30",
 		"version= days=1", "label= days=1", "label=os days=1", "label=os= days=1", "label=os=a,b days=1", "label=a=1,b=2 days=1", "label=a=1 label=a=2 days=1",
-		"imported days=1", "imported=maybe days=1", "product=app, versoin=1.* days=1"} {
+		"imported days=1", "imported=maybe days=1", "product=app, versions=1.* days=1"} {
 		if r, err := catalog.ParseRetentionRules(text); !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("ParseRetentionRules(%q) = %+v, %v, want ErrInvalid", text, r, err)
 		}

@@ -48,6 +48,9 @@ func testDescription(t *testing.T, n *testNode) {
 		if path == "/api/v1/packages/{id}/blobs/{digest}" {
 			status = http.StatusConflict // the package is not open
 		}
+		if path == "/api/v1/bucket/backups" {
+			status = http.StatusConflict // the cluster has no bucket
+		}
 		if item.Get != nil {
 			d.call("GET", path, query[path], nil, status)
 		}

@@ -102,7 +102,7 @@ func TestFindDump(t *testing.T) {
 		{Name: "whole.exe", Code: findCode, Record: rsds(2, "whole.pdb")},
 		{Name: "text.exe", Code: findCode, Record: rsds(3, "text.pdb")},
 		{Name: "half.dll", Code: findCode, Record: rsds(4, "half.pdb")},
-		{Name: "kernel32.dll", Code: findCode, Record: rsds(5, "kernel32.pdb")},
+		{Name: "plugin32.dll", Code: findCode, Record: rsds(5, "plugin32.pdb")},
 		{Name: "whole.exe", Code: findCode, Record: rsds(2, "whole.pdb")}, // loaded twice
 		{Name: "packed.dll"},
 	}}
@@ -118,8 +118,8 @@ func TestFindDump(t *testing.T) {
 		"half.dll/5AB380779000/half.dll":          yes,
 		"half.pdb/" + guid + "4/half.pdb":         {Answer: api.AnswerFailed, Text: "it failed: PDB-TRUNC", Next: "push it again"},
 		"half.pdb/" + guid + "4/half.sym":         {Answer: api.AnswerNeverSeen, Text: "never", Next: "make it", Near: []api.NearMiss{{Relation: api.OtherForm}}},
-		"kernel32.dll/5AB380779000/kernel32.dll":  {Answer: api.AnswerNeverSeen, Text: "never", Next: "ask its vendor"},
-		"kernel32.pdb/" + guid + "5/kernel32.pdb": {Answer: api.AnswerNeverSeen, Text: "never", Next: "ask its vendor"},
+		"plugin32.dll/5AB380779000/plugin32.dll":  {Answer: api.AnswerNeverSeen, Text: "never", Next: "ask its vendor"},
+		"plugin32.pdb/" + guid + "5/plugin32.pdb": {Answer: api.AnswerNeverSeen, Text: "never", Next: "ask its vendor"},
 	}
 	yes.Found = []api.FoundFile{{Served: true, Product: "app", Version: "1.2"}}
 	yes.Found[0].Candidate.Package = "01JD3Z8QGQ4T6V2W8XN5RAYE7B"
@@ -130,7 +130,7 @@ func TestFindDump(t *testing.T) {
 whole.exe     served      served      never-seen
 text.exe      never-seen  never-seen  served
 half.dll      served      failed      other-form
-kernel32.dll  never-seen  never-seen  never-seen
+plugin32.dll  never-seen  never-seen  never-seen
 packed.dll    -           -           -
 `
 	reasons := "half.pdb/" + guid + "4/half.pdb\n  it failed: PDB-TRUNC\n  next: push it again\n" +
@@ -156,12 +156,12 @@ func checkDumpOnTerminal(t *testing.T, file, url, piped string) {
 whole.exe     served   app 1.2, package 01JD3Z8QGQ4T
 text.exe      served
 half.dll      failed   it failed: PDB-TRUNC
-kernel32.dll  missing  nobody pushed it
+plugin32.dll  missing  nobody pushed it
 packed.dll    unknown  the dump holds no id of it
 
-3 of 5 modules have no symbols here: half.dll, kernel32.dll, packed.dll.
+3 of 5 modules have no symbols here: half.dll, plugin32.dll, packed.dll.
 next: half.dll: push it again
-next: kernel32.dll: push the files of the build that you debug
+next: plugin32.dll: push the files of the build that you debug
 `
 	for flag, want := range map[string]string{"--verbose=false": short, "--verbose": piped} {
 		var out bytes.Buffer

@@ -94,7 +94,8 @@ func TestPathsInPages(t *testing.T) {
 	}
 }
 
-// TestFeatureLevelsInPages expects that the table of levels has the highest one, and that the guide has no number that could get outdated.
+// TestFeatureLevelsInPages expects that the table of levels has the highest one, and that the general upgrade steps name no level,
+// because it would become outdated. The sections below those steps are about specific levels.
 func TestFeatureLevelsInPages(t *testing.T) {
 	_, table, _ := strings.Cut(pages(t)["docs/reference/nodes.md"], "## Feature levels")
 	if !strings.Contains(table, fmt.Sprintf("\n| %d |", raftfsm.MaxFeature)) {
@@ -104,8 +105,9 @@ func TestFeatureLevelsInPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := regexp.MustCompile(`(?i)level\s+\d+`).Find(guide); found != nil {
-		t.Errorf("docs/upgrade.md names %s: write N, and describe single levels in docs/reference/nodes.md", found)
+	steps, _, _ := strings.Cut(string(guide), "\n## ")
+	if found := regexp.MustCompile(`(?i)level\s+\d+`).FindString(steps); found != "" {
+		t.Errorf("the general steps in docs/upgrade.md name %s: write N, or move the text to a section about that level", found)
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/store/bucket/repo"
 )
 
 // TestRestoreAfterWeeks lets a versioned SeaweedFS hide the newest backup behind expired ones. Then it sets the node back.
@@ -82,9 +82,9 @@ func TestRestoreAfterWeeks(t *testing.T) {
 	c.destroy()
 
 	newest = st.Backup.Key
-	c.objects.Delete(t.Context(), backing.HeadKey)
+	c.objects.Delete(t.Context(), repo.HeadKey)
 	for number := range st.Chain.Newest.Number {
-		c.objects.Delete(t.Context(), fmt.Sprintf("%s%010d", backing.LinkPrefix, number+1))
+		c.objects.Delete(t.Context(), fmt.Sprintf("%s%010d", repo.LinkPrefix, number+1))
 	}
 	wantNewest("without a chain")
 }

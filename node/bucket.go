@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/fault"
-	"symkeep/node/internal/offsite"
+	"symkeep/node/internal/bucketbackup"
 	"symkeep/raftfsm"
 )
 
 // newBucketLink returns this node's access to the bucket of the cluster.
-func (n *Node) newBucketLink() *backing.Link {
-	return &backing.Link{
+func (n *Node) newBucketLink() *repo.Link {
+	return &repo.Link{
 		Catalog: n.fsm, Cached: n.hasCachedAnswer, Rate: func() int64 { return n.fsm.Settings().RepairRate },
 		Access: bucket.Access{CredentialsFile: n.cfg.BucketCredentialsFile, Role: n.cfg.BucketRole, CAFile: n.cfg.BucketCAFile, Transport: n.cfg.bucketTransport},
 		Mark: func(ctx context.Context, marks []catalog.ObjectMark) error {
@@ -37,8 +37,8 @@ func (n *Node) hasCachedAnswer(b catalog.Blob) bool {
 }
 
 // connectBucket creates the part that manages the bucket. The replicator must exist.
-func (n *Node) connectBucket(link *backing.Link) {
-	n.offsite = &offsite.Service{
+func (n *Node) connectBucket(link *repo.Link) {
+	n.backups = &bucketbackup.Service{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: n.leader, Members: n.members, Peers: n.peers, Link: link, Blobs: n.blobs,
 		Replicator: n.repl, Logger: n.log, SetAlarm: n.alarms.Set,
 		HandOver: func(ctx context.Context, to catalog.NodeID) error { return n.memberChanges.HandOver(ctx, to) },

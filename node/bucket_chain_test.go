@@ -11,8 +11,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -88,7 +88,7 @@ func TestBucketSetBack(t *testing.T) {
 		old.must(old.c.DiscardBackup(t.Context(), api.DiscardBackupRequest{Key: newer}))
 		time.Sleep(untilDeleted)
 		if old.wantObjects(0); len(old.list(newer)) > 0 || !old.isOK() {
-			t.Errorf("after the discard: %+v", old.offsite.Status())
+			t.Errorf("after the discard: %+v", old.backups.Status())
 		}
 	})
 }
@@ -122,8 +122,8 @@ func TestBucketInterruptedBackup(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		m := foundMachine(t, raftfsm.MaxFeature)
 		m.backUp()
-		stale := m.read(backing.HeadKey)
-		for i, part := range []string{catalog.CatalogPrefix, backing.LinkPrefix, backing.HeadKey} {
+		stale := m.read(repo.HeadKey)
+		for i, part := range []string{catalog.CatalogPrefix, repo.LinkPrefix, repo.HeadKey} {
 			m.push(part, breakpad(uint64(i), 300))
 			m.cutDuringBackup(part)
 			m.halt()
@@ -132,9 +132,9 @@ func TestBucketInterruptedBackup(t *testing.T) {
 			m.boot().backUp()
 		}
 		for _, spoil := range []func(){
-			func() { m.put(backing.HeadKey, stale) },
-			func() { m.put(backing.HeadKey, stale[:20]) },
-			func() { m.objects.Delete(t.Context(), backing.HeadKey) },
+			func() { m.put(repo.HeadKey, stale) },
+			func() { m.put(repo.HeadKey, stale[:20]) },
+			func() { m.objects.Delete(t.Context(), repo.HeadKey) },
 			func() { m.objects.Delete(t.Context(), catalog.OwnerKey) },
 			func() {
 				m.must(m.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
@@ -143,8 +143,8 @@ func TestBucketInterruptedBackup(t *testing.T) {
 		} {
 			spoil()
 			m.restores(3, false)
-			if m.backUp(); !m.isOK() || !strings.Contains(m.read(backing.HeadKey), m.fsm.Bucket().Backup.Key) {
-				t.Fatalf("the cluster has not repaired its chain: %+v", m.offsite.Status())
+			if m.backUp(); !m.isOK() || !strings.Contains(m.read(repo.HeadKey), m.fsm.Bucket().Backup.Key) {
+				t.Fatalf("the cluster has not repaired its chain: %+v", m.backups.Status())
 			}
 		}
 	})
@@ -167,7 +167,7 @@ func TestBucketJoinsChain(t *testing.T) {
 		m.until("a deletion at once", func(api.BucketStatus) bool { return len(m.list(catalog.BlobPrefix)) == 1 })
 		old := m.snapshot()
 		m.push("second", breakpad(2, 300))
-		if m.backUp(); len(m.list(catalog.CatalogPrefix))+len(m.list(backing.HeadKey)) > 0 || m.isOK() {
+		if m.backUp(); len(m.list(catalog.CatalogPrefix))+len(m.list(repo.HeadKey)) > 0 || m.isOK() {
 			t.Fatalf("the bucket lists %q, want no backup, no chain, and a warning", m.list(""))
 		}
 		m.restores(2, false)
@@ -315,7 +315,7 @@ func TestBucketMove(t *testing.T) {
 		m.awaitCopies(f, 0)
 		m.backUp()
 		to := api.SetBucketRequest{URL: "s3://symbols-eu/moved?endpoint=http://127.0.0.1:1"}
-		target, _ := m.offsite.Link.Open(to.URL)
+		target, _ := m.backups.Link.Open(to.URL)
 		for _, key := range slices.Backward(m.list("")) { // the blob comes last
 			wantError(t, "a copy without "+key, second(m.c.SetBucket(t.Context(), to)), catalog.ErrConflict)
 			data := strings.NewReader(m.read(key))
@@ -382,7 +382,7 @@ func TestBucketLossIsNotOK(t *testing.T) {
 		m.until("the upload", func(st api.BucketStatus) bool { return st.Missed == 0 })
 
 		m.put(catalog.OwnerKey, "other\n")
-		time.Sleep(backing.OwnerValid)
+		time.Sleep(repo.OwnerValid)
 		prove("in the bucket of another cluster")
 	})
 }

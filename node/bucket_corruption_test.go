@@ -15,8 +15,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/offline"
@@ -29,7 +29,7 @@ import (
 func (m machine) fork() machine {
 	m.t.Helper()
 	twin := m.copyWith(m.server.Clone())
-	link := backing.Link{Access: bucket.Access{CredentialsFile: twin.cfg.BucketCredentialsFile, Transport: twin.server}}
+	link := repo.Link{Access: bucket.Access{CredentialsFile: twin.cfg.BucketCredentialsFile, Transport: twin.server}}
 	twin.objects, _ = link.Open(testBucketURL)
 	return twin
 }
@@ -96,14 +96,14 @@ func TestBucketCorruptObjects(t *testing.T) {
 		origin.backUp()
 		origin.push("second", files[1])
 		origin.backUp()
-		origin.objects.Object(t.Context(), backing.Objection{})
+		origin.objects.Object(t.Context(), repo.Objection{})
 		blob, newest := origin.row(files[0]).ObjectKey(), origin.fsm.Bucket().Chain.Newest
 		origin.halt()
 
-		linkKey := func(n uint64) string { return fmt.Sprintf("%s%010d", backing.LinkPrefix, n) }
+		linkKey := func(n uint64) string { return fmt.Sprintf("%s%010d", repo.LinkPrefix, n) }
 		faults := []string{"flipped", "truncated", "removed", "unreadable"}
 		for _, key := range []string{blob, newest.Key, newest.Previous, linkKey(newest.Number), linkKey(newest.Number - 1),
-			backing.HeadKey, backing.ObjectionKey, catalog.OwnerKey, catalog.PurgedKey} {
+			repo.HeadKey, repo.ObjectionKey, catalog.OwnerKey, catalog.PurgedKey} {
 			for _, i := range rnd.Perm(len(faults))[:fulltest.Rounds(1, len(faults))] {
 				what := key + " " + faults[i]
 				m := origin.fork()
@@ -217,8 +217,8 @@ func TestBucketTakeOverAfterSkippedBackup(t *testing.T) {
 		origin.backUp()
 		newest := origin.fsm.Bucket().Chain.Newest
 		origin.halt()
-		lastLink := fmt.Sprintf("%s%010d", backing.LinkPrefix, newest.Number)
-		for _, broken := range [][]string{{newest.Key}, {newest.Key, backing.HeadKey, lastLink, catalog.OwnerKey, catalog.PurgedKey}} {
+		lastLink := fmt.Sprintf("%s%010d", repo.LinkPrefix, newest.Number)
+		for _, broken := range [][]string{{newest.Key}, {newest.Key, repo.HeadKey, lastLink, catalog.OwnerKey, catalog.PurgedKey}} {
 			m := origin.fork()
 			for _, key := range broken {
 				m.server.FailReads(key, http.StatusInternalServerError)

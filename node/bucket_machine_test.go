@@ -79,7 +79,7 @@ func (m machine) boot() machine {
 	m.start()
 	eventually(m.t, time.Minute, func() bool { return len(m.members.All()) == 1 && m.leader.ConfirmApplied(m.t.Context()) == nil }, func() string { return "no leader" })
 	time.Sleep(3 * time.Second)
-	m.objects, _ = m.offsite.Link.Open(testBucketURL)
+	m.objects, _ = m.backups.Link.Open(testBucketURL)
 	return m
 }
 
@@ -132,7 +132,7 @@ func (m machine) restores(whole int, lacks bool) (machine, api.RestoreResult) {
 	return fresh, r
 }
 
-func (m machine) isOK() bool { return len(render.BucketFaults(m.offsite.Status())) == 0 }
+func (m machine) isOK() bool { return len(render.BucketFaults(m.backups.Status())) == 0 }
 
 // cutDuringBackup starts a backup, and returns when the link was cut at the upload of an object.
 func (m machine) cutDuringBackup(part string) {

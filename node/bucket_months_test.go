@@ -14,8 +14,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
@@ -185,7 +185,7 @@ func (s *months) passDays(days int) {
 	time.Sleep(time.Duration(days) * 24 * time.Hour)
 	s.main.cfg.bucketClockError = []time.Duration{0, 0, 0, 0, -40, 5, 40}[s.rnd.IntN(7)] * 24 * time.Hour
 	if s.main.boot(); !s.backUp(s.main) {
-		s.fail("the cluster is locked out: %v", s.main.offsite.Status().Problems)
+		s.fail("the cluster is locked out: %v", s.main.backups.Status().Problems)
 	}
 }
 
@@ -243,7 +243,7 @@ func (s *months) takeOver() {
 		s.kept[kept[len(kept)-1].Key] = aside
 	}
 	if !s.backUp(s.main) {
-		s.fail("no backup after a take-over: %v", s.main.offsite.Status().Problems)
+		s.fail("no backup after a take-over: %v", s.main.backups.Status().Problems)
 	}
 }
 
@@ -258,7 +258,7 @@ func (s *months) useOldKey() {
 }
 
 func (s *months) crash() {
-	s.main.cutDuringBackup([]string{catalog.CatalogPrefix, backing.LinkPrefix, backing.HeadKey}[s.rnd.IntN(1+s.main.fsm.Bucket().Layout)])
+	s.main.cutDuringBackup([]string{catalog.CatalogPrefix, repo.LinkPrefix, repo.HeadKey}[s.rnd.IntN(1+s.main.fsm.Bucket().Layout)])
 	s.noteRetention()
 	s.main.halt()
 	s.main.link.cut.Store(false)

@@ -92,7 +92,7 @@ func startWiredCluster(t *testing.T, size, replicas int) wiredCluster {
 	awaitHealthy(t, c.nodes...)
 	c.testNode = c.nodes[0]
 	c.must(c.c.SetBucket(t.Context(), api.SetBucketRequest{URL: buckettest.S3URL("http://127.0.0.1:1")}))
-	c.objects, _ = c.offsite.Link.Open(c.fsm.Bucket().URL)
+	c.objects, _ = c.backups.Link.Open(c.fsm.Bucket().URL)
 	return c
 }
 
@@ -110,7 +110,7 @@ func (c wiredCluster) awaitUploads(limit time.Duration, files ...content) {
 	c.t.Helper()
 	eventually(c.t, limit, func() bool {
 		return !slices.ContainsFunc(files, func(f content) bool { return !c.row(f).InBucket })
-	}, func() string { return fmt.Sprintf("want the uploads within %s: %+v", limit, c.offsite.Status()) })
+	}, func() string { return fmt.Sprintf("want the uploads within %s: %+v", limit, c.backups.Status()) })
 }
 
 // awaitCold makes files cold, and resets the count of downloaded bytes.
@@ -173,7 +173,7 @@ func TestRelayForNodeWithoutAccess(t *testing.T) {
 		{"only holder behind a firewall", 1, 70 * time.Second, func(_ *testNode, w *bucketWire) { w.drop.Store(true) }},
 		{"only holder without credentials", 1, 2 * time.Second, func(n *testNode, _ *bucketWire) {
 			os.Remove(n.cfg.BucketCredentialsFile)
-			n.offsite.Link.Close()
+			n.backups.Link.Close()
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -244,7 +244,7 @@ func TestUploadOfOneBlobFails(t *testing.T) {
 			c.push(f.path, f)
 			c.awaitUploads(time.Second, f)
 			for range 20 {
-				if time.Sleep(time.Second); calm(c.offsite.Status()) {
+				if time.Sleep(time.Second); calm(c.backups.Status()) {
 					t.Fatal("the upload of another blob has ended the alarm")
 				}
 			}

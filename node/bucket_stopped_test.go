@@ -29,7 +29,7 @@ func TestBucketNotBackingUp(t *testing.T) {
 		owner.backUp()
 		spare, _ := owner.restores(2, false)
 		spare.boot().awaitAdvice("take-over --yes")
-		failsCheck := func(m machine) bool { return render.BucketFaults(m.offsite.Status())[0].Grave }
+		failsCheck := func(m machine) bool { return render.BucketFaults(m.backups.Status())[0].Grave }
 		if failsCheck(spare) || spare.hasAlarm(catalog.AlarmNotBackingUp) {
 			t.Error("a drill without a push is reported as an error")
 		}

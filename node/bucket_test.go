@@ -12,9 +12,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -24,7 +24,7 @@ type bucketCluster struct {
 	*testNode
 	nodes   []*testNode
 	server  *buckettest.Memory
-	objects *backing.Store
+	objects *repo.Store
 }
 
 func startBucketCluster(t *testing.T, size int, configure ...func(*Config)) *bucketCluster {
@@ -45,7 +45,7 @@ func startBucketCluster(t *testing.T, size int, configure ...func(*Config)) *buc
 	awaitHealthy(t, c.nodes...)
 	c.testNode = c.nodes[0]
 	c.must(c.c.SetBucket(t.Context(), api.SetBucketRequest{URL: buckettest.S3URL("http://127.0.0.1:1")}))
-	c.objects, _ = c.offsite.Link.Open(c.fsm.Bucket().URL)
+	c.objects, _ = c.backups.Link.Open(c.fsm.Bucket().URL)
 	return c
 }
 
@@ -59,7 +59,7 @@ func (c *bucketCluster) must(st api.BucketStatus, err error) api.BucketStatus {
 
 func (c *bucketCluster) until(what string, ok func(api.BucketStatus) bool) {
 	c.t.Helper()
-	eventually(c.t, 7*time.Minute, func() bool { return ok(c.offsite.Status()) }, func() string { return fmt.Sprintf("want %s: %+v", what, c.offsite.Status()) })
+	eventually(c.t, 7*time.Minute, func() bool { return ok(c.backups.Status()) }, func() string { return fmt.Sprintf("want %s: %+v", what, c.backups.Status()) })
 }
 
 func (c *bucketCluster) keepLocal(d time.Duration) {
@@ -133,7 +133,7 @@ func TestBucketOwner(t *testing.T) {
 		}
 
 		c.put(catalog.OwnerKey, "other\n")
-		time.Sleep(backing.OwnerValid)
+		time.Sleep(repo.OwnerValid)
 		c.push("late", late)
 		c.c.Purge(t.Context(), id, api.DeleteRequest{})
 		c.until("an alarm", func(st api.BucketStatus) bool { return len(st.Problems) > 0 && c.row(purged).Retired })
@@ -349,7 +349,7 @@ func TestBucketBackupWithDeadHolder(t *testing.T) {
 			n.blobs.RemoveIf(f.digest(), func() (bool, error) { return true, nil })
 		}
 		for _, n := range c.nodes[:2] {
-			n.offsite.Cluster.Propose(t.Context(), raftfsm.DropHolders{Node: n.id.Node, Digests: []catalog.Digest{f.digest()}})
+			n.backups.Cluster.Propose(t.Context(), raftfsm.DropHolders{Node: n.id.Node, Digests: []catalog.Digest{f.digest()}})
 		}
 		c.server.Down.Store(false)
 		c.must(c.c.StartBucketBackup(t.Context()))
@@ -366,7 +366,7 @@ func TestBucketWarnsBeforeSASExpires(t *testing.T) {
 			os.WriteFile(m.cfg.BucketCredentialsFile, []byte("BlobEndpoint=http://127.0.0.1:1\nsv=2021-08-06&sp=rwdl&se="+end+"&sig=c2ln\n"+strings.Repeat("\n", days)), 0o600)
 			m.leader.Propose(t.Context(), raftfsm.SetBucket{Settings: catalog.BucketSettings{URL: buckettest.AzureURL("http://127.0.0.1:1")}, At: time.Now()})
 			time.Sleep(5 * time.Second)
-			if problems := m.offsite.Status().Problems; strings.Contains(fmt.Sprint(problems), "SAS token expires") != (days == 2) {
+			if problems := m.backups.Status().Problems; strings.Contains(fmt.Sprint(problems), "SAS token expires") != (days == 2) {
 				t.Errorf("%d days before the end, the problems are %q", days, problems)
 			}
 		}

@@ -87,7 +87,7 @@ func (n *Node) connectReports() {
 		Disk: n.disk, Alarms: n.alarms, Audit: n.auditLog, DataDir: n.cfg.DataDir, Logger: n.log,
 		ClusterID: n.ClusterID, RowDigests: n.rowDigests, Checked: n.validator.Checked, Uploads: n.Sessions,
 		Unconfirmed: n.unconfirmedError, Excluded: n.leftOut, Stopping: n.stopError, Unfit: n.unfit, Current: n.UpToDate,
-		Upstreams: n.upstreams.States, Bucket: n.offsite.Status, CannotNotify: func() string { return n.notifier.Missing() },
+		Upstreams: n.upstreams.States, Bucket: n.backups.Status, CannotNotify: func() string { return n.notifier.Missing() },
 	}
 	if n.certificate != nil {
 		cfg.CertificateExpires = n.certificate.Expires

@@ -41,8 +41,8 @@ import (
 	"symkeep/node/clusterkey"
 	"symkeep/node/datadir"
 	"symkeep/node/diskwatch"
+	"symkeep/node/internal/bucketbackup"
 	"symkeep/node/internal/gossip"
-	"symkeep/node/internal/offsite"
 	"symkeep/node/internal/releases"
 	"symkeep/node/leader"
 	"symkeep/node/lookup"
@@ -102,7 +102,7 @@ type Node struct {
 	listener  *peernet.Listener
 	shares    *shares.Shares
 	upstreams *upstream.Service
-	offsite   *offsite.Service
+	backups   *bucketbackup.Service
 	relay     *notify.Relay
 	notifier  *notify.Worker
 	symbols   *symbolicate.Service
@@ -542,7 +542,7 @@ func (n *Node) run(ctx context.Context) (err error) {
 	for _, work := range []func(context.Context) error{
 		n.leader.Suspended.Run, n.listener.Run, n.gossip.Run, n.runAddress, n.runElection, n.memberChanges.Run, n.runLeadership, n.validator.Run,
 		n.ingester.Run, n.runChanges, n.runPeerChanges, n.runReplication, n.runShares, n.runSettingsCheck, n.runDiskWatch, n.runDiskDuties, n.alarms.Run, n.runRowCheck, n.runTransferWatch, n.runElectionWatch, n.runMemberWatch, n.tokenRegistry.Run, n.RunMisses, n.RunStatistics, n.RunUses, n.releases.Run,
-		n.runLocal, n.runCertificate, n.auditLog.Run, n.runNotifySetup, n.upstreams.Run, n.chunks.Run, n.symbols.Run, n.offsite.Run,
+		n.runLocal, n.runCertificate, n.auditLog.Run, n.runNotifySetup, n.upstreams.Run, n.chunks.Run, n.symbols.Run, n.backups.Run,
 	} {
 		core.Go(func() error { return work(coreCtx) })
 	}

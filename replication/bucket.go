@@ -10,9 +10,9 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -75,12 +75,12 @@ func (r *Replicator) inPush(d catalog.Digest) bool {
 
 // actOnBucket is act for the actions of bucketLane.
 func (r *Replicator) actOnBucket(ctx context.Context, a action, row catalog.Blob) (*fact, error) {
-	t, work, state := r.newTask("", row), backing.Read, catalog.ObjectPresent
+	t, work, state := r.newTask("", row), repo.Read, catalog.ObjectPresent
 	switch a {
 	case upload:
-		t.Kind, work = peerapi.UploadObject, backing.Upload
+		t.Kind, work = peerapi.UploadObject, repo.Upload
 	case erase:
-		t.Kind, work, state = peerapi.EraseObject, backing.Delete, catalog.ObjectAbsent
+		t.Kind, work, state = peerapi.EraseObject, repo.Delete, catalog.ObjectAbsent
 	case makeCold:
 		t.Kind, state = peerapi.ReadBackObject, catalog.ObjectCold
 	case evict:
@@ -98,7 +98,7 @@ func (r *Replicator) actOnBucket(ctx context.Context, a action, row catalog.Blob
 	if a == evict && err == nil {
 		err = r.remove(ctx, evict, row.Digest)
 	}
-	if work == backing.Read && backing.IsBad(err) {
+	if work == repo.Read && repo.IsBad(err) {
 		r.log.Warn("object is missing or damaged in the bucket", "blob", row.Digest, "err", err)
 		state, err = catalog.ObjectAbsent, nil
 	}
@@ -119,7 +119,7 @@ func (r *Replicator) runHere(ctx context.Context, t peerapi.ObjectTask, row cata
 		return err
 	}
 	if s.Number != t.Bucket {
-		return backing.ErrNoBucket
+		return repo.ErrNoBucket
 	}
 	switch t.Kind {
 	case peerapi.UploadObject:
@@ -155,7 +155,7 @@ func (r *Replicator) openForUpload(ctx context.Context, row catalog.Blob) (_ io.
 }
 
 // upload verifies a copy, and sends it to the bucket.
-func (r *Replicator) upload(ctx context.Context, s *backing.Store, row catalog.Blob) error {
+func (r *Replicator) upload(ctx context.Context, s *repo.Store, row catalog.Blob) error {
 	if err := s.CheckOwner(ctx); err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (r *Replicator) upload(ctx context.Context, s *backing.Store, row catalog.B
 		return err
 	}
 	defer release()
-	if err := backing.VerifyForm(ctx, pacedReaderAt{f, r.pace.after}, row); err != nil {
+	if err := repo.VerifyForm(ctx, pacedReaderAt{f, r.pace.after}, row); err != nil {
 		if isDamage(err) {
 			r.Suspect(row.Digest, err)
 		}
@@ -174,17 +174,17 @@ func (r *Replicator) upload(ctx context.Context, s *backing.Store, row catalog.B
 		return err
 	}
 	if !s.IsCurrent() {
-		return backing.ErrNoBucket
+		return repo.ErrNoBucket
 	}
 	now, err := r.cfg.Catalog.Blob(row.Digest)
-	if err == nil && backing.IsRetired(row, now) && !r.cfg.Bucket.State().Chained() { // it was purged during the upload
+	if err == nil && repo.IsRetired(row, now) && !r.cfg.Bucket.State().Chained() { // it was purged during the upload
 		return s.Erase(ctx, now)
 	}
 	return err
 }
 
 // readBack verifies an object that is about to become the only copy.
-func (r *Replicator) readBack(ctx context.Context, s *backing.Store, row catalog.Blob) error {
+func (r *Replicator) readBack(ctx context.Context, s *repo.Store, row catalog.Blob) error {
 	if err := s.CheckLasts(ctx, row); err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (r *Replicator) readBack(ctx context.Context, s *backing.Store, row catalog
 	}
 	object := s.Reader(ctx, row.ObjectKey(), row.Packed.Size)
 	defer object.Close()
-	return backing.VerifyForm(ctx, pacedReaderAt{object, r.pace.after}, row)
+	return repo.VerifyForm(ctx, pacedReaderAt{object, r.pace.after}, row)
 }
 
 // checkBeforeEviction returns the task that proves that the object of a cold blob is still there. A node that has just started has all

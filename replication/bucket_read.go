@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/store/cab"
 )
 
@@ -63,8 +63,8 @@ func (r *Replicator) doubtsObject(d catalog.Digest) bool {
 // noteRead records the result of a read from the bucket.
 func (r *Replicator) noteRead(row catalog.Blob, err error) {
 	switch {
-	case !backing.IsBad(err):
-		r.cfg.Bucket.Note(backing.Read, err)
+	case !repo.IsBad(err):
+		r.cfg.Bucket.Note(repo.Read, err)
 	case row.InBucket:
 		r.distrust(row.Digest, theBucket)
 	}

@@ -11,9 +11,9 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
-	"symkeep/internal/store/coldread"
+	"symkeep/internal/store/bucket/download"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/sys/watchdog"
 )
@@ -47,14 +47,14 @@ func (r *Replicator) routes(row catalog.Blob) []catalog.NodeID {
 }
 
 // runAnywhere runs a task on this node or on a peer, and records this node's result for its alarm.
-func (r *Replicator) runAnywhere(ctx context.Context, work backing.Work, t peerapi.ObjectTask, row catalog.Blob) error {
+func (r *Replicator) runAnywhere(ctx context.Context, work repo.Work, t peerapi.ObjectTask, row catalog.Blob) error {
 	var own error
 	for _, id := range r.routes(row) {
 		if id == r.cfg.Self {
-			if own = r.runHere(ctx, t, row); !coldread.PeerMayHelp(own) {
+			if own = r.runHere(ctx, t, row); !download.PeerMayHelp(own) {
 				break
 			}
-		} else if err := r.runOnPeer(ctx, id, t); err == nil || backing.IsBad(err) {
+		} else if err := r.runOnPeer(ctx, id, t); err == nil || repo.IsBad(err) {
 			if own != nil {
 				r.cfg.Bucket.Note(work, own)
 			}
@@ -62,9 +62,9 @@ func (r *Replicator) runAnywhere(ctx context.Context, work backing.Work, t peera
 		}
 	}
 	switch {
-	case work == backing.Upload && own != nil:
+	case work == repo.Upload && own != nil:
 		r.cfg.Bucket.NoteBlob(row.Digest, own)
-	case work == backing.Read && backing.IsBad(own):
+	case work == repo.Read && repo.IsBad(own):
 		r.cfg.Bucket.Note(work, nil)
 	default:
 		r.cfg.Bucket.Note(work, own)
@@ -118,7 +118,7 @@ func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (r
 		return result, r.fetchForPeer(ctx, t.Digest)
 	}
 	err = r.runHere(ctx, t, row)
-	if backing.IsBad(err) && t.Kind != peerapi.UploadObject && t.Kind != peerapi.EraseObject {
+	if repo.IsBad(err) && t.Kind != peerapi.UploadObject && t.Kind != peerapi.EraseObject {
 		return peerapi.ObjectTaskResult{Bad: err.Error()}, nil
 	}
 	if err != nil {
@@ -152,8 +152,8 @@ func (r *Replicator) fetchForPeer(ctx context.Context, d catalog.Digest) error {
 	return err
 }
 
-func (r *Replicator) objectSource(row catalog.Blob) coldread.Source {
-	return coldread.Source{
+func (r *Replicator) objectSource(row catalog.Blob) download.Source {
+	return download.Source{
 		Row: row, Self: r.cfg.Self,
 		Routes: func() []catalog.NodeID { return r.routes(row) },
 		Note:   func(err error) { r.noteRead(row, err) },

@@ -13,14 +13,14 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/bucket/download"
 	"symkeep/internal/store/cab"
-	"symkeep/internal/store/coldread"
 	"symkeep/internal/sys/lru"
 	"symkeep/internal/sys/watchdog"
 )
 
 const (
-	readBlock  = coldread.BlockSize // bytes asked of a peer at a time
+	readBlock  = download.BlockSize // bytes asked of a peer at a time
 	readBlocks = 8                  // kept per open blob
 
 	// identifyFor is the patience with one member's first bytes, so that a debugger
@@ -131,7 +131,7 @@ type remoteBlob struct {
 	row    catalog.Blob
 	ctx    context.Context // of the open blob; ends with Close
 	cancel context.CancelFunc
-	object func() *coldread.Object // joins it at the first call
+	object func() *download.Object // joins it at the first call
 	head   []byte                  // the first bytes, if they are known without a request
 
 	mu      sync.Mutex
@@ -274,7 +274,7 @@ func without(nodes []catalog.NodeID, id catalog.NodeID) []catalog.NodeID {
 func (r *Replicator) newRemote(ctx context.Context, row catalog.Blob, sources []catalog.NodeID) *remoteBlob {
 	b := &remoteBlob{r: r, row: row, sources: sources}
 	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	b.object = sync.OnceValue(func() *coldread.Object { return r.shared.Join(b.ctx, r.objectSource(row)) })
+	b.object = sync.OnceValue(func() *download.Object { return r.shared.Join(b.ctx, r.objectSource(row)) })
 	return b
 }
 

@@ -29,9 +29,9 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/blobstore"
-	"symkeep/internal/store/coldread"
+	"symkeep/internal/store/bucket/download"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/fault"
 )
 
@@ -118,7 +118,7 @@ type Config struct {
 	Damaged func(d catalog.Digest, reason string)
 
 	// Bucket is the access to the bucket of the cluster. It may be nil if the cluster never has one.
-	Bucket *backing.Link
+	Bucket *repo.Link
 	// Relay asks other members to use the bucket for this node. If it is nil, this node relies on its own access.
 	Relay *peerapi.Client
 
@@ -165,7 +165,7 @@ type Replicator struct {
 	fetches, largeFetches chan struct{} // as pulls and large, for the bucket
 	opening               chan struct{} // see maxOpening
 	peerFetches           chan struct{} // bounds the fetches for peers, so that readers still get one
-	shared                *coldread.Objects
+	shared                *download.Objects
 	oldestWaiting         atomic.Int64 // see OldestWaiting
 
 	mu       sync.Mutex // guards what follows
@@ -222,7 +222,7 @@ func New(cfg Config) (*Replicator, error) {
 		pulls: make(chan struct{}, 2*cfg.Workers), large: make(chan struct{}, maxLarge),
 		fetches: make(chan struct{}, 2*bucketWorkers), largeFetches: make(chan struct{}, maxLarge), opening: make(chan struct{}, maxOpening),
 		peerFetches: make(chan struct{}, bucketWorkers/2),
-		shared:      coldread.NewObjects(cfg.Store),
+		shared:      download.NewObjects(cfg.Store),
 		wake:        make(chan struct{}, 1), rescan: make(chan struct{}, 1), scrubNow: make(chan struct{}, 1), round: o,
 		idle: make(chan struct{}, 1), fresh: make(map[catalog.Digest]bool), flights: make(map[flightKey]*flight),
 		suspects: make(map[catalog.Digest]bool), doubts: make(map[doubt]time.Time), silent: make(map[catalog.NodeID]time.Time), unread: make(map[catalog.Digest]bool), failing: make(map[catalog.Digest]string),

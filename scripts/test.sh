@@ -15,7 +15,7 @@ unset SYMKEEP_TEST_BUSY
 export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressions=\"$PWD/node/testdata/races.txt\""
 
 # The quick and the full run use the race detector for these packages, whose goroutines share memory.
-concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|coldread|diskcache)|testenv/memnet))(/|$)'
+concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|bucket/download|diskcache)|testenv/memnet))(/|$)'
 
 # Of those, the detector skips these, whose tests spend their time in the catalog.
 sequential='^symkeep/node/(retention|statistics)$'

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// ChainLayout is the version of the layout of a bucket whose backups form a chain. internal/store/backing/FORMAT.md specifies it.
+// ChainLayout is the version of the layout of a bucket whose backups form a chain. internal/store/bucket/repo/FORMAT.md specifies it.
 const ChainLayout = 2
 
 const (

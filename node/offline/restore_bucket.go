@@ -14,7 +14,7 @@ import (
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
 	"symkeep/node/datadir"
-	"symkeep/node/internal/saved"
+	"symkeep/node/internal/bucketbackup/savedcatalog"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 )
@@ -58,7 +58,7 @@ func (r *restore) fromBucket(ctx context.Context) error {
 			return err
 		}
 		err = r.download(ctx, l)
-		if !saved.IsLost(err) || r.cfg.Object != "" { // after any other error the backup may be valid, and an older one would lose packages
+		if !savedcatalog.IsLost(err) || r.cfg.Object != "" { // after any other error the backup may be valid, and an older one would lose packages
 			return r.finish(ctx, err)
 		}
 		if lastResort.Key == "" && errors.Is(err, schema.ErrDamaged) {
@@ -82,7 +82,7 @@ func (r *restore) fromBucket(ctx context.Context) error {
 // download unpacks the catalog of a backup into the data directory.
 func (r *restore) download(ctx context.Context, l catalog.ChainLink) error {
 	r.result.Object = l.Key
-	err := saved.Read(ctx, r.bucket, l.Key, func(body io.Reader, size int64) error { return r.unpack(ctx, body, size) })
+	err := savedcatalog.Read(ctx, r.bucket, l.Key, func(body io.Reader, size int64) error { return r.unpack(ctx, body, size) })
 	if err == nil && l.Number != l.TakeOver && r.info.Hash != l.State {
 		r.skip(l.Key, errors.New("another cluster has replaced it with its own backup of the same name, which this restore uses"))
 	}
@@ -100,8 +100,8 @@ func (r *restore) skip(key string, why error) {
 // namePurged names the packages that the new cluster will serve although the old one has purged them, unless the result names them
 // already. They stay in the catalog, because a restore is also the way to undo a purge.
 func (r *restore) namePurged(ctx context.Context, fsm *raftfsm.FSM) error {
-	revived, err := saved.Revived(ctx, r.bucket, fsm)
-	if saved.IsLost(err) || errors.Is(err, bucket.ErrArchived) {
+	revived, err := savedcatalog.Revived(ctx, r.bucket, fsm)
+	if savedcatalog.IsLost(err) || errors.Is(err, bucket.ErrArchived) {
 		r.result.PurgesUnknown, err = true, nil
 	}
 	r.result.Purged = slices.DeleteFunc(revived, func(p catalog.PackageName) bool { return slices.Contains(r.result.Lacking, p.ID) })

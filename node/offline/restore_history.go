@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
-	"symkeep/node/internal/saved"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/node/internal/bucketbackup/savedcatalog"
 	"symkeep/raftfsm"
 )
 
@@ -22,20 +22,20 @@ const maxGone = 10
 type history struct {
 	newest    catalog.ChainLink // zero if the bucket has no chain
 	unlinked  string            // the greatest name of a catalog, if it is greater than the chain's
-	objection backing.Objection
+	objection repo.Objection
 	oldest    string // of the backups that are too new for the request
 }
 
 func (r *restore) readHistory(ctx context.Context) (err error) {
 	r.report("searching the bucket for backups")
 	h := &r.history
-	chain, err := backing.ReadChain(ctx, r.bucket)
+	chain, err := repo.ReadChain(ctx, r.bucket)
 	r.result.Unreadable = chain.Unreadable
 	if err != nil || chain.Newest.Number == 0 {
 		return err
 	}
 	h.newest, h.objection = chain.Newest, chain.Objection
-	listed, err := backing.SearchCatalogs(ctx, r.bucket, h.newest.Key)
+	listed, err := repo.SearchCatalogs(ctx, r.bucket, h.newest.Key)
 	if n := len(listed); n > 0 && listed[n-1].Key > h.newest.Key {
 		h.unlinked = listed[n-1].Key
 	}
@@ -54,7 +54,7 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 		}
 		seen := map[string]bool{}
 		offer := func(l catalog.ChainLink, exists bool) bool {
-			if seen[l.Key] = true; r.cfg.Before.IsZero() || backing.SavedAt(l).Before(r.cfg.Before) {
+			if seen[l.Key] = true; r.cfg.Before.IsZero() || repo.SavedAt(l).Before(r.cfg.Before) {
 				return yield(l, nil)
 			}
 			if exists {
@@ -63,7 +63,7 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 			return true
 		}
 		var err error
-		for l, gone := r.history.newest, 0; err == nil && l.Key != "" && gone < maxGone; l, err = backing.Predecessor(ctx, r.bucket, l) {
+		for l, gone := r.history.newest, 0; err == nil && l.Key != "" && gone < maxGone; l, err = repo.Predecessor(ctx, r.bucket, l) {
 			if _, err := r.bucket.Stat(ctx, l.Key); errors.Is(err, bucket.ErrMissing) {
 				gone++
 			} else {
@@ -75,7 +75,7 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 		}
 		var listed []bucket.Object
 		if err == nil {
-			listed, err = backing.SearchCatalogs(ctx, r.bucket, "")
+			listed, err = repo.SearchCatalogs(ctx, r.bucket, "")
 		}
 		if err != nil {
 			yield(catalog.ChainLink{}, err)
@@ -95,13 +95,13 @@ func (r *restore) preferUnlinked(ctx context.Context, l catalog.ChainLink) (cata
 		return l, err
 	}
 	r.report("reading %s", r.history.unlinked)
-	err := saved.Open(ctx, r.bucket, r.history.unlinked, r.tmp(), func(fsm *raftfsm.FSM) error {
+	err := savedcatalog.Open(ctx, r.bucket, r.history.unlinked, r.tmp(), func(fsm *raftfsm.FSM) error {
 		if fsm.Bucket().Chain.Newest.Is(l) {
 			l = catalog.ChainLink{Key: r.history.unlinked, State: fsm.Info().Hash}
 		}
 		return nil
 	})
-	if saved.IsLost(err) {
+	if savedcatalog.IsLost(err) {
 		r.skip(r.history.unlinked, err)
 		return l, nil
 	}
@@ -123,7 +123,7 @@ func (r *restore) nameOthers(ctx context.Context, fsm *raftfsm.FSM) error {
 			continue
 		}
 		r.report("comparing with %s", key)
-		switch other, err := saved.Compare(ctx, r.bucket, key, r.tmp(), fsm); {
+		switch other, err := savedcatalog.Compare(ctx, r.bucket, key, r.tmp(), fsm); {
 		case err != nil:
 			return err
 		case other.Count > 0:

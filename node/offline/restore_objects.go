@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/raftfsm"
 )
 
@@ -75,7 +75,7 @@ func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
 	case worthReading, in.cfg.ReadAll && b.Refs > 0:
 		object := in.bucket.Reader(ctx, b.ObjectKey(), b.Packed.Size)
 		defer object.Close()
-		if err = backing.VerifyForm(ctx, object, b); err == nil {
+		if err = repo.VerifyForm(ctx, object, b); err == nil {
 			in.result.Blobs.Verified++
 		}
 	case b.Refs == 0, !o.Archived && (listed || in.failedReads >= maxFailedReads):
@@ -83,11 +83,11 @@ func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
 	case in.failedReads >= maxFailedReads:
 		err = bucket.ErrArchived
 	default:
-		_, err = backing.StatBlob(ctx, in.bucket, b)
+		_, err = repo.StatBlob(ctx, in.bucket, b)
 	}
 	in.failedReads++
 	switch {
-	case backing.IsBad(err):
+	case repo.IsBad(err):
 		return false, nil
 	case errors.Is(err, bucket.ErrArchived):
 		in.unusable[b.Digest] = true
@@ -107,7 +107,7 @@ func (in *inventory) listUpTo(ctx context.Context, folder int) error {
 		g, ctx := errgroup.WithContext(ctx)
 		for i := range found {
 			g.Go(func() (err error) {
-				found[i], err = backing.ListFolder(ctx, in.bucket, byte(in.listed+i))
+				found[i], err = repo.ListFolder(ctx, in.bucket, byte(in.listed+i))
 				return err
 			})
 		}

@@ -13,8 +13,8 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 )
@@ -76,7 +76,7 @@ func listBucket(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEn
 		return nil, err
 	}
 	defer b.Close()
-	return backing.ListBackups(ctx, b)
+	return repo.ListBackups(ctx, b)
 }
 
 func writeBackups(w io.Writer, backups []catalog.BackupEntry) error {

@@ -21,7 +21,7 @@ var ranks = map[string]int{
 
 	"internal/validate": 3, "internal/store/blobstore": 3, "internal/api": 3, "node/internal/gossip": 3, "node/internal/verdictcache": 3,
 	"internal/serve/share": 3, "internal/files/symstore": 3, "internal/files/srcindex": 3, "internal/files/sourcebundle": 3,
-	"node/internal/unfinished": 3, "internal/store/backing": 3, "internal/store/coldread": 4,
+	"node/internal/unfinished": 3, "internal/store/bucket/repo": 3, "internal/store/bucket/download": 4,
 
 	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/loaded": 4, "internal/crash/cause": 4, "internal/crash/unwind": 4,
 	"internal/crash/signature":  4,
@@ -34,11 +34,11 @@ var ranks = map[string]int{
 	"node/cluster": 8, // what the other parts of a node use it through
 	"node/datadir": 8, "node/programs": 8, "node/liblog": 8, "node/suspend": 8, "node/clusterkey": 8,
 
-	"node/child": 9, "node/members": 9, "node/peernet": 9, "node/raftstore": 9, "node/internal/releases": 9, "node/internal/saved": 9,
+	"node/child": 9, "node/members": 9, "node/peernet": 9, "node/raftstore": 9, "node/internal/releases": 9, "node/internal/bucketbackup/savedcatalog": 9,
 
 	"node/diskwatch": 10, "node/explain": 10, "node/ingest": 10, "node/leader": 10, "node/lookup": 10, "node/offline": 10, "node/tokens": 10,
 	"node/shares": 10, "node/retention": 10, "node/statistics": 10, "node/validation": 10, "node/upstream": 10, "node/chunks": 10,
-	"node/symbolicate": 10, "node/stacks": 10, "node/internal/offsite": 10, "node/internal/heartbeat": 10,
+	"node/symbolicate": 10, "node/stacks": 10, "node/internal/bucketbackup": 10, "node/internal/heartbeat": 10,
 
 	"node/membership": 11, "node/missing": 11, "node/packages": 11,
 	"node/report": 12,

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/backing"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/store/bucket/repo"
 )
 
 const requestLimit = 100 * time.Second
@@ -96,7 +96,7 @@ func (b *Bucket) Contents(ctx context.Context) (map[catalog.Digest]bool, error) 
 		excused := b.flipped[o.Key]
 		b.mu.Unlock()
 		r := b.direct.Reader(ctx, o.Key, o.Size)
-		whole[blob.Digest] = whole[blob.Digest] || excused || backing.VerifyForm(ctx, r, blob) == nil
+		whole[blob.Digest] = whole[blob.Digest] || excused || repo.VerifyForm(ctx, r, blob) == nil
 		return r.Close()
 	})
 }

@@ -1,0 +1,150 @@
+// Package download downloads the objects of blobs. A Stream finds a route to the bucket, which may lead through a peer. Objects lets
+// all readers on a node share one download. The callers verify the bytes.
+package download
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/bucket"
+)
+
+// silentFor is the time after which the next route starts, so that a debugger still gets its answer.
+const silentFor = 3 * time.Second
+
+// A Source says how a node reaches the object of a blob.
+type Source struct {
+	Row    catalog.Blob
+	Self   catalog.NodeID          // the direct route
+	Routes func() []catalog.NodeID // in the order to try, including Self
+	// Request sends the request of one route. Its caller closes the body, and ends ctx.
+	Request func(ctx context.Context, route catalog.NodeID, offset int64) (io.ReadCloser, error)
+	Note    func(error) // gets the results of the direct route
+}
+
+// PeerMayHelp reports whether an error of the bucket may depend on the credentials or the network of this node.
+func PeerMayHelp(err error) bool {
+	return errors.Is(err, bucket.ErrRefused) || errors.Is(err, bucket.ErrUnavailable)
+}
+
+// A Stream reads an object from an offset on, unverified, from the bucket or through a peer. The first read connects.
+// It is for one goroutine.
+type Stream struct {
+	src    Source
+	ctx    context.Context
+	offset int64
+
+	body io.Reader // nil if there is no connection
+	end  func()    // closes the connection
+}
+
+// Stream returns a stream that works until ctx ends. The caller closes it.
+func (src Source) Stream(ctx context.Context, offset int64) *Stream {
+	return &Stream{src: src, ctx: ctx, offset: offset}
+}
+
+// Read implements io.Reader. If a connection breaks after some bytes, it connects again, perhaps on another route.
+func (s *Stream) Read(p []byte) (n int, err error) {
+	if s.offset >= s.src.Row.Packed.Size {
+		return 0, io.EOF
+	}
+	if s.body != nil {
+		n, err = io.ReadAtLeast(s.body, p, min(1, len(p)))
+	}
+	if s.body == nil || err != nil {
+		s.Close()
+		if err = s.connect(); err == nil {
+			n, err = s.body.Read(p)
+		}
+	}
+	s.offset += int64(n)
+	return n, err
+}
+
+// Close releases the connection.
+func (s *Stream) Close() {
+	if s.body != nil {
+		s.end()
+		s.body = nil
+	}
+}
+
+// connect uses the first route that delivers a byte. If a route is silent, as behind a firewall, the next one starts beside it.
+func (s *Stream) connect() error {
+	routes, answers := s.src.Routes(), make(chan routeAnswer)
+	racing, stop := context.WithCancel(s.ctx)
+	defer stop()
+	var own error
+	for waiting := 0; waiting+len(routes) > 0; {
+		if len(routes) > 0 {
+			if routes[0] == s.src.Self {
+				own = errSilentBucket // until it answers
+			}
+			go s.try(racing, routes[0], s.offset, answers)
+			routes, waiting = routes[1:], waiting+1
+		}
+		select {
+		case <-s.ctx.Done():
+			return s.ctx.Err()
+		case <-time.After(silentFor):
+		case a := <-answers:
+			waiting--
+			direct := a.route == s.src.Self
+			if direct {
+				own = a.err
+			}
+			if direct || a.err == nil && own != nil {
+				s.src.Note(own)
+			}
+			if a.err == nil || direct && !PeerMayHelp(a.err) {
+				s.body, s.end = a.body, a.end
+				if a.err == nil && !a.keep() {
+					return s.ctx.Err()
+				}
+				return a.err
+			}
+		}
+	}
+	return own
+}
+
+var errSilentBucket = fmt.Errorf("no answer within %s, while another node got one: check the firewall: %w", silentFor, bucket.ErrUnavailable)
+
+// A routeAnswer is an error, or a connection whose first byte has arrived.
+type routeAnswer struct {
+	route catalog.NodeID
+	err   error
+	body  io.Reader
+	keep  func() bool // lets the connection outlive the race
+	end   func()
+}
+
+// try connects on one route, and sends the answer unless the race has ended.
+func (s *Stream) try(racing context.Context, route catalog.NodeID, offset int64, answers chan<- routeAnswer) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	a := routeAnswer{route: route, keep: context.AfterFunc(racing, cancel), end: cancel}
+	body, err := s.src.Request(ctx, route, offset)
+	if a.err = err; err == nil {
+		a.end = func() {
+			body.Close()
+			cancel()
+		}
+		buffered := bufio.NewReader(body)
+		if _, a.err = buffered.Peek(1); a.err == nil {
+			a.body = buffered
+		}
+	}
+	select {
+	case answers <- a:
+		if a.err == nil {
+			return
+		}
+	case <-racing.Done():
+	}
+	a.end()
+}

@@ -1,0 +1,40 @@
+package repo
+
+import (
+	"fmt"
+
+	"symkeep/internal/store/bucket"
+)
+
+// A problem is an error whose text is complete without the text of its kind.
+type problem struct {
+	kind error
+	text string
+}
+
+// Error implements error.
+func (p problem) Error() string { return p.text }
+
+// Unwrap returns the kind.
+func (p problem) Unwrap() error { return p.kind }
+
+// ErrNotBackingUp says that the cluster was restored or does not descend from the newest backup. It wraps ErrNotOwner.
+var ErrNotBackingUp error = problem{ErrNotOwner, "this cluster is not backing up and only reads the bucket: see `symkeep bucket status`"}
+
+// DeletionsPaused returns the error for an unreadable object that may say that another cluster needs the bucket. It wraps ErrNotOwner.
+func DeletionsPaused(key string) error {
+	return problem{ErrNotOwner, fmt.Sprintf("the object %q cannot be read, so nothing is deleted from the bucket: "+
+		"stop any other cluster that uses the bucket, then run `symkeep bucket take-over --yes`", key)}
+}
+
+// Objected returns the error of a cluster to which another one has objected. It wraps ErrNotOwner.
+func Objected(objector string) error {
+	return problem{ErrNotOwner, fmt.Sprintf("two clusters use the bucket, and the other one has objected (%s), "+
+		"so nothing is deleted, and no file becomes cold: stop the cluster that does not receive your pushes, and run `symkeep bucket take-over --yes` in the remaining one", objector)}
+}
+
+// Expiring returns the error for a lifecycle rule that deletes current objects. It wraps bucket.ErrRefused.
+func Expiring(rule string) error {
+	return problem{bucket.ErrRefused, fmt.Sprintf("the bucket will delete objects that backups and cold files need (%s), so no file may become cold: "+
+		"let lifecycle rules expire only old versions", rule)}
+}

@@ -1,0 +1,152 @@
+package bucketbackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/node/internal/bucketbackup/savedcatalog"
+	"symkeep/raftfsm"
+)
+
+// errNewerLayout says that a cluster below the feature level of the chain has found one, for example after a rollback.
+var errNewerLayout = fmt.Errorf("it was saved at a higher feature level: %w", repo.ErrNotOwner)
+
+// reconcileChain compares the chain in the bucket with the catalog, and returns nil if this cluster may continue it. If the cluster
+// is displaced, it writes an objection. Otherwise it repairs the end of the chain, and records the objection of another cluster.
+func (s *Service) reconcileChain(ctx context.Context, store *repo.Store) error {
+	ownerErr := store.CheckID(ctx)
+	if ownerErr != nil && !errors.Is(ownerErr, repo.ErrNotOwner) {
+		return ownerErr
+	}
+	chain, err := repo.ReadChain(ctx, store.Bucket)
+	if err != nil {
+		return err
+	}
+	s.objectionUnreadable.Store(slices.Contains(chain.Unreadable, repo.ObjectionKey))
+	if ownerErr != nil || len(chain.Unreadable) > 0 { // another cluster may not have been able to object, so the wait starts again
+		s.reachedSince.Store(new(time.Now()))
+	}
+	b := s.Catalog.Bucket()
+	if !chain.Published || !chain.Newest.Is(b.Chain.Newest) || ownerErr != nil {
+		if err := s.Cluster.ConfirmApplied(ctx); err != nil { // afterwards the catalog has each own link that the bucket has
+			return err
+		}
+		b = s.Catalog.Bucket()
+	}
+	own := b.Chain.Newest
+	switch {
+	case !store.IsCurrent():
+		return repo.ErrNoBucket
+	case chain.Displaces(own):
+		return s.objectTo(ctx, store, b, chain)
+	case b.Chain.DisplacedBy != "":
+		return repo.ErrNotBackingUp
+	case ownerErr != nil:
+		endsWithOwnLink := own.Number > 0 && chain.Newest.Is(own) // another owner would have added a link
+		if !errors.Is(ownerErr, repo.ErrNoOwner) || !endsWithOwnLink {
+			return ownerErr
+		}
+		s.Logger.Warn("replacing a missing or unreadable object in the bucket", "key", catalog.OwnerKey)
+		if err := store.Claim(ctx); err != nil {
+			return err
+		}
+	}
+	if s.leading.Load() {
+		if err := s.repairChainEnd(ctx, store, b, chain); err != nil {
+			return err
+		}
+	}
+	objectionStands := chain.Objection.From != "" && chain.Objection.Against >= own.TakeOver
+	if objectionStands && b.Chained() && b.Chain.Objector == "" {
+		_, err = s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: b.Number, After: own.Number, Objector: chain.Objection.From})
+	}
+	return err
+}
+
+// repairChainEnd writes the newest link again if necessary, and requests a backup if the newest catalog is gone.
+func (s *Service) repairChainEnd(ctx context.Context, store *repo.Store, b catalog.Bucket, chain repo.Chain) error {
+	own := b.Chain.Newest
+	if !chain.Published || !chain.Newest.Is(own) {
+		if len(chain.Unreadable) > 0 {
+			s.Logger.Warn("bucket has unreadable objects, writing the newest link again", "key", strings.Join(chain.Unreadable, ", "))
+		}
+		if err := store.Publish(ctx, own); err != nil {
+			return err
+		}
+	}
+	if own.Number == own.TakeOver || b.Missed > 0 { // a backup is already due
+		return nil
+	}
+	_, err := store.Stat(ctx, own.Key)
+	if isUnusable(err) {
+		s.Logger.Warn("catalog is missing or damaged in the bucket", "key", own.Key, "err", err)
+		_, err = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, Miss: true})
+	}
+	return err
+}
+
+// isUnusable reports whether an object is missing, corrupt or archived, so that retrying would not help.
+func isUnusable(err error) bool {
+	return savedcatalog.IsLost(err) || errors.Is(err, bucket.ErrArchived)
+}
+
+// objectTo tells the cluster that wrote the end of the chain that this one still needs the bucket. It always returns an error.
+func (s *Service) objectTo(ctx context.Context, store *repo.Store, b catalog.Bucket, chain repo.Chain) error {
+	var writeErr error
+	if chain.Objection.From == "" {
+		from := fmt.Sprintf("node %s with the peer address %s", s.Members.NameOf(s.Self), s.PeerAddr())
+		writeErr = store.Object(ctx, repo.Objection{Against: chain.LastNumber, From: from, Backup: b.Chain.Newest.Key})
+	}
+	displaced := s.displace(ctx, b, chain.LastKey()) // also with read-only credentials
+	return cmp.Or(writeErr, displaced)
+}
+
+// displace records that the cluster does not descend from a backup. It always returns an error.
+func (s *Service) displace(ctx context.Context, b catalog.Bucket, key string) error {
+	if !b.Chained() { // the catalog cannot record it
+		return fmt.Errorf("the bucket has the newer backup %s: %w", key, errNewerLayout)
+	}
+	if b.Chain.DisplacedBy == "" {
+		if _, err := s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: b.Number, After: b.Chain.Newest.Number, DisplacedBy: key}); err != nil {
+			return err
+		}
+	}
+	return repo.ErrNotBackingUp
+}
+
+// compareUnlinked compares this cluster with the catalogs whose names are greater than after, from the newest down to the first
+// readable one. No link names them: they are from an interrupted backup, or from a cluster below the feature level of the chain.
+func (s *Service) compareUnlinked(ctx context.Context, store *repo.Store, catalogs []bucket.Object, after string) ([]savedcatalog.Difference, error) {
+	var found []savedcatalog.Difference
+	for _, o := range slices.Backward(catalogs) {
+		if o.Key <= after || s.Catalog.Bucket().Chain.Keeps(o.Key) {
+			break
+		}
+		other, err := s.compareWith(ctx, store, o.Key)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, other)
+		if !other.Unreadable {
+			break
+		}
+	}
+	return found, nil
+}
+
+func (s *Service) compareWith(ctx context.Context, store *repo.Store, key string) (savedcatalog.Difference, error) {
+	tmp, release, err := s.reserveUnpackSpace()
+	if err != nil {
+		return savedcatalog.Difference{}, err
+	}
+	defer release()
+	return savedcatalog.Compare(ctx, store.Bucket, key, tmp, s.Catalog)
+}

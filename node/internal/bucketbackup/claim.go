@@ -1,0 +1,158 @@
+package bucketbackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/node/members"
+)
+
+const (
+	testTime      = 15 * time.Second
+	largeTestTime = 5 * time.Minute
+)
+
+// A claimKind says why a cluster claims a bucket.
+type claimKind int
+
+const (
+	claimSettings claimKind = iota
+	claimURL                // also tests a large upload
+	claimTakeOver           // accepts another owner, members that are down, and a bucket that is unfit for cold files
+)
+
+// claim tests a bucket from every node, records in set whether it has versioning, and makes this cluster its owner.
+func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, kind claimKind) error {
+	store, err := s.Link.Open(set.URL)
+	if err != nil {
+		return s.rejection(err)
+	}
+	defer store.Close()
+	if kind != claimTakeOver {
+		if err := s.checkFree(ctx, store); err != nil {
+			return s.rejection(err)
+		}
+	}
+	traits, err := s.testEverywhere(ctx, peerapi.BucketTest{URL: set.URL, Large: kind == claimURL}, kind)
+	if err != nil {
+		return err
+	}
+	if set.Versioned = traits.Versioned; kind != claimTakeOver && set.KeepLocalMillis > 0 {
+		if rule := expiry(ctx, store, traits); rule != "" {
+			return fmt.Errorf("%v, or use --keep-local all: %w", repo.Expiring(rule), catalog.ErrConflict)
+		}
+		if !set.Versioned && !set.AllowUnversioned {
+			return errUnversioned
+		}
+	}
+	if err := store.Claim(ctx); err != nil {
+		return s.rejection(err)
+	}
+	s.conflict.Store(nil)
+	return nil
+}
+
+// rejection hides the kind of an error of the bucket. Otherwise the client would take it for an outage of this node.
+func (s *Service) rejection(err error) error {
+	return fmt.Errorf("node %s: %s: %w", s.Members.NameOf(s.Self), catalog.Text(explainTimeout(err)), catalog.ErrConflict)
+}
+
+// checkFree returns an error if a bucket has the backup of another cluster.
+func (s *Service) checkFree(ctx context.Context, store *repo.Store) error {
+	const advice = "choose another bucket or prefix, or run `symkeep bucket take-over` in a cluster that was restored from this one"
+	ctx, cancel := context.WithTimeout(ctx, testTime)
+	defer cancel()
+	switch owner, err := store.Owner(ctx); {
+	case err != nil || owner == s.Catalog.ClusterID():
+		return err
+	case owner != "":
+		return fmt.Errorf("the bucket belongs to cluster %q: %s", owner, advice)
+	}
+	for _, prefix := range []string{catalog.CatalogPrefix, repo.HeadKey} {
+		err := store.List(ctx, prefix, func(o bucket.Object) error {
+			return fmt.Errorf("the bucket has no owner, but the object %q: %s", o.Key, advice)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Service) testAt(ctx context.Context, m catalog.Member, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
+	switch {
+	case m.ID == s.Self:
+		return s.TestBucket(ctx, t)
+	case !s.Cluster.Alive(m.ID):
+		return peerapi.BucketTestResult{}, errors.New("it is down, so start it or remove it")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeOf(t)+firstRetry)
+	defer cancel()
+	return s.Peers.TestBucket(ctx, s.Cluster.PeerAddr(m.ID), t)
+}
+
+func timeOf(t peerapi.BucketTest) time.Duration {
+	if t.Large {
+		return largeTestTime
+	}
+	return testTime
+}
+
+func (s *Service) testEverywhere(ctx context.Context, t peerapi.BucketTest, kind claimKind) (bucket.Traits, error) {
+	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
+		return s.testAt(ctx, m, t)
+	}
+	var failed []string
+	traits := bucket.Traits{Versioned: true}
+	for a := range members.Ask(ctx, s.Members.All(), test) {
+		if a.Err != nil && kind == claimTakeOver { // the member checks the bucket itself when it is back
+			continue
+		}
+		if a.Err != nil {
+			a.Value.Error = catalog.Text(a.Err)
+		}
+		if a.Value.Error != "" {
+			failed = append(failed, fmt.Sprintf("node %s: %s", a.Member.Name, a.Value.Error))
+		}
+		traits = bucket.Traits{Versioned: traits.Versioned && a.Value.Versioned, Expires: cmp.Or(traits.Expires, a.Value.Expires)}
+	}
+	slices.Sort(failed)
+	if len(failed) > 0 {
+		return traits, fmt.Errorf("the test of the bucket failed, and nothing was changed: %s: %w", strings.Join(failed, "; "), catalog.ErrConflict)
+	}
+	return traits, nil
+}
+
+// TestBucket tests a bucket with the credentials of this node.
+func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
+	traits, err := s.test(ctx, t)
+	if err != nil {
+		return peerapi.BucketTestResult{Error: catalog.Text(explainTimeout(err))}, nil
+	}
+	return peerapi.BucketTestResult{Versioned: traits.Versioned, Expires: traits.Expires}, nil
+}
+
+func (s *Service) test(ctx context.Context, t peerapi.BucketTest) (traits bucket.Traits, err error) {
+	store, err := s.Link.Open(t.URL)
+	if err != nil {
+		return traits, err
+	}
+	defer store.Close()
+	ctx, cancel := context.WithTimeout(ctx, timeOf(t))
+	defer cancel()
+	quick, cancel := context.WithTimeout(ctx, testTime)
+	defer cancel()
+	if traits, err = store.Check(quick); err == nil && t.Large {
+		err = store.CheckLargePut(ctx)
+	}
+	return traits, err
+}

@@ -1,0 +1,184 @@
+package bucketbackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/internal/sys/fault"
+	"symkeep/node/internal/bucketbackup/savedcatalog"
+	"symkeep/raftfsm/backup"
+)
+
+// maxRetired bounds the blobs that wait for their deletion. A later backup finds the others.
+const maxRetired = 1 << 20
+
+// retiredBlobs maps a blob to its newest retired generation.
+type retiredBlobs map[catalog.Digest]uint64
+
+// A deleter deletes the objects of retired blobs from a bucket with a chain. Each backup gives it the blobs that were retired before.
+// That backup displaces every copy of the cluster that may still need them, so the deleter first waits for an objection.
+type deleter struct {
+	*Service
+
+	mu      sync.Mutex
+	batches []batch // oldest first
+
+	sparedFor []catalog.KeptBackup
+	spared    map[catalog.Digest]bool // caches the retired blobs that these backups list
+}
+
+type batch struct {
+	bucket, takeOver uint64
+	published        time.Time
+	blobs            retiredBlobs
+}
+
+func (d *deleter) add(store *repo.Store, published catalog.ChainLink, blobs retiredBlobs) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.batches = slices.DeleteFunc(d.batches, func(b batch) bool { return b.bucket != store.Number || b.takeOver != published.TakeOver })
+	waiting := 0
+	for _, b := range d.batches {
+		waiting += len(b.blobs)
+		maps.DeleteFunc(blobs, func(digest catalog.Digest, gen uint64) bool { return b.blobs[digest] == gen })
+	}
+	if len(blobs) > 0 && waiting < maxRetired {
+		d.batches = append(d.batches, batch{store.Number, published.TakeOver, time.Now(), blobs})
+	}
+}
+
+// next returns the oldest batch if its time has come. The time of an outage does not count, because no cluster could object.
+func (d *deleter) next(b catalog.Bucket) (batch, bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.batches) == 0 {
+		return batch{}, false
+	}
+	first := d.batches[0]
+	reached := d.reachedSince.Load()
+	wait := time.Duration(fault.Number("objection-seconds", uint64(catalog.ObjectionTime/time.Second))) * time.Second
+
+	mayDelete := b.Writable() && b.Chain.Objector == "" && d.catalogCorruption() == nil
+	sameHistory := first.bucket == b.Number && first.takeOver == b.Chain.Newest.TakeOver
+	waitedSinceBackup := time.Since(first.published) >= wait
+	waitedSinceOutage := reached != nil && time.Since(*reached) >= wait
+	return first, mayDelete && sameHistory && waitedSinceBackup && waitedSinceOutage
+}
+
+func (d *deleter) due(b catalog.Bucket) bool {
+	_, ok := d.next(b)
+	return ok
+}
+
+func (d *deleter) deleteNext(ctx context.Context, store *repo.Store) error {
+	if err := d.reconcileChain(ctx, store); err != nil {
+		return err
+	}
+	b := d.Catalog.Bucket()
+	first, ok := d.next(b)
+	if !ok {
+		return nil
+	}
+	digests, err := d.withoutKept(ctx, store, b.Chain.Kept, first.blobs)
+	if err != nil {
+		return err
+	}
+	for some := range slices.Chunk(digests, maxMarks) {
+		if !d.due(d.Catalog.Bucket()) {
+			return nil
+		}
+		var marks []catalog.ObjectMark
+		g, erasing := errgroup.WithContext(ctx)
+		g.SetLimit(maxRequests)
+		for _, digest := range some {
+			row := catalog.Blob{Digest: digest, Gen: first.blobs[digest], Retired: true, InBucket: true}
+			marks = append(marks, row.Mark(store.Number, catalog.ObjectAbsent))
+			g.Go(func() error { return store.Erase(erasing, row) })
+		}
+		if err := g.Wait(); err != nil {
+			return err
+		}
+		if err := d.Link.Mark(ctx, marks); err != nil {
+			return err
+		}
+	}
+	d.Logger.Info("retired blobs deleted in the bucket", "blobs", len(digests), "kept", len(first.blobs)-len(digests))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.batches = slices.DeleteFunc(d.batches, func(b batch) bool { return b.published.Equal(first.published) })
+	return nil
+}
+
+// withoutKept returns the blobs that no kept backup lists.
+func (d *deleter) withoutKept(ctx context.Context, store *repo.Store, kept []catalog.KeptBackup, blobs retiredBlobs) ([]catalog.Digest, error) {
+	if !slices.Equal(kept, d.sparedFor) {
+		d.sparedFor, d.spared = kept, map[catalog.Digest]bool{}
+	}
+	isSpared := func(digest catalog.Digest) bool { return d.spared[digest] }
+	digests := slices.DeleteFunc(slices.Collect(maps.Keys(blobs)), isSpared)
+	for _, k := range kept {
+		if len(digests) == 0 {
+			break
+		}
+		err := savedcatalog.EachBlob(ctx, store.Bucket, k.Key, func(b backup.Blob) error {
+			if b.Gen <= blobs[b.Digest] {
+				d.spared[b.Digest] = true
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, fmt.Errorf("no blobs are deleted while a kept backup is unreadable: %w: "+
+				"recover that object, or give it up with `symkeep bucket discard %s`", err, k.Key)
+		}
+	}
+	return slices.DeleteFunc(digests, isSpared), nil
+}
+
+// keepCatalogs is as long as the trash lasts, so each catalog has the blobs of its good packages, unless they were purged.
+const keepCatalogs = 14 * 24 * time.Hour
+
+// expireCatalogs deletes old catalogs after a backup. previous is the backup before it.
+func (s *Service) expireCatalogs(ctx context.Context, store *repo.Store, previous catalog.BucketRun) error {
+	b := s.Catalog.Bucket()
+	now := b.Upload.At
+	clockMayHaveJumped := now.Sub(cmp.Or(previous.At, now)) > keepCatalogs/2
+	if b.Backup.Key == "" || clockMayHaveJumped || s.hasAlarm(catalog.AlarmClock) {
+		return nil
+	}
+	limit := now.Add(-keepCatalogs)
+	catalogs, err := repo.ListCatalogs(ctx, store.Bucket, limit.Add(-keepCatalogs), limit)
+	if err != nil {
+		return err
+	}
+	for _, o := range catalogs {
+		isLatest := o.Key == b.Upload.Key || o.Key == b.Backup.Key || o.Key == previous.Key
+		if !isExpired(o, limit) || isLatest || b.Chain.Keeps(o.Key) {
+			continue
+		}
+		err := store.Remove(ctx, o.Key)
+		if errors.Is(err, repo.ErrNotOwner) { // the backup has succeeded, and the status says why nothing is deleted
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isExpired(o bucket.Object, limit time.Time) bool {
+	named, _ := catalog.ParseCatalogKey(o.Key)
+	storedLongAgo := !o.Modified.IsZero() && o.Modified.Before(limit) // a wrong clock may have given it a name in the future
+	return named.Before(limit) || storedLongAgo
+}

@@ -1,0 +1,72 @@
+package bucketbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/node/internal/bucketbackup/savedcatalog"
+	"symkeep/raftfsm"
+	"symkeep/raftfsm/backup"
+)
+
+// DiscardBackup deletes a kept backup. It retires the blobs that only this backup has, so the leader deletes them as usual.
+func (s *Service) DiscardBackup(ctx context.Context, r api.DiscardBackupRequest) (st api.BucketStatus, err error) {
+	b, err := s.current(ctx)
+	switch {
+	case err != nil:
+		return st, err
+	case b.ReadOnly:
+		return st, s.rejection(repo.ErrNotBackingUp)
+	case !b.Chain.Keeps(r.Key):
+		return st, fmt.Errorf("backup %.80q is not kept: wanted a name from a line \"kept\" of `symkeep bucket status`: %w", r.Key, catalog.ErrNotFound)
+	case b.Backup.Key == "":
+		return st, fmt.Errorf("this cluster has no complete backup of its own yet: run `symkeep bucket backup` first: %w", catalog.ErrConflict)
+	}
+	audit.Describe(ctx, "discarded the kept backup %s", r.Key)
+	if err := s.deleteKept(ctx, r.Key); err != nil {
+		return st, s.rejection(err)
+	}
+	return s.propose(ctx, raftfsm.RecordChain{Number: b.Number, After: s.Catalog.Bucket().Chain.Newest.Number, Discard: r.Key})
+}
+
+func (s *Service) deleteKept(ctx context.Context, key string) error {
+	store, err := s.Link.Current()
+	if err != nil {
+		return err
+	}
+	if err := s.reconcileChain(ctx, store); err != nil {
+		return err
+	}
+	err = s.retireBlobsOf(ctx, store, key)
+	if err != nil && !savedcatalog.IsLost(err) { // the blobs of a lost catalog stay as unknown objects
+		return err
+	}
+	return store.Remove(ctx, key)
+}
+
+func (s *Service) retireBlobsOf(ctx context.Context, store *repo.Store, key string) error {
+	var unknown []raftfsm.Retiree
+	err := savedcatalog.EachBlob(ctx, store.Bucket, key, func(b backup.Blob) error {
+		row, err := s.Catalog.Blob(b.Digest)
+		if errors.Is(err, catalog.ErrNotFound) || (row.Retired && row.Gen < b.Gen) {
+			unknown, err = append(unknown, raftfsm.Retiree{Digest: b.Digest, Gen: b.Gen}), nil
+		}
+		return err
+	})
+	if err != nil { // the list may be wrong
+		return err
+	}
+	for blobs := range slices.Chunk(unknown, pageRows) {
+		_, err := s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: store.Number, After: s.Catalog.Bucket().Chain.Newest.Number, Retire: blobs})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+// Package bucketbackup manages the bucket of a cluster. It changes the settings, raises the alarms, and runs the leader's tasks: the
+// backup of the catalog, the list of purges, the deletion of objects, and their comparison with the catalog. Package replication
+// copies the blobs. internal/store/bucket/repo/FORMAT.md explains the chain of backups.
+package bucketbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/internal/sys/sleep"
+	"symkeep/node/cluster"
+	"symkeep/node/members"
+	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
+	"symkeep/replication"
+)
+
+const (
+	poll        = 500 * time.Millisecond // of the local catalog
+	firstRetry  = 2 * time.Second
+	lastRetry   = 4 * time.Minute
+	oldAfter    = 3  // times catalog.Bucket.BackupEvery
+	maxRequests = 16 // at a time
+	pageRows    = 1000
+)
+
+// A Service is the part of a node that manages the bucket. It is safe for concurrent use.
+type Service struct {
+	Self       catalog.NodeID
+	Catalog    *raftfsm.FSM
+	Cluster    cluster.Client
+	Members    *members.Directory
+	Peers      *peerapi.Client
+	Link       *repo.Link
+	Blobs      *blobstore.Store
+	Replicator *replication.Replicator
+	Logger     *slog.Logger
+	SetAlarm   func(code catalog.AlarmCode, text string) // an empty text ends the alarm
+	HandOver   func(ctx context.Context, to catalog.NodeID) error
+	PeerAddr   func() string    // of this node
+	Now        func() time.Time // the wall clock
+
+	leading      atomic.Bool
+	hasLost      atomic.Bool               // see watchLost
+	chainChecked atomic.Bool               // this process has compared the chain with the catalog
+	reachedSince atomic.Pointer[time.Time] // nil if the last check of the bucket has failed
+
+	conflict            atomic.Pointer[api.NotBackingUp] // see noteConflict
+	objectionUnreadable atomic.Bool                      // at the last check of the bucket
+	failedCheck         atomic.Pointer[error]            // see checkedSnapshot
+	purgeListRepairs    atomic.Int64                     // counts the comparisons that found the list of purges corrupt
+	lastHandOver        atomic.Pointer[time.Time]        // see handOverIfUnfit
+
+	comparison                   atomic.Pointer[backupComparison] // see watchOtherBackups
+	sinceBackup, sinceComparison pushSearch
+}
+
+// Status returns the state in the local catalog.
+func (s *Service) Status() api.BucketStatus {
+	b := s.Catalog.Bucket()
+	if b.URL == "" {
+		return api.BucketStatus{}
+	}
+	age := s.Now().Sub(b.Since)
+	if !b.Backup.At.IsZero() {
+		age = s.Now().Sub(b.Backup.At)
+	}
+	st := api.BucketStatus{
+		Bucket: b, BackupAgeSeconds: int64(max(age, 0) / time.Second), BackupOld: age > oldAfter*b.BackupEvery(),
+		Waiting: max(0, s.Catalog.Counts().Blobs-b.Blobs), NotBackingUp: s.notBackingUp(b), Problems: s.clusterProblems(b), Unchecked: !s.chainChecked.Load(),
+	}
+	if st.Waiting > 0 {
+		st.WaitingSeconds = int64(s.Catalog.ClusterTime()-s.Replicator.OldestWaiting()) / 1000
+	}
+	for _, a := range s.Catalog.Alarms() {
+		repeatsState := st.NotBackingUp != nil && strings.HasPrefix(a.Text, api.NotBackingUpPrefix)
+		if a.Code == catalog.AlarmBucket && !repeatsState && !slices.Contains(st.Problems, a.Text) {
+			st.Problems = append(st.Problems, fmt.Sprintf("node %s: %s", s.Members.NameOf(a.Node), a.Text))
+		}
+	}
+	return st
+}
+
+func (s *Service) hasAlarm(code catalog.AlarmCode) bool {
+	return slices.ContainsFunc(s.Catalog.Alarms(), func(a catalog.Alarm) bool { return a.Code == code })
+}
+
+// Lead runs the tasks of the leader until ctx ends.
+func (s *Service) Lead(ctx context.Context) error {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	s.leading.Store(true)
+	defer s.leading.Store(false)
+	deletions := &deleter{Service: s}
+	backUp := func(ctx context.Context, store *repo.Store) error { return s.backUp(ctx, store, deletions) }
+	tasks.Go(func() { s.repeat(ctx, repo.Backup, s.backupDue, backUp) })
+	tasks.Go(func() { s.repeat(ctx, repo.Delete, deletions.due, deletions.deleteNext) })
+	tasks.Go(func() { s.repeat(ctx, repo.Compare, s.compareDue, s.compare) })
+	tasks.Go(func() { s.watchAccess(ctx) })
+	purges := purgeList{Service: s}
+	tasks.Go(func() { s.repeat(ctx, repo.Purges, purges.due, purges.upload) })
+	tasks.Go(func() { s.watchLost(ctx) })
+	defer s.SetAlarm(catalog.AlarmBackupOld, "")
+	defer s.SetAlarm(catalog.AlarmNotBackingUp, "")
+	for sleep.For(ctx, firstRetry) {
+		st := s.Status()
+		var old, stopped string
+		if st.BackupOld {
+			old = fmt.Sprintf("the bucket has no complete backup of the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
+		}
+		if st.NotBackingUp != nil && st.NotBackingUp.UnsavedPushes {
+			stopped = st.NotBackingUp.String()
+		}
+		s.SetAlarm(catalog.AlarmBackupOld, old)
+		s.SetAlarm(catalog.AlarmNotBackingUp, stopped)
+	}
+	return nil
+}
+
+// repeat runs a task whenever it is due. After an error it waits, unless an operator acts.
+func (s *Service) repeat(ctx context.Context, work repo.Work, due func(catalog.Bucket) bool, task func(context.Context, *repo.Store) error) {
+	defer s.Link.Note(work, nil)
+	var tried catalog.Bucket
+	var next time.Time
+	for pause := firstRetry; sleep.For(ctx, poll); {
+		b := s.Catalog.Bucket()
+		if b.Number != tried.Number || b.BackupAsked != tried.BackupAsked || b.CompareAsked != tried.CompareAsked {
+			next, pause = time.Time{}, firstRetry
+		}
+		tried = b
+		if b.URL == "" || !due(b) || time.Now().Before(next) {
+			continue
+		}
+		store, err := s.Link.Current()
+		if err == nil {
+			err = task(ctx, store)
+		}
+		if errors.Is(err, catalog.ErrFull) || errors.Is(err, schema.ErrDamaged) {
+			s.handOverIfUnfit(ctx, err)
+		}
+		if errors.Is(err, repo.ErrNotBackingUp) { // the status reports that
+			err = nil
+		}
+		s.Link.Note(work, err)
+		if err == nil || ctx.Err() != nil {
+			pause = firstRetry
+			continue
+		}
+		s.Logger.Warn("task for the bucket failed, will retry", "task", string(work), "err", err)
+		next, pause = time.Now().Add(pause), min(2*pause, lastRetry)
+	}
+}
+
+// isDue reports whether a task has to run again. The wall clock may have been set back.
+func (s *Service) isDue(last catalog.BucketRun, asked uint64, every time.Duration) bool {
+	return asked > last.Index || s.Now().Sub(last.At).Abs() >= every
+}
+
+// eachBlob calls f for the rows whose digest begins with a byte.
+func (s *Service) eachBlob(ctx context.Context, first byte, f func(catalog.Blob) error) error {
+	for after := (catalog.Digest{first}); ctx.Err() == nil; { // no file has the digest that this skips
+		rows, err := s.Catalog.Blobs(after, pageRows)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		for _, row := range rows {
+			if after = row.Digest; after[0] != first {
+				return nil
+			}
+			if err := f(row); err != nil {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,245 @@
+package bucketbackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/auth/audit"
+	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/node/cluster"
+	"symkeep/raftfsm"
+)
+
+const maxKeepLocal = 100 * 365 * 24 * time.Hour
+
+var errUnversioned = fmt.Errorf("the bucket has no versioning, so one wrong delete would destroy the only copy of a cold file: "+
+	"turn versioning on, or add --allow-unversioned: %w", catalog.ErrConflict)
+
+// ShowBucket also works without a leader. Then the answer may be outdated.
+func (s *Service) ShowBucket(ctx context.Context) (api.BucketStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if err := s.Cluster.ConfirmApplied(ctx); err != nil && s.Catalog.ClusterID() == "" {
+		return api.BucketStatus{}, err
+	}
+	return s.Status(), nil
+}
+
+// ListBackups lists the backups in the bucket.
+func (s *Service) ListBackups(ctx context.Context) (list api.BackupList, err error) {
+	store, err := s.Link.Current()
+	if err == nil {
+		list.Backups, err = repo.ListBackups(ctx, store.Bucket)
+	}
+	if err != nil {
+		return list, s.rejection(err)
+	}
+	return list, nil
+}
+
+// SetBucket tests a bucket from every node, and stores its settings.
+func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api.BucketStatus, err error) {
+	old, err := s.current(ctx)
+	if err != nil && (r.URL == "" || !errors.Is(err, repo.ErrNoBucket)) {
+		return st, err
+	}
+	c, err := s.commandFor(ctx, old, r)
+	if err != nil {
+		return st, err
+	}
+	set := &c.Settings
+	if c.Replace {
+		if err := s.checkUnneeded(ctx, old); err != nil {
+			return st, fmt.Errorf("the new bucket is no complete copy with the newest backup %s, and %w", old.Upload.Key, err)
+		}
+	}
+	// Files may be brought back to the nodes also if this cluster cannot write to the bucket.
+	if c.Replace || !old.ReadOnly && (r.URL != "" || set.KeepLocalMillis > 0) {
+		kind := claimSettings
+		if r.URL != "" {
+			kind = claimURL
+		}
+		if err := s.claim(ctx, set, kind); err != nil {
+			if errors.Is(err, errUnversioned) && old.Versioned && set.URL == old.URL { // no more files may become cold
+				_, _ = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: old.Number, Versioned: new(false)}) // or else the next backup records it
+			}
+			return st, err
+		}
+	}
+	if c.Replace {
+		if c.Chain, err = s.resumeChain(ctx, set.URL); err != nil {
+			return st, s.rejection(err)
+		}
+	}
+	audit.Describe(ctx, "set the bucket to %s (keep_local_ms %d, allow_unversioned %t)", set.URL, set.KeepLocalMillis, set.AllowUnversioned)
+	if st, err = s.propose(ctx, c); err == nil && st.Expires != "" && st.Writable() && set.KeepLocalMillis > 0 { // claim has found no such rule
+		return s.propose(ctx, raftfsm.RecordBucketTasks{Number: st.Number, Expires: new("")})
+	}
+	return st, err
+}
+
+// resumeChain returns the place of this cluster in the chain of a bucket that it has used before, or nil if there is no chain.
+func (s *Service) resumeChain(ctx context.Context, url string) (*catalog.Chain, error) {
+	store, err := s.Link.Open(url)
+	if err != nil {
+		return nil, err
+	}
+	defer store.Close()
+	chain, err := repo.ReadChain(ctx, store.Bucket)
+	if err != nil || chain.LastNumber == 0 {
+		return nil, err
+	}
+	if chain.Objection.From != "" { // only a take-over ends an objection
+		return &catalog.Chain{DisplacedBy: chain.LastKey()}, nil
+	}
+	next, err := s.planTakeOver(ctx, store, catalog.Bucket{})
+	if len(next.others) > 0 { // the cluster was set back to a time without this bucket, so an operator has to decide
+		return &catalog.Chain{DisplacedBy: next.others[0].Key}, err
+	}
+	return next.chain, err
+}
+
+func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetBucketRequest) (raftfsm.SetBucket, error) {
+	c := raftfsm.SetBucket{Number: old.Number, Settings: old.BucketSettings, At: s.Now().UTC()}
+	u, err := bucket.Parse(cmp.Or(r.URL, old.URL))
+	if err != nil {
+		return c, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
+	}
+	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil && u.Encrypts() {
+		return c, fmt.Errorf("a URL with sse or kms %w", err)
+	}
+	former, err := bucket.Parse(old.URL)
+	c.Replace = err != nil || !u.SamePlace(former)
+	if c.Replace && s.isCopy(ctx, u, former, old) {
+		if err := s.checkOnlyCopiesAt(ctx, u); err != nil {
+			return c, s.rejection(err)
+		}
+		c.Replace, c.TakeOver = false, !old.ReadOnly // the marks stay, and the leader compares
+	}
+	keep := *cmp.Or(r.KeepLocalMillis, &old.KeepLocalMillis)
+	if keep != 0 && (keep < 1000 || keep > maxKeepLocal.Milliseconds()) {
+		return c, fmt.Errorf("keep_local_ms %d: wanted 0, or a second to 100 years: %w", keep, catalog.ErrInvalid)
+	}
+	if r.AllowUnversioned && keep == 0 && r.URL == "" && r.KeepLocalMillis == nil {
+		return c, fmt.Errorf("--allow-unversioned has no effect without cold files: add --keep-local: %w", catalog.ErrInvalid)
+	}
+	c.Settings.URL, c.Settings.KeepLocalMillis = u.String(), keep
+	c.Settings.AllowUnversioned = keep > 0 && (r.AllowUnversioned || old.AllowUnversioned && !c.Replace)
+	return c, nil
+}
+
+func (s *Service) onlyInBucket(row catalog.Blob) bool {
+	return row.InBucket && row.Refs > 0 && !slices.ContainsFunc(row.Holders, s.Cluster.Alive)
+}
+
+// RemoveBucket stops the use of the bucket, and leaves its objects.
+func (s *Service) RemoveBucket(ctx context.Context, r api.RemoveBucketRequest) (st api.BucketStatus, err error) {
+	b, err := s.current(ctx)
+	if err == nil && !r.LoseFiles {
+		err = s.checkUnneeded(ctx, b)
+	}
+	if err != nil {
+		return st, err
+	}
+	if r.LoseFiles {
+		audit.Describe(ctx, "removed the bucket %s, which had the only copy of %d blobs", b.URL, b.OnlyCopies)
+	}
+	return s.propose(ctx, raftfsm.SetBucket{Number: b.Number, Replace: true, LoseFiles: r.LoseFiles})
+}
+
+// StartBucketBackup asks the leader for a backup.
+func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, err error) {
+	b, err := s.current(ctx)
+	if err != nil {
+		return st, err
+	}
+	err = s.reach(ctx, firstRetry)
+	if err := s.errIfStopped(); err != nil {
+		return st, err
+	}
+	deniedEverywhere := errors.Is(err, bucket.ErrRefused) && len(s.peersWithAccess(ctx, peerapi.BucketTest{URL: b.URL})) == 0
+	if errors.Is(err, repo.ErrNotOwner) || deniedEverywhere { // waiting would not help
+		return st, s.rejection(err)
+	}
+	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskBackup: true})
+}
+
+// StartBucketCompare asks the leader for a comparison.
+func (s *Service) StartBucketCompare(ctx context.Context) (api.BucketStatus, error) {
+	return s.startCompare(ctx, false)
+}
+
+// StartBucketProof asks the leader for a comparison that reads all objects, unless one is running.
+func (s *Service) StartBucketProof(ctx context.Context) (api.BucketStatus, error) {
+	return s.startCompare(ctx, true)
+}
+
+func (s *Service) startCompare(ctx context.Context, all bool) (st api.BucketStatus, err error) {
+	b, err := s.current(ctx)
+	if err != nil {
+		return st, err
+	}
+	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil && all {
+		return st, fmt.Errorf("reading all objects %w", err)
+	}
+	if s.catalogCorruption() != nil {
+		if err := s.errIfStopped(); err != nil {
+			return st, err
+		}
+	}
+	if err := s.reach(ctx, firstRetry); errors.Is(err, repo.ErrNoOwner) { // waiting would not help
+		return st, s.rejection(err)
+	}
+	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true, AskProof: all})
+}
+
+// current returns the newest record of the bucket, also with repo.ErrNoBucket.
+func (s *Service) current(ctx context.Context) (b catalog.Bucket, err error) {
+	if err := s.Cluster.ConfirmApplied(ctx); err != nil {
+		return b, err
+	}
+	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureBucket); err != nil {
+		return b, fmt.Errorf("a bucket %w", err)
+	}
+	if b = s.Catalog.Bucket(); b.URL == "" {
+		return b, repo.ErrNoBucket
+	}
+	return b, nil
+}
+
+func (s *Service) propose(ctx context.Context, c raftfsm.Command) (api.BucketStatus, error) {
+	_, err := s.Cluster.Propose(ctx, c)
+	return s.Status(), err
+}
+
+// checkUnneeded returns an error if the bucket has the only copy of a blob. The catalog checks that too, but counts dead holders.
+func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
+	if b.OnlyCopies > 0 {
+		return fmt.Errorf("the bucket has the only copy of %d blobs: run `symkeep bucket set --keep-local all`, "+
+			"and wait until `symkeep bucket status` shows that the nodes have all blobs, which unfinished pushes can delay; "+
+			"if the bucket is gone for good, see `symkeep bucket remove --lose-files`: %w", b.OnlyCopies, catalog.ErrConflict)
+	}
+	if b.Blobs == 0 || !slices.ContainsFunc(s.Members.All(), func(m catalog.Member) bool { return !s.Cluster.Alive(m.ID) }) {
+		return nil
+	}
+	for first := range 256 {
+		err := s.eachBlob(ctx, byte(first), func(row catalog.Blob) error {
+			if s.onlyInBucket(row) {
+				return fmt.Errorf("the bucket has the only copy of blob %s outside of nodes that are down: start or remove them first: %w", row.Digest, catalog.ErrConflict)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,189 @@
+package bucketbackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/internal/sys/sleep"
+	"symkeep/node/cluster"
+	"symkeep/node/internal/bucketbackup/savedcatalog"
+	"symkeep/raftfsm"
+)
+
+// TakeOverBucket makes this cluster the owner, unless a newer backup has packages that it never had.
+func (s *Service) TakeOverBucket(ctx context.Context) (api.BucketStatus, error) {
+	return s.takeOver(ctx, false)
+}
+
+// TakeOverDespiteNewer makes this cluster the owner, and keeps the newer backups that have other packages.
+func (s *Service) TakeOverDespiteNewer(ctx context.Context) (api.BucketStatus, error) {
+	return s.takeOver(ctx, true)
+}
+
+func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.BucketStatus, err error) {
+	b, err := s.current(ctx)
+	if err != nil {
+		return st, err
+	}
+	store, err := s.Link.Current()
+	if err != nil {
+		return st, s.rejection(err)
+	}
+	next, err := s.planTakeOver(ctx, store, b)
+	if err != nil {
+		return st, s.rejection(err)
+	}
+	if len(next.others) > 0 && !despiteNewer {
+		return st, s.errOtherPackages(&next.backupComparison)
+	}
+	revived, err := savedcatalog.Revived(ctx, store.Bucket, s.Catalog) // the leader will replace the list
+	if err != nil && !isUnusable(err) {
+		return st, s.rejection(err)
+	}
+	if err := s.claim(ctx, &b.BucketSettings, claimTakeOver); err != nil {
+		return st, err
+	}
+	sleep.For(ctx, 2*repo.OwnerValid) // until the former owner has noticed
+	chain, err := repo.ReadChain(ctx, store.Bucket)
+	if err != nil {
+		return st, s.rejection(err)
+	}
+	if !chain.Newest.Is(next.chainEnd) {
+		return st, fmt.Errorf("the bucket got the backup %s during the take-over: repeat the command: %w", chain.LastKey(), catalog.ErrConflict)
+	}
+	if slices.Contains(chain.Unreadable, repo.ObjectionKey) { // the new link ends only an objection that can be read
+		if err := store.Object(ctx, repo.Objection{}); err != nil {
+			return st, s.rejection(err)
+		}
+		s.objectionUnreadable.Store(false)
+	}
+	c := raftfsm.SetBucket{Number: b.Number, Settings: b.BucketSettings, TakeOver: true, At: s.Now().UTC(), Chain: next.chain}
+	st, err = s.propose(ctx, c)
+	st.Revived = revived
+	if err != nil || next.chain == nil || next.chain.Newest.Number == 0 {
+		return st, err
+	}
+	if err := store.Publish(ctx, next.chain.Newest); err != nil {
+		s.Logger.Warn("link of the take-over not written, the leader will retry", "err", err)
+	}
+	return st, nil
+}
+
+func (s *Service) errOtherPackages(c *backupComparison) error {
+	advice := "add --despite-newer, which keeps that backup in the bucket; restoring it instead would lose packages"
+	if s.restoreLosesNothing(c) {
+		advice = "it also contains all of this cluster's packages, so restore it with `symkeep backup restore` (--despite-newer would continue without them)"
+	}
+	other := c.others[0]
+	return fmt.Errorf("the newer backup %s has %s that this cluster never had (%s), so nothing was changed: %s: %w",
+		other.Key, render.Count(other.Count, "package"), render.PackageNames(other.Packages), advice, catalog.ErrConflict)
+}
+
+// A takeOverPlan says how this cluster would continue the history of a bucket.
+type takeOverPlan struct {
+	backupComparison
+	chain *catalog.Chain // keeps the other and the unreadable backups; nil below the feature level
+}
+
+// planTakeOver only reads the bucket. b is this cluster's record of it.
+func (s *Service) planTakeOver(ctx context.Context, store *repo.Store, b catalog.Bucket) (plan takeOverPlan, err error) {
+	found, err := repo.ReadChain(ctx, store.Bucket)
+	if err != nil {
+		return plan, err
+	}
+	plan.backupComparison = backupComparison{chainEnd: found.Newest, ownerSince: b.Since, index: s.Catalog.AppliedIndex()}
+	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil {
+		if found.LastNumber > 0 {
+			return plan, fmt.Errorf("the bucket has the newer backup %s, and its chain %w", found.LastKey(), err)
+		}
+		return plan, nil
+	}
+	last := b.Chain.Newest
+	if found.Newest.Displaces(last) {
+		last = found.Newest
+	}
+	newer, err := s.compareNewerBackups(ctx, store, b, last, found.Objection)
+	if err != nil {
+		return plan, err
+	}
+	keep := slices.Concat(b.Chain.Kept, last.Kept)
+	for _, other := range newer {
+		if (catalog.Chain{Kept: keep}).Keeps(other.Key) {
+			continue
+		}
+		if other.Count > 0 {
+			plan.others = append(plan.others, other)
+		}
+		if other.Count > 0 || other.Unreadable { // an operator may still recover an unreadable one
+			keep = append(keep, catalog.KeptBackup{Key: other.Key, Packages: other.Count})
+		}
+	}
+	plan.chain = &catalog.Chain{}
+	for _, k := range keep {
+		_, err := store.Stat(ctx, k.Key)
+		if err != nil && !isUnusable(err) {
+			return plan, err
+		}
+		if !errors.Is(err, bucket.ErrMissing) && !plan.chain.Keeps(k.Key) {
+			plan.chain.Kept = append(plan.chain.Kept, k)
+		}
+	}
+	if found.LastNumber > last.Number { // the last link is unreadable, so it is rebuilt from the newest catalog
+		last = catalog.ChainLink{Layout: catalog.ChainLayout, Number: found.LastNumber, Key: last.Key}
+		for _, other := range newer {
+			last.Key = max(last.Key, other.Key)
+		}
+	}
+	if last.Number > 0 { // a new link displaces every copy of this cluster at once
+		last.Number++
+		last.TakeOver, last.Kept, last.State = last.Number, plan.chain.Kept, s.Catalog.Info().Hash
+		plan.chain.Newest = last
+	}
+	return plan, nil
+}
+
+// compareNewerBackups compares this cluster with the newest readable backup of each history: the chain that ends with last, a
+// cluster that has objected, and a cluster that writes no links. The result includes the unreadable backups on the way.
+func (s *Service) compareNewerBackups(ctx context.Context, store *repo.Store, b catalog.Bucket, last catalog.ChainLink, objection repo.Objection) ([]savedcatalog.Difference, error) {
+	var newer []savedcatalog.Difference
+	for link := last; link.Key != ""; {
+		isAncestor := link.Number > 0 && (link.Is(b.Chain.Newest) || link.State == b.Chain.Restored)
+		if isAncestor {
+			break
+		}
+		other, err := s.compareWith(ctx, store, link.Key)
+		if err != nil {
+			return nil, err
+		}
+		newer = append(newer, other)
+		if !other.Unreadable {
+			break
+		}
+		link, err = repo.Predecessor(ctx, store.Bucket, link)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if objection.Against >= last.TakeOver && objection.Backup != "" && objection.Backup != b.Chain.Newest.Key {
+		other, err := s.compareWith(ctx, store, objection.Backup)
+		if err != nil {
+			return nil, err
+		}
+		newer = append(newer, other)
+	}
+	after := cmp.Or(last.Key, b.Upload.Key)
+	catalogs, err := repo.SearchCatalogs(ctx, store.Bucket, after)
+	if err != nil {
+		return nil, err
+	}
+	unlinked, err := s.compareUnlinked(ctx, store, catalogs, after)
+	return append(newer, unlinked...), err
+}

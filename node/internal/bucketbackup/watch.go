@@ -1,0 +1,155 @@
+package bucketbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/internal/sys/sleep"
+)
+
+const (
+	reachEvery       = time.Minute
+	leaderReachEvery = 15 * time.Second // much shorter than catalog.ObjectionTime
+	lostEvery        = 10 * time.Second
+	handOverEvery    = 10 * time.Second
+	expiryWarning    = 3 * 24 * time.Hour // a SAS may last only seven days
+)
+
+// Run checks regularly that this node may use the bucket, and updates its alarm, until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	defer s.Link.Close()
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() { s.watchOtherBackups(ctx) })
+	var reached time.Time
+	var failed error
+	for sleep.For(ctx, poll) {
+		every := reachEvery
+		if _, failing := s.Link.Problem(); failing || failed != nil {
+			every = firstRetry
+		} else if s.leading.Load() {
+			every = leaderReachEvery
+		}
+		if s.Catalog.Bucket().URL == "" {
+			s.Link.Close()
+			s.chainChecked.Store(true)
+			s.conflict.Store(nil)
+			reached = time.Time{}
+		} else if time.Since(reached) >= every {
+			err := s.reach(ctx, testTime)
+			s.noteReach(err)
+			if err == nil && failed != nil {
+				s.Replicator.Hurry()
+			}
+			reached, failed = time.Now(), err
+		}
+		s.SetAlarm(catalog.AlarmBucket, s.alarmText())
+	}
+	return nil
+}
+
+// reach returns nil also if the catalog says that the cluster is displaced, because that is no problem of this node.
+func (s *Service) reach(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	store, err := s.Link.Current()
+	if err != nil {
+		return err
+	}
+	if s.Catalog.Bucket().ReadOnly {
+		_, err = store.Owner(ctx)
+		if isUnusable(err) { // the take-over replaces the object
+			return nil
+		}
+		return explainTimeout(err)
+	}
+	err = s.reconcileChain(ctx, store)
+	s.noteConflict(err)
+	if errors.Is(err, repo.ErrNotBackingUp) {
+		return nil
+	}
+	return explainTimeout(err)
+}
+
+func (s *Service) noteReach(err error) {
+	if err == nil {
+		s.reachedSince.CompareAndSwap(nil, new(time.Now()))
+		s.chainChecked.Store(true)
+	} else {
+		s.reachedSince.Store(nil)
+	}
+	if !errors.Is(err, catalog.ErrUnavailable) { // a missing leader is no problem of the bucket
+		s.Link.Note(repo.Reach, err)
+	}
+}
+
+func explainTimeout(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errors.New("the bucket does not answer: check its server, its endpoint and the firewall")
+	}
+	return err
+}
+
+// alarmText returns the worst problem of this node. The leader also reports the problems of the cluster.
+func (s *Service) alarmText() string {
+	b := s.Catalog.Bucket()
+	text, _ := s.Link.Problem()
+	shared := s.clusterProblems(b)
+	hasSecondCluster := b.Chain.DisplacedBy != "" || b.Chain.Objector != ""
+	reportsShared := s.leading.Load() && (text == "" || hasSecondCluster)
+	if len(shared) > 0 && (reportsShared || s.conflict.Load() != nil) {
+		return shared[0]
+	}
+	if text == "" && s.hasLost.Load() {
+		return "some files are neither on a node nor in the bucket, so a restore lacks them too: see `symkeep package list --lost`"
+	}
+	if store, err := s.Link.Current(); text == "" && err == nil {
+		if end := store.CredentialsExpire(); !end.IsZero() && end.Sub(s.Now()) < expiryWarning {
+			return fmt.Sprintf("the SAS token expires at %s: put a new one into the file of --bucket-credentials-file", render.Stamp(end))
+		}
+	}
+	return text
+}
+
+// clusterProblems returns the problems that concern the whole cluster, the worst first.
+func (s *Service) clusterProblems(b catalog.Bucket) (problems []string) {
+	switch stopped := s.notBackingUp(b); {
+	case b.URL == "", b.ReadOnly: // a restored cluster has no problem with the bucket, and stays healthy with cold files
+	case stopped != nil:
+		problems = append(problems, stopped.String())
+	case b.Chain.Objector != "":
+		problems = append(problems, repo.Objected(b.Chain.Objector).Error())
+	case s.objectionUnreadable.Load():
+		problems = append(problems, repo.DeletionsPaused(repo.ObjectionKey).Error())
+	}
+	if b.Compare.Archived > 0 || b.Upload.Archived > 0 && b.Upload.Index > b.Compare.Index {
+		problems = append(problems, "the bucket has archived objects: restore them, remove the lifecycle rule that moved them, and run `symkeep bucket compare`")
+	}
+	if b.Writable() && b.Expires != "" {
+		problems = append(problems, repo.Expiring(b.Expires).Error()+", and run `symkeep bucket compare`")
+	}
+	if b.Writable() && b.KeepLocalMillis > 0 && !b.Versioned && !b.AllowUnversioned {
+		problems = append(problems, "the bucket has no versioning any more, so no more files become cold: turn it on, and run `symkeep bucket compare`")
+	}
+	return problems
+}
+
+// watchLost lets the leader raise the alarm while a needed blob has no copy, as after the bucket has lost a cold file.
+func (s *Service) watchLost(ctx context.Context) {
+	defer s.hasLost.Store(false)
+	for pause := lostEvery; sleep.For(ctx, pause); {
+		began := time.Now()
+		if fewest, some := s.Catalog.MinHolders(0); !some || fewest > 0 || s.Status().Waiting == 0 {
+			s.hasLost.Store(false)
+		} else if lost, err := s.Replicator.Lost(ctx, nil); err == nil {
+			s.hasLost.Store(lost.Needed > 0)
+		}
+		pause = lostEvery + 100*time.Since(began) // the count reads the rows of all blobs
+	}
+}

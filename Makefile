@@ -14,6 +14,7 @@ SEED     ?= 1
 DURATION ?= 60m
 NODES    ?=
 STEP     ?=
+RACE     ?= 0
 CORPUS   ?= corpus
 N        ?= 20000
 ROUNDS   ?= 5
@@ -34,16 +35,16 @@ BENCH_PARTS := $(subst $(comma), ,$(PARTS))
 help: ## list the targets
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-build: ## build bin/symkeep, static
+build: ## build bin/symkeep as a static binary
 	$(BUILD) -o $(BIN) ./cmd/symkeep
 
-install: build ## install the program, its man pages, completions, kits and unit: make install PREFIX=~/.local
+install: build ## install the binary, man pages, completions, kits and systemd unit: make install PREFIX=~/.local
 	@scripts/share.sh tmp/share $(BIN) $(PREFIX)/bin
 	mkdir -p $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/symkeep
 	cp -R tmp/share/. $(DESTDIR)$(PREFIX)
 
-dist: build ## archives for all systems, deb and rpm packages, and their checksums, in dist
+dist: build ## build release archives, deb and rpm packages and checksums into dist
 	@scripts/dist.sh
 
 cross: ## build for Linux, Windows and macOS into dist: make cross SYSTEMS=windows/amd64
@@ -53,22 +54,22 @@ cross: ## build for Linux, Windows and macOS into dist: make cross SYSTEMS=windo
 	  GOOS=$${t%/*} GOARCH=$${t#*/} $(BUILD) -o dist/symkeep-$${t%/*}-$${t#*/}$$ext ./cmd/symkeep || exit 1; \
 	done
 
-needs: ## install the programs that tests run (Debian 12, with apt)
+needs: ## install the tools that the tests use (Debian 12, with apt)
 	@scripts/need.sh $(NEEDS)
 
 # The race detector would slow down inflating so much that it takes half of the time of some tests.
-test test-full test-release: GOFLAGS += -gcflags=github.com/klauspost/compress/flate=-race=false
+test-full test-release $(if $(filter 1,$(RACE)),test): GOFLAGS += -gcflags=github.com/klauspost/compress/flate=-race=false
 
-test: build ## the check for every change: all tests without the tag slow; needs no root
-	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
+test: build ## run the quick tests, which do not need root; RACE=1 adds the race detector
+	@RACE=$(RACE) SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
 needs-full: needs
 	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu samply perf stacktexts causes buckets
 
-test-full: needs-full build ## every test, as root on an idle machine; STEP=packages, e2e, timed or torture runs one step
+test-full: needs-full build ## run all tests, as root on an idle machine; STEP=packages, e2e, timed or torture runs one step
 	@SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh full $(STEP)
 
-test-release: needs-full ## like test-full, but all with the race detector; STEP=race or torture runs one step
+test-release: needs-full ## like test-full, but with the race detector everywhere; STEP=race or torture runs one step
 	CGO_ENABLED=1 $(BUILD) -race -o tmp/symkeep-race ./cmd/symkeep
 	@SYMKEEP_BIN=$(CURDIR)/tmp/symkeep-race scripts/test.sh release $(STEP)
 
@@ -78,7 +79,7 @@ test-toolchains: build ## push and debug projects that current compilers and lin
 	PATH="$$(scripts/cachedir.sh)/toolchains/bin:$$PATH" SYMKEEP_BIN=$(CURDIR)/$(BIN) \
 	  go test -tags slow,toolchains -count 1 -timeout 30m -v ./e2e -run '^Test(Toolchains.*|OutOfTreeSources|PatchedExecutable)$$'
 
-lint: ## gofmt, go vet, and golangci-lint on code that is newer than the first release
+lint: ## run gofmt, go vet for Linux, Windows and macOS, and golangci-lint
 	@scripts/lint.sh
 
 .PHONY: vuln
@@ -89,18 +90,18 @@ vuln: ## search Go and the modules for known vulnerabilities; without a network:
 fuzz: ## run every fuzz target for FUZZTIME each: make fuzz FUZZTIME=5m TARGETS="pe pdb"; stops at a crasher
 	@scripts/fuzz.sh $(FUZZTIME) $(TARGETS)
 
-corpus: build ## check a folder of symbol files, and serve it: make corpus CORPUS=DIR; prints expected against found
+corpus: build ## validate and serve a directory of symbol files with known results: make corpus CORPUS=DIR
 	@scripts/need.sh cab curl debuggers node truth
 	SYMKEEP_CORPUS=$(CORPUS) go test -tags corpus -count 1 -v -run Corpus ./internal/validate
 	SYMKEEP_CORPUS=$(CORPUS) go test -tags corpus -count 1 -run Corpus ./internal/store/cab
 	SYMKEEP_CORPUS=$(CORPUS) SYMKEEP_BIN=$(CURDIR)/$(BIN) go test -tags corpus -count 1 -v -timeout 20m -run 'Test(Truth|Served|Indexed)Corpus' ./e2e
 
-mutate: ## damage files of the corpus at random, held against other tools: make mutate CORPUS=DIR N=20000 SEED=1 FAMILY=wasm
+mutate: ## corrupt corpus files at random, and compare the verdicts with other tools: make mutate CORPUS=DIR N=20000 SEED=1 FAMILY=wasm
 	@scripts/need.sh debuggers node truth
 	SYMKEEP_CORPUS=$(CORPUS) SYMKEEP_MUTANTS=$(N) SYMKEEP_SEED=$(SEED) SYMKEEP_FAMILY=$(FAMILY) nice -n 10 \
 	  go test -tags corpus,slow -count 1 -timeout 12h -v -run 'TestMutate$$' ./internal/validate
 
-sweep: build ## check all programs of this machine and of npm packages: no panic, no false error
+sweep: build ## validate all binaries on this machine and in some npm packages, to find panics and false errors
 	@scripts/need.sh debuggers node truth sweep
 	SYMKEEP_BIN=$(CURDIR)/$(BIN) nice -n 10 go test -tags sweep -count 1 -timeout 1h -v -run TestSweep ./e2e
 
@@ -112,7 +113,7 @@ cd tmp/bench-base && $(BUILD) -o ../symkeep-base ./cmd/symkeep
 rm -rf tmp/bench-base
 endef
 
-bench: build ## measure beside other programs: make bench PARTS=serve,stacks; or beside a commit: make bench BASE=HEAD
+bench: build ## benchmark against other tools: make bench PARTS=serve,stacks; or against a commit: make bench BASE=HEAD
 ifneq ($(BASE),)
 	@scripts/need.sh debuggers
 	$(call build-base,$(BASE))
@@ -138,21 +139,21 @@ ifneq ($(if $(PARTS),$(filter failover,$(BENCH_PARTS)),all),)
 endif
 endif
 
-microbench: ## the benchmarks of single packages
+microbench: ## run the Go benchmarks of individual packages
 	go test -run '^$$' -bench . -benchtime 1s ./internal/store/cab ./internal/symid ./raftfsm ./replication
 
-peers: build ## measure symkeep beside other tools on the same files, checks and identification: make peers CORPUS=DIR ROUNDS=5
+peers: build ## compare the speed of validation and identification with other tools: make peers CORPUS=DIR ROUNDS=5
 	@scripts/need.sh debuggers node truth
 	SYMKEEP_CORPUS=$(CORPUS) SYMKEEP_ROUNDS=$(ROUNDS) SYMKEEP_BIN=$(CURDIR)/$(BIN) \
 	  go test -tags corpus -count 1 -timeout 1h -v -run TestPeers ./e2e
 
-torture: build ## faults of every kind under load, as root: make torture SEED=1 DURATION=60m NODES=4
+torture: build ## inject random faults into a cluster under load, as root: make torture SEED=1 DURATION=60m NODES=4
 	@scripts/need.sh mail net
 	go build -o tmp/torture ./e2e/torture
 	$(CURDIR)/tmp/torture -seed $(SEED) -duration $(DURATION) $(if $(NODES),-nodes $(NODES))
 
-demo: build ## three nodes, a good and a failed push, and the debuggers that are installed; needs no root
+demo: build ## start three nodes, push a good and a broken package, and try the installed debuggers
 	@scripts/demo.sh
 
-clean: ## remove what the other targets made
+clean: ## remove all build output
 	rm -rf bin dist tmp

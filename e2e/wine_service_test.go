@@ -253,6 +253,11 @@ func (s *wineService) awaitFiles(t *testing.T, pattern string, exist bool) {
 func (w *wine) buildNode(t *testing.T, name string) {
 	w.write(t, "overlay.json", []byte(`{"Replace": {"../cmd/symkeep/wine_delete.go": "testdata/wine_delete.go"}}`))
 	w.build(t, name, "-overlay", filepath.Join(w.dir, "overlay.json"), "symkeep/cmd/symkeep")
+	w.patchUDP(t, name)
+}
+
+// patchUDP lets a Go binary open UDP sockets under Wine.
+func (w *wine) patchUDP(t *testing.T, name string) {
 	program, err := os.ReadFile(filepath.Join(w.dir, name))
 	// Wine refuses SIO_UDP_NETRESET, which Go sends to every UDP socket. Send SIO_UDP_CONNRESET twice instead.
 	netReset, connReset := []byte("\xbb\x0f\x00\x00\x98"), []byte("\xbb\x0c\x00\x00\x98") // MOVL $code, BX

@@ -1,5 +1,5 @@
 #!/bin/sh
-# lint.sh runs gofmt and go vet on all code, and golangci-lint on the code that is newer than the first release.
+# lint.sh runs gofmt on all code, go vet for Linux, Windows and macOS, and golangci-lint on the code that is newer than the first release.
 # If golangci-lint is not on the path, lint.sh installs it below the folder of scripts/cachedir.sh. It uses conda-forge
 # if micromamba is installed, which takes seconds. Otherwise it compiles the Go module.
 set -eu
@@ -14,7 +14,15 @@ if [ -n "$unformatted" ]; then
 fi
 
 # Both tools use the same build tags, so each package is compiled once.
-go vet -tags "$(sed -n 's/^ *build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')" ./...
+GOOS=linux go vet -tags "$(sed -n 's/^ *build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')" ./...
+
+# CI cannot run the code for Windows and macOS, but it can check that this code and its tests compile.
+GOOS=windows GOARCH=amd64 go vet ./...
+GOOS=darwin GOARCH=arm64 go vet ./...
+
+if command -v actionlint >/dev/null 2>&1; then
+	actionlint .github/workflows/*.yml
+fi
 
 first=$(awk '$1 == "new-from-rev:" {print $2}' .golangci.yml)
 if ! git cat-file -e "$first^{commit}" 2>/dev/null; then

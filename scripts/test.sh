@@ -1,7 +1,7 @@
 #!/bin/bash
 # test.sh runs the tests for the Makefile, which builds SYMKEEP_BIN first.
 #
-#   test.sh quick              the tests without the tag slow, in groups that run side by side
+#   test.sh quick              the tests without the tag slow, in groups that run side by side; RACE=1 adds the race detector
 #   test.sh full [STEP...]     every test, in the steps packages, e2e, timed and torture
 #   test.sh release [STEP...]  every test with the race detector, one package at a time, in the steps race and torture
 #
@@ -14,13 +14,13 @@ unset SYMKEEP_TEST_BUSY
 # By default the race detector sleeps a second at exit, and remaps its shadow memory for each buffer above 64 KiB.
 export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressions=\"$PWD/node/testdata/races.txt\""
 
-# The quick and the full run use the race detector for these packages, whose goroutines share memory.
+# RACE=1 and the full run use the race detector for these packages, whose goroutines share memory.
 concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|bucket/download|diskcache)|testenv/memnet))(/|$)'
 
 # Of those, the detector skips these, whose tests spend their time in the catalog.
 sequential='^symkeep/node/(retention|statistics)$'
 
-# The package node simulates whole clusters, which takes four times as long with the detector. So the quick run uses it only for
+# The package node simulates whole clusters, which takes four times as long with the detector. So RACE=1 uses it only for
 # this test, and for the test that second_cluster chooses.
 clusters='^TestThreeNodes$'
 
@@ -68,12 +68,12 @@ run() {
 # shellcheck disable=SC2086 # lists of packages
 group() {
 	case $1 in
-	e2e) [ "$(go env GOOS)" != linux ] || run e2e -timeout 30m -parallel 4 ./e2e ;;
-	concurrent) CGO_ENABLED=$race run concurrent -timeout 30m -parallel 4 -race="$race" $raced ;;
-	clusters) CGO_ENABLED=$race run clusters -timeout 30m -parallel 4 -race="$race" -run "$clusters|^$second\$" ./node ;;
+	e2e) [ "$(go env GOOS)" != linux ] || run e2e -tags "$browser" -timeout 30m -parallel 4 ./e2e ;;
+	concurrent) CGO_ENABLED=1 run concurrent -timeout 30m -parallel 4 -race $raced ;;
+	clusters) CGO_ENABLED=1 run clusters -timeout 30m -parallel 4 -race -run "$clusters|^$second\$" ./node ;;
 	others)
 		renice -n 5 -p $$ >/dev/null || true # so that this group ends last
-		run others -timeout 30m -parallel 4 -skip "$clusters" $others
+		run others -timeout 30m -parallel 4 -skip "$skipped" $others
 		;;
 	esac
 }
@@ -143,25 +143,49 @@ summary() {
 	"$gotestsum" --format none --raw-command -- cat "$events"/*.json
 }
 
-status=0
-case ${1:-} in
-quick)
+# quick runs the tests without the slow tag, and sets status.
+quick() {
 	prepare
 	list
-	others=$(grep -Fxv -e "$raced" -e symkeep/e2e <<<"$all")
-	second=$(second_cluster)
-	race=1
-	CGO_ENABLED=1 go build -race runtime/cgo 2>/dev/null || race=0
-	export events gotestsum race clusters second raced others
+	others=$(grep -Fxv symkeep/e2e <<<"$all")
+	local groups=(e2e others) skipped='^$' second='' browser=''
+
+	case ${RACE:-0} in
+	0) ;;
+	1)
+		CGO_ENABLED=1 go build -race runtime/cgo || { echo "test.sh: the race detector needs a C compiler: install one, or omit RACE=1" >&2; exit 1; }
+		groups=(e2e clusters concurrent others)
+		others=$(grep -Fxv "$raced" <<<"$others")
+		skipped=$clusters
+		second=$(second_cluster)
+		;;
+	*) echo "test.sh: RACE must be 0 or 1, not $RACE" >&2; exit 2 ;;
+	esac
+
+	# The library that controls Chromium is slow to compile, so leave it out where the browser test would be skipped anyway.
+	if [ -n "${CI:-}" ] || command -v chromium chromium-browser google-chrome >/dev/null; then
+		browser=browser
+	fi
+
+	export events gotestsum clusters second skipped raced others browser
 	export -f run group
-	# Two groups run at a time. The last one has many short packages, which keep all processors busy to the end.
+	# Two groups run at a time. The last one has many short packages, which keep all CPUs busy to the end.
 	# shellcheck disable=SC2016 # expanded by the inner shell
-	printf '%s\n' e2e clusters concurrent others | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1
+	printf '%s\n' "${groups[@]}" | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1
 	summary || status=1
-	[ $race = 0 ] || echo "The second cluster test with the race detector was $second."
-	[ $race = 1 ] || echo "The tests ran without the race detector, because it needs a C compiler."
+
+	if [ -n "$second" ]; then
+		echo "The second cluster test with the race detector was $second."
+	else
+		echo "The race detector was off. \`make test RACE=1\` turns it on."
+	fi
+	[ -n "$browser" ] || echo "The browser test did not run, because Chromium is not installed."
 	echo "The slow tests did not run. \`make test-full\` runs them."
-	;;
+}
+
+status=0
+case ${1:-} in
+quick) quick ;;
 full) steps full 'packages e2e timed torture' "${*:2}" ;;
 release) steps release 'race torture' "${*:2}" ;;
 *)

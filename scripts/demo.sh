@@ -26,8 +26,8 @@ expect() {
 	prompt "${line# }"
 	"$@" </dev/null >$dir/output 2>$dir/command.log || status=$?
 	cat $dir/output
-	[ $status = "$want" ] || die "$1: exit status $status, wanted $want"
-	[ -z "$pattern" ] || grep -q "$pattern" $dir/output || die "$1: the output lacks \"$pattern\""
+	[ $status = "$want" ] || die "$1: exit status $status, expected $want"
+	[ -z "$pattern" ] || grep -q "$pattern" $dir/output || die "$1: the output does not contain \"$pattern\""
 }
 show() { expect 0 '' "$@"; }
 
@@ -45,7 +45,7 @@ llvm() {
 
 same() {
 	[ -s "$1" ] && [ "$(sha256sum <"$1")" = "$(sha256sum <"$2")" ] || die "the download $1 differs from $2"
-	echo "the download has the same bytes as $2"
+	echo "the download is identical to $2"
 }
 
 # await WHAT COMMAND... repeats a command until it succeeds.
@@ -67,7 +67,7 @@ stop_nodes() {
 	for pid in $pids; do ended "$pid" || kill "$pid"; done
 	for pid in $pids; do await "process $pid to stop" ended "$pid"; done
 	rm $dir/n?.pid
-	echo "stopped the nodes of the demo"
+	echo "stopped the demo nodes"
 }
 
 report_failure() {
@@ -80,9 +80,9 @@ taken() { grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$1") [0-9A-F:]+ (0A|07)
 create_token() { SYMKEEP_TOKEN=$($bin token create --data-dir $dir/n1 --role operator demo 2>$dir/command.log); }
 
 start_nodes() {
-	say "Three nodes"
+	say "Start three nodes"
 	for base in 8480 18480 28480 38480 ''; do
-		[ -n "$base" ] || die "found no nine free ports from 8480, 18480, 28480 or 38480: stop a program that uses them"
+		[ -n "$base" ] || die "the demo needs nine consecutive free ports, starting at 8480, 18480, 28480 or 38480"
 		for port in $(seq $base $((base + 8))); do taken "$port" && continue 2; done
 		break
 	done
@@ -140,7 +140,7 @@ compile_c() {
 			rm -f $build/app
 			skip "a C program for Linux: needs gcc or clang, the C library for linking, and strip"
 		elif try "$cc" -g -Wl,--build-id -o $build/app $dir/src/app.c && try strip -o $desk/app $build/app; then
-			echo "$cc has compiled $build/app"
+			echo "$cc compiled $build/app"
 			break
 		fi
 	done
@@ -148,9 +148,9 @@ compile_c() {
 	if try "$(llvm clang)" --target=x86_64-pc-windows-msvc -g -gcodeview -c -o $dir/app.obj $dir/src/app.c &&
 		try "$(llvm lld-link)" /debug /nodefaultlib /entry:main /subsystem:console /pdbaltpath:app.pdb /out:$build/app.exe $dir/app.obj; then
 		cp $build/app.exe $desk
-		echo "clang has compiled $build/app.exe and app.pdb"
+		echo "clang compiled $build/app.exe and app.pdb"
 	else
-		skip "a program for Windows, and the readers of its PDB: needs clang and lld-link"
+		skip "the Windows binary and its PDB: needs clang and lld-link"
 	fi
 	dump_syms $build/app >$build/app.sym 2>>$dir/tools.txt || rm $build/app.sym
 }
@@ -161,13 +161,13 @@ push_packages() {
 		--source-root "hello=$dir/src" --source-root ".=$(go env GOROOT)/src" $build
 	rm -r $dir/src
 
-	say "The next build pushes a program that a full disk has cut off. The package fails, and the exit status is 3"
+	say "The next build pushes a truncated binary. The package fails, and the exit status is 3"
 	head -c 500000 $build/hello >$dir/cut/hello
 	expect 3 ELF-TRUNC $bin push --server "https://$first" --product demo --version 1.1 $dir/cut
 }
 
 fetch_symbols() {
-	say "A developer has only stripped programs, and downloads their symbols from the third node"
+	say "A developer has only stripped binaries, and downloads their debug symbols from the third node"
 	show $bin fetch --server "https://$third" --output $dir/symbols $desk
 	same $dir/symbols/.build-id/*/"${go_id#??}.debug" $build/hello
 
@@ -178,7 +178,7 @@ fetch_symbols() {
 
 run_elfutils() {
 	has debuginfod-find || { skip "elfutils: needs debuginfod-find" && return; }
-	say "elfutils downloads the debug information for a build id"
+	say "elfutils downloads the debug information for a build ID"
 	show debuginfod-find debuginfo "$go_id"
 	same "$(cat $dir/output)" $build/hello
 }
@@ -187,13 +187,13 @@ run_gdb() {
 	if [ -f $desk/app ]; then set -- app main 'app\.c'; else set -- hello main.main 'hello\.go'; fi
 	try gdb -nx -batch -ex "info line $2" "$build/$1" || { skip "gdb: needs a gdb that reads $build/$1" && return; }
 	if ! try gdb -nx -batch -ex 'set debuginfod enabled on' || ! gdb --configuration | grep -q -e --with-debuginfod; then
-		say "This gdb cannot download symbols, so it reads them from the folder"
+		say "This gdb cannot download symbols, so it reads them from the download directory"
 		expect 0 "$3" gdb -nx -batch -iex "set debug-file-directory $dir/symbols" -ex "info line $2" "$desk/$1"
 	elif [ "$1" = app ]; then
 		say "gdb lists the source of a stripped program. Only the cluster still has the source file"
 		expect 0 'int main(void)' gdb -nx -batch -iex 'set debuginfod enabled on' -ex 'list main' $desk/app
 	else
-		say "gdb finds the line of a function in a stripped program"
+		say "gdb finds a function's source line in a stripped program"
 		expect 0 "$3" gdb -nx -batch -iex 'set debuginfod enabled on' -ex "info line $2" $desk/hello
 	fi
 }
@@ -202,14 +202,14 @@ run_gdb() {
 run_lldb() {
 	lldb=$(llvm lldb)
 	try "$lldb" -x -b -o 'image lookup -n main' $build/app || { skip "lldb: needs lldb and the C program" && return; }
-	say "lldb reads the symbols from the folder"
+	say "lldb reads the symbols from the download directory"
 	expect 0 'crash_here at app\.c' "$lldb" -x -b -Q -O "settings set target.debug-file-search-paths $dir/symbols" -o 'image lookup -n crash_here' $desk/app
 }
 
 run_delve() {
 	printf 'print main.greeting\nexit\n' >$dir/delve.txt
 	set -- env XDG_CONFIG_HOME=$dir/config dlv exec --allow-non-terminal-interactive --init $dir/delve.txt
-	has debuginfod-find && try "$@" $build/hello || { skip "delve: needs dlv, debuginfod-find and the right to trace a process" && return; }
+	has debuginfod-find && try "$@" $build/hello || { skip "delve: needs dlv, debuginfod-find and permission to trace a process" && return; }
 	say "delve prints a variable of the stripped Go program"
 	expect 0 '"hello"' "$@" $desk/hello
 }
@@ -218,15 +218,15 @@ read_pdb() {
 	[ -f $desk/app.exe ] || return 0
 	pdb=$(echo $dir/symbols/app.pdb/*/app.pdb)
 	key=${pdb#"$dir/symbols/"}
-	say "The folder also has the PDB, where WinDbg expects it: $key"
+	say "The download directory also contains the PDB, at the path that WinDbg expects: $key"
 	same "$pdb" $build/app.pdb
 	if has "$(llvm llvm-pdbutil)"; then
 		expect 0 'Has Debug Info: true' "$(llvm llvm-pdbutil)" dump -summary "$pdb"
 	else
-		skip "the summary of the PDB: needs llvm-pdbutil"
+		skip "the PDB summary: needs llvm-pdbutil"
 	fi
-	has curl && has cabextract || { skip "the PDB as a cabinet: needs curl and cabextract" && return; }
-	say "Debuggers of Windows can also request the PDB as a cabinet"
+	has curl && has cabextract || { skip "the PDB as a CAB file: needs curl and cabextract" && return; }
+	say "Windows debuggers can also download the PDB as a compressed CAB file"
 	show curl -sSf -o $desk/app.pd_ "http://$third/${key%b}_"
 	show cabextract -q -d $desk $desk/app.pd_
 	same $desk/app.pdb $build/app.pdb
@@ -242,22 +242,22 @@ read_breakpad() {
 
 read_crash() {
 	try gdb -nx -batch -ex run -ex "generate-core-file $desk/app.core" $desk/app && [ -s $desk/app.core ] ||
-		{ skip "the stack of a crash: needs the C program, gdb and the right to trace a process" && return; }
-	say "The stripped program has crashed, and the third node turns the core dump into a stack"
+		{ skip "the stack trace: needs the C program, gdb and permission to trace a process" && return; }
+	say "The stripped program has crashed, and the third node turns the core dump into a stack trace"
 	expect 0 'crash_here at .*app\.c:5 ' $bin symbolicate --server "https://$third" $desk/app.core
 	echo "To see the source lines, drop $desk/app.core on https://$first/ui/find"
 }
 
 summarize() {
 	if [ -n "$skipped" ]; then
-		say "Skipped, because a tool is missing or does not work here ($dir/tools.txt has their messages)"
+		say "Skipped, because a tool is missing or does not work here (see $dir/tools.txt)"
 		printf %b "$skipped"
 	fi
-	say "The nodes keep running"
+	say "The nodes are still running"
 	cat <<-END
-		  symbol path of WinDbg and Visual Studio   srv*C:\\symbols*http://$first
+		  WinDbg and Visual Studio symbol path      srv*C:\\symbols*http://$first
 		  gdb, lldb, elfutils                       export DEBUGINFOD_URLS=http://$first
-		  packages, with the token of an operator   export SYMKEEP_CA=$SYMKEEP_CA SYMKEEP_TOKEN=\$($bin token create --data-dir $dir/n1 --role operator desk)
+		  list packages, with an operator token     export SYMKEEP_CA=$SYMKEEP_CA SYMKEEP_TOKEN=\$($bin token create --data-dir $dir/n1 --role operator desk)
 		                                            $bin package list --server https://$first
 		  web interface, with the same token        https://$first/
 		  logs and data                             $dir/n1.log  $dir/n1/
@@ -284,7 +284,7 @@ mkdir -p $build $desk $dir/src $dir/cut
 trap '[ $? = 0 ] || report_failure' EXIT
 trap 'exit 130' HUP INT TERM
 
-say "Small programs, from the compilers of this machine"
+say "Build small sample programs with the installed compilers"
 compile_go
 compile_c
 start_nodes

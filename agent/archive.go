@@ -30,7 +30,7 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 	case errors.Is(err, validate.ErrNoSymbols), container.Faulty(err):
 		f.Archive = err
 	case durable.IsNoSpace(err):
-		return nil, fmt.Errorf("no room to unpack it: %w: set TMPDIR (TEMP on Windows) to a folder with more", err)
+		return nil, fmt.Errorf("not enough disk space to extract the archive: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", err)
 	case err != nil:
 		return nil, err
 	}

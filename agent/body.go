@@ -95,7 +95,7 @@ func (b *body) verify() error { return b.compare(catalog.Digest(b.hash.Sum(nil))
 // compare refuses a file whose bytes are others than the scan saw.
 func (b *body) compare(got catalog.Digest) error {
 	if got != b.file.SHA256 {
-		return fmt.Errorf("%s: holds sha256 %s now, was %s: %w", b.file.Local, got, b.file.SHA256, ErrChanged)
+		return fmt.Errorf("%s: its SHA-256 is now %s instead of %s: %w", b.file.Local, got, b.file.SHA256, ErrChanged)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (f *File) readError(pos int64, err error) error {
 		return err
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%s: ends at %d, was %d bytes long: %w", f.Local, pos, f.Size, ErrChanged)
+		return fmt.Errorf("%s: its size is now %d bytes instead of %d: %w", f.Local, pos, f.Size, ErrChanged)
 	}
 	return fmt.Errorf("%w: %w", err, errLocal)
 }

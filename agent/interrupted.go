@@ -23,13 +23,13 @@ func (e *Interrupted) Error() string {
 	case e.Committed:
 		return fmt.Sprintf("interrupted: package %s is committed and will be validated: see `symkeep package show %s`", e.Package, e.Package)
 	case e.Unsure:
-		return fmt.Sprintf("interrupted while package %s was committed: see `symkeep package show %s`, and run the same command again if it is open", e.Package, e.Package)
+		return fmt.Sprintf("interrupted while committing package %s: check `symkeep package show %s`, and run the same command again if the package is still open", e.Package, e.Package)
 	case e.Package == "":
 		return "interrupted: nothing was uploaded"
 	case e.Total == 0: // it is not known yet what is missing
 		return "interrupted: nothing was published; run the same command again"
 	}
-	return fmt.Sprintf("interrupted: nothing was published; run the same command again, it sends only what is missing (%s of %s are there already)",
+	return fmt.Sprintf("interrupted: nothing was published; run the same command again to upload the rest (%s of %s already uploaded)",
 		Size(e.Done), Size(e.Total))
 }
 

@@ -83,7 +83,7 @@ func leaveOutFaulty(ctx context.Context, files []File, cfg Config, list []Server
 			note(found)
 			continue
 		}
-		why := "no server can store it"
+		why := "the server cannot store this file"
 		if len(found) > 0 {
 			why = found[max(bad, 0)].Code + ": " + found[max(bad, 0)].Message
 		}

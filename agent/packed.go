@@ -170,7 +170,7 @@ func (b *packedBody) Read(p []byte) (int, error) {
 		b.moved(b.pos)
 	}
 	if err != nil && err != io.EOF {
-		err = fmt.Errorf("packed file: %w: %w", err, errLocal)
+		err = fmt.Errorf("compressed temporary file: %w: %w", err, errLocal)
 		b.mu.Lock()
 		b.err = err
 		b.mu.Unlock()

@@ -64,15 +64,15 @@ func other(i int, ref validate.Ref, byKey map[symid.IndexKey][]int, byName map[s
 func refHint(k validate.RefKind) string {
 	switch k {
 	case validate.RefPDB, validate.RefPortablePDB:
-		return "its PDB is not among the files"
+		return "its PDB is not included"
 	case validate.RefDebugLink:
-		return "its debug file is not among the files"
+		return "its debug file is not included"
 	case validate.RefAltLink:
-		return "the dwz file it shares is not among the files"
+		return "its shared dwz file is not included"
 	case validate.RefDWO:
-		return "its .dwo or .dwp is not among the files"
+		return "its .dwo or .dwp file is not included"
 	case validate.RefDSYM:
-		return "its dSYM is not among the files"
+		return "its dSYM is not included"
 	}
-	return "its other half is not among the files"
+	return "the matching file is not included"
 }

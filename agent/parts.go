@@ -126,7 +126,7 @@ func (u *partUpload) send(ctx context.Context, s partServer) error {
 			u.reportSent(u.file, u.file.Size)
 			return nil
 		case found.Offset < 0 || found.Offset >= u.file.Size:
-			return fmt.Errorf("%s: acknowledges %d of the %d bytes of %s, but has not stored it: %w", s.Base(), found.Offset, u.file.Size, u.file.Path, catalog.ErrUnavailable)
+			return fmt.Errorf("%s: the server reported the invalid upload offset %d for the %d-byte file %s: %w", s.Base(), found.Offset, u.file.Size, u.file.Path, catalog.ErrUnavailable)
 		}
 		start.Node, start.Offset = found.Node, found.Offset
 	}

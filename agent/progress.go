@@ -70,7 +70,7 @@ func (p *progress) text(now time.Time) string {
 	case took <= time.Second:
 		return text
 	case p.done == 0:
-		return fmt.Sprintf("%s, for %s", text, took.Round(time.Second))
+		return fmt.Sprintf("%s, %s elapsed", text, took.Round(time.Second))
 	}
 	rate := float64(p.done) / took.Seconds()
 	text += fmt.Sprintf(", %s left", time.Duration(float64(p.total-p.done)/rate*float64(time.Second)).Round(time.Second))

@@ -93,20 +93,20 @@ func (c Config) Validate() error {
 		errs = append(errs, catalog.CheckText(t.what, t.text, t.limit))
 	}
 	if len(c.Labels) > catalog.MaxLabels {
-		errs = append(errs, fmt.Errorf("%d labels, at most %d are accepted", len(c.Labels), catalog.MaxLabels))
+		errs = append(errs, fmt.Errorf("too many labels: %d, the limit is %d", len(c.Labels), catalog.MaxLabels))
 	}
 	for k, v := range c.Labels {
 		errs = append(errs, catalog.CheckText("label", k, catalog.MaxText), catalog.CheckText("label "+k, v, catalog.MaxText))
 	}
 	errs = append(errs, c.Policy.Validate())
 	if c.Timeout < time.Second {
-		errs = append(errs, fmt.Errorf("timeout %s, wanted 1s or more", c.Timeout))
+		errs = append(errs, fmt.Errorf("timeout %s is too short, the minimum is 1s", c.Timeout))
 	}
 	if c.Uploads < 1 || c.Uploads > 64 {
-		errs = append(errs, fmt.Errorf("uploads %d, wanted 1 to 64", c.Uploads))
+		errs = append(errs, fmt.Errorf("the number of parallel uploads is %d, but must be between 1 and 64", c.Uploads))
 	}
 	if c.Probe < 10*time.Millisecond {
-		errs = append(errs, fmt.Errorf("probe %s, wanted 10ms or more", c.Probe))
+		errs = append(errs, fmt.Errorf("probe interval %s is too short, the minimum is 10ms", c.Probe))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("%s: %w", strings.ReplaceAll(err.Error(), "\n", "; "), ErrUsage)
@@ -156,7 +156,7 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 		return api.Result{}, err
 	}
 	if len(list) == 0 {
-		return api.Result{}, fmt.Errorf("no server given: %w", ErrUsage)
+		return api.Result{}, fmt.Errorf("no server specified: %w", ErrUsage)
 	}
 	if cfg.Token != "" {
 		if err := useToken(list, cfg.Token); err != nil {
@@ -183,14 +183,14 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 	if sourceless(sources) && slices.Contains(cfg.Policy.Deny, "GEN-NOSOURCE") { // a node would think that nobody wants sources
 		if r, err := check(ctx, files, cfg, report); err != nil || r.Verdict == catalog.Failed {
 			r.Sources = sources
-			reportUnsent(report, err, "no source file was found")
+			reportUnsent(report, err, "no source files were found")
 			return r, interrupted(ctx, err, &push{})
 		}
 	}
 	if i := slices.IndexFunc(files, unacceptable); i >= 0 && !cfg.LeaveOut {
 		r, err := check(ctx, files, cfg, report)
 		if err != nil || r.Verdict == catalog.Failed {
-			reportUnsent(report, err, "no server can store "+files[i].Path)
+			reportUnsent(report, err, "the server cannot store "+files[i].Path)
 			return r, interrupted(ctx, err, &push{})
 		}
 		leaveOut(files, r.Files)
@@ -208,9 +208,9 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 		}
 	}
 	if cfg.FailFast || slices.ContainsFunc(files, isNamedBuildSystemFile) {
-		why := "--fail-fast stops a push with errors"
+		why := "the local check found errors, and --fail-fast is set"
 		if !cfg.FailFast {
-			why = "the check on this machine found errors"
+			why = "the local check found errors"
 		}
 		r, err := checkAsCluster(ctx, files, cfg, list, report)
 		if err != nil || r.Verdict == catalog.Failed {
@@ -339,7 +339,7 @@ func (p *push) fill(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("package %s: %d blobs are lacking after %d commits, such as %s: %w", p.id, len(lacking), commitRounds, lacking[0], catalog.ErrUnavailable)
+	return fmt.Errorf("package %s: the cluster is still missing %d blobs after %d commit attempts, including %s: %w", p.id, len(lacking), commitRounds, lacking[0], catalog.ErrUnavailable)
 }
 
 func (p *push) announce(ctx context.Context) ([]catalog.Digest, error) {
@@ -350,7 +350,7 @@ func (p *push) announce(ctx context.Context) ([]catalog.Digest, error) {
 			r.Files = append(r.Files, api.FileEntry{Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256})
 		}
 		var resp api.AddFilesResponse
-		err := p.request(ctx, "announce files", requestTimeout, func(ctx context.Context, s Server) (err error) {
+		err := p.request(ctx, "send file list", requestTimeout, func(ctx context.Context, s Server) (err error) {
 			began := time.Now()
 			if resp, err = s.AddFiles(ctx, p.id, r); err == nil {
 				p.roundTrip = min(p.roundTrip, time.Since(began)-time.Duration(resp.TookMS)*time.Millisecond)
@@ -401,7 +401,7 @@ func (p *push) keepLease(ctx context.Context) error {
 			return late(ctx, rctx, s, err)
 		})
 		if r.final && r.err != nil && ctx.Err() == nil {
-			return fmt.Errorf("package %s: lease not renewed: %w: push again, only what is missing is sent", p.id, r.err)
+			return fmt.Errorf("package %s: cannot renew the upload lease: %w: push again to upload the remaining files", p.id, r.err)
 		}
 	}
 }
@@ -427,7 +427,7 @@ func (p *push) request(ctx context.Context, what string, limit time.Duration, f 
 // late turns the end of one attempt's time into an error worth a retry.
 func late(ctx, attempt context.Context, s Server, err error) error {
 	if err != nil && ctx.Err() == nil && attempt.Err() != nil {
-		return fmt.Errorf("%s: no answer in time: %w", s.Base(), catalog.ErrUnavailable)
+		return fmt.Errorf("%s: request timed out: %w", s.Base(), catalog.ErrUnavailable)
 	}
 	return err
 }

@@ -108,7 +108,7 @@ func TestPushToFormerVersion(t *testing.T) {
 	}
 	cfg := config(tree(t, map[string]string{"a.sym": string(uniqueSym("a", 1000))}))
 	for code, want := range map[string]string{
-		validate.CodeNoLines: "does not support --require lines: upgrade it", "ELF-NOLINES": "does not support the code ELF-NOLINES: upgrade it",
+		validate.CodeNoLines: "does not support --require lines: upgrade the server", "ELF-NOLINES": "does not support the code ELF-NOLINES: upgrade the server",
 		"PDB-NOLINES": "no code of a finding", // refused for another reason
 	} {
 		cfg.Policy = catalog.Policy{Deny: []string{code}}
@@ -322,7 +322,7 @@ func TestPushDeadServers(t *testing.T) {
 	}
 	// TestGivesUp checks how soon this error comes.
 	_, err = agent.Push(t.Context(), config(dir), dial(t, dead), &events{})
-	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "no server accepts connections") {
+	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "cannot connect to any server") {
 		t.Errorf("Push with dead servers only = %v, want ErrUnavailable because no server accepts connections", err)
 	}
 }
@@ -528,7 +528,7 @@ func TestInterruptedText(t *testing.T) {
 	for _, tt := range []struct {
 		total int64
 		want  string
-	}{{0, again}, {2 << 10, again + ", it sends only what is missing (0 B of 2.0 KiB are there already)"}} {
+	}{{0, again}, {2 << 10, again + " to upload the rest (0 B of 2.0 KiB already uploaded)"}} {
 		if got := (&agent.Interrupted{Package: "p", Total: tt.total}).Error(); got != tt.want {
 			t.Errorf("text with %d bytes to send = %q, want %q", tt.total, got, tt.want)
 		}
@@ -557,7 +557,7 @@ func TestPushInterruptedLate(t *testing.T) {
 	}{
 		{"scanned", agent.EventScanned, false, "nothing was uploaded"},
 		{"opened", agent.EventOpened, false, "run the same command again"},
-		{"committing", "", true, "was committed: see `symkeep package show"},
+		{"committing", "", true, "interrupted while committing package"},
 		{"committed", agent.EventCommitted, false, "is committed and will be validated"},
 	} {
 		c := newCluster(t, sharedNode(t), inParts, 1)
@@ -637,7 +637,7 @@ func TestPushPackageGone(t *testing.T) {
 		eventually(t, "the package is deleted", func() bool { return c.client.Delete(t.Context(), id, api.DeleteRequest{By: "test"}) == nil })
 	}
 	_, err := agent.Push(t.Context(), symConfig(t, uniqueSym("a", 0)), c.servers(), stopper{agent.EventCommitted, deletePackage})
-	if err == nil || !strings.Contains(err.Error(), "is trashed, wanted a verdict") {
+	if err == nil || !strings.Contains(err.Error(), "is trashed, so there is no verdict") {
 		t.Errorf("Push = %v, want an error about the state", err)
 	}
 }
@@ -662,8 +662,8 @@ func TestPushKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
 		for _, tt := range []struct{ at, text string }{
-			{"", "is committed, for its verdict see `symkeep package show "},
-			{"/files", "is good, for its findings see `symkeep package show "},
+			{"", "is committed, but its verdict could not be retrieved (see `symkeep package show "},
+			{"/files", "is good, but its findings could not be retrieved (see `symkeep package show "},
 		} {
 			c, servers := simulatedNode(t)
 			c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {

@@ -54,7 +54,7 @@ var story = []struct {
 	{0, agent.Event{Event: agent.EventScanned, Files: 2, Ignored: 1, Excluded: 3, Bytes: 300}},
 	{0, agent.Event{Event: agent.EventUnmatched, Path: "*.7z"}},
 	{0, agent.Event{Event: agent.EventPaired, Path: "app.exe", Other: "app.pdb"}},
-	{0, agent.Event{Event: agent.EventHalfMissing, Path: "lib.dll", Other: "lib.pdb", Message: "its PDB is not among the files"}},
+	{0, agent.Event{Event: agent.EventHalfMissing, Path: "lib.dll", Other: "lib.pdb", Message: "its PDB is not included"}},
 	{0, agent.Event{Event: agent.EventSources, Files: 3, Bytes: 2048, Ignored: 1, Message: `1 not found, such as "/w/a.c"`}},
 	{0, agent.Event{Event: agent.EventSources, Files: 1, Bytes: 10}},
 	{0, agent.Event{Event: agent.EventOpened, Package: "01J", Server: "http://a:8480"}},

@@ -25,7 +25,7 @@ func WriteReport(w io.Writer, r api.Result) error {
 	found, complete := all.Lines(reportRoom, render.ErrorsLast)
 	lines := filesLines(r)
 	if errors, causes := all.Count(catalog.Error), all.Causes(); causes < errors {
-		lines = append(lines, "note     "+render.Count(errors, "error")+" have "+render.Count(causes, "cause"))
+		lines = append(lines, "note     "+render.Count(errors, "error")+" result from "+render.Count(causes, "cause"))
 	}
 	if !complete {
 		lines = append(lines, "note     --verbose lists every file and finding")
@@ -110,7 +110,7 @@ func ignoredLine(paths []string) string {
 	if len(paths) > maxIgnored {
 		more = ", ..."
 	}
-	text := fmt.Sprintf("%s of no use to a debugger: %s%s", render.Count(len(paths), "file"), strings.Join(paths[:min(len(paths), maxIgnored)], ", "), more)
+	text := fmt.Sprintf("%s that debuggers do not use: %s%s", render.Count(len(paths), "file"), strings.Join(paths[:min(len(paths), maxIgnored)], ", "), more)
 	return "ignored  " + render.CleanLine(text)
 }
 
@@ -127,7 +127,7 @@ func verdictLine(r api.Result) string {
 	line := "verdict: " + string(r.Verdict)
 	switch {
 	case r.State == catalog.StateStuck:
-		line = "no verdict: the package is stuck: `symkeep package show` says why, then `symkeep package retry`"
+		line = "no verdict: the package is stuck: run `symkeep package show` to see why, then `symkeep package retry`"
 	case r.Verdict == "":
 		line = "no verdict yet: " + string(r.State)
 	}

@@ -31,7 +31,7 @@ func WriteFullReport(w io.Writer, r api.Result) error {
 		fmt.Fprintf(s, "%-8s %s\n", "sources", CleanLine(sourcesText(told.Files, told.Bytes, told.Note, told.Reasons)))
 	}
 	if len(ignored) > 0 {
-		fmt.Fprintf(s, "%-8s %s of no use to a debugger: %s\n", "ignored", render.Count(len(ignored), "file"), strings.Join(ignored, ", "))
+		fmt.Fprintf(s, "%-8s %s that debuggers do not use: %s\n", "ignored", render.Count(len(ignored), "file"), strings.Join(ignored, ", "))
 	}
 	if p := catalog.PolicyOf(r.Judged); !p.IsZero() {
 		fmt.Fprintf(s, "%-8s %s\n", "policy", p)
@@ -56,7 +56,7 @@ func writeCause(s *strings.Builder, c causes.Cause) {
 	}
 	write(c.Finding, c.Brief())
 	for _, f := range c.Consequences {
-		write(f, "follows from the finding about "+CleanLine(c.Path)+" above")
+		write(f, "caused by the finding for "+CleanLine(c.Path)+" above")
 	}
 }
 
@@ -70,10 +70,10 @@ func describe(w io.Writer, f api.ResultFile) string {
 		words = append(words, render.Qualities(w, f.Quality))
 	}
 	if share := render.LineShare(f.Coverage); share != "" {
-		words = append(words, "(lines for "+share+" of the code)")
+		words = append(words, "(line info for "+share+" of the code)")
 	}
 	if f.Status == api.FileDeduplicated {
-		words = append(words, "(stored already)")
+		words = append(words, "(already stored)")
 	}
 	if len(f.Keys) > 0 {
 		words = append(words, f.Keys[0])

@@ -93,7 +93,7 @@ func (f *File) open() (*os.File, error) {
 func (f *File) compare(file *os.File) error {
 	fi, err := file.Stat()
 	if err == nil && (fi.Size() != f.Size || !fi.ModTime().Equal(f.ModTime)) {
-		err = fmt.Errorf("%d bytes of %s, was %d of %s: %w", fi.Size(), stamp(fi.ModTime()), f.Size, stamp(f.ModTime), ErrChanged)
+		err = fmt.Errorf("now %d bytes (modified %s), previously %d bytes (modified %s): %w", fi.Size(), stamp(fi.ModTime()), f.Size, stamp(f.ModTime), ErrChanged)
 	}
 	return err
 }
@@ -205,7 +205,7 @@ func (s *scanner) read(ctx context.Context, no int) error {
 	file, err := os.Open(f.Local)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !f.Explicit && !walk.IsSymbolName(f.Path):
-		s.skipped[no] = "it is gone"
+		s.skipped[no] = "the file no longer exists"
 		return nil
 	case walk.Locked(err):
 		return s.skipLocked(no)
@@ -233,9 +233,9 @@ func (s *scanner) read(ctx context.Context, no int) error {
 func (s *scanner) skipLocked(no int) error {
 	f := &s.files[no]
 	if s.leaveOut || f.Explicit || walk.MayHaveSymbols(f.Path) || f.Identity.Class != validate.ClassUnknown {
-		return fmt.Errorf("%s: another program has locked it; nothing was uploaded: wait for that program, or leave the file out with --exclude", f.Local)
+		return fmt.Errorf("%s: locked by another process; nothing was uploaded: wait for that process to finish, or skip the file with --exclude", f.Local)
 	}
-	s.skipped[no] = "another program has locked it"
+	s.skipped[no] = "locked by another process"
 	return nil
 }
 
@@ -276,7 +276,7 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		if f.Ignored = validate.Ignored(f.subject(0), f.Identity); f.Ignored {
 			return nil
 		}
-		return fmt.Errorf("%d bytes, a file may have at most %d (4 TiB): leave it out with --exclude: %w", f.Size, catalog.MaxFileBytes, ErrUsage)
+		return fmt.Errorf("the file size of %d bytes exceeds the limit of %d (4 TiB): skip the file with --exclude: %w", f.Size, catalog.MaxFileBytes, ErrUsage)
 	}
 	installer, err := s.dir.IsInstaller(ctx, file, f.Size, f.Path)
 	if err != nil {
@@ -349,13 +349,13 @@ func (s *scanner) summary(paths []string) error {
 	}
 	switch {
 	case len(s.files) == 0 && e.Excluded > 0:
-		return fmt.Errorf("%s: all files there are excluded: %w", strings.Join(paths, ", "), ErrUsage)
+		return fmt.Errorf("%s: all files are excluded: %w", strings.Join(paths, ", "), ErrUsage)
 	case len(s.files) == 0:
-		return fmt.Errorf("%s: no files there: %w", strings.Join(paths, ", "), ErrUsage)
+		return fmt.Errorf("%s: no files found: %w", strings.Join(paths, ", "), ErrUsage)
 	case e.Files == 0:
-		return nothingError{fmt.Errorf("nothing to push: %s: %d files, none of them a symbol file or executable: %w", strings.Join(paths, ", "), e.Ignored, ErrUsage)}
+		return nothingError{fmt.Errorf("nothing to push: %s: found %d files, but no symbol files or executables: %w", strings.Join(paths, ", "), e.Ignored, ErrUsage)}
 	case e.Files > catalog.MaxFiles:
-		return fmt.Errorf("%d files, a package holds at most %d: push parts of it: %w", e.Files, catalog.MaxFiles, ErrUsage)
+		return fmt.Errorf("found %d files, but a package can contain at most %d: split them across several pushes: %w", e.Files, catalog.MaxFiles, ErrUsage)
 	}
 	return nil
 }

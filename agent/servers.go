@@ -18,7 +18,7 @@ import (
 
 // ErrOtherCluster says that a server belongs to another cluster than the one the
 // push began in.
-var ErrOtherCluster = errors.New("server of another cluster")
+var ErrOtherCluster = errors.New("the servers belong to different clusters")
 
 // A Server is the way to one node. *api.Client is one. Methods may be called from
 // several goroutines.
@@ -103,7 +103,7 @@ func (p *servers) doResumable(ctx context.Context, what string, offset func() in
 			}
 			left := refusedGrace - now.Sub(refusedSince)
 			if left <= 0 {
-				return fmt.Errorf("%s: no server accepts connections: %w: check --server and that the nodes run", what, r.err)
+				return fmt.Errorf("%s: cannot connect to any server: %w: check --server and make sure that the nodes are running", what, r.err)
 			}
 			pause = min(pause, left)
 		} else {
@@ -116,7 +116,7 @@ func (p *servers) doResumable(ctx context.Context, what string, offset func() in
 		}
 		idle := now.Sub(p.lastProgress())
 		if idle >= p.timeout {
-			return fmt.Errorf("%s: no progress for %s, gave up: %w: %w", what, idle.Round(time.Second), r.err, catalog.ErrUnavailable)
+			return fmt.Errorf("%s: giving up after no progress for %s: %w: %w", what, idle.Round(time.Second), r.err, catalog.ErrUnavailable)
 		}
 		if !sleep.For(ctx, min(pause, p.timeout-idle)) {
 			return context.Cause(ctx)
@@ -204,7 +204,7 @@ func (p *servers) verify(ctx context.Context, no int) error {
 	st, err := p.list[no].Cluster(pctx)
 	switch {
 	case err != nil && ctx.Err() == nil && pctx.Err() != nil:
-		return fmt.Errorf("%s: no answer for %s: %w", p.list[no].Base(), probeTimeout, catalog.ErrUnavailable)
+		return fmt.Errorf("%s: no response within %s: %w", p.list[no].Base(), probeTimeout, catalog.ErrUnavailable)
 	case err != nil:
 		return err
 	}
@@ -222,7 +222,7 @@ func (p *servers) served() bool {
 // A node that belongs to none yet is on its way into one: another may serve.
 func (p *servers) learn(no int, cluster catalog.ClusterID) error {
 	if cluster == "" {
-		return fmt.Errorf("%s: has not joined a cluster yet: %w", p.list[no].Base(), catalog.ErrUnavailable)
+		return fmt.Errorf("%s: the node has not joined a cluster yet: %w", p.list[no].Base(), catalog.ErrUnavailable)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -230,7 +230,7 @@ func (p *servers) learn(no int, cluster catalog.ClusterID) error {
 		p.cluster = cluster
 	}
 	if p.cluster != cluster {
-		return fmt.Errorf("%s: belongs to cluster %q, this push goes to cluster %q: name servers of one cluster only: %w",
+		return fmt.Errorf("%s: this server is in cluster %q, but the push started in cluster %q: check --server: %w",
 			p.list[no].Base(), cluster, p.cluster, ErrOtherCluster)
 	}
 	p.known[no] = true

@@ -77,9 +77,9 @@ func TestSourcesInArchives(t *testing.T) {
 		}, "src.tgz/app-1.0/ab/tiny.c", "one\n", 1},
 		"a name that no package can hold": {map[string]string{"a.tgz": tarball(t, map[string]string{"tiny.so": lib("/s:c"), "s:c/tiny.c": "one\n"})}, ".source/s%3Ac/tiny.c", "one\n", 0},
 		"nowhere":                         {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "tiny.c": "one\n"})}, "", `1 not in the archives, such as "/src/tiny.c"`, 0},
-		"another checksum":                {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": fixture(t, "split5.so"), "src/tiny.c": "one\n"})}, "", "1 not those that were compiled, by their checksum", 0},
+		"another checksum":                {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": fixture(t, "split5.so"), "src/tiny.c": "one\n"})}, "", "1 modified since compilation, by their checksum", 0},
 		"empty":                           {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "src/tiny.c": ""})}, "", "1 empty", 0},
-		"binary":                          {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "src/tiny.c": "a\x00b"})}, "", "1 empty, not text", 0},
+		"binary":                          {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "src/tiny.c": "a\x00b"})}, "", "1 unsuitable (empty, binary", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			texts, told := packedSources(t, tt.files)
@@ -146,7 +146,7 @@ func TestHeadersOfOtherMachines(t *testing.T) {
 			}
 		}
 		slices.Sort(names)
-		if len(names) == 0 && !strings.Contains(r.Sources.Reasons, "1 of code that was compiled elsewhere") {
+		if len(names) == 0 && !strings.Contains(r.Sources.Reasons, "1 compiled on another machine") {
 			t.Errorf("reasons = %s", r.Sources.Reasons)
 		}
 		return names
@@ -177,7 +177,7 @@ func TestSourcesOfPDB(t *testing.T) {
 		pdb := symfiletest.PortablePDB{GUID: symid.GUID{1, 2, 3}, Stamp: 7, Methods: 1, Sum: tt.sum}.Bytes()
 		dir := tree(t, map[string]string{"a.cs": tt.text})
 		texts, told := packedSources(t, map[string]string{"a.pdb": string(pdb)}, agent.SourceRoot{From: "/src", To: dir})
-		if told.Unchecked != 0 || (told.Files == 1) != tt.taken || !tt.taken && !strings.Contains(told.Reasons, "1 not those that were compiled") {
+		if told.Unchecked != 0 || (told.Files == 1) != tt.taken || !tt.taken && !strings.Contains(told.Reasons, "1 modified since compilation") {
 			t.Errorf("%s: sources = %q, %+v, want one: %t", tt.name, texts, told, tt.taken)
 		}
 	}

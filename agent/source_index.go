@@ -61,11 +61,11 @@ func indexSources(ctx context.Context, files, sources []File, server string, dir
 			x.skipped.Add(f.Path + " (it is compressed)")
 		case f.Identity.Format == symfile.PDB7:
 			if err := x.index(f); err != nil {
-				return "", fmt.Errorf("source index of %s: %w; nothing was uploaded", f.Path, err)
+				return "", fmt.Errorf("cannot add a source index to %s: %w; nothing was uploaded", f.Path, err)
 			}
 		}
 		if server == "" && x.indexed > 0 {
-			return "WinDbg and Visual Studio fetch them only if you push with --source-index", nil
+			return "push with --source-index so that WinDbg and Visual Studio can download them", nil
 		}
 	}
 	if server == "" {
@@ -73,10 +73,10 @@ func indexSources(ctx context.Context, files, sources []File, server string, dir
 	}
 	note = fmt.Sprintf("%s indexed for %s", render.Count(x.indexed, "PDB"), server)
 	if n := x.skipped.Len(); n > 0 {
-		note += fmt.Sprintf(", %d not, such as %s", n, &x.skipped)
+		note += fmt.Sprintf(", %d skipped, such as %s", n, &x.skipped)
 	}
 	if x.notUTF8.Len() > 0 {
-		note += fmt.Sprintf("; the index of %s has paths beyond ASCII, so tools that need UTF-8, such as samply, cannot read it", &x.notUTF8)
+		note += fmt.Sprintf("; the source index in %s contains non-ASCII paths, so tools that require UTF-8, such as samply, cannot read it", &x.notUTF8)
 	}
 	return note, nil
 }
@@ -98,7 +98,7 @@ func (x *indexer) index(f *File) error {
 	case errors.Is(err, srcindex.ErrOwnIndex), errors.Is(err, pdb.ErrNotWritable):
 		x.skipped.Add(fmt.Sprintf("%s (%v)", f.Path, err))
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("no room for a copy: %w: set TMPDIR (TEMP on Windows) to a folder with more", err)
+		return fmt.Errorf("not enough disk space for a temporary copy: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", err)
 	default:
 		return err
 	}

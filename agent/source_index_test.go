@@ -46,7 +46,7 @@ func TestIndexDoesNotHideDamage(t *testing.T) {
 }
 
 func TestIndexBeyondASCIIHasNote(t *testing.T) {
-	if r, _ := pushIndexed(t, "äc", ""); !strings.Contains(r.Sources.Note, "tools that need UTF-8") {
+	if r, _ := pushIndexed(t, "äc", ""); !strings.Contains(r.Sources.Note, "tools that require UTF-8") {
 		t.Errorf("note = %q, want the limit of an index in code pages", r.Sources.Note)
 	}
 }

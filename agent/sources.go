@@ -35,7 +35,7 @@ type SourceRoot struct{ From, To string }
 func ParseSourceRoot(text string) (SourceRoot, error) {
 	from, to, ok := strings.Cut(text, "=")
 	if !ok || from == "" || to == "" {
-		return SourceRoot{}, fmt.Errorf("source root %q: wanted FROM=TO, a folder of debug information and one of this machine: %w", text, ErrUsage)
+		return SourceRoot{}, fmt.Errorf("invalid source root %q: expected FROM=TO, where FROM is a directory in the debug info and TO is a local directory: %w", text, ErrUsage)
 	}
 	if short := strings.TrimRight(from, `/\`); short != "" {
 		from = short
@@ -135,20 +135,20 @@ func (r reason) String() string {
 	case notPacked:
 		return "not in the archives"
 	case foreign:
-		return "of code that was compiled elsewhere"
+		return "compiled on another machine"
 	case changed:
-		return "not those that were compiled, by their checksum"
+		return "modified since compilation (checksum mismatch)"
 	case unfit:
-		return "empty, not text, of a name that is not plain UTF-8, or of a place that holds no sources"
+		return "unsuitable (empty, binary, invalid name or not in a source directory)"
 	}
-	return fmt.Sprintf("beyond %d files, %s of one or %s of all", catalog.MaxSourceFiles, Size(catalog.MaxSourceFile), Size(catalog.MaxSourceBytes))
+	return fmt.Sprintf("over the limit (%d files, %s per file, %s in total)", catalog.MaxSourceFiles, Size(catalog.MaxSourceFile), Size(catalog.MaxSourceBytes))
 }
 
 // summary says what became of the source files.
 func (c *collector) summary() *api.ResultSources {
 	r := &api.ResultSources{Files: len(c.files), Bytes: c.bytes, Unchecked: c.unchecked.Len()}
 	if r.Unchecked > 0 {
-		r.Note = fmt.Sprintf("%d could not be compared with those that were compiled, such as %s, because the compiler recorded no checksum", r.Unchecked, &c.unchecked)
+		r.Note = fmt.Sprintf("%d could not be verified because the compiler recorded no checksum, such as %s", r.Unchecked, &c.unchecked)
 	}
 	var left []string
 	for _, why := range reasons {

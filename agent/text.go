@@ -36,12 +36,12 @@ func (n *narrator) line(e Event) string {
 		return ""
 	}
 	if e.Event == EventFound && len(e.Failures) > 0 {
-		return cmp.Or(CleanLine(e.Note), foundText(e.Failures)) + "\nthe push continues, so that the failed package is recorded; with --fail-fast it stops here"
+		return cmp.Or(CleanLine(e.Note), foundText(e.Failures)) + "\ncontinuing the push so that the server records the failed package; use --fail-fast to stop here instead"
 	}
 	text := CleanLine(n.text(e))
 	if e.Event == EventScanned && !n.verbose {
 		if n.archives > 0 {
-			text += "; " + render.Count(n.archives, "archive") + " unpacked"
+			text += "; " + render.Count(n.archives, "archive") + " extracted"
 		}
 		if more := n.skipped[EventSkipped] - maxSkipped; more > 0 {
 			text += "; " + render.Number(more) + " more skipped"
@@ -87,7 +87,7 @@ func (n *narrator) text(e Event) string {
 	case EventLeftOut:
 		return fmt.Sprintf("left out %s: %s", e.Path, e.Message)
 	case EventUnpacked:
-		return fmt.Sprintf("unpacked %s: %s, %s; %d ignored", e.Path, render.Count(e.Files, "file"), Size(e.Bytes), e.Ignored)
+		return fmt.Sprintf("extracted %s: %s, %s; %d ignored", e.Path, render.Count(e.Files, "file"), Size(e.Bytes), e.Ignored)
 	case EventScanned:
 		line := fmt.Sprintf("scanned %s, %s; %s ignored", render.Count(e.Files, "file"), Size(e.Bytes), render.Number(e.Ignored))
 		if e.Excluded > 0 {
@@ -95,7 +95,7 @@ func (n *narrator) text(e Event) string {
 		}
 		return line
 	case EventUnmatched:
-		return fmt.Sprintf("note: --exclude %s matches nothing in the named folders", e.Path)
+		return fmt.Sprintf("note: --exclude %s does not match anything in the specified directories", e.Path)
 	case EventPaired, EventHalfMissing:
 		return n.pairLine(e)
 	case EventSources:
@@ -106,11 +106,11 @@ func (n *narrator) text(e Event) string {
 		return fmt.Sprintf("opened package %s at %s", e.Package, e.Server)
 	case EventLacking:
 		if e.Blobs == 0 {
-			return "nothing to upload: the cluster has every file already"
+			return "nothing to upload: the cluster already has all files"
 		}
 		return fmt.Sprintf("uploading %s of %s, %s", render.Number(e.Blobs), render.Count(e.Files, "file"), Size(e.Bytes))
 	case EventSentRaw:
-		return fmt.Sprintf("sending %s unpacked: %s", e.Path, e.Message)
+		return fmt.Sprintf("sending %s uncompressed: %s", e.Path, e.Message)
 	case EventUploaded:
 		return fmt.Sprintf("uploaded %s, %s", e.Path, Size(e.FileSize))
 	case EventRetry:
@@ -120,7 +120,7 @@ func (n *narrator) text(e Event) string {
 				n.retry = map[[2]string]bool{}
 			}
 			n.retry[kind] = true
-			return "trying again: " + render.ErrorText(e.Message)
+			return "retrying: " + render.ErrorText(e.Message)
 		}
 	case EventCommitted:
 		return fmt.Sprintf("committed package %s", e.Package)
@@ -129,7 +129,7 @@ func (n *narrator) text(e Event) string {
 			return "stuck: " + e.Message
 		}
 		if len(e.Nodes) > 0 {
-			return "not confirmed by " + strings.Join(e.Nodes, ", ") + ", which can no longer answer a miss by itself"
+			return "the verdict was not confirmed by " + strings.Join(e.Nodes, ", ") + "; nodes that are behind do not report files as missing until they have caught up"
 		}
 	}
 	return ""
@@ -142,7 +142,7 @@ func sourcesText(files int, bytes int64, note, left string) string {
 		text += "; " + note
 	}
 	if left != "" {
-		text += "; without " + left
+		text += "; omitted: " + left
 	}
 	return text
 }

@@ -11,7 +11,7 @@ func useToken(list []Server, secret string) error {
 	for _, s := range list {
 		c, ok := s.(interface{ UseToken(secret string) error })
 		if !ok {
-			return fmt.Errorf("%s: this kind of server takes no token: %w", s.Base(), ErrUsage)
+			return fmt.Errorf("%s: this server implementation does not support tokens: %w", s.Base(), ErrUsage)
 		}
 		if err := c.UseToken(secret); err != nil {
 			return fmt.Errorf("%s: %w", catalog.Text(err), ErrUsage)

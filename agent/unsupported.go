@@ -31,13 +31,13 @@ func unsupported(ctx context.Context, s Server, p catalog.Policy, err error) err
 			continue
 		}
 		if code == validate.CodePrivate { // a push without the check could publish private files
-			return fmt.Errorf("%s: the server does not support --require %s, so nothing was sent: upgrade it: %w", s.Base(), validate.Stripped, catalog.ErrConflict)
+			return fmt.Errorf("%s: the server does not support --require %s, so nothing was sent: upgrade the server: %w", s.Base(), validate.Stripped, catalog.ErrConflict)
 		}
-		what := "the code " + code
+		what := "the finding code " + code
 		if code == validate.CodeNoLines {
 			what = "--require " + validate.Lines
 		}
-		return fmt.Errorf("%s: the server does not support %s: upgrade it, or push without: %w", s.Base(), what, catalog.ErrConflict)
+		return fmt.Errorf("%s: the server does not support %s: upgrade the server, or push without this option: %w", s.Base(), what, catalog.ErrConflict)
 	}
 	return err
 }

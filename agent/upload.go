@@ -158,7 +158,7 @@ func (p *push) sources(lacking []catalog.Digest) ([]*File, error) {
 	for _, d := range lacking {
 		f, ok := byDigest[d]
 		if !ok {
-			return nil, fmt.Errorf("package %s: server lacks blob %s, which no file of this push has", p.id, d)
+			return nil, fmt.Errorf("package %s: the server requested blob %s, which is not part of this push", p.id, d)
 		}
 		files = append(files, f)
 	}
@@ -277,7 +277,7 @@ func (u *upload) state(ctx context.Context, s Server, what api.Sending) (api.Upl
 		st.Offset = what.Size
 	}
 	if st.Offset < 0 || st.Offset > what.Size {
-		return st, fmt.Errorf("%s: acknowledges %d bytes of %s, of which %d are to be sent: %w", s.Base(), st.Offset, u.file.Path, what.Size, catalog.ErrUnavailable)
+		return st, fmt.Errorf("%s: the server reported the invalid upload offset %d for %s (%d bytes): %w", s.Base(), st.Offset, u.file.Path, what.Size, catalog.ErrUnavailable)
 	}
 	return st, nil
 }

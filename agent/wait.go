@@ -80,7 +80,7 @@ func queuePosition(st api.PackageStatus) string {
 // known names a request for what is still missing of a package whose state is known, so that
 // an error tells both.
 func (p *push) known(state catalog.State, missing string) string {
-	return fmt.Sprintf("package %s is %s, for its %s see `symkeep package show %s`", p.id, state, missing, p.id)
+	return fmt.Sprintf("package %s is %s, but its %s could not be retrieved (see `symkeep package show %s`)", p.id, state, missing, p.id)
 }
 
 // judged reports whether st is the end of the wait, and tells about it.
@@ -95,7 +95,7 @@ func (p *push) judged(st api.PackageStatus) (bool, error) {
 		}
 	case catalog.StateFailed, catalog.StateStuck:
 	default:
-		return false, fmt.Errorf("package %s: is %s, wanted a verdict: somebody deleted it or its lease expired", p.id, st.State)
+		return false, fmt.Errorf("package %s is %s, so there is no verdict: it was deleted, or its upload lease expired", p.id, st.State)
 	}
 	p.report.Report(e)
 	return true, nil
@@ -107,9 +107,9 @@ func (p *push) overdue(st api.PackageStatus, idle time.Duration) error {
 		what += ", " + position
 	}
 	if st.State == catalog.StateGood {
-		what = "good, but not confirmed by every member"
+		what = "good, but not yet confirmed by all nodes"
 	}
-	return fmt.Errorf("package %s: %s, nothing moved for %s; it stays committed: see `symkeep package show %s`: %w",
+	return fmt.Errorf("package %s: %s, and nothing moved for %s; the package remains committed, so check it later with `symkeep package show %s`: %w",
 		p.id, what, idle.Round(time.Second), p.id, catalog.ErrUnavailable)
 }
 

@@ -13,7 +13,7 @@ import (
 const deadProbes = 2
 
 // errGone says that a server stopped giving signs of life while it had a request.
-var errGone = fmt.Errorf("no sign of life, its process or host may stand still: %w", catalog.ErrUnavailable)
+var errGone = fmt.Errorf("the server stopped responding; its process or host may be frozen: %w", catalog.ErrUnavailable)
 
 // watch ends the context that it returns, with the cause errGone, once a server
 // does not live any more: of a process or a host that stands still the connections

@@ -95,7 +95,7 @@ func TestWatch(t *testing.T) {
 					t.Errorf("do = %v, server given up after %v, want %v", err, given, tt.gone)
 				}
 				r := told.of(agent.EventRetry)
-				if tt.gone > 0 && (len(r) != 1 || r[0].Server != "http://a" || !strings.HasPrefix(r[0].Message, "http://a: no sign of life")) {
+				if tt.gone > 0 && (len(r) != 1 || r[0].Server != "http://a" || !strings.HasPrefix(r[0].Message, "http://a: the server stopped responding")) {
 					t.Errorf("told %+v, want one retry that says that a gives no sign of life", r)
 				}
 			})
@@ -221,12 +221,12 @@ func testPushStopped(t *testing.T, proto protocol) {
 				t.Fatal("no server stopped, so nothing was proved")
 			}
 			if !slices.ContainsFunc(told.of(agent.EventRetry), func(e agent.Event) bool {
-				return e.Server == n.URL && strings.Contains(e.Message, "no sign of life")
+				return e.Server == n.URL && strings.Contains(e.Message, "stopped responding")
 			}) {
 				t.Errorf("retries %+v, want one that says that %s gives no sign of life", told.of(agent.EventRetry), n.URL)
 			}
 			for _, e := range told.of(agent.EventRetry) {
-				if e.Server == n.URL && strings.Contains(e.Message, "no answer in time") {
+				if e.Server == n.URL && strings.Contains(e.Message, "request timed out") {
 					t.Errorf("retry %+v: a request waited for its time limit, although the server gave no sign of life", e)
 				}
 			}
@@ -289,7 +289,7 @@ func TestPushStoppedAlone(t *testing.T) {
 				if !errors.Is(err, tt.is) || tt.is == nil && r.Verdict != catalog.Good || tt.is != nil && took < cfg.Timeout {
 					t.Errorf("Push = %+v, %v after %v, want %v", r, err, took, tt.is)
 				}
-				if tt.is != nil && !strings.Contains(fmt.Sprint(err), "no sign of life") {
+				if tt.is != nil && !strings.Contains(fmt.Sprint(err), "stopped responding") {
 					t.Errorf("Push = %v, want to hear of no sign of life", err)
 				}
 				if n := len(c.Packages()); n != 1 {

@@ -27,7 +27,7 @@ func Receive[T any](rq *Request, what string, size int64, read func(body io.Read
 	case uploads <- struct{}{}:
 		defer func() { <-uploads }()
 	default:
-		return answer, fmt.Errorf("%s: %d uploads are running, and this node accepts no more: %w", what, cap(uploads), catalog.ErrUnavailable)
+		return answer, fmt.Errorf("%s: this node is busy with %d other uploads: try again later: %w", what, cap(uploads), catalog.ErrUnavailable)
 	}
 	return ReceiveUnlimited(rq, size, read)
 }
@@ -84,7 +84,7 @@ type uploadBody struct {
 	left  time.Duration // how long the client may take for the rest of the chunk. The time between two reads does not count
 }
 
-var errBodyClosed = errors.New("the request of this body is over")
+var errBodyClosed = errors.New("cannot read the body after the request has ended")
 
 func newUploadBody(rc *fasthttp.RequestCtx, size int64, timeout time.Duration) *uploadBody {
 	b := &uploadBody{timeout: timeout, rc: rc, r: rc.RequestBodyStream(), size: size, fresh: chunkBytes}
@@ -122,7 +122,7 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	}
 	if errors.Is(err, io.EOF) {
 		if err = nil; b.read < b.size {
-			err = fmt.Errorf("body ends after %d of %d bytes: %w", b.read, b.size, io.ErrUnexpectedEOF)
+			err = fmt.Errorf("the request body was truncated after %d of %d bytes: %w", b.read, b.size, io.ErrUnexpectedEOF)
 		}
 	}
 	return n, err

@@ -127,7 +127,7 @@ func (c Config) Validate() error {
 		{"stream bytes", c.StreamBytes, 16 << 20, 1 << 40},
 	} {
 		if n.got < n.min || n.got > n.mx {
-			errs = append(errs, fmt.Errorf("%s %d, wanted %d to %d", n.name, n.got, n.min, n.mx))
+			errs = append(errs, fmt.Errorf("%s: %d is out of range, expected %d to %d", n.name, n.got, n.min, n.mx))
 		}
 	}
 	for _, d := range []struct {
@@ -139,11 +139,11 @@ func (c Config) Validate() error {
 		{"drain timeout", c.DrainTimeout}, {"handshake timeout", c.HandshakeTimeout},
 	} {
 		if d.got <= 0 {
-			errs = append(errs, fmt.Errorf("%s %v, wanted more than 0", d.name, d.got))
+			errs = append(errs, fmt.Errorf("%s is %v, but must be positive", d.name, d.got))
 		}
 	}
 	if c.NoticeTime < 0 {
-		errs = append(errs, fmt.Errorf("notice time %v, wanted 0 or more", c.NoticeTime))
+		errs = append(errs, fmt.Errorf("notice time is %v, but must not be negative", c.NoticeTime))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("http server: %w", err)

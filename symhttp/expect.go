@@ -58,7 +58,7 @@ func (h Handler) early(rq *Request) (answered bool, err error) {
 		return h.Early(rq)
 	}
 	if n, limit := int64(rq.Request.Header.ContentLength()), rq.Server.cfg.JSONBytes; h.Request != openapi.Content && n > limit {
-		return false, Refuse(http.StatusRequestEntityTooLarge, "body of %d bytes, at most %d are accepted", n, limit)
+		return false, Refuse(http.StatusRequestEntityTooLarge, "the request body is too large: %d bytes, the limit is %d", n, limit)
 	}
 	return false, nil
 }

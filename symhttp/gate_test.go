@@ -56,7 +56,7 @@ func TestRolesOfRequests(t *testing.T) {
 			if role.Includes(catalog.Role(r[2])) {
 				break
 			}
-			if a := send(bearer(secrets[role])); a.StatusCode != 403 || !strings.Contains(string(a.body), "this request needs the role "+r[2]) {
+			if a := send(bearer(secrets[role])); a.StatusCode != 403 || !strings.Contains(string(a.body), "this request requires the "+r[2]+" role") {
 				t.Errorf("%s %s of a %s = %d %s, want 403 with the role %s", r[0], path, role, a.StatusCode, a.body, r[2])
 			}
 		}

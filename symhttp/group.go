@@ -75,7 +75,7 @@ type mountedRoute struct {
 func (s *Server) Mount(groups ...Group) error {
 	for _, g := range groups {
 		if len(g.Prefix) < 2 || g.Prefix[0] != '/' {
-			return fmt.Errorf("group with the prefix %q: wanted a path such as /api/v1/", g.Prefix)
+			return fmt.Errorf("invalid group prefix %q: expected a path such as /api/v1/", g.Prefix)
 		}
 		for _, r := range g.Routes {
 			if err := s.checkRoute(g, r); err != nil {
@@ -97,21 +97,21 @@ func (s *Server) checkRoute(g Group, r Route) error {
 	_, roleErr := catalog.ParseRole(string(r.Role))
 	switch variables := strings.Count(r.Path, "/*"); {
 	case !strings.HasPrefix(r.Path, g.Prefix):
-		return fmt.Errorf("wanted a path that begins with %s, the prefix of its group", g.Prefix)
+		return fmt.Errorf("the path must start with the group prefix %s", g.Prefix)
 	case s.forPeers && r.Role != gate.Member:
-		return fmt.Errorf("role %q, wanted %s, because this server checks no tokens", r.Role, gate.Member)
+		return fmt.Errorf("the role is %q, but must be %s because this server does not check tokens", r.Role, gate.Member)
 	case !s.forPeers && r.Role != gate.Anybody && roleErr != nil:
-		return fmt.Errorf("role %q, wanted the role of a token, or %s", r.Role, gate.Anybody)
+		return fmt.Errorf("invalid role %q: expected a token role or %s", r.Role, gate.Anybody)
 	case !s.forPeers && g.Secret == nil:
 		return errors.New("its group has no way to read a token")
 	case !slices.Contains([]Audit{AuditRefusal, AuditOpened, AuditRequest, AuditBody}, r.Audit):
-		return fmt.Errorf("audit setting %q, wanted %s, %s, %s or %s", r.Audit, AuditRefusal, AuditOpened, AuditRequest, AuditBody)
+		return fmt.Errorf("invalid audit setting %q: expected %s, %s, %s or %s", r.Audit, AuditRefusal, AuditOpened, AuditRequest, AuditBody)
 	case r.Handle == nil || r.Summary == "":
-		return errors.New("no handler or no summary")
+		return errors.New("a handler and a summary are required")
 	case variables != len(r.PathParams()):
 		return fmt.Errorf("the path has %d variable elements, but the handler describes %d", variables, len(r.PathParams()))
 	case slices.ContainsFunc(s.routes, func(m mountedRoute) bool { return m.Method == r.Method && m.Path == r.Path }):
-		return errors.New("the server has this route already")
+		return errors.New("the route is already registered")
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (s *Server) serve(rc *fasthttp.RequestCtx, path string) {
 		s.audit(rc, &r.Route, args)
 	case len(allow) > 0:
 		rc.Response.Header.Set("Allow", strings.Join(allow, ", "))
-		s.Fail(rc, Refuse(http.StatusMethodNotAllowed, "method %s of %s: wanted %s", rc.Method(), Clip(path), strings.Join(allow, " or ")))
+		s.Fail(rc, Refuse(http.StatusMethodNotAllowed, "method %s is not allowed for %s: use %s", rc.Method(), Clip(path), strings.Join(allow, " or ")))
 	default:
 		s.Fail(rc, fmt.Errorf("path %q: no such route: %w", Clip(path), catalog.ErrNotFound))
 	}

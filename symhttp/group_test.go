@@ -147,15 +147,15 @@ func TestMountRefuses(t *testing.T) {
 		{`role ""`, false, func(_ *symhttp.Group, r *symhttp.Route) { r.Role = "" }},
 		{`role "admin"`, false, func(_ *symhttp.Group, r *symhttp.Route) { r.Role = "admin" }},
 		{`role "member"`, false, func(_ *symhttp.Group, r *symhttp.Route) { r.Role = gate.Member }},
-		{"checks no tokens", true, func(*symhttp.Group, *symhttp.Route) {}},
+		{"does not check tokens", true, func(*symhttp.Group, *symhttp.Route) {}},
 		{"no way to read a token", false, func(g *symhttp.Group, _ *symhttp.Route) { g.Secret = nil }},
 		{"audit setting", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Audit = "" }},
-		{"no handler", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Handle = nil }},
-		{"no summary", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Summary = "" }},
-		{"prefix of its group", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Path = "/new" }},
+		{"a handler and", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Handle = nil }},
+		{"a summary are required", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Summary = "" }},
+		{"group prefix", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Path = "/new" }},
 		{`prefix "/"`, false, func(g *symhttp.Group, _ *symhttp.Route) { g.Prefix = "/" }},
 		{"1 variable elements", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Path = "/api/v1/packages/*/new" }},
-		{"has this route already", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Path = "/api/v1/usage" }},
+		{"already registered", false, func(_ *symhttp.Group, r *symhttp.Route) { r.Path = "/api/v1/usage" }},
 	} {
 		s := must(newPublic(testConfig(), w.public(t)))
 		if tt.peer {

@@ -37,7 +37,7 @@ func (s *Server) readyz(rc *fasthttp.RequestCtx) {
 		purpose = health.ForServe
 	case health.ForServe, health.ForIngest:
 	default:
-		Text(rc, http.StatusBadRequest, fmt.Sprintf("for %q: wanted %s or %s\n", Clip(string(purpose)), health.ForServe, health.ForIngest))
+		Text(rc, http.StatusBadRequest, fmt.Sprintf("invalid parameter for=%q: expected %s or %s\n", Clip(string(purpose)), health.ForServe, health.ForIngest))
 		return
 	}
 	s.probed.Store(time.Now().UnixNano())

@@ -26,7 +26,7 @@ func (t insideTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	rc.Init2(insideConn{}, serverLog{t.server.log}, true)
 	defer rc.ResetUserValues() // for Request.AfterAnswer
 	if !gate.JoinVisit(req.Context(), &rc) {
-		return nil, errors.New("request of the web UI without a visit")
+		return nil, errors.New("internal web UI request has no associated browser request")
 	}
 	h := &rc.Request.Header
 	for name, values := range req.Header {

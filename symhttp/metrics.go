@@ -20,11 +20,11 @@ type metrics struct {
 
 func newMetrics() *metrics {
 	return &metrics{
-		uploads:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "symkeep_http_uploads", Help: "Uploads running."}),
-		uploadTotal: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_uploads_total", Help: "Uploads begun."}),
-		uploadBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_upload_bytes_total", Help: "Bytes of uploads as they were sent, packed or raw."}),
+		uploads:     prometheus.NewGauge(prometheus.GaugeOpts{Name: "symkeep_http_uploads", Help: "Uploads in progress."}),
+		uploadTotal: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_uploads_total", Help: "Uploads started."}),
+		uploadBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_upload_bytes_total", Help: "Upload bytes received, before any decompression."}),
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "symkeep_http_calls_total", Help: "Requests of /api/v1 by method and status."}, []string{"method", "status"}),
+			Name: "symkeep_http_calls_total", Help: "Requests to /api/v1 by method and status."}, []string{"method", "status"}),
 	}
 }
 

@@ -66,7 +66,7 @@ func NewPublic(cfg Config, p Public) (*Server, error) {
 		return nil, err
 	}
 	if p.Tokens == nil || p.Health == nil {
-		return nil, errors.New("http server: no tokens or no health checks")
+		return nil, errors.New("http server: a token source and health checks are required")
 	}
 	if p.Metrics == nil {
 		p.Metrics = prometheus.NewRegistry()
@@ -189,7 +189,7 @@ func sameOrigin(rc *fasthttp.RequestCtx) error {
 		r.Header.Set(name, string(rc.Request.Header.Peek(name)))
 	}
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
-		return fmt.Errorf("%s request from a page of %q, wanted a page of %q: %w", r.Method, r.Header.Get("Origin"), r.Host, api.ErrRefused)
+		return fmt.Errorf("cross-origin %s request from %q: only pages served by %q may send this request: %w", r.Method, r.Header.Get("Origin"), r.Host, api.ErrRefused)
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (rq *Request) Number(name string, missing, lo, hi int) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < lo || n > hi {
-		return 0, Refuse(http.StatusBadRequest, "%s %q: wanted a number from %d to %d", name, Clip(text), lo, hi)
+		return 0, Refuse(http.StatusBadRequest, "invalid %s %q: expected a number from %d to %d", name, Clip(text), lo, hi)
 	}
 	return n, nil
 }
@@ -77,7 +77,7 @@ func (rq *Request) Digest(i int) (catalog.Digest, error) {
 }
 
 // ErrEmptyBody is the error of ReadJSON for a request without a body. The header of a chunked request does not show that.
-var ErrEmptyBody = Refuse(http.StatusBadRequest, "body is empty, wanted a JSON object")
+var ErrEmptyBody = Refuse(http.StatusBadRequest, "the request body is empty: expected a JSON object")
 
 // ReadJSON decodes a body of at most Config.JSONBytes into v. It ignores unknown fields, unless the handler is Strict.
 func (rq *Request) ReadJSON(v any) error {
@@ -90,7 +90,7 @@ func (rq *Request) ReadJSON(v any) error {
 	}
 	rq.SetUserValue(bodyKey{}, b)
 	if err := json.Unmarshal(b, v); err != nil {
-		return Refuse(http.StatusBadRequest, "body is not the expected JSON object: %v", err)
+		return Refuse(http.StatusBadRequest, "the request body is not the expected JSON object: %v", err)
 	}
 	if rq.strict != nil {
 		return checkFields(b, "", rq.strict...)
@@ -102,7 +102,7 @@ func (rq *Request) ReadJSON(v any) error {
 func (rq *Request) ReadBody(limit int64) ([]byte, error) {
 	n := int64(rq.Request.Header.ContentLength())
 	if n > limit {
-		return nil, Refuse(http.StatusRequestEntityTooLarge, "body of %d bytes, at most %d are accepted", n, limit)
+		return nil, Refuse(http.StatusRequestEntityTooLarge, "the request body is too large: %d bytes, the limit is %d", n, limit)
 	}
 	r := rq.RequestBodyStream()
 	if rq.body != nil {
@@ -114,11 +114,11 @@ func (rq *Request) ReadBody(limit int64) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, limit+1))
 	switch {
 	case err != nil:
-		return nil, Refuse(http.StatusBadRequest, "body ends after %d bytes: %v", len(b), err)
+		return nil, Refuse(http.StatusBadRequest, "the request body was truncated after %d bytes: %v", len(b), err)
 	case int64(len(b)) > limit:
-		return nil, Refuse(http.StatusRequestEntityTooLarge, "body of over %d bytes, at most %d are accepted", limit, limit)
+		return nil, Refuse(http.StatusRequestEntityTooLarge, "the request body exceeds the limit of %d bytes", limit)
 	case n >= 0 && int64(len(b)) < n:
-		return nil, Refuse(http.StatusBadRequest, "body of %d bytes, the header announced %d", len(b), n)
+		return nil, Refuse(http.StatusBadRequest, "the request body is %d bytes, but Content-Length is %d", len(b), n)
 	}
 	return b, nil
 }

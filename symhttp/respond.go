@@ -38,7 +38,7 @@ func Refuse(status int, format string, args ...any) error {
 // Fail answers with an error as JSON. It is the only function that turns errors into status codes.
 func (s *Server) Fail(rc *fasthttp.RequestCtx, err error) {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		err = fmt.Errorf("no answer in time: %v: %w", err, catalog.ErrUnavailable)
+		err = fmt.Errorf("request timed out: %v: %w", err, catalog.ErrUnavailable)
 	}
 	e := api.NewError(err, s.cfg.Node)
 	var r *refusal
@@ -58,7 +58,7 @@ func (s *Server) Fail(rc *fasthttp.RequestCtx, err error) {
 	case http.StatusServiceUnavailable:
 		rc.Response.Header.Set("Retry-After", "1")
 	case http.StatusInternalServerError:
-		s.log.Error("request not answered", "route", string(rc.Path()), "err", err)
+		s.log.Error("request failed", "route", string(rc.Path()), "err", err)
 	}
 	rc.SetUserValue(failureKey{}, e)
 	s.Reply(rc, e.Status, api.ErrorBody{Error: e})
@@ -71,8 +71,8 @@ const Challenge = `Basic realm="symkeep"`
 func (s *Server) Reply(rc *fasthttp.RequestCtx, status int, value any) {
 	b, err := json.Marshal(value)
 	if err != nil {
-		s.log.Error("answer is not JSON", "route", string(rc.Path()), "err", err)
-		status, b = http.StatusInternalServerError, []byte(`{"error":{"code":"internal","message":"the answer cannot be written as JSON"}}`)
+		s.log.Error("cannot encode response as JSON", "route", string(rc.Path()), "err", err)
+		status, b = http.StatusInternalServerError, []byte(`{"error":{"code":"internal","message":"cannot encode the response as JSON"}}`)
 	}
 	s.Stamp(rc)
 	rc.SetStatusCode(status)
@@ -128,7 +128,7 @@ func (s *Server) panicked(rc *fasthttp.RequestCtx, r any) {
 	rc.Response.Reset()
 	if s.public == nil || s.public.inGroup(RawPath(rc)) {
 		rc.SetConnectionClose()
-		s.Fail(rc, errors.New("internal error; the server's log has the details"))
+		s.Fail(rc, errors.New("internal error; see the server log for details"))
 		return
 	}
 	Reset(rc)

@@ -89,7 +89,7 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 		return nil, err
 	}
 	if log == nil || self == nil {
-		return nil, errors.New("http server: no logger or no node")
+		return nil, errors.New("http server: a logger and a node are required")
 	}
 	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Handshake: cfg.HandshakeTimeout, Pace: cfg.Pace()})}
 	s.uploads, s.metrics = make(chan struct{}, cfg.MaxUploads), newMetrics()
@@ -131,7 +131,7 @@ func (s *Server) Log() *slog.Logger { return s.log }
 func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	defer s.cutBase()
 	if s.public != nil && s.public.debuggers == nil {
-		return errors.Join(errors.New("http server: no handler for debuggers"), ln.Close())
+		return errors.Join(errors.New("http server: a debugger handler is required"), ln.Close())
 	}
 	limited := s.conns.Limit(ln)
 	g, workCtx := errgroup.WithContext(s.base)
@@ -192,7 +192,7 @@ func (s *Server) drain() {
 	ctx, cancel := context.WithTimeout(context.Background(), s.cfg.DrainTimeout)
 	defer cancel()
 	if err := s.http.ShutdownWithContext(ctx); err != nil {
-		s.log.Warn("requests cut at the end of the drain", "conns", s.conns.Count())
+		s.log.Warn("aborted requests that were still running at the shutdown timeout", "conns", s.conns.Count())
 	}
 }
 

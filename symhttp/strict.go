@@ -48,7 +48,7 @@ func checkFields(object []byte, path string, structs ...reflect.Type) error {
 		return nil
 	}
 	wanted := slices.Sorted(maps.Keys(jsonFields(structs[0])))
-	return Refuse(http.StatusBadRequest, "body has the unknown field %s, wanted only %s", strings.Join(unknown, " and "), strings.Join(wanted, ", "))
+	return Refuse(http.StatusBadRequest, "unknown field %s in the request body: the valid fields are %s", strings.Join(unknown, " and "), strings.Join(wanted, ", "))
 }
 
 // maxUnknown bounds the fields that an error names.

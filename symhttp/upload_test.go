@@ -168,7 +168,7 @@ func TestUploadExpect(t *testing.T) {
 		{"full", upload.State{}, catalog.ErrFull, nil, 507, `"code":"full"`, ""},
 		{"unknown package", upload.State{}, catalog.ErrNotFound, nil, 404, `"code":"not_found"`, ""},
 		{"closed package", upload.State{}, catalog.ErrConflict, nil, 409, `"code":"conflict"`, ""},
-		{"other offset", upload.State{Offset: 3}, nil, []string{"Upload-Offset: 0"}, 409, "acknowledged 3", "3"},
+		{"other offset", upload.State{Offset: 3}, nil, []string{"Upload-Offset: 0"}, 409, "resume at offset 3", "3"},
 		{"no offset", upload.State{Offset: 3}, nil, nil, 100, "", ""},
 		{"bad header", upload.State{}, nil, []string{"Upload-Length: 17"}, 400, `"code":"invalid"`, ""},
 	} {

@@ -30,7 +30,7 @@ func (r Runner) readCrash(ctx context.Context, c crashRequest) (dumps.Content, e
 	case err != nil:
 		return dumps.Content{}, err
 	case last.Content == nil:
-		return dumps.Content{}, fmt.Errorf("%w: an answer without stacks", ErrDied)
+		return dumps.Content{}, fmt.Errorf("%w: its output contains no stack traces", ErrDied)
 	}
 	return *last.Content, nil
 }

@@ -51,7 +51,7 @@ func (r *KeyReader) EachCrash(ctx context.Context, f api.CrashFile, body io.Read
 }
 
 func (r *KeyReader) eachMember(ctx context.Context, dir *extract.Dir, f api.CrashFile, archive inputs.File, visit func(string, dumps.Content) error) error {
-	tooLarge := fmt.Errorf("its other files were not read, because a node reads at most %d files for %s: `symkeep symbolicate FILE` reads all", maxMembers, archiveTime)
+	tooLarge := fmt.Errorf("the remaining files were skipped, because the server stops after %d files or %s: run `symkeep symbolicate FILE` to process all of them", maxMembers, archiveTime)
 	ctx, cancel := context.WithTimeoutCause(ctx, archiveTime, tooLarge)
 	defer cancel()
 	s, members := crashSession{runner: r.runner}, 0
@@ -69,7 +69,7 @@ func (r *KeyReader) eachMember(ctx context.Context, dir *extract.Dir, f api.Cras
 		}
 		c, err := s.read(ctx, crashRequest{File: keysRequest{Path: m.Content.Name(), Size: m.Size, Name: m.Name}, ReturnAddresses: f.ReturnAddresses, Keys: f.Find})
 		if errors.Is(err, ErrDied) {
-			c.NoCrash = m.Name + ": the server cannot read it: `symkeep symbolicate FILE` reads it on your machine"
+			c.NoCrash = m.Name + ": the server cannot read this file: run `symkeep symbolicate FILE` to read it locally"
 		} else if err != nil {
 			return err
 		}

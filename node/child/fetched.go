@@ -64,7 +64,7 @@ func (r Runner) PackAndRate(ctx context.Context, f Fetched) (upstream.Rating, er
 	case err != nil:
 		return upstream.Rating{}, err
 	case last.Fetched == nil:
-		return upstream.Rating{}, errors.New("the program of this node was replaced by an older one: restart the node")
+		return upstream.Rating{}, errors.New("the symkeep binary on this node was replaced by an older version: restart the node")
 	case last.Fetched.Refusal != "":
 		return upstream.Rating{}, refusal(last.Fetched.Refusal)
 	}
@@ -149,11 +149,11 @@ func (f *Fetched) unpack(ctx context.Context) error {
 	})
 	switch {
 	case container.Faulty(err):
-		return refuse("the answer cannot be unpacked: %v", err)
+		return refuse("cannot decompress the response: %v", err)
 	case err != nil && !errors.Is(err, errUnpacked):
 		return err
 	case empty:
-		return refuse("the answer is an empty archive")
+		return refuse("the response is an empty archive")
 	}
 	f.Path = out.Name()
 	return errors.Join(out.Truncate(f.Size), out.Close(), in.Close(), os.Remove(in.Name()))

@@ -24,9 +24,9 @@ func checkIdentity(file *os.File, size int64, k symid.Key) error {
 	name := upstream.FileName(k)
 	switch {
 	case size == 0:
-		return refuse("the answer is empty")
+		return refuse("the response is empty")
 	case isWebPage(file) && !strings.Contains(symid.Fold(path.Ext(name)), "htm"):
-		return refuse("the answer is a web page: check the URL, and whether a proxy or a login page answers")
+		return refuse("the response is a web page: check the URL, and whether a proxy or login page is intercepting the request")
 	case catalog.SymbolKindOf(k) == catalog.SymbolSource:
 		return checkSourceHash(io.NewSectionReader(file, 0, size), k)
 	}
@@ -35,13 +35,13 @@ func checkIdentity(file *os.File, size int64, k symid.Key) error {
 	case err != nil:
 		return err
 	case id.Kind == catalog.KindUnknown || id.Kind == catalog.KindContainer:
-		return refuse("the answer of %d bytes is no symbol file", size)
+		return refuse("the response (%d bytes) is not a symbol file", size)
 	case !upstream.HasOwnID(k) || slices.ContainsFunc(id.Keys, func(have catalog.RankedKey) bool { return upstream.Satisfies(have.Key, k) }):
 		return nil
 	case len(id.Keys) == 0:
-		return refuse("the answer is a file of the kind %s that is damaged or has no id", id.Kind)
+		return refuse("the %s file in the response is corrupt or has no ID", id.Kind)
 	}
-	return refuse("the answer is the file for %s, wanted %s", id.Keys[0].Key.Paths()[0], k.Paths()[0])
+	return refuse("the response contains the file for %s instead of %s", id.Keys[0].Key.Paths()[0], k.Paths()[0])
 }
 
 func isWebPage(r io.ReaderAt) bool {
@@ -61,7 +61,7 @@ func checkSourceHash(r io.Reader, k symid.Key) error {
 		return err
 	}
 	if got := hex.EncodeToString(h.Sum(nil)); got != want {
-		return refuse("the answer has the SHA-1 %s, wanted %s", got, want)
+		return refuse("the response has SHA-1 %s, expected %s", got, want)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func rateWhole(ctx context.Context, file *os.File, size int64, k symid.Key) (ups
 			return upstream.Rating{}, err
 		}
 		if last[0] != '\n' {
-			return upstream.Rating{}, refuse("the answer is incomplete: its last line has no line end")
+			return upstream.Rating{}, refuse("the response is truncated: it does not end with a newline")
 		}
 	}
 	input := validate.File{
@@ -95,7 +95,7 @@ func rateWhole(ctx context.Context, file *os.File, size int64, k symid.Key) (ups
 	for _, f := range report.Files[0].Findings {
 		if f.Severity == catalog.Error && slices.Contains(cutOff, f.Code) {
 			found, _, _ := strings.Cut(f.Message, ". ") // the advice is for the author of the file
-			return upstream.Rating{}, refuse("the answer is incomplete: %s: %s", f.Code, found)
+			return upstream.Rating{}, refuse("the response is incomplete: %s: %s", f.Code, found)
 		}
 	}
 	return upstream.RatingOf(k, report.Files[0]), nil

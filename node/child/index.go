@@ -79,14 +79,14 @@ func (r Runner) BuildIndex(ctx context.Context, x Index) error {
 	}
 	switch {
 	case errors.As(err, new(signalError)):
-		return &IndexRefusal{Reason: "the process that reads it was killed twice: check whether the node is short of memory"}
+		return &IndexRefusal{Reason: "the indexing process was killed twice: check whether the node is low on memory"}
 	case errors.Is(err, ErrDied) && ctx.Err() == nil:
 		reason, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), ErrDied.Error()+": "), "\n") // without a stack trace
-		return &IndexRefusal{Reason: "the process that reads it died: " + reason}
+		return &IndexRefusal{Reason: "the indexing process died: " + reason}
 	case err != nil:
 		return err
 	case last.Index == nil:
-		return errors.New("the program of this node was replaced by an older one: restart the node")
+		return errors.New("the symkeep binary on this node was replaced by an older version: restart the node")
 	case last.Index.Refusal != nil:
 		return last.Index.Refusal
 	}
@@ -140,7 +140,7 @@ func (x Index) run() error {
 
 func (x Index) write(in build.Input) error {
 	if link := dwzLink(in.File); link != "" && !x.Linked {
-		return &IndexRefusal{Reason: fmt.Sprintf("it needs the dwz file with the build id %s", link), Link: []byte(link)}
+		return &IndexRefusal{Reason: fmt.Sprintf("it requires the dwz file with build ID %s", link), Link: []byte(link)}
 	}
 	out, err := os.Create(x.Out)
 	if err != nil {

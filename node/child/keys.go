@@ -42,7 +42,7 @@ func (r Runner) readKeys(ctx context.Context, k keysRequest) (dumps.Subject, err
 func (k keysRequest) job() job {
 	return job{request: []requestLine{{Keys: &k}}, timeout: keysTime, maxAnswer: answerBase, receive: func(l answerLine) error {
 		if l.File != nil {
-			return errors.New("a report on a file, wanted its keys")
+			return errors.New("received a validation report instead of lookup keys")
 		}
 		return nil
 	}}

@@ -83,7 +83,7 @@ func (r *KeyReader) keep(f upload.File, body io.Reader, command string, use func
 	dir := extract.New(filepath.Join(r.store.Dir(), "tmp"), r.store.ReserveForAnswer)
 	defer func() {
 		if err := dir.Close(); err != nil {
-			r.log.Error("uploaded file not removed", "err", err)
+			r.log.Error("cannot delete uploaded file", "err", err)
 		}
 	}()
 	path, size, err := dir.Keep(counted)
@@ -91,7 +91,7 @@ func (r *KeyReader) keep(f upload.File, body io.Reader, command string, use func
 		return fmt.Errorf("%s: %w", f.Name, uploadError(err))
 	}
 	if size > api.MaxFindFile {
-		return fmt.Errorf("%s: more than %d bytes: `symkeep %s FILE` reads it on your machine: %w", f.Name, api.MaxFindFile, command, catalog.ErrInvalid)
+		return fmt.Errorf("%s: the file exceeds the upload limit of %d bytes: run `symkeep %s FILE` to read it locally: %w", f.Name, api.MaxFindFile, command, catalog.ErrInvalid)
 	}
 	return use(dir, keysRequest{Path: path, Size: size, Name: f.Name})
 }
@@ -104,12 +104,12 @@ func (r *KeyReader) inSlot(ctx context.Context, slots chan struct{}, f keysReque
 	case slots <- struct{}{}: // only now, so that slow clients do not block others
 		defer func() { <-slots }()
 	case <-wait.Done():
-		return fmt.Errorf("%s: this node is reading %d other files: try another node, or try again later: %w", f.Name, maxReaders, catalog.ErrUnavailable)
+		return fmt.Errorf("%s: this node is busy reading %d other files: try another node, or try again later: %w", f.Name, maxReaders, catalog.ErrUnavailable)
 	}
 	err := read()
 	if errors.Is(err, ErrDied) {
-		r.log.Warn("uploaded file not read", "file", f.Name, "bytes", f.Size, "err", err)
-		return fmt.Errorf("%s: the server cannot read it: `symkeep %s FILE` reads it on your machine: %w", f.Name, command, catalog.ErrInvalid)
+		r.log.Warn("cannot read uploaded file", "file", f.Name, "bytes", f.Size, "err", err)
+		return fmt.Errorf("%s: the server cannot read this file: run `symkeep %s FILE` to read it locally: %w", f.Name, command, catalog.ErrInvalid)
 	}
 	return err
 }
@@ -124,7 +124,7 @@ type countedBody struct {
 func (b *countedBody) Read(p []byte) (int, error) {
 	n, err := b.body.Read(p)
 	if b.read += int64(n); b.all.Add(int64(n)) > maxUploadBytes {
-		return 0, fmt.Errorf("this node is receiving files of over %d GiB: try another node, or try again later", maxUploadBytes>>30)
+		return 0, fmt.Errorf("uploads in progress on this node exceed %d GiB: try another node, or try again later", maxUploadBytes>>30)
 	}
 	return n, err
 }

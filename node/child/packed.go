@@ -44,7 +44,7 @@ func (f File) open() (packedFile, error) {
 	}
 	if got := r.Info(); catalog.Digest(got.RawSHA256) != f.SHA256 || got.RawSize != f.Size {
 		r.Close()
-		return packedFile{}, fmt.Errorf("%s: packed blob holds %x of %d bytes, wanted %s of %d", f.Packed, got.RawSHA256, got.RawSize, f.SHA256, f.Size)
+		return packedFile{}, fmt.Errorf("%s: the blob's content has SHA-256 %x (%d bytes), expected %s (%d bytes)", f.Packed, got.RawSHA256, got.RawSize, f.SHA256, f.Size)
 	}
 	return r, nil
 }

@@ -59,7 +59,7 @@ type job struct {
 // run starts a child, and returns the last line of its answer when it has ended.
 func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 	if len(r.Command) == 0 {
-		return nil, errors.New("no command to validate with is configured")
+		return nil, errors.New("no validator command is configured")
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.timeout)
 	defer cancel()
@@ -108,11 +108,11 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 	case overMemory:
 		return nil, r.memoryError(j)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, fmt.Errorf("%w: no answer after %s", ErrDied, j.timeout)
+		return nil, fmt.Errorf("%w: timed out after %s", ErrDied, j.timeout)
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	}
-	err = fmt.Errorf("%w: %v, its answer: %v: %s", ErrDied, waitErr, readErr, stderr.String())
+	err = fmt.Errorf("%w: %v (reading its output: %v): %s", ErrDied, waitErr, readErr, stderr.String())
 	if cmd.ProcessState.ExitCode() < 0 {
 		return nil, signalError{err}
 	}
@@ -132,7 +132,7 @@ func (r Runner) memoryError(j job) error {
 		return fmt.Errorf("%w: it %s", ErrDied, used)
 	}
 	if r.OverMemory != nil {
-		r.OverMemory(fmt.Sprintf("%s %s: restart the node with a larger --validator-memory", cmp.Or(j.subject, "checking a file"), used))
+		r.OverMemory(fmt.Sprintf("%s %s: restart the node with a larger --validator-memory", cmp.Or(j.subject, "validating a file"), used))
 	}
 	return fmt.Errorf("%w: it %s: an operator can raise --validator-memory", ErrDied, used)
 }

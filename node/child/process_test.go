@@ -32,8 +32,8 @@ func TestProcess(t *testing.T) {
 		{"silent", time.Minute, true, "EOF"},
 		{"chatter", time.Minute, true, "more than 1 reports"},
 		{"hungry", time.Minute, true, "256 MiB of memory: an operator can raise --validator-memory"},
-		{"hang", 300 * time.Millisecond, true, "no answer after 300ms"},
-		{"orphan", 300 * time.Millisecond, true, "no answer after 300ms"},
+		{"hang", 300 * time.Millisecond, true, "timed out after 300ms"},
+		{"orphan", 300 * time.Millisecond, true, "timed out after 300ms"},
 		{"lost", time.Minute, false, "no such file"},
 	} {
 		t.Run(tt.behaviour, func(t *testing.T) {

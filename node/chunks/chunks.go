@@ -99,7 +99,7 @@ func (s *Service) FindChunks(ctx context.Context, id catalog.PackageID, sums []u
 	}
 	for a := range members.Ask(ctx, s.cfg.Members.Others(), ask) {
 		if a.Err != nil && !errors.Is(a.Err, catalog.ErrNotFound) { // an earlier version has no such route
-			s.cfg.Logger.Warn("member did not list its chunks", "package", string(id), "peer", a.Member.Name, "err", a.Err)
+			s.cfg.Logger.Warn("cannot list chunks on peer", "package", string(id), "peer", a.Member.Name, "err", a.Err)
 		}
 		found.add(a.Member.ID, sums, a.Value)
 	}

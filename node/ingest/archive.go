@@ -60,10 +60,10 @@ func (g *Ingester) AddArchive(ctx context.Context, a upload.Archive, body io.Rea
 		return err
 	})
 	if cerr := dir.Close(); cerr != nil {
-		g.log.Error("unpacked files not removed", "package", string(a.Package), "err", cerr)
+		g.log.Error("cannot delete extracted files", "package", string(a.Package), "err", cerr)
 	}
 	if err == nil {
-		g.log.Info("archive taken", "package", string(a.Package), "archive", a.Name, "files", out.Added, "ignored", out.Ignored, "bytes", a.Size)
+		g.log.Info("archive accepted", "package", string(a.Package), "archive", a.Name, "files", out.Added, "ignored", out.Ignored, "bytes", a.Size)
 	}
 	return out, err
 }
@@ -76,7 +76,7 @@ func (g *Ingester) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	case g.archives <- struct{}{}:
 		return func() { <-g.archives }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("this node is unpacking %d other archives: try another node, or try again later: %w", maxArchives, catalog.ErrUnavailable)
+		return nil, fmt.Errorf("this node is busy extracting %d other archives: try another node, or try again later: %w", maxArchives, catalog.ErrUnavailable)
 	}
 }
 
@@ -94,7 +94,7 @@ func (g *Ingester) whileRenewing(ctx context.Context, id catalog.PackageID, work
 	renewer.Go(func() {
 		for sleep.For(ctx, archiveLease) {
 			if err := g.RenewLease(ctx, id); err != nil {
-				g.log.Warn("lease not renewed", "package", string(id), "err", err)
+				g.log.Warn("cannot renew upload lease", "package", string(id), "err", err)
 			}
 		}
 	})
@@ -117,14 +117,14 @@ func (g *Ingester) addArchive(ctx context.Context, dir *extract.Dir, a upload.Ar
 	}
 	held, err := g.storeMembers(ctx, a.Package, members)
 	if err != nil {
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: none of its files was added; send it again: %w", a.Name, err)
+		return api.ArchiveResponse{}, fmt.Errorf("archive %q: no files were added; upload it again: %w", a.Name, err)
 	}
 	total, err := g.addMembers(ctx, a.Package, members)
 	switch {
 	case errors.Is(err, catalog.ErrInvalid): // the error already says what to do
 		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, err)
 	case err != nil:
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: send it again: %w", a.Name, err)
+		return api.ArchiveResponse{}, fmt.Errorf("archive %q: upload it again: %w", a.Name, err)
 	}
 	return archiveResponse(a.Package, total, members, held), nil
 }
@@ -177,7 +177,7 @@ type requestBody struct{ io.Reader }
 func (b requestBody) Read(p []byte) (int, error) {
 	n, err := b.Reader.Read(p)
 	if err != nil && err != io.EOF && !errors.Is(err, catalog.ErrInvalid) { //nolint:errorlint // a wrapped io.EOF means that the connection ended early
-		err = fmt.Errorf("the request body ended early: %v: %w", err, catalog.ErrUnavailable)
+		err = fmt.Errorf("the request body is truncated: %v: %w", err, catalog.ErrUnavailable)
 	}
 	return n, err
 }
@@ -206,7 +206,7 @@ func checkMembers(name string, members []extract.File) error {
 		return nil
 	}
 	text := strings.Join(reasons[:min(len(reasons), maxRefused)], "; ")
-	return fmt.Errorf("archive %q: no file was added, because a package cannot contain %d of them: %s: %w", name, len(reasons), text, catalog.ErrInvalid)
+	return fmt.Errorf("archive %q: no files were added, because %d of them cannot be stored in a package: %s: %w", name, len(reasons), text, catalog.ErrInvalid)
 }
 
 // storeMembers stores a blob for every useful file. It returns which of the blobs the cluster already had.
@@ -302,7 +302,7 @@ func (g *Ingester) missingMembers(ctx context.Context, id catalog.PackageID, mem
 		case !ok:
 			fresh = append(fresh, api.FileEntry{Path: m.Path, Size: m.Size, SHA256: m.SHA256, Source: m.Source})
 		case have != m.SHA256:
-			return 0, nil, fmt.Errorf("package %s already has another file %q with sha256 %s: send the archive under another name: %w", id, m.Path, have, catalog.ErrInvalid)
+			return 0, nil, fmt.Errorf("package %s already contains a different file named %q (SHA-256 %s): upload the archive under another name: %w", id, m.Path, have, catalog.ErrInvalid)
 		}
 	}
 	return first, fresh, nil

@@ -46,7 +46,7 @@ func parsePart(p upload.Part, size int64, body []byte) (part, error) {
 		}
 	}
 	if length == 0 || length > upload.MaxPartRaw || p.Offset < 0 || p.Offset > size-length {
-		return part{}, fmt.Errorf("%d raw bytes, wanted 1 to %d that lie within the %d bytes of the file", length, upload.MaxPartRaw, size)
+		return part{}, fmt.Errorf("its uncompressed size is %d bytes, but a part must contain 1 to %d bytes and lie within the %d-byte file", length, upload.MaxPartRaw, size)
 	}
 	return part{p.Offset, p.Offset + length, body}, nil
 }
@@ -96,7 +96,7 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 	defer g.endSession(s)
 	switch {
 	case errors.Is(err, cab.ErrCorrupt):
-		return 0, fmt.Errorf("file %q: the packed blocks are not valid: %v: send the raw bytes: %w", f.Path, err, catalog.ErrInvalid)
+		return 0, fmt.Errorf("file %q: the compressed data is corrupt: %v: upload the file uncompressed: %w", f.Path, err, catalog.ErrInvalid)
 	case err != nil:
 		return 0, fmt.Errorf("blob %s: %w", p.Digest, diskError(err))
 	}
@@ -105,7 +105,7 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 
 func (g *Ingester) queueEarly(s *session, p part) error {
 	if len(s.early) == maxEarlyParts || !g.earlyBytes.TryAcquire(int64(len(p.body))) {
-		return fmt.Errorf("blob %s: no memory for a part at offset %d: send the bytes from offset %d first: %w", s.digest, p.from, s.acked(), catalog.ErrUnavailable)
+		return fmt.Errorf("blob %s: not enough memory to buffer the out-of-order part at offset %d: send the part at offset %d first: %w", s.digest, p.from, s.acked(), catalog.ErrUnavailable)
 	}
 	s.early = append(s.early, p)
 	slices.SortFunc(s.early, func(a, b part) int { return cmp.Compare(a.from, b.from) })

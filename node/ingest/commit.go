@@ -33,7 +33,7 @@ func (g *Ingester) CommitPackage(ctx context.Context, id catalog.PackageID, r ap
 		return g.proposeCommit(ctx, id, r)
 	}
 	if p.Files == 0 && r.Files == 0 {
-		return api.CommitResponse{}, fmt.Errorf("package %s: nothing to commit: no symbol file or executable was added to it: %w", id, catalog.ErrConflict)
+		return api.CommitResponse{}, fmt.Errorf("package %s: nothing to commit: it contains no symbol files or executables: %w", id, catalog.ErrConflict)
 	}
 	lacking, err := g.confirmCopies(ctx, id)
 	if err != nil || len(lacking) > 0 {

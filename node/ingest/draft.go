@@ -108,7 +108,7 @@ func (d *draft) AddSource(source string, r io.Reader) error {
 		return nil
 	}
 	if d.sources >= catalog.MaxSourceFiles || d.sourceBytes >= catalog.MaxSourceBytes {
-		return fmt.Errorf("source file %q: a package has at most %d source files, of %d bytes together: %w",
+		return fmt.Errorf("source file %q: a package is limited to %d source files and %d bytes of source code: %w",
 			source, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes), catalog.ErrInvalid)
 	}
 	f, err := d.receiveFile(path, r, catalog.MaxSourceFile)
@@ -137,7 +137,7 @@ func (d *draft) receiveFile(path string, r io.Reader, limit int64) (f extract.Fi
 func (d *draft) receive(r io.Reader, limit int64) (local string, size int64, err error) {
 	local, size, err = d.dir.Keep(requestBody{io.LimitReader(r, limit+1)})
 	if size > limit {
-		err = errors.Join(fmt.Errorf("over %d bytes, which is the limit: %w", limit, catalog.ErrInvalid), os.Remove(local))
+		err = errors.Join(fmt.Errorf("the file exceeds the limit of %d bytes: %w", limit, catalog.ErrInvalid), os.Remove(local))
 	}
 	return local, size, diskError(err)
 }
@@ -160,7 +160,7 @@ func (d *draft) releaseTurn() {
 // add lists files, each path once.
 func (d *draft) add(files ...extract.File) error {
 	if n := len(d.files) + len(files); n > catalog.MaxFiles {
-		return fmt.Errorf("%d files, at most %d are accepted: %w", n, catalog.MaxFiles, catalog.ErrInvalid)
+		return fmt.Errorf("too many files: %d, the limit is %d: %w", n, catalog.MaxFiles, catalog.ErrInvalid)
 	}
 	for _, f := range files {
 		if other, ok := d.digests[f.Path]; ok && other != f.SHA256 {
@@ -180,7 +180,7 @@ func (d *draft) close() {
 		file.Close()
 	}
 	if err := d.dir.Close(); err != nil {
-		d.g.log.Error("uploaded files not removed", "err", err)
+		d.g.log.Error("cannot delete uploaded files", "err", err)
 	}
 	d.releaseTurn()
 }

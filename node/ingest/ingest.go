@@ -102,7 +102,7 @@ func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.Open
 	}))
 	switch {
 	case err != nil && !policy.IsZero():
-		return api.OpenResponse{}, fmt.Errorf("package that %s: %w", policy, err)
+		return api.OpenResponse{}, fmt.Errorf("cannot open a package with a policy that %s: %w", policy, err)
 	case err != nil:
 		return api.OpenResponse{}, err
 	}
@@ -121,11 +121,11 @@ func checkReopened(ctx context.Context, p catalog.Package, r api.OpenRequest, po
 		return fmt.Errorf("idempotency key %q is already in use: use a new key for each push: %w", r.IdempotencyKey, catalog.ErrConflict)
 	}
 	if p.Product != r.Product || p.Version != r.Version {
-		return fmt.Errorf("idempotency key %q belongs to package %s of %q version %q, but this push is of %q version %q: use a new key for each push: %w",
+		return fmt.Errorf("idempotency key %q was already used for package %s (%q version %q), but this push is for %q version %q: use a new key for each push: %w",
 			r.IdempotencyKey, p.ID, p.Product, p.Version, r.Product, r.Version, catalog.ErrConflict)
 	}
 	if has := catalog.PolicyOf(p.Policy); !has.Equal(policy) {
-		return fmt.Errorf("idempotency key %q belongs to package %s with the policy %q, but this push has the policy %q: use a new key for each push: %w",
+		return fmt.Errorf("idempotency key %q was already used for package %s with the policy %q, but this push has the policy %q: use a new key for each push: %w",
 			r.IdempotencyKey, p.ID, has, policy, catalog.ErrConflict)
 	}
 	return nil
@@ -153,7 +153,7 @@ func (g *Ingester) origin(ctx context.Context) *catalog.Origin {
 // AddFiles adds files to an open package, and returns the digests of the blobs that the client has to upload.
 func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.AddFilesRequest) (api.AddFilesResponse, error) {
 	if len(r.Files) > api.MaxFilesPerRequest {
-		return api.AddFilesResponse{}, fmt.Errorf("package %s: %d files in one request, at most %d: %w", id, len(r.Files), api.MaxFilesPerRequest, catalog.ErrInvalid)
+		return api.AddFilesResponse{}, fmt.Errorf("package %s: too many files in one request: %d, the limit is %d: %w", id, len(r.Files), api.MaxFilesPerRequest, catalog.ErrInvalid)
 	}
 	if err := g.refuses(); err != nil {
 		return api.AddFilesResponse{}, err
@@ -198,7 +198,7 @@ func (g *Ingester) RenewLease(ctx context.Context, id catalog.PackageID) error {
 func (g *Ingester) openPackage(ctx context.Context, id catalog.PackageID) (catalog.Package, error) {
 	p, err := cluster.FindRow(ctx, g.cluster, func() (catalog.Package, error) { return g.fsm.Package(id) })
 	if err == nil && p.State != catalog.StateOpen {
-		err = fmt.Errorf("package %s: it is %s, and accepts no more files: %w", p.ID, p.State, catalog.ErrConflict)
+		err = fmt.Errorf("package %s is %s and no longer accepts files: %w", p.ID, p.State, catalog.ErrConflict)
 	}
 	return p, err
 }

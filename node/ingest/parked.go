@@ -67,7 +67,7 @@ func (g *Ingester) findParkedFile(ctx context.Context, id catalog.PackageID) (st
 			kind = catalog.ErrUnavailable
 		}
 	}
-	return "", fmt.Errorf("package %s: its file was not sent, or the node that received it has stopped: upload the file again: %w", id, kind)
+	return "", fmt.Errorf("package %s: the file was never uploaded, or the node that received it has stopped: upload the file again: %w", id, kind)
 }
 
 // OpenParkedFile opens the file of ParkFile on this node. The error wraps catalog.ErrNotFound if there is none.

@@ -98,7 +98,7 @@ func (g *Ingester) AddPart(ctx context.Context, p upload.Part, body []byte) (upl
 // forwardPart sends a part to the member that collects it. It ends when that member is found dead, because a machine that has lost
 // power closes no connection, and the time limit for a large file is many minutes.
 func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (upload.Progress, error) {
-	gone := fmt.Errorf("blob %s: node %.64q, which collects its parts, does not answer: begin the upload again: %w", p.Digest, p.Node, catalog.ErrUnavailable)
+	gone := fmt.Errorf("blob %s: node %.64q, which was receiving this upload, is not responding: restart the upload: %w", p.Digest, p.Node, catalog.ErrUnavailable)
 	if !slices.ContainsFunc(g.fsm.Members(), func(m catalog.Member) bool { return m.ID == p.Node }) || !g.cluster.Alive(p.Node) {
 		return upload.Progress{}, gone
 	}
@@ -122,7 +122,7 @@ func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.Fil
 
 func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File, error) {
 	if p.Encoding != upload.Raw && p.Encoding != upload.MSZIP {
-		return catalog.File{}, fmt.Errorf("blob %s: part with the encoding %.20q, wanted %s or %s: %w", p.Digest, p.Encoding, upload.Raw, upload.MSZIP, catalog.ErrInvalid)
+		return catalog.File{}, fmt.Errorf("blob %s: unknown part encoding %.20q, expected %s or %s: %w", p.Digest, p.Encoding, upload.Raw, upload.MSZIP, catalog.ErrInvalid)
 	}
 	return g.uploadedFile(ctx, upload.Blob{Package: p.Package, Digest: p.Digest})
 }

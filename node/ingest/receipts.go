@@ -33,7 +33,7 @@ func (g *Ingester) runReceipts(ctx context.Context) error {
 		case r := <-g.receipts:
 			batch := g.waitingReceipts(r)
 			if err := cluster.PutReceipts(ctx, g.cluster.Propose, batch); err != nil && ctx.Err() == nil {
-				g.log.Warn("copies not recorded yet, the commit will", "blobs", len(batch), "err", err)
+				g.log.Warn("cannot record replicas now, will retry at commit", "blobs", len(batch), "err", err)
 			}
 			sleep.For(ctx, receiptPause)
 		}

@@ -83,7 +83,7 @@ func (g *Ingester) Sessions() int {
 }
 
 // errBusy says that another upload of the same blob has not ended in time.
-var errBusy = fmt.Errorf("another upload of this blob is running: %w", catalog.ErrUnavailable)
+var errBusy = fmt.Errorf("another upload of this blob is in progress: %w", catalog.ErrUnavailable)
 
 // lockSession returns the locked session of a blob. The caller unlocks it. If an abandoned session expects another form of
 // the blob, it is replaced. The wait is short, because the caller occupies one of the slots for uploads, and its client may
@@ -156,7 +156,7 @@ func (t *sessionTable) findOrAdd(key sessionKey, form uploadForm) (s, replaced *
 	}
 	if len(t.sessions) >= maxSessions {
 		if replaced = t.lockIdle(); replaced == nil {
-			return nil, nil, fmt.Errorf("%d uploads are running on this node: try another node, or try again later: %w", maxSessions, catalog.ErrUnavailable)
+			return nil, nil, fmt.Errorf("this node is busy with %d other uploads: try another node, or try again later: %w", maxSessions, catalog.ErrUnavailable)
 		}
 		delete(t.sessions, replaced.sessionKey)
 	}

@@ -76,7 +76,7 @@ func (g *Ingester) OpenUpload(ctx context.Context, about upload.Description) (ap
 func (g *Ingester) FindUpload(ctx context.Context, product, key string) (catalog.Package, error) {
 	p, _, err := g.lastWithKey(ctx, product, key)
 	if err == nil && p.ID == "" {
-		err = fmt.Errorf("upload of product %.80q: %w", product, catalog.ErrNotFound)
+		err = fmt.Errorf("upload for product %.80q: %w", product, catalog.ErrNotFound)
 	}
 	return p, err
 }
@@ -125,5 +125,5 @@ func (g *Ingester) commitFiles(ctx context.Context, id catalog.PackageID, files 
 			}
 		}
 	}
-	return fmt.Errorf("package %s: too few nodes have stored its files: upload them again: %w", id, catalog.ErrUnavailable)
+	return fmt.Errorf("package %s: its files are not stored on enough nodes: upload them again: %w", id, catalog.ErrUnavailable)
 }

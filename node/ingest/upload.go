@@ -58,10 +58,10 @@ func (g *Ingester) uploadedFile(ctx context.Context, u upload.Blob) (catalog.Fil
 	}
 	switch packed := u.Packed != (catalog.Digest{}); {
 	case !packed && u.Length != 0 && u.Length != f.Size:
-		return catalog.File{}, fmt.Errorf("blob %s: upload of %d bytes, but package %s lists %d: the file has changed, so push again: %w",
+		return catalog.File{}, fmt.Errorf("blob %s: the upload is %d bytes, but package %s lists a size of %d: the file has changed, so push again: %w",
 			u.Digest, u.Length, u.Package, f.Size, catalog.ErrInvalid)
 	case packed && u.Length > cab.MaxPacked(f.Size):
-		return catalog.File{}, fmt.Errorf("blob %s: packed file of %d bytes, but package %s lists %d raw bytes, which need at most %d packed bytes: send the raw bytes: %w",
+		return catalog.File{}, fmt.Errorf("blob %s: the compressed upload is %d bytes, but package %s lists a %d-byte file, which compresses to at most %d: upload the file uncompressed: %w",
 			u.Digest, u.Length, u.Package, f.Size, cab.MaxPacked(f.Size), catalog.ErrInvalid)
 	}
 	return f, nil
@@ -94,7 +94,7 @@ func (g *Ingester) Upload(ctx context.Context, u upload.Blob, body io.Reader) (c
 		return catalog.Receipt{}, err
 	}
 	if f.Size == 0 {
-		return catalog.Receipt{}, fmt.Errorf("file %q is empty: no debugger can use it: %w", f.Path, catalog.ErrInvalid)
+		return catalog.Receipt{}, fmt.Errorf("file %q is empty, so debuggers cannot use it: %w", f.Path, catalog.ErrInvalid)
 	}
 	if r, ok := g.heldReceipt(u.Digest); ok {
 		return r, nil
@@ -124,7 +124,7 @@ func (g *Ingester) storeBlob(ctx context.Context, u upload.Blob, f catalog.File,
 // logDiskError logs the error of an upload if an operator has to act on it.
 func (g *Ingester) logDiskError(id catalog.PackageID, d catalog.Digest, err error) {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
-		g.log.Error("upload not stored", "package", id, "blob", d, "err", err)
+		g.log.Error("cannot store upload", "package", id, "blob", d, "err", err)
 	}
 }
 
@@ -150,7 +150,7 @@ func discardAcked(u *upload.Blob, acked int64, body io.Reader) error {
 	}
 	n, err := io.CopyN(io.Discard, body, acked-u.Offset)
 	if u.Offset += n; err != nil {
-		return fmt.Errorf("blob %s: the body ended at byte %d, within the %d bytes that this node already has: %v: %w", u.Digest, u.Offset, acked, err, catalog.ErrUnavailable)
+		return fmt.Errorf("blob %s: the request body was truncated at byte %d, before the resume offset %d: %v: %w", u.Digest, u.Offset, acked, err, catalog.ErrUnavailable)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (g *Ingester) limitPacking(ctx context.Context, work func() error) error {
 		defer func() { <-g.packing }()
 		return work()
 	case <-ctx.Done():
-		return fmt.Errorf("this node is packing %d other uploads: %w", maxPacking, catalog.ErrUnavailable)
+		return fmt.Errorf("this node is busy compressing %d other uploads: %w", maxPacking, catalog.ErrUnavailable)
 	}
 }
 
@@ -194,14 +194,14 @@ func (g *Ingester) receive(ctx context.Context, s *session, u upload.Blob, f cat
 			break
 		}
 		if rerr != nil {
-			return fmt.Errorf("blob %s: the body ended early at %d of %d bytes: %v: %w", u.Digest, s.acked(), s.form.length, rerr, catalog.ErrUnavailable)
+			return fmt.Errorf("blob %s: the upload was interrupted after %d of %d bytes: %v: %w", u.Digest, s.acked(), s.form.length, rerr, catalog.ErrUnavailable)
 		}
 		if s.tooSlow(began, u.Offset) {
 			return fmt.Errorf("blob %s: %w", u.Digest, errBusy)
 		}
 	}
 	if got := s.acked(); got < s.form.length {
-		return fmt.Errorf("blob %s: the body ended at %d of %d bytes: send the rest: %w", u.Digest, got, s.form.length, catalog.ErrUnavailable)
+		return fmt.Errorf("blob %s: received only %d of %d bytes: send the rest: %w", u.Digest, got, s.form.length, catalog.ErrUnavailable)
 	}
 	defer g.endSession(s)
 	return g.complete(ctx, s, u, f)
@@ -219,7 +219,7 @@ func (g *Ingester) complete(ctx context.Context, s *session, u upload.Blob, f ca
 		return fmt.Errorf("blob %s: %w", u.Digest, diskError(err))
 	}
 	if catalog.Digest(info.RawSHA256) != u.Digest {
-		return fmt.Errorf("file %q: the received bytes have sha256 %x, wanted %s: the file changed during the push, or was damaged on the way, so push again: %w",
+		return fmt.Errorf("file %q: the uploaded data has SHA-256 %x, expected %s: the file changed during the push or was corrupted in transit, so push again: %w",
 			f.Path, info.RawSHA256, u.Digest, catalog.ErrInvalid)
 	}
 	if _, err := s.staging.Commit(info); err != nil {
@@ -233,9 +233,9 @@ func (g *Ingester) complete(ctx context.Context, s *session, u upload.Blob, f ca
 func diskError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("%v: free space on this node, or push to another node: %w", err, catalog.ErrFull)
+		return fmt.Errorf("%v: free up disk space on this node, or push to another node: %w", err, catalog.ErrFull)
 	case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%w: the disk of this node fails, so push to another node: %w", err, catalog.ErrUnavailable)
+		return fmt.Errorf("%w: this node's disk is failing, so push to another node: %w", err, catalog.ErrUnavailable)
 	}
 	return err
 }

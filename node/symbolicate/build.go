@@ -98,7 +98,7 @@ func (s *Service) materialize(ctx context.Context, f peerapi.IndexFile) (path st
 			return "", nil, err
 		}
 		if found == nil || found.Digest != f.Digest {
-			return "", nil, fmt.Errorf("the upstreams no longer have the blob %s", f.Digest)
+			return "", nil, fmt.Errorf("blob %s is no longer available from any upstream", f.Digest)
 		}
 	}
 	return s.storageOf(f).Materialize(ctx, f.Digest)
@@ -124,7 +124,7 @@ func (s *Service) runChild(ctx context.Context, j peerapi.IndexJob, job child.In
 		s.cfg.Logger.Warn("file cannot be indexed", "blob", j.File.Digest, "err", err)
 	default: // the disk is full, or a copy is damaged
 		s.metrics.count(resultFailed)
-		s.quiet.Warn("index not built", "blob", j.File.Digest, "err", err)
+		s.quiet.Warn("cannot build index", "blob", j.File.Digest, "err", err)
 		for _, f := range j.Files() {
 			s.storageOf(f).Suspect(f.Digest, err)
 		}

@@ -71,7 +71,7 @@ func openCache(dir string, limit int64) (*cache, error) {
 		return notVersion == nil && folder != currentFolder
 	}))
 	if err != nil {
-		return nil, fmt.Errorf("cache of indexes: %w", err)
+		return nil, fmt.Errorf("index cache: %w", err)
 	}
 	return c, nil
 }

@@ -43,11 +43,11 @@ type part struct {
 // problem says why the index lacks something that the file should have, or is empty.
 func (p *part) problem() string {
 	if damaged := p.index.Info().Damaged; damaged > 0 {
-		return fmt.Sprintf("%s has %s, so frames may lack names, lines or inlined calls: inspect the file with `symkeep check`",
-			p.name(), render.Count(damaged, "damaged part"))
+		return fmt.Sprintf("%s has %s, so function names, line numbers or inlined calls may be missing: inspect the file with `symkeep check`",
+			p.name(), render.Count(damaged, "corrupt part"))
 	}
 	if len(p.job.Link) > 0 && p.job.DWZ.Digest.IsZero() {
-		return fmt.Sprintf("some names of %s are in a dwz file: push the file with the build id %x", p.name(), p.job.Link)
+		return fmt.Sprintf("some function names for %s are in a separate dwz file: push the file with build ID %x", p.name(), p.job.Link)
 	}
 	return ""
 }
@@ -95,7 +95,7 @@ func (q search) run(ctx context.Context) (*Module, error) {
 		q.problem = cmp.Or(q.problem, q.doubt.Error())
 	}
 	if q.problem == "" && q.HasLines() && q.parts[0].index.Info().LacksSplit { // an image beside the debug file needs no dwp file
-		q.problem = fmt.Sprintf("inlined calls of %s are in .dwo files, so a frame may have the line of an inlined function: "+
+		q.problem = fmt.Sprintf("the inlining info for %s is in .dwo files, so a frame may show a line number from an inlined function: "+
 			"push it with its .dwp file, or compile without -gsplit-dwarf", q.parts[0].name())
 	}
 	return q.Module, nil
@@ -275,7 +275,7 @@ func (s *Service) fetch(ctx context.Context, k symid.Key, relay upstream.Relay) 
 		case result.Unknown() && ok && !time.Now().Before(deadline): // the last wait was too short for an answer
 			<-ctx.Done()
 		case result.Unknown():
-			return nil, fmt.Errorf("%s: no node has asked the upstreams in time", upstream.FileName(k))
+			return nil, fmt.Errorf("%s: timed out before any node could query the upstreams", upstream.FileName(k))
 		case !result.Pending():
 			return nil, nil
 		}

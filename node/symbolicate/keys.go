@@ -17,7 +17,7 @@ import (
 const maxNames = 8
 
 // errAmbiguous says that a debug id does not identify one build.
-var errAmbiguous = errors.New("the debug id has only the first 16 bytes of a build id, and several builds begin with them")
+var errAmbiguous = errors.New("the debug ID is ambiguous: it contains only the first 16 bytes of a build ID, and several builds match")
 
 // moduleKeys has the lookups for the files of one module, as a debugger would send them. One lookup of each role is enough.
 type moduleKeys map[api.KeyRole][]symid.Lookup
@@ -27,7 +27,7 @@ func parseKeys(keys []api.ModuleKey) (moduleKeys, error) {
 	for _, k := range keys {
 		q, err := symid.ParseQuery(k.Q)
 		if err != nil || len(q.Lookup.Keys) == 0 {
-			return nil, fmt.Errorf("key %.200q: wanted a lookup path such as app.pdb/ID/app.pdb: %w", k.Q, catalog.ErrInvalid)
+			return nil, fmt.Errorf("invalid key %.200q: expected a lookup path such as app.pdb/ID/app.pdb: %w", k.Q, catalog.ErrInvalid)
 		}
 		q.Lookup.Keys = q.Keys                       // without the key of the image, if a Breakpad file is named by its image
 		if len(keys) == 1 && isPortable(q.Keys[0]) { // an assembly in a trace of .NET. In a dump, it also has the key of its image

@@ -19,12 +19,12 @@ type metrics struct {
 func newMetrics(c *cache) metrics {
 	m := metrics{
 		results: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "symkeep_indexes_total", Help: "Indexes for symbolication, by result: built, copied from another node, failed to build, or damaged on the disk.",
+			Name: "symkeep_indexes_total", Help: "Symbolication indexes by result: built, copied from another node, failed to build, or found corrupt on disk.",
 		}, []string{"result"}),
-		seconds: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_index_build_seconds_total", Help: "Time that this node needed for the indexes that it built."}),
-		files: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "symkeep_index_cache_files", Help: "Indexes in the cache of this node."},
+		seconds: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_index_build_seconds_total", Help: "Time that this node has spent building indexes."}),
+		files: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "symkeep_index_cache_files", Help: "Number of indexes in this node's cache."},
 			func() float64 { return float64(c.Usage(currentFolder).Files) }),
-		bytes: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "symkeep_index_cache_bytes", Help: "Bytes of the indexes in the cache of this node."},
+		bytes: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "symkeep_index_cache_bytes", Help: "Total size of the indexes in this node's cache, in bytes."},
 			func() float64 { return float64(c.Bytes()) }),
 	}
 	for _, result := range []string{resultBuilt, resultCopied, resultFailed, resultDamaged} {

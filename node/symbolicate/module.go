@@ -209,7 +209,7 @@ func read[T any](ctx context.Context, s *Service, p *part, f func(*index) (T, er
 		}
 		s.cache.Remove(p.index.entry)
 		s.metrics.count(resultDamaged)
-		s.quiet.Warn("damaged index deleted", "blob", p.Digest, "err", err)
+		s.quiet.Warn("deleted corrupt index", "blob", p.Digest, "err", err)
 		var x *index
 		if !p.rebuilt {
 			x, err = s.obtainHere(ctx, p.job)

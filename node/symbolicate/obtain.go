@@ -69,7 +69,7 @@ func (s *Service) copyFromAny(builders []catalog.NodeID, j peerapi.IndexJob) (*i
 		if err == nil || isRefusal(err) || s.base.Err() != nil {
 			return x, err
 		}
-		s.quiet.Warn("index not copied", "peer", s.cfg.Members.NameOf(id), "blob", j.File.Digest, "err", err)
+		s.quiet.Warn("cannot copy index from peer", "peer", s.cfg.Members.NameOf(id), "blob", j.File.Digest, "err", err)
 	}
 	return nil, nil
 }

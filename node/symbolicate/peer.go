@@ -26,7 +26,7 @@ const (
 // PrepareIndex builds an index for another node, unless this node has it. It waits some seconds at most.
 func (s *Service) PrepareIndex(ctx context.Context, j peerapi.IndexJob) (peerapi.IndexState, error) {
 	if j.Version != addrmap.Version {
-		return peerapi.IndexState{}, fmt.Errorf("index of version %d, this node builds version %d: %w", j.Version, addrmap.Version, catalog.ErrConflict)
+		return peerapi.IndexState{}, fmt.Errorf("index format version %d was requested, but this node builds version %d: %w", j.Version, addrmap.Version, catalog.ErrConflict)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()

@@ -25,7 +25,7 @@ func (silentHome) Finder(symid.Key) upstream.Finder {
 func TestDeadlineOfFetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Service{cfg: Config{Upstreams: silentHome{}}}
-		for limit, want := range map[time.Duration]string{time.Millisecond: "still being downloaded", time.Hour: "no node has asked"} {
+		for limit, want := range map[time.Duration]string{time.Millisecond: "still being downloaded", time.Hour: "before any node could query"} {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			if _, err := s.fetch(ctx, symid.BreakpadKey("app", symid.DebugID{}), anyUpstream); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("fetch within %v: %v, want %q", limit, err, want)

@@ -18,7 +18,7 @@ func (m *Module) SetLoadAddress(address uint64) (guess string) {
 	usesBreakpad := len(m.parts) > 0 && m.parts[0].role == api.KeySym
 	isELF := slices.ContainsFunc(m.keys[api.KeyImage], func(l symid.Lookup) bool { return l.Keys[0].Kind == symid.KindBuildID })
 	if usesBreakpad && isELF && looksPatched(address) {
-		return "patchelf seems to have moved the base address, and a Breakpad file does not record its base"
+		return "patchelf appears to have changed the base address, and Breakpad files do not record the original one"
 	}
 	return ""
 }

@@ -27,10 +27,10 @@ func (m *Module) Source(ctx context.Context, path string) ([]byte, error) {
 		return err
 	})
 	if errors.Is(err, catalog.ErrNotFound) && access.ScopeOf(ctx).NoSources {
-		return nil, fmt.Errorf("source file %.200q: it needs a token that may read sources: %w", path, catalog.ErrNotFound)
+		return nil, fmt.Errorf("source file %.200q: a token with permission to read source files is required: %w", path, catalog.ErrNotFound)
 	}
 	if errors.Is(err, catalog.ErrNotFound) {
-		return nil, fmt.Errorf("source file %.200q: no package of this module has it: push with --sources: %w", path, catalog.ErrNotFound)
+		return nil, fmt.Errorf("source file %.200q is not in any package that contains this module: push with --sources: %w", path, catalog.ErrNotFound)
 	}
 	if err != nil {
 		return nil, unavailable(err)
@@ -46,7 +46,7 @@ func (m *Module) Source(ctx context.Context, path string) ([]byte, error) {
 	if err == nil {
 		size := r.Info().RawSize
 		if size > maxSource {
-			return nil, fmt.Errorf("source file %.200q: %d bytes, at most %d are sent: %w", path, size, maxSource, catalog.ErrNotFound)
+			return nil, fmt.Errorf("source file %.200q is too large: %d bytes, the limit is %d: %w", path, size, maxSource, catalog.ErrNotFound)
 		}
 		text, err = io.ReadAll(symfile.NewTextReader(io.NewSectionReader(r, 0, size)))
 	}

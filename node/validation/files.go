@@ -108,7 +108,7 @@ func (v *Validator) fetchFile(ctx context.Context, f child.File) (path string, r
 		return path, release, nil
 	}
 	if b, missing := v.fsm.Blob(f.SHA256); missing == nil && !b.HasCopy() { // the error must count as an attempt, so it does not wrap err
-		return "", nil, fmt.Errorf("file %q: no member has a copy any more: push it again, then retry the package: %v", f.Path, err)
+		return "", nil, fmt.Errorf("file %q: all replicas are lost: push the file again, then retry the package: %v", f.Path, err)
 	}
 	return "", nil, fmt.Errorf("file %q: %w", f.Path, err)
 }

@@ -65,7 +65,7 @@ func (v *Validator) askResults(ctx context.Context, peers []catalog.Member, file
 		return v.cfg.Peers.Results(ctx, v.cluster.PeerAddr(m.ID), wanted)
 	}) {
 		if a.Err != nil {
-			v.log.Debug("stored results not received", "peer", a.Member.Name, "err", a.Err)
+			v.log.Debug("cannot get cached validation results from peer", "peer", a.Member.Name, "err", a.Err)
 			continue
 		}
 		answered = append(answered, a.Member)
@@ -79,7 +79,7 @@ func (v *Validator) askResults(ctx context.Context, peers []catalog.Member, file
 // Results returns the results that this node has stored, for another member.
 func (v *Validator) Results(_ context.Context, r peerapi.ResultsRequest) (out peerapi.ResultsResponse, err error) {
 	if len(r.Files) > peerapi.MaxResults {
-		return out, fmt.Errorf("results: %d files, wanted at most %d: %w", len(r.Files), peerapi.MaxResults, catalog.ErrInvalid)
+		return out, fmt.Errorf("validation results were requested for %d files, but the limit is %d: %w", len(r.Files), peerapi.MaxResults, catalog.ErrInvalid)
 	}
 	for _, f := range r.Files {
 		out.Entries = append(out.Entries, v.known.Get(f.SHA256, f.Variant))
@@ -95,7 +95,7 @@ func (v *Validator) storeResults(files []child.File) func(child.Result) {
 		}
 		f := checkedFile(files[l.No])
 		if err := v.known.Put(f.SHA256, f.Variant, l.Entry); err != nil {
-			v.log.Debug("result not stored", "err", err)
+			v.log.Debug("cannot cache validation result", "err", err)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func (v *Validator) warnOfReaders(readers []catalog.Limit, need validate.Need, c
 		}
 		other, err := v.fsm.Package(c.Package)
 		f := catalog.Finding{Code: codeReaders, Severity: catalog.Warning, Message: fmt.Sprintf(
-			"some readers of this product get no source lines: their tokens cannot read product %q (package %s), which has the debug file %s",
+			"some users of this product will not see line numbers: their scoped tokens cannot read product %q (package %s), which contains the debug file %s",
 			other.Product, other.ID, need.Key.Paths()[0])}
 		policy.Weigh(&f)
 		r.Findings = append(r.Findings, f)

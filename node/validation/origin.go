@@ -59,7 +59,7 @@ func (v *Validator) releaseNamer(p catalog.Package, served []catalog.Candidate) 
 	var pairs []string
 	for _, c := range served {
 		if release := v.releaseOf(p, c.Package); release != "" {
-			pairs = append(pairs, storedPath(c), "the file of "+release+" in "+storedPath(c))
+			pairs = append(pairs, storedPath(c), "the file from "+release+" in "+storedPath(c))
 		}
 	}
 	return strings.NewReplacer(pairs...)

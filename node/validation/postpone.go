@@ -67,7 +67,7 @@ func (v *Validator) resolveNeeds(p catalog.Package, job child.Validation, report
 	}
 	if previous.expired() {
 		finding.Message += fmt.Sprintf("; the earlier package %s may contain the missing file, but its validation has stalled: "+
-			"when it is good, run `symkeep package retry %s`", earlier, p.ID)
+			"once that package is good, run `symkeep package retry %s`", earlier, p.ID)
 		return nil
 	}
 	return &postponement{earlier: earlier, missing: file, advanced: time.Now()}

@@ -48,9 +48,9 @@ func (v *Validator) restoreAll(ctx context.Context) (done bool) {
 			return false
 		case err != nil:
 			done = false
-			v.log.Warn("files with shared ids are not served yet, will retry", "package", string(id), "err", err)
+			v.log.Warn("cannot restore the keys of files with shared IDs, will retry", "package", string(id), "err", err)
 		default:
-			v.log.Info("restored the keys of files with shared ids", "package", string(id), "left", len(ids)-i-1)
+			v.log.Info("restored the keys of files with shared IDs", "package", string(id), "left", len(ids)-i-1)
 		}
 	}
 	return done

@@ -47,7 +47,7 @@ func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files 
 		return err
 	}
 	if len(joint.Files) != len(both) {
-		return fmt.Errorf("%w: %d reports on %d files", child.ErrDied, len(joint.Files), len(both))
+		return fmt.Errorf("%w: it returned %d reports for %d files", child.ErrDied, len(joint.Files), len(both))
 	}
 	taken, err := v.takenRanks(altered, files, report)
 	if err != nil {
@@ -128,7 +128,7 @@ func (v *Validator) conflictsWith(p catalog.Package, k catalog.RankedKey, digest
 }
 
 // errLost says that no member has a copy of a served file, so it cannot be compared.
-var errLost = errors.New("no copy is left")
+var errLost = errors.New("all replicas are lost")
 
 // servedFile describes a file of another package for the child process.
 func (v *Validator) servedFile(c catalog.Candidate) (child.File, error) {

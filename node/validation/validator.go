@@ -74,7 +74,7 @@ func New(cfg Config) *Validator {
 	v.verdicts.WithLabelValues(string(catalog.Failed))
 	var err error
 	if v.known, err = verdictcache.Open(cfg.KnownDir, knownBytes); err != nil {
-		v.log.Warn("every file is validated afresh", "err", err)
+		v.log.Warn("cannot read the validation cache, unchanged files will be validated again", "err", err)
 	}
 	return v
 }
@@ -125,7 +125,7 @@ func (v *Validator) releaseOwnClaims(ctx context.Context) (died bool) {
 		}
 		died = true
 		_, err := v.cluster.Propose(ctx, raftfsm.ReleaseClaim{Package: p.ID, Token: p.Claim.Token, Died: true, At: fault.Now().UTC()})
-		v.log.Warn("this node died while it validated a package, which goes back to the queue", "package", string(p.ID), "err", err)
+		v.log.Warn("requeuing a package that this node was validating when it crashed", "package", string(p.ID), "err", err)
 	}
 	return died
 }
@@ -162,9 +162,9 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 		return postponed
 	}
 	if ctx.Err() != nil {
-		log.Info("validation interrupted, another node goes on", "took", time.Since(started).Round(time.Millisecond))
+		log.Info("validation interrupted, returning the package to the queue", "took", time.Since(started).Round(time.Millisecond))
 	} else {
-		log.Error("validation did not end", "err", err, "took", time.Since(started).Round(time.Millisecond))
+		log.Error("cannot complete validation", "err", err, "took", time.Since(started).Round(time.Millisecond))
 	}
 	failed := ctx.Err() == nil && isAttempt(err)
 	rctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
@@ -182,7 +182,7 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 func (v *Validator) releaseClaim(ctx context.Context, log *slog.Logger, release raftfsm.ReleaseClaim) {
 	release.At = fault.Now().UTC()
 	if _, err := v.cluster.Propose(ctx, release); err != nil {
-		log.Warn("claim not released, it expires within a minute", "err", err)
+		log.Warn("cannot release validation claim, it will expire within a minute", "err", err)
 	}
 }
 
@@ -190,11 +190,11 @@ func (v *Validator) releaseClaim(ctx context.Context, log *slog.Logger, release 
 func (v *Validator) whyClaimEnded(id catalog.PackageID) string {
 	switch p, err := v.fsm.Package(id); {
 	case err != nil || p.State != catalog.StateCommitted:
-		return "validation dropped, the package was changed meanwhile"
+		return "validation canceled because the package's state changed"
 	case p.Claim != nil && p.Claim.Node != v.cfg.Self:
-		return "validation dropped, another node took the package over"
+		return "validation canceled because another node took over the package"
 	}
-	return "validation dropped, this node renewed its claim too late: the package is validated again"
+	return "validation canceled because this node renewed its claim too late; the package will be validated again"
 }
 
 // isAttempt reports whether a failed validation counts as an attempt. After three attempts the package is stuck, and an
@@ -212,7 +212,7 @@ func isAttempt(err error) bool {
 func (v *Validator) verifyCopies(id catalog.PackageID, cause error) {
 	files, err := v.fsm.Files(id, -1, maxSuspects)
 	if err != nil {
-		v.log.Error("files of a package not listed", "package", string(id), "err", err)
+		v.log.Error("cannot list package files", "package", string(id), "err", err)
 	}
 	for _, f := range files {
 		v.cfg.Replicator.Suspect(f.SHA256, cause)

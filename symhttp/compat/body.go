@@ -21,7 +21,7 @@ const maxParts = 100
 func Receive(rq *symhttp.Request, read func(body io.Reader) error) error {
 	size := max(int64(rq.Request.Header.ContentLength()), -1)
 	if size > catalog.MaxFileBytes {
-		return symhttp.Refuse(http.StatusRequestEntityTooLarge, "body of %d bytes, at most %d are accepted", size, catalog.MaxFileBytes)
+		return symhttp.Refuse(http.StatusRequestEntityTooLarge, "the request body is too large: %d bytes, the limit is %d", size, catalog.MaxFileBytes)
 	}
 	_, err := symhttp.Receive(rq, "upload", size, func(body io.Reader) (symhttp.Done, error) {
 		content, err := decode(string(rq.Request.Header.ContentEncoding()), body, container.DefaultLimits())
@@ -47,7 +47,7 @@ func ReceiveArchive(rq *symhttp.Request, d upload.Draft) (archive *io.SectionRea
 		return err
 	})
 	if err == nil && archive == nil {
-		err = symhttp.Refuse(http.StatusBadRequest, "the form has no part, wanted one with the package")
+		err = symhttp.Refuse(http.StatusBadRequest, "the multipart form is empty: it must contain the package")
 	}
 	return archive, err
 }
@@ -55,7 +55,7 @@ func ReceiveArchive(rq *symhttp.Request, d upload.Draft) (archive *io.SectionRea
 func readForm(contentType string, body io.Reader, visit func(name string, content Part) error) error {
 	kind, params, _ := mime.ParseMediaType(contentType) // after an error there is no boundary
 	if kind != "multipart/form-data" || params["boundary"] == "" {
-		return symhttp.Refuse(http.StatusBadRequest, "Content-Type %q, wanted multipart/form-data with a boundary", symhttp.Clip(contentType))
+		return symhttp.Refuse(http.StatusBadRequest, "unsupported Content-Type %q: expected multipart/form-data with a boundary", symhttp.Clip(contentType))
 	}
 	in := &watchedBody{r: body}
 	form := multipart.NewReader(in, params["boundary"])
@@ -71,7 +71,7 @@ func readForm(contentType string, body io.Reader, visit func(name string, conten
 			return err
 		}
 	}
-	return symhttp.Refuse(http.StatusBadRequest, "the form has over %d parts, which is the limit", maxParts)
+	return symhttp.Refuse(http.StatusBadRequest, "the form exceeds the limit of %d parts", maxParts)
 }
 
 // A watchedBody records whether the connection has failed. Parsers have the same errors for this and for malformed bytes, but

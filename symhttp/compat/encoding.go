@@ -31,7 +31,7 @@ func decode(encoding string, body io.Reader, limits container.Limits) (_ io.Read
 	case "deflate":
 		d.content, err = inflate(d.packed)
 	default:
-		return nil, symhttp.Refuse(http.StatusUnsupportedMediaType, "Content-Encoding %q, wanted deflate, gzip or none", symhttp.Clip(encoding))
+		return nil, symhttp.Refuse(http.StatusUnsupportedMediaType, "unsupported Content-Encoding %q: use deflate, gzip or no encoding", symhttp.Clip(encoding))
 	}
 	if err != nil {
 		return nil, d.explain(err)
@@ -62,11 +62,11 @@ func (d *decoder) Read(p []byte) (int, error) {
 	n, err := d.content.Read(p)
 	if d.read += int64(n); d.read > max(d.limits.RatioFrom, d.limits.Ratio*d.body.read) {
 		return 0, symhttp.Refuse(http.StatusRequestEntityTooLarge,
-			"the body unpacks to over %d times its size, which is the limit: send it without Content-Encoding", d.limits.Ratio)
+			"the request body exceeds the maximum compression ratio of %d to 1: send it without Content-Encoding", d.limits.Ratio)
 	}
 	if errors.Is(err, io.EOF) {
 		if _, err = d.packed.Peek(1); err == nil {
-			err = errors.New("bytes follow the end of the stream")
+			err = errors.New("unexpected data after the end of the compressed stream")
 		}
 	}
 	if d.body.err != nil || err != nil && !errors.Is(err, io.EOF) {
@@ -80,5 +80,5 @@ func (d *decoder) explain(err error) error {
 	if d.body.err != nil {
 		return fmt.Errorf("%v: %w", d.body.err, catalog.ErrUnavailable)
 	}
-	return symhttp.Refuse(http.StatusBadRequest, "the body does not match its Content-Encoding %s: %v", d.encoding, err)
+	return symhttp.Refuse(http.StatusBadRequest, "cannot decode the request body with Content-Encoding %s: %v", d.encoding, err)
 }

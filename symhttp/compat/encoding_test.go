@@ -42,14 +42,14 @@ func TestDecode(t *testing.T) {
 		}
 	}
 	for _, tt := range []struct{ encoding, body, want string }{
-		{"br", z, "wanted deflate, gzip or none"},
+		{"br", z, "use deflate, gzip or no encoding"},
 		{"gzip", z, "invalid header"},
 		{"gzip", "", "does not match"},
 		{"deflate", "", "unexpected EOF"},
 		{"deflate", z[:len(z)-1], "unexpected EOF"},
 		{"deflate", z[:len(z)-1] + "x", "checksum"},
-		{"deflate", z + z, "bytes follow"},
-		{"deflate", packed(zlib.NewWriter, text+"a"), "over 10 times"},
+		{"deflate", z + z, "data after the end"},
+		{"deflate", packed(zlib.NewWriter, text+"a"), "ratio of 10 to 1"},
 	} {
 		if _, err := decodeAll(tt.encoding, strings.NewReader(tt.body)); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("decode(%s, %q) = %v, want ErrInvalid with %q", tt.encoding, tt.body, err, tt.want)

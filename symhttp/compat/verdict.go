@@ -81,7 +81,7 @@ func (v Verdict) Findings() []string {
 	var lines []string
 	for i, g := range groups {
 		if i == maxLines {
-			return append(lines, fmt.Sprintf("%d more codes: see `symkeep package show %s`", len(groups)-i, v.Package.ID))
+			return append(lines, fmt.Sprintf("%d more finding codes: see `symkeep package show %s`", len(groups)-i, v.Package.ID))
 		}
 		line := fmt.Sprintf("%s %s: %s", g.Severity, g.Label, strings.TrimSuffix(g.Found[0], "."))
 		if g.Files > 1 {

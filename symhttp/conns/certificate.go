@@ -109,7 +109,7 @@ func (f *CertificateFiles) refresh() {
 		f.use(c)
 	case same && !f.refused:
 		f.refused = true
-		f.log.Error("new TLS certificate refused, the old one stays in use", "err", err, "expires", f.now.Load().Leaf.NotAfter)
+		f.log.Error("rejected the new TLS certificate, still using the old one", "err", err, "expires", f.now.Load().Leaf.NotAfter)
 	}
 }
 
@@ -117,7 +117,7 @@ func (f *CertificateFiles) refresh() {
 func (f *CertificateFiles) use(c *tls.Certificate) {
 	f.now.Store(c)
 	f.used = f.read
-	level, msg := slog.LevelInfo, "TLS certificate read"
+	level, msg := slog.LevelInfo, "TLS certificate loaded"
 	if time.Now().After(c.Leaf.NotAfter) {
 		level, msg = slog.LevelError, "TLS certificate has expired"
 	}
@@ -152,11 +152,11 @@ func (f *CertificateFiles) parse(read [2][]byte) (*tls.Certificate, error) {
 	text, hint := strings.TrimPrefix(err.Error(), "tls: "), ""
 	switch {
 	case strings.Contains(text, "does not match"):
-		hint = "; the first certificate of the file has to be the server's own"
+		hint = "; the server certificate must come first in the file"
 	case !isPEM(read[0]):
-		hint = "; for a PFX file, leave out --tls-key, and use --tls-password-file"
+		hint = "; for a PFX file, omit --tls-key and use --tls-password-file"
 	case bytes.Contains(read[1], []byte("ENCRYPTED")):
-		hint = "; it has a passphrase, remove that with openssl pkey"
+		hint = "; the key is encrypted, so remove its passphrase with `openssl pkey`"
 	}
 	return nil, fmt.Errorf("tls-cert %s, tls-key %s: %s%s", f.cert, f.key, text, hint)
 }

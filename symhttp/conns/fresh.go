@@ -24,7 +24,7 @@ func newFreshConns(most int, quiet *slog.Logger) *freshConns {
 	return &freshConns{most: most, quiet: quiet, addresses: map[netip.Prefix]*list.List{}}
 }
 
-var errFresh = errors.New("too many connections without a request")
+var errFresh = errors.New("too many open connections have not sent a request")
 
 // add adds a new connection. It does nothing if s is nil.
 func (s *freshConns) add(c *Conn) {

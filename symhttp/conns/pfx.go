@@ -56,17 +56,17 @@ func parsePFX(data []byte, password string) (*tls.Certificate, error) {
 	key, first, others, err := pkcs12.DecodeChain(data, password)
 	switch {
 	case errors.Is(err, pkcs12.ErrIncorrectPassword):
-		return nil, errors.New("the password is wrong or missing: put it into the file of --tls-password-file")
+		return nil, errors.New("the password is wrong or missing: save it in a file, and pass that file with --tls-password-file")
 	case err != nil && isPEM(data):
-		return nil, errors.New("found PEM, which needs --tls-key")
+		return nil, errors.New("this is a PEM file, so --tls-key is required")
 	case err != nil:
-		return nil, fmt.Errorf("wanted a PFX file with one private key, or PEM and --tls-key: %.100v", err)
+		return nil, fmt.Errorf("expected a PFX file with one private key, or a PEM file together with --tls-key: %.100v", err)
 	}
 	// The certificates of the file have no order, but TLS wants each one before its issuer.
 	rest := append(others, first)
 	next := slices.IndexFunc(rest, func(c *x509.Certificate) bool { return hasKey(c, key) })
 	if next < 0 {
-		return nil, errors.New("no certificate in the file belongs to its private key: export it again")
+		return nil, errors.New("none of the certificates in the file matches its private key: export the file again")
 	}
 	chain := &tls.Certificate{PrivateKey: key, Leaf: rest[next]}
 	for len(rest) > 0 {

@@ -43,7 +43,7 @@ func TestPFX(t *testing.T) {
 		{"wrong password", aes, "other", "--tls-password-file"},
 		{"no password", aes, "", "--tls-password-file"},
 		{"cut", aes[:100], "pä", "wanted a PFX file"},
-		{"PEM", pem, "", "needs --tls-key"},
+		{"PEM", pem, "", "--tls-key is required"},
 	} {
 		file, password := filepath.Join(t.TempDir(), "cert"), ""
 		os.WriteFile(file, tt.file, 0o600)

@@ -25,7 +25,7 @@ func (d *Handler) authorize(rc *fasthttp.RequestCtx, secret string) bool {
 	}
 	d.counts.add(routeNone, resultRefused, time.Now())
 	if !errors.Is(err, api.ErrRefused) {
-		d.quiet.Warn("lookup not answered", "err", err)
+		d.quiet.Warn("cannot complete lookup", "err", err)
 		symhttp.Reset(rc)
 		return false
 	}

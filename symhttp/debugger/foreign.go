@@ -139,7 +139,7 @@ func (d *Handler) tryFinders(r *foreignRequest, finders []finder) (lookupResult,
 			return result, true
 		}
 		if !isMiss(err) { // a reset would make some clients stop using this server, even for its own files
-			d.quiet.Warn("file from an upstream not reached", "err", err)
+			d.quiet.Warn("cannot read upstream file", "err", err)
 		}
 	}
 	return 0, false

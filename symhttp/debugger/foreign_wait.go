@@ -130,7 +130,7 @@ func (r *foreignRequest) explain(found upstream.Result) {
 		case a.Outcome == upstream.Asking || a.Outcome == upstream.Downloading:
 			reason += " has not sent the file yet"
 		case a.Outcome == upstream.Down || a.Outcome == upstream.Failed:
-			reason += " has failed: symkeep find says why"
+			reason += " failed: run symkeep find for details"
 		default:
 			continue
 		}

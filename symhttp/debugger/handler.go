@@ -95,7 +95,7 @@ type Handler struct {
 // Mount creates the handler for debuggers, and mounts it on a public server.
 func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 	if cfg.Locator == nil || cfg.Blobs == nil {
-		return nil, errors.New("handler for debuggers: no locator or no blobs")
+		return nil, errors.New("debugger handler: a locator and a blob source are required")
 	}
 	if err := cfg.Origins.Validate(); err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 		store:     deliver.New(s.Context(), sending, cfg.Blobs, cfg.Cache),
 		foreign:   deliver.New(s.Context(), sending, cfg.Upstreams, cfg.Cache),
 		resolved:  newResolved(),
-		sentBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_sent_bytes_total", Help: "Bytes of files announced to debuggers."}),
+		sentBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_sent_bytes_total", Help: "Total Content-Length of the files sent to debuggers, in bytes."}),
 	}
 	s.MountDebuggers(d, &d.counts, d.sentBytes)
 	return d, nil

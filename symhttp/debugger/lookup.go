@@ -22,7 +22,7 @@ import (
 )
 
 // errNobody says that no node can answer for the key now.
-var errNobody = errors.New("nobody can tell")
+var errNobody = errors.New("no up-to-date node is reachable")
 
 // lookup serves one debugger request. A path that is not a key is a miss: debuggers
 // probe for file.ptr and index2.txt, and some stop asking a server that answers a
@@ -63,7 +63,7 @@ func (d *Handler) metadata(rc *fasthttp.RequestCtx) {
 	m, err := d.cfg.Locator.Metadata(ctx, string(q.Peek("key")), string(q.Peek("value")))
 	if err != nil {
 		if !errors.Is(err, catalog.ErrInvalid) {
-			d.server.Log().Warn("metadata not answered", "err", err)
+			d.server.Log().Warn("cannot complete metadata query", "err", err)
 		}
 		symhttp.Miss(rc)
 		d.counts.add(routeMetadata, resultMiss, start)
@@ -91,7 +91,7 @@ func (d *Handler) serveFile(rc *fasthttp.RequestCtx, r *resolution, start time.T
 		case errors.Is(err, deliver.ErrNoForm):
 			return missed(rc)
 		case errors.Is(err, errNobody):
-			d.quiet.Warn("lookup not answered", "err", err)
+			d.quiet.Warn("cannot complete lookup", "err", err)
 			symhttp.Reset(rc)
 			return resultUnanswered
 		case errors.Is(err, api.ErrLost):
@@ -100,7 +100,7 @@ func (d *Handler) serveFile(rc *fasthttp.RequestCtx, r *resolution, start time.T
 			return resultUnreached
 		}
 		if !sleep.For(d.base, min(pause/2+rand.N(pause/2+1), time.Until(until))) || !time.Now().Before(until) {
-			d.quiet.Warn("blob not reached", "err", err)
+			d.quiet.Warn("blob unreachable", "err", err)
 			symhttp.Reset(rc)
 			return resultUnreached
 		}

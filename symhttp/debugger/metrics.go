@@ -71,7 +71,7 @@ func (c *lookupCounts) add(route lookupRoute, result lookupResult, start time.Ti
 
 var (
 	lookupsTotal  = prometheus.NewDesc("symkeep_http_lookups_total", "Debugger requests by route and result.", []string{"route", "result"}, nil)
-	lookupSeconds = prometheus.NewDesc("symkeep_http_lookup_seconds", "Time from the header of a debugger's request to the header of the answer.", []string{"route"}, nil)
+	lookupSeconds = prometheus.NewDesc("symkeep_http_lookup_seconds", "Time from receiving a debugger's request headers to sending the response headers.", []string{"route"}, nil)
 )
 
 // Describe implements prometheus.Collector.

@@ -26,7 +26,7 @@ func (o Origins) Validate() error {
 	for _, origin := range o {
 		u, err := url.Parse(origin)
 		if origin != anyOrigin && (err != nil || u.Scheme == "" || u.Host == "" || strings.Contains(u.Host, anyOrigin) || !strings.EqualFold(u.Scheme+"://"+u.Host, origin)) {
-			return fmt.Errorf("origin %q, wanted scheme://host[:port] without a path, or *", origin)
+			return fmt.Errorf("invalid origin %q: expected scheme://host[:port] without a path, or *", origin)
 		}
 	}
 	return nil

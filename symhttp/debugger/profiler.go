@@ -29,7 +29,7 @@ func (d *Handler) answerProfiler(rc *fasthttp.RequestCtx, path, secret string) {
 	case err != nil:
 	case !rc.IsPost():
 		rc.Response.Header.Set("Allow", http.MethodPost)
-		err = symhttp.Refuse(http.StatusMethodNotAllowed, "method %s of %s: wanted POST", symhttp.MethodLabel(rc), symhttp.Clip(path))
+		err = symhttp.Refuse(http.StatusMethodNotAllowed, "method %s is not allowed for %s: use POST", symhttp.MethodLabel(rc), symhttp.Clip(path))
 	default:
 		err = d.cfg.Profiler.Answer(&symhttp.Request{RequestCtx: rc, Server: d.server}, path)
 	}

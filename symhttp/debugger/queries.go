@@ -40,8 +40,8 @@ func (d *Handler) CheckSection(ctx context.Context, f *api.FindResponse) {
 		return
 	}
 	f.Answer = api.AnswerPartial
-	f.Text = fmt.Sprintf("not served: the files of this build id have no section %s", q.Lookup.Section)
-	f.Next = "push the unstripped file or its .debug as well, if it has this section"
+	f.Text = fmt.Sprintf("not served: no file with this build ID contains the section %s", q.Lookup.Section)
+	f.Next = "also push the unstripped binary or its .debug file, if it contains this section"
 }
 
 // reachUntil returns when to give up on the file of one query of a call. All queries share the time of the call.

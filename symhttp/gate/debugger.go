@@ -18,7 +18,7 @@ var secretPath = []byte("t/sk")
 var ErrSecretInPath = unauthorized("only debuggers may send a token in the path: set SYMKEEP_TOKEN, or send the header Authorization: Bearer TOKEN")
 
 // ErrDebuggerToken explains a refusal of AuthorizeDebugger to clients that show the text of an error.
-var ErrDebuggerToken = unauthorized("no valid token: put /t/TOKEN with a token for debuggers in front of the path, or send the header Authorization: Bearer TOKEN")
+var ErrDebuggerToken = unauthorized("no valid token: prefix the path with /t/TOKEN using a debugger token, or send the header Authorization: Bearer TOKEN")
 
 type (
 	cutKey   struct{} // user value of a request whose path had a secret

@@ -67,7 +67,7 @@ func (g *Gate) Authorize(rc *fasthttp.RequestCtx, need catalog.Role, readSecret 
 		return err
 	}
 	if t := rc.UserValue(callerKey{}).(*access.Caller).Token; t.Scope().Limited() {
-		return forbidden("token %s (%s) may read only a part of the cluster: this request needs a token without --product and --no-sources", t.ID(), t.Label)
+		return forbidden("token %s (%s) is a scoped token: this request requires a token created without --product or --no-sources", t.ID(), t.Label)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (g *Gate) AuthorizePackage(ctx context.Context, id string) error {
 // AuthorizeProduct returns an error if the caller in ctx has a token that is limited to other products.
 func AuthorizeProduct(ctx context.Context, product string) error {
 	if t := access.CallerOf(ctx).Token; !t.Hash.IsZero() && !t.MayChange(product) {
-		return forbidden("token %s (%s) is for product %s, not for %q", t.ID(), t.Label, strings.Join(t.Products, ", "), product)
+		return forbidden("token %s (%s) is limited to product %s and cannot access %q", t.ID(), t.Label, strings.Join(t.Products, ", "), product)
 	}
 	return nil
 }
@@ -128,13 +128,13 @@ func (g *Gate) allow(rc *fasthttp.RequestCtx, t *catalog.Token, need catalog.Rol
 	case t == nil:
 		a, err := g.withoutToken(rc)
 		if err == nil && a.API {
-			err = unauthorized("this request needs a token: set SYMKEEP_TOKEN, or write the token into the URL of the server, as in https://_:TOKEN@symbols")
+			err = unauthorized("this request needs a token: set SYMKEEP_TOKEN, or include the token in the server URL, as in https://_:TOKEN@symbols")
 		}
 		return err
 	case t.Debugger:
-		return forbidden("token %s (%s) is for debuggers: this request needs a token with the role %s, which begins with %s", t.ID(), t.Label, need, access.API)
+		return forbidden("token %s (%s) is a debugger token: this request requires an API token with the %s role (API tokens start with %s)", t.ID(), t.Label, need, access.API)
 	case !t.Role.Includes(need):
-		return forbidden("token %s (%s) has the role %s: this request needs the role %s", t.ID(), t.Label, t.Role, need)
+		return forbidden("token %s (%s) has the %s role, but this request requires the %s role", t.ID(), t.Label, t.Role, need)
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func (g *Gate) login(rc *fasthttp.RequestCtx, secret string, failed func(from ne
 	}
 	from, private := g.proxies.Client(rc)
 	if strings.HasPrefix(secret, string(access.API)) && !private {
-		return nil, unauthorized("the token was sent over plain HTTP, where others can read it: replace the token and use https://; if a proxy ends TLS, name the proxy with --trust-proxy on the nodes")
+		return nil, unauthorized("the token was sent over plain HTTP, where others can read it: replace the token and use https://; if a proxy terminates TLS, pass its address to --trust-proxy on the nodes")
 	}
 	t, err := g.token(secret)
 	if t != nil && t.Expired(time.Now()) {
@@ -183,7 +183,7 @@ func (g *Gate) token(secret string) (*catalog.Token, error) {
 		return t, nil
 	}
 	if _, err := access.ParseSecret(secret); err != nil {
-		return nil, unauthorized("the token is misspelt or incomplete: set SYMKEEP_TOKEN to the complete token")
+		return nil, unauthorized("the token is mistyped or incomplete: set SYMKEEP_TOKEN to the complete token")
 	}
 	row, err := g.catalog.Token(hash)
 	switch {

@@ -25,7 +25,7 @@ type Hosts struct {
 // CheckHostName returns an error unless name can be an element of Hosts.Names.
 func CheckHostName(name string) error {
 	if domain := strings.TrimPrefix(name, "*."); domain == "" || strings.ContainsAny(domain, ":/*@ \t") {
-		return fmt.Errorf("%q, wanted a name without scheme and port, such as symbols.example.org or *.example.org", name)
+		return fmt.Errorf("%q is invalid: expected a host name without a scheme or port, such as symbols.example.org or *.example.org", name)
 	}
 	return nil
 }
@@ -62,6 +62,6 @@ func (g *Gate) checkHost(rc *fasthttp.RequestCtx) error {
 		bytes.HasPrefix(origin, []byte("https://")) && !encrypted(rc): // the browser has checked the certificate of a proxy
 		return nil
 	}
-	return forbidden("a browser without a token asked for a change under the host name %.255q, which this node does not know: "+
-		"if the name is yours, start the nodes with --host-name %.255s; or log in with a token, or open the node by its IP address", host, host)
+	return forbidden("this node does not accept anonymous changes from a browser through the unknown host name %.255q: "+
+		"if this is your host name, start the nodes with --host-name %.255s; otherwise log in with a token, or use the node's IP address", host, host)
 }

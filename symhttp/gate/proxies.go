@@ -30,7 +30,7 @@ func ParseProxies(texts []string) (Proxies, error) {
 			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("proxy %q, wanted an address or a network such as 10.1.0.0/16", text)
+			return nil, fmt.Errorf("invalid proxy %q: expected an IP address or a network such as 10.1.0.0/16", text)
 		}
 		ps = append(ps, p.Masked())
 	}

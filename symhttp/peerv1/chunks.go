@@ -20,7 +20,7 @@ type ChunkStore interface {
 
 // Chunks returns the routes with which a member collects the chunks of an upload.
 func Chunks(node ChunkStore) symhttp.Group {
-	name := openapi.InPath[catalog.Digest]("name", "name of the chunk in hexadecimal")
+	name := openapi.InPath[catalog.Digest]("name", "chunk name in hexadecimal")
 	return group(
 		route("POST", "/peer/v1/chunks", symhttp.Change(node.ExpectChunks), "announce the chunks of an upload, and return which of them this node has"),
 		route("GET", "/peer/v1/chunks/*", download(digestOf, asBlob(node.OpenChunk), name), "download a chunk"),

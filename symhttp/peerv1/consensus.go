@@ -33,7 +33,7 @@ func (h consensus) propose(rq *symhttp.Request) (json.RawMessage, error) {
 		return nil, err
 	}
 	if len(cmd) == 0 {
-		return nil, symhttp.Refuse(http.StatusBadRequest, "body is empty, wanted an encoded command")
+		return nil, symhttp.Refuse(http.StatusBadRequest, "the request body is empty: expected an encoded command")
 	}
 	ctx, cancel := rq.Call()
 	defer cancel()

@@ -27,18 +27,18 @@ func Copies(node CopyStore) symhttp.Group {
 	h := copies{node}
 	return group(
 		route("POST", "/peer/v1/have", symhttp.Change(h.have), "return which of the given blobs this node has"),
-		route("GET", "/peer/v1/blobs/*", download(digestOf, node.OpenCopy, digestParam), "download the packed bytes of a blob"),
+		route("GET", "/peer/v1/blobs/*", download(digestOf, node.OpenCopy, digestParam), "download a compressed blob"),
 		route("POST", "/peer/v1/blobs/*/fetch", symhttp.Answer(h.fetch, digestParam), "fetch a blob from another member"),
 	)
 }
 
 type copies struct{ node CopyStore }
 
-var digestParam = openapi.InPath[catalog.Digest]("digest", "SHA-256 of the unpacked bytes in hexadecimal")
+var digestParam = openapi.InPath[catalog.Digest]("digest", "SHA-256 of the uncompressed content in hexadecimal")
 
 func (h copies) have(ctx context.Context, r peerapi.HaveRequest) (peerapi.HaveResponse, error) {
 	if len(r.Digests) > api.MaxHave {
-		return peerapi.HaveResponse{}, symhttp.Refuse(http.StatusBadRequest, "%d digests, at most %d are accepted", len(r.Digests), api.MaxHave)
+		return peerapi.HaveResponse{}, symhttp.Refuse(http.StatusBadRequest, "too many digests: %d, the limit is %d", len(r.Digests), api.MaxHave)
 	}
 	v, err := h.node.HaveCopies(ctx, r.Digests)
 	return peerapi.HaveResponse{Have: v}, err
@@ -51,7 +51,7 @@ func (h copies) fetch(rq *symhttp.Request) (symhttp.Done, error) {
 		err = rq.ReadJSON(&r)
 	}
 	if err == nil && (r.Packed.Size <= 0 || r.RawSize <= 0 || r.Source == "") {
-		err = symhttp.Refuse(http.StatusBadRequest, "fetch of blob %s: wanted a source, a raw size and a packed size", d)
+		err = symhttp.Refuse(http.StatusBadRequest, "cannot fetch blob %s: the source, uncompressed size and compressed size are required", d)
 	}
 	if err != nil {
 		return symhttp.Done{}, err

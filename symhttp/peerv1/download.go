@@ -60,7 +60,7 @@ func send(rq *symhttp.Request, b deliver.Blob) error {
 	if result == deliver.RangeOut {
 		rq.Response.Header.Set("Content-Range", "bytes */"+strconv.FormatInt(b.Size(), 10))
 		defer b.Close()
-		return symhttp.Refuse(http.StatusRequestedRangeNotSatisfiable, "blob %s: range %q of %d bytes", rq.Args[0], rq.Request.Header.Peek("Range"), b.Size())
+		return symhttp.Refuse(http.StatusRequestedRangeNotSatisfiable, "blob %s: range %q is invalid for a size of %d bytes", rq.Args[0], rq.Request.Header.Peek("Range"), b.Size())
 	}
 	rq.SendPacked(b, part)
 	rq.Response.Header.Set("Accept-Ranges", "bytes")

@@ -18,9 +18,9 @@ type IndexCache interface {
 
 // Indexes returns the routes that copy indexes between members.
 func Indexes(node IndexCache) symhttp.Group {
-	id := openapi.InPath[catalog.Digest]("id", "SHA-256 of the name of the index in hexadecimal")
+	id := openapi.InPath[catalog.Digest]("id", "SHA-256 of the index name in hexadecimal")
 	return group(
-		route("POST", "/peer/v1/indexes", symhttp.Change(node.PrepareIndex), "build an index unless this node has it"),
+		route("POST", "/peer/v1/indexes", symhttp.Change(node.PrepareIndex), "build an index unless this node already has it"),
 		route("GET", "/peer/v1/indexes/*", download(digestOf, node.OpenIndex, id), "download an index"),
 	)
 }

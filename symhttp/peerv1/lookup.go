@@ -50,13 +50,13 @@ func (h lookups) lookupKeys(rq *symhttp.Request) (peerapi.LookupResponse, error)
 func indexKeys(rq *symhttp.Request) ([]symid.IndexKey, error) {
 	texts := rq.QueryArgs().PeekMulti("key")
 	if len(texts) == 0 || len(texts) > maxLookupKeys {
-		return nil, symhttp.Refuse(http.StatusBadRequest, "%d keys, wanted 1 to %d", len(texts), maxLookupKeys)
+		return nil, symhttp.Refuse(http.StatusBadRequest, "the request contains %d keys, expected 1 to %d", len(texts), maxLookupKeys)
 	}
 	keys := make([]symid.IndexKey, 0, len(texts))
 	for _, t := range texts {
 		b, err := hex.DecodeString(string(t))
 		if err != nil || len(b) == 0 || len(b) > maxIndexKey {
-			return nil, symhttp.Refuse(http.StatusBadRequest, "key %q: wanted 1 to %d bytes in hex", symhttp.Clip(string(t)), maxIndexKey)
+			return nil, symhttp.Refuse(http.StatusBadRequest, "invalid key %q: expected 1 to %d bytes in hex", symhttp.Clip(string(t)), maxIndexKey)
 		}
 		keys = append(keys, symid.IndexKey(b))
 	}

@@ -29,11 +29,11 @@ type Membership interface {
 func Members(node Membership) symhttp.Group {
 	h := members{node}
 	return group(
-		route("POST", "/peer/v1/leave", symhttp.Query(h.leave), "remove a member that leaves the cluster"),
-		route("POST", "/peer/v1/transfer-leader", symhttp.Query(h.handOver), "hand over leadership"),
+		route("POST", "/peer/v1/leave", symhttp.Query(h.leave), "remove a member that is leaving the cluster"),
+		route("POST", "/peer/v1/transfer-leader", symhttp.Query(h.handOver), "transfer leadership"),
 		route("POST", "/peer/v1/feature", symhttp.Change(symhttp.WithoutResult(h.raiseLevel)), "raise the feature level"),
-		route("POST", "/peer/v1/keys", symhttp.Change(symhttp.WithoutResult(node.TakeKeys)), "replace the cluster key of this node"),
-		route("POST", "/peer/v1/keys/step", symhttp.Change(node.StepKeys), "run the next step of a change of the cluster key"),
+		route("POST", "/peer/v1/keys", symhttp.Change(symhttp.WithoutResult(node.TakeKeys)), "replace this node's cluster key"),
+		route("POST", "/peer/v1/keys/step", symhttp.Change(node.StepKeys), "run the next step of a cluster key rotation"),
 	)
 }
 
@@ -42,7 +42,7 @@ type members struct{ node Membership }
 func (h members) leave(ctx context.Context, rq *symhttp.Request) (symhttp.Done, error) {
 	id := rq.Query("node")
 	if len(id) != nodeIDLength {
-		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "node %q: wanted the 36 characters of a node id", symhttp.Clip(id))
+		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "invalid node %q: expected a 36-character node ID", symhttp.Clip(id))
 	}
 	return symhttp.Done{}, h.node.MemberLeaves(ctx, peerapi.Departure{Node: catalog.NodeID(id), UnlessNeeded: rq.Query("unless") == "needed"})
 }
@@ -50,7 +50,7 @@ func (h members) leave(ctx context.Context, rq *symhttp.Request) (symhttp.Done, 
 func (h members) handOver(ctx context.Context, rq *symhttp.Request) (symhttp.Done, error) {
 	to := rq.Query("to")
 	if to != "" && len(to) != nodeIDLength {
-		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "node %q: wanted the 36 characters of a node id, or none", symhttp.Clip(to))
+		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "invalid node %q: expected a 36-character node ID or an empty value", symhttp.Clip(to))
 	}
 	return symhttp.Done{}, h.node.HandOver(ctx, catalog.NodeID(to))
 }

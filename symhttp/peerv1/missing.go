@@ -16,6 +16,6 @@ type MissCounter interface {
 // Missing returns the routes for the list of missing symbols.
 func Missing(node MissCounter) symhttp.Group {
 	return group(
-		route("GET", "/peer/v1/missing", symhttp.Show(node.PeerMisses), "list the keys that this node answered with 404"),
+		route("GET", "/peer/v1/missing", symhttp.Show(node.PeerMisses), "list the keys for which this node returned 404"),
 	)
 }

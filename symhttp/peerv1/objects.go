@@ -32,7 +32,7 @@ func Objects[B deliver.Blob](run func(context.Context, peerapi.ObjectTask) (peer
 		return send(rq, b)
 	}
 	return group(
-		route("POST", "/peer/v1/objects", symhttp.Answer(task), "upload, verify, fetch or delete the object of a blob"),
-		route("GET", "/peer/v1/objects/*", symhttp.Handler{Handle: read, Call: openapi.Call{Params: []openapi.Param{digestParam}}}, "download the object of a blob from the bucket"),
+		route("POST", "/peer/v1/objects", symhttp.Answer(task), "upload, verify, fetch or delete a blob in the bucket"),
+		route("GET", "/peer/v1/objects/*", symhttp.Handler{Handle: read, Call: openapi.Call{Params: []openapi.Param{digestParam}}}, "download a blob from the bucket"),
 	)
 }

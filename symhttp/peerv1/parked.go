@@ -31,9 +31,9 @@ func Parked(node ParkedFiles) symhttp.Group {
 		}
 		return peerapi.ParkedResponse{Parked: true}, file.Close()
 	}
-	id := openapi.InPath[catalog.PackageID]("id", "id of an open package")
+	id := openapi.InPath[catalog.PackageID]("id", "ID of an open package")
 	return group(
-		route("GET", "/peer/v1/parked/*", symhttp.Answer(has, id), "return whether this node has the parked file of a package"),
-		route("GET", "/peer/v1/parked/*/file", download(packageOf, asBlob(node.OpenParkedFile), id), "download the parked file of a package"),
+		route("GET", "/peer/v1/parked/*", symhttp.Answer(has, id), "check whether this node has the pending upload for a package"),
+		route("GET", "/peer/v1/parked/*/file", download(packageOf, asBlob(node.OpenParkedFile), id), "download the pending upload for a package"),
 	)
 }

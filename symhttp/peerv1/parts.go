@@ -24,7 +24,7 @@ func Parts(node PartCollector) symhttp.Group {
 	add := func(rq *symhttp.Request) (upload.Progress, error) {
 		var p upload.Part
 		if err := json.Unmarshal(rq.QueryArgs().Peek("part"), &p); err != nil {
-			return upload.Progress{}, symhttp.Refuse(http.StatusBadRequest, "parameter part: %v", err)
+			return upload.Progress{}, symhttp.Refuse(http.StatusBadRequest, "invalid part parameter: %v", err)
 		}
 		body, err := rq.ReadBody(upload.MaxPartBytes)
 		if err != nil { // the other member has checked the size, so the link has failed
@@ -34,7 +34,7 @@ func Parts(node PartCollector) symhttp.Group {
 		return node.AddPart(rq.Context(), p, body)
 	}
 	return group(
-		route("POST", "/peer/v1/parts", symhttp.Answer(add), "add a part to an upload that this node collects"),
-		route("POST", "/peer/v1/parts/progress", symhttp.Change(node.PartsProgress), "return how much of an upload this node has collected"),
+		route("POST", "/peer/v1/parts", symhttp.Answer(add), "add a part to an upload that this node is receiving"),
+		route("POST", "/peer/v1/parts/progress", symhttp.Change(node.PartsProgress), "return how much of an upload this node has received"),
 	)
 }

@@ -30,10 +30,10 @@ func Reports(node Reporter) symhttp.Group {
 	h := reports{node}
 	return group(
 		route("GET", "/peer/v1/status", symhttp.Show(node.PeerStatus), "show the state of this node"),
-		route("GET", "/peer/v1/check", symhttp.Query(h.checkNode), "show which members this node reaches"),
-		route("GET", "/peer/v1/audit", symhttp.Query(h.auditLog), "list the newest entries of the audit log"),
-		route("GET", "/peer/v1/debugger-requests", symhttp.Query(h.debuggerRequests), "list the latest requests of debuggers from one address"),
-		route("POST", "/peer/v1/scrub", symhttp.Show(h.scrubNow), "begin to verify the copies of this node"),
+		route("GET", "/peer/v1/check", symhttp.Query(h.checkNode), "show which members this node can reach"),
+		route("GET", "/peer/v1/audit", symhttp.Query(h.auditLog), "list the latest audit log entries"),
+		route("GET", "/peer/v1/debugger-requests", symhttp.Query(h.debuggerRequests), "list the latest debugger requests from one address"),
+		route("POST", "/peer/v1/scrub", symhttp.Show(h.scrubNow), "start verifying this node's replicas"),
 	)
 }
 
@@ -45,7 +45,7 @@ const maxAsked = 1024
 func (h reports) checkNode(ctx context.Context, rq *symhttp.Request) (peerapi.Check, error) {
 	texts := rq.QueryArgs().PeekMulti("ask")
 	if len(texts) > maxAsked {
-		return peerapi.Check{}, symhttp.Refuse(http.StatusBadRequest, "%d members to check, but at most %d are accepted", len(texts), maxAsked)
+		return peerapi.Check{}, symhttp.Refuse(http.StatusBadRequest, "too many members to check: %d, the limit is %d", len(texts), maxAsked)
 	}
 	ask := make([]catalog.NodeID, len(texts))
 	for i, t := range texts {

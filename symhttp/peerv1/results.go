@@ -9,5 +9,5 @@ import (
 
 // Results returns the route with which a member avoids checking a file that this node has checked.
 func Results(cached func(context.Context, peerapi.ResultsRequest) (peerapi.ResultsResponse, error)) symhttp.Group {
-	return group(route("POST", "/peer/v1/results", symhttp.Change(cached), "return the cached results of the checks of files"))
+	return group(route("POST", "/peer/v1/results", symhttp.Change(cached), "return cached validation results"))
 }

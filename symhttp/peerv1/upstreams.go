@@ -32,13 +32,13 @@ func Upstreams(node UpstreamCache) symhttp.Group {
 		return symhttp.Done{}, node.VerifyFile(rq.WaitContext(), d)
 	}
 	return group(
-		route("GET", "/peer/v1/upstreams", symhttp.Show(node.LocalStates), "show the states of the upstreams on this node"),
+		route("GET", "/peer/v1/upstreams", symhttp.Show(node.LocalStates), "show the status of each upstream on this node"),
 		route("POST", "/peer/v1/upstreams/find", symhttp.Change(node.FindAtHome), "fetch the file for a key from the upstreams"),
-		route("GET", "/peer/v1/upstreams/files/*", download(digestOf, node.OpenFile, id), "download the packed bytes of a cached file"),
-		route("POST", "/peer/v1/upstreams/files/*/verify", symhttp.Answer(verify, id), "delete a cached file if it is damaged"),
+		route("GET", "/peer/v1/upstreams/files/*", download(digestOf, node.OpenFile, id), "download a cached file in compressed form"),
+		route("POST", "/peer/v1/upstreams/files/*/verify", symhttp.Answer(verify, id), "delete a cached file if it is corrupt"),
 		// Nodes of feature level 9 use this route. They must not get the reports of the next one, which they would all take for outages.
 		route("POST", "/peer/v1/upstreams/down", symhttp.Change(symhttp.WithoutResult(node.NoteDown)), "report that an upstream may be down"),
-		route("POST", "/peer/v1/upstreams/report", symhttp.Change(symhttp.WithoutResult(node.NoteDown)), "report that an upstream is silent, or answers again"),
+		route("POST", "/peer/v1/upstreams/report", symhttp.Change(symhttp.WithoutResult(node.NoteDown)), "report that an upstream has stopped responding or has recovered"),
 		route("POST", "/peer/v1/upstreams/probe", symhttp.Change(node.Probe), "test an upstream from this node"),
 	)
 }

@@ -26,7 +26,7 @@ const (
 	waitTime = 5 * time.Minute // for the indexes of one request; they are still built after that
 )
 
-var errBusy = fmt.Errorf("this node is busy with other requests for symbolication: try again: %w", catalog.ErrUnavailable)
+var errBusy = fmt.Errorf("this node is busy with other symbolication requests: try again later: %w", catalog.ErrUnavailable)
 
 // A Module has the symbols of a program or library. It is not safe for concurrent use. node/symbolicate describes the methods.
 type Module interface {

@@ -91,7 +91,7 @@ func parseRequest(body []byte) (*request, error) {
 		return nil, err
 	}
 	if !s.ended() {
-		return nil, errors.New("text after the JSON object")
+		return nil, errors.New("unexpected text after the JSON object")
 	}
 	return r, nil
 }
@@ -125,7 +125,7 @@ func (r *request) parseJob(s *scanner, jobs func() error) error {
 	case err != nil || hasJobs:
 		return err
 	case j.memoryMap == nil || !hasStacks:
-		return errors.New("wanted the fields memoryMap and stacks")
+		return errors.New("the memoryMap and stacks fields are required")
 	}
 	j.stacks = len(r.ends) - firstStack
 	err = r.linkFrames(&j, r.frames[firstFrame:])
@@ -141,10 +141,10 @@ func (r *request) parseMemoryMap(s *scanner, j *job) error {
 		}
 		var pair [2]string
 		if err := s.decode(&pair); err != nil {
-			return fmt.Errorf("module %d: wanted [NAME, DEBUG_ID] with two strings: %w", i, err)
+			return fmt.Errorf("module %d: expected two strings, [NAME, DEBUG_ID]: %w", i, err)
 		}
 		if n := len(pair[0]) + len(pair[1]); n > maxName {
-			return fmt.Errorf("module %d: name and id have %d bytes, at most %d are accepted", i, n, maxName)
+			return fmt.Errorf("module %d: the name and ID are too long: %d bytes, the limit is %d", i, n, maxName)
 		}
 		j.memoryMap = append(j.memoryMap, moduleID{pair[0], pair[1]})
 		return nil
@@ -157,7 +157,7 @@ func (r *request) parseStack(s *scanner, stack int) error {
 		return fmt.Errorf("more than %d stacks", maxStacks)
 	}
 	if !s.skip('[') {
-		return fmt.Errorf("stack %d: wanted a list of frames", stack)
+		return fmt.Errorf("stack %d: expected a list of frames", stack)
 	}
 	err := s.until(']', func(i int) error {
 		f, ok := parseFrame(s)
@@ -165,7 +165,7 @@ func (r *request) parseStack(s *scanner, stack int) error {
 		case !ok && s.ended():
 			return io.ErrUnexpectedEOF
 		case !ok:
-			return fmt.Errorf("stack %d, frame %d: wanted [MODULE_INDEX, OFFSET] with two integers from -1 on", stack, i)
+			return fmt.Errorf("stack %d, frame %d: expected two integers, [MODULE_INDEX, OFFSET], each -1 or greater", stack, i)
 		case len(r.frames) == maxFrames:
 			return fmt.Errorf("more than %d frames", maxFrames)
 		}
@@ -201,7 +201,7 @@ func (r *request) linkFrames(j *job, frames []frame) error {
 			continue
 		}
 		if int(listed) >= len(linked) {
-			return fmt.Errorf("a frame has the module index %d, but the memory map has %d modules", listed, len(linked))
+			return fmt.Errorf("a frame refers to module index %d, but the memory map contains only %d modules", listed, len(linked))
 		}
 		if linked[listed] == 0 {
 			id := j.memoryMap[listed]

@@ -19,11 +19,11 @@ type scanner struct {
 // eachField calls read for the value of each field of an object.
 func (s *scanner) eachField(read func(name string) error) error {
 	if !s.skip('{') {
-		return errors.New("wanted a JSON object")
+		return errors.New("expected a JSON object")
 	}
 	return s.until('}', func(int) error {
 		if !s.startsWith('"') {
-			return s.unexpected("the name of a field")
+			return s.unexpected("a field name")
 		}
 		var name string
 		if err := s.decode(&name); err != nil {
@@ -39,7 +39,7 @@ func (s *scanner) eachField(read func(name string) error) error {
 // eachElement calls read for each element of the list in a field.
 func (s *scanner) eachElement(field string, read func(i int) error) error {
 	if !s.skip('[') {
-		return fmt.Errorf("%s: wanted a list", field)
+		return fmt.Errorf("%s: expected a list", field)
 	}
 	return s.until(']', read)
 }
@@ -117,5 +117,5 @@ func (s *scanner) unexpected(wanted string) error {
 	if s.ended() {
 		return io.ErrUnexpectedEOF
 	}
-	return fmt.Errorf("found %q at byte %d, wanted %s", s.text[s.at:s.at+1], s.at, wanted)
+	return fmt.Errorf("found %q at byte %d, expected %s", s.text[s.at:s.at+1], s.at, wanted)
 }

@@ -71,7 +71,7 @@ func (h *Handler) readSource(ctx context.Context, t *admission.Ticket, r sourceR
 		return nil, err
 	}
 	if r.File == "" || l.File != r.File && !slices.ContainsFunc(l.Inlines, func(in addrmap.Inline) bool { return in.File == r.File }) {
-		return nil, fmt.Errorf("file %.200q: the code at the offset %s is not from this file", r.File, r.ModuleOffset)
+		return nil, fmt.Errorf("file %.200q: the code at offset %s was not compiled from this file", r.File, r.ModuleOffset)
 	}
 	if err := t.Compute(false); err != nil {
 		return nil, err

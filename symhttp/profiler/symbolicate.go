@@ -26,7 +26,7 @@ func (h *Handler) symbolicate(ctx context.Context, rq *symhttp.Request, t *admis
 	}
 	r, err := parseRequest(body)
 	if err != nil {
-		return symhttp.Refuse(http.StatusBadRequest, "body of %s: %v", symbolicatePath, err)
+		return symhttp.Refuse(http.StatusBadRequest, "invalid request body for %s: %v", symbolicatePath, err)
 	}
 	rq.AfterAnswer(r.closeModules)
 	t.Bytes = r.memoryBytes()

@@ -30,7 +30,7 @@ func (s SHA1) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 func (s *SHA1) UnmarshalText(text []byte) error {
 	b, err := hex.DecodeString(string(text))
 	if err != nil || len(b) != len(s) {
-		return fmt.Errorf("checksum %.80q: wanted 40 hex digits: %w", text, catalog.ErrInvalid)
+		return fmt.Errorf("invalid checksum %.80q: expected 40 hex digits: %w", text, catalog.ErrInvalid)
 	}
 	*s = SHA1(b)
 	return nil

@@ -41,4 +41,4 @@ type Description struct {
 }
 
 // ErrNoFiles says that a Draft has no file, so that there is no package. It wraps catalog.ErrInvalid.
-var ErrNoFiles = fmt.Errorf("the upload has no symbol file or executable: %w", catalog.ErrInvalid)
+var ErrNoFiles = fmt.Errorf("the upload contains no symbol files or executables: %w", catalog.ErrInvalid)

@@ -35,7 +35,7 @@ type OffsetError struct {
 
 // Error names both offsets.
 func (e *OffsetError) Error() string {
-	return fmt.Sprintf("blob %s: upload starts at offset %d, wanted the acknowledged %d", e.Digest, e.Found, e.Acked)
+	return fmt.Sprintf("blob %s: the upload starts at offset %d, but must resume at offset %d", e.Digest, e.Found, e.Acked)
 }
 
 // Unwrap returns catalog.ErrConflict.

@@ -70,7 +70,7 @@ func (l List) Protect(dir string) error {
 	}
 	sd, err := windows.GetNamedSecurityInfo(dir, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
 	if err != nil {
-		return pathError("read the rights of", dir, err)
+		return pathError("read the permissions of", dir, err)
 	}
 	if control, _, err := sd.Control(); err != nil || control&windows.SE_DACL_PROTECTED != 0 {
 		return err
@@ -85,7 +85,7 @@ func (l List) Protect(dir string) error {
 func Copy(from, to string) error {
 	sd, err := windows.GetNamedSecurityInfo(from, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
 	if err != nil {
-		return pathError("read the rights of", from, err)
+		return pathError("read the permissions of", from, err)
 	}
 	return set(to, sd, windows.UNPROTECTED_DACL_SECURITY_INFORMATION)
 }
@@ -95,7 +95,7 @@ func set(path string, sd *windows.SECURITY_DESCRIPTOR, inheritance windows.SECUR
 	if err == nil {
 		err = windows.SetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION|inheritance, nil, nil, list, nil)
 	}
-	return pathError("set the rights of", path, err)
+	return pathError("set the permissions of", path, err)
 }
 
 func pathError(op, path string, err error) error {

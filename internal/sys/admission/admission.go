@@ -57,7 +57,7 @@ func (l *Limiter) Begin(ctx context.Context) (context.Context, *Ticket) {
 }
 
 // ErrTooLong says that a body exceeds the limit of Receive.
-var ErrTooLong = errors.New("the body is too long")
+var ErrTooLong = errors.New("the request body is too large")
 
 // Receive reads a body of at most limit bytes, which counts for the budget as it arrives. Then it calls Compute.
 func (t *Ticket) Receive(r io.Reader, limit int) ([]byte, error) {

@@ -20,9 +20,9 @@ func Check(name string, values ...string) error {
 		switch scheme := strings.ToLower(strings.TrimSpace(urlScheme.FindString(v))); scheme {
 		case "":
 		case "s3://", "azure://":
-			return fmt.Errorf("%s is a URL (%s...), wanted a path on this machine; to use a bucket, see `symkeep bucket set`, `symkeep bucket compare --all` and `symkeep backup restore URL`", name, scheme)
+			return fmt.Errorf("%s is a URL (%s...), but must be a local path; to use a bucket, see `symkeep bucket set`, `symkeep bucket compare --all` and `symkeep backup restore URL`", name, scheme)
 		default:
-			return fmt.Errorf("%s is a URL (%s...), wanted a path on this machine", name, scheme)
+			return fmt.Errorf("%s is a URL (%s...), but must be a local path", name, scheme)
 		}
 	}
 	return nil

@@ -66,7 +66,7 @@ func (s *Store) count(e *entry, bytes int64) error {
 }
 
 func (s *Store) fullError() error {
-	return fmt.Errorf("unfinished uploads have reached the limit of this node, %d GiB: upload fewer files at once, or try again later: %w", s.cfg.MaxBytes>>30, catalog.ErrFull)
+	return fmt.Errorf("this node has reached its limit of %d GiB for unfinished uploads: upload fewer files at once, or try again later: %w", s.cfg.MaxBytes>>30, catalog.ErrFull)
 }
 
 // A writer reserves disk space in steps, because clients need not say how long a file is.

@@ -104,7 +104,7 @@ func (s *Store) Expect(id catalog.PackageID, names ...catalog.Digest) ([]bool, e
 		e := s.entries[name]
 		if e == nil || !slices.Contains(e.needed, u) {
 			if s.expected >= maxExpected {
-				return nil, fmt.Errorf("unfinished uploads have %d parts, and this node accepts no more: try again later: %w", maxExpected, catalog.ErrUnavailable)
+				return nil, fmt.Errorf("this node has reached its limit of %d parts for unfinished uploads: try again later: %w", maxExpected, catalog.ErrUnavailable)
 			}
 			e = s.findOrAdd(name)
 			e.needed, e.expires, u.entries = append(e.needed, u), time.Time{}, append(u.entries, e)
@@ -187,9 +187,9 @@ func (e *entry) detach() file {
 func diskError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("%v: free space on this node, or upload to another node: %w", err, catalog.ErrFull)
+		return fmt.Errorf("%v: free up disk space on this node, or upload to another node: %w", err, catalog.ErrFull)
 	case errors.As(err, new(*fs.PathError)):
-		return fmt.Errorf("the disk of this node fails: %v: %w", err, catalog.ErrUnavailable)
+		return fmt.Errorf("this node's disk is failing: %v: %w", err, catalog.ErrUnavailable)
 	}
 	return err
 }

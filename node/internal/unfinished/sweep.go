@@ -23,7 +23,7 @@ func (s *Store) Run(ctx context.Context) error {
 		s.remove(s.sweep(s.states())...)
 		for _, id := range s.dueForRenewal() {
 			if err := s.cfg.RenewLease(ctx, id); err != nil && ctx.Err() == nil {
-				s.cfg.Logger.Warn("lease not renewed", "package", string(id), "err", err)
+				s.cfg.Logger.Warn("cannot renew upload lease", "package", string(id), "err", err)
 			}
 		}
 	}
@@ -126,7 +126,7 @@ func (s *Store) remove(files ...file) {
 		}
 		s.mu.Unlock()
 		if failed {
-			s.cfg.Logger.Warn("uploaded file not removed", "err", err)
+			s.cfg.Logger.Warn("cannot delete uploaded file", "err", err)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func Open(dir string, limit int64) (*Store, error) {
 	}
 	files, err := diskcache.Open(diskcache.Config[string, catalog.Digest]{Dir: dir, Limit: limit, Cost: blocks, Parse: parse})
 	if err != nil {
-		err = fmt.Errorf("known files: %w", err)
+		err = fmt.Errorf("validation cache: %w", err)
 	}
 	return &Store{files, dir}, err
 }

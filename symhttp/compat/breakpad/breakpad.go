@@ -39,16 +39,16 @@ type Node interface {
 func Group(node Node) symhttp.Group {
 	const pusher = catalog.RolePusher
 	h := handlers{node}
-	name, id := openapi.InPath[string]("name", "name of the module"), openapi.InPath[string]("id", "id of the module, and :checkStatus")
-	key := openapi.InPath[string]("key", "key of the upload")
+	name, id := openapi.InPath[string]("name", "module name"), openapi.InPath[string]("id", "module ID, followed by :checkStatus")
+	key := openapi.InPath[string]("key", "upload key")
 	routes := []symhttp.Route{
-		symhttp.Put(prefix+"*/v1/uploads/*", gate.Anybody, symhttp.AuditRefusal, onProduct(h.put, key), "send the file of an upload"),
+		symhttp.Put(prefix+"*/v1/uploads/*", gate.Anybody, symhttp.AuditRefusal, onProduct(h.put, key), "upload the file content (protocol v2)"),
 	}
 	for _, base := range []string{prefix + "*", prefix + "*/"} { // clients keep a slash at the end of the URL that the user has typed
 		routes = append(routes,
-			symhttp.Post(base, pusher, symhttp.AuditRequest, onProduct(h.postForm), "upload a .sym file with v1"),
-			symhttp.Get(base+"/v1/symbols/*/*", pusher, onProduct(checkStatus, name, id), "answer that a file is missing"),
-			symhttp.Post(base+"/v1/uploads:create", pusher, symhttp.AuditRequest, onProduct(h.create), "begin an upload with v2"),
+			symhttp.Post(base, pusher, symhttp.AuditRequest, onProduct(h.postForm), "upload a .sym file (protocol v1)"),
+			symhttp.Get(base+"/v1/symbols/*/*", pusher, onProduct(checkStatus, name, id), "check the status of a symbol file (always MISSING)"),
+			symhttp.Post(base+"/v1/uploads:create", pusher, symhttp.AuditRequest, onProduct(h.create), "start an upload (protocol v2)"),
 			symhttp.Post(base+"/v1/uploads/*", pusher, symhttp.AuditRefusal, onProduct(h.complete, key), "complete an upload"),
 		)
 	}
@@ -63,11 +63,11 @@ func secret(req *fasthttp.Request) string {
 
 // onProduct returns a handler that passes the product in the path to f, if the token is valid for it.
 func onProduct(f func(rq *symhttp.Request, product string) error, params ...openapi.Param) symhttp.Handler {
-	params = append([]openapi.Param{openapi.InPath[string]("product", "name of the product")}, params...)
+	params = append([]openapi.Param{openapi.InPath[string]("product", "product name")}, params...)
 	return symhttp.Handler{Call: openapi.Call{Request: openapi.Content, Params: params}, Handle: func(rq *symhttp.Request) error {
 		product, err := url.PathUnescape(rq.Args[0])
 		if err != nil || access.IsSecret(product) { // packages and logs show the product
-			return symhttp.Refuse(http.StatusBadRequest, "the URL has no product, wanted SERVER%sPRODUCT", prefix)
+			return symhttp.Refuse(http.StatusBadRequest, "the product is missing from the URL: expected SERVER%sPRODUCT", prefix)
 		}
 		if err := catalog.CheckText("product", product, catalog.MaxText); err != nil {
 			return err
@@ -97,6 +97,6 @@ func (h handlers) awaitGood(rq *symhttp.Request, id catalog.PackageID) (compat.V
 func failed(rc *fasthttp.RequestCtx, e *api.Error) {
 	symhttp.Drain(rc)
 	lines, _ := rc.UserValue(findingsKey{}).([]string)
-	lines = append(lines, compat.Explain(e, "pass a token with the role pusher with -k, or for v1 append ?key=TOKEN to the URL"))
+	lines = append(lines, compat.Explain(e, "use -k to pass a token with the pusher role, or append ?key=TOKEN to the URL for protocol v1"))
 	symhttp.Text(rc, e.Status, strings.ReplaceAll(strings.Join(lines, "\n"), `"`, "'")+"\n")
 }

@@ -19,7 +19,7 @@ func (h handlers) postForm(rq *symhttp.Request, product string) error {
 		f := form{draft: d}
 		err := compat.ReceiveForm(rq, func(name string, content compat.Part) error { return f.readPart(ctx, name, content) })
 		if err == nil && !f.hasFile {
-			err = symhttp.Refuse(http.StatusBadRequest, "the form has no part symbol_file")
+			err = symhttp.Refuse(http.StatusBadRequest, "symbol_file is missing from the form")
 		}
 		return upload.Description{Client: client, Product: product, Version: f.version}, cmp.Or(err, f.symbol.checkID())
 	})
@@ -45,7 +45,7 @@ func (f *form) readPart(ctx context.Context, name string, content io.Reader) (er
 	switch name {
 	case "symbol_file":
 		if f.hasFile {
-			return symhttp.Refuse(http.StatusBadRequest, "the form has two parts symbol_file, wanted one")
+			return symhttp.Refuse(http.StatusBadRequest, "the form contains more than one symbol_file")
 		}
 		f.hasFile, err = true, f.symbol.addTo(ctx, f.draft, content)
 	case "debug_file":
@@ -61,7 +61,7 @@ func (f *form) readPart(ctx context.Context, name string, content io.Reader) (er
 func readField(name string, content io.Reader) (string, error) {
 	text, err := io.ReadAll(io.LimitReader(content, catalog.MaxText+1))
 	if err == nil && len(text) > catalog.MaxText {
-		err = symhttp.Refuse(http.StatusBadRequest, "field %s: over %d bytes, which is the limit", name, catalog.MaxText)
+		err = symhttp.Refuse(http.StatusBadRequest, "field %s exceeds the limit of %d bytes", name, catalog.MaxText)
 	}
 	return strings.TrimSpace(string(text)), err
 }

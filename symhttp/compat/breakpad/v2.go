@@ -51,7 +51,7 @@ func keyOf(grant string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]by
 func (h handlers) put(rq *symhttp.Request, product string) error {
 	key := rq.Args[1]
 	if keyOf(rq.Query("key")) != key {
-		return fmt.Errorf("wrong upload URL: use the URL from the answer to uploads:create, with its query: %w", api.ErrRefused)
+		return fmt.Errorf("invalid upload URL: use the URL returned by uploads:create, including its query string: %w", api.ErrRefused)
 	}
 	p, err := h.find(rq, product, key)
 	if err != nil {
@@ -68,7 +68,7 @@ func (h handlers) put(rq *symhttp.Request, product string) error {
 func (h handlers) complete(rq *symhttp.Request, product string) error {
 	key, ok := strings.CutSuffix(rq.Args[1], ":complete")
 	if !ok {
-		return fmt.Errorf("wanted a path that ends in :complete: %w", catalog.ErrNotFound)
+		return fmt.Errorf("the path must end with :complete: %w", catalog.ErrNotFound)
 	}
 	body, err := rq.ReadBody(maxCompletion)
 	if err != nil {
@@ -100,7 +100,7 @@ func (h handlers) find(rq *symhttp.Request, product, key string) (catalog.Packag
 	defer cancel()
 	p, err := h.node.FindUpload(ctx, product, key)
 	if errors.Is(err, catalog.ErrNotFound) || p.State == catalog.StateExpired {
-		err = fmt.Errorf("the upload has expired or never began: upload the file again: %w", catalog.ErrNotFound)
+		err = fmt.Errorf("the upload has expired or was never started: upload the file again: %w", catalog.ErrNotFound)
 	}
 	return p, err
 }

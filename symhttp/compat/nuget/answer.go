@@ -25,7 +25,7 @@ func failed(rc *fasthttp.RequestCtx, e *api.Error) {
 	if e.Status == http.StatusConflict { // with --skip-duplicate, clients would report success
 		rc.SetStatusCode(http.StatusBadRequest)
 	}
-	text := compat.Explain(e, "pass a token with the role pusher as --api-key, or as --symbol-api-key with --symbol-source")
+	text := compat.Explain(e, "pass a token with the pusher role as --api-key, or as --symbol-api-key if you use --symbol-source")
 	rc.Response.Header.SetStatusMessage([]byte(headerText(text)))
 	warn(rc, text)
 }
@@ -37,7 +37,7 @@ func warn(rc *fasthttp.RequestCtx, lines ...string) {
 	for i, line := range lines {
 		line = headerText(line)
 		if room -= len(header+": \r\n") + len(line); room < 0 {
-			rc.Response.Header.Add(header, fmt.Sprintf("%d more codes: see the package in the web interface", len(lines)-i))
+			rc.Response.Header.Add(header, fmt.Sprintf("%d more finding codes: see the package in the web interface", len(lines)-i))
 			return
 		}
 		rc.Response.Header.Add(header, line)

@@ -18,7 +18,7 @@ func TestHeadOfAnswer(t *testing.T) {
 	warn(&rc, slices.Repeat([]string{text}, 20)...)
 	failed(&rc, &api.Error{Status: http.StatusConflict, Message: text})
 	head := rc.Response.Header.String()
-	if !strings.HasPrefix(head, `HTTP/1.1 400 Caf\u00e9`) || strings.Contains(head, "\nX-Other") || !strings.Contains(head, "18 more codes") || len(head) > 3700 {
+	if !strings.HasPrefix(head, `HTTP/1.1 400 Caf\u00e9`) || strings.Contains(head, "\nX-Other") || !strings.Contains(head, "18 more finding codes") || len(head) > 3700 {
 		t.Errorf("head of %d bytes = %s", len(head), head)
 	}
 	if strings.ContainsFunc(strings.ReplaceAll(head, "\r\n", ""), func(r rune) bool { return r < ' ' || r > '~' }) {

@@ -32,7 +32,7 @@ func Group(node compat.Node) symhttp.Group {
 		return symhttp.Handler{Call: openapi.Call{Request: openapi.Content}, Handle: pusher{node, extension}.push}
 	}
 	return symhttp.Group{Prefix: prefix, Secret: secret, Failed: failed, Routes: []symhttp.Route{
-		symhttp.Get(prefix+"index.json", gate.Anybody, symhttp.Answer(showIndex), "list the resources for NuGet"),
+		symhttp.Get(prefix+"index.json", gate.Anybody, symhttp.Answer(showIndex), "get the NuGet service index"),
 		symhttp.Put(packagePath+"/", catalog.RolePusher, symhttp.AuditRequest, push(packageExtension), "push a .nupkg"),
 		symhttp.Put(symbolsPath+"/", catalog.RolePusher, symhttp.AuditRequest, push(symbolsExtension), "push a .snupkg"),
 		// Before the SDK 10, dotnet sends the file to the URL of --symbol-source, and does not read the index.
@@ -84,7 +84,7 @@ func (p pusher) push(rq *symhttp.Request) error {
 		return about, d.AddArchive(ctx, spec.id+"."+spec.version+p.extension, archive)
 	})
 	if errors.Is(err, upload.ErrNoFiles) && p.extension == packageExtension { // it may only list dependencies, and must not stop a push of *.nupkg
-		const text = "nothing was stored, because the package has no symbol file or executable"
+		const text = "nothing was stored, because the package contains no symbol files or executables"
 		warn(rq.RequestCtx, text)
 		symhttp.Text(rq.RequestCtx, http.StatusCreated, text+"\n")
 		return nil

@@ -47,9 +47,9 @@ func findSpec(ctx context.Context, archive *io.SectionReader) (spec, error) {
 	})
 	switch {
 	case err == nil:
-		return spec{}, fmt.Errorf("the package has no .nuspec in its top folder: make it with `dotnet pack`: %w", catalog.ErrInvalid)
+		return spec{}, fmt.Errorf("the package has no .nuspec file in its root directory: create the package with `dotnet pack`: %w", catalog.ErrInvalid)
 	case container.Faulty(err):
-		return spec{}, fmt.Errorf("the package cannot be read: pack it again: %v: %w", err, catalog.ErrInvalid)
+		return spec{}, fmt.Errorf("cannot read the package: rebuild it: %v: %w", err, catalog.ErrInvalid)
 	case !errors.Is(err, found):
 		return spec{}, err
 	}
@@ -69,14 +69,14 @@ func parseSpec(raw []byte) (s spec, err error) {
 	for s.id == "" || s.version == "" {
 		token, err := d.Token()
 		if errors.Is(err, io.EOF) {
-			return spec{}, fmt.Errorf("id %.80q and version %.80q, wanted both in <package><metadata>", s.id, s.version)
+			return spec{}, fmt.Errorf("<package><metadata> must contain an ID and a version, but the ID is %.80q and the version is %.80q", s.id, s.version)
 		} else if err != nil {
 			return spec{}, err
 		}
 		switch token := token.(type) {
 		case xml.StartElement:
 			if path = append(path, token.Name.Local); len(path) > maxDepth {
-				return spec{}, fmt.Errorf("over %d levels of elements", maxDepth)
+				return spec{}, fmt.Errorf("elements are nested more than %d levels deep", maxDepth)
 			}
 			text.Reset()
 		case xml.CharData:
@@ -109,10 +109,10 @@ var (
 func (s spec) check() error {
 	const maxID, maxVersion = 128, 118 // bytes; with the extension, they fit into a name of 255 bytes
 	if len(s.id) > maxID || !idForm().MatchString(s.id) {
-		return fmt.Errorf("id %.80q, wanted up to %d letters, digits, dots, hyphens and underscores", s.id, maxID)
+		return fmt.Errorf("invalid ID %.80q: expected up to %d letters, digits, dots, hyphens and underscores", s.id, maxID)
 	}
 	if len(s.version) > maxVersion || !versionForm().MatchString(s.version) {
-		return fmt.Errorf("version %.80q, wanted one such as 1.2.3 or 1.2.3-beta.1, of up to %d characters", s.version, maxVersion)
+		return fmt.Errorf("invalid version %.80q: expected a version such as 1.2.3 or 1.2.3-beta.1, with at most %d characters", s.version, maxVersion)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func TestBadSpecs(t *testing.T) {
 		document("utf-8", "App", "$version$"):  "such as 1.2.3",
 		document("utf-8", "App", "1")[:150]:    "XML syntax error",
 		document("utf-8", "&entity;", "1.0"):   "XML syntax error",
-		strings.Repeat("<package>", maxSpec/9): "levels of elements",
+		strings.Repeat("<package>", maxSpec/9): "levels deep",
 	} {
 		if got, err := parseSpec([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("parseSpec(%.300q) = %q, %v, want an error with %q", text, got, err, want)

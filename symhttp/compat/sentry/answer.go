@@ -47,7 +47,7 @@ func (a *assembly) accepted() answer {
 	for _, f := range a.files {
 		note := "package " + string(a.id)
 		if a.skipped[f.Sum] {
-			note = "skipped, because debuggers do not request such a file"
+			note = "skipped, because debuggers do not use this type of file"
 		}
 		out[f.Sum] = fileState{State: "ok", Missing: []upload.SHA1{}, Stored: &storedFile{f.DebugID, f.Name, note, f.Sum}}
 	}
@@ -74,5 +74,5 @@ func verdictText(v compat.Verdict) string {
 	if v.Good() {
 		return v.Text()
 	}
-	return fmt.Sprintf("%s\nThe same files get the same verdict. If the cause was in the cluster, run `symkeep package retry %s`.", v.Text(), v.Package.ID)
+	return fmt.Sprintf("%s\nUploading the same files again will not change the verdict. If the cause was a problem in the cluster, fix it and run `symkeep package retry %s`.", v.Text(), v.Package.ID)
 }

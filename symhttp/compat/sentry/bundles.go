@@ -49,7 +49,7 @@ func (bs *bundles) count(source string, size int64) error {
 		bs.bytes += size
 	}
 	if len(bs.paths) > catalog.MaxSourceFiles || bs.bytes > catalog.MaxSourceBytes {
-		return fmt.Errorf("%d source files of %d bytes so far, a package has at most %d of %d bytes: upload fewer files at once: %w",
+		return fmt.Errorf("the upload contains at least %d source files (%d bytes), but a package is limited to %d (%d bytes): upload fewer files at once: %w",
 			len(bs.paths), bs.bytes, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes), catalog.ErrInvalid)
 	}
 	return nil
@@ -74,7 +74,7 @@ func (bs *bundles) addDebugFiles(ctx context.Context, product string, added map[
 	if len(added) > 0 || len(bs.all) == 0 {
 		return nil
 	}
-	return bundleError(bs.all[0].Name, fmt.Errorf("product %q has no debug file with the id %.50q, so no debugger would get the sources: "+
+	return bundleError(bs.all[0].Name, fmt.Errorf("product %q has no debug file with ID %.50q, so debuggers could not find these sources: "+
 		"upload the debug file too (MSBuild: SentryUploadSymbols=true): %w", product, bs.all[0].debugID, catalog.ErrInvalid))
 }
 
@@ -104,7 +104,7 @@ func bundleError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("source bundle of %q: %w", name, blameBundle(err))
+	return fmt.Errorf("source bundle for %q: %w", name, blameBundle(err))
 }
 
 // blameBundle wraps catalog.ErrInvalid if a bundle is damaged.

@@ -32,7 +32,7 @@ type chunkList []upload.SHA1
 // UnmarshalJSON counts the elements first, because millions of short ones would need far more memory than their text.
 func (l *chunkList) UnmarshalJSON(array []byte) error {
 	if n := bytes.Count(array, []byte(",")) + 1; n > maxFileChunks {
-		return fmt.Errorf("%d chunks, wanted 1 to %d", n, maxFileChunks)
+		return fmt.Errorf("it has %d chunks, expected 1 to %d", n, maxFileChunks)
 	}
 	return json.Unmarshal(array, (*[]upload.SHA1)(l))
 }
@@ -45,13 +45,13 @@ type list []file
 func parseList(body []byte) (list, error) {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') || !json.Valid(body) {
-		return nil, fmt.Errorf("body is not a JSON object: %w", catalog.ErrInvalid)
+		return nil, fmt.Errorf("the request body is not a JSON object: %w", catalog.ErrInvalid)
 	}
 	var files list
 	for chunks := 0; dec.More(); { // one file at a time, so that the limit applies before millions are in memory
 		f, err := decodeFile(dec)
 		if err != nil {
-			return nil, fmt.Errorf("file %d of the body: %v: %w", len(files)+1, err, catalog.ErrInvalid)
+			return nil, fmt.Errorf("file %d in the request: %v: %w", len(files)+1, err, catalog.ErrInvalid)
 		}
 		if chunks += len(f.Chunks); chunks > upload.MaxChunks {
 			return nil, fmt.Errorf("more than %d chunks: upload fewer files at once: %w", upload.MaxChunks, catalog.ErrInvalid)
@@ -72,7 +72,7 @@ func decodeFile(dec *json.Decoder) (f file, err error) {
 	}
 	f.Name = symid.BaseName(f.Name)
 	if len(f.Chunks) == 0 {
-		return f, fmt.Errorf("%.80q has 0 chunks, wanted 1 to %d", f.Name, maxFileChunks)
+		return f, fmt.Errorf("%.80q has 0 chunks, expected 1 to %d", f.Name, maxFileChunks)
 	}
 	return f, symid.CheckName(f.Name)
 }

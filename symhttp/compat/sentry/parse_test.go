@@ -52,7 +52,7 @@ func TestBadList(t *testing.T) {
 		{"[]", "not a JSON object"},
 		{"{" + entry("a", "a"), "not a JSON object"},
 		{"{}", "no symbol file"},
-		{`{"12":{"name":"a"}}`, `checksum "12": wanted 40 hex digits`},
+		{`{"12":{"name":"a"}}`, `checksum "12": expected 40 hex digits`},
 		{"{" + entry("..", "a") + "}", "only dots"},
 		{"{" + chunks("a", 0) + "}", "has 0 chunks"},
 		{"{" + chunks("a", 8193) + "}", "wanted 1 to 8192"},
@@ -113,12 +113,12 @@ func TestPutChunk(t *testing.T) {
 		t.Error(err)
 	}
 	for _, tt := range []struct{ field, content, want string }{
-		{"file", "b", "have the SHA-1"},
-		{"data", "a", "wanted file or file_gzip"},
-		{"file_gzip", "", "damaged gzip"},
+		{"file", "b", "has SHA-1"},
+		{"data", "a", "expected file or file_gzip"},
+		{"file_gzip", "", "corrupt gzip"},
 		{"file_gzip", "this is not compressed", "invalid header"},
 		{"file_gzip", gzipped("a")[:14], "unexpected EOF"},
-		{"file_gzip", gzipped(strings.Repeat("a", upload.ChunkSize+1)), "the size of a chunk"},
+		{"file_gzip", gzipped(strings.Repeat("a", upload.ChunkSize+1)), "maximum chunk size"},
 	} {
 		if err := put(t, tt.field, tt.content, "a"); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("putChunk(%s, %.20q) = %v, want ErrInvalid with %q", tt.field, tt.content, err, tt.want)

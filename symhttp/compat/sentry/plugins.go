@@ -58,7 +58,7 @@ func checkMappings(ctx context.Context, archive *io.SectionReader) error {
 		if strings.HasPrefix(m.Path, "proguard/") {
 			return nil
 		}
-		return symhttp.Refuse(http.StatusBadRequest, "file %q, wanted only ProGuard mappings: send it with `sentry-cli debug-files upload`", symhttp.Clip(m.Path))
+		return symhttp.Refuse(http.StatusBadRequest, "file %q is not a ProGuard mapping: upload it with `sentry-cli debug-files upload`", symhttp.Clip(m.Path))
 	}))
 }
 

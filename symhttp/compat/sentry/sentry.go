@@ -38,19 +38,19 @@ type ChunkStore interface {
 // Routes returns the routes for sentry-cli.
 func Routes(node compat.Node, chunks ChunkStore) symhttp.Group {
 	h := handler{node, chunks}
-	org, project := openapi.InPath[string]("organization", "any name"), openapi.InPath[string]("project", "the product")
+	org, project := openapi.InPath[string]("organization", "any name"), openapi.InPath[string]("project", "product name")
 	return symhttp.Group{Prefix: "/api/0/", Secret: gate.HeaderSecret, Failed: failed, Routes: []symhttp.Route{
-		symhttp.Get("/api/0/organizations/*/chunk-upload/", catalog.RolePusher, symhttp.Answer(showOptions, org), "show how to send chunks"),
+		symhttp.Get("/api/0/organizations/*/chunk-upload/", catalog.RolePusher, symhttp.Answer(showOptions, org), "get the chunk upload options"),
 		symhttp.Post("/api/0/projects/*/chunks/", catalog.RolePusher, symhttp.AuditRefusal, symhttp.Content(h.putChunks, nil, org), "upload chunks"),
 		symhttp.Post("/api/0/projects/*/*/files/difs/assemble/", catalog.RolePusher, symhttp.AuditOpened,
-			symhttp.Content(h.assemble, nil, org, project), "list the missing chunks of an upload, or else return its verdict"),
+			symhttp.Content(h.assemble, nil, org, project), "list the missing chunks of an upload, or return its verdict if it is complete"),
 		symhttp.Get("/api/0/", catalog.RolePusher, symhttp.Answer(showLogin), "check the token"),
 		symhttp.Get("/api/0/users/me/", catalog.RolePusher, symhttp.Answer(showUser), "check the token"),
 		symhttp.Post("/api/0/projects/*/*/files/dsyms/", catalog.RolePusher, symhttp.AuditRefusal,
-			symhttp.Content(h.skipMappings, nil, org, project), "accept ProGuard mappings, and store nothing"),
+			symhttp.Content(h.skipMappings, nil, org, project), "accept and discard ProGuard mappings"),
 		symhttp.Post("/api/0/projects/*/*/files/proguard-artifact-releases", catalog.RolePusher, symhttp.AuditRefusal,
 			symhttp.Handler{Call: openapi.Call{Request: openapi.Content, Params: []openapi.Param{org, project}}, Handle: skipMappingRelease},
-			"accept the release of a ProGuard mapping, and store nothing"),
+			"accept and discard the association of a ProGuard mapping with a release"),
 	}}
 }
 
@@ -62,7 +62,7 @@ type handler struct {
 // failed rewrites an error to the form that the client prints as one line.
 func failed(rc *fasthttp.RequestCtx, e *api.Error) {
 	symhttp.Drain(rc)
-	text := compat.Explain(e, "set SENTRY_AUTH_TOKEN to a token of symkeep with the role pusher")
+	text := compat.Explain(e, "set SENTRY_AUTH_TOKEN to a symkeep token with the pusher role")
 	body, _ := json.Marshal(map[string]string{"detail": text}) // it cannot fail for a string
 	rc.SetBody(body)
 }

@@ -31,14 +31,14 @@ func Answer(ctx context.Context, rq *symhttp.Request, l *admission.Limiter, hand
 func ReadBody(rq *symhttp.Request, t *admission.Ticket, limit int) ([]byte, error) {
 	size := max(-1, rq.Request.Header.ContentLength())
 	if size > limit {
-		return nil, symhttp.Refuse(http.StatusRequestEntityTooLarge, "body of %d bytes, at most %d are accepted", size, limit)
+		return nil, symhttp.Refuse(http.StatusRequestEntityTooLarge, "the request body is too large: %d bytes, the limit is %d", size, limit)
 	}
 	body, err := symhttp.ReceiveUnlimited(rq, int64(size), func(r io.Reader) ([]byte, error) { return t.Receive(r, limit) })
 	switch {
 	case errors.Is(err, admission.ErrTooLong):
-		return nil, symhttp.Refuse(http.StatusRequestEntityTooLarge, "body of over %d bytes, at most %d are accepted", limit, limit)
+		return nil, symhttp.Refuse(http.StatusRequestEntityTooLarge, "the request body exceeds the limit of %d bytes", limit)
 	case err != nil && !errors.Is(err, catalog.ErrUnavailable):
-		return nil, symhttp.Refuse(http.StatusBadRequest, "body is incomplete: %v", err)
+		return nil, symhttp.Refuse(http.StatusBadRequest, "the request body is incomplete: %v", err)
 	}
 	return body, err
 }

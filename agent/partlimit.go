@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// leastPartLimit is the smallest limit for the body of a part. One block fits into it.
-	leastPartLimit = 50_000
+	// minPartLimit is the smallest limit for the body of a part. One block fits into it.
+	minPartLimit = 50_000
 	// firstGrowAfter is how many full parts must succeed before a reduced limit doubles.
 	firstGrowAfter = 2
 	// growBackoff multiplies that number each time the larger parts fail again.
@@ -16,7 +16,7 @@ const (
 )
 
 // A partLimit adapts the size of parts to the network path. Status 413 proves that a proxy has a body limit, so it lowers the size
-// for good. A dropped connection may be a body limit or a bad link, so the size grows back, and does so more and more rarely if the
+// permanently. A dropped connection may be a body limit or a bad link, so the size grows back, and does so more and more rarely if the
 // larger parts keep failing. All sizes are in bytes. It is safe for concurrent use.
 type partLimit struct {
 	mu        sync.Mutex
@@ -43,7 +43,7 @@ func (l *partLimit) current() int64 {
 func (l *partLimit) rejected(size int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.ceiling = min(l.ceiling, max(size/2, leastPartLimit))
+	l.ceiling = min(l.ceiling, max(size/2, minPartLimit))
 	l.size = min(l.size, l.ceiling)
 }
 
@@ -54,8 +54,10 @@ func (l *partLimit) dropped(size int64) {
 	if l.failed > 0 && l.grown {
 		l.growAfter *= growBackoff
 	}
-	l.size = min(l.size, max(size/2, leastPartLimit))
-	l.failed, l.grown, l.sent = size, false, 0
+	l.size = min(l.size, max(size/2, minPartLimit))
+	l.failed = size
+	l.grown = false
+	l.sent = 0
 }
 
 // succeeded records that a node accepted a part.
@@ -63,11 +65,13 @@ func (l *partLimit) succeeded(size int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if size >= l.failed*95/100 { // full parts vary a little, because they end at a block boundary
-		l.failed, l.growAfter = 0, firstGrowAfter
+		l.failed = 0
+		l.growAfter = firstGrowAfter
 	}
 	l.sent += size
 	if l.size < l.ceiling && l.sent >= l.growAfter*l.size {
 		l.size = min(2*l.size, l.ceiling)
-		l.grown, l.sent = true, 0
+		l.grown = true
+		l.sent = 0
 	}
 }

@@ -16,7 +16,7 @@ func TestPartLimitBehindProxy(t *testing.T) {
 		{"status 413", (*partLimit).rejected, 5},
 		{"dropped connection", (*partLimit).dropped, 10},
 	} {
-		for _, bodyLimit := range []int64{leastPartLimit, 64 << 10, 300_000, 512 << 10, 999_999} {
+		for _, bodyLimit := range []int64{minPartLimit, 64 << 10, 300_000, 512 << 10, 999_999} {
 			limit, failures := newPartLimit(), 0
 			for sent := int64(0); sent < 1e9 && failures <= tt.maxFailures; {
 				size := limit.current()

@@ -21,8 +21,8 @@ import (
 	"symkeep/internal/sys/watchdog"
 )
 
-// usualRatio is about the raw size of a symbol file divided by its packed size.
-const usualRatio = 4
+// typicalCompressionRatio estimates a symbol file's size divided by its compressed size.
+const typicalCompressionRatio = 4
 
 // errSmallerParts ends an attempt whose parts were too large for a proxy.
 var errSmallerParts = errors.New("the parts are too large")
@@ -34,30 +34,30 @@ type partServer interface {
 	SendPart(ctx context.Context, p blob.Part, body api.PartBody) (blob.Progress, error)
 }
 
-func lacksParts(s Server) bool {
+func cannotSendParts(s Server) bool {
 	_, ok := s.(partServer)
 	return !ok
 }
 
-// A partSender has the limits that the uploads of a push share.
+// A partSender holds the limits that are shared by all uploads in a push.
 type partSender struct {
 	*push
-	window  *window
-	packers chan struct{} // one element for each group that is read or packed
-	limit   *partLimit
+	window      *window
+	compressors chan struct{} // semaphore for the groups being read or compressed
+	limit       *partLimit
 }
 
-// uploadInParts sends files while it packs them. It works on Config.Uploads large files at a time, or on enough small files to
+// uploadInParts compresses and uploads files in a single pass. It works on Config.Uploads large files at a time, or on enough small files to
 // fill the window.
 func (p *push) uploadInParts(ctx context.Context, files []*File) error {
 	w := newWindow(p.cfg.Uploads, p.roundTrip)
-	sender := &partSender{push: p, window: w, limit: newPartLimit(), packers: make(chan struct{}, min(runtime.GOMAXPROCS(0), maxPackers))}
-	room := semaphore.NewWeighted(w.most)
+	sender := &partSender{push: p, window: w, limit: newPartLimit(), compressors: make(chan struct{}, min(runtime.GOMAXPROCS(0), maxCompressors))}
+	room := semaphore.NewWeighted(w.maxSize)
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(w.requests)
+	g.SetLimit(w.maxRunning)
 	for _, f := range files {
-		weight := min(max(f.Size/usualRatio, leastWeight), w.most/int64(p.cfg.Uploads))
-		if room.Acquire(gctx, weight) != nil {
+		weight := min(max(f.Size/typicalCompressionRatio, minWeight), w.maxSize/int64(p.cfg.Uploads))
+		if err := room.Acquire(gctx, weight); err != nil {
 			break
 		}
 		u := &partUpload{partSender: sender, file: f, encoding: blob.MSZIP}
@@ -78,30 +78,29 @@ func (p *push) uploadInParts(ctx context.Context, files []*File) error {
 // A partUpload sends one file in parts.
 type partUpload struct {
 	*partSender
-	file     *File
-	encoding blob.Encoding
-	tried    bool // an earlier attempt has failed
-	refusals int  // how often a node has found that the bytes are wrong
+	file       *File
+	encoding   blob.Encoding
+	retrying   bool // an earlier attempt has failed
+	rejections int  // how often a node has rejected the data as corrupt
 }
 
-// attempt sends the file through one server. If the node refuses the bytes although the file has not changed, another push may have
-// added wrong parts, so attempt begins again. After a second refusal it sends raw bytes.
+// attempt sends the file through one server. If the node rejects the data although the file has not changed, another push may have
+// contributed corrupt parts, so attempt starts over. After a second rejection it sends the file uncompressed.
 func (u *partUpload) attempt(ctx context.Context, s Server) error {
 	for {
 		err := u.send(ctx, s.(partServer))
-		u.tried = true
+		u.retrying = true
 		if errors.Is(err, errSmallerParts) {
 			continue
 		}
 		if !errors.Is(err, catalog.ErrInvalid) {
 			return err
 		}
-		unchanged, changed := openBody(ctx, u.file, u.file.Size, func(int64) {})
-		if changed != nil {
-			return changed
+		if err := verifyUnchanged(ctx, u.file); err != nil {
+			return err
 		}
-		unchanged.Close()
-		if u.refusals++; u.refusals == 1 {
+		u.rejections++
+		if u.rejections == 1 {
 			continue
 		}
 		if u.encoding == blob.Raw {
@@ -112,10 +111,19 @@ func (u *partUpload) attempt(ctx context.Context, s Server) error {
 	}
 }
 
+// verifyUnchanged hashes a file again, and returns an error if it has changed since the scan.
+func verifyUnchanged(ctx context.Context, f *File) error {
+	b, err := openBody(ctx, f, f.Size, func(int64) {})
+	if err != nil {
+		return err
+	}
+	return b.Close()
+}
+
 // send sends the bytes that no node has yet. A file that fits into one part needs only one request.
 func (u *partUpload) send(ctx context.Context, s partServer) error {
 	start := blob.Part{Package: u.id, Digest: u.file.SHA256, Encoding: u.encoding}
-	if u.tried || cab.MaxPacked(u.file.Size) > u.limit.current() {
+	if u.retrying || cab.MaxPacked(u.file.Size) > u.limit.current() {
 		rctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		found, err := s.FindParts(rctx, start)
@@ -133,7 +141,7 @@ func (u *partUpload) send(ctx context.Context, s partServer) error {
 	return (&pipeline{partUpload: u, server: s, start: start}).run(ctx)
 }
 
-// A pipeline is one attempt to send the rest of a file. It sends several parts at a time, and handles their answers in order.
+// A pipeline is one attempt to send the rest of a file. It sends several parts at a time, and handles their responses in order.
 type pipeline struct {
 	*partUpload
 	server   partServer
@@ -155,7 +163,7 @@ func (p *pipeline) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	p.accepted.Store(p.start.Offset)
-	requests := make(chan *partRequest, p.window.requests)
+	requests := make(chan *partRequest, p.window.maxRunning)
 	var splitErr error
 	running.Go(func() {
 		defer close(requests)
@@ -196,20 +204,23 @@ func (p *pipeline) run(ctx context.Context) error {
 	return p.lostError()
 }
 
-// await waits for the answer to the oldest part, and repeats the request if that may help. Some proxies cut a body that is too
-// large without an answer, so parts also become smaller if their connections keep breaking while other requests succeed.
+// await waits for the response to the oldest part, and retries the request if that may help. Some proxies silently drop a body
+// that is too large, so parts also become smaller if their connections keep breaking while other requests succeed.
 func (p *pipeline) await(ctx context.Context, r *partRequest) error {
-	if <-r.done; r.err == nil {
+	<-r.done
+	if r.err == nil {
 		return nil
 	}
-	if !isFinal(r.err) && !isTooLarge(r.err) && !errors.Is(r.err, watchdog.ErrStalled) {
+	retryable := !isFinal(r.err) && !isTooLarge(r.err) && !errors.Is(r.err, watchdog.ErrStalled)
+	if retryable {
 		first := r.err
-		if r.stored, r.err = p.put(ctx, r); errors.Is(r.err, errLost) {
-			return first // it says why, for example that the disk is full
+		r.stored, r.err = p.put(ctx, r)
+		if errors.Is(r.err, errLost) {
+			return first // the first error has the cause, such as a full disk
 		}
 	}
 	size := int64(len(r.body))
-	if size <= leastPartLimit {
+	if size <= minPartLimit {
 		return r.err
 	}
 	if isDropped(r.err) {
@@ -229,8 +240,8 @@ func (p *pipeline) await(ctx context.Context, r *partRequest) error {
 }
 
 func isTooLarge(err error) bool {
-	var answer *api.Error
-	return errors.As(err, &answer) && answer.Status == http.StatusRequestEntityTooLarge
+	var response *api.Error
+	return errors.As(err, &response) && response.Status == http.StatusRequestEntityTooLarge
 }
 
 // isDropped reports whether the connection broke before a response arrived.
@@ -257,16 +268,18 @@ func (p *pipeline) put(ctx context.Context, r *partRequest) (stored bool, err er
 	size := int64(len(r.body))
 	body := &packedBody{r: bytes.NewReader(r.body), moved: func(pos int64) {
 		p.servers.moves(p.server)
-		patience := stallTimeout
+		timeout := stallTimeout
 		if pos == size { // any part may be the one that completes the blob
-			patience += time.Duration(p.file.Size/settleRate) * time.Second
+			timeout += time.Duration(p.file.Size/settleRate) * time.Second
 		}
-		dog.Reset(min(patience, p.cfg.Timeout))
+		dog.Reset(min(timeout, p.cfg.Timeout))
 	}}
-	what, accepted := p.start, p.accepted.Load()
-	what.Offset = r.from
-	progress, err := p.server.SendPart(rctx, what, api.PartBody{Reader: body, Size: size, Expect: r.err != nil})
-	switch err = dog.Explain(err); {
+	accepted := p.accepted.Load()
+	target := p.start
+	target.Offset = r.from
+	progress, err := p.server.SendPart(rctx, target, api.PartBody{Reader: body, Size: size, Expect: r.err != nil})
+	err = dog.Explain(err)
+	switch {
 	case errors.Is(err, watchdog.ErrStalled):
 		return false, fmt.Errorf("%s: %w: %w", p.server.Base(), err, catalog.ErrUnavailable)
 	case err == nil && progress.Offset < accepted:
@@ -275,7 +288,7 @@ func (p *pipeline) put(ctx context.Context, r *partRequest) (stored bool, err er
 	return progress.Stored, err
 }
 
-// errLost says that a node no longer has parts that it had accepted, for example after a restart.
+// errLost means that a node no longer has parts that it had accepted, for example after a restart.
 var errLost = fmt.Errorf("the node has lost earlier parts: %w", catalog.ErrUnavailable)
 
 func (p *pipeline) lostError() error {

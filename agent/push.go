@@ -306,7 +306,7 @@ func (p *push) open(ctx context.Context) error {
 			return err
 		}
 		p.id, p.roundTrip = resp.Package, time.Since(began)
-		p.parts = resp.Parts && !slices.ContainsFunc(p.servers.list, lacksParts)
+		p.parts = resp.Parts && !slices.ContainsFunc(p.servers.list, cannotSendParts)
 		p.report.Report(Event{Event: EventOpened, Package: p.id, Server: s.Base(), ClusterID: resp.ClusterID})
 		return nil
 	})

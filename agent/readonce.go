@@ -11,13 +11,13 @@ import (
 	"symkeep/internal/validate"
 )
 
-// Limits of the bytes that stay in memory, so that a push does not read them again. Build folders are often on a file server.
+// A push caches some file content to avoid reading it twice, because build directories are often on a file server.
 const (
-	maxRecorded = 256 << 10 // of the headers of one file
-	maxCached   = 16 << 20  // of the new files of a push
+	maxRecorded = 256 << 10 // header bytes per file
+	maxCached   = 16 << 20  // bytes of new files per push
 )
 
-// A recorder remembers the bytes that were read to identify a file. It is for one goroutine.
+// A recorder remembers the bytes that were read to identify a file. It is not safe for concurrent use.
 type recorder struct {
 	file  io.ReaderAt
 	reads map[int64][]byte // by offset
@@ -28,7 +28,8 @@ type recorder struct {
 func (r *recorder) ReadAt(p []byte, off int64) (int, error) {
 	n, err := r.file.ReadAt(p, off)
 	if r.size+n <= maxRecorded && n > len(r.reads[off]) {
-		r.reads[off], r.size = bytes.Clone(p[:n]), r.size+n
+		r.reads[off] = bytes.Clone(p[:n])
+		r.size += n
 	}
 	return n, err
 }
@@ -39,21 +40,25 @@ func (r *recorder) whole(size int64) io.Reader {
 	var pos int64
 	for _, off := range slices.Sorted(maps.Keys(r.reads)) {
 		if off > pos {
-			pieces, pos = append(pieces, io.NewSectionReader(r.file, pos, off-pos)), off
+			pieces = append(pieces, io.NewSectionReader(r.file, pos, off-pos))
+			pos = off
 		}
 		if end := off + int64(len(r.reads[off])); end > pos {
-			pieces, pos = append(pieces, bytes.NewReader(r.reads[off][pos-off:])), end
+			pieces = append(pieces, bytes.NewReader(r.reads[off][pos-off:]))
+			pos = end
 		}
 	}
-	return io.LimitReader(io.MultiReader(append(pieces, io.NewSectionReader(r.file, pos, max(size-pos, 0)))...), size)
+	pieces = append(pieces, io.NewSectionReader(r.file, pos, max(size-pos, 0)))
+	return io.LimitReader(io.MultiReader(pieces...), size)
 }
 
-// cacheNew lets the check and the upload of the smallest new files share one read.
+// cacheNew enables caching for the smallest new files, so that the local check and the upload read them only once.
 func (p *push) cacheNew(lacking []catalog.Digest) {
 	files, _ := p.sources(lacking) // the upload reports the error
 	var total int64
 	for _, f := range slices.Backward(files) {
-		if total += f.Size; total > maxCached {
+		total += f.Size
+		if total > maxCached {
 			return
 		}
 		f.cached = sync.OnceValues(func() ([]byte, error) {
@@ -69,10 +74,11 @@ func (p *push) cacheNew(lacking []catalog.Digest) {
 	}
 }
 
-// content opens the cached bytes of f, or else the file.
+// content returns the cached content of f, or opens the file if there is none.
 func (f *File) content() (validate.ReaderAtCloser, error) {
 	if f.cached != nil {
-		if content, err := f.cached(); err == nil {
+		content, err := f.cached()
+		if err == nil {
 			return kept{bytes.NewReader(content)}, nil
 		}
 	}

@@ -9,10 +9,10 @@ import (
 	"symkeep/internal/store/cab"
 )
 
-// maxPackers limits the groups that a push packs at the same time. A node cannot hash the output of more.
-const maxPackers = 32
+// maxCompressors limits the groups that a push compresses in parallel. More would produce data faster than a node can hash it.
+const maxCompressors = 32
 
-// A part contains the raw bytes of a file from one offset up to another.
+// A part is the encoded content of a range of a file. The offsets count uncompressed bytes, and to is exclusive.
 type part struct {
 	from, to int64
 	body     []byte
@@ -38,11 +38,14 @@ func (u *partUpload) split(ctx context.Context, offset int64, send func(part) er
 				return err
 			}
 			piece := rest[:size]
-			if rest, pos = rest[size:], pos+int64(raw); pos <= offset {
-				continue
+			rest = rest[size:]
+			pos += int64(raw)
+			if pos <= offset {
+				continue // the node already has this piece
 			}
 			limit := u.limit.current()
-			if int64(len(next.body)+size) > limit || pos-next.from > blob.MaxPartRaw {
+			partIsFull := int64(len(next.body)+size) > limit || pos-next.from > blob.MaxPartRaw
+			if partIsFull {
 				if err := send(next); err != nil {
 					return err
 				}
@@ -51,7 +54,8 @@ func (u *partUpload) split(ctx context.Context, offset int64, send func(part) er
 			if next.body == nil {
 				next.body = make([]byte, 0, min(limit, cab.MaxPacked(u.file.Size-next.from)))
 			}
-			next.body, next.to = append(next.body, piece...), pos
+			next.body = append(next.body, piece...)
+			next.to = pos
 		}
 		return nil
 	})
@@ -61,20 +65,21 @@ func (u *partUpload) split(ctx context.Context, offset int64, send func(part) er
 	return send(next)
 }
 
-// firstPiece returns the encoded and the raw size of the first bytes after which a part may end. If skip is positive, the node
-// already has that many raw bytes of p.
+// firstPiece returns the encoded and uncompressed size of the first piece of p. Parts are split only between pieces. If skip is
+// positive, the node already has that many uncompressed bytes of p.
 func (u *partUpload) firstPiece(p []byte, skip int64) (size, raw int, err error) {
 	if u.encoding == blob.MSZIP {
 		return cab.FirstBlock(p)
 	}
-	if size = min(len(p), leastPartLimit); skip > 0 {
+	size = min(len(p), minPartLimit)
+	if skip > 0 {
 		size = int(skip)
 	}
 	return size, size, nil
 }
 
 // eachGroup calls use in order with each group and its position, beginning with the group that contains offset. Meanwhile it reads
-// and packs the following groups. The bytes are valid until use returns.
+// and compresses the following groups. The bytes are valid until use returns.
 func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos int64, bytes []byte) error) error {
 	f := u.file
 	src, err := f.content()
@@ -87,24 +92,26 @@ func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos i
 	var queue []*group
 	first := offset - offset%cab.GroupSize
 	for pos, ahead := first, first; pos < f.Size; pos += cab.GroupSize {
-		for ; ahead < f.Size && len(queue) < 2*cap(u.packers); ahead += cab.GroupSize {
+		for ; ahead < f.Size && len(queue) < 2*cap(u.compressors); ahead += cab.GroupSize {
 			select {
-			case u.packers <- struct{}{}:
+			case u.compressors <- struct{}{}:
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			g, at := groups.Get().(*group), ahead
+			at := ahead
+			g := groups.Get().(*group)
 			g.done = make(chan struct{})
 			queue = append(queue, g)
 			workers.Go(func() {
 				g.bytes, g.err = u.appendGroup(g.bytes[:0], src, at)
-				<-u.packers
+				<-u.compressors
 				close(g.done)
 			})
 		}
 		g := queue[0]
 		queue = queue[1:]
-		if <-g.done; g.err != nil {
+		<-g.done
+		if g.err != nil {
 			return g.err
 		}
 		if u.encoding == blob.MSZIP {
@@ -119,6 +126,7 @@ func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos i
 	return nil
 }
 
+// appendGroup reads the group at pos, and appends its encoded form to dst.
 func (u *partUpload) appendGroup(dst []byte, src io.ReaderAt, pos int64) ([]byte, error) {
 	buf := hashBuffers.Get().(*[cab.GroupSize]byte)
 	defer hashBuffers.Put(buf)

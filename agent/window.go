@@ -9,38 +9,44 @@ import (
 )
 
 const (
-	// linkRate is the speed up to which a window fills a distant link, in bytes per second for each of Config.Uploads.
+	// linkRate is the highest bandwidth that a window can saturate, in bytes per second for each of Config.Uploads.
 	linkRate = 62.5e6
 	// maxRequests limits the requests of a push unless Config.Uploads is higher. A node accepts 64 uploads at a time.
 	maxRequests = 32
 	// maxGrowth is the largest ratio between a window and its size on a local network.
 	maxGrowth = 8
-	// leastWeight is the number of bytes that a small request counts as, because it waits for disks.
-	leastWeight = blob.MaxPartBytes / smallLanes
+	// minWeight is the minimum share of the window that a request takes, because even a small one waits for a disk sync.
+	minWeight = blob.MaxPartBytes / smallLanes
 )
 
-// A window limits the bytes that a push has sent without an answer. On a local network these are Config.Uploads parts. On a link
-// with a long round trip the window grows while answers are prompt. It shrinks when they are late, because requests that share a
-// slow link would run into time limits.
+// A window limits the bytes that a push has in flight. On a local network, that is Config.Uploads parts. On a high-latency link the
+// window grows as long as responses arrive quickly. It shrinks when they are slow, because requests that share a slow link would
+// time out.
 type window struct {
-	least, most int64 // limits of size
-	requests    int   // limit of running
-	prompt      time.Duration
-	turn        chan struct{} // capacity 1; full while the first caller in line waits for room
-	freed       chan struct{} // capacity 1
+	baseSize     int64 // size on a local network
+	maxSize      int64
+	maxRunning   int
+	fastResponse time.Duration // a response within this time grows the window
+	turn         chan struct{} // capacity 1; full while the first caller in line waits for room
+	freed        chan struct{} // capacity 1; signals that a request has finished
 
 	mu         sync.Mutex
-	size, used int64
-	running    int
+	size, used int64 // in bytes
+	running    int   // requests in flight
 }
 
 func newWindow(uploads int, roundTrip time.Duration) *window {
 	w := &window{
-		least: int64(uploads) * blob.MaxPartBytes, requests: max(uploads, min(maxGrowth*uploads, maxRequests)),
-		prompt: 4*roundTrip + 250*time.Millisecond, turn: make(chan struct{}, 1), freed: make(chan struct{}, 1),
+		baseSize:     int64(uploads) * blob.MaxPartBytes,
+		maxRunning:   max(uploads, min(maxGrowth*uploads, maxRequests)),
+		fastResponse: 4*roundTrip + 250*time.Millisecond,
+		turn:         make(chan struct{}, 1),
+		freed:        make(chan struct{}, 1),
 	}
-	w.most = max(w.least, min(int64(uploads)*int64(roundTrip.Seconds()*linkRate), int64(w.requests)*blob.MaxPartBytes))
-	w.size = min(w.least*5/2, w.most)
+	bandwidthDelay := int64(uploads) * int64(roundTrip.Seconds()*linkRate)
+	usable := min(bandwidthDelay, int64(w.maxRunning)*blob.MaxPartBytes)
+	w.maxSize = max(w.baseSize, usable)
+	w.size = min(w.baseSize*5/2, w.maxSize)
 	return w
 }
 
@@ -52,7 +58,7 @@ func (w *window) acquire(ctx context.Context, bytes int) (release func(error), e
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	weight := int64(max(bytes, leastWeight))
+	weight := int64(max(bytes, minWeight))
 	for !w.tryAcquire(weight) {
 		select {
 		case <-w.freed:
@@ -67,7 +73,7 @@ func (w *window) acquire(ctx context.Context, bytes int) (release func(error), e
 func (w *window) tryAcquire(weight int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.running == w.requests || w.used+weight > w.size {
+	if w.running == w.maxRunning || w.used+weight > w.size {
 		return false
 	}
 	w.running++
@@ -80,14 +86,14 @@ func (w *window) release(weight int64, took time.Duration, err error) {
 	w.running--
 	w.used -= weight
 	switch {
-	case err == nil && took <= w.prompt:
-		w.size = min(w.size+weight, w.most)
+	case err == nil && took <= w.fastResponse:
+		w.size = min(w.size+weight, w.maxSize)
 	case took > stallTimeout/2: // the link is so slow that only one part at a time is safe
 		w.size = max(w.size-weight, blob.MaxPartBytes)
-	case w.size < w.least:
-		w.size = min(w.size+weight/2, w.least)
+	case w.size < w.baseSize:
+		w.size = min(w.size+weight/2, w.baseSize)
 	default:
-		w.size = max(w.size-weight/2, w.least)
+		w.size = max(w.size-weight/2, w.baseSize)
 	}
 	w.mu.Unlock()
 	select {

@@ -16,23 +16,23 @@ import (
 	"symkeep/internal/symid"
 )
 
-// A part is early if bytes before it are missing. Its session has it in memory until they arrive.
+// An early part is one that arrives out of order. Its session buffers it in memory until the preceding bytes arrive.
 const (
-	maxEarlyBytes  = 64 << 20 // of all sessions
-	maxEarlyParts  = 128      // of one session
+	maxEarlyBytes  = 64 << 20 // across all sessions
+	maxEarlyParts  = 128      // per session
 	dropEarlyAfter = time.Minute
 )
 
 // maxDecoders is how many groups of one part are verified at the same time.
 const maxDecoders = 4
 
-// A part contains the raw bytes from one offset up to another.
+// A part is the encoded content of a range of a file. The offsets count uncompressed bytes, and to is exclusive.
 type part struct {
 	from, to int64
 	body     []byte
 }
 
-// parsePart returns an error unless the part lies within a file of the given size.
+// parsePart determines the range that a part covers, and checks that it lies within a file of the given size.
 func parsePart(p upload.Part, size int64, body []byte) (part, error) {
 	length := int64(len(body))
 	if p.Encoding == upload.MSZIP {
@@ -42,23 +42,27 @@ func parsePart(p upload.Part, size int64, body []byte) (part, error) {
 			if err != nil {
 				return part{}, err
 			}
-			rest, length = rest[packed:], length+int64(raw)
+			rest = rest[packed:]
+			length += int64(raw)
 		}
 	}
-	if length == 0 || length > upload.MaxPartRaw || p.Offset < 0 || p.Offset > size-length {
+	validLength := length > 0 && length <= upload.MaxPartRaw
+	withinFile := p.Offset >= 0 && p.Offset <= size-length
+	if !validLength || !withinFile {
 		return part{}, fmt.Errorf("its uncompressed size is %d bytes, but a part must contain 1 to %d bytes and lie within the %d-byte file", length, upload.MaxPartRaw, size)
 	}
 	return part{p.Offset, p.Offset + length, body}, nil
 }
 
-// after returns the body from a raw offset within the part.
-func (p part) after(offset int64, e upload.Encoding) ([]byte, error) {
+// bodyFrom returns the rest of the body, starting at an uncompressed file offset within the part.
+func (p part) bodyFrom(offset int64, e upload.Encoding) ([]byte, error) {
 	if e == upload.Raw {
 		return p.body[offset-p.from:], nil
 	}
 	for p.from < offset {
 		packed, raw, _ := cab.FirstBlock(p.body) // parsePart has checked it
-		p.body, p.from = p.body[packed:], p.from+int64(raw)
+		p.body = p.body[packed:]
+		p.from += int64(raw)
 	}
 	if p.from != offset {
 		return nil, fmt.Errorf("%w: no block begins at offset %d", cab.ErrCorrupt, offset)
@@ -66,8 +70,8 @@ func (p part) after(offset int64, e upload.Encoding) ([]byte, error) {
 	return p.body, nil
 }
 
-// collectPart adds a part to its session, and returns how many raw bytes this node has without a gap. If these are all, the node
-// has stored the blob.
+// collectPart adds a part to its session, and returns how many contiguous uncompressed bytes this node has received. If that is
+// the file size, the blob is stored on this node.
 func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (int64, error) {
 	next, err := parsePart(p, f.Size, body)
 	if err != nil {
@@ -103,8 +107,13 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 	return f.Size, g.complete(ctx, s, upload.Blob{Digest: p.Digest}, f)
 }
 
+// queueEarly buffers an early part in a locked session.
 func (g *Ingester) queueEarly(s *session, p part) error {
-	if len(s.early) == maxEarlyParts || !g.earlyBytes.TryAcquire(int64(len(p.body))) {
+	reserved := false
+	if len(s.early) < maxEarlyParts {
+		reserved = g.earlyBytes.TryAcquire(int64(len(p.body)))
+	}
+	if !reserved {
 		return fmt.Errorf("blob %s: not enough memory to buffer the out-of-order part at offset %d: send the part at offset %d first: %w", s.digest, p.from, s.acked(), catalog.ErrUnavailable)
 	}
 	s.early = append(s.early, p)
@@ -121,13 +130,13 @@ func (g *Ingester) dropEarly(s *session, n int) {
 	s.early = slices.Delete(s.early, 0, n)
 }
 
-// writePart writes the bytes of a part that the session does not have yet. The part is not early.
+// writePart writes the bytes of a part that the session does not have yet. The part must not be early.
 func (g *Ingester) writePart(ctx context.Context, s *session, f catalog.File, p part) error {
 	offset := s.acked()
 	if p.to <= offset {
 		return nil
 	}
-	body, err := p.after(offset, s.parts)
+	body, err := p.bodyFrom(offset, s.parts)
 	if err != nil {
 		return err
 	}
@@ -148,29 +157,32 @@ func (g *Ingester) writePart(ctx context.Context, s *session, f catalog.File, p 
 	})
 }
 
-// openAssembler is openWriter for blocks. Nobody knows the packed size yet, so it estimates the size from the first part.
+// openAssembler is openWriter for compressed parts. The total compressed size is not known yet, so it is estimated from the first part.
 func (g *Ingester) openAssembler(s *session, f catalog.File, first part) (err error) {
 	estimate := int64(float64(len(first.body)) * (float64(f.Size) / float64(first.to)))
-	if s.staging, err = g.store.CreateFor(blobstore.ForIngest, estimate); err != nil {
+	s.staging, err = g.store.CreateFor(blobstore.ForIngest, estimate)
+	if err != nil {
 		return err
 	}
 	a, err := cab.NewAssembler(s.staging, cab.Options{RawSize: f.Size, Name: symid.BaseName(f.Path), Workers: min(runtime.GOMAXPROCS(0), maxDecoders)})
-	if err == nil {
-		s.writer = &blockWriter{a, g.store, estimate}
+	if err != nil {
+		return err
 	}
-	return err
+	s.writer = &blockWriter{Assembler: a, store: g.store, reserved: estimate}
+	return nil
 }
 
-// A blockWriter stores blocks that a client has packed. It verifies them in Write.
+// A blockWriter stores blocks that a client has compressed. It verifies them in Write.
 type blockWriter struct {
 	*cab.Assembler
 	store    *blobstore.Store
-	reserved int64 // bytes of disk space that are left of the estimate
+	reserved int64 // remaining bytes of the initial disk reservation
 }
 
 // Write implements blobWriter.
 func (w *blockWriter) Write(blocks []byte) (int, error) {
-	if w.reserved -= int64(len(blocks)); w.reserved < 0 {
+	w.reserved -= int64(len(blocks))
+	if w.reserved < 0 {
 		release, err := w.store.Reserve(int64(len(blocks)))
 		if err != nil {
 			return 0, err

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/livepeers"
 	"symkeep/node/members"
 )
 
@@ -37,7 +38,7 @@ func (g *Ingester) FindParts(ctx context.Context, p upload.Part) (upload.Progres
 	if f.Size < searchFrom {
 		return best, nil
 	}
-	others := slices.DeleteFunc(slices.Clone(g.fsm.Members()), func(m catalog.Member) bool { return m.ID == g.self || !g.cluster.Alive(m.ID) })
+	others := livepeers.Of(g.self, g.fsm.Members(), g.cluster.Alive)
 	ask := func(ctx context.Context, m catalog.Member) (upload.Progress, error) {
 		return g.peers.PartsProgress(ctx, g.cluster.PeerAddr(m.ID), p)
 	}
@@ -58,13 +59,19 @@ func (g *Ingester) PartsProgress(ctx context.Context, p upload.Part) (upload.Pro
 	return g.collected(ctx, p, f), g.refuses()
 }
 
-// collected waits for the lock of the session, so that no client is sent back to a node whose disk has stalled.
+// collected returns how much of a blob this node has received. It reports nothing unless it can lock the session, so that no client
+// is sent back to a node whose disk has stalled.
 func (g *Ingester) collected(ctx context.Context, p upload.Part, f catalog.File) upload.Progress {
 	progress := upload.Progress{Node: g.self}
-	if s := g.sessions.find(sessionKey{p.Digest, f.Size, p.Encoding}); s != nil && s.lockFor(ctx, s.form) == nil {
-		defer s.unlock()
-		progress.Offset = s.acked()
+	s := g.sessions.find(sessionKey{p.Digest, f.Size, p.Encoding})
+	if s == nil {
+		return progress
 	}
+	if err := s.lockFor(ctx, s.form); err != nil {
+		return progress
+	}
+	defer s.unlock()
+	progress.Offset = s.acked()
 	return progress
 }
 
@@ -95,11 +102,12 @@ func (g *Ingester) AddPart(ctx context.Context, p upload.Part, body []byte) (upl
 	return g.storedProgress(f), nil
 }
 
-// forwardPart sends a part to the member that collects it. It ends when that member is found dead, because a machine that has lost
-// power closes no connection, and the time limit for a large file is many minutes.
+// forwardPart sends a part to the member that collects it. It gives up once that member is considered dead, because a machine that
+// loses power does not close its connections, and the timeout for a large file is many minutes.
 func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (upload.Progress, error) {
 	gone := fmt.Errorf("blob %s: node %.64q, which was receiving this upload, is not responding: restart the upload: %w", p.Digest, p.Node, catalog.ErrUnavailable)
-	if !slices.ContainsFunc(g.fsm.Members(), func(m catalog.Member) bool { return m.ID == p.Node }) || !g.cluster.Alive(p.Node) {
+	isMember := slices.ContainsFunc(g.fsm.Members(), func(m catalog.Member) bool { return m.ID == p.Node })
+	if !isMember || !g.cluster.Alive(p.Node) {
 		return upload.Progress{}, gone
 	}
 	var watching sync.WaitGroup
@@ -120,6 +128,7 @@ func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.Fil
 	return progress, err
 }
 
+// fileOfPart checks the encoding of a part, and returns the file in its package that it belongs to.
 func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File, error) {
 	if p.Encoding != upload.Raw && p.Encoding != upload.MSZIP {
 		return catalog.File{}, fmt.Errorf("blob %s: unknown part encoding %.20q, expected %s or %s: %w", p.Digest, p.Encoding, upload.Raw, upload.MSZIP, catalog.ErrInvalid)

@@ -9,10 +9,10 @@ import (
 )
 
 // The debug file, the pushed image and the running copy of a non-PIE executable can have three different bases: see addrmap.BaseShift.
-// The offsets of a Module all count from Module.Base, and are converted for each of its files.
+// All offsets in a Module are relative to Module.Base, and are converted for each of its files.
 
-// SetLoadAddress tells the module where a process had loaded it, or 0 if that is unknown. It returns why lookups may be wrong, or an
-// empty string.
+// SetLoadAddress records the module's address in the crashed process; 0 means unknown. It returns a warning if lookups may be
+// wrong, or an empty string.
 func (m *Module) SetLoadAddress(address uint64) (guess string) {
 	m.loadAddress = address
 	usesBreakpad := len(m.parts) > 0 && m.parts[0].role == api.KeySym

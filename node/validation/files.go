@@ -1,7 +1,6 @@
 package validation
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,31 +32,34 @@ func (v *Validator) packageFiles(id catalog.PackageID) (files []child.File, err 
 	}
 }
 
-// checkFiles runs a job in a child process, with the results that the members have cached. It fetches the files that have no
-// path on the disk. Known files stay on other members, unless a check across the package has to read one of them.
+// checkFiles runs a validation job in a child process, using the results that the members have cached. At first it does not fetch
+// files with a cached result. If a check across the package has to read one of them, it fetches all files and tries again.
 func (v *Validator) checkFiles(ctx context.Context, job child.Validation) (validate.Report, error) {
 	job.Store = v.storeResults(job.Files)
-	run := func(skip func(child.File) bool) (report validate.Report, incomplete bool, err error) {
-		job := job
-		job.Files = slices.Clone(job.Files)
-		v.addStoredResults(ctx, job.Files)
-		release, err := v.fetchFiles(ctx, job.Files, skip)
-		defer release()
-		if err != nil {
-			return report, false, err
-		}
-		report, err = v.cfg.Child.Validate(ctx, job)
-		return report, slices.ContainsFunc(job.Files, func(f child.File) bool { return f.Packed == "" }), err
-	}
-	report, incomplete, err := run(v.mayStayRemote)
-	if err != nil && incomplete && ctx.Err() == nil && !errors.Is(err, child.ErrDied) {
-		report, _, err = run(func(child.File) bool { return false })
+	report, skipped, err := v.fetchAndCheck(ctx, job, v.mayStayRemote)
+	checkFailed := err != nil && ctx.Err() == nil && !errors.Is(err, child.ErrDied)
+	if checkFailed && skipped {
+		report, _, err = v.fetchAndCheck(ctx, job, func(child.File) bool { return false })
 	}
 	return report, err
 }
 
-// mayStayRemote reports whether a verdict needs no copy of a file. A local copy and a last copy are always requested,
-// because that verifies them.
+// fetchAndCheck fetches the files that skip does not select, and runs the job. skipped reports whether the job ran without some files.
+func (v *Validator) fetchAndCheck(ctx context.Context, job child.Validation, skip func(child.File) bool) (report validate.Report, skipped bool, err error) {
+	job.Files = slices.Clone(job.Files)
+	v.addStoredResults(ctx, job.Files)
+	release, err := v.fetchFiles(ctx, job.Files, skip)
+	defer release()
+	if err != nil {
+		return report, false, err
+	}
+	skipped = slices.ContainsFunc(job.Files, func(f child.File) bool { return f.Packed == "" })
+	report, err = v.cfg.Child.Validate(ctx, job)
+	return report, skipped, err
+}
+
+// mayStayRemote reports whether a file can be validated without fetching it. A local replica and the only replica are always
+// fetched, because that verifies them.
 func (v *Validator) mayStayRemote(f child.File) bool {
 	if f.Known == nil {
 		return false
@@ -77,7 +79,8 @@ func (v *Validator) fetchFiles(ctx context.Context, files []child.File, skip fun
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxFetches)
 	for _, f := range files {
-		if f.Packed != "" || blobs[f.SHA256] != nil || gctx.Err() != nil || skip(f) {
+		alreadyFetched := f.Packed != "" || blobs[f.SHA256] != nil
+		if alreadyFetched || gctx.Err() != nil || skip(f) {
 			continue
 		}
 		l := &local{}
@@ -87,7 +90,10 @@ func (v *Validator) fetchFiles(ctx context.Context, files []child.File, skip fun
 			return err
 		})
 	}
-	err = cmp.Or(g.Wait(), ctx.Err())
+	err = g.Wait()
+	if err == nil {
+		err = ctx.Err()
+	}
 	for i, f := range files {
 		if l := blobs[f.SHA256]; l != nil {
 			files[i].Packed = l.path
@@ -107,7 +113,8 @@ func (v *Validator) fetchFile(ctx context.Context, f child.File) (path string, r
 	if err == nil {
 		return path, release, nil
 	}
-	if b, missing := v.fsm.Blob(f.SHA256); missing == nil && !b.HasCopy() { // the error must count as an attempt, so it does not wrap err
+	b, lookupErr := v.fsm.Blob(f.SHA256)
+	if lookupErr == nil && !b.HasCopy() { // the error must count as an attempt, so it does not wrap err
 		return "", nil, fmt.Errorf("file %q: all replicas are lost: push the file again, then retry the package: %v", f.Path, err)
 	}
 	return "", nil, fmt.Errorf("file %q: %w", f.Path, err)

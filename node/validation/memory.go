@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/validate"
 	"symkeep/node/child"
+	"symkeep/node/internal/livepeers"
 	"symkeep/node/members"
 )
 
@@ -47,7 +48,7 @@ func (v *Validator) addStoredResults(ctx context.Context, files []child.File) {
 	if v.cfg.Peers == nil {
 		return
 	}
-	peers := slices.DeleteFunc(slices.Clone(v.fsm.Members()), func(m catalog.Member) bool { return m.ID == v.cfg.Self || !v.cluster.Alive(m.ID) })
+	peers := livepeers.Of(v.cfg.Self, v.fsm.Members(), v.cluster.Alive)
 	for part := range slices.Chunk(unknown, peerapi.MaxResults) {
 		peers = v.askResults(ctx, peers, part, add)
 	}

@@ -132,9 +132,11 @@ func (v *Validator) withoutPostponed(q *queue, claimable []catalog.Package) ([]c
 		}
 		ahead := q.countAhead(p, pending)
 		if ahead != postponed.ahead {
-			postponed.ahead, postponed.advanced = ahead, time.Now()
+			postponed.ahead = ahead
+			postponed.advanced = time.Now()
 		}
-		if earlierOfProduct(p, pending) == "" || postponed.expired() || !v.isStillMissing(postponed.missing) {
+		mayWait := earlierOfProduct(p, pending) != "" && !postponed.expired()
+		if !mayWait || !v.isStillMissing(postponed.missing) {
 			ready = append(ready, p)
 		}
 	}
@@ -153,7 +155,8 @@ func (q *queue) countAhead(p catalog.Package, pending []catalog.Package) int {
 	return count
 }
 
-// isStillMissing returns false after an error, which the next validation then reports.
+// isStillMissing reports whether no good package contains the file yet. It returns false after an error, which the next validation
+// then reports.
 func (v *Validator) isStillMissing(m missingFile) bool {
 	for _, need := range m.needs {
 		found, err := v.findNeededFile(nil, need, catalog.FileReport{Keys: m.keys})

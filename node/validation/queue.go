@@ -14,11 +14,11 @@ import (
 	"symkeep/raftfsm"
 )
 
-// laneLimits has the largest package of each lane, in bytes. A node validates one package of each lane at a time. So a small
+// laneLimits lists the maximum package size for each lane, in bytes. A node validates one package per lane at a time, so a small
 // package does not wait for a large one, and the number of child processes is bounded.
 var laneLimits = [...]int64{16 << 20, 256 << 20, math.MaxInt64}
 
-// fileCost is added to the size of a package for each file, because it takes as long as checking so many bytes.
+// fileCost is the fixed overhead of checking one file, expressed in bytes of package size.
 const fileCost = 32 << 10
 
 func laneOf(p catalog.Package) int {
@@ -34,11 +34,11 @@ type queue struct {
 	ended   chan endedAttempt // has room for all lanes
 }
 
-// attempts are the attempts of this node to validate one package.
+// attempts tracks this node's attempts to validate one package.
 type attempts struct {
 	since time.Time // time of the last attempt, or when the package was first seen
 	count int
-	large catalog.Digest // of largeBlob
+	large catalog.Digest // result of largeBlob
 
 	postponed     *postponement // set while the package waits for an earlier one
 	everPostponed bool
@@ -57,7 +57,8 @@ func newQueue() *queue {
 // end records that an attempt has ended. A postponed package keeps its place in the queue.
 func (q *queue) end(ended endedAttempt) {
 	a := q.seen[ended.pkg.ID]
-	a.since, a.postponed = time.Now(), ended.postponed
+	a.since = time.Now()
+	a.postponed = ended.postponed
 	if ended.postponed == nil {
 		a.count++
 	} else {
@@ -82,7 +83,8 @@ func (v *Validator) startWaiting(ctx context.Context, q *queue) {
 	now := time.Now()
 	maps.DeleteFunc(q.seen, func(_ catalog.PackageID, a attempts) bool { return now.Sub(a.since) > forgetAfter })
 	slices.SortStableFunc(waiting, func(a, b catalog.Package) int { return q.seen[a.ID].count - q.seen[b.ID].count })
-	others, alarms := v.livingOthers(), v.fsm.Alarms()
+	others := v.livingOthers()
+	alarms := v.fsm.Alarms()
 	for _, p := range waiting {
 		a, ok := q.seen[p.ID]
 		if !ok {
@@ -93,7 +95,9 @@ func (v *Validator) startWaiting(ctx context.Context, q *queue) {
 			continue
 		}
 		large, _ := v.fsm.Blob(a.large) // without it, no member is preferred
-		if now.Sub(a.since) < time.Duration(turn(v.cfg.Self, others, p.ID, alarms, large.Holders))*turnTime+time.Duration(a.count)*attemptPause {
+		membersAhead := turn(v.cfg.Self, others, p.ID, alarms, large.Holders)
+		delay := time.Duration(membersAhead)*turnTime + time.Duration(a.count)*attemptPause
+		if now.Sub(a.since) < delay {
 			continue
 		}
 		claim, _, err := cluster.Value[catalog.Claim](v.cluster.Propose(ctx, raftfsm.ClaimValidation{Package: p.ID, Node: v.cfg.Self}))

@@ -13,7 +13,7 @@ import (
 // restorePause is the time after which RestoreKeys retries the packages that it could not read.
 const restorePause = 10 * time.Minute
 
-// RestoreKeys gives files the keys back that they lost to other products below raftfsm.FeatureReaders. The catalog has no record
+// RestoreKeys restores the keys that files lost to other products below raftfsm.FeatureReaders. The catalog has no record
 // of these keys, so it checks their packages again, one at a time. No verdict changes. The leader runs it until ctx ends.
 func (v *Validator) RestoreKeys(ctx context.Context) error {
 	sub := v.fsm.Subscribe()
@@ -21,8 +21,11 @@ func (v *Validator) RestoreKeys(ctx context.Context) error {
 	for {
 		level := v.fsm.FeatureLevel()
 		var retry <-chan time.Time
-		if level >= raftfsm.FeatureReaders && !v.restoreAll(ctx) {
-			retry = time.After(restorePause)
+		if level >= raftfsm.FeatureReaders {
+			done := v.restoreAll(ctx)
+			if !done {
+				retry = time.After(restorePause)
+			}
 		}
 		for due := false; !due; {
 			select {
@@ -32,18 +35,20 @@ func (v *Validator) RestoreKeys(ctx context.Context) error {
 				due = true
 			case <-sub.Ready():
 				events, overflow := sub.Take()
-				due = overflow || v.fsm.FeatureLevel() != level || slices.ContainsFunc(events, func(e raftfsm.Event) bool { return e.Type == raftfsm.PackageUndeleted })
+				undeleted := slices.ContainsFunc(events, func(e raftfsm.Event) bool { return e.Type == raftfsm.PackageUndeleted })
+				due = overflow || undeleted || v.fsm.FeatureLevel() != level
 			}
 		}
 	}
 }
 
-// restoreAll reports whether no package is left.
+// restoreAll restores the keys of every affected package, and reports whether all of them succeeded.
 func (v *Validator) restoreAll(ctx context.Context) (done bool) {
 	ids, err := v.fsm.Demoted(ctx)
 	done = err == nil
 	for i, id := range ids {
-		switch err := v.restore(ctx, id); {
+		err := v.restore(ctx, id)
+		switch {
 		case ctx.Err() != nil:
 			return false
 		case err != nil:
@@ -56,6 +61,7 @@ func (v *Validator) restoreAll(ctx context.Context) (done bool) {
 	return done
 }
 
+// restore checks the files of one package again, and writes their keys to the catalog.
 func (v *Validator) restore(ctx context.Context, id catalog.PackageID) error {
 	p, err := v.fsm.Package(id)
 	if err != nil {
@@ -75,7 +81,8 @@ func (v *Validator) restore(ctx context.Context, id catalog.PackageID) error {
 		cmd := raftfsm.RestoreKeys{Package: id}
 		for size := 0; len(rest) > 0; rest = rest[1:] {
 			r := catalog.FileReport{No: rest[0].No, Keys: rest[0].Keys}
-			if size += encodedSize(r); size > recordBytes && len(cmd.Reports) > 0 {
+			size += encodedSize(r)
+			if size > recordBytes && len(cmd.Reports) > 0 {
 				break
 			}
 			cmd.Reports = append(cmd.Reports, r)

@@ -6,13 +6,12 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/node/internal/livepeers"
 )
 
 func (v *Validator) livingOthers() (others []catalog.NodeID) {
-	for _, m := range v.fsm.Members() {
-		if m.ID != v.cfg.Self && v.cluster.Alive(m.ID) {
-			others = append(others, m.ID)
-		}
+	for _, m := range livepeers.Of(v.cfg.Self, v.fsm.Members(), v.cluster.Alive) {
+		others = append(others, m.ID)
 	}
 	return others
 }

@@ -17,10 +17,10 @@ import (
 	"symkeep/internal/sys/durable"
 )
 
-// maxPFX is how many bytes of a PFX file are read.
+// maxPFX is the size limit for a PFX file, in bytes.
 const maxPFX = 1 << 20
 
-// OpenPFX is OpenCertificate for a file of PKCS #12, as Windows exports it. If it has no password, passwordFile is empty.
+// OpenPFX is OpenCertificate for a PKCS #12 file, as exported by Windows. Leave passwordFile empty if there is no password.
 func OpenPFX(file, passwordFile string, log *slog.Logger) (*CertificateFiles, error) {
 	return openCertificate(&CertificateFiles{cert: file, password: passwordFile, log: log})
 }
@@ -28,10 +28,11 @@ func OpenPFX(file, passwordFile string, log *slog.Logger) (*CertificateFiles, er
 // pfxContents returns the PFX file and its password.
 func (f *CertificateFiles) pfxContents() (read [2][]byte, err error) {
 	file, err := durable.Open(f.cert)
-	if err == nil {
-		defer file.Close()
-		read[0], err = io.ReadAll(io.LimitReader(file, maxPFX))
+	if err != nil {
+		return read, fmt.Errorf("tls-cert: %w", err)
 	}
+	defer file.Close()
+	read[0], err = io.ReadAll(io.LimitReader(file, maxPFX))
 	if err != nil {
 		return read, fmt.Errorf("tls-cert: %w", err)
 	}
@@ -62,23 +63,25 @@ func parsePFX(data []byte, password string) (*tls.Certificate, error) {
 	case err != nil:
 		return nil, fmt.Errorf("expected a PFX file with one private key, or a PEM file together with --tls-key: %.100v", err)
 	}
-	// The certificates of the file have no order, but TLS wants each one before its issuer.
+	// The certificates in the file are unordered, but TLS requires each one to precede its issuer.
 	rest := append(others, first)
-	next := slices.IndexFunc(rest, func(c *x509.Certificate) bool { return hasKey(c, key) })
+	next := slices.IndexFunc(rest, func(c *x509.Certificate) bool { return matchesKey(c, key) })
 	if next < 0 {
 		return nil, errors.New("none of the certificates in the file matches its private key: export the file again")
 	}
 	chain := &tls.Certificate{PrivateKey: key, Leaf: rest[next]}
 	for len(rest) > 0 {
 		last := rest[next]
-		chain.Certificate, rest = append(chain.Certificate, last.Raw), slices.Delete(rest, next, next+1)
-		next = max(0, slices.IndexFunc(rest, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, last.RawIssuer) }))
+		chain.Certificate = append(chain.Certificate, last.Raw)
+		rest = slices.Delete(rest, next, next+1)
+		issuer := slices.IndexFunc(rest, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, last.RawIssuer) })
+		next = max(issuer, 0) // if the issuer is missing, continue with any certificate
 	}
 	return chain, nil
 }
 
-func hasKey(c *x509.Certificate, key crypto.PrivateKey) bool {
-	signer, signs := key.(crypto.Signer)
-	public, compares := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
-	return signs && compares && public.Equal(signer.Public())
+func matchesKey(c *x509.Certificate, key crypto.PrivateKey) bool {
+	signer, isSigner := key.(crypto.Signer)
+	public, isComparable := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+	return isSigner && isComparable && public.Equal(signer.Public())
 }

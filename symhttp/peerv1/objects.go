@@ -10,8 +10,8 @@ import (
 	"symkeep/symhttp/openapi"
 )
 
-// Objects returns the routes with which another member uses the bucket through this node. The contexts of run and open have no time
-// limit, and end when the server begins to stop, because the member can ask another node.
+// Objects returns the routes that let another member access the bucket through this node. The contexts passed to run and open have
+// no deadline. They are canceled as soon as shutdown begins, because the member can use another node.
 func Objects[B deliver.Blob](run func(context.Context, peerapi.ObjectTask) (peerapi.ObjectTaskResult, error), open func(context.Context, catalog.Digest) (B, error)) symhttp.Group {
 	task := func(rq *symhttp.Request) (peerapi.ObjectTaskResult, error) {
 		var t peerapi.ObjectTask

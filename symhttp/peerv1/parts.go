@@ -19,7 +19,7 @@ type PartCollector interface {
 	AddPart(ctx context.Context, p upload.Part, body []byte) (upload.Progress, error)
 }
 
-// Parts returns the routes with which a member finds the node that collects an upload, and forwards parts to it.
+// Parts returns the routes that members use to find the node that collects an upload, and to forward parts to it.
 func Parts(node PartCollector) symhttp.Group {
 	add := func(rq *symhttp.Request) (upload.Progress, error) {
 		var p upload.Part

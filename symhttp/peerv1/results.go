@@ -7,7 +7,7 @@ import (
 	"symkeep/symhttp"
 )
 
-// Results returns the route with which a member avoids checking a file that this node has checked.
+// Results returns the route that shares cached validation results, so that other members need not check the same files again.
 func Results(cached func(context.Context, peerapi.ResultsRequest) (peerapi.ResultsResponse, error)) symhttp.Group {
 	return group(route("POST", "/peer/v1/results", symhttp.Change(cached), "return cached validation results"))
 }

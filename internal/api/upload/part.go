@@ -2,13 +2,13 @@ package upload
 
 import "symkeep/internal/catalog"
 
-// Limits of one part.
+// Size limits for a single part.
 const (
-	MaxPartBytes = 1_000_000 // of the body; nginx accepts 1 MiB by default
-	MaxPartRaw   = 16 << 20  // raw bytes that the body contains
+	MaxPartBytes = 1_000_000 // request body; nginx accepts 1 MiB by default
+	MaxPartRaw   = 16 << 20  // after decompression
 )
 
-// An Encoding says how the parts of an upload contain the bytes of a file.
+// An Encoding is the format of the file data in a part.
 type Encoding string
 
 // The encodings of parts.
@@ -22,13 +22,13 @@ type Part struct {
 	Package  catalog.PackageID `json:"package"`
 	Digest   catalog.Digest    `json:"digest"`
 	Encoding Encoding          `json:"encoding"`
-	Offset   int64             `json:"offset"` // of its first raw byte
-	Node     catalog.NodeID    `json:"node"`   // collects the parts; empty for the node that gets the request
+	Offset   int64             `json:"offset"` // in the uncompressed file
+	Node     catalog.NodeID    `json:"node"`   // the node that collects the parts; empty means the one that receives the request
 }
 
-// Progress says how far an upload in parts is.
+// Progress is the state of a multipart upload.
 type Progress struct {
-	Node   catalog.NodeID `json:"node"`   // collects the parts
-	Offset int64          `json:"offset"` // raw bytes that it has without a gap
+	Node   catalog.NodeID `json:"node"`   // the node that collects the parts
+	Offset int64          `json:"offset"` // contiguous uncompressed bytes that it has received
 	Stored bool           `json:"stored"` // enough members have the whole blob
 }

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// Real returns the absolute path of an existing file or folder, without links. Use it in place of filepath.EvalSymlinks, which
+// Real returns the absolute path of an existing file or directory, with links resolved. Use it instead of filepath.EvalSymlinks, which
 // fails on Windows for a path through a junction or a mounted volume.
 func Real(path string) (string, error) {
 	if !filepath.IsAbs(path) {
@@ -15,7 +15,7 @@ func Real(path string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		path = dir + "/" + path // filepath.Join would remove a link that ".." follows
+		path = dir + "/" + path // filepath.Join would remove "link/.." without resolving the link
 	}
 	return filepath.EvalSymlinks(path)
 }

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Real returns the absolute path of an existing file or folder, without links. Use it in place of filepath.EvalSymlinks, which
+// Real returns the absolute path of an existing file or directory, with links resolved. Use it instead of filepath.EvalSymlinks, which
 // fails for a path through a junction or a mounted volume.
 func Real(path string) (string, error) {
 	path, err := filepath.Abs(path)
@@ -21,7 +21,7 @@ func Real(path string) (string, error) {
 	if _, err := os.Stat(path); err != nil {
 		return "", err
 	}
-	// The drivers of some RAM disks and shared folders cannot name an open file.
+	// The drivers of some RAM disks and shared folders cannot report the path of an open file.
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		return resolved, nil
 	}

@@ -32,7 +32,7 @@ var ranks = map[string]int{
 	"internal/notify": 7, "internal/webui": 7, "raftfsm": 7, "replication": 7, "symhttp": 7, "agent": 7, "internal/crash/inputs": 7,
 
 	"node/cluster": 8, // what the other parts of a node use it through
-	"node/datadir": 8, "node/programs": 8, "node/liblog": 8, "node/suspend": 8, "node/clusterkey": 8,
+	"node/datadir": 8, "node/programs": 8, "node/liblog": 8, "node/suspend": 8, "node/clusterkey": 8, "node/internal/livepeers": 8,
 
 	"node/child": 9, "node/members": 9, "node/peernet": 9, "node/raftstore": 9, "node/internal/releases": 9, "node/internal/bucketbackup/savedcatalog": 9,
 

@@ -108,7 +108,7 @@ func TestPushToFormerVersion(t *testing.T) {
 	}
 	cfg := config(tree(t, map[string]string{"a.sym": string(uniqueSym("a", 1000))}))
 	for code, want := range map[string]string{
-		validate.CodeNoLines: "does not support --require lines: upgrade the server", "ELF-NOLINES": "does not support the code ELF-NOLINES: upgrade the server",
+		validate.CodeNoLines: "does not support --require lines: upgrade the server", "ELF-NOLINES": "does not support the finding code ELF-NOLINES: upgrade the server",
 		"PDB-NOLINES": "no code of a finding", // refused for another reason
 	} {
 		cfg.Policy = catalog.Policy{Deny: []string{code}}

@@ -140,8 +140,8 @@ func TestLinesTellReasonsOnce(t *testing.T) {
 	for i := range 100 {
 		l.Report(agent.Event{Event: agent.EventRetry, Server: "http://a", Message: fmt.Sprintf("disk: %d.%d %% would be used with %d more", 92+i%3, i%10, 5000*i)})
 	}
-	const want = "trying again: http://a: refused\ntrying again: http://b: refused\ntrying again: http://a: no leader\n" +
-		"trying again: disk: 92.0 % would be used with 0 more\n"
+	const want = "retrying: http://a: refused\nretrying: http://b: refused\nretrying: http://a: no leader\n" +
+		"retrying: disk: 92.0 % would be used with 0 more\n"
 	if out.String() != want {
 		t.Errorf("lines = %q, want %q", out.String(), want)
 	}

@@ -77,8 +77,8 @@ func TestSourcesInArchives(t *testing.T) {
 		}, "src.tgz/app-1.0/ab/tiny.c", "one\n", 1},
 		"a name that no package can hold": {map[string]string{"a.tgz": tarball(t, map[string]string{"tiny.so": lib("/s:c"), "s:c/tiny.c": "one\n"})}, ".source/s%3Ac/tiny.c", "one\n", 0},
 		"nowhere":                         {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "tiny.c": "one\n"})}, "", `1 not in the archives, such as "/src/tiny.c"`, 0},
-		"another checksum":                {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": fixture(t, "split5.so"), "src/tiny.c": "one\n"})}, "", "1 modified since compilation, by their checksum", 0},
-		"empty":                           {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "src/tiny.c": ""})}, "", "1 empty", 0},
+		"another checksum":                {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": fixture(t, "split5.so"), "src/tiny.c": "one\n"})}, "", "1 modified since compilation (checksum mismatch)", 0},
+		"empty":                           {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "src/tiny.c": ""})}, "", "1 unsuitable (empty", 0},
 		"binary":                          {map[string]string{"a.zip": zipped(t, map[string]string{"tiny.so": lib("/src"), "src/tiny.c": "a\x00b"})}, "", "1 unsuitable (empty, binary", 0},
 	} {
 		t.Run(name, func(t *testing.T) {

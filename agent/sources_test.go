@@ -86,7 +86,7 @@ func TestSources(t *testing.T) {
 		{"root of a longer name", "/src", []agent.SourceRoot{root("/sr", "good")}, "", "1 not found"},
 		{"empty", "/src", []agent.SourceRoot{root("/src", "empty")}, "", "1 unsuitable (empty, binary"},
 		{"binary", "/src", []agent.SourceRoot{root("/src", "binary")}, "", "1 unsuitable (empty, binary"},
-		{"large", "/src", []agent.SourceRoot{root("/src", "large")}, "", "1 beyond"},
+		{"large", "/src", []agent.SourceRoot{root("/src", "large")}, "", "1 over the limit"},
 		{"not UTF-8", "/sr\xe9", []agent.SourceRoot{root("/sr\xe9", "good")}, "", "1 unsuitable (empty, binary"},
 		{"control character", "/s\tc", []agent.SourceRoot{root("/s\tc", "good")}, "", `such as "/s\tc/tiny.c"`},
 		{"folder", "/src", []agent.SourceRoot{root("/src", "folder")}, "", "1 unsuitable (empty, binary"},

@@ -20,7 +20,7 @@ func TestFrozenText(t *testing.T) {
 	row := w.tokens[access.Hash(expired)]
 	row.Expires = time.Now().Add(-time.Minute)
 	w.tokens[access.Hash(expired)] = row
-	w.checks = []health.Check{{Name: "leader"}}
+	w.health = []health.Check{{Name: "leader"}}
 	addr := start(t, testConfig(), w.public(t))
 
 	const tokenAdvice = ": set SYMKEEP_TOKEN"

@@ -107,7 +107,7 @@ func TestCredentials(t *testing.T) {
 		{"revoked, as a password", []string{basic("me", revoked)}, 401, 401, "revoked"},
 		{"expired", []string{bearer(old)}, 401, 401, "expired"},
 		{"cut off", []string{bearer(good[:30])}, 401, 401, "incomplete"},
-		{"misspelt", []string{"X-Symkeep-Token: x" + good}, 401, 401, "misspelt"},
+		{"mistyped", []string{"X-Symkeep-Token: x" + good}, 401, 401, "mistyped"},
 	} {
 		for closed, status := range map[bool]int{false: tt.open, true: tt.closed} {
 			w.set(func() { w.access.API = closed })
@@ -164,7 +164,7 @@ func TestForeignProduct(t *testing.T) {
 			if (a.StatusCode == 403) != (status == 403) {
 				t.Errorf("%s %s of product %s = %d %s", r[0], r[1], product, a.StatusCode, a.body)
 			}
-			if status == 403 && !strings.Contains(string(a.body), `for product app, tool, not for \"other\"`) && r[0] != "HEAD" {
+			if status == 403 && !strings.Contains(string(a.body), `for product app, tool and cannot access \"other\"`) && r[0] != "HEAD" {
 				t.Errorf("%s %s says %s", r[0], r[1], a.body)
 			}
 		}

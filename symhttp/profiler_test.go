@@ -77,7 +77,7 @@ func TestProfiler(t *testing.T) {
 		{token + "/source/v1", source("app", "a.c"), 200, `{"error":"not pushed`},
 		{token + "/source/v1", source("app", "b.h"), 200, `not compiled from this file`},
 		{token + "/source/v1", source("other", "a.h"), 200, `no symbols`},
-		{token + "/source/v1", `{"moduleOffset": 1}`, 200, `{"error":"body is not`},
+		{token + "/source/v1", `{"moduleOffset": 1}`, 200, `{"error":"the request body is not`},
 		{token + "/source/v1", source("undecided", "a.h"), 503, "undecided"},
 	} {
 		c := dial(t, addr)

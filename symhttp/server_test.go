@@ -26,7 +26,7 @@ func TestConfigReportsEverything(t *testing.T) {
 		t.Errorf("DefaultConfig.Validate() = %v", err)
 	}
 	err := symhttp.Config{MaxConns: 3}.Validate()
-	for _, want := range []string{"node name", "connections 3", "json bytes", "command bytes", "uploads", "minimum rate", "stream bytes", "read timeout", "drain timeout"} {
+	for _, want := range []string{"node name", "connections: 3", "json bytes", "command bytes", "uploads", "minimum rate", "stream bytes", "read timeout", "drain timeout"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Validate() = %v, want it to name %q", err, want)
 		}

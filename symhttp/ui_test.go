@@ -131,7 +131,7 @@ func TestAuditOfVisits(t *testing.T) {
 	addr, lines := audited(t, p)
 	ask(t, addr, "GET", "/ui/")
 	ask(t, addr, "GET", "/ui/", "Cookie: "+api.TokenCookie+"=skt_wrong")
-	if got := lines(); len(got) != 1 || !strings.Contains(got[0], "misspelt") {
+	if got := lines(); len(got) != 1 || !strings.Contains(got[0], "mistyped") {
 		t.Errorf("audit log = %q, want one line about the wrong token", got)
 	}
 }

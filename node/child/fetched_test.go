@@ -107,20 +107,20 @@ func TestFetched(t *testing.T) {
 		{build + "/source/a.html", page, page, ""},
 		{fmt.Sprintf("a.cs/sha1-%x/a.cs", sha1.Sum(source)), source, source, ""},
 
-		{pdbPath, zipped("a.pdb", make([]byte, 2<<20)), nil, "cannot be unpacked"},
+		{pdbPath, zipped("a.pdb", make([]byte, 2<<20)), nil, "cannot decompress"},
 		{pdbPath, zipped("folder/", nil), nil, "empty archive"},
 		{pdbPath, nil, nil, "empty"},
 		{pdbPath, page, nil, "web page"},
 		{pdbPath, gzipped(page), nil, "web page"},
 		{build + "/source/a.c", page, nil, "web page"},
-		{"mscordaccore.dll/111111118000/mscordaccore.dll", []byte(`{"error": 1}`), nil, "no symbol file"},
-		{pdbPath, gzipped(gzipped(gzipped(pdb))), nil, "no symbol file"},
+		{"mscordaccore.dll/111111118000/mscordaccore.dll", []byte(`{"error": 1}`), nil, "not a symbol file"},
+		{pdbPath, gzipped(gzipped(gzipped(pdb))), nil, "not a symbol file"},
 		{"a.pdb/" + guid + "2/a.pdb", pdb, nil, "contains the file for a.pdb/" + guid + "1"},
 		{"a.dll/5F3A1B2C4000/a.dll", pe, nil, "contains the file for"},
 		{symPath, pdb, nil, "contains the file for"},
 		{build + "/debuginfo", stripped, nil, "contains the file for " + build + "/executable"},
 		{"a.cs/sha1-ab/a.cs", source, nil, "SHA-1"},
-		{pdbPath, gzipped(make([]byte, 2<<20)), nil, "cannot be unpacked"},
+		{pdbPath, gzipped(make([]byte, 2<<20)), nil, "cannot decompress"},
 	} {
 		packed, err := runFetched(t, tt.request, tt.answer)
 		if tt.file == nil {

@@ -44,7 +44,7 @@ func TestDecode(t *testing.T) {
 	for _, tt := range []struct{ encoding, body, want string }{
 		{"br", z, "use deflate, gzip or no encoding"},
 		{"gzip", z, "invalid header"},
-		{"gzip", "", "does not match"},
+		{"gzip", "", "cannot decode"},
 		{"deflate", "", "unexpected EOF"},
 		{"deflate", z[:len(z)-1], "unexpected EOF"},
 		{"deflate", z[:len(z)-1] + "x", "checksum"},

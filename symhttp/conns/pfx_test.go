@@ -42,7 +42,7 @@ func TestPFX(t *testing.T) {
 		{"empty password", makePFX(t, pkcs12.LegacyRC2, "symbols", ""), "", ""},
 		{"wrong password", aes, "other", "--tls-password-file"},
 		{"no password", aes, "", "--tls-password-file"},
-		{"cut", aes[:100], "pä", "wanted a PFX file"},
+		{"cut", aes[:100], "pä", "expected a PFX file"},
 		{"PEM", pem, "", "--tls-key is required"},
 	} {
 		file, password := filepath.Join(t.TempDir(), "cert"), ""

@@ -52,9 +52,9 @@ func TestEncodings(t *testing.T) {
 
 func TestBadSpecs(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                     "wanted both",
-		document("utf-8", "App", ""):           "wanted both",
-		document("utf-8", "../App", "1.0"):     "wanted up to",
+		"":                                     "must contain an ID and a version",
+		document("utf-8", "App", ""):           "must contain an ID and a version",
+		document("utf-8", "../App", "1.0"):     "expected up to",
 		document("utf-8", "App", "$version$"):  "such as 1.2.3",
 		document("utf-8", "App", "1")[:150]:    "XML syntax error",
 		document("utf-8", "&entity;", "1.0"):   "XML syntax error",

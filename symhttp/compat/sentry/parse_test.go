@@ -55,7 +55,7 @@ func TestBadList(t *testing.T) {
 		{`{"12":{"name":"a"}}`, `checksum "12": expected 40 hex digits`},
 		{"{" + entry("..", "a") + "}", "only dots"},
 		{"{" + chunks("a", 0) + "}", "has 0 chunks"},
-		{"{" + chunks("a", 8193) + "}", "wanted 1 to 8192"},
+		{"{" + chunks("a", 8193) + "}", "expected 1 to 8192"},
 		{"{" + strings.Repeat(chunks("a", 8000)+",", 7) + entry("a", "a") + "}", "more than 50000 chunks"},
 	} {
 		if _, err := parseList([]byte(tt.body)); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {

@@ -94,7 +94,7 @@ func (f *FSM) applyTx(logs []*raft.Log) []any {
 
 func (s *state) applyLog(l *raft.Log) any {
 	if l.Index <= s.head.AppliedIndex {
-		return Result{Index: l.Index, Code: "conflict", Error: fmt.Sprintf("log index %d: applied before", l.Index)}
+		return Result{Index: l.Index, Code: "conflict", Error: fmt.Sprintf("log index %d was already applied", l.Index)}
 	}
 	s.index = l.Index
 	var response any

@@ -17,11 +17,11 @@ func (c PutToken) apply(s *state) (any, error) {
 	row := schema.MustJSON(c.Token)
 	switch old := s.get(schema.BucketTokens, c.Token.Hash[:]); {
 	case old != nil && !bytes.Equal(old, row):
-		return nil, fmt.Errorf("token %s: exists with other rights: %w", c.Token.ID(), catalog.ErrConflict)
+		return nil, fmt.Errorf("token %s already exists with different permissions: %w", c.Token.ID(), catalog.ErrConflict)
 	case old != nil:
 		return nil, nil
 	case s.head.Tokens >= MaxTokens:
-		return nil, fmt.Errorf("%d tokens exist, more are not accepted: revoke those that nobody needs: %w", s.head.Tokens, catalog.ErrConflict)
+		return nil, fmt.Errorf("the limit of %d tokens has been reached; revoke unused tokens first: %w", s.head.Tokens, catalog.ErrConflict)
 	}
 	s.head.Tokens++
 	s.put(schema.BucketTokens, c.Token.Hash[:], row)
@@ -55,13 +55,13 @@ func (c MarkTokensUsed) apply(s *state) (any, error) {
 
 func (c PutJobRule) apply(s *state) (any, error) {
 	if c.ID == "" || len(c.ID) > 32 {
-		return nil, fmt.Errorf("rule for CI jobs: id of %d bytes, wanted 1 to 32: %w", len(c.ID), catalog.ErrInvalid)
+		return nil, fmt.Errorf("CI job rule: the ID is %d bytes long, expected 1 to 32: %w", len(c.ID), catalog.ErrInvalid)
 	}
 	if err := c.Rule.Validate(); err != nil {
 		return nil, err
 	}
 	if s.get(schema.BucketJobRules, []byte(c.ID)) == nil && schema.CountPrefix(s.tx.Bucket(schema.BucketJobRules), nil) >= catalog.MaxJobRules {
-		return nil, fmt.Errorf("%d rules for CI jobs exist, more are not accepted: remove one first: %w", catalog.MaxJobRules, catalog.ErrConflict)
+		return nil, fmt.Errorf("the limit of %d CI job rules has been reached; remove one first: %w", catalog.MaxJobRules, catalog.ErrConflict)
 	}
 	s.put(schema.BucketJobRules, []byte(c.ID), schema.MustJSON(c.Rule))
 	return nil, nil
@@ -69,7 +69,7 @@ func (c PutJobRule) apply(s *state) (any, error) {
 
 func (c RemoveJobRule) apply(s *state) (any, error) {
 	if s.get(schema.BucketJobRules, []byte(c.ID)) == nil {
-		return nil, fmt.Errorf("rule for CI jobs %.64q: none has this id: %w", c.ID, catalog.ErrNotFound)
+		return nil, fmt.Errorf("there is no CI job rule with the ID %.64q: %w", c.ID, catalog.ErrNotFound)
 	}
 	s.delete(schema.BucketJobRules, []byte(c.ID))
 	return nil, nil

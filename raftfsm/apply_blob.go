@@ -114,7 +114,7 @@ func (c RetireBlobs) apply(s *state) (any, error) {
 
 func (c Sweep) apply(s *state) (any, error) {
 	if c.Limit < 1 || c.Limit > MaxSweep {
-		return nil, fmt.Errorf("sweep of %d rows: wanted 1 to %d: %w", c.Limit, MaxSweep, catalog.ErrInvalid)
+		return nil, fmt.Errorf("the sweep limit is %d rows, expected 1 to %d: %w", c.Limit, MaxSweep, catalog.ErrInvalid)
 	}
 	left := c.Limit
 	for left > 0 && s.sweepNext(&left) {

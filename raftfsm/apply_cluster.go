@@ -25,9 +25,9 @@ func (c CreateCluster) apply(s *state) (any, error) {
 		return nil, nil
 	}
 	if h.ClusterID != "" {
-		return nil, fmt.Errorf("cluster %s: this is cluster %s: %w", c.ClusterID, h.ClusterID, catalog.ErrConflict)
+		return nil, fmt.Errorf("cannot create cluster %s: this catalog belongs to cluster %s: %w", c.ClusterID, h.ClusterID, catalog.ErrConflict)
 	}
-	if err := checkName("cluster id", string(c.ClusterID)); err != nil {
+	if err := checkName("cluster ID", string(c.ClusterID)); err != nil {
 		return nil, err
 	}
 	if err := c.Settings.Validate(); err != nil {
@@ -48,7 +48,7 @@ func (c PutSettings) apply(s *state) (any, error) {
 
 func (c RaiseFeature) apply(s *state) (any, error) {
 	if c.Level < 1 {
-		return nil, fmt.Errorf("feature level %d: wanted 1 to %d: %w", c.Level, MaxFeature, catalog.ErrInvalid)
+		return nil, fmt.Errorf("feature level %d: expected 1 to %d: %w", c.Level, MaxFeature, catalog.ErrInvalid)
 	}
 	if s.head.Feature < FeatureRules && c.Level >= FeatureRules {
 		s.head.UsesSince = s.head.Clock
@@ -110,7 +110,7 @@ func (s *state) freeSlot(id catalog.NodeID) catalog.NodeID {
 }
 
 func (c PutMember) check(s *state, known bool, slot catalog.NodeID, replaced bool) error {
-	if err := checkName("member id", string(c.Member.ID)); err != nil {
+	if err := checkName("member ID", string(c.Member.ID)); err != nil {
 		return err
 	}
 	if err := checkName("member name", c.Member.Name); err != nil {
@@ -126,13 +126,13 @@ func (c PutMember) check(s *state, known bool, slot catalog.NodeID, replaced boo
 	}
 	switch {
 	case c.Replaces == c.Member.ID:
-		return fmt.Errorf("member %s: cannot replace itself: %w", c.Member.ID, catalog.ErrInvalid)
+		return fmt.Errorf("member %s cannot replace itself: %w", c.Member.ID, catalog.ErrInvalid)
 	case c.Replaces != "" && !replaced && !(known && slot != ""):
-		return fmt.Errorf("member %s: to be replaced by %s, is not in the member table: %w", c.Replaces, c.Member.ID, catalog.ErrNotFound)
+		return fmt.Errorf("cannot replace %s with %s: the node to replace is not a cluster member: %w", c.Replaces, c.Member.ID, catalog.ErrNotFound)
 	}
 	for _, o := range s.head.Members {
 		if o.Name == c.Member.Name && o.ID != c.Member.ID && o.ID != c.Replaces {
-			return fmt.Errorf("member name %q: is that of member %s; pick another --name or remove that member: %w",
+			return fmt.Errorf("the name %q is already used by member %s; choose another --name or remove that member: %w",
 				c.Member.Name, o.ID, catalog.ErrConflict)
 		}
 	}
@@ -145,7 +145,7 @@ func (c RemoveMember) apply(s *state) (any, error) {
 		return nil, nil
 	}
 	if len(s.head.Members) == 1 {
-		return nil, fmt.Errorf("member %s: the last one cannot be removed: %w", c.ID, catalog.ErrConflict)
+		return nil, fmt.Errorf("cannot remove %s, because it is the last member: %w", c.ID, catalog.ErrConflict)
 	}
 	s.removeMember(m)
 	s.updateLayout()
@@ -176,7 +176,7 @@ func (c SetDraining) apply(s *state) (any, error) {
 func (s *state) memberOf(id catalog.NodeID) (schema.Member, error) {
 	m, ok := s.head.Member(id)
 	if !ok {
-		return m, fmt.Errorf("member %.64q: not in the member table: %w", id, catalog.ErrNotFound)
+		return m, fmt.Errorf("node %.64q is not a cluster member: %w", id, catalog.ErrNotFound)
 	}
 	return m, nil
 }

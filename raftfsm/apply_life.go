@@ -20,10 +20,10 @@ func (c DeletePackage) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if c.Rules != "" && c.Rules != s.head.Settings.RetentionSum() {
-		return nil, fmt.Errorf("package %s: not deleted, because the retention rules have changed: %w", c.Package, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s was not deleted, because the retention rules have changed: %w", c.Package, catalog.ErrConflict)
 	}
 	if c.Planned != 0 && s.recordedAfter(schema.ReleaseKey(schema.ReleaseDependencyIndex), c.Planned) {
-		return nil, fmt.Errorf("package %s: not deleted, because a release has recorded new dependencies: %w", c.Package, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s was not deleted, because a release has recorded new dependencies: %w", c.Package, catalog.ErrConflict)
 	}
 	switch r.State {
 	case catalog.StateTrashed, catalog.StatePurged:
@@ -34,9 +34,9 @@ func (c DeletePackage) apply(s *state) (any, error) {
 		}
 	case catalog.StateOpen:
 		left := time.Duration(max(0, r.Lease-s.head.Clock)) * time.Millisecond
-		return nil, fmt.Errorf("package %s: open; it expires by itself in %s unless its push goes on: %w", c.Package, left.Round(time.Second), catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is still open; it expires automatically in %s unless the push continues: %w", c.Package, left.Round(time.Second), catalog.ErrConflict)
 	default:
-		return nil, fmt.Errorf("package %s: %s, only a good, failed or stuck one can be deleted: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is %s; only good, failed or stuck packages can be deleted: %w", c.Package, r.State, catalog.ErrConflict)
 	}
 	r.Previous, r.State, r.TrashedAt = r.State, catalog.StateTrashed, s.head.Clock
 	r.PreviousReason, r.Reason = r.Reason, who("deleted", c.By, c.Reason)
@@ -71,7 +71,7 @@ func (c PinPackage) apply(s *state) (any, error) {
 	pin := ""
 	if c.Pinned {
 		if !r.State.Decided() {
-			return nil, fmt.Errorf("package %s: %s, only a good, failed or stuck one can be pinned: %w", c.Package, r.State, catalog.ErrConflict)
+			return nil, fmt.Errorf("package %s is %s; only good, failed or stuck packages can be pinned: %w", c.Package, r.State, catalog.ErrConflict)
 		}
 		pin = who("pinned", c.By, c.Reason)
 	}
@@ -94,7 +94,7 @@ func (c PutRounds) apply(s *state) (any, error) {
 
 func (c MarkPackagesUsed) apply(s *state) (any, error) {
 	if k := len(c.Packages); k > MaxUsedPackages {
-		return nil, fmt.Errorf("%d used packages, at most %d are accepted: %w", k, MaxUsedPackages, catalog.ErrInvalid)
+		return nil, fmt.Errorf("cannot mark %d packages as used at once; the limit is %d: %w", k, MaxUsedPackages, catalog.ErrInvalid)
 	}
 	for _, id := range c.Packages {
 		r, err := s.row(id)
@@ -138,10 +138,10 @@ func (c UndeletePackage) apply(s *state) (any, error) {
 		return nil, nil
 	case catalog.StateTrashed:
 	default:
-		return nil, fmt.Errorf("package %s: %s, only a trashed one can be undeleted: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is %s; only packages in the trash can be undeleted: %w", c.Package, r.State, catalog.ErrConflict)
 	}
 	if s.head.Clock >= r.TrashedAt+schema.KeepTrashed {
-		return nil, fmt.Errorf("package %s: was deleted too long ago, it is being purged: %w", c.Package, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s was deleted too long ago and is being purged: %w", c.Package, catalog.ErrConflict)
 	}
 	if r.Previous == catalog.StateGood {
 		if err := cmp.Or(s.checkRestorer(r, c.LimitedTo), s.contradicted(r)); err != nil {
@@ -174,7 +174,7 @@ func (s *state) contradicted(r *schema.PackageRow) error {
 			}
 			for _, d := range s.otherBytes(key.Key.Index(), key.Rank, f.Digest) {
 				if other, ok := s.goodOwner(r, key.Key.Index(), key.Rank, d); ok && !s.mayShare(key.Key, *f.Report, other) {
-					return fmt.Errorf("package %s: %q has sha256 %s under key %s, package %s, which is good, has sha256 %s; delete package %s first: %w",
+					return fmt.Errorf("package %s: %q (sha256 %s) has the key %s, but package %s already serves a different file for that key (sha256 %s); delete package %s first: %w",
 						id, f.Path, f.Digest, key.Key.Paths()[0], other.Pkg, d, other.Pkg, catalog.ErrConflict)
 				}
 			}
@@ -195,9 +195,9 @@ func (c RetryPackage) apply(s *state) (any, error) {
 	case r.State == catalog.StateCommitted:
 		return nil, nil
 	case r.State != catalog.StateStuck && r.State != catalog.StateFailed:
-		return nil, fmt.Errorf("package %s: %s, only a stuck or failed one can be retried: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is %s; only stuck or failed packages can be retried: %w", c.Package, r.State, catalog.ErrConflict)
 	case r.Released || r.Swept > 0 || s.head.Clock >= r.ReleaseDue():
-		return nil, fmt.Errorf("package %s: its blobs are no longer kept; push it again: %w", c.Package, catalog.ErrConflict)
+		return nil, fmt.Errorf("the files of package %s are no longer stored; push it again: %w", c.Package, catalog.ErrConflict)
 	}
 	if err := s.limit(r, c.LimitedTo); err != nil {
 		return nil, err

@@ -148,7 +148,7 @@ func levelOf(rules, access bool) int {
 // checkFeature refuses what is above the level in use.
 func (s *state) checkFeature(c Command) error {
 	if need := Requires(c); need > s.head.Feature {
-		return fmt.Errorf("command of kind %d: needs feature level %d, the cluster is at %d; run symkeep cluster feature raise once every member runs the new version: %w",
+		return fmt.Errorf("this operation (command kind %d) needs feature level %d, but the cluster is at level %d; upgrade every node, then run `symkeep cluster feature raise`: %w",
 			kindOf(c), need, s.head.Feature, catalog.ErrConflict)
 	}
 	return nil
@@ -194,7 +194,7 @@ func (s *state) putSettings(next catalog.Settings) {
 
 func (c ApplyLayout) apply(s *state) (any, error) {
 	if have := s.head.Layout.Version; c.Base != have {
-		return nil, fmt.Errorf("layout planned on version %d: the present one is %d; plan again: %w", c.Base, have, catalog.ErrConflict)
+		return nil, fmt.Errorf("the plan is based on layout version %d, but the current version is %d; create a new plan: %w", c.Base, have, catalog.ErrConflict)
 	}
 	next := s.head.Clone().Settings
 	if c.Replicas != 0 {
@@ -210,7 +210,7 @@ func (c ApplyLayout) apply(s *state) (any, error) {
 			return nil, err
 		}
 		if m.Weight = c.Weights[id]; m.Weight < 1 {
-			return nil, fmt.Errorf("member %s: weight %d, wanted 1 to %d: %w", id, m.Weight, catalog.MaxWeight, catalog.ErrInvalid)
+			return nil, fmt.Errorf("member %s: the weight is %d, expected 1 to %d: %w", id, m.Weight, catalog.MaxWeight, catalog.ErrInvalid)
 		}
 		if err := checkWeight(m.Member); err != nil {
 			return nil, err
@@ -226,7 +226,7 @@ func (c ApplyLayout) apply(s *state) (any, error) {
 
 func checkWeight(m catalog.Member) error {
 	if m.Weight < 0 || m.Weight > catalog.MaxWeight {
-		return fmt.Errorf("member %s: weight %d, wanted 1 to %d: %w", m.ID, m.Weight, catalog.MaxWeight, catalog.ErrInvalid)
+		return fmt.Errorf("member %s: the weight is %d, expected 1 to %d: %w", m.ID, m.Weight, catalog.MaxWeight, catalog.ErrInvalid)
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func (c MarkLayoutSynced) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if have := s.head.Layout.Version; c.Version > have {
-		return nil, fmt.Errorf("member %s: holds all of layout %d, the present one is %d: %w", c.Node, c.Version, have, catalog.ErrConflict)
+		return nil, fmt.Errorf("member %s reports that it has synced layout version %d, but the current version is %d: %w", c.Node, c.Version, have, catalog.ErrConflict)
 	}
 	if c.Version <= m.LayoutSynced {
 		return nil, nil
@@ -255,7 +255,7 @@ func (c SetMaintenance) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if c.Millis < 0 || c.Millis > MaxMaintenance {
-		return nil, fmt.Errorf("member %s: maintenance of %d ms, wanted 0 to %d: %w", c.Node, c.Millis, MaxMaintenance, catalog.ErrInvalid)
+		return nil, fmt.Errorf("member %s: the maintenance period is %d ms, expected 0 to %d: %w", c.Node, c.Millis, MaxMaintenance, catalog.ErrInvalid)
 	}
 	m.Maintenance = 0
 	if c.Millis > 0 {
@@ -267,7 +267,7 @@ func (c SetMaintenance) apply(s *state) (any, error) {
 
 func (c FreezeRetiring) apply(s *state) (any, error) {
 	if c.Millis < 0 || c.Millis > MaxFreeze {
-		return nil, fmt.Errorf("freeze of %d ms: wanted 0 to %d: %w", c.Millis, MaxFreeze, catalog.ErrInvalid)
+		return nil, fmt.Errorf("the freeze period is %d ms, expected 0 to %d: %w", c.Millis, MaxFreeze, catalog.ErrInvalid)
 	}
 	s.head.FrozenUntil = 0
 	if c.Millis > 0 {
@@ -279,7 +279,7 @@ func (c FreezeRetiring) apply(s *state) (any, error) {
 
 func (CheckContents) apply(s *state) (any, error) {
 	if last, pause := s.head.CheckedAt, checkPause(s.head.Feature); last != 0 && s.head.Clock-last < pause {
-		return nil, fmt.Errorf("contents were checked %d ms ago: wait for %d: %w", s.head.Clock-last, pause, catalog.ErrConflict)
+		return nil, fmt.Errorf("the catalog was checked %d ms ago; checks must be at least %d ms apart: %w", s.head.Clock-last, pause, catalog.ErrConflict)
 	}
 	s.head.CheckedAt = s.head.Clock
 	s.check = true

@@ -30,7 +30,7 @@ func limitOf(c Command) catalog.Limit {
 // limit records that a token with a limit changes a package.
 func (s *state) limit(r *schema.PackageRow, l catalog.Limit) error {
 	if l.Excludes(r.Product) {
-		return fmt.Errorf("package %s: its product is %q, the token is limited to %q: %w", r.ID, r.Product, l, catalog.ErrInvalid)
+		return fmt.Errorf("package %s belongs to product %q, but the token is limited to %q: %w", r.ID, r.Product, l, catalog.ErrInvalid)
 	}
 	r.LimitedTo = r.LimitedTo.And(l)
 	s.head.Limited = s.head.Limited || len(l) > 0

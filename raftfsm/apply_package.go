@@ -22,7 +22,7 @@ func (c OpenPackage) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if _, err := s.row(c.ID); err == nil {
-		return nil, fmt.Errorf("package %s: was opened under another idempotency key: %w", c.ID, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s was opened with a different idempotency key: %w", c.ID, catalog.ErrConflict)
 	}
 	r := &schema.PackageRow{Package: catalog.Package{
 		ID: c.ID, IdempotencyKey: c.IdempotencyKey, Product: c.Product, Version: c.Version, Labels: c.Labels,
@@ -42,10 +42,10 @@ func (c OpenPackage) check() error {
 		return err
 	}
 	if n := len(c.IdempotencyKey); n == 0 || n > MaxIdempotencyKey {
-		return fmt.Errorf("package %s: idempotency key of %d bytes, wanted 1 to %d: %w", c.ID, n, MaxIdempotencyKey, catalog.ErrInvalid)
+		return fmt.Errorf("package %s: the idempotency key is %d bytes long, expected 1 to %d: %w", c.ID, n, MaxIdempotencyKey, catalog.ErrInvalid)
 	}
 	if c.Product == "" || c.Version == "" {
-		return fmt.Errorf("package %s: product %q, version %q: both are needed: %w", c.ID, c.Product, c.Version, catalog.ErrInvalid)
+		return fmt.Errorf("package %s: both a product and a version are required, got product %q and version %q: %w", c.ID, c.Product, c.Version, catalog.ErrInvalid)
 	}
 	if err := catalog.PolicyOf(c.Policy).Validate(); err != nil {
 		return fmt.Errorf("package %s: %w", c.ID, err)
@@ -56,7 +56,7 @@ func (c OpenPackage) check() error {
 		}
 	}
 	if len(c.Labels) > catalog.MaxLabels {
-		return fmt.Errorf("package %s: %d labels, at most %d are accepted: %w", c.ID, len(c.Labels), catalog.MaxLabels, catalog.ErrInvalid)
+		return fmt.Errorf("package %s has %d labels; the limit is %d: %w", c.ID, len(c.Labels), catalog.MaxLabels, catalog.ErrInvalid)
 	}
 	return c.checkTexts()
 }
@@ -97,7 +97,7 @@ func (c OpenPackage) checkTexts() error {
 
 func checkLease(id catalog.PackageID, millis int64) error {
 	if millis < 1 || millis > schema.MaxLease {
-		return fmt.Errorf("package %s: lease of %d ms, wanted 1 to %d: %w", id, millis, int64(schema.MaxLease), catalog.ErrInvalid)
+		return fmt.Errorf("package %s: the lease is %d ms, expected 1 to %d: %w", id, millis, int64(schema.MaxLease), catalog.ErrInvalid)
 	}
 	return nil
 }
@@ -109,9 +109,9 @@ func (s *state) openRow(id catalog.PackageID) (*schema.PackageRow, error) {
 	case err != nil:
 		return nil, err
 	case r.State != catalog.StateOpen:
-		return nil, fmt.Errorf("package %s: %s, wanted open: %w", id, r.State, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is %s and no longer open for uploads: %w", id, r.State, catalog.ErrConflict)
 	case s.head.Clock > r.Lease:
-		return nil, fmt.Errorf("package %s: its lease ran out %d ms ago; push it again: %w", id, s.head.Clock-r.Lease, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s: the upload lease expired %d ms ago; push it again: %w", id, s.head.Clock-r.Lease, catalog.ErrConflict)
 	}
 	return r, nil
 }
@@ -168,9 +168,9 @@ func (c AddFiles) apply(s *state) (any, error) {
 func (c AddFiles) check(s *state, r *schema.PackageRow) error {
 	switch {
 	case c.First < 0 || c.First > r.Files:
-		return fmt.Errorf("package %s: chunk begins at file %d, %d files are listed: %w", c.Package, c.First, r.Files, catalog.ErrConflict)
+		return fmt.Errorf("package %s: the request starts at file %d, but %d files have been added so far: %w", c.Package, c.First, r.Files, catalog.ErrConflict)
 	case c.First+len(c.Files) > catalog.MaxFiles:
-		return fmt.Errorf("package %s: %d files, at most %d are accepted: %w", c.Package, c.First+len(c.Files), catalog.MaxFiles, catalog.ErrInvalid)
+		return fmt.Errorf("package %s would have %d files; the limit is %d: %w", c.Package, c.First+len(c.Files), catalog.MaxFiles, catalog.ErrInvalid)
 	}
 	for i, f := range c.Files {
 		if err := c.checkFile(s, c.First+i, f); err != nil {
@@ -179,7 +179,7 @@ func (c AddFiles) check(s *state, r *schema.PackageRow) error {
 		if no := c.First + i; no < r.Files {
 			old := schema.FileByNo(s.tx, c.Package, no)
 			if old.Digest != f.SHA256 || old.Size != f.Size || old.Path != f.Path || old.Source != f.Source {
-				return fmt.Errorf("package %s: file %d is %q, sha256 %s; this chunk says %q, sha256 %s: %w",
+				return fmt.Errorf("package %s: file %d was already added as %q (sha256 %s), but this request lists it as %q (sha256 %s): %w",
 					c.Package, no, old.Path, old.Digest, f.Path, f.SHA256, catalog.ErrConflict)
 			}
 		}
@@ -197,11 +197,11 @@ func (c AddFiles) checkFile(s *state, no int, f FileEntry) error {
 		}
 	}
 	if f.SHA256.IsZero() || f.Size < 0 || f.Size > catalog.MaxFileBytes {
-		return fmt.Errorf("package %s: file %d %q: sha256 %s, %d bytes, wanted a digest and 0 to %d bytes: %w",
+		return fmt.Errorf("package %s: file %d %q has sha256 %s and %d bytes, expected a nonzero hash and 0 to %d bytes: %w",
 			c.Package, no, f.Path, f.SHA256, f.Size, catalog.MaxFileBytes, catalog.ErrInvalid)
 	}
 	if b := schema.BlobByDigest(s.tx, f.SHA256); b != nil && b.IsPacked() && b.RawSize != f.Size {
-		return fmt.Errorf("package %s: file %d %q: %d bytes, the blob %s has %d: %w",
+		return fmt.Errorf("package %s: file %d %q is listed with %d bytes, but the stored blob %s has %d: %w",
 			c.Package, no, f.Path, f.Size, f.SHA256, b.RawSize, catalog.ErrInvalid)
 	}
 	return nil
@@ -221,7 +221,7 @@ func (c CommitPackage) apply(s *state) (any, error) {
 		return value, err
 	}
 	if c.Files != r.Files || c.Files == 0 {
-		return value, fmt.Errorf("package %s: %d files are listed, the commit says %d, at least 1 is wanted: %w",
+		return value, fmt.Errorf("package %s has %d files and the commit request specifies %d; the numbers must match and be at least 1: %w",
 			c.Package, r.Files, c.Files, catalog.ErrConflict)
 	}
 	if value.Short, err = s.short(r, quorum); err != nil {
@@ -245,7 +245,7 @@ func (s *state) short(r *schema.PackageRow, quorum int) ([]catalog.Digest, error
 		d, size := schema.FileHead(v)
 		b := schema.BlobByDigest(s.tx, d)
 		if b.IsPacked() && b.RawSize != size {
-			return nil, fmt.Errorf("package %s: file %d: listed with %d bytes, the blob %s has %d: %w",
+			return nil, fmt.Errorf("package %s: file %d is listed with %d bytes, but the stored blob %s has %d: %w",
 				r.ID, schema.FileNo(k), size, d, b.RawSize, catalog.ErrInvalid)
 		}
 		if s.head.LiveHolders(b) < quorum && !seen[d] {
@@ -256,7 +256,7 @@ func (s *state) short(r *schema.PackageRow, quorum int) ([]catalog.Digest, error
 		}
 	}
 	if len(seen) > 0 {
-		return short, fmt.Errorf("package %s: %d blobs have fewer than %d verified copies on members, such as %s: %w",
+		return short, fmt.Errorf("package %s: %d blobs have fewer than %d verified replicas, for example %s: %w",
 			r.ID, len(seen), quorum, short[0], catalog.ErrUnavailable)
 	}
 	return nil, nil

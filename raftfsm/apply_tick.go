@@ -19,7 +19,7 @@ const MaxTick = 600_000
 
 func (c Tick) apply(s *state) (any, error) {
 	if c.Millis < 1 || c.Millis > MaxTick {
-		return nil, fmt.Errorf("tick of %d ms: wanted 1 to %d: %w", c.Millis, MaxTick, catalog.ErrInvalid)
+		return nil, fmt.Errorf("the clock tick is %d ms, expected 1 to %d: %w", c.Millis, MaxTick, catalog.ErrInvalid)
 	}
 	s.head.Clock += catalog.ClusterTime(c.Millis)
 	value := TickValue{Now: s.head.Clock}
@@ -118,7 +118,7 @@ func (s *state) putNotice(n schema.NoticeRow) {
 func (c MarkNotice) apply(s *state) (any, error) {
 	v := bytes.Clone(s.get(schema.BucketNotices, schema.NoticeKey(c.Seq)))
 	if v == nil {
-		return nil, fmt.Errorf("notice %d: none: %w", c.Seq, catalog.ErrNotFound)
+		return nil, fmt.Errorf("notification %d does not exist: %w", c.Seq, catalog.ErrNotFound)
 	}
 	n := schema.DecodeNotice(v)
 	if n.State != catalog.NoticePending {
@@ -127,10 +127,10 @@ func (c MarkNotice) apply(s *state) (any, error) {
 	switch c.State {
 	case catalog.NoticePending, catalog.NoticeSent, catalog.NoticeDropped:
 	default:
-		return nil, fmt.Errorf("notice %d: state %.32q: wanted pending, sent or dropped: %w", c.Seq, c.State, catalog.ErrInvalid)
+		return nil, fmt.Errorf("notification %d: unknown state %.32q, expected pending, sent or dropped: %w", c.Seq, c.State, catalog.ErrInvalid)
 	}
 	if c.DelayMillis < 0 || c.DelayMillis > schema.KeepNotice || len(c.Error) > MaxFindingBytes || c.Attempts < 0 {
-		return nil, fmt.Errorf("notice %d: %d attempts, delay of %d ms, error of %d bytes: out of bounds: %w",
+		return nil, fmt.Errorf("notification %d: the attempt count (%d), delay (%d ms) or error length (%d bytes) is out of range: %w",
 			c.Seq, c.Attempts, c.DelayMillis, len(c.Error), catalog.ErrInvalid)
 	}
 	n.State, n.Attempts, n.Error, n.Told = c.State, c.Attempts, c.Error, c.Told
@@ -146,7 +146,7 @@ func (c MarkNotice) apply(s *state) (any, error) {
 
 func (c RetryNotices) apply(s *state) (any, error) {
 	if len(c.Seqs) > MaxRetried {
-		return nil, fmt.Errorf("%d notices to retry, wanted at most %d: %w", len(c.Seqs), MaxRetried, catalog.ErrInvalid)
+		return nil, fmt.Errorf("cannot retry %d notifications at once; the limit is %d: %w", len(c.Seqs), MaxRetried, catalog.ErrInvalid)
 	}
 	value := RetryValue{}
 	for _, seq := range c.Seqs {

@@ -17,13 +17,13 @@ func (c AddUpstream) apply(s *state) (any, error) {
 	all := slices.Clone(s.head.Upstreams)
 	switch i := s.upstreamIndex(c.Upstream.Name); {
 	case i < 0 && len(all) >= catalog.MaxUpstreams:
-		return nil, fmt.Errorf("%d upstreams exist, more are not accepted: remove one first: %w", len(all), catalog.ErrConflict)
+		return nil, fmt.Errorf("the limit of %d upstreams has been reached; remove one first: %w", len(all), catalog.ErrConflict)
 	case i < 0:
 		all = append(all, c.Upstream)
 	case c.Replace:
 		all[i] = c.Upstream
 	case !bytes.Equal(schema.MustJSON(all[i]), schema.MustJSON(c.Upstream)):
-		return nil, fmt.Errorf("upstream %s: exists with other settings: add --replace to replace all of them: %w", c.Upstream.Name, catalog.ErrConflict)
+		return nil, fmt.Errorf("upstream %s already exists with different settings; add --replace to overwrite them: %w", c.Upstream.Name, catalog.ErrConflict)
 	}
 	s.putUpstreams(all)
 	return nil, nil
@@ -32,7 +32,7 @@ func (c AddUpstream) apply(s *state) (any, error) {
 func (c RemoveUpstream) apply(s *state) (any, error) {
 	i := s.upstreamIndex(c.Name)
 	if i < 0 {
-		return nil, fmt.Errorf("upstream %.64q: none has this name: see `symkeep upstream list`: %w", c.Name, catalog.ErrNotFound)
+		return nil, fmt.Errorf("there is no upstream named %.64q; see `symkeep upstream list`: %w", c.Name, catalog.ErrNotFound)
 	}
 	s.putUpstreams(slices.Delete(slices.Clone(s.head.Upstreams), i, i+1))
 	return nil, nil

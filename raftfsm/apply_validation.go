@@ -25,11 +25,11 @@ func (c ClaimValidation) apply(s *state) (any, error) {
 	case err != nil:
 		return nil, err
 	case r.State != catalog.StateCommitted:
-		return nil, fmt.Errorf("package %s: %s, only a committed one is validated: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is %s; only committed packages can be validated: %w", c.Package, r.State, catalog.ErrConflict)
 	case r.Claim != nil && r.Claim.Node == c.Node && s.head.Clock <= r.Claim.Deadline:
 		return *r.Claim, nil
 	case r.Claim != nil:
-		return nil, fmt.Errorf("package %s: member %s validates it: %w", c.Package, r.Claim.Node, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is already being validated by member %s: %w", c.Package, r.Claim.Node, catalog.ErrConflict)
 	}
 	r.Claim = &catalog.Claim{Node: c.Node, Token: s.index, Deadline: s.head.Clock + schema.ClaimTime}
 	r.ResetReport()
@@ -45,7 +45,7 @@ func (s *state) claimed(id catalog.PackageID, token uint64) (*schema.PackageRow,
 		return nil, err
 	}
 	if r.Claim == nil || r.Claim.Token != token || s.head.Clock > r.Claim.Deadline {
-		return nil, fmt.Errorf("package %s: claim %d is over; stop validating it: %w", id, token, catalog.ErrStaleToken)
+		return nil, fmt.Errorf("package %s: validation claim %d is no longer valid: %w", id, token, catalog.ErrStaleToken)
 	}
 	return r, nil
 }
@@ -104,13 +104,13 @@ func (c AddKeys) check(s *state, r *schema.PackageRow) (fresh map[int]bool, err 
 			return nil, err
 		}
 		if fresh[rep.No] {
-			return nil, fmt.Errorf("package %s: file %d: reported twice in one chunk: %w", r.ID, rep.No, catalog.ErrInvalid)
+			return nil, fmt.Errorf("package %s: file %d is reported twice in one command: %w", r.ID, rep.No, catalog.ErrInvalid)
 		}
 		f := schema.FileByNo(s.tx, r.ID, rep.No)
 		if f.Token != c.Token {
 			fresh[rep.No] = true
 		} else if !bytes.Equal(schema.MustJSON(f.Report), schema.MustJSON(rep)) {
-			return nil, fmt.Errorf("package %s: file %d %q: reported before with other facts under claim %d: %w",
+			return nil, fmt.Errorf("package %s: file %d %q already has a different report under claim %d: %w",
 				r.ID, rep.No, f.Path, c.Token, catalog.ErrConflict)
 		}
 	}
@@ -120,17 +120,17 @@ func (c AddKeys) check(s *state, r *schema.PackageRow) (fresh map[int]bool, err 
 func checkReport(r *schema.PackageRow, rep catalog.FileReport) error {
 	switch {
 	case rep.No < 0 || rep.No >= r.Files:
-		return fmt.Errorf("package %s: report on file %d, files are 0 to %d: %w", r.ID, rep.No, r.Files-1, catalog.ErrInvalid)
+		return fmt.Errorf("package %s: a report refers to file %d, expected 0 to %d: %w", r.ID, rep.No, r.Files-1, catalog.ErrInvalid)
 	case len(rep.Findings) > 0:
-		return fmt.Errorf("package %s: file %d: findings in a report of keys; send them as findings: %w", r.ID, rep.No, catalog.ErrInvalid)
+		return fmt.Errorf("package %s: the report for file %d contains findings, which must be sent separately: %w", r.ID, rep.No, catalog.ErrInvalid)
 	case len(rep.Keys) > catalog.MaxFileKeys || len(rep.IDs) > catalog.MaxFileKeys:
-		return fmt.Errorf("package %s: file %d: %d keys and %d ids, at most %d of each are accepted: %w",
+		return fmt.Errorf("package %s: file %d has %d keys and %d IDs; the limit is %d of each: %w",
 			r.ID, rep.No, len(rep.Keys), len(rep.IDs), catalog.MaxFileKeys, catalog.ErrInvalid)
 	}
 	seen := map[symid.IndexKey]bool{}
 	for _, k := range rep.Keys {
 		if err := k.Key.Valid(); err != nil || k.Key.Kind == symid.KindSource && k.Key.ID != "" || k.Rank < 0 || k.Rank > MaxRank || seen[k.Key.Index()] {
-			return fmt.Errorf("package %s: file %d: key %v with rank %d: malformed, listed twice, or rank not in 0 to %d: %w",
+			return fmt.Errorf("package %s: file %d: key %v (rank %d) is malformed, is listed twice, or has a rank outside 0 to %d: %w",
 				r.ID, rep.No, k.Key.Paths(), k.Rank, MaxRank, catalog.ErrInvalid)
 		}
 		seen[k.Key.Index()] = true

@@ -32,7 +32,7 @@ func (c AddFindingLists) apply(s *state) (any, error) {
 	have := map[int]int{}
 	for _, l := range c.Lists {
 		if _, twice := have[l.File]; twice {
-			return nil, fmt.Errorf("package %s: file %d: listed twice: %w", r.ID, l.File, catalog.ErrInvalid)
+			return nil, fmt.Errorf("package %s: file %d is listed twice: %w", r.ID, l.File, catalog.ErrInvalid)
 		}
 		if have[l.File], err = s.checkList(r, c.Token, l); err != nil {
 			return nil, err
@@ -55,7 +55,7 @@ func (c AddFindingLists) apply(s *state) (any, error) {
 // must be the same, or follow them.
 func (s *state) checkList(r *schema.PackageRow, token uint64, l FindingList) (have int, err error) {
 	if l.File < -1 || l.File >= r.Files {
-		return 0, fmt.Errorf("package %s: findings of file %d, files are 0 to %d, -1 is the package: %w",
+		return 0, fmt.Errorf("package %s: findings refer to file %d, expected 0 to %d, or -1 for the whole package: %w",
 			r.ID, l.File, r.Files-1, catalog.ErrInvalid)
 	}
 	if err := checkFindings(r.ID, l.Findings); err != nil {
@@ -63,14 +63,14 @@ func (s *state) checkList(r *schema.PackageRow, token uint64, l FindingList) (ha
 	}
 	have = schema.CountPrefix(s.tx.Bucket(schema.BucketFindings), schema.FindingPrefix(r.ID, token, l.File))
 	if l.First < 0 || l.First > have {
-		return 0, fmt.Errorf("package %s: file %d: findings from position %d, %d are there: %w",
+		return 0, fmt.Errorf("package %s: file %d: the new findings start at position %d, but %d have been recorded so far: %w",
 			r.ID, l.File, l.First, have, catalog.ErrConflict)
 	}
 	for i, f := range l.Findings {
 		if pos := l.First + i; pos < have {
 			old := s.get(schema.BucketFindings, schema.FindingKey(r.ID, token, l.File, pos))
 			if !bytes.Equal(old, schema.MustJSON(f)) {
-				return 0, fmt.Errorf("package %s: file %d: finding %d is another one already: %w", r.ID, l.File, pos, catalog.ErrConflict)
+				return 0, fmt.Errorf("package %s: file %d already has a different finding at position %d: %w", r.ID, l.File, pos, catalog.ErrConflict)
 			}
 		}
 	}
@@ -81,7 +81,7 @@ func checkFindings(id catalog.PackageID, findings []catalog.Finding) error {
 	for _, f := range findings {
 		known := f.Severity == catalog.Error || f.Severity == catalog.Warning || f.Severity == catalog.Info
 		if !known || !knownWeight(f) || f.Code == "" || len(f.Code) > 64 || len(f.Message) > MaxFindingBytes {
-			return fmt.Errorf("package %s: finding %.64q of severity %.16q, %d bytes: wanted a code, error, warning or info, at most %d bytes: %w",
+			return fmt.Errorf("package %s: finding %.64q (severity %.16q, %d bytes) must have a code, a severity of error, warning or info, and a message of at most %d bytes: %w",
 				id, f.Code, f.Severity, len(f.Message), MaxFindingBytes, catalog.ErrInvalid)
 		}
 	}
@@ -121,7 +121,7 @@ func (c RecordVerdict) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if c.Files != r.Files || r.Reported != r.Files {
-		return nil, fmt.Errorf("package %s: %d files, %d of them reported, the verdict says %d: %w",
+		return nil, fmt.Errorf("package %s: the file counts do not match: %d in the package, %d reported, %d in the verdict: %w",
 			r.ID, r.Files, r.Reported, c.Files, catalog.ErrConflict)
 	}
 	if err := checkFindings(r.ID, c.Findings); err != nil {
@@ -131,7 +131,7 @@ func (c RecordVerdict) apply(s *state) (any, error) {
 		return nil, fmt.Errorf("package %s: %w", r.ID, err)
 	}
 	if other := s.overtaker(r, c.Seen); other != "" {
-		return nil, fmt.Errorf("package %s: package %s became good after log index %d and has other files under its keys: %w", r.ID, other, c.Seen, catalog.ErrUnavailable)
+		return nil, fmt.Errorf("package %s must be validated again: package %s passed validation after log index %d and has different files for the same keys: %w", r.ID, other, c.Seen, catalog.ErrUnavailable)
 	}
 	have := schema.CountPrefix(s.tx.Bucket(schema.BucketFindings), schema.FindingPrefix(r.ID, c.Token, -1))
 	s.addFindings(r, c.Token, -1, have, c.Findings)

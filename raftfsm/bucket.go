@@ -59,7 +59,7 @@ func (c SetBucket) apply(s *state) (any, error) {
 	b := &s.head.Bucket
 	outdated := c.TakeOver && c.Chain != nil && b.Chain.Newest.Number >= max(c.Chain.Newest.Number, 1)
 	if c.Number != b.Number || outdated {
-		return nil, fmt.Errorf("the bucket was changed meanwhile: see `symkeep bucket status`: %w", catalog.ErrConflict)
+		return nil, fmt.Errorf("the bucket settings changed during this operation; see `symkeep bucket status`: %w", catalog.ErrConflict)
 	}
 	if c.Replace || b.URL == "" || c.Settings.URL == "" {
 		if err := s.head.CheckBucketUnneeded(); err != nil && !c.LoseFiles {
@@ -100,7 +100,7 @@ func (c RecordBucketTasks) apply(s *state) (any, error) {
 		b.Proof.Asked = cmp.Or(b.Proof.Asked, s.index)
 	case c.Proof == nil:
 	case c.Proof.Asked != b.Proof.Asked:
-		return nil, fmt.Errorf("the comparison was started again: %w", catalog.ErrConflict)
+		return nil, fmt.Errorf("the bucket comparison was restarted: %w", catalog.ErrConflict)
 	case c.Compare == nil:
 		b.Proof = *c.Proof
 	default:
@@ -133,7 +133,7 @@ func (c RecordBucketTasks) apply(s *state) (any, error) {
 // packed blob, in the order of the digests. Call it after ResetForNewCluster.
 func (f *FSM) AdoptBucket(url string, has func(catalog.Blob) (bool, error)) error {
 	if f.Bucket().URL == "" {
-		return fmt.Errorf("the catalog is of a cluster without a bucket: %w", catalog.ErrInvalid)
+		return fmt.Errorf("the catalog belongs to a cluster that has no bucket: %w", catalog.ErrInvalid)
 	}
 	for after := (catalog.Digest{}); ; {
 		blobs, err := f.Blobs(after, editRows)

@@ -28,7 +28,7 @@ type RecordChain struct {
 func (c RecordChain) apply(s *state) (any, error) {
 	chain := &s.head.Bucket.Chain
 	if c.Number != s.head.Bucket.Number || c.After != chain.Newest.Number || c.Append != nil && chain.DisplacedBy != "" {
-		return nil, fmt.Errorf("the chain of backups was changed meanwhile: %w", catalog.ErrConflict)
+		return nil, fmt.Errorf("the backup chain changed during this operation: %w", catalog.ErrConflict)
 	}
 	if c.Append != nil {
 		if chain.Newest = *c.Append; c.Clock >= chain.DueAt {

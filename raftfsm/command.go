@@ -66,7 +66,7 @@ func Encode(c Command) ([]byte, error) {
 	}
 	b := append([]byte{kindOf(c), commandVersion}, body...)
 	if len(b) > MaxCommandBytes {
-		return nil, fmt.Errorf("command %T: %d bytes, at most %d fit one log entry; send smaller chunks: %w",
+		return nil, fmt.Errorf("command %T is %d bytes long, but log entries are limited to %d; send smaller chunks: %w",
 			c, len(b), MaxCommandBytes, catalog.ErrInvalid)
 	}
 	if _, err := Decode(b); err != nil {
@@ -80,11 +80,11 @@ func Encode(c Command) ([]byte, error) {
 // it on every command another node forwards, before it proposes the bytes.
 func Decode(b []byte) (Command, error) {
 	if len(b) < 2 || len(b) > MaxCommandBytes {
-		return nil, fmt.Errorf("entry of %d bytes, wanted 2 to %d: %w", len(b), MaxCommandBytes, ErrUndecodable)
+		return nil, fmt.Errorf("the log entry is %d bytes long, expected 2 to %d: %w", len(b), MaxCommandBytes, ErrUndecodable)
 	}
 	zero, ok := kinds[b[0]]
 	if !ok || b[1] != commandVersion {
-		return nil, fmt.Errorf("kind %d version %d, this build reads version %d of the kinds it knows; upgrade this node: %w",
+		return nil, fmt.Errorf("command kind %d, version %d is not supported by this build (command version %d); upgrade this node: %w",
 			b[0], b[1], commandVersion, ErrUndecodable)
 	}
 	p := reflect.New(reflect.TypeOf(zero))
@@ -94,11 +94,11 @@ func Decode(b []byte) (Command, error) {
 		return nil, fmt.Errorf("kind %d: %w: %w", b[0], err, ErrUndecodable)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, fmt.Errorf("kind %d: bytes after the body: %w", b[0], ErrUndecodable)
+		return nil, fmt.Errorf("kind %d: unexpected data after the body: %w", b[0], ErrUndecodable)
 	}
 	c := p.Elem().Interface().(Command)
 	if r, ok := c.(RaiseFeature); ok && r.Level > MaxFeature {
-		return nil, fmt.Errorf("feature level %d, this build knows levels to %d; upgrade this node: %w",
+		return nil, fmt.Errorf("feature level %d is too new: this build supports levels up to %d; upgrade this node: %w",
 			r.Level, MaxFeature, ErrUndecodable)
 	}
 	return c, nil

@@ -79,7 +79,7 @@ func copyUsed(fresh, path string, avail int64, log *slog.Logger) (after int64, e
 		return 0, nil
 	}
 	if need := used + used/4; need > avail {
-		log.Warn("catalog not compacted: the disk has no room for a second one", "path", path, "bytes", size, "free_bytes", free, "needed", need, "available", avail)
+		log.Warn("catalog not compacted: not enough disk space for a temporary copy", "path", path, "bytes", size, "free_bytes", free, "needed", need, "available", avail)
 		return 0, nil
 	}
 	log.Info("compacting the catalog", "path", path, "bytes", size, "free_bytes", free)

@@ -60,7 +60,7 @@ func Open(path string) (f *FSM, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			f, err = nil, fmt.Errorf("catalog %s: %w: %v; look at the disk, then move the data directory away and join as a new node, or restore a backup if too few other nodes are left",
+			f, err = nil, fmt.Errorf("catalog %s: %w: %v; check the disk, then move the data directory away and join as a new node, or restore a backup if too few other nodes are left",
 				path, schema.ErrDamaged, r)
 		}
 	}()
@@ -141,7 +141,7 @@ func (f *FSM) WaitApplied(ctx context.Context, index uint64) error {
 		select {
 		case <-advance:
 		case <-ctx.Done():
-			return fmt.Errorf("applied index %d, waited for %d: %w", f.AppliedIndex(), index, ctx.Err())
+			return fmt.Errorf("this node has applied the log up to index %d and was waiting for index %d: %w", f.AppliedIndex(), index, ctx.Err())
 		}
 	}
 }

@@ -63,7 +63,7 @@ func (f *FSM) HashAt(index uint64) (catalog.Digest, error) {
 	err := f.view(func(tx *bolt.Tx) error {
 		v := tx.Bucket(schema.BucketHashes).Get(binary.BigEndian.AppendUint64(nil, index))
 		if v == nil {
-			return fmt.Errorf("hash at log index %d: not recorded: %w", index, catalog.ErrNotFound)
+			return fmt.Errorf("no hash was recorded at log index %d: %w", index, catalog.ErrNotFound)
 		}
 		copy(d[:], v)
 		return nil

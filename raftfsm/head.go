@@ -14,7 +14,7 @@ import (
 
 // ErrVersion is wrapped by errors about a catalog or a backup that another version wrote, and
 // that is not damaged for all this build can tell.
-var ErrVersion = errors.New("not for this version")
+var ErrVersion = errors.New("not supported by this version")
 
 // prepare loads the head, or begins a catalog. The previous release began it at level 1, without the
 // index of names, and raised the level before there was a member.
@@ -43,26 +43,26 @@ func prepare(db *bolt.DB) (*schema.Head, error) {
 func loadHead(tx *bolt.Tx) (*schema.Head, error) {
 	meta := tx.Bucket(schema.BucketMeta)
 	if meta == nil {
-		return nil, fmt.Errorf("bucket %s: none: not a catalog: %w", schema.BucketMeta, catalog.ErrInvalid)
+		return nil, fmt.Errorf("the file is not a catalog: table %s is missing: %w", schema.BucketMeta, catalog.ErrInvalid)
 	}
 	h := &schema.Head{}
 	if err := json.Unmarshal(meta.Get(schema.KeyHead), h); err != nil {
 		return nil, fmt.Errorf("head row: %w", err)
 	}
 	if h.Schema != schema.Version {
-		return nil, fmt.Errorf("schema %d, this build reads %d; run the version that wrote it: %w", h.Schema, schema.Version, ErrVersion)
+		return nil, fmt.Errorf("the catalog has schema %d, but this build reads schema %d; run the version that wrote it: %w", h.Schema, schema.Version, ErrVersion)
 	}
 	begun := h.NextMember > 1
 	switch {
 	case h.Feature > MaxFeature:
-		return nil, fmt.Errorf("feature level %d, this build knows levels to %d; run the version that wrote it, or a newer one: %w",
+		return nil, fmt.Errorf("feature level %d is too new: this build supports levels up to %d; run the version that wrote the catalog, or a newer one: %w",
 			h.Feature, MaxFeature, ErrVersion)
 	case h.Feature < MinFeature && begun:
-		return nil, fmt.Errorf("feature level %d, this build reads levels from %d on; run the version that wrote it, and raise the level there: %w",
+		return nil, fmt.Errorf("feature level %d is too old: this build needs at least level %d; run the version that wrote the catalog, and raise the level first: %w",
 			h.Feature, MinFeature, ErrVersion)
 	}
 	if name := missingBucket(tx, h.Feature); name != nil && begun {
-		return nil, fmt.Errorf("bucket %s: none: damaged file: %w", name, catalog.ErrInvalid)
+		return nil, fmt.Errorf("table %s is missing: %w", name, catalog.ErrInvalid)
 	}
 	err := tx.Bucket(schema.BucketMembers).ForEach(func(_, v []byte) error {
 		var m schema.Member

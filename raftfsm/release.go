@@ -45,7 +45,7 @@ func (c ChangeAcceptances) apply(s *state) (any, error) {
 	if c.Withdraw {
 		row.Acceptances -= len(changed)
 	} else if row.Acceptances += len(changed); row.Acceptances > catalog.MaxAcceptances {
-		return nil, fmt.Errorf("product %s: more than %d acceptances: withdraw some, and accept folders instead: %w", c.Product, catalog.MaxAcceptances, catalog.ErrConflict)
+		return nil, fmt.Errorf("product %s would have more than %d accepted gaps; withdraw some, and accept whole directories instead: %w", c.Product, catalog.MaxAcceptances, catalog.ErrConflict)
 	}
 	for _, a := range c.Acceptances {
 		if c.Withdraw {

@@ -94,7 +94,7 @@ func (f *FSM) AssignToFounder(copies []catalog.Blob) error {
 func (f *FSM) AdvanceIndex(index, term uint64, freezeMillis int64) error {
 	h := f.head.Load()
 	if index < h.AppliedIndex || term < h.AppliedTerm {
-		return fmt.Errorf("catalog is at log index %d of term %d, cannot go back to %d of term %d: %w",
+		return fmt.Errorf("the catalog is at log index %d (term %d) and cannot go back to index %d (term %d): %w",
 			h.AppliedIndex, h.AppliedTerm, index, term, catalog.ErrInvalid)
 	}
 	return f.edit(func(s *state) {

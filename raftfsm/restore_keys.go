@@ -24,7 +24,7 @@ func (c RestoreKeys) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if r.State != catalog.StateGood {
-		return nil, fmt.Errorf("package %s: %s, only a good one gets its keys back: %w", r.ID, r.State, catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is %s; keys can only be restored for good packages: %w", r.ID, r.State, catalog.ErrConflict)
 	}
 	for _, rep := range c.Reports {
 		if err := checkReport(r, rep); err != nil {

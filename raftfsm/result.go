@@ -43,7 +43,7 @@ func (r Result) AsError() error {
 // Into unmarshals the value of a result, refused or not, into v.
 func (r Result) Into(v any) error {
 	if len(r.Value) == 0 {
-		return fmt.Errorf("result of log index %d: no value, wanted %T: %w", r.Index, v, catalog.ErrInvalid)
+		return fmt.Errorf("the result at log index %d has no value, expected %T: %w", r.Index, v, catalog.ErrInvalid)
 	}
 	return json.Unmarshal(r.Value, v)
 }

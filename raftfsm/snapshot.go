@@ -74,13 +74,13 @@ func ReadSnapshotInfo(r io.Reader) (SnapshotInfo, error) {
 	}
 	u32, u64 := binary.BigEndian.Uint32, binary.BigEndian.Uint64
 	if v := u32(b[8:]); string(b[:8]) != snapshotMagic || v != snapshotVersion {
-		return SnapshotInfo{}, fmt.Errorf("snapshot begins with %q version %d, wanted %q version %d: %w",
+		return SnapshotInfo{}, fmt.Errorf("the snapshot begins with %q version %d, expected %q version %d: %w",
 			b[:8], v, snapshotMagic, snapshotVersion, ErrSnapshot)
 	}
 	s := SnapshotInfo{Schema: int(u32(b[12:])), Size: int64(u64(b[16:])), AppliedIndex: u64(b[24:]), AppliedTerm: u64(b[32:]),
 		Hash: catalog.Digest(b[40:72]), ClusterID: catalog.ClusterID(bytes.TrimRight(b[72:136], "\x00"))}
 	if s.Schema != schema.Version || s.Size < 1 || s.Size > math.MaxInt64/2 {
-		return SnapshotInfo{}, fmt.Errorf("snapshot of schema %d, %d bytes; this build reads schema %d: %w", s.Schema, s.Size, schema.Version, ErrSnapshot)
+		return SnapshotInfo{}, fmt.Errorf("the snapshot has schema %d and %d bytes; this build reads schema %d: %w", s.Schema, s.Size, schema.Version, ErrSnapshot)
 	}
 	return s, nil
 }
@@ -191,7 +191,7 @@ func (f *FSM) Restore(r io.ReadCloser) (err error) {
 func (f *FSM) checkNewer(info SnapshotInfo) error {
 	h := f.head.Load()
 	if h.ClusterID == info.ClusterID && h.AppliedIndex > info.AppliedIndex {
-		return fmt.Errorf("snapshot of log index %d: the catalog is at %d already: %w", info.AppliedIndex, h.AppliedIndex, catalog.ErrConflict)
+		return fmt.Errorf("the snapshot is from log index %d, but the catalog is already at index %d: %w", info.AppliedIndex, h.AppliedIndex, catalog.ErrConflict)
 	}
 	return nil
 }
@@ -218,7 +218,7 @@ func copyCatalog(w io.Writer, r io.Reader) (SnapshotInfo, error) {
 		return info, err
 	}
 	if n, err := io.CopyN(w, in, info.Size); err != nil {
-		return info, fmt.Errorf("snapshot: %d of %d bytes: %w: %w", n, info.Size, err, ErrSnapshot)
+		return info, fmt.Errorf("snapshot: copied only %d of %d bytes: %w: %w", n, info.Size, err, ErrSnapshot)
 	}
 	return info, checkTrailer(r, sum)
 }
@@ -227,10 +227,10 @@ func checkTrailer(r io.Reader, sum hash.Hash) error {
 	var trailer [sha256.Size + 1]byte
 	n, err := io.ReadFull(r, trailer[:])
 	if n != sha256.Size || !errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("snapshot trailer of %d bytes, wanted %d and the end: %w", n, sha256.Size, ErrSnapshot)
+		return fmt.Errorf("the snapshot trailer is %d bytes long, expected exactly %d: %w", n, sha256.Size, ErrSnapshot)
 	}
 	if got := sum.Sum(nil); !bytes.Equal(got, trailer[:n]) {
-		return fmt.Errorf("snapshot has sha256 %x, its trailer says %x: %w", got, trailer[:n], ErrSnapshot)
+		return fmt.Errorf("the snapshot has sha256 %x, but its trailer says %x: %w", got, trailer[:n], ErrSnapshot)
 	}
 	return nil
 }
@@ -242,7 +242,7 @@ func openRestored(path string, info SnapshotInfo) (db *bolt.DB, h *schema.Head, 
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("snapshot: the file inside is damaged: %v: %w", r, ErrSnapshot)
+			err = fmt.Errorf("the catalog in the snapshot is corrupt: %v: %w", r, ErrSnapshot)
 			if db != nil {
 				err = errors.Join(err, db.Close())
 			}
@@ -255,7 +255,7 @@ func openRestored(path string, info SnapshotInfo) (db *bolt.DB, h *schema.Head, 
 	}
 	h, err = readHead(db)
 	if err == nil && (h.AppliedIndex != info.AppliedIndex || h.Hash != info.Hash) {
-		err = fmt.Errorf("snapshot holds log index %d, its header says %d", h.AppliedIndex, info.AppliedIndex)
+		err = fmt.Errorf("the snapshot is at log index %d, but its header says %d", h.AppliedIndex, info.AppliedIndex)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("snapshot: %w: %w", err, ErrSnapshot), db.Close())

@@ -57,7 +57,7 @@ func (s *state) count(state catalog.State, by int) {
 // checkPackageID refuses an id that is not 26 characters of Crockford base 32.
 func checkPackageID(id catalog.PackageID) error {
 	if p, err := catalog.ParsePackageID(string(id)); err != nil || p != id {
-		return fmt.Errorf("package id %.64q: wanted 26 characters of Crockford base 32, upper case: %w", id, catalog.ErrInvalid)
+		return fmt.Errorf("package ID %.64q: expected 26 uppercase Crockford base 32 characters: %w", id, catalog.ErrInvalid)
 	}
 	return nil
 }

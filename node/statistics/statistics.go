@@ -67,7 +67,7 @@ func (l *latest[T]) run(ctx context.Context, c *Counter, count func(context.Cont
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			c.log.Warn("packages not counted", "err", err)
+			c.log.Warn("could not count packages", "err", err)
 			pause = retryAfter
 		default:
 			l.result.Store(n)

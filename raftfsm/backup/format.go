@@ -74,13 +74,13 @@ func (i Info) encode() []byte {
 func decodeInfo(b []byte) (Info, error) {
 	u32, u64 := binary.BigEndian.Uint32, binary.BigEndian.Uint64
 	if string(b[:8]) != Magic {
-		return Info{}, fmt.Errorf("begins with %q, wanted %q: this is not a backup of symkeep: %w", b[:8], Magic, ErrUnusable)
+		return Info{}, fmt.Errorf("this is not a symkeep backup: it begins with %q, expected %q: %w", b[:8], Magic, ErrUnusable)
 	}
 	if v := u32(b[8:]); v != version {
-		return Info{}, fmt.Errorf("version %d, but this build reads version %d: use the version of symkeep that wrote the file: %w: %w", v, version, raftfsm.ErrVersion, ErrUnusable)
+		return Info{}, fmt.Errorf("the file has format version %d, but this build reads version %d; use the symkeep version that wrote it: %w: %w", v, version, raftfsm.ErrVersion, ErrUnusable)
 	}
 	if got, want := sha256.Sum256(b[:infoLen]), b[infoLen:headLen]; !bytes.Equal(got[:], want) {
-		return Info{}, fmt.Errorf("the header has sha256 %x, wanted %x: the file is damaged, use another backup: %w", got, want, ErrUnusable)
+		return Info{}, fmt.Errorf("the header has sha256 %x, expected %x: the file is corrupt; use another backup: %w", got, want, ErrUnusable)
 	}
 	i := Info{
 		Info: raftfsm.Info{Schema: int(u32(b[12:])), Feature: int(u64(b[16:])), AppliedIndex: u64(b[24:]), AppliedTerm: u64(b[32:]),
@@ -90,10 +90,10 @@ func decodeInfo(b []byte) (Info, error) {
 	const most = math.MaxInt64 / 1024
 	switch {
 	case i.Schema != schema.Version || i.Feature < raftfsm.MinFeature || i.Feature > raftfsm.MaxFeature:
-		return i, fmt.Errorf("schema %d and feature level %d, but this build reads schema %d and levels %d to %d: use the version of symkeep that wrote the file, or a newer version: %w: %w",
+		return i, fmt.Errorf("the file has schema %d and feature level %d, but this build reads schema %d and levels %d to %d; use the symkeep version that wrote it, or a newer one: %w: %w",
 			i.Schema, i.Feature, schema.Version, raftfsm.MinFeature, raftfsm.MaxFeature, raftfsm.ErrVersion, ErrUnusable)
 	case i.SnapshotSize < raftfsm.SnapshotHeadLen || i.SnapshotSize > most || i.Blobs < 0 || i.Blobs > most:
-		return i, fmt.Errorf("catalog of %d bytes and %d blobs: out of bounds: %w", i.SnapshotSize, i.Blobs, ErrUnusable)
+		return i, fmt.Errorf("the catalog size (%d bytes) or blob count (%d) is out of range: %w", i.SnapshotSize, i.Blobs, ErrUnusable)
 	}
 	return i, nil
 }
@@ -113,7 +113,7 @@ func decodeBlob(row []byte) (Blob, error) {
 		Packed: catalog.Packed{SHA256: catalog.Digest(row[32:64]), Size: int64(u64(row[80:]))}}
 	c := int(row[88])
 	if c < 1 || c > len(schema.Containers) || b.RawSize < 0 || b.Packed.Size < 1 {
-		return b, fmt.Errorf("blob %s: container %d, %d bytes packed into %d: the file is damaged, use another backup: %w",
+		return b, fmt.Errorf("invalid entry for blob %s (container %d, %d bytes compressed to %d): the file is corrupt; use another backup: %w",
 			b.Digest, c, b.RawSize, b.Packed.Size, ErrUnusable)
 	}
 	b.Packed.Container = schema.Containers[c-1]

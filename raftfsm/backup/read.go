@@ -25,7 +25,7 @@ func read(r io.Reader, db io.Writer, each func(Blob) error) (Info, error) {
 	}
 	info, err := raftfsm.ReadSnapshotInfo(&b.catalog)
 	if err == nil && !info.Same(b.info.Info) {
-		err = fmt.Errorf("the catalog is of cluster %s at log index %d, but the header says cluster %s at log index %d", info.ClusterID, info.AppliedIndex, b.info.ClusterID, b.info.AppliedIndex)
+		err = fmt.Errorf("the catalog belongs to cluster %s at log index %d, but the header says cluster %s at log index %d", info.ClusterID, info.AppliedIndex, b.info.ClusterID, b.info.AppliedIndex)
 	}
 	if err != nil && !errors.Is(err, ErrUnusable) {
 		err = fmt.Errorf("backup: %w: use another backup: %w", err, ErrUnusable)
@@ -104,7 +104,7 @@ func (b *reader) errShort() error {
 	if b.info.SnapshotSize > 0 {
 		want = b.info.Size()
 	}
-	return fmt.Errorf("backup: ends after %d bytes, wanted %d: the file is incomplete, save it again or use another backup: %w", b.read, want, ErrUnusable)
+	return fmt.Errorf("the backup ends after %d bytes, expected %d: the file is truncated; save it again or use another backup: %w", b.read, want, ErrUnusable)
 }
 
 func (b *reader) blob() (Blob, error) {
@@ -127,11 +127,11 @@ func (b *reader) end() error {
 		return err
 	}
 	if !bytes.Equal(got, want[:]) {
-		return fmt.Errorf("backup: has sha256 %x, wanted %x: the file is damaged, use another backup: %w", got, want, ErrUnusable)
+		return fmt.Errorf("the backup has sha256 %x, expected %x: the file is corrupt; use another backup: %w", got, want, ErrUnusable)
 	}
 	switch _, err := b.in.ReadByte(); {
 	case err == nil:
-		return fmt.Errorf("backup: has more than the expected %d bytes: the file is damaged, use another backup: %w", b.read, ErrUnusable)
+		return fmt.Errorf("the backup is longer than the expected %d bytes: the file is corrupt; use another backup: %w", b.read, ErrUnusable)
 	case err != io.EOF:
 		return err
 	}

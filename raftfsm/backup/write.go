@@ -114,7 +114,7 @@ func (b *Writer) WriteTo(w io.Writer) (int64, error) {
 		err = out.Flush()
 	}
 	if size := counted.n + sha256.Size; err == nil && size != b.Size() {
-		err = fmt.Errorf("%d bytes, wanted %d for the %d blobs that the catalog counts: %w", size, b.Size(), b.info.Blobs, schema.ErrDamaged)
+		err = fmt.Errorf("wrote %d bytes, expected %d for the %d blobs in the catalog: %w", size, b.Size(), b.info.Blobs, schema.ErrDamaged)
 	}
 	if err == nil {
 		_, err = counted.Write(sum.Sum(nil))

@@ -36,7 +36,7 @@ type zstdReader struct{ decoder *zstd.Decoder }
 func (z zstdReader) Read(p []byte) (int, error) {
 	n, err := z.decoder.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.As(err, new(*fs.PathError)) {
-		err = fmt.Errorf("backup: zstd: %v: the file is cut or damaged: %w", err, ErrUnusable)
+		err = fmt.Errorf("backup: zstd: %v: the file is truncated or corrupt: %w", err, ErrUnusable)
 	}
 	return n, err
 }

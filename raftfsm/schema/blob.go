@@ -102,7 +102,7 @@ func DecodeBlob(v []byte) (*BlobRow, error) {
 	}
 	if packed {
 		if len(v) < 34 || v[0] == 0 || int(v[0]) > len(Containers) {
-			return nil, fmt.Errorf("packed part: %w", errBlobRow)
+			return nil, fmt.Errorf("invalid compression fields: %w", errBlobRow)
 		}
 		r.Packed = catalog.Packed{Container: Containers[v[0]-1], SHA256: catalog.Digest(v[1:33])}
 		v = v[33:]
@@ -116,7 +116,7 @@ func DecodeBlob(v []byte) (*BlobRow, error) {
 		r.Holders = append(r.Holders, uint32(n))
 	}
 	if bad {
-		return nil, fmt.Errorf("cut short: %w", errBlobRow)
+		return nil, fmt.Errorf("the row is truncated: %w", errBlobRow)
 	}
 	return r, nil
 }

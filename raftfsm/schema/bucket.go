@@ -49,7 +49,7 @@ var (
 )
 
 // ErrDamaged is wrapped by errors about a catalog file whose content cannot be the result of commands.
-var ErrDamaged = errors.New("catalog file is damaged")
+var ErrDamaged = errors.New("catalog file is corrupt")
 
 // MustJSON encodes a row. All types of rows have a JSON form.
 func MustJSON(v any) []byte {

@@ -55,7 +55,7 @@ func (h *Head) CheckBucketUnneeded() error {
 	case b.OnlyCopies > 0:
 		return fmt.Errorf("the bucket has the only copy of %d blobs: %w", b.OnlyCopies, catalog.ErrConflict)
 	case b.Blobs > 0 && h.Departed > 0:
-		return fmt.Errorf("a member was removed, so the bucket may have the only copy of blobs: retry in a minute: %w", catalog.ErrConflict)
+		return fmt.Errorf("a member was just removed, so the bucket may have the only copy of some blobs; retry in a minute: %w", catalog.ErrConflict)
 	}
 	return nil
 }

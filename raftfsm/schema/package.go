@@ -135,7 +135,7 @@ func PackageByID(tx *bolt.Tx, id catalog.PackageID) (*PackageRow, error) {
 
 // NoPackage returns the error for a package that does not exist.
 func NoPackage(id catalog.PackageID) error {
-	return fmt.Errorf("package %.64q: the catalog has none: %w", id, catalog.ErrNotFound)
+	return fmt.Errorf("package %.64q does not exist: %w", id, catalog.ErrNotFound)
 }
 
 // DecodePackage reads a package row. A malformed row panics.

@@ -17,7 +17,7 @@ func (views Views) Blob(d catalog.Digest) (catalog.Blob, error) {
 	err := views.read(func(tx *bolt.Tx) error {
 		r := schema.BlobByDigest(tx, d)
 		if r == nil {
-			return fmt.Errorf("blob %s: the catalog has none: %w", d, catalog.ErrNotFound)
+			return fmt.Errorf("blob %s is not in the catalog: %w", d, catalog.ErrNotFound)
 		}
 		b = views.head().Blob(d, r)
 		return nil

@@ -50,7 +50,7 @@ func (views Views) Members() []catalog.Member {
 func (views Views) Member(id catalog.NodeID) (catalog.Member, error) {
 	m, ok := views.head().Member(id)
 	if !ok {
-		return catalog.Member{}, fmt.Errorf("member %s: not in the member table: %w", id, catalog.ErrNotFound)
+		return catalog.Member{}, fmt.Errorf("node %s is not a cluster member: %w", id, catalog.ErrNotFound)
 	}
 	return m.Member, nil
 }

@@ -74,13 +74,13 @@ func (s *contentsSum) bucket(ctx context.Context, name []byte) error {
 	c, find := b.Cursor(), b.Cursor()
 	for k, v := c.First(); k != nil; k, v = c.Next() {
 		if rows > 0 && bytes.Compare(before, k) >= 0 {
-			return fmt.Errorf("key %.64x behind %.64x: %w", k, before, schema.ErrDamaged)
+			return fmt.Errorf("key %.64x is out of order after %.64x: %w", k, before, schema.ErrDamaged)
 		}
 		if at, _ := find.Seek(k); !bytes.Equal(at, k) {
-			return fmt.Errorf("key %.64x is not where it is looked for: %w", k, schema.ErrDamaged)
+			return fmt.Errorf("key %.64x is stored, but a lookup does not find it: %w", k, schema.ErrDamaged)
 		}
 		if v == nil {
-			return fmt.Errorf("key %.64x is a bucket: %w", k, schema.ErrDamaged)
+			return fmt.Errorf("key %.64x is a nested table, expected a row: %w", k, schema.ErrDamaged)
 		}
 		s.part(k)
 		s.part(v)

@@ -35,7 +35,7 @@ func (views Views) PackageWithKey(key string) (catalog.Package, error) {
 	err := views.read(func(tx *bolt.Tx) error {
 		id := tx.Bucket(schema.BucketIdempotent).Get([]byte(key))
 		if id == nil {
-			return fmt.Errorf("package with this idempotency key: %w", catalog.ErrNotFound)
+			return fmt.Errorf("no package has this idempotency key: %w", catalog.ErrNotFound)
 		}
 		r, err := schema.PackageByID(tx, catalog.PackageID(id))
 		if err == nil {
@@ -109,7 +109,7 @@ func (views Views) File(id catalog.PackageID, no int) (catalog.File, error) {
 		}
 		row := schema.FileByNo(tx, id, no)
 		if no < 0 || row == nil {
-			return fmt.Errorf("package %s: file %d: none: %w", id, no, catalog.ErrNotFound)
+			return fmt.Errorf("package %s has no file %d: %w", id, no, catalog.ErrNotFound)
 		}
 		file = r.Shown(row, no)
 		file.Findings = findings(views.in(tx), r, no, 0, maxShownFindings)
@@ -164,7 +164,7 @@ func (views Views) FileWith(id catalog.PackageID, d catalog.Digest) (catalog.Fil
 		prefix := append(d[:], id...)
 		k, _ := tx.Bucket(schema.BucketRefs).Cursor().Seek(prefix)
 		if len(id) != schema.PackageLen || !bytes.HasPrefix(k, prefix) {
-			return fmt.Errorf("package %.64q: no file with sha256 %s is listed: %w", id, d, catalog.ErrNotFound)
+			return fmt.Errorf("package %.64q does not list a file with sha256 %s: %w", id, d, catalog.ErrNotFound)
 		}
 		no := schema.FileNo(k[32:])
 		row := schema.FileByNo(tx, id, no)

@@ -161,7 +161,7 @@ func (tx scopedTx) shownFinding(f catalog.Finding) catalog.Finding {
 		})
 	}
 	if tx.namesHidden(f.Message) {
-		f.Message = "the details need a token for all products"
+		f.Message = "to see the details, use a token for all products"
 	}
 	return f
 }

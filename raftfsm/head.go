@@ -55,10 +55,10 @@ func loadHead(tx *bolt.Tx) (*schema.Head, error) {
 	begun := h.NextMember > 1
 	switch {
 	case h.Feature > MaxFeature:
-		return nil, fmt.Errorf("feature level %d is too new: this build supports levels up to %d; run the version that wrote the catalog, or a newer one: %w",
+		return nil, fmt.Errorf("the catalog is at feature level %d, but this build only supports levels up to %d; run the version that wrote it, or a newer one: %w",
 			h.Feature, MaxFeature, ErrVersion)
 	case h.Feature < MinFeature && begun:
-		return nil, fmt.Errorf("feature level %d is too old: this build needs at least level %d; run the version that wrote the catalog, and raise the level first: %w",
+		return nil, fmt.Errorf("feature level %d is too old: this build needs at least level %d; run the version that wrote the catalog, and raise the level there first: %w",
 			h.Feature, MinFeature, ErrVersion)
 	}
 	if name := missingBucket(tx, h.Feature); name != nil && begun {

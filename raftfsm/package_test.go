@@ -110,7 +110,7 @@ func TestLease(t *testing.T) {
 	w.pass(3_600_000) // to the last millisecond
 	w.ok(raftfsm.RenewLease{Package: pkg(1), LeaseMillis: 5000})
 	w.refuse(raftfsm.RenewLease{Package: pkg(1), LeaseMillis: 0}, catalog.ErrInvalid)
-	if r := w.refuse(raftfsm.DeletePackage{Package: pkg(1)}, catalog.ErrConflict); !strings.Contains(r.AsError().Error(), "expires by itself in 5s") {
+	if r := w.refuse(raftfsm.DeletePackage{Package: pkg(1)}, catalog.ErrConflict); !strings.Contains(r.AsError().Error(), "expires automatically in 5s") {
 		t.Errorf("DeletePackage of an open package = %v, want when it expires", r.AsError())
 	}
 	w.upload(2, 1)

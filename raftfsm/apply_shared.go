@@ -12,17 +12,18 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// This file records the owners and guests of shared ids, from FeatureReaders on. Below that level, apply_owner.go demotes keys.
+// This file records which product owns a shared ID, and which files are restricted (see view/best.go). Below FeatureReaders,
+// apply_owner.go demotes keys instead.
 
-// An admission has the changes that one package causes.
+// An admission collects the ownership changes that one package causes.
 type admission struct {
 	*view.Admission
-	s       *state
-	r       *schema.PackageRow
-	guests  [][]byte // candidate rows
-	others  [][]byte // candidate rows that are no guests any more
-	clashes []clash  // at most one for each file
-	noted   map[int]bool
+	s            *state
+	r            *schema.PackageRow
+	restricted   [][]byte     // candidate rows to mark as restricted
+	unrestricted [][]byte     // candidate rows that are no longer restricted
+	clashes      []clash      // at most one for each file
+	hasClash     map[int]bool // by file number
 }
 
 // A clash says that some readers get a file of another product instead of this one, or the reverse.
@@ -34,7 +35,7 @@ type clash struct {
 }
 
 func (s *state) newAdmission(r *schema.PackageRow) *admission {
-	return &admission{Admission: view.NewAdmission(s.tx, s.head, r), s: s, r: r, noted: map[int]bool{}}
+	return &admission{Admission: view.NewAdmission(s.tx, s.head, r), s: s, r: r, hasClash: map[int]bool{}}
 }
 
 // admitAll compares all keys of a package that is not good yet with the other products. It changes no row.
@@ -62,12 +63,14 @@ func (a *admission) addKeys(f *schema.FileRow, keys []catalog.RankedKey, first s
 		standing, other := a.Add(k, f, first)
 		row := schema.CandidateKey{Rank: k.Rank, Digest: f.Digest, Pkg: a.r.ID, No: no}.Encode(k.Key.Index())
 		if standing == view.Guest && k.Key.Kind != symid.KindSource {
-			a.guests = append(a.guests, row)
+			a.restricted = append(a.restricted, row)
 		} else if schema.IsGuest(a.s.tx, row) {
-			a.others = append(a.others, row)
+			a.unrestricted = append(a.unrestricted, row)
 		}
-		if standing != view.Unopposed && (k.Rank > 0 || !ranked) && !a.noted[no] {
-			a.noted[no], a.clashes = true, append(a.clashes, clash{standing, no, k.Key, other})
+		deservesWarning := k.Rank > 0 || !ranked
+		if standing != view.Unopposed && deservesWarning && !a.hasClash[no] {
+			a.hasClash[no] = true
+			a.clashes = append(a.clashes, clash{standing, no, k.Key, other})
 		}
 	}
 }
@@ -81,7 +84,10 @@ func (a *admission) record(policy catalog.Policy) {
 	for _, c := range a.clashes {
 		if c.standing == view.Precedes {
 			preceding = append(preceding, c)
-		} else if warned++; warned <= maxConflicts {
+			continue
+		}
+		warned++
+		if warned <= maxConflicts {
 			f := sharedFinding(c.standing, c.key, r, s.mustRow(c.other.Package))
 			policy.Weigh(&f)
 			s.addFindingOnce(r, c.file, f)
@@ -102,15 +108,15 @@ func (a *admission) record(policy catalog.Policy) {
 			s.put(schema.BucketOwners, schema.KeyPrefix(key), schema.EncodeSuccession(a.Successions[key]))
 		}
 	}
-	for _, row := range a.guests {
+	for _, row := range a.restricted {
 		s.put(schema.BucketOwners, row, []byte{1})
 	}
-	for _, row := range a.others {
+	for _, row := range a.unrestricted {
 		s.delete(schema.BucketOwners, row)
 	}
 }
 
-// sharedFinding says who gets a file of r.
+// sharedFinding returns the warning that explains which readers get a file of r. Its text is stored, and must not change.
 func sharedFinding(standing view.Standing, key symid.Key, r, other *schema.PackageRow) catalog.Finding {
 	why := "belongs to"
 	if standing == view.Yields {
@@ -137,7 +143,8 @@ func (s *state) addFindingOnce(r *schema.PackageRow, no int, f catalog.Finding) 
 	}
 }
 
-// forgetOwner deletes the mark of a deleted candidate row, and with the last row of a key also its succession.
+// forgetOwner removes the restriction mark of a deleted candidate row. If that was the key's last row, it also removes the order
+// of ownership.
 func (s *state) forgetOwner(candidate []byte) {
 	prefix := candidate[:len(candidate)-schema.CandidateTail]
 	if s.head.Feature < FeatureReaders || s.get(schema.BucketOwners, prefix) == nil {

@@ -9,8 +9,8 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// RecordChain changes the place of the cluster in the chain of backups. It is refused with ErrConflict unless Number is the number
-// of the bucket, and After the number of the newest link. A displaced cluster appends no link.
+// RecordChain updates the cluster's position in the backup chain. It is rejected with ErrConflict unless Number identifies the
+// current bucket and After the newest link. A cluster cannot append links after another cluster has taken over the chain.
 type RecordChain struct {
 	Number uint64 `json:"number"`
 	After  uint64 `json:"after"`
@@ -27,17 +27,21 @@ type RecordChain struct {
 
 func (c RecordChain) apply(s *state) (any, error) {
 	chain := &s.head.Bucket.Chain
-	if c.Number != s.head.Bucket.Number || c.After != chain.Newest.Number || c.Append != nil && chain.DisplacedBy != "" {
+	outdated := c.Number != s.head.Bucket.Number || c.After != chain.Newest.Number
+	appendsAfterTakeover := c.Append != nil && chain.DisplacedBy != ""
+	if outdated || appendsAfterTakeover {
 		return nil, fmt.Errorf("the backup chain changed during this operation: %w", catalog.ErrConflict)
 	}
 	if c.Append != nil {
-		if chain.Newest = *c.Append; c.Clock >= chain.DueAt {
+		chain.Newest = *c.Append
+		if c.Clock >= chain.DueAt {
 			chain.DueAt = 0
 		}
 	}
-	chain.DisplacedBy, chain.Objector = cmp.Or(chain.DisplacedBy, c.DisplacedBy), cmp.Or(chain.Objector, c.Objector)
+	chain.DisplacedBy = cmp.Or(chain.DisplacedBy, c.DisplacedBy)
+	chain.Objector = cmp.Or(chain.Objector, c.Objector)
 	for _, b := range c.Retire {
-		if old := schema.BlobByDigest(s.tx, b.Digest); old == nil || old.Retired && old.Gen <= b.Gen {
+		if old := schema.BlobByDigest(s.tx, b.Digest); old == nil || (old.Retired && old.Gen <= b.Gen) {
 			s.putBlob(b.Digest, old, &schema.BlobRow{Gen: b.Gen, Retired: true, Bucket: c.Number})
 		}
 	}

@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -11,7 +10,7 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// ChangeAcceptances stores or removes acceptances of a product. Acceptance.Key identifies one. The command is refused with
+// ChangeAcceptances stores or removes acceptances of a product. Acceptance.Key identifies one. The command is rejected with
 // ErrConflict if the product would have more than catalog.MaxAcceptances.
 type ChangeAcceptances struct {
 	Product     string               `json:"product"`
@@ -31,20 +30,25 @@ func (c ChangeAcceptances) level() int {
 }
 
 func (c ChangeAcceptances) apply(s *state) (any, error) {
-	err, changed := catalog.CheckText("product", c.Product, catalog.MaxText), map[string]bool{}
+	if err := catalog.CheckText("product", c.Product, catalog.MaxText); err != nil {
+		return nil, err
+	}
+	changed := map[string]bool{}
 	for _, a := range c.Acceptances {
-		err = cmp.Or(err, a.Validate())
+		if err := a.Validate(); err != nil {
+			return nil, err
+		}
 		if exists := s.get(schema.BucketReleases, c.key(a)) != nil; exists == c.Withdraw {
 			changed[string(c.key(a))] = true
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
 	row := schema.ProductByName(s.tx.Bucket(schema.BucketReleases), c.Product)
 	if c.Withdraw {
 		row.Acceptances -= len(changed)
-	} else if row.Acceptances += len(changed); row.Acceptances > catalog.MaxAcceptances {
+	} else {
+		row.Acceptances += len(changed)
+	}
+	if !c.Withdraw && row.Acceptances > catalog.MaxAcceptances {
 		return nil, fmt.Errorf("product %s would have more than %d accepted gaps; withdraw some, and accept whole directories instead: %w", c.Product, catalog.MaxAcceptances, catalog.ErrConflict)
 	}
 	for _, a := range c.Acceptances {
@@ -59,7 +63,8 @@ func (c ChangeAcceptances) apply(s *state) (any, error) {
 	return nil, nil
 }
 
-// RecordGaps replaces the lasting gaps of versions. It changes nothing if the gaps of the product are from a later log index than Seen.
+// RecordGaps replaces the gaps that are recorded for versions so that they outlast deleted packages. It does nothing if the
+// product's gaps were recorded at a later log index than Seen.
 type RecordGaps struct {
 	Product  string               `json:"product"`
 	Versions []string             `json:"versions,omitempty"`
@@ -69,14 +74,18 @@ type RecordGaps struct {
 }
 
 func (c RecordGaps) apply(s *state) (any, error) {
-	err := catalog.CheckText("product", c.Product, catalog.MaxText)
+	if err := catalog.CheckText("product", c.Product, catalog.MaxText); err != nil {
+		return nil, err
+	}
 	for _, version := range c.Versions {
-		err = cmp.Or(err, catalog.CheckText("version", version, catalog.MaxText))
+		if err := catalog.CheckText("version", version, catalog.MaxText); err != nil {
+			return nil, err
+		}
 	}
 	b := s.tx.Bucket(schema.BucketReleases)
 	row := schema.ProductByName(b, c.Product)
-	if err != nil || c.Seen < row.Recorded {
-		return nil, err
+	if c.Seen < row.Recorded {
+		return nil, nil
 	}
 	digest := sha256.Sum256(schema.MustJSON(c.Gaps))
 	for _, version := range c.Versions {
@@ -100,7 +109,8 @@ func (c RecordGaps) apply(s *state) (any, error) {
 }
 
 func (s *state) putGapList(digest []byte, list schema.GapList) {
-	if key := schema.ReleaseKey(schema.ReleaseList, string(digest)); list.Versions == 0 {
+	key := schema.ReleaseKey(schema.ReleaseList, string(digest))
+	if list.Versions == 0 {
 		s.delete(schema.BucketReleases, key)
 	} else {
 		s.put(schema.BucketReleases, key, schema.MustJSON(list))

@@ -10,9 +10,9 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// RestoreKeys gives files of a good package the keys and ranks back that they lost to other products below FeatureReaders. It adds
-// missing keys, raises keys of rank 0, and replaces the warning GEN-OWNER. Only No and Keys of a report count. Applying it again
-// changes nothing. It is refused if the package is not good.
+// RestoreKeys restores the keys and ranks that the files of a good package lost to other products below FeatureReaders. It adds
+// missing keys, raises keys of rank 0, and replaces the GEN-OWNER warning. It uses only the No and Keys fields of each report, and
+// is idempotent. It is rejected if the package is not good.
 type RestoreKeys struct {
 	Package catalog.PackageID    `json:"package"`
 	Reports []catalog.FileReport `json:"reports"`
@@ -35,7 +35,7 @@ func (c RestoreKeys) apply(s *state) (any, error) {
 		s.restoreFile(r, rep)
 	}
 	s.putPackage(r)
-	s.emitPackage(PackageUndeleted, r.ID) // subscribers have the same work: more files are served
+	s.emitPackage(PackageUndeleted, r.ID) // reuse the undelete event, because both make more files visible
 	return nil, nil
 }
 
@@ -50,11 +50,14 @@ func (s *state) restoreFile(r *schema.PackageRow, rep catalog.FileReport) {
 		case at < 0:
 			restored = append(restored, k)
 		case stored[at].Rank == 0 && k.Rank > 0: // the other product had precedence, but did not own the id
-			restored, demoted, owner = append(restored, k), append(demoted, stored[at]), ""
+			restored = append(restored, k)
+			demoted = append(demoted, stored[at])
+			owner = ""
 		default:
 			k = stored[at]
 		}
-		if keys = append(keys, k); at >= 0 {
+		keys = append(keys, k)
+		if at >= 0 {
 			stored = slices.Delete(stored, at, at+1)
 		}
 	}

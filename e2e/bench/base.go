@@ -44,7 +44,7 @@ func compareWithBase(ctx context.Context, cfg config, t *table) error {
 	for _, s := range slices.Concat(sequences...) {
 		changes := []change{
 			{"elapsed time", current.elapsed[s.work], base.elapsed[s.work], control.elapsed[s.work]},
-			{"processor time", current.busy[s.work], base.busy[s.work], control.busy[s.work]},
+			{"CPU time", current.busy[s.work], base.busy[s.work], control.busy[s.work]},
 		}
 		t.add(line{work: s.work, changes: changes})
 		for _, c := range changes {
@@ -54,7 +54,7 @@ func compareWithBase(ctx context.Context, cfg config, t *table) error {
 	t.add(line{work: fmt.Sprintf("\nmedians of %d pairs, with %.0f %% intervals: %d ok, %d slower, %d unclear, %d too noisy",
 		cfg.pairs, 100*confidence, count[notSlower], count[slower], count[unclear], count[tooNoisy])})
 	if count[unclear]+count[tooNoisy] > 0 {
-		t.add(line{work: "An unclear or noisy figure may hide a loss. Use an idle machine, or more pairs."})
+		t.add(line{work: "An unclear or noisy figure may hide a regression. Use an idle machine, or more pairs."})
 	}
 	return nil
 }
@@ -86,7 +86,8 @@ func runSteps(ctx context.Context, cfg config, sequences []sequence, sides []*si
 	var starting errgroup.Group
 	for _, s := range sides {
 		starting.Go(func() (err error) {
-			if s.node, err = startNode(ctx, config{bin: s.bin, dir: dir}, s.name, ""); err != nil {
+			s.node, err = startNode(ctx, config{bin: s.bin, dir: dir}, s.name, "")
+			if err != nil {
 				return err
 			}
 			return s.node.await(ctx, s.node.url()+"/readyz?for=ingest", isOK)
@@ -105,8 +106,8 @@ func runSteps(ctx context.Context, cfg config, sequences []sequence, sides []*si
 	return nil
 }
 
-// measure times the steps. The processor time includes the commands, the node and its children. For the last step, it also includes
-// the work that the node does after its answer, which would otherwise slow down the next side.
+// measure times the steps. The CPU time includes the commands, the node and its children. For the last step, it also includes
+// the work that the node does after its response, which would otherwise slow down the next side.
 func (s *side) measure(ctx context.Context, steps sequence) error {
 	for i, step := range steps {
 		before := commandSeconds()
@@ -127,7 +128,7 @@ func (s *side) measure(ctx context.Context, steps sequence) error {
 	return nil
 }
 
-// commandSeconds returns the processor time of the children of this program that have ended.
+// commandSeconds returns the CPU time of the children of this program that have ended.
 func commandSeconds() float64 {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage) // it fails only for invalid arguments

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// A cluster has running nodes.
+// A cluster is a set of running nodes.
 type cluster []*node
 
 // startThreeNodes returns when all nodes accept pushes. The caller kills the cluster, also after an error.
@@ -23,7 +23,8 @@ func startThreeNodes(ctx context.Context, cfg config) (c cluster, _ error) {
 		if err != nil {
 			return c, err
 		}
-		c, join = append(c, n), n.gossip
+		c = append(c, n)
+		join = n.gossip
 		if err := n.await(ctx, n.url()+"/readyz?for=ingest", isOK); err != nil {
 			return c, err
 		}
@@ -44,7 +45,7 @@ func (c cluster) pushCommand(ctx context.Context, server, path string) *exec.Cmd
 	return c[0].client(ctx, "push", "--server", server, "--product", "bench", "--version", "1", path)
 }
 
-// A cost is what a command has used.
+// A cost lists the resources that a command has used.
 type cost struct {
 	elapsed       float64 // seconds
 	client, nodes float64 // seconds of processor time
@@ -85,12 +86,14 @@ func (c cluster) used() (cost, error) {
 	total := cost{client: commandSeconds(), read: float64(io.RChar)}
 	for _, n := range c {
 		busy, busyErr := n.busy()
-		total.nodes, err = total.nodes+busy, errors.Join(err, busyErr)
+		total.nodes += busy
+		err = errors.Join(err, busyErr)
 	}
 	return total, err
 }
 
-// awaitQuiet waits until the nodes together use less than a tenth of a processor, and if wanted until they have no children.
+// awaitQuiet waits until the nodes together use less than 10% of one CPU. If childless is set, it also waits for their child
+// processes to exit.
 func (c cluster) awaitQuiet(childless bool) error {
 	const window = 200 * time.Millisecond
 	for range 10 * patience / window {

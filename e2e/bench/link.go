@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// A link relays connections on loopback, slowly or late. A new connection takes one more round trip, as with TCP.
+// A link is a loopback proxy that simulates limited bandwidth and latency. A new connection takes an extra round trip, as with
+// TCP.
 type link struct {
 	roundTrip time.Duration
 	rate      int // bytes per second to the server, of all connections together; 0 is unlimited
@@ -17,7 +18,7 @@ type link struct {
 	free time.Time // when the bytes so far have left
 }
 
-// during relays to addr while work runs, which gets the URL of the link.
+// during runs the proxy in front of addr, and calls work with the proxy's URL.
 func (l *link) during(addr string, work func(url string) error) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -73,7 +74,8 @@ func (l *link) carry(to, from net.Conn, pace func(bytes int)) {
 	to.Close()
 }
 
-// pace waits until so many bytes have left. Time in which nobody sends is lost, except for a margin for late timers.
+// pace sleeps for the time it takes to send the given number of bytes. Idle time earns no credit, except for a small margin for
+// late timers.
 func (l *link) pace(bytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,7 +18,8 @@ import (
 func plantedBugs(ctx context.Context, cfg config, t *table) error {
 	wine := &crashes.Wine{Prefix: filepath.Join(cfg.dir, "planted-wine")}
 	products, err := planted.Make(ctx, filepath.Join(cmp.Or(cfg.crashes, cfg.dir), "planted"), cfg.work, wine)
-	if wine.Stop(); err != nil {
+	wine.Stop()
+	if err != nil {
 		return err
 	}
 	n, err := startNode(ctx, cfg, "planted-node", "")

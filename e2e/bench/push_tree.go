@@ -18,7 +18,7 @@ import (
 // changedShare is the share of the files of a tree, and the least share of its bytes, that the next build changes.
 const changedShare = 0.05
 
-// changedTree pushes a tree, and then the next build of it from a folder with another name.
+// changedTree pushes a tree, and then the next build of it from a directory with another name.
 func (p *pushBench) changedTree(ctx context.Context) error {
 	first, second := filepath.Join(p.inputs, "tree"), filepath.Join(p.cfg.dir, "next-build")
 	files, size, err := rebuild(second, first)
@@ -34,7 +34,9 @@ func (p *pushBench) changedTree(ctx context.Context) error {
 				return err
 			}
 			changed, err := c.measure(c.pushCommand(ctx, c[0].url(), second))
-			before, after, read = append(before, whole.nodes), append(after, changed.nodes), max(read, changed.read)
+			before = append(before, whole.nodes)
+			after = append(after, changed.nodes)
+			read = max(read, changed.read)
 			return err
 		})
 		if err != nil {
@@ -49,7 +51,7 @@ func (p *pushBench) changedTree(ctx context.Context) error {
 	return os.RemoveAll(second)
 }
 
-// rebuild copies a folder of ELF files, and gives other build ids to some of them. It returns the number and size of all files.
+// rebuild copies a directory of ELF files, and gives other build ids to some of them. It returns the number and size of all files.
 func rebuild(to, from string) (files int, size int64, _ error) {
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		return 0, 0, err
@@ -61,7 +63,8 @@ func rebuild(to, from string) (files int, size int64, _ error) {
 		if err != nil {
 			return 0, 0, err
 		}
-		sizes[i], size = info.Size(), size+info.Size()
+		sizes[i] = info.Size()
+		size += info.Size()
 	}
 	chosen, err := chooseChanged(sizes, size)
 	for _, i := range chosen {
@@ -74,7 +77,9 @@ func rebuild(to, from string) (files int, size int64, _ error) {
 func chooseChanged(sizes []int64, total int64) ([]int, error) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 10_000 {
-		chosen, share := random.Perm(len(sizes))[:int(math.Ceil(changedShare*float64(len(sizes))))], 0.0
+		count := int(math.Ceil(changedShare * float64(len(sizes))))
+		chosen := random.Perm(len(sizes))[:count]
+		share := 0.0
 		for _, i := range chosen {
 			share += float64(sizes[i]) / float64(total)
 		}

@@ -33,7 +33,8 @@ func years(ctx context.Context, cfg config, t *table) error {
 			return
 		}
 		begun := time.Now()
-		if err = run(); err == nil {
+		err = run()
+		if err == nil {
 			t.add(line{work: fmt.Sprintf("%d files, %.1f GB: %s", cfg.files, float64(size)/1e9, work), values: []value{{"took", time.Since(begun).Seconds(), "s"}}})
 		}
 	}

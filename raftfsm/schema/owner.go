@@ -10,8 +10,8 @@ import (
 	"symkeep/internal/symid"
 )
 
-// Succession returns the products that share the id of a key, in the order in which they own it. It is nil if the id is not shared,
-// and below feature level 14.
+// Succession returns the products that share the ID of a key, in order of ownership. It returns nil if the ID is not shared, or
+// below feature level 14.
 func Succession(tx *bolt.Tx, key symid.IndexKey) []string {
 	if b := tx.Bucket(BucketOwners); b != nil {
 		if v := b.Get(KeyPrefix(key)); v != nil {
@@ -24,7 +24,7 @@ func Succession(tx *bolt.Tx, key symid.IndexKey) []string {
 // EncodeSuccession returns the row that Succession reads.
 func EncodeSuccession(products []string) []byte { return []byte(strings.Join(products, "\x00")) }
 
-// IsGuest reports whether a candidate row is from a token that could not change the owner of its id.
+// IsGuest reports whether a candidate row was pushed with a token that has no access to the product that owns its ID.
 func IsGuest(tx *bolt.Tx, candidate []byte) bool {
 	b := tx.Bucket(BucketOwners)
 	return b != nil && b.Get(candidate) != nil

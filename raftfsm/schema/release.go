@@ -47,7 +47,7 @@ func DecodeAcceptance(v []byte) catalog.Acceptance {
 	return decodeRow[catalog.Acceptance]("acceptance", v)
 }
 
-// A GapList has the lasting gaps of several versions, because most versions have those of the previous one.
+// A GapList stores a list of gaps once for all versions that have it. Most versions have the same gaps as their predecessor.
 type GapList struct {
 	Versions int                  `json:"versions"`
 	Gaps     []catalog.LastingGap `json:"gaps"`

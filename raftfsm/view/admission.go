@@ -12,16 +12,16 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Apply uses this file, so other results need a new feature level. FORMAT.md has the rules, under "Shared ids".
+// The state machine depends on the results in this file, so changing them requires a new feature level. best.go explains ownership.
 
-// An Admission computes what the catalog has to record about shared ids when a package becomes good. It changes no row.
+// An Admission computes the ownership changes for shared IDs when a package becomes good. It does not modify the catalog.
 type Admission struct {
-	Successions map[symid.IndexKey][]string // of the keys that are shared
+	Successions map[symid.IndexKey][]string // for each shared key, the products in order of ownership
 
 	tx       *bolt.Tx
 	p        *schema.PackageRow
 	early    bool                // the verdict is from before feature level 14
-	programs []catalog.Candidate // of owners that p excludes, if p has a copy
+	programs []catalog.Candidate // binaries that p has copied from products outside its token's scope
 	checked  map[symid.IndexKey]bool
 }
 
@@ -30,7 +30,7 @@ func NewAdmission(tx *bolt.Tx, h *schema.Head, p *schema.PackageRow) *Admission 
 	return &Admission{Successions: map[symid.IndexKey][]string{}, tx: tx, p: p, early: p.VerdictIndex < h.OwnersSince, checked: map[symid.IndexKey]bool{}}
 }
 
-// A Standing is the relation of a new file to a file of another product with the same id.
+// A Standing says how a new file relates to another product's file with the same ID.
 type Standing int
 
 // Standings.
@@ -41,75 +41,77 @@ const (
 	Precedes                  // both are equally good, and readers of both products get the new file
 )
 
-// Add admits one key of a file, and returns its standing with the other file. If the order of the products is not recorded yet,
-// the product first owns the id, unless it has no file with it. Add the keys of source files last.
+// Add processes one key of a file. It returns the file's standing, and the competing file if there is one. If no order of
+// ownership is recorded yet, the product named by first becomes the owner, provided that it has a file with the ID. Add source
+// files last.
 func (a *Admission) Add(k catalog.RankedKey, f *schema.FileRow, first string) (Standing, catalog.Candidate) {
 	if k.Key.Kind == symid.KindSource {
 		return a.addSource(k.Key, f.Digest)
 	}
-	ch := newChoice(scopedTx{Tx: a.tx}, k.Key.Index())
+	sel := newSelector(scopedTx{Tx: a.tx}, k.Key.Index())
 	file := catalog.Candidate{Package: a.p.ID, File: f.Report.No, Name: symid.BaseName(f.Path), Digest: f.Digest, Rank: k.Rank,
 		VerdictIndex: a.p.VerdictIndex, State: catalog.StateGood}
-	if ch.succession == nil && a.unchanged(ch.key, file) {
+	if sel.ownerOrder == nil && a.unchanged(sel.key, file) {
 		return Unopposed, catalog.Candidate{}
 	}
-	module := moduleOf(ch.key, file.Name)
-	owner := a.succeed(ch.key, module, first)
-	succession := a.Successions[ch.key]
+	module := moduleOf(sel.key, file.Name)
+	owner := a.updateOwnerOrder(sel.key, module, first)
+	succession := a.Successions[sel.key]
 	if succession == nil {
 		return Unopposed, catalog.Candidate{}
 	}
-	if !slices.Equal(succession, ch.succession) {
+	if !slices.Equal(succession, sel.ownerOrder) {
 		for key, name := range keysWith(a.tx, module) {
 			if !a.checked[key] {
-				a.succeed(key, moduleOf(key, name), first)
+				a.updateOwnerOrder(key, moduleOf(key, name), first)
 			}
 		}
 	}
-	served := ch.files(nearRanks)
+	served := sel.files(nearRanks)
 	excluded := owner.Package != "" && a.p.LimitedTo.Excludes(schema.ProductOf(a.tx, owner.Package))
 	switch {
-	case len(served) > 0 && served[0].Digest == file.Digest: // a copy supplies nothing
+	case len(served) > 0 && served[0].Digest == file.Digest: // an identical copy does not change what is served
 		known := slices.ContainsFunc(a.programs, func(c catalog.Candidate) bool { return c.Package == served[0].Package })
-		if excluded && !known && (k.Key.Kind == symid.KindBuildID || k.Key.Kind == symid.KindMachO) {
+		canHaveSources := k.Key.Kind == symid.KindBuildID || k.Key.Kind == symid.KindMachO
+		if excluded && !known && canHaveSources {
 			a.programs = append(a.programs, served[0])
 		}
 	case excluded:
 		return Guest, owner
 	case len(served) > 0:
-		ch.succession = succession
-		return a.compare(ch, file, served[0]), served[0]
+		sel.ownerOrder = succession
+		return a.compare(sel, file, served[0]), served[0]
 	}
 	return Unopposed, catalog.Candidate{}
 }
 
 // unchanged reports whether the product has the file already.
 func (a *Admission) unchanged(key symid.IndexKey, file catalog.Candidate) bool {
-	for product := range holders(a.tx, [][]byte{append(schema.RankPrefix(key, file.Rank), file.Digest[:]...)}) {
+	for product := range goodFilesWith(a.tx, [][]byte{append(schema.RankPrefix(key, file.Rank), file.Digest[:]...)}) {
 		return product == a.p.Product // if an older package is from another product, the id is shared
 	}
 	return false
 }
 
-// compare returns the standing of a file that is no guest with the file that is served so far.
-func (a *Admission) compare(ch *choice, file, served catalog.Candidate) Standing {
-	ours, theirs := ch.describe(file), ch.describe(served)
-	ours.limit, ours.guest = a.p.LimitedTo, false
+// compare returns the standing of an unrestricted file relative to the file that is currently served.
+func (a *Admission) compare(sel *selector, file, served catalog.Candidate) Standing {
+	ours, theirs := sel.describe(file), sel.describe(served)
+	ours.limit, ours.restricted = a.p.LimitedTo, false
 	switch {
 	case ours.product == theirs.product || ours.quality != theirs.quality:
 		return Unopposed
-	case ch.prefers(ours, theirs) && ours.Rank <= theirs.Rank+nearRanks:
+	case sel.prefers(ours, theirs) && ours.Rank <= theirs.Rank+nearRanks:
 		return Precedes
-	case ch.prefers(theirs, ours) && theirs.Rank <= ours.Rank+nearRanks:
+	case sel.prefers(theirs, ours) && theirs.Rank <= ours.Rank+nearRanks:
 		return Yields
 	}
 	return Unopposed
 }
 
-// addSource finds a source file that differs from the file that the owner of one of the programs has.
+// addSource returns Guest if the owner of one of the copied binaries has different content at the same source path.
 func (a *Admission) addSource(key symid.Key, d catalog.Digest) (Standing, catalog.Candidate) {
 	for _, program := range a.programs {
-		for product, c := range holders(a.tx, [][]byte{schema.KeyPrefix(schema.StoredKey(program.Package, key))}) {
+		for product, c := range goodFilesWith(a.tx, [][]byte{schema.KeyPrefix(schema.StoredKey(program.Package, key))}) {
 			if c.Digest != d && a.p.LimitedTo.Excludes(product) {
 				return Guest, c
 			}
@@ -118,8 +120,9 @@ func (a *Admission) addSource(key symid.Key, d catalog.Digest) (Standing, catalo
 	return Unopposed, catalog.Candidate{}
 }
 
-// succeed computes the succession of a key. It returns a file of the owner, unless that is the product of the package.
-func (a *Admission) succeed(key symid.IndexKey, module [][]byte, first string) (owner catalog.Candidate) {
+// updateOwnerOrder computes the order of ownership for a key, and stores it in a.Successions if the key is shared. It returns one
+// of the owner's files, or the zero value if the package's own product is the owner.
+func (a *Admission) updateOwnerOrder(key symid.IndexKey, module [][]byte, first string) (owner catalog.Candidate) {
 	a.checked[key] = true
 	products := schema.Succession(a.tx, key)
 	files := a.earliestFiles(module, products)
@@ -129,15 +132,18 @@ func (a *Admission) succeed(key symid.IndexKey, module [][]byte, first string) (
 		}
 	}
 	recorded := products != nil
-	if !recorded && a.wasGoodBeside(files) {
+	if !recorded && a.coexistedWith(files) {
 		files[a.p.Product] = catalog.Candidate{VerdictIndex: a.p.VerdictIndex}
 	}
-	lacks := func(product string) bool { _, has := files[product]; return !has }
-	if !recorded && !lacks(first) {
+	hasFile := func(product string) bool {
+		_, ok := files[product]
+		return ok
+	}
+	if !recorded && hasFile(first) {
 		products = []string{first}
 	}
 	if a.p.State != catalog.StateTrashed || !slices.Contains(products, a.p.Product) { // undeleting restores the former order
-		products = slices.DeleteFunc(products, lacks)
+		products = slices.DeleteFunc(products, func(product string) bool { return !hasFile(product) })
 	}
 	for _, product := range append(a.bySeniority(files), a.p.Product) {
 		if !slices.Contains(products, product) {
@@ -148,7 +154,7 @@ func (a *Admission) succeed(key symid.IndexKey, module [][]byte, first string) (
 		a.Successions[key] = products
 	}
 	for _, product := range products[:slices.Index(products, a.p.Product)] {
-		if !lacks(product) {
+		if hasFile(product) {
 			return files[product]
 		}
 	}
@@ -159,13 +165,14 @@ func (a *Admission) succeed(key symid.IndexKey, module [][]byte, first string) (
 // known, it stops when it has any file of each.
 func (a *Admission) earliestFiles(module [][]byte, known []string) map[string]catalog.Candidate {
 	files, missing := map[string]catalog.Candidate{}, len(known)
-	for product, c := range holders(a.tx, module) {
+	for product, c := range goodFilesWith(a.tx, module) {
 		earlier, seen := files[product]
 		if !seen || c.VerdictIndex < earlier.VerdictIndex {
 			files[product] = c
 		}
 		if !seen && slices.Contains(known, product) {
-			if missing--; missing == 0 {
+			missing--
+			if missing == 0 {
 				break
 			}
 		}
@@ -173,13 +180,17 @@ func (a *Admission) earliestFiles(module [][]byte, known []string) map[string]ca
 	return files
 }
 
-// wasGoodBeside reports whether the package is in the trash, and was good together with all files before successions were recorded.
-func (a *Admission) wasGoodBeside(files map[string]catalog.Candidate) bool {
+// coexistedWith reports whether the package is being undeleted, predates ownership records, and was served at the same time as all
+// the given files. It then regains its original place in the order of ownership.
+func (a *Admission) coexistedWith(files map[string]catalog.Candidate) bool {
 	if !a.early || a.p.State != catalog.StateTrashed {
 		return false
 	}
 	for product, c := range files {
-		if product == a.p.Product && c.VerdictIndex < a.p.VerdictIndex || product != a.p.Product && visiblePackage(a.tx, c.Package).Terminal >= a.p.TrashedAt {
+		if product == a.p.Product && c.VerdictIndex < a.p.VerdictIndex {
+			return false // an older package already determines the product's place
+		}
+		if product != a.p.Product && visiblePackage(a.tx, c.Package).Terminal >= a.p.TrashedAt {
 			return false
 		}
 	}
@@ -190,7 +201,8 @@ func (a *Admission) wasGoodBeside(files map[string]catalog.Candidate) bool {
 func (a *Admission) bySeniority(files map[string]catalog.Candidate) []string {
 	index := map[string]uint64{}
 	for product, c := range files {
-		if index[product] = c.VerdictIndex; c.Package != "" && len(files) > 1 {
+		index[product] = c.VerdictIndex
+		if c.Package != "" && len(files) > 1 {
 			index[product] = since(a.tx, c)
 		}
 	}

@@ -9,160 +9,173 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// This file decides which file a reader gets if products share an id: the best one of the products that it may read. But if it
-// reads the owner of the id, it gets no guest file, which is a file from a token that must not change the owner.
+// This file selects the file to serve when several products have pushed the same ID. A reader normally gets the best file among
+// the products that it can read.
 //
-// Apply uses this file, so other results need a new feature level. FORMAT.md has the rules, under "Shared ids".
+// There is one exception, which keeps a scoped token from replacing another product's symbols. The first product to push an ID owns
+// it. A file is restricted if it was pushed with a token that has no access to the owner, and readers of the owning product never
+// get such a file. The exported API and FORMAT.md call a restricted file a "guest", and the order of ownership a "succession".
+//
+// The state machine depends on these results, so changing them requires a new feature level.
 
-// nearRanks is the largest difference between the ranks of two forms of the same debug information, such as inside a program and
-// split from it.
+// nearRanks is the largest rank difference between two forms of the same debug info, such as embedded in a binary and split from
+// it.
 const nearRanks = 5
 
 // allRanks is the depth of a search for all files of a key.
 const allRanks = math.MaxInt
 
-// A choice selects among the files of one key for one reader.
-type choice struct {
+// A selector chooses among the files of one key for one reader.
+type selector struct {
 	tx         scopedTx
 	key        symid.IndexKey
-	succession []string                     // nil if no other product has the id
-	gone       func(catalog.PackageID) bool // packages that count as deleted, or nil
+	ownerOrder []string                     // products in order of ownership; nil if only one product has the ID
+	deleted    func(catalog.PackageID) bool // simulates the deletion of packages; may be nil
 
-	owner      string // see ownerOf
+	owner      string // cached by resolveOwner
 	ownerKnown bool
 }
 
-func newChoice(tx scopedTx, key symid.IndexKey) *choice {
-	return &choice{tx: tx, key: key, succession: schema.Succession(tx.Tx, key)}
+func newSelector(tx scopedTx, key symid.IndexKey) *selector {
+	return &selector{tx: tx, key: key, ownerOrder: schema.Succession(tx.Tx, key)}
 }
 
-// files returns the files that the reader may get, down to depth ranks below the highest. It gets the first one.
-func (ch *choice) files(depth int) []catalog.Candidate {
-	files := ch.rows(depth)
+// files returns the files that the reader is allowed to get, down to depth ranks below the highest. The file to serve comes first.
+func (sel *selector) files(depth int) []catalog.Candidate {
+	files := sel.rows(depth)
 	slices.SortFunc(files, better)
-	rival := func(c catalog.Candidate) bool {
+	competes := func(c catalog.Candidate) bool {
 		return c.Digest != files[0].Digest && c.Rank+nearRanks >= files[0].Rank
 	}
-	if ch.succession == nil || !slices.ContainsFunc(files, rival) {
+	if sel.ownerOrder == nil || !slices.ContainsFunc(files, competes) {
 		return files
 	}
-	best, at := ch.describe(files[0]), 0
+	best, at := sel.describe(files[0]), 0
 	for i := 1; i < len(files) && files[i].Rank+nearRanks >= files[0].Rank; i++ {
-		if c := ch.describe(files[i]); ch.prefers(c, best) {
+		if c := sel.describe(files[i]); sel.prefers(c, best) {
 			best, at = c, i
 		}
 	}
 	return slices.Insert(slices.Delete(files, at, at+1), 0, best.Candidate)
 }
 
-func (ch *choice) isGone(id catalog.PackageID) bool { return ch.gone != nil && ch.gone(id) }
+func (sel *selector) isDeleted(id catalog.PackageID) bool {
+	return sel.deleted != nil && sel.deleted(id)
+}
 
-// withholds reports whether the reader must not get a file of a product that it may read.
-func (ch *choice) withholds(c catalog.Candidate) bool {
-	if ch.succession == nil || !ch.isGuest(c) {
+// hides reports whether a file is restricted and the reader can read the product that owns its ID.
+func (sel *selector) hides(c catalog.Candidate) bool {
+	if sel.ownerOrder == nil || !sel.isRestricted(c) {
 		return false
 	}
-	limit := schema.LimitOf(ch.tx.Tx, c.Package)
+	limit := schema.LimitOf(sel.tx.Tx, c.Package)
 	protected := func(product string) bool {
-		return product != "" && limit.Excludes(product) && !ch.tx.scope.Products.Excludes(product)
+		return product != "" && limit.Excludes(product) && !sel.tx.scope.Products.Excludes(product)
 	}
-	return slices.ContainsFunc(ch.succession, protected) && protected(ch.ownerOf(c.Name)) // the second test is expensive
+	return slices.ContainsFunc(sel.ownerOrder, protected) && protected(sel.resolveOwner(c.Name)) // the second test is expensive
 }
 
-func (ch *choice) isGuest(c catalog.Candidate) bool {
-	return schema.IsGuest(ch.tx.Tx, schema.CandidateKey{Rank: c.Rank, Digest: c.Digest, Pkg: c.Package, No: c.File}.Encode(ch.key))
+func (sel *selector) isRestricted(c catalog.Candidate) bool {
+	return schema.IsGuest(sel.tx.Tx, schema.CandidateKey{Rank: c.Rank, Digest: c.Digest, Pkg: c.Package, No: c.File}.Encode(sel.key))
 }
 
-// ownerOf returns the first product of the succession that still has a good file with the id, or else an empty text. name is the
-// name of a file with the key.
-func (ch *choice) ownerOf(name string) string {
-	if ch.ownerKnown {
-		return ch.owner
+// resolveOwner returns the first product in ownerOrder that still has a good file with the ID, or "" if there is none. It caches
+// the result. name is the base name of any file with the key.
+func (sel *selector) resolveOwner(name string) string {
+	if sel.ownerKnown {
+		return sel.owner
 	}
-	ch.ownerKnown = true
-	first := len(ch.succession)
-	for product, c := range holders(ch.tx.Tx, moduleOf(ch.key, name)) {
-		if i := slices.Index(ch.succession[:first], product); i >= 0 && !ch.isGone(c.Package) {
-			first, ch.owner = i, product
+	sel.ownerKnown = true
+	first := len(sel.ownerOrder)
+	for product, c := range goodFilesWith(sel.tx.Tx, moduleOf(sel.key, name)) {
+		if i := slices.Index(sel.ownerOrder[:first], product); i >= 0 && !sel.isDeleted(c.Package) {
+			first, sel.owner = i, product
 		}
 		if first == 0 {
 			break
 		}
 	}
-	return ch.owner
+	return sel.owner
 }
 
-// A contender is a file with the facts that decide between products.
-type contender struct {
+// A comparedFile is a candidate with the attributes needed to compare it with a file of another product.
+type comparedFile struct {
 	catalog.Candidate
-	product string
-	limit   catalog.Limit
-	quality qualities
-	guest   bool
+	product    string
+	limit      catalog.Limit
+	quality    qualities
+	restricted bool
 }
 
-func (ch *choice) describe(c catalog.Candidate) contender {
-	kind, _, list := schema.PeekReport(ch.tx.Bucket(schema.BucketFiles).Get(schema.FileKey(c.Package, c.File)))
+func (sel *selector) describe(c catalog.Candidate) comparedFile {
+	kind, _, list := schema.PeekReport(sel.tx.Bucket(schema.BucketFiles).Get(schema.FileKey(c.Package, c.File)))
 	quality := parseQualities(list)
 	if k := catalog.FileKind(kind); k != catalog.KindPDB && k != catalog.KindPortablePDB { // its sources have their own keys
 		quality &^= hasSources
 	}
-	return contender{c, schema.ProductOf(ch.tx.Tx, c.Package), schema.LimitOf(ch.tx.Tx, c.Package), quality, ch.isGuest(c)}
+	return comparedFile{c, schema.ProductOf(sel.tx.Tx, c.Package), schema.LimitOf(sel.tx.Tx, c.Package), quality, sel.isRestricted(c)}
 }
 
-// separated reports whether validation has not compared two files, so that their ranks may not tell which is better.
-func (c contender) separated(other contender) bool {
-	return c.guest || other.guest || c.limit.Excludes(other.product) || other.limit.Excludes(c.product)
+// validatedSeparately reports whether token scopes kept validation from comparing two files. If so, their ranks may not show which
+// one is better.
+func (c comparedFile) validatedSeparately(other comparedFile) bool {
+	outOfScope := c.limit.Excludes(other.product) || other.limit.Excludes(c.product)
+	return outOfScope || c.restricted || other.restricted
 }
 
-// prefers reports whether readers get c, although best comes first in the order of better.
-func (ch *choice) prefers(c, best contender) bool {
+// prefers reports whether c should be served instead of best, which comes first by rank and age. Richer debug info wins, then a
+// token with access to both products, then the earlier owner.
+func (sel *selector) prefers(c, best comparedFile) bool {
 	switch {
-	case !c.separated(best) || c.Rank+nearRanks < best.Rank:
+	case !c.validatedSeparately(best) || c.Rank+nearRanks < best.Rank:
 		return false
 	case c.quality != best.quality && c.Digest != best.Digest:
 		return c.quality&best.quality == best.quality
 	case c.limit.Excludes(best.product) != best.limit.Excludes(c.product): // a token for both products has precedence
 		return best.limit.Excludes(c.product)
 	case c.product == best.product:
-		return best.guest && !c.guest
+		return best.restricted && !c.restricted
 	}
-	return slices.Index(ch.succession, c.product) < slices.Index(ch.succession, best.product)
+	return slices.Index(sel.ownerOrder, c.product) < slices.Index(sel.ownerOrder, best.product)
 }
 
-// sources removes the source files of a program that the reader must not get, or that yield to the file of a token for both products.
-// Otherwise a copy of the program would be enough to add sources to it. name is the name of the program.
-func (ch *choice) sources(files []catalog.Candidate, name string) []catalog.Candidate {
-	limitOf := func(c catalog.Candidate) catalog.Limit { return schema.LimitOf(ch.tx.Tx, c.Package) }
-	if owner := ch.ownerOf(name); owner != "" && !ch.tx.scope.Products.Excludes(owner) {
+// allowedSources filters the candidates for one source file of a binary, and puts the one to serve first. Readers of the owning
+// product get no sources from tokens without access to it. Otherwise, anyone with a copy of the binary could attach sources to it.
+// name is the base name of the binary.
+func (sel *selector) allowedSources(files []catalog.Candidate, name string) []catalog.Candidate {
+	limitOf := func(c catalog.Candidate) catalog.Limit { return schema.LimitOf(sel.tx.Tx, c.Package) }
+	if owner := sel.resolveOwner(name); owner != "" && !sel.tx.scope.Products.Excludes(owner) {
 		files = slices.DeleteFunc(files, func(c catalog.Candidate) bool { return limitOf(c).Excludes(owner) })
 	}
 	slices.SortFunc(files, better)
 	best := 0
 	for i, c := range files {
-		if c.Digest != files[best].Digest && ch.prefers(ch.describe(c), ch.describe(files[best])) {
+		if c.Digest != files[best].Digest && sel.prefers(sel.describe(c), sel.describe(files[best])) {
 			best = i
 		}
 	}
 	return files[best:]
 }
 
-// amongAliases returns the file to serve for a request that can mean several keys. found is the best file of one of them.
-func amongAliases(tx scopedTx, request []symid.Key, key symid.Key, found catalog.Candidate) catalog.Candidate {
+// bestAmongAliases returns the file to serve for a request that can mean several keys. found is the best file of one of them.
+func bestAmongAliases(tx scopedTx, request []symid.Key, key symid.Key, found catalog.Candidate) catalog.Candidate {
 	for _, other := range request {
 		index := other.Index()
 		if index == key.Index() {
 			continue
 		}
-		ch := newChoice(tx, index)
-		if ch.succession == nil || !slices.ContainsFunc(key.Aliases(), func(k symid.Key) bool { return k.Index() == index }) {
+		sel := newSelector(tx, index)
+		if sel.ownerOrder == nil || !slices.ContainsFunc(key.Aliases(), func(k symid.Key) bool { return k.Index() == index }) {
 			continue
 		}
-		files := ch.files(nearRanks)
-		if len(files) == 0 || key.Kind == symid.KindStore && !other.Means(files[0].Name) {
+		files := sel.files(nearRanks)
+		if len(files) == 0 {
 			continue
 		}
-		if ch.prefers(ch.describe(files[0]), newChoice(tx, key.Index()).describe(found)) {
+		if key.Kind == symid.KindStore && !other.Means(files[0].Name) {
+			continue
+		}
+		if sel.prefers(sel.describe(files[0]), newSelector(tx, key.Index()).describe(found)) {
 			key, found = other, files[0]
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // maxFollowed is the number of deleted files above which a scan of the catalog is cheaper than following each file.
 const maxFollowed = 100_000
 
-// A Deletion has the effects of deleting some packages: the results of Freed and of Needs.Losses.
+// A Deletion describes the effects of deleting packages. It combines the results of Freed and Needs.Losses.
 type Deletion struct {
 	Freed, Shared Space
 	Losses        []Need
@@ -25,7 +25,8 @@ type Deletion struct {
 func (views Views) PlanDeletion(ctx context.Context, ids []catalog.PackageID) (d Deletion, err error) {
 	doomed, files := make(map[catalog.PackageID]bool, len(ids)), 0
 	for _, id := range ids {
-		if doomed[id] = true; files <= maxFollowed {
+		doomed[id] = true
+		if files <= maxFollowed {
 			p, err := views.Package(id)
 			if err != nil {
 				return d, err
@@ -39,17 +40,18 @@ func (views Views) PlanDeletion(ctx context.Context, ids []catalog.PackageID) (d
 	}
 	n.certain = true
 	if files > maxFollowed && len(ids) > 1 {
-		if d.Freed, d.Shared, err = views.Freed(ctx, n.doomed); err == nil {
+		d.Freed, d.Shared, err = views.Freed(ctx, n.doomed)
+		if err == nil {
 			_, err = n.scan(ctx, views)
 		}
 	} else {
-		err = d.follow(ctx, newFollower(views, n), ids)
+		err = d.follow(ctx, newDeletionTracer(views, n), ids)
 	}
 	d.Losses = n.Losses()
 	return d, err
 }
 
-func (d *Deletion) follow(ctx context.Context, f *follower, ids []catalog.PackageID) error {
+func (d *Deletion) follow(ctx context.Context, f *deletionTracer, ids []catalog.PackageID) error {
 	counted := map[catalog.Digest]bool{}
 	for _, id := range ids {
 		err := f.views.eachFile(ctx, id, func(tx *bolt.Tx, k, v []byte) {
@@ -66,6 +68,7 @@ func (d *Deletion) follow(ctx context.Context, f *follower, ids []catalog.Packag
 	return f.findNeeds(ctx)
 }
 
+// addBlob counts a blob as shared if a remaining package references it, and as freed otherwise.
 func (d *Deletion) addBlob(tx *bolt.Tx, blob catalog.Digest, gone func(catalog.PackageID) bool) {
 	c := tx.Bucket(schema.BucketRefs).Cursor()
 	for k, _ := c.Seek(blob[:]); bytes.HasPrefix(k, blob[:]); k, _ = c.Next() {

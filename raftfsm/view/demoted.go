@@ -25,7 +25,7 @@ func (views Views) Demoted(ctx context.Context) (ids []catalog.PackageID, err er
 	if before == 0 {
 		return nil, nil
 	}
-	var limited [][]byte // how the keys of their findings begin
+	var limited [][]byte // finding key prefixes of the packages that scoped tokens have pushed
 	err = views.eachRow(ctx, schema.BucketVisible, func(k, v []byte) {
 		if len(v) > 16 && binary.BigEndian.Uint64(v[8:]) < before {
 			limited = append(limited, append(bytes.Clone(k), v[:8]...))

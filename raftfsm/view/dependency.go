@@ -125,7 +125,7 @@ func (n *Needs) shareDependencies(ctx context.Context, views Views, holders depe
 				continue
 			}
 			p := n.byID[row.ID]
-			if p == nil { // a follower reads only the packages with related files
+			if p == nil { // a deletionTracer reads only the packages with related files
 				p = &goodPackage{id: row.ID, product: product, doomed: n.doomed(row.ID)}
 				n.byID[row.ID] = p
 				n.packages = append(n.packages, p)

@@ -167,7 +167,7 @@ func (s *seeker) find(tx scopedTx, keys []symid.Key) (catalog.Candidate, bool) {
 			}
 		}
 		if s.owners != nil && slices.ContainsFunc(keys, func(other symid.Key) bool { return other != key && s.shared(other) }) {
-			c = amongAliases(tx, keys, key, c)
+			c = bestAmongAliases(tx, keys, key, c)
 		}
 		return c, true
 	}
@@ -187,8 +187,8 @@ func (s *seeker) shared(key symid.Key) bool {
 	return bytes.Equal(k, s.prefix)
 }
 
-// isGuest does the same as schema.IsGuest, but reuses the cursor of the seeker.
-func (s *seeker) isGuest(candidate []byte) bool {
+// isRestricted does the same as schema.IsGuest, but reuses the cursor of the seeker.
+func (s *seeker) isRestricted(candidate []byte) bool {
 	k, _ := s.owners.Seek(candidate)
 	return bytes.Equal(k, candidate)
 }
@@ -214,7 +214,7 @@ func (s *seeker) first(tx scopedTx, key symid.Key) (best catalog.Candidate, foun
 		id := k[len(k)-schema.PackageLen-4 : len(k)-4]
 		if token, index, ok := s.verdict(id); ok && token == binary.BigEndian.Uint64(value) && !tx.skips(k) {
 			c := schema.DecodeCandidate(k, n).Candidate(value, index, catalog.StateGood)
-			if s.owners != nil && (s.isGuest(k) || found && c.Digest != best.Digest) { // the ranks may not decide
+			if s.owners != nil && (s.isRestricted(k) || found && c.Digest != best.Digest) { // the ranks may not decide
 				return firstOfMany(tx, symid.IndexKey(s.prefix[2:]))
 			}
 			if !found || better(c, best) < 0 {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"iter"
+	"math"
 	"strings"
 
 	bolt "go.etcd.io/bbolt"
@@ -13,9 +14,10 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Apply uses this file, so other results need a new feature level.
+// The state machine depends on the results in this file, so changing them requires a new feature level.
 
-// moduleOf returns how the candidate rows of all files with the id of a key begin. name is the name of a file with the key.
+// moduleOf returns the candidate row prefixes of all files that share the ID of a key. name is the base name of any file with the
+// key.
 func moduleOf(index symid.IndexKey, name string) [][]byte {
 	key, _ := symid.ParseIndexKey(index) // AddKeys has checked it
 	named := key
@@ -25,7 +27,7 @@ func moduleOf(index symid.IndexKey, name string) [][]byte {
 	return modulePrefixes(key, append(named.Module(), key))
 }
 
-// modulePrefixes returns how the candidate rows of the keys of a module begin, and the rows of the ELF files that key may describe.
+// modulePrefixes returns the candidate row prefixes for the keys of a module, and for the ELF files that key may refer to.
 func modulePrefixes(key symid.Key, module []symid.Key) (prefixes [][]byte) {
 	for _, k := range distinct(module) {
 		prefixes = append(prefixes, schema.KeyPrefix(k.Index()))
@@ -39,19 +41,22 @@ func modulePrefixes(key symid.Key, module []symid.Key) (prefixes [][]byte) {
 	return prefixes
 }
 
-// holders returns the good files whose rows begin with one of the prefixes, each with its product, and some of them twice. It begins
-// with a few packages of each blob, so that a search for a product need not read the years in which another one was unchanged.
-func holders(tx *bolt.Tx, prefixes [][]byte) iter.Seq2[string, catalog.Candidate] {
+// goodFilesWith yields the product and file of every served candidate row with one of the prefixes, possibly twice. Callers
+// usually stop early, and an unchanged file may be in thousands of packages. So the first pass visits only a few packages per
+// blob, and a second pass visits all of them if any were skipped.
+func goodFilesWith(tx *bolt.Tx, prefixes [][]byte) iter.Seq2[string, catalog.Candidate] {
 	return func(yield func(string, catalog.Candidate) bool) {
 		c := tx.Bucket(schema.BucketCandidates).Cursor()
-		for pass, skipped := 0, false; pass == 0 || pass == 1 && skipped; pass++ {
+		for _, limit := range []int{maxPerDigest, math.MaxInt} {
+			skipped := false
 			for _, prefix := range prefixes {
 				for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); {
 					blob := k[:len(k)-schema.PackageLen-4]
-					for good := 0; bytes.HasPrefix(k, blob) && (pass > 0 || good < maxPerDigest); k, v = c.Next() {
+					for good := 0; bytes.HasPrefix(k, blob) && good < limit; k, v = c.Next() {
 						row := schema.DecodeCandidate(k, len(k)-schema.CandidateTail)
 						if token, index, ok := schema.Visible(tx, candidatePackage(k)); ok && token == binary.BigEndian.Uint64(v) {
-							if good++; !yield(schema.ProductOf(tx, row.Pkg), row.Candidate(v, index, catalog.StateGood)) {
+							good++
+							if !yield(schema.ProductOf(tx, row.Pkg), row.Candidate(v, index, catalog.StateGood)) {
 								return
 							}
 						}
@@ -61,6 +66,9 @@ func holders(tx *bolt.Tx, prefixes [][]byte) iter.Seq2[string, catalog.Candidate
 						k, v = c.Seek(append(bytes.Clone(blob), 0xff))
 					}
 				}
+			}
+			if !skipped {
+				return
 			}
 		}
 	}

@@ -43,17 +43,17 @@ func goodCandidates(tx scopedTx, key symid.IndexKey, depth int) []catalog.Candid
 	if symid.Kind(key[0]) == symid.KindSource {
 		return slices.SortedFunc(slices.Values(lookupSource(tx, key)), better)
 	}
-	return newChoice(tx, key).files(depth)
+	return newSelector(tx, key).files(depth)
 }
 
 // lookupRows returns the candidates for a key as the rows contain it.
 func lookupRows(tx scopedTx, key symid.IndexKey) []catalog.Candidate {
-	return (&choice{tx: tx, key: key}).rows(allRanks)
+	return (&selector{tx: tx, key: key}).rows(allRanks)
 }
 
 // rows returns the files that the reader may get, in the order of their rows, down to depth ranks below the first one.
-func (ch *choice) rows(depth int) (found []catalog.Candidate) {
-	tx, key := ch.tx, ch.key
+func (sel *selector) rows(depth int) (found []catalog.Candidate) {
+	tx, key := sel.tx, sel.key
 	prefix := schema.KeyPrefix(key)
 	c := tx.candidates(prefix)
 	var digest catalog.Digest
@@ -67,7 +67,7 @@ func (ch *choice) rows(depth int) (found []catalog.Candidate) {
 			rank, digest, same = row.Rank, row.Digest, 0
 		}
 		if token, index, ok := schema.Visible(tx.Tx, k[len(k)-schema.PackageLen-4:len(k)-4]); ok && token == binary.BigEndian.Uint64(v) {
-			if file := row.Candidate(v, index, catalog.StateGood); !ch.isGone(file.Package) && !ch.withholds(file) {
+			if file := row.Candidate(v, index, catalog.StateGood); !sel.isDeleted(file.Package) && !sel.hides(file) {
 				found = append(found, file)
 				same++
 			}

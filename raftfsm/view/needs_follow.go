@@ -15,8 +15,9 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// A follower fills Needs as scan does, but reads only the rows that have to do with the files of the doomed packages.
-type follower struct {
+// A deletionTracer computes the same Needs as a full scan, but reads only the rows related to the packages that are about to be
+// deleted ("doomed").
+type deletionTracer struct {
 	*Needs
 	views   Views
 	sources *sourceSets
@@ -29,19 +30,19 @@ type follower struct {
 	dwz     [][]byte                        // build ids, in hex, of files at risk that may be dwz files
 }
 
-// A doomedKey has the facts about a doomed file that its key lacks.
+// A doomedKey holds the attributes of a doomed file that cannot be derived from its key.
 type doomedKey struct {
 	pdb      symid.DebugID // that a PE image names
 	mayBeDWZ bool
 }
 
-func newFollower(views Views, n *Needs) *follower {
-	return &follower{Needs: n, views: views, sources: newSourceSets(), read: map[*goodPackage]bool{}, covers: map[[2]*goodPackage]bool{},
+func newDeletionTracer(views Views, n *Needs) *deletionTracer {
+	return &deletionTracer{Needs: n, views: views, sources: newSourceSets(), read: map[*goodPackage]bool{}, covers: map[[2]*goodPackage]bool{},
 		keys: map[symid.IndexKey]doomedKey{}, images: map[symid.Module]symid.IndexKey{}, related: map[symid.IndexKey]bool{}}
 }
 
 // packageOf returns a good package, or nil.
-func (f *follower) packageOf(tx *bolt.Tx, id []byte) *goodPackage {
+func (f *deletionTracer) packageOf(tx *bolt.Tx, id []byte) *goodPackage {
 	if p := f.byID[catalog.PackageID(id)]; p != nil {
 		return p
 	}
@@ -52,7 +53,7 @@ func (f *follower) packageOf(tx *bolt.Tx, id []byte) *goodPackage {
 }
 
 // addDoomed adds the keys in the row of a doomed file.
-func (f *follower) addDoomed(tx *bolt.Tx, k, v []byte) {
+func (f *deletionTracer) addDoomed(tx *bolt.Tx, k, v []byte) {
 	p := f.packageOf(tx, k[:schema.PackageLen])
 	summary, ok := summarize(k, v)
 	if p == nil || !ok {
@@ -73,24 +74,33 @@ func (f *follower) addDoomed(tx *bolt.Tx, k, v []byte) {
 		if key.Key.Kind == symid.KindPE {
 			f.images[summary.pdb] = index
 		}
-		if !f.hasTwin(tx, p, summary, schema.CandidateKey{Rank: key.Rank, Digest: row.Digest, Pkg: p.id, No: int(summary.no)}.Encode(index)) {
+		if !f.hasKeptCopy(tx, p, summary, schema.CandidateKey{Rank: key.Rank, Digest: row.Digest, Pkg: p.id, No: int(summary.no)}.Encode(index)) {
 			f.keys[index] = facts
 		}
 	}
 }
 
-// hasTwin reports whether a package that stays gives the same readers the same file as a candidate row of p. Then nobody loses
-// anything, and the thousands of other packages with an unchanged file need not be read. Later packages come first.
-func (f *follower) hasTwin(tx *bolt.Tx, p *goodPackage, file fileSummary, row []byte) bool {
+// hasKeptCopy reports whether a remaining package serves the file in one of p's candidate rows to the same readers. If so,
+// deleting p loses nothing, and the other packages with that file need not be read. It tries newer packages first.
+func (f *deletionTracer) hasKeptCopy(tx *bolt.Tx, p *goodPackage, file fileSummary, row []byte) bool {
 	same, c := row[:len(row)-schema.PackageLen-4], tx.Bucket(schema.BucketCandidates).Cursor()
 	for _, step := range []func() (k, v []byte){c.Next, c.Prev} {
 		c.Seek(row)
 		for k, v := step(); bytes.HasPrefix(k, same); k, v = step() {
 			q := f.packageOf(tx, candidatePackage(k))
-			if q == nil || q.doomed || q.product != p.product || q.limit != p.limit && q.limit != "" || schema.IsGuest(tx, k) && !schema.IsGuest(tx, row) {
+			if q == nil || q.doomed || q.product != p.product {
 				continue
 			}
-			if twin, ok := f.offerOf(tx, k, v); ok && twin.quality&file.quality == file.quality && (file.quality&hasSources == 0 || f.hasSourcesOf(tx, q, p)) {
+			otherScope := q.limit != p.limit && q.limit != ""
+			moreRestricted := schema.IsGuest(tx, k) && !schema.IsGuest(tx, row)
+			if otherScope || moreRestricted {
+				continue
+			}
+			kept, ok := f.offerOf(tx, k, v)
+			if !ok || kept.quality&file.quality != file.quality {
+				continue
+			}
+			if file.quality&hasSources == 0 || f.hasSourcesOf(tx, q, p) {
 				return true
 			}
 		}
@@ -99,18 +109,29 @@ func (f *follower) hasTwin(tx *bolt.Tx, p *goodPackage, file fileSummary, row []
 }
 
 // hasSourcesOf reports whether q has all source files of its programs, or at least the paths that p has.
-func (f *follower) hasSourcesOf(tx *bolt.Tx, q, p *goodPackage) bool {
+func (f *deletionTracer) hasSourcesOf(tx *bolt.Tx, q, p *goodPackage) bool {
 	pair := [2]*goodPackage{q, p}
 	if _, known := f.covers[pair]; !known {
-		f.readSources(tx, p)
-		f.readSources(tx, q)
-		have := map[uint64]bool{}
-		f.covers[pair] = p.sources == nil || q.hasAllSources() || q.sources != nil && q.sources.addTo(have) && !p.sources.addTo(have)
+		f.loadSources(tx, p)
+		f.loadSources(tx, q)
+		f.covers[pair] = p.sources == nil || q.hasAllSources() || containsAllPaths(q.sources, p.sources)
 	}
 	return f.covers[pair]
 }
 
-func (f *follower) readSources(tx *bolt.Tx, p *goodPackage) {
+// containsAllPaths reports whether set, which may be nil, contains every path in subset.
+func containsAllPaths(set, subset *sourceSet) bool {
+	if set == nil {
+		return false
+	}
+	paths := map[uint64]bool{}
+	set.addTo(paths)
+	foundNew := subset.addTo(paths)
+	return !foundNew
+}
+
+// loadSources sets p.sources and p.lacksSources the first time it is called for a package.
+func (f *deletionTracer) loadSources(tx *bolt.Tx, p *goodPackage) {
 	if f.read[p] {
 		return
 	}
@@ -129,7 +150,7 @@ func (f *follower) readSources(tx *bolt.Tx, p *goodPackage) {
 }
 
 // offerOf reads a candidate row, and its package and file. It returns false if the row is not served.
-func (f *follower) offerOf(tx *bolt.Tx, k, v []byte) (offer, bool) {
+func (f *deletionTracer) offerOf(tx *bolt.Tx, k, v []byte) (offer, bool) {
 	file := k[len(k)-schema.PackageLen-4:]
 	p := f.packageOf(tx, candidatePackage(k))
 	if p == nil || p.token != binary.BigEndian.Uint64(v) {
@@ -140,7 +161,7 @@ func (f *follower) offerOf(tx *bolt.Tx, k, v []byte) (offer, bool) {
 }
 
 // eachKey calls visit with the offers for each of some keys, in the order of the catalog.
-func (f *follower) eachKey(ctx context.Context, keys []symid.IndexKey, visit func(*bolt.Tx, symid.Key, []offer)) (err error) {
+func (f *deletionTracer) eachKey(ctx context.Context, keys []symid.IndexKey, visit func(*bolt.Tx, symid.Key, []offer)) (err error) {
 	slices.SortFunc(keys, func(a, b symid.IndexKey) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
 	for i := 0; i < len(keys) && err == nil; i++ {
 		err = f.views.read(func(tx *bolt.Tx) error {
@@ -161,16 +182,23 @@ func (f *follower) eachKey(ctx context.Context, keys []symid.IndexKey, visit fun
 }
 
 // findNeeds finds the keys that are at risk, then the packages that want their modules, and then connects both.
-func (f *follower) findNeeds(ctx context.Context) error {
+func (f *deletionTracer) findNeeds(ctx context.Context) error {
 	var atRisk []symid.IndexKey
 	err := f.eachKey(ctx, slices.Collect(maps.Keys(f.keys)), func(tx *bolt.Tx, key symid.Key, offers []offer) {
 		before := len(f.atRisk)
-		if f.addRisks(tx, key, offers); len(f.atRisk) > before {
+		f.addRisks(tx, key, offers)
+		if len(f.atRisk) > before {
 			atRisk = append(atRisk, key.Index())
 			f.addRelated(tx, key)
 		}
 	})
-	if err = cmp.Or(err, f.eachKey(ctx, slices.Collect(maps.Keys(f.related)), f.addWants), f.addLinks(ctx)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := f.eachKey(ctx, slices.Collect(maps.Keys(f.related)), f.addWants); err != nil {
+		return err
+	}
+	if err := f.addLinks(ctx); err != nil {
 		return err
 	}
 	if len(atRisk) == 0 {
@@ -191,12 +219,12 @@ func (f *follower) findNeeds(ctx context.Context) error {
 }
 
 // addRisks completes the offers, and calls Needs.addRisks.
-func (f *follower) addRisks(tx *bolt.Tx, key symid.Key, offers []offer) {
+func (f *deletionTracer) addRisks(tx *bolt.Tx, key symid.Key, offers []offer) {
 	sources := slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.doomed && o.quality&hasSources != 0 })
 	c := tx.Bucket(schema.BucketFindings).Cursor()
 	for i, o := range offers {
 		if sources && o.quality&hasSources != 0 {
-			f.readSources(tx, o.pkg)
+			f.loadSources(tx, o.pkg)
 		}
 		prefix := schema.FindingPrefix(o.pkg.id, o.pkg.token, int(o.no))
 		for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
@@ -209,7 +237,7 @@ func (f *follower) addRisks(tx *bolt.Tx, key symid.Key, offers []offer) {
 }
 
 // addRelated adds the keys of all files that may belong to the module of a key.
-func (f *follower) addRelated(tx *bolt.Tx, key symid.Key) {
+func (f *deletionTracer) addRelated(tx *bolt.Tx, key symid.Key) {
 	if f.lengths == nil {
 		f.lengths = keyLengths(tx)
 	}
@@ -224,7 +252,9 @@ func (f *follower) addRelated(tx *bolt.Tx, key symid.Key) {
 	for _, start := range starts {
 		for _, n := range f.lengths[start.Kind] {
 			if int(n) > len(start.ID)+1 {
-				prefixes = append(prefixes, append(append(binary.BigEndian.AppendUint16(nil, n), byte(start.Kind)), start.ID...))
+				prefix := binary.BigEndian.AppendUint16(nil, n)
+				prefix = append(prefix, byte(start.Kind))
+				prefixes = append(prefixes, append(prefix, start.ID...))
 			}
 		}
 	}
@@ -238,9 +268,9 @@ func (f *follower) addRelated(tx *bolt.Tx, key symid.Key) {
 	}
 }
 
-// addOldImages adds the images of a PDB that an early version has validated. These lack the key with the id of their PDB, so only
-// a doomed copy or their name leads to them.
-func (f *follower) addOldImages(tx *bolt.Tx, pdb symid.Key, hasImage bool) {
+// addOldImages adds the PE images of a PDB that were validated by early symkeep versions. These images have no key with the PDB's
+// ID, so they can only be found by name or through a doomed copy.
+func (f *deletionTracer) addOldImages(tx *bolt.Tx, pdb symid.Key, hasImage bool) {
 	if image, ok := f.images[pdb.AppendModules(nil, false)[0]]; ok {
 		f.related[image], hasImage = true, true
 	}
@@ -249,7 +279,8 @@ func (f *follower) addOldImages(tx *bolt.Tx, pdb symid.Key, hasImage bool) {
 		name := symid.SymStem(pdb.Name) + extension
 		for k, _ := c.Seek(schema.NamePrefix(name)); !hasImage && bytes.HasPrefix(k, schema.NamePrefix(name)); k, _ = c.Next() {
 			key := schema.DecodeName(k, len(name)).Key()
-			if hasImage = symid.Kind(key[0]) == symid.KindBuildID; !hasImage { // from this package on, images have that key
+			hasImage = symid.Kind(key[0]) == symid.KindBuildID
+			if !hasImage { // from this package on, images have that key
 				f.related[key] = true
 			}
 		}
@@ -266,7 +297,7 @@ func keyLengths(tx *bolt.Tx) map[symid.Kind][]uint16 {
 }
 
 // addLinks adds the links to dwz files that are at risk. No index has them, so it searches the findings.
-func (f *follower) addLinks(ctx context.Context) error {
+func (f *deletionTracer) addLinks(ctx context.Context) error {
 	if len(f.dwz) == 0 {
 		return nil
 	}

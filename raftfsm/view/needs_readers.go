@@ -10,7 +10,8 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// ReaderLimits returns the different limits of the tokens and rules of readers. Expired tokens count, because people renew them.
+// ReaderLimits returns the distinct product scopes of all reader tokens and CI job rules. It includes expired tokens, because they
+// are often renewed.
 func (views Views) ReaderLimits() (limits []catalog.Limit, err error) {
 	add := func(s catalog.Scope) {
 		if len(s.Products) > 0 {
@@ -32,17 +33,22 @@ func (views Views) ReaderLimits() (limits []catalog.Limit, err error) {
 	return slices.CompactFunc(limits, slices.Equal), err
 }
 
-// readersOf returns the limits of the readers that may lose one of the offers, beginning with no limit. If the cluster can limit
-// readers, each product counts as a limit, because its team may get a token tomorrow.
+// readersOf returns the scopes of the readers that could lose one of the files, starting with the unscoped reader. If reading
+// requires a token, each product also counts as a scope, because a token for it can be created at any time.
 func (n *Needs) readersOf(tx *bolt.Tx, key symid.IndexKey, offers []offer) []catalog.Limit {
 	readers := []catalog.Limit{nil}
-	if !n.closed || schema.Succession(tx, key) == nil && !slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.product != offers[0].pkg.product }) {
+	if !n.closed {
+		return readers
+	}
+	severalProducts := slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.product != offers[0].pkg.product })
+	if !severalProducts && schema.Succession(tx, key) == nil {
 		return readers
 	}
 	var losing []string
 	for _, o := range offers {
 		if o.pkg.doomed && !slices.Contains(losing, o.pkg.product) {
-			losing, readers = append(losing, o.pkg.product), append(readers, catalog.Limit{o.pkg.product})
+			losing = append(losing, o.pkg.product)
+			readers = append(readers, catalog.Limit{o.pkg.product})
 		}
 	}
 	for _, limit := range n.limits {
@@ -53,34 +59,35 @@ func (n *Needs) readersOf(tx *bolt.Tx, key symid.IndexKey, offers []offer) []cat
 	return readers
 }
 
-// offersFor returns the offers that a reader may get. It gets the first one now, and the first one that stays after the deletion.
-// offers has the order of better.
+// offersFor filters offers, which must be sorted with better, down to the files that a reader is allowed to get. The first result
+// is served now. The first result from a remaining package will be served after the deletion.
 func (n *Needs) offersFor(tx *bolt.Tx, key symid.IndexKey, reader catalog.Limit, offers []offer) []offer {
-	now := newChoice(scopedTx{tx, catalog.Scope{Products: reader}}, key)
-	if reader == nil && now.succession == nil {
+	now := newSelector(scopedTx{tx, catalog.Scope{Products: reader}}, key)
+	if reader == nil && now.ownerOrder == nil {
 		return offers
 	}
 	offers = slices.DeleteFunc(slices.Clone(offers), func(o offer) bool { return reader.Excludes(o.pkg.product) })
-	if now.succession == nil || len(offers) == 0 {
+	if now.ownerOrder == nil || len(offers) == 0 {
 		return offers
 	}
 	if !n.certain { // if one doomed package stays, its product still owns the id
-		now.ownerOf(string(offers[0].name))
+		now.resolveOwner(string(offers[0].name))
 	}
 	later := *now
-	later.gone = n.doomed
+	later.deleted = n.doomed
 	served := now.files(nearRanks)
 	if len(served) == 0 {
 		return nil
 	}
 	offers = slices.DeleteFunc(offers, func(o offer) bool {
 		if o.pkg.doomed {
-			return now.withholds(o.candidate())
+			return now.hides(o.candidate())
 		}
-		return later.withholds(o.candidate())
+		return later.hides(o.candidate())
 	})
 	if next := later.files(nearRanks); len(next) > 0 {
-		moveToFront(offers[max(0, slices.IndexFunc(offers, func(o offer) bool { return !o.pkg.doomed })):], next[0])
+		firstKept := slices.IndexFunc(offers, func(o offer) bool { return !o.pkg.doomed })
+		moveToFront(offers[max(0, firstKept):], next[0])
 	}
 	moveToFront(offers, served[0])
 	return offers

@@ -78,7 +78,8 @@ func storedBlock(tx *bolt.Tx, mark []byte) schema.PurgeBlock {
 	return schema.DecodePurgeBlock(b.Get(mark))
 }
 
-// purgedRow returns the row of a package if it is pending and somebody has purged it, and otherwise nil.
+// purgedRow returns the row of a package that was purged on request and is waiting for a Sweep. It returns nil for all other
+// packages.
 func purgedRow(tx *bolt.Tx, pending map[catalog.PackageID]bool, id catalog.PackageID) *schema.PackageRow {
 	if pending[id] {
 		if r, err := schema.PackageByID(tx, id); err == nil && r.PurgedOnRequest() {

@@ -9,7 +9,7 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// ProductRow says how current the acceptances and the lasting gaps of a product are.
+// ProductRow returns the log indexes up to which a product's accepted and recorded gaps are current.
 func (views Views) ProductRow(product string) (row schema.ProductRow, err error) {
 	err = views.viewReleases(func(b *bolt.Bucket) { row = schema.ProductByName(b, product) })
 	return row, err
@@ -44,7 +44,7 @@ func (views Views) eachReleaseRow(prefix []byte, f func(rest, v []byte)) error {
 	})
 }
 
-// viewReleases does not call f below the feature level of the bucket.
+// viewReleases calls f with the releases bucket, unless the feature level is too low for that bucket to exist.
 func (views Views) viewReleases(f func(*bolt.Bucket)) error {
 	return views.read(func(tx *bolt.Tx) error {
 		if b := tx.Bucket(schema.BucketReleases); b != nil {

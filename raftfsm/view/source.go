@@ -35,7 +35,7 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 	}
 	seen := map[catalog.PackageID]bool{}
 	earliest := map[string]catalog.Candidate{} // copy of the program, for each limit of a token
-	var shared *choice
+	var shared *selector
 	name := ""
 	for _, program := range programs(asked) {
 		prefix := schema.KeyPrefix(program.Index())
@@ -49,7 +49,7 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 			}
 			seen[id] = true
 			if shared == nil {
-				shared, name = newChoice(tx, program.Index()), string(v[8:])
+				shared, name = newSelector(tx, program.Index()), string(v[8:])
 			}
 			limit := strings.Join(schema.LimitOf(tx.Tx, id), "\x00")
 			if first, ok := earliest[limit]; !ok || index < first.VerdictIndex {
@@ -58,8 +58,8 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 			found = append(found, lookupRows(tx, schema.StoredKey(id, asked))...)
 		}
 	}
-	if len(found) > 0 && shared.succession != nil {
-		return shared.sources(found, name)
+	if len(found) > 0 && shared.ownerOrder != nil {
+		return shared.allowedSources(found, name)
 	}
 	if len(earliest) < 2 {
 		return found
@@ -70,7 +70,7 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 	return withinLimits(tx.Tx, found, owner.Package)
 }
 
-// withinLimits is choice.sources for an id without a succession. It removes the source files from tokens that must not change the owner of the program. Otherwise a copy of the
+// withinLimits is selector.allowedSources for an id without a succession. It removes the source files from tokens that must not change the owner of the program. Otherwise a copy of the
 // program would be enough to add sources to it. If a token without a limit pushed the source file, its product counts as an
 // owner, too.
 func withinLimits(tx *bolt.Tx, files []catalog.Candidate, owner catalog.PackageID) []catalog.Candidate {

@@ -150,7 +150,7 @@ func (p program) build(ctx context.Context, dir, source, script string) error {
 	return write("built", inputs)
 }
 
-// dump lets a bug crash, unless its dump exists.
+// dump triggers a bug to produce a crash dump, unless the dump already exists.
 func (p program) dump(ctx context.Context, path string, wine *crashes.Wine, bug, run string) (err error) {
 	if _, err := os.Stat(path); err == nil {
 		return nil
@@ -166,8 +166,11 @@ func (p program) dump(ctx context.Context, path string, wine *crashes.Wine, bug,
 	}
 	end := cmd.Run()
 	cores, err := filepath.Glob(filepath.Join(cmd.Dir, "core*"))
-	if err = cmp.Or(err, ctx.Err()); err != nil || len(cores) != 1 {
-		return fmt.Errorf("%s: %d dumps, wanted one: set kernel.core_pattern to core: %v", bug, len(cores), cmp.Or(err, end))
+	if err == nil {
+		err = ctx.Err()
+	}
+	if err != nil || len(cores) != 1 {
+		return fmt.Errorf("%s: %d dumps, expected one: set kernel.core_pattern to core: %v", bug, len(cores), cmp.Or(err, end))
 	}
 	return os.Rename(cores[0], path)
 }

@@ -29,19 +29,19 @@ type Score struct {
 
 	Dumps     int
 	WithCause int // dumps that show a kind of cause
-	Named     int // those for which the answer has that kind
+	Named     int // those for which the response has that kind
 	Wrong     int // dumps with a wrong kind, message or location that is not marked as a guess
 
 	WithMessage int // dumps that contain the message of their bug
-	Shown       int // those for which the answer shows it
+	Shown       int // those for which the response shows it
 
 	Faults []string // one line for each result that is not ideal
 }
 
-// Add counts the answer for the dumps of some bugs. It fails if a dump is in no group.
-func (s *Score) Add(bugs []Bug, answer api.CrashGroups) error {
+// Add counts the response for the dumps of some bugs. It fails if a dump is in no group.
+func (s *Score) Add(bugs []Bug, response api.CrashGroups) error {
 	groupOf, crashOf := map[string]int{}, map[string]api.GroupedCrash{}
-	for i, g := range answer.Groups {
+	for i, g := range response.Groups {
 		for _, c := range g.Crashes {
 			groupOf[c.File], crashOf[c.File] = i, c
 		}
@@ -56,7 +56,7 @@ func (s *Score) Add(bugs []Bug, answer api.CrashGroups) error {
 			dumpsIn[i]++
 			s.addDump(bug, dump, crashOf[dump.Path])
 		}
-		s.addBug(bug, dumpsIn, answer.Groups)
+		s.addBug(bug, dumpsIn, response.Groups)
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (s *Score) addDump(bug Bug, dump Dump, got api.GroupedCrash) {
 		wrongLocation := got.Place != dump.Location && got.Guess == ""
 		wrong = wrong || wrongMessage || wrongLocation
 		if got.Place != dump.Location {
-			s.fault(bug, "has the location %q, wanted %q (guess: %q)", got.Place, dump.Location, got.Guess)
+			s.fault(bug, "has the location %q, expected %q (guess: %q)", got.Place, dump.Location, got.Guess)
 		}
 	}
 	s.Wrong += count(wrong)
@@ -81,7 +81,7 @@ func (s *Score) addKind(bug Bug, got api.Cause) bool {
 	s.WithCause += count(want != "")
 	s.Named += count(want != "" && got.Kind == want)
 	if got.Kind != want {
-		s.fault(bug, "has the cause %s, wanted %q", cmp.Or(got.String(), "none"), want)
+		s.fault(bug, "has the cause %s, expected %q", cmp.Or(got.String(), "none"), want)
 	}
 	return got.Kind != "" && got.Kind != want && got.Guess == ""
 }
@@ -92,8 +92,8 @@ func (s *Score) addMessage(bug Bug, dump Dump, got api.Cause) bool {
 	wrong := !correct && got.Message != "" && got.Guess == ""
 	s.WithMessage += count(dump.HasMessage)
 	s.Shown += count(dump.HasMessage && correct)
-	if wrong || dump.HasMessage && !correct {
-		s.fault(bug, "has the message %q, wanted %q", got.Message, bug.Message)
+	if wrong || (dump.HasMessage && !correct) {
+		s.fault(bug, "has the message %q, expected %q", got.Message, bug.Message)
 	}
 	return wrong
 }
@@ -106,14 +106,17 @@ func (s *Score) addBug(bug Bug, dumpsIn map[int]int, groups []api.CrashGroup) {
 			s.fault(bug, "has only %d dumps in %s %q", dumpsIn[i], g.Signature.Shared, g.Signature.Frames)
 		}
 		if dumpsIn[i] < len(g.Crashes) {
-			alone, silent = false, silent || g.SeveralBugs == ""
+			alone = false
+			silent = silent || g.SeveralBugs == ""
 			s.fault(bug, "shares %q, with the notice %q", g.Signature.Frames, g.SeveralBugs)
 		} else if g.SeveralBugs != "" {
 			s.Alarmed++
 			s.fault(bug, "has the needless notice %q", g.SeveralBugs)
 		}
 	}
-	s.Bugs, s.Alone, s.Silent = s.Bugs+1, s.Alone+count(alone), s.Silent+count(silent)
+	s.Bugs++
+	s.Alone += count(alone)
+	s.Silent += count(silent)
 }
 
 func (s *Score) fault(bug Bug, format string, args ...any) {

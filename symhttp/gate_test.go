@@ -164,7 +164,7 @@ func TestForeignProduct(t *testing.T) {
 			if (a.StatusCode == 403) != (status == 403) {
 				t.Errorf("%s %s of product %s = %d %s", r[0], r[1], product, a.StatusCode, a.body)
 			}
-			if status == 403 && !strings.Contains(string(a.body), `for product app, tool and cannot access \"other\"`) && r[0] != "HEAD" {
+			if status == 403 && !strings.Contains(string(a.body), `limited to product app, tool and cannot access \"other\"`) && r[0] != "HEAD" {
 				t.Errorf("%s %s says %s", r[0], r[1], a.body)
 			}
 		}

@@ -19,16 +19,16 @@ const chunkBytes = 64 << 10
 // chunked is the length that fasthttp reports for a body with Transfer-Encoding. Proxies may send any body in this way.
 const chunked = -1
 
-// Receive passes a body of size bytes to read, and returns the result. It refuses the request if Config.MaxUploads are running.
-// what names the body in that error.
+// Receive passes a body of size bytes to read, and returns the result. If Config.MaxUploads are running, it waits for one of them
+// to finish. It rejects the request if that takes too long, or if the server is stopping. what names the body in that error.
 func Receive[T any](rq *Request, what string, size int64, read func(body io.Reader) (T, error)) (answer T, err error) {
-	uploads := rq.Server.uploads
-	select {
-	case uploads <- struct{}{}:
-		defer func() { <-uploads }()
-	default:
-		return answer, fmt.Errorf("%s: this node is busy with %d other uploads: try again later: %w", what, cap(uploads), catalog.ErrUnavailable)
+	s := rq.Server
+	acquired := s.uploads.acquire(s.waits)
+	_ = rq.SetReadDeadline(time.Now().Add(s.cfg.ReadTimeout)) // the wait does not count against the client; fails only if it is gone
+	if !acquired {
+		return answer, fmt.Errorf("%s: this node is busy with %d other uploads: try again later: %w", what, s.cfg.MaxUploads, catalog.ErrUnavailable)
 	}
+	defer s.uploads.release()
 	return ReceiveUnlimited(rq, size, read)
 }
 

@@ -49,8 +49,8 @@ type Config struct {
 	// CommandBytes bounds a proposed command. Default 512 KiB.
 	CommandBytes int64
 
-	// MaxUploads is the number of uploads at a time, 1 to 4096; more are told to
-	// come back. Default 64.
+	// MaxUploads is the number of uploads at a time, 1 to 4096; more wait for
+	// their turn. Default 64.
 	MaxUploads int
 
 	// ReadTimeout limits how long the server waits for the first byte of a client, for the head of a request, and for a body that is

@@ -38,10 +38,10 @@ type Server struct {
 	conns *conns.Conns
 
 	routes    []mountedRoute
-	public    *public       // nil: this is not the public server
-	forPeers  bool          // all clients are members of the cluster
-	uploads   chan struct{} // one element for each running upload
-	expensive sync.Mutex    // see OneAtATime
+	public    *public // nil: this is not the public server
+	forPeers  bool    // all clients are members of the cluster
+	uploads   uploadSlots
+	expensive sync.Mutex // see OneAtATime
 	metrics   *metrics
 
 	// base ends when running requests are cut, waits when a drain begins: a
@@ -92,7 +92,7 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 		return nil, errors.New("http server: a logger and a node are required")
 	}
 	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Handshake: cfg.HandshakeTimeout, Pace: cfg.Pace()})}
-	s.uploads, s.metrics = make(chan struct{}, cfg.MaxUploads), newMetrics()
+	s.uploads, s.metrics = newUploadSlots(cfg), newMetrics()
 	s.base, s.cutBase = context.WithCancel(context.Background())
 	s.waits, s.endWaits = context.WithCancel(s.base)
 	s.http = fasthttp.Server{

@@ -2,7 +2,6 @@ package symhttp_test
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/internal/api"
@@ -385,30 +385,50 @@ func TestUploadReaderEnds(t *testing.T) {
 	}
 }
 
+// TestUploadLimit fills the only upload slot, and then the queue.
 func TestUploadLimit(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	running, finish := make(chan struct{}), make(chan struct{})
-	w.upload = func(upload.Blob, io.Reader) (catalog.Receipt, error) {
-		close(running)
-		<-finish
-		return catalog.Receipt{}, nil
-	}
-	cfg := testConfig()
-	cfg.MaxUploads = 1
-	addr := start(t, cfg, w.public(t))
-	first := dial(t, addr)
-	first.send(t, request("PUT", blobPath(), "Content-Length: 4")+"blob")
-	<-running
-	_, err := client(t, addr).Upload(context.Background(), packageID, blobDigest, 0, 4, strings.NewReader("blob"))
-	if !errors.Is(err, catalog.ErrUnavailable) {
-		t.Errorf("second upload = %v, want %v", err, catalog.ErrUnavailable)
-	}
-	if _, err := client(t, addr).FindFile(t.Context(), "app.dmp", 4, strings.NewReader("app\n")); err != nil {
-		t.Errorf("file to find keys in = %v, want no limit by uploads", err)
-	}
-	close(finish)
-	if a, err := first.receive("PUT"); err != nil || a.StatusCode != http.StatusOK {
-		t.Errorf("first upload = %v, %v, want 200", a.Response, err)
-	}
+	simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		finish := make(chan struct{})
+		w.upload = func(_ upload.Blob, body io.Reader) (catalog.Receipt, error) {
+			_, err := io.ReadAll(body)
+			<-finish
+			return catalog.Receipt{}, err
+		}
+		cfg := testConfig()
+		cfg.MaxUploads = 1
+		cfg.MaxConns = 16 // four uploads may wait
+		addr := start(t, cfg, w.public(t))
+		put := func() *conn {
+			c := dial(t, addr)
+			c.send(t, request("PUT", blobPath(), "Content-Length: 4")+"blob")
+			synctest.Wait()
+			return c
+		}
+		expect := func(what string, c *conn, status int, wait time.Duration) {
+			t.Helper()
+			began := time.Now()
+			response, err := c.receive("PUT")
+			if took := time.Since(began).Round(time.Second); err != nil || response.StatusCode != status || took != wait {
+				t.Errorf("%s = %v, %v after %s, want %d after %s", what, response.Response, err, took, status, wait)
+			}
+		}
+
+		accepted := []*conn{put()}
+		expect("upload that never gets a slot", put(), http.StatusServiceUnavailable, 55*time.Second)
+		for range 4 {
+			accepted = append(accepted, put())
+		}
+		expect("upload beyond the queue", put(), http.StatusServiceUnavailable, 0)
+		finder := client(t, addr)
+		finder.UseDialer(connect)
+		if _, err := finder.FindFile(t.Context(), "app.dmp", 4, strings.NewReader("app\n")); err != nil {
+			t.Errorf("file to find keys in = %v, want no limit by uploads", err)
+		}
+		time.Sleep(40 * time.Second) // longer than the read timeout
+		close(finish)
+		for _, c := range accepted {
+			expect("queued upload", c, http.StatusOK, 0)
+		}
+	})
 }

@@ -61,6 +61,7 @@ type servers struct {
 	silent   []bool // did not answer when the push chose its first server
 	progress time.Time
 	took     []time.Time // when each server last took bytes of an upload
+	probers  []*prober   // nil for a server that no request is waiting for
 }
 
 // newServers starts at server number start, so that many agents spread over the
@@ -69,6 +70,7 @@ func newServers(list []Server, start int, cfg Config, report Reporter) *servers 
 	return &servers{
 		list: list, report: report, timeout: cfg.Timeout, probe: cfg.Probe, current: start % len(list),
 		known: make([]bool, len(list)), silent: make([]bool, len(list)), progress: time.Now(), took: make([]time.Time, len(list)),
+		probers: make([]*prober, len(list)),
 	}
 }
 

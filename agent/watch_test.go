@@ -299,3 +299,36 @@ func TestPushStoppedAlone(t *testing.T) {
 		})
 	}
 }
+
+// TestRequestsShareProbes runs overlapping requests against a server that freezes after ten probes. The request that starts the
+// probing ends early.
+func TestRequestsShareProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &sleeper{live: func(ctx context.Context, nth int) error {
+			if nth <= 10 {
+				return nil
+			}
+			return silent(ctx, nth)
+		}}
+		pool := agent.NewPool([]agent.Server{s}, time.Hour, &events{})
+		hang := func(ctx context.Context, _ agent.Server) error { return silent(ctx, 0) }
+		start := time.Now()
+		short, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var requests sync.WaitGroup
+		requests.Go(func() { pool.Round(short, hang) })
+		synctest.Wait()
+		for range 16 {
+			requests.Go(func() {
+				err := pool.Round(t.Context(), hang)
+				if took := time.Since(start); !errors.Is(err, catalog.ErrUnavailable) || took != 39*time.Second {
+					t.Errorf("request = %v after %s, want ErrUnavailable after 39s", err, took)
+				}
+			})
+		}
+		requests.Wait()
+		if got := s.asked.Load(); got != 12 {
+			t.Errorf("the server received %d probes, want 12", got)
+		}
+	})
+}

@@ -105,7 +105,7 @@ type Config struct {
 	// ValidatorCommand is the program and the arguments of a process that calls ValidateChild. The node starts one for each
 	// job that parses foreign files. There is no default: New refuses an empty command, but does not try to run it.
 	ValidatorCommand []string
-	ValidatorMemory  int64         // bytes a validator child may use, default 2 GiB
+	ValidatorMemory  int64         // total bytes for validation and indexing, default 2 GiB
 	DrainTimeout     time.Duration // how long requests may finish at a stop, default 15 s
 
 	Disk DiskConfig

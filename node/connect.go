@@ -136,7 +136,7 @@ func (n *Node) refusesCommand(cmd raftfsm.Command) error {
 
 // childRunner returns the runner of all child processes. A node in a container may write only to its data directory.
 func (n *Node) childRunner() child.Runner {
-	return child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, TempDir: filepath.Join(n.cfg.DataDir, "tmp"), OverMemory: n.raiseMemoryAlarm}
+	return child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, Budget: n.childMemory, TempDir: filepath.Join(n.cfg.DataDir, "tmp"), OverMemory: n.raiseMemoryAlarm}
 }
 
 // raiseMemoryAlarm raises an alarm that stands until the node starts again, or an operator clears it.

@@ -43,6 +43,7 @@ import (
 	"symkeep/node/diskwatch"
 	"symkeep/node/internal/bucketbackup"
 	"symkeep/node/internal/gossip"
+	"symkeep/node/internal/membudget"
 	"symkeep/node/internal/releases"
 	"symkeep/node/leader"
 	"symkeep/node/lookup"
@@ -127,6 +128,8 @@ type Node struct {
 	cons    *consensus
 	entered chan struct{} // closed once cons is set
 	closed  bool
+
+	childMemory *membudget.Budget // shared by validation and indexing
 }
 
 // New opens what a node keeps and its listeners. The caller then calls Run, which
@@ -148,6 +151,7 @@ func New(cfg Config) (n *Node, err error) {
 		return nil, err
 	}
 	n.end = newEnding()
+	n.childMemory = membudget.New(cfg.ValidatorMemory)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.Close())

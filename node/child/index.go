@@ -73,9 +73,10 @@ func (r Runner) BuildIndex(ctx context.Context, x Index) error {
 		maxAnswer: answerBase,
 		receive:   func(answerLine) error { return nil },
 	}
-	last, err := r.run(ctx, j)
+	newJob := func() job { return j }
+	last, err := r.runWithinBudget(ctx, newJob)
 	if errors.As(err, new(signalError)) { // an operator or a lack of memory is a more likely reason than the files
-		last, err = r.run(ctx, j)
+		last, err = r.runWithinBudget(ctx, newJob)
 	}
 	switch {
 	case errors.As(err, new(signalError)):

@@ -14,18 +14,26 @@ import (
 
 var getProcessMemoryInfo = windows.NewLazySystemDLL("kernel32.dll").NewProc("K32GetProcessMemoryInfo")
 
-// killOverMemory kills a child that uses more resident memory than the limit, and reports whether it did.
-func killOverMemory(ctx context.Context, p *os.Process, limit int64) (killed bool) {
+// killOverMemory kills a child as soon as mayUse rejects its resident memory, and reports whether it did. limit is the most that
+// mayUse ever allows.
+func killOverMemory(ctx context.Context, p *os.Process, limit int64, mayUse func(resident int64) bool) (killed bool) {
 	_ = p.WithHandle(func(process uintptr) { // fails if the child has ended
 		defer confine(windows.Handle(process), 2*limit+256<<20)()
-		for !killed && sleep.For(ctx, 200*time.Millisecond) {
+		for sleep.For(ctx, 200*time.Millisecond) {
 			var counters struct { // PROCESS_MEMORY_COUNTERS
 				_, _          uint32
 				_, workingSet uintptr
 				_             [6]uintptr
 			}
 			ok, _, _ := getProcessMemoryInfo.Call(process, uintptr(unsafe.Pointer(&counters)), unsafe.Sizeof(counters))
-			killed = ok != 0 && int64(counters.workingSet) > limit && p.Kill() == nil
+			if ok == 0 {
+				continue
+			}
+			allowed := mayUse(int64(counters.workingSet))
+			if !allowed {
+				killed = p.Kill() == nil
+				return
+			}
 		}
 	})
 	return killed

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"symkeep/node/internal/membudget"
 )
 
 // runningProgram leads to the program of the process that opens it, even if the file of the program was moved or removed. It
@@ -40,6 +42,9 @@ type Runner struct {
 	Memory  int64    // bytes of resident memory that each process may use
 	TempDir string   // for temporary files; "" is the directory of the system
 
+	// Budget is the memory that validations and index builds share. If it is nil, only Memory applies.
+	Budget *membudget.Budget
+
 	// OverMemory is called with a text for operators when a process has exceeded Memory. It may be nil.
 	OverMemory func(text string)
 
@@ -54,6 +59,7 @@ type job struct {
 	timeout   time.Duration
 	maxAnswer int64                  // bytes
 	receive   func(answerLine) error // called with each line before the last; after an error the child is killed
+	share     *membudget.Job         // nil unless the job counts toward Runner.Budget
 }
 
 // run starts a child, and returns the last line of its answer when it has ended.
@@ -88,9 +94,18 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 	// A process that the child started may still have the pipe open.
 	defer context.AfterFunc(ctx, func() { stdout.Close() })()
 	var background sync.WaitGroup
-	overMemory := false
+	var killed, preempted bool
+	mayUse := func(resident int64) bool {
+		if resident > r.Memory {
+			return false
+		}
+		if j.share != nil {
+			preempted = !j.share.Use(resident)
+		}
+		return !preempted
+	}
 	watch, stopWatch := context.WithCancel(ctx)
-	background.Go(func() { overMemory = killOverMemory(watch, cmd.Process, r.Memory) })
+	background.Go(func() { killed = killOverMemory(watch, cmd.Process, r.Memory, mayUse) })
 	background.Go(func() { j.writeRequest(stdin); j.writeMore(watch, stdin) })
 	last, readErr := j.readAnswer(stdout)
 	stdin.Close()
@@ -105,7 +120,9 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 		return nil, fmt.Errorf("validator: %s", last.Error)
 	case last != nil && waitErr == nil:
 		return last, nil
-	case overMemory:
+	case killed && preempted:
+		return nil, errPreempted
+	case killed:
 		return nil, r.memoryError(j)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return nil, fmt.Errorf("%w: timed out after %s", ErrDied, j.timeout)

@@ -42,7 +42,10 @@ type Validation struct {
 // wraps ErrDied if the process gave no valid answer.
 func (r Runner) Validate(ctx context.Context, v Validation) (validate.Report, error) {
 	var report validate.Report
-	last, err := r.run(ctx, v.job(&report))
+	last, err := r.runWithinBudget(ctx, func() job {
+		report = validate.Report{}
+		return v.job(&report)
+	})
 	if err == nil {
 		report.Findings, report.Needs = last.Findings, last.Needs
 	}

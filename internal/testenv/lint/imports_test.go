@@ -33,6 +33,7 @@ var ranks = map[string]int{
 
 	"node/cluster": 8, // what the other parts of a node use it through
 	"node/datadir": 8, "node/programs": 8, "node/liblog": 8, "node/suspend": 8, "node/clusterkey": 8, "node/internal/livepeers": 8,
+	"node/internal/membudget": 8,
 
 	"node/child": 9, "node/members": 9, "node/peernet": 9, "node/raftstore": 9, "node/internal/releases": 9, "node/internal/bucketbackup/savedcatalog": 9,
 

@@ -57,6 +57,19 @@ func misbehave(file string) (done bool, status int) {
 		time.Sleep(time.Hour)
 	case "hang":
 		time.Sleep(time.Hour)
+	case "hang once": // reports one file, replaces the behavior with its process ID, and hangs
+		fmt.Println(`{"file":{"no":0}}`)
+		if err := os.WriteFile(file, fmt.Append(nil, os.Getpid()), 0o600); err != nil {
+			return true, 1
+		}
+		time.Sleep(time.Hour)
+	case "count": // reports progress forever, like the validation of a huge package
+		for checked := 1; ; checked++ {
+			if _, err := fmt.Printf(`{"checked":%d}`+"\n", checked); err != nil {
+				return true, 1
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
 	case "sleep": // ends by itself, because the test does not end it
 		time.Sleep(8 * time.Second)
 		return true, 0

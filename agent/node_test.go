@@ -33,13 +33,15 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// A realNode is a one-node cluster in this process.
+// A realNode is a node in this process.
 type realNode struct {
-	addr      string
-	client    *api.Client // bypasses the proxies
-	clusterID catalog.ClusterID
-	faultFile string // see childtest.Command
-	stop      func() error
+	id         catalog.NodeID
+	addr       string
+	gossipAddr string
+	client     *api.Client // bypasses the proxies
+	clusterID  catalog.ClusterID
+	faultFile  string // see childtest.Command
+	stop       func() error
 }
 
 var shared struct {
@@ -59,10 +61,10 @@ func sharedNode(t *testing.T) *realNode {
 	return shared.node
 }
 
-// privateNode returns an empty node that stops when the test ends.
-func privateNode(t *testing.T) *realNode {
+// privateNode returns an empty node that stops when the test ends. It joins the cluster at a gossip address, if one is given.
+func privateNode(t *testing.T, join ...string) *realNode {
 	t.Helper()
-	n := startNode(t)
+	n := startNode(t, join...)
 	t.Cleanup(func() {
 		if err := n.stop(); err != nil {
 			t.Errorf("stop node: %v", err)
@@ -71,7 +73,7 @@ func privateNode(t *testing.T) *realNode {
 	return n
 }
 
-func startNode(t *testing.T) *realNode {
+func startNode(t *testing.T, join ...string) *realNode {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "symkeep-agent-test-")
 	if err != nil {
@@ -83,8 +85,10 @@ func startNode(t *testing.T) *realNode {
 		t.Fatal(err)
 	}
 	cfg := server.DefaultConfig()
-	cfg.Name, cfg.DataDir = "n1", filepath.Join(dir, "data")
-	cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = n.addr, "127.0.0.1:0", "127.0.0.1:0"
+	n.gossipAddr = "127.0.0.1:" + freeport.Port(t)
+	cfg.Join = join
+	cfg.Name, cfg.DataDir = fmt.Sprint("n", len(join)+1), filepath.Join(dir, "data")
+	cfg.HTTPAddr, cfg.PeerAddr, cfg.GossipAddr = n.addr, "127.0.0.1:0", n.gossipAddr
 	cfg.ValidatorCommand = childtest.Command(t, n.faultFile)
 	cfg.Disk.Ballast = -1
 	cfg.Logger = slog.New(slog.DiscardHandler)
@@ -104,7 +108,12 @@ func startNode(t *testing.T) *realNode {
 	eventually(t, "the node is ready", func() bool {
 		status, err := instance.ClusterStatus(ctx)
 		n.clusterID = status.ClusterID
-		return err == nil && status.Healthy && status.Feature == raftfsm.MaxFeature
+		for _, m := range status.Nodes {
+			if m.Name == cfg.Name {
+				n.id = m.ID
+			}
+		}
+		return err == nil && n.id != "" && status.Healthy && status.Feature == raftfsm.MaxFeature
 	})
 	return n
 }

@@ -248,8 +248,9 @@ type push struct {
 	room    *semaphore.Weighted // of packed files, in bytes
 	takes   takes
 
-	parts     bool          // the cluster accepts blobs in parts
-	roundTrip time.Duration // of the fastest request before the uploads
+	parts      bool          // the cluster accepts blobs in parts
+	roundTrip  time.Duration // of the fastest request before the uploads
+	contention *contention
 
 	committing bool // a commit is under way
 	committed  bool
@@ -344,6 +345,7 @@ func (p *push) fill(ctx context.Context) error {
 
 func (p *push) announce(ctx context.Context) ([]catalog.Digest, error) {
 	var lacking []catalog.Digest
+	p.contention = newContention(p.files)
 	for first := 0; first < len(p.files); first += api.MaxFilesPerRequest {
 		r := api.AddFilesRequest{First: first}
 		for _, f := range p.files[first:min(first+api.MaxFilesPerRequest, len(p.files))] {
@@ -361,6 +363,9 @@ func (p *push) announce(ctx context.Context) ([]catalog.Digest, error) {
 			return nil, err
 		}
 		lacking = append(lacking, resp.Lacking...)
+		for _, d := range resp.Contended {
+			p.contention.announced[d] = true
+		}
 	}
 	return lacking, nil
 }

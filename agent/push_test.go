@@ -429,7 +429,8 @@ func TestPushCommitLacks(t *testing.T) {
 	})
 }
 
-// TestPushSameFileTogether holds the uploads of two pushes until both send the same file.
+// TestPushSameFileTogether holds the uploads of two pushes until both send the same file. The proxy hides the node's advice to wait,
+// as if the agents or the node were older.
 func TestPushSameFileTogether(t *testing.T) {
 	t.Parallel()
 	eachProtocol(t, func(t *testing.T, proto protocol) {
@@ -437,7 +438,11 @@ func TestPushSameFileTogether(t *testing.T) {
 		var started atomic.Int32
 		var gate freezer
 		gate.freeze()
-		c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
+		c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
+			if proto == inParts && stepOf(r) == stepOffset {
+				respondAsProxy(w, r, http.StatusOK, `{"offset": 0}`)
+				return true
+			}
 			if stepOf(r) != stepUpload {
 				return false
 			}

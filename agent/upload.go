@@ -174,7 +174,11 @@ func (p *push) uploadFile(ctx context.Context, f *File) error {
 	if err := u.prepare(ctx); err != nil {
 		return err
 	}
-	return p.retryUpload(ctx, f, u.attempt)
+	if err := p.retryUpload(ctx, f, u.attempt); err != nil {
+		return err
+	}
+	p.reportStored(f)
+	return nil
 }
 
 // reportSent reports that the upload of f has reached a raw offset.
@@ -186,15 +190,16 @@ func (p *push) reportSent(f *File, offset int64) {
 	p.report.Report(Event{Event: EventUploading, Path: f.Path, FileDone: offset, FileSize: f.Size, Done: done, Total: total})
 }
 
-// retryUpload calls attempt until the cluster has stored f.
+// retryUpload calls attempt until it succeeds.
 func (p *push) retryUpload(ctx context.Context, f *File, attempt func(context.Context, Server) error) error {
 	offset := func() int64 { return p.uploads.offset(f) }
-	err := p.servers.doResumable(ctx, "upload "+f.Path, offset, attempt)
-	if err == nil {
-		p.uploads.store(f)
-		p.report.Report(Event{Event: EventUploaded, Path: f.Path, FileSize: f.Size, FileDone: f.Size})
-	}
-	return err
+	return p.servers.doResumable(ctx, "upload "+f.Path, offset, attempt)
+}
+
+// reportStored reports that the cluster has stored f.
+func (p *push) reportStored(f *File) {
+	p.uploads.store(f)
+	p.report.Report(Event{Event: EventUploaded, Path: f.Path, FileSize: f.Size, FileDone: f.Size})
 }
 
 // An upload is one file on its way.

@@ -53,6 +53,8 @@ const MaxFilesPerRequest = 500
 // AddFilesResponse says which of the announced blobs the cluster lacks.
 type AddFilesResponse struct {
 	Lacking []catalog.Digest `json:"lacking"`
+	// Contended lists the blobs in Lacking that several files refer to, so another push may be uploading them.
+	Contended []catalog.Digest `json:"contended,omitempty"`
 	// TookMS is how long the node has worked on the request, so that the client can calculate the round trip.
 	TookMS int64 `json:"took_ms,omitempty"`
 }

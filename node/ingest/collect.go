@@ -77,7 +77,7 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 	if err != nil {
 		return 0, fmt.Errorf("file %q: part at offset %d: %v: %w", f.Path, p.Offset, err, catalog.ErrInvalid)
 	}
-	s, err := g.lockSession(ctx, sessionKey{p.Digest, f.Size, p.Encoding}, uploadForm{length: f.Size})
+	s, err := g.lockSession(ctx, partKey(p, f), uploadForm{length: f.Size})
 	if err != nil {
 		return 0, err
 	}

@@ -52,6 +52,7 @@ type Ingester struct {
 	log      *slog.Logger
 	refuses  func() error
 	sessions *sessionTable
+	senders  senderTable
 	parked   *unfinished.Store
 	receipts chan catalog.Receipt
 
@@ -184,6 +185,9 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 		cmd.Files = append(cmd.Files, raftfsm.FileEntry(f))
 	}
 	err := flush()
+	if err == nil {
+		out.Contended = g.contendedBlobs(ctx, id, out.Lacking)
+	}
 	out.TookMS = time.Since(began).Milliseconds()
 	return out, err
 }

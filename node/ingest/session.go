@@ -14,7 +14,7 @@ import (
 
 // Limits of the uploads on one node.
 const (
-	maxSessions   = 64
+	maxSessions   = 64               // for small files, and as many again for all others
 	maxPacking    = 8                // uploads whose bytes are packed and written at once; the others wait
 	maxArchives   = 4                // archives and drafts that are unpacked or stored at once; the others wait
 	removeAfter   = 10 * time.Minute // an idle session is removed
@@ -53,6 +53,10 @@ type sessionKey struct {
 	parts  upload.Encoding // empty unless the blob arrives in parts
 }
 
+// isSmall reports whether the blob normally arrives as a single part. Such sessions last for one request. They have their own limit,
+// so that long uploads cannot crowd them out.
+func (k sessionKey) isSmall() bool { return k.parts != "" && k.length <= upload.MaxPartBytes }
+
 // An uploadForm says which bytes a client sends: a packed file, or raw bytes. A blob has one session for all forms, so that
 // the node does not process two uploads of it.
 type uploadForm struct {
@@ -73,6 +77,19 @@ func (t *sessionTable) find(key sessionKey) *session {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.sessions[key]
+}
+
+// activeLarge returns the sessions that are not small, and have not been idle for long enough to be replaced.
+func (t *sessionTable) activeLarge() map[sessionKey]bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	active := map[sessionKey]bool{}
+	for key, s := range t.sessions {
+		if !key.isSmall() && time.Since(s.lastUsed()) <= replaceAfter {
+			active[key] = true
+		}
+	}
+	return active
 }
 
 // Sessions returns the number of incomplete uploads.
@@ -154,8 +171,15 @@ func (t *sessionTable) findOrAdd(key sessionKey, form uploadForm) (s, replaced *
 	if s := t.sessions[key]; s != nil {
 		return s, nil, nil
 	}
-	if len(t.sessions) >= maxSessions {
-		if replaced = t.lockIdle(); replaced == nil {
+	var sameLimit []*session
+	for _, other := range t.sessions {
+		if other.isSmall() == key.isSmall() {
+			sameLimit = append(sameLimit, other)
+		}
+	}
+	if len(sameLimit) >= maxSessions {
+		replaced = lockIdle(sameLimit)
+		if replaced == nil {
 			return nil, nil, fmt.Errorf("this node is busy with %d other uploads: try another node, or try again later: %w", maxSessions, catalog.ErrUnavailable)
 		}
 		delete(t.sessions, replaced.sessionKey)
@@ -166,11 +190,11 @@ func (t *sessionTable) findOrAdd(key sessionKey, form uploadForm) (s, replaced *
 }
 
 // lockIdle locks and returns the session that has been idle for longest. It returns nil if no session has been idle for
-// replaceAfter. The caller has locked t.mu.
-func (t *sessionTable) lockIdle() *session {
+// replaceAfter.
+func lockIdle(sessions []*session) *session {
 	var oldest *session
 	since := time.Now().Add(-replaceAfter)
-	for _, s := range t.sessions {
+	for _, s := range sessions {
 		if used := s.lastUsed(); used.Before(since) && len(s.lock) == 0 {
 			oldest, since = s, used
 		}

@@ -1,6 +1,10 @@
 package upload
 
-import "symkeep/internal/catalog"
+import (
+	"time"
+
+	"symkeep/internal/catalog"
+)
 
 // Size limits for a single part.
 const (
@@ -24,6 +28,9 @@ type Part struct {
 	Encoding Encoding          `json:"encoding"`
 	Offset   int64             `json:"offset"` // in the uncompressed file
 	Node     catalog.NodeID    `json:"node"`   // the node that collects the parts; empty means the one that receives the request
+
+	// Acquire asks the collecting node to make Package the sender of the blob. It is used only between nodes.
+	Acquire bool `json:"acquire,omitempty"`
 }
 
 // Progress is the state of a multipart upload.
@@ -31,4 +38,15 @@ type Progress struct {
 	Node   catalog.NodeID `json:"node"`   // the node that collects the parts
 	Offset int64          `json:"offset"` // contiguous uncompressed bytes that it has received
 	Stored bool           `json:"stored"` // enough members have the whole blob
+
+	// The following fields are advice. Older nodes omit them, and a client may ignore them.
+
+	// OtherSender means that another push is uploading this blob. The client should stop sending it, and ask again later.
+	OtherSender bool `json:"other_sender,omitempty"`
+	// Busy means that the node cannot start another large upload now. The client should ask again later.
+	Busy bool `json:"busy,omitempty"`
+	// Contended is set for a stored blob that several files list, so another push may be uploading the same files.
+	Contended bool `json:"contended,omitempty"`
+	// Started is when Node was first asked to collect the blob. It is used only between nodes.
+	Started time.Time `json:"started,omitzero"`
 }

@@ -1,0 +1,177 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"symkeep/internal/api"
+	blob "symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
+	"symkeep/internal/sys/watchdog"
+)
+
+// A pipeline is one attempt to send the rest of a file. It sends several parts at a time, and handles their responses in order.
+type pipeline struct {
+	*partUpload
+	server   partServer
+	start    blob.Part
+	accepted atomic.Int64 // the node has accepted all parts before this offset
+}
+
+// A partRequest is a part that was sent. The other fields are valid when done is closed.
+type partRequest struct {
+	part
+	done     chan struct{}
+	progress blob.Progress
+	err      error
+}
+
+func (p *pipeline) run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	p.accepted.Store(p.start.Offset)
+	requests := make(chan *partRequest, p.window.maxRunning)
+	var splitErr error
+	running.Go(func() {
+		defer close(requests)
+		splitErr = p.split(ctx, p.start.Offset, func(next part) error {
+			release, err := p.window.acquire(ctx, len(next.body))
+			if err != nil {
+				return err
+			}
+			r := &partRequest{part: next, done: make(chan struct{})}
+			running.Go(func() {
+				defer close(r.done)
+				r.progress, r.err = p.put(ctx, r)
+				release(r.err)
+			})
+			select {
+			case requests <- r:
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		})
+	})
+	for r := range requests {
+		if err := p.await(ctx, r); err != nil {
+			return err
+		}
+		p.limit.succeeded(int64(len(r.body)))
+		if r.progress.Contended {
+			p.contention.observe(p.file)
+		}
+		if r.progress.Stored {
+			p.reportSent(p.file, p.file.Size)
+			return nil
+		}
+		p.accepted.Store(r.to)
+		p.reportSent(p.file, r.to)
+		if r.progress.OtherSender && !p.waitedTooLong {
+			return errOtherSender
+		}
+	}
+	if splitErr != nil {
+		return splitErr
+	}
+	return p.lostError()
+}
+
+// await waits for the response to the oldest part, and retries the request if that may help. Some proxies silently drop a body
+// that is too large, so parts also become smaller if their connections keep breaking while other requests succeed.
+func (p *pipeline) await(ctx context.Context, r *partRequest) error {
+	<-r.done
+	if r.err == nil {
+		return nil
+	}
+	retryable := !isFinal(r.err) && !isTooLarge(r.err) && !errors.Is(r.err, watchdog.ErrStalled)
+	if retryable {
+		first := r.err
+		r.progress, r.err = p.put(ctx, r)
+		if errors.Is(r.err, errLost) {
+			return first // the first error has the cause, such as a full disk
+		}
+	}
+	size := int64(len(r.body))
+	if size <= minPartLimit {
+		return r.err
+	}
+	if isDropped(r.err) {
+		if !p.isReachable(ctx) {
+			return r.err // the link is down, so the size is not the cause
+		}
+		r.progress, r.err = p.put(ctx, r) // the link may have come back only now
+	}
+	switch {
+	case isTooLarge(r.err):
+		p.limit.rejected(size)
+		return errSmallerParts
+	case isDropped(r.err), errors.Is(r.err, watchdog.ErrStalled):
+		p.limit.dropped(size)
+	}
+	return r.err
+}
+
+func isTooLarge(err error) bool {
+	var response *api.Error
+	return errors.As(err, &response) && response.Status == http.StatusRequestEntityTooLarge
+}
+
+// isDropped reports whether the connection broke before a response arrived.
+func isDropped(err error) bool {
+	responded := errors.As(err, new(*api.Error)) || errors.Is(err, errLost)
+	if responded || isRefusedConnection(err) || errors.Is(err, watchdog.ErrStalled) {
+		return false
+	}
+	return errors.Is(err, catalog.ErrUnavailable)
+}
+
+// isReachable reports whether a request without a body succeeds.
+func (p *pipeline) isReachable(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(requestTimeout, p.cfg.Timeout))
+	defer cancel()
+	_, err := p.server.FindParts(ctx, p.start)
+	return err == nil
+}
+
+// put sends one part.
+func (p *pipeline) put(ctx context.Context, r *partRequest) (blob.Progress, error) {
+	rctx, dog := watchdog.Start(ctx, min(stallTimeout, p.cfg.Timeout))
+	defer dog.Stop()
+	size := int64(len(r.body))
+	body := &packedBody{r: bytes.NewReader(r.body), moved: func(pos int64) {
+		p.servers.moves(p.server)
+		timeout := stallTimeout
+		if pos == size { // any part may be the one that completes the blob
+			timeout += time.Duration(p.file.Size/settleRate) * time.Second
+		}
+		dog.Reset(min(timeout, p.cfg.Timeout))
+	}}
+	accepted := p.accepted.Load()
+	target := p.start
+	target.Offset = r.from
+	progress, err := p.server.SendPart(rctx, target, api.PartBody{Reader: body, Size: size, Expect: r.err != nil})
+	err = dog.Explain(err)
+	switch {
+	case errors.Is(err, watchdog.ErrStalled):
+		return progress, fmt.Errorf("%s: %w: %w", p.server.Base(), err, catalog.ErrUnavailable)
+	case err == nil && progress.Offset < accepted:
+		return progress, p.lostError()
+	}
+	return progress, err
+}
+
+// errLost means that a node no longer has parts that it had accepted, for example after a restart.
+var errLost = fmt.Errorf("the node has lost earlier parts: %w", catalog.ErrUnavailable)
+
+func (p *pipeline) lostError() error {
+	return fmt.Errorf("%s: %s: %w", p.server.Base(), p.file.Path, errLost)
+}

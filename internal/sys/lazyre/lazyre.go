@@ -2,7 +2,9 @@
 package lazyre
 
 import (
+	"os"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -14,8 +16,14 @@ type Regexp func() *regexp.Regexp
 // uses it.
 func New(expression string) Regexp {
 	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
-	if testing.Testing() {
+	if runsTests() {
 		compiled()
 	}
 	return compiled
+}
+
+// runsTests reports whether go test started this process. Test binaries also act as the child processes of nodes, hundreds of times
+// per run, and compiling every expression would dominate the cost of each one.
+func runsTests() bool {
+	return testing.Testing() && (len(os.Args) < 2 || strings.HasPrefix(os.Args[1], "-"))
 }

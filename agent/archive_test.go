@@ -210,7 +210,7 @@ func testPushSendsMembers(t *testing.T, proto protocol) {
 	c := newCluster(t, sharedNode(t), proto, 1)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
-	big := string(uniqueSym("libbig.so", 4<<20))
+	big := string(uniqueSym("libbig.so", twoParts))
 	dir := tree(t, map[string]string{
 		"app.snupkg": zipped(t, map[string]string{"lib/liba.so.sym": string(uniqueSym("liba.so", 0)), "app.nuspec": "<package/>", "lib/libbig.so.sym": big}),
 	})

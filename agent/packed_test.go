@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // packedSize returns how large the packed file of content is.
@@ -37,6 +38,10 @@ func packedSize(t *testing.T, name string, content []byte) int64 {
 // TestPushPacks: what goes over the line is the packed file, or the raw one where
 // nobody takes the other.
 func TestPushPacks(t *testing.T) {
+	size := 100_000
+	if fulltest.Enabled {
+		size = 4 << 20 // from this size on, every server is asked first
+	}
 	for _, tt := range []struct {
 		name    string
 		prepare func(*testing.T, *cluster, *agent.Config)
@@ -65,7 +70,7 @@ func TestPushPacks(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := newCluster(t, sharedNode(t), wholeFiles, 2)
-			content := uniqueSym("a", 4<<20) // from this size on, every server is asked first
+			content := uniqueSym("a", size)
 			want := int64(len(content))
 			if !tt.raw {
 				want = packedSize(t, "a.sym", content)
@@ -123,7 +128,8 @@ func TestPushFailsOverToAnOlderNode(t *testing.T) {
 func TestPushAsksBeforePacking(t *testing.T) {
 	eachProtocol(t, func(t *testing.T, proto protocol) {
 		c, other := newCluster(t, sharedNode(t), proto, 1), newCluster(t, sharedNode(t), proto, 1)
-		cfg := symConfig(t, uniqueSym("a", 4<<20))
+		asksFrom := map[protocol]int{inParts: twoParts, wholeFiles: 4 << 20}
+		cfg := symConfig(t, uniqueSym("a", asksFrom[proto]))
 		var es events
 		r, err := agent.Push(t.Context(), cfg, c.servers(), reporterFunc(func(e agent.Event) {
 			es.Report(e)
@@ -149,7 +155,7 @@ func testPushLeavesNoFiles(t *testing.T, proto protocol) {
 	c := newCluster(t, sharedNode(t), proto, 1)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
-	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 4<<20)), "b.sym": string(uniqueSym("b", 1000))})
+	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 100_000)), "b.sym": string(uniqueSym("b", 1000))})
 	if _, err := agent.Push(t.Context(), config(dir), c.servers(), &events{}); err != nil {
 		t.Fatal(err)
 	}

@@ -182,7 +182,7 @@ func testPushStopped(t *testing.T, proto protocol) {
 	}{
 		{stepOpen, 1000, 0},
 		{stepAnnounce, 1000, 0},
-		{stepOffset, 4 << 20, 0},
+		{stepOffset, twoParts, 0},
 		{stepUpload, 1000, 0},
 		{stepUpload, blocking, 300_000},
 		{stepCommit, 1000, 0},

@@ -27,7 +27,7 @@ var firstSeed = flag.Uint64("bucket-seed", 0, "first seed of TestBucketMonths an
 // that a backup has reported, unless somebody has deleted it on purpose. Nodes run for minutes, and are stopped for the days between.
 func TestBucketMonths(t *testing.T) {
 	t.Parallel()
-	for seed, days := range []int{fulltest.Rounds(20, 120), 20} {
+	for seed, days := range []int{fulltest.SimulationLength(20, 120), 20} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
 				if broken := simulateMonths(t, *firstSeed+uint64(seed), days, raftfsm.MaxFeature); broken != "" {

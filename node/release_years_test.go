@@ -41,7 +41,7 @@ const (
 // years, and the quick run three months.
 func TestReleaseYears(t *testing.T) {
 	t.Parallel()
-	weeks := fulltest.Rounds(13, 104)
+	weeks := fulltest.SimulationLength(13, 104)
 	t.Run("current level", func(t *testing.T) {
 		memnet.Simulate(t, func(t *testing.T) {
 			for guarantee, violation := range simulateReleases(t, *releaseSeed, weeks, raftfsm.MaxFeature, manualRules(t)) {

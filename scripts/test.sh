@@ -24,6 +24,9 @@ sequential='^symkeep/node/(retention|statistics)$'
 # this test, and for the test that second_cluster chooses.
 clusters='^TestThreeNodes$'
 
+# These tests in the node package only reach their full length without the race detector.
+simulations='^Test(BucketMonths|ReleaseYears)$'
+
 # These packages start first, so that no processor waits for one of them at the end.
 longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
 
@@ -85,9 +88,10 @@ step() {
 	case $1 in
 	packages) # A pipeline runs both groups at once, and unlike a background job it ends at Ctrl-C.
 		{
-			SYMKEEP_TEST_BUSY=1 CGO_ENABLED=1 run concurrent "${slow[@]}" -race $raced >&3 |
+			SYMKEEP_TEST_BUSY=1 CGO_ENABLED=1 run concurrent "${slow[@]}" -race -skip "$simulations" $raced >&3 |
 				SYMKEEP_TEST_BUSY=1 run others "${slow[@]}" $others
 		} 3>&1 || status=1
+		run simulations "${slow[@]}" -run "$simulations" ./node || status=1
 		(cd e2e/kubernetes && run kubernetes ./...) || status=1
 		;;
 	e2e) run e2e "${slow[@]}" -p 1 $e2e || status=1 ;;

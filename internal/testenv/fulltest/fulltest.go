@@ -23,3 +23,12 @@ func Rounds(quick, full int) int {
 	}
 	return quick
 }
+
+// SimulationLength is like Rounds for a simulation of months or years, which would take too long with the race detector. It returns
+// full only without the detector, so add the test to the simulations in scripts/test.sh.
+func SimulationLength(quick, full int) int {
+	if raceDetector {
+		return quick
+	}
+	return Rounds(quick, full)
+}

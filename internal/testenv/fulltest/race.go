@@ -1,0 +1,5 @@
+//go:build race
+
+package fulltest
+
+const raceDetector = true

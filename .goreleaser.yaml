@@ -43,7 +43,7 @@ nfpms:
     license: Apache-2.0
     section: devel
     description: |-
-      symbol server that runs as a cluster
+      clustered symbol server
       Builds push their debug symbols to any node. The cluster validates them,
       and serves them to WinDbg, Visual Studio, gdb, lldb and minidump tools.
     mtime: "{{ .CommitDate }}"

@@ -18,10 +18,12 @@ import (
 )
 
 func bucketCommand(env Env) *cobra.Command {
-	c := Group("bucket", "back up to S3 or Azure Blob, and keep old files only there",
+	c := Group("bucket", "manage backups and cold storage in S3 or Azure Blob Storage",
 		bucketSetCommand(env), bucketStatusCommand(env), bucketBackupCommand(env), bucketCompareCommand(env), bucketTakeOverCommand(env), bucketDiscardCommand(env), bucketRemoveCommand(env))
-	c.Long = "With a bucket, the cluster copies each file there, and its catalog every hour. A push never waits\n" +
-		"for the bucket. `symkeep backup restore` starts a new cluster from it."
+	c.Long = "Back up the cluster continuously to an S3 or Azure Blob Storage bucket. Every file is copied in\n" +
+		"the background, so pushes never wait for the bucket, and the catalog is saved every hour. Use\n" +
+		"`symkeep backup restore` to rebuild a cluster from the bucket.\n\n" +
+		"The bucket can also act as cold storage for old files, which frees disk space on the nodes."
 	return c
 }
 
@@ -33,7 +35,7 @@ func newBucketCommand(env Env, name, short string, run func(context.Context, *Se
 	var servers Servers
 	p := Printer{Env: env}
 	c := &cobra.Command{
-		Use: name, Short: short, Args: Args(0, 0, ""), Example: "  symkeep bucket " + name + " --server https://symbols:8480",
+		Use: name, Short: short, Args: Args(0, 0, ""), Example: "  symkeep bucket " + name,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			st, err := run(cmd.Context(), &servers, args)
 			if err != nil && st.URL == "" {
@@ -48,7 +50,7 @@ func newBucketCommand(env Env, name, short string, run func(context.Context, *Se
 }
 
 func bucketStatusCommand(env Env) *cobra.Command {
-	return newBucketCommand(env, "status", "show the bucket and the age of the backup", func(ctx context.Context, s *Servers, _ []string) (api.BucketStatus, error) {
+	return newBucketCommand(env, "status", "show the bucket's status and the age of the latest backup", func(ctx context.Context, s *Servers, _ []string) (api.BucketStatus, error) {
 		return Ask(ctx, s, (*api.Client).Bucket)
 	})
 }
@@ -56,19 +58,19 @@ func bucketStatusCommand(env Env) *cobra.Command {
 func bucketSetCommand(env Env) *cobra.Command {
 	var r api.SetBucketRequest
 	var keep string
-	c := newBucketCommand(env, "set [URL]", "test a bucket from every node, and use it", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
+	c := newBucketCommand(env, "set [URL]", "configure the backup bucket", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
 		if len(args) > 0 {
 			r.URL = args[0]
 			if _, err := bucket.Parse(r.URL); err != nil { // a secret in it must not leave this machine
 				return st, Usage("%s", catalog.Text(err))
 			}
 		} else if keep == "" && !r.AllowUnversioned {
-			return st, Usage("wanted a URL such as s3://BUCKET/PREFIX, or --keep-local")
+			return st, Usage("nothing to set: pass a URL such as s3://BUCKET/PREFIX, or --keep-local")
 		}
 		if keep != "" {
 			var l lifetime
 			if keep != "all" && (l.Set(keep) != nil || l.Duration == 0) {
-				return st, Usage("--keep-local %.32q: wanted a time such as 30d or 12h, or all", keep)
+				return st, Usage("invalid --keep-local %.32q: expected a duration such as 30d or 12h, or all", keep)
 			}
 			r.KeepLocalMillis = new(l.Milliseconds())
 		}
@@ -79,13 +81,16 @@ func bucketSetCommand(env Env) *cobra.Command {
 		return st, err
 	})
 	c.Args = Args(0, 1, "at most one URL")
-	c.Long = "URL is s3://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX. Add ?endpoint=https://HOST for\n" +
-		"another service, and for S3 region=NAME, style=path, sse=AES256, sse=aws:kms or kms=KEY. The URL\n" +
-		"contains no secret: start each node with --bucket-credentials-file or --bucket-role. Settings that\n" +
-		"you leave out keep their values. To move, give the URL of a complete copy of the bucket."
+	c.Long = "Start backing up to a bucket, or change its settings. Every node tests its access first. Settings\n" +
+		"that you omit are left unchanged.\n\n" +
+		"URL is s3://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX. Append ?endpoint=https://HOST to\n" +
+		"use a compatible service. S3 URLs also accept the parameters region=NAME, style=path, sse=AES256,\n" +
+		"sse=aws:kms and kms=KEY.\n\n" +
+		"Do not put credentials in the URL. Instead, start each node with --bucket-credentials-file or\n" +
+		"--bucket-role. To move to another bucket, copy all objects there first, then set the new URL."
 	c.Example = "  symkeep bucket set 's3://acme-symbols/prod?region=eu-west-1'\n  symkeep bucket set --keep-local 30d"
-	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for this `TIME` after their last push, such as 30d, and then only in the bucket; all brings them back")
-	c.Flags().BoolVar(&r.AllowUnversioned, "allow-unversioned", false, "accept --keep-local although the bucket has no versioning")
+	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for `TIME` after their last push, such as 30d, and then only in the bucket; pass 'all' to store everything locally again")
+	c.Flags().BoolVar(&r.AllowUnversioned, "allow-unversioned", false, "allow --keep-local even if bucket versioning is disabled")
 	AcceptYes(c.Flags())
 	return c
 }
@@ -93,7 +98,7 @@ func bucketSetCommand(env Env) *cobra.Command {
 var errNotBackingUp = errors.New("the cluster is not backing up")
 
 func bucketBackupCommand(env Env) *cobra.Command {
-	return bucketTaskCommand(env, "backup", "make a backup now, and wait until it is complete", (*api.Client).StartBucketBackup,
+	return bucketTaskCommand(env, "backup", "start a backup now and wait for it to finish", (*api.Client).StartBucketBackup,
 		func(asked, now api.BucketStatus) (bool, error) {
 			switch {
 			case now.Stopped() != nil:
@@ -113,7 +118,7 @@ func bucketCompareCommand(env Env) *cobra.Command {
 		}
 		return c.StartBucketCompare(ctx)
 	}
-	c := bucketTaskCommand(env, "compare", "compare the bucket with the catalog now, and verify a sample or all objects", start,
+	c := bucketTaskCommand(env, "compare", "check the bucket for missing or corrupt objects", start,
 		func(asked, now api.BucketStatus) (bool, error) {
 			switch {
 			case now.Stopped() != nil && asked.Stopped() == nil:
@@ -125,13 +130,13 @@ func bucketCompareCommand(env Env) *cobra.Command {
 			case now.Missed > 0 && now.Writable():
 				return true, errors.New(render.MissedObjects)
 			case all && !now.Compare.All:
-				return true, errors.New("the bucket was changed during the comparison: repeat the command")
+				return true, errors.New("the bucket changed during the comparison: run the command again")
 			case all && !now.ReadOnly && !now.Proven.Equal(now.Compare.At):
-				return true, errors.New("the objects are whole, but the cluster has no complete backup of its own to prove: see `symkeep bucket backup`")
+				return true, errors.New("the objects are intact, but this cluster has not completed a backup of its own yet: run `symkeep bucket backup`")
 			}
 			return true, nil
 		})
-	c.Flags().BoolVar(&all, "all", false, "read every object; the cluster continues after a restart, and a second call shows its progress")
+	c.Flags().BoolVar(&all, "all", false, "verify every object instead of a sample; the check survives restarts, and running the command again shows its progress")
 	return c
 }
 
@@ -163,7 +168,7 @@ func bucketTaskCommand(env Env, name, short string, start bucketRequest, ended f
 			}
 			st = now
 			progress.Store(new(render.BucketProgress(now)))
-			return done, "the cluster continues: see `symkeep bucket status`", err
+			return done, "the task is still running in the cluster: see `symkeep bucket status`", err
 		})
 		foundFaults := st.Compare.Index > asked.Compare.Index && st.Compare.Faulty()
 		if err != nil && foundFaults {
@@ -206,12 +211,12 @@ func bucketTakeOverCommand(env Env) *cobra.Command {
 		}
 		return st, err
 	}
-	c := bucketPlanCommand(env, "take-over", "make this cluster the one that backs up to the bucket, for example after a restore", takeOver,
+	c := bucketPlanCommand(env, "take-over", "make this cluster the bucket's only writer, for example after a restore", takeOver,
 		func(st api.BucketStatus) []string {
 			return []string{"make this cluster the owner of " + st.URL,
-				"if the former owner still runs, its backups stop, and this cluster may delete its cold files: never do this in a drill"}
+				"if the previous owner is still running, its backups will stop, and this cluster may delete files that it stores only in the bucket: never do this during a restore test"}
 		})
-	c.Flags().BoolVar(&despiteNewer, "despite-newer", false, "accept that a newer backup has packages that this cluster never had; that backup stays in the bucket")
+	c.Flags().BoolVar(&despiteNewer, "despite-newer", false, "take over even if a newer backup contains packages unknown to this cluster; that backup is kept")
 	c.Flags().SetAnnotation("despite-newer", OnlyTyped, []string{"true"})
 	return c
 }
@@ -219,8 +224,8 @@ func bucketTakeOverCommand(env Env) *cobra.Command {
 func bucketDiscardCommand(env Env) *cobra.Command {
 	var r api.DiscardBackupRequest
 	discard := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.DiscardBackup(ctx, r) }
-	c := bucketPlanCommand(env, "discard BACKUP", "delete a newer backup that a take-over has kept", discard, func(api.BucketStatus) []string {
-		return []string{"delete the backup " + render.CleanLine(r.Key), "lose the packages and files that only this backup has"}
+	c := bucketPlanCommand(env, "discard BACKUP", "delete a backup that was kept during a takeover", discard, func(api.BucketStatus) []string {
+		return []string{"delete the backup " + render.CleanLine(r.Key), "packages and files that exist only in this backup will be lost"}
 	})
 	c.Args, c.PreRun = Args(1, 1, "the name of a kept backup"), func(_ *cobra.Command, args []string) { r.Key = args[0] }
 	c.Example = "  symkeep bucket discard catalog/20260131T120000Z.bak.zst --yes"
@@ -230,17 +235,17 @@ func bucketDiscardCommand(env Env) *cobra.Command {
 func bucketRemoveCommand(env Env) *cobra.Command {
 	var r api.RemoveBucketRequest
 	remove := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.RemoveBucket(ctx, r) }
-	c := bucketPlanCommand(env, "remove", "stop using the bucket, and leave its objects", remove, func(st api.BucketStatus) []string {
-		plan := []string{"stop the backups to " + st.URL, "its objects stay, and purges no longer reach them"}
+	c := bucketPlanCommand(env, "remove", "stop using the bucket without deleting its contents", remove, func(st api.BucketStatus) []string {
+		plan := []string{"stop backing up to " + st.URL, "its objects will remain, and purging a package will no longer delete them"}
 		if st.ReadOnly {
-			plan = append(plan, "this cluster can never take that bucket over afterwards, so new backups need another bucket or prefix")
+			plan = append(plan, "this cluster will not be able to take over that bucket later, so future backups need another bucket or prefix")
 		}
 		if r.LoseFiles {
-			plan = append(plan, "lose "+render.Count(st.OnlyCopies, "blob")+" that only the bucket has: afterwards `symkeep package list --lost` names the packages to push again")
+			plan = append(plan, "lose "+render.Count(st.OnlyCopies, "blob")+" stored only in the bucket: afterwards, run `symkeep package list --lost` to see which packages to push again")
 		}
 		return plan
 	})
-	c.Flags().BoolVar(&r.LoseFiles, "lose-files", false, "remove a bucket that is gone for good, and lose the files that no node has")
+	c.Flags().BoolVar(&r.LoseFiles, "lose-files", false, "remove a permanently lost bucket, giving up the files that were stored only there")
 	return c
 }
 

@@ -26,13 +26,32 @@ func withoutReason(f func(*api.Client, context.Context, catalog.PackageID) error
 	}
 }
 
+// changeHelp contains the descriptions of the commands that changeCommand creates.
+var changeHelp = map[api.Change]string{
+	api.ChangeDelete: "Stop serving packages and move them to the trash, where they are listed as \"trashed\". You can\n" +
+		"restore them for 14 days with `symkeep package undelete`. Their disk space is freed after about\n" +
+		"16 days.\n\n" +
+		"Select packages by ID or with filters. With filters, the command does a dry run unless you pass\n" +
+		"--yes. Pinned packages must be unpinned first.",
+	api.ChangePurge: "Erase packages immediately, for example because they contain a secret. This cannot be undone.\n" +
+		"Files that other packages also contain are kept.\n\n" +
+		"Select packages by ID or with filters. In a terminal, the command asks for confirmation. In a\n" +
+		"script, purging by filter is a dry run unless you pass --yes.",
+	api.ChangePin: "Protect packages from retention rules and accidental deletion. Pin every release that you ship.\n" +
+		"Select packages by ID, by product and version, or with filters.",
+	api.ChangeUnpin: "Remove the protection from pinned packages, including those pinned by a Git tag. Retention rules\n" +
+		"then apply to them again. Select packages by ID, by product and version, or with filters.",
+	api.ChangeUndelete: "Restore packages that were deleted in the last 14 days. Select them by ID or with filters. Purged\n" +
+		"packages cannot be restored.",
+}
+
 func packageDelete(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangeDelete, "stop serving packages; undelete can restore them for 14 days",
+	return changeCommand(env, api.ChangeDelete, "delete packages, with 14 days to undo it",
 		[2]string{"--reason 'wrong branch'", "--branch 'feature/*' --older-than 90d"}, (*api.Client).Delete)
 }
 
 func packagePurge(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangePurge, "delete packages and their files from all nodes now; this cannot be undone",
+	return changeCommand(env, api.ChangePurge, "permanently erase packages and their files from all nodes",
 		[2]string{"--reason 'contains a password'", "--product app --version '1.2.*'"}, (*api.Client).Purge)
 }
 
@@ -42,7 +61,7 @@ func packagePin(env Env) *cobra.Command {
 }
 
 func packageUnpin(env Env) *cobra.Command {
-	return changeCommand(env, api.ChangeUnpin, "remove the protection of pinned packages, also if a Git tag pins them",
+	return changeCommand(env, api.ChangeUnpin, "allow pinned packages to be deleted again",
 		[2]string{"", "--product app --version '1.*'"}, withoutReason((*api.Client).Unpin))
 }
 
@@ -57,11 +76,11 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 	var s selection
 	b := batch{env: env, what: what, change: change, reason: api.DeleteRequest{By: env.User}}
 	example := func(args, more string) string {
-		return strings.TrimRight("  symkeep package "+string(what)+" "+args+" --server https://symbols:8480 "+more, " ")
+		return strings.TrimRight("  symkeep package "+string(what)+" "+args+" "+more, " ")
 	}
 	acceptsVersion := what == api.ChangePin || what == api.ChangeUnpin
 	c := &cobra.Command{
-		Use: string(what) + " [ID...]", Short: short,
+		Use: string(what) + " [ID...]", Short: short, Long: changeHelp[what],
 		Example: example("01JD3Z8QGQ4T6V2W8XN5RAYE7B", examples[0]) + "\n" + example(examples[1], ""),
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -70,9 +89,9 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 			case err != nil:
 				return err
 			case filter == "" && len(args) == 0:
-				return Usage("no package named, wanted package IDs, or filters such as --product")
+				return Usage("no packages selected: pass package IDs, or filters such as --product")
 			case filter != "" && len(args) > 0:
-				return Usage("%s and %s: wanted package IDs or filters", filter, args[0])
+				return Usage("%s cannot be combined with %s: pass either package IDs or filters", filter, args[0])
 			case acceptsVersion && namesVersion(args):
 				return b.version(cmd.Context(), args[0], args[1])
 			case filter == "":
@@ -102,9 +121,9 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 	}
 	switch what {
 	case api.ChangeDelete:
-		c.Flags().BoolVar(&b.yes, "yes", false, "delete the packages that the filters select; without it, the command only prints the plan")
+		c.Flags().BoolVar(&b.yes, "yes", false, "confirm a deletion by filter; without this flag, the command does a dry run")
 	case api.ChangePurge:
-		c.Flags().BoolVar(&b.yes, "yes", false, "do not ask on a terminal; in a script, purge the packages that the filters select instead of printing the plan")
+		c.Flags().BoolVar(&b.yes, "yes", false, "skip the confirmation prompt; scripts need this flag to purge by filter")
 	default:
 		AcceptYes(c.Flags())
 	}

@@ -74,12 +74,12 @@ func GroupOr(alone *cobra.Command, subs ...*cobra.Command) *cobra.Command {
 func needSubcommand(cmd *cobra.Command, args []string) error {
 	all := strings.Join(commandNames(cmd), ", ")
 	if len(args) == 0 {
-		return Usage("no command given, wanted one of %s", all)
+		return Usage("no command given: expected one of %s", all)
 	}
 	if near := suggestCommands(cmd, args[0]); len(near) > 0 {
 		return Usage("unknown command %q, did you mean %s?", args[0], strings.Join(near, " or "))
 	}
-	return Usage("unknown command %q, wanted one of %s", args[0], all)
+	return Usage("unknown command %q: expected one of %s", args[0], all)
 }
 
 // Args makes a check of the number of arguments; max -1 means any number.
@@ -89,7 +89,7 @@ func Args(min, max int, names string) cobra.PositionalArgs {
 			if max == 0 {
 				return Usage("unexpected argument %q", args[0])
 			}
-			return Usage("%s, wanted %s", render.Count(len(args), "argument"), names)
+			return Usage("got %s, expected %s", render.Count(len(args), "argument"), names)
 		}
 		return nil
 	}

@@ -15,17 +15,17 @@ import (
 
 // YesFlag adds --yes to a command that otherwise only prints its plan.
 func YesFlag(f *pflag.FlagSet, yes *bool) {
-	f.BoolVar(yes, "yes", false, "carry out the plan; without it, the command only prints the plan")
+	f.BoolVar(yes, "yes", false, "apply the change; without this flag, the command only shows the plan")
 }
 
 // AcceptYes adds a --yes that changes nothing, for a command that loses no data, so that scripts may pass it to every command.
 func AcceptYes(f *pflag.FlagSet) {
-	f.Bool("yes", false, "accepted, not needed")
+	f.Bool("yes", false, "has no effect on this command")
 	f.Lookup("yes").Hidden = true
 }
 
 // ErrNeedsYes is the usage error of a command that printed its plan and changed nothing, because --yes was missing.
-var ErrNeedsYes = Usage("nothing was changed: repeat with --yes to do it")
+var ErrNeedsYes = Usage("nothing was changed: run the command again with --yes to proceed")
 
 // confirm asks the person at the terminal. The answer is no unless it is y or yes.
 func (e Env) confirm(ctx context.Context, question string) error {

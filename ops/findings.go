@@ -15,12 +15,12 @@ func findingsCommand(env Env) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "findings [CODE]",
-		Short: "list the codes of findings, or explain one of them",
-		Long: "Lists the codes of findings with severity and meaning. With a CODE, the command explains what to\n" +
-			"do about the finding, and whether a policy may allow it. The list is part of this program, so no\n" +
-			"server is needed.",
+		Short: "list validation finding codes, or explain one",
+		Long: "Look up the errors and warnings that validation can report. Without an argument, the command\n" +
+			"lists every code with its severity and meaning. With a CODE, it explains how to fix the problem\n" +
+			"and whether a policy can allow it. No server is needed.",
 		Example: "  symkeep findings\n  symkeep findings PDB-FASTLINK\n  symkeep findings --json | jq -r .code",
-		Args:    Args(0, 1, "one CODE or none"),
+		Args:    Args(0, 1, "at most one CODE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			p, checks := Printer{env, asJSON}, validate.Checks()
 			if len(args) == 0 {
@@ -31,7 +31,7 @@ func findingsCommand(env Env) *cobra.Command {
 					return p.Print(c, func(w io.Writer) error { return explain(w, c) })
 				}
 			}
-			return Usage("%q is no code of a finding, `symkeep findings` lists them", args[0])
+			return Usage("unknown finding code %q: run `symkeep findings` to list the codes", args[0])
 		},
 	}
 	JSONFlag(c.Flags(), &asJSON)
@@ -55,7 +55,7 @@ func (p Printer) printChecks(checks []catalog.Check) error {
 }
 
 func explain(w io.Writer, c catalog.Check) error {
-	policy := "may be allowed and denied"
+	policy := "can be allowed or denied"
 	switch {
 	case c.Fixed != "":
 		policy = "cannot be allowed: " + c.Fixed

@@ -16,10 +16,10 @@ func fsckCommand(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "fsck",
 		Short: "check the data directory of a stopped node",
-		Long: "Reads all data of a node: its ids, its catalog, its log, and every byte of every blob. With\n" +
-			"--repair, the command moves damaged blobs to quarantine/ and rebuilds the local index from the\n" +
-			"other blobs. It never changes the catalog or the log.\n\n" +
-			"The exit status is 0 if no problem is left, 1 if there are problems, and 4 if the node runs.",
+		Long: "Check a stopped node for corruption by reading its IDs, catalog, Raft log and every stored blob.\n" +
+			"With --repair, corrupt blobs are moved to quarantine/ and the local index is rebuilt. The catalog\n" +
+			"and the log are never modified.\n\n" +
+			"The exit status is 0 if no problems remain, 1 if some do, and 4 if the node is still running.",
 		Example: "  symkeep fsck --data-dir /var/lib/symkeep\n" +
 			"  symkeep fsck --data-dir /var/lib/symkeep --repair --json",
 		Args: Args(0, 0, ""),
@@ -44,7 +44,7 @@ func fsckCommand(env Env) *cobra.Command {
 	}
 	DataDirFlag(c.Flags(), &dir)
 	JSONFlag(c.Flags(), &json)
-	c.Flags().BoolVar(&repair, "repair", false, "move damaged blobs to quarantine/ and rebuild the local index")
+	c.Flags().BoolVar(&repair, "repair", false, "move corrupt blobs to quarantine/ and rebuild the local index")
 	return c
 }
 

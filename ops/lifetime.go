@@ -15,7 +15,7 @@ type lifetime struct{ time.Duration }
 // maxLifetime is far from the end of what a time.Duration holds.
 const maxLifetime = 100 * 365 * 24 * time.Hour
 
-var errLifetime = errors.New("wanted a time such as 90d, 12w or 36h, or never")
+var errLifetime = errors.New("expected a duration such as 90d, 12w or 36h, or never")
 
 // Set implements pflag.Value.
 func (l *lifetime) Set(text string) error {

@@ -27,18 +27,19 @@ func loginCommand(env Env) *cobra.Command {
 	l := loggingIn{env: env}
 	c := &cobra.Command{
 		Use:   "login URL[,URL]",
-		Short: "store a server and your token for the following commands",
-		Long: "Checks a token at the server, and stores both in your configuration folder. Commands use this\n" +
-			"login unless a flag or a variable says otherwise. They send the token only to these URLs.\n\n" +
-			"If this machine does not trust the certificate of the server, the command shows the fingerprint\n" +
-			"of its authority and asks you. Compare it with the fingerprint in the log of a node. Scripts\n" +
-			"pass --fingerprint or --ca instead.\n\n" +
-			"The command asks for the token, or reads it from standard input, --token-file or SYMKEEP_TOKEN.\n" +
-			"A new login replaces the previous one.",
+		Short: "log in to a server and save the credentials",
+		Long: "Log in once so that other commands do not need --server or a token. The command verifies your\n" +
+			"token and saves it in your configuration directory, replacing any previous login. The saved token\n" +
+			"is only ever sent to the URLs that you list here.\n\n" +
+			"You are prompted for the token, unless you provide it through standard input, --token-file or\n" +
+			"SYMKEEP_TOKEN. Flags and environment variables always override the saved login.\n\n" +
+			"If this machine does not trust the server's certificate, the command shows the CA fingerprint and\n" +
+			"asks you to confirm it. Compare it with the fingerprint in a node's log. In scripts, pass\n" +
+			"--fingerprint or --ca instead.",
 		Example: "  symkeep login https://symbols:8480\n" +
 			"  symkeep login https://sym1:8480,https://sym2:8480,https://sym3:8480\n" +
 			"  symkeep login https://symbols:8480 --ca ca.crt --token-file token",
-		Args: Args(0, 1, "one URL, or several with commas between them"),
+		Args: Args(0, 1, "one URL, or a comma-separated list"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			other := l.urls
 			if len(args) > 0 {
@@ -48,14 +49,14 @@ func loginCommand(env Env) *cobra.Command {
 				return err
 			}
 			if cmd.Flags().Changed("server") && slices.ContainsFunc(other, func(s string) bool { return !l.next.covers(s) }) {
-				return render.Wrap(env.Stderr, "note: ", "SYMKEEP_SERVER or the file of --config names another server, which takes precedence over this login")
+				return render.Wrap(env.Stderr, "note: ", "SYMKEEP_SERVER or the configuration file specifies a different server, which takes precedence over this login")
 			}
 			return nil
 		},
 	}
 	l.flags(c.Flags())
 	c.Flags().Lookup("server").Hidden = true // the same as URL
-	c.Flags().StringVar(&l.fingerprint, "fingerprint", "", "trust the authority of the server if it has this `SHA256`, without asking")
+	c.Flags().StringVar(&l.fingerprint, "fingerprint", "", "trust the server's CA certificate without prompting if it has this `SHA256` fingerprint")
 	return c
 }
 
@@ -78,9 +79,9 @@ type loginResult struct {
 func (l *loggingIn) run(ctx context.Context) (err error) {
 	switch {
 	case len(l.urls) == 0:
-		return Usage("no URL given, wanted a node such as https://symbols:8480")
+		return Usage("no URL given: pass a node's URL, such as https://symbols:8480")
 	case l.env.LoginFile == "":
-		return errors.New("this user has no configuration folder: set SYMKEEP_CONFIG_DIR to a folder for the login")
+		return errors.New("this user has no configuration directory: set SYMKEEP_CONFIG_DIR to choose where the login is saved")
 	case l.fingerprint != "":
 		if l.fingerprint, err = nodeauth.ParseFingerprint(l.fingerprint); err != nil {
 			return Usage("%w", err)
@@ -101,7 +102,7 @@ func (l *loggingIn) run(ctx context.Context) (err error) {
 		return err
 	}
 	if err := l.next.write(l.env.LoginFile); err != nil {
-		return fmt.Errorf("store the login: %w", err)
+		return fmt.Errorf("save the login: %w", err)
 	}
 	result.Identity = &who
 	return Printer{l.env, l.json}.Print(result, result.writeText)
@@ -132,14 +133,14 @@ func (l *loggingIn) chooseAuthority(ctx context.Context) (fingerprint string, er
 	case err != nil:
 		return "", err
 	case shown.Certificate == nil && l.fingerprint != "":
-		return "", Usage("--fingerprint needs a URL with https://")
+		return "", Usage("--fingerprint requires an https:// URL")
 	case shown.Certificate == nil:
 		return "", nil
 	}
 	fingerprint = nodeauth.Fingerprint(shown.Certificate)
 	switch {
 	case l.fingerprint != "" && l.fingerprint != fingerprint:
-		return "", &ExitError{ExitRefused, fmt.Errorf("the authority of the server has the fingerprint %s, wanted %s: check the URL, and the fingerprint in the log of a node", fingerprint, l.fingerprint)}
+		return "", &ExitError{ExitRefused, fmt.Errorf("the server's CA certificate has the fingerprint %s, expected %s: check the URL and the fingerprint in a node's log", fingerprint, l.fingerprint)}
 	case shown.Trusted || l.next.Authority != "":
 		return fingerprint, nil
 	case l.renews() && l.fingerprint == "" && strings.Contains(l.login.Authority, string(nodeauth.PEM(shown.Certificate))):
@@ -154,14 +155,17 @@ func (l *loggingIn) chooseAuthority(ctx context.Context) (fingerprint string, er
 
 func (l *loggingIn) confirmAuthority(ctx context.Context, cert *x509.Certificate) error {
 	if l.env.Terminal == nil {
-		return Usage("this machine does not trust the authority of the server: compare its fingerprint with the log of a node, and repeat with --fingerprint %s", nodeauth.Fingerprint(cert))
+		return Usage("this machine does not trust the server's CA certificate: compare its fingerprint with the one in a node's log, then run the command again with --fingerprint %s", nodeauth.Fingerprint(cert))
 	}
 	if l.renews() && l.login.Authority != "" {
-		fmt.Fprintln(l.env.Stderr, "The authority has changed since your last login. Expect this only if the\ncluster has a new key.")
+		fmt.Fprintln(l.env.Stderr, "The CA certificate has changed since your last login. This should only happen\n"+
+			"if the cluster key was replaced.")
 	}
-	fmt.Fprintf(l.env.Stderr, "This machine does not know the authority of the server:\n\n  name         %s\n  fingerprint  %s\n\n"+
-		"Compare the fingerprint with the log of a node, or ask an operator.\n", render.CleanLine(cert.Subject.CommonName), nodeauth.Fingerprint(cert))
-	return l.env.confirm(ctx, "Trust this authority for this server?")
+	fmt.Fprintf(l.env.Stderr, "This machine does not trust the server's CA certificate:\n\n"+
+		"  name         %s\n"+
+		"  fingerprint  %s\n\n"+
+		"Compare the fingerprint with the one in a node's log, or ask an operator.\n", render.CleanLine(cert.Subject.CommonName), nodeauth.Fingerprint(cert))
+	return l.env.confirm(ctx, "Trust this CA for this server?")
 }
 
 // chooseToken asks the user for a token if the server needs one and no flag or variable has one. It returns what the
@@ -173,7 +177,7 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 	}
 	previous, prompt := "", "Token: "
 	if l.renews() && l.login.Token != "" {
-		previous, prompt = l.login.Token, "Token (Enter keeps the stored one): "
+		previous, prompt = l.login.Token, "Token (press Enter to keep the saved one): "
 	}
 	if err == nil && !l.isRefusedAnywhere(ctx) { // the cluster is open, or this is a CI job; the stored token stays if it is still valid
 		l.next.Token = previous
@@ -191,7 +195,7 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 		return who, err
 	}
 	if l.next.Token = cmp.Or(typed, previous); l.next.Token == "" {
-		return who, &ExitError{ExitRefused, errors.New("no token given, but the server needs one: an operator creates it with `symkeep token create`")}
+		return who, &ExitError{ExitRefused, errors.New("no token given, but the server requires one: ask an operator to run `symkeep token create`")}
 	}
 	return Ask(ctx, l.next.servers(), (*api.Client).Identity)
 }
@@ -236,9 +240,10 @@ func (r loginResult) writeText(w io.Writer) error {
 func logoutCommand(env Env) *cobra.Command {
 	var json bool
 	c := &cobra.Command{
-		Use:     "logout",
-		Short:   "delete the stored login",
-		Long:    "Deletes the server, the authority and the token that `symkeep login` has stored. The token stays\nvalid until an operator revokes it.",
+		Use:   "logout",
+		Short: "delete the saved login",
+		Long: "Delete the server address, CA certificate and token saved by `symkeep login`. The token itself\n" +
+			"remains valid until it expires or an operator revokes it.",
 		Example: "  symkeep logout",
 		Args:    Args(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error {

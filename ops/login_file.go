@@ -36,7 +36,7 @@ func ReadLogin(path string) (Login, error) {
 	}
 	var l Login
 	if json.Unmarshal(b, &l) != nil || len(l.Servers) == 0 { // the error could quote the token
-		return Login{}, fmt.Errorf("%s is damaged: run `symkeep login URL` again", path)
+		return Login{}, fmt.Errorf("%s is corrupt: run `symkeep login URL` again", path)
 	}
 	return l, nil
 }

@@ -21,19 +21,19 @@ func missingCommand(env Env) *cobra.Command {
 	since, until := day{now: env.Now, at: &q.Since}, day{now: env.Now, at: &q.Until}
 	c := &cobra.Command{
 		Use:   "missing",
-		Short: "list symbols that debuggers requested and the cluster does not have",
-		Long: "Lists the keys for which the nodes sent a 404 in the last 31 days. Files of which the cluster\n" +
-			"has other builds come first, because they belong to your own products. COUNT is the number of\n" +
-			"requests. Requests from one client within an hour count once. A key disappears from the list\n" +
-			"when somebody pushes the symbol.\n\n" +
-			"WHY is an answer of `symkeep find`, or the most similar file. For the whole answer and what to\n" +
-			"do, pass the name and id to `symkeep find`, as in find app.pdb/ID/app.pdb.",
-		Example: "  symkeep missing --server https://symbols:8480\n" +
-			"  symkeep missing --module 'app*.pdb' --since 7d --server https://symbols:8480\n" +
-			"  symkeep missing --json --server https://symbols:8480 | jq -r '.missing[].key'",
+		Short: "list symbols that debuggers requested but could not find",
+		Long: "Find out which symbols still need to be pushed. The command lists requests that ended in a 404\n" +
+			"during the last 31 days. Files that the cluster knows from other builds come first, because they\n" +
+			"belong to your own products. An entry disappears once the file is pushed.\n\n" +
+			"The COUNT column shows the number of requests, counting each client at most once an hour. WHY\n" +
+			"gives a short reason or the closest match. For a full explanation, run\n" +
+			"`symkeep find NAME/ID/NAME`.",
+		Example: "  symkeep missing\n" +
+			"  symkeep missing --module 'app*.pdb' --since 7d\n" +
+			"  symkeep missing --json | jq -r '.missing[].key'",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if q.Limit < 0 || q.Limit > api.MaxMissing {
-				return Usage("--limit %d: wanted 0 to %d", q.Limit, api.MaxMissing)
+				return Usage("invalid --limit %d: expected 0 to %d", q.Limit, api.MaxMissing)
 			}
 			q.Limit = cmp.Or(q.Limit, api.MaxMissing)
 			m, err := Send(cmd.Context(), &r.Servers, (*api.Client).Missing, q)
@@ -45,10 +45,10 @@ func missingCommand(env Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	f := c.Flags()
-	f.StringVar(&q.Name, "module", "", "part of a file name, or a `PATTERN` such as app*.pdb")
-	f.Var(&since, "since", "first `DAY` of the requests to list, such as 2026-12-31, or 7d for the last seven days (default 31d)")
-	f.Var(&until, "until", "last `DAY` of the requests to list (default today)")
-	f.IntVar(&q.Limit, "limit", api.DefaultMissing, "maximum number of symbols; 0 for 1000")
+	f.StringVar(&q.Name, "module", "", "filter by part of a file name, or by a `PATTERN` such as app*.pdb")
+	f.Var(&since, "since", "include requests from `DAY` onward, such as 2026-12-31, or 7d for the last seven days (default 31d)")
+	f.Var(&until, "until", "include requests up to and including `DAY` (default: today)")
+	f.IntVar(&q.Limit, "limit", api.DefaultMissing, "maximum number of symbols to list; 0 means 1000")
 	f.BoolVar(&q.Ignored, "ignored", false, "also list symbols with ignored names")
 	return GroupOr(c, missingIgnore(env))
 }
@@ -71,7 +71,7 @@ func (d *day) Set(text string) (err error) {
 		}
 	}
 	if *d.at, err = time.Parse(time.DateOnly, text); err != nil {
-		return fmt.Errorf("wanted a day such as 2026-12-31, or 7d")
+		return fmt.Errorf("expected a date such as 2026-12-31, or a number of days such as 7d")
 	}
 	return nil
 }
@@ -84,10 +84,10 @@ func (d *day) Type() string { return "day" }
 
 func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 	if len(m.Silent) > 0 {
-		fmt.Fprintf(p.Env.Stderr, "these nodes did not answer, so requests to them are missing: %s\n", render.CleanLine(strings.Join(m.Silent, ", ")))
+		fmt.Fprintf(p.Env.Stderr, "these nodes did not respond, so their requests are not included: %s\n", render.CleanLine(strings.Join(m.Silent, ", ")))
 	}
 	if m.Behind != "" {
-		fmt.Fprintf(p.Env.Stderr, "this answer may be outdated: %s\n", render.CleanLine(m.Behind))
+		fmt.Fprintf(p.Env.Stderr, "this result may be out of date: %s\n", render.CleanLine(m.Behind))
 	}
 	return p.Print(m, func(w io.Writer) error {
 		if len(m.Missing) == 0 {
@@ -111,7 +111,7 @@ func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 func nothingMissing(m api.MissingSymbols, q api.MissingQuery) string {
 	text := "nothing is missing: the cluster has all symbols that debuggers asked for"
 	if q.Name != "" {
-		text = "no missing symbol has a name like " + render.CleanLine(q.Name)
+		text = "no missing symbol matches " + render.CleanLine(q.Name)
 	} else if len(m.Days) > 0 {
 		text += " since " + m.Days[0].Day
 	}
@@ -153,13 +153,14 @@ func missingIgnore(env Env) *cobra.Command {
 	var remove bool
 	c := &cobra.Command{
 		Use:   "ignore [PATTERN...]",
-		Short: "ignore file names in the list of missing symbols, or list the ignored names",
-		Long: "Hides files from `symkeep missing` on all nodes, such as drivers that will never have symbols.\n" +
-			"In a PATTERN, * stands for any text, and case does not count. If a request had no name, its id\n" +
-			"counts as the name.",
-		Example: "  symkeep missing ignore 'nvidia*.pdb' ntdll.pdb --server https://symbols:8480\n" +
-			"  symkeep missing ignore --remove ntdll.pdb --server https://symbols:8480\n" +
-			"  symkeep missing ignore --server https://symbols:8480",
+		Short: "hide files from the list of missing symbols",
+		Long: "Hide files from `symkeep missing`, such as third-party drivers that will never have symbols. The\n" +
+			"setting applies to the whole cluster. Without arguments, the command lists the current patterns.\n\n" +
+			"Patterns are case-insensitive, and * is a wildcard. Requests without a file name are matched by\n" +
+			"their ID.",
+		Example: "  symkeep missing ignore 'nvidia*.pdb' ntdll.pdb\n" +
+			"  symkeep missing ignore --remove ntdll.pdb\n" +
+			"  symkeep missing ignore",
 		Args: Args(0, -1, ""),
 		RunE: func(cmd *cobra.Command, patterns []string) error {
 			req := api.IgnoreRequest{Add: patterns}
@@ -173,7 +174,7 @@ func missingIgnore(env Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().BoolVar(&remove, "remove", false, "do not ignore these names any more")
+	c.Flags().BoolVar(&remove, "remove", false, "stop ignoring these patterns")
 	AcceptYes(c.Flags())
 	return c
 }

@@ -16,11 +16,13 @@ import (
 )
 
 func notifyCommand(env Env) *cobra.Command {
-	c := Group("notify", "set who is notified about packages and alarms, and list notifications that did not arrive",
+	c := Group("notify", "manage email, webhook and commit status notifications",
 		notifyRules(env), notifySet(env), notifyRemove(env), notifyTest(env), notifyQueue(env), notifyRetry(env))
-	c.Long = "The cluster notifies people if a package fails, and when the next package is good again. Without\n" +
-		"a rule, the mail goes to the author of the commit and to the addresses of\n" +
-		"`symkeep cluster mail`. Rules with --on alarm send alarms (alerts) to chats, webhooks or email."
+	c.Long = "Choose who is notified when a package fails validation and when a later push fixes it. By\n" +
+		"default, an email is sent to the commit author and to the addresses set with\n" +
+		"`symkeep cluster mail`.\n\n" +
+		"Add rules to notify other people, call webhooks or set commit statuses. Rules can also forward\n" +
+		"cluster alarms (alerts)."
 	return c
 }
 
@@ -28,8 +30,8 @@ func notifyRules(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "rules",
-		Short:   "list the rules: who is notified about which packages",
-		Example: "  symkeep notify rules --server https://symbols:8480",
+		Short:   "list the notification rules",
+		Example: "  symkeep notify rules",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rules, err := Ask(cmd.Context(), &r.Servers, (*api.Client).NotifyRules)
@@ -61,7 +63,7 @@ func (r *remote) printNotifyRules(env Env, rules api.NotifyRules, err error) err
 			rows = append(rows, []string{"(no rule)", "others", "others", "failed, fixed, stuck", strings.Join(rules.Default, ", "), "-", "-"})
 		}
 		if len(rows) == 1 {
-			_, err := fmt.Fprintln(w, "nobody is notified about packages")
+			_, err := fmt.Fprintln(w, "no package notifications are configured")
 			return err
 		}
 		return render.Table(w, rows)
@@ -82,20 +84,21 @@ func notifySet(env Env) *cobra.Command {
 	var webhook, github, gitlab string
 	c := &cobra.Command{
 		Use:   "set NAME {--to ADDRESS | --webhook URL | --github REPO | --gitlab REPO}",
-		Short: "add a rule, or replace the rule with that name",
-		Long: "A rule applies to the packages of a product and branch. * stands for any text. For these\n" +
-			"packages, --to replaces the addresses of `symkeep cluster mail`. It also accepts two names:\n" +
-			"author is the author of the commit, or else the person who pushed, and pusher is always the\n" +
-			"person who pushed.\n\n" +
-			"With --on alarm, the rule sends every alarm (alert) of the cluster, and another message when the\n" +
-			"alarm clears. The addresses of `symkeep cluster mail` still get alarms too.\n\n" +
-			"Secrets are stored only on the nodes. --secret is the name of a secret in the file that each\n" +
-			"node reads with --notify-secrets.",
-		Example: "  symkeep notify set app --product app --to author,app@example.org --server https://symbols:8480\n" +
-			"  symkeep notify set chat --webhook https://chat.example.org/hook --secret chat --server https://symbols:8480\n" +
-			"  symkeep notify set ops --on alarm --webhook https://chat.example.org/hook --server https://symbols:8480\n" +
-			"  symkeep notify set github --github 'example/*' --secret github --server https://symbols:8480\n" +
-			"  symkeep notify set gitlab --gitlab 'example/*' --api https://gitlab.example.org/api/v4 --secret gitlab --server https://symbols:8480",
+		Short: "create or replace a notification rule",
+		Long: "Send notifications to email addresses, a webhook, or a GitHub or GitLab commit status. Use\n" +
+			"--product and --branch to limit the rule to certain packages, with * as a wildcard.\n\n" +
+			"For matching packages, --to replaces the recipients set with `symkeep cluster mail`. It also\n" +
+			"accepts two special values: \"pusher\" is the person who pushed, and \"author\" is the commit author,\n" +
+			"or the pusher if the author is unknown.\n\n" +
+			"With --on alarm, the rule sends a message whenever a cluster alarm (alert) is raised or cleared.\n" +
+			"The default email recipients still receive alarms too.\n\n" +
+			"Secrets are stored only on the nodes. Add the secret to each node's --notify-secrets file, then\n" +
+			"pass its name with --secret.",
+		Example: "  symkeep notify set app --product app --to author,app@example.org\n" +
+			"  symkeep notify set chat --webhook https://chat.example.org/hook --secret chat\n" +
+			"  symkeep notify set ops --on alarm --webhook https://chat.example.org/hook\n" +
+			"  symkeep notify set github --github 'example/*' --secret github\n" +
+			"  symkeep notify set gitlab --gitlab 'example/*' --api https://gitlab.example.org/api/v4 --secret gitlab",
 		Args: Args(1, 1, "one NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			rule.Name = args[0]
@@ -109,31 +112,31 @@ func notifySet(env Env) *cobra.Command {
 				}
 			}
 			if len(rule.To) == 0 || kinds > 1 || kinds == 1 && len(rule.To) > 1 {
-				return Usage("wanted one of --to, --webhook, --github and --gitlab")
+				return Usage("specify exactly one of --to, --webhook, --github or --gitlab")
 			}
 			if repos := github + gitlab; repos != "" {
 				rule.Repos = strings.Split(repos, ",")
 			}
 			rules, err := Send(cmd.Context(), &r.Servers, (*api.Client).SetNotifyRule, rule)
 			if err == nil && lacksFormat(rules, rule) {
-				err = fmt.Errorf("rule %q was stored without --format: the node runs an older version: upgrade the cluster, and repeat the command: %w", rule.Name, catalog.ErrConflict)
+				err = fmt.Errorf("rule %q was saved without --format because the node is too old: upgrade the cluster and run the command again: %w", rule.Name, catalog.ErrConflict)
 			}
 			return r.printNotifyRules(env, rules, err)
 		},
 	}
 	r.flags(c.Flags())
 	f := c.Flags()
-	f.StringVar(&rule.Product, "product", "", "`PRODUCT`, such as app* (default all)")
-	f.StringVar(&rule.Branch, "branch", "", "`BRANCH`, such as release/* (default all)")
-	f.StringSliceVar(&on, "on", nil, "`EVENT[,EVENT]` to notify about: failed, fixed, good, stuck or alarm (default failed,fixed,stuck; for --github and --gitlab failed,good,stuck)")
-	f.StringSliceVar(&rule.To, "to", nil, "`ADDRESS[,ADDRESS]` of people who get mail; can also be author or pusher")
-	f.StringSliceVar(&rule.Domains, "domain", nil, "`DOMAIN[,DOMAIN]` at which author and pusher get mail, such as *.example.org (default the domains of the cluster's addresses)")
-	f.StringVar(&webhook, "webhook", "", "`URL` that receives a JSON description; the secret replaces {secret} in it")
-	f.StringVar((*string)(&rule.Format), "format", "", "`FORMAT` of the webhook: full, text for Google Chat and Discord, or teams (default full)")
-	f.StringVar(&github, "github", "", "`REPO[,REPO]` on GitHub whose commits get a status, such as example/*")
-	f.StringVar(&gitlab, "gitlab", "", "`REPO[,REPO]` on GitLab whose commits get a status")
-	f.StringVar(&rule.API, "api", "", "`URL` of the API, if you run GitHub or GitLab yourself")
-	f.StringVar(&rule.Secret, "secret", "", "`NAME` of the secret that signs webhooks, or of the token for GitHub or GitLab")
+	f.StringVar(&rule.Product, "product", "", "apply the rule only to `PRODUCT`, such as app* (default: all products)")
+	f.StringVar(&rule.Branch, "branch", "", "apply the rule only to `BRANCH`, such as release/* (default: all branches)")
+	f.StringSliceVar(&on, "on", nil, "notify on `EVENT[,EVENT]`: failed, fixed, good, stuck or alarm (default: failed,fixed,stuck, or failed,good,stuck for commit statuses)")
+	f.StringSliceVar(&rule.To, "to", nil, "send email to `ADDRESS[,ADDRESS]`; also accepts author and pusher")
+	f.StringSliceVar(&rule.Domains, "domain", nil, "email authors and pushers only at `DOMAIN[,DOMAIN]`, such as *.example.org (default: the domains of the cluster's email addresses)")
+	f.StringVar(&webhook, "webhook", "", "post JSON to `URL`, in which {secret} is replaced with the secret")
+	f.StringVar((*string)(&rule.Format), "format", "", "webhook payload `FORMAT`: full, text (for Google Chat and Discord) or teams (default full)")
+	f.StringVar(&github, "github", "", "set commit statuses in the GitHub repositories `REPO[,REPO]`, such as example/*")
+	f.StringVar(&gitlab, "gitlab", "", "set commit statuses in the GitLab repositories `REPO[,REPO]`")
+	f.StringVar(&rule.API, "api", "", "use the API at `URL`, for self-hosted GitHub or GitLab")
+	f.StringVar(&rule.Secret, "secret", "", "use the secret called `NAME` to sign webhooks or to authenticate with GitHub or GitLab")
 	AcceptYes(c.Flags())
 	return c
 }
@@ -148,8 +151,8 @@ func notifyRemove(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "remove NAME",
-		Short:   "remove a rule",
-		Example: "  symkeep notify remove chat --server https://symbols:8480",
+		Short:   "remove a notification rule",
+		Example: "  symkeep notify remove chat",
 		Args:    Args(1, 1, "one NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			rules, err := Send(cmd.Context(), &r.Servers, (*api.Client).RemoveNotifyRule, api.RemoveNotifyRuleRequest{Name: args[0]})
@@ -166,9 +169,11 @@ func notifyTest(env Env) *cobra.Command {
 	var pkg string
 	c := &cobra.Command{
 		Use:   "test [RULE]",
-		Short: "send a test to one rule or to all",
-		Long: "The node at --server sends the test itself. Other notifications come from the leader. Every node\n" +
-			"may become the leader, so test each of them. The exit status is 1 if a test was not accepted.",
+		Short: "send a test notification",
+		Long: "Send a test notification for one rule, or for all rules. The exit status is 1 if a delivery\n" +
+			"fails.\n\n" +
+			"The test is sent by the node at --server, whereas real notifications are sent by the leader. Any\n" +
+			"node can become the leader, so test each one.",
 		Example: "  symkeep notify test --server https://n2:8480\n" +
 			"  symkeep notify test github --package 01JD3Z0000000000000000ABCD --server https://n2:8480",
 		Args: Args(0, 1, "at most one RULE"),
@@ -188,14 +193,14 @@ func notifyTest(env Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().StringVar(&pkg, "package", "", "`ID` of the package that the test is about; a commit status needs one")
+	c.Flags().StringVar(&pkg, "package", "", "use the package with this `ID` in the test; required for commit statuses")
 	return c
 }
 
 func (r *remote) printTest(env Env, answer api.NotifyTestResponse) error {
 	err := Printer{env, r.json}.Print(answer, func(w io.Writer) error {
 		if len(answer.Results) == 0 {
-			_, err := fmt.Fprintln(w, "there are no recipients: `symkeep notify set` adds a rule")
+			_, err := fmt.Fprintln(w, "there are no recipients: add a rule with `symkeep notify set`")
 			return err
 		}
 		for _, x := range answer.Results {
@@ -219,10 +224,11 @@ func notifyQueue(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "queue",
-		Short: "list notifications that wait or have failed for good",
-		Long: "Lists notifications that did not reach all recipients, with the reason. If a mail relay or\n" +
-			"server is down, only the first notification has a reason, and the others wait for it.",
-		Example: "  symkeep notify queue --server https://symbols:8480",
+		Short: "list pending and permanently failed notifications",
+		Long: "List the notifications that have not reached all their recipients, with the reason. If a\n" +
+			"destination is down, only the first notification shows an error, and the rest are queued behind\n" +
+			"it.",
+		Example: "  symkeep notify queue",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			queue, err := Ask(cmd.Context(), &r.Servers, (*api.Client).NotifyQueue)
@@ -258,18 +264,18 @@ func notifyRetry(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "retry [ID...]",
-		Short: "send notifications now",
-		Long: "Sends all notifications that `symkeep notify queue` lists, or only those with the given IDs,\n" +
-			"even if they have failed for good. Recipients who already have a notification do not get it\n" +
-			"again.",
-		Example: "  symkeep notify retry --server https://symbols:8480",
+		Short: "retry undelivered notifications now",
+		Long: "Retry the notifications with the given IDs, or everything listed by `symkeep notify queue`,\n" +
+			"including permanent failures. Recipients who have already received a notification will not\n" +
+			"receive it again.",
+		Example: "  symkeep notify retry",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var req api.NotifyRetryRequest
 			for _, a := range args {
 				id, err := strconv.ParseUint(a, 10, 64)
 				if err != nil {
-					return Usage("%q: wanted an ID that symkeep notify queue lists", a)
+					return Usage("invalid notification ID %q: see `symkeep notify queue`", a)
 				}
 				req.IDs = append(req.IDs, id)
 			}
@@ -277,7 +283,7 @@ func notifyRetry(env Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return Printer{env, r.json}.Line(answer, "%s sent now: `symkeep notify queue` lists what does not arrive", render.Count(answer.Retried, "notification"))
+			return Printer{env, r.json}.Line(answer, "retrying %s: run `symkeep notify queue` to check for failures", render.Count(answer.Retried, "notification"))
 		},
 	}
 	r.flags(c.Flags())

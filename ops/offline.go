@@ -24,7 +24,7 @@ type Offline interface {
 
 // DataDirFlag adds --data-dir for a node that does not run. NeedDataDir checks its value.
 func DataDirFlag(f *pflag.FlagSet, dir *string) {
-	f.StringVar(dir, "data-dir", "", "data directory `DIR` of the stopped node (required)")
+	f.StringVar(dir, "data-dir", "", "use the stopped node's data directory at `DIR` (required)")
 }
 
 // NeedDataDir returns a usage error if no data directory is given.

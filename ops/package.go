@@ -21,7 +21,7 @@ import (
 )
 
 func packageCommand(env Env) *cobra.Command {
-	return Group("package", "list, show, delete and retry packages",
+	return Group("package", "inspect, pin and delete pushed packages",
 		packageList(env), packageShow(env), packageDelete(env),
 		packageUndelete(env), packageRetry(env),
 		packagePin(env), packageUnpin(env), packagePurge(env))
@@ -35,12 +35,14 @@ func packageList(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "list packages, newest first",
-		Example: "  symkeep package list --server https://symbols:8480 --product app --state failed\n" +
-			"  symkeep package list --server https://symbols:8480 --lost",
-		Args: Args(0, 0, ""),
+		Long: "List packages, newest first. A package contains the files from one push. If you combine filters,\n" +
+			"a package must match all of them.\n\n" +
+			"Deleted packages appear with the state \"trashed\" for as long as they can be restored.",
+		Example: "  symkeep package list --product app --state failed\n  symkeep package list --lost",
+		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
-				return Usage("--limit %d, wanted 0 for all, or more", limit)
+				return Usage("invalid --limit %d: expected a positive number, or 0 for all", limit)
 			}
 			q, err := s.query()
 			if err != nil {
@@ -57,7 +59,7 @@ func packageList(env Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	s.flags(c.Flags())
-	c.Flags().StringVar(&before, "before", "", "only packages older than this package `ID`")
+	c.Flags().StringVar(&before, "before", "", "list only packages older than the one with this `ID`")
 	c.Flags().IntVar(&limit, "limit", limit, "maximum number of packages; 0 for all")
 	return c
 }
@@ -79,7 +81,7 @@ func orSeries(each eachPackage, p Printer) eachPackage {
 		if err := each(ctx, q, limit, func(pkg catalog.Package) { found = true; f(pkg) }); err != nil || !found {
 			return err
 		}
-		return render.Wrap(p.Env.Stderr, "note: ", fmt.Sprintf("found no version that is exactly %s; %s", typed, advice))
+		return render.Wrap(p.Env.Stderr, "note: ", fmt.Sprintf("no version matches %s exactly; %s", typed, advice))
 	}
 }
 
@@ -154,11 +156,12 @@ func packageShow(env Env) *cobra.Command {
 	var verbose bool
 	c := &cobra.Command{
 		Use:   "show {ID | PRODUCT VERSION}",
-		Short: "show one package: files, findings, verdict",
-		Long:  "Shows the package with an ID, or the newest package of a version. The beginning of an ID is enough.",
-		Example: "  symkeep package show 01JD3Z8QGQ4T --server https://symbols:8480\n" +
-			"  symkeep package show app 1.2.3 --server https://symbols:8480",
-		Args: Args(1, 2, "one package ID, or a PRODUCT and a VERSION"),
+		Short: "show a package's files, findings and verdict",
+		Long: "Show what a package contains and why it passed or failed validation. Pass a package ID or a\n" +
+			"unique prefix of one. If you pass a product and version instead, the command shows the newest\n" +
+			"matching package.",
+		Example: "  symkeep package show 01JD3Z8QGQ4T\n  symkeep package show app 1.2.3",
+		Args:    Args(1, 2, "one package ID, or a PRODUCT and a VERSION"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var id catalog.PackageID
 			if len(args) == 2 {

@@ -34,14 +34,14 @@ func (s *Servers) packageID(ctx context.Context, arg string) (catalog.PackageID,
 		return id, nil
 	}
 	if !isAbbreviatedID(arg) {
-		return "", Usage("package id %.64q: wanted an id from `symkeep package list`, or at least its first %d characters", arg, minIDPrefix)
+		return "", Usage("invalid package ID %.64q: use an ID from `symkeep package list`, or at least its first %d characters", arg, minIDPrefix)
 	}
 	found, err := s.PackagesWithPrefix(ctx, arg, maxListed+1)
 	switch {
 	case err != nil:
 		return "", err
 	case len(found) == 0:
-		return "", fmt.Errorf("no package has an id that begins with %s: see `symkeep package list`", arg)
+		return "", fmt.Errorf("no package ID begins with %s: see `symkeep package list`", arg)
 	case len(found) == 1:
 		return found[0].ID, nil
 	}
@@ -52,7 +52,7 @@ func (s *Servers) packageID(ctx context.Context, arg string) (catalog.PackageID,
 	if len(names) > maxListed {
 		names[maxListed] = "and more"
 	}
-	return "", Usage("several package ids begin with %s: %s", arg, strings.Join(names, ", "))
+	return "", Usage("several package IDs begin with %s: %s", arg, strings.Join(names, ", "))
 }
 
 func isAbbreviatedID(s string) bool {
@@ -100,13 +100,12 @@ func (s *Servers) newestPackage(ctx context.Context, env Env, product, version s
 			return "", err
 		}
 		if id != "" {
-			return id, render.Wrap(env.Stderr, "note: ", "this is the newest of several packages; `symkeep package list` with --product and --version lists all. "+
-				"Others may have failed: `symkeep release check` checks the whole version")
+			return id, render.Wrap(env.Stderr, "note: ", "this is the newest of several packages, and the others may have failed. Use `symkeep package list` to see them all, or `symkeep release check` to check the whole version")
 		}
 		id = p.ID
 	}
 	if id == "" {
-		return "", fmt.Errorf("no package has the product %.80q and the version %.80q: see `symkeep package list`", product, version)
+		return "", fmt.Errorf("no package found for product %.80q and version %.80q: see `symkeep package list`", product, version)
 	}
 	return id, nil
 }

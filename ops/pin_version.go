@@ -80,5 +80,5 @@ func (s *Servers) packagesOfVersion(ctx context.Context, product, version string
 	case strings.Contains(product+version, "*"):
 		return nil, Usage("to select packages with *, use --product and --version")
 	}
-	return nil, fmt.Errorf("no package has the product %.80q and the version %.80q: see `symkeep package list`", product, version)
+	return nil, fmt.Errorf("no package found for product %.80q and version %.80q: see `symkeep package list`", product, version)
 }

@@ -12,13 +12,13 @@ type PolicyFlags struct{ allow, deny, require []string }
 
 // Add adds the flags. Each may be repeated and takes lists.
 func (p *PolicyFlags) Add(f *pflag.FlagSet) {
-	f.StringSliceVar(&p.allow, "allow", nil, "turn errors with this `CODE` into warnings; may be repeated")
-	f.StringSliceVar(&p.deny, "deny", nil, "turn warnings with this `CODE` into errors; may be repeated")
+	f.StringSliceVar(&p.allow, "allow", nil, "treat errors with this `CODE` as warnings; may be repeated")
+	f.StringSliceVar(&p.deny, "deny", nil, "treat warnings with this `CODE` as errors; may be repeated")
 }
 
 // AddRequire adds --require.
 func (p *PolicyFlags) AddRequire(f *pflag.FlagSet) {
-	f.StringSliceVar(&p.require, "require", nil, "`WHAT` the package needs to be good: lines (every program has line information) or stripped (no file has private symbols or sources)")
+	f.StringSliceVar(&p.require, "require", nil, "add a requirement, where `WHAT` is lines (every binary has line information) or stripped (no private symbols or sources)")
 }
 
 // Policy returns what the flags say. Codes that do not exist or cannot be allowed are

@@ -119,7 +119,7 @@ func once(ctx context.Context, limit time.Duration, c *api.Client, f func(contex
 	defer cancel()
 	enough, err := f(rctx, c)
 	if err != nil && ctx.Err() == nil && rctx.Err() != nil {
-		err = fmt.Errorf("%s: no answer for %s: %w", c.Base(), limit, catalog.ErrUnavailable)
+		err = fmt.Errorf("%s: no response for %s: %w", c.Base(), limit, catalog.ErrUnavailable)
 	}
 	return enough, err
 }

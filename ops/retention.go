@@ -14,27 +14,31 @@ import (
 	"symkeep/internal/render"
 )
 
-const retentionHelp = "A rule consists of filters and limits, as in \"product=app version=*nightly* last=10 days=30\".\n" +
-	"The first rule whose filters all match a package applies. * stands for any text.\n\n" +
-	"The filters are product=, branch=, version=, label=KEY=VALUE, and imported=yes or no. The first\n" +
-	"three accept lists, as in \"product='My App',tools\". label= may be repeated.\n\n" +
-	"A package is kept while it is within any limit. last=10 keeps the 10 newest builds of each product\n" +
-	"and branch, days=30 keeps packages for 30 days, used=30 keeps them for 30 days after their last\n" +
-	"use, and forever keeps them all. A build is all packages with the same version and commit.\n\n" +
-	"Pinned packages, packages with a Git tag that --pin-tags matches, packages with a file that a\n" +
-	"kept package needs, and packages to which no rule applies are always kept."
+const retentionHelp = "A rule consists of filters and limits, such as \"product=app version=*nightly* last=10 days=30\".\n" +
+	"Each package is governed by the first rule whose filters all match.\n\n" +
+	"The filters are product=, branch=, version=, label=KEY=VALUE and imported=yes or no. Use * as a\n" +
+	"wildcard. The first three accept lists, such as \"product='My App',tools\", and label= can be\n" +
+	"repeated.\n\n" +
+	"A package is kept as long as at least one limit covers it:\n" +
+	"  last=10  keep the 10 newest builds of each product and branch\n" +
+	"  days=30  keep packages for 30 days\n" +
+	"  used=30  keep packages for 30 days after they were last used\n" +
+	"  forever  never delete matching packages\n\n" +
+	"Packages with the same version and commit count as one build. A package is never deleted if it is\n" +
+	"pinned, has a Git tag that matches --pin-tags, contains a file that a kept package needs, or\n" +
+	"matches no rule."
 
 const exampleRules = `"imported=yes forever" "product=system forever" "version=*nightly* last=10 days=30"`
 
 func retentionCommand(env Env) *cobra.Command {
-	return Group("retention", "set how long packages are kept", retentionShow(env), retentionSet(env), retentionPreview(env))
+	return Group("retention", "delete old packages automatically", retentionShow(env), retentionSet(env), retentionPreview(env))
 }
 
 func retentionShow(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
-		Use: "show", Short: "show the retention rules, and the last and the next round", Args: Args(0, 0, ""),
-		Example: "  symkeep retention show --server https://symbols:8480",
+		Use: "show", Short: "show the retention rules and when they run", Args: Args(0, 0, ""),
+		Example: "  symkeep retention show",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Retention)
 			if err != nil {
@@ -100,7 +104,7 @@ type retentionFlags struct {
 }
 
 func (f *retentionFlags) add(c *cobra.Command) {
-	c.Flags().StringSliceVar(&f.pinTags, "pin-tags", nil, "keep packages whose Git tag matches one of `PATTERNS`; \"\" for none (default v*)")
+	c.Flags().StringSliceVar(&f.pinTags, "pin-tags", nil, "always keep packages whose Git tag matches one of these `PATTERNS`; pass \"\" for none (default v*)")
 }
 
 // request sends the rules in their plain form, because a server of a former version would take a list or quotes for a name.
@@ -129,13 +133,14 @@ func retentionSet(env Env) *cobra.Command {
 	var r remote
 	var f retentionFlags
 	c := &cobra.Command{
-		Use: "set RULE...", Short: "replace the rules; --none removes them", Long: retentionHelp,
-		Example: "  symkeep retention set " + exampleRules + " --server https://symbols:8480\n" +
-			"  symkeep retention set --none --server https://symbols:8480",
-		Args: cobra.ArbitraryArgs,
+		Use: "set RULE...", Short: "replace the retention rules",
+		Long: "Free disk space by automatically deleting builds that you no longer need. The rules that you pass\n" +
+			"replace all existing rules, so try them with `symkeep retention preview` first.\n\n" + retentionHelp,
+		Example: "  symkeep retention set " + exampleRules + "\n  symkeep retention set --none",
+		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.none == (len(args) > 0) && !cmd.Flags().Changed("pin-tags") {
-				return Usage("wanted rules, or --none to keep every package")
+				return Usage("no rules given: pass at least one rule, or --none to keep every package")
 			}
 			req, err := f.request(cmd, args)
 			if err != nil {
@@ -159,13 +164,14 @@ func retentionPreview(env Env) *cobra.Command {
 	var f retentionFlags
 	limit := 50
 	c := &cobra.Command{
-		Use: "preview [RULE...]", Short: "show what the current or the given rules would delete now and later, and why", Long: retentionHelp,
-		Example: "  symkeep retention preview --server https://symbols:8480\n" +
-			"  symkeep retention preview \"branch=feature/* days=30\" --limit 1000 --server https://symbols:8480",
-		Args: cobra.ArbitraryArgs,
+		Use: "preview [RULE...]", Short: "do a dry run to see what retention rules would delete",
+		Long: "See which packages retention would delete, now and later, without changing anything. Pass rules\n" +
+			"to try them out, or omit them to preview the current rules.\n\n" + retentionHelp,
+		Example: "  symkeep retention preview\n  symkeep retention preview \"branch=feature/* days=30\" --limit 1000",
+		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if limit < 1 || limit > api.MaxRetentionPreview {
-				return Usage("--limit %d, wanted 1 to %d", limit, api.MaxRetentionPreview)
+				return Usage("invalid --limit %d: expected 1 to %d", limit, api.MaxRetentionPreview)
 			}
 			req, err := f.request(cmd, args)
 			if err != nil {
@@ -201,7 +207,7 @@ func writePreview(w io.Writer, v api.RetentionPreview) error {
 	if err := render.Table(w, counts); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\n%d of %s would be deleted. That frees %s on each disk with a copy; %s stay, because other packages have the same files.\n",
+	fmt.Fprintf(w, "\n%d of %s would be deleted. That frees %s per replica; another %s is shared with other packages and will not be freed.\n",
 		v.Delete, render.Count(v.Packages, "good package"), render.Size(v.Freed), render.Size(v.Shared))
 	if err := writeForecast(w, v.Retention); err != nil {
 		return err

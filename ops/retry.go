@@ -29,15 +29,13 @@ func packageRetry(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "retry [ID...]",
 		Short: "validate stuck or failed packages again",
-		Long: "Validates the given packages again, or all failed and stuck packages that the filters select.\n" +
-			"--failed alone selects all failed packages. Use this command after an upgrade or a change of the\n" +
-			"policy, because packages that older rules rejected may be good now.\n\n" +
-			"With filters, the command waits for the verdicts and prints them. The cluster sends\n" +
-			"notifications as after a push. Exit status 4 means that a package has no verdict yet.\n\n" +
-			"The files of a failed package are stored for 14 days. After that you have to push the build\n" +
-			"again.",
-		Example: "  symkeep package retry 01JD3Z8QGQ4T6V2W8XN5RAYE7B --server https://symbols:8480\n" +
-			"  symkeep package retry --failed --product app --label branch=main --server https://symbols:8480",
+		Long: "Validate failed or stuck packages again without uploading them, for example after an upgrade or a\n" +
+			"policy change. Pass package IDs, use filters, or select all failed packages with --failed.\n\n" +
+			"With filters, the command waits for the verdicts and prints them. Notifications are sent just as\n" +
+			"they are after a push. The exit status is 4 if a package still has no verdict.\n\n" +
+			"Files from failed packages are kept for 14 days. After that, you need to push the build again.",
+		Example: "  symkeep package retry 01JD3Z8QGQ4T6V2W8XN5RAYE7B\n" +
+			"  symkeep package retry --failed --product app --label branch=main",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter, err := typed(cmd.Flags())
@@ -48,7 +46,7 @@ func packageRetry(env Env) *cobra.Command {
 			case err != nil:
 				return err
 			case filter != "" && len(args) > 0:
-				return Usage("%s and %s: wanted package IDs or filters", filter, args[0])
+				return Usage("%s cannot be combined with %s: pass either package IDs or filters", filter, args[0])
 			case filter != "":
 				q, err := s.query()
 				if err := errors.Join(err, timeout.Check()); err != nil {
@@ -58,11 +56,11 @@ func packageRetry(env Env) *cobra.Command {
 					q.State = catalog.StateFailed
 				}
 				if !s.lost && !q.Narrows() {
-					return Usage("%s selects every package, wanted a filter such as --failed", filter)
+					return Usage("%s would select every package: add a filter such as --failed", filter)
 				}
 				return (&retrial{remote: &b.remote, list: s.each(&b.remote), timeout: timeout, out: Printer{env, b.json}}).run(cmd.Context(), q)
 			case len(args) == 0:
-				return Usage("no package named, wanted package IDs, or filters such as --failed")
+				return Usage("no packages selected: pass package IDs, or filters such as --failed")
 			}
 			return b.named(cmd.Context(), args)
 		},
@@ -155,7 +153,7 @@ func (t *retrial) retry(ctx context.Context, old catalog.Package) error {
 			return err
 		})
 		judged := st.State != catalog.StateCommitted && st.VerdictIndex != old.VerdictIndex // a server may be behind
-		return judged, "package " + string(old.ID) + " waits for its validation", err
+		return judged, "package " + string(old.ID) + " is waiting for validation", err
 	})
 	switch {
 	case ctx.Err() != nil:

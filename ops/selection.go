@@ -30,18 +30,18 @@ type selection struct {
 }
 
 func (s *selection) flags(f *pflag.FlagSet) {
-	f.StringVar(&s.product, "product", "", "only this product; * stands for any text, also in --version, --branch, --label and --by")
-	f.StringVar(&s.version, "version", "", "only this version, such as 1.2.*")
-	f.StringVar(&s.branch, "branch", "", "only this branch, like --label branch=`NAME`")
-	f.StringArrayVar(&s.labels, "label", nil, "only with this label, `KEY=VALUE`; may be repeated")
-	f.StringVar(&s.state, "state", "", "only this state: open, committed, good, failed, stuck, deleted (or trashed), purged or expired")
-	f.StringVar(&s.by, "by", "", "only pushed by this token, user, user@host or address")
-	f.StringVar(&s.since, "since", "", "only pushed since this `TIME`: 2026-05-17, 2026-05-17T08:30:00Z, or an age such as 7d")
-	f.StringVar(&s.until, "until", "", "only pushed until this `TIME`; a day counts to its end, in UTC")
-	f.StringVar(&s.olderThan, "older-than", "", "only pushed longer ago than this `AGE`, such as 90d, or before this day")
-	f.StringVar(&s.builtBefore, "built-before", "", "only built before this `TIME`; the date of the transaction counts for imported packages, and the date of the push for others")
-	f.Var(&s.largerThan, "larger-than", "only packages whose files have more than this `SIZE`, such as 500MiB")
-	f.BoolVar(&s.lost, "lost", false, "only packages with files that no running node has; slow, because it checks the files of every package")
+	f.StringVar(&s.product, "product", "", "filter by product; * is a wildcard here and in --version, --branch, --label and --by")
+	f.StringVar(&s.version, "version", "", "filter by version, such as 1.2.*")
+	f.StringVar(&s.branch, "branch", "", "filter by branch; short for --label branch=`NAME`")
+	f.StringArrayVar(&s.labels, "label", nil, "filter by a `KEY=VALUE` label; may be repeated")
+	f.StringVar(&s.state, "state", "", "filter by state: open, committed, good, failed, stuck, deleted (shown as trashed), purged or expired")
+	f.StringVar(&s.by, "by", "", "filter by the token, user, user@host or address that pushed the package")
+	f.StringVar(&s.since, "since", "", "select packages pushed since `TIME`: 2026-05-17, 2026-05-17T08:30:00Z, or an age such as 7d")
+	f.StringVar(&s.until, "until", "", "select packages pushed up to `TIME`; a date includes that whole day in UTC")
+	f.StringVar(&s.olderThan, "older-than", "", "select packages pushed more than `AGE` ago, such as 90d, or before a date")
+	f.StringVar(&s.builtBefore, "built-before", "", "select packages built before `TIME`, using the original date for imported packages and the push date for others")
+	f.Var(&s.largerThan, "larger-than", "select packages larger than `SIZE`, such as 500MiB")
+	f.BoolVar(&s.lost, "lost", false, "select packages with files that are missing from all running nodes; this checks every package and can be slow")
 }
 
 // OnlyTyped annotates a flag that neither the environment nor a config file sets.
@@ -127,12 +127,12 @@ func pastTime(flag, value string, now time.Time) (time.Time, error) {
 	case err != nil:
 		return limit, Usage("%s: %w", flag, err)
 	case !limit.Before(now):
-		return limit, Usage("%s %s selects every package, wanted an age such as 90d", flag, value)
+		return limit, Usage("%s %s would select every package: use an age such as 90d", flag, value)
 	}
 	return limit, nil
 }
 
-var errNoBuiltBefore = errors.New("the server ignores --built-before, because it runs a former version: upgrade it")
+var errNoBuiltBefore = errors.New("the server is too old to support --built-before: upgrade it")
 
 // Labels reads the values of --label flags, KEY=VALUE each. Errors are of usage.
 func Labels(flags []string) (map[string]string, error) {
@@ -140,7 +140,7 @@ func Labels(flags []string) (map[string]string, error) {
 	for _, l := range flags {
 		k, v, ok := strings.Cut(l, "=")
 		if _, twice := m[k]; !ok || k == "" || twice {
-			return nil, Usage("--label %q: wanted KEY=VALUE, each key once", l)
+			return nil, Usage("invalid --label %q: expected KEY=VALUE, with each key used only once", l)
 		}
 		m[k] = v
 	}

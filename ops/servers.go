@@ -42,11 +42,11 @@ const InsteadOf = "symkeep_instead_of"
 // Add adds --server, --token-file and --ca.
 func (s *Servers) Add(f *pflag.FlagSet) {
 	s.first = &atomic.Pointer[answering]{}
-	f.StringSliceVar(&s.urls, "server", nil, "`URL` of a node, such as https://symbols:8480; if you pass several, the command tries one after the other (default: your login)")
+	f.StringSliceVar(&s.urls, "server", nil, "connect to the node at `URL`, such as https://symbols:8480; multiple URLs are tried in order (default: your saved login)")
 	server := f.Lookup("server")
 	server.Value, server.DefValue = serverFlag{server.Value.(listValue), s}, ""
-	f.Var(&s.token, "token-file", "`FILE` with your access token; SYMKEEP_TOKEN may contain the token itself")
-	f.StringVar(&s.ca, "ca", "", "`FILE` with a CA certificate to trust in addition to the system's; the data directory of a node has it in security/ca.crt")
+	f.Var(&s.token, "token-file", "read the access token from `FILE` (or set SYMKEEP_TOKEN)")
+	f.StringVar(&s.ca, "ca", "", "also trust the CA certificate in `FILE`, such as security/ca.crt from a node's data directory")
 }
 
 // A serverFlag is the value of --server. Through it, ServersOf finds the Servers of a command.
@@ -84,7 +84,7 @@ func UseLogin(f *pflag.FlagSet, read func() (Login, error)) {
 // AddDataDir adds --data-dir, for the owner of a running node's data directory, who needs no token. Add comes first.
 func (s *Servers) AddDataDir(f *pflag.FlagSet) {
 	s.local = true
-	f.StringVar(&s.dataDir, "data-dir", "", "data directory `DIR` of a node that runs on this machine, instead of --server and a token")
+	f.StringVar(&s.dataDir, "data-dir", "", "connect without a token to the local node whose data directory is `DIR`, instead of using --server")
 	f.SetAnnotation("data-dir", InsteadOf, []string{"server"})
 	f.SetAnnotation("server", InsteadOf, []string{"data-dir"})
 }
@@ -145,7 +145,7 @@ func (s *Servers) credentials() (token, authority string, err error) {
 	}
 	pem, err := symfile.ReadCertificates(s.ca)
 	if err == nil && !x509.NewCertPool().AppendCertsFromPEM(pem) {
-		err = fmt.Errorf("%s: no certificate found, wanted lines from -----BEGIN CERTIFICATE----- on, or DER", s.ca)
+		err = fmt.Errorf("%s: no certificate found, expected PEM (-----BEGIN CERTIFICATE-----) or DER format", s.ca)
 	}
 	if err != nil {
 		return "", "", Usage("ca: %w", err)
@@ -176,7 +176,7 @@ func (s *Servers) client(server, token, authority string) (*api.Client, error) {
 	}
 	if authority != "" {
 		if err := c.TrustCA([]byte(authority)); err != nil {
-			return nil, fmt.Errorf("authority of the login: %w", err)
+			return nil, fmt.Errorf("CA certificate in the saved login: %w", err)
 		}
 	}
 	return c, nil
@@ -220,7 +220,7 @@ func (s *Servers) firstToAnswer(clients []*api.Client) []*api.Client {
 
 func (s *Servers) dialLocal() ([]*api.Client, error) {
 	if len(s.urls) > 0 {
-		return nil, Usage("--data-dir and --server: wanted only one of them")
+		return nil, Usage("--data-dir and --server cannot be used together")
 	}
 	c, err := api.NewLocalClient(s.dataDir)
 	if err != nil {
@@ -259,7 +259,7 @@ func (t *TokenFlag) read() (string, error) {
 	}
 	secret := strings.TrimSpace(string(b))
 	if secret == "" {
-		return "", fmt.Errorf("token-file: %s is empty, wanted a token", t.file)
+		return "", fmt.Errorf("token-file: %s is empty, expected a token", t.file)
 	}
 	t.SetSecret(secret)
 	return secret, nil

@@ -29,7 +29,7 @@ func ParseSize(s string) (int64, error) {
 	v, err := strconv.ParseFloat(number, 64)
 	switch {
 	case err != nil || !known || math.Signbit(v) || math.IsNaN(v) || strings.ContainsAny(number, "xp_"):
-		return 0, fmt.Errorf("size %q: wanted a number with a unit, such as 50MiB, 1.5GiB or 0", s)
+		return 0, fmt.Errorf("invalid size %q: expected a number with a unit, such as 50MiB, 1.5GiB or 0", s)
 	case v*factor >= math.MaxInt64:
 		return 0, fmt.Errorf("size %q: too large", s)
 	}

@@ -22,13 +22,13 @@ type Timeout struct{ limit time.Duration }
 
 // Add adds the flag with a default.
 func (t *Timeout) Add(f *pflag.FlagSet, limit time.Duration) {
-	f.DurationVar(&t.limit, "timeout", limit, "stop waiting after this time, with exit status 4; 0 for no limit")
+	f.DurationVar(&t.limit, "timeout", limit, "give up and exit with status 4 after this long; 0 for no limit")
 }
 
 // Check returns a usage error if the value is negative.
 func (t *Timeout) Check() error {
 	if t.limit < 0 {
-		return Usage("--timeout %s, wanted 0 or more", t.limit)
+		return Usage("invalid --timeout %s: expected 0 or more", t.limit)
 	}
 	return nil
 }
@@ -41,7 +41,7 @@ func (t *Timeout) Wait(ctx context.Context, f func(context.Context) (done bool, 
 		wctx, cancel = context.WithTimeout(ctx, t.limit)
 	}
 	defer cancel()
-	last := "no server has answered"
+	last := "no server has responded"
 	for {
 		done, why, err := f(wctx)
 		switch {

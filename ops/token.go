@@ -18,11 +18,11 @@ import (
 )
 
 func tokenCommand(env Env) *cobra.Command {
-	c := Group("token", "create, list and revoke tokens", tokenCreate(env), tokenList(env), tokenRevoke(env))
-	c.Long = "People, builds and debuggers need a token if `symkeep cluster access` says so.\n\n" +
-		"On the machine of a node, you can use --data-dir instead of --server. Then root and the owner of\n" +
-		"the data directory need no token. In this way they can create the first token, or replace a lost\n" +
-		"one."
+	c := Group("token", "manage access tokens", tokenCreate(env), tokenList(env), tokenRevoke(env))
+	c.Long = "Manage the tokens that users, build jobs and debuggers use to authenticate. Run\n" +
+		"`symkeep cluster access` to see which requests require one.\n\n" +
+		"To create the first token or replace a lost one, run these commands on a node with --data-dir\n" +
+		"instead of --server. This works without a token if you are root or own the data directory."
 	return c
 }
 
@@ -33,16 +33,20 @@ func tokenCreate(env Env) *cobra.Command {
 	var expires lifetime
 	c := &cobra.Command{
 		Use:   "create --role reader|pusher|operator LABEL",
-		Short: "create a token, and print its secret",
-		Long: "Creates a token and prints its secret to standard output. The secret cannot be shown again\n" +
-			"later. LABEL says who uses the token.\n\n" +
-			"A reader can see packages and the state of the cluster. A pusher can also change packages, and\n" +
-			"--product limits this to some products. An operator can do everything. A token for debuggers can\n" +
-			"only read symbols. For readers and debuggers, --product and --no-sources limit what they read.\n\n" +
-			"A token is valid until you revoke it, or until the time of --expires is over.",
+		Short: "create a token and print its secret",
+		Long: "Create an access token and print its secret to standard output. Save the secret, because it\n" +
+			"cannot be shown again. Use LABEL to record who or what the token is for.\n\n" +
+			"Roles:\n" +
+			"  reader    view packages and the cluster's status\n" +
+			"  pusher    also push and modify packages\n" +
+			"  operator  full access\n\n" +
+			"A token created with --debugger can only download symbols. Use --product to create a scoped\n" +
+			"token, which limits what a pusher can modify or what a reader or debugger can read. Use\n" +
+			"--no-sources to deny readers and debuggers access to source files.\n\n" +
+			"Tokens remain valid until they are revoked, unless you set --expires.",
 		Example: "  symkeep token create --data-dir /var/lib/symkeep --role operator admin\n" +
-			"  symkeep token create --role pusher --product app --expires 90d nightly --server https://symbols:8480\n" +
-			"  symkeep token create --debugger developers --server https://symbols:8480 > token",
+			"  symkeep token create --role pusher --product app --expires 90d nightly\n" +
+			"  symkeep token create --debugger developers > token",
 		Args: Args(1, 1, "one LABEL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Label, req.Lifetime = args[0], expires.Milliseconds()
@@ -58,11 +62,11 @@ func tokenCreate(env Env) *cobra.Command {
 	}
 	r.localFlags(c.Flags())
 	f := c.Flags()
-	f.StringVar(&role, "role", "", "`ROLE` reader, pusher or operator")
-	f.StringArrayVar(&req.Products, "product", nil, "`PRODUCT` that a pusher may change, or that a reader may read; may be repeated (default all)")
-	f.BoolVar(&req.NoSources, "no-sources", false, "let a reader read symbols, but no source files")
+	f.StringVar(&role, "role", "", "grant this `ROLE`: reader, pusher or operator")
+	f.StringArrayVar(&req.Products, "product", nil, "limit a pusher's write access or a reader's read access to `PRODUCT`; may be repeated (default: all products)")
+	f.BoolVar(&req.NoSources, "no-sources", false, "deny a reader access to source files")
 	f.BoolVar(&req.Debugger, "debugger", false, "create a token for debuggers, which can only read symbols")
-	f.Var(&expires, "expires", "`TIME` after which the token expires, such as 90d, 12w or 36h (default never)")
+	f.Var(&expires, "expires", "expire the token after `TIME`, such as 90d, 12w or 36h (default never)")
 	return c
 }
 
@@ -72,7 +76,7 @@ func (r *remote) createToken(ctx context.Context, env Env, req api.TokenRequest)
 		return err
 	}
 	if req.NoSources && !t.NoSources {
-		return fmt.Errorf("the node is too old for --no-sources, so token %s can read sources: revoke it, and upgrade the node", t.ID)
+		return fmt.Errorf("the node is too old to support --no-sources, so token %s can read sources: revoke it and upgrade the node", t.ID)
 	}
 	if t.Warning != "" {
 		render.Wrap(env.Stderr, "warning: ", t.Warning)
@@ -111,12 +115,11 @@ func tokenList(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "list the tokens, without their secrets",
-		Long: "Lists the tokens. USED is the time at which a node last saw the token, exact to about an hour.\n" +
-			"Expired tokens stay in the list for 30 days. Tokens of CI jobs are listed only while they are\n" +
-			"valid.",
-		Example: "  symkeep token list --server https://symbols:8480\n" +
-			"  symkeep token list --server https://symbols:8480 --json | jq -r 'select(.used_at == null).id'",
-		Args: Args(0, 0, ""),
+		Long: "List access tokens. The USED column shows when each token was last used, to within about an hour.\n" +
+			"Expired tokens remain listed for 30 days, except for CI job tokens, which disappear when they\n" +
+			"expire.",
+		Example: "  symkeep token list\n  symkeep token list --json | jq -r 'select(.used_at == null).id'",
+		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Tokens)
 			if err != nil {
@@ -152,7 +155,7 @@ func (r *remote) writeTokens(env Env, tokens []api.Token) error {
 	case r.json:
 		return nil
 	case len(tokens) == 0:
-		_, err := fmt.Fprintln(env.Stdout, "there is no token")
+		_, err := fmt.Fprintln(env.Stdout, "there are no tokens")
 		return err
 	}
 	return render.Table(w, rows, "CREATOR", "CREATED")
@@ -163,11 +166,10 @@ func tokenRevoke(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke ID|LABEL|SECRET...",
 		Short: "revoke tokens immediately",
-		Long: "Revokes tokens by id, label or secret. If several valid tokens have the same label, use the id.\n" +
-			"The secret is useful if somebody found the token in a log.",
-		Example: "  symkeep token revoke nightly --server https://symbols:8480\n" +
-			"  symkeep token revoke 3fa90c11d2e4 --data-dir /var/lib/symkeep",
-		Args: Args(1, -1, "one or more IDs or LABELs"),
+		Long: "Revoke tokens by ID, label or secret. If several valid tokens share a label, use the ID. Revoking\n" +
+			"by secret is useful when a token has leaked, for example into a log.",
+		Example: "  symkeep token revoke nightly\n  symkeep token revoke 3fa90c11d2e4 --data-dir /var/lib/symkeep",
+		Args:    Args(1, -1, "one or more IDs or LABELs"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			names, err := withoutSecrets(args)
 			if err != nil {
@@ -209,7 +211,7 @@ func writeRevoked(w io.Writer, out api.RevokeResponse) error {
 		}
 	}
 	if operator && out.Operators == 0 {
-		return render.Wrap(w, "", "no operator has a token any more: to create one, run `symkeep token create --data-dir DIR --role operator LABEL` on a node")
+		return render.Wrap(w, "", "no operator tokens remain: to create one, run `symkeep token create --data-dir DIR --role operator LABEL` on a node")
 	}
 	return nil
 }

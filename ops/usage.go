@@ -18,21 +18,21 @@ func usageCommand(env Env) *cobra.Command {
 	by, limit := "product", 20
 	c := &cobra.Command{
 		Use:   "usage",
-		Short: "show which packages use the space on the disks, and when the disks will be full",
-		Long: "Shows how much space packages need by product, by branch, or by the month in which they were\n" +
-			"pushed. It also shows how much space is saved, because equal files are stored only once, and\n" +
-			"compressed. If several packages have the same file, each of them counts an equal part of it.\n\n" +
-			"The forecast is based on the growth in up to four weeks. It is missing until a node has run for\n" +
-			"a week. The catalog has its own limit and forecast, for which every file of every push counts.",
-		Example: "  symkeep usage --server https://symbols:8480\n" +
-			"  symkeep usage --per branch --limit 100 --server https://symbols:8480",
-		Args: Args(0, 0, ""),
+		Short: "show disk usage and forecast when the disks will be full",
+		Long: "See what is using disk space, broken down by product, branch or month of upload. The report\n" +
+			"includes the savings from deduplication and compression. The size of a shared file is divided\n" +
+			"equally among the packages that contain it.\n\n" +
+			"The forecast is based on up to four weeks of growth, and appears once a node has been running for\n" +
+			"a week. The catalog has a separate limit and forecast, which count every file in every push,\n" +
+			"including duplicates.",
+		Example: "  symkeep usage\n  symkeep usage --per branch --limit 100",
+		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if by != "product" && by != "branch" && by != "month" {
-				return Usage("--per %q: wanted product, branch or month", by)
+				return Usage("invalid --per %q: expected product, branch or month", by)
 			}
 			if limit < 1 {
-				return Usage("--limit %d: wanted at least 1", limit)
+				return Usage("invalid --limit %d: expected at least 1", limit)
 			}
 			u, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Usage)
 			if err != nil {
@@ -44,14 +44,14 @@ func usageCommand(env Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().StringVar(&by, "per", by, "list each `PART`: product, branch or month")
-	c.Flags().IntVar(&limit, "limit", limit, "maximum number of lines")
+	c.Flags().StringVar(&by, "per", by, "break down usage by `PART`: product, branch or month")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of rows")
 	return c
 }
 
 func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	if u.At.IsZero() {
-		_, err := fmt.Fprintln(w, "the node has not counted the packages yet: try again in a minute")
+		_, err := fmt.Fprintln(w, "the node is still calculating usage: try again in a minute")
 		return err
 	}
 	if len(u.Products) == 0 {
@@ -82,11 +82,11 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	if rest := len(parts) - limit; rest > 0 {
 		fmt.Fprintf(w, "and %s more: use a higher --limit\n", render.Number(rest))
 	}
-	fmt.Fprintf(w, "\npushed %s; storing equal files only once saves %s, and compression saves %s\n",
+	fmt.Fprintf(w, "\npushed %s; deduplication saves %s, and compression saves %s\n",
 		render.Size(u.Pushed), render.Size(u.Pushed-u.Unique), render.Size(max(u.Unique-u.Stored, 0)))
 	_, err := fmt.Fprintf(w, "stored %s, or %s with all copies\n", render.Size(u.Stored), render.Size(u.Copies))
 	if u.Deleted > 0 {
-		_, err = fmt.Fprintf(w, "deleted packages use %s of this, until 14 days after their deletion\n", render.Size(u.Deleted))
+		_, err = fmt.Fprintf(w, "deleted packages use %s of this, which is freed about 16 days after deletion\n", render.Size(u.Deleted))
 	}
 	if c := u.Catalog; c != nil {
 		_, err = fmt.Fprintf(w, "catalog: %s of at most %s files, counting every file of every push; %s\n", render.Number(int(c.Files)), render.Number(int(c.Limit)), catalogForecast(*c))
@@ -103,7 +103,7 @@ func writeDisks(w io.Writer, u api.Usage, now time.Time) (err error) {
 		_, err = fmt.Fprintf(w, "disk of %s: %.0f %% used, %s free%s\n", render.CleanLine(d.Node), 100*d.Share, render.Size(d.Avail), forecast(d.Growth, now))
 	}
 	if len(u.Silent) > 0 {
-		_, err = fmt.Fprintf(w, "no answer from %s\n", render.CleanLine(strings.Join(u.Silent, ", ")))
+		_, err = fmt.Fprintf(w, "no response from %s\n", render.CleanLine(strings.Join(u.Silent, ", ")))
 	}
 	return err
 }
@@ -134,7 +134,7 @@ func forecast(g *api.DiskGrowth, now time.Time) string {
 	}
 	text := fmt.Sprintf("; growth of %s a day in the last %d days", render.Size(g.PerDay), g.Days)
 	if !g.FullAt.IsZero() {
-		text += ", so the node will refuse pushes from " + g.FullAt.Format(time.DateOnly)
+		text += ", so the node will reject pushes from " + g.FullAt.Format(time.DateOnly)
 		if days := int(g.FullAt.Sub(now).Hours() / 24); days > 0 {
 			text += ", in " + render.Count(days, "day")
 		}

@@ -21,7 +21,7 @@ func whoamiCommand(env Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "whoami",
-		Short:   "show the server that commands use, and your role there",
+		Short:   "show the current server and your role",
 		Example: "  symkeep whoami",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -12,7 +12,7 @@ var commandGroups = map[string][]group{
 		{"Build", "push check release findings package import symstore"},
 		{"Debug", "symbolicate find missing fetch"},
 		{"Operate", "node service status cluster token upstream notify retention usage bucket backup fsck"},
-		{"Log in", "login whoami logout"},
+		{"Authentication", "login whoami logout"},
 	},
 	"symkeep cluster": {
 		{"Health", "status check alarms audit wait"},
@@ -36,7 +36,7 @@ var flagGroups = map[string][]group{
 	},
 	"symkeep notify set": {
 		{"When", "product branch on"},
-		{"Mail", "to domain"},
+		{"Mail", "Email"},
 		{"Webhooks and commit status", "webhook format github gitlab api secret"},
 	},
 	"symkeep upstream add": {
@@ -48,7 +48,7 @@ var flagGroups = map[string][]group{
 		{"Addresses", "http-addr peer-addr gossip-addr advertise"},
 		{"Cluster", "new-cluster restore-from join replicas cluster-key-file secure insecure-cluster"},
 		{"HTTPS, proxies and browsers", "tls-cert tls-key tls-password-file trust-proxy host-name cors-origin"},
-		{"Login with OpenID Connect", "login-issuer login-client login-secret-file login-scopes"},
+		{"Single sign-on (OpenID Connect)", "login-issuer login-client login-secret-file login-scopes"},
 		{"Notifications", "smtp-url smtp-password-file mail-from mail-to notify-secrets"},
 		{"Upstreams", "upstream-secrets"},
 		{"Bucket", "bucket-credentials-file bucket-role bucket-ca-file"},

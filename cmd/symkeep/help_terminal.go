@@ -30,7 +30,7 @@ func useTerminalHelp(root *cobra.Command) {
 		writeProse(w, paragraphs(c)[:1])
 		writeCommands(w, c)
 		fmt.Fprintln(w)
-		render.Wrap(w, "", "`symkeep COMMAND --help` explains a command.")
+		render.Wrap(w, "", "Run `symkeep COMMAND --help` for details on a command.")
 		return &ops.ExitError{Code: ops.ExitUsage}
 	}
 }
@@ -43,7 +43,7 @@ func terminalHelp(c *cobra.Command, _ []string) {
 	w := c.OutOrStdout()
 	prose, examples := paragraphs(c), strings.Split(continuation.ReplaceAllString(c.Example, " "), "\n")
 	if len(prose) > longHelp && c.Flags().Changed("help") {
-		more := "`" + strings.Replace(c.CommandPath(), "symkeep", "symkeep help", 1) + "` has more details and examples."
+		more := "`" + strings.Replace(c.CommandPath(), "symkeep", "symkeep help", 1) + "` shows the full description and more examples."
 		prose, examples = append(prose[:briefHelp], more), examples[:min(len(examples), briefHelp)]
 	}
 	writeProse(w, prose)

@@ -14,9 +14,9 @@ type labelFlags struct {
 }
 
 func (l *labelFlags) add(f *pflag.FlagSet) {
-	f.StringVar(&l.branch, "branch", "", "`NAME` of the Git branch that was built, like --label branch=NAME")
-	f.StringVar(&l.tag, "tag", "", "`NAME` of the Git tag that was built, like --label tag=NAME")
-	f.StringArrayVar(&l.pairs, "label", nil, "label `KEY=VALUE` of the package, such as channel=beta; may be repeated")
+	f.StringVar(&l.branch, "branch", "", "record the `NAME` of the Git branch; short for --label branch=NAME")
+	f.StringVar(&l.tag, "tag", "", "record the `NAME` of the Git tag; short for --label tag=NAME")
+	f.StringArrayVar(&l.pairs, "label", nil, "add a `KEY=VALUE` label to the package, such as channel=beta; may be repeated")
 }
 
 // parse returns the labels. An empty --branch or --tag counts as unset, so that a script can pass --tag "$TAG" for every build.
@@ -29,7 +29,7 @@ func (l *labelFlags) parse() (map[string]string, error) {
 		switch other, set := labels[flag.name]; {
 		case flag.value == "":
 		case set && other != flag.value:
-			return nil, ops.Usage("--%s or %s is %q, but the label %[1]s is %[4]q: wanted only one of them", flag.name, envName(flag.name), flag.value, other)
+			return nil, ops.Usage("--%s or %s is %q, but the %[1]s label is %[4]q: set only one of them", flag.name, envName(flag.name), flag.value, other)
 		default:
 			labels[flag.name] = flag.value
 		}

@@ -40,10 +40,11 @@ func newNodeCommand() *cobra.Command {
 	var given nodeFlags
 	cmd := &cobra.Command{
 		Use:   "node",
-		Short: "run a node",
-		Long: "Runs one node until it is interrupted. Without flags it is a cluster of one node on loopback,\n" +
-			"with its data in ./symkeep-data. With --join, the node joins an existing cluster, and never\n" +
-			"creates a new one.",
+		Short: "run a symbol server node",
+		Long: "Run a symbol server in the foreground until it is interrupted. Without flags, this starts a\n" +
+			"single-node cluster that listens on localhost and stores its data in ./symkeep-data.\n\n" +
+			"To build a larger cluster, start the first node with --new-cluster and the others with --join. A\n" +
+			"node started with --join never creates a cluster of its own.",
 		Example: "  symkeep node\n" +
 			"  symkeep node --data-dir /var/lib/symkeep --advertise sym1.example.org \\\n" +
 			"    --http-addr :8480 --peer-addr :8481 --gossip-addr :8482 \\\n" +
@@ -100,51 +101,51 @@ func onHangup(f func()) (stop func()) {
 }
 
 func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
-	f.StringVar(&cfg.DataDir, "data-dir", cfg.DataDir, "`DIR` for all data of the node")
-	f.StringVar(&cfg.Zone, "zone", "", "failure domain, such as a rack; copies of a blob are stored in different zones; without this flag a member stays in its zone, and - removes it from the zone")
-	f.StringVar(&cfg.Name, "name", "", "name, unique in the cluster (default host name and peer port)")
-	f.StringVar(&cfg.HTTPAddr, "http-addr", cfg.HTTPAddr, "public `ADDR`: debuggers, /api/v1, health, metrics")
-	f.StringVar(&cfg.TLSCert, "tls-cert", "", "PEM or PFX `FILE` with the certificate for HTTPS at --http-addr, which also accepts HTTP")
-	f.StringVar(&cfg.TLSKey, "tls-key", "", "PEM `FILE` with the key of --tls-cert, unless that is a PFX file")
-	f.StringVar(&cfg.TLSPasswordFile, "tls-password-file", "", "`FILE` with the password of the PFX file in --tls-cert")
-	f.StringVar(&cfg.PeerAddr, "peer-addr", cfg.PeerAddr, "cluster-internal TCP `ADDR`: raft and /peer/v1")
-	f.StringVar(&cfg.GossipAddr, "gossip-addr", cfg.GossipAddr, "memberlist `ADDR`, TCP and UDP")
-	f.StringVar(&cfg.Advertise, "advertise", "", "`HOST` at which others reach this node, or HOST:HTTP,PEER,GOSSIP with the ports of a port mapping; required if the node listens on all addresses")
-	f.StringSliceVar(&cfg.Join, "join", nil, "gossip `ADDR[,ADDR]` of members to join")
-	f.StringVar(&given.restoreFrom, "restore-from", "", "if the data directory is empty, start a new cluster from the backup in the bucket at this `URL`")
-	f.BoolVar(&given.newCluster, "new-cluster", false, "create a new cluster (default on loopback with an empty data directory; =false waits for 'symkeep cluster join')")
-	f.StringVar(&cfg.ClusterKeyFile, "cluster-key-file", "", "`FILE` with the cluster key: a copy of security/cluster.key in the data directory of a member, or for a new cluster the output of openssl rand -hex 32; SYMKEEP_CLUSTER_KEY may contain the key itself")
-	f.BoolVar(&cfg.Secure, "secure", false, "protect a new cluster on loopback, too: nodes authenticate each other, clients need tokens")
-	f.BoolVar(&cfg.InsecureCluster, "insecure-cluster", false, "allow peer and gossip addresses that other hosts can reach, without a cluster key: every host that reaches them can change everything")
-	f.StringVar(&cfg.AuditLog, "audit-log", "", "`FILE` for the audit log, - for standard output (default audit.log in --data-dir)")
-	f.StringVar(&cfg.ShareDir, "share-dir", "", "`DIR` for a tree of hard links in the layout of SymStore; must be on the same file system as --data-dir")
-	f.StringVar(&cfg.UnpackedShareDir, "share-unpacked-dir", "", "`DIR` for uncompressed files of the latest packages, for clients of a file share that cannot uncompress files")
-	f.Var((*sizeValue)(&cfg.UnpackedShareBytes), "share-unpacked-bytes", "size limit of --share-unpacked-dir")
-	f.StringSliceVar(&cfg.CORSOrigins, "cors-origin", nil, "let web pages of `ORIGIN[,ORIGIN]` read symbols, such as https://profiler.firefox.com, or * for any (default none)")
-	f.StringSliceVar(&cfg.HostNames, "host-name", nil, "further `NAME[,NAME]` under which browsers may change an open cluster, such as symbols.example.org or *.example.org")
-	f.StringSliceVar(&cfg.TrustProxy, "trust-proxy", nil, "trust X-Forwarded-For and X-Forwarded-Proto from proxies at `CIDR[,CIDR]` (default none)")
-	f.StringVar(&cfg.SMTPURL, "smtp-url", "", "mail relay `URL`, "+notify.URLForm+"; options: "+notify.URLOptions)
-	f.StringVar(&cfg.LoginIssuer, "login-issuer", "", "`URL` of the OpenID Connect provider at which people log in to the web interface")
-	f.StringVar(&cfg.LoginClient, "login-client", "", "client `ID` of symkeep at the provider")
-	f.StringVar(&cfg.LoginSecretFile, "login-secret-file", "", "`FILE` with the secret that belongs to --login-client, if it has one")
-	f.StringVar(&cfg.LoginScopes, "login-scopes", "", "request `SCOPE[,SCOPE]` and openid at a login (default email and profile, and groups if the provider offers it)")
-	f.StringVar(&cfg.NotifySecretsFile, "notify-secrets", "", "`FILE` with the secrets for rules of `symkeep notify`, one per line: NAME SECRET")
-	f.StringVar(&cfg.SMTPPasswordFile, "smtp-password-file", "", "`FILE` with the relay's password, the client secret for OAuth, or the JSON key of a Google service account")
-	f.Var((*sizeValue)(&cfg.CacheBytes), "cache-bytes", "size limit of the disk cache of unpacked files; 0 turns it off")
-	f.Var((*sizeValue)(&cfg.IndexCacheBytes), "index-cache-bytes", "size limit of the disk cache of indexes for symbolication")
-	f.Var((*sizeValue)(&cfg.ValidatorMemory), "validator-memory", "memory limit of each process that checks a package or builds an index")
-	f.Var((*sizeValue)(&cfg.UpstreamCacheBytes), "upstream-cache-bytes", "size limit of this node's cache of files from upstreams; with 0, other nodes fetch them")
-	f.StringVar(&cfg.BucketCredentialsFile, "bucket-credentials-file", "", "`FILE` with the keys for S3 or the SAS token for Azure, for `symkeep bucket set`")
-	f.BoolVar(&cfg.BucketRole, "bucket-role", false, "use the AWS role or the Azure identity of this machine or pod for the bucket")
-	f.StringVar(&cfg.BucketCAFile, "bucket-ca-file", "", "PEM `FILE` with the certificate authority of the bucket's endpoint")
-	f.StringVar(&cfg.UpstreamSecretsFile, "upstream-secrets", "", "`FILE` with the secrets for `symkeep upstream add`, one per line: NAME SECRET")
-	f.IntVar(&cfg.Settings.Replicas, "replicas", cfg.Settings.Replicas, "copies of each blob, for a new cluster")
-	f.StringVar(&cfg.Settings.MailFrom, "mail-from", "", "sender `ADDRESS` of mail, for a new cluster")
-	f.StringSliceVar(&cfg.Settings.MailTo, "mail-to", nil, "`ADDRESS[,ADDRESS]` of people who get mail, for a new cluster")
-	f.StringVar(&given.logLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&given.logFormat, "log-format", "text", "text or json")
-	f.Float64Var(&given.diskFullAt, "disk-full-at", 0, "share of the disk, 0 to 1, above which pushes are refused; changes the other limits in proportion; for tests")
-	f.DurationVar(&cfg.Disk.HungAfter, "disk-hung-after", 0, "how long a write may take before the node ends; for tests")
+	f.StringVar(&cfg.DataDir, "data-dir", cfg.DataDir, "store the node's data in `DIR`")
+	f.StringVar(&cfg.Zone, "zone", "", "failure domain, such as a rack, so that replicas are spread across zones; omit it to keep the current zone, or pass - to clear it")
+	f.StringVar(&cfg.Name, "name", "", "node name, which must be unique in the cluster (default: hostname and peer port)")
+	f.StringVar(&cfg.HTTPAddr, "http-addr", cfg.HTTPAddr, "listen on `ADDR` for debuggers, the API, the web interface, health checks and metrics")
+	f.StringVar(&cfg.TLSCert, "tls-cert", "", "serve HTTPS with the certificate in this PEM or PFX `FILE`; the same port still accepts HTTP")
+	f.StringVar(&cfg.TLSKey, "tls-key", "", "read the private key for --tls-cert from this PEM `FILE`; not needed with PFX")
+	f.StringVar(&cfg.TLSPasswordFile, "tls-password-file", "", "read the password for a PFX certificate from `FILE`")
+	f.StringVar(&cfg.PeerAddr, "peer-addr", cfg.PeerAddr, "listen on `ADDR` for Raft and replication traffic between nodes (TCP)")
+	f.StringVar(&cfg.GossipAddr, "gossip-addr", cfg.GossipAddr, "listen on `ADDR` for node discovery and failure detection (TCP and UDP)")
+	f.StringVar(&cfg.Advertise, "advertise", "", "tell others to reach this node at `HOST`, or at HOST:HTTP,PEER,GOSSIP if ports are mapped; required when listening on all interfaces")
+	f.StringSliceVar(&cfg.Join, "join", nil, "join an existing cluster through the members with these gossip addresses (`ADDR[,ADDR]`)")
+	f.StringVar(&given.restoreFrom, "restore-from", "", "if the data directory is empty, restore the cluster from the bucket at `URL`")
+	f.BoolVar(&given.newCluster, "new-cluster", false, "create a new cluster, which is the default on localhost with an empty data directory; set it to false to wait for 'symkeep cluster join'")
+	f.StringVar(&cfg.ClusterKeyFile, "cluster-key-file", "", "read the cluster key from `FILE` (or set SYMKEEP_CLUSTER_KEY); copy security/cluster.key from a member's data directory, or generate a key for a new cluster with 'openssl rand -hex 32'")
+	f.BoolVar(&cfg.Secure, "secure", false, "require tokens and node authentication in a new cluster, even on localhost")
+	f.BoolVar(&cfg.InsecureCluster, "insecure-cluster", false, "listen for other nodes without a cluster key, which gives full control to anyone who can reach the peer and gossip ports")
+	f.StringVar(&cfg.AuditLog, "audit-log", "", "write the audit log to `FILE`, or - for standard output (default: audit.log in --data-dir)")
+	f.StringVar(&cfg.ShareDir, "share-dir", "", "maintain a SymStore-style tree of hard links in `DIR`, which must be on the same file system as --data-dir")
+	f.StringVar(&cfg.UnpackedShareDir, "share-unpacked-dir", "", "keep uncompressed files from the latest packages in `DIR`, for file share clients that cannot decompress them")
+	f.Var((*sizeValue)(&cfg.UnpackedShareBytes), "share-unpacked-bytes", "maximum size of --share-unpacked-dir")
+	f.StringSliceVar(&cfg.CORSOrigins, "cors-origin", nil, "allow web pages from `ORIGIN[,ORIGIN]` to read symbols, such as https://profiler.firefox.com, or * for any origin")
+	f.StringSliceVar(&cfg.HostNames, "host-name", nil, "accept changes from browsers through these extra hostnames when authentication is off (`NAME[,NAME]`, such as *.example.org)")
+	f.StringSliceVar(&cfg.TrustProxy, "trust-proxy", nil, "trust X-Forwarded-For and X-Forwarded-Proto from reverse proxies in `CIDR[,CIDR]`")
+	f.StringVar(&cfg.SMTPURL, "smtp-url", "", "send email through the SMTP server at `URL`, in the form "+notify.URLForm+"; options: "+notify.URLOptions)
+	f.StringVar(&cfg.LoginIssuer, "login-issuer", "", "enable single sign-on for the web interface, using the OpenID Connect provider at `URL`")
+	f.StringVar(&cfg.LoginClient, "login-client", "", "client `ID` registered with the OpenID Connect provider")
+	f.StringVar(&cfg.LoginSecretFile, "login-secret-file", "", "read the OpenID Connect client secret from `FILE`")
+	f.StringVar(&cfg.LoginScopes, "login-scopes", "", "request `SCOPE[,SCOPE]` in addition to openid (default: email, profile and, if the provider supports it, groups)")
+	f.StringVar(&cfg.NotifySecretsFile, "notify-secrets", "", "read the secrets for notification rules from `FILE`, one NAME SECRET pair per line")
+	f.StringVar(&cfg.SMTPPasswordFile, "smtp-password-file", "", "read the SMTP password, OAuth client secret or Google service account JSON key from `FILE`")
+	f.Var((*sizeValue)(&cfg.CacheBytes), "cache-bytes", "maximum size of the disk cache for decompressed files; 0 disables it")
+	f.Var((*sizeValue)(&cfg.IndexCacheBytes), "index-cache-bytes", "maximum size of the disk cache for symbolication indexes")
+	f.Var((*sizeValue)(&cfg.ValidatorMemory), "validator-memory", "total memory for the processes that validate packages and build indexes")
+	f.Var((*sizeValue)(&cfg.UpstreamCacheBytes), "upstream-cache-bytes", "maximum size of this node's cache for upstream files; 0 leaves upstream downloads to other nodes")
+	f.StringVar(&cfg.BucketCredentialsFile, "bucket-credentials-file", "", "read the bucket's S3 keys or Azure SAS token from `FILE`")
+	f.BoolVar(&cfg.BucketRole, "bucket-role", false, "access the bucket with the AWS role or Azure identity of this machine or pod")
+	f.StringVar(&cfg.BucketCAFile, "bucket-ca-file", "", "trust the CA certificate in this PEM `FILE` for the bucket endpoint")
+	f.StringVar(&cfg.UpstreamSecretsFile, "upstream-secrets", "", "read the secrets for upstream servers from `FILE`, one NAME SECRET pair per line")
+	f.IntVar(&cfg.Settings.Replicas, "replicas", cfg.Settings.Replicas, "number of replicas to keep of each blob (new clusters only)")
+	f.StringVar(&cfg.Settings.MailFrom, "mail-from", "", "send email from `ADDRESS` (new clusters only)")
+	f.StringSliceVar(&cfg.Settings.MailTo, "mail-to", nil, "send email notifications to `ADDRESS[,ADDRESS]` (new clusters only)")
+	f.StringVar(&given.logLevel, "log-level", "info", "minimum log level: debug, info, warn or error")
+	f.StringVar(&given.logFormat, "log-format", "text", "log format: text or json")
+	f.Float64Var(&given.diskFullAt, "disk-full-at", 0, "reject pushes above this fraction of disk usage (0 to 1), and scale the other thresholds to match; for tests")
+	f.DurationVar(&cfg.Disk.HungAfter, "disk-hung-after", 0, "exit if a disk write takes longer than this; for tests")
 	for _, name := range []string{"disk-full-at", "disk-hung-after"} {
 		f.MarkHidden(name)
 	}
@@ -164,10 +165,10 @@ func completeConfig(flags *pflag.FlagSet, given nodeFlags, out io.Writer, cfg *n
 		}
 	}
 	if runtime.GOOS == "windows" && len(cfg.Join) > 0 {
-		return ops.Usage("join: clusters on Windows are not supported, so this node works alone: for a cluster, restore its backup on Linux")
+		return ops.Usage("--join is not supported on Windows, where a node can only run standalone: to build a cluster, restore its backup on Linux")
 	}
 	if cfg.ValidatorMemory < 128<<20 {
-		return ops.Usage("validator-memory: found %d bytes, wanted 128MiB or more, such as 4GiB", cfg.ValidatorMemory)
+		return ops.Usage("--validator-memory is only %d bytes: expected at least 128MiB, such as 4GiB", cfg.ValidatorMemory)
 	}
 	log, err := newLogger(out, given.logLevel, given.logFormat)
 	if err != nil {
@@ -191,7 +192,7 @@ func completeConfig(flags *pflag.FlagSet, given nodeFlags, out io.Writer, cfg *n
 // leaves them.
 func diskMarks(fullAt float64) (blobstore.Marks, error) {
 	if fullAt < 0 || fullAt > 1 {
-		return blobstore.Marks{}, ops.Usage("disk-full-at %g: wanted a share of 0 to 1", fullAt)
+		return blobstore.Marks{}, ops.Usage("invalid --disk-full-at %g: expected a fraction from 0 to 1", fullAt)
 	}
 	m := blobstore.DefaultMarks()
 	if fullAt > 0 {
@@ -211,7 +212,7 @@ func newNodeLog(out io.Writer, format string) *audit.Lines {
 	return audit.NewLines(write, func(n int) []byte {
 		var line bytes.Buffer
 		if log, err := newLogger(&line, "warn", format); err == nil {
-			log.Warn("lines of this log are missing, because nobody read it", "lines", n)
+			log.Warn("log lines were dropped because the log was not being read", "lines", n)
 		}
 		return line.Bytes()
 	})
@@ -220,7 +221,7 @@ func newNodeLog(out io.Writer, format string) *audit.Lines {
 func newLogger(out io.Writer, level, format string) (*slog.Logger, error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(strings.ToUpper(level))); err != nil {
-		return nil, ops.Usage("log-level %q: wanted debug, info, warn or error", level)
+		return nil, ops.Usage("invalid --log-level %q: expected debug, info, warn or error", level)
 	}
 	opts := &slog.HandlerOptions{Level: l}
 	switch format {
@@ -229,5 +230,5 @@ func newLogger(out io.Writer, level, format string) (*slog.Logger, error) {
 	case "json":
 		return slog.New(slog.NewJSONHandler(out, opts)), nil
 	}
-	return nil, ops.Usage("log-format %q: wanted text or json", format)
+	return nil, ops.Usage("invalid --log-format %q: expected text or json", format)
 }

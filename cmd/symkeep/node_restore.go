@@ -16,7 +16,7 @@ import (
 
 const logProgressEvery = 5 * time.Second
 
-const replaceRestoreFrom = "replace --restore-from with --join, or this node starts a second cluster if it loses its data directory"
+const replaceRestoreFrom = "replace --restore-from with --join, or this node will start a second cluster if it loses its data directory"
 
 // restoreNode fills the data directory of a node from the bucket at url. It does nothing if the directory belongs to a cluster, so
 // that a service can restart with the same flags.
@@ -25,11 +25,11 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 		return ops.Usage("restore-from: %w", err)
 	}
 	if len(cfg.Join) > 0 {
-		return ops.Usage("join and restore-from exclude each other: restore only the first node, and let the others join it")
+		return ops.Usage("--join and --restore-from cannot be used together: restore the first node only, and let the others join it")
 	}
 	log := cfg.Logger
 	if id, err := datadir.OpenUsed(cfg.DataDir); err == nil {
-		log.Warn("data directory belongs to a cluster already, restore-from is ignored; "+replaceRestoreFrom, "cluster", id.Cluster)
+		log.Warn("the data directory already belongs to a cluster, so --restore-from is ignored; "+replaceRestoreFrom, "cluster", id.Cluster)
 		return nil
 	} else if !errors.Is(err, catalog.ErrNotFound) && !errors.Is(err, catalog.ErrConflict) {
 		return err
@@ -55,24 +55,24 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 		log.Error("newer backup skipped", "err", why)
 	}
 	for _, p := range r.Incomplete {
-		log.Error("package was purged after the backup, or the bucket lacks its files", "package", p.ID, "product", p.Product, "version", p.Version)
+		log.Error("package was purged after the backup, or its files are missing from the bucket", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
 	for _, p := range r.Purged {
 		log.Error("package was purged after the backup, and is served again", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
 	if r.PurgesUnknown {
-		log.Error("list of purges is unreadable, so purged packages may be served again")
+		log.Error("the purge list is unreadable, so purged packages may be served again")
 	}
 	for _, o := range r.Others {
-		log.Error("backup of another history has packages that this restore lacks", "key", o.Key, "packages", o.Count)
+		log.Error("a backup from a diverged copy of the cluster contains packages that were not restored", "key", o.Key, "packages", o.Count)
 	}
 	for _, k := range r.Kept {
-		log.Warn("kept backup has packages that this restore lacks", "key", k.Key, "packages", k.Packages)
+		log.Warn("a backup kept during a takeover contains packages that were not restored", "key", k.Key, "packages", k.Packages)
 	}
 	if r.Blobs.Newer > 0 {
-		log.Warn("bucket has blobs that are newer than the catalog; push their builds again", "blobs", r.Blobs.Newer, "key", r.Blobs.NewerKeys[0])
+		log.Warn("the bucket contains blobs that are newer than the catalog; push those builds again", "blobs", r.Blobs.Newer, "key", r.Blobs.NewerKeys[0])
 	}
-	log.Info("restored; the cluster only reads the bucket until `symkeep bucket take-over`", "key", r.Object, "packages", r.Packages, "incomplete", r.Packages-r.Servable)
+	log.Info("restored; the bucket is read-only until you run `symkeep bucket take-over`", "key", r.Object, "packages", r.Packages, "incomplete", r.Packages-r.Servable)
 	log.Warn("when the other nodes have joined, " + replaceRestoreFrom)
 	return nil
 }

@@ -35,10 +35,10 @@ func newOutput(lookup func(string) (string, bool)) *output {
 }
 
 func (o *output) add(f *pflag.FlagSet) {
-	f.BoolVar(&o.json, "json", false, "print JSON, one object per line: first events, then the result")
+	f.BoolVar(&o.json, "json", false, "print progress events and then the result as JSON, one object per line")
 	f.BoolVar(&o.verbose, "verbose", false, "list every file and every finding")
-	f.BoolVar(&o.quiet, "quiet", false, "print only errors and the verdict, or with --json only the result")
-	f.Var(&o.readers.Format, "diagnostics", "print findings as errors and warnings of a build tool, in the `FORMAT` msbuild or gcc; none turns off the annotations in GitHub Actions and Azure Pipelines")
+	f.BoolVar(&o.quiet, "quiet", false, "print only errors and the verdict; with --json, print only the result")
+	f.Var(&o.readers.Format, "diagnostics", "print findings as compiler diagnostics in `FORMAT` (msbuild or gcc); none disables GitHub Actions and Azure Pipelines annotations")
 }
 
 // show runs a push or check with the reporter that suits standard error, prints
@@ -46,10 +46,10 @@ func (o *output) add(f *pflag.FlagSet) {
 // reads on: a build step that ends in "| head" succeeds, whatever became of the push.
 func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) error {
 	if o.quiet && o.verbose {
-		return ops.Usage("--quiet and --verbose: wanted only one of them")
+		return ops.Usage("--quiet and --verbose cannot be used together")
 	}
 	if o.json && o.readers.Format.ForTool() {
-		return ops.Usage("--json and --diagnostics %s: wanted only one of them", o.readers.Format)
+		return ops.Usage("--json and --diagnostics %s cannot be used together", o.readers.Format)
 	}
 	signal.Ignore(syscall.SIGPIPE)
 	if msbuild := o.readers.Format == diagnostic.MSBuild; msbuild || o.readers.Log != 0 { // a log gets no bars, even through a terminal

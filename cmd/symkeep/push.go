@@ -12,19 +12,19 @@ import (
 	"symkeep/ops"
 )
 
-const excludeHelp = "PATH may be a pattern in quotes, which means the same on every system: 'build/**/*.pdb' matches\n" +
-	"every PDB below build, at any depth.\n\n" +
-	"--exclude skips files and folders, and symbolic links to them. A GLOB without a slash, such as\n" +
-	"'*.7z', matches names at any depth. A GLOB with a slash, such as test/data or 'lib/**/tmp',\n" +
-	"matches paths below the given folder. A slash at the end matches only folders. If a PATH is a\n" +
-	"file, GLOB is compared with its name. For files in an archive, it is compared with ARCHIVE/PATH.\n" +
-	"A GLOB that is absolute, or begins with ./ or ../, also matches the path on this machine."
+const excludeHelp = "PATH can be a quoted glob pattern, which works the same way on every platform. For example,\n" +
+	"'build/**/*.pdb' matches every PDB under build.\n\n" +
+	"Use --exclude to skip files and directories, including symbolic links to them. A pattern without\n" +
+	"a slash, such as '*.7z', matches names at any depth. A pattern with a slash, such as test/data or\n" +
+	"'lib/**/tmp', matches paths relative to the directory being scanned. A trailing slash matches\n" +
+	"only directories. Files passed directly are matched by name, and files inside an archive as\n" +
+	"ARCHIVE/PATH. Absolute patterns, and those starting with ./ or ../, also match the local path."
 
-const requireHelp = "--require lines fails the package if a program or library has no line information, neither in\n" +
-	"this package nor in an earlier one."
+const requireHelp = "Use --require lines to catch builds without debug info. Validation then fails if an executable or\n" +
+	"library has no line information in this package or an earlier one."
 
 func excludeFlag(f *pflag.FlagSet, globs *[]string) {
-	f.StringArrayVar(globs, "exclude", nil, "`GLOB` of files and folders to skip, such as '*.7z'; may be repeated")
+	f.StringArrayVar(globs, "exclude", nil, "skip files and directories that match `GLOB`, such as '*.7z'; may be repeated")
 }
 
 func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
@@ -37,28 +37,31 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 	c := &cobra.Command{
 		Use:     "push [--server URL[,URL]] --product P --version V PATH...",
 		Aliases: []string{"upload"},
-		Short:   "upload the symbols of a build, and wait for the verdict",
-		Long: "Scans files and folders, and uploads them as one package. Files that the cluster already has\n" +
-			"are not sent. Then the command waits until the package is validated and every node serves it.\n\n" +
-			"Exit status 3 means that the package failed validation, 4 that a retry may help. If you\n" +
-			"interrupt a push, it exits with 1. Run the same command again to send only what is missing.\n\n" +
-			"--allow turns errors with a code into warnings, --deny turns warnings into errors. The policy\n" +
-			"of the cluster may deny a code that a push allows. `symkeep findings` lists the codes.\n\n" +
-			"During the upload, the command checks new files on this machine and prints errors. The push\n" +
-			"continues, so that the failed package is recorded and people are notified. With --fail-fast,\n" +
-			"it checks all files first, and stops if it finds errors.\n\n" +
-			"In a job of GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity or Buildkite, the\n" +
-			"package gets the labels branch, tag, commit and pr, as far as they are known there. --branch,\n" +
-			"--tag and --label take precedence. GitHub Actions and Azure Pipelines get findings as annotations.\n\n" +
+		Short:   "upload a build's debug symbols and wait for validation",
+		Long: "Upload the debug symbols and binaries from a build so that debuggers can find them. The files are\n" +
+			"stored as one package, and content that the cluster already has is not uploaded again. The\n" +
+			"command waits until the package has been validated and is available from every node.\n\n" +
+			"The exit status is 3 if validation fails, 4 for a temporary failure and 1 if the push is\n" +
+			"interrupted. Run the same command again to resume an unfinished upload.\n\n" +
+			"Each validation finding has a code, listed by `symkeep findings`. Use --allow to treat an error\n" +
+			"as a warning, and --deny to treat a warning as an error. You cannot allow a code that the\n" +
+			"cluster's policy denies.\n\n" +
+			"New files are also checked locally during the upload. If there are errors, the push still\n" +
+			"continues so that the cluster can record the failure and send notifications. Use --fail-fast to\n" +
+			"check everything first and upload nothing if there are errors.\n\n" +
+			"In GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity and Buildkite, the branch, tag,\n" +
+			"commit and pr labels are detected automatically. You can override them with --branch, --tag and\n" +
+			"--label. In GitHub Actions and Azure Pipelines, findings also appear as annotations.\n\n" +
 			"If neither a flag nor the CI system provides a tag, the Git tag of HEAD is used, except for pull\n" +
-			"requests and the system product. By default, v* tags pin the package. --label tag= turns this off.\n\n" +
+			"requests and the system product. By default, a tag that matches v* pins the package, which\n" +
+			"protects it from deletion. Pass --label tag= to push without a tag.\n\n" +
 			requireHelp + "\n\n" + excludeHelp + "\n\n" + sourcesHelp + "\n\n" + sourceIndexHelp,
-		Example: "  symkeep push --server https://symbols:8480 --product app --version 1.2.3 build/\n" +
-			"  symkeep push --server https://symbols:8480 --product app --version 1.2.3 --require lines build/\n" +
-			"  symkeep push --server https://a:8480,https://b:8480 --product app --version 1.2.3 --branch main --json build/bin app.pdb\n" +
-			"  symkeep push --server https://symbols:8480 --product app --version 1.2.3 --allow ELF-DWO --deny PDB-NOLINES,PDB-STRIPPED build/\n" +
-			"  symkeep push --server https://symbols:8480 --product app --version 1.2.3 --exclude '*.7z' --exclude test/data build/\n" +
-			"  symkeep push --server https://symbols:8480 --product app --version 1.2.3 --sources --source-root /usr/src/app-1.2.3=$PWD build/",
+		Example: "  symkeep push --server https://symbols.example.org --product app --version 1.2.3 build/\n" +
+			"  symkeep push --product app --version 1.2.3 --require lines build/\n" +
+			"  symkeep push --product app --version 1.2.3 --branch main --json build/bin app.pdb\n" +
+			"  symkeep push --product app --version 1.2.3 --allow ELF-DWO --deny PDB-NOLINES,PDB-STRIPPED build/\n" +
+			"  symkeep push --product app --version 1.2.3 --exclude '*.7z' --exclude test/data build/\n" +
+			"  symkeep push --product app --version 1.2.3 --sources --source-root /usr/src/app-1.2.3=$PWD build/",
 		Args: ops.Args(1, -1, "one or more PATHs"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg.Paths, cfg.SkipIgnored = args, !out.json
@@ -78,7 +81,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 				return err
 			}
 			if sources.index == firstServer && slices.ContainsFunc(args, func(a string) bool { return strings.Contains(a, "://") }) {
-				return ops.Usage("a PATH is a URL: write --source-index=URL, with =")
+				return ops.Usage("a URL was given as a PATH: write --source-index=URL, with an equals sign")
 			}
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err
@@ -96,22 +99,22 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 	}
 	f := c.Flags()
 	servers.Add(f)
-	f.StringVar(&cfg.Product, "product", "", "`PRODUCT` that was built (required)")
-	f.StringVar(&cfg.Version, "version", "", "`VERSION` of the product (required)")
+	f.StringVar(&cfg.Product, "product", "", "name of the `PRODUCT` that was built (required)")
+	f.StringVar(&cfg.Version, "version", "", "product `VERSION`, such as 1.2.3 (required)")
 	labels.add(f)
-	f.StringVar(&cfg.Comment, "comment", "", "`TEXT` to store with the package")
+	f.StringVar(&cfg.Comment, "comment", "", "attach `TEXT` to the package as a comment")
 	excludeFlag(f, &cfg.Exclude)
 	policy.Add(f)
 	policy.AddRequire(f)
 	sources.add(f)
 	sources.addIndex(f)
 	out.add(f)
-	f.BoolVar(&cfg.NoWait, "no-wait", false, "return when the cluster has all files, and do not wait for the verdict")
-	f.BoolVar(&cfg.FailFast, "fail-fast", false, "send nothing if a check on this machine finds errors; exit status 3")
-	f.DurationVar(&cfg.Timeout, "timeout", cfg.Timeout, "give up after this time without progress")
-	f.IntVar(&cfg.Uploads, "uploads", cfg.Uploads, "large files sent at the same time; small files and long round trips get up to eight times as many requests")
-	f.BoolVar(&cfg.Raw, "raw", false, "send uncompressed files, which the nodes then compress")
-	f.IntVar(&cfg.Workers, "workers", cfg.Workers, "files read at the same time; 0 for four per CPU, at most 16")
+	f.BoolVar(&cfg.NoWait, "no-wait", false, "exit after the upload without waiting for validation")
+	f.BoolVar(&cfg.FailFast, "fail-fast", false, "validate locally first, and exit with status 3 without uploading if there are errors")
+	f.DurationVar(&cfg.Timeout, "timeout", cfg.Timeout, "give up if there is no progress for this long")
+	f.IntVar(&cfg.Uploads, "uploads", cfg.Uploads, "number of large files to upload in parallel; small files and high-latency connections use up to eight times as many requests")
+	f.BoolVar(&cfg.Raw, "raw", false, "upload files uncompressed and let the server compress them")
+	f.IntVar(&cfg.Workers, "workers", cfg.Workers, "number of files to read in parallel (default: four per CPU, up to 16)")
 	return c
 }
 
@@ -122,12 +125,13 @@ func newCheckCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Com
 	var sources sourceFlags
 	c := &cobra.Command{
 		Use:   "check PATH...",
-		Short: "validate files on this machine, without a push",
-		Long: "Scans files and folders, and validates them on this machine with the checks of the cluster.\n" +
-			"Exit status 3 means that a push would fail.\n\n" +
-			"The command does not know the policy of the cluster. `symkeep cluster policy show` lists the\n" +
-			"codes to pass with --deny and --allow.\n\n" + requireHelp +
-			" This\ncommand only looks at the given files.\n\n" + excludeHelp,
+		Short: "validate debug symbols locally without uploading them",
+		Long: "Find problems in debug symbols and binaries before you push them. The command runs the cluster's\n" +
+			"validation checks locally and does not need a server. The exit status is 3 if validation fails.\n\n" +
+			"The cluster's policy is not applied. To reproduce it, pass the codes from\n" +
+			"`symkeep cluster policy show` to --allow and --deny.\n\n" +
+			"Use --require lines to catch builds without debug info. Unlike push, this command considers only\n" +
+			"the files that you pass, not earlier packages.\n\n" + excludeHelp,
 		Example: "  symkeep check build/\n  symkeep check --require lines build/\n  symkeep check --json build/bin app.pdb\n  symkeep check --deny PDB-NOLINES build/\n  symkeep check --sources build/",
 		Args:    ops.Args(1, -1, "one or more PATHs"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -147,6 +151,6 @@ func newCheckCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Com
 	policy.AddRequire(c.Flags())
 	sources.add(c.Flags())
 	out.add(c.Flags())
-	c.Flags().IntVar(&cfg.Workers, "workers", 0, "files read at the same time; 0 for four per CPU, at most 16")
+	c.Flags().IntVar(&cfg.Workers, "workers", 0, "number of files to read in parallel (default: four per CPU, up to 16)")
 	return c
 }

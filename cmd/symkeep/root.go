@@ -34,13 +34,21 @@ var version string
 const noVersion = "devel"
 
 func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Command {
-	root := ops.Group("symkeep", "a symbol server that runs as a cluster")
-	root.Long = "symkeep stores the symbols and executables of builds, and serves them to every debugger.\n\n" +
-		"Every flag can also be set by an environment variable (--http-addr is SYMKEEP_HTTP_ADDR) and by\n" +
-		"a key of the YAML file that --config names (http-addr). A flag takes precedence over the\n" +
-		"variable, and the variable over the file. `symkeep login` stores a default server and token.\n\n" +
-		"Exit status: 0 success or verdict good, 1 any other error or interrupted, 2 wrong flag or\n" +
-		"argument, 3 verdict failed, 4 unavailable and worth a retry, 5 authentication or permission."
+	root := ops.Group("symkeep", "a clustered symbol server")
+	root.Long = "symkeep is a symbol server. It stores the debug symbols and binaries from your builds, and serves\n" +
+		"them to debuggers, profilers and crash analysis tools.\n\n" +
+		"To get started, run `symkeep node` to start a server, `symkeep login` to connect to it, and\n" +
+		"`symkeep push` to upload a build. Commands use your saved login unless you pass --server.\n\n" +
+		"Most flags can also be set in the environment (--http-addr becomes SYMKEEP_HTTP_ADDR) or in the\n" +
+		"YAML file given with --config. Flags override environment variables, which override the file.\n" +
+		"Flags marked \"command line only\" cannot be set in either way.\n\n" +
+		"Exit status:\n" +
+		"  0  success\n" +
+		"  1  general error, or interrupted\n" +
+		"  2  invalid flag or argument\n" +
+		"  3  validation failed\n" +
+		"  4  temporary failure, try again later\n" +
+		"  5  authentication failed or permission denied"
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetOut(measured(out.help))
 	root.SetErr(out.stderr)
@@ -51,7 +59,7 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 	}
 	root.Version = buildVersion()
 	root.SetVersionTemplate(versionLine())
-	root.PersistentFlags().String("config", "", "YAML `FILE` with values of flags")
+	root.PersistentFlags().String("config", "", "read default flag values from this YAML `FILE`")
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		out.detectMSBuild(cmd, getenv(lookup))
 		if err := applySettings(cmd, lookup); err != nil {
@@ -81,7 +89,7 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 // shortcut returns a subcommand of a group, for use without the name of the group.
 func shortcut(group *cobra.Command, name string) *cobra.Command {
 	c, _, _ := group.Find([]string{name})
-	c.Short = "the same as `symkeep " + c.CommandPath() + "`"
+	c.Short = "shortcut for `symkeep " + c.CommandPath() + "`"
 	c.Example = strings.ReplaceAll(c.Example, c.CommandPath(), name)
 	return c
 }
@@ -89,7 +97,7 @@ func shortcut(group *cobra.Command, name string) *cobra.Command {
 func newVersionCommand(env ops.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
-		Short:   "print the version of this program",
+		Short:   "print the symkeep version",
 		Example: "  symkeep version",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error {

@@ -101,7 +101,7 @@ func configFile(cmd *cobra.Command, lookup func(string) (string, bool)) (map[str
 	known := allFlags(cmd.Root())
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if !known[key] {
-			return nil, path, ops.Usage("%s line %d: unknown key %q, known are %s", path, values[key].Line, key, strings.Join(ownFlags(cmd), ", "))
+			return nil, path, ops.Usage("%s line %d: unknown key %q; valid keys are %s", path, values[key].Line, key, strings.Join(ownFlags(cmd), ", "))
 		}
 	}
 	return values, path, nil
@@ -118,12 +118,12 @@ func readConfig(path string) ([]byte, error) {
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, maxConfig+1))
 	if len(data) > maxConfig {
-		return nil, fmt.Errorf("%s: more than 1 MiB, wanted a short YAML file", path)
+		return nil, fmt.Errorf("%s is larger than 1 MiB: expected a short YAML file", path)
 	}
 	return data, err
 }
 
-const backslashAdvice = `a backslash between double quotes begins an escape, so write a path in single quotes, as in 'D:\symkeep\data'`
+const backslashAdvice = `backslashes are escape characters inside double quotes, so put Windows paths in single quotes, as in 'D:\symkeep\data'`
 
 // isGarbledPath reports whether YAML has read the backslashes of a path as valid escapes, as in "D:\new\Logs".
 func isGarbledPath(f *pflag.Flag, n *yaml.Node) bool {
@@ -145,15 +145,15 @@ func parseConfig(data []byte) (*yaml.Node, error) {
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	if err := d.Decode(doc); err != nil && err != io.EOF {
 		if text := err.Error(); strings.Contains(text, "escape") || strings.Contains(text, "decimal number") || bytes.Contains(data, []byte(`\"`)) {
-			return nil, fmt.Errorf("not YAML: %v: %s", err, backslashAdvice)
+			return nil, fmt.Errorf("invalid YAML: %v: %s", err, backslashAdvice)
 		}
-		return nil, fmt.Errorf("not YAML: %v", err)
+		return nil, fmt.Errorf("invalid YAML: %v", err)
 	}
 	switch err := d.Decode(next); {
 	case err == nil && next.Content[0].Tag != "!!null":
-		return nil, fmt.Errorf("line %d: a second document, wanted one", next.Content[0].Line)
+		return nil, fmt.Errorf("line %d: the file must contain only one YAML document", next.Content[0].Line)
 	case err != nil && err != io.EOF:
-		return nil, fmt.Errorf("not YAML: %v", err)
+		return nil, fmt.Errorf("invalid YAML: %v", err)
 	}
 	return doc, nil
 }
@@ -165,12 +165,12 @@ func topLevel(doc *yaml.Node) (map[string]*yaml.Node, error) {
 	}
 	m := doc.Content[0]
 	if m.Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("line %d: found something else, wanted lines of the form key: value", m.Line)
+		return nil, fmt.Errorf("line %d: expected lines of the form key: value", m.Line)
 	}
 	for i := 0; i+1 < len(m.Content); i += 2 {
 		key, value := m.Content[i], m.Content[i+1]
 		if _, twice := values[key.Value]; twice {
-			return nil, fmt.Errorf("line %d: key %q is there twice", key.Line, key.Value)
+			return nil, fmt.Errorf("line %d: duplicate key %q", key.Line, key.Value)
 		}
 		for value.Kind == yaml.AliasNode {
 			value = value.Alias
@@ -221,7 +221,7 @@ func setNode(cmd *cobra.Command, f *pflag.Flag, n *yaml.Node) error {
 	_, list := f.Value.(pflag.SliceValue)
 	switch {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!null":
-		return fmt.Errorf("no value")
+		return fmt.Errorf("the value is missing")
 	case isGarbledPath(f, n):
 		return fmt.Errorf("found a control character: %s", backslashAdvice)
 	case n.Kind == yaml.ScalarNode:
@@ -230,7 +230,7 @@ func setNode(cmd *cobra.Command, f *pflag.Flag, n *yaml.Node) error {
 		var vs []string
 		for _, e := range n.Content {
 			if e.Kind != yaml.ScalarNode {
-				return fmt.Errorf("line %d: wanted a plain value", e.Line)
+				return fmt.Errorf("line %d: expected a plain value", e.Line)
 			}
 			vs = append(vs, e.Value)
 		}
@@ -239,13 +239,13 @@ func setNode(cmd *cobra.Command, f *pflag.Flag, n *yaml.Node) error {
 		var vs []string
 		for i := 0; i+1 < len(n.Content); i += 2 {
 			if n.Content[i+1].Kind != yaml.ScalarNode {
-				return fmt.Errorf("line %d: wanted a plain value", n.Content[i+1].Line)
+				return fmt.Errorf("line %d: expected a plain value", n.Content[i+1].Line)
 			}
 			vs = append(vs, n.Content[i].Value+"="+n.Content[i+1].Value)
 		}
 		return setList(cmd, f, vs)
 	}
-	return fmt.Errorf("found a list or map, wanted one value")
+	return fmt.Errorf("expected a single value, not a list or map")
 }
 
 // setList replaces the values of a list flag and marks it as set.

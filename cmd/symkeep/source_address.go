@@ -29,11 +29,11 @@ func indexAddress(ctx context.Context, servers *ops.Servers, first string, notes
 		s, err = ops.Ask(ctx, servers, seenSettings)
 	}
 	if err != nil {
-		return "", fmt.Errorf("address for the source index: %w", err)
+		return "", fmt.Errorf("determine the source index URL: %w", err)
 	}
 	address := first
 	if u, err := url.Parse(first); err == nil && catalog.IsLoopback(u.Hostname()) { // released versions have promised this address
-		fmt.Fprintln(notes, "source indexes name this machine only, and its debuggers must trust the certificate: --source-index=URL sets another address")
+		fmt.Fprintln(notes, "source URLs will only work on this machine, and debuggers must trust its certificate: use --source-index=URL to set another address")
 	} else if s.Certificate == api.CertificateOwn {
 		address = s.DebuggerURL(first)
 		if address == s.URL && s.URLHasNodePort() && hasOwnCertificate(ctx, s.URL) { // a DNS alias of the nodes
@@ -42,9 +42,9 @@ func indexAddress(ctx context.Context, servers *ops.Servers, first string, notes
 	}
 	switch {
 	case s.Access.ClosesSources():
-		fmt.Fprintln(notes, "source indexes have no token, so debuggers need the setting for srcsrv.ini from the page Connect")
+		fmt.Fprintln(notes, "source URLs contain no token, so debuggers need the srcsrv.ini setting from the Connect page")
 	case address != first && address != s.URL:
-		fmt.Fprintln(notes, "source indexes use http, because debuggers do not trust the cluster's own certificate")
+		fmt.Fprintln(notes, "source URLs use http because debuggers do not trust the cluster's self-signed certificate")
 	}
 	return address, nil
 }

@@ -8,20 +8,19 @@ import (
 	"symkeep/agent"
 )
 
-const sourcesHelp = "--sources adds the source files that the debug information names, so that debuggers can list\n" +
-	"source code without a local copy (debuginfod). For programs in archives, such as deb and rpm,\n" +
-	"the source files come from the pushed archives, and for other programs from this machine. The\n" +
-	"command reads every file that the debug information names, so use --sources only for builds that\n" +
-	"you trust.\n\n" +
-	"If the source files are in another folder than during the build, use --source-root FROM=TO.\n" +
-	"Files that the debug information has below FROM are then read from TO, for example after a build\n" +
-	"with -ffile-prefix-map=TO=FROM. A FROM of . stands for relative names."
+const sourcesHelp = "Use --sources to upload the source files referenced by the debug info, so that debuginfod clients\n" +
+	"can show source code without a checkout. Sources are read from this machine, except for binaries\n" +
+	"in archives such as deb and rpm, whose sources come from the pushed archives. Debug info can\n" +
+	"refer to any file on this machine, so use --sources only with builds that you trust.\n\n" +
+	"If the sources are not at the paths recorded in the debug info, use --source-root FROM=TO to read\n" +
+	"paths under FROM from TO instead. For example, you need this after building with\n" +
+	"-ffile-prefix-map=TO=FROM. To map relative paths, use a dot as FROM."
 
-const sourceIndexHelp = "WinDbg and Visual Studio fetch source files only with --source-index. It pushes a copy of each\n" +
-	"native PDB that also has the URLs of its source files. Your files and their ids do not change.\n" +
-	"The URLs begin with the first --server, without a token. If it has the cluster's own certificate,\n" +
-	"they follow the page Connect, which usually means http. For another address, write\n" +
-	"--source-index=URL."
+const sourceIndexHelp = "WinDbg and Visual Studio need --source-index to download source files. This flag adds source URLs\n" +
+	"to the uploaded copy of each native PDB, without changing its ID or your local file. The URLs\n" +
+	"point to the first --server and contain no token. If that server uses the cluster's self-signed\n" +
+	"certificate, they use the address from the Connect page, which usually starts with http. Pass\n" +
+	"--source-index=URL to choose another address."
 
 // firstServer is the value of --source-index without a URL.
 const firstServer = "server"
@@ -34,12 +33,12 @@ type sourceFlags struct {
 }
 
 func (s *sourceFlags) add(f *pflag.FlagSet) {
-	f.BoolVar(&s.wanted, "sources", false, "add the source files that debug information names")
-	f.StringArrayVar(&s.roots, "source-root", nil, "`FROM=TO`: read source files from TO if the debug information has them below FROM; implies --sources; may be repeated")
+	f.BoolVar(&s.wanted, "sources", false, "include the source files referenced by the debug info")
+	f.StringArrayVar(&s.roots, "source-root", nil, "map a source directory in the debug info to a local one, as `FROM=TO`; implies --sources; may be repeated")
 }
 
 func (s *sourceFlags) addIndex(f *pflag.FlagSet) {
-	f.StringVar(&s.index, "source-index", "", "write the address of the server, or with = this `URL`, into the pushed PDBs, so that WinDbg and Visual Studio fetch source files; implies --sources")
+	f.StringVar(&s.index, "source-index", "", "source-index PDBs so that WinDbg and Visual Studio download source files from `URL`, which defaults to --server; implies --sources")
 	f.Lookup("source-index").NoOptDefVal = firstServer
 }
 

@@ -29,23 +29,23 @@ var phrases = map[string]phrase{
 	"GET /api/v1/whoami":                    {"log", "logged", "in", ""},
 	"retention delete":                      {"delete", "deleted", "a package", ""},
 	"POST /api/v1/packages/*/delete":        {"delete", "deleted", "a package", ""},
-	"POST /api/v1/packages/*/undelete":      {"bring", "brought", "a package back", ""},
+	"POST /api/v1/packages/*/undelete":      {"restore", "restored", "a package", ""},
 	"POST /api/v1/packages/*/purge":         {"purge", "purged", "a package", ""},
 	"POST /api/v1/packages/*/pin":           {"pin", "pinned", "a package", ""},
 	"POST /api/v1/packages/*/unpin":         {"unpin", "unpinned", "a package", ""},
 	"POST /api/v1/packages/*/retry":         {"validate", "validated", "a package again", ""},
-	"POST /api/v1/releases/accept":          {"accept", "accepted", "gaps of", "product"},
-	"POST /api/v1/releases/withdraw":        {"withdraw", "withdrew", "acceptances of", "product"},
+	"POST /api/v1/releases/accept":          {"accept", "accepted", "gaps in", "product"},
+	"POST /api/v1/releases/withdraw":        {"withdraw", "withdrew", "accepted gaps in", "product"},
 	"POST /api/v1/releases/dependencies":    {"record", "recorded", "the dependencies of a release", ""},
 	"POST /api/v1/missing/ignore":           {"change", "changed", "the ignored names", ""},
 	"POST /api/v1/tokens":                   {"create", "created", "the token", "label"},
 	"POST /api/v1/tokens/revoke":            {"revoke", "revoked", "the token", "tokens"},
-	"POST /api/v1/cluster/access":           {"set", "set", "who needs a token", ""},
-	"POST /api/v1/cluster/trust":            {"add", "added", "the rule for logins", "label"},
-	"POST /api/v1/cluster/trust/remove":     {"remove", "removed", "the rule for logins", "id"},
+	"POST /api/v1/cluster/access":           {"set", "set", "the access requirements", ""},
+	"POST /api/v1/cluster/trust":            {"add", "added", "the trust rule", "label"},
+	"POST /api/v1/cluster/trust/remove":     {"remove", "removed", "the trust rule", "id"},
 	"POST /api/v1/cluster/retention":        {"set", "set", "the retention rules", ""},
 	"POST /api/v1/cluster/policy":           {"set", "set", "the policy", ""},
-	"POST /api/v1/cluster/mail":             {"set", "set", "the settings for mail", ""},
+	"POST /api/v1/cluster/mail":             {"set", "set", "the email settings", ""},
 	"POST /api/v1/cluster/notify":           {"set", "set", "a notification rule", ""},
 	"POST /api/v1/cluster/notify/remove":    {"remove", "removed", "the notification rule", "name"},
 	"POST /api/v1/cluster/notify/retry":     {"retry", "retried", "notifications", ""},
@@ -54,28 +54,28 @@ var phrases = map[string]phrase{
 	"POST /api/v1/cluster/upstreams/remove": {"remove", "removed", "the upstream", "name"},
 	"POST /api/v1/cluster/upstreams/test":   {"test", "tested", "upstreams", ""},
 	"POST /api/v1/cluster/alarms/clear":     {"clear", "cleared", "alarms", ""},
-	"POST /api/v1/cluster/maintenance":      {"change", "changed", "the maintenance of the node", "node"},
-	"POST /api/v1/cluster/drain":            {"change", "changed", "the drain of the node", "node"},
+	"POST /api/v1/cluster/maintenance":      {"change", "changed", "maintenance mode for node", "node"},
+	"POST /api/v1/cluster/drain":            {"change", "changed", "the drain state of node", "node"},
 	"POST /api/v1/cluster/remove":           {"remove", "removed", "the node", "node"},
 	"POST /api/v1/cluster/join":             {"make", "made", "a node join", ""},
 	"POST /api/v1/cluster/leave":            {"make", "made", "a node leave", ""},
-	"POST /api/v1/cluster/transfer-leader":  {"transfer", "transferred", "the leadership", ""},
+	"POST /api/v1/cluster/transfer-leader":  {"transfer", "transferred", "leadership", ""},
 	"POST /api/v1/cluster/layout/apply":     {"change", "changed", "the layout", ""},
-	"POST /api/v1/cluster/repl":             {"change", "changed", "repair or scrub", ""},
+	"POST /api/v1/cluster/repl":             {"change", "changed", "the repair or scrub settings", ""},
 	"POST /api/v1/cluster/feature":          {"raise", "raised", "the feature level", ""},
-	"POST /api/v1/cluster/keys":             {"run", "ran", "a step of the change of the cluster key", ""},
+	"POST /api/v1/cluster/keys":             {"run", "ran", "a cluster key change step", ""},
 	"GET /api/v1/backup":                    {"download", "downloaded", "a backup", ""},
 	"POST /api/v1/backup/saved":             {"report", "reported", "a complete backup", ""},
 	"PUT /api/v1/blobs/*":                   {"upload", "uploaded", "a lost blob", ""},
 	"POST /api/v1/bucket/set":               {"set", "set", "the bucket", ""},
 	"POST /api/v1/bucket/remove":            {"remove", "removed", "the bucket", ""},
-	"POST /api/v1/bucket/take-over":         {"take", "took", "the bucket over", ""},
+	"POST /api/v1/bucket/take-over":         {"take", "took", "over the bucket", ""},
 	"POST /api/v1/bucket/backup":            {"start", "started", "a backup to the bucket", ""},
 	"POST /api/v1/bucket/compare":           {"compare", "compared", "the bucket with the catalog", ""},
-	"POST /api/v1/bucket/compare/all":       {"compare", "compared", "all objects of the bucket with the catalog", ""},
+	"POST /api/v1/bucket/compare/all":       {"compare", "compared", "all objects in the bucket with the catalog", ""},
 	"POST /api/v1/bucket/discard":           {"discard", "discarded", "a kept backup", ""},
 
-	"POST /api/v1/bucket/take-over/despite-newer": {"take", "took", "the bucket over despite a newer backup", ""},
+	"POST /api/v1/bucket/take-over/despite-newer": {"take", "took", "over the bucket despite a newer backup", ""},
 }
 
 // ownAction returns the action of an entry, or actionPush for a request of an uploader of another project.
@@ -92,7 +92,7 @@ func IsRoutine(e audit.Entry) bool { return ownAction(e) == actionPush || e.Acti
 // AuditEntry returns what somebody did or tried, and the other fields of the request or its error.
 func AuditEntry(e audit.Entry) (what, details string) {
 	if e.Outcome == audit.Missing {
-		return "The log has lost " + Count(e.Missing, "line") + " here", ""
+		return "The log is missing " + Count(e.Missing, "line") + " here", ""
 	}
 	if e.Outcome == audit.Done && e.Change != "" {
 		return e.Change, ""

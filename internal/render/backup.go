@@ -16,19 +16,19 @@ func FolderBackup(st api.ClusterStatus, now time.Time) (found, do string) {
 	const save = "`symkeep backup save FILE --blobs DIR`"
 	switch b := st.FolderBackup; {
 	case !b.Completed.IsZero():
-		found = "the last complete backup to a folder was saved " + ago(now.Sub(b.Completed))
+		found = "the last complete backup to a directory was saved " + ago(now.Sub(b.Completed))
 		if now.Sub(b.Completed) < oldFolderBackup {
 			return found, ""
 		}
 		do = "check the job that runs " + save
 	case !b.Begun.IsZero():
-		found = "a backup of the catalog began " + ago(now.Sub(b.Begun)) + ", but no backup has reported that it has all blobs"
+		found = "a catalog backup started " + ago(now.Sub(b.Begun)) + ", but no backup is confirmed to include all blobs"
 		do = "run " + save + " with this version of symkeep, and check its exit status"
 	default:
-		found, do = "no backup is known", "run `symkeep bucket set URL`, or "+save+" every night"
+		found, do = "no backup has been recorded", "run `symkeep bucket set URL`, or "+save+" every night"
 	}
 	if slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return !n.Running() }) {
-		found += "; a node that does not answer may know more"
+		found += "; an unreachable node may have a more recent record"
 	}
 	return found, do
 }

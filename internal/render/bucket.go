@@ -15,13 +15,13 @@ import (
 // Bucket writes the status of the bucket.
 func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	if st.URL == "" {
-		return Wrap(w, "", "the cluster has no bucket: `symkeep bucket set URL` starts backups")
+		return Wrap(w, "", "the cluster has no bucket: run `symkeep bucket set URL` to start backups")
 	}
 	row := func(name string, parts ...string) {
 		err = errors.Join(err, Wrap(w, fmt.Sprintf("%-12s", name), strings.Join(parts, ", ")))
 	}
 	row("bucket", st.URL)
-	row("versioning", map[bool]string{true: "on", false: "off, so a deleted object is gone for good"}[st.Versioned])
+	row("versioning", map[bool]string{true: "on", false: "off, so deleted objects cannot be recovered"}[st.Versioned])
 	stopped := st.Stopped()
 	if stopped != nil || st.Backup.At.IsZero() {
 		row("backup", st.BackupText())
@@ -36,21 +36,21 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	case st.KeepLocalMillis > 0:
 		row("cold", Count(st.ColdBlobs, "blob"), Size(st.ColdBytes), "after "+Duration(time.Duration(st.KeepLocalMillis)*time.Millisecond)+" on the nodes")
 	case st.OnlyCopies > 0:
-		row("cold", "off", "the nodes still have to fetch "+Count(st.OnlyCopies, "blob"))
+		row("cold", "off", "the nodes still need to download "+Count(st.OnlyCopies, "blob"))
 	case len(st.Problems) > 0, st.Upload.Lost > 0: // blobs may be lost
 		row("cold", "off")
 	default:
-		row("cold", "off", "the nodes have all blobs")
+		row("cold", "off", "all blobs are stored on the nodes")
 	}
 	if c := st.Compare; !c.At.IsZero() {
-		row("compared", fmt.Sprintf("%s: %s, %d read, %d missing or damaged, %d deleted, %d unknown",
+		row("compared", fmt.Sprintf("%s: %s, %d read, %d missing or corrupt, %d deleted, %d unknown",
 			Stamp(c.At), Count(c.Listed, "object"), c.Sampled, c.Bad, c.Deleted, c.Unknown))
 	}
 	if c := st.Compare; c.UnknownKey != "" {
-		row("newer", Count(c.Unknown, "object")+" of pushes that this cluster never had, such as "+c.UnknownKey+"; they stay")
+		row("newer", Count(c.Unknown, "object")+" from pushes unknown to this cluster, such as "+c.UnknownKey+"; they will be kept")
 	}
 	for _, k := range st.Chain.Kept {
-		row("kept", k.Key, KeptReason(k), "until `symkeep bucket discard`")
+		row("kept", k.Key, KeptReason(k), "until you run `symkeep bucket discard`")
 	}
 	if st.Chained() {
 		row("proven", Proven(st.Proven))
@@ -70,7 +70,7 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("problem", MissedObjects)
 	}
 	for _, p := range st.Revived {
-		row("purged", PackageNames([]catalog.PackageName{p})+" is served, although the former owner has purged it: purge it again")
+		row("purged", PackageNames([]catalog.PackageName{p})+" is being served although the bucket's previous owner purged it: purge it again")
 	}
 	for _, p := range st.Problems {
 		if stopped == nil || p != stopped.String() {
@@ -85,13 +85,13 @@ func KeptReason(k catalog.KeptBackup) string {
 	if k.Packages == 0 {
 		return "which could not be read"
 	}
-	return "with " + Count(k.Packages, "package") + " that this cluster never had"
+	return "with " + Count(k.Packages, "package") + " unknown to this cluster"
 }
 
 // Proven says when a comparison had last read all objects without a fault.
 func Proven(at time.Time) string {
 	if at.IsZero() {
-		return "never; `symkeep bucket compare --all` reads every object"
+		return "never; run `symkeep bucket compare --all` to verify every object"
 	}
 	return Stamp(at)
 }
@@ -113,14 +113,14 @@ type BucketFault struct {
 	Grave     bool // a restore would lack something
 }
 
-const seeBucketStatus = "`symkeep bucket status` shows the progress and the problems"
+const seeBucketStatus = "see `symkeep bucket status` for progress and errors"
 
 // MissedObjects describes a bucket that has catalog.Bucket.Missed.
-const MissedObjects = "the bucket has lost objects, so a restore may lack files until the next backup has ended"
+const MissedObjects = "objects are missing from the bucket, so a restore may be incomplete until the next backup finishes"
 
 var unchained = BucketFault{
-	Found: "the backups form no chain, so a clone or a machine that was set back can replace newer backups and delete cold files",
-	Do:    "when every node runs this version, run `symkeep cluster feature raise`",
+	Found: "backups are not chained, so a cloned or rolled-back machine could overwrite newer backups and delete files that exist only in the bucket",
+	Do:    "upgrade all nodes to this version, then run `symkeep cluster feature raise`",
 }
 
 // BucketFaults returns the reasons why the backup is not ok, the most important first.
@@ -141,9 +141,9 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	case b.BackupOld:
 		add(true, "the last backup to the bucket is "+b.BackupText(), seeBucketStatus)
 	case b.Unchecked:
-		add(false, "this node has not checked the bucket since its start", seeBucketStatus)
+		add(false, "this node has not checked the bucket since it started", seeBucketStatus)
 	case b.Upload.Bad > 0 && b.Upload.Index > b.Compare.Index:
-		add(false, "the last backup found "+Count(b.Upload.Bad, "missing or damaged object")+", and the nodes have replaced those that it needs", findDeleter)
+		add(false, "the last backup found "+Count(b.Upload.Bad, "missing or corrupt object")+", and the nodes have uploaded the required objects again", findDeleter)
 	}
 	if b.Compare.Faulty() {
 		f := FaultyComparison(b.Compare)
@@ -155,18 +155,18 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	return faults
 }
 
-const findDeleter = "find out what deletes, changes or archives objects, such as a lifecycle rule, and then run `symkeep bucket compare`"
+const findDeleter = "check whether something such as a lifecycle rule is deleting, modifying or archiving objects, then run `symkeep bucket compare`"
 
 // IncompleteBackup describes a catalog of which the bucket lacks blobs.
 func IncompleteBackup(run catalog.BucketRun) BucketFault {
-	f := BucketFault{Found: "the newest backup is incomplete: it lacks " + Count(run.Lost, "blob") + ofPackages(run), Grave: true}
+	f := BucketFault{Found: "the newest backup is incomplete: it is missing " + Count(run.Lost, "blob") + ofPackages(run), Grave: true}
 	switch {
 	case run.Archived > 0:
 		f.Do = "restore the archived objects, and run `symkeep bucket compare`"
 	case run.Unsent > 0:
-		f.Do = "a complete backup follows when the nodes have uploaded them: " + seeBucketStatus
+		f.Do = "the backup will be complete once the nodes have uploaded them: " + seeBucketStatus
 	default:
-		f.Do = "push or delete the packages that `symkeep package list --lost` names, and run `symkeep bucket backup`"
+		f.Do = "re-push or delete the packages listed by `symkeep package list --lost`, then run `symkeep bucket backup`"
 	}
 	return f
 }
@@ -175,7 +175,7 @@ func IncompleteBackup(run catalog.BucketRun) BucketFault {
 func FaultyComparison(run catalog.BucketRun) BucketFault {
 	var found []string
 	if run.Bad > 0 {
-		found = append(found, Count(run.Bad, "missing or damaged object"))
+		found = append(found, Count(run.Bad, "missing or corrupt object"))
 	}
 	if run.Archived > 0 {
 		found = append(found, Count(run.Archived, "archived object"))
@@ -194,7 +194,7 @@ func ofPackages(run catalog.BucketRun) string {
 	if len(run.Packages) == 0 {
 		return ""
 	}
-	return ", of " + PackageNames(run.Packages)
+	return ", affecting " + PackageNames(run.Packages)
 }
 
 // PackageNames lists packages in one line. The list may have been cut at catalog.MaxNamed.
@@ -204,7 +204,7 @@ func PackageNames(packages []catalog.PackageName) string {
 		names = append(names, CleanLine(fmt.Sprintf("%s %s [%s]", p.Product, p.Version, p.ID)))
 	}
 	if slices.Sort(names); len(names) == catalog.MaxNamed {
-		names = append(names, "and perhaps more")
+		names = append(names, "and possibly more")
 	}
 	return strings.Join(names, ", ")
 }
@@ -216,24 +216,24 @@ func PurgeInBucket(b catalog.Bucket, frozenMillis int64, alarms []catalog.Alarm)
 	case b.URL == "":
 		return ""
 	case !b.Writable():
-		return text + "stay until a take-over, because this cluster may not change the bucket"
+		return text + "will remain until a takeover, because this cluster is not allowed to modify the bucket"
 	case b.Chain.Objector != "":
-		return text + "stay until a take-over, because a second cluster has objected"
+		return text + "will remain until a takeover, because a second cluster also claims the bucket"
 	case frozenMillis > 0:
-		text += "go after " + Duration(time.Duration(frozenMillis)*time.Millisecond) + ", because the catalog was restored"
+		text += "will be deleted after " + Duration(time.Duration(frozenMillis)*time.Millisecond) + ", because the catalog was restored"
 	case b.Chained():
-		text += "go " + Duration(catalog.ObjectionTime) + " after the backup that this purge starts, so that a copy of this cluster can object; a full bucket needs room for that backup first"
+		text += "will be deleted " + Duration(catalog.ObjectionTime) + " after the backup triggered by this purge, which gives any clone of this cluster time to block the deletion; the bucket must have room for that backup"
 	default:
-		text += "go within a minute"
+		text += "will be deleted within a minute"
 	}
 	if slices.ContainsFunc(alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmBucket }) {
-		text += "; the present alarm about the bucket may delay that"
+		text += "; the active bucket alarm may delay this"
 	}
 	for _, k := range b.Chain.Kept {
-		text += "; those that the kept backup " + k.Key + " needs stay"
+		text += "; objects needed by the kept backup " + k.Key + " will remain"
 	}
 	if b.Versioned {
-		text += "; versioning keeps them until their versions expire"
+		text += "; versioning retains deleted objects until their versions expire"
 	}
 	return text
 }

@@ -61,7 +61,7 @@ func (all consequences) text() string {
 	for _, c := range all {
 		parts = append(parts, c.title+" in "+list(c.paths, c.more))
 	}
-	return CleanLine("This fault also causes " + strings.Join(parts, ", and ") + ".")
+	return CleanLine("This problem also causes " + strings.Join(parts, ", and ") + ".")
 }
 
 // Consequences returns a sentence that follows the advice for a cause, or "" if it has no consequences.

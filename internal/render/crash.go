@@ -312,5 +312,5 @@ func (g Gap) Effect() string {
 	case g.Role == api.KeyImage:
 		return "callers may be wrong"
 	}
-	return "no files and lines"
+	return "no line information"
 }

@@ -158,8 +158,9 @@ func joinSet(separator string, texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(t string) bool { return t == "" }), separator)
 }
 
-// WithoutWanted returns what an error has found, for a list of files that are no crashes.
+// WithoutWanted shortens an error of the form "found X, expected Y" to its first part, for lists of skipped files.
 func WithoutWanted(problem string) string {
-	found, _, _ := strings.Cut(problem, " wanted ")
-	return strings.TrimRight(found, ",:")
+	found, _, _ := strings.Cut(problem, " expected ")
+	found, _, _ = strings.Cut(found, " wanted ") // the wording of older nodes
+	return strings.TrimRight(found, ",:;")
 }

@@ -44,7 +44,7 @@ func (r Run) Summary() string {
 	if len(functions) > 1 { // a function says more than a module
 		names = names[slices.Index(names, functions[0]):]
 	}
-	text := Count(len(r.Calls), "foreign call")
+	text := Count(len(r.Calls), "library call")
 	switch names = slices.Compact(names); len(names) {
 	case 1:
 		return text + " in " + names[0]

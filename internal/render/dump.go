@@ -62,21 +62,21 @@ func (d Dump) Sentence() string {
 	lacking, total := len(d.Lacking), len(d.Lacking)+len(d.Complete)
 	switch {
 	case total == 0:
-		return "All modules of this file come with the system or a runtime, and their vendors have the symbols."
+		return "This file lists only system and runtime modules, whose symbols come from their vendors."
 	case lacking == 0 && len(d.LackingVendors()) > 0:
 		own := "Your module has symbols."
 		if total > 1 {
 			own = "Your " + Count(total, "module") + " have symbols."
 		}
-		return own + " This server lacks those of " + Count(len(d.LackingVendors()), "system module") + "."
+		return own + " Symbols are missing for " + Count(len(d.LackingVendors()), "system module") + "."
 	case lacking == 0:
-		return "Nothing is missing. This server has the symbols of " + Count(total, "module") + "."
+		return "Nothing is missing. This server has symbols for " + Count(total, "module") + "."
 	case total == 1:
-		return d.Lacking[0].Name + " has no symbols here."
+		return d.Lacking[0].Name + " has no symbols on this server."
 	case lacking == 1:
-		return fmt.Sprintf("1 of %s has no symbols here: %s.", Count(total, "module"), d.Lacking[0].Name)
+		return fmt.Sprintf("1 of %s has no symbols on this server: %s.", Count(total, "module"), d.Lacking[0].Name)
 	}
-	return fmt.Sprintf("%d of %s have no symbols here: %s.", lacking, Count(total, "module"), Names(d.Lacking))
+	return fmt.Sprintf("%d of %s have no symbols on this server: %s.", lacking, Count(total, "module"), Names(d.Lacking))
 }
 
 // Names lists the names of the first lookups, and counts the others.

@@ -32,7 +32,7 @@ func (g grid) fit(t Terminal, optional []string) error {
 	if err := shown.write(t, widths); err != nil || len(hidden) == 0 {
 		return err
 	}
-	return Wrap(t, "", "(a wider terminal also shows "+strings.Join(hidden, ", ")+")")
+	return Wrap(t, "", "(widen the terminal to see "+strings.Join(hidden, ", ")+")")
 }
 
 func (g grid) without(column int) (rest grid) {

@@ -46,10 +46,10 @@ func (l Lookup) VendorState() string {
 // Difference describes how a similar key differs.
 func Difference(r api.Relation) string {
 	return map[api.Relation]string{
-		api.OtherArtifact: "the program or the debug information of the same build",
+		api.OtherArtifact: "the binary or debug info from the same build",
 		api.OtherForm:     "the same build in another format",
 		api.OtherName:     "the same file under another name",
-		api.OtherAge:      "another link of the same program",
+		api.OtherAge:      "a relinked version of the same binary",
 		api.OtherID:       "another build",
 	}[r]
 }
@@ -73,21 +73,21 @@ func (l Lookup) Reason() string {
 // notPushed says what was pushed instead of a file that no package has.
 func (l Lookup) notPushed() string {
 	if len(l.Key.Near) == 0 && l.Key.Limited {
-		return "no product of this token has it"
+		return "not found in the products that this token can read"
 	}
 	if len(l.Key.Near) == 0 {
-		return "nobody pushed it"
+		return "no symbols uploaded"
 	}
 	switch near := l.Key.Near[0]; near.Relation {
 	case api.OtherID:
 		return "another build was pushed, but not this one"
 	case api.OtherArtifact:
 		if l.Role == api.KeyImage {
-			return "the debug information was pushed, but not the program itself"
+			return "the debug info was pushed, but not the binary itself"
 		}
-		return "the program was pushed, but not its debug information"
+		return "the binary was pushed, but not its debug info"
 	case api.OtherAge:
-		return "the PDB that was pushed comes from another link of this program"
+		return "the pushed PDB comes from a different linker run"
 	default:
 		return "only a similar file was pushed: " + Difference(near.Relation)
 	}
@@ -101,7 +101,7 @@ func (l Lookup) Advice() string {
 	case l.Key.IsUnknownBuild() && UpstreamAdvice(l.Key.Upstreams) != "":
 		return UpstreamAdvice(l.Key.Upstreams)
 	case l.Key.Answer == api.AnswerNeverSeen && (len(l.Key.Near) == 0 || l.Key.Near[0].Relation == api.OtherID):
-		return strings.TrimSuffix("push the files of the build that you debug; "+l.Key.Remedy, "; ")
+		return strings.TrimSuffix("push the files from the build that you are debugging; "+l.Key.Remedy, "; ")
 	}
 	return l.Key.Next
 }

@@ -27,7 +27,7 @@ func RetryPlan(packages []catalog.Package, old int) []string {
 		lines = append(lines, fmt.Sprintf("and %d more", more))
 	}
 	if old > 0 {
-		lines = append(lines, fmt.Sprintf("not %s that failed more than 14 days ago: the files are no longer stored, push those builds again", Count(old, "package")))
+		lines = append(lines, fmt.Sprintf("skip %s that failed more than 14 days ago: the files are no longer stored, so push those builds again", Count(old, "package")))
 	}
 	return lines
 }
@@ -36,19 +36,19 @@ func RetryPlan(packages []catalog.Package, old int) []string {
 func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 	lines := []string{string(change) + " " + Count(len(p.Packages), "package")}
 	if p.More {
-		lines = append(lines, "these are the newest that match, so repeat this for the others")
+		lines = append(lines, "these are only the newest matches, so repeat the operation for the rest")
 	}
 	if change.Deletes() && len(p.Packages) > 0 {
-		when := "14 days later"
+		when := "after about 16 days"
 		if change == api.ChangePurge {
-			when = "within a minute, and nobody can bring the packages back"
+			when = "within a minute, and cannot be undone"
 			if p.Frozen > 0 {
-				when = "but only in " + Duration(time.Duration(p.Frozen)*time.Millisecond) + ", because the catalog was restored; nobody can bring the packages back"
+				when = "but only after " + Duration(time.Duration(p.Frozen)*time.Millisecond) + ", because the catalog was restored; this cannot be undone"
 			}
 		}
-		lines = append(lines, fmt.Sprintf("this frees %s on each disk with a copy, %s", Size(p.Freed), when))
+		lines = append(lines, fmt.Sprintf("this frees %s per replica, %s", Size(p.Freed), when))
 		if p.Shared > 0 {
-			lines = append(lines, Size(p.Shared)+" stay, because other packages have the same files")
+			lines = append(lines, Size(p.Shared)+" is shared with other packages and will not be freed")
 		}
 	}
 	if p.Bucket != "" {
@@ -57,10 +57,10 @@ func ChangePlan(change api.Change, p api.PackagesPlan) []string {
 	lines = append(lines, Losses(p)...)
 	if p.Pinned > 0 {
 		first := p.Kept[0]
-		lines = append(lines, fmt.Sprintf("not %s, such as %s, %s %s: %s", Count(p.Pinned, "pinned package"), first.ID, first.Product, first.Version, first.Pin))
+		lines = append(lines, fmt.Sprintf("skip %s, such as %s, %s %s: %s", Count(p.Pinned, "pinned package"), first.ID, first.Product, first.Version, first.Pin))
 	}
 	if p.Forbidden > 0 {
-		lines = append(lines, fmt.Sprintf("not %s of products that your token may not change", Count(p.Forbidden, "package")))
+		lines = append(lines, fmt.Sprintf("skip %s in products that your token cannot modify", Count(p.Forbidden, "package")))
 	}
 	return lines
 }
@@ -75,7 +75,7 @@ func Losses(p api.PackagesPlan) (lines []string) {
 		lines = append(lines, line)
 	}
 	if more := p.Harmed - len(p.Losses); more > 0 {
-		lines = append(lines, fmt.Sprintf("%s lose a file that they need", Count(more, "more package")))
+		lines = append(lines, fmt.Sprintf("%s will lose required files", Count(more, "more package")))
 	}
 	if p.Upstreams != "" {
 		lines = append(lines, p.Upstreams)

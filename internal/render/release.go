@@ -82,7 +82,7 @@ func PatternMatches(m api.PatternMatches, checked []string) string {
 	case strings.Contains(m.Pattern, "**"):
 		text += " A single * already matches subdirectories, as in vendor/*.so."
 	case strings.ContainsAny(m.Pattern, `/\`):
-		text += " Paths begin below the directory that you push or check."
+		text += " Paths are relative to the directory that you push or check."
 	default:
 		text += " Spell platforms and files as the check prints them, such as linux-x64."
 	}

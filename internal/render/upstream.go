@@ -11,13 +11,13 @@ import (
 )
 
 var skipTexts = map[catalog.Skip]string{
-	catalog.SkipKind:      "not asked: it has no files of this kind",
-	catalog.SkipNever:     "not asked: the name matches --never",
-	catalog.SkipOnly:      "not asked: the name matches none of its patterns",
-	catalog.SkipPrivate:   "not asked: private name",
-	upstream.SkipChecksum: "asked only if the debugger sends a checksum",
+	catalog.SkipKind:      "not queried: it does not serve this file type",
+	catalog.SkipNever:     "not queried: the name matches --never",
+	catalog.SkipOnly:      "not queried: the name matches none of its patterns",
+	catalog.SkipPrivate:   "not queried: private name",
+	upstream.SkipChecksum: "queried only if the debugger sends a checksum",
 	upstream.SkipPurged:   "not used: the file was purged in this cluster",
-	upstream.SkipSupplier: "not asked: the debug file is not from there",
+	upstream.SkipSupplier: "not queried: the debug file came from somewhere else",
 }
 
 // An outcomeText describes what an upstream has for a key, in a sentence and in a cell of a table.
@@ -29,10 +29,10 @@ type outcomeText struct {
 // outcomeTexts begins with the outcome that best explains why a debugger does not have a file.
 var outcomeTexts = []outcomeText{
 	{upstream.Downloading, "is sending it", "is sending it"},
-	{upstream.Asking, "is being asked", "is being asked"},
+	{upstream.Asking, "is being queried", "is being queried"},
 	{upstream.Down, "is down", "is down"},
 	{upstream.Failed, "failed", "failed"},
-	{upstream.Unasked, "is asked at the next request of a debugger", "not asked yet"},
+	{upstream.Unasked, "will be queried the next time a debugger requests the file", "not queried yet"},
 	{upstream.Missed, "does not have it", "does not have it"},
 }
 
@@ -56,7 +56,7 @@ func UpstreamAnswers(all []upstream.Answer) string {
 		if rest := slices.DeleteFunc(slices.Clone(all), func(a upstream.Answer) bool { return a.Skip == other }); len(rest) > 0 {
 			all = rest
 		} else if other == catalog.SkipKind && len(all) > 0 {
-			return "no upstream has files of this kind"
+			return "no upstream serves this file type"
 		}
 	}
 	var texts []string
@@ -75,9 +75,9 @@ func UpstreamCell(all []upstream.Answer) string {
 	}
 	switch {
 	case slices.ContainsFunc(all, func(a upstream.Answer) bool { return a.Skip == catalog.SkipPrivate }):
-		return "private name: not asked"
+		return "private name: not queried"
 	case slices.ContainsFunc(all, func(a upstream.Answer) bool { return a.Skip == catalog.SkipNever }):
-		return "--never: not asked"
+		return "--never: not queried"
 	}
 	return ""
 }
@@ -87,13 +87,13 @@ func UpstreamAdvice(all []upstream.Answer) string {
 	r := upstream.Result{Answers: all}
 	switch {
 	case r.Pending():
-		return "wait until the download ends, and let the debugger request the file again"
+		return "wait for the download to finish, then reload symbols in the debugger"
 	case r.With(upstream.Down) != nil:
 		return "an operator can check the upstream with: symkeep upstream test " + r.With(upstream.Down).Upstream
 	case r.With(upstream.Failed) != nil:
 		return "an operator can check the upstream with: symkeep upstream test " + r.With(upstream.Failed).Upstream
 	case r.With(upstream.Unasked) != nil:
-		return "push the file if it is your own; otherwise the cluster tries to fetch it when a debugger requests it"
+		return "push the file if you built it; otherwise the cluster will try to fetch it when a debugger requests it"
 	}
 	return ""
 }
@@ -132,9 +132,9 @@ func UpstreamsOfDump(modules []api.ModuleReport) (texts []string) {
 		}
 		n := counts[name]
 		add(n[served], "serves %s")
-		add(n[upstream.Asking]+n[upstream.Downloading], "is being asked for %s")
-		add(n[upstream.Missed], "lacks %s")
-		add(n[upstream.Unasked], "was not yet asked for %s")
+		add(n[upstream.Asking]+n[upstream.Downloading], "is being queried for %s")
+		add(n[upstream.Missed], "is missing %s")
+		add(n[upstream.Unasked], "has not been queried yet for %s")
 		if problems[name] != "" {
 			parts = append(parts, problems[name])
 		}

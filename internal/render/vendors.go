@@ -23,7 +23,7 @@ var vendors = []vendor{
 		return slices.Contains([]string{".dll", ".exe", ".drv", ".sys"}, path.Ext(name))
 	}},
 	// The libraries of Android have no public server, and no version in their names.
-	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, ", or ubuntu, fedora or arch if the crash is from there", func(name, key string) bool {
+	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, " (or ubuntu, fedora or arch, depending on where the crash happened)", func(name, key string) bool {
 		return strings.Contains(key, "buildid") && (strings.Contains(name, ".so.") || strings.Contains(name, "-2."))
 	}},
 }
@@ -44,7 +44,7 @@ func UpstreamsToAdd(modules []Lookup) (advice []string) {
 			}
 		}
 		if len(names) > 0 {
-			advice = append(advice, "for "+Count(len(names), "module")+" of "+v.system+", run `symkeep upstream add "+v.upstream[0]+"`"+v.other)
+			advice = append(advice, "for "+Count(len(names), v.system+" module")+", run `symkeep upstream add "+v.upstream[0]+"`"+v.other)
 		}
 	}
 	return advice

@@ -3,33 +3,33 @@
 #                  [TARGETS <target>...] [PATHS <path>...]
 #                  [ARGUMENTS <argument>...])
 #
-# Adds the target <name>, which builds the TARGETS and then runs "symkeep push". Findings become errors and warnings of
-# the build.
+# Adds the target <name>, which builds the TARGETS and then runs "symkeep push". Findings are reported as build errors and
+# warnings.
 #
-#   ALL               the default build pushes too
-#   PRODUCT, VERSION  default: the variables SYMKEEP_PRODUCT and SYMKEEP_VERSION in the environment of the build
-#   TARGETS           programs and shared libraries, which are pushed with their PDBs
-#   PATHS             more files, folders and patterns, relative to the current binary directory
-#   ARGUMENTS         more arguments for "symkeep push"
+#   ALL               also push as part of the default build
+#   PRODUCT, VERSION  default: the SYMKEEP_PRODUCT and SYMKEEP_VERSION environment variables at build time
+#   TARGETS           executables and shared libraries, which are pushed with their PDBs
+#   PATHS             additional files, directories and patterns, relative to the current binary directory
+#   ARGUMENTS         additional arguments for "symkeep push"
 #
-# Values may have generator expressions. The cache variable SYMKEEP_EXECUTABLE names the program.
+# Values may contain generator expressions. If symkeep is not on the PATH, set the SYMKEEP_EXECUTABLE cache variable.
 #
-# The server and the token come from "symkeep login", or from the variables SYMKEEP_SERVER and SYMKEEP_TOKEN in the
-# environment of the build. No argument takes a token, because CMake writes arguments into the build files.
+# The server and the token come from "symkeep login", or from the SYMKEEP_SERVER and SYMKEEP_TOKEN environment
+# variables at build time. There is no token argument, because CMake writes arguments into the build files.
 
 include_guard(GLOBAL)
 cmake_policy(VERSION 3.16...3.25)
 
 # The build searches the PATH, so developers who do not push can configure without the program.
-set(SYMKEEP_EXECUTABLE symkeep CACHE STRING "Name or path of the program symkeep")
+set(SYMKEEP_EXECUTABLE symkeep CACHE STRING "Name or path of the symkeep executable")
 
 function(symkeep_add_push name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "ALL" "PRODUCT;VERSION" "TARGETS;PATHS;ARGUMENTS")
   if(DEFINED arg_UNPARSED_ARGUMENTS)
-    message(FATAL_ERROR "symkeep_add_push: found ${arg_UNPARSED_ARGUMENTS}, wanted ALL, PRODUCT, VERSION, TARGETS, PATHS or ARGUMENTS")
+    message(FATAL_ERROR "symkeep_add_push: unknown argument ${arg_UNPARSED_ARGUMENTS}, expected ALL, PRODUCT, VERSION, TARGETS, PATHS or ARGUMENTS")
   endif()
   if(NOT DEFINED arg_TARGETS AND NOT DEFINED arg_PATHS)
-    message(FATAL_ERROR "symkeep_add_push: nothing to push, wanted TARGETS or PATHS")
+    message(FATAL_ERROR "symkeep_add_push: nothing to push, specify TARGETS or PATHS")
   endif()
 
   set(all "")

@@ -18,16 +18,18 @@ func accessCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "access",
 		Short: "show or change which requests need a token",
-		Long: "Shows which requests need a token, or changes it. --api is for commands, pushes and metrics,\n" +
-			"--debuggers for requests for symbols. --api token fails as long as no operator has a token.",
-		Example: "  symkeep cluster access --server https://symbols:8480\n" +
-			"  symkeep cluster access --api token --server https://symbols:8480\n" +
+		Long: "Control which requests require authentication. Without flags, the command shows the current\n" +
+			"settings.\n\n" +
+			"The API, symbol downloads and source files are configured separately. To avoid locking you out,\n" +
+			"--api token is rejected until an operator token exists.",
+		Example: "  symkeep cluster access\n" +
+			"  symkeep cluster access --api token\n" +
 			"  symkeep cluster access --debuggers open --data-dir /var/lib/symkeep",
 		Args: ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for name, value := range map[string]string{"api": req.API, "debuggers": req.Debuggers, "sources": req.Sources} {
 				if value != api.AccessOpen && value != api.AccessToken && cmd.Flags().Changed(name) {
-					return ops.Usage("--%s %q, wanted %s or %s", name, value, api.AccessOpen, api.AccessToken)
+					return ops.Usage("invalid --%s %q: expected %s or %s", name, value, api.AccessOpen, api.AccessToken)
 				}
 			}
 			var a api.ClusterAccess
@@ -43,7 +45,7 @@ func accessCommand(env ops.Env) *cobra.Command {
 				return err
 			}
 			if req.Sources == api.AccessToken && a.Sources == "" {
-				return errors.New("the node is too old for --sources, so the sources are not closed: upgrade it")
+				return errors.New("the node is too old to support --sources, so source files are not protected: upgrade it")
 			}
 			if found, do := a.Gap(); found != "" {
 				fmt.Fprintf(env.Stderr, "warning: %s:\n         %s\n", found, do)
@@ -56,9 +58,9 @@ func accessCommand(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	r.AddDataDir(c.Flags())
 	ops.AcceptYes(c.Flags())
-	c.Flags().StringVar(&req.API, "api", "", "`ACCESS` for commands, pushes and metrics: open (nobody needs a token) or token")
-	c.Flags().StringVar(&req.Debuggers, "debuggers", "", "`ACCESS` for symbols: open (nobody needs a token) or token")
-	c.Flags().StringVar(&req.Sources, "sources", "", "`ACCESS` for source files: open (the same as for symbols) or token")
+	c.Flags().StringVar(&req.API, "api", "", "set `ACCESS` to commands, pushes and metrics: open or token")
+	c.Flags().StringVar(&req.Debuggers, "debuggers", "", "set `ACCESS` to symbol downloads: open or token")
+	c.Flags().StringVar(&req.Sources, "sources", "", "set `ACCESS` to source files: open (same as symbols) or token")
 	return c
 }
 
@@ -71,7 +73,7 @@ func accessText(a api.ClusterAccess) string {
 	}
 	switch (api.ClusterAccess{API: a.API, Debuggers: a.Debuggers, Sources: a.Sources}) {
 	case api.ClusterAccess{API: api.AccessOpen, Debuggers: api.AccessOpen}:
-		return "commands, pushes and debuggers need no token: everybody who can reach a node has access"
+		return "commands, pushes and debuggers need no token: anyone who can reach a node has access"
 	case api.ClusterAccess{API: api.AccessToken, Debuggers: api.AccessOpen}:
 		return "commands and pushes need a token, debuggers do not"
 	case api.ClusterAccess{API: api.AccessOpen, Debuggers: api.AccessToken}:

@@ -20,11 +20,10 @@ func alarmsCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alarms",
 		Short: "list the active alarms",
-		Long: "Lists the active alarms. An alarm is a problem that an operator has to solve. Some alarms end by\n" +
-			"themselves when the problem is gone. The others stay active until you run\n" +
+		Long: "List the active alarms (alerts), which report problems that need an operator's attention. Some\n" +
+			"clear automatically once the problem is fixed. Others remain active until you run\n" +
 			"`symkeep cluster alarms clear`.",
-		Example: "  symkeep cluster alarms --server https://symbols:8480\n" +
-			"  symkeep cluster alarms --server https://symbols:8480 --json | jq -r .code",
+		Example: "  symkeep cluster alarms\n  symkeep cluster alarms --json | jq -r .code",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := r.cluster(cmd.Context())
 			if err != nil {
@@ -73,11 +72,10 @@ func alarmsClear(env ops.Env) *cobra.Command {
 	var r remote
 	var code string
 	c := &cobra.Command{
-		Use:   "clear [NODE]",
-		Short: "clear all alarms, or only the alarms of one node or with one code",
-		Example: "  symkeep cluster alarms clear n3 --code bit-rot --server https://symbols:8480\n" +
-			"  symkeep cluster alarms clear --server https://symbols:8480",
-		Args: ops.Args(0, 1, "at most one node name or id"),
+		Use:     "clear [NODE]",
+		Short:   "clear alarms, optionally filtered by node or code",
+		Example: "  symkeep cluster alarms clear n3 --code bit-rot\n  symkeep cluster alarms clear",
+		Args:    ops.Args(0, 1, "at most one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req := api.AlarmRequest{Code: catalog.AlarmCode(code)}
 			before, err := r.cluster(cmd.Context())
@@ -93,7 +91,7 @@ func alarmsClear(env ops.Env) *cobra.Command {
 			}
 			matching := before.matching(req)
 			if len(matching) == 0 && (req.Node != "" || req.Code != "") {
-				return fmt.Errorf("no alarm matches, `symkeep cluster alarms` lists all of them; alarms of a node that was replaced have the id of the old node")
+				return fmt.Errorf("no alarm matches: see `symkeep cluster alarms`; if the node was replaced, use the old node's ID")
 			}
 			err = r.Do(cmd.Context(), func(ctx context.Context, c *api.Client) error { return c.ClearAlarms(ctx, req) })
 			if err != nil {
@@ -107,7 +105,7 @@ func alarmsClear(env ops.Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	ops.AcceptYes(c.Flags())
-	c.Flags().StringVar(&code, "code", "", "only alarms with this `CODE`, such as bit-rot")
+	c.Flags().StringVar(&code, "code", "", "clear only alarms with this `CODE`, such as bit-rot")
 	return c
 }
 

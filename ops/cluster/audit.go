@@ -20,12 +20,12 @@ func auditCommand(env ops.Env) *cobra.Command {
 	limit := 50
 	c := &cobra.Command{
 		Use:     "audit",
-		Short:   "list the latest changes and refused requests of all nodes",
-		Example: "  symkeep cluster audit --limit 1000 --json --server https://symbols:8480",
+		Short:   "show recent changes and rejected requests from the audit log",
+		Example: "  symkeep cluster audit --limit 1000 --json",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 1 || limit > api.MaxAudit {
-				return ops.Usage("--limit %d, wanted 1 to %d", limit, api.MaxAudit)
+				return ops.Usage("invalid --limit %d: expected 1 to %d", limit, api.MaxAudit)
 			}
 			page, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).Audit, limit)
 			if err != nil {
@@ -39,7 +39,7 @@ func auditCommand(env ops.Env) *cobra.Command {
 				}
 			}
 			for node, why := range page.Unasked {
-				fmt.Fprintf(env.Stderr, "the entries of %s are missing: %s\n", node, render.CleanLine(why))
+				fmt.Fprintf(env.Stderr, "entries from %s are missing: %s\n", node, render.CleanLine(why))
 			}
 			if r.json {
 				return nil

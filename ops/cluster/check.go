@@ -17,14 +17,13 @@ func checkCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "check",
-		Short: "check all members for problems; exit status 1 if there is an error",
-		Long: "Every member checks itself and its connections to the others: quorum, clocks, free space and\n" +
-			"speed of the disks, ports, versions, the layout, and whether all catalogs are equal. It warns if\n" +
-			"nobody gets alarms, or if there is no recent backup.\n\n" +
-			"The exit status is 1 if there is an error. It is 0 if there are only warnings.",
-		Example: "  symkeep cluster check --server https://symbols:8480\n" +
-			"  symkeep cluster check --server https://symbols:8480 --json | jq '.checks[] | select(.level != \"ok\")'",
-		Args: ops.Args(0, 0, ""),
+		Short: "diagnose configuration and health problems on all nodes",
+		Long: "Diagnose problems in the cluster. Every member checks quorum, clock skew, disk space and speed,\n" +
+			"network connections, versions, the replica layout and catalog consistency. The command also warns\n" +
+			"if alarms have no recipients or there is no recent backup.\n\n" +
+			"The exit status is 1 if a check reports an error. Warnings do not affect it.",
+		Example: "  symkeep cluster check\n  symkeep cluster check --json | jq '.checks[] | select(.level != \"ok\")'",
+		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rep, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).Check)
 			if err == nil {

@@ -11,7 +11,7 @@ import (
 
 // Command is `symkeep cluster`.
 func Command(env ops.Env) *cobra.Command {
-	return ops.Group("cluster", "show and change the cluster",
+	return ops.Group("cluster", "monitor and manage the cluster",
 		statusCommand(env),
 		membersCommand(env),
 		checkCommand(env),

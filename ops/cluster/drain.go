@@ -19,13 +19,13 @@ func drainCommand(env ops.Env) *cobra.Command {
 	var undo, wait bool
 	c := &cobra.Command{
 		Use:   "drain NODE",
-		Short: "move the copies of a member to other members, before you remove it",
-		Long: "Moves the copies of a member to other members, so that you can remove it. Until then the member\n" +
-			"continues to serve requests. With --wait, the command prints the progress until the member can\n" +
-			"be removed. If you interrupt the command, the drain continues.",
-		Example: "  symkeep cluster drain n3 --server https://symbols:8480\n" +
-			"  symkeep cluster drain n3 --server https://symbols:8480 --wait --timeout 2h",
-		Args: ops.Args(1, 1, "one node name or id"),
+		Short: "move a member's replicas to other members before removing it",
+		Long: "Prepare a member for removal by moving its replicas to the other members. It keeps serving\n" +
+			"requests until you remove it.\n\n" +
+			"Use --wait to follow the progress. Interrupting the command does not stop the drain; to cancel\n" +
+			"it, run `symkeep cluster undrain`.",
+		Example: "  symkeep cluster drain n3\n  symkeep cluster drain n3 --wait --timeout 2h",
+		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := timeout.Check(); err != nil {
 				return err
@@ -39,7 +39,7 @@ func drainCommand(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	timeout.Add(c.Flags(), 0)
 	ops.AcceptYes(c.Flags())
-	c.Flags().BoolVar(&wait, "wait", false, "print the progress until the member can be removed")
+	c.Flags().BoolVar(&wait, "wait", false, "show progress until the member can be removed")
 	c.Flags().BoolVar(&undo, "undo", false, "cancel the drain, like undrain")
 	c.Flags().Lookup("undo").Hidden = true
 	return c
@@ -49,9 +49,9 @@ func undrainCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "undrain NODE",
-		Short:   "cancel the drain of a member",
-		Example: "  symkeep cluster undrain n3 --server https://symbols:8480",
-		Args:    ops.Args(1, 1, "one node name or id"),
+		Short:   "stop draining a member",
+		Example: "  symkeep cluster undrain n3",
+		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return r.undrain(cmd.Context(), env, args[0])
 		},
@@ -62,7 +62,7 @@ func undrainCommand(env ops.Env) *cobra.Command {
 }
 
 func (r *remote) undrain(ctx context.Context, env ops.Env, node string) error {
-	return r.change(ctx, env, fmt.Sprintf("the drain of %s is cancelled: it gets its share of the copies again", node), func(ctx context.Context, c *api.Client) error {
+	return r.change(ctx, env, fmt.Sprintf("%s is no longer draining and will receive replicas again", node), func(ctx context.Context, c *api.Client) error {
 		return c.ClusterDrain(ctx, api.NodeRequest{Node: node, Undo: true})
 	})
 }
@@ -83,7 +83,7 @@ func (r *remote) drain(ctx context.Context, env ops.Env, node string, wait bool,
 		return c.ClusterDrain(ctx, api.NodeRequest{Node: string(n.ID)})
 	}
 	if !wait {
-		return r.change(ctx, env, fmt.Sprintf("%s is draining: `symkeep cluster drain %s --wait` prints the progress", n.Name, n.Name), request)
+		return r.change(ctx, env, fmt.Sprintf("%s is draining: run `symkeep cluster drain %s --wait` to follow the progress", n.Name, n.Name), request)
 	}
 	if err := r.Do(ctx, request); err != nil {
 		return err
@@ -96,7 +96,7 @@ func (r *remote) drain(ctx context.Context, env ops.Env, node string, wait bool,
 func (r *remote) planDrain(ctx context.Context, env ops.Env, n api.NodeStatus) {
 	p, err := r.planLayout(ctx, api.LayoutRequest{Drain: []string{string(n.ID)}})
 	if err == nil {
-		env.PrintPlan(fmt.Sprintf("drain %s: other members make %s (%s); it serves requests until you remove it",
+		env.PrintPlan(fmt.Sprintf("drain %s: other members will make %s (%s); it keeps serving requests until you remove it",
 			n.Name, render.Count(p.MoveBlobs, "copy"), render.Size(p.MoveBytes)))
 	}
 }
@@ -123,7 +123,7 @@ func (r *remote) waitDrained(ctx context.Context, env ops.Env, id catalog.NodeID
 		case err != nil:
 			return false, "", err
 		case n.Drain == nil && n.Running() && n.State != "draining":
-			return false, "", fmt.Errorf("%s is not draining any more, because somebody cancelled the drain", n.Name)
+			return false, "", fmt.Errorf("%s is no longer draining because the drain was canceled", n.Name)
 		case n.Drain == nil:
 			return false, n.Name + " has not reported its progress yet", nil
 		}
@@ -167,7 +167,7 @@ func (d *drainProgress) print(env ops.Env, json bool) error {
 
 func drainText(name string, d api.DrainProgress) string {
 	if d.Finished {
-		return fmt.Sprintf("%s is drained, so its copies are not needed any more: run `symkeep cluster remove %s --yes`, then stop the node", name, name)
+		return fmt.Sprintf("%s is drained and can be removed: run `symkeep cluster remove %s --yes`, then stop the node", name, name)
 	}
-	return fmt.Sprintf("%s is draining: it has %s (%s), and other members still have to copy %d of them", name, render.Count(d.Blobs, "copy"), render.Size(d.Bytes), d.Needed)
+	return fmt.Sprintf("%s is draining: it stores %s (%s), of which %d still need to be moved", name, render.Count(d.Blobs, "copy"), render.Size(d.Bytes), d.Needed)
 }

@@ -18,10 +18,11 @@ func featureCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "feature",
-		Short: "show the feature level in use, and the highest level that each member understands",
-		Long: "Shows the feature level. It determines what the members may write into the log and the catalog.\n" +
-			"After an upgrade, a cluster stays at its old level until an operator raises it.",
-		Example: "  symkeep cluster feature --server https://symbols:8480",
+		Short: "show the cluster's feature level and the level that each member supports",
+		Long: "Show the cluster's feature level, which controls the features that members may use in the shared\n" +
+			"catalog. It lets old and new versions run together during a rolling upgrade. Upgrading never\n" +
+			"changes the level, so run `symkeep cluster feature raise` afterwards to enable new features.",
+		Example: "  symkeep cluster feature",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			st, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).Feature)
 			return r.printFeature(env, st, err)
@@ -36,14 +37,15 @@ func featureRaise(env ops.Env) *cobra.Command {
 	var level int
 	c := &cobra.Command{
 		Use:   "raise",
-		Short: "raise the feature level after all nodes were upgraded",
-		Long: "Raises the feature level by one, or to --level. This fails if a member does not understand the\n" +
-			"new level. You cannot lower the level later, and nodes of older versions cannot join any more.",
-		Example: "  symkeep cluster feature raise --server https://symbols:8480",
+		Short: "enable new features after upgrading all nodes",
+		Long: "Enable new features by raising the feature level by one, or to --level. Every member must support\n" +
+			"the new level.\n\n" +
+			"This cannot be undone. Versions that do not support the new level can no longer join the cluster.",
+		Example: "  symkeep cluster feature raise",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if level < 0 {
-				return ops.Usage("--level %d, wanted 1 or more", level)
+				return ops.Usage("invalid --level %d: expected 1 or more", level)
 			}
 			st, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).RaiseFeature, api.FeatureRequest{Level: level})
 			return r.printFeature(env, st, err)
@@ -51,7 +53,7 @@ func featureRaise(env ops.Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	ops.AcceptYes(c.Flags())
-	c.Flags().IntVar(&level, "level", 0, "new feature level; 0 for the next one")
+	c.Flags().IntVar(&level, "level", 0, "feature level to switch to (default: the next level)")
 	return c
 }
 
@@ -65,7 +67,7 @@ func (r *remote) printFeature(env ops.Env, st api.FeatureStatus, err error) erro
 func writeFeature(w io.Writer, st api.FeatureStatus) error {
 	rows := [][]string{{"NAME", "UNDERSTANDS"}}
 	for _, name := range slices.Sorted(maps.Keys(st.Nodes)) {
-		level := "did not answer"
+		level := "did not respond"
 		if st.Nodes[name] > 0 {
 			level = "level " + strconv.Itoa(st.Nodes[name])
 		}
@@ -76,7 +78,7 @@ func writeFeature(w io.Writer, st api.FeatureStatus) error {
 	}
 	text := fmt.Sprintf("level %d is in use", st.Level)
 	if st.Highest > st.Level {
-		text += fmt.Sprintf("; every member understands level %d: `symkeep cluster feature raise` raises the level by one", st.Highest)
+		text += fmt.Sprintf("; every member supports level %d: run `symkeep cluster feature raise` to go up one level", st.Highest)
 	}
 	_, err := fmt.Fprintf(w, "\n%s\n", text)
 	return err

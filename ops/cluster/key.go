@@ -8,7 +8,7 @@ import (
 )
 
 func keyCommand(env ops.Env) *cobra.Command {
-	return ops.Group("key", "replace the key with which nodes authenticate each other", keyRotate(env))
+	return ops.Group("key", "manage the key that nodes use to authenticate each other", keyRotate(env))
 }
 
 func keyRotate(env ops.Env) *cobra.Command {
@@ -17,18 +17,17 @@ func keyRotate(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate",
 		Short: "replace the cluster key on every node",
-		Long: "Creates a new cluster key and sends it to every member over the existing connections. The old\n" +
-			"key is valid until all members use the new one. Do this after you removed a node that you no\n" +
-			"longer trust, because its machine still has the old key.\n\n" +
-			"Clients that trust a copy of security/ca.crt need a copy of the new file to connect by HTTPS.\n" +
-			"People who used `symkeep login` have to run it again.\n\n" +
-			"Each step waits for every member. If the command is interrupted, run it again. You can use any\n" +
-			"node as --server.",
-		Example: "  symkeep cluster key rotate --server https://symbols:8480",
+		Long: "Replace the cluster key, for example after removing a node that you no longer trust. The new key\n" +
+			"is distributed over the existing connections, and the old key remains valid until every member\n" +
+			"has switched.\n\n" +
+			"The cluster's CA certificate changes too. HTTPS clients that use a copy of security/ca.crt need\n" +
+			"the new file, and users must run `symkeep login` again.\n\n" +
+			"You can run the command against any node. Each step waits for all members. If the command is\n" +
+			"interrupted, run it again to resume.",
+		Example: "  symkeep cluster key rotate",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return r.changeKeys(cmd.Context(), env, &timeout, api.KeysRotate, "every member has the new key; replace your copies of security/cluster.key, which new nodes "+
-				"need, and the copies of security/ca.crt on client machines, and run `symkeep login` again")
+			return r.changeKeys(cmd.Context(), env, &timeout, api.KeysRotate, "every member has the new key; update your copies of security/cluster.key (for new nodes) and security/ca.crt (for clients), then run `symkeep login` again")
 		},
 	}
 	r.flags(c.Flags())

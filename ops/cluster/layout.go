@@ -12,15 +12,15 @@ import (
 )
 
 func layoutCommand(env ops.Env) *cobra.Command {
-	return ops.Group("layout", "show and change how copies are distributed over the members", layoutShow(env), layoutPlan(env), layoutApply(env))
+	return ops.Group("layout", "manage how replicas are distributed across members", layoutShow(env), layoutPlan(env), layoutApply(env))
 }
 
 func layoutShow(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "show",
-		Short:   "show each member's weight and its share of the copies",
-		Example: "  symkeep cluster layout show --server https://symbols:8480",
+		Short:   "show each member's weight and share of the replicas",
+		Example: "  symkeep cluster layout show",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).Layout)
@@ -39,14 +39,14 @@ func layoutPlan(env ops.Env) *cobra.Command {
 	var ch layoutChange
 	c := &cobra.Command{
 		Use:   "plan",
-		Short: "show what a change would move, without changing anything",
-		Long: "Shows the share of each member before and after a change, and how many bytes the change would\n" +
-			"move. The plan can also include members that join, drain or are removed.\n\n" +
-			"The command changes nothing. Use `symkeep cluster layout apply` to change weights or the number\n" +
-			"of replicas, and `symkeep cluster join`, `drain` or `remove` to change members.",
-		Example: "  symkeep cluster layout plan --weight n3=200 --server https://symbols:8480\n" +
-			"  symkeep cluster layout plan --drain n1 --add n4:rack-b:150 --server https://symbols:8480\n" +
-			"  symkeep cluster layout plan --replicas 2 --server https://symbols:8480",
+		Short: "preview how much data a layout change would move",
+		Long: "Do a dry run of a layout change. The output shows each member's share before and after, and how\n" +
+			"much data would move. You can also simulate adding, draining or removing members.\n\n" +
+			"To change weights or the replica count, use `symkeep cluster layout apply`. To change members,\n" +
+			"use `symkeep cluster join`, `drain` or `remove`.",
+		Example: "  symkeep cluster layout plan --weight n3=200\n" +
+			"  symkeep cluster layout plan --drain n1 --add n4:rack-b:150\n" +
+			"  symkeep cluster layout plan --replicas 2",
 		Args: ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			req, err := ch.request()
@@ -72,9 +72,9 @@ func layoutPlan(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	ch.flags(c.Flags())
 	f := c.Flags()
-	f.StringSliceVar(&ch.drain, "drain", nil, "plan for the case that `NODE` drains")
-	f.StringSliceVar(&ch.remove, "remove", nil, "plan for the case that `NODE` is removed")
-	f.StringSliceVar(&ch.add, "add", nil, "plan for the case that `NAME[:ZONE[:WEIGHT]]` joins")
+	f.StringSliceVar(&ch.drain, "drain", nil, "simulate draining `NODE`")
+	f.StringSliceVar(&ch.remove, "remove", nil, "simulate removing `NODE`")
+	f.StringSliceVar(&ch.add, "add", nil, "simulate adding a node, given as `NAME[:ZONE[:WEIGHT]]`")
 	return c
 }
 
@@ -86,10 +86,11 @@ func layoutApply(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply",
 		Short: "change weights or the number of replicas",
-		Long: "Changes the weights of members or the number of replicas. Without --yes, the command only prints\n" +
-			"the plan. With --base, it changes nothing if the layout has changed since you planned.",
-		Example: "  symkeep cluster layout apply --weight n3=200 --server https://symbols:8480\n" +
-			"  symkeep cluster layout apply --weight n3=200 --base 7 --server https://symbols:8480 --yes",
+		Long: "Rebalance the cluster by changing member weights or the number of replicas. Without --yes, the\n" +
+			"command only shows the plan. Use --base to make sure that the layout has not changed since you\n" +
+			"reviewed the plan.",
+		Example: "  symkeep cluster layout apply --weight n3=200\n" +
+			"  symkeep cluster layout apply --weight n3=200 --base 7 --yes",
 		Args: ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			req, err := ch.request()
@@ -105,7 +106,7 @@ func layoutApply(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	ch.flags(c.Flags())
 	ops.YesFlag(c.Flags(), &yes)
-	c.Flags().Uint64Var(&base, "base", 0, "`VERSION` of the layout for which you planned the change; 0 for the current one")
+	c.Flags().Uint64Var(&base, "base", 0, "apply the change only if the layout is still at `VERSION`")
 	return c
 }
 
@@ -121,7 +122,7 @@ func (r *remote) applyLayout(ctx context.Context, env ops.Env, req api.LayoutReq
 		return err
 	}
 	if base != 0 && base != p.Base {
-		return fmt.Errorf("the layout has version %d now, but the change was planned for version %d: run `symkeep cluster layout plan` again", p.Base, base)
+		return fmt.Errorf("the layout is now at version %d, but the change was planned for version %d: run `symkeep cluster layout plan` again", p.Base, base)
 	}
 	if !yes {
 		err := r.printer(env).Print(p, func(w io.Writer) error { return writePlan(w, p) })
@@ -139,7 +140,7 @@ func (r *remote) applyLayout(ctx context.Context, env ops.Env, req api.LayoutReq
 		if err := writePlan(w, p); err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(w, "applied as layout %d; `symkeep cluster wait --healthy` waits for the copies\n", p.Base)
+		_, err := fmt.Fprintf(w, "applied as layout %d; run `symkeep cluster wait --healthy` to wait for rebalancing\n", p.Base)
 		return err
 	})
 }

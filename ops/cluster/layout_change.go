@@ -19,8 +19,8 @@ type layoutChange struct {
 }
 
 func (ch *layoutChange) flags(f *pflag.FlagSet) {
-	f.StringSliceVar(&ch.weights, "weight", nil, fmt.Sprintf("`NODE=WEIGHT`, with a weight of 1 to %d; new members have %d; may be repeated", catalog.MaxWeight, catalog.DefaultWeight))
-	f.IntVar(&ch.replicas, "replicas", 0, "copies of each blob, 1 to 16; 0 for no change")
+	f.StringSliceVar(&ch.weights, "weight", nil, fmt.Sprintf("set a member's relative share as `NODE=WEIGHT`, from 1 to %d (new members start at %d); may be repeated", catalog.MaxWeight, catalog.DefaultWeight))
+	f.IntVar(&ch.replicas, "replicas", 0, "number of replicas to keep of each blob, from 1 to 16 (default: unchanged)")
 }
 
 func (ch *layoutChange) empty() bool {
@@ -30,13 +30,13 @@ func (ch *layoutChange) empty() bool {
 func (ch *layoutChange) request() (api.LayoutRequest, error) {
 	req := api.LayoutRequest{Replicas: ch.replicas, Drain: ch.drain, Remove: ch.remove}
 	if ch.replicas < 0 || ch.replicas > 16 {
-		return req, ops.Usage("--replicas %d, wanted 1 to 16, or 0 for no change", ch.replicas)
+		return req, ops.Usage("invalid --replicas %d: expected 1 to 16, or 0 for no change", ch.replicas)
 	}
 	for _, s := range ch.weights {
 		name, text, ok := strings.Cut(s, "=")
 		w, good := weight(text)
 		if _, twice := req.Weights[name]; !ok || !good || name == "" || twice {
-			return req, ops.Usage("--weight %q: wanted NODE=WEIGHT, each node once, weights 1 to %d", s, catalog.MaxWeight)
+			return req, ops.Usage("invalid --weight %q: expected NODE=WEIGHT, once per node, with a weight from 1 to %d", s, catalog.MaxWeight)
 		}
 		if req.Weights == nil {
 			req.Weights = map[string]int{}
@@ -54,7 +54,7 @@ func (ch *layoutChange) request() (api.LayoutRequest, error) {
 			a.Weight, good = weight(parts[2])
 		}
 		if !good {
-			return req, ops.Usage("--add %q: wanted NAME, NAME:ZONE or NAME:ZONE:WEIGHT, weights 1 to %d", s, catalog.MaxWeight)
+			return req, ops.Usage("invalid --add %q: expected NAME, NAME:ZONE or NAME:ZONE:WEIGHT, with a weight from 1 to %d", s, catalog.MaxWeight)
 		}
 		req.Add = append(req.Add, a)
 	}

@@ -26,7 +26,7 @@ func writeLayout(w io.Writer, p api.LayoutPlan) error {
 	if err := render.Table(w, rows); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("layout %d, %s; %s, %s packed, replicas not counted", p.Base, render.Count(p.Replicas, "replica"), render.Count(p.Blobs, "blob"), render.Size(p.Bytes))
+	text := fmt.Sprintf("layout %d, %s; %s, %s compressed, replicas not counted", p.Base, render.Count(p.Replicas, "replica"), render.Count(p.Blobs, "blob"), render.Size(p.Bytes))
 	if len(p.Kept) > 0 {
 		var kept []string
 		for _, v := range p.Kept {

@@ -19,12 +19,11 @@ func leaveCommand(env ops.Env) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "leave",
-		Short: "make the node at --server leave its cluster for good",
-		Long: "Makes the node at --server leave its cluster for good. Without --yes, the command only prints\n" +
-			"the plan.\n\n" +
-			"If blobs would have too few copies without the node, it is drained first. This may take long,\n" +
-			"and the command prints the progress. If you interrupt it, the node continues to drain. In the\n" +
-			"end the process of the node stops, and its data directory cannot be used again.",
+		Short: "permanently remove the node at --server from its cluster",
+		Long: "Decommission the running node at --server. It leaves the cluster permanently and shuts down, and\n" +
+			"its data directory cannot be reused. Without --yes, the command only shows the plan.\n\n" +
+			"If leaving would reduce the number of replicas too far, the node is drained first, which can take\n" +
+			"a long time. Interrupting the command does not stop the drain.",
 		Example: "  symkeep cluster leave --server http://old-node:8480\n" +
 			"  symkeep cluster leave --server http://old-node:8480 --yes",
 		Args: ops.Args(0, 0, ""),
@@ -61,23 +60,23 @@ func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, 
 		return n, 0, err
 	}
 	if n, err = v.node(string(v.AnsweredBy)); err != nil {
-		return n, 0, fmt.Errorf("the node at %s belongs to no cluster: stop it instead", v.from)
+		return n, 0, fmt.Errorf("the node at %s is not part of a cluster: stop it instead", v.from)
 	}
 	if len(v.Nodes) == 1 {
 		return n, 0, fmt.Errorf("%s is the only member of cluster %s: stop it instead", n.Name, v.ClusterID)
 	}
-	lines := []string{fmt.Sprintf("%s (%s, %s, at %s) leaves cluster %s of %s for good, and its process ends",
+	lines := []string{fmt.Sprintf("%s (%s, %s, at %s) will permanently leave cluster %s of %s and shut down",
 		n.Name, n.ID, n.Role, v.from, v.ClusterID, render.Count(len(v.Nodes), "node"))}
 	move, err := r.planLayout(ctx, api.LayoutRequest{Remove: []string{string(n.ID)}})
 	switch {
 	case ctx.Err() != nil:
 		return n, 0, ctx.Err()
 	case err != nil:
-		lines = append(lines, fmt.Sprintf("no server can tell how much other members have to copy first: %v", err))
+		lines = append(lines, fmt.Sprintf("cannot determine how much data must be copied first: %v", err))
 	case move.MoveBlobs > 0:
-		lines = append(lines, fmt.Sprintf("it is drained first: other members make %s (%s)", render.Count(move.MoveBlobs, "copy"), render.Size(move.MoveBytes)))
+		lines = append(lines, fmt.Sprintf("it will be drained first: other members will make %s (%s)", render.Count(move.MoveBlobs, "copy"), render.Size(move.MoveBytes)))
 	}
-	env.PrintPlan(append(lines, votesText(v, n), "it can join again only with an empty data directory",
+	env.PrintPlan(append(lines, votesText(v, n), "it can only rejoin with an empty data directory",
 		"before the change, the cluster is "+summary(v.ClusterStatus))...)
 	return n, move.MoveBlobs, nil
 }
@@ -112,7 +111,7 @@ func (r *remote) leave(ctx context.Context, env ops.Env, name string) error {
 	return r.printer(env).Print(struct {
 		Left string `json:"left"`
 	}{left}, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "the node at %s has left the cluster, and its process stops: make sure that nothing starts it again, then delete its data directory\n", left)
+		_, err := fmt.Fprintf(w, "the node at %s has left the cluster and is shutting down: disable automatic restarts, then delete its data directory\n", left)
 		return err
 	})
 }

@@ -13,15 +13,15 @@ import (
 )
 
 func mailCommand(env ops.Env) *cobra.Command {
-	return ops.Group("mail", "show and change who gets mail about verdicts and alarms", mailShow(env), mailSet(env))
+	return ops.Group("mail", "manage the default addresses for email notifications", mailShow(env), mailSet(env))
 }
 
 func mailShow(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "show",
-		Short:   "show who gets mail about verdicts and alarms",
-		Example: "  symkeep cluster mail show --server https://symbols:8480",
+		Short:   "show the sender and recipients of email notifications",
+		Example: "  symkeep cluster mail show",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			m, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).Mail)
@@ -38,12 +38,13 @@ func mailSet(env ops.Env) *cobra.Command {
 	var to []string
 	c := &cobra.Command{
 		Use:   "set",
-		Short: "change who gets mail about verdicts and alarms",
-		Long: "Changes the sender, the recipients, or both. Mail that is still waiting goes to the new\n" +
-			"addresses within an hour. Each node has its own mail relay, see --smtp-url of `symkeep node`.",
-		Example: "  symkeep cluster mail set --to dev@example.org,qa@example.org --server https://symbols:8480\n" +
-			"  symkeep cluster mail set --to '' --server https://symbols:8480",
-		Args: ops.Args(0, 0, ""),
+		Short: "set the sender and recipients of email notifications",
+		Long: "Choose who receives email about validation results and alarms, and which address it comes from.\n" +
+			"Queued messages are sent to the new recipients within an hour.\n\n" +
+			"The SMTP server is configured separately on each node, with the --smtp-url flag of\n" +
+			"`symkeep node`.",
+		Example: "  symkeep cluster mail set --to dev@example.org,qa@example.org\n  symkeep cluster mail set --to ''",
+		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var req api.MailRequest
 			if cmd.Flags().Changed("from") {
@@ -60,8 +61,8 @@ func mailSet(env ops.Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().StringVar(&from, "from", "", "`ADDRESS` of the sender")
-	c.Flags().StringSliceVar(&to, "to", nil, "`ADDRESS[,ADDRESS]` of the recipients; '' turns all mail off")
+	c.Flags().StringVar(&from, "from", "", "send email from `ADDRESS`")
+	c.Flags().StringSliceVar(&to, "to", nil, "send email to `ADDRESS[,ADDRESS]`; pass '' to clear the list")
 	ops.AcceptYes(c.Flags())
 	return c
 }
@@ -71,22 +72,22 @@ func (r *remote) printMail(env ops.Env, m api.ClusterMail, err error) error {
 	case err != nil:
 		return err
 	case len(m.To) == 0:
-		return r.printer(env).Line(m, "nobody gets mail")
+		return r.printer(env).Line(m, "no email recipients are configured")
 	}
-	return r.printer(env).Line(m, "mail goes to %s, from %s", strings.Join(m.To, ", "), m.From)
+	return r.printer(env).Line(m, "email is sent to %s, from %s", strings.Join(m.To, ", "), m.From)
 }
 
 // urlCommand shows and changes the URL of the cluster in mails. It is a part of the mail settings.
 func urlCommand(env ops.Env) *cobra.Command {
-	return ops.Group("url", "show and change the URL of the cluster in mails and on the page Connect", urlShow(env), urlSet(env), urlRemove(env))
+	return ops.Group("url", "manage the public URL used in notifications and on the Connect page", urlShow(env), urlSet(env), urlRemove(env))
 }
 
 func urlShow(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "show",
-		Short:   "show the URL of the cluster in mails and on the page Connect",
-		Example: "  symkeep cluster url show --server https://symbols:8480",
+		Short:   "show the cluster's public URL",
+		Example: "  symkeep cluster url show",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			m, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).Mail)
@@ -101,16 +102,17 @@ func urlSet(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "set URL",
-		Short: "set the URL of the cluster in mails and on the page Connect",
-		Long: "Notifications, the Connect page and source indexes use this URL. It may be the URL of a load\n" +
-			"balancer or of a node. A node accepts http and https on the same port, so each client gets the\n" +
-			"scheme that works for it. The URL of a proxy is used unchanged, and the command warns if\n" +
-			"debuggers would not trust its certificate.",
-		Example: "  symkeep cluster url set https://symbols.example.org --server https://symbols:8480",
+		Short: "set the cluster's public URL",
+		Long: "Set the address that appears in notifications, on the Connect page and in source indexes. It can\n" +
+			"point to a load balancer or to a node.\n\n" +
+			"Nodes accept HTTP and HTTPS on the same port, so each client is given the scheme that works for\n" +
+			"it. A proxy's URL is used exactly as given, and the command warns if debuggers would not trust\n" +
+			"its certificate.",
+		Example: "  symkeep cluster url set https://symbols.example.org",
 		Args:    ops.Args(1, 1, "URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := catalog.CheckURL(args[0]); err != nil || args[0] == "" {
-				return ops.Usage("URL of the cluster: wanted a URL such as https://symbols.example.org, without user, password or query")
+				return ops.Usage("invalid cluster URL: expected a URL such as https://symbols.example.org, without credentials or a query string")
 			}
 			return r.setURL(cmd.Context(), env, strings.TrimRight(args[0], "/"))
 		},
@@ -124,8 +126,8 @@ func urlRemove(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "remove",
-		Short:   "remove the URL of the cluster from mails and the page Connect",
-		Example: "  symkeep cluster url remove --server https://symbols:8480",
+		Short:   "clear the cluster's public URL",
+		Example: "  symkeep cluster url remove",
 		Args:    ops.Args(0, 0, ""),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return r.setURL(cmd.Context(), env, "") },
 	}
@@ -138,7 +140,7 @@ func urlRemove(env ops.Env) *cobra.Command {
 func (r *remote) setURL(ctx context.Context, env ops.Env, url string) error {
 	m, err := ops.Send(ctx, &r.Servers, (*api.Client).SetMail, api.MailRequest{URL: &url})
 	if err == nil && m.URL != url {
-		err = fmt.Errorf("the URL is %q, wanted %q: the node runs an older version that ignores the change, upgrade it: %w", m.URL, url, catalog.ErrConflict)
+		err = fmt.Errorf("the URL is still %q instead of %q because the node is too old to support this setting: upgrade it: %w", m.URL, url, catalog.ErrConflict)
 	}
 	if err == nil {
 		r.warnOfURL(ctx, env, url)
@@ -154,7 +156,7 @@ func (r *remote) printURL(env ops.Env, m api.ClusterMail, err error) error {
 		URL string `json:"url"`
 	}{m.URL}
 	if m.URL == "" {
-		return r.printer(env).Line(address, "no URL is set, so mails have no links")
+		return r.printer(env).Line(address, "no URL is set, so emails contain no links")
 	}
 	return r.printer(env).Line(address, "%s", m.URL)
 }

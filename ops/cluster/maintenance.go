@@ -14,10 +14,11 @@ import (
 )
 
 func maintenanceCommand(env ops.Env) *cobra.Command {
-	c := ops.Group("maintenance", "announce that a member will be away for a while", maintenanceOn(env), maintenanceOff(env))
-	c.Long = "Announces that a member will be away for a while, for example for an upgrade or new hardware.\n" +
-		"During this time the other members do not replace its copies, and do not make it the leader. If\n" +
-		"it is the leader already, it stays the leader until it stops or until you run\n" +
+	c := ops.Group("maintenance", "prepare a member for planned downtime", maintenanceOn(env), maintenanceOff(env))
+	c.Long = "Put a member into maintenance mode before planned downtime, such as an upgrade or a hardware\n" +
+		"change. During maintenance, the cluster does not rebuild the member's replicas elsewhere, and\n" +
+		"prefers other members when transferring leadership.\n\n" +
+		"If the member is already the leader, it remains so until it stops or you run\n" +
 		"`symkeep cluster transfer-leader`."
 	return c
 }
@@ -29,14 +30,14 @@ func maintenanceOn(env ops.Env) *cobra.Command {
 	length := time.Hour
 	c := &cobra.Command{
 		Use:     "on NODE",
-		Short:   "start the maintenance of a member",
-		Example: "  symkeep cluster maintenance on n3 --for 30m --server https://symbols:8480",
-		Args:    ops.Args(1, 1, "one node name or id"),
+		Short:   "put a member into maintenance mode",
+		Example: "  symkeep cluster maintenance on n3 --for 30m",
+		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if length < time.Second || length > maxMaintenance {
-				return ops.Usage("--for %s, wanted 1s to %s", length, render.Duration(maxMaintenance))
+				return ops.Usage("invalid --for %s: expected 1s to %s", length, render.Duration(maxMaintenance))
 			}
-			done := fmt.Sprintf("%s is in maintenance for %s; `symkeep cluster maintenance off %s` ends it", args[0], render.Duration(length), args[0])
+			done := fmt.Sprintf("%s is in maintenance for %s; run `symkeep cluster maintenance off %s` to end it early", args[0], render.Duration(length), args[0])
 			return r.change(cmd.Context(), env, done, func(ctx context.Context, c *api.Client) error {
 				return c.Maintenance(ctx, api.NodeRequest{Node: args[0], For: length.Milliseconds()})
 			})
@@ -44,7 +45,7 @@ func maintenanceOn(env ops.Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	ops.AcceptYes(c.Flags())
-	c.Flags().DurationVar(&length, "for", length, "time after which the maintenance ends by itself")
+	c.Flags().DurationVar(&length, "for", length, "end maintenance mode automatically after this long")
 	return c
 }
 
@@ -52,11 +53,11 @@ func maintenanceOff(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "off NODE",
-		Short:   "end the maintenance of a member",
-		Example: "  symkeep cluster maintenance off n3 --server https://symbols:8480",
-		Args:    ops.Args(1, 1, "one node name or id"),
+		Short:   "take a member out of maintenance mode",
+		Example: "  symkeep cluster maintenance off n3",
+		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return r.change(cmd.Context(), env, args[0]+" is not in maintenance any more", func(ctx context.Context, c *api.Client) error {
+			return r.change(cmd.Context(), env, args[0]+" is no longer in maintenance", func(ctx context.Context, c *api.Client) error {
 				return c.Maintenance(ctx, api.NodeRequest{Node: args[0], Undo: true})
 			})
 		},
@@ -69,11 +70,10 @@ func maintenanceOff(env ops.Env) *cobra.Command {
 func transferLeaderCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
-		Use:   "transfer-leader [NODE]",
-		Short: "hand over leadership to NODE, or to any other voter",
-		Example: "  symkeep cluster transfer-leader --server https://symbols:8480\n" +
-			"  symkeep cluster transfer-leader n2 --server https://symbols:8480",
-		Args: ops.Args(0, 1, "at most one node name or id"),
+		Use:     "transfer-leader [NODE]",
+		Short:   "transfer leadership to another voting member",
+		Example: "  symkeep cluster transfer-leader\n  symkeep cluster transfer-leader n2",
+		Args:    ops.Args(0, 1, "at most one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var to string
 			if len(args) > 0 {
@@ -89,7 +89,7 @@ func transferLeaderCommand(env ops.Env) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("there is a new leader, but the state of the cluster is unknown: %w", err)
 			}
-			return r.tell(env, v, fmt.Sprintf("%s leads, term %d", render.OrDash(v.name(v.Leader)), v.Term))
+			return r.tell(env, v, fmt.Sprintf("%s is the leader, term %d", render.OrDash(v.name(v.Leader)), v.Term))
 		},
 	}
 	r.flags(c.Flags())

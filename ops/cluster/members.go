@@ -19,13 +19,12 @@ func membersCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "members",
-		Short: "list the members with ids and addresses",
-		Long: "Lists the members of the cluster. ADDRESS is the host with the ports for HTTP, peers and gossip.\n" +
-			"FEATURE is the highest feature level that the version of a node understands, or - if the node\n" +
-			"does not answer.",
-		Example: "  symkeep cluster members --server https://symbols:8480\n" +
-			"  symkeep cluster members --server https://symbols:8480 --json | jq -r .gossip_addr",
-		Args: ops.Args(0, 0, ""),
+		Short: "list the members with their IDs and addresses",
+		Long: "List the members of the cluster. The ADDRESS column shows each host with its HTTP, peer and\n" +
+			"gossip ports. FEATURE is the highest feature level that the node supports, or a dash if the node\n" +
+			"is not responding.",
+		Example: "  symkeep cluster members\n  symkeep cluster members --json | jq -r .gossip_addr",
+		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := r.cluster(cmd.Context())
 			if err != nil {
@@ -77,8 +76,11 @@ func addresses(n api.NodeStatus) string {
 func joinCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
-		Use:     "join ADDR[,ADDR]",
-		Short:   "make the new node at --server join the cluster with these gossip addresses",
+		Use:   "join ADDR[,ADDR]",
+		Short: "add the node at --server to an existing cluster",
+		Long: "Tell a new node to join a cluster. Pass the new node's URL as --server, and the gossip addresses\n" +
+			"of one or more existing members as ADDR. The new node must have been started with\n" +
+			"--new-cluster=false.",
 		Example: "  symkeep cluster join 10.0.0.1:8482,10.0.0.2:8482 --server http://new-node:8480",
 		Args:    ops.Args(1, -1, "gossip addresses"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -89,7 +91,7 @@ func joinCommand(env ops.Env) *cobra.Command {
 			for _, a := range args {
 				addrs = append(addrs, strings.FieldsFunc(a, func(r rune) bool { return r == ',' })...)
 			}
-			done := "the node has joined; `symkeep cluster wait --healthy` waits until it has its copies, and a vote if the cluster needs one"
+			done := "the node has joined; run `symkeep cluster wait --healthy` to wait until it has received its replicas and its final role"
 			return r.change(cmd.Context(), env, done, func(ctx context.Context, c *api.Client) error {
 				return c.ClusterJoin(ctx, api.ClusterJoinRequest{Addrs: addrs})
 			})

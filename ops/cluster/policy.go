@@ -11,12 +11,13 @@ import (
 )
 
 func policyCommand(env ops.Env) *cobra.Command {
-	c := ops.Group("policy", "show and change the severity of findings in all packages",
+	c := ops.Group("policy", "manage which validation findings fail a push",
 		policyShow(env), policySet(env), policyClear(env))
-	c.Long = "The policy of the cluster changes the severity of findings in all packages. If it allows a code,\n" +
-		"errors with this code become warnings. If it denies a code, warnings with this code become\n" +
-		"errors. A push cannot allow a code that the cluster denies, but it can deny a code that the\n" +
-		"cluster allows. `symkeep findings` lists the codes."
+	c.Long = "Set validation rules for the whole cluster. Allowing a finding code turns its errors into\n" +
+		"warnings, and denying a code turns its warnings into errors. Run `symkeep findings` for a list of\n" +
+		"codes.\n\n" +
+		"A push can deny a code that the cluster allows, but it cannot allow a code that the cluster\n" +
+		"denies."
 	return c
 }
 
@@ -24,8 +25,8 @@ func policyShow(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "show",
-		Short:   "show which codes are allowed and denied in every package",
-		Example: "  symkeep cluster policy show --server https://symbols:8480",
+		Short:   "show the finding codes that the cluster allows and denies",
+		Example: "  symkeep cluster policy show",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p, err := r.policy(cmd.Context())
@@ -44,12 +45,11 @@ func policySet(env ops.Env) *cobra.Command {
 	var flags ops.PolicyFlags
 	c := &cobra.Command{
 		Use:   "set",
-		Short: "set which codes are allowed and denied in every package from now on",
-		Long: "Replaces the list of allowed codes, the list of denied codes, or both. Packages that already\n" +
-			"have a verdict keep it. `symkeep package retry` validates failed packages again by the new\n" +
-			"policy.",
-		Example: "  symkeep cluster policy set --deny PDB-STRIPPED,PDB-NOLINES --server https://symbols:8480\n" +
-			"  symkeep cluster policy set --allow ELF-DWO --deny '' --server https://symbols:8480",
+		Short: "allow or deny finding codes for future pushes",
+		Long: "Replace the list of allowed codes, the list of denied codes, or both. Existing verdicts do not\n" +
+			"change. To validate failed packages against the new policy, run `symkeep package retry`.",
+		Example: "  symkeep cluster policy set --deny PDB-STRIPPED,PDB-NOLINES\n" +
+			"  symkeep cluster policy set --allow ELF-DWO --deny ''",
 		Args: ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p, err := flags.Policy()
@@ -64,7 +64,7 @@ func policySet(env ops.Env) *cobra.Command {
 				req.Deny = &named.Deny
 			}
 			if req.Allow == nil && req.Deny == nil {
-				return ops.Usage("nothing to set: pass --allow or --deny; `symkeep cluster policy clear` removes the policy")
+				return ops.Usage("nothing to set: pass --allow or --deny, or run `symkeep cluster policy clear` to remove the policy")
 			}
 			return r.setPolicy(cmd.Context(), env, req)
 		},
@@ -79,8 +79,8 @@ func policyClear(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "clear",
-		Short:   "remove the policy, so that findings have their default severity from now on",
-		Example: "  symkeep cluster policy clear --server https://symbols:8480",
+		Short:   "restore the default severity of all findings",
+		Example: "  symkeep cluster policy clear",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return r.setPolicy(cmd.Context(), env, api.PolicyRequest{Allow: &[]string{}, Deny: &[]string{}})
@@ -122,7 +122,7 @@ func (r *remote) printPolicy(env ops.Env, p api.ClusterPolicy) error {
 
 func policyText(p catalog.Policy) string {
 	if p.IsZero() {
-		return "no policy, findings have the severity that `symkeep findings` lists"
+		return "no policy, so findings have their default severity (see `symkeep findings`)"
 	}
 	return p.String()
 }

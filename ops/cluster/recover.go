@@ -16,17 +16,16 @@ func recoverCommand(env ops.Env) *cobra.Command {
 	var yes, json bool
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "make one node the only voter, after a majority of the voters is lost for good",
-		Long: "Use this command if a majority of the voters is lost for good. It makes one surviving node the\n" +
-			"only voter, so that the cluster can continue. It works on the data directory of this node, which\n" +
-			"must not run. Without --yes, the command only prints the plan.\n\n" +
-			"Everything that the lost voters committed and this node did not receive is lost. So run the\n" +
-			"command on every surviving node first, without --yes. Then choose the node with the highest\n" +
-			"term. If several nodes have this term, choose the one with the highest index.\n\n" +
-			"Afterwards start this node as usual, then the other surviving nodes. They receive its catalog,\n" +
-			"and get their votes back by themselves. Lost members stay in the list of members until you run\n" +
-			"`symkeep cluster remove`. Never start a lost voter on its old data directory again, because\n" +
-			"several of them could form the old majority.",
+		Short: "recover a cluster that has permanently lost its quorum",
+		Long: "Recover a cluster after a majority of its voting members has been permanently lost. The command\n" +
+			"makes one surviving node the only voter. It works directly on the data directory, so stop the\n" +
+			"node first. Without --yes, it only shows the plan.\n\n" +
+			"Any changes that this node did not receive will be lost. To lose as little as possible, first run\n" +
+			"the command without --yes on every surviving node. Choose the node with the highest term, or the\n" +
+			"highest index if the terms are equal.\n\n" +
+			"After recovery, start that node first and then the other survivors. They copy its catalog and\n" +
+			"become voters again automatically. Remove the lost members with `symkeep cluster remove`. Never\n" +
+			"restart them with their old data directories, because together they could form a second cluster.",
 		Example: "  symkeep cluster recover --data-dir /var/lib/symkeep\n" +
 			"  symkeep cluster recover --data-dir /var/lib/symkeep --yes",
 		Args: ops.Args(0, 0, ""),
@@ -50,7 +49,7 @@ func recoverCommand(env ops.Env) *cobra.Command {
 			if p, err = env.Offline.Recover(cmd.Context(), dir); err != nil {
 				return err
 			}
-			return ops.Printer{Env: env, JSON: json}.Line(p, "%s is the only voter of cluster %s now; start it, then the other surviving nodes", p.Node, p.ClusterID)
+			return ops.Printer{Env: env, JSON: json}.Line(p, "%s is now the only voter of cluster %s; start it, then start the other surviving nodes", p.Node, p.ClusterID)
 		},
 	}
 	ops.DataDirFlag(c.Flags(), &dir)
@@ -75,17 +74,17 @@ func recoveryText(p api.RecoverPlan) []string {
 			what = string(s.ID)
 		}
 		if !s.Voter {
-			what += ", no voter before"
+			what += ", already a non-voter"
 		}
 		lost = append(lost, fmt.Sprintf("%s (%s)", what, s.Addr))
 	}
 	lines := []string{fmt.Sprintf("make %s the only voter of cluster %s", name, p.ClusterID)}
 	if len(lost) > 0 {
-		lines = append(lines, "the other members have no vote then: "+strings.Join(lost, "; ")+"; they stay members, and get a vote again if they return")
+		lines = append(lines, "the other members will become non-voters: "+strings.Join(lost, "; ")+"; they remain members and can vote again if they return")
 	}
 	return append(lines,
 		fmt.Sprintf("its log ends at term %d, index %d: compare this with every other surviving node, and choose the node with the highest term, then the highest index", p.LastTerm, p.LastIndex),
-		fmt.Sprintf("its catalog is at index %d, and its newest snapshot at %d; %s after them will count as committed",
+		fmt.Sprintf("its catalog is at index %d, and its newest snapshot at %d; %s after that will be treated as committed",
 			p.Applied, p.Snapshot, render.Count(int64(p.Pending), "log entry")),
-		"LOST: everything that the other members committed after that, and blobs that only they have")
+		"LOST: any later changes committed by the other members, and blobs stored only on them")
 }

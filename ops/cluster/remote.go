@@ -29,7 +29,7 @@ func (r *remote) printer(env ops.Env) ops.Printer { return ops.Printer{Env: env,
 // one returns a usage error if --server has several nodes. It is for commands that change the node at --server.
 func (r *remote) one(what string) error {
 	if r.Given() > 1 {
-		return ops.Usage("%d servers given, wanted one: the node that %s", r.Given(), what)
+		return ops.Usage("%d servers given: pass only the node that %s", r.Given(), what)
 	}
 	return nil
 }

@@ -16,13 +16,14 @@ func removeCommand(env ops.Env) *cobra.Command {
 	var yes, force bool
 	c := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "remove a member that will not come back, by name or id",
-		Long: "Removes a member that was drained or will not come back. Without --yes, the command only prints\n" +
-			"the plan: which blobs are lost, how much is copied, and how many nodes vote afterwards.\n\n" +
-			"You need --force if the member is alive and not drained, or if it has the only copy of a blob.",
-		Example: "  symkeep cluster remove n3 --server https://symbols:8480\n" +
-			"  symkeep cluster remove n3 --server https://symbols:8480 --yes",
-		Args: ops.Args(1, 1, "one node name or id"),
+		Short: "remove a drained or permanently failed member",
+		Long: "Remove a member that has been drained or will not come back. NODE is its name or ID. Without\n" +
+			"--yes, the command only shows the plan, including any data loss, the amount of data to copy and\n" +
+			"the number of remaining voters.\n\n" +
+			"You need --force to remove a running member that has not been drained, or a member that stores\n" +
+			"the only copy of a blob.",
+		Example: "  symkeep cluster remove n3\n  symkeep cluster remove n3 --yes",
+		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := r.planRemove(cmd.Context(), env, args[0])
 			if err != nil {
@@ -31,14 +32,14 @@ func removeCommand(env ops.Env) *cobra.Command {
 			if !yes {
 				return ops.ErrNeedsYes
 			}
-			return r.change(cmd.Context(), env, fmt.Sprintf("%s is removed", n.Name), func(ctx context.Context, c *api.Client) error {
+			return r.change(cmd.Context(), env, fmt.Sprintf("%s has been removed", n.Name), func(ctx context.Context, c *api.Client) error {
 				return c.ClusterRemove(ctx, api.NodeRequest{Node: string(n.ID), Force: force})
 			})
 		},
 	}
 	r.flags(c.Flags())
 	ops.YesFlag(c.Flags(), &yes)
-	c.Flags().BoolVar(&force, "force", false, "remove the member even if it is alive, and even if blobs are lost")
+	c.Flags().BoolVar(&force, "force", false, "remove the member even if it is still running or data would be lost")
 	return c
 }
 
@@ -58,7 +59,7 @@ func (r *remote) planRemove(ctx context.Context, env ops.Env, node string) (api.
 	if ctx.Err() != nil {
 		return n, ctx.Err()
 	}
-	lines = append(lines, lossText(p, err), votesText(v, n), "it can join again only with an empty data directory",
+	lines = append(lines, lossText(p, err), votesText(v, n), "it can only rejoin with an empty data directory",
 		"before the change, the cluster is "+summary(v.ClusterStatus))
 	env.PrintPlan(lines...)
 	return n, nil
@@ -80,12 +81,12 @@ func stateHeard(n api.NodeStatus) string {
 func lossText(p api.LayoutPlan, err error) string {
 	switch {
 	case err != nil:
-		return fmt.Sprintf("no server can tell which blobs would be lost: %v", err)
+		return fmt.Sprintf("cannot determine which blobs would be lost: %v", err)
 	case p.LostBlobs > 0:
-		return fmt.Sprintf("LOST: %s, because no other member has a copy; if you can still reach the node, drain it first; other members make new copies (%s)",
+		return fmt.Sprintf("LOST: %s, because no other member has a copy; if you can still reach the node, drain it first; other members will make new copies (%s)",
 			render.Count(p.LostBlobs, "blob"), render.Size(p.MoveBytes))
 	}
-	return fmt.Sprintf("nothing is lost, because other members have all its blobs, too; they make new copies (%s)", render.Size(p.MoveBytes))
+	return fmt.Sprintf("nothing is lost, because all its blobs are also stored on other members; they will make new copies (%s)", render.Size(p.MoveBytes))
 }
 
 // votesText says how many nodes vote after a member is gone. By then the leader has given votes to waiting nodes, or has
@@ -109,7 +110,7 @@ func votesText(v view, gone api.NodeStatus) string {
 	}
 	others := render.Count(len(v.Nodes)-1, "node")
 	if alive < voters/2+1 {
-		return fmt.Sprintf("of the other %s, %d vote, %d of them alive: this is no majority, so the node cannot be removed", others, voters, alive)
+		return fmt.Sprintf("the node cannot be removed, because the other %s would have no majority (voters: %d, running: %d)", others, voters, alive)
 	}
 	votes := votersAfter(voters, waiting)
 	return fmt.Sprintf("of the other %s, %d will vote, %d of them alive", others, votes, min(alive+waiting, votes))

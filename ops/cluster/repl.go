@@ -19,13 +19,14 @@ import (
 )
 
 func replCommand(env ops.Env) *cobra.Command {
-	c := ops.Group("repl", "show and control repair and scrub",
+	c := ops.Group("repl", "manage replica repair and integrity checks",
 		replStatus(env),
-		replPause(env, "pause", "pause repair on all nodes, except for copies that a push or a debugger waits for", true),
-		replPause(env, "resume", "resume repair on all nodes", false),
+		replPause(env, "pause", "pause background repair; copies needed by a push or a debugger continue", true),
+		replPause(env, "resume", "resume background repair", false),
 		replSetRate(env),
 		replScrub(env))
-	c.Long = "Repair makes missing copies of blobs. Scrub verifies the existing copies."
+	c.Long = "Monitor and control the two background tasks that keep your data safe. Repair recreates missing\n" +
+		"replicas. Scrubbing reads the existing replicas to detect corruption."
 	return c
 }
 
@@ -33,11 +34,11 @@ func replStatus(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "show the progress of repair and scrub on each node",
-		Long: "Shows for each node what repair still has to do, and the progress of the current scrub. PULLED\n" +
-			"is the amount of data that repair has copied to the node since its process started. LAST ROUND\n" +
-			"is the time at which the last complete scrub ended.",
-		Example: "  symkeep cluster repl status --server https://symbols:8480",
+		Short: "show repair and scrub progress on each node",
+		Long: "Show each node's repair backlog and scrub progress. The PULLED column is the amount of data that\n" +
+			"repair has copied to the node since it started. LAST ROUND shows when the last full scrub\n" +
+			"finished.",
+		Example: "  symkeep cluster repl status",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			resp, err := r.repl(cmd.Context())
@@ -68,7 +69,7 @@ func replPause(env ops.Env, verb, short string, paused bool) *cobra.Command {
 	c := &cobra.Command{
 		Use:     verb,
 		Short:   short,
-		Example: "  symkeep cluster repl " + verb + " --server https://symbols:8480",
+		Example: "  symkeep cluster repl " + verb,
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			resp, err := r.setRepl(cmd.Context(), api.ReplRequest{Paused: &paused})
@@ -89,19 +90,18 @@ func replSetRate(env ops.Env) *cobra.Command {
 	var delay time.Duration
 	c := &cobra.Command{
 		Use:   "set-rate",
-		Short: "limit repair and scrub, and set when the copies of a lost node are replaced",
-		Long: "Sets how many bytes per second each node may copy for repair and read for scrub, and how long a\n" +
-			"member must be away before other members replace its copies. The values apply to the whole\n" +
-			"cluster. If you leave out a flag, its value does not change. The rate for repair also limits the\n" +
-			"uploads of each node to the bucket.",
-		Example: "  symkeep cluster repl set-rate --repair 50MiB --scrub 10MiB --server https://symbols:8480\n" +
-			"  symkeep cluster repl set-rate --repair 0 --delay 15m --server https://symbols:8480",
+		Short: "set the rate limits for repair and scrubbing, and the repair delay",
+		Long: "Limit the load that repair and scrubbing put on each node, and set how long a member can be down\n" +
+			"before its replicas are rebuilt elsewhere. The repair limit also applies to bucket uploads.\n\n" +
+			"These settings apply to the whole cluster. Those that you omit are left unchanged.",
+		Example: "  symkeep cluster repl set-rate --repair 50MiB --scrub 10MiB\n" +
+			"  symkeep cluster repl set-rate --repair 0 --delay 15m",
 		Args: ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			req := api.ReplRequest{RepairRate: repair.Bytes, ScrubRate: scrub.Bytes}
 			if cmd.Flags().Changed("delay") {
 				if delay < 0 || delay > catalog.MaxRepairDelay {
-					return ops.Usage("--delay %s, wanted 0 to %s", delay, catalog.MaxRepairDelay)
+					return ops.Usage("invalid --delay %s: expected 0 to %s", delay, catalog.MaxRepairDelay)
 				}
 				ms := delay.Milliseconds()
 				req.Delay = &ms
@@ -119,9 +119,9 @@ func replSetRate(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	ops.AcceptYes(c.Flags())
 	f := c.Flags()
-	f.Var(&repair, "repair", "`BYTES` per second, such as 50MiB; 0 for no limit")
-	f.Var(&scrub, "scrub", "`BYTES` per second, such as 10MiB; with 0 each node chooses its own limit")
-	f.DurationVar(&delay, "delay", 0, fmt.Sprintf("time after which the copies of a missing member are replaced, such as 15m; 0 for the default, %s", render.Duration(catalog.DefaultRepairDelay)))
+	f.Var(&repair, "repair", "limit repair to `BYTES` per second, such as 50MiB; 0 for no limit")
+	f.Var(&scrub, "scrub", "limit scrubbing to `BYTES` per second, such as 10MiB; 0 lets each node choose")
+	f.DurationVar(&delay, "delay", 0, fmt.Sprintf("wait this long before rebuilding an unreachable member's replicas, such as 15m; 0 restores the default of %s", render.Duration(catalog.DefaultRepairDelay)))
 	return c
 }
 
@@ -129,7 +129,7 @@ func writeRepl(w io.Writer, resp api.ReplResponse) error {
 	rows := [][]string{{"NAME", "QUEUE", "RUNNING", "MISSING", "ORPHANS", "PULLED", "SCRUB", "LAST ROUND", "DAMAGED", "QUARANTINED"}}
 	for _, n := range resp.Nodes {
 		if n.Err != "" {
-			rows = append(rows, []string{n.Name, "no answer"})
+			rows = append(rows, []string{n.Name, "no response"})
 			continue
 		}
 		missing := strconv.Itoa(n.Missing)

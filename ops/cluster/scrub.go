@@ -21,14 +21,13 @@ func replScrub(env ops.Env) *cobra.Command {
 	var wait bool
 	c := &cobra.Command{
 		Use:   "scrub [NODE...]",
-		Short: "verify all copies now, on the given nodes or on all nodes",
-		Long: "Makes nodes start to verify all their copies now. They move damaged copies to quarantine and\n" +
-			"fetch them again.\n\n" +
-			"With --wait, the exit status is 1 if a copy was damaged. It is also 1 if a node did not receive\n" +
-			"the request. The other nodes verify their copies all the same.",
-		Example: "  symkeep cluster repl scrub --server https://symbols:8480\n" +
-			"  symkeep cluster repl scrub n3 --wait --server https://symbols:8480",
-		Args: ops.Args(0, -1, "node names or ids"),
+		Short: "check stored replicas for corruption now",
+		Long: "Verify every replica on the given nodes, or on all nodes if you specify none. Corrupt replicas\n" +
+			"are quarantined and downloaded again.\n\n" +
+			"The exit status is 1 if a node could not be reached, although the other nodes still run the\n" +
+			"check. With --wait, it is also 1 if a corrupt replica was found.",
+		Example: "  symkeep cluster repl scrub\n  symkeep cluster repl scrub n3 --wait",
+		Args:    ops.Args(0, -1, "node names or IDs"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := timeout.Check(); err != nil {
 				return err
@@ -56,7 +55,7 @@ func replScrub(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	timeout.Add(c.Flags(), 0)
 	ops.AcceptYes(c.Flags())
-	c.Flags().BoolVar(&wait, "wait", false, "wait until all copies are verified")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until all replicas have been verified")
 	return c
 }
 
@@ -79,7 +78,7 @@ func unasked(resp api.ReplResponse) error {
 	if len(why) == 0 {
 		return nil
 	}
-	return &ops.ExitError{Code: ops.ExitFailure, Err: fmt.Errorf("these nodes did not receive the request to scrub: %s; repeat the command for them when they answer again", render.CleanLine(strings.Join(why, "; ")))}
+	return &ops.ExitError{Code: ops.ExitFailure, Err: fmt.Errorf("these nodes did not receive the scrub request: %s; run the command again when they are reachable", render.CleanLine(strings.Join(why, "; ")))}
 }
 
 // waitScrubbed waits until each node in asked has ended the scrub that was requested. If an earlier scrub is still running,
@@ -124,7 +123,7 @@ func unscrubbed(resp api.ReplResponse, old map[string]api.ScrubStatus, asked map
 		switch {
 		case !asked[n.Node]:
 		case n.Err != "":
-			why = append(why, fmt.Sprintf("%s does not answer: %s", n.Name, n.Err))
+			why = append(why, fmt.Sprintf("%s is not responding: %s", n.Name, n.Err))
 		case n.Scrub.Asked:
 			why = append(why, fmt.Sprintf("%s has not started yet", n.Name))
 		case n.Scrub.Running || n.Scrub.FinishedMS == old[string(n.Node)].FinishedMS: // only equality counts, because clocks may be set back

@@ -28,28 +28,26 @@ func secureCommand(env ops.Env) *cobra.Command {
 	var undo bool
 	c := &cobra.Command{
 		Use:   "secure",
-		Short: "make the nodes of a running cluster authenticate each other",
-		Long: "Creates a cluster key and sends it to every member. Then the nodes connect to each other by TLS,\n" +
-			"with certificates that this key has signed. In the end they refuse all other connections. No\n" +
-			"node has to restart, and pushes continue.\n\n" +
-			"Each step waits for every member. If the command is interrupted, run it again. You can use any\n" +
-			"node as --server. --undo goes back to connections without a key, unless a member already refuses\n" +
-			"them.",
-		Example: "  symkeep cluster secure --server https://symbols:8480\n" +
-			"  symkeep cluster secure --undo --server https://symbols:8480",
-		Args: ops.Args(0, 0, ""),
+		Short: "enable mutual TLS between the nodes of a running cluster",
+		Long: "Encrypt and authenticate the traffic between nodes without downtime. The command creates a\n" +
+			"cluster key and distributes it to every member. The nodes then switch to TLS with certificates\n" +
+			"signed by that key, and finally reject all other peer connections.\n\n" +
+			"You can run the command against any node. Each step waits for all members. If the command is\n" +
+			"interrupted, run it again to resume, or use --undo to roll back. You can only roll back while\n" +
+			"every member still accepts unauthenticated connections.",
+		Example: "  symkeep cluster secure\n  symkeep cluster secure --undo",
+		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if undo {
 				return r.changeKeys(cmd.Context(), env, &timeout, api.KeysUndo, "nodes connect without a key")
 			}
-			return r.changeKeys(cmd.Context(), env, &timeout, api.KeysSecure, "nodes authenticate each other; a new node needs --cluster-key-file with a copy of "+
-				"security/cluster.key from the data directory of a member")
+			return r.changeKeys(cmd.Context(), env, &timeout, api.KeysSecure, "nodes authenticate each other; a new node needs --cluster-key-file with a copy of security/cluster.key from a member's data directory")
 		},
 	}
 	r.flags(c.Flags())
 	timeout.Add(c.Flags(), secureTimeout)
 	ops.AcceptYes(c.Flags())
-	c.Flags().BoolVar(&undo, "undo", false, "go back to connections without a key")
+	c.Flags().BoolVar(&undo, "undo", false, "roll back to unauthenticated connections")
 	return c
 }
 
@@ -64,7 +62,7 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 		var err error
 		last, err = ops.Send(ctx, &r.Servers, (*api.Client).ChangeKeys, api.KeysRequest{Goal: goal})
 		if errors.Is(err, catalog.ErrNotFound) {
-			err = fmt.Errorf("a node runs an older version without cluster keys: upgrade it first: %w", err)
+			err = fmt.Errorf("a node is too old to support cluster keys: upgrade it first: %w", err)
 		}
 		if err != nil {
 			return false, "", err
@@ -108,9 +106,9 @@ func linksText(nodes []api.NodeStatus) string {
 	}
 	switch {
 	case len(by) > 1 || strings.Contains(strings.Join(parts, ""), "accepts"):
-		return "a change of the cluster key is not complete, run `symkeep cluster secure` to complete it; connections between nodes: " + strings.Join(parts, "; ")
+		return "a cluster key change is unfinished: run `symkeep cluster secure` to complete it; connections between nodes: " + strings.Join(parts, "; ")
 	case open:
-		return "nodes do not authenticate each other: run `symkeep cluster secure` to change this"
+		return "nodes do not authenticate each other: run `symkeep cluster secure` to enable authentication"
 	}
 	return ""
 }

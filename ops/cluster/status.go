@@ -25,20 +25,22 @@ func statusCommand(env ops.Env) *cobra.Command {
 	every := 2 * time.Second
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "show the nodes and the health of the cluster; exit status 1 if it is not healthy",
-		Long: "Shows the nodes of the cluster, its alarms, and which drains and maintenance are in progress.\n" +
-			"The last line says whether the cluster is healthy, if not why, and how many more nodes may fail.\n" +
-			"The exit status is 1 if the cluster is not healthy.\n\n" +
-			"LAG is the number of log entries that a node has not applied yet. SEEN is the time of the last\n" +
-			"contact. MISSING is the number of blobs that the node should have but does not have. QUEUE is\n" +
-			"the number of blobs that it still has to copy, compare or delete.",
-		Example: "  symkeep cluster status --server https://symbols:8480\n" +
+		Short: "show the health of the cluster and its nodes",
+		Long: "Show the cluster's nodes, active alarms, and any drains or maintenance in progress. The last line\n" +
+			"reports whether the cluster is healthy and how many node failures it can tolerate. The exit\n" +
+			"status is 1 if it is not healthy.\n\n" +
+			"Columns:\n" +
+			"  LAG      log entries that the node has not applied yet\n" +
+			"  SEEN     time since the last contact with the node\n" +
+			"  MISSING  blobs that the node should store but does not have yet\n" +
+			"  QUEUE    blobs waiting to be copied, compared or deleted",
+		Example: "  symkeep cluster status\n" +
 			"  symkeep cluster status --server http://a:8480,http://b:8480 --watch\n" +
-			"  symkeep cluster status --server https://symbols:8480 --json | jq .healthy",
+			"  symkeep cluster status --json | jq .healthy",
 		Args: ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if every < 100*time.Millisecond {
-				return ops.Usage("--every %s, wanted 100ms or more", every)
+				return ops.Usage("invalid --every %s: expected 100ms or more", every)
 			}
 			if watch {
 				return r.watch(cmd.Context(), env, every)
@@ -55,8 +57,8 @@ func statusCommand(env ops.Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().BoolVar(&watch, "watch", false, "print the status repeatedly until interrupted; the exit status is then 0")
-	c.Flags().DurationVar(&every, "every", every, "interval of --watch")
+	c.Flags().BoolVar(&watch, "watch", false, "refresh the status until interrupted, then exit with status 0")
+	c.Flags().DurationVar(&every, "every", every, "refresh interval for --watch")
 	return c
 }
 
@@ -163,13 +165,13 @@ func writeUnderWay(w io.Writer, n api.NodeStatus) {
 		render.Wrap(w, "", drainText(n.Name, *n.Drain))
 	}
 	if n.Maintenance > 0 {
-		render.Wrap(w, "", fmt.Sprintf("%s is in maintenance for another %s: until then, other members do not replace its copies", n.Name, spanMS(n.Maintenance)))
+		render.Wrap(w, "", fmt.Sprintf("%s is in maintenance for another %s: its replicas will not be rebuilt elsewhere until then", n.Name, spanMS(n.Maintenance)))
 	}
 	if n.Running() && !n.Synced {
-		render.Wrap(w, "", fmt.Sprintf("%s does not have all its copies yet; until then it does not increase the number of failures that the cluster tolerates", n.Name))
+		render.Wrap(w, "", fmt.Sprintf("%s is still receiving its replicas, so it does not add to the cluster's fault tolerance yet", n.Name))
 	}
 	if n.Quarantined > 0 {
-		render.Wrap(w, "", fmt.Sprintf("%s has %s in quarantine: see `symkeep cluster repl status`", n.Name, render.Count(n.Quarantined, "damaged copy")))
+		render.Wrap(w, "", fmt.Sprintf("%s has %s in quarantine: see `symkeep cluster repl status`", n.Name, render.Count(n.Quarantined, "corrupt copy")))
 	}
 	if skew := max(n.Clock, -n.Clock); skew >= 2000 {
 		render.Wrap(w, "", fmt.Sprintf("the clock of %s is off by %s", n.Name, spanMS(n.Clock)))
@@ -204,7 +206,7 @@ func unusual(st api.ClusterStatus) (lines []string) {
 		lines = append(lines, text)
 	}
 	if st.Frozen > 0 {
-		lines = append(lines, fmt.Sprintf("unneeded blobs are not deleted for another %s", spanMS(st.Frozen)))
+		lines = append(lines, fmt.Sprintf("garbage collection is paused for another %s", spanMS(st.Frozen)))
 	}
 	return lines
 }
@@ -234,7 +236,7 @@ func backupWarning(st api.ClusterStatus) string {
 	if !unsaved {
 		return ""
 	}
-	return "; " + api.NotBackingUpPrefix + "no backup of the latest pushes is saved, see `symkeep bucket status`"
+	return "; " + api.NotBackingUpPrefix + "the latest pushes are not backed up, see `symkeep bucket status`"
 }
 
 func spanMS(ms int64) string { return render.Duration(time.Duration(ms) * time.Millisecond) }

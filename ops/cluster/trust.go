@@ -16,10 +16,12 @@ import (
 )
 
 func trustCommand(env ops.Env) *cobra.Command {
-	c := ops.Group("trust", "let CI jobs push without a stored secret", trustAdd(env), trustList(env), trustRemove(env))
-	c.Long = "A CI system issues an OpenID Connect token to each job. The token says to which project the job\n" +
-		"belongs. If a rule accepts it, a node exchanges it for a token of the cluster that is valid for\n" +
-		"an hour. `symkeep push` does this by itself."
+	c := ops.Group("trust", "manage OpenID Connect access for CI jobs and single sign-on (SSO)", trustAdd(env), trustList(env), trustRemove(env))
+	c.Long = "Let CI jobs push without a stored secret, and let people log in to the web interface with single\n" +
+		"sign-on (SSO). Trust rules define which OpenID Connect (OIDC) identities are accepted and which\n" +
+		"role they receive.\n\n" +
+		"In a CI job, `symkeep push` automatically exchanges the job's OIDC token for a cluster token that\n" +
+		"is valid for one hour. For SSO, also start the nodes with --login-issuer and --login-client."
 	return c
 }
 
@@ -32,22 +34,22 @@ type ruleFlags struct {
 }
 
 func (r *ruleFlags) add(f *pflag.FlagSet) {
-	f.StringVar(&r.github, "github", "", "`ID` of a GitHub repository: `gh api repos/OWNER/NAME --jq .id` prints it")
-	f.StringVar(&r.gitlab, "gitlab", "", "`ID` of a GitLab project, which its page shows")
-	f.StringVar(&r.rule.Issuer, "issuer", "", "`URL` of the issuer of the tokens; with --github or --gitlab only needed if you run the system yourself")
-	f.StringVar(&r.rule.Audience, "audience", oidc.Audience, "audience `TEXT` for which the job requests its token")
-	f.StringArrayVar(&r.claims, "claim", nil, "`NAME=VALUE` that the token must have, such as ref=refs/heads/main; may be repeated")
-	f.StringVar(&r.role, "role", string(catalog.RolePusher), "`ROLE` of the jobs: reader, pusher or operator")
-	f.StringSliceVar(&r.rule.Products, "product", nil, "`PRODUCT` that a pusher may change, or that a reader may read; may be repeated (default all)")
-	f.BoolVar(&r.rule.NoSources, "no-sources", false, "let a reader read symbols, but no source files")
+	f.StringVar(&r.github, "github", "", "trust the GitHub repository with this numeric `ID`; look it up with `gh api repos/OWNER/NAME --jq .id`")
+	f.StringVar(&r.gitlab, "gitlab", "", "trust the GitLab project with this numeric `ID`, which is shown on the project page")
+	f.StringVar(&r.rule.Issuer, "issuer", "", "trust tokens from the issuer at `URL`; not needed for github.com or gitlab.com")
+	f.StringVar(&r.rule.Audience, "audience", oidc.Audience, "require `TEXT` as the token's audience; for SSO, use the client ID")
+	f.StringArrayVar(&r.claims, "claim", nil, "require a `NAME=VALUE` claim, such as ref=refs/heads/main; may be repeated")
+	f.StringVar(&r.role, "role", string(catalog.RolePusher), "grant this `ROLE`: reader, pusher or operator")
+	f.StringSliceVar(&r.rule.Products, "product", nil, "limit a pusher's write access or a reader's read access to `PRODUCT`; may be repeated (default: all products)")
+	f.BoolVar(&r.rule.NoSources, "no-sources", false, "deny a reader access to source files")
 }
 
 // A ciSystem identifies its projects by a number.
 type ciSystem struct{ flag, issuer, claim, find string }
 
 var (
-	github = ciSystem{"github", "https://token.actions.githubusercontent.com", "repository_id", "`gh api repos/OWNER/NAME --jq .id` prints it"}
-	gitlab = ciSystem{"gitlab", "https://gitlab.com", "project_id", "the page of the project shows it"}
+	github = ciSystem{"github", "https://token.actions.githubusercontent.com", "repository_id", "look it up with `gh api repos/OWNER/NAME --jq .id`"}
+	gitlab = ciSystem{"gitlab", "https://gitlab.com", "project_id", "it is shown on the project page"}
 )
 
 // parse returns the rule. All errors are usage errors.
@@ -61,7 +63,7 @@ func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 	for _, c := range r.claims {
 		name, value, _ := strings.Cut(c, "=")
 		if _, twice := rule.Claims[name]; name == "" || value == "" || twice {
-			return rule, ops.Usage("--claim %q: wanted NAME=VALUE, each name once", c)
+			return rule, ops.Usage("invalid --claim %q: expected NAME=VALUE, with each name used only once", c)
 		}
 		rule.Claims[name] = value
 	}
@@ -73,7 +75,7 @@ func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 			continue
 		}
 		if _, err := strconv.ParseUint(s.id, 10, 63); err != nil {
-			return rule, ops.Usage("--%s %q: wanted the number of the project, because somebody else can get its name later: %s", s.flag, s.id, s.find)
+			return rule, ops.Usage("invalid --%s %q: use the numeric project ID, because someone else could register the name later: %s", s.flag, s.id, s.find)
 		}
 		if rule.Issuer == "" {
 			rule.Issuer = s.issuer
@@ -82,13 +84,13 @@ func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 	}
 	switch {
 	case r.github != "" && r.gitlab != "":
-		return rule, ops.Usage("--github and --gitlab: wanted only one of them")
+		return rule, ops.Usage("--github and --gitlab cannot be used together")
 	case f.Changed("product") && len(rule.Products) == 0:
-		return rule, ops.Usage("--product is empty: name a product, or omit the flag to allow all products")
+		return rule, ops.Usage("--product is empty: specify a product, or omit the flag to allow all products")
 	case rule.Issuer == "":
 		return rule, ops.Usage("no issuer given: pass --github, --gitlab or --issuer")
 	case len(rule.Claims) == 0:
-		return rule, ops.Usage("no claim given: without --claim, the rule would accept every project of %s", rule.Issuer)
+		return rule, ops.Usage("no claim given: without --claim, the rule would accept every identity from %s", rule.Issuer)
 	}
 	return rule, nil
 }
@@ -98,18 +100,19 @@ func trustAdd(env ops.Env) *cobra.Command {
 	var flags ruleFlags
 	c := &cobra.Command{
 		Use:   "add {--github ID | --gitlab ID | --issuer URL --claim NAME=VALUE} [LABEL]",
-		Short: "add a rule that accepts the CI jobs of a project",
-		Long: "Adds a rule. It accepts a job if the token of the job comes from the issuer, and has the\n" +
-			"audience and all claims. If several rules accept a job, it may do everything that one of them\n" +
-			"allows. LABEL is a description for people, such as the name of the project.\n\n" +
-			"Jobs for pull requests are jobs of the project, too. On GitHub, --claim event_name=push and\n" +
-			"--claim ref=refs/heads/main together accept only pushes to this branch. On GitLab,\n" +
-			"--claim ref_protected=true accepts only protected branches.\n\n" +
-			"A rule for people who log in to the web interface needs --audience with the client id. A rule\n" +
-			"with --claim email=ADDRESS also gets the claim email_verified=true.",
-		Example: "  symkeep cluster trust add --github 123456789 --product app acme/app --server https://symbols:8480\n" +
-			"  symkeep cluster trust add --gitlab 4711 --issuer https://gitlab.example.org --product app --server https://symbols:8480\n" +
-			"  symkeep cluster trust add --issuer https://agent.buildkite.com --claim organization_id=ORG --claim pipeline_id=PIPELINE --product app --server https://symbols:8480",
+		Short: "grant access to a project's CI jobs or to SSO users",
+		Long: "Grant access to CI jobs or users whose OpenID Connect token matches the issuer, the audience and\n" +
+			"all the claims that you specify. If several rules match, their permissions are combined. LABEL is\n" +
+			"an optional description, such as the project name.\n\n" +
+			"A project's rule also matches its pull request jobs. On GitHub, add --claim event_name=push and\n" +
+			"--claim ref=refs/heads/main to accept only pushes to main. On GitLab, add --claim\n" +
+			"ref_protected=true to accept only protected branches.\n\n" +
+			"For single sign-on, set --audience to the client ID. A rule with --claim email=ADDRESS\n" +
+			"automatically requires email_verified=true as well.",
+		Example: "  symkeep cluster trust add --github 123456789 --product app acme/app\n" +
+			"  symkeep cluster trust add --gitlab 4711 --issuer https://gitlab.example.org --product app\n" +
+			"  symkeep cluster trust add --issuer https://agent.buildkite.com --claim organization_id=ORG --claim pipeline_id=PIPELINE --product app\n" +
+			"  symkeep cluster trust add --issuer https://sso.example.org --audience symkeep-web --claim groups=developers --role reader",
 		Args: ops.Args(0, 1, "at most one LABEL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			rule, err := flags.parse(cmd.Flags())
@@ -119,7 +122,7 @@ func trustAdd(env ops.Env) *cobra.Command {
 			rule.Label = strings.Join(args, "")
 			added, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).AddJobRule, rule)
 			if err == nil && rule.NoSources && !added.NoSources {
-				err = fmt.Errorf("the node is too old for --no-sources, so rule %s allows sources: remove it, and upgrade the node", added.ID)
+				err = fmt.Errorf("the node is too old to support --no-sources, so rule %s allows access to source files: remove it and upgrade the node", added.ID)
 			}
 			return r.printJobRules(env, []api.JobRule{added}, err)
 		},
@@ -134,8 +137,8 @@ func trustList(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "list",
-		Short:   "list the rules for CI jobs",
-		Example: "  symkeep cluster trust list --server https://symbols:8480",
+		Short:   "list the trust rules for CI jobs and SSO users",
+		Example: "  symkeep cluster trust list",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).JobRules)
@@ -149,11 +152,12 @@ func trustList(env ops.Env) *cobra.Command {
 func trustRemove(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
-		Use:     "remove ID",
-		Short:   "remove a rule for CI jobs",
-		Long:    "Removes a rule. Jobs that already have a token of the cluster can use it for up to an hour.",
-		Example: "  symkeep cluster trust remove 3fa90c11d2e4 --server https://symbols:8480",
-		Args:    ops.Args(1, 1, "the ID of a rule"),
+		Use:   "remove ID",
+		Short: "remove a trust rule",
+		Long: "Remove a trust rule so that it accepts no new logins. CI jobs that have already received a\n" +
+			"cluster token can keep using it for up to an hour.",
+		Example: "  symkeep cluster trust remove 3fa90c11d2e4",
+		Args:    ops.Args(1, 1, "one rule ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			removed, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).RemoveJobRule, api.RemoveJobRuleRequest{ID: args[0]})
 			return r.printJobRules(env, []api.JobRule{removed}, err)

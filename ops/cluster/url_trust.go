@@ -43,8 +43,8 @@ func (r *remote) warnOfURL(ctx context.Context, env ops.Env, address string) {
 		return
 	}
 	if why := distrust(ctx, u, s, nil); why != "" {
-		render.Wrap(env.Stderr, "warning: ", "the page Connect now gives this address to debuggers, but "+why+
-			". Use a certificate that their machines trust, in a proxy or with --tls-cert")
+		render.Wrap(env.Stderr, "warning: ", "the Connect page now gives this address to debuggers, but "+why+
+			". Install a certificate that their machines trust, either on a reverse proxy or with --tls-cert")
 	}
 }
 
@@ -59,22 +59,22 @@ func (r *remote) loginWarning(s api.ClientSettings) string {
 		return ""
 	}
 	if !strings.HasPrefix(address, "https:") {
-		return "links and commands in notifications need a login, which is not safe over http: set a URL with https"
+		return "links and commands in notifications require a login, which is not safe over http: set an https URL"
 	}
-	return "commands in notifications now use " + address + ". A login is valid only for the addresses that it lists, so include this one in `symkeep login`"
+	return "commands in notifications now use " + address + ". A saved login applies only to the addresses it was created for, so include this one when you run `symkeep login`"
 }
 
 // distrust returns why debuggers would refuse an https address, or "". It connects to the address only if that has the host of a node or
 // of the server of this command, or if an operator gave the nodes a certificate. roots is nil for the authorities of the system.
 func distrust(ctx context.Context, u *url.URL, s api.ClientSettings, roots *x509.CertPool) string {
-	const own = "they do not trust the cluster's own certificate until ca.crt is installed on each machine"
+	const own = "they will not trust the cluster's self-signed certificate until ca.crt is installed on each machine"
 	known := catalog.IsLoopback(u.Hostname()) || slices.ContainsFunc(s.Nodes, func(node string) bool {
 		return strings.EqualFold((&url.URL{Host: node}).Hostname(), u.Hostname())
 	})
 	switch {
 	case known || s.Certificate == api.CertificateGiven:
 	case s.Certificate == api.CertificateOwn:
-		return own + ", so it works only if a proxy there has another certificate"
+		return own + ", so the address works only if it belongs to a proxy with a different certificate"
 	default:
 		return "" // the nodes have no HTTPS, so it belongs to a proxy
 	}
@@ -86,7 +86,7 @@ func distrust(ctx context.Context, u *url.URL, s api.ClientSettings, roots *x509
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Sprintf("this machine does not trust its certificate (%v)", err)
 	case err != nil:
-		return fmt.Sprintf("this machine gets no certificate from it (%v)", err)
+		return fmt.Sprintf("this machine could not retrieve its certificate (%v)", err)
 	}
 	return ""
 }

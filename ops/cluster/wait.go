@@ -20,21 +20,22 @@ func waitCommand(env ops.Env) *cobra.Command {
 	var timeout ops.Timeout
 	c := &cobra.Command{
 		Use:   "wait",
-		Short: "wait until the cluster is healthy or has a leader; exit status 4 after --timeout",
-		Long: "Waits until one of the servers reports that the cluster is healthy, or meets the conditions of\n" +
-			"the flags. Then the command prints the state of the cluster. Until then it prints to standard\n" +
-			"error which conditions are not met. It also waits for servers that are down. After --timeout,\n" +
-			"the exit status is 4.",
-		Example: "  symkeep cluster wait --healthy --server https://symbols:8480\n" +
+		Short: "wait until the cluster is healthy or has a leader",
+		Long: "Wait for the cluster to become ready, for example in a deployment script. By default, the command\n" +
+			"waits until a server reports that the cluster is healthy, then prints the status. Use --leader or\n" +
+			"--nodes to wait for other conditions.\n\n" +
+			"Unmet conditions are reported on standard error, and unreachable servers are retried. The exit\n" +
+			"status is 4 if --timeout expires.",
+		Example: "  symkeep cluster wait --healthy\n" +
 			"  symkeep cluster wait --healthy --nodes 3 --timeout 2m --server http://a:8480,http://b:8480\n" +
-			"  symkeep cluster wait --leader --server https://symbols:8480",
+			"  symkeep cluster wait --leader",
 		Args: ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := timeout.Check(); err != nil {
 				return err
 			}
 			if g.nodes < 0 {
-				return ops.Usage("--nodes %d, wanted 1 or more", g.nodes)
+				return ops.Usage("invalid --nodes %d: expected 1 or more", g.nodes)
 			}
 			g.healthy = g.healthy || !g.leader && g.nodes == 0
 			return r.wait(cmd.Context(), env, g, &timeout)
@@ -43,9 +44,9 @@ func waitCommand(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	timeout.Add(c.Flags(), 5*time.Minute)
 	f := c.Flags()
-	f.BoolVar(&g.healthy, "healthy", false, "wait until every member has its final role and every blob has all its copies; the default")
+	f.BoolVar(&g.healthy, "healthy", false, "wait until every member has its final role and all blobs are fully replicated (the default condition)")
 	f.BoolVar(&g.leader, "leader", false, "wait until there is a leader")
-	f.IntVar(&g.nodes, "nodes", 0, "wait until there are `N` members and all are alive; 0 for any number")
+	f.IntVar(&g.nodes, "nodes", 0, "wait until there are exactly `N` members and all of them are running")
 	return c
 }
 
@@ -63,7 +64,7 @@ func (g goal) lacks(st api.ClusterStatus) []string {
 	}
 	if g.nodes > 0 {
 		if len(st.Nodes) != g.nodes {
-			why = append(why, fmt.Sprintf("%s, wanted %d", render.Count(len(st.Nodes), "member"), g.nodes))
+			why = append(why, fmt.Sprintf("%s, expected %d", render.Count(len(st.Nodes), "member"), g.nodes))
 		}
 		for _, n := range st.Nodes {
 			if !n.Running() && !g.healthy { // otherwise st.Reasons has it

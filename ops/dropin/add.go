@@ -53,7 +53,7 @@ func (r *run) add(ctx context.Context, o options) error {
 	if c.Errors > 0 && result.Verdict != catalog.Failed {
 		cfg.Policy = catalog.PolicyOf(result.Policy)
 		if err := r.recordFailure(ctx, cfg, left.sorted()); err != nil {
-			return &ops.ExitError{Code: ops.ExitFailure, Err: fmt.Errorf("nobody is notified of the errors: %w", err)}
+			return &ops.ExitError{Code: ops.ExitFailure, Err: fmt.Errorf("could not record the errors, so no notifications will be sent: %w", err)}
 		}
 	}
 	switch {

@@ -35,24 +35,25 @@ func CommandWithLabeler(env ops.Env, label Labeler) *cobra.Command {
 	r := run{env: env, label: label}
 	c := &cobra.Command{
 		Use:   "symstore add|query|del OPTION...",
-		Short: "replace symstore.exe in a build script",
-		Long: "Accepts the options of symstore.exe, with / or - and in any letter case, but pushes to a\n" +
-			"cluster instead of a folder:\n\n" +
+		Short: "use symkeep as a drop-in replacement for symstore.exe",
+		Long: "Push to a cluster from build scripts that were written for symstore.exe. The command accepts the\n" +
+			"same options, which are case-insensitive and can start with / or -. If you rename the executable\n" +
+			"to symstore.exe, it runs this command automatically.\n\n" +
 			"  add   [/r] /f FILE /s STORE /t PRODUCT [/v VERSION] [/c COMMENT] [/o] [/d LOG]\n" +
-			"  add   [/r] /f FILE /x INDEX [/g SHARE] [/a]           write a list of files\n" +
-			"  add   /y INDEX [/g SHARE] /s STORE /t PRODUCT ...     push the files of a list\n" +
-			"  query [/r] /f FILE /s STORE                           exit status 1 if a file is not served\n" +
-			"  del   /i ID /s STORE                                  ID from the output of add, or of a package\n\n" +
-			"FILE is a file, a folder, a name with wildcards, or @LIST with one of them per line. The\n" +
-			"command uses the cluster at --server, unless STORE is a URL, or --store maps STORE to\n" +
+			"  add   [/r] /f FILE /x INDEX [/g SHARE] [/a]         write an index file\n" +
+			"  add   /y INDEX [/g SHARE] /s STORE /t PRODUCT ...   push the files listed in an index file\n" +
+			"  query [/r] /f FILE /s STORE                         exit with status 1 if a file is not served\n" +
+			"  del   /i ID /s STORE                                delete by transaction ID or package ID\n\n" +
+			"FILE can be a file, a directory, a wildcard pattern, or @LIST to read one of these per line from\n" +
+			"a file. The command uses the cluster at --server, unless STORE is a URL or --store maps it to\n" +
 			"another cluster.\n\n" +
-			"add ignores other files than symbol files. It opens archives only if FILE has their extension.\n" +
-			"If a symbol file is damaged, add stores the others, records a failed package, and exits with 1.\n\n" +
-			"/z pub or /z pri stores only public or only private PDBs. /h pub skips a private PDB if the\n" +
-			"public PDB is stored.\n\n" +
-			"/compress, /3, /k, /l, /m, /p, /q, -:MSG, -:REL, -:NOREFS and -:NOFORCECOPY have no effect,\n" +
-			"because the cluster always stores the files themselves, and compresses them.\n\n" +
-			"If you rename the program to symstore.exe, it is this command.",
+			"The add command ignores everything except symbol files, and extracts archives only if FILE\n" +
+			"includes their extension. If a symbol file is corrupt, it stores the others, records a failed\n" +
+			"package and exits with status 1.\n\n" +
+			"Use /z pub or /z pri to store only public or only private PDBs. With /h pub, a private PDB is\n" +
+			"skipped if its public version is already stored.\n\n" +
+			"The options /compress, /3, /k, /l, /m, /p, /q, -:MSG, -:REL, -:NOREFS and -:NOFORCECOPY are\n" +
+			"accepted but ignored, because the cluster always stores a compressed copy of each file.",
 		Example: "  symkeep symstore add /r /f 'build\\*.*' /s '\\\\server\\symbols' /t app /v 1.2.3 /c 'nightly build'\n" +
 			"  symkeep symstore del /i 0000000096 /s '\\\\server\\symbols'",
 		DisableFlagParsing: true,
@@ -75,8 +76,8 @@ func CommandWithLabeler(env ops.Env, label Labeler) *cobra.Command {
 	}
 	f := c.Flags()
 	r.servers.Add(f)
-	f.StringArrayVar(&r.stores, "store", nil, "`STORE=URL[,URL]`: use the cluster at URL if /s is STORE, such as \\\\server\\symbols; may be repeated")
-	f.BoolVar(&r.json, "json", false, "print one JSON object instead of the lines of symstore.exe")
+	f.StringArrayVar(&r.stores, "store", nil, "map a /s path such as \\\\server\\symbols to a cluster, as `STORE=URL[,URL]`; may be repeated")
+	f.BoolVar(&r.json, "json", false, "print one JSON object instead of symstore.exe-style output")
 	f.BoolVar(&r.help, "help", false, "help for symstore")
 	return c
 }
@@ -130,7 +131,7 @@ func (r *run) choose(f *pflag.FlagSet, store string) error {
 	for _, entry := range r.stores {
 		from, to, found := strings.Cut(entry, "=")
 		if !found || from == "" || to == "" {
-			return ops.Usage("--store %q, wanted STORE=URL", entry)
+			return ops.Usage("invalid --store %q: expected STORE=URL", entry)
 		}
 		if folded(from) == folded(store) {
 			urls = to
@@ -140,7 +141,7 @@ func (r *run) choose(f *pflag.FlagSet, store string) error {
 		return f.Lookup("server").Value.(pflag.SliceValue).Replace(strings.Split(urls, ","))
 	}
 	if r.servers.Given() == 0 {
-		return ops.Usage("/s %s belongs to no cluster: set SYMKEEP_SERVER to the URL of a node, or pass --store '%[1]s=URL'", store)
+		return ops.Usage("/s %s is not mapped to a cluster: set SYMKEEP_SERVER to the URL of a node, or pass --store '%[1]s=URL'", store)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (r *run) recordFailure(ctx context.Context, cfg agent.Config, left []fileEr
 		cfg.Files = append(cfg.Files, agent.GivenFile{Path: name, Local: standIn.Name(), Explicit: true})
 		reasons = append(reasons, render.CleanLine(f.String()))
 	}
-	comment := "A zero byte stands for each file that could not be sent. " + strings.Join(reasons, "; ")
+	comment := "Files that could not be uploaded were replaced with one-byte placeholders. " + strings.Join(reasons, "; ")
 	cfg.Comment = strings.ToValidUTF8(comment[:min(len(comment), catalog.MaxComment)], "")
 	_, err = agent.Push(ctx, cfg, servers, &leftOut{})
 	return err

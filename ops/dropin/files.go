@@ -66,7 +66,7 @@ func eachLine(file string, f func(string) error) error {
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return &ops.ExitError{Code: ops.ExitUsage, Err: fmt.Errorf("%s line %d: longer than the limit of %d bytes, wanted one entry on each line", file, no, bufio.MaxScanTokenSize)}
+		return &ops.ExitError{Code: ops.ExitUsage, Err: fmt.Errorf("%s line %d: longer than the limit of %d bytes, expected one entry per line", file, no, bufio.MaxScanTokenSize)}
 	}
 	return lines.Err()
 }
@@ -113,7 +113,7 @@ func (f *finder) add(text string) error {
 		if errors.Is(err, fs.ErrPermission) {
 			return err
 		}
-		return ops.Usage("/f %s: there is no folder %s", text, dir)
+		return ops.Usage("/f %s: directory %s does not exist", text, dir)
 	}
 	f.linked = nil
 	matches, err := f.search(dir, "", newMatcher(pattern), []fs.FileInfo{root})

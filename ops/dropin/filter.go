@@ -49,7 +49,7 @@ func (r *run) symbolFiles(ctx context.Context, o options, found []agent.GivenFil
 		case validate.Opened(path.Base(f.Path), id) && r.askedFor[symid.Lower(path.Ext(f.Path))] && o.only == "": // /z cannot select inside it
 		case !c.isSymbolFile(ctx, size):
 			if validate.Opened(path.Base(f.Path), id) {
-				r.note("Skipping file %s - an archive, which is opened only if /f has its extension.", f.Local)
+				r.note("Skipping file %s - archives are extracted only if /f includes their extension.", f.Local)
 			} else if o.verbose {
 				r.note("Skipping file %s - not a known file type.", f.Local)
 			}
@@ -137,7 +137,7 @@ func (r *run) preferPublic(ctx context.Context, files []candidate) (kept []candi
 				r.note("Skipping file %s - the public PDB has priority.", f.Local)
 				continue
 			case f.visibility == public && served == private:
-				r.note("Debuggers get the private PDB in place of %s until its package is deleted: see `symkeep find %[1]s`", f.Local)
+				r.note("Debuggers will receive the private PDB instead of %s until its package is deleted: see `symkeep find %[1]s`", f.Local)
 			}
 		}
 		kept = append(kept, f)

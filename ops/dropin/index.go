@@ -33,7 +33,7 @@ func (r *run) index(ctx context.Context, o options) error {
 				line, err = filepath.Rel(share, line)
 			}
 			if err != nil || !filepath.IsLocal(line) {
-				return ops.Usage("/g %s: %s is not in this folder", o.share, f.Local)
+				return ops.Usage("/g %s: %s is not in this directory", o.share, f.Local)
 			}
 		}
 		fmt.Fprintln(&text, line)

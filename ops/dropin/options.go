@@ -70,7 +70,7 @@ func parse(args []string, flags *pflag.FlagSet) (o options, err error) {
 		case slices.Contains([]string{"add", "query", "del"}, strings.ToLower(arg)):
 			o.verb, args = strings.ToLower(arg), args[1:]
 		default:
-			err = ops.Usage("unknown command %q, wanted add, query or del", arg)
+			err = ops.Usage("unknown command %q: expected add, query or del", arg)
 		}
 	}
 	o.only, o.prefer = strings.ToLower(o.only), strings.ToLower(o.prefer)
@@ -106,7 +106,7 @@ func takeFlag(args []string, flags *pflag.FlagSet) ([]string, error) {
 func (o *options) take(args []string) ([]string, error) {
 	arg, rest := args[0], args[1:]
 	if len(arg) < 2 || arg[0] != '/' && arg[0] != '-' {
-		return nil, ops.Usage("unexpected argument %q, wanted an option such as /f: put values with spaces in quotes", arg)
+		return nil, ops.Usage("unexpected argument %q: expected an option such as /f; put quotes around values that contain spaces", arg)
 	}
 	name := strings.ToLower(arg[1:])
 	if name == "compress" { // files are always stored compressed
@@ -124,11 +124,11 @@ func (o *options) take(args []string) ([]string, error) {
 	case text == nil:
 		return nil, ops.Usage("unknown option %s", arg)
 	case len(rest) == 0:
-		return nil, ops.Usage("option %s has no value", arg)
+		return nil, ops.Usage("option %s requires a value", arg)
 	case (name == "z" || name == "h") && !strings.EqualFold(rest[0], public) && !strings.EqualFold(rest[0], private):
-		return nil, ops.Usage("option %s has the value %q, wanted pub or pri", arg, rest[0])
+		return nil, ops.Usage("option %s has the invalid value %q: expected pub or pri", arg, rest[0])
 	case name == "f" && strings.TrimSpace(rest[0]) == "":
-		return nil, ops.Usage("option %s is empty, wanted a file or folder", arg)
+		return nil, ops.Usage("option %s is empty: expected a file or directory", arg)
 	}
 	*text = rest[0]
 	return rest[1:], nil
@@ -144,7 +144,7 @@ func (o *options) check() error {
 	}
 	switch o.verb {
 	case "":
-		return ops.Usage("no command given, wanted add, query or del")
+		return ops.Usage("no command given: expected add, query or del")
 	case "add":
 		need("/f", len(o.files) > 0 || o.fromIndex != "")
 		need("/s", o.store != "" || o.toIndex != "")

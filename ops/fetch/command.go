@@ -25,35 +25,39 @@ func Command(env ops.Env) *cobra.Command {
 	o := options{env: env}
 	c := &cobra.Command{
 		Use:   "fetch [FILE|FOLDER|KEY|ID|-]... -o DIR",
-		Short: "download the symbols of dumps, profiles or programs into a folder, or a whole version",
-		Long: "Downloads symbols into a folder that debuggers and profilers can use without a network. It prints\n" +
-			"their settings, and a whole command for each tool that fits. Files of upstreams are included.\n\n" +
-			"It takes what find and symbolicate take, also compressed, in archives or from standard input (-):\n" +
-			"dumps, crash reports, logs, keys and ids. It also takes perf.data, profiles of pprof, and lists of\n" +
-			"build ids. It fetches the image and the debug information of each module, with dwz and .dwp files.\n" +
-			"For a program or library it fetches the debug information of this file only. An argument may be a\n" +
-			"pattern in quotes, such as 'bin/**/*.dll'. The token may be a token for debuggers.\n\n" +
-			"With only --product and --version, it downloads all files of the good packages of that version,\n" +
-			"including sources. `symkeep import DIR` reads them again. This needs a token for the API.\n\n" +
-			"A second run fetches only what is missing, and continues cut downloads. DIR may hold many builds.\n\n" +
-			"The exit status is 0 if all modules or packages are complete. It is 4 if another run may get more.\n" +
-			"If the server does not have a file, or an input cannot be read, it is 1.",
-		Example: "  symkeep fetch crash.dmp -o symbols --server https://symbols:8480\n" +
-			"  symkeep fetch core.1234.zst --sources -o symbols --server https://symbols:8480\n" +
-			"  symkeep fetch perf.data -o symbols --server https://symbols:8480\n" +
-			"  symkeep fetch /opt/app -o symbols --json --server https://symbols:8480\n" +
-			"  symkeep fetch --product app --version 1.2.3 -o release --server https://symbols:8480",
+		Short: "download symbols for offline debugging, or export a release",
+		Long: "Download the symbols needed for a crash dump, profile or binary into a directory, so that you can\n" +
+			"debug offline. Files from upstream servers are included. The command then prints the settings and\n" +
+			"command lines for the relevant debuggers and profilers.\n\n" +
+			"You can pass crash dumps, crash reports, logs, keys, IDs, perf.data files, pprof profiles and\n" +
+			"lists of build IDs. Inputs can be compressed, inside archives, or read from standard input (-).\n" +
+			"Quoted patterns such as 'bin/**/*.dll' also work.\n\n" +
+			"For each module, the command downloads the binary and its debug info, including dwz and .dwp\n" +
+			"files. If you pass an executable or library, it downloads only that file's debug info. A debugger\n" +
+			"token is sufficient.\n\n" +
+			"To export a release, pass --product and --version without any inputs. This downloads every file\n" +
+			"in the version's good packages, including sources, and requires API access. Use\n" +
+			"`symkeep import DIR` to load the result into another cluster.\n\n" +
+			"Running the command again skips existing files and resumes interrupted downloads. One directory\n" +
+			"can hold symbols for many builds.\n\n" +
+			"The exit status is 0 if everything was downloaded, 4 if a retry may help, and 1 if a file is not\n" +
+			"on the server or an input is unreadable.",
+		Example: "  symkeep fetch crash.dmp -o symbols\n" +
+			"  symkeep fetch core.1234.zst --sources -o symbols\n" +
+			"  symkeep fetch perf.data -o symbols\n" +
+			"  symkeep fetch /opt/app -o symbols --json\n" +
+			"  symkeep fetch --product app --version 1.2.3 -o release",
 		Args: ops.Args(0, -1, ""),
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args) },
 	}
 	o.servers.Add(c.Flags())
 	o.servers.AllowDebuggerToken()
 	ops.JSONFlag(c.Flags(), &o.json)
-	c.Flags().StringVarP(&o.dir, "output", "o", "", "folder `DIR` for the symbols; it is created if it does not exist")
-	c.Flags().DurationVar(&o.timeout, "timeout", 30*time.Minute, "how long to wait for a file that the server still downloads from an upstream; 0 for no limit")
-	c.Flags().BoolVar(&o.sources, "sources", false, "also download the source files that the debug information names")
-	c.Flags().StringVar(&o.product, "product", "", "`PRODUCT` to download, or that a backtrace without ids comes from")
-	c.Flags().StringVar(&o.version, "version", "", "`VERSION` of that product; * stands for any text")
+	c.Flags().StringVarP(&o.dir, "output", "o", "", "save the files in `DIR`, creating it if necessary (required)")
+	c.Flags().DurationVar(&o.timeout, "timeout", 30*time.Minute, "how long to wait while the server downloads a file from an upstream; 0 for no limit")
+	c.Flags().BoolVar(&o.sources, "sources", false, "also download the source files referenced by the debug info")
+	c.Flags().StringVar(&o.product, "product", "", "export this `PRODUCT`, or use it to resolve a stack trace without build IDs")
+	c.Flags().StringVar(&o.version, "version", "", "select this `VERSION` of the product; * is a wildcard")
 	for _, name := range []string{"sources", "product", "version"} { // the environment has them for pushes
 		c.Flags().SetAnnotation(name, ops.OnlyTyped, []string{"true"})
 	}
@@ -75,13 +79,13 @@ type options struct {
 func (o *options) run(ctx context.Context, args []string) error {
 	switch {
 	case (o.product == "") != (o.version == ""):
-		return ops.Usage("only one of --product and --version, wanted both: --version '*' selects all versions")
+		return ops.Usage("--product and --version must be used together: pass --version '*' to select all versions")
 	case len(args) == 0 && o.product == "":
-		return ops.Usage("nothing to fetch, wanted dumps, profiles, programs, folders or ids, or --product and --version")
+		return ops.Usage("nothing to fetch: pass crash dumps, profiles, binaries, directories or IDs, or use --product and --version")
 	case o.dir == "":
-		return ops.Usage("no folder for the symbols, wanted -o DIR")
+		return ops.Usage("no output directory given: pass -o DIR")
 	case o.timeout < 0:
-		return ops.Usage("--timeout %s, wanted 0 or more", o.timeout)
+		return ops.Usage("invalid --timeout %s: expected 0 or more", o.timeout)
 	}
 	clients, err := o.servers.Dial()
 	if err != nil {

@@ -117,12 +117,12 @@ func (d *transfer) read(resp *http.Response, body io.Reader) error {
 
 // check refuses a mix of two files, the login page of a proxy and similar answers, because later runs would not replace them.
 func (d *transfer) check(resp *http.Response, want catalog.Digest) error {
-	foreign := fmt.Errorf("the answer is no symbol file, so a proxy may have sent it: %w", catalog.ErrUnavailable)
+	foreign := fmt.Errorf("the response is not a symbol file and may have come from a proxy: %w", catalog.ErrUnavailable)
 	switch {
 	case !want.IsZero():
 		got, err := digestOf(io.NewSectionReader(d.File, 0, d.size))
 		if err == nil && got != want {
-			err = api.BrokenDownload(fmt.Errorf("SHA-256 %s, wanted %s", got, want))
+			err = api.BrokenDownload(fmt.Errorf("SHA-256 is %s, expected %s", got, want))
 		}
 		return err
 	case resp.StatusCode != http.StatusOK, d.size == 0:

@@ -37,7 +37,7 @@ type fatalError struct{ error }
 // Unwrap returns the cause.
 func (e *fatalError) Unwrap() error { return e.error }
 
-var errName = errors.New("its name or id cannot be the name of a file")
+var errName = errors.New("its name or ID is not a valid file name")
 
 // get returns a key whose file is in the folder. It downloads the file if the folder has none, or only a stripped one.
 func (f *fetcher) get(ctx context.Context, r request) (symid.Key, error) {

@@ -97,7 +97,7 @@ func openFolder(dir string) (*folder, error) {
 	}
 	f := &folder{root}
 	if err := os.MkdirAll(f.path(partialDir), 0o777); err != nil {
-		return nil, fmt.Errorf("folder for the symbols: %w", err)
+		return nil, fmt.Errorf("output directory: %w", err)
 	}
 	entries, _ := os.ReadDir(f.path(partialDir))
 	for _, e := range entries {

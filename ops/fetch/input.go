@@ -49,7 +49,7 @@ type subject struct {
 const maxCommands = 10
 
 // errNoModule says that a file names no module. Folders have many such files.
-var errNoModule = errors.New("wanted a dump, a crash report, a profile, a program, or a log with keys or build ids")
+var errNoModule = errors.New("expected a crash dump, crash report, profile, binary, or a log containing keys or build IDs")
 
 // A reader fills an input, with the readers of find and symbolicate.
 type reader struct {
@@ -75,7 +75,7 @@ func (o *options) readInput(ctx context.Context, args []string) (*input, error) 
 		}
 		found := len(r.subjects)+len(r.unread)+len(r.loose.modules) > before
 		if !found && len(r.spare) == 0 {
-			return nil, ops.Usage("%s: no dump, program or library found", arg)
+			return nil, ops.Usage("%s: no crash dump, executable or library found", arg)
 		}
 		for _, s := range r.spare {
 			if found {
@@ -103,7 +103,7 @@ func (r *reader) readArgument(ctx context.Context, arg string) error {
 	files := inputs.List([]string{arg})
 	if err != nil && len(files) == 1 && files[0].Err != nil {
 		if r.addKeys(pastedQueries(arg)); len(r.loose.modules) == 0 {
-			return ops.Usage("%s: %v, and neither a key nor an id in hex", r.loose.name, access.Redact(files[0].Err.Error()))
+			return ops.Usage("%s: %v, and it is not a valid key or hexadecimal ID", r.loose.name, access.Redact(files[0].Err.Error()))
 		}
 		return nil
 	}

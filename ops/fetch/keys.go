@@ -50,9 +50,9 @@ func programModules(f *file) (modules []*module) {
 	}
 	switch {
 	case f.Kind == catalog.KindPE:
-		modules = []*module{{Name: name, program: f, debug: f.pdbKeys(), problem: "it names no PDB"}}
+		modules = []*module{{Name: name, program: f, debug: f.pdbKeys(), problem: "it does not reference a PDB"}}
 	case len(modules) == 0:
-		modules = []*module{{Name: name, program: f, problem: "it has no build id"}}
+		modules = []*module{{Name: name, program: f, problem: "it has no build ID"}}
 	}
 	return modules
 }
@@ -84,7 +84,7 @@ func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 	return modules
 }
 
-const noID = "the text has no id of it: name its build with --product and --version"
+const noID = "the input contains no ID for it: select the build with --product and --version"
 
 // stemOf is equal for the names of an image, of its debug file, and of its module in a backtrace.
 func stemOf(name string) string {
@@ -133,7 +133,7 @@ func queryModule(from api.FindQuery) *module {
 		m.addKeys(q.Keys...)
 		return m
 	}
-	m.Name, m.bare, m.problem = cmp.Or(m.Name, from.Q), from.Q, "no name is known for this id: give the whole key, such as app.pdb/ID/app.pdb"
+	m.Name, m.bare, m.problem = cmp.Or(m.Name, from.Q), from.Q, "the file name for this ID is unknown: pass the full key, such as app.pdb/ID/app.pdb"
 	if len(q.Keys) > 0 {
 		id := symid.BuildID(q.Keys[0].ID)
 		m.image, m.debug = []symid.Key{symid.BuildIDKey(id, symid.Executable, "")}, []symid.Key{symid.BuildIDKey(id, symid.Debuginfo, "")}

@@ -302,7 +302,7 @@ func lackOf(as role, err error) lack {
 	case errors.Is(err, api.ErrUpstreamDown):
 		return lack{Role: as, Reason: "not on the server, and an upstream is down", Retry: true}
 	case as == roleSource && errors.Is(err, api.ErrRefused):
-		return lack{Role: as, Reason: "they need a token that may read sources"}
+		return lack{Role: as, Reason: "a token with access to source files is required"}
 	case errors.Is(err, catalog.ErrNotFound):
 		return lack{Role: as, Reason: "not on the server"}
 	}

@@ -39,7 +39,7 @@ func (o *options) findRelease(ctx context.Context) (r release, _ error) {
 		}
 	}
 	if slices.Reverse(r.good); len(r.good) == 0 {
-		return r, fmt.Errorf("product %q has no good package of version %q: see `symkeep package list`", o.product, o.version)
+		return r, fmt.Errorf("product %q has no good package for version %q: see `symkeep package list`", o.product, o.version)
 	}
 	return r, nil
 }
@@ -95,7 +95,7 @@ func (o *options) identify(ctx context.Context, in *input) (*input, error) {
 			case m.problem != noID:
 				modules = append(modules, m)
 			case builds == nil:
-				modules = append(modules, &module{Name: m.Name, System: m.System, problem: "this version has no file of that name"})
+				modules = append(modules, &module{Name: m.Name, System: m.System, problem: "this version contains no file with that name"})
 			default:
 				modules = append(modules, builds...)
 			}
@@ -233,7 +233,7 @@ func (o *options) printRelease(results []packageResult, f *fetcher) (err error) 
 	} else if err = render.Table(w, rows); err == nil {
 		_, err = fmt.Fprintf(w, "\n%s of %s complete; downloaded %s, %s\n", render.Number(s.Complete), render.Count(s.Packages, "package"),
 			render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
-		fmt.Fprintln(o.env.Stderr, "note: if you import this folder into another cluster, the following is left behind:")
+		fmt.Fprintln(o.env.Stderr, "note: importing this directory into another cluster will not restore:")
 		for _, item := range s.LeftBehind {
 			render.Wrap(o.env.Stderr, "  - ", item)
 		}
@@ -247,7 +247,7 @@ func (o *options) printRelease(results []packageResult, f *fetcher) (err error) 
 func (r packageResult) outcome() (text string, code int) {
 	switch {
 	case r.State == catalog.StateFailed:
-		return "skipped, because it has failed", ops.ExitOK
+		return "skipped, because it failed validation", ops.ExitOK
 	case r.State == catalog.StateStuck:
 		return "skipped, because it is stuck: see `symkeep package show`", ops.ExitFailure
 	case r.State != catalog.StateGood:
@@ -256,7 +256,7 @@ func (r packageResult) outcome() (text string, code int) {
 		return render.Count(r.Files, "file"), ops.ExitOK
 	}
 	first := slices.Min(slices.Collect(maps.Keys(r.Missing)))
-	text = fmt.Sprintf("lacks %s of %s, such as %s: %s", render.Number(len(r.Missing)), render.Count(r.Files, "file"), first, r.Missing[first].Reason)
+	text = fmt.Sprintf("missing %s of %s, such as %s: %s", render.Number(len(r.Missing)), render.Count(r.Files, "file"), first, r.Missing[first].Reason)
 	for _, l := range r.Missing {
 		if l.Retry {
 			return text, ops.ExitUnavailable

@@ -90,15 +90,15 @@ func (r result) warnings() (all []string) {
 			all = append(all, fmt.Sprintf(format, render.FirstNames(slices.Compact(names))))
 		}
 	}
-	add(r.in.skipped, "skipped the logs and debug files %s: name them to fetch their keys")
-	add(noCommand, "too many files, so there is no command for %s: fetch one alone to get it")
-	add(noImage, "the folder lacks the image of %s, so lldb may take another build from this machine, and show false frames")
-	add(r.in.conflicts, "modules may have different source files at %s, so debuggers get none of them: they are in "+buildIDDir)
+	add(r.in.skipped, "skipped the logs and debug files %s: pass them explicitly to fetch their symbols")
+	add(noCommand, "too many inputs, so no debugger command is shown for %s: fetch a file on its own to see its command")
+	add(noImage, "the binary for %s is missing, so lldb may load a different build from this machine and show incorrect frames")
+	add(r.in.conflicts, "modules may use different versions of %s, so these sources are left out of the source tree: look for them in "+buildIDDir)
 	if root := r.folder.root; !tools.IsPrintable(root) || strings.ContainsRune(root, filepath.ListSeparator) {
-		all = append(all, "tools may split or misread the path "+root+": choose a folder without colons, semicolons and quotes")
+		all = append(all, "tools may split or misread the path "+root+": choose a path without colons, semicolons or quotes")
 	}
 	if r.lacksAllSources() {
-		all = append(all, "got no source file: the build must push with --sources, and your token must be allowed to read them")
+		all = append(all, "no source files were downloaded: the build must be pushed with --sources, and your token needs access to source files")
 	}
 	return all
 }
@@ -114,7 +114,7 @@ func (r result) writeSources(w io.Writer) {
 			}
 		}
 	}
-	text := fmt.Sprintf("sources: %s of the %s that debug information names", render.Number(sum.Stored), render.Count(sum.Named, "file"))
+	text := fmt.Sprintf("sources: %s of the %s referenced by the debug info", render.Number(sum.Stored), render.Count(sum.Named, "file"))
 	if len(without) > 0 {
 		text += "; none for " + render.CleanLine(render.FirstNames(without))
 	}
@@ -157,7 +157,7 @@ func (r result) writeText(w io.Writer, s summary, lacking []*module) error {
 	case slices.ContainsFunc(lacking, (*module).mayRetry):
 		text += "\nnext: run the command again to retry the failed downloads"
 	case len(lacking) > 0:
-		text += "\nnext: `symkeep find FILE` says why the server lacks the symbols of a dump or program"
+		text += "\nnext: run `symkeep find FILE` to see why the symbols are missing"
 	}
 	_, last := fmt.Fprintln(w, text)
 	return cmp.Or(err, last)

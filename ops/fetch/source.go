@@ -133,7 +133,7 @@ func (s *source) ask(ctx context.Context, c call) (err error) {
 		case errors.Is(err, api.ErrRefused):
 			return &fatalError{err}
 		case late && s.patience > 0 && time.Since(begun) >= s.patience:
-			return fmt.Errorf("the server still waits for an upstream after %s: %w", render.Duration(s.patience), catalog.ErrUnavailable)
+			return fmt.Errorf("the server is still waiting for an upstream after %s: %w", render.Duration(s.patience), catalog.ErrUnavailable)
 		case late:
 			defer s.progress.await(c.route)()
 			continue
@@ -188,7 +188,7 @@ func (s *source) choose(ctx context.Context, from, count int) error {
 			s.current.Store(int32(i))
 			return nil
 		case errors.Is(err, context.DeadlineExceeded):
-			err = fmt.Errorf("%s: no answer for %s: %w", c.Base(), ops.AnswerTimeout, catalog.ErrUnavailable)
+			err = fmt.Errorf("%s: no response for %s: %w", c.Base(), ops.AnswerTimeout, catalog.ErrUnavailable)
 		}
 		errs = append(errs, err)
 	}

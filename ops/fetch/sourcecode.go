@@ -167,7 +167,7 @@ func (f *fetcher) namedSources(m *module) (map[string]bool, error) {
 		m.addTraversedDirs(s.Path)
 		source := symid.CleanSource(s.Path)
 		if named[source] = named[source] || s.Path == s.Unit; len(named) > maxSources {
-			return fmt.Errorf("%s: names more than %d source files: fetch it without --sources", m.Name, maxSources)
+			return fmt.Errorf("%s: references more than %d source files: fetch it without --sources", m.Name, maxSources)
 		}
 		return nil
 	})

@@ -42,7 +42,7 @@ func subjectOf(arg string) (dumps.Subject, error) {
 	if err != nil && !isMissing(err) && strings.ContainsRune(arg, os.PathSeparator) {
 		return dumps.Subject{}, err
 	}
-	return dumps.Subject{}, ops.Usage("\"%s\": no such file, and neither a key (name/id/name, buildid/HEX/debuginfo) nor an id in hex", arg)
+	return dumps.Subject{}, ops.Usage("\"%s\": no such file, and it is not a valid key (name/id/name, buildid/HEX/debuginfo) or hexadecimal ID", arg)
 }
 
 // matching returns the files that a pattern names, as for push.
@@ -70,9 +70,9 @@ func subjectOfFiles(pattern string, files []walk.File) (all dumps.Subject, err e
 	}
 	switch {
 	case dumps > 0 && others > 0:
-		return all, ops.Usage("%s: matches dumps and other files, wanted files of one kind", pattern)
+		return all, ops.Usage("%s matches both crash dumps and other files: use a pattern that matches only one kind", pattern)
 	case dumps+others == 0:
-		return all, ops.Usage("%s: matches no file that has a key", pattern)
+		return all, ops.Usage("%s: none of the matching files contains a symbol key", pattern)
 	}
 	return all, nil
 }

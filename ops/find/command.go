@@ -23,36 +23,38 @@ func Command(env ops.Env) *cobra.Command {
 	f := search{env: env}
 	c := &cobra.Command{
 		Use:   "find KEY|ID|URL|FILE|DUMP|LOG|FOLDER...",
-		Short: "show which package serves a key, or why none does; exit status 1 if it is not served",
-		Long: "Shows which package serves a key, and which members have the file. If the key is not served, the\n" +
-			"command says why, and what to do. For example, no package ever had it, or the package failed,\n" +
-			"was deleted or has no verdict yet. It also lists similar files: another build of the file,\n" +
-			"another age, or the executable without its debug information.\n\n" +
-			"KEY is the path that a debugger requests. URL is a URL from the log of a debugger. ID is a build\n" +
-			"id, UUID, GUID, debug id or code id in hex. FILE is a local file, whose own keys are looked up.\n" +
-			"FILE, DUMP and LOG may be a pattern in quotes, such as 'build/**/*.pdb'. They may be compressed\n" +
-			"or in archives. For a folder, an archive or several files, the command prints one row per file.\n\n" +
-			"DUMP is a minidump, an ELF core dump, or a crash report of macOS or iOS (.ips, .crash) or a part\n" +
-			"of it. The command reads it on this machine. It prints a row for each module, and says which\n" +
-			"modules have no symbols. With --verbose or in a pipe, a row says whether image, debug information\n" +
-			"and Breakpad text are served. A debugger needs the first two, and minidump_stackwalk the third.\n\n" +
-			"LOG is the output of a debugger, such as WinDbg after !sym noisy, or of `eu-unstrip -n`. Each\n" +
-			"key and build id in it is looked up.\n\n" +
-			"Failed and deleted packages are on record for 14 days.\n\n" +
-			"The exit status is 0 if every key is served, or for a dump, everything that its modules need. It\n" +
-			"is 4 if something is missing, but the nodes that answered may not know the latest packages, for\n" +
-			"example because there is no leader. Otherwise it is 1.",
-		Example: "  symkeep find app.pdb/3249D99D0C4049318610F4E4FB0B69361/app.pdb --server https://symbols:8480\n" +
-			"  symkeep find 1a58ff734bb1f734df5c --server https://symbols:8480\n" +
-			"  symkeep find ./build/app.exe --server https://symbols:8480\n" +
-			"  symkeep find crash.dmp --missing --server https://symbols:8480\n" +
-			"  symkeep find core.1234 --json --server https://symbols:8480\n" +
-			"  symkeep find MyApp.ips --missing --server https://symbols:8480\n" +
-			"  symkeep find windbg.log --missing --server https://symbols:8480",
-		Args: ops.Args(1, -1, "one key or id, or files, dumps, logs and folders"),
+		Short: "check whether symbols are available, and explain why if they are not",
+		Long: "Find out why a debugger cannot load symbols. If the file is available, the command shows which\n" +
+			"package provides it and which nodes store it. Otherwise, it explains why and what to do, and\n" +
+			"lists near matches such as other builds of the same file.\n\n" +
+			"You can look up:\n" +
+			"  KEY     the path that a debugger requests, such as app.pdb/ID/app.pdb\n" +
+			"  ID      a build ID, UUID, GUID, debug ID or code ID in hexadecimal\n" +
+			"  URL     a URL copied from a debugger log\n" +
+			"  FILE    a local binary or symbol file\n" +
+			"  DUMP    a minidump, an ELF core dump, or all or part of an Apple crash report (.ips, .crash)\n" +
+			"  LOG     output containing keys or build IDs, such as from WinDbg's !sym noisy or eu-unstrip -n\n" +
+			"  FOLDER  a directory containing any of these files\n\n" +
+			"Files are read locally, and can be compressed or inside archives. Quoted patterns such as\n" +
+			"'build/**/*.pdb' also work. With several files, the output has one row per file.\n\n" +
+			"For a crash dump, the output has one row per module. With --verbose or when piped, it shows the\n" +
+			"status of the binary, the debug info and the Breakpad symbols separately. Debuggers need the\n" +
+			"first two, and minidump_stackwalk needs the third.\n\n" +
+			"The cluster remembers failed and deleted packages for 14 days.\n\n" +
+			"The exit status is 0 if everything is available and 1 if something is missing. It is 4 if\n" +
+			"something is missing but the result may be out of date, for example because the cluster has no\n" +
+			"leader.",
+		Example: "  symkeep find app.pdb/3249D99D0C4049318610F4E4FB0B69361/app.pdb\n" +
+			"  symkeep find 1a58ff734bb1f734df5c\n" +
+			"  symkeep find ./build/app.exe\n" +
+			"  symkeep find crash.dmp --missing\n" +
+			"  symkeep find core.1234 --json\n" +
+			"  symkeep find MyApp.ips --missing\n" +
+			"  symkeep find windbg.log --missing",
+		Args: ops.Args(1, -1, "one key or ID, or any number of files and directories"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("as") && f.as == "" { // as from an unset shell variable
-				return ops.Usage("--as is empty, wanted the id or label of a token")
+				return ops.Usage("--as is empty: expected a token ID or label")
 			}
 			if f.namesFiles(args) {
 				return f.runFiles(cmd.Context(), args)
@@ -71,10 +73,10 @@ func Command(env ops.Env) *cobra.Command {
 	}
 	f.servers.Add(c.Flags())
 	ops.JSONFlag(c.Flags(), &f.json)
-	c.Flags().StringVar(&f.as, "as", "", "answer as for the `TOKEN` with this id or label; only for operators")
+	c.Flags().StringVar(&f.as, "as", "", "show what another `TOKEN` would see, given its ID or label; requires the operator role")
 	c.Flags().SetAnnotation("as", ops.OnlyTyped, nil)
-	c.Flags().BoolVar(&f.missing, "missing", false, "list only keys that are not served, and modules that lack something")
-	c.Flags().BoolVar(&f.verbose, "verbose", false, "for a dump, list the keys and the answer for each kind of file, as in a pipe")
+	c.Flags().BoolVar(&f.missing, "missing", false, "list only keys and modules with missing files")
+	c.Flags().BoolVar(&f.verbose, "verbose", false, "for a crash dump, show the key and status of every file")
 	return c
 }
 
@@ -122,7 +124,7 @@ func (f *search) write(rep api.FileReport) error {
 // exit returns the error with the exit status.
 func (f *search) exit(complete bool, behind string) error {
 	if behind != "" {
-		fmt.Fprintf(f.env.Stderr, "this answer may be outdated: %s\n", render.CleanLine(behind))
+		fmt.Fprintf(f.env.Stderr, "this result may be out of date: %s\n", render.CleanLine(behind))
 	}
 	switch {
 	case complete:

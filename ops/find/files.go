@@ -76,16 +76,16 @@ func (f *search) runFiles(ctx context.Context, args []string) error {
 	s := &survey{search: f, lacking: map[string]render.Lookup{}, vendor: map[string]render.Lookup{}, sum: api.FindSummary{Answers: map[api.Answer]int{}}}
 	files := inputs.List(args)
 	if !slices.ContainsFunc(files, func(f inputs.File) bool { return f.Err == nil }) {
-		return ops.Usage("%s: no files, wanted files and folders, or one key or id", render.FirstNames(args))
+		return ops.Usage("%s: no files found; expected files, directories, or a single key or ID", render.FirstNames(args))
 	}
 	err := s.read(ctx, files)
 	switch {
 	case err != nil:
 		return err
 	case s.files+s.failed == 0 && files[0].Named:
-		return fmt.Errorf("%s: no file in it has a key", render.FirstNames(args))
+		return fmt.Errorf("%s: none of the files contains a symbol key", render.FirstNames(args))
 	case s.files+s.failed == 0:
-		return ops.Usage("%s: no file there has a key", render.FirstNames(args))
+		return ops.Usage("%s: none of the files contains a symbol key", render.FirstNames(args))
 	case f.json:
 		err = overview{report: api.FileReport{Summary: s.sum}}.writeJSON(f.env.Stdout)
 	case len(args) == 1 && files[0].Named && s.files == 1 && s.failed == 0 && !f.verbose:
@@ -191,7 +191,7 @@ func (s *survey) add(file string, report api.FileReport) {
 	for _, l := range d.LackingVendors() {
 		s.vendor[l.Name] = l
 	}
-	row := []string{file, "-", "only modules of the system"}
+	row := []string{file, "-", "only system modules"}
 	switch {
 	case len(d.Lacking) > 0:
 		row = []string{file, d.Lacking[0].State(), d.Lacking[0].Reason()}
@@ -247,7 +247,7 @@ func (s *survey) writeTable(w io.Writer) (err error) {
 	}
 	text := fmt.Sprintf("This server has your symbols for %s of %s.", render.Number(s.withSymbols), render.Count(s.files+s.failed, "file"))
 	if len(s.vendor) > 0 {
-		text += " It lacks those of " + render.Count(len(s.vendor), "system module") + "."
+		text += " Symbols are missing for " + render.Count(len(s.vendor), "system module") + "."
 	}
 	if s.skipped > 0 {
 		text += " Skipped: " + render.Count(s.skipped, "file") + " without a key."

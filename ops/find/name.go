@@ -43,5 +43,5 @@ func (f *search) writeBuilds(name string, page api.ModulePage) error {
 	if page.Next != "" {
 		builds = "the newest builds"
 	}
-	return cmp.Or(render.Wrap(w, "", fmt.Sprintf("This folder has no file %s. These are %s of it in the cluster:", name, builds)), render.Table(w, rows, "ID"))
+	return cmp.Or(render.Wrap(w, "", fmt.Sprintf("There is no local file named %s. These are %s with that name in the cluster:", name, builds)), render.Table(w, rows, "ID"))
 }

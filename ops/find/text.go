@@ -166,7 +166,7 @@ func writeFound(w io.Writer, k api.KeyAnswer) error {
 		writeFile(w, s, a, f)
 	}
 	if len(shown) < len(a.Found) {
-		addLine(s, "  and files of earlier packages, which --json lists")
+		addLine(s, "  and files in earlier packages (use --json to list them)")
 	}
 	switch {
 	case a.Answer == api.AnswerServed && a.Note != "":
@@ -175,9 +175,9 @@ func writeFound(w io.Writer, k api.KeyAnswer) error {
 	case a.Text != "":
 		addLine(s, "  %s", a.Text)
 	case len(a.Found) == 0:
-		addLine(s, "  not found: no package has a file with this key")
+		addLine(s, "  not found: no package contains a file with this key")
 	case !a.IsServed():
-		addLine(s, "  not served: no good package has it")
+		addLine(s, "  not served: no good package contains it")
 	}
 	for _, m := range a.Near {
 		addLine(s, "  near: %s, %s, in package %s, %s %s (%s)", m.Key, m.Relation, m.Package, m.Product, m.Version, m.State)

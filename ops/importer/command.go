@@ -29,24 +29,24 @@ func command(env ops.Env, t timing) *cobra.Command {
 	var follow bool
 	c := &cobra.Command{
 		Use:   "import DIR",
-		Short: "import an old symbol store: SymStore, .build-id or Breakpad",
-		Long: "Reads the symbol store in DIR and pushes its files. Each transaction of a SymStore becomes a\n" +
-			"package with its product, version and comment, and with the labels symstore-id and\n" +
-			"symstore-date. Files that belong to no transaction become packages of up to 2,000 files, and so\n" +
-			"do the files of other symbol stores. Packages that `symkeep fetch` has downloaded keep their\n" +
-			"product, version, labels, sources, pin and CI job.\n\n" +
-			"You can interrupt the command and run it again. It skips files that are in the cluster or were\n" +
-			"deleted there, and imports files that an earlier run left out. It does not change DIR.\n\n" +
-			"If a file is damaged, the command skips it, prints the reason, and exits with status 3.\n" +
-			"Debuggers get all other files by the same path as before.",
-		Example: "  symkeep import /mnt/symbols --server https://symbols:8480\n" +
-			"  symkeep import /mnt/symbols --follow --server https://symbols:8480\n" +
-			"  symkeep import /mnt/symbols --mount '\\\\builds\\drop=/mnt/drop' --server https://symbols:8480\n" +
-			"  symkeep import /usr/lib/debug/.build-id --product debian --version 12 --server https://symbols:8480",
-		Args: ops.Args(1, 1, "one folder"),
+		Short: "import a SymStore, .build-id or Breakpad store, or an exported release",
+		Long: "Migrate an existing symbol store into the cluster. Debuggers can request the imported files by\n" +
+			"the same paths as before, and DIR is not modified.\n\n" +
+			"Each SymStore transaction becomes a package with the original product, version and comment, plus\n" +
+			"symstore-id and symstore-date labels. All other files are grouped into packages of up to 2,000\n" +
+			"files. Packages exported with `symkeep fetch` keep their product, version, labels, sources, pin\n" +
+			"and CI job.\n\n" +
+			"It is safe to interrupt the import and run it again. Files that were already imported are\n" +
+			"skipped, even if you have since deleted them from the cluster.\n\n" +
+			"Corrupt files are reported and skipped, and the exit status is then 3.",
+		Example: "  symkeep import /mnt/symbols\n" +
+			"  symkeep import /mnt/symbols --follow\n" +
+			"  symkeep import /mnt/symbols --mount '\\\\builds\\drop=/mnt/drop'\n" +
+			"  symkeep import /usr/lib/debug/.build-id --product debian --version 12",
+		Args: ops.Args(1, 1, "one directory"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if im.parallel < 1 || im.parallel > 64 {
-				return ops.Usage("--parallel %d, wanted 1 to 64", im.parallel)
+				return ops.Usage("invalid --parallel %d: expected 1 to 64", im.parallel)
 			}
 			var err error
 			if im.mounts, err = parseMounts(mounts); err != nil {
@@ -65,11 +65,11 @@ func command(env ops.Env, t timing) *cobra.Command {
 	}
 	f := c.Flags()
 	im.servers.Add(f)
-	f.BoolVar(&follow, "follow", false, "continue to import new files in DIR until interrupted")
-	f.StringVar(&im.product, "product", "", "`PRODUCT` of files that belong to no transaction (default the name of DIR)")
-	f.StringVar(&im.version, "version", "import", "`VERSION` of files that belong to no transaction")
-	f.StringArrayVar(&mounts, "mount", nil, "`FROM=TO`: read files from TO if file.ptr has them below FROM, such as \\\\server\\share; may be repeated")
-	f.IntVar(&im.parallel, "parallel", 4, "number of transactions to push at the same time")
+	f.BoolVar(&follow, "follow", false, "keep importing new files from DIR until interrupted")
+	f.StringVar(&im.product, "product", "", "assign files without a transaction to `PRODUCT` (default: the name of DIR)")
+	f.StringVar(&im.version, "version", "import", "assign files without a transaction to `VERSION`")
+	f.StringArrayVar(&mounts, "mount", nil, "map a path in file.ptr entries, such as \\\\server\\share, to a local directory, as `FROM=TO`; may be repeated")
+	f.IntVar(&im.parallel, "parallel", 4, "number of transactions to push in parallel")
 	ops.JSONFlag(f, &im.out.json)
 	return c
 }
@@ -78,7 +78,7 @@ func parseMounts(texts []string) (mounts []symstore.Mount, err error) {
 	for _, text := range texts {
 		from, to, found := strings.Cut(text, "=")
 		if !found || from == "" || to == "" {
-			return nil, ops.Usage("--mount %q, wanted FROM=TO", text)
+			return nil, ops.Usage("invalid --mount %q: expected FROM=TO", text)
 		}
 		mounts = append(mounts, symstore.Mount{From: from, To: to})
 	}

@@ -47,9 +47,9 @@ func (im *importer) inspect(item symstore.Item, err error) *file {
 	f := &file{path: item.Path, keyed: item.Keyed, local: place.Path, packed: place.Packed, err: err}
 	switch {
 	case errors.Is(err, symstore.ErrElsewhere):
-		f.err = fmt.Errorf("%w: mount that folder, and pass --mount FROM=TO", err)
+		f.err = fmt.Errorf("%w: mount that directory and pass --mount FROM=TO", err)
 	case errors.Is(err, symstore.ErrRelative):
-		f.err = fmt.Errorf("%w: pass --mount .=DIR with the folder in which symstore.exe ran", err)
+		f.err = fmt.Errorf("%w: pass --mount .=DIR, where DIR is the directory in which symstore.exe ran", err)
 	case err != nil:
 	case !fi.Mode().IsRegular():
 		f.err = fmt.Errorf("%s: not a regular file", place.Path)

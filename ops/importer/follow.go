@@ -33,7 +33,7 @@ func (im *importer) follow(ctx context.Context) error {
 		m.quick = began.Before(nextScan)
 		err := im.pass(ctx, m)
 		if err != nil && ctx.Err() == nil {
-			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; the next try is in %s\n", render.ErrorText(catalog.Text(err)), im.timing.poll)
+			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; retrying in %s\n", render.ErrorText(catalog.Text(err)), im.timing.poll)
 		}
 		if err == nil && !m.quick {
 			if im.out.packages() == before { // otherwise the time includes pushes
@@ -42,7 +42,7 @@ func (im *importer) follow(ctx context.Context) error {
 			nextScan = time.Now().Add(restFactor * scan)
 		}
 	}
-	fmt.Fprintln(im.env.Stderr, "symkeep import: checking the store a last time; interrupt again to skip that")
+	fmt.Fprintln(im.env.Stderr, "symkeep import: checking the store one last time; interrupt again to skip this")
 	im.out.beginLastPass()
 	im.loose = newLedger(&im.servers)
 	return im.once(context.WithoutCancel(ctx))

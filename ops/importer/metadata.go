@@ -42,7 +42,7 @@ func (im *importer) restoreMetadata(ctx context.Context, b *batch, c exported.Co
 			return err
 		}
 		if c.Job.Name != "" && exported.JobOf(status.Package).Name == "" {
-			im.out.note(b, "", "its job name is left behind, because an older version imported it, or the cluster's feature level is too low")
+			im.out.note(b, "", "its job name was not restored, because it was imported by an older version or the cluster's feature level is too low")
 		}
 		if err := im.restorePin(ctx, b, status.Package, c.Pin); err != nil {
 			return err
@@ -59,7 +59,7 @@ func (im *importer) restorePin(ctx context.Context, b *batch, p catalog.Package,
 		return nil
 	}
 	if !p.State.Decided() {
-		im.out.note(b, "", fmt.Sprintf("its pin is left behind, because package %s was deleted in this cluster", p.ID))
+		im.out.note(b, "", fmt.Sprintf("its pin was not restored, because package %s was deleted in this cluster", p.ID))
 		return nil
 	}
 	request := api.DeleteRequest{By: im.env.User, Reason: line("imported, originally " + original)}

@@ -94,7 +94,7 @@ func (im *importer) await(ctx context.Context, b *batch, id catalog.PackageID) e
 			b.ledger.packages[id].abandoned = isOpen
 			return err
 		case isOpen:
-			im.out.note(b, "", fmt.Sprintf("waiting for package %s, which another import has opened", id))
+			im.out.note(b, "", fmt.Sprintf("waiting for package %s, which was started by another import", id))
 		case idle >= agent.DefaultConfig().Timeout:
 			return fmt.Errorf("%s: package %s has no verdict: see `symkeep package show %[2]s`: %w", b, id, catalog.ErrUnavailable)
 		}

@@ -41,7 +41,7 @@ func (im *importer) stage(ctx context.Context, dir *extract.Dir, b *batch, files
 			case gctx.Err() != nil:
 				return context.Cause(gctx)
 			case durable.IsNoSpace(err):
-				return fmt.Errorf("no room to unpack %s: %w: set TMPDIR (TEMP on Windows) to a folder with more", f.local, syscall.ENOSPC)
+				return fmt.Errorf("cannot extract %s: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", f.local, syscall.ENOSPC)
 			case err != nil:
 				staged[i], f.unreadable = []*file{{path: f.path, err: err}}, !container.Faulty(err)
 			}
@@ -145,7 +145,7 @@ func (im *importer) given(dir *extract.Dir, b *batch, files []*file) ([]agent.Gi
 	for _, f := range files {
 		list = append(list, agent.GivenFile{Path: f.path, Local: f.local, Explicit: f.keyed || b.exported, Source: f.source})
 		if f.foreign {
-			im.out.note(b, f.path, "the file has another id than this key, or none, but debuggers get it by this key")
+			im.out.note(b, f.path, "the file's ID is missing or does not match this key, but it will still be served under this key")
 			index = append(index, indexEntry{f.path, f.path})
 		}
 	}
@@ -189,7 +189,7 @@ func unpack(ctx context.Context, dir *extract.Dir, local string) (string, error)
 		return err
 	})
 	if err == nil && members != 1 {
-		err = fmt.Errorf("%s: %d files inside, wanted one: %w", fi.Name(), members, container.ErrDamaged)
+		err = fmt.Errorf("%s contains %d files, expected one: %w", fi.Name(), members, container.ErrDamaged)
 	}
 	return out, err
 }

@@ -57,7 +57,7 @@ func (o *options) runFiles(ctx context.Context, files []inputs.File, single bool
 	case b.first != nil:
 		err = b.add(ctx, b.firstName, *b.first)
 	case all.Crashes+len(unread) == 0:
-		return errors.New("no files found, wanted dumps or crash reports")
+		return errors.New("no files found, expected dumps or crash reports")
 	case single && all.Crashes == 0 && len(unread) == 1:
 		return fmt.Errorf("%s: %s", unread[0].File, unread[0].Problem)
 	}

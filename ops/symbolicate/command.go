@@ -30,29 +30,32 @@ func Command(env ops.Env) *cobra.Command {
 	o := options{env: env}
 	c := &cobra.Command{
 		Use:   "symbolicate FILE|FOLDER|-...",
-		Short: "print the stacks of a crash, or group many crashes",
-		Long: "Prints the cause of a crash, its stacks with the crashing thread first, and then the modules\n" +
-			"without symbols. On a terminal, names are short, and library calls and idle threads are folded.\n\n" +
-			"FILE is a minidump, an ELF core dump, or text: a crash report, an event of Windows, a backtrace of\n" +
-			"a debugger, a sanitizer, glibc, systemd or .NET, or lines such as app.dll+0x1234. A dash stands\n" +
-			"for standard input.\n\n" +
-			"The file is read on this machine. The server receives the module list, and the code and stack\n" +
-			"addresses in registers and stack memory. Other stack data, environment variables, arguments and\n" +
-			"crash messages are not sent. If the cluster lacks a library that this machine has, the command\n" +
-			"also sends the unwind rules for these stacks. Nodes store none of it.\n\n" +
-			"Files may be compressed or in archives. For several crashes, a folder or a pattern, the command\n" +
-			"prints groups by signature: the first three functions of your own code. Each group has its count,\n" +
-			"its versions and one stack. A file that cannot be read is named, and makes the exit status 1.\n\n" +
-			"A frame marked as scanned or as a guess may be wrong. A folded frame may be any of several\n" +
-			"functions with the same code. In JSON, `certain` says that a stack is whole and has no such mark.\n\n" +
-			"The exit status is 0 if the modules in the stacks have symbols. Modules of the system count only\n" +
-			"if no module has any. It is 4 if symbols are missing, but a retry may help, for example because\n" +
-			"there is no leader. Otherwise it is 1.",
-		Example: "  symkeep symbolicate crash.dmp --server https://symbols:8480\n" +
-			"  symkeep symbolicate dumps/ monday.zip --server https://symbols:8480\n" +
-			"  symkeep symbolicate core.1234 --json --server https://symbols:8480\n" +
-			"  ./app 2>&1 | symkeep symbolicate - --product app --version 1.2.3 --server https://symbols:8480",
-		Args: ops.Args(1, -1, "dumps, crash reports, archives or folders, or - for standard input"),
+		Short: "turn a crash into a readable stack trace, or group similar crashes",
+		Long: "Turn a crash into stack traces with function names, source files and line numbers. The output\n" +
+			"shows the cause, then the threads, starting with the one that crashed, and finally any modules\n" +
+			"without symbols. In a terminal, names are shortened, and library calls and idle threads are\n" +
+			"collapsed.\n\n" +
+			"FILE can be a minidump, an ELF core dump, a crash report, a Windows event, or a list of offsets\n" +
+			"such as app.dll+0x1234. Stack traces from debuggers, sanitizers, glibc, systemd and .NET also\n" +
+			"work. Files can be compressed or inside archives. Use - to read standard input.\n\n" +
+			"The file is read locally. The server receives only the module list and the code and stack\n" +
+			"addresses found in registers and stack memory. Other stack data, environment variables, arguments\n" +
+			"and crash messages are not sent. If a library is available locally but not in the cluster, the\n" +
+			"relevant unwind rules are sent too. The server stores none of this.\n\n" +
+			"If you pass several crashes, a directory or a pattern, crashes are grouped by their top three\n" +
+			"application functions. Each group shows its count, the affected versions and an example stack\n" +
+			"trace.\n\n" +
+			"Frames marked \"scanned\" or \"guess\" may be wrong. A frame marked \"folded\" could be any of several\n" +
+			"functions with identical code. In JSON output, `certain` is true if a stack trace is complete and\n" +
+			"has none of these marks.\n\n" +
+			"The exit status is 0 if all modules in the stack traces have symbols. System modules are ignored\n" +
+			"unless no module has symbols at all. The status is 1 if symbols are missing or a file is\n" +
+			"unreadable, and 4 if a retry may help, for example because the cluster has no leader.",
+		Example: "  symkeep symbolicate crash.dmp\n" +
+			"  symkeep symbolicate dumps/ monday.zip\n" +
+			"  symkeep symbolicate core.1234 --json\n" +
+			"  ./app 2>&1 | symkeep symbolicate - --product app --version 1.2.3",
+		Args: ops.Args(1, -1, "crash dumps, crash reports, archives or directories, or - for standard input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := o.servers.Clients(); err != nil { // before the user pastes a text
 				return err
@@ -61,7 +64,7 @@ func Command(env ops.Env) *cobra.Command {
 				return err
 			}
 			if o.context < 0 || o.context > api.MaxContext {
-				return ops.Usage("--context %d: wanted 0 to %d lines", o.context, api.MaxContext)
+				return ops.Usage("invalid --context %d: expected 0 to %d lines", o.context, api.MaxContext)
 			}
 			defer o.disconnect()
 			return o.runArguments(cmd.Context(), args)
@@ -70,15 +73,15 @@ func Command(env ops.Env) *cobra.Command {
 	f := c.Flags()
 	o.servers.Add(f)
 	ops.JSONFlag(f, &o.json)
-	f.StringVar(&o.product, "product", "", "`NAME` of the product that crashed, for modules without an id")
-	f.StringVar(&o.version, "version", "", "`VERSION` that crashed, for modules without an id")
-	f.StringArrayVar(&o.modules, "module", nil, "`NAME=FILE`: the module NAME in a crash without ids is the pushed file FILE; may be repeated")
-	f.StringVar(&o.sysroot.Dir, "sysroot", "", "read the unwind rules and exported names that the cluster lacks from libraries below `DIR`; an empty folder means none (default the files of this machine)")
-	f.BoolVar(&o.returnAddresses, "return-addresses", false, "lines such as app.dll+0x1234 have return addresses: show the line of the call, not the line after it")
-	f.IntVar(&o.context, "context", 0, "show `N` lines of source before and after the line of each frame, and its link to the repository")
-	f.BoolVar(&o.group, "group", false, "print groups even for one file, such as a log with many crashes")
-	f.StringVar(&o.rulesFile, "rules", "", "`FILE` that names shared functions and paths, which signatures skip (default "+signature.RulesFile+" among the dumps)")
-	f.BoolVar(&o.verbose, "verbose", false, "show all calls with their full names, and every file of each group; in a pipe, add the commit and the system")
+	f.StringVar(&o.product, "product", "", "look up modules without a build ID in the product called `NAME`")
+	f.StringVar(&o.version, "version", "", "look up modules without a build ID in this `VERSION`")
+	f.StringArrayVar(&o.modules, "module", nil, "map a module without a build ID to a pushed file, as `NAME=FILE`; may be repeated")
+	f.StringVar(&o.sysroot.Dir, "sysroot", "", "read unwind rules and exported names from libraries under `DIR` if the cluster does not have them; an empty directory disables this (default: this machine's libraries)")
+	f.BoolVar(&o.returnAddresses, "return-addresses", false, "treat offsets such as app.dll+0x1234 as return addresses, and show the calling line instead of the next one")
+	f.IntVar(&o.context, "context", 0, "show `N` lines of source code around each frame, with a link to the repository")
+	f.BoolVar(&o.group, "group", false, "group crashes even for a single file, such as a log containing many crashes")
+	f.StringVar(&o.rulesFile, "rules", "", "read the functions and paths to ignore when grouping from `FILE` (default: "+signature.RulesFile+" next to the crash dumps)")
+	f.BoolVar(&o.verbose, "verbose", false, "show all frames with full names, and every file in each group; piped output also includes the commit and operating system")
 	return c
 }
 
@@ -109,7 +112,7 @@ type options struct {
 // runSingle prints the stacks of a crash. The error has the exit status if symbols are missing.
 func (o *options) runSingle(ctx context.Context, crash api.Crash) error {
 	if lacksStack(crash) {
-		fmt.Fprintln(o.env.Stderr, "the dump lacks the stack of the crashing thread: it may be cut off, for example by `ulimit -c` or a full disk")
+		fmt.Fprintln(o.env.Stderr, "the crashing thread's stack is missing: the dump may have been truncated, for example by `ulimit -c` or a full disk")
 	}
 	if err := crash.NameModules(o.modules); err != nil {
 		return moduleError(err)
@@ -129,7 +132,7 @@ func (o *options) runSingle(ctx context.Context, crash api.Crash) error {
 // exit returns the error with the exit status.
 func (o *options) exit(complete bool, behind string) error {
 	if behind != "" {
-		fmt.Fprintf(o.env.Stderr, "this answer may be outdated: %s\n", render.CleanLine(behind))
+		fmt.Fprintf(o.env.Stderr, "this result may be out of date: %s\n", render.CleanLine(behind))
 	}
 	switch {
 	case complete:

@@ -36,7 +36,7 @@ func writeTrace(w io.Writer, trace *api.Trace, stacks *api.Stacks) error {
 // placeOf returns the text that replaces a token.
 func placeOf(t api.TraceToken, token string, threads []api.Stack) string {
 	if t.Thread >= len(threads) || t.Frame >= len(threads[t.Thread].Frames) {
-		return token + " [no line: the answer has no room for more frames]"
+		return token + " [no line: the response reached its frame limit]"
 	}
 	f := threads[t.Thread].Frames[t.Frame]
 	place := token

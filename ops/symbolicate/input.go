@@ -26,7 +26,7 @@ func (o *options) runArguments(ctx context.Context, args []string) error {
 		case err == nil || len(args) > 1 || strings.ContainsAny(arg, "*?["):
 			paths, single = append(paths, arg), single && err == nil && !info.IsDir()
 		case errors.Is(err, fs.ErrNotExist):
-			return ops.Usage("%s: no such file, wanted a dump, a crash report, an archive or a folder, or - for standard input", arg)
+			return ops.Usage("%s: no such file; expected a crash dump, crash report, archive or directory, or - for standard input", arg)
 		default:
 			return err
 		}

@@ -18,7 +18,7 @@ const (
 
 func checkSysroot(dir string) error {
 	if info, err := os.Stat(dir); dir != "" && (err != nil || !info.IsDir()) {
-		return ops.Usage("--sysroot %s: no such folder, wanted one with the libraries of the machine that crashed", dir)
+		return ops.Usage("--sysroot %s: no such directory; expected a directory containing the crashed machine's libraries", dir)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func writeCrash(w io.Writer, c render.Crash, l layout) error {
 		writeLine(out, render.Count(idle, "other thread")+" without application code")
 	}
 	if idle > 0 || l.short && slices.ContainsFunc(c.Threads, hasSummary) {
-		writeLine(out, "--verbose shows all calls, with their full names")
+		writeLine(out, "use --verbose to show all calls with their full names")
 	}
 	for i, note := range c.Notes {
 		if i == 0 {
@@ -83,7 +83,7 @@ func writeThread(w io.Writer, t render.Thread, l layout) {
 	case t.Notice != "":
 		writeLine(w, "       "+t.Notice)
 	case len(t.Calls) == 0:
-		writeLine(w, "       the file has no stack of this thread")
+		writeLine(w, "       the file contains no stack for this thread")
 	}
 }
 
@@ -158,7 +158,7 @@ func writeGaps(w io.Writer, gaps []render.Gap) error {
 	for _, g := range gaps {
 		why := g.Reason()
 		if g.Vendor {
-			why = "part of the system: " + why
+			why = "system library: " + why
 		} else {
 			own = append(own, g.Lookup)
 		}
@@ -170,14 +170,14 @@ func writeGaps(w io.Writer, gaps []render.Gap) error {
 	}
 	for _, g := range gaps {
 		if len(g.Builds) > 0 {
-			writeLine(w, "builds of "+g.Name+", to select with --product and --version:")
+			writeLine(w, "builds of "+g.Name+" (select one with --product and --version):")
 		}
 		for _, b := range g.Builds {
 			writeLine(w, "  "+b)
 		}
 	}
 	if i := slices.IndexFunc(gaps, func(g render.Gap) bool { return g.UnknownName }); i >= 0 {
-		writeLine(w, "if you have pushed "+gaps[i].Name+" under another name, say so with --module NAME=FILE")
+		writeLine(w, "if you pushed "+gaps[i].Name+" under another name, map it with --module NAME=FILE")
 	}
 	return render.WriteAdvice(w, own)
 }

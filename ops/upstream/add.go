@@ -28,25 +28,27 @@ func addCommand(env ops.Env) *cobra.Command {
 	var a addFlags
 	c := &cobra.Command{
 		Use:   "add NAME [URL]",
-		Short: "add a public server by its name, or any server by its URL",
-		Long: "Without a URL, NAME is one of the presets\n" + catalog.PresetNames() + ".\n\n" +
-			"A request contains the name of a file. Nodes never send a private name, unless --only matches it.\n" +
-			"A name is private if the cluster has ever had debug information for it: app.pdb makes app.exe\n" +
-			"private too. Block the names of programs that were never pushed with --never. In a PATTERN, *\n" +
-			"stands for any text, case does not count, and the extension may be left out.\n\n" +
-			"--own is for your former server, or the main site. Nodes ask it for every name and for sources,\n" +
-			"with the paths of SymSrv and debuginfod. Limited tokens cannot read it.\n\n" +
-			"Secrets are stored only on the nodes. --secret is the name of a secret in the file that each\n" +
-			"node reads with --upstream-secrets. Add it there first.",
-		Example: "  symkeep upstream add microsoft --never 'acme*' --server https://symbols:8480\n" +
-			"  symkeep upstream add debian --server https://symbols:8480\n" +
-			"  symkeep upstream add former https://old.example.org/symbols --own --server https://symbols:8480\n" +
-			"  symkeep upstream add sdk https://symbols.example.org/store --only 'sdk*' --secret sdk --server https://symbols:8480",
+		Short: "add a public or internal symbol server as an upstream",
+		Long: "Add a symbol server to query for files that the cluster does not have. Pass a name and URL, or\n" +
+			"just the name of one of these presets:\n" + catalog.PresetNames() + ".\n\n" +
+			"Requests reveal file names to the upstream, so private names are never sent unless they match\n" +
+			"--only. A name is private if its debug info has ever been pushed; for example, app.pdb also makes\n" +
+			"app.exe private. Use --never to protect the names of binaries that were never pushed. Patterns\n" +
+			"are case-insensitive, * is a wildcard, and the file extension is optional.\n\n" +
+			"Use --own for an internal server, such as your previous symbol server or your main site. Nodes\n" +
+			"query it for all names and for source files, using both SymSrv and debuginfod paths. Scoped\n" +
+			"tokens cannot read its files.\n\n" +
+			"Secrets are stored only on the nodes. Add the secret to each node's --upstream-secrets file, then\n" +
+			"pass its name with --secret.",
+		Example: "  symkeep upstream add microsoft --never 'acme*'\n" +
+			"  symkeep upstream add debian\n" +
+			"  symkeep upstream add former https://old.example.org/symbols --own\n" +
+			"  symkeep upstream add sdk https://symbols.example.org/store --only 'sdk*' --secret sdk",
 		Args: ops.Args(1, 2, "a NAME, and a URL unless the NAME is a preset"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for name, patterns := range map[string][]string{"only": a.Only, "never": a.Never} {
 				if cmd.Flags().Changed(name) && len(patterns) == 0 { // as from an unset shell variable
-					return ops.Usage("--%s is empty, wanted a PATTERN", name)
+					return ops.Usage("--%s is empty: expected a PATTERN", name)
 				}
 			}
 			if err := a.complete(args); err != nil {
@@ -61,20 +63,20 @@ func addCommand(env ops.Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	f := c.Flags()
-	f.StringVar(&a.protocol, "protocol", "", "`PROTOCOL` of the server: symsrv, debuginfod or breakpad (default symsrv, or debuginfod if the host name begins with it)")
-	f.BoolVar(&a.Own, "own", false, "the server is yours: ask it for private names and sources, in all protocols, and hide it from limited tokens")
+	f.StringVar(&a.protocol, "protocol", "", "query the server using `PROTOCOL`: symsrv, debuginfod or breakpad (default: symsrv, unless the hostname starts with debuginfod)")
+	f.BoolVar(&a.Own, "own", false, "treat the server as internal: query it for private names and sources using all protocols, and hide it from scoped tokens")
 	f.StringSliceVar(&a.Only, "only", nil, "send only names that match a `PATTERN`, even if they are private; may be repeated")
 	f.StringSliceVar(&a.Never, "never", nil, "never send names or source paths that match a `PATTERN`; may be repeated")
-	f.StringSliceVar(&a.kinds, "kind", nil, "`KIND[,KIND]` of files to ask for: "+catalog.JoinKinds(catalog.ProtocolSymSrv.Kinds())+" (default all, or those of the preset)")
-	f.BoolVar(&a.ForbiddenIsMiss, "forbidden-is-miss", false, "the server answers 403 for a missing file, as buckets do")
-	f.BoolVar(&a.NeedsChecksum, "needs-checksum", false, "ask only for portable PDBs whose checksum the debugger sends, as the servers of GitLab and NuGet require")
-	f.StringSliceVar(&a.AllowHosts, "allow-host", nil, "follow redirects of the server to `HOST[:PORT]`, even if its address is private; may be repeated")
-	f.BoolVar(&a.Redirect, "redirect", false, "redirect a debugger to the server if the first download of a file takes long; the debugger then gets an unverified file")
-	f.StringVar(&a.authorityFile, "authority", "", "`FILE` with a CA certificate that nodes trust for this server")
-	f.StringVar(&a.Secret, "secret", "", "`NAME` of the secret for the server, which is USER:PASSWORD or a bearer token")
-	f.StringVar(&a.Proxy, "proxy", "", "`URL` of an HTTP or SOCKS5 proxy (default HTTPS_PROXY and HTTP_PROXY of each node)")
-	f.StringVar(&a.ProxySecret, "proxy-secret", "", "`NAME` of the secret for the proxy, which is USER:PASSWORD")
-	f.BoolVar(&a.Replace, "replace", false, "replace all settings of an upstream with this name")
+	f.StringSliceVar(&a.kinds, "kind", nil, "request only these file types (`KIND[,KIND]`): "+catalog.JoinKinds(catalog.ProtocolSymSrv.Kinds())+" (default: the preset's types, or all)")
+	f.BoolVar(&a.ForbiddenIsMiss, "forbidden-is-miss", false, "treat a 403 response as a missing file, which is common for storage buckets")
+	f.BoolVar(&a.NeedsChecksum, "needs-checksum", false, "request portable PDBs only if the debugger sends a checksum, as GitLab and NuGet require")
+	f.StringSliceVar(&a.AllowHosts, "allow-host", nil, "follow redirects to `HOST[:PORT]` even if it has a private address; may be repeated")
+	f.BoolVar(&a.Redirect, "redirect", false, "redirect debuggers to the upstream if the first download is slow; they then receive an unverified file")
+	f.StringVar(&a.authorityFile, "authority", "", "trust the CA certificate in `FILE` for this server")
+	f.StringVar(&a.Secret, "secret", "", "authenticate with the secret called `NAME`, which contains USER:PASSWORD or a bearer token")
+	f.StringVar(&a.Proxy, "proxy", "", "connect through the HTTP or SOCKS5 proxy at `URL` (default: each node's HTTPS_PROXY or HTTP_PROXY)")
+	f.StringVar(&a.ProxySecret, "proxy-secret", "", "authenticate to the proxy with the secret called `NAME`, which contains USER:PASSWORD")
+	f.BoolVar(&a.Replace, "replace", false, "overwrite an existing upstream with the same name")
 	ops.AcceptYes(f)
 	for _, name := range []string{"own", "only", "allow-host", "secret", "replace"} { // a variable of a CI job must not release names or hosts, or be sent as the name of a secret
 		f.SetAnnotation(name, ops.OnlyTyped, nil)
@@ -86,7 +88,7 @@ func addCommand(env ops.Env) *cobra.Command {
 func (a *addFlags) complete(args []string) (err error) {
 	switch {
 	case strings.Contains(args[0], "://"):
-		return ops.Usage("the first argument is a URL, wanted a NAME in front of it")
+		return ops.Usage("the first argument is a URL: put a NAME before it")
 	case len(args) == 2 && strings.TrimSpace(args[1]) == "": // as from an unset shell variable, which must not select a public server
 		return ops.Usage("the URL is empty: leave it out to use a preset")
 	}
@@ -103,7 +105,7 @@ func (a *addFlags) complete(args []string) (err error) {
 		return ops.Usage("%w", err)
 	}
 	if a.NeedsChecksum && !a.HasKind(catalog.SymbolPortablePDB) {
-		return ops.Usage("only portable PDBs have a checksum, and this upstream has none: leave out --needs-checksum, or change --kind or --protocol")
+		return ops.Usage("only portable PDBs have a checksum, and this upstream does not serve them: omit --needs-checksum, or change --kind or --protocol")
 	}
 	return nil
 }
@@ -121,21 +123,21 @@ func readAuthority(path string) (string, error) {
 		}
 	}
 	if certificates == nil {
-		return "", fmt.Errorf("%s: no certificate found, wanted lines from -----BEGIN CERTIFICATE----- on, or DER", path)
+		return "", fmt.Errorf("%s: no certificate found, expected PEM (-----BEGIN CERTIFICATE-----) or DER format", path)
 	}
 	return string(certificates), nil
 }
 
 func writeAdded(w io.Writer, u catalog.Upstream) error {
-	fmt.Fprintf(w, "upstream %s is added: %s (%s)\n", u.Name, u.URL, u.Protocol)
+	fmt.Fprintf(w, "upstream %s was added: %s (%s)\n", u.Name, u.URL, u.Protocol)
 	for _, line := range u.Details() {
 		render.Wrap(w, "  ", line)
 	}
 	if !u.Own && u.Protocol != catalog.ProtocolDebuginfod && len(u.Only)+len(u.Offers)+len(u.Never) == 0 {
-		render.Wrap(w, "note: ", "this server will see the names of your programs whose symbols were never pushed; --never blocks names")
+		render.Wrap(w, "note: ", "this server will see the names of any of your binaries whose symbols were never pushed; use --never to block them")
 	}
 	if !u.Own && u.Secret == "" && !u.IsPreset() {
-		render.Wrap(w, "note: ", "every token can read the files of this server; if it is yours, add --own --replace")
+		render.Wrap(w, "note: ", "every token can read files from this server; if it is internal, run the command again with --own --replace")
 	}
 	return render.Wrap(w, "next: ", "symkeep upstream test "+u.Name)
 }

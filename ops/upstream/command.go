@@ -12,10 +12,11 @@ import (
 
 // Command is `symkeep upstream`.
 func Command(env ops.Env) *cobra.Command {
-	c := ops.Group("upstream", "serve the symbols of Windows, Linux and vendors from other symbol servers",
+	c := ops.Group("upstream", "proxy and cache other symbol servers",
 		addCommand(env), listCommand(env), testCommand(env), removeCommand(env))
-	c.Long = "If no package has a file, the cluster asks its upstreams, verifies the file, and caches it. So\n" +
-		"debuggers need only one address. A cluster has no upstream until you add one."
+	c.Long = "Serve Windows, Linux and third-party symbols from the same address as your own. When a requested\n" +
+		"file is not in any package, the cluster downloads it from an upstream symbol server, verifies it\n" +
+		"and caches it. No upstreams are configured by default."
 	return c
 }
 
@@ -36,15 +37,15 @@ func removeCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "remove NAME",
-		Short:   "stop asking an upstream, and delete its cached files",
-		Example: "  symkeep upstream remove unity --server https://symbols:8480",
+		Short:   "remove an upstream and delete its cached files",
+		Example: "  symkeep upstream remove unity",
 		Args:    ops.Args(1, 1, "one NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			list, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).RemoveUpstream, api.RemoveUpstreamRequest{Name: args[0]})
 			if err != nil {
 				return err
 			}
-			return r.printer(env).Line(list, "upstream %s is removed: nodes no longer serve its files, and delete them", args[0])
+			return r.printer(env).Line(list, "upstream %s was removed: its cached files are no longer served and will be deleted", args[0])
 		},
 	}
 	r.flags(c.Flags())

@@ -18,9 +18,13 @@ func listCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "list the upstreams with their state, cached files and settings",
-		Long: "STATE is ok, failing (the last request got an error or a wrong file), down (nodes do not ask it\n" +
-			"until it answers again) or unused. It is the worst state on any node.",
-		Example: "  symkeep upstream list --server https://symbols:8480",
+		Long: "List the upstream servers with their settings and cache usage.\n\n" +
+			"The STATE column shows the worst state reported by any node:\n" +
+			"  ok       the upstream is working\n" +
+			"  failing  the last request returned an error or the wrong file\n" +
+			"  down     the upstream is skipped until it responds again\n" +
+			"  unused   the upstream has not been queried yet",
+		Example: "  symkeep upstream list",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list, err := ops.Ask(cmd.Context(), &r.Servers, (*api.Client).Upstreams)
@@ -65,11 +69,11 @@ func writeList(w io.Writer, list api.Upstreams) error {
 		}
 	}
 	if list.CollectingNames {
-		return render.Wrap(w, "note: ", "the cluster is still collecting the private names of its packages, and treats every name as private until then")
+		return render.Wrap(w, "note: ", "the cluster is still indexing private file names, and treats every name as private until it finishes")
 	}
 	return nil
 }
 
 func writeNone(w io.Writer) error {
-	return render.Wrap(w, "", "the cluster has no upstream: `symkeep upstream add` knows "+catalog.PresetNames())
+	return render.Wrap(w, "", "the cluster has no upstreams: add one with `symkeep upstream add`, which has presets for "+catalog.PresetNames())
 }

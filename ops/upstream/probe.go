@@ -20,15 +20,15 @@ func testCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "test [NAME [KEY]]",
-		Short: "check that every node reaches the upstreams, and that a file arrives",
-		Long: "Every running node asks the upstream for a file that does not exist, and expects a miss. This\n" +
-			"tests the address, the proxy, the certificate and the secret. Without a NAME, the nodes ask all\n" +
-			"upstreams. They also forget the misses of these upstreams.\n\n" +
-			"KEY is a path that a debugger requests, or a build id. The cluster then handles it like the\n" +
-			"request of a debugger, so it may ask other upstreams too, and sends no private name.\n\n" +
-			"The exit status is 1 if a node cannot use an upstream, or if debuggers do not get the file.",
-		Example: "  symkeep upstream test --server https://symbols:8480\n" +
-			"  symkeep upstream test microsoft ntdll.pdb/1EB9FACB04C73C5DEA7160764CD333D01/ntdll.pdb --server https://symbols:8480",
+		Short: "test the connection from every node to the upstreams",
+		Long: "Check an upstream's address, proxy, certificate and credentials. Every running node requests a\n" +
+			"nonexistent file and expects a \"not found\" response. Without a NAME, all upstreams are tested.\n" +
+			"The test also clears their cached misses.\n\n" +
+			"To test a real download, pass a debugger request path or a build ID as KEY. It is handled like\n" +
+			"any debugger request, so other upstreams may be queried too, and private names are not sent.\n\n" +
+			"The exit status is 1 if a node cannot use an upstream or the file cannot be downloaded.",
+		Example: "  symkeep upstream test\n" +
+			"  symkeep upstream test microsoft ntdll.pdb/1EB9FACB04C73C5DEA7160764CD333D01/ntdll.pdb",
 		Args: ops.Args(0, 2, "at most a NAME and a KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = append(args, "", "")
@@ -75,7 +75,7 @@ func writeTests(w io.Writer, answer api.UpstreamTests) error {
 	for _, u := range answer.Upstreams {
 		fmt.Fprintln(w, render.CleanLine(u.Name+" at "+u.URL))
 		for _, t := range u.Nodes {
-			text := "ok, answers in " + (time.Duration(t.TookMS) * time.Millisecond).String()
+			text := "ok, responded in " + (time.Duration(t.TookMS) * time.Millisecond).String()
 			if t.Error != "" {
 				text = "failed: " + t.Error
 			}
@@ -98,13 +98,13 @@ func writeFile(w io.Writer, f *api.FindResponse) {
 	fmt.Fprintln(w, render.CleanLine(f.Query))
 	if f.Upstream == "" && len(f.Upstreams) == 0 {
 		render.Wrap(w, "  packages: ", f.Text)
-		render.Wrap(w, "  upstreams: ", "not asked")
+		render.Wrap(w, "  upstreams: ", "not queried")
 		return
 	}
 	if f.Answer == api.AnswerServed {
-		render.Wrap(w, "  packages: ", "one serves it without DWARF")
+		render.Wrap(w, "  packages: ", "found, but without DWARF")
 	} else {
-		render.Wrap(w, "  packages: ", "none serves it")
+		render.Wrap(w, "  packages: ", "not found")
 	}
 	for _, a := range f.Upstreams {
 		render.Wrap(w, "  ", "upstream "+a.Upstream+" "+render.UpstreamAnswer(a))

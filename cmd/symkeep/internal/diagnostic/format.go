@@ -22,7 +22,7 @@ const (
 func (f *Format) Set(text string) error {
 	*f = Format(strings.ToLower(text))
 	if !f.ForTool() && *f != None {
-		return errors.New("wanted msbuild, gcc or none")
+		return errors.New("expected msbuild, gcc or none")
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type Node func(ctx context.Context, config string, h Host) int
 
 // Command returns `symkeep service`.
 func Command(env ops.Env, node Node) *cobra.Command {
-	group := ops.Group("service", "run a node as a service of Windows")
+	group := ops.Group("service", "run a node as a Windows service")
 	add := func(name, state, short string, do func(context.Context, io.Writer) error) *cobra.Command {
 		var asJSON bool
 		c := &cobra.Command{
@@ -41,13 +41,15 @@ func Command(env ops.Env, node Node) *cobra.Command {
 		group.AddCommand(c)
 		return c
 	}
-	add("install", "installed", "install this program as the service, or upgrade a stopped service", install).Long =
-		"Copies this program to %ProgramFiles%\\symkeep, adds that folder to PATH, and registers a service\n" +
-			"that starts about two minutes after Windows. Its data, its logs and symkeep.yaml, which has the\n" +
-			"flags of `symkeep node`, are in %ProgramData%\\symkeep. Existing data and settings stay."
-	add("start", "running", "start the service, and wait until it runs", start)
-	add("stop", "stopped", "stop the service, and wait until it has stopped", stop)
-	add("remove", "removed", "stop and remove the service, but not its data", remove)
+	add("install", "installed", "install the Windows service, or upgrade it while it is stopped", install).Long =
+		"Install symkeep as a Windows service that starts automatically, about two minutes after boot. The\n" +
+			"command copies the executable to %ProgramFiles%\\symkeep and adds that directory to PATH.\n\n" +
+			"Data and logs are stored in %ProgramData%\\symkeep. To configure the node, edit symkeep.yaml in\n" +
+			"that directory, which accepts the flags of `symkeep node`. Reinstalling keeps your data and\n" +
+			"settings."
+	add("start", "running", "start the service and wait until it is running", start)
+	add("stop", "stopped", "stop the service and wait for it to exit", stop)
+	add("remove", "removed", "stop and remove the service, keeping its data", remove)
 	add("run", "stopped", "run the node for the service manager", func(context.Context, io.Writer) error { return run(node) }).Hidden = true
 	return group
 }

@@ -49,7 +49,7 @@ func install(_ context.Context, out io.Writer) error {
 		}
 	}
 	if err := delayStart(m); err != nil {
-		return fmt.Errorf("delay the start of the service: %w", err)
+		return fmt.Errorf("configure delayed start for the service: %w", err)
 	}
 	if err := registerEvents(); err != nil {
 		return fmt.Errorf("register with the event log: %w", err)
@@ -57,14 +57,17 @@ func install(_ context.Context, out io.Writer) error {
 	if err := extendPath(filepath.Dir(program)); err != nil {
 		return fmt.Errorf("add %s to PATH: %w", filepath.Dir(program), err)
 	}
-	_, err = fmt.Fprintf(out, "installed %s, which new terminals find through PATH\nsettings: %s\nlog:      %s\nnext:     symkeep service start, and open its port in the firewall\n",
+	_, err = fmt.Fprintf(out, "installed %s (open a new terminal to use the updated PATH)\n"+
+		"settings: %s\n"+
+		"log:      %s\n"+
+		"next:     run `symkeep service start`, and open the node's port in the firewall\n",
 		program, filepath.Join(home, configFile), filepath.Join(home, logFile))
 	return err
 }
 
 func create(m *mgr.Mgr, program string) error {
 	s, err := m.CreateService(name, program, mgr.Config{
-		DisplayName: name, Description: "Stores the symbols of builds, and serves them to debuggers.",
+		DisplayName: name, Description: "Stores debug symbols and serves them to debuggers.",
 		StartType: mgr.StartAutomatic, ErrorControl: mgr.ErrorNormal, ServiceStartName: account,
 	}, "service", "run")
 	if err != nil {
@@ -77,7 +80,7 @@ func create(m *mgr.Mgr, program string) error {
 		err = s.SetRecoveryActionsOnNonCrashFailures(true)
 	}
 	if err != nil && !errors.Is(err, windows.ERROR_INVALID_LEVEL) { // Wine lacks the flag
-		return errors.Join(fmt.Errorf("restart after failures: %w", err), s.Delete())
+		return errors.Join(fmt.Errorf("configure automatic restarts: %w", err), s.Delete())
 	}
 	return nil
 }
@@ -120,14 +123,14 @@ func stop(ctx context.Context, out io.Writer) error {
 		}
 		st, err := s.Query()
 		if code := windows.Errno(st.Win32ExitCode); err == nil && code != 0 && code != windows.ERROR_SERVICE_NEVER_STARTED {
-			_, err = fmt.Fprintln(out, "warning: the service has failed, so Windows may restart it: `sc.exe config symkeep start= disabled` prevents that")
+			_, err = fmt.Fprintln(out, "warning: the service failed, so Windows may restart it; to prevent that, run `sc.exe config symkeep start= disabled`")
 		}
 		return err
 	})
 }
 
 func remove(ctx context.Context, out io.Writer) error {
-	return control(out, "removed the service; its program, settings and data remain", func(s *mgr.Service) error {
+	return control(out, "removed the service; its executable, settings and data were kept", func(s *mgr.Service) error {
 		if err := stopAndWait(ctx, s); err != nil {
 			return err
 		}
@@ -164,7 +167,7 @@ func stopAndWait(ctx context.Context, s *mgr.Service) error {
 			return err
 		}
 	}
-	return errors.New("the service does not accept the request to stop" + endOfLog())
+	return errors.New("the service did not accept the stop request" + endOfLog())
 }
 
 // awaitState waits until the service is neither starting nor stopping.
@@ -190,7 +193,7 @@ func endOfLog() string {
 	path := filepath.Join(home, logFile)
 	log, err := os.ReadFile(path)
 	if err != nil {
-		return ": see the logs Application and System in the Event Viewer"
+		return ": see the Application and System logs in Event Viewer"
 	}
 	text := strings.TrimSpace(string(log))
 	return fmt.Sprintf(": %s ends with:\n%s", path, text[strings.LastIndexByte(text, '\n')+1:])
@@ -199,11 +202,11 @@ func endOfLog() string {
 func explain(err error) error {
 	switch {
 	case errors.Is(err, windows.ERROR_ACCESS_DENIED):
-		return fmt.Errorf("only administrators manage services: repeat the command in a terminal that runs as administrator: %w", api.ErrRefused)
+		return fmt.Errorf("managing services requires administrator rights: run this command in an elevated terminal: %w", api.ErrRefused)
 	case errors.Is(err, windows.ERROR_SERVICE_DOES_NOT_EXIST):
 		return errors.New("the service is not installed: run `symkeep service install`")
 	case errors.Is(err, windows.ERROR_FAILED_SERVICE_CONTROLLER_CONNECT):
-		return errors.New("only Windows runs this command: use `symkeep service start` or `symkeep node`")
+		return errors.New("this command is reserved for the Windows service manager: use `symkeep service start` or `symkeep node`")
 	}
 	return err
 }

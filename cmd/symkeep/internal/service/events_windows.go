@@ -21,7 +21,7 @@ func registerEvents() error {
 func reportFailure(exit int, reason string) {
 	if log, err := eventlog.Open(name); err == nil {
 		defer log.Close()
-		_ = log.Error(failureEvent, fmt.Sprintf("The node has failed with exit status %d: %s", exit, strings.ReplaceAll(reason, "\x00", "")))
+		_ = log.Error(failureEvent, fmt.Sprintf("The node failed with exit status %d: %s", exit, strings.ReplaceAll(reason, "\x00", "")))
 	}
 }
 

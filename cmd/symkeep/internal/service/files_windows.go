@@ -22,7 +22,7 @@ const (
 	logFile    = `logs\symkeep.log`
 )
 
-const firstConfig = `# The flags of "symkeep node". Paths are relative to this folder. Restart the service after a change.
+const firstConfig = `# Flags for "symkeep node". Paths are relative to this directory. Restart the service after a change.
 data-dir: data
 new-cluster: true
 secure: true
@@ -76,7 +76,7 @@ func checkOwner(path string, depth int) error {
 		return err
 	}
 	if fi.Mode()&(fs.ModeSymlink|fs.ModeIrregular) != 0 {
-		return fmt.Errorf("%s: found a link, wanted a file or folder: remove it, and name other folders in %s", path, configFile)
+		return fmt.Errorf("%s is a link, which is not allowed here: remove it, and configure other locations in %s instead", path, configFile)
 	}
 	sd, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION)
 	if err != nil {
@@ -92,7 +92,7 @@ func checkOwner(path string, depth int) error {
 	}
 	const system, administrators = "S-1-5-18", "S-1-5-32-544"
 	if !slices.Contains([]string{system, administrators, acl.ServiceSID, self.User.Sid.String()}, owner.String()) {
-		return fmt.Errorf("%s belongs to %s, wanted the group Administrators: that user could control the service, so move it away", path, owner)
+		return fmt.Errorf("%s is owned by %s instead of the Administrators group, so that user could take control of the service: move it elsewhere", path, owner)
 	}
 	if depth == 0 || !fi.IsDir() {
 		return nil

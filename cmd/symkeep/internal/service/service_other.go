@@ -8,7 +8,7 @@ import (
 	"io"
 )
 
-var errSystem = errors.New("this command needs Windows: on Linux, install the deb or rpm, and run `systemctl enable --now symkeep`")
+var errSystem = errors.New("this command is only available on Windows: on Linux, install the deb or rpm package and run `systemctl enable --now symkeep`")
 
 func install(context.Context, io.Writer) error { return errSystem }
 func start(context.Context, io.Writer) error   { return errSystem }

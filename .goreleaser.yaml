@@ -1,9 +1,9 @@
-# The files of a release. Run `make dist`, which prepares tmp/share and sets RELEASE, MAINTAINER and HOMEPAGE.
+# The files of a release. Run `make dist`, which prepares tmp/share and sets RELEASE, PACKAGE_VERSION, MAINTAINER and HOMEPAGE.
 # Nothing here depends on the machine or the clock, so two builds of one commit with one version of Go are identical.
 version: 2
 project_name: symkeep
 snapshot:
-  version_template: "{{ .Env.RELEASE }}"
+  version_template: "{{ .Env.PACKAGE_VERSION }}"
 changelog:
   disable: true
 
@@ -13,11 +13,11 @@ builds:
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]
     flags: [-trimpath, -buildvcs=false]
-    ldflags: ["-s -w -X main.version={{ .Version }}"]
+    ldflags: ["-s -w -X main.version={{ .Env.RELEASE }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
 
 archives:
-  - name_template: "symkeep_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
+  - name_template: "symkeep_{{ .Env.RELEASE }}_{{ .Os }}_{{ .Arch }}"
     formats: [tar.gz]
     format_overrides:
       - {goos: windows, formats: [zip]}

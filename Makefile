@@ -6,8 +6,10 @@ export CGO_ENABLED := 0
 
 SHELL   := $(or $(wildcard /bin/bash),/bin/sh)
 BIN     := bin/symkeep
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
-LDFLAGS := -s -w -X main.version=$(VERSION)
+# The version number is in cmd/symkeep/version.go. `make build VERSION=...` overrides the whole version.
+VERSION :=
+REVISION := $(shell test -e .git && git describe --always --exclude='*' --abbrev=8 --dirty=.dirty 2>/dev/null)
+LDFLAGS := -s -w -X main.version=$(VERSION) -X main.revision=$(REVISION)
 BUILD   := go build -ldflags '$(LDFLAGS)'
 FUZZTIME ?= 30s
 SEED     ?= 1

@@ -1,6 +1,6 @@
 #!/bin/sh
 # dist.sh builds the files of a release into dist, as .goreleaser.yaml describes them. It publishes nothing.
-# The version is the tag of the commit, such as v1.2.0. Without a tag, it has the time and the id of the commit.
+# The version comes from bin/symkeep, which `make dist` builds first. Its number is defined in cmd/symkeep/version.go.
 # If you publish the deb or rpm, set MAINTAINER='NAME <ADDRESS>' and HOMEPAGE=URL. By default, the home page is the installed README.
 # If goreleaser is not on the path, dist.sh installs it below the folder of scripts/cachedir.sh, as lint.sh does for its linter.
 set -eu
@@ -9,15 +9,20 @@ cd "$(dirname "$0")/.."
 GORELEASER=2.11.2
 
 if ! SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null); then
-	echo "dist.sh: this folder has no git history: a release gets its version and its time from a commit, so build it in a clone" >&2
+	echo "dist.sh: no Git history found: release files take their timestamps from the commit, so run this in a clone" >&2
 	exit 1
 fi
-if ! tag=$(git describe --tags --match 'v[0-9]*' --exact-match 2>/dev/null); then
-	tag=$(git describe --tags --match 'v[0-9]*' --abbrev=0 2>/dev/null || echo v0.0.0)
-	tag=$tag+$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --abbrev=7 --format=%cd.g%h)
+RELEASE=$(bin/symkeep version | cut -d' ' -f2)
+number=${RELEASE%%+*}
+tags=$(git tag --points-at HEAD --list 'v[0-9]*')
+if [ -n "$tags" ] && ! echo "$tags" | grep -Fqx "v$number"; then
+	echo "dist.sh: the commit is tagged $tags, but the version is $number: update cmd/symkeep/version.go" >&2
+	exit 1
 fi
-git diff --quiet HEAD || tag=$tag.dirty
-export SOURCE_DATE_EPOCH RELEASE="${tag#v}"
+# Commit hashes have no order, so deb and rpm versions also contain the commit time. A later build is then always an upgrade.
+committed=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd)
+PACKAGE_VERSION=$(echo "$RELEASE" | sed "s/+/+$committed./")
+export SOURCE_DATE_EPOCH RELEASE PACKAGE_VERSION
 export MAINTAINER="${MAINTAINER:-symkeep maintainers}" HOMEPAGE="${HOMEPAGE:-file:///usr/share/doc/symkeep/README.md}"
 
 prefix=$(scripts/cachedir.sh)/goreleaser

@@ -2,10 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
-	"io"
-	"runtime"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -26,12 +22,6 @@ import (
 	"symkeep/ops/symbolicate"
 	"symkeep/ops/upstream"
 )
-
-// version is set by the linker when a release is built.
-var version string
-
-// noVersion is the version of a program that was built outside a clone, or with -buildvcs=false.
-const noVersion = "devel"
 
 func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Command {
 	root := ops.Group("symkeep", "a clustered symbol server")
@@ -92,37 +82,6 @@ func shortcut(group *cobra.Command, name string) *cobra.Command {
 	c.Short = "shortcut for `symkeep " + c.CommandPath() + "`"
 	c.Example = strings.ReplaceAll(c.Example, c.CommandPath(), name)
 	return c
-}
-
-func newVersionCommand(env ops.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:     "version",
-		Short:   "print the symkeep version",
-		Example: "  symkeep version",
-		Args:    ops.Args(0, 0, ""),
-		RunE: func(*cobra.Command, []string) error {
-			_, err := io.WriteString(env.Stdout, versionLine())
-			if err == nil && buildVersion() == noVersion && render.Columns(env.Stderr) > 0 {
-				err = render.Wrap(env.Stderr, "note: ", "Go recorded no commit in this program. To get a version, run `make install` or `go install -buildvcs=true ./cmd/symkeep` in a clone.")
-			}
-			return err
-		},
-	}
-}
-
-func versionLine() string {
-	return fmt.Sprintf("symkeep %s %s %s/%s\n", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-}
-
-// buildVersion is what the linker was told, else what the module system knows.
-func buildVersion() string {
-	if version != "" {
-		return version
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return noVersion
 }
 
 func currentUser() string {

@@ -156,7 +156,7 @@ func statusRow(n api.NodeStatus, leads bool) []string {
 	if leads {
 		leader = "yes"
 	}
-	return []string{n.Name, n.Role, n.State, leader, render.Short(render.OrDash(n.Zone), 12), render.Short(render.OrDash(n.Version), 16), lag, seen, disk, missing, queue}
+	return []string{n.Name, n.Role, n.State, leader, render.Short(render.OrDash(n.Zone), 12), render.Short(render.OrDash(n.Version), 24), lag, seen, disk, missing, queue}
 }
 
 // writeUnderWay prints the drain, the maintenance and the problems of a node.

@@ -107,3 +107,19 @@ func TestSizeValue(t *testing.T) {
 		}
 	}
 }
+
+// TestFlagDescriptions checks that no description merely repeats its placeholder, and that the help marks exactly those flags
+// that ignore the environment.
+func TestFlagDescriptions(t *testing.T) {
+	for _, c := range visibleCommands(newTree()) {
+		for _, f := range visibleFlags(c) {
+			if strings.HasPrefix(f.Usage, "`") {
+				t.Errorf("%s --%s: the description begins with its placeholder: %s", c.CommandPath(), f.Name, f.Usage)
+			}
+			marked := strings.Contains(flagRow(f)[1], "(command line only)")
+			if want := !fromOutside(f) && f.Name != "config"; marked != want {
+				t.Errorf("%s --%s: marked as command line only = %t, want %t", c.CommandPath(), f.Name, marked, want)
+			}
+		}
+	}
+}

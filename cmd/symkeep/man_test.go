@@ -33,7 +33,7 @@ func TestManPages(t *testing.T) {
 				return
 			}
 			argument, usage := pflag.UnquoteUsage(f)
-			f.Usage, escaped[f] = markdown.Replace(usage), true
+			f.Usage, escaped[f] = markdown.Replace(usage)+commandLineOnlyNote(f), true
 			if strings.Trim(f.DefValue, "[]") == "" {
 				f.DefValue = markdown.Replace(argument) // cobra/doc shows the default in place of the argument
 			}

@@ -81,7 +81,10 @@ func TestShownCommandsExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	pages = append(pages, details...)
-	pages = slices.DeleteFunc(pages, func(path string) bool { return filepath.Base(path) == "findings.md" }) // names flags without values
+	pages = slices.DeleteFunc(pages, func(path string) bool {
+		// findings.md mentions flags without values. The CLI reference contains usage lines, and its source is checked below.
+		return filepath.Base(path) == "findings.md" || filepath.Base(path) == "configuration.md"
+	})
 	for _, path := range append(pages, "../../README.md") {
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -89,9 +92,9 @@ func TestShownCommandsExist(t *testing.T) {
 		}
 		texts[path] = strings.ReplaceAll(versionOutput.ReplaceAllString(string(b), ""), "\\\n", " ")
 	}
-	leaves(newTree(), func(c *cobra.Command) {
+	for _, c := range visibleCommands(newTree())[1:] {
 		texts["help of "+c.CommandPath()] = strings.ReplaceAll(regexp.MustCompile("(?m)^  ").ReplaceAllString(c.Example, ""), "\\\n", " ") + "\n" + c.Long
-	})
+	}
 	seen := 0
 	for where, text := range texts {
 		for _, m := range commandLine.FindAllStringSubmatch(text, -1) {

@@ -112,58 +112,6 @@ func Commits(r api.Release) string {
 	return Count(len(short), "commit") + ": " + FirstOf(short, 3)
 }
 
-// A GapEntry is the same gap on one or more platforms.
-type GapEntry struct {
-	api.ReleaseGap // with the files of all gaps. It has a package if they all have the same one
-	Platforms      []string
-	Gaps           []api.ReleaseGap
-}
-
-// debugFileNames makes the texts of the platforms equal.
-var debugFileNames = strings.NewReplacer("No PDB", "No debug file", "No dSYM", "No debug file", "the PDB", "the debug file", "the dSYM", "the debug file")
-
-// GapEntries joins the gaps that say the same about the same programs. It keeps their order.
-func GapEntries(gaps []api.ReleaseGap) (entries []GapEntry) {
-	position := map[string]int{}
-	for _, g := range gaps {
-		var stems []string
-		for _, file := range g.Files {
-			stem, _, _ := strings.Cut(strings.ToLower(path.Base(file)), ".") // pay of libpay-2.3.so and pay.linux-x64.node
-			stems = append(stems, strings.TrimRight(strings.TrimPrefix(stem, "lib"), "-_0123456789"))
-		}
-		if slices.Sort(stems); g.Ignored {
-			stems = nil // nobody has to know which platform has which file
-		}
-		text, next := debugFileNames.Replace(g.Text), debugFileNames.Replace(g.Next)
-		if g.Kind == api.GapFewerLines {
-			text = g.After // the shares differ
-		}
-		key := fmt.Sprintln(g.Kind, g.New, g.Ignored, g.Accepted, text, next, slices.Compact(stems))
-		if _, ok := position[key]; !ok {
-			position[key], entries = len(entries), append(entries, GapEntry{ReleaseGap: g})
-			entries[position[key]].Files = nil
-		}
-		e := &entries[position[key]]
-		e.Gaps, e.Files = append(e.Gaps, g), append(e.Files, g.Files...)
-		if g.Platform != "" && !slices.Contains(e.Platforms, g.Platform) {
-			e.Platforms = append(e.Platforms, g.Platform)
-		}
-		if first := e.Gaps[0]; g.Kind == api.GapFewerLines && first.Text != g.Text {
-			e.Text = first.Text + " These are the shares for " + first.Platform + "."
-		} else if first.Text != g.Text {
-			e.Text, e.Next = text, next
-		}
-		if e.Package != g.Package {
-			e.Package = ""
-		}
-	}
-	for i := range entries {
-		slices.Sort(entries[i].Files)
-		entries[i].Files = slices.Compact(entries[i].Files)
-	}
-	return entries
-}
-
 // GapCount returns a text such as "3 gaps, 1 new". It counts a gap once for each platform, as JSON does.
 func GapCount(r api.Release) string {
 	text := Count(len(r.Gaps), "gap")

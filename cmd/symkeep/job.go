@@ -7,13 +7,11 @@ import (
 	"os/user"
 	"slices"
 
-	"symkeep/agent"
 	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/internal/api"
+	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
-	"symkeep/ops"
-	"symkeep/ops/dropin"
 )
 
 // ciJob returns the CI job that this process runs in.
@@ -54,13 +52,16 @@ func withCheckout(ctx context.Context, job ci.Job, labels map[string]string) con
 }
 
 // ciLabels returns a function that labels a push from its CI job and Git checkout.
-func ciLabels(lookup func(string) (string, bool)) dropin.Labeler {
-	return func(ctx context.Context, cfg *agent.Config, servers *ops.Servers) {
+func ciLabels(lookup func(string) (string, bool)) func(context.Context) map[string]string {
+	return func(ctx context.Context) map[string]string {
 		job := ciJob(lookup)
 		job.FindHead(ctx, getenv(lookup))
-		cfg.Labels = map[string]string{}
-		addJobLabels(cfg.Labels, job)
-		addGitTag(ctx, cfg, servers, lookup)
+		labels := map[string]string{}
+		addJobLabels(labels, job)
+		if push, ok := pushinfo.FromContext(ctx); ok {
+			addGitTag(ctx, labels, push, lookup)
+		}
+		return labels
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
+	"symkeep/internal/api/pushinfo"
 	"symkeep/ops"
 )
 
@@ -86,7 +87,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err
 			}
-			addGitTag(cmd.Context(), &cfg, &servers, lookup)
+			addGitTag(cmd.Context(), cfg.Labels, pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &servers}, lookup)
 			return out.show(env, func(r agent.Reporter) (api.Result, error) {
 				if sources.indexesServer() && strings.HasPrefix(cfg.Sources.Index, "https:") {
 					if cfg.Sources.Index, err = indexAddress(cmd.Context(), &servers, cfg.Sources.Index, out.notes(env)); err != nil {

@@ -6,19 +6,18 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/agent"
 	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/internal/api"
+	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/catalog"
-	"symkeep/ops"
 )
 
 // addGitTag labels a push with the Git tag of HEAD, unless a flag or the CI system has already set that label. It deliberately
 // infers no branch or commit, because existing retention rules would start to match them.
-func addGitTag(ctx context.Context, cfg *agent.Config, servers *ops.Servers, lookup func(string) (string, bool)) {
-	_, hasTag := cfg.Labels[catalog.LabelTag]
-	isPullRequest := cfg.Labels[catalog.LabelChange] != "" || ci.IsPullRequest(getenv(lookup))
-	product := strings.TrimSpace(cfg.Product)
+func addGitTag(ctx context.Context, labels map[string]string, push pushinfo.Push, lookup func(string) (string, bool)) {
+	_, hasTag := labels[catalog.LabelTag]
+	isPullRequest := labels[catalog.LabelChange] != "" || ci.IsPullRequest(getenv(lookup))
+	product := strings.TrimSpace(push.Product)
 	if hasTag || isPullRequest || product == catalog.SystemProduct {
 		return
 	}
@@ -27,16 +26,16 @@ func addGitTag(ctx context.Context, cfg *agent.Config, servers *ops.Servers, loo
 		return
 	}
 	if len(tags) > 1 {
-		tags = preferPinningTags(ctx, tags, servers)
+		tags = preferPinningTags(ctx, tags, push.Servers)
 	}
-	version := catalog.VersionKey(product, strings.TrimSpace(cfg.Version))
+	version := catalog.VersionKey(product, strings.TrimSpace(push.Version))
 	matching := slices.IndexFunc(tags, func(tag string) bool { return catalog.VersionKey(product, tag) == version })
-	addJobLabels(cfg.Labels, ci.Job{Tag: tags[max(matching, 0)]})
+	addJobLabels(labels, ci.Job{Tag: tags[max(matching, 0)]})
 }
 
 // preferPinningTags returns the tags that pin a package in this cluster, or all tags if none does. A package stores only one
 // tag, and a tag such as "latest" must not cost a release its pin.
-func preferPinningTags(ctx context.Context, tags []string, servers *ops.Servers) []string {
+func preferPinningTags(ctx context.Context, tags []string, servers pushinfo.Servers) []string {
 	var settings catalog.Settings
 	// If no server responds, the default patterns apply, and the push itself reports the problem.
 	_ = servers.Try(ctx, 10*time.Second, func(ctx context.Context, c *api.Client) (bool, error) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/agent"
+	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/testenv/tooltest"
 	"symkeep/ops"
 )
@@ -33,15 +33,15 @@ func TestGitTagFallback(t *testing.T) {
 	}
 	check := func(product, version, labels, env, want string) {
 		t.Helper()
-		cfg := agent.Config{Product: product, Version: version, Labels: pairs(labels)}
+		got := pairs(labels)
 		lookup := func(name string) (string, bool) {
 			value, ok := pairs(env)[name]
 			return value, ok
 		}
-		addJobLabels(cfg.Labels, ciJob(lookup))
-		addGitTag(t.Context(), &cfg, &ops.Servers{}, lookup)
-		if !maps.Equal(cfg.Labels, pairs(want)) {
-			t.Errorf("%s %s with labels %q and environment %q = %v, want %q", product, version, labels, env, cfg.Labels, want)
+		addJobLabels(got, ciJob(lookup))
+		addGitTag(t.Context(), got, pushinfo.Push{Product: product, Version: version, Servers: &ops.Servers{}}, lookup)
+		if !maps.Equal(got, pairs(want)) {
+			t.Errorf("%s %s with labels %q and environment %q = %v, want %q", product, version, labels, env, got, want)
 		}
 	}
 

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/api"
+	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/catalog"
 	"symkeep/ops"
 )
@@ -85,7 +86,8 @@ func (r *run) configure(ctx context.Context, o options) (cfg agent.Config, found
 	cfg.SkipIgnored = true
 	cfg.Product, cfg.Comment = o.product, o.comment
 	cfg.Version = cmp.Or(strings.TrimSpace(o.version), r.env.Now().Format(time.DateTime)) // packages need one
-	r.label(ctx, &cfg, &r.servers)
+	push := pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &r.servers}
+	cfg.Labels = r.labels(pushinfo.NewContext(ctx, push))
 	for _, f := range files {
 		cfg.Files = append(cfg.Files, f.GivenFile)
 	}

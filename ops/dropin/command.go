@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"symkeep/agent"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
@@ -23,16 +22,8 @@ import (
 
 // Command is `symkeep symstore`. Packages get the labels, as far as they have none of that name.
 func Command(env ops.Env, labels func(context.Context) map[string]string) *cobra.Command {
-	return CommandWithLabeler(env, func(ctx context.Context, cfg *agent.Config, _ *ops.Servers) { cfg.Labels = labels(ctx) })
-}
-
-// A Labeler sets cfg.Labels for a push to servers. The product and version are already set.
-type Labeler func(ctx context.Context, cfg *agent.Config, servers *ops.Servers)
-
-// CommandWithLabeler is Command for labels that depend on the product, the version or the cluster.
-func CommandWithLabeler(env ops.Env, label Labeler) *cobra.Command {
 	var o options
-	r := run{env: env, label: label}
+	r := run{env: env, labels: labels}
 	c := &cobra.Command{
 		Use:   "symstore add|query|del OPTION...",
 		Short: "use symkeep as a drop-in replacement for symstore.exe",
@@ -89,7 +80,7 @@ type run struct {
 	env     ops.Env
 	servers ops.Servers
 	stores  []string
-	label   Labeler
+	labels  func(context.Context) map[string]string
 	json    bool
 	help    bool
 	out     io.Writer // of what symstore.exe prints

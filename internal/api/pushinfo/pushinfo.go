@@ -1,0 +1,35 @@
+// Package pushinfo describes a pending push to the code that chooses its labels. The label callback of dropin.Command has a
+// released signature that takes only a context, so the description is passed as a context value.
+package pushinfo
+
+import (
+	"context"
+	"time"
+
+	"symkeep/internal/api"
+)
+
+// Servers sends a request to one server after another until f is satisfied. *ops.Servers implements it.
+type Servers interface {
+	Try(ctx context.Context, limit time.Duration, f func(context.Context, *api.Client) (bool, error)) error
+}
+
+// A Push identifies what is about to be pushed, and to which cluster.
+type Push struct {
+	Product string
+	Version string
+	Servers Servers
+}
+
+type contextKey struct{}
+
+// NewContext returns a context that carries p.
+func NewContext(ctx context.Context, p Push) context.Context {
+	return context.WithValue(ctx, contextKey{}, p)
+}
+
+// FromContext returns the push stored by NewContext, if there is one.
+func FromContext(ctx context.Context) (Push, bool) {
+	p, ok := ctx.Value(contextKey{}).(Push)
+	return p, ok
+}

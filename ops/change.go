@@ -92,8 +92,8 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 				return Usage("no packages selected: pass package IDs, or filters such as --product")
 			case filter != "" && len(args) > 0:
 				return Usage("%s cannot be combined with %s: pass either package IDs or filters", filter, args[0])
-			case acceptsVersion && namesVersion(args):
-				return b.version(cmd.Context(), args[0], args[1])
+			case acceptsVersion && isProductAndVersion(args):
+				return b.pinOrUnpinVersion(cmd.Context(), args[0], args[1])
 			case filter == "":
 				return b.named(cmd.Context(), args)
 			}

@@ -10,8 +10,8 @@ import (
 	"symkeep/internal/render"
 )
 
-// namesVersion reports whether the arguments are PRODUCT VERSION rather than package IDs.
-func namesVersion(args []string) bool {
+// isProductAndVersion reports whether the arguments are PRODUCT VERSION rather than package IDs.
+func isProductAndVersion(args []string) bool {
 	if len(args) != 2 {
 		return false
 	}
@@ -19,8 +19,8 @@ func namesVersion(args []string) bool {
 	return err != nil && !isAbbreviatedID(args[0])
 }
 
-// version pins or unpins all packages of a version.
-func (b *batch) version(ctx context.Context, product, version string) error {
+// pinOrUnpinVersion pins or unpins all packages of a version.
+func (b *batch) pinOrUnpinVersion(ctx context.Context, product, version string) error {
 	packages, err := b.packagesOfVersion(ctx, strings.TrimSpace(product), strings.TrimSpace(version))
 	if err != nil {
 		return err
@@ -37,7 +37,8 @@ func (b *batch) version(ctx context.Context, product, version string) error {
 	return b.selected(ctx, pinned)
 }
 
-// pinAll pins the packages of one version. It skips failed ones, which serve no symbols.
+// pinAll pins the good and stuck packages of one version, skips failed ones, and warns about deleted ones. It returns a temporary
+// error if a push is still in progress, because that package remains unprotected.
 func (b *batch) pinAll(ctx context.Context, packages []catalog.Package) error {
 	var ids []catalog.PackageID
 	var unfinished error
@@ -60,7 +61,8 @@ func (b *batch) pinAll(ctx context.Context, packages []catalog.Package) error {
 	return unfinished
 }
 
-// packagesOfVersion returns at least one package, or an error. Like the release check, it treats 1.0 and v1.0 as one version.
+// packagesOfVersion lists the packages of a product version, and fails if there are none. Like the release check, it treats 1.0 and
+// v1.0 as the same version.
 func (s *Servers) packagesOfVersion(ctx context.Context, product, version string) (found []catalog.Package, err error) {
 	if product == "" || version == "" {
 		return nil, Usage("PRODUCT and VERSION must not be empty")

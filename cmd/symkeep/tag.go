@@ -30,7 +30,11 @@ func addGitTag(ctx context.Context, labels map[string]string, push pushinfo.Push
 	}
 	version := catalog.VersionKey(product, strings.TrimSpace(push.Version))
 	matching := slices.IndexFunc(tags, func(tag string) bool { return catalog.VersionKey(product, tag) == version })
-	addJobLabels(labels, ci.Job{Tag: tags[max(matching, 0)]})
+	tag := tags[0]
+	if matching >= 0 {
+		tag = tags[matching]
+	}
+	addJobLabels(labels, ci.Job{Tag: tag})
 }
 
 // preferPinningTags returns the tags that pin a package in this cluster, or all tags if none does. A package stores only one

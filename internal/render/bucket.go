@@ -12,7 +12,7 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// Bucket writes the status of the bucket.
+// Bucket prints the output of `symkeep bucket status`: one labeled row per fact, followed by any problems.
 func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	if st.URL == "" {
 		return Wrap(w, "", "the cluster has no bucket: run `symkeep bucket set URL` to start backups")
@@ -21,7 +21,11 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		err = errors.Join(err, Wrap(w, fmt.Sprintf("%-12s", name), strings.Join(parts, ", ")))
 	}
 	row("bucket", st.URL)
-	row("versioning", map[bool]string{true: "on", false: "off, so deleted objects cannot be recovered"}[st.Versioned])
+	if st.Versioned {
+		row("versioning", "on")
+	} else {
+		row("versioning", "off, so deleted objects cannot be recovered")
+	}
 	stopped := st.Stopped()
 	if stopped != nil || st.Backup.At.IsZero() {
 		row("backup", st.BackupText())
@@ -55,12 +59,13 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	if st.Chained() {
 		row("proven", Proven(st.Proven))
 	} else {
-		row("unprotected", unchained.Found+": "+unchained.Do)
+		row("unprotected", unchainedFault.Found+": "+unchainedFault.Do)
 	}
 	if st.Proof.Asked > 0 {
 		row("proving", BucketProgress(st))
 	}
-	if f := IncompleteBackup(st.Upload); st.Upload.Lost > 0 && !st.ReadOnly {
+	if st.Upload.Lost > 0 && !st.ReadOnly {
+		f := IncompleteBackup(st.Upload)
 		row("problem", f.Found+"; "+f.Do)
 	}
 	if st.Compare.Faulty() {
@@ -80,7 +85,7 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	return err
 }
 
-// KeptReason says why a take-over has kept a backup.
+// KeptReason explains why a backup was kept when this cluster took over the bucket.
 func KeptReason(k catalog.KeptBackup) string {
 	if k.Packages == 0 {
 		return "which could not be read"
@@ -88,7 +93,7 @@ func KeptReason(k catalog.KeptBackup) string {
 	return "with " + Count(k.Packages, "package") + " unknown to this cluster"
 }
 
-// Proven says when a comparison had last read all objects without a fault.
+// Proven formats the time of the last successful check of all objects. If there was none, it says how to run one.
 func Proven(at time.Time) string {
 	if at.IsZero() {
 		return "never; run `symkeep bucket compare --all` to verify every object"
@@ -96,7 +101,7 @@ func Proven(at time.Time) string {
 	return Stamp(at)
 }
 
-// BucketProgress says what a backup or a comparison waits for.
+// BucketProgress returns the progress line for a running backup or comparison.
 func BucketProgress(st api.BucketStatus) string {
 	switch {
 	case st.Proof.Asked > 0:
@@ -110,15 +115,15 @@ func BucketProgress(st api.BucketStatus) string {
 // A BucketFault is a reason why the backup in the bucket is not ok, and its remedy.
 type BucketFault struct {
 	Found, Do string
-	Grave     bool // a restore would lack something
+	Grave     bool // a restore would be incomplete
 }
 
 const seeBucketStatus = "see `symkeep bucket status` for progress and errors"
 
-// MissedObjects describes a bucket that has catalog.Bucket.Missed.
+// MissedObjects is the message for a bucket from which objects have disappeared (catalog.Bucket.Missed).
 const MissedObjects = "objects are missing from the bucket, so a restore may be incomplete until the next backup finishes"
 
-var unchained = BucketFault{
+var unchainedFault = BucketFault{
 	Found: "backups are not chained, so a cloned or rolled-back machine could overwrite newer backups and delete files that exist only in the bucket",
 	Do:    "upgrade all nodes to this version, then run `symkeep cluster feature raise`",
 }
@@ -128,8 +133,8 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	add := func(grave bool, found, do string) { faults = append(faults, BucketFault{found, do, grave}) }
 	switch stopped := b.Stopped(); {
 	case stopped != nil:
-		mayBeDrill := b.ReadOnly && !stopped.UnsavedPushes
-		add(!mayBeDrill, stopped.Problem(), stopped.Advice())
+		mayBeRestoreTest := b.ReadOnly && !stopped.UnsavedPushes
+		add(!mayBeRestoreTest, stopped.Problem(), stopped.Advice())
 	case b.Upload.Lost > 0:
 		faults = append(faults, IncompleteBackup(b.Upload))
 	case b.Backup.At.IsZero():
@@ -143,23 +148,23 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	case b.Unchecked:
 		add(false, "this node has not checked the bucket since it started", seeBucketStatus)
 	case b.Upload.Bad > 0 && b.Upload.Index > b.Compare.Index:
-		add(false, "the last backup found "+Count(b.Upload.Bad, "missing or corrupt object")+", and the nodes have uploaded the required objects again", findDeleter)
+		add(false, "the last backup found "+Count(b.Upload.Bad, "missing or corrupt object")+", and the nodes have uploaded the required objects again", checkLifecycleAdvice)
 	}
 	if b.Compare.Faulty() {
 		f := FaultyComparison(b.Compare)
 		add(b.Backup.Index <= b.Compare.Index, f.Found, f.Do)
 	}
 	if !b.Chained() {
-		faults = append(faults, unchained)
+		faults = append(faults, unchainedFault)
 	}
 	return faults
 }
 
-const findDeleter = "check whether something such as a lifecycle rule is deleting, modifying or archiving objects, then run `symkeep bucket compare`"
+const checkLifecycleAdvice = "check whether something such as a lifecycle rule is deleting, modifying or archiving objects, then run `symkeep bucket compare`"
 
-// IncompleteBackup describes a catalog of which the bucket lacks blobs.
+// IncompleteBackup describes a backup that refers to blobs missing from the bucket, and chooses the remedy.
 func IncompleteBackup(run catalog.BucketRun) BucketFault {
-	f := BucketFault{Found: "the newest backup is incomplete: it is missing " + Count(run.Lost, "blob") + ofPackages(run), Grave: true}
+	f := BucketFault{Found: "the newest backup is incomplete: it is missing " + Count(run.Lost, "blob") + affectedPackages(run), Grave: true}
 	switch {
 	case run.Archived > 0:
 		f.Do = "restore the archived objects, and run `symkeep bucket compare`"
@@ -171,7 +176,7 @@ func IncompleteBackup(run catalog.BucketRun) BucketFault {
 	return f
 }
 
-// FaultyComparison describes a comparison that has found unusable objects.
+// FaultyComparison describes the missing, corrupt or archived objects that a bucket comparison found.
 func FaultyComparison(run catalog.BucketRun) BucketFault {
 	var found []string
 	if run.Bad > 0 {
@@ -183,33 +188,37 @@ func FaultyComparison(run catalog.BucketRun) BucketFault {
 	if run.Lost > 0 {
 		found = append(found, "no copy of "+Count(run.Lost, "blob"))
 	}
-	text := "the last comparison found " + strings.Join(found, " and ") + ofPackages(run)
+	text := "the last comparison found " + strings.Join(found, " and ") + affectedPackages(run)
 	if run.Key != "" {
 		text += fmt.Sprintf(", including the object %q", run.Key)
 	}
-	return BucketFault{Found: text, Do: findDeleter}
+	return BucketFault{Found: text, Do: checkLifecycleAdvice}
 }
 
-func ofPackages(run catalog.BucketRun) string {
+// affectedPackages returns a clause that lists the packages affected by a failed run, or "" if there are none.
+func affectedPackages(run catalog.BucketRun) string {
 	if len(run.Packages) == 0 {
 		return ""
 	}
 	return ", affecting " + PackageNames(run.Packages)
 }
 
-// PackageNames lists packages in one line. The list may have been cut at catalog.MaxNamed.
+// PackageNames returns a sorted, comma-separated list. Servers report at most catalog.MaxNamed packages, so a list of that length is
+// marked as possibly incomplete.
 func PackageNames(packages []catalog.PackageName) string {
 	var names []string
 	for _, p := range packages {
 		names = append(names, CleanLine(fmt.Sprintf("%s %s [%s]", p.Product, p.Version, p.ID)))
 	}
-	if slices.Sort(names); len(names) == catalog.MaxNamed {
+	slices.Sort(names)
+	if len(names) == catalog.MaxNamed {
 		names = append(names, "and possibly more")
 	}
 	return strings.Join(names, ", ")
 }
 
-// PurgeInBucket says when the objects of a purge will go, and what keeps them. It is empty without a bucket.
+// PurgeInBucket explains when purged files will be deleted from the bucket, and what may delay that. frozenMillis is how long
+// deletions remain paused after a restore. It returns "" if there is no bucket.
 func PurgeInBucket(b catalog.Bucket, frozenMillis int64, alarms []catalog.Alarm) string {
 	text := "the objects in the bucket "
 	switch {

@@ -17,8 +17,9 @@ type Headline struct {
 	Doubt   string // why the cause may be wrong
 }
 
+// newHeadline summarizes a symbolicated crash. The version is set only if the build was identified.
 func newHeadline(s api.Stacks) Headline {
-	h := Headline{What: what(s.Info), Where: where(s), Doubt: s.Info.Cause.Guess}
+	h := Headline{What: describeCause(s.Info), Where: describeLocation(s), Doubt: s.Info.Cause.Guess}
 	if s.Build.Package != "" || s.Build.Candidates != nil {
 		h.Version = s.Build.Name()
 	}
@@ -28,8 +29,8 @@ func newHeadline(s api.Stacks) Headline {
 // Title returns a text such as `till 2.2.0: uncaught std::out_of_range "map::at"`.
 func (h Headline) Title() string { return joinSet(": ", h.Version, h.What) }
 
-// what describes the cause of a crash, or else its signal.
-func what(info api.CrashInfo) string {
+// describeCause returns the diagnosed cause of a crash, or the signal or exception if the cause is unknown.
+func describeCause(info api.CrashInfo) string {
 	cause := info.Cause
 	switch {
 	case cause.Kind == "" && strings.HasSuffix(info.Type, "SI_TKILL"): // the address is only that of raise
@@ -79,8 +80,9 @@ func crashReason(info api.CrashInfo) string {
 	return reason
 }
 
-// where returns the first call of the signature, or the functions of a recursion.
-func where(s api.Stacks) string {
+// describeLocation returns text such as "in price, till.cc:8" for the top frame of the crash signature. For a stack overflow, it
+// lists the recursive functions. It adds the thread if that is not the crashing one, and marks uncertain locations.
+func describeLocation(s api.Stacks) string {
 	sig := s.Signature
 	if len(sig.Frames) == 0 || sig.Thread < 0 || sig.Thread >= len(s.Threads) {
 		return ""
@@ -95,7 +97,8 @@ func where(s api.Stacks) string {
 	if sig.Overflow {
 		text = "in " + strings.Join(sig.Frames, ", ")
 	}
-	if len(s.Threads) > 1 && thread.Name != api.LastException && (s.Info.Thread == nil || *s.Info.Thread != sig.Thread) {
+	isCrashingThread := s.Info.Thread != nil && *s.Info.Thread == sig.Thread
+	if len(s.Threads) > 1 && !isCrashingThread && thread.Name != api.LastException {
 		text += ", " + threadTitle(sig.Thread, thread)
 	}
 	// The signature may blame a blocked thread, although the headline shows the crashing thread's own assertion or panic.

@@ -7,13 +7,14 @@ import (
 	"symkeep/internal/crash/signature"
 )
 
-// A Run has adjacent calls of a stack that are all own code, or all foreign: in the system, a runtime or a dependency.
+// A Run is a sequence of adjacent calls that are either all application code or all library code (system, runtime or third-party).
 type Run struct {
 	Calls   []Call
-	Foreign bool
+	Foreign bool // library code
 }
 
-// Runs divides a stack for a terminal or a page. If the stack has no own code, it is one run that does not count as foreign.
+// Runs splits a stack trace into alternating runs of application and library code. A stack without application code is returned as
+// one run that is not marked Foreign, so that it is never collapsed.
 func (t Thread) Runs() (runs []Run) {
 	for _, c := range t.Calls {
 		if len(runs) == 0 || runs[len(runs)-1].Foreign != c.foreign {
@@ -28,10 +29,11 @@ func (t Thread) Runs() (runs []Run) {
 	return runs
 }
 
-// Summary returns a text such as "11 foreign calls: abort < ... < std::map::at", which may replace the calls. It is empty for own code,
-// for a single call, and for a recursion.
+// Summary returns a one-line replacement for the run, such as "11 library calls: abort < ... < std::map::at". It returns "" if the
+// run should be shown in full: application code, a single call, or recursion.
 func (r Run) Summary() string {
-	if !r.Foreign || len(r.Calls) < 2 || slices.ContainsFunc(r.Calls, func(c Call) bool { return c.Repeats != "" }) {
+	hasRecursion := slices.ContainsFunc(r.Calls, func(c Call) bool { return c.Repeats != "" })
+	if !r.Foreign || len(r.Calls) < 2 || hasRecursion {
 		return ""
 	}
 	var names, functions []string
@@ -41,11 +43,12 @@ func (r Run) Summary() string {
 			functions = append(functions, names[len(names)-1])
 		}
 	}
-	if len(functions) > 1 { // a function says more than a module
+	if len(functions) > 1 { // start at the first function name, which is more useful than a module name
 		names = names[slices.Index(names, functions[0]):]
 	}
 	text := Count(len(r.Calls), "library call")
-	switch names = slices.Compact(names); len(names) {
+	names = slices.Compact(names)
+	switch len(names) {
 	case 1:
 		return text + " in " + names[0]
 	case 2:
@@ -54,7 +57,7 @@ func (r Run) Summary() string {
 	return text + ": " + names[0] + " < ... < " + names[len(names)-1]
 }
 
-// Doubtful reports whether one of the calls has a mark of doubt.
+// Doubtful reports whether any call in the run carries a warning mark, such as "guess" or "scanned".
 func (r Run) Doubtful() bool {
 	return slices.ContainsFunc(r.Calls, func(c Call) bool {
 		c.Inlined = false
@@ -62,11 +65,13 @@ func (r Run) Doubtful() bool {
 	})
 }
 
-// Short returns the call with names that have no parameters and no arguments of templates.
+// Short returns a copy of the call with parameters and template arguments removed from its function names.
 func (c Call) Short() Call {
-	c.Function, c.Folded = signature.ShortName(c.Function), slices.Clone(c.Folded)
+	c.Function = signature.ShortName(c.Function)
+	c.Folded = slices.Clone(c.Folded)
 	for i, name := range c.Folded {
-		if c.Folded[i] = signature.ShortName(name); c.Folded[i] == c.Function {
+		c.Folded[i] = signature.ShortName(name)
+		if c.Folded[i] == c.Function {
 			c.Folded[i] = "another " + c.Function
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"symkeep/internal/api"
 )
 
-// WriteHints writes the hints for a new token or rule.
+// WriteHints prints the server's warnings and notes about the scope of a token or trust rule.
 func WriteHints(w io.Writer, h api.LimitHints) {
 	for _, text := range h.Warnings {
 		_ = Wrap(w, "warning: ", text)

@@ -143,7 +143,7 @@ func (r *remote) setURL(ctx context.Context, env ops.Env, url string) error {
 		err = fmt.Errorf("the URL is still %q instead of %q because the node is too old to support this setting: upgrade it: %w", m.URL, url, catalog.ErrConflict)
 	}
 	if err == nil {
-		r.warnOfURL(ctx, env, url)
+		r.warnAboutURL(ctx, env, url)
 	}
 	return r.printURL(env, m, err)
 }

@@ -21,14 +21,15 @@ import (
 
 const handshakeTimeout = 5 * time.Second
 
-// warnOfURL says if the new address of the cluster does not work for logins or for debuggers, which hide such errors from their users.
-func (r *remote) warnOfURL(ctx context.Context, env ops.Env, address string) {
+// warnAboutURL prints a warning if the cluster's new public URL will not work for logins or debuggers. Debuggers would otherwise
+// fail silently.
+func (r *remote) warnAboutURL(ctx context.Context, env ops.Env, address string) {
 	u, err := url.Parse(address)
 	if err != nil || address == "" {
 		return
 	}
 	var s api.ClientSettings
-	_ = r.Servers.Try(ctx, handshakeTimeout, func(ctx context.Context, c *api.Client) (_ bool, err error) { // older nodes lack the route
+	_ = r.Servers.Try(ctx, handshakeTimeout, func(ctx context.Context, c *api.Client) (_ bool, err error) { // older nodes do not have this route
 		s, err = c.ClientSettings(ctx)
 		_, host, _ := strings.Cut(c.Base(), "://")
 		s.Nodes = append(s.Nodes, host)
@@ -42,7 +43,8 @@ func (r *remote) warnOfURL(ctx context.Context, env ops.Env, address string) {
 	if u.Scheme != "https" || debuggersGetHTTP {
 		return
 	}
-	if why := distrust(ctx, u, s, nil); why != "" {
+	why := certificateProblem(ctx, u, s, nil)
+	if why != "" {
 		render.Wrap(env.Stderr, "warning: ", "the Connect page now gives this address to debuggers, but "+why+
 			". Install a certificate that their machines trust, either on a reverse proxy or with --tls-cert")
 	}
@@ -64,25 +66,31 @@ func (r *remote) loginWarning(s api.ClientSettings) string {
 	return "commands in notifications now use " + address + ". A saved login applies only to the addresses it was created for, so include this one when you run `symkeep login`"
 }
 
-// distrust returns why debuggers would refuse an https address, or "". It connects to the address only if that has the host of a node or
-// of the server of this command, or if an operator gave the nodes a certificate. roots is nil for the authorities of the system.
-func distrust(ctx context.Context, u *url.URL, s api.ClientSettings, roots *x509.CertPool) string {
-	const own = "they will not trust the cluster's self-signed certificate until ca.crt is installed on each machine"
-	known := catalog.IsLoopback(u.Hostname()) || slices.ContainsFunc(s.Nodes, func(node string) bool {
+// certificateProblem explains why debuggers would reject the certificate at an https URL, or returns "". It connects only if the
+// host is loopback or a known node, or if the nodes use a certificate supplied by an operator. A nil roots means the system trust
+// store.
+func certificateProblem(ctx context.Context, u *url.URL, s api.ClientSettings, roots *x509.CertPool) string {
+	const selfSigned = "they will not trust the cluster's self-signed certificate until ca.crt is installed on each machine"
+	isNode := slices.ContainsFunc(s.Nodes, func(node string) bool {
 		return strings.EqualFold((&url.URL{Host: node}).Hostname(), u.Hostname())
 	})
+	mayConnect := isNode || catalog.IsLoopback(u.Hostname()) || s.Certificate == api.CertificateGiven
 	switch {
-	case known || s.Certificate == api.CertificateGiven:
+	case mayConnect: // checked below
 	case s.Certificate == api.CertificateOwn:
-		return own + ", so the address works only if it belongs to a proxy with a different certificate"
+		return selfSigned + ", so the address works only if it belongs to a proxy with a different certificate"
 	default:
 		return "" // the nodes have no HTTPS, so it belongs to a proxy
 	}
-	cluster := x509.NewCertPool()
-	if cluster.AppendCertsFromPEM([]byte(s.Authority)) && handshake(ctx, u, cluster) == nil {
-		return own // even if this machine has installed it
+	clusterRoots := x509.NewCertPool()
+	hasClusterCA := clusterRoots.AppendCertsFromPEM([]byte(s.Authority))
+	if hasClusterCA {
+		if err := handshake(ctx, u, clusterRoots); err == nil {
+			return selfSigned // even if this machine trusts the cluster's CA
+		}
 	}
-	switch err := handshake(ctx, u, roots); {
+	err := handshake(ctx, u, roots)
+	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Sprintf("this machine does not trust its certificate (%v)", err)
 	case err != nil:
@@ -91,6 +99,7 @@ func distrust(ctx context.Context, u *url.URL, s api.ClientSettings, roots *x509
 	return ""
 }
 
+// handshake opens and closes a TLS connection to check the server's certificate against roots.
 func handshake(ctx context.Context, u *url.URL, roots *x509.CertPool) error {
 	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: handshakeTimeout}, Config: &tls.Config{RootCAs: roots}}
 	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")))

@@ -31,8 +31,8 @@ func TestDistrust(t *testing.T) {
 		{plain.URL, api.ClientSettings{}, empty, "gets no certificate"},
 	} {
 		u, _ := url.Parse(tt.address)
-		if got := distrust(t.Context(), u, tt.settings, tt.roots); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
-			t.Errorf("distrust(%s, %+v) = %q, want %q", u, tt.settings, got, tt.want)
+		if got := certificateProblem(t.Context(), u, tt.settings, tt.roots); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
+			t.Errorf("certificateProblem(%s, %+v) = %q, want %q", u, tt.settings, got, tt.want)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func (o *options) run(ctx context.Context, args []string) error {
 	}
 	in, err := o.readInput(ctx, args)
 	if err == nil && o.product != "" {
-		in, err = o.identify(ctx, in)
+		in, err = o.resolveModulesByName(ctx, in)
 	}
 	if err != nil {
 		return err

@@ -24,26 +24,29 @@ import (
 // A target is a file to download.
 type target struct {
 	route    string // on the server, not escaped
-	at       string // in the folder
+	at       string // destination, relative to the output directory
 	checksum string // of a portable PDB; may be empty
 
-	digest   catalog.Digest // zero if only the answer tells it
+	digest   catalog.Digest // expected SHA-256; zero to take it from the response
 	isSource bool
 }
 
-// download stores a file in the folder. After a miss the error wraps catalog.ErrNotFound. Errors that would affect all files are a
-// *fatalError.
+// download saves a file in the output directory, resuming an earlier partial download if there is one. The error wraps
+// catalog.ErrNotFound if the server does not have the file, and is a *fatalError if it would affect all other files too.
 func (f *fetcher) download(ctx context.Context, t target) error {
-	p, err := f.folder.openPart(t.at)
+	p, err := f.folder.openPartialFile(t.at)
 	if err != nil {
 		return &fatalError{err}
 	}
 	d := &transfer{target: t, part: p, furthest: p.size}
 	defer p.close()
-	if err := f.source.ask(ctx, call{method: http.MethodGet, route: t.route, header: d.header, read: d.read, advanced: d.advanced}); err != nil {
+	get := call{method: http.MethodGet, route: t.route, header: d.prepareRequest, read: d.saveResponse, advanced: d.recordProgress}
+	if err := f.source.ask(ctx, get); err != nil {
 		return err
 	}
-	if err := cmp.Or(p.Sync(), p.Close()); err != nil {
+	syncErr := p.Sync()
+	closeErr := p.Close()
+	if err := cmp.Or(syncErr, closeErr); err != nil {
 		return &fatalError{err}
 	}
 	if err := f.folder.publish(t.at, p.Name()); err != nil {
@@ -54,8 +57,8 @@ func (f *fetcher) download(ctx context.Context, t target) error {
 	return nil
 }
 
-// A transfer fills a part with the answers to several requests. The entity tag of a node begins with the SHA-256 of the file, so
-// a transfer notices at its end if the key has led to another file meanwhile.
+// A transfer is one download, which may take several requests. A node's ETag starts with the SHA-256 of the file, so the final check
+// detects if the file on the server changed between requests.
 type transfer struct {
 	target
 	*part
@@ -63,14 +66,15 @@ type transfer struct {
 	restarted bool
 }
 
-// header returns the header of the next request, after the last one has ended with err.
-func (d *transfer) header(err error) http.Header {
+// prepareRequest returns the headers for the next request, with a Range header if the download can be resumed. err is the result of
+// the previous request: if the server rejected the range, the download restarts.
+func (d *transfer) prepareRequest(err error) http.Header {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusRequestedRangeNotSatisfiable {
 		d.size = 0
 	}
-	h := http.Header{"Accept-Encoding": {"gzip"}} // nodes store files in this form, but it has no ranges
+	h := http.Header{"Accept-Encoding": {"gzip"}} // nodes store files in this form, but cannot send ranges of it
 	if d.size > 0 {
-		h = http.Header{"Accept-Encoding": {"identity"}, "Range": {fmt.Sprintf("bytes=%d-", d.size-1)}} // the part may be complete
+		h = http.Header{"Accept-Encoding": {"identity"}, "Range": {fmt.Sprintf("bytes=%d-", d.size-1)}} // overlap by one byte in case the file is already complete
 	}
 	if d.checksum != "" {
 		h.Set("SymbolChecksum", d.checksum)
@@ -78,19 +82,23 @@ func (d *transfer) header(err error) http.Header {
 	return h
 }
 
-// advanced reports whether the part is longer than at all earlier calls. It allows one new start, for a file that has changed.
-func (d *transfer) advanced() bool {
+// recordProgress updates the high-water mark of the download and reports whether it grew. The mark may be reset once, so that
+// restarting after the file has changed still counts as progress.
+func (d *transfer) recordProgress() bool {
 	if d.size < d.furthest && !d.restarted {
-		d.furthest, d.restarted = 0, true
+		d.furthest = 0
+		d.restarted = true
 	}
 	before := d.furthest
 	d.furthest = max(before, d.size)
 	return d.size > before
 }
 
-// read stores an answer. If a retry may help, the error wraps catalog.ErrUnavailable.
-func (d *transfer) read(resp *http.Response, body io.Reader) error {
-	want, from := cmp.Or(d.digest, taggedDigest(resp.Header.Get("ETag"))), int64(0)
+// saveResponse writes a response body to the partial file and verifies the result. After an interruption, the data is kept only if a
+// known digest can verify it later. The error wraps catalog.ErrUnavailable if a retry may help.
+func (d *transfer) saveResponse(resp *http.Response, body io.Reader) error {
+	want := cmp.Or(d.digest, taggedDigest(resp.Header.Get("ETag")))
+	var from int64
 	if resp.StatusCode == http.StatusPartialContent {
 		from = max(0, d.size-1)
 	}
@@ -102,22 +110,23 @@ func (d *transfer) read(resp *http.Response, body io.Reader) error {
 		body = z
 	}
 	err := d.fill(from, api.Download{Body: body})
-	continues := err != nil && !want.IsZero()
+	canResume := err != nil && !want.IsZero()
 	if err == nil {
-		err = d.check(resp, want)
+		err = d.verify(resp, want)
 	}
-	if err != nil && !continues {
+	if err != nil && !canResume {
 		d.size = 0
 	}
 	if err != nil && !errors.Is(err, catalog.ErrUnavailable) {
-		return &fatalError{err} // of the disk
+		return &fatalError{err} // a local disk error
 	}
 	return err
 }
 
-// check refuses a mix of two files, the login page of a proxy and similar answers, because later runs would not replace them.
-func (d *transfer) check(resp *http.Response, want catalog.Digest) error {
-	foreign := fmt.Errorf("the response is not a symbol file and may have come from a proxy: %w", catalog.ErrUnavailable)
+// verify checks a finished download against the expected digest or, if there is none, checks its file type. This rejects content
+// such as a proxy's login page, which later runs would never replace.
+func (d *transfer) verify(resp *http.Response, want catalog.Digest) error {
+	errNotSymbols := fmt.Errorf("the response is not a symbol file and may have come from a proxy: %w", catalog.ErrUnavailable)
 	switch {
 	case !want.IsZero():
 		got, err := digestOf(io.NewSectionReader(d.File, 0, d.size))
@@ -126,13 +135,13 @@ func (d *transfer) check(resp *http.Response, want catalog.Digest) error {
 		}
 		return err
 	case resp.StatusCode != http.StatusOK, d.size == 0:
-		return foreign
+		return errNotSymbols
 	case d.isSource && resp.Header.Get("Content-Type") == "application/octet-stream":
 		return nil
 	}
-	id, err := validate.Identify(d.File, d.size, "download") // the node has compared the id
+	id, err := validate.Identify(d.File, d.size, "download") // the node has already checked the ID
 	if err == nil && id.Class != validate.ClassSymbol && id.Class != validate.ClassHollow {
-		return foreign
+		return errNotSymbols
 	}
 	return err
 }
@@ -152,24 +161,30 @@ func digestOf(r io.Reader) (catalog.Digest, error) {
 	return catalog.Digest(h.Sum(nil)), err
 }
 
-// A part is the beginning of a file. It outlives its run, so that the next run continues it.
+// A part is a partially downloaded file. It is kept on disk so that the next run can resume it.
 type part struct {
 	*os.File
-	size int64    // of its valid bytes
-	lock *os.File // a file of its own, because Windows does not rename an open file
+	size int64    // number of valid bytes
+	lock *os.File // a separate file, because Windows cannot rename an open file
 }
 
-// openPart opens the part for a path in the folder. If another process is writing it, this one gets a new part.
-func (f *folder) openPart(at string) (_ *part, err error) {
-	p, name := &part{}, f.path(path.Join(partialDir, shortHash(at)))
-	if p.lock, err = os.OpenFile(name+".lock"+partExt, os.O_RDWR|os.O_CREATE, 0o666); err != nil {
+// openPartialFile locks and opens the partial download for a destination path. If another process holds the lock, it uses a new
+// temporary file instead.
+func (f *folder) openPartialFile(at string) (*part, error) {
+	base := f.path(path.Join(partialDir, shortHash(at)))
+	lock, err := os.OpenFile(base+".lock"+partExt, os.O_RDWR|os.O_CREATE, 0o666)
+	if err != nil {
 		return nil, err
 	}
-	if name += partExt; lockfile.Lock(p.lock) != nil {
-		p.lock.Close()
-		p.lock, name = nil, f.partial()
+	p := &part{lock: lock}
+	name := base + partExt
+	if err := lockfile.Lock(lock); err != nil {
+		lock.Close()
+		p.lock = nil
+		name = f.partial()
 	}
-	if p.File, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o666); err != nil {
+	p.File, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o666)
+	if err != nil {
 		p.unlock()
 		return nil, err
 	}
@@ -177,7 +192,7 @@ func (f *folder) openPart(at string) (_ *part, err error) {
 	return p, nil
 }
 
-// fill replaces the bytes from an offset on.
+// fill truncates the file at the offset from, and appends the contents of r.
 func (p *part) fill(from int64, r io.Reader) error {
 	if err := p.Truncate(from); err != nil {
 		return err
@@ -187,8 +202,10 @@ func (p *part) fill(from int64, r io.Reader) error {
 	return err
 }
 
+// close closes and unlocks the file, and deletes it unless a later run can resume it.
 func (p *part) close() {
-	if p.Close(); p.size == 0 || p.lock == nil {
+	p.Close()
+	if p.size == 0 || p.lock == nil {
 		os.Remove(p.Name())
 	}
 	p.unlock()

@@ -83,9 +83,9 @@ func TestTwoRunsShareNoPart(t *testing.T) {
 	f, _ := openFolder(t.TempDir())
 	names := map[string]bool{}
 	for range 2 {
-		p, err := f.openPart("app.pdb")
+		p, err := f.openPartialFile("app.pdb")
 		if err != nil || names[p.Name()] {
-			t.Fatalf("openPart = %v, want a file other than %v", err, names)
+			t.Fatalf("openPartialFile = %v, want a file other than %v", err, names)
 		}
 		defer p.close()
 		names[p.Name()] = true

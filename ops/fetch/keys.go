@@ -21,8 +21,9 @@ import (
 	"symkeep/internal/validate"
 )
 
-// This file turns dumps, programs, keys and ids into modules.
+// This file turns crash dumps, binaries, keys and IDs into the modules to download.
 
+// dumpModule converts a module from a crash dump, sorting its keys into binary, debug info and (for minidumps) Breakpad keys.
 func dumpModule(from dumps.Module, format symfile.Format) *module {
 	m := &module{Name: from.Name, System: from.System || from.Path == profiles.Kernel, origin: from.Path, problem: from.Problem}
 	for i, k := range from.Keys {
@@ -38,11 +39,13 @@ func dumpModule(from dumps.Module, format symfile.Format) *module {
 	return m
 }
 
-// programModules returns the module of a local image, or one for each slice of a Mach-O file.
+// programModules returns the module whose debug info a local binary needs, or one module per architecture for a Mach-O file.
 func programModules(f *file) (modules []*module) {
 	name := validate.ServedName(filepath.ToSlash(f.name), catalog.Digest{})
 	for _, k := range f.Keys {
-		if k.Key.Artifact == symid.Executable && (k.Key.Kind == symid.KindMachO || f.Kind == catalog.KindELF && len(modules) == 0) {
+		isMachOSlice := k.Key.Kind == symid.KindMachO
+		isFirstELFKey := f.Kind == catalog.KindELF && len(modules) == 0
+		if k.Key.Artifact == symid.Executable && (isMachOSlice || isFirstELFKey) {
 			debug := k.Key
 			debug.Artifact = symid.Debuginfo
 			modules = append(modules, &module{Name: name, program: f, debug: []symid.Key{debug}})
@@ -57,14 +60,17 @@ func programModules(f *file) (modules []*module) {
 	return modules
 }
 
-// textModules returns the modules in the frames of a text, and those that only its keys name.
+// textModules returns the modules referenced by a text, either in its stack frames or by the keys in queries. Modules without an ID
+// are included with the problem noID.
 func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 	ids, stems := map[string]bool{}, map[string]bool{}
 	for _, from := range crash.Modules {
 		m := dumps.Module{Name: from.Name, System: from.System}
 		for _, k := range from.Keys {
 			if q, err := symid.ParseQuery(k.Q); err == nil && len(q.Keys) > 0 {
-				m.Roles, m.Keys, ids[q.Keys[0].ID] = append(m.Roles, k.Role), append(m.Keys, q.Keys[0]), true
+				m.Roles = append(m.Roles, k.Role)
+				m.Keys = append(m.Keys, q.Keys[0])
+				ids[q.Keys[0].ID] = true
 			}
 		}
 		if len(m.Keys) > 0 {
@@ -72,12 +78,15 @@ func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 		}
 	}
 	for _, q := range queries {
-		if m := queryModule(q); !slices.ContainsFunc(m.keys(), func(k symid.Key) bool { return ids[k.ID] }) {
-			modules, stems[stemOf(m.Name)] = append(modules, m), true
+		m := queryModule(q)
+		alreadyListed := slices.ContainsFunc(m.keys(), func(k symid.Key) bool { return ids[k.ID] })
+		if !alreadyListed {
+			modules = append(modules, m)
+			stems[moduleStem(m.Name)] = true
 		}
 	}
 	for _, from := range crash.Modules {
-		if len(from.Keys) == 0 && !stems[stemOf(from.Name)] {
+		if len(from.Keys) == 0 && !stems[moduleStem(from.Name)] {
 			modules = append(modules, &module{Name: from.Name, System: from.System, problem: noID})
 		}
 	}
@@ -86,8 +95,9 @@ func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 
 const noID = "the input contains no ID for it: select the build with --product and --version"
 
-// stemOf is equal for the names of an image, of its debug file, and of its module in a backtrace.
-func stemOf(name string) string {
+// moduleStem lowercases a file name and removes its extension or library version, so that a binary, its debug file and its name in a
+// stack trace compare equal.
+func moduleStem(name string) string {
 	name, _ = symid.CutImageExtension(symid.Lower(name))
 	name = strings.TrimSuffix(strings.TrimSuffix(name, ".pdb"), ".debug")
 	if stem, _, versioned := strings.Cut(name, ".so."); versioned {
@@ -96,7 +106,7 @@ func stemOf(name string) string {
 	return name
 }
 
-// pastedQueries returns the keys in an argument that is no file: a key, an id, a URL or lines of a log.
+// pastedQueries extracts the keys from an argument that is not a file: a key, an ID, a URL or pasted log lines.
 func pastedQueries(arg string) []api.FindQuery {
 	if q, ok := dumps.PastedQuery(arg); ok {
 		return []api.FindQuery{{Q: q}}
@@ -107,7 +117,7 @@ func pastedQueries(arg string) []api.FindQuery {
 
 var listedID = lazyre.New(`^([0-9a-fA-F]{16,128})?\s*([/\[].*)?$`)
 
-// listedIDs reads the output of `perf buildid-list`, or one id in each line. It returns nil for all other texts.
+// listedIDs parses the output of `perf buildid-list`, or a list with one ID per line. It returns nil for any other text.
 func listedIDs(r io.Reader) (queries []api.FindQuery) {
 	lines := bufio.NewScanner(symfile.NewTextReader(r))
 	for lines.Scan() {
@@ -124,7 +134,7 @@ func listedIDs(r io.Reader) (queries []api.FindQuery) {
 	return queries
 }
 
-// queryModule returns the module of a key or a bare id.
+// queryModule returns the module to download for a key or a bare ID. A bare ID is treated as a build ID until resolveID runs.
 func queryModule(from api.FindQuery) *module {
 	q, _ := symid.ParseQuery(from.Q) // without keys, the module reports its problem
 	m := &module{Name: from.Name, System: from.Name == profiles.Kernel}
@@ -133,18 +143,27 @@ func queryModule(from api.FindQuery) *module {
 		m.addKeys(q.Keys...)
 		return m
 	}
-	m.Name, m.bare, m.problem = cmp.Or(m.Name, from.Q), from.Q, "the file name for this ID is unknown: pass the full key, such as app.pdb/ID/app.pdb"
+	m.Name = cmp.Or(m.Name, from.Q)
+	m.bare = from.Q
+	m.problem = "the file name for this ID is unknown: pass the full key, such as app.pdb/ID/app.pdb"
 	if len(q.Keys) > 0 {
 		id := symid.BuildID(q.Keys[0].ID)
-		m.image, m.debug = []symid.Key{symid.BuildIDKey(id, symid.Executable, "")}, []symid.Key{symid.BuildIDKey(id, symid.Debuginfo, "")}
+		m.image = []symid.Key{symid.BuildIDKey(id, symid.Executable, "")}
+		m.debug = []symid.Key{symid.BuildIDKey(id, symid.Debuginfo, "")}
 	}
 	return m
 }
 
-// addKeys adds the keys that one lookup path can mean. An image also gets its debug file.
+// addKeys adds the alternative keys for one request path to the module's binary, debug info or Breakpad list. For an ELF or Mach-O
+// binary, it also adds the key of the debug file.
 func (m *module) addKeys(keys ...symid.Key) {
-	k := keys[max(0, slices.IndexFunc(keys, func(k symid.Key) bool { return k.Kind != symid.KindStore }))]
-	switch byID := k.Kind == symid.KindBuildID || k.Kind == symid.KindMachO; {
+	k := keys[0]
+	specific := slices.IndexFunc(keys, func(k symid.Key) bool { return k.Kind != symid.KindStore })
+	if specific >= 0 {
+		k = keys[specific]
+	}
+	byID := k.Kind == symid.KindBuildID || k.Kind == symid.KindMachO
+	switch {
 	case k.Artifact == symid.SymText:
 		m.breakpad = append(m.breakpad, keys...)
 	case k.Kind == symid.KindPE:
@@ -161,14 +180,16 @@ func (m *module) addKeys(keys ...symid.Key) {
 	}
 }
 
-// resolveID asks the API for the keys of a bare id, unless it is a build id. Other keys contain the name of their file.
+// resolveID looks up a module's bare ID on the server and replaces its keys with the full ones, because most keys include a file
+// name. It keeps ELF build ID keys, and does nothing if one of the module's files has already been downloaded.
 func (f *fetcher) resolveID(ctx context.Context, m *module) {
 	if slices.ContainsFunc(m.keys(), f.folder.hasKey) {
 		return
 	}
 	served, err := f.source.find(ctx, m.bare)
 	if err != nil && len(m.debug) == 0 {
-		m.problem, m.Missing = "", []lack{lackOf(roleDebug, err)}
+		m.problem = ""
+		m.Missing = []lack{lackOf(roleDebug, err)}
 	}
 	named := module{}
 	for _, file := range served {
@@ -176,9 +197,12 @@ func (f *fetcher) resolveID(ctx context.Context, m *module) {
 			named.addKeys(q.Keys...)
 		}
 	}
-	if len(named.keys()) > 0 && (hasKind(named.debug, symid.KindPDB) || !hasKind(named.debug, symid.KindBuildID)) {
+	needsFileName := hasKind(named.debug, symid.KindPDB) || !hasKind(named.debug, symid.KindBuildID)
+	if len(named.keys()) > 0 && needsFileName {
 		isBuildID := func(k symid.Key) bool { return k.Kind == symid.KindBuildID }
-		m.image, m.debug = slices.DeleteFunc(named.image, isBuildID), slices.DeleteFunc(named.debug, isBuildID)
-		m.breakpad, m.problem = named.breakpad, ""
+		m.image = slices.DeleteFunc(named.image, isBuildID)
+		m.debug = slices.DeleteFunc(named.debug, isBuildID)
+		m.breakpad = named.breakpad
+		m.problem = ""
 	}
 }

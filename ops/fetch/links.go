@@ -12,9 +12,11 @@ import (
 	"symkeep/internal/symid"
 )
 
-// This file gives the files of a subject the further paths at which its tools search.
+// This file links downloaded files to the additional paths where debuggers and profilers look for them. A subject is one input,
+// such as a crash dump or a profile.
 
-// byName returns the folder in which the files of a subject have their names. Dumps with the same modules share it.
+// byName returns the directory in which the subject's files are linked under their original names. It is derived from the module IDs
+// and cached, so crash dumps with the same modules share it.
 func (s *subject) byName() string {
 	if s.dir == "" {
 		var ids []string
@@ -27,8 +29,8 @@ func (s *subject) byName() string {
 	return s.dir
 }
 
-// sharedNames is true for the names that several modules have.
-func (s *subject) sharedNames() map[string]bool {
+// duplicateNames maps each module name to whether more than one module uses it.
+func (s *subject) duplicateNames() map[string]bool {
 	shared := map[string]bool{}
 	for _, m := range s.modules {
 		_, seen := shared[m.Name]
@@ -37,7 +39,8 @@ func (s *subject) sharedNames() map[string]bool {
 	return shared
 }
 
-// linkSubject fills the folder s.byName, and the folder of perf. If two modules have one name, the first one gets it.
+// linkSubject creates the links that debuggers and profilers need for one input, in s.byName and in perf's build ID cache. If two
+// modules have the same name, the first one wins, and ELF binaries are also linked under their full paths.
 func (f *folder) linkSubject(s *subject) (err error) {
 	taken := map[string]bool{}
 	link := func(from string, elems ...string) {
@@ -45,7 +48,8 @@ func (f *folder) linkSubject(s *subject) (err error) {
 		if err != nil || from == "" || taken[at] {
 			return
 		}
-		if taken[at] = true; f.lacksLink(at, from) {
+		taken[at] = true
+		if f.needsLink(at, from) {
 			err = f.link(at, from)
 		}
 	}
@@ -55,7 +59,7 @@ func (f *folder) linkSubject(s *subject) (err error) {
 			link(m.pathOf(roleImage), perfDir, at, "elf")
 			link(m.pathOf(roleDebug), perfDir, at, "debug")
 		}
-		if s.kind == tools.Pprof && len(m.image) > 0 { // pprof tries this folder first, and fails on names with blanks
+		if s.kind == tools.Pprof && len(m.image) > 0 { // pprof tries this directory first, and fails on names with spaces
 			id := symid.BuildID(m.image[0].ID).String()
 			link(m.pathOf(roleImage), s.byName(), id, "elf")
 			link(m.pathOf(roleDWP), s.byName(), id, "elf"+dwpExt)
@@ -71,31 +75,38 @@ func (f *folder) linkSubject(s *subject) (err error) {
 			}
 		}
 	}
-	shared := s.sharedNames()
+	shared := s.duplicateNames()
 	for _, m := range s.modules { // gdb and lldb also try the whole path
-		if at, ok := sourcePlace(m.origin); ok && shared[m.Name] && at[0] != '.' && hasKind(m.image, symid.KindBuildID) {
+		at, ok := sourcePlace(m.origin)
+		usablePath := ok && at[0] != '.'
+		isELF := hasKind(m.image, symid.KindBuildID)
+		if shared[m.Name] && isELF && usablePath {
 			link(m.pathOf(roleImage), s.byName(), at)
 		}
 	}
 	return err
 }
 
-// lacksLink reports whether a path is free, or has a file that is older than from, such as a stripped one that from has replaced.
-func (f *folder) lacksLink(at, from string) bool {
+// needsLink reports whether the path at should be linked to from: either it does not exist, or it is a different regular file that
+// is no newer, such as a stripped version from an earlier run.
+func (f *folder) needsLink(at, from string) bool {
 	old, err := os.Lstat(f.path(at))
 	if err != nil {
 		return errors.Is(err, os.ErrNotExist)
 	}
 	now, err := os.Stat(f.path(from))
-	return err == nil && old.Mode().IsRegular() && !os.SameFile(old, now) && !old.ModTime().After(now.ModTime())
+	if err != nil || !old.Mode().IsRegular() {
+		return false
+	}
+	return !os.SameFile(old, now) && !old.ModTime().After(now.ModTime())
 }
 
-// isLinkName reports whether a file in the folder of a subject can have a name.
+// isLinkName reports whether name is a safe file name that does not collide with the source or debug subdirectory.
 func isLinkName(name string) bool {
 	return isFileName(name) && !strings.EqualFold(name, sourceExt) && !strings.EqualFold(name, debugExt)
 }
 
-// linkNames returns the paths at which gdb and lldb search for a file of a module, relative to the folder of its image.
+// linkNames returns the paths where gdb and lldb look for one of a module's files, relative to the directory of its binary.
 func linkNames(m *module, s stored) (names []string) {
 	if s.key.Kind == symid.KindPDB && isLinkName(s.key.Name) {
 		return []string{s.key.Name}

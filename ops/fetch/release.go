@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,12 +19,13 @@ import (
 	"symkeep/ops"
 )
 
-// A release has the packages that --product and --version select, oldest first.
+// A release contains the packages selected by --product and --version. The good ones are sorted oldest first.
 type release struct {
 	good    []catalog.Package
 	skipped []catalog.Package // failed or without a verdict, so nodes do not send their files
 }
 
+// findRelease lists the packages selected by --product and --version. It fails if none of them is good.
 func (o *options) findRelease(ctx context.Context) (r release, _ error) {
 	for p, err := range o.servers.EachPackage(ctx, api.PackagesQuery{Product: o.product, Version: o.version}) {
 		if err != nil {
@@ -38,12 +38,14 @@ func (o *options) findRelease(ctx context.Context) (r release, _ error) {
 			r.skipped = append(r.skipped, p)
 		}
 	}
-	if slices.Reverse(r.good); len(r.good) == 0 {
+	slices.Reverse(r.good)
+	if len(r.good) == 0 {
 		return r, fmt.Errorf("product %q has no good package for version %q: see `symkeep package list`", o.product, o.version)
 	}
 	return r, nil
 }
 
+// filesOf lists all files in a package. It returns a temporary error if the server's list is incomplete.
 func (o *options) filesOf(ctx context.Context, p catalog.Package) ([]catalog.File, error) {
 	files, err := listFiles(func(after int) (api.FilesPage, error) {
 		return ops.Ask(ctx, &o.servers, func(c *api.Client, ctx context.Context) (api.FilesPage, error) { return c.Files(ctx, p.ID, after) })
@@ -54,23 +56,27 @@ func (o *options) filesOf(ctx context.Context, p catalog.Package) ([]catalog.Fil
 	return files, err
 }
 
+// listFiles collects all pages of a file listing. pageAfter fetches the page that follows a file number.
 func listFiles(pageAfter func(no int) (api.FilesPage, error)) (files []catalog.File, _ error) {
 	for after := -1; ; {
 		page, err := pageAfter(after)
-		if files = append(files, page.Files...); err != nil || page.Next <= max(0, after) {
+		files = append(files, page.Files...)
+		isLastPage := page.Next <= max(0, after)
+		if err != nil || isLastPage {
 			return files, err
 		}
 		after = page.Next
 	}
 }
 
-// fileRoute leads to the file of a package. A key would lead to the best file of all packages.
+// fileRoute returns the API path of one file in a package. Requesting it by key could return a better file from another package.
 func fileRoute(id catalog.PackageID, no int) string {
 	return fmt.Sprintf("api/v1/packages/%s/files/%d", id, no)
 }
 
-// identify replaces each module without an id by the files of the release that have its name, for all platforms.
-func (o *options) identify(ctx context.Context, in *input) (*input, error) {
+// resolveModulesByName returns a new input in which each module without an ID is replaced by the files of the same name in the
+// selected release, for all platforms.
+func (o *options) resolveModulesByName(ctx context.Context, in *input) (*input, error) {
 	r, err := o.findRelease(ctx)
 	if err != nil {
 		return nil, err
@@ -83,7 +89,7 @@ func (o *options) identify(ctx context.Context, in *input) (*input, error) {
 		}
 		for _, f := range files {
 			if m := fileModule(f); m != nil {
-				byStem[stemOf(m.Name)] = append(byStem[stemOf(m.Name)], m)
+				byStem[moduleStem(m.Name)] = append(byStem[moduleStem(m.Name)], m)
 			}
 		}
 	}
@@ -91,7 +97,7 @@ func (o *options) identify(ctx context.Context, in *input) (*input, error) {
 	for _, s := range in.subjects {
 		var modules []*module
 		for _, m := range s.modules {
-			switch builds := byStem[stemOf(m.Name)]; {
+			switch builds := byStem[moduleStem(m.Name)]; {
 			case m.problem != noID:
 				modules = append(modules, m)
 			case builds == nil:
@@ -106,7 +112,7 @@ func (o *options) identify(ctx context.Context, in *input) (*input, error) {
 	return out, nil
 }
 
-// fileModule returns the module of an image or debug file in a package, or nil.
+// fileModule returns the module for a binary or debug file in a package, or nil for other files.
 func fileModule(f catalog.File) *module {
 	kinds := map[catalog.FileKind]symid.Kind{catalog.KindPE: symid.KindPE, catalog.KindPDB: symid.KindPDB, catalog.KindPortablePDB: symid.KindPDB,
 		catalog.KindELF: symid.KindBuildID, catalog.KindMachO: symid.KindMachO}
@@ -124,7 +130,7 @@ func fileModule(f catalog.File) *module {
 
 // A packageResult is one line of --json for a release.
 type packageResult struct {
-	Package catalog.PackageID `json:"package"` // also the name of its folder
+	Package catalog.PackageID `json:"package"` // also the name of its directory
 	Product string            `json:"product"`
 	Version string            `json:"version"`
 	State   catalog.State     `json:"state"`
@@ -132,7 +138,8 @@ type packageResult struct {
 	Missing map[string]lack   `json:"missing,omitempty"` // by path
 }
 
-// fetchRelease writes a folder for each good package, as package exported describes it.
+// fetchRelease exports each good package of the selected version to its own directory and prints the result. Package exported
+// defines the layout.
 func (o *options) fetchRelease(ctx context.Context, clients []*api.Client) error {
 	r, err := o.findRelease(ctx)
 	if err != nil {
@@ -154,13 +161,15 @@ func (o *options) fetchRelease(ctx context.Context, clients []*api.Client) error
 		}
 		results = append(results, result)
 	}
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return err
 	}
 	return o.printRelease(results, f)
 }
 
-// fetchPackage writes the list first, so that import notices missing files.
+// fetchPackage downloads the files of a package that are not already present, and returns the failures by path. It writes the
+// manifest first, so that an import notices an incomplete export.
 func (o *options) fetchPackage(ctx context.Context, f *fetcher, p catalog.Package) (map[string]lack, error) {
 	if _, err := catalog.ParsePackageID(string(p.ID)); err != nil {
 		return nil, err
@@ -171,9 +180,10 @@ func (o *options) fetchPackage(ctx context.Context, f *fetcher, p catalog.Packag
 	}
 	contents := exported.New(p, files)
 	list, err := json.MarshalIndent(contents, "", "  ")
-	if err == nil {
-		err = f.folder.write(path.Join(string(p.ID), exported.ContentsName), string(list)+"\n")
+	if err != nil {
+		return nil, err
 	}
+	err = f.folder.write(path.Join(string(p.ID), exported.ContentsName), string(list)+"\n")
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +198,7 @@ func (o *options) fetchPackage(ctx context.Context, f *fetcher, p catalog.Packag
 				return ctx.Err()
 			}
 			err := f.download(ctx, t)
-			if err == nil || endsRun(err) || f.source.unavailable() != nil {
+			if err == nil || isFatal(err) || f.source.unavailable() != nil {
 				return err
 			}
 			mu.Lock()
@@ -211,39 +221,65 @@ type releaseSummary struct {
 	LeftBehind []string `json:"left_behind"` // what an import does not restore
 }
 
-// printRelease returns an error with the exit status if the release is incomplete.
-func (o *options) printRelease(results []packageResult, f *fetcher) (err error) {
+// printRelease prints the result of an export. If the export is incomplete, it returns an error that sets the exit status.
+func (o *options) printRelease(results []packageResult, f *fetcher) error {
 	s := releaseSummary{Folder: f.folder.root, Downloaded: f.progress.files.Load(), Bytes: f.progress.stored.Load()}
 	s.LeftBehind = exported.LeftBehind()
-	w, code, rows := o.env.Stdout, ops.ExitOK, [][]string{{"PACKAGE", "PRODUCT", "VERSION", "RESULT"}}
+	exitCode := ops.ExitOK
 	for _, r := range results {
-		text, own := r.outcome()
-		code, rows = max(code, own), append(rows, []string{string(r.Package), r.Product, r.Version, text})
-		if r.State != catalog.StateFailed {
-			if s.Packages++; own == ops.ExitOK {
-				s.Complete++
-			}
+		if r.State == catalog.StateFailed {
+			continue
 		}
-		if o.json {
-			err = cmp.Or(err, render.WriteJSON(w, r))
+		_, code := r.outcome()
+		exitCode = max(exitCode, code)
+		s.Packages++
+		if code == ops.ExitOK {
+			s.Complete++
 		}
 	}
+	write := o.writeReleaseTable
 	if o.json {
-		err = cmp.Or(err, render.WriteJSON(w, map[string]releaseSummary{"summary": s}))
-	} else if err = render.Table(w, rows); err == nil {
-		_, err = fmt.Fprintf(w, "\n%s of %s complete; downloaded %s, %s\n", render.Number(s.Complete), render.Count(s.Packages, "package"),
-			render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
-		fmt.Fprintln(o.env.Stderr, "note: importing this directory into another cluster will not restore:")
-		for _, item := range s.LeftBehind {
-			render.Wrap(o.env.Stderr, "  - ", item)
+		write = o.writeReleaseJSON
+	}
+	if err := write(results, s); err != nil {
+		return err
+	}
+	if exitCode != ops.ExitOK {
+		return &ops.ExitError{Code: exitCode}
+	}
+	return nil
+}
+
+// writeReleaseJSON prints one line per package, followed by the summary.
+func (o *options) writeReleaseJSON(results []packageResult, s releaseSummary) error {
+	for _, r := range results {
+		if err := render.WriteJSON(o.env.Stdout, r); err != nil {
+			return err
 		}
 	}
-	if err == nil && code != ops.ExitOK {
-		return &ops.ExitError{Code: code}
+	return render.WriteJSON(o.env.Stdout, map[string]releaseSummary{"summary": s})
+}
+
+// writeReleaseTable prints one row per package and the totals. It also lists, on standard error, what an import cannot restore.
+func (o *options) writeReleaseTable(results []packageResult, s releaseSummary) error {
+	rows := [][]string{{"PACKAGE", "PRODUCT", "VERSION", "RESULT"}}
+	for _, r := range results {
+		text, _ := r.outcome()
+		rows = append(rows, []string{string(r.Package), r.Product, r.Version, text})
+	}
+	if err := render.Table(o.env.Stdout, rows); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(o.env.Stdout, "\n%s of %s complete; downloaded %s, %s\n", render.Number(s.Complete), render.Count(s.Packages, "package"),
+		render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
+	fmt.Fprintln(o.env.Stderr, "note: importing this directory into another cluster will not restore:")
+	for _, item := range s.LeftBehind {
+		render.Wrap(o.env.Stderr, "  - ", item)
 	}
 	return err
 }
 
+// outcome returns the table text and the exit status for one exported package.
 func (r packageResult) outcome() (text string, code int) {
 	switch {
 	case r.State == catalog.StateFailed:

@@ -139,7 +139,7 @@ func (f *folder) program(s *subject) string {
 		return ""
 	}
 	m := s.modules[i]
-	if isLinkName(m.Name) && tools.IsPrintable(m.Name) && !s.sharedNames()[m.Name] {
+	if isLinkName(m.Name) && tools.IsPrintable(m.Name) && !s.duplicateNames()[m.Name] {
 		return f.path(path.Join(s.byName(), m.Name))
 	}
 	return f.path(m.pathOf(roleImage))

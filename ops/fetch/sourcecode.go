@@ -21,26 +21,29 @@ import (
 	"symkeep/internal/validate"
 )
 
-// maxSources bounds the source files of one module. A push has at most as many.
+// maxSources limits the number of source files per module. A push has the same limit.
 const maxSources = 200_000
 
-// sourceCount says how many of the source files that a module names are in the folder. Few packages have all, because debug
-// information also names headers of the system.
+// sourceCount compares the number of source files that a module references with the number downloaded. They usually differ, because
+// debug info also references system headers.
 type sourceCount struct {
 	Named  int `json:"named"`
 	Stored int `json:"stored"`
 }
 
-// sourcePlace returns the path of a source file below a folder that stands for the root. A drive becomes a folder without the colon,
-// as gdb expects it.
+// sourcePlace converts a source path to a relative one, and reports whether that is safe to create. C:/src becomes C/src, as gdb
+// expects.
 func sourcePlace(source string) (at string, ok bool) {
-	if at = strings.TrimPrefix(source, "/"); len(at) > 3 && at[1:3] == ":/" {
+	at = strings.TrimPrefix(source, "/")
+	hasDrive := len(at) > 3 && at[1:3] == ":/"
+	if hasDrive {
 		at = at[:1] + at[2:]
 	}
 	return at, isFilePath(at)
 }
 
-// fetchAllSources fetches the sources of one module after the other, and links them for their subjects.
+// fetchAllSources downloads every module's source files, builds a source tree for each input, and records conflicting paths in
+// in.conflicts.
 func (f *fetcher) fetchAllSources(ctx context.Context, in *input) error {
 	for _, m := range in.modules {
 		if err := f.fetchSources(ctx, m); err != nil {
@@ -49,16 +52,17 @@ func (f *fetcher) fetchAllSources(ctx context.Context, in *input) error {
 	}
 	for _, s := range in.subjects {
 		conflicts, err := f.folder.linkSources(s)
-		if in.conflicts = append(in.conflicts, conflicts...); err != nil {
+		in.conflicts = append(in.conflicts, conflicts...)
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fetchSources fetches the source files that the debug file of a module names.
+// fetchSources downloads the source files referenced by a module's debug info, and records the result in the module.
 func (f *fetcher) fetchSources(ctx context.Context, m *module) error {
-	named, err := f.namedSources(m)
+	named, err := f.scanSourcePaths(m)
 	if err != nil || len(named) == 0 {
 		return err
 	}
@@ -66,20 +70,23 @@ func (f *fetcher) fetchSources(ctx context.Context, m *module) error {
 	m.Sources = &sourceCount{Named: len(named)}
 	var targets []target
 	for _, source := range slices.Sorted(maps.Keys(named)) {
-		if k := symid.SourceKey(symid.BuildID(key.ID), source); k.ID != "" { // a PE image has the id of its PDB as its build id
+		if k := symid.SourceKey(symid.BuildID(key.ID), source); k.ID != "" { // a PE binary uses its PDB's ID as its build ID
 			targets = appendTarget(targets, k, route(k))
 			if at, ok := place(k); ok && named[source] {
 				m.units = append(m.units, at)
 			}
 		}
 	}
-	if err := f.getSources(ctx, m, targets); err != nil || len(m.sources) > 0 || key.Kind != symid.KindPDB {
+	if err := f.downloadSources(ctx, m, targets); err != nil {
 		return err
 	}
-	// Without its image, only the package of a PDB leads to its sources.
+	if len(m.sources) > 0 || key.Kind != symid.KindPDB {
+		return nil
+	}
+	// If a PDB was pushed without its binary, its sources can only be found through its package.
 	id, files, err := f.source.packageOf(ctx, key)
 	if err != nil {
-		m.lacksSources(err)
+		m.recordMissingSources(err)
 	}
 	targets = nil
 	for _, file := range files {
@@ -87,9 +94,10 @@ func (f *fetcher) fetchSources(ctx context.Context, m *module) error {
 			targets = appendTarget(targets, symid.SourceKey(symid.BuildID(key.ID), file.Source), fileRoute(id, file.No))
 		}
 	}
-	return f.getSources(ctx, m, targets)
+	return f.downloadSources(ctx, m, targets)
 }
 
+// appendTarget adds a source file download to targets, unless its key cannot be stored under a safe path.
 func appendTarget(targets []target, k symid.Key, route string) []target {
 	if at, ok := place(k); ok {
 		return append(targets, target{route: route, at: at, isSource: true})
@@ -97,8 +105,9 @@ func appendTarget(targets []target, k symid.Key, route string) []target {
 	return targets
 }
 
-// getSources stores those of the files that the server has. It stops at the first failure.
-func (f *fetcher) getSources(ctx context.Context, m *module, targets []target) error {
+// downloadSources downloads source files in parallel and adds them to m.sources, skipping those that the server does not have. Any
+// other failure stops the remaining downloads. Fatal errors are returned, and others are recorded in the module.
+func (f *fetcher) downloadSources(ctx context.Context, m *module, targets []target) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(lanes)
 	for _, t := range targets {
@@ -106,17 +115,20 @@ func (f *fetcher) getSources(ctx context.Context, m *module, targets []target) e
 			if f.folder.has(t.at) || gctx.Err() != nil {
 				return nil
 			}
-			if err := f.download(ctx, t); !errors.Is(err, catalog.ErrNotFound) || errors.Is(err, api.ErrUpstreamDown) {
-				return err
+			err := f.download(ctx, t)
+			definitelyMissing := errors.Is(err, catalog.ErrNotFound) && !errors.Is(err, api.ErrUpstreamDown)
+			if definitelyMissing {
+				return nil
 			}
-			return nil
+			return err
 		})
 	}
-	switch err := g.Wait(); {
-	case ctx.Err() != nil, endsRun(err):
+	err := g.Wait()
+	switch {
+	case ctx.Err() != nil, isFatal(err):
 		return cmp.Or(ctx.Err(), err)
 	case err != nil:
-		m.lacksSources(err)
+		m.recordMissingSources(err)
 	}
 	for _, t := range targets {
 		if f.folder.has(t.at) {
@@ -127,20 +139,22 @@ func (f *fetcher) getSources(ctx context.Context, m *module, targets []target) e
 	return nil
 }
 
-// endsRun is for the errors of files that may be source code. A token may be refused for them alone.
-func endsRun(err error) bool {
+// isFatal reports whether a download error should abort the whole command. A permission error does not, because the token may only
+// be barred from source files.
+func isFatal(err error) bool {
 	return errors.As(err, new(*fatalError)) && !errors.Is(err, api.ErrRefused)
 }
 
-func (m *module) lacksSources(err error) {
+// recordMissingSources records why a module's sources could not be downloaded. Only the first reason is kept.
+func (m *module) recordMissingSources(err error) {
 	if !slices.ContainsFunc(m.Missing, func(l lack) bool { return l.Role == roleSource }) {
 		m.Missing = append(m.Missing, lackOf(roleSource, err))
 	}
 }
 
-// namedSources returns the clean paths of the source files of a module. They are true for a file that was compiled, and false
-// for a header. It also records the directories that the original paths traverse.
-func (f *fetcher) namedSources(m *module) (map[string]bool, error) {
+// scanSourcePaths reads the normalized source paths from a module's debug info. The map value is true for a compilation unit and
+// false for a header. It also records the directories that the original paths traverse.
+func (f *fetcher) scanSourcePaths(m *module) (map[string]bool, error) {
 	if m.debugFile == nil || m.debugFile.Embedded {
 		return nil, nil
 	}
@@ -163,18 +177,22 @@ func (f *fetcher) namedSources(m *module) (map[string]bool, error) {
 	}
 	defer r.Close()
 	named := map[string]bool{}
-	return named, validate.SourceFiles(io.NewSectionReader(r, 0, m.debugFile.size), common, m.debugFile.Format, func(s functions.SourceFile) error {
+	err = validate.SourceFiles(io.NewSectionReader(r, 0, m.debugFile.size), common, m.debugFile.Format, func(s functions.SourceFile) error {
 		m.addTraversedDirs(s.Path)
 		source := symid.CleanSource(s.Path)
-		if named[source] = named[source] || s.Path == s.Unit; len(named) > maxSources {
+		isCompilationUnit := s.Path == s.Unit
+		named[source] = named[source] || isCompilationUnit
+		if len(named) > maxSources {
 			return fmt.Errorf("%s: references more than %d source files: fetch it without --sources", m.Name, maxSources)
 		}
 		return nil
 	})
+	return named, err
 }
 
-// linkSources joins the source files of a subject in one tree, because debuggers have one setting for all modules. If modules have
-// different texts under one path, or one lacks its own compiled file, the tree gets none, and linkSources returns the path.
+// linkSources merges the source files of an input's modules into one tree, because debuggers use one source path for all modules. A
+// path is left out and returned as a conflict if modules have different contents for it, or if a module compiled it but its own copy
+// is missing.
 func (f *folder) linkSources(s *subject) (conflicts []string, _ error) {
 	copies := map[string][]string{}
 	for _, m := range s.modules {
@@ -184,10 +202,12 @@ func (f *folder) linkSources(s *subject) (conflicts []string, _ error) {
 		}
 	}
 	for _, source := range slices.Sorted(maps.Keys(copies)) {
-		at, first := path.Join(s.byName(), sourceExt, source), copies[source][0]
+		at := path.Join(s.byName(), sourceExt, source)
+		first := copies[source][0]
+		differs := func(other string) bool { return other != first && f.digest(other) != f.digest(first) }
 		switch {
-		case !slices.ContainsFunc(copies[source], f.has):
-		case slices.ContainsFunc(copies[source], func(other string) bool { return other != first && f.digest(other) != f.digest(first) }):
+		case !slices.ContainsFunc(copies[source], f.has): // no copy was downloaded
+		case slices.ContainsFunc(copies[source], differs):
 			conflicts = append(conflicts, "/"+source)
 			os.Remove(f.path(at))
 		default:

@@ -45,7 +45,7 @@ func (m *module) addTraversedDirs(source string) {
 	}
 }
 
-// createTraversedDirs adds these directories to the source tree of a subject.
+// createTraversedDirs creates the directories recorded by addTraversedDirs in an input's source tree.
 func (f *folder) createTraversedDirs(s *subject) error {
 	for _, m := range s.modules {
 		if len(m.sources) == 0 {

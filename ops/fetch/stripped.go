@@ -10,11 +10,12 @@ import (
 	"symkeep/internal/validate"
 )
 
-// replaceStripped downloads a debug file again if the folder has a stripped one, and the server now has another. Without an answer
-// the file stays, so that a second run needs no network.
+// replaceStripped downloads a debug file again if the local copy is stripped and the server now has a different one. If the server
+// is unreachable, the local copy is kept, so that a repeated fetch works offline.
 func (f *fetcher) replaceStripped(ctx context.Context, k symid.Key, checksum string) error {
 	at, _ := place(k)
-	if k.Kind != symid.KindPDB && k.Artifact != symid.Debuginfo || !isStripped(f.folder.path(at)) {
+	isDebugFile := k.Kind == symid.KindPDB || k.Artifact == symid.Debuginfo
+	if !isDebugFile || !isStripped(f.folder.path(at)) {
 		return nil
 	}
 	var served catalog.Digest
@@ -28,7 +29,7 @@ func (f *fetcher) replaceStripped(ctx context.Context, k symid.Key, checksum str
 	return f.downloadOnce(ctx, k, checksum)
 }
 
-// isStripped reports whether a debug file has at most the names of functions.
+// isStripped reports whether a debug file is a public PDB, or an ELF or Mach-O file without DWARF.
 func isStripped(path string) bool {
 	f, err := inspect(path)
 	switch {

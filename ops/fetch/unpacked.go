@@ -13,10 +13,10 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-var oddCharacters = lazyre.New(`[^\w.+-]`)
+var unsafeNameCharacters = lazyre.New(`[^\w.+-]`)
 
-// storeInput copies an input into the output folder, and returns the absolute path of the copy. Only the user can read it, because a
-// dump has the memory of a process.
+// storeInput copies an input to the output directory so that a debugger can open it, and returns the copy's absolute path. Only the
+// current user can read the copy, because crash dumps contain process memory.
 func storeInput(output string, from inputs.File) (string, error) {
 	dir, err := openFolder(output)
 	if err != nil {
@@ -26,7 +26,7 @@ func storeInput(output string, from inputs.File) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	name := oddCharacters().ReplaceAllString(symid.BaseName(cmp.Or(from.Unpacked, from.Name)), "_")
+	name := unsafeNameCharacters().ReplaceAllString(symid.BaseName(cmp.Or(from.Unpacked, from.Name)), "_")
 	if !isFileName(name) {
 		name = "input"
 	}
@@ -43,16 +43,19 @@ func storeInput(output string, from inputs.File) (string, error) {
 	return dir.path(at), nil
 }
 
-// copySparse leaves holes for empty pages, which may be almost all of a dump.
+// copySparse copies a file, leaving holes for all-zero blocks, which can make up most of a crash dump.
 func copySparse(to *os.File, from io.ReaderAt, size int64) error {
 	buffer := make([]byte, 64<<10)
 	for at := int64(0); at < size; at += int64(len(buffer)) {
 		block := buffer[:min(size-at, int64(len(buffer)))]
-		_, err := from.ReadAt(block, at)
-		if err == nil && bytes.Count(block, []byte{0}) < len(block) {
-			_, err = to.WriteAt(block, at)
+		if _, err := from.ReadAt(block, at); err != nil {
+			return err
 		}
-		if err != nil {
+		allZero := bytes.Count(block, []byte{0}) == len(block)
+		if allZero {
+			continue
+		}
+		if _, err := to.WriteAt(block, at); err != nil {
 			return err
 		}
 	}

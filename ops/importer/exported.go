@@ -16,13 +16,13 @@ import (
 	"symkeep/internal/symid"
 )
 
-// exportedPackage imports a package that `symkeep fetch` wrote. list is the path of its contents. A source file is served only
-// beside its debug file, so the package is imported whole or not at all.
-func (p *pass) exportedPackage(ctx context.Context, list string) error {
-	dir := filepath.Dir(list)
-	c, err := readContents(list)
+// importExportedPackage verifies and pushes a package exported by `symkeep fetch`, given the path of its manifest, and restores its
+// pin. Source files must be in the same package as their debug file, so the package is imported completely or not at all.
+func (p *pass) importExportedPackage(ctx context.Context, manifest string) error {
+	dir := filepath.Dir(manifest)
+	c, err := readContents(manifest)
 	if err != nil {
-		p.out.problem(fmt.Errorf("%s: %w", list, err))
+		p.out.problem(fmt.Errorf("%s: %w", manifest, err))
 		p.unreadable = dir + string(filepath.Separator)
 		return nil
 	}
@@ -31,10 +31,12 @@ func (p *pass) exportedPackage(ctx context.Context, list string) error {
 		local := filepath.Join(dir, filepath.FromSlash(from.Local))
 		f := p.inspect(symstore.Item{Path: from.Path, Place: symstore.Place{Path: local}}, nil)
 		f.source = from.Source
-		b.files, p.exportedFiles[hash(symid.Lower(local))] = append(b.files, f), true
+		b.files = append(b.files, f)
+		p.exportedFiles[hash(symid.Lower(local))] = true
 	}
 	p.read[b.series()] = b.labels[catalog.LabelTransactionHash]
-	if changed, stable := p.memory.changed(b.series(), slices.Clone(b.files)); !stable || len(changed) == 0 {
+	changed, stable := p.memory.changed(b.series(), slices.Clone(b.files))
+	if !stable || len(changed) == 0 {
 		return nil
 	}
 	for i, f := range b.files {
@@ -53,8 +55,9 @@ func (p *pass) exportedPackage(ctx context.Context, list string) error {
 	return p.restoreMetadata(ctx, b, c)
 }
 
-func readContents(list string) (exported.Contents, error) {
-	f, err := os.Open(list)
+// readContents parses the manifest of an exported package.
+func readContents(manifest string) (exported.Contents, error) {
+	f, err := os.Open(manifest)
 	if err != nil {
 		return exported.Contents{}, err
 	}
@@ -62,15 +65,17 @@ func readContents(list string) (exported.Contents, error) {
 	return exported.Read(f)
 }
 
-// isExported reports whether a file on this machine belongs to an exported package that the walk has passed, or is
-// an unfinished download.
+// isExported reports whether a local file belongs to an exported package that this pass has already seen, or is a partial download.
+// Such files must not be imported individually.
 func (p *pass) isExported(local string) bool {
-	return p.exportedFiles[hash(symid.Lower(local))] || filepath.Base(filepath.Dir(local)) == exported.PartialDir ||
-		p.unreadable != "" && strings.HasPrefix(local, p.unreadable)
+	inManifest := p.exportedFiles[hash(symid.Lower(local))]
+	isPartialDownload := filepath.Base(filepath.Dir(local)) == exported.PartialDir
+	inUnreadableExport := p.unreadable != "" && strings.HasPrefix(local, p.unreadable)
+	return inManifest || isPartialDownload || inUnreadableExport
 }
 
-// exportedBatch returns the batch of a package, without files. It counts as a transaction, so later runs recognize it, and
-// retention uses the date of the build.
+// exportedBatch returns an empty batch with the metadata of an exported package. It is labeled like a SymStore transaction, so that
+// later imports recognize it and retention uses the original build date.
 func exportedBatch(c exported.Contents) *batch {
 	id := string(c.Package)
 	labels := map[string]string{catalog.LabelTransaction: id, catalog.LabelTransactionHash: id, catalog.LabelTransactionDate: c.Built.UTC().Format(time.DateTime)}

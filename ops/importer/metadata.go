@@ -11,7 +11,7 @@ import (
 	"symkeep/internal/files/exported"
 )
 
-// tagPin begins the pin of a package that only its Git tag protects. See catalog.Settings.PinOf.
+// tagPin is the prefix of Package.Pin when a package is protected only by its Git tag. See catalog.Settings.PinOf.
 const tagPin = "pinned by its tag "
 
 // withJob returns a context whose pushes are attributed to the job that built an exported package, and not to the job that runs the

@@ -211,7 +211,7 @@ func (p *pass) tree(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		if path.Base(item.Path) == exported.ContentsName {
-			return p.exportedPackage(ctx, item.Place.Path)
+			return p.importExportedPackage(ctx, item.Place.Path)
 		}
 		found, stable := p.memory.changed(series, []*file{p.inspect(item, nil)})
 		if !stable || len(found) == 0 {

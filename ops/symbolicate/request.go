@@ -52,6 +52,7 @@ func withoutMessages(crash api.Crash) api.Crash {
 	return crash
 }
 
+// isDump reports whether a crash came from a dump rather than from text, judging by whether any thread has registers.
 func isDump(crash api.Crash) bool {
 	return slices.ContainsFunc(crash.Threads, func(t api.CrashThread) bool { return len(t.Registers) > 0 })
 }

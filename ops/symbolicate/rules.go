@@ -10,7 +10,8 @@ import (
 	"symkeep/ops"
 )
 
-// readRules reads the file of --rules, or else the rules among the files. It returns the other files.
+// readRules loads the grouping rules from --rules or, without that flag, from any rules files among the inputs. It returns the
+// inputs that are not rules files.
 func (o *options) readRules(files []inputs.File) (others []inputs.File, err error) {
 	for _, f := range files {
 		if !signature.IsRulesFile(f.Name) {
@@ -26,6 +27,7 @@ func (o *options) readRules(files []inputs.File) (others []inputs.File, err erro
 	return others, err
 }
 
+// readRulesFile adds the grouping rules in a file to o.rules. Any failure is a usage error.
 func (o *options) readRulesFile(path string) error {
 	file, err := os.Open(path)
 	if err != nil {

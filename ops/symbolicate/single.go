@@ -13,37 +13,50 @@ import (
 // screenRows is the height of a small terminal, without the row of the prompt.
 const screenRows = 23
 
-// writeSingle writes one crash for people. A terminal shows the end of a long answer, so that end repeats the headline.
+// writeSingle prints one crash as text. If the headline would scroll off a terminal, it is repeated at the end.
 func (o *options) writeSingle(trace *api.Trace, stacks *api.Stacks) error {
 	var text bytes.Buffer
-	w, c := render.Like(o.env.Stdout, &text, 0), render.NewCrash(*stacks)
-	failed := o.writeAnswer(w, c, trace, stacks)
-	if columns := render.Columns(w); columns > 0 && c.Headline.What+c.Headline.Where != "" && countRows(text.Bytes(), columns) > screenRows {
+	w := render.Like(o.env.Stdout, &text, 0)
+	c := render.NewCrash(*stacks)
+	reportErr := o.writeReport(w, c, trace, stacks)
+
+	columns := render.Columns(w)
+	scrolls := columns > 0 && countRows(text.Bytes(), columns) > screenRows
+	hasHeadline := c.Headline.What != "" || c.Headline.Where != ""
+	if scrolls && hasHeadline {
 		writeLine(w, "")
 		writeLines(w, c.Headline.Title(), c.Headline.Where)
 	}
-	_, err := text.WriteTo(o.env.Stdout)
+	_, writeErr := text.WriteTo(o.env.Stdout)
+
+	var adviceErr error
 	if !o.wantsDetails() && trace == nil {
-		err = cmp.Or(err, render.WriteNext(o.env.Stderr, c.UpstreamsToAdd()))
+		adviceErr = render.WriteNext(o.env.Stderr, c.UpstreamsToAdd())
 	}
-	return cmp.Or(failed, err)
+	return cmp.Or(reportErr, writeErr, adviceErr)
 }
 
-// wantsDetails is false for a plain pipe. It gets no commit, system and advice.
+// wantsDetails reports whether to print the commit, operating system and advice. Piped output omits them unless --verbose or
+// --context is set.
 func (o *options) wantsDetails() bool {
 	return render.Columns(o.env.Stdout) > 0 || o.verbose || o.context > 0
 }
 
-func (o *options) writeAnswer(w io.Writer, c render.Crash, trace *api.Trace, stacks *api.Stacks) error {
-	h, details, l := c.Headline, o.wantsDetails(), o.layout()
-	// In a pipe, a list of offsets gets only its rows, and a trace of .NET equals the output of the runtime.
+// writeReport writes the headline, build details and stack traces of a crash. trace is the original .NET trace, or nil.
+func (o *options) writeReport(w io.Writer, c render.Crash, trace *api.Trace, stacks *api.Stacks) error {
+	h := c.Headline
+	details := o.wantsDetails()
+	l := o.layout()
+	// Piped output has no headline for a list of offsets, or for a .NET trace, which must match the runtime's own format.
 	isReport := h.What != "" || stacks.System.OS != ""
-	if details || isReport && trace == nil {
+	if details || (isReport && trace == nil) {
 		writeLines(w, h.Title(), h.Where)
 		if h.Doubt != "" {
 			writeLine(w, "guess: "+h.Doubt)
 		}
-		if build := render.CrashedBuild(stacks.Build); build != h.Version && (details || h.Version != "" && stacks.Build.Note != "") {
+		build := render.CrashedBuild(stacks.Build)
+		versionIsUncertain := h.Version != "" && stacks.Build.Note != ""
+		if build != h.Version && (details || versionIsUncertain) {
 			writeLines(w, build)
 		}
 	}
@@ -53,17 +66,21 @@ func (o *options) writeAnswer(w io.Writer, c render.Crash, trace *api.Trace, sta
 	if trace != nil && o.context == 0 {
 		return writeTrace(w, trace, stacks)
 	}
-	if l.short && (c.Reason == "" || c.Reason == h.What) { // scripts find it in a pipe
+	reasonIsRedundant := c.Reason == "" || c.Reason == h.What
+	if l.short && reasonIsRedundant { // piped output keeps the line for scripts
 		c.Reason = ""
 		writeLine(w, "")
 	}
-	if err := writeCrash(w, c, l); err != nil || !details {
+	if err := writeCrash(w, c, l); err != nil {
 		return err
+	}
+	if !details {
+		return nil
 	}
 	return render.WriteNext(w, c.UpstreamsToAdd())
 }
 
-// writeLines writes the texts that are not empty.
+// writeLines writes each non-empty text on its own line.
 func writeLines(w io.Writer, texts ...string) {
 	for _, text := range texts {
 		if text != "" {

@@ -8,21 +8,24 @@ import (
 	"golang.org/x/sys/windows/svc/eventlog"
 )
 
-// failureEvent is the id of the only event. Operators filter by it.
+// failureEvent is the ID of the only event that the service logs. Operators filter by it.
 const failureEvent = 1
 
-// registerEvents lets the Event Viewer show the texts of events.
+// registerEvents registers the service as an event source, so that Event Viewer can display its messages.
 func registerEvents() error {
-	_ = eventlog.Remove(name) // exists only at an upgrade
+	_ = eventlog.Remove(name) // the source exists only when upgrading
 	return eventlog.InstallAsEventCreate(name, eventlog.Error)
 }
 
-// reportFailure writes an error to the log Application. If that fails, Windows still records the exit status in the log System.
+// reportFailure writes an error to the Application log. If that fails, Windows still records the exit status in the System log.
 func reportFailure(exit int, reason string) {
-	if log, err := eventlog.Open(name); err == nil {
-		defer log.Close()
-		_ = log.Error(failureEvent, fmt.Sprintf("The node failed with exit status %d: %s", exit, strings.ReplaceAll(reason, "\x00", "")))
+	log, err := eventlog.Open(name)
+	if err != nil {
+		return
 	}
+	defer log.Close()
+	reason = strings.ReplaceAll(reason, "\x00", "")
+	_ = log.Error(failureEvent, fmt.Sprintf("The node failed with exit status %d: %s", exit, reason))
 }
 
 // A logTail stores the end of the node's output in memory, because the node may be unable to write its log.
@@ -41,7 +44,7 @@ func (t *logTail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// reason returns the error with which the command has ended, or else the whole tail.
+// reason returns the command's final error message, or all buffered output if there is none.
 func (t *logTail) reason() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,19 +11,20 @@ import (
 
 var sendMessageTimeout = windows.NewLazySystemDLL("user32.dll").NewProc("SendMessageTimeoutW")
 
-// extendPath appends a folder to the PATH of the machine, unless it is there.
+// extendPath appends a directory to the system-wide PATH, unless it is already listed.
 func extendPath(dir string) error {
 	key, err := registry.OpenKey(registry.LOCAL_MACHINE, `SYSTEM\CurrentControlSet\Control\Session Manager\Environment`, registry.QUERY_VALUE|registry.SET_VALUE)
 	if err != nil {
 		return err
 	}
 	defer key.Close()
-	path, _, err := key.GetStringValue("Path") // variables such as %SystemRoot% stay in it
+	path, _, err := key.GetStringValue("Path") // variables such as %SystemRoot% are not expanded
 	if err != nil {
 		return err
 	}
 	for _, entry := range filepath.SplitList(path) {
-		if expanded, _ := registry.ExpandString(entry); strings.EqualFold(filepath.Clean(expanded), dir) {
+		expanded, _ := registry.ExpandString(entry)
+		if strings.EqualFold(filepath.Clean(expanded), dir) {
 			return nil
 		}
 	}

@@ -20,7 +20,7 @@ import (
 
 // Command is `symkeep import`.
 func Command(env ops.Env) *cobra.Command {
-	return command(env, timing{poll: 10 * time.Second, abandoned: 45 * time.Second}) // a push renews its lease every 20 s
+	return command(env, timing{poll: 10 * time.Second, abandoned: 45 * time.Second, now: time.Now}) // a push renews its lease every 20 s
 }
 
 func command(env ops.Env, t timing) *cobra.Command {
@@ -102,8 +102,9 @@ type importer struct {
 
 // timing has the periods of an importer. Tests shorten them.
 type timing struct {
-	poll      time.Duration // between two passes of --follow
-	abandoned time.Duration // after which an open package belongs to a dead importer, if its lease is not renewed
+	poll      time.Duration    // between two passes of --follow
+	abandoned time.Duration    // after which an open package belongs to a dead importer, if its lease is not renewed
+	now       func() time.Time // measures how long a package has made no progress
 }
 
 // once imports what is in the store now, and prints the totals.

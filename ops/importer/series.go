@@ -77,7 +77,7 @@ func (im *importer) awaitSeries(ctx context.Context, b *batch, states ...catalog
 func (im *importer) await(ctx context.Context, b *batch, id catalog.PackageID) error {
 	longPoll := min(2*time.Second, im.timing.abandoned)
 	var last api.PackageStatus
-	for moved := time.Now(); ; {
+	for moved := im.timing.now(); ; {
 		st, err := b.ledger.status(ctx, id, longPoll)
 		if err != nil {
 			return err
@@ -85,9 +85,9 @@ func (im *importer) await(ctx context.Context, b *batch, id catalog.PackageID) e
 		uploading := st.Lease != last.Lease || st.Files != last.Files
 		validating := st.Checked != last.Checked || st.Queue != last.Queue
 		if st.State != last.State || uploading || validating {
-			last, moved = st, time.Now()
+			last, moved = st, im.timing.now()
 		}
-		isOpen, idle := st.State == catalog.StateOpen, time.Since(moved)
+		isOpen, idle := st.State == catalog.StateOpen, im.timing.now().Sub(moved)
 		switch {
 		case !isOpen && st.State != catalog.StateCommitted, isOpen && idle >= im.timing.abandoned:
 			err := b.ledger.add(ctx, recordOf(st.Package))

@@ -34,8 +34,8 @@ func TestMissing(t *testing.T) {
 		answer       api.MissingSymbols
 		want, stderr string
 	}{
-		{"", "limit=100", answer, table, "these nodes did not answer, so requests to them are missing: n2\n"},
-		{"--module app* --since 7d --until 2026-12-22 --limit 0 --ignored", "ignored=true&limit=1000&name=app%2A&since=2026-12-17&until=2026-12-22", nothing, "no missing symbol has a name like app*\n", ""},
+		{"", "limit=100", answer, table, "these nodes did not respond, so their requests are not included: n2\n"},
+		{"--module app* --since 7d --until 2026-12-22 --limit 0 --ignored", "ignored=true&limit=1000&name=app%2A&since=2026-12-17&until=2026-12-22", nothing, "no missing symbol matches app*\n", ""},
 		{"", "limit=100", nothing, "nothing is missing: the cluster has all symbols that debuggers asked for since 2026-11-23\n", ""},
 		{"--json", "limit=100", nothing, `{"missing":null,"total":0,"days":[{"day":"2026-11-23","count":0}],"ignored":null}` + "\n", ""},
 		{"ignore", "limit=1", answer, "ignored: x*\n", ""},

@@ -38,7 +38,7 @@ func TestPinExitStatus(t *testing.T) {
 				switch last := path.Base(r.URL.Path); last {
 				case tt.unavailable:
 					w.WriteHeader(http.StatusServiceUnavailable)
-					json.NewEncoder(w).Encode(api.NewError(catalog.ErrUnavailable, "n1"))
+					json.NewEncoder(w).Encode(api.ErrorBody{Error: api.NewError(catalog.ErrUnavailable, "n1")})
 				case "packages":
 					json.NewEncoder(w).Encode(api.PackagesPage{Packages: []catalog.Package{
 						{ID: first, Product: "app", Version: "1", State: catalog.StateGood},

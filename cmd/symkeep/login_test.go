@@ -115,8 +115,8 @@ func TestLoginAndLogout(t *testing.T) {
 			t.Errorf("%s: %v, %v, want mode %v", path, fi, err, want)
 		}
 	}
-	p.run(0, "there is no token", "token", "list")
-	p.run(0, "there is no token", "token", "list", "--server", s.URL+"/")
+	p.run(0, "there are no tokens", "token", "list")
+	p.run(0, "there are no tokens", "token", "list", "--server", s.URL+"/")
 	p.run(ops.ExitUsage, "no server given", "token", "list", "--server", "")
 	p.run(0, "logged out", "logout")
 	p.run(0, "not logged in", "logout")
@@ -132,7 +132,7 @@ func TestLoginRefused(t *testing.T) {
 	other := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey()))
 	token := "SYMKEEP_TOKEN=" + s.token
 	p.run(ops.ExitUsage, "no URL given", "login")
-	p.run(ops.ExitUsage, "repeat with --fingerprint "+s.keys.Fingerprint(), token, "login", s.URL)
+	p.run(ops.ExitUsage, "run the command again with --fingerprint "+s.keys.Fingerprint(), token, "login", s.URL)
 	p.run(ops.ExitUsage, "wanted 64 hex digits", token, "login", s.URL, "--fingerprint", "abc")
 	p.run(ops.ExitRefused, "has the fingerprint "+s.keys.Fingerprint(), token, "login", s.URL, "--fingerprint", other.keys.Fingerprint())
 	p.run(ops.ExitFailure, "not trusted", token, "login", s.URL, "--ca", other.caFile())
@@ -155,7 +155,7 @@ func TestLoginStaysWithItsServer(t *testing.T) {
 	p.run(ops.ExitFailure, "not trusted", "token", "list", "--server", other.URL)
 	p.run(ops.ExitRefused, "symkeep login", "SYMKEEP_SERVER="+other.URL, "token", "list", "--ca", s.caFile())
 	p.run(ops.ExitRefused, "", "symstore", "del", "/i", "1", "/s", other.URL, "--ca", s.caFile())
-	p.run(0, "there is no token", "token", "list", "--server", other.URL+","+s.URL, "--ca", s.caFile())
+	p.run(0, "there are no tokens", "token", "list", "--server", other.URL+","+s.URL, "--ca", s.caFile())
 	if out, _ := program(t, t.TempDir(), []string{"SYMKEEP_CONFIG_DIR=" + p.dir}, "login", other.URL, "--ca", s.caFile()).CombinedOutput(); !bytes.Contains(out, []byte("no token given")) {
 		t.Errorf("login at another server without a token: %s, want a refusal", out)
 	}
@@ -190,14 +190,14 @@ func TestLoginAgain(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("login: %v: %s", err, out)
 		}
-		p.run(0, "there is no token", "token", "list")
+		p.run(0, "there are no tokens", "token", "list")
 	}
 	logIn("\ufeff" + s.token + "\r\n")
 	if err := s.keys.Change(nodeauth.Single(nodeauth.NewKey())); err != nil {
 		t.Fatal(err)
 	}
 	p.run(ops.ExitFailure, "symkeep login", "token", "list")
-	p.run(ops.ExitUsage, "repeat with --fingerprint", "login")
+	p.run(ops.ExitUsage, "run the command again with --fingerprint", "login")
 	logIn("") // keeps the token
 }
 
@@ -212,7 +212,7 @@ func TestDamagedLogin(t *testing.T) {
 	}
 	damage()
 	p.run(ops.ExitUsage, "login.json is damaged", "token", "list")
-	p.run(0, "there is no token", "SYMKEEP_TOKEN="+s.token, "token", "list", "--server", s.URL, "--ca", s.caFile())
+	p.run(0, "there are no tokens", "SYMKEEP_TOKEN="+s.token, "token", "list", "--server", s.URL, "--ca", s.caFile())
 	damage()
 	p.run(0, `"servers":[]`, "logout", "--json")
 }

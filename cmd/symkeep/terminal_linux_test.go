@@ -122,7 +122,7 @@ func TestLoginOnTerminal(t *testing.T) {
 	if shown := s.end(0); strings.Contains(shown, server.token) {
 		t.Errorf("the screen shows the token:\n%s", shown)
 	}
-	p.run(0, "there is no token", "token", "list")
+	p.run(0, "there are no tokens", "token", "list")
 }
 
 // TestLinkOnTerminal expects a link in the last line of a push, but the verdict if a script reads the output.

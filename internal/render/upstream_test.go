@@ -24,9 +24,9 @@ func TestUpstreamAnswers(t *testing.T) {
 		text, cell string
 	}{
 		{nil, "", ""},
-		{[]upstream.Answer{otherKind}, "no upstream has files of this kind", ""},
-		{[]upstream.Answer{otherKind, otherNames}, "upstream unity is not asked: the name matches none of its patterns", ""},
-		{[]upstream.Answer{otherKind, otherNames, private}, "upstream microsoft is not asked: private name", "private name: not asked"},
+		{[]upstream.Answer{otherKind}, "no upstream serves this file type", ""},
+		{[]upstream.Answer{otherKind, otherNames}, "upstream unity is not queried: the name matches none of its patterns", ""},
+		{[]upstream.Answer{otherKind, otherNames, private}, "upstream microsoft is not queried: private name", "private name: not queried"},
 		{[]upstream.Answer{missed, down}, "upstream microsoft does not have it; upstream sdk is down: status 503", "sdk is down"},
 	} {
 		if text, cell := render.UpstreamAnswers(tt.in), render.UpstreamCell(tt.in); text != tt.text || cell != tt.cell {

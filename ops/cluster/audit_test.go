@@ -18,7 +18,7 @@ func TestWriteAudit(t *testing.T) {
 	if got := script.String(); !strings.Contains(got, route) {
 		t.Errorf("a script gets no route:\n%s", got)
 	}
-	if got := person.String(); !strings.Contains(got, "set the settings for mail") || strings.Contains(got, route) {
+	if got := person.String(); !strings.Contains(got, "set the email settings") || strings.Contains(got, route) {
 		t.Errorf("a terminal gets no words:\n%s", got)
 	}
 }

@@ -101,8 +101,8 @@ func TestPlanVotes(t *testing.T) {
 		{[]api.NodeStatus{a, b, c}, "of the other 2 nodes, 2 will vote, 2 of them alive"},
 		{[]api.NodeStatus{a, f}, "of the other 1 node, 1 will vote, 1 of them alive"},
 		{[]api.NodeStatus{a, f, g}, "of the other 2 nodes, 1 will vote, 1 of them alive"},
-		{[]api.NodeStatus{a, b, dead}, "of the other 2 nodes, 2 vote, 1 of them alive: this is no majority, so the node cannot be removed"},
-		{[]api.NodeStatus{dead, f}, "of the other 1 node, 0 vote, 0 of them alive: this is no majority, so the node cannot be removed"},
+		{[]api.NodeStatus{a, b, dead}, "the node cannot be removed, because the other 2 nodes would have no majority (voters: 2, running: 1)"},
+		{[]api.NodeStatus{dead, f}, "the node cannot be removed, because the other 1 node would have no majority (voters: 0, running: 0)"},
 	} {
 		server := agenttest.New(t, 1)
 		server.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {

@@ -28,7 +28,7 @@ func TestDistrust(t *testing.T) {
 		{secure.URL, api.ClientSettings{Certificate: api.CertificateOwn}, trusting, ""}, // a proxy
 		{secure.URL, api.ClientSettings{Certificate: api.CertificateOwn, Authority: string(authority)}, trusting, "ca.crt"},
 		{secure.URL, api.ClientSettings{Certificate: api.CertificateGiven}, empty, "does not trust"},
-		{plain.URL, api.ClientSettings{}, empty, "gets no certificate"},
+		{plain.URL, api.ClientSettings{}, empty, "could not retrieve its certificate"},
 	} {
 		u, _ := url.Parse(tt.address)
 		if got := certificateProblem(t.Context(), u, tt.settings, tt.roots); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {

@@ -163,13 +163,13 @@ func TestWrongOptions(t *testing.T) {
 	s := newShare(t)
 	s.write("long.txt", []byte("\n"+strings.Repeat("x", 1<<17)))
 	for line, want := range map[string]string{
-		`symstore`:                                  "wanted add, query or del",
+		`symstore`:                                  "expected add, query or del",
 		`symstore move`:                             `unknown command "move"`,
 		`symstore add /f x /s y`:                    "add needs the option /t",
 		`symstore add /f x /s y /t`:                 "option /t has no value",
 		`symstore add /f x /s y /t app /w`:          "unknown option /w",
 		`symstore add /f x /s y /t big app`:         `unexpected argument "app"`,
-		`symstore add /f x /s y /t app /z ALL`:      "wanted pub or pri",
+		`symstore add /f x /s y /t app /z ALL`:      "expected pub or pri",
 		`symstore add /f nodir\*.pdb /s y /t app`:   "there is no folder nodir",
 		`symstore add /f nodir\ /s y /t app`:        "there is no folder nodir",
 		`symstore add /f "" /s y /t app`:            "option /f is empty",

@@ -170,12 +170,12 @@ func TestWrongArguments(t *testing.T) {
 		whole, _ := os.ReadFile(w.dump("whole.dmp", m))
 		w.run(filepath.Join(w.home, "nothing"), ops.ExitUsage, "no such file")
 		w.run(w.write("docs/notes.txt", []byte("hello")), ops.ExitUsage, "wanted a dump")
-		w.run(filepath.Join(w.home, "docs"), ops.ExitUsage, "no dump, program or library found")
+		w.run(filepath.Join(w.home, "docs"), ops.ExitUsage, "no crash dump, executable or library found")
 		w.run(w.write("cut.dmp", whole[:40]), ops.ExitFailure, "damaged minidump")
 		w.run(w.write("packed.dmp.gz", zipped(whole)[:60]), ops.ExitFailure, "packed.dmp.gz: ")
-		w.run(w.write("plain.exe", symfiletest.PE{}.Bytes()), ops.ExitFailure, "it names no PDB")
+		w.run(w.write("plain.exe", symfiletest.PE{}.Bytes()), ops.ExitFailure, "it does not reference a PDB")
 		w.dir = filepath.Join(w.home, "whole.dmp")
-		w.run(w.dir, ops.ExitFailure, "folder for the symbols")
+		w.run(w.dir, ops.ExitFailure, "output directory")
 	})
 }
 

@@ -91,7 +91,7 @@ func TestSources(t *testing.T) {
 			status, code int
 			kind, says   string
 		}{
-			{http.StatusNotFound, ops.ExitFailure, "", "got no source file"},
+			{http.StatusNotFound, ops.ExitFailure, "", "no source files were downloaded"},
 			{http.StatusUnauthorized, ops.ExitFailure, "", "a token that may read sources"},
 			{http.StatusOK, ops.ExitUnavailable, "text/html", "a proxy"},
 			{http.StatusOK, ops.ExitOK, "application/octet-stream", "set substitute-path"},
@@ -117,7 +117,7 @@ func TestSources(t *testing.T) {
 		w.before = func(to http.ResponseWriter, r *http.Request, n int) bool {
 			return !strings.Contains(r.URL.Path, otherID) && answer(to, r, n)
 		}
-		w.run(w.home, ops.ExitFailure, "different source files at /src/tiny.c", "none for other.so")
+		w.run(w.home, ops.ExitFailure, "different versions of /src/tiny.c", "none for other.so")
 	})
 }
 

@@ -95,7 +95,7 @@ func TestLateAnswers(t *testing.T) {
 					return late
 				}
 				w.timeout = time.Minute
-				w.run(program, ops.ExitUnavailable, "still waits for an upstream after 1m")
+				w.run(program, ops.ExitUnavailable, "still waiting for an upstream after 1m")
 				w.timeout = 0
 				w.run(program, ops.ExitOK, "waiting for an upstream to send large.pdb")
 			})

@@ -156,12 +156,12 @@ func checkDumpOnTerminal(t *testing.T, file, url, piped string) {
 whole.exe     served   app 1.2, package 01JD3Z8QGQ4T
 text.exe      served
 half.dll      failed   it failed: PDB-TRUNC
-plugin32.dll  missing  nobody pushed it
+plugin32.dll  missing  no symbols uploaded
 packed.dll    unknown  the dump holds no id of it
 
 3 of 5 modules have no symbols here: half.dll, plugin32.dll, packed.dll.
 next: half.dll: push it again
-next: plugin32.dll: push the files of the build that you debug
+next: plugin32.dll: push the files from the build that you are debugging
 `
 	for flag, want := range map[string]string{"--verbose=false": short, "--verbose": piped} {
 		var out bytes.Buffer
@@ -238,7 +238,7 @@ func TestFindNewest(t *testing.T) {
 	url := c.Nodes[0].URL
 	code, got := runFind(t, id, "--server", url)
 	if packages := regexp.MustCompile(`P\d+`).FindAllString(got, -1); code != 0 || !slices.Equal(packages, []string{"P00", "P09", "P10", "P11"}) ||
-		!strings.Contains(got, "\n  and files of earlier packages, which --json lists\n") {
+		!strings.Contains(got, "\n  and files in earlier packages (use --json to list them)\n") {
 		t.Errorf("find of a library in 12 packages = %d\n%swant the one that is served and the last three", code, got)
 	}
 	if _, got := runFind(t, id, "--json", "--server", url); strings.Count(got, `"lib.so"`) != 12 {
@@ -276,7 +276,7 @@ func TestFindOlderServer(t *testing.T) {
 	if code, got := runFind(t, file, "--server", c.Nodes[0].URL); code != ops.ExitFailure || got != want {
 		t.Errorf("find at an older server = %d\n%swant\n%s", code, got, want)
 	}
-	if code, got := runFind(t, "app.pdb/"+findGUID.String()+"2/app.pdb", "--server", c.Nodes[0].URL); code != ops.ExitFailure || !strings.Contains(got, "no package has a file with this key") {
+	if code, got := runFind(t, "app.pdb/"+findGUID.String()+"2/app.pdb", "--server", c.Nodes[0].URL); code != ops.ExitFailure || !strings.Contains(got, "no package contains a file with this key") {
 		t.Errorf("find of a key at an older server = %d\n%s", code, got)
 	}
 }
@@ -308,7 +308,7 @@ func TestFindBehind(t *testing.T) {
 		{lacked, "http://127.0.0.1:1," + behind, ops.ExitUnavailable, true},
 	} {
 		code, text := runFind(t, tt.key, "--server", tt.servers)
-		if told := strings.Contains(text, "this answer may be outdated: no leader"); code != tt.code || told != tt.told {
+		if told := strings.Contains(text, "this result may be out of date: no leader"); code != tt.code || told != tt.told {
 			t.Errorf("find %s at %s: exit status %d, behind: %t, want %d, %t\n%s", tt.key, tt.servers, code, told, tt.code, tt.told, text)
 		}
 	}

@@ -87,12 +87,12 @@ thread 0 "a ?[2J?" (id 7)
        the file has no stack of this thread
 
 MODULE   EFFECT      WHY
-a.so     no symbols  nobody pushed it
+a.so     no symbols  no symbols uploaded
 b.so     no symbols  no id
-libc.so  no symbols  part of the system: nobody pushed it
+libc.so  no symbols  system library: no symbols uploaded
 builds of b.so, to select with --product and --version:
   app 1, package 01J
-next: a.so: push the files of the build that you debug
+next: a.so: push the files from the build that you are debugging
 `
 	if got != want {
 		t.Errorf("output:\n%s\nwant:\n%s", got, want)

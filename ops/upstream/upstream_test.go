@@ -54,7 +54,7 @@ func TestAddPreset(t *testing.T) {
 	wantTexts(t, request, `"name":"microsoft"`, `"url":"https://msdl.microsoft.com/download/symbols"`, `"never":["acme*","b","c"]`)
 	wantTexts(t, output, "upstream microsoft is added", "never: acme*, b, c", "next: symkeep upstream test microsoft")
 	_, output, _ = run(t, api.Upstreams{}, "add", "mozilla")
-	wantTexts(t, output, "--never blocks names")
+	wantTexts(t, output, "use --never to block them")
 	request, _, _ = run(t, api.Upstreams{}, "add", "microsoft", "--needs-checksum", "--allow-host", "a, b:9000")
 	wantTexts(t, request, `"needs_checksum":true`, `"allow_hosts":["a","b:9000"]`)
 }
@@ -62,7 +62,7 @@ func TestAddPreset(t *testing.T) {
 func TestAddRefusesBeforeSending(t *testing.T) {
 	for want, args := range map[string][]string{
 		"presets microsoft, nuget": {"windows"},
-		"wanted a NAME":            {"https://me:hunter2@example.org"},
+		"put a NAME before it":            {"https://me:hunter2@example.org"},
 		"--secret":                 {"sdk", "https://me:hunter2@example.org"},
 		"import --follow":          {"sdk", `\\server\symbols`},
 		"a file share":             {"sdk", "smb://me:hunter2@server/symbols"},
@@ -117,7 +117,7 @@ func TestSteps(t *testing.T) {
 		File:      &api.FindResponse{Query: "KEY", Upstreams: []protocol.Answer{{Upstream: "sdk", Outcome: protocol.Skipped, Skip: catalog.SkipPrivate}}},
 	}, "test", "sdk", "KEY")
 	wantTexts(t, request, `"name":"sdk"`, `"key":"KEY"`)
-	wantTexts(t, output, "from n1: ok, answers in 20ms", "from n2: failed: status 401", "upstream sdk is not asked: private name", "the test failed")
+	wantTexts(t, output, "from n1: ok, responded in 20ms", "from n2: failed: status 401", "upstream sdk is not queried: private name", "the test failed")
 	if status != ops.ExitFailure {
 		t.Errorf("exit status = %d, want %d", status, ops.ExitFailure)
 	}

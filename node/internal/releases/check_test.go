@@ -59,14 +59,37 @@ func (w *world) elf(name string) catalog.File {
 // push adds a package from a text with its version, state, files and labels. JOB=NAME/RUN is its origin.
 func (w *world) push(product, text string) catalog.PackageID {
 	w.at = w.at.Add(time.Second)
-	id, fields, labels := catalog.NewPackageID(w.at), strings.Fields(text), map[string]string{}
-	add, put, keys := raftfsm.AddFiles{Package: id}, raftfsm.PutReceipts{}, raftfsm.AddKeys{Package: id}
-	for no, name := range fields[2:] {
+	fields, labels := strings.Fields(text), map[string]string{}
+	var files []catalog.File
+	for _, name := range fields[2:] {
 		if key, value, ok := strings.Cut(name, "="); ok {
 			labels[key] = value
 			continue
 		}
-		f := w.elf(name)
+		files = append(files, w.elf(name))
+	}
+	return w.addPackage(product, fields[0], fields[1], labels, files)
+}
+
+// pushFiles adds a good package.
+func (w *world) pushFiles(product, version string, files ...catalog.File) {
+	w.at = w.at.Add(time.Second)
+	w.addPackage(product, version, "good", nil, files)
+}
+
+// asDebugFile returns a separate debug file for an ELF binary.
+func asDebugFile(f catalog.File) catalog.File {
+	f.Path += ".debug"
+	f.SHA256[0]++
+	f.Quality = []catalog.Quality{catalog.QualityPublic, catalog.QualityLines}
+	f.Keys = []symid.Key{symid.BuildIDKey(symid.BuildID(f.Keys[0].ID), symid.Debuginfo, "")}
+	return f
+}
+
+func (w *world) addPackage(product, version, state string, labels map[string]string, files []catalog.File) catalog.PackageID {
+	id := catalog.NewPackageID(w.at)
+	add, put, keys := raftfsm.AddFiles{Package: id}, raftfsm.PutReceipts{}, raftfsm.AddKeys{Package: id}
+	for no, f := range files {
 		add.Files = append(add.Files, raftfsm.FileEntry{Path: f.Path, Size: 10, SHA256: f.SHA256})
 		put.Receipts = append(put.Receipts, catalog.Receipt{Digest: f.SHA256, RawSize: 10, Holders: []catalog.NodeID{clustertest.Self, clustertest.Away},
 			Packed: catalog.Packed{SHA256: f.SHA256, Size: 5, Container: catalog.ContainerCab}})
@@ -74,10 +97,10 @@ func (w *world) push(product, text string) catalog.PackageID {
 	}
 	job, run, _ := strings.Cut(labels["JOB"], "/")
 	delete(labels, "JOB")
-	w.Apply(raftfsm.OpenPackage{ID: id, Origin: &catalog.Origin{JobName: job, Run: run}, IdempotencyKey: string(id), Product: product, Version: fields[0], Labels: labels, LeaseMillis: 1000})
+	w.Apply(raftfsm.OpenPackage{ID: id, Origin: &catalog.Origin{JobName: job, Run: run}, IdempotencyKey: string(id), Product: product, Version: version, Labels: labels, LeaseMillis: 1000})
 	w.Apply(add)
 	verdict := raftfsm.RecordVerdict{Package: id, Files: len(add.Files)}
-	switch fields[1] {
+	switch state {
 	case "expired":
 		w.Apply(raftfsm.Tick{Millis: 2000})
 		return id
@@ -92,7 +115,7 @@ func (w *world) push(product, text string) catalog.PackageID {
 	verdict.Token = keys.Token
 	w.Apply(keys)
 	w.Apply(verdict)
-	if fields[1] == "deleted" {
+	if state == "deleted" {
 		w.Apply(raftfsm.DeletePackage{Package: id})
 	}
 	return id

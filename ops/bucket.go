@@ -18,12 +18,11 @@ import (
 )
 
 func bucketCommand(env Env) *cobra.Command {
-	c := Group("bucket", "manage backups and cold storage in S3 or Azure Blob Storage",
+	c := Group("bucket", "back up to S3 or Azure Blob Storage, and offload old files to it",
 		bucketSetCommand(env), bucketStatusCommand(env), bucketBackupCommand(env), bucketCompareCommand(env), bucketTakeOverCommand(env), bucketDiscardCommand(env), bucketRemoveCommand(env))
-	c.Long = "Back up the cluster continuously to an S3 or Azure Blob Storage bucket. Every file is copied in\n" +
-		"the background, so pushes never wait for the bucket, and the catalog is saved every hour. Use\n" +
-		"`symkeep backup restore` to rebuild a cluster from the bucket.\n\n" +
-		"The bucket can also act as cold storage for old files, which frees disk space on the nodes."
+	c.Long = "Back up the cluster continuously to an S3 bucket or an Azure Blob Storage container. Every file is\n" +
+		"uploaded in the background, so pushes never wait for the bucket, and the catalog is saved every\n" +
+		"hour. To recover from the loss of the cluster, use `symkeep backup restore`."
 	return c
 }
 
@@ -35,7 +34,7 @@ func newBucketCommand(env Env, name, short string, run func(context.Context, *Se
 	var servers Servers
 	p := Printer{Env: env}
 	c := &cobra.Command{
-		Use: name, Short: short, Args: Args(0, 0, ""), Example: "  symkeep bucket " + name,
+		Use: name, Short: short, Args: Args(0, 0, ""), Example: "  symkeep bucket " + name + " --server https://symbols:8480",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			st, err := run(cmd.Context(), &servers, args)
 			if err != nil && st.URL == "" {
@@ -50,7 +49,7 @@ func newBucketCommand(env Env, name, short string, run func(context.Context, *Se
 }
 
 func bucketStatusCommand(env Env) *cobra.Command {
-	return newBucketCommand(env, "status", "show the bucket's status and the age of the latest backup", func(ctx context.Context, s *Servers, _ []string) (api.BucketStatus, error) {
+	return newBucketCommand(env, "status", "show the bucket settings and the age of the latest backup", func(ctx context.Context, s *Servers, _ []string) (api.BucketStatus, error) {
 		return Ask(ctx, s, (*api.Client).Bucket)
 	})
 }
@@ -58,19 +57,19 @@ func bucketStatusCommand(env Env) *cobra.Command {
 func bucketSetCommand(env Env) *cobra.Command {
 	var r api.SetBucketRequest
 	var keep string
-	c := newBucketCommand(env, "set [URL]", "configure the backup bucket", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
+	c := newBucketCommand(env, "set [URL]", "configure the backup bucket and test it from every node", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
 		if len(args) > 0 {
 			r.URL = args[0]
 			if _, err := bucket.Parse(r.URL); err != nil { // a secret in it must not leave this machine
 				return st, Usage("%s", catalog.Text(err))
 			}
 		} else if keep == "" && !r.AllowUnversioned {
-			return st, Usage("nothing to set: pass a URL such as s3://BUCKET/PREFIX, or --keep-local")
+			return st, Usage("specify a URL such as s3://BUCKET/PREFIX, or --keep-local")
 		}
 		if keep != "" {
 			var l lifetime
 			if keep != "all" && (l.Set(keep) != nil || l.Duration == 0) {
-				return st, Usage("invalid --keep-local %.32q: expected a duration such as 30d or 12h, or all", keep)
+				return st, Usage("--keep-local %.32q: expected a duration such as 30d or 12h, or all", keep)
 			}
 			r.KeepLocalMillis = new(l.Milliseconds())
 		}
@@ -81,16 +80,15 @@ func bucketSetCommand(env Env) *cobra.Command {
 		return st, err
 	})
 	c.Args = Args(0, 1, "at most one URL")
-	c.Long = "Start backing up to a bucket, or change its settings. Every node tests its access first. Settings\n" +
-		"that you omit are left unchanged.\n\n" +
-		"URL is s3://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX. Append ?endpoint=https://HOST to\n" +
-		"use a compatible service. S3 URLs also accept the parameters region=NAME, style=path, sse=AES256,\n" +
-		"sse=aws:kms and kms=KEY.\n\n" +
-		"Do not put credentials in the URL. Instead, start each node with --bucket-credentials-file or\n" +
-		"--bucket-role. To move to another bucket, copy all objects there first, then set the new URL."
+	c.Long = "Start backing up to a bucket, or change its settings. Settings that you omit keep their values.\n\n" +
+		"URL is s3://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX. Add ?endpoint=https://HOST to use a\n" +
+		"compatible service. S3 URLs also accept the options region=NAME, style=path, sse=AES256,\n" +
+		"sse=aws:kms and kms=KEY. Don't put credentials in the URL; start each node with\n" +
+		"--bucket-credentials-file or --bucket-role instead.\n\n" +
+		"To move to another bucket, copy all objects to it first, then pass its URL."
 	c.Example = "  symkeep bucket set 's3://acme-symbols/prod?region=eu-west-1'\n  symkeep bucket set --keep-local 30d"
-	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for `TIME` after their last push, such as 30d, and then only in the bucket; pass 'all' to store everything locally again")
-	c.Flags().BoolVar(&r.AllowUnversioned, "allow-unversioned", false, "allow --keep-local even if bucket versioning is disabled")
+	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for this `TIME` after their last push, such as 30d, then store them only in the bucket; use all to keep every file on the nodes again")
+	c.Flags().BoolVar(&r.AllowUnversioned, "allow-unversioned", false, "allow --keep-local even if versioning is not enabled on the bucket")
 	AcceptYes(c.Flags())
 	return c
 }
@@ -130,13 +128,16 @@ func bucketCompareCommand(env Env) *cobra.Command {
 			case now.Missed > 0 && now.Writable():
 				return true, errors.New(render.MissedObjects)
 			case all && !now.Compare.All:
-				return true, errors.New("the bucket changed during the comparison: run the command again")
+				return true, errors.New("the bucket was changed during the comparison: run the command again")
 			case all && !now.ReadOnly && !now.Proven.Equal(now.Compare.At):
-				return true, errors.New("the objects are intact, but this cluster has not completed a backup of its own yet: run `symkeep bucket backup`")
+				return true, errors.New("all objects are intact, but this cluster has not saved a complete backup yet: run `symkeep bucket backup`")
 			}
 			return true, nil
 		})
-	c.Flags().BoolVar(&all, "all", false, "verify every object instead of a sample; the check survives restarts, and running the command again shows its progress")
+	c.Long = "Check that the bucket contains every blob in the catalog, and download a sample of the objects to\n" +
+		"verify them. If this cluster backs up to the bucket, it replaces missing or corrupt objects from\n" +
+		"its own replicas where it can. The comparison also runs automatically once a day."
+	c.Flags().BoolVar(&all, "all", false, "verify every object instead of a sample; this resumes after a restart, and running the command again shows its progress")
 	return c
 }
 
@@ -168,7 +169,7 @@ func bucketTaskCommand(env Env, name, short string, start bucketRequest, ended f
 			}
 			st = now
 			progress.Store(new(render.BucketProgress(now)))
-			return done, "the task is still running in the cluster: see `symkeep bucket status`", err
+			return done, "the task continues in the background: see `symkeep bucket status`", err
 		})
 		foundFaults := st.Compare.Index > asked.Compare.Index && st.Compare.Faulty()
 		if err != nil && foundFaults {
@@ -214,9 +215,9 @@ func bucketTakeOverCommand(env Env) *cobra.Command {
 	c := bucketPlanCommand(env, "take-over", "make this cluster the bucket's only writer, for example after a restore", takeOver,
 		func(st api.BucketStatus) []string {
 			return []string{"make this cluster the owner of " + st.URL,
-				"if the previous owner is still running, its backups will stop, and this cluster may delete files that it stores only in the bucket: never do this during a restore test"}
+				"if the previous owner is still running, its backups will stop and this cluster may delete its cold files: never do this when testing a restore"}
 		})
-	c.Flags().BoolVar(&despiteNewer, "despite-newer", false, "take over even if a newer backup contains packages unknown to this cluster; that backup is kept")
+	c.Flags().BoolVar(&despiteNewer, "despite-newer", false, "continue even if a newer backup contains packages that this cluster never had; that backup stays in the bucket")
 	c.Flags().SetAnnotation("despite-newer", OnlyTyped, []string{"true"})
 	return c
 }
@@ -224,8 +225,8 @@ func bucketTakeOverCommand(env Env) *cobra.Command {
 func bucketDiscardCommand(env Env) *cobra.Command {
 	var r api.DiscardBackupRequest
 	discard := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.DiscardBackup(ctx, r) }
-	c := bucketPlanCommand(env, "discard BACKUP", "delete a backup that was kept during a takeover", discard, func(api.BucketStatus) []string {
-		return []string{"delete the backup " + render.CleanLine(r.Key), "packages and files that exist only in this backup will be lost"}
+	c := bucketPlanCommand(env, "discard BACKUP", "delete a backup that was kept during a take-over", discard, func(api.BucketStatus) []string {
+		return []string{"delete the backup " + render.CleanLine(r.Key), "permanently lose the packages and files that exist only in this backup"}
 	})
 	c.Args, c.PreRun = Args(1, 1, "the name of a kept backup"), func(_ *cobra.Command, args []string) { r.Key = args[0] }
 	c.Example = "  symkeep bucket discard catalog/20260131T120000Z.bak.zst --yes"
@@ -235,17 +236,17 @@ func bucketDiscardCommand(env Env) *cobra.Command {
 func bucketRemoveCommand(env Env) *cobra.Command {
 	var r api.RemoveBucketRequest
 	remove := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.RemoveBucket(ctx, r) }
-	c := bucketPlanCommand(env, "remove", "stop using the bucket without deleting its contents", remove, func(st api.BucketStatus) []string {
-		plan := []string{"stop backing up to " + st.URL, "its objects will remain, and purging a package will no longer delete them"}
+	c := bucketPlanCommand(env, "remove", "stop using the bucket without deleting its objects", remove, func(st api.BucketStatus) []string {
+		plan := []string{"stop backing up to " + st.URL, "its objects are left in place, and future purges will not delete them"}
 		if st.ReadOnly {
-			plan = append(plan, "this cluster will not be able to take over that bucket later, so future backups need another bucket or prefix")
+			plan = append(plan, "this cluster will not be able to take over that bucket later, so new backups will need another bucket or prefix")
 		}
 		if r.LoseFiles {
-			plan = append(plan, "lose "+render.Count(st.OnlyCopies, "blob")+" stored only in the bucket: afterwards, run `symkeep package list --lost` to see which packages to push again")
+			plan = append(plan, "lose "+render.Count(st.OnlyCopies, "blob")+" stored only in the bucket: `symkeep package list --lost` will then list the packages to push again")
 		}
 		return plan
 	})
-	c.Flags().BoolVar(&r.LoseFiles, "lose-files", false, "remove a permanently lost bucket, giving up the files that were stored only there")
+	c.Flags().BoolVar(&r.LoseFiles, "lose-files", false, "remove a bucket that is permanently gone, giving up any files that are not stored on a node")
 	return c
 }
 
@@ -258,7 +259,7 @@ func bucketPlanCommand(env Env, name, short string, change bucketRequest, plan f
 			return st, err
 		}
 		if st.URL == "" {
-			return st, errors.New("the cluster has no bucket")
+			return st, errors.New("no bucket is configured")
 		}
 		if env.PrintPlan(plan(st)...); !yes {
 			return api.BucketStatus{}, ErrNeedsYes

@@ -99,7 +99,7 @@ func (r *Replicator) actOnBucket(ctx context.Context, a action, row catalog.Blob
 		err = r.remove(ctx, evict, row.Digest)
 	}
 	if work == repo.Read && repo.IsBad(err) {
-		r.log.Warn("object is missing or damaged in the bucket", "blob", row.Digest, "err", err)
+		r.log.Warn("object is missing or corrupt in the bucket", "blob", row.Digest, "err", err)
 		state, err = catalog.ObjectAbsent, nil
 	}
 	if err != nil {
@@ -126,7 +126,7 @@ func (r *Replicator) runHere(ctx context.Context, t peerapi.ObjectTask, row cata
 		return r.upload(ctx, s, row)
 	case peerapi.EraseObject:
 		if r.cfg.Bucket.State().Chained() {
-			return fmt.Errorf("the feature level was raised, so the leader deletes objects: %w", catalog.ErrConflict)
+			return fmt.Errorf("the feature level was raised, so only the leader may delete objects now: %w", catalog.ErrConflict)
 		}
 		return s.Erase(ctx, row)
 	case peerapi.VerifyObject:
@@ -141,7 +141,7 @@ func (r *Replicator) runHere(ctx context.Context, t peerapi.ObjectTask, row cata
 	case peerapi.ProbeObject:
 		return s.CheckLasts(ctx, row)
 	}
-	return fmt.Errorf("unknown task %q for an object: upgrade this node", t.Kind)
+	return fmt.Errorf("unknown bucket task %q: upgrade this node", t.Kind)
 }
 
 // openForUpload opens this node's copy. If this node uploads for a peer and is no holder, it downloads a temporary copy.
@@ -235,7 +235,7 @@ func (r *Replicator) bucketLoop(ctx context.Context) error {
 		}
 		seen, wereAway, scanned = b, away, time.Now()
 		if err := r.scanForBucket(ctx); err != nil && ctx.Err() == nil {
-			r.log.Warn("blobs not scanned for the bucket", "err", err)
+			r.log.Warn("could not scan for blobs to upload to the bucket", "err", err)
 		}
 		if took = time.Since(scanned); changed {
 			r.Hurry()

@@ -85,7 +85,7 @@ func (r *Replicator) runOnPeer(ctx context.Context, peer catalog.NodeID, t peera
 	}()
 	result, err := r.cfg.Relay.RunObjectTask(ctx, r.cfg.PeerAddr(peer), t)
 	if err != nil {
-		r.log.Debug("peer did not run a task for the bucket", "peer", peer, "blob", t.Digest, "err", err)
+		r.log.Debug("peer could not run a bucket task", "peer", peer, "blob", t.Digest, "err", err)
 	} else if result.Bad != "" {
 		err = fmt.Errorf("member %s: %s: %w", peer, result.Bad, bucket.ErrDamaged)
 	}
@@ -113,7 +113,7 @@ func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (r
 	case err != nil:
 		return result, err
 	case t != r.newTask(t.Kind, row) || row.Retired != (t.Kind == peerapi.EraseObject):
-		return result, fmt.Errorf("object %s: the blob or the bucket has changed meanwhile: %w", t.Key, catalog.ErrConflict)
+		return result, fmt.Errorf("object %s: the blob or the bucket has changed since the request was sent: %w", t.Key, catalog.ErrConflict)
 	case t.Kind == peerapi.FetchObject:
 		return result, r.fetchForPeer(ctx, t.Digest)
 	}

@@ -29,7 +29,7 @@ const maxSpread = 16
 // has no copy. A file that has vanished does not count, and is looked after.
 func (r *Replicator) Have(digests []catalog.Digest) ([]*catalog.Packed, error) {
 	if len(digests) > MaxHave {
-		return nil, fmt.Errorf("have: %d digests, at most %d are accepted: %w", len(digests), MaxHave, catalog.ErrInvalid)
+		return nil, fmt.Errorf("the request lists %d digests, but the limit is %d: %w", len(digests), MaxHave, catalog.ErrInvalid)
 	}
 	out := make([]*catalog.Packed, len(digests))
 	for i, d := range digests {
@@ -170,11 +170,11 @@ func (r *Replicator) have(ctx context.Context, node catalog.NodeID, digests []ca
 		return r.Have(digests)
 	}
 	if !r.cfg.Alive(node) {
-		return nil, fmt.Errorf("gossip reports it away: %w", catalog.ErrUnavailable)
+		return nil, fmt.Errorf("gossip reports it as unreachable: %w", catalog.ErrUnavailable)
 	}
 	have, err := r.cfg.Peers.Have(ctx, r.cfg.PeerAddr(node), digests)
 	if err == nil && len(have) != len(digests) {
-		err = fmt.Errorf("%d answers to %d digests: %w", len(have), len(digests), catalog.ErrUnavailable)
+		err = fmt.Errorf("got %d results for %d digests: %w", len(have), len(digests), catalog.ErrUnavailable)
 	}
 	return have, err
 }
@@ -204,7 +204,7 @@ func (r *Replicator) choose(d catalog.Digest, copies map[catalog.Packed][]catalo
 	rc.Packed = preferred(copies, want)
 	if err == nil && settled(row) {
 		if len(copies[row.Packed]) == 0 {
-			return rc, fmt.Errorf("blob %s: no reachable member holds the established form %s: %v: %w",
+			return rc, fmt.Errorf("blob %s: no reachable member has a replica with the expected compressed hash %s: %v: %w",
 				d, row.Packed.SHA256, errors.Join(silent...), catalog.ErrUnavailable)
 		}
 		rc.Packed = row.Packed

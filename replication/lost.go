@@ -80,7 +80,7 @@ func (r *Replicator) countBlobs(ctx context.Context, away []catalog.NodeID) (Los
 		}
 		after = blobs[len(blobs)-1].Digest
 		if err := ctx.Err(); err != nil {
-			return LostBlobs{}, nil, fmt.Errorf("lost blobs not counted: %v: %w", err, catalog.ErrUnavailable)
+			return LostBlobs{}, nil, fmt.Errorf("could not count lost blobs: %v: %w", err, catalog.ErrUnavailable)
 		}
 	}
 	c.blobs, c.copies, c.away, c.until = lost, copies, away, time.Now().Add(lostCost*time.Since(begun))

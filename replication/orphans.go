@@ -69,7 +69,7 @@ func (r *Replicator) lookAtOrphans(ctx context.Context, res *passResult, known i
 			continue
 		}
 		if err := r.setAside(ctx, o.digest); err != nil { // the next pass tries again
-			r.log.Warn("copy that the catalog knows nothing of not set aside", "blob", o.digest, "err", err)
+			r.log.Warn("could not quarantine orphaned blob", "blob", o.digest, "err", err)
 		}
 	}
 	return nil
@@ -101,7 +101,7 @@ func (r *Replicator) eachOrphan(ctx context.Context, fn func(d catalog.Digest)) 
 func (r *Replicator) setAside(ctx context.Context, d catalog.Digest) error {
 	ctx, cancel := context.WithTimeout(ctx, commitFor)
 	defer cancel()
-	aside, err := r.store.QuarantineIf(d, "the catalog has known nothing of it for "+orphanAge.String(), func() (bool, error) {
+	aside, err := r.store.QuarantineIf(d, "not listed in the catalog for "+orphanAge.String(), func() (bool, error) {
 		if err := r.cfg.ConfirmApplied(ctx); err != nil {
 			return false, err
 		}
@@ -112,7 +112,7 @@ func (r *Replicator) setAside(ctx context.Context, d catalog.Digest) error {
 		return !r.frozen(), nil
 	})
 	if aside {
-		r.log.Warn("copy that the catalog knows nothing of set aside", "blob", d)
+		r.log.Warn("orphaned blob moved to quarantine", "blob", d)
 	}
 	return err
 }
@@ -168,11 +168,11 @@ func (r *Replicator) pruneQuarantine(start time.Time) {
 	for age := asideAge; ; age /= 2 {
 		removed, err := r.store.PruneQuarantine(start.Add(-age))
 		if err != nil {
-			r.log.Warn("quarantine not emptied", "err", err)
+			r.log.Warn("could not clean up the quarantine", "err", err)
 			return
 		}
 		if removed > 0 {
-			r.log.Info("quarantine emptied of old copies", "blobs", removed, "age", age)
+			r.log.Info("old blobs removed from the quarantine", "blobs", removed, "age", age)
 		}
 		if _, bytes, err := r.store.Quarantined(); err != nil || bytes <= asideBytes || age <= asideLeast {
 			return

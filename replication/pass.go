@@ -31,14 +31,14 @@ type passResult struct {
 func (r *Replicator) passLoop(ctx context.Context) error {
 	if r.store.NeedsReconcile() {
 		if err := r.store.Reconcile(ctx); err != nil && ctx.Err() == nil {
-			r.log.Warn("local index not compared with the files", "err", err)
+			r.log.Warn("could not compare the local index with the files", "err", err)
 		}
 	}
 	for ctx.Err() == nil {
 		drain(r.idle)
 		wait, err := r.fullPass(ctx)
 		if err != nil && ctx.Err() == nil {
-			r.log.Debug("no full pass now", "err", err)
+			r.log.Debug("full replica check postponed", "err", err)
 		}
 		idle := r.idle
 		if r.isSettled() {
@@ -79,7 +79,7 @@ func (r *Replicator) fullPass(ctx context.Context) (time.Duration, error) {
 	res, err := r.compare(ctx)
 	if err != nil {
 		if ctx.Err() == nil {
-			r.log.Warn("copies not compared with the catalog", "err", err)
+			r.log.Warn("could not compare replicas with the catalog", "err", err)
 		}
 		return brokenPass, err
 	}
@@ -110,10 +110,10 @@ func (r *Replicator) tellSynced(ctx context.Context, layout uint64) error {
 	if !synced {
 		if r.cfg.Synced != nil {
 			if err := r.cfg.Synced(ctx); err != nil {
-				return fmt.Errorf("full copy not recorded: %w", err)
+				return fmt.Errorf("could not record that this node is fully replicated: %w", err)
 			}
 		}
-		r.log.Info("this node holds everything it should")
+		r.log.Info("this node stores all its assigned replicas")
 	}
 	// What a pass found across a change of the layout is worth nothing for either.
 	if now := r.cfg.Catalog.Layout().Version; now != layout {
@@ -121,7 +121,7 @@ func (r *Replicator) tellSynced(ctx context.Context, layout uint64) error {
 	}
 	if layout > at && r.cfg.LayoutSynced != nil {
 		if err := r.cfg.LayoutSynced(ctx, layout); err != nil {
-			return fmt.Errorf("full copy of layout %d not recorded: %w", layout, err)
+			return fmt.Errorf("could not record that this node is fully replicated for layout %d: %w", layout, err)
 		}
 	}
 	r.mu.Lock()

@@ -21,7 +21,7 @@ import (
 const repairWindow = 1 << 20
 
 // errOtherCopy says that a peer holds other packed bytes than those wanted.
-var errOtherCopy = fmt.Errorf("the peer's copy is packed differently: %w", catalog.ErrConflict)
+var errOtherCopy = fmt.Errorf("the peer's replica is compressed differently: %w", catalog.ErrConflict)
 
 // A Wanted is one packed form of a blob.
 type Wanted struct {
@@ -134,7 +134,7 @@ func (r *Replicator) fly(ctx context.Context, key flightKey, f *flight, t transf
 	}
 	f.entry, f.err = st.Replace(info)
 	if f.err == nil && f.entry.Packed != w.Packed {
-		f.err = fmt.Errorf("blob %s: stored packed as %s, wanted %s: %w", w.Digest, f.entry.Packed.SHA256, w.Packed.SHA256, catalog.ErrConflict)
+		f.err = fmt.Errorf("blob %s: the stored file has compressed hash %s, expected %s: %w", w.Digest, f.entry.Packed.SHA256, w.Packed.SHA256, catalog.ErrConflict)
 	}
 }
 
@@ -145,7 +145,7 @@ func (r *Replicator) local(d catalog.Digest) (blobstore.Entry, bool) {
 	f, e, err := r.store.OpenBlob(d)
 	if err != nil {
 		if !errors.Is(err, catalog.ErrNotFound) {
-			r.log.Warn("local copy not readable", "blob", d, "err", err)
+			r.log.Warn("could not read local replica", "blob", d, "err", err)
 		}
 		return blobstore.Entry{}, false
 	}
@@ -253,7 +253,7 @@ func (r *Replicator) fetch(ctx context.Context, st *blobstore.Staging, t transfe
 		return cab.Info{}, fmt.Errorf("blob %s: no other member to fetch it from: %w", w.Digest, catalog.ErrUnavailable)
 	}
 	// A conflict or a miss at the source is not what our caller has to tell apart.
-	return cab.Info{}, fmt.Errorf("blob %s: no source gave it: %v: %w", w.Digest, errors.Join(tried...), catalog.ErrUnavailable)
+	return cab.Info{}, fmt.Errorf("blob %s: could not be fetched from any source: %v: %w", w.Digest, errors.Join(tried...), catalog.ErrUnavailable)
 }
 
 // transfer appends the bytes from offset on, window by window, and returns how
@@ -319,7 +319,7 @@ func (r *Replicator) window(ctx context.Context, st *blobstore.Staging, t transf
 	defer copyBuffers.Put(buf)
 	copied, err := io.CopyBuffer(io.NewOffsetWriter(st, offset), io.LimitReader(paced, n), buf[:])
 	if err == nil && copied < n {
-		err = fmt.Errorf("%d of %d bytes from offset %d: %w", copied, n, offset, io.ErrUnexpectedEOF)
+		err = fmt.Errorf("received %d of %d bytes from offset %d: %w", copied, n, offset, io.ErrUnexpectedEOF)
 	}
 	return copied, err
 }
@@ -339,13 +339,13 @@ func (r *Replicator) check(ctx context.Context, st *blobstore.Staging, t transfe
 		return cab.Info{}, err
 	}
 	if got := catalog.Digest(info.RawSHA256); got != w.Digest {
-		return cab.Info{}, fmt.Errorf("got blob %s: %w", got, cab.ErrCorrupt)
+		return cab.Info{}, fmt.Errorf("received the wrong blob %s: %w", got, cab.ErrCorrupt)
 	}
 	if got := catalog.Digest(info.PackedSHA256); got != w.Packed.SHA256 || catalog.Container(info.Container) != w.Packed.Container {
-		return cab.Info{}, fmt.Errorf("got packed form %s, wanted %s: %w", got, w.Packed.SHA256, errOtherCopy)
+		return cab.Info{}, fmt.Errorf("received a file with compressed hash %s, expected %s: %w", got, w.Packed.SHA256, errOtherCopy)
 	}
 	if info.RawSize != w.RawSize {
-		return cab.Info{}, fmt.Errorf("got %d raw bytes, wanted %d: %w", info.RawSize, w.RawSize, cab.ErrCorrupt)
+		return cab.Info{}, fmt.Errorf("received %d uncompressed bytes, expected %d: %w", info.RawSize, w.RawSize, cab.ErrCorrupt)
 	}
 	return info, nil
 }

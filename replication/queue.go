@@ -146,7 +146,7 @@ func (i item) encode() []byte {
 
 func decodeItem(k, v []byte) (item, error) {
 	if len(k) != len(catalog.Digest{}) || len(v) != itemSize {
-		return item{}, fmt.Errorf("queue item of %d and %d bytes, wanted 32 and %d; stop the node and remove local.db to rebuild it", len(k), len(v), itemSize)
+		return item{}, fmt.Errorf("queue item has a %d-byte key and a %d-byte value, expected 32 and %d; stop the node and remove local.db to rebuild it", len(k), len(v), itemSize)
 	}
 	return item{
 		digest:   catalog.Digest(k),
@@ -313,7 +313,7 @@ func (q *queue) take(now time.Time, l lane, n int, skip map[catalog.Digest]bool)
 		k, _ := c.Seek([]byte{l.from})
 		for k != nil && k[0] <= l.to {
 			if len(k) != dueKeySize {
-				return fmt.Errorf("queue key of %d bytes, wanted %d; stop the node and remove local.db to rebuild it", len(k), dueKeySize)
+				return fmt.Errorf("queue key has %d bytes, expected %d; stop the node and remove local.db to rebuild it", len(k), dueKeySize)
 			}
 			d := catalog.Digest(k[9:])
 			later := time.UnixMilli(int64(binary.BigEndian.Uint64(k[1:]))).Sub(now)

@@ -65,7 +65,7 @@ func (r *Replicator) Open(ctx context.Context, d catalog.Digest) (Blob, error) {
 		if err == nil {
 			f.Close()
 		} else if !errors.Is(err, catalog.ErrNotFound) {
-			r.log.Warn("local copy not readable, asking others", "blob", d, "err", err)
+			r.log.Warn("could not read local replica, trying other nodes", "blob", d, "err", err)
 		}
 		r.Notify(d)
 	}
@@ -103,7 +103,7 @@ func (r *Replicator) stored(d catalog.Digest) (catalog.Blob, error) {
 		return row, err
 	}
 	if row.Retired || row.Packed.Size == 0 {
-		return row, fmt.Errorf("blob %s: retired or not committed: %w", d, catalog.ErrNotFound)
+		return row, fmt.Errorf("blob %s: deleted or not yet committed: %w", d, catalog.ErrNotFound)
 	}
 	return row, nil
 }
@@ -157,7 +157,7 @@ func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, er
 	var tried []error
 	for _, src := range sources {
 		if src != theBucket && r.silentLately(src) {
-			tried = append(tried, fmt.Errorf("member %s: away", src))
+			tried = append(tried, fmt.Errorf("member %s: unreachable", src))
 			continue
 		}
 		b := r.newRemote(ctx, row, []catalog.NodeID{src})
@@ -188,7 +188,7 @@ func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, er
 		}
 		r.noteSilent(src)
 	}
-	return nil, fmt.Errorf("blob %s: no holder gave it: %v: %w", row.Digest, errors.Join(tried...), catalog.ErrUnavailable)
+	return nil, fmt.Errorf("blob %s: could not be read from any replica: %v: %w", row.Digest, errors.Join(tried...), catalog.ErrUnavailable)
 }
 
 // silentFor is how long a member that gossip reports away is not asked again, after it gave nothing. Many

@@ -282,7 +282,7 @@ func (r *Replicator) Suspect(d catalog.Digest, err error) {
 	if !r.store.Has(d) {
 		return
 	}
-	r.log.Warn("blob did not decode, verifying the copy", "blob", d, "err", err)
+	r.log.Warn("could not decompress blob, verifying the replica", "blob", d, "err", err)
 	r.mu.Lock()
 	r.suspects[d] = true
 	r.mu.Unlock()

@@ -350,10 +350,10 @@ func (r *Replicator) keepersShow(ctx context.Context, row catalog.Blob) error {
 		have, err := r.have(ctx, k, []catalog.Digest{row.Digest})
 		cancel()
 		if err == nil && (have[0] == nil || *have[0] != row.Packed) {
-			err = fmt.Errorf("it has none: %w", catalog.ErrUnavailable)
+			err = fmt.Errorf("the member has no replica: %w", catalog.ErrUnavailable)
 		}
 		if err != nil {
-			return fmt.Errorf("blob %s: this copy stays until member %s, which is listed as a holder, shows its own: %w", row.Digest, k, err)
+			return fmt.Errorf("blob %s: keeping this replica until member %s confirms that it has one: %w", row.Digest, k, err)
 		}
 	}
 	return nil
@@ -373,7 +373,7 @@ func (r *Replicator) bring(ctx context.Context, row catalog.Blob) (*fact, error)
 	r.pace.after(piece) // a small blob costs as much
 	e, err := r.pull(ctx, Wanted{row.Digest, row.RawSize, row.Packed}, r.sources(row), why)
 	if err == nil {
-		r.log.Debug("blob brought here", "blob", row.Digest, "bytes", e.Packed.Size, "took", time.Since(start))
+		r.log.Debug("blob replicated to this node", "blob", row.Digest, "bytes", e.Packed.Size, "took", time.Since(start))
 		return nil, nil
 	}
 	if slices.Contains(row.Holders, r.cfg.Self) && ctx.Err() == nil {
@@ -417,7 +417,7 @@ func (r *Replicator) examine(ctx context.Context, d catalog.Digest) error {
 			r.damaged.Add(1)
 			r.cfg.Damaged(d, cause.Error())
 			if unread {
-				err = fmt.Errorf("the disk does not give a copy back: %w", cause)
+				err = fmt.Errorf("a replica cannot be read from the disk: %w", cause)
 			}
 		}
 	}
@@ -513,7 +513,7 @@ func (r *Replicator) noteRunning(n int) {
 // noteOutcome keeps the failures that status shows.
 func (r *Replicator) noteOutcome(ctx context.Context, o outcome) {
 	if o.err != nil && ctx.Err() == nil {
-		r.log.Debug("blob not settled, will retry", "blob", o.digest, "err", o.err)
+		r.log.Debug("could not reconcile blob, will retry", "blob", o.digest, "err", o.err)
 	}
 	if o.err == nil && r.cfg.Bucket != nil { // the blob is uploaded or gone, or another node is in charge
 		r.cfg.Bucket.NoteBlob(o.digest, nil)

@@ -93,7 +93,7 @@ func (r *Replicator) Scrub() error {
 func (r *Replicator) scrubLoop(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := r.scrub(ctx); err != nil && ctx.Err() == nil {
-			r.log.Warn("scrub stopped, will go on later", "err", err)
+			r.log.Warn("scrub stopped, will resume later", "err", err)
 		}
 		timer := time.NewTimer(scrubEvery)
 		select {
@@ -147,7 +147,7 @@ func (r *Replicator) scrub(ctx context.Context) error {
 func (r *Replicator) scrubOne(ctx context.Context, e blobstore.Entry) {
 	err := r.examine(ctx, e.Digest)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, catalog.ErrNotFound) {
-		r.log.Warn("copy not verified", "blob", e.Digest, "err", err)
+		r.log.Warn("could not verify replica", "blob", e.Digest, "err", err)
 	}
 	if !r.store.Has(e.Digest) {
 		r.Notify(e.Digest)

@@ -40,7 +40,7 @@ func patience(bytes int64) time.Duration {
 func (r *Replicator) Replicate(ctx context.Context, d catalog.Digest, want int) (catalog.Receipt, error) {
 	e, ok := r.local(d)
 	if !ok {
-		return catalog.Receipt{Digest: d}, fmt.Errorf("blob %s: replicate: this node has no sound copy: send it again: %w", d, catalog.ErrUnavailable)
+		return catalog.Receipt{Digest: d}, fmt.Errorf("blob %s: replicate: this node has no intact copy: upload it again: %w", d, catalog.ErrUnavailable)
 	}
 	// The form is read here: since the caller stored the blob, that of another node
 	// may have taken its place.
@@ -151,7 +151,7 @@ func (r *Replicator) watch(ctx context.Context, node catalog.NodeID, most time.D
 		begun := time.Now()
 		for sleep.For(ctx, probeEvery) {
 			if took := time.Since(begun); took > most {
-				r.log.Warn("a member asked for a copy takes long, asking another one as well", "peer", node, "took", took)
+				r.log.Warn("member is slow to replicate a blob, also trying another one", "peer", node, "took", took)
 				slow()
 				return nil
 			}
@@ -159,7 +159,7 @@ func (r *Replicator) watch(ctx context.Context, node catalog.NodeID, most time.D
 			_, err := r.cfg.Peers.Have(pctx, r.cfg.PeerAddr(node), nil)
 			done()
 			if err != nil && ctx.Err() == nil {
-				r.log.Debug("a member asked for a copy does not answer, asking another one as well", "peer", node, "err", err)
+				r.log.Debug("member is not responding to a replication request, also trying another one", "peer", node, "err", err)
 				slow()
 				return nil
 			}
@@ -183,7 +183,7 @@ func shortOf(ctx context.Context, rc catalog.Receipt, want int, refused []error)
 	if ctx.Err() != nil {
 		cause = ctx.Err()
 	}
-	return fmt.Errorf("blob %s: %d of %d members hold it; bring members back: %v: %w", rc.Digest, len(rc.Holders), want, errors.Join(refused...), cause)
+	return fmt.Errorf("blob %s: stored on only %d of the %d required members; bring the other members back online: %v: %w", rc.Digest, len(rc.Holders), want, errors.Join(refused...), cause)
 }
 
 // source prefers this node among the holders.
@@ -220,10 +220,10 @@ func (r *Replicator) Accept(ctx context.Context, o Order) (catalog.Packed, error
 	}
 	established := err == nil && settled(row)
 	if established && row.Packed != o.Packed {
-		return row.Packed, fmt.Errorf("blob %s: packed form %s is established, asked for %s: %w", o.Digest, row.Packed.SHA256, o.Packed.SHA256, catalog.ErrConflict)
+		return row.Packed, fmt.Errorf("blob %s: the cluster uses compressed hash %s, but %s was requested: %w", o.Digest, row.Packed.SHA256, o.Packed.SHA256, catalog.ErrConflict)
 	}
 	if e, ok := r.local(o.Digest); ok && e.Packed != o.Packed && !established && string(e.Packed.SHA256[:]) < string(o.Packed.SHA256[:]) {
-		return e.Packed, fmt.Errorf("blob %s: this node keeps packed form %s, asked for %s: %w", o.Digest, e.Packed.SHA256, o.Packed.SHA256, catalog.ErrConflict)
+		return e.Packed, fmt.Errorf("blob %s: this node stores compressed hash %s, but %s was requested: %w", o.Digest, e.Packed.SHA256, o.Packed.SHA256, catalog.ErrConflict)
 	}
 	sources := []catalog.NodeID{o.Source}
 	for _, h := range r.byReach(row.Holders) {

@@ -83,10 +83,11 @@ func (c *fsck) add(p api.FsckProblem) {
 
 // Advice that applies to several problems.
 const (
-	doRejoin   = "move the data directory away and start the node with --join, so that it gets everything from the other members; if it is the last node of the cluster, restore a backup"
-	doRepair   = "run fsck --repair, or start the node, which repairs this itself"
-	doFetch    = "start the node, which then gets the copy from another member"
-	doIdentity = "restore the file, or move the data directory away and join as a new node"
+	doRejoin = "move the data directory aside and start the node with --join to copy all data from the " +
+		"other members; if this is the cluster's last node, restore a backup"
+	doRepair   = "run fsck --repair, or start the node to repair this automatically"
+	doFetch    = "start the node, and it will fetch a replica from another member"
+	doIdentity = "restore the file, or move the data directory aside and join as a new node"
 )
 
 func (c *fsck) run(ctx context.Context) (err error) {
@@ -121,7 +122,7 @@ func (c *fsck) runCheck(check string, f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			c.add(api.FsckProblem{Check: check, Found: fmt.Sprintf("the file cannot be read through: %v", r), Do: doRejoin})
+			c.add(api.FsckProblem{Check: check, Found: fmt.Sprintf("the file cannot be read completely: %v", r), Do: doRejoin})
 		}
 	}()
 	return f()
@@ -269,7 +270,7 @@ func (c *fsck) blobs(ctx context.Context) error {
 		g.Go(func() error { return c.file(gctx, d, path) })
 		return gctx.Err()
 	}, func(path string) error {
-		c.add(api.FsckProblem{Check: "blob", Found: path + ": no blob of this name belongs here", Do: "remove the file"})
+		c.add(api.FsckProblem{Check: "blob", Found: path + ": unexpected file in the blob directory", Do: "remove the file"})
 		return nil
 	})
 	if gerr := g.Wait(); gerr != nil {
@@ -298,7 +299,7 @@ func (c *fsck) file(ctx context.Context, d catalog.Digest, path string) error {
 	}
 	c.mu.Unlock()
 	if err != nil {
-		c.add(api.FsckProblem{Check: "blob", Blob: d, Found: err.Error(), Do: "run fsck --repair, which moves the file to quarantine, so that the node gets another copy"})
+		c.add(api.FsckProblem{Check: "blob", Blob: d, Found: err.Error(), Do: "run fsck --repair to quarantine the file, so that the node fetches a new replica"})
 	}
 	return nil
 }
@@ -308,7 +309,7 @@ func (c *fsck) compare(ctx context.Context, node catalog.NodeID) error {
 	for _, d := range sortedDigests(c.files) {
 		if c.index[d] != c.files[d] && !c.rebuild {
 			c.report.Unindexed++
-			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index has no entry or a wrong entry for this file", Do: doRepair})
+			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index entry for this file is missing or incorrect", Do: doRepair})
 		}
 	}
 	for _, d := range sortedDigests(c.index) {
@@ -351,10 +352,10 @@ func (c *fsck) checkCopy(b catalog.Blob) {
 	switch {
 	case there && packed != b.Packed:
 		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Do: doFetch,
-			Found: fmt.Sprintf("packed as %s, but the cluster has it as %s", packed.SHA256, b.Packed.SHA256)})
+			Found: fmt.Sprintf("the compressed file has hash %s, but the catalog expects %s", packed.SHA256, b.Packed.SHA256)})
 	case !there && c.damaged[b.Digest] == "":
 		c.report.Missing++
-		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Found: "the catalog lists a copy on this node, but there is none", Do: doFetch})
+		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Found: "the catalog lists a replica on this node, but the file is missing", Do: doFetch})
 	}
 }
 

@@ -104,7 +104,7 @@ func (s *survivor) close() error { return errors.Join(s.fsm.Close(), s.store.Clo
 func (s *survivor) inspect() error {
 	info := s.fsm.Info()
 	if info.ClusterID != "" && info.ClusterID != s.id.Cluster {
-		return fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the file cluster-id: %w",
+		return fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file: %w",
 			s.cfg.DataDir, s.id.Cluster, info.ClusterID, catalog.ErrConflict)
 	}
 	s.plan = api.RecoverPlan{DataDir: s.cfg.DataDir, ClusterID: s.id.Cluster, Node: s.id.Node, Applied: info.AppliedIndex}
@@ -125,7 +125,7 @@ func (s *survivor) inspect() error {
 	if last > s.plan.Snapshot {
 		var l raft.Log
 		if err := s.store.ReadEntry(last, &l); err != nil {
-			return fmt.Errorf("raft log index %d, use another survivor: %w", last, err)
+			return fmt.Errorf("raft log index %d is unusable, so recover from another surviving node: %w", last, err)
 		}
 		s.plan.LastIndex, s.plan.LastTerm = last, l.Term
 	}
@@ -156,7 +156,7 @@ func (s *survivor) readResumeAt() (uint64, error) {
 	}
 	n, err := strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %.40q is no log index: remove the file: %w", filepath.Join(s.cfg.DataDir, recoveringFile), b, catalog.ErrInvalid)
+		return 0, fmt.Errorf("%s: %.40q is not a valid log index: remove the file: %w", filepath.Join(s.cfg.DataDir, recoveringFile), b, catalog.ErrInvalid)
 	}
 	return n, nil
 }
@@ -241,7 +241,8 @@ func (s *survivor) applyLog(ctx context.Context) error {
 	}
 	next := max(s.fsm.AppliedIndex(), s.plan.Snapshot) + 1
 	if s.plan.LastIndex >= next && s.first > next {
-		return fmt.Errorf("raft log begins at index %d, the catalog and the snapshot end at %d: entries are missing, use another survivor: %w",
+		return fmt.Errorf("the raft log begins at index %d, but the catalog and the snapshot end at %d: "+
+			"entries are missing, so recover from another surviving node: %w",
 			s.first, next-1, catalog.ErrConflict)
 	}
 	var batch []*raft.Log

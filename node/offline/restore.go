@@ -164,7 +164,7 @@ func (r *restore) claimDir(mark string) (lock *os.File, err error) {
 		return nil, err
 	}
 	if lockfile.Taken(lockfile.Lock(dir)) { // other errors mean that the file system cannot lock a directory
-		return nil, errors.Join(fmt.Errorf("another restore into this directory is running: wait until it ends: %w", catalog.ErrConflict), dir.Close())
+		return nil, errors.Join(fmt.Errorf("another restore into this directory is running: wait for it to finish: %w", catalog.ErrConflict), dir.Close())
 	}
 	if err := r.prepareDir(mark); err != nil {
 		return nil, errors.Join(err, lockfile.Close(dir))
@@ -185,7 +185,7 @@ func (r *restore) prepareDir(mark string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		for _, e := range entries {
 			if e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), datadir.RestoringFile+".") {
-				return fmt.Errorf("the directory is not empty, but contains %s: use an empty directory: %w", e.Name(), catalog.ErrConflict)
+				return fmt.Errorf("the directory is not empty (it contains %s): use an empty directory: %w", e.Name(), catalog.ErrConflict)
 			}
 		}
 		return durable.WriteFile(dir, datadir.RestoringFile, []byte(mark))

@@ -27,16 +27,16 @@ func losses(r api.RestoreResult) (list []string) {
 		add("its catalog is corrupt, so some files cannot be served")
 	}
 	if len(r.Skipped) > 0 {
-		add("it skipped %s, so push the builds since %s again", render.Count(len(r.Skipped), "unusable newer backup"), render.Stamp(r.Created))
+		add("it skipped %s, so builds pushed after %s must be pushed again", render.Count(len(r.Skipped), "unusable newer backup"), render.Stamp(r.Created))
 	}
 	if r.Servable < r.Packages {
-		add("files of %s are missing, see `symkeep package list --lost`", render.Count(r.Packages-r.Servable, "package"))
+		add("files are missing from %s (see `symkeep package list --lost`)", render.Count(r.Packages-r.Servable, "package"))
 	}
 	for _, o := range r.Others {
-		add("%s contains %s", o.Key, render.Count(o.Count, "other package"))
+		add("%s contains %s", o.Key, render.Count(o.Count, "additional package"))
 	}
 	if r.PurgesUnknown {
-		add("the list of purges is unreadable, so purged packages may be served again")
+		add("the purge list is unreadable, so purged packages may be served again")
 	}
 	if len(r.Purged) > 0 {
 		add("purged packages are served again: %s", render.PackageNames(r.Purged[:min(len(r.Purged), catalog.MaxNamed)]))

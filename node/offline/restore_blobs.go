@@ -47,7 +47,8 @@ func (r *restore) addBlobs(ctx context.Context, fsm *raftfsm.FSM) error {
 		after = page[len(page)-1].Digest
 	}
 	if b := r.result.Blobs; len(r.cfg.Blobs) > 0 && b.Wanted > 0 && b.Missing+b.Damaged == b.Wanted {
-		return fmt.Errorf("%s: no usable copy of the %d blobs that the catalog needs, and %d damaged copies: restore again with the directory that has the blobs, or without a directory to restore only the catalog: %w",
+		return fmt.Errorf("%s: no usable copy of the %d blobs that the catalog needs was found (%d corrupt copies): restore again with the "+
+			"directory that contains the blobs, or omit the directory to restore only the catalog: %w",
 			strings.Join(r.cfg.Blobs, ", "), b.Wanted, b.Damaged, catalog.ErrNotFound)
 	}
 	return nil
@@ -113,7 +114,7 @@ func (r *restore) addBlob(ctx context.Context, b catalog.Blob) error {
 		case errors.Is(err, fs.ErrPermission):
 			denied = err
 		case err != nil:
-			r.log.Warn("blob not usable", "blob", b.Digest, "path", path, "err", err)
+			r.log.Warn("blob is unusable", "blob", b.Digest, "path", path, "err", err)
 			damaged = path
 		case packed == b.Packed:
 			return r.useFile(b, path, target)
@@ -127,7 +128,7 @@ func (r *restore) addBlob(ctx context.Context, b catalog.Blob) error {
 		return r.useFile(b, other, target)
 	}
 	if denied != nil {
-		return fmt.Errorf("blob %s: %w for user %s: let this user read all files there, then restore again", b.Digest, denied, userName())
+		return fmt.Errorf("blob %s: %w for user %s: give this user read access to all files in that directory, then restore again", b.Digest, denied, userName())
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -72,11 +72,11 @@ func (r *restore) fromBucket(ctx context.Context) error {
 		err := r.download(ctx, lastResort)
 		return r.finish(ctx, err)
 	case len(r.result.Skipped) > 0:
-		return fmt.Errorf("every backup in %s is damaged or deleted: recover an earlier version of these objects, or use another backup; the newest is %s", u, r.result.Skipped[0])
+		return fmt.Errorf("every backup in %s is corrupt or deleted: recover an earlier version of these objects, or use another backup; the newest is %s", u, r.result.Skipped[0])
 	case r.history.oldest != "":
-		return fmt.Errorf("%s has no backup from before %s, the oldest is %s: %w", u, r.cfg.Before.UTC().Format(time.RFC3339), r.history.oldest, catalog.ErrNotFound)
+		return fmt.Errorf("%s contains no backup from before %s; the oldest is %s: %w", u, r.cfg.Before.UTC().Format(time.RFC3339), r.history.oldest, catalog.ErrNotFound)
 	}
-	return fmt.Errorf("%s has no backup below %s: use the URL of `symkeep bucket set`, with the same prefix: %w", u, catalog.CatalogPrefix, catalog.ErrNotFound)
+	return fmt.Errorf("%s contains no backup under %s: use the same URL and prefix that you passed to `symkeep bucket set`: %w", u, catalog.CatalogPrefix, catalog.ErrNotFound)
 }
 
 // download unpacks the catalog of a backup into the data directory.
@@ -84,7 +84,7 @@ func (r *restore) download(ctx context.Context, l catalog.ChainLink) error {
 	r.result.Object = l.Key
 	err := savedcatalog.Read(ctx, r.bucket, l.Key, func(body io.Reader, size int64) error { return r.unpack(ctx, body, size) })
 	if err == nil && l.Number != l.TakeOver && r.info.Hash != l.State {
-		r.skip(l.Key, errors.New("another cluster has replaced it with its own backup of the same name, which this restore uses"))
+		r.skip(l.Key, errors.New("another cluster overwrote it with a backup of the same name, which was restored instead"))
 	}
 	return err
 }

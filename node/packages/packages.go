@@ -258,7 +258,7 @@ func (s *Service) UndeletePackage(ctx context.Context, id catalog.PackageID) err
 	if len(s.fsm.Settings().Retention) == 0 {
 		return nil
 	}
-	return s.PinPackage(ctx, id, api.DeleteRequest{Reason: "brought back, so that no retention rule deletes it again"})
+	return s.PinPackage(ctx, id, api.DeleteRequest{Reason: "undeleted, and pinned to keep retention from deleting it again"})
 }
 
 // change proposes a command, and returns when no member can answer from a catalog without it.

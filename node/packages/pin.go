@@ -24,7 +24,7 @@ func (s *Service) UnpinPackage(ctx context.Context, id catalog.PackageID) error 
 	p.Pin = "" // so that PinOf returns the pin of the tag
 	if pin := s.fsm.Settings().PinOf(p); pin != "" {
 		if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureOwners); err != nil {
-			return fmt.Errorf("package %s: %s, and lifting this pin %w", id, pin, err)
+			return fmt.Errorf("package %s: %s, and removing this pin %w", id, pin, err)
 		}
 	}
 	return s.changeIfSupported(ctx, raftfsm.PinPackage{Package: id, By: changedBy(ctx, "")})

@@ -32,6 +32,6 @@ func (s *Service) upstreamWarning(ctx context.Context) string {
 	if len(limit) == 0 {
 		return "if an upstream has a copy of these files, that copy is permanently blocked for all readers, including other teams"
 	}
-	return "if an upstream has a copy of these files, your token blocks it only for readers who are limited to " + strings.Join(limit, ", ") +
-		"; other readers can still get it. To block it for everybody, ask an operator to run the purge instead"
+	return "if an upstream has a copy of these files, your purge blocks it only for tokens scoped to " + strings.Join(limit, ", ") +
+		"; other readers can still download it. To block it for everyone, ask an operator to run the purge instead"
 }

@@ -118,7 +118,7 @@ func (e *evaluator) keeps(r catalog.RetentionRule, p *entry, newer int) (why str
 	case r.Forever:
 		return "kept forever", true
 	case r.Last > 0 && p.undated:
-		return "imported without the date of its build, so it may be among the newest", true
+		return "imported without a build date, so it may be among the newest", true
 	case newer < r.Last:
 		return fmt.Sprintf("build %d of the %d newest", newer+1, r.Last), true
 	case r.Days > 0 && age < days(r.Days):
@@ -126,7 +126,7 @@ func (e *evaluator) keeps(r catalog.RetentionRule, p *entry, newer int) (why str
 	case r.Used > 0 && p.used > 0 && idle < days(r.Used+1): // nodes report a use up to a day late
 		return fmt.Sprintf("used %d days ago, kept for %d days after each use", wholeDays(idle), r.Used), true
 	case r.Used > 0 && e.since(max(p.verdict, e.usesSince)) < days(r.Used): // neither the package nor the record of uses is old enough
-		return fmt.Sprintf("not used yet, kept for %d days without a use", r.Used), true
+		return fmt.Sprintf("not used yet, kept until it has been unused for %d days", r.Used), true
 	case p.used > 0:
 		return fmt.Sprintf("%d days old, %d newer builds, last used %d days ago", wholeDays(age), newer, wholeDays(idle)), false
 	}

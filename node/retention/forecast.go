@@ -130,7 +130,7 @@ func (s *Service) lossWarnings(imports api.RetentionForecast, products []api.Ret
 		}
 	}
 	if len(unpinned) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s will lose packages, and none is pinned; pin shipped releases with `symkeep package pin PRODUCT VERSION`",
+		warnings = append(warnings, fmt.Sprintf("the rules delete packages from %s, where nothing is pinned; pin shipped releases with `symkeep package pin PRODUCT VERSION`",
 			render.FirstOf(unpinned, 20)))
 	}
 	return warnings

@@ -165,7 +165,7 @@ func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) 
 	}
 	limit := cmp.Or(r.Limit, listedUsual)
 	if limit < 0 || limit > api.MaxRetentionPreview {
-		return api.RetentionPreview{}, fmt.Errorf("%d packages to list, wanted up to %d: %w", limit, api.MaxRetentionPreview, catalog.ErrInvalid)
+		return api.RetentionPreview{}, fmt.Errorf("cannot list %d packages: the limit must be between 0 and %d: %w", limit, api.MaxRetentionPreview, catalog.ErrInvalid)
 	}
 	out := api.RetentionPreview{Listed: []api.RetentionDecision{}, ByRule: make([]api.RetentionCount, len(settings.Retention)+1)}
 	if out.Retention, err = s.describe(ctx, settings); err != nil {

@@ -67,7 +67,7 @@ func (s *Service) runRound(ctx context.Context) catalog.RetentionRounds {
 	case ctx.Err() != nil:
 	case err != nil:
 		r.Stopped = fmt.Sprintf("%.200s", catalog.Text(err))
-		s.log.Warn("round of retention stopped, the next one is tomorrow", "deleted", r.Deleted, "err", err)
+		s.log.Warn("retention run stopped early, will run again tomorrow", "deleted", r.Deleted, "err", err)
 	case r.Deleted > 0:
 		s.log.Info("retention rules applied", "deleted", r.Deleted)
 	}

@@ -49,7 +49,7 @@ func (u *uses) removeAll() map[catalog.PackageID]bool {
 func (s *Service) RunUses(ctx context.Context) error {
 	for sleep.For(ctx, reportEvery) {
 		if err := s.reportUses(ctx); err != nil && ctx.Err() == nil {
-			s.log.Warn("used packages not reported, will retry", "err", err)
+			s.log.Warn("could not report package usage, will retry", "err", err)
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ func (s *Service) ruleWarnings(ctx context.Context, rules []catalog.RetentionRul
 	for i, r := range rules {
 		var text string
 		if hiding := slices.IndexFunc(rules[:i], func(earlier catalog.RetentionRule) bool { return earlier.Hides(r) }); hiding >= 0 {
-			text = fmt.Sprintf("can never apply, because rule %d (%s) matches the same packages first; change their order, or join them", hiding+1, rules[hiding])
+			text = fmt.Sprintf("can never apply, because rule %d (%s) matches the same packages first; reorder or combine them", hiding+1, rules[hiding])
 		} else if text, err = s.mismatch(ctx, r); err != nil {
 			return nil, err
 		}
@@ -36,7 +36,7 @@ func (s *Service) ruleWarnings(ctx context.Context, rules []catalog.RetentionRul
 
 // mismatch says why a rule applies to no good package. It returns "" if the rule applies to one, or is meant for all.
 func (s *Service) mismatch(ctx context.Context, r catalog.RetentionRule) (string, error) {
-	const advice = "; check the spelling and the letter case"
+	const advice = "; check the spelling and capitalization"
 	if r == (catalog.RetentionRule{Product: catalog.SystemProduct, Forever: true}) {
 		return "", nil // a useful precaution even before the first system library is pushed
 	}
@@ -49,7 +49,7 @@ func (s *Service) mismatch(ctx context.Context, r catalog.RetentionRule) (string
 	if strings.Trim(r.Branch, "*") != "" {
 		filter.Labels[catalog.LabelBranch] = r.Branch
 		if found, err := s.anyPackage(ctx, filter); err != nil || !found {
-			return "matches no package, because none has this branch" + advice, err
+			return "matches no package, because none was built from this branch" + advice, err
 		}
 	}
 	if r.Version != "" || r.Labels != "" {
@@ -76,8 +76,8 @@ func (s *Service) anyPackage(ctx context.Context, filter view.PackageFilter) (bo
 // warnings describes why the rules probably keep more than their author means.
 func (p *plan) warnings(rules []catalog.RetentionRule) (warnings []string) {
 	if p.needed > manyNeeded {
-		warnings = append(warnings, fmt.Sprintf("%d packages stay only because other packages need their files; "+
-			"push each program with its debug files, even if it has not changed: the cluster stores equal files once", p.needed))
+		warnings = append(warnings, fmt.Sprintf("%d packages are kept only because other packages need their files; always push each binary with its "+
+			"debug files, even if it has not changed (identical files are stored only once)", p.needed))
 	}
 	sizes := map[build]int{}
 	var large []build

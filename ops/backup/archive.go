@@ -26,7 +26,7 @@ func readBackups(ctx context.Context, file string) (all []catalogCopy, err error
 		return err
 	})
 	if err == nil && len(all) == 0 {
-		err = fmt.Errorf("this is not a backup of symkeep, and contains none: %w", backupfile.ErrUnusable)
+		err = fmt.Errorf("this file is not a symkeep backup and does not contain one: %w", backupfile.ErrUnusable)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)

@@ -18,7 +18,7 @@ import (
 
 // Command is `symkeep backup`.
 func Command(env ops.Env) *cobra.Command {
-	return ops.Group("backup", "save, verify and restore the catalog and the blobs of a cluster",
+	return ops.Group("backup", "save, verify and restore cluster backups",
 		saveCommand(env), listCommand(env), verifyCommand(env), pruneCommand(env), restoreCommand(env), repairCommand(env))
 }
 

@@ -171,7 +171,7 @@ func (k *keeper) from(ctx context.Context, c *api.Client, b backupfile.Blob) (si
 	defer body.Close()
 	return size, writeWhole(k.path(d), func(f *os.File) error {
 		if n, err := io.Copy(f, api.Download{Body: dog.Reader(body, stallTime, nil)}); err != nil || n != size {
-			return errors.Join(err, fmt.Errorf("blob %s: %d of %d bytes: %w", d, n, size, catalog.ErrUnavailable))
+			return errors.Join(err, fmt.Errorf("blob %s: received only %d of %d bytes: %w", d, n, size, catalog.ErrUnavailable))
 		}
 		_, err := blobstore.VerifyFile(ctx, f, d)
 		return err

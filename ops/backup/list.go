@@ -25,9 +25,10 @@ func listCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list [URL]",
 		Short: "list the backups in a bucket",
-		Long: "Lists the backups in the cluster's bucket, oldest first. With the URL of a bucket, the command\n" +
-			"reads the bucket directly, so it also works when the cluster is gone. Pass a NAME to the --object\n" +
-			"flag of `symkeep backup restore` or `symkeep backup verify`. Listing does not verify the backups.",
+		Long: "List the backups in the cluster's bucket, oldest first. If you pass a bucket URL, the command\n" +
+			"reads the bucket directly, so it also works when the cluster is gone.\n\n" +
+			"To use one of the backups, pass its NAME to the --object flag of `symkeep backup restore` or\n" +
+			"`symkeep backup verify`. Listing does not verify the backups.",
 		Example: "  symkeep backup list --server https://symbols:8480\n" +
 			"  symkeep backup list s3://symbols --bucket-credentials-file keys",
 		Args: ops.Args(0, 1, "at most one URL"),
@@ -58,14 +59,14 @@ func (r *run) listThroughCluster(ctx context.Context) (list api.BackupList, err 
 		return true, err
 	})
 	if errors.Is(err, catalog.ErrNotFound) {
-		err = fmt.Errorf("%w: older nodes cannot list backups, so pass the URL of the bucket", err)
+		err = fmt.Errorf("%w: older nodes cannot list backups, so pass the bucket URL", err)
 	}
 	return list, err
 }
 
 func listBucket(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEntry, error) {
 	if !localpath.IsURL(req.Source) {
-		return nil, ops.Usage("%q is not the URL of a bucket: to describe a backup file, run `symkeep backup verify FILE`", req.Source)
+		return nil, ops.Usage("%q is not a bucket URL: to inspect a backup file, run `symkeep backup verify FILE`", req.Source)
 	}
 	u, err := bucket.Parse(req.Source)
 	if err != nil {

@@ -64,7 +64,7 @@ func findNeeds(ctx context.Context, files []string, dir, beside string) (*needs,
 	for _, id := range slices.Sorted(maps.Keys(n.unnamed)) {
 		if !n.unnamed[id].outOfReach(dir) {
 			n.dropped = append(n.dropped, n.unnamed[id])
-		} else if err := n.keep(id, "its folder is missing, empty or unreadable, as on a disk that is not mounted"); err != nil {
+		} else if err := n.keep(id, "its directory is missing, empty or unreadable (the disk may not be mounted)"); err != nil {
 			return nil, err
 		}
 	}
@@ -160,7 +160,7 @@ func (n *needs) check(ctx context.Context, path string, depth int) error {
 		return !n.isNamed(b.id) && (depth == 0 || slices.ContainsFunc(b.blobs, func(d uint64) bool { return n.stored.has(d) && !n.blobs.has(d) }))
 	}
 	if err != nil || slices.ContainsFunc(all, forgotten) {
-		return ops.Usage("%s is a backup, too: pass it as well, or delete it first", path)
+		return ops.Usage("%s is also a backup: add it to the arguments, or delete it first", path)
 	}
 	return n.keepFound(all)
 }
@@ -169,7 +169,7 @@ func (n *needs) check(ctx context.Context, path string, depth int) error {
 func (n *needs) keepFound(all []catalogCopy) (err error) {
 	for _, b := range all {
 		if _, ok := n.unnamed[b.id]; ok {
-			err = errors.Join(err, n.keep(b.id, "it is in "+b.file))
+			err = errors.Join(err, n.keep(b.id, "the backup was found in "+b.file))
 		}
 	}
 	return err
@@ -215,10 +215,10 @@ func (n *needs) checkName(path string, depth int) error {
 		return nil
 	}
 	if unknown {
-		return ops.Usage("%s may be a backup, too, but cannot be read: replace it by a readable copy, or move it away if it is no backup", path)
+		return ops.Usage("%s may also be a backup, but cannot be read: replace it with a readable copy, or move it elsewhere if it is not a backup", path)
 	}
 	for _, id := range ids {
-		if err := n.keep(id, "it may be in "+path); err != nil {
+		if err := n.keep(id, "the backup may be in "+path); err != nil {
 			return err
 		}
 	}

@@ -26,20 +26,22 @@ func pruneCommand(env ops.Env) *cobra.Command {
 	var yes, json bool
 	c := &cobra.Command{
 		Use:   "prune FILE...",
-		Short: "delete blobs that no backup needs any more",
-		Long: "Reads all backup files that you keep, and deletes the blobs in --blobs that none of them needs.\n" +
-			"To drop a backup, delete its file before you run this command.\n\n" +
-			"A FILE may be compressed. The command deletes nothing if it cannot read a FILE, while a backup\n" +
-			"is being saved to DIR, or if it finds another backup of DIR. It searches beside DIR, beside each\n" +
-			"FILE, where backups were saved, and in subfolders of these.\n\n" +
-			"DIR has a record of each backup, and the plan lists those whose files are gone. If you move a\n" +
-			"backup away, leave an empty file in its place, such as monday.bak.offsite. Then its blobs stay.",
+		Short: "delete blobs that are no longer needed by any backup",
+		Long: "Free up space in a backup's blob directory. First delete the backup files that you no longer want,\n" +
+			"then pass all remaining ones as FILEs, which may be compressed. The command deletes the blobs in\n" +
+			"--blobs that none of them needs.\n\n" +
+			"As a precaution, nothing is deleted if a FILE cannot be read, if a backup is being saved to DIR,\n" +
+			"or if the command finds a backup that uses DIR and that you did not list. It looks next to DIR,\n" +
+			"next to each FILE, in the directories where backups were saved, and in their subdirectories.\n\n" +
+			"DIR keeps a record of each backup, and the dry run lists the backups whose files are gone. If you\n" +
+			"move a backup elsewhere and want to keep its blobs, leave an empty placeholder file behind, such\n" +
+			"as monday.bak.offsite.",
 		Example: "  symkeep backup prune /backup/*.bak --blobs /backup/blobs\n" +
 			"  symkeep backup prune /backup/*.bak --blobs /backup/blobs --yes",
-		Args: ops.Args(1, -1, "all backup files that you keep"),
+		Args: ops.Args(1, -1, "all backup files that you want to keep"),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			if dir == "" {
-				return ops.Usage("no directory of blobs given: set --blobs")
+				return ops.Usage("no blob directory given: set --blobs")
 			}
 			if err := needFolders([]string{dir}); err != nil {
 				return err
@@ -50,12 +52,12 @@ func pruneCommand(env ops.Env) *cobra.Command {
 			}
 			err = ops.Printer{Env: env, JSON: json}.Print(out, func(w io.Writer) error { return writePruned(w, out) })
 			if err == nil && !yes && out.Unneeded > 0 {
-				err = ops.Usage("nothing was deleted: repeat with --yes to do it")
+				err = ops.Usage("nothing was deleted: run the command again with --yes to delete the blobs")
 			}
 			return err
 		},
 	}
-	c.Flags().StringVar(&dir, "blobs", "", "`DIR` with the blobs of the backups (required)")
+	c.Flags().StringVar(&dir, "blobs", "", "delete unneeded blobs from this `DIR` (required)")
 	ops.YesFlag(c.Flags(), &yes)
 	ops.JSONFlag(c.Flags(), &json)
 	return c
@@ -83,7 +85,7 @@ func writePruned(w io.Writer, p pruning) error {
 	_, err := fmt.Fprintf(w, "%s: %s (%s) needed by %s, %s (%s) %s\n", p.Dir, render.Count(p.Needed, "blob"), render.Size(p.NeededBytes),
 		render.Count(p.Backups+len(p.Kept), "backup"), render.Count(p.Unneeded, "blob"), render.Size(p.UnneededBytes), verb)
 	for _, b := range p.Kept {
-		_, err = fmt.Fprintf(w, "the blobs of %s stay, because %s; to drop this backup, delete %s\n", b.File, b.Why, b.Record)
+		_, err = fmt.Fprintf(w, "the blobs of %s are kept because %s; to drop this backup, delete %s\n", b.File, b.Why, b.Record)
 	}
 	for _, file := range p.Dropped {
 		_, err = fmt.Fprintf(w, "the backup that was in %s is gone, so its blobs are not needed\n", file)
@@ -105,7 +107,7 @@ func prune(ctx context.Context, files []string, dir string, remove bool) (prunin
 	}
 	for _, path := range []string{filepath.Join(dir, "epoch"), filepath.Join(filepath.Dir(dir), "node-id")} {
 		if _, err := os.Stat(path); err == nil {
-			return out, ops.Usage("--blobs %s is in the data directory of a node, because %s exists: wanted the directory of `symkeep backup save --blobs`", out.Dir, path)
+			return out, ops.Usage("--blobs %s is inside a node's data directory (%s exists): specify the directory that you passed to `symkeep backup save --blobs`", out.Dir, path)
 		}
 	}
 	unlock, err := lockBlobs(ctx, dir, forPrune)

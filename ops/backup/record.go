@@ -90,7 +90,7 @@ func readRecord(path string, blobs *digests) (record, error) {
 		err = in.Decode(&list)
 	}
 	if err != nil || r.File == "" || len(list)%8 != 0 {
-		return r, fmt.Errorf("%s is damaged: pass its backup as a FILE, or delete this record if the backup is gone", path)
+		return r, fmt.Errorf("%s is corrupt: pass the corresponding backup as a FILE, or delete this record if the backup is gone", path)
 	}
 	for ; len(list) > 0; list = list[8:] {
 		*blobs = append(*blobs, binary.BigEndian.Uint64(list))

@@ -23,11 +23,13 @@ func repairCommand(env ops.Env) *cobra.Command {
 	r := run{env: env}
 	c := &cobra.Command{
 		Use:   "repair DIR",
-		Short: "upload the files that a running cluster has lost from a backup directory",
-		Long: "Searches DIR for blobs that neither a running node nor the bucket has, and uploads them. DIR can\n" +
-			"be the --blobs directory of a backup, an old data directory, or objects downloaded from a bucket.\n" +
-			"The command creates no package, and works for every kind of file, including source files.\n\n" +
-			"The exit status is 1 if files are still lost afterwards.",
+		Short: "recover a running cluster's lost files from a backup directory",
+		Long: "Recover lost files without restoring the whole cluster. The command searches DIR for blobs that\n" +
+			"are missing from all running nodes and from the bucket, and uploads them. It works for every kind\n" +
+			"of file, including source files, and does not create a package.\n\n" +
+			"DIR can be a backup's --blobs directory, an old data directory, or a directory of objects\n" +
+			"downloaded from a bucket.\n\n" +
+			"The exit status is 1 if any files are still lost afterward.",
 		Example: "  symkeep backup repair /backup/blobs --server https://symbols:8480",
 		Args:    ops.Args(1, 1, "one directory"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return r.repair(cmd.Context(), args[0]) },

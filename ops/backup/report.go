@@ -16,6 +16,6 @@ const reportTime = 10 * time.Second
 func (r *run) reportSaved(ctx context.Context) {
 	err := r.Try(ctx, reportTime, func(ctx context.Context, c *api.Client) (bool, error) { return true, c.BackupSaved(ctx) })
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) { // older nodes lack the route
-		render.Wrap(r.env.Stderr, "note: ", "the backup is complete, but `symkeep cluster check` may not know of it: "+err.Error())
+		render.Wrap(r.env.Stderr, "note: ", "the backup is complete, but it could not be reported to the cluster, so `symkeep cluster check` may not show it: "+err.Error())
 	}
 }

@@ -26,21 +26,22 @@ func restoreCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore FILE|URL",
 		Short: "create the first node of a new cluster from a backup file or a bucket",
-		Long: "Creates the first node of a NEW cluster in an empty data directory. Afterwards start\n" +
-			"`symkeep node` on the directory without --join, and let new nodes join it. The new cluster has a\n" +
-			"new id, so it refuses agents and nodes of the old cluster.\n\n" +
-			"With the URL of a bucket, the command downloads only the newest valid catalog. The nodes serve\n" +
-			"from the bucket while they download their blobs. The new cluster changes nothing in the bucket\n" +
-			"until you run `symkeep bucket take-over`.\n\n" +
-			"With a FILE, the node gets the blobs in --blobs. These are directories of a backup, or old data\n" +
-			"directories of stopped nodes. The command verifies every blob, and links or copies it. Without\n" +
-			"--blobs, only the catalog is restored.\n\n" +
-			"Packages, verdicts and settings are the same as in the backup. Uploads that were in progress\n" +
-			"expire. Mail that was waiting is dropped, because it may have been sent after the backup. No\n" +
-			"blob is deleted for 7 days. If the restore was interrupted, repeat the command.\n\n" +
-			"With a URL or --blobs, the exit status is 1 if good packages lack files or were purged after the\n" +
-			"backup, if a newer backup was damaged, or if the backup of another history has further packages.\n" +
-			"You can use the data directory even then. It is also 1 if the only catalog available is corrupt.",
+		Long: "Recover from the loss of a cluster by creating the first node of a NEW cluster in an empty data\n" +
+			"directory. Then start `symkeep node` on that directory without --join, and join new nodes to it.\n" +
+			"The new cluster has a new ID, so it rejects agents and nodes that belong to the old one.\n\n" +
+			"With a bucket URL, only the newest valid catalog is downloaded. The nodes serve files from the\n" +
+			"bucket while they download their blobs. The new cluster does not write to the bucket until you run\n" +
+			"`symkeep bucket take-over`.\n\n" +
+			"With a FILE, blobs are verified and then linked or copied from the --blobs directories, which can\n" +
+			"be backup directories or the data directories of stopped nodes. Without --blobs, only the catalog\n" +
+			"is restored.\n\n" +
+			"Packages, verdicts and settings are restored as they were. Unfinished uploads expire, and queued\n" +
+			"emails are dropped because they may have been sent already. No blobs are deleted for 7 days. If\n" +
+			"the restore is interrupted, run the command again.\n\n" +
+			"With a URL or --blobs, the exit status is 1 if good packages are missing files or were purged\n" +
+			"after the backup, if a newer backup was corrupt, or if another cluster's backup in the bucket\n" +
+			"contains additional packages. The data directory is still usable in these cases. The exit status\n" +
+			"is also 1 if the only available catalog is corrupt.",
 		Example: "  symkeep backup restore /backup/symkeep.bak --data-dir /var/lib/symkeep --blobs /backup/blobs\n" +
 			"  symkeep backup restore s3://symbols --data-dir /var/lib/symkeep --bucket-credentials-file keys",
 		Args: ops.Args(1, 1, "one file or URL"),
@@ -63,8 +64,8 @@ func restoreCommand(env ops.Env) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&req.DataDir, "data-dir", "", "empty data directory `DIR` of the new node (required)")
-	f.StringSliceVar(&req.Blobs, "blobs", nil, "`DIR[,DIR]` with packed blobs, or old data directories")
+	f.StringVar(&req.DataDir, "data-dir", "", "create the new node in this empty `DIR` (required)")
+	f.StringSliceVar(&req.Blobs, "blobs", nil, "restore blobs from these backup directories or old data directories (`DIR[,DIR]`)")
 	f.StringVar(&before, "saved-before", "", "use the bucket's last backup before this `TIME`, such as 2026-01-31 or 2026-01-31T12:00:00Z")
 	f.SetAnnotation("saved-before", ops.OnlyTyped, []string{"true"})
 	f.BoolVar(&req.ReadAll, "read-all", false, "verify every blob in the bucket instead of a sample")
@@ -82,9 +83,9 @@ func bucketSourceFlags(f *pflag.FlagSet, req *api.RestoreRequest) {
 }
 
 func bucketAccessFlags(f *pflag.FlagSet, req *api.RestoreRequest) {
-	f.StringVar(&req.BucketCredentialsFile, "bucket-credentials-file", "", "`FILE` with the keys for S3 or the SAS token for Azure")
-	f.BoolVar(&req.BucketRole, "bucket-role", false, "use the AWS role or the Azure identity of this machine or pod for the bucket")
-	f.StringVar(&req.BucketCAFile, "bucket-ca-file", "", "PEM `FILE` with the certificate authority of the bucket's endpoint")
+	f.StringVar(&req.BucketCredentialsFile, "bucket-credentials-file", "", "read the S3 keys or the Azure SAS token from `FILE`")
+	f.BoolVar(&req.BucketRole, "bucket-role", false, "access the bucket with the AWS role or Azure identity of this machine or pod")
+	f.StringVar(&req.BucketCAFile, "bucket-ca-file", "", "trust the CA certificate in this PEM `FILE` for the bucket endpoint")
 }
 
 // completeRequest checks a request, and adds the time of --saved-before. Errors are of usage.
@@ -100,17 +101,18 @@ func completeRequest(req *api.RestoreRequest, before string) (err error) {
 		return ops.Usage("--saved-before selects a backup in a bucket, but %s is a file", req.Source)
 	}
 	if req.BucketPatience < 0 {
-		return ops.Usage("--max-outage %s, wanted 0 or more", req.BucketPatience)
+		return ops.Usage("--max-outage %s: the duration must not be negative", req.BucketPatience)
 	}
 	if _, ok := catalog.ParseCatalogKey(req.Object); req.Object != "" && (!ok || before != "" || !localpath.IsURL(req.Source)) {
-		return ops.Usage("--object %.80q: wanted a name such as catalog/20260131T120000Z.bak.zst, with the URL of a bucket and without --saved-before", req.Object)
+		return ops.Usage("--object %.80q: expected a name such as catalog/20260131T120000Z.bak.zst; this flag "+
+			"requires a bucket URL and cannot be combined with --saved-before", req.Object)
 	}
 	if before != "" {
 		if req.Before, err = time.Parse(time.RFC3339, before); err != nil {
 			req.Before, err = time.Parse(time.DateOnly, before)
 		}
 		if err != nil {
-			return ops.Usage("--saved-before %q: wanted a time such as 2026-01-31 or 2026-01-31T12:00:00Z", before)
+			return ops.Usage("--saved-before %q: expected a time such as 2026-01-31 or 2026-01-31T12:00:00Z", before)
 		}
 	}
 	return needFolders(req.Blobs)
@@ -180,14 +182,16 @@ func writeContents(w io.Writer, r api.RestoreResult) {
 	writeIncomplete(w, r)
 	if n := len(r.Purged); n > 0 {
 		writePackages(w, "purged", r.Purged)
-		fmt.Fprintf(w, "PURGED: the restore brings back %s that somebody purged after the backup: run `symkeep package purge` again before debuggers use the cluster\n", render.Count(n, "package"))
+		fmt.Fprintf(w, "PURGED: the restore brings back %s purged after the backup was saved: run "+
+			"`symkeep package purge` again before debuggers use the cluster\n", render.Count(n, "package"))
 	}
 	if r.Object != "" {
 		writeLeftBehind(w, r)
 	}
 	if r.Corrupt != "" {
 		fmt.Fprintf(w, "CORRUPT: %s\n", render.CleanLine(r.Corrupt))
-		fmt.Fprintln(w, "files of any package may be missing despite the counts above: use an intact backup, or start the node only to download what it still serves")
+		fmt.Fprintln(w, "despite the counts above, any package may be missing files: use an intact backup, or "+
+			"start the node only to download the files that it can still serve")
 	}
 }
 
@@ -201,22 +205,23 @@ func writeLeftBehind(w io.Writer, r api.RestoreResult) {
 	}
 	for _, o := range r.Others {
 		writePackages(w, "not restored", o.Packages)
-		fmt.Fprintf(w, "ANOTHER HISTORY: %s has %s that this backup lacks: push them again, or restore with --object %[1]s\n", o.Key, render.Count(o.Count, "package"))
+		fmt.Fprintf(w, "ANOTHER HISTORY: %s contains %s missing from this backup: push the builds again, or restore with --object %[1]s\n", o.Key, render.Count(o.Count, "package"))
 	}
 	for _, k := range r.Kept {
-		fmt.Fprintf(w, "a take-over has set %s aside, %s: --object restores it\n", k.Key, render.KeptReason(k))
+		fmt.Fprintf(w, "a take-over kept the backup %s, %s: use --object to restore it\n", k.Key, render.KeptReason(k))
 	}
 	if r.Objector != "" {
-		fmt.Fprintf(w, "a second cluster has used the bucket (%s): no backup has its later pushes\n", render.CleanLine(r.Objector))
+		fmt.Fprintf(w, "a second cluster has used the bucket (%s): its later pushes are not in any backup\n", render.CleanLine(r.Objector))
 	}
 	if b := r.Blobs; b.Newer > 0 {
 		for _, key := range b.NewerKeys[:min(5, len(b.NewerKeys))] {
 			fmt.Fprintf(w, "  newer: %s\n", key)
 		}
-		fmt.Fprintf(w, "NEWER: the bucket has %s of pushes that this catalog lacks: push these builds again, or download the objects and push them, which recovers everything except source files\n", render.Count(b.Newer, "blob"))
+		fmt.Fprintf(w, "NEWER: the bucket has %s from pushes that are not in this catalog: push those builds again, or "+
+			"download the objects and push them, which recovers everything except source files\n", render.Count(b.Newer, "blob"))
 	}
 	if b := r.Blobs; b.Verified < b.InBucket {
-		fmt.Fprintf(w, "the restore has read only %d of the blobs; last proven: %s\n", b.Verified, render.Proven(r.Proven))
+		fmt.Fprintf(w, "the restore verified only %d of the blobs; last full verification: %s\n", b.Verified, render.Proven(r.Proven))
 	}
 }
 
@@ -226,23 +231,23 @@ func writeIncomplete(w io.Writer, r api.RestoreResult) {
 	if lack == 0 {
 		return
 	}
-	advice := fmt.Sprintf("push these builds again, or empty %s and restore with all --blobs", r.DataDir)
+	advice := fmt.Sprintf("push these builds again, or empty %s and restore again with every blob directory in --blobs", r.DataDir)
 	if r.Bucket != "" {
-		advice += "; if the bucket still has the files, the nodes read them there"
+		advice += "; if the files are still in the bucket, the nodes will read them from there"
 	}
 	if r.Object == "" {
 		for _, id := range r.Lacking {
 			fmt.Fprintf(w, "  incomplete: package %s\n", id)
 		}
 	} else {
-		advice = "they were purged after the backup, or the bucket has no whole copy; purge these packages again, or push their builds again"
+		advice = "they were purged after the backup, or the bucket has no intact copy; purge these packages again, or push their builds again"
 		if r.Blobs.Archived > 0 {
 			advice = "the bucket has archived " + render.Count(r.Blobs.Archived, "blob") + "; restore them from the archive, and the nodes will serve them"
 		}
 		writePackages(w, "incomplete", r.Incomplete)
 	}
 	if more := lack - len(r.Lacking); more > 0 {
-		fmt.Fprintf(w, "  and %d more: `symkeep package list --lost` names all of them\n", more)
+		fmt.Fprintf(w, "  and %d more: `symkeep package list --lost` lists all of them\n", more)
 	}
 	fmt.Fprintf(w, "INCOMPLETE: files of %s are missing: %s\n", render.Count(lack, "good package"), advice)
 }

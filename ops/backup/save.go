@@ -26,15 +26,14 @@ func saveCommand(env ops.Env) *cobra.Command {
 	var reread bool
 	c := &cobra.Command{
 		Use:   "save FILE",
-		Short: "save the catalog of a running cluster to a file, and its blobs to a directory",
-		Long: "Saves the current catalog, with everything that the cluster has acknowledged. You can use any\n" +
-			"node as --server. FILE is created or replaced only when the backup is complete and synced to the\n" +
-			"disk.\n\n" +
-			"With --blobs, the command also copies all blobs that the catalog needs, to DIR/ab/cd/DIGEST. It\n" +
-			"neither copies nor reads blobs that are already there with the right size. So many backups can\n" +
-			"share one directory, and an interrupted backup continues where it stopped. DIR/backups records\n" +
-			"which backups use the directory. A backup without blobs does not help if the disks of the nodes\n" +
-			"are lost.",
+		Short: "back up a running cluster's catalog to a file and its blobs to a directory",
+		Long: "Back up a running cluster to local storage. FILE receives the catalog, including every change that\n" +
+			"the cluster has acknowledged. It is created or replaced only once the backup is complete and\n" +
+			"synced to disk. You can use any node as --server.\n\n" +
+			"Add --blobs to back up the symbol files too. Without them, the backup cannot help if the nodes'\n" +
+			"disks are lost. Blobs are stored as DIR/ab/cd/DIGEST, and those that already exist with the right\n" +
+			"size are skipped without being read. This lets many backups share one directory, and lets an\n" +
+			"interrupted backup resume. DIR/backups records which backups use the directory.",
 		Example: "  symkeep backup save /backup/symkeep-monday.bak --server https://symbols:8480\n" +
 			"  symkeep backup save /backup/symkeep.bak --blobs /backup/blobs --server https://symbols:8480 --json",
 		Args: ops.Args(1, 1, "one file"),
@@ -44,13 +43,13 @@ func saveCommand(env ops.Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	c.Flags().StringVar(&blobs, "blobs", "", "also copy the blobs to this `DIR`")
-	c.Flags().BoolVar(&reread, "reread", false, "read all blobs in --blobs, and replace damaged ones")
+	c.Flags().BoolVar(&reread, "reread", false, "verify all existing blobs in --blobs and replace corrupt ones")
 	return c
 }
 
 func (r *run) save(ctx context.Context, file, dir string, reread bool) error {
 	if folder := filepath.Dir(file); !isFolder(folder) {
-		return ops.Usage("%s: there is no folder %s: create it first", file, folder)
+		return ops.Usage("%s: the directory %s does not exist: create it first", file, folder)
 	}
 	out := result{File: file}
 	info, err := r.saveCatalog(ctx, file)
@@ -77,7 +76,7 @@ func (r *run) save(ctx context.Context, file, dir string, reread bool) error {
 		}
 		defer unlock()
 		if err := recordBackup(ctx, dir, file); err != nil {
-			return fmt.Errorf("the backup is not recorded in %s: %w", dir, err)
+			return fmt.Errorf("could not record the backup in %s: %w", dir, err)
 		}
 		keep := &keeper{clients: clients, dir: dir, env: r.env, bySize: !reread, out: &out}
 		if err := keep.all(ctx, file); err != nil {
@@ -96,9 +95,9 @@ func (r *run) save(ctx context.Context, file, dir string, reread bool) error {
 		}
 		_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, render.Count(out.Fetched, "blob"), render.Size(out.FetchedBytes), out.There)
 		if out.Gone > 0 {
-			fmt.Fprintf(w, "%s cannot be saved, because no node has a copy any more: `symkeep package list --lost` names the packages to push again\n", render.Count(out.Gone, "blob"))
+			fmt.Fprintf(w, "%s cannot be saved because no node has a copy anymore: `symkeep package list --lost` lists the packages to push again\n", render.Count(out.Gone, "blob"))
 		}
-		return errors.Join(err, writeLost(w, out, "could not be copied; start the nodes that have them, or the bucket if they are cold, and run the command again"))
+		return errors.Join(err, writeLost(w, out, "could not be copied; make sure that the nodes that store them (or the bucket, for cold files) are reachable, and run the command again"))
 	})
 }
 

@@ -25,20 +25,21 @@ func verifyCommand(env ops.Env) *cobra.Command {
 	var req api.RestoreRequest
 	c := &cobra.Command{
 		Use:   "verify FILE|URL",
-		Short: "check that a backup file or the backup in a bucket can be restored",
-		Long: "Reads a backup as a restore does, and checks that its catalog is consistent. The catalog is\n" +
-			"unpacked into the system's temporary directory.\n\n" +
-			"With the URL of a bucket, the command also downloads and verifies every blob. It needs no\n" +
-			"cluster, and changes nothing in the bucket.\n\n" +
-			"With a FILE, add --blobs to verify every blob, or --server to ask a cluster whether it still has\n" +
-			"the blobs.",
+		Short: "check that a backup file or a bucket backup can be restored",
+		Long: "Check that a backup can be restored before you need it. The command reads the backup the same way\n" +
+			"a restore does and checks its catalog for consistency. The catalog is extracted to the system's\n" +
+			"temporary directory.\n\n" +
+			"With a bucket URL, every blob is downloaded and verified as well. This does not require a cluster\n" +
+			"and does not modify the bucket.\n\n" +
+			"With a FILE, add --blobs to verify every blob, or --server to ask a cluster whether it still\n" +
+			"stores the blobs.",
 		Example: "  symkeep backup verify /backup/symkeep.bak --blobs /backup/blobs\n" +
 			"  symkeep backup verify s3://symbols --bucket-credentials-file keys",
 		Args: ops.Args(1, 1, "one file or URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch isURL := localpath.IsURL(args[0]); {
 			case isURL && blobs != "":
-				return ops.Usage("--blobs is for a backup file, and a bucket contains its own blobs")
+				return ops.Usage("--blobs can only be used with a backup file, because a bucket contains its own blobs")
 			case isURL:
 				req.Source = args[0]
 				return r.verifyBucket(cmd.Context(), req)
@@ -92,12 +93,12 @@ func (r *run) verify(ctx context.Context, file, dir string) error {
 			fmt.Fprintf(w, "%s: %d valid, %d missing, %d damaged\n", dir, out.There, out.Missing, out.Damaged)
 		}
 		if out.Damaged > 0 {
-			fmt.Fprintf(w, "to replace damaged blobs, run `symkeep backup save NEW-FILE --blobs %s --reread`\n", dir)
+			fmt.Fprintf(w, "to replace corrupt blobs, run `symkeep backup save NEW-FILE --blobs %s --reread`\n", dir)
 		}
 		if r.Given() > 0 {
 			fmt.Fprintf(w, "cluster: %d still there, %d missing\n", out.Blobs-out.NotHeld, out.NotHeld)
 		}
-		return errors.Join(err, writeLost(w, out, "missing or damaged"))
+		return errors.Join(err, writeLost(w, out, "missing or corrupt"))
 	})
 }
 

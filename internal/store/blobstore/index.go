@@ -26,7 +26,7 @@ var (
 
 const localFormat = "1"
 
-var errLocked = errors.New("another process uses this data directory; stop it first")
+var errLocked = errors.New("another process is using this data directory; stop it first")
 
 // openDB opens local.db, with its buckets. A panic of bbolt is an error, over pages that no
 // bbolt has written; the file stays open then, as who panicked has not let go of it.
@@ -304,7 +304,7 @@ func encodeEntry(e Entry) []byte {
 
 func decodeEntry(d catalog.Digest, b []byte) (Entry, error) {
 	if len(b) < entryFixed || b[0] != entryV1 {
-		return Entry{}, fmt.Errorf("local index: entry of blob %s has %d bytes and format %d, wanted at least %d and %d; remove local.db to rebuild it",
+		return Entry{}, fmt.Errorf("local index: the entry for blob %s has %d bytes and format %d, expected at least %d bytes and format %d; remove local.db to rebuild it",
 			d, len(b), append(b, 0)[0], entryFixed, entryV1)
 	}
 	e := Entry{Digest: d, Packed: catalog.Packed{SHA256: catalog.Digest(b[2:34]), Container: catalog.ContainerCab}}

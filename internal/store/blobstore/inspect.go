@@ -31,11 +31,11 @@ func Inspect(dir string, each func(Entry) error) error {
 	err = db.View(func(tx *bolt.Tx) error {
 		blobs := tx.Bucket(blobsBucket)
 		if blobs == nil {
-			return fmt.Errorf("local index %s: no entries in it: %w", path, fs.ErrInvalid)
+			return fmt.Errorf("local index %s: the entry table is missing: %w", path, fs.ErrInvalid)
 		}
 		return blobs.ForEach(func(k, v []byte) error {
 			if len(k) != len(catalog.Digest{}) {
-				return fmt.Errorf("local index %s: key of %d bytes: %w", path, len(k), fs.ErrInvalid)
+				return fmt.Errorf("local index %s: invalid key length of %d bytes: %w", path, len(k), fs.ErrInvalid)
 			}
 			e, err := decodeEntry(catalog.Digest(k), v)
 			if err != nil {
@@ -89,7 +89,7 @@ func VerifyFile(ctx context.Context, f *os.File, d catalog.Digest) (catalog.Pack
 		return catalog.Packed{}, err
 	}
 	if info.RawSHA256 != d {
-		return catalog.Packed{}, fmt.Errorf("%s: holds blob %x, wanted %s: %w", f.Name(), info.RawSHA256, d, cab.ErrCorrupt)
+		return catalog.Packed{}, fmt.Errorf("%s: contains blob %x, expected %s: %w", f.Name(), info.RawSHA256, d, cab.ErrCorrupt)
 	}
 	return entryOf(info).Packed, nil
 }

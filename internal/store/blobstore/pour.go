@@ -95,7 +95,7 @@ func (c *Cache) unhold(k *chunk) {
 }
 
 // errAbandoned ends a pour that nobody reads.
-var errAbandoned = errors.New("blob cache: nobody waits for it any more")
+var errAbandoned = errors.New("blob cache: no request is waiting for this entry anymore")
 
 // Pour begins to make a form, or joins those who have it made, and returns a Tap to
 // read from while it comes; begun tells which. Once all bytes are there, and raw ones
@@ -115,13 +115,13 @@ func (c *Cache) Pour(src Source) (tap *Tap, begun bool, err error) {
 				return tap, false, nil
 			}
 		}
-		return nil, false, fmt.Errorf("blob cache: blob %s: the last attempt is ending: %w", src.Digest, catalog.ErrFull)
+		return nil, false, fmt.Errorf("blob cache: blob %s: the previous attempt is still shutting down: %w", src.Digest, catalog.ErrFull)
 	}
 	if tap := c.tapKept(k, src); tap != nil {
 		return tap, false, nil
 	}
 	if time.Since(c.failed) < unfitFor {
-		return nil, false, fmt.Errorf("blob cache: its disk failed less than %v ago: %w", unfitFor, catalog.ErrFull)
+		return nil, false, fmt.Errorf("blob cache: a disk error occurred less than %v ago: %w", unfitFor, catalog.ErrFull)
 	}
 	p, err := c.newPour(k, src)
 	if err != nil {
@@ -158,7 +158,7 @@ func (c *Cache) newPour(k cacheKey, src Source) (*pour, error) {
 		c.remove(el)
 	}
 	if !c.evict(src.Size) {
-		return nil, fmt.Errorf("blob cache: blob %s: %d bytes do not fit into %d: %w", src.Digest, src.Size, c.max, catalog.ErrFull)
+		return nil, fmt.Errorf("blob cache: blob %s: %d bytes exceed the limit of %d: %w", src.Digest, src.Size, c.max, catalog.ErrFull)
 	}
 	space, err := c.reserve(ForCache, src.Size)
 	if err != nil {
@@ -230,7 +230,7 @@ func (p *pour) fill() error {
 		return fmt.Errorf("blob cache: blob %s: %w", p.src.Digest, FullError(err))
 	}
 	if p.stored != p.src.Size {
-		return fmt.Errorf("blob cache: blob %s: got %d bytes of form %s, wanted %d", p.src.Digest, p.made, p.src.Form, p.src.Size)
+		return fmt.Errorf("blob cache: blob %s: got %d bytes in format %s, expected %d", p.src.Digest, p.made, p.src.Form, p.src.Size)
 	}
 	return nil
 }
@@ -263,7 +263,7 @@ type pourWriter struct{ p *pour }
 func (w *pourWriter) Write(b []byte) (n int, err error) {
 	p := w.p
 	if int64(len(b)) > p.src.Size-p.made {
-		return 0, errors.New("more bytes than announced")
+		return 0, errors.New("received more bytes than expected")
 	}
 	for n < len(b) && err == nil {
 		var k int
@@ -392,7 +392,7 @@ func (p *pour) check() error {
 		got = catalog.Digest(info.PackedSHA256)
 	}
 	if got != p.src.Digest {
-		return fmt.Errorf("blob cache: blob %s: form %s has the bytes of %s: %w", p.src.Digest, p.src.Form, got, cab.ErrCorrupt)
+		return fmt.Errorf("blob cache: blob %s: the content in format %s has the wrong hash %s: %w", p.src.Digest, p.src.Form, got, cab.ErrCorrupt)
 	}
 	return nil
 }

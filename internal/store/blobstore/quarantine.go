@@ -23,7 +23,7 @@ func (s *Store) Quarantine(d catalog.Digest, reason string) error {
 func (s *Store) quarantine(d catalog.Digest, reason string) error {
 	aside, err := s.setAside(d, reason)
 	if aside != "" {
-		s.log.Error("blob is damaged, set aside", "blob", d, "kept", aside, "err", reason)
+		s.log.Error("corrupt blob moved to quarantine", "blob", d, "kept", aside, "err", reason)
 	}
 	return err
 }
@@ -51,7 +51,7 @@ func (s *Store) setAside(d catalog.Digest, reason string) (string, error) {
 	if err != nil {
 		aside = ""
 	} else if err := os.WriteFile(aside+reasonSuffix, []byte(reason+"\n"), 0o644); err != nil {
-		s.log.Warn("reason of quarantine not kept", "blob", d, "err", err)
+		s.log.Warn("could not save the reason for the quarantine", "blob", d, "err", err)
 	}
 	return aside, s.index.update(change{digest: d})
 }

@@ -142,7 +142,7 @@ func (s *Store) takeIn(d catalog.Digest) error {
 	if err := s.syncShard(s.Path(d)); err != nil {
 		return err
 	}
-	s.log.Info("blob without index entry taken in", "blob", d, "bytes", e.Packed.Size)
+	s.log.Info("added an unindexed blob to the local index", "blob", d, "bytes", e.Packed.Size)
 	return s.index.update(change{d, &e})
 }
 
@@ -154,11 +154,11 @@ func (s *Store) describe(d catalog.Digest) (Entry, bool) {
 		return e, true
 	}
 	if !errors.Is(err, cab.ErrFormat) && !errors.Is(err, cab.ErrCorrupt) {
-		s.log.Warn("blob file not readable", "blob", d, "err", err)
+		s.log.Warn("could not read blob file", "blob", d, "err", err)
 		return Entry{}, false
 	}
 	if err := s.quarantine(d, err.Error()); err != nil {
-		s.log.Warn("damaged blob not set aside", "blob", d, "err", err)
+		s.log.Warn("could not move corrupt blob to quarantine", "blob", d, "err", err)
 	}
 	return Entry{}, false
 }
@@ -179,7 +179,7 @@ func (s *Store) readEntry(d catalog.Digest) (Entry, error) {
 	}
 	e := entryOf(r.Info())
 	if e.Digest != d || e.Packed.Size != st.Size() {
-		return Entry{}, fmt.Errorf("holds blob %s in %d bytes, file has %d: %w", e.Digest, e.Packed.Size, st.Size(), cab.ErrCorrupt)
+		return Entry{}, fmt.Errorf("the header describes blob %s with %d bytes, which does not match the file name or its size of %d bytes: %w", e.Digest, e.Packed.Size, st.Size(), cab.ErrCorrupt)
 	}
 	e.StoredAt = st.ModTime()
 	return e, nil
@@ -236,7 +236,7 @@ func (s *Store) shardFiles(sh shard) ([]catalog.Digest, error) {
 	for _, e := range entries {
 		d, err := catalog.ParseDigest(e.Name())
 		if err != nil || d.String() != e.Name() || shardOf(d) != sh {
-			s.log.Warn("file in the blob store is none of ours", "path", dir, "name", e.Name())
+			s.log.Warn("unrecognized file in the blob store", "path", dir, "name", e.Name())
 			continue
 		}
 		out = append(out, d)

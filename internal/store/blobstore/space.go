@@ -38,7 +38,7 @@ func (m Marks) orDefault() Marks {
 func (m Marks) Validate() error {
 	d := m.orDefault()
 	if d.Warn < 0 || d.Warn > d.Rebalance || d.Rebalance > d.Ingest || d.Ingest > d.ReadOnly || d.ReadOnly > 1 {
-		return fmt.Errorf("disk marks %g, %g, %g, %g: wanted rising shares of 0 to 1: %w", d.Warn, d.Rebalance, d.Ingest, d.ReadOnly, catalog.ErrInvalid)
+		return fmt.Errorf("disk usage thresholds %g, %g, %g, %g: expected increasing values between 0 and 1: %w", d.Warn, d.Rebalance, d.Ingest, d.ReadOnly, catalog.ErrInvalid)
 	}
 	return nil
 }
@@ -205,10 +205,11 @@ func (s *Store) reserveFree(use Use, n int64) (*reservation, error) {
 	sp.Reserved = s.reserved + n
 	if limit, level := use.Limit(sp.Marks); sp.Share() > limit {
 		if use == ForAnswer { // users read this text, so it has no path
-			return nil, fmt.Errorf("the disk is too full: %.1f %% would be used, and the limit is %.0f %%: free or add disk space: %w",
+			return nil, fmt.Errorf("the disk is too full: usage would reach %.1f %%, and the limit is %.0f %%: free up or add disk space: %w",
 				100*sp.Share(), 100*limit, catalog.ErrFull)
 		}
-		return nil, fmt.Errorf("blob store %s: %.1f %% of %d bytes would be used with %d more, the mark %s is at %.0f %%: free or add disk space on this node, or use another one: %w",
+		return nil, fmt.Errorf("blob store %s: disk usage would reach %.1f %% of %d bytes after writing %d bytes, and the %s "+
+			"threshold is %.0f %%: free up or add disk space on this node, or use another node: %w",
 			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, catalog.ErrFull)
 	}
 	s.reserved += n

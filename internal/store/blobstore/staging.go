@@ -127,7 +127,7 @@ func (st *Staging) Abort() {
 	st.done = true
 	st.f.Close()
 	if err := st.s.fs.Remove(st.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		st.s.log.Warn("staging file not removed", "path", st.path, "err", err)
+		st.s.log.Warn("could not remove staging file", "path", st.path, "err", err)
 	}
 	st.space.release()
 }
@@ -141,14 +141,14 @@ const (
 
 func (st *Staging) finish(e Entry, rule onConflict) (Entry, error) {
 	if st.done {
-		return Entry{}, fmt.Errorf("blob %s: staging has ended already", e.Digest)
+		return Entry{}, fmt.Errorf("blob %s: the staging file is already closed", e.Digest)
 	}
 	defer st.Abort()
 	if st.err != nil {
 		return Entry{}, fmt.Errorf("blob %s: %w", e.Digest, st.err)
 	}
 	if st.end < e.Packed.Size {
-		return Entry{}, fmt.Errorf("blob %s: %d bytes staged, %d announced: %w", e.Digest, st.end, e.Packed.Size, cab.ErrCorrupt)
+		return Entry{}, fmt.Errorf("blob %s: %d bytes staged, expected %d: %w", e.Digest, st.end, e.Packed.Size, cab.ErrCorrupt)
 	}
 	if err := st.sync(); err != nil {
 		return Entry{}, fmt.Errorf("blob %s: sync: %w", e.Digest, FullError(err))
@@ -185,7 +185,7 @@ func (s *Store) adopt(st *Staging, e Entry, rule onConflict) (Entry, error) {
 	if err := s.place(st, e); err != nil {
 		// The rename may have happened without being durable: take it back.
 		if err := s.fs.Remove(s.Path(e.Digest)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			s.log.Warn("blob file not removed after a failed commit", "blob", e.Digest, "err", err)
+			s.log.Warn("could not remove blob file after a failed commit", "blob", e.Digest, "err", err)
 		}
 		return Entry{}, fmt.Errorf("blob %s: %w", e.Digest, FullError(err))
 	}

@@ -140,7 +140,7 @@ func (s *Store) openIndex() error {
 	db, err := openDB(path)
 	if err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, errLocked) {
 		aside := s.path("quarantine", fmt.Sprintf("local.db.%d", s.cfg.Now().UnixNano()))
-		s.log.Warn("local index is damaged, rebuilding it from the blobs", "path", path, "kept", aside, "err", err)
+		s.log.Warn("local index is corrupt, rebuilding it from the blobs", "path", path, "kept", aside, "err", err)
 		if err := s.fs.Rename(path, aside); err != nil {
 			return err
 		}
@@ -251,7 +251,7 @@ func (s *Store) OpenBlob(d catalog.Digest) (*os.File, Entry, error) {
 	if err := s.forgetMissing(d); err != nil {
 		return nil, Entry{}, err
 	}
-	return nil, Entry{}, fmt.Errorf("blob %s: its file has vanished from this node: %w", d, catalog.ErrNotFound)
+	return nil, Entry{}, fmt.Errorf("blob %s: its file is missing on this node: %w", d, catalog.ErrNotFound)
 }
 
 // forgetMissing drops the entry of a blob that has no file.
@@ -260,7 +260,7 @@ func (s *Store) forgetMissing(d catalog.Digest) error {
 	if _, err := os.Lstat(s.Path(d)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	s.log.Warn("blob file has vanished", "blob", d)
+	s.log.Warn("blob file is missing", "blob", d)
 	return s.index.update(change{digest: d})
 }
 
@@ -305,7 +305,7 @@ func (s *Store) Verify(ctx context.Context, d catalog.Digest) (Entry, error) {
 	defer f.Close()
 	packed, err := VerifyFile(ctx, f, d)
 	if err == nil && packed != e.Packed {
-		err = fmt.Errorf("packed as %s, index says %s: %w", packed.SHA256, e.Packed.SHA256, cab.ErrCorrupt)
+		err = fmt.Errorf("the compressed file has hash %s, but the index expects %s: %w", packed.SHA256, e.Packed.SHA256, cab.ErrCorrupt)
 	}
 	if err != nil {
 		return Entry{}, fmt.Errorf("blob %s: %w", d, err)

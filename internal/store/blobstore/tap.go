@@ -34,7 +34,7 @@ func (t *Tap) Wait(ctx context.Context, n int64) error {
 		select {
 		case <-moved: // the pour ends with the cache at the latest
 		case <-ctx.Done():
-			return fmt.Errorf("blob cache: blob %s: %d bytes so far: %w", t.p.src.Digest, made, ctx.Err())
+			return fmt.Errorf("blob cache: blob %s: only %d bytes are available so far: %w", t.p.src.Digest, made, ctx.Err())
 		}
 	}
 }

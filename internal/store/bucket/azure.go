@@ -100,7 +100,7 @@ func (a *azure) list(ctx context.Context, prefix string, cursor *string, yield f
 		for _, blob := range page.Blobs {
 			modified, err := http.ParseTime(blob.Modified)
 			if err != nil {
-				return unsuitable("lists an object without a valid time")
+				return unsuitable("lists an object without a valid modification time")
 			}
 			if blob.Type != "directory" && !yield(Object{Key: blob.Name, Size: blob.Size, Modified: modified, Archived: blob.Tier == "Archive"}) {
 				return nil
@@ -110,7 +110,7 @@ func (a *azure) list(ctx context.Context, prefix string, cursor *string, yield f
 		case "":
 			return nil
 		case *cursor:
-			return unsuitable("repeats a page of the listing")
+			return unsuitable("returns the same page of a listing twice")
 		}
 		*cursor = page.NextMarker
 	}
@@ -193,7 +193,7 @@ func (a *azure) send(ctx context.Context, r azureRequest) (*http.Response, error
 	}
 	if s, _ := a.credentials.load(); resp.StatusCode == http.StatusForbidden { // the server decides, because this clock may be wrong
 		if end := s.expiry(); !end.IsZero() && time.Now().After(end) {
-			return nil, &failure{ErrRefused, "the SAS token expired at " + end.Format(time.RFC3339) + ": write a new one to " + a.credentials.path + ", which needs no restart"}
+			return nil, &failure{ErrRefused, "the SAS token expired at " + end.Format(time.RFC3339) + ": write a new one to " + a.credentials.path + " (no restart is needed)"}
 		}
 	}
 	var answer struct{ Code, Message string }
@@ -212,7 +212,7 @@ func (a *azure) authorize(req *http.Request) error {
 	}
 	if s.sas != "" { // unlike a signature, the token is of use to any server that gets it
 		if to := req.URL.Scheme + "://" + req.URL.Host; to != "https://"+a.url.account+azureDomain && !slices.Contains(strings.Fields(s.origins), to) {
-			return &failure{ErrRefused, "the credentials file does not name this endpoint: if it may get the SAS token, add the line BlobEndpoint=" + to}
+			return &failure{ErrRefused, "the credentials file does not list this endpoint: if you trust it with the SAS token, add the line BlobEndpoint=" + to}
 		}
 		req.URL.RawQuery = strings.TrimPrefix(req.URL.RawQuery+"&"+s.sas, "&")
 		return nil

@@ -37,7 +37,7 @@ func newAzureIdentity(u URL, client *http.Client) (*azureIdentity, error) {
 	public := "https://" + u.account + azureDomain
 	origin := cmp.Or(urlOrigin().FindString(u.endpoint), public)
 	if origin != public && origin != urlOrigin().FindString(strings.ToLower(os.Getenv(endpointVariable))) {
-		return nil, fmt.Errorf("this machine does not allow the endpoint: if it may get the token, set the variable %s=%s", endpointVariable, origin)
+		return nil, fmt.Errorf("this endpoint is not allowed on this machine: if you trust it with the access token, set the environment variable %s=%s", endpointVariable, origin)
 	}
 	client.Timeout = 0 // tokenCache sets the limit
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -53,7 +53,7 @@ func tokenSource(origin string, options azcore.ClientOptions) (azcore.TokenCrede
 	clientID := os.Getenv("AZURE_CLIENT_ID")
 	if file := os.Getenv("AZURE_FEDERATED_TOKEN_FILE"); file != "" {
 		if clientID == "" || os.Getenv("AZURE_TENANT_ID") == "" {
-			return nil, errors.New("found AZURE_FEDERATED_TOKEN_FILE, expected also AZURE_CLIENT_ID and AZURE_TENANT_ID")
+			return nil, errors.New("AZURE_FEDERATED_TOKEN_FILE is set, so AZURE_CLIENT_ID and AZURE_TENANT_ID must be set too")
 		}
 		if _, err := readText(file, maxCredentials); err != nil {
 			return nil, fmt.Errorf("AZURE_FEDERATED_TOKEN_FILE: %w", err)
@@ -66,10 +66,10 @@ func tokenSource(origin string, options azcore.ClientOptions) (azcore.TokenCrede
 		return nil, err
 	case source != managedidentity.DefaultToIMDS:
 	case os.Getenv("IDENTITY_ENDPOINT")+os.Getenv("IDENTITY_HEADER") != "":
-		return nil, errors.New("found only one of the variables IDENTITY_ENDPOINT and IDENTITY_HEADER: set both or neither")
+		return nil, errors.New("only one of IDENTITY_ENDPOINT and IDENTITY_HEADER is set: set both or neither")
 	case !azureCloud().MatchString(origin):
-		return nil, errors.New("the endpoint is outside Azure, so it gets no token of the virtual machine: " +
-			"name a token server with IDENTITY_ENDPOINT and IDENTITY_HEADER, or use --bucket-credentials-file")
+		return nil, errors.New("the endpoint is outside Azure, so the virtual machine's token will not be sent to it: configure a token " +
+			"server with IDENTITY_ENDPOINT and IDENTITY_HEADER, or use --bucket-credentials-file")
 	}
 	managed := azidentity.ManagedIdentityCredentialOptions{ClientOptions: options}
 	if clientID != "" {
@@ -97,7 +97,7 @@ func (a *azureIdentity) tokenFailure(err error) error {
 	if failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err); ok && failed.RawResponse != nil {
 		status := failed.RawResponse.StatusCode
 		body, _ := runtime.Payload(failed.RawResponse) // the status says enough
-		reason = fmt.Sprintf("the token server answered %d %s", status, body)
+		reason = fmt.Sprintf("the token server responded with %d %s", status, body)
 		// The instance metadata service responds with 404 or 410 while it is being updated, so azidentity retries both.
 		_, managed := a.tokens.source.(*azidentity.ManagedIdentityCredential)
 		updating := status == http.StatusGone || (managed && status == http.StatusNotFound)
@@ -107,6 +107,6 @@ func (a *azureIdentity) tokenFailure(err error) error {
 	} else if ok || errors.Is(err, watchdog.ErrStalled) || errors.Is(err, context.DeadlineExceeded) {
 		kind = ErrUnavailable
 	}
-	return &failure{kind, fmt.Sprintf("got no token for the Azure identity of this machine (%.350s): "+
-		"check that it has an identity, and set AZURE_CLIENT_ID if that is user-assigned", strings.TrimSpace(reason))}
+	return &failure{kind, fmt.Sprintf("could not get a token for this machine's Azure identity (%.350s): check that an "+
+		"identity is assigned, and set AZURE_CLIENT_ID if it is user-assigned", strings.TrimSpace(reason))}
 }

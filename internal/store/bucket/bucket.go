@@ -69,11 +69,11 @@ func Open(u URL, a Access) (*Bucket, error) {
 	case a.Role && a.CredentialsFile != "":
 		return nil, &failure{ErrRefused, "both --bucket-credentials-file and --bucket-role are set: remove one"}
 	case !a.Role && a.CredentialsFile == "":
-		return nil, &failure{ErrRefused, "no credentials for the bucket: set --bucket-credentials-file, or --bucket-role for the AWS role or Azure identity of the machine"}
+		return nil, &failure{ErrRefused, "no credentials for the bucket: set --bucket-credentials-file, or --bucket-role to use the machine's AWS role or Azure identity"}
 	}
 	t, err := newTransport(a)
 	if err != nil {
-		return nil, &failure{ErrRefused, "CA file of the bucket: " + err.Error()}
+		return nil, &failure{ErrRefused, "bucket CA file: " + err.Error()}
 	}
 	b := &Bucket{url: u, access: a, transport: t, credentials: &credentialsFile{path: a.CredentialsFile, azure: u.isAzure()}}
 	if !a.Role {

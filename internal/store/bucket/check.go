@@ -112,7 +112,7 @@ func (b *Bucket) checkRead(ctx context.Context, key string) error {
 			return err
 		}
 		if string(got) != probeText[offset:] {
-			return unsuitable("returns other bytes than it was sent")
+			return unsuitable("returns data that differs from what was uploaded")
 		}
 	}
 	return nil
@@ -140,11 +140,11 @@ func (b *Bucket) checkWrongMD5(ctx context.Context, p part) error {
 	}
 	if err == nil {
 		_ = b.Delete(ctx, key) // the other error matters more
-		return unsuitable("accepts an object with a wrong Content-MD5, so it would store damaged uploads")
+		return unsuitable("accepts an object with an incorrect Content-MD5, so it would store corrupt uploads")
 	}
 	return err
 }
 
 func unsuitable(fault string) error {
-	return &failure{ErrRefused, "the bucket " + fault + ": check the proxies in front of it, or use a newer or another server"}
+	return &failure{ErrRefused, "the bucket " + fault + ": check any proxies in front of it, or upgrade or replace the storage server"}
 }

@@ -61,7 +61,7 @@ type fileVersion struct {
 func (c *credentialsFile) load() (secrets, error) {
 	s, err := c.read()
 	if err != nil {
-		return s, &failure{kind: ErrRefused, text: "credentials file of the bucket: " + err.Error()}
+		return s, &failure{kind: ErrRefused, text: "bucket credentials file: " + err.Error()}
 	}
 	return s, nil
 }
@@ -112,7 +112,7 @@ func readText(path string, limit int) ([]byte, error) {
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(symfile.NewTextReader(f), int64(limit)+1))
 	if len(text) > limit {
-		return nil, fmt.Errorf("%s: larger than %d KiB, expected a short text", path, limit>>10)
+		return nil, fmt.Errorf("%s: larger than %d KiB, expected a small text file", path, limit>>10)
 	}
 	return text, err
 }
@@ -187,7 +187,7 @@ func parseS3Credentials(lines []string) (s secrets, err error) {
 	}
 	s.id, s.key, s.token = strings.TrimSpace(s.id), strings.TrimSpace(s.key), strings.TrimSpace(s.token)
 	if s.id == "" || s.key == "" {
-		return secrets{}, errors.New(`found no complete key for S3, expected the lines "aws_access_key_id = ID" and "aws_secret_access_key = SECRET"`)
+		return secrets{}, errors.New(`the S3 access key is missing or incomplete: expected the lines "aws_access_key_id = ID" and "aws_secret_access_key = SECRET"`)
 	}
 	return s, nil
 }
@@ -205,5 +205,5 @@ func parseAzureCredentials(lines []string) (secrets, error) {
 			}
 		}
 	}
-	return secrets{}, errors.New(`found no key for Azure, expected a SAS token, a SAS URL, a connection string, or the line "AccountKey=KEY"`)
+	return secrets{}, errors.New(`no Azure credentials found: expected a SAS token, a SAS URL, a connection string, or the line "AccountKey=KEY"`)
 }

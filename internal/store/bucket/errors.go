@@ -18,9 +18,9 @@ var (
 	// ErrArchived means that the object is in a storage class that cannot be read.
 	ErrArchived = errors.New("the object is archived")
 	// ErrRefused means that an operator has to correct the URL, the credentials, their rights, or the certificate.
-	ErrRefused = errors.New("the bucket refuses the request")
+	ErrRefused = errors.New("the bucket rejected the request")
 	// ErrDamaged means that an object does not have the expected size or checksum.
-	ErrDamaged = errors.New("the object is damaged")
+	ErrDamaged = errors.New("the object is corrupt")
 	// ErrUnavailable means that several attempts have failed, and a later one may succeed.
 	ErrUnavailable = errors.New("the bucket is unavailable")
 )
@@ -38,11 +38,11 @@ const fullAdvice = "make room by raising the quota, adding storage, or expiring 
 	"Purging packages is not enough: nothing is deleted until the bucket accepts writes again, because each deletion waits for a new backup"
 
 // errDenied is the kind of ErrRefused for which rightsAdvice may know the reason.
-var errDenied = fmt.Errorf("%w for lack of rights", ErrRefused)
+var errDenied = fmt.Errorf("%w because of missing permissions", ErrRefused)
 
-var sizeAdvice = fmt.Sprintf("let the server and each proxy in front of it accept requests with a body of %d MiB", minPartSize>>20)
+var sizeAdvice = fmt.Sprintf("configure the server and any proxies in front of it to accept request bodies of %d MiB", minPartSize>>20)
 
-var errNoService = &failure{ErrRefused, "the answer does not come from a storage service: check the endpoint in the URL, and the proxies in front of it"}
+var errNoService = &failure{ErrRefused, "the response did not come from a storage service: check the endpoint in the URL and any proxies in front of it"}
 
 // A failure is an error of one of the kinds above. It does not wrap its cause, which may contain a secret.
 type failure struct {
@@ -70,13 +70,14 @@ func answerFailure(status int, code, message string) *failure {
 	case "NoSuchBucket", "ContainerNotFound":
 		advice = "create the bucket, or correct its name in the URL"
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "AuthenticationFailed", "InvalidAuthenticationInfo":
-		advice = "check the credentials, and whether they have expired"
+		advice = "check that the credentials are correct and have not expired"
 	case "BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold":
-		advice = "symkeep has to replace and delete objects, so use a container that is not immutable, or that protects only versions"
+		advice = "symkeep needs to overwrite and delete objects, so use a container without an " +
+			"immutability policy, or with version-level immutability only"
 	case "KeyBasedAuthenticationNotPermitted":
-		advice = "use --bucket-role, or a SAS token with user delegation"
+		advice = "use --bucket-role or a user delegation SAS token"
 	case "RequestTimeTooSkewed":
-		advice = "correct the clock of this machine"
+		advice = "correct this machine's clock"
 	case "RequestTimeout", "IncompleteBody", "OperationAborted", "NoSuchUpload", "InvalidBlockList":
 		kind = ErrUnavailable
 	case "InternalError":
@@ -96,17 +97,17 @@ func answerFailure(status int, code, message string) *failure {
 		case status == http.StatusRequestEntityTooLarge, code == "EntityTooLarge":
 			advice = sizeAdvice
 		case status == http.StatusForbidden:
-			kind, advice = errDenied, "check the credentials, which need the rights to read, write, list and delete"
+			kind, advice = errDenied, "check the credentials, which need read, write, list and delete permissions"
 		case strings.HasPrefix(code, "KMS."):
-			advice = "check that the KMS key exists in the region of the bucket, and is enabled"
+			advice = "check that the KMS key exists in the bucket's region and is enabled"
 		case code == "":
-			advice = "check that the endpoint in the URL is the API of the storage service"
+			advice = "check that the endpoint in the URL points to the storage service's API"
 		}
 	}
 	if code == "" {
 		code, message = http.StatusText(status), ""
 	}
-	text := fmt.Sprintf("the server answered %d %s", status, code)
+	text := fmt.Sprintf("the server responded with %d %s", status, code)
 	if message, _, _ = strings.Cut(message, "\n"); message != "" {
 		text += " (" + strings.TrimRight(message, ". \r") + ")"
 	}
@@ -125,10 +126,10 @@ func classify(err error) *failure {
 		err = e.Err
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return &failure{ErrRefused, err.Error() + ": if the endpoint has a private CA, give each node its certificate with --bucket-ca-file"}
+		return &failure{ErrRefused, err.Error() + ": if the endpoint uses a private CA, pass the CA certificate to each node with --bucket-ca-file"}
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok || errors.Is(err, http.ErrSchemeMismatch) {
-		return &failure{ErrRefused, "the endpoint does not use TLS: check its port, or begin it with http://"}
+		return &failure{ErrRefused, "the endpoint does not use TLS: check its port, or use http://"}
 	}
 	return &failure{ErrUnavailable, err.Error()}
 }
@@ -158,13 +159,14 @@ func (b *Bucket) rightsAdvice(verb string) string {
 	kms := b.url.Encrypts() && b.url.encryption.sse != "AES256"
 	switch {
 	case b.url.isAzure() && b.access.Role:
-		return "Give the identity the role Storage Blob Data Contributor, which can take some minutes to apply"
+		return "Assign the Storage Blob Data Contributor role to the identity; this can take a few minutes to take effect"
 	case b.url.isAzure():
 		return ""
 	case verb == "read" && kms:
 		return "They also need kms:Decrypt for the KMS key"
 	case verb == "write" && kms:
-		return "They also need kms:GenerateDataKey and kms:Decrypt for the KMS key, and a policy may demand other values of sse and kms in the URL"
+		return "They also need kms:GenerateDataKey and kms:Decrypt for the KMS key, and the bucket " +
+			"policy may require different sse and kms values in the URL"
 	case verb == "write":
 		return "If the bucket policy requires encryption, add sse=AES256 to the URL, or kms=ARN with the full ARN of a key in the bucket's account"
 	}

@@ -58,13 +58,13 @@ func (d *download) request() error {
 func objectSize(header http.Header, offset int64) (total int64, err error) {
 	if offset == 0 {
 		if total, err = strconv.ParseInt(header.Get("Content-Length"), 10, 64); err != nil || total < 0 {
-			return 0, &failure{ErrRefused, "the answer has no Content-Length: check the proxies in front of the bucket"}
+			return 0, &failure{ErrRefused, "the response has no Content-Length header: check any proxies in front of the bucket"}
 		}
 		return total, nil
 	}
 	var first, last int64
 	if _, err := fmt.Sscanf(header.Get("Content-Range"), "bytes %d-%d/%d", &first, &last, &total); err != nil || first != offset {
-		return 0, &failure{ErrRefused, "the server ignored the header Range: check the proxies in front of the bucket"}
+		return 0, &failure{ErrRefused, "the server ignored the Range header: check any proxies in front of the bucket"}
 	}
 	if total <= offset {
 		return 0, &failure{ErrDamaged, fmt.Sprintf("found %d bytes, expected more than %d", total, offset)}

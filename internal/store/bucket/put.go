@@ -36,7 +36,7 @@ func newPart(source io.ReaderAt, offset, size int64) (part, error) {
 	p := part{source: source, offset: offset, size: size}
 	sum := md5.New()
 	if n, err := io.CopyN(sum, p.reader(), size); err != nil {
-		return p, fmt.Errorf("read the file for the bucket at byte %d: %w", offset+n, err)
+		return p, fmt.Errorf("read the file to upload at byte %d: %w", offset+n, err)
 	}
 	p.md5 = base64.StdEncoding.EncodeToString(sum.Sum(nil))
 	return p, nil

@@ -20,11 +20,11 @@ type encryption struct{ sse, kms string }
 func (e encryption) validate() error {
 	switch {
 	case !slices.Contains([]string{"", "AES256", "aws:kms", "aws:kms:dsse"}, e.sse):
-		return errors.New("the option sse in the URL of the bucket is not valid: expected AES256, aws:kms or aws:kms:dsse")
+		return errors.New("invalid sse option in the bucket URL: expected AES256, aws:kms or aws:kms:dsse")
 	case !kmsPattern().MatchString(e.kms):
-		return errors.New("the option kms in the URL of the bucket is not valid: expected the id of a key, alias/NAME, or an ARN")
+		return errors.New("invalid kms option in the bucket URL: expected a key ID, alias/NAME, or an ARN")
 	case e.kms != "" && e.sse == "AES256":
-		return errors.New("the URL of the bucket has the option kms, but sse=AES256 uses no KMS key: set sse=aws:kms, or remove kms")
+		return errors.New("the bucket URL sets kms, but sse=AES256 does not use a KMS key: set sse=aws:kms, or remove kms")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ type roleKeys struct{ *credentials.IAM }
 func (r roleKeys) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	keys, err := r.IAM.RetrieveWithCredContext(c)
 	if err != nil {
-		return keys, &failure{ErrRefused, "got no keys for the AWS role of this machine (" + err.Error() + "): attach a role, or use --bucket-credentials-file"}
+		return keys, &failure{ErrRefused, "could not get credentials for this machine's AWS role (" + err.Error() + "): attach a role, or use --bucket-credentials-file"}
 	}
 	return keys, nil
 }

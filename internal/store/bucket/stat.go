@@ -39,7 +39,7 @@ func (b *Bucket) stat(ctx context.Context, key, byteRange string) (Object, error
 	}
 	size, err := strconv.ParseInt(total, 10, 64)
 	if err != nil || size < 0 {
-		return Object{}, unsuitable("does not say how large the object is")
+		return Object{}, unsuitable("does not report the object's size")
 	}
 	modified, err := http.ParseTime(header.Get("Last-Modified"))
 	if err != nil {

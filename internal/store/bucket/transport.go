@@ -81,7 +81,7 @@ func trustedRoots(file string) (*x509.CertPool, error) {
 		roots = x509.NewCertPool()
 	}
 	if !roots.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s: found no certificate, expected the PEM form with BEGIN CERTIFICATE", file)
+		return nil, fmt.Errorf("%s: no certificate found, expected PEM format (BEGIN CERTIFICATE)", file)
 	}
 	return roots, nil
 }

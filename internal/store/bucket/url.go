@@ -38,10 +38,10 @@ type URL struct {
 // Errors quote no part of raw, because it may contain a secret.
 func Parse(raw string) (URL, error) {
 	if len(raw) > 700 { // a key has at most 1,024 bytes
-		return URL{}, errors.New("the URL of the bucket is longer than 700 bytes")
+		return URL{}, errors.New("the bucket URL is longer than 700 bytes")
 	}
 	if secretPattern().MatchString(raw) {
-		return URL{}, errors.New("the URL of the bucket seems to contain a secret: remove it, and put it in the credentials file of each node")
+		return URL{}, errors.New("the bucket URL seems to contain a secret: move it to the credentials file on each node")
 	}
 	place, query, _ := strings.Cut(strings.TrimSpace(raw), "?")
 	scheme, place, _ := strings.Cut(place, "://")
@@ -52,21 +52,21 @@ func Parse(raw string) (URL, error) {
 		u.account, place, _ = strings.Cut(place, "/")
 		u.account = strings.TrimSuffix(u.account, azureDomain)
 		if !accountPattern().MatchString(u.account) {
-			return URL{}, errors.New("the URL of the bucket has no valid storage account: expected azure://ACCOUNT/CONTAINER/PREFIX")
+			return URL{}, errors.New("the storage account in the bucket URL is missing or invalid: expected azure://ACCOUNT/CONTAINER/PREFIX")
 		}
 	default:
-		return URL{}, errors.New("the URL of the bucket has an unknown form: expected " + urlForms)
+		return URL{}, errors.New("unrecognized bucket URL: expected " + urlForms)
 	}
 	u.name, u.prefix, _ = strings.Cut(strings.TrimRight(place, "/")+"/", "/")
 	if !u.isAzure() && strings.Contains(u.name, ":") {
-		return URL{}, errors.New("the name of the bucket has a colon: put a host and port in ?endpoint=https://HOST:PORT. " +
-			"For Ceph's TENANT:BUCKET, leave out the tenant, and use the keys of a user of that tenant")
+		return URL{}, errors.New("the bucket name contains a colon: specify a host and port with ?endpoint=https://HOST:PORT. For Ceph's " +
+			"TENANT:BUCKET, leave out the tenant and use the keys of a user in that tenant")
 	}
 	if !namePattern().MatchString(u.name) {
-		return URL{}, errors.New("the URL has no valid name of a bucket or container (3 to 63 letters, digits, dots and hyphens): expected " + urlForms)
+		return URL{}, errors.New("the bucket or container name in the URL must consist of 3 to 63 letters, digits, dots and hyphens: expected " + urlForms)
 	}
 	if !prefixPattern().MatchString(u.prefix) {
-		return URL{}, errors.New("the prefix in the URL of the bucket is not valid: expected names of ASCII letters, digits and . _ = - between single slashes, and ? before options")
+		return URL{}, errors.New("invalid prefix in the bucket URL: use only ASCII letters, digits and . _ = - separated by single slashes, and put ? before any options")
 	}
 	if err := u.parseOptions(query); err != nil {
 		return URL{}, err
@@ -77,12 +77,12 @@ func Parse(raw string) (URL, error) {
 func (u *URL) parseOptions(query string) error {
 	options, err := url.ParseQuery(query)
 	if err != nil {
-		return errors.New("the options in the URL of the bucket are not valid: expected ?NAME=VALUE&NAME=VALUE")
+		return errors.New("invalid options in the bucket URL: expected ?NAME=VALUE&NAME=VALUE")
 	}
 	for name, values := range options {
 		switch {
 		case len(values) > 1 || values[0] == "": // an unset variable must not select the public cloud
-			return errors.New("an option in the URL of the bucket is empty or repeated: give it one value, or remove it")
+			return errors.New("an option in the bucket URL is empty or repeated: give it one value, or remove it")
 		case name == "endpoint":
 			u.endpoint = strings.ToLower(strings.TrimSuffix(values[0], "/"))
 		case name == "region" && !u.isAzure():
@@ -94,16 +94,16 @@ func (u *URL) parseOptions(query string) error {
 		case name == "kms" && !u.isAzure():
 			u.encryption.kms = values[0]
 		default:
-			return errors.New("the URL of the bucket has an unknown option: expected endpoint, and for S3 also region, style, sse and kms")
+			return errors.New("unknown option in the bucket URL: the options are endpoint and, for S3 only, region, style, sse and kms")
 		}
 	}
 	switch {
 	case options.Has("endpoint") && (!endpointPattern().MatchString(u.endpoint) || !u.isAzure() && strings.Count(u.endpoint, "/") > 2):
-		return errors.New("the endpoint in the URL of the bucket is not valid: expected https://HOST or http://HOST:PORT, without the name of the bucket")
+		return errors.New("invalid endpoint in the bucket URL: expected https://HOST or http://HOST:PORT, without the bucket name")
 	case !regionPattern().MatchString(u.region):
-		return errors.New("the region in the URL of the bucket is not valid: expected a name such as eu-west-1")
+		return errors.New("invalid region in the bucket URL: expected a name such as eu-west-1")
 	case u.style != "" && u.style != "path" && u.style != "host":
-		return errors.New("the style in the URL of the bucket is not valid: expected path or host")
+		return errors.New("invalid style in the bucket URL: expected path or host")
 	}
 	return u.encryption.validate()
 }

@@ -23,7 +23,7 @@ func FirstBlock(p []byte) (packed, raw int, err error) {
 		packed, raw = 8+int(binary.LittleEndian.Uint16(p[4:])), int(binary.LittleEndian.Uint16(p[6:]))
 	}
 	if raw == 0 || raw > blockSize || packed > min(len(p), maxFrame) {
-		return 0, 0, fmt.Errorf("%w: the last %d bytes do not begin with a whole block", ErrCorrupt, len(p))
+		return 0, 0, fmt.Errorf("%w: the last %d bytes do not contain a complete block", ErrCorrupt, len(p))
 	}
 	return packed, raw, nil
 }
@@ -71,7 +71,7 @@ func (a *Assembler) addBlock(p []byte) (rest []byte, err error) {
 		return nil, err
 	}
 	if want := min(blockSize, w.layout.RawSize-w.seen); int64(raw) != want {
-		return nil, fmt.Errorf("%w: block at %d has %d raw bytes, want %d", ErrCorrupt, w.seen, raw, want)
+		return nil, fmt.Errorf("%w: block at offset %d has %d uncompressed bytes, expected %d", ErrCorrupt, w.seen, raw, want)
 	}
 	a.partial = append(a.partial, p[:packed]...)
 	size := w.layout.rawGroup(int(w.seen / GroupSize))

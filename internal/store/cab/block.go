@@ -98,17 +98,17 @@ type frame struct {
 func nextFrame(p []byte, left int) (f frame, rest []byte, err error) {
 	raw := min(left, blockSize)
 	if len(p) < frameHead {
-		return f, nil, fmt.Errorf("%w: %d bytes where a block should start", ErrCorrupt, len(p))
+		return f, nil, fmt.Errorf("%w: only %d bytes remain where a block should start", ErrCorrupt, len(p))
 	}
 	size, uncomp := int(binary.LittleEndian.Uint16(p[4:])), int(binary.LittleEndian.Uint16(p[6:]))
 	switch {
 	case uncomp != raw:
-		return f, nil, fmt.Errorf("%w: block of %d raw bytes, want %d", ErrCorrupt, uncomp, raw)
+		return f, nil, fmt.Errorf("%w: block has %d uncompressed bytes, expected %d", ErrCorrupt, uncomp, raw)
 	case size > raw+storedExtra || size > len(p)-8 || size < 2+len(finalMarker):
-		return f, nil, fmt.Errorf("%w: block of %d packed bytes for %d raw ones, %d are left",
+		return f, nil, fmt.Errorf("%w: invalid block size: %d bytes compressed, %d uncompressed, %d remaining",
 			ErrCorrupt, size, raw, len(p)-8)
 	case p[8] != 'C' || p[9] != 'K':
-		return f, nil, fmt.Errorf("%w: block starts with %q, want \"CK\"", ErrCorrupt, p[8:10])
+		return f, nil, fmt.Errorf("%w: block starts with %q, expected \"CK\"", ErrCorrupt, p[8:10])
 	}
 	f = frame{binary.LittleEndian.Uint32(p), p[:8+size], p[frameHead : 8+size], size == raw+storedExtra}
 	if f.stored {
@@ -117,7 +117,7 @@ func nextFrame(p []byte, left int) (f frame, rest []byte, err error) {
 			return f, nil, fmt.Errorf("%w: stored block starts with % x", ErrCorrupt, f.data[:storedHead])
 		}
 	} else if mark := f.data[len(f.data)-5:]; [5]byte(mark) != finalMarker {
-		return f, nil, fmt.Errorf("%w: block ends with % x, want % x", ErrCorrupt, mark, finalMarker)
+		return f, nil, fmt.Errorf("%w: block ends with % x, expected % x", ErrCorrupt, mark, finalMarker)
 	}
 	if rest = p[8+size:]; raw == left && len(rest) > 0 {
 		return f, nil, fmt.Errorf("%w: %d bytes after the last block of a group", ErrCorrupt, len(rest))

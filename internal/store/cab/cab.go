@@ -45,16 +45,16 @@ const (
 
 // Errors callers may test with errors.Is.
 var (
-	ErrEmpty     = errors.New("empty file")                   // nothing to pack
-	ErrTooLarge  = errors.New("file too large to pack")       // over MaxRaw
-	ErrName      = errors.New("bad member name")              // see CheckName
-	ErrSize      = errors.New("raw size differs")             // other than Options.RawSize
-	ErrVerify    = errors.New("packed group decodes wrongly") // a defect of ours or of the machine
-	ErrClosed    = errors.New("writer is closed")             // Write or Close after Close or Abort
-	ErrFormat    = errors.New("not a packed file")            // no file of ours, or a newer version
-	ErrCorrupt   = errors.New("packed file is corrupt")       // ours once, now damaged
-	ErrNoCabinet = errors.New("too large for a cabinet")      // only gzip and raw bytes are on offer
-	ErrRange     = errors.New("range outside of the file")    // offset or length out of bounds
+	ErrEmpty     = errors.New("empty file")                                          // nothing to pack
+	ErrTooLarge  = errors.New("file too large to compress")                          // over MaxRaw
+	ErrName      = errors.New("invalid member name")                                 // see CheckName
+	ErrSize      = errors.New("uncompressed size does not match")                    // other than Options.RawSize
+	ErrVerify    = errors.New("compressed data does not decompress to the original") // a defect of ours or of the machine
+	ErrClosed    = errors.New("writer is closed")                                    // Write or Close after Close or Abort
+	ErrFormat    = errors.New("not a file compressed by symkeep")                    // no file of ours, or a newer version
+	ErrCorrupt   = errors.New("compressed file is corrupt")                          // ours once, now damaged
+	ErrNoCabinet = errors.New("too large for a CAB file")                            // only gzip and raw bytes are on offer
+	ErrRange     = errors.New("range is outside the file")                           // offset or length out of bounds
 )
 
 // Container names the file format around the deflate bytes.
@@ -85,13 +85,13 @@ type Info struct {
 func CheckName(name string) error {
 	switch {
 	case name == "":
-		return fmt.Errorf("%w: empty, want a base name", ErrName)
+		return fmt.Errorf("%w: empty, expected a file name", ErrName)
 	case len(name) > MaxName:
-		return fmt.Errorf("%w: %q has %d bytes, want at most %d", ErrName, name, len(name), MaxName)
+		return fmt.Errorf("%w: %q is %d bytes long, but the limit is %d", ErrName, name, len(name), MaxName)
 	case name == "." || name == "..":
-		return fmt.Errorf("%w: %q is a directory, want a base name", ErrName, name)
+		return fmt.Errorf("%w: %q is a directory, expected a file name", ErrName, name)
 	case strings.ContainsAny(name, "/\\\x00"):
-		return fmt.Errorf("%w: %q holds a separator or NUL, want a base name", ErrName, name)
+		return fmt.Errorf("%w: %q contains a path separator or NUL, expected a plain file name", ErrName, name)
 	case !utf8.ValidString(name):
 		return fmt.Errorf("%w: %q is not UTF-8", ErrName, name)
 	}

@@ -36,7 +36,7 @@ func (z *strictInflater) verify(out, framed, raw []byte) (err error) {
 			return fmt.Errorf("%w: %v", ErrVerify, err)
 		}
 		if !bytes.Equal(out[start:end], raw[start:end]) {
-			return fmt.Errorf("%w: block at %d has other bytes than went in", ErrVerify, start)
+			return fmt.Errorf("%w: block at offset %d differs from the input", ErrVerify, start)
 		}
 	}
 	return nil
@@ -50,7 +50,7 @@ func (z *strictInflater) cabinetBlock(raw []byte, start, end int, packed []byte,
 		return nil, err
 	}
 	if got := frameChecksum(f.whole); got != f.sum {
-		return nil, fmt.Errorf("%w: cabinet block has checksum %08x, want %08x", ErrCorrupt, got, f.sum)
+		return nil, fmt.Errorf("%w: CAB block has checksum %08x, expected %08x", ErrCorrupt, got, f.sum)
 	}
 	if f.stored {
 		copy(raw[start:end], f.data[storedHead:])
@@ -72,7 +72,7 @@ func (z *strictInflater) cabinetBlock(raw []byte, start, end int, packed []byte,
 func (z *strictInflater) gzipBlock(raw []byte, start, end int, packed []byte, last bool) (rest []byte, err error) {
 	if n := end - start; len(packed) >= storedHead+n && packed[0]&^1 == 0 {
 		if head := storedBlock(n, last); !bytes.Equal(packed[:storedHead], head[:]) {
-			return nil, fmt.Errorf("%w: stored block at %d starts with % x, want % x", ErrCorrupt, start, packed[:storedHead], head)
+			return nil, fmt.Errorf("%w: stored block at offset %d starts with % x, expected % x", ErrCorrupt, start, packed[:storedHead], head)
 		}
 		copy(raw[start:end], packed[storedHead:])
 		return packed[storedHead+n:], nil
@@ -86,7 +86,7 @@ func (z *strictInflater) gzipBlock(raw []byte, start, end int, packed []byte, la
 		return rest, nil
 	}
 	if !bytes.HasPrefix(rest, finalMarker[:]) {
-		return nil, fmt.Errorf("%w: last block ends with % x, want % x", ErrCorrupt, rest, finalMarker)
+		return nil, fmt.Errorf("%w: last block ends with % x, expected % x", ErrCorrupt, rest, finalMarker)
 	}
 	return rest[len(finalMarker):], nil
 }

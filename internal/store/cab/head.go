@@ -82,18 +82,18 @@ func nameAttributes(name string) uint16 {
 func (l *layout) parseHead(r io.ReaderAt, fixed []byte, size int64) ([]byte, error) {
 	le := binary.LittleEndian
 	if len(fixed) < cfHeader {
-		return nil, fmt.Errorf("%w: cabinet of %d bytes ends in its header", ErrCorrupt, size)
+		return nil, fmt.Errorf("%w: CAB header is truncated after %d bytes", ErrCorrupt, size)
 	}
 	reserve := int(le.Uint16(fixed[36:]))
 	if le.Uint16(fixed[30:])&flagReserve == 0 || reserve > maxReserve || reserve < recordSize(1) {
-		return nil, fmt.Errorf("%w: cabinet without a reserve of ours", ErrFormat)
+		return nil, fmt.Errorf("%w: CAB header does not contain symkeep's metadata", ErrFormat)
 	}
 	p := make([]byte, min(size, int64(cfHeader+reserve+cfFolder+cfFile+MaxName+1)))
 	if err := readFull(r, p, 0); err != nil {
-		return nil, fmt.Errorf("cabinet head: %w", err)
+		return nil, fmt.Errorf("CAB header: %w", err)
 	}
 	if len(p) < cfHeader+reserve+cfFolder+cfFile {
-		return nil, fmt.Errorf("%w: cabinet of %d bytes ends in its head", ErrCorrupt, size)
+		return nil, fmt.Errorf("%w: CAB header is truncated after %d bytes", ErrCorrupt, size)
 	}
 	if err := l.parseRecord(p[cfHeader:cfHeader+reserve], Cab); err != nil {
 		return nil, err
@@ -105,13 +105,13 @@ func (l *layout) parseHead(r io.ReaderAt, fixed []byte, size int64) ([]byte, err
 	}
 	data := headSize(len(l.groups), l.Name)
 	if l.PackedSize != size || size > MaxCabFile || data > int64(len(p)) {
-		return nil, fmt.Errorf("%w: cabinet of %d bytes, its head says %d", ErrCorrupt, size, l.PackedSize)
+		return nil, fmt.Errorf("%w: CAB file is %d bytes long, but its header says %d", ErrCorrupt, size, l.PackedSize)
 	}
 	if err := l.checkGroups(0, size-data); err != nil {
 		return nil, err
 	}
 	if p = p[:data]; !bytes.Equal(p, l.head()) {
-		return nil, fmt.Errorf("%w: cabinet head and its checksum disagree", ErrCorrupt)
+		return nil, fmt.Errorf("%w: CAB header checksum mismatch", ErrCorrupt)
 	}
 	return p, nil
 }
@@ -124,7 +124,7 @@ func readFull(r io.ReaderAt, p []byte, off int64) error {
 		return nil
 	}
 	if err == nil || err == io.EOF || err == io.ErrUnexpectedEOF {
-		return fmt.Errorf("%w: file ends at %d, want %d bytes more", ErrCorrupt, off+int64(n), len(p)-n)
+		return fmt.Errorf("%w: file ends at offset %d, expected %d more bytes", ErrCorrupt, off+int64(n), len(p)-n)
 	}
 	return err
 }

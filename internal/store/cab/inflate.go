@@ -26,10 +26,10 @@ var inflaters = sync.Pool{New: func() any {
 func (z *inflater) start(dst, p []byte) error {
 	z.src.Reset(p)
 	if err := z.fr.(flate.Resetter).Reset(&z.src, nil); err != nil {
-		return fmt.Errorf("reset of the inflater: %w", err)
+		return fmt.Errorf("reset the decompressor: %w", err)
 	}
 	if n, err := io.ReadFull(z.fr, dst); err != nil {
-		return fmt.Errorf("%w: deflate stream ends after %d raw bytes, want %d: %v", ErrCorrupt, n, len(dst), err)
+		return fmt.Errorf("%w: deflate stream ends after %d uncompressed bytes, expected %d: %v", ErrCorrupt, n, len(dst), err)
 	}
 	return nil
 }
@@ -43,9 +43,9 @@ func (z *inflater) stream(dst, p []byte) error {
 	var more [1]byte
 	switch n, err := io.ReadFull(z.fr, more[:]); {
 	case n > 0:
-		return fmt.Errorf("%w: deflate stream holds more than %d raw bytes", ErrCorrupt, len(dst))
+		return fmt.Errorf("%w: deflate stream contains more than %d uncompressed bytes", ErrCorrupt, len(dst))
 	case err != io.EOF:
-		return fmt.Errorf("%w: deflate stream of %d raw bytes: %v", ErrCorrupt, len(dst), err)
+		return fmt.Errorf("%w: deflate stream of %d uncompressed bytes: %v", ErrCorrupt, len(dst), err)
 	case z.src.Len() > 0:
 		return fmt.Errorf("%w: %d bytes after the end of the deflate stream", ErrCorrupt, z.src.Len())
 	}

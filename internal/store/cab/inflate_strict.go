@@ -122,7 +122,7 @@ func (d *decoder) build(what string, lens []uint8, entries []entry, fastBits int
 		}
 	}
 	if space != 1<<codeLimit {
-		return fmt.Errorf("%w: %s code fills %d of %d, want a complete one", ErrCorrupt, what, space, 1<<codeLimit)
+		return fmt.Errorf("%w: %s code uses %d of %d slots, expected a complete Huffman code", ErrCorrupt, what, space, 1<<codeLimit)
 	}
 	var rank [codeLimit + 2]int // of the next symbol of each length
 	for n := 1; n <= codeLimit; n++ {
@@ -223,7 +223,7 @@ func (z *strictInflater) block(group []byte, start, end int, p []byte) (int, err
 			return 0, err
 		}
 	default:
-		return 0, fmt.Errorf("%w: block starts with the bits %03b, want one that is not final with a fixed or dynamic code", ErrCorrupt, kind)
+		return 0, fmt.Errorf("%w: block starts with the bits %03b, expected a non-final block with fixed or dynamic Huffman codes", ErrCorrupt, kind)
 	}
 	history := min(start, blockSize)
 	if err := z.decode(&b, group[start-history:], history, history+end-start); err != nil {
@@ -247,11 +247,11 @@ func (z *strictInflater) decode(b *bitReader, p []byte, out, end int) error {
 func (b *bitReader) syncFlush() (int, error) {
 	n := 3 + (5-b.used()%8+8)%8
 	if b.take(uint(n)) != 0 {
-		return 0, fmt.Errorf("%w: more than one block, want an empty stored one after the first", ErrCorrupt)
+		return 0, fmt.Errorf("%w: expected an empty stored block after the first deflate block", ErrCorrupt)
 	}
 	at := b.used() / 8
 	if at+4 > b.size || binary.LittleEndian.Uint32(b.p[at:]) != 0xFFFF0000 {
-		return 0, fmt.Errorf("%w: no empty stored block at %d of %d bytes", ErrCorrupt, at, b.size)
+		return 0, fmt.Errorf("%w: expected an empty stored block at byte %d of %d", ErrCorrupt, at, b.size)
 	}
 	return at + 4, nil
 }
@@ -282,7 +282,7 @@ func (z *strictInflater) fixed() {
 func (z *strictInflater) dynamic(b *bitReader) error {
 	nlit, ndist, nhead := 257+b.take(5), 1+b.take(5), 4+b.take(4)
 	if nlit > numLiteral || ndist > numDistance {
-		return fmt.Errorf("%w: %d literal and %d distance codes, want at most %d and %d", ErrCorrupt, nlit, ndist, numLiteral, numDistance)
+		return fmt.Errorf("%w: %d literal and %d distance codes, expected at most %d and %d", ErrCorrupt, nlit, ndist, numLiteral, numDistance)
 	}
 	var head [numHead]uint8
 	for _, s := range headOrder[:nhead] {
@@ -298,7 +298,7 @@ func (z *strictInflater) dynamic(b *bitReader) error {
 		return err
 	}
 	if z.lens[endOfBlock] == 0 {
-		return fmt.Errorf("%w: block without a code for its end", ErrCorrupt)
+		return fmt.Errorf("%w: block has no end-of-block code", ErrCorrupt)
 	}
 	if err := z.lit.build("literal", z.lens[:nlit], literalEntries[:], literalBits); err != nil {
 		return err
@@ -306,7 +306,7 @@ func (z *strictInflater) dynamic(b *bitReader) error {
 	return z.dist.build("distance", z.lens[nlit:nlit+ndist], distanceEntries[:], distanceBits)
 }
 
-var errCut = fmt.Errorf("%w: deflate bytes end within a block", ErrCorrupt)
+var errCut = fmt.Errorf("%w: deflate stream ends in the middle of a block", ErrCorrupt)
 
 // lengths reads the lengths of both codes into z.lens. No run crosses from the
 // first nlit to the others.
@@ -320,7 +320,7 @@ func (z *strictInflater) lengths(b *bitReader, nlit, total int) error {
 		switch symbol {
 		case 16:
 			if n == 0 {
-				return fmt.Errorf("%w: code lengths start with a repetition", ErrCorrupt)
+				return fmt.Errorf("%w: code lengths start with a repeat code", ErrCorrupt)
 			}
 			value, run = z.lens[n-1], 3+b.take(2)
 		case 17:
@@ -329,7 +329,7 @@ func (z *strictInflater) lengths(b *bitReader, nlit, total int) error {
 			value, run = 0, 11+b.take(7)
 		}
 		if n+run > total || n < nlit && n+run > nlit {
-			return fmt.Errorf("%w: run of %d code lengths at %d of %d and %d", ErrCorrupt, run, n, nlit, total-nlit)
+			return fmt.Errorf("%w: run of %d code lengths at position %d does not fit %d literal and %d distance codes", ErrCorrupt, run, n, nlit, total-nlit)
 		}
 		for range run {
 			z.lens[n] = value

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-var errLong = fmt.Errorf("%w: block holds more raw bytes than it says", ErrCorrupt)
+var errLong = fmt.Errorf("%w: block is larger than its declared size", ErrCorrupt)
 
 // tokens decodes a block into window[out:end]. It handles only the tokens at which commonTokens stops.
 func (z *strictInflater) tokens(window *blockBuffer, b *bitReader, out, end int) error {
@@ -18,7 +18,7 @@ func (z *strictInflater) tokens(window *blockBuffer, b *bitReader, out, end int)
 		case e&kindEnd != 0 && out == end:
 			return nil
 		case e&(kindLiteral|kindMatch) == 0:
-			return fmt.Errorf("%w: block ends, or has a symbol that does not exist, %d raw bytes early", ErrCorrupt, end-out)
+			return fmt.Errorf("%w: unexpected end of block or invalid symbol with %d uncompressed bytes remaining", ErrCorrupt, end-out)
 		case out == end || e&kindMatch != 0 && value > end-out:
 			return errLong
 		case e&kindLiteral != 0:
@@ -27,7 +27,7 @@ func (z *strictInflater) tokens(window *blockBuffer, b *bitReader, out, end int)
 		default:
 			d, distance := b.symbol(&z.dist)
 			if d&kindMatch == 0 || distance > maxDistance || distance > out {
-				return fmt.Errorf("%w: match %d bytes back, want at most %d here", ErrCorrupt, distance, min(out, maxDistance))
+				return fmt.Errorf("%w: match distance is %d bytes, expected at most %d", ErrCorrupt, distance, min(out, maxDistance))
 			}
 			for from, to := out-distance, out+value; out < to; { // the bytes that repeat get more each time
 				out += copy(window[out:to], window[from:out])

@@ -109,15 +109,15 @@ func (i *Inspector) announced() error {
 	got, want := i.rd.Info(), i.want
 	switch {
 	case got.RawSHA256 != want.RawSHA256:
-		return fmt.Errorf("%w: it holds raw SHA-256 %x, announced was %x", ErrCorrupt, got.RawSHA256, want.RawSHA256)
+		return fmt.Errorf("%w: uncompressed data has SHA-256 %x, expected %x", ErrCorrupt, got.RawSHA256, want.RawSHA256)
 	case got.RawSize != want.RawSize:
-		return fmt.Errorf("%w: it holds %d raw bytes, announced were %d", ErrCorrupt, got.RawSize, want.RawSize)
+		return fmt.Errorf("%w: uncompressed size is %d bytes, expected %d", ErrCorrupt, got.RawSize, want.RawSize)
 	case got.PackedSHA256 != want.PackedSHA256:
-		return fmt.Errorf("%w: packed SHA-256 %x, announced was %x", ErrCorrupt, got.PackedSHA256, want.PackedSHA256)
+		return fmt.Errorf("%w: compressed data has SHA-256 %x, expected %x", ErrCorrupt, got.PackedSHA256, want.PackedSHA256)
 	case got.Name != want.Name:
-		return fmt.Errorf("%w: its member is named %q, announced was %q", ErrCorrupt, got.Name, want.Name)
+		return fmt.Errorf("%w: its member is named %q, expected %q", ErrCorrupt, got.Name, want.Name)
 	case got.Container == GZ && i.limits.fit(got):
-		return fmt.Errorf("%w: gz container of %d raw bytes, which a cabinet holds", ErrCorrupt, got.RawSize)
+		return fmt.Errorf("%w: a file of %d bytes must be stored as CAB, not gzip", ErrCorrupt, got.RawSize)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (i *Inspector) Close() (Info, error) {
 	case i.err != nil:
 		return Info{}, i.err
 	case i.rd == nil || i.next < len(i.rd.l.groups):
-		return Info{}, fmt.Errorf("%w: not all of it was there", ErrCorrupt)
+		return Info{}, fmt.Errorf("%w: the data is incomplete", ErrCorrupt)
 	}
 	if err := i.rd.checkBody(i.body); err != nil {
 		return Info{}, err

@@ -83,7 +83,7 @@ func (p *Proof) Finish(ctx context.Context) error {
 		sum = joinCRC(sum, p.sums[i], p.r.l.rawGroup(i))
 	}
 	if sum != p.r.l.RawCRC32 {
-		return fmt.Errorf("%w: raw bytes have CRC32 %08x, want %08x", ErrCorrupt, sum, p.r.l.RawCRC32)
+		return fmt.Errorf("%w: uncompressed data has CRC32 %08x, expected %08x", ErrCorrupt, sum, p.r.l.RawCRC32)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func Window() int { return 2 * processors() }
 // takes about 2 MiB.
 func (r *Reader) RangeWindow(off, n int64, window int) io.ReadCloser {
 	if off < 0 || n < 0 || off > r.l.RawSize-n {
-		err := fmt.Errorf("range of %d bytes at %d of %d: %w", n, off, r.l.RawSize, ErrRange)
+		err := fmt.Errorf("range of %d bytes at offset %d in a file of %d bytes: %w", n, off, r.l.RawSize, ErrRange)
 		return &rangeReader{err: err}
 	}
 	if n == 0 {

@@ -56,7 +56,7 @@ func Open(r io.ReaderAt, size int64) (*Reader, error) {
 	case [4]byte(gzHeader[:4]) == magic:
 		err = rd.l.parseTail(r, size)
 	default:
-		err = fmt.Errorf("%w: starts with % x, want a cabinet or a gzip member", ErrFormat, magic)
+		err = fmt.Errorf("%w: starts with % x, expected a CAB or gzip signature", ErrFormat, magic)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open: %w", err)
@@ -205,7 +205,7 @@ func (r *Reader) check(src io.ReaderAt, buf []byte, i int, from int64) error {
 		return fmt.Errorf("group %d: %w", i, err)
 	}
 	if got, want := crc32.Checksum(buf, castagnoli), r.l.groups[i].crc; got != want {
-		return fmt.Errorf("%w: group %d at %d has CRC32C %08x, want %08x; fetch another copy",
+		return fmt.Errorf("%w: group %d at offset %d has CRC32C %08x, expected %08x; fetch another copy",
 			ErrCorrupt, i, r.Body()+from, got, want)
 	}
 	return nil

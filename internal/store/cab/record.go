@@ -94,10 +94,10 @@ func (l *layout) seal(part []byte, rec int) {
 func (l *layout) parseRecord(p []byte, c Container) error {
 	le := binary.LittleEndian
 	if len(p) < recordSize(1) || [8]byte(p) != recMagic {
-		return fmt.Errorf("%w: no record of ours, it would start with %q", ErrFormat, recMagic)
+		return fmt.Errorf("%w: the metadata record does not start with %q", ErrFormat, recMagic)
 	}
 	if v := le.Uint16(p[8:]); v != version {
-		return fmt.Errorf("%w: version %d, this build reads %d", ErrFormat, v, version)
+		return fmt.Errorf("%w: format version %d, but this build supports %d", ErrFormat, v, version)
 	}
 	l.Container = c
 	count, raw := le.Uint32(p[recGroupCount:]), le.Uint64(p[recRawSize:])
@@ -108,15 +108,15 @@ func (l *layout) parseRecord(p []byte, c Container) error {
 	}
 	switch size := le.Uint32(p[recGroupSize:]); {
 	case size != GroupSize:
-		return fmt.Errorf("%w: groups of %d bytes, want %d", ErrCorrupt, size, GroupSize)
+		return fmt.Errorf("%w: group size is %d bytes, expected %d", ErrCorrupt, size, GroupSize)
 	case raw == 0 || raw > limit:
-		return fmt.Errorf("%w: raw size %d, want 1 to %d", ErrCorrupt, raw, limit)
+		return fmt.Errorf("%w: uncompressed size is %d, expected 1 to %d", ErrCorrupt, raw, limit)
 	case uint64(count) != uint64(groupCount(int64(raw))):
-		return fmt.Errorf("%w: %d groups for %d raw bytes", ErrCorrupt, count, raw)
+		return fmt.Errorf("%w: group count %d does not match the uncompressed size of %d bytes", ErrCorrupt, count, raw)
 	case len(p) < recordSize(int(count)):
-		return fmt.Errorf("%w: record of %d bytes for %d groups", ErrCorrupt, len(p), count)
+		return fmt.Errorf("%w: a metadata record of %d bytes does not match %d groups", ErrCorrupt, len(p), count)
 	case packed > 2*MaxRaw || gz > 2*MaxRaw:
-		return fmt.Errorf("%w: packed size %d, gzip size %d for %d raw bytes", ErrCorrupt, packed, gz, raw)
+		return fmt.Errorf("%w: inconsistent sizes: %d compressed, %d as gzip, %d uncompressed", ErrCorrupt, packed, gz, raw)
 	}
 	l.RawSize, l.PackedSize, l.GzipSize = int64(raw), int64(packed), int64(gz)
 	l.RawCRC32 = le.Uint32(p[recRawCRC:])
@@ -134,7 +134,7 @@ func (l *layout) parseRecord(p []byte, c Container) error {
 // the body without gap or overlap, none of them over the possible size.
 func (l *layout) checkGroups(first, last int64) error {
 	if l.groups[0].off != first {
-		return fmt.Errorf("%w: group 0 is at %d of the body, want %d", ErrCorrupt, l.groups[0].off, first)
+		return fmt.Errorf("%w: group 0 starts at body offset %d, expected %d", ErrCorrupt, l.groups[0].off, first)
 	}
 	for i := range l.groups {
 		end := last
@@ -142,7 +142,7 @@ func (l *layout) checkGroups(first, last int64) error {
 			end = l.groups[i+1].off
 		}
 		if off := l.groups[i].off; end < off+minPackedGroup || end-off > maxPackedGroup {
-			return fmt.Errorf("%w: group %d reaches from %d to %d of the body, want 1 to %d bytes",
+			return fmt.Errorf("%w: group %d spans body offsets %d to %d, expected a size of 1 to %d bytes",
 				ErrCorrupt, i, off, end, maxPackedGroup)
 		}
 	}

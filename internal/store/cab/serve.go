@@ -52,7 +52,7 @@ func (r *Reader) CabinetFrom(name string, off int64) (io.ReadCloser, int64, erro
 		return nil, 0, err
 	}
 	if off < 0 || off >= size {
-		return nil, 0, fmt.Errorf("byte %d of a cabinet of %d: %w", off, size, ErrRange)
+		return nil, 0, fmt.Errorf("offset %d in a CAB file of %d bytes: %w", off, size, ErrRange)
 	}
 	s := c.(*groupStream)
 	if body := off - int64(len(s.cur)); body >= 0 {
@@ -70,16 +70,16 @@ func (r *Reader) CabinetFrom(name string, off int64) (io.ReadCloser, int64, erro
 // both are those of the file. Errors wrap ErrNoCabinet or ErrName.
 func (r *Reader) Rehead(name string) (head []byte, info Info, err error) {
 	if r.l.Container != Cab {
-		return nil, Info{}, fmt.Errorf("cabinet of %q, %d bytes: %w", r.l.Name, r.l.RawSize, ErrNoCabinet)
+		return nil, Info{}, fmt.Errorf("CAB file for %q, %d bytes: %w", r.l.Name, r.l.RawSize, ErrNoCabinet)
 	}
 	if err := CheckName(name); err != nil {
-		return nil, Info{}, fmt.Errorf("cabinet of %q: %w", r.l.Name, err)
+		return nil, Info{}, fmt.Errorf("CAB file for %q: %w", r.l.Name, err)
 	}
 	l := r.l
 	l.Name = name
 	l.PackedSize += int64(len(name) - len(r.l.Name))
 	if l.PackedSize > MaxCabFile {
-		return nil, Info{}, fmt.Errorf("cabinet of %q named %q, %d bytes: %w", r.l.Name, name, l.PackedSize, ErrNoCabinet)
+		return nil, Info{}, fmt.Errorf("CAB file for %q named %q, %d bytes: %w", r.l.Name, name, l.PackedSize, ErrNoCabinet)
 	}
 	head = l.head()
 	return head, l.Info, nil

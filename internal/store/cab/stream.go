@@ -68,7 +68,7 @@ func (s *groupStream) fill() error {
 		}
 		s.left -= int64(len(s.cur))
 		if s.left < 0 || s.err == io.EOF && s.left != 0 {
-			s.cur, s.err = nil, fmt.Errorf("%w: groups make %d bytes less than the head says", ErrCorrupt, s.left)
+			s.cur, s.err = nil, fmt.Errorf("%w: the data is %d bytes shorter than the header says", ErrCorrupt, s.left)
 		}
 	}
 	return s.err

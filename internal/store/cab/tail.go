@@ -47,19 +47,19 @@ func (l *layout) tail() []byte {
 func (l *layout) parseTail(r io.ReaderAt, size int64) error {
 	le := binary.LittleEndian
 	if size < gzHead+gzTrailer+int64(recordSize(1))+footerSize {
-		return fmt.Errorf("%w: gzip file of %d bytes has no index of ours", ErrFormat, size)
+		return fmt.Errorf("%w: gzip file of %d bytes does not contain symkeep's index", ErrFormat, size)
 	}
 	var footer [footerSize]byte
 	if err := readFull(r, footer[:], size-footerSize); err != nil {
 		return fmt.Errorf("footer: %w", err)
 	}
 	if [8]byte(footer[8:]) != tailMagic {
-		return fmt.Errorf("%w: gzip file ends with %q, want %q", ErrFormat, footer[8:], tailMagic)
+		return fmt.Errorf("%w: gzip file ends with %q, expected %q", ErrFormat, footer[8:], tailMagic)
 	}
 	at := le.Uint64(footer[:])
 	longest := uint64(recordSize(MaxRaw/GroupSize) + MaxName + footerSize)
 	if at > uint64(size) || uint64(size)-at > longest || uint64(size)-at < uint64(recordSize(1)+footerSize) {
-		return fmt.Errorf("%w: index is at %d of %d bytes", ErrCorrupt, at, size)
+		return fmt.Errorf("%w: invalid index offset %d in a file of %d bytes", ErrCorrupt, at, size)
 	}
 	p := make([]byte, uint64(size)-at)
 	if err := readFull(r, p, int64(at)); err != nil {
@@ -70,21 +70,21 @@ func (l *layout) parseTail(r io.ReaderAt, size int64) error {
 	}
 	nameLen := int(le.Uint16(p[recNameLen:]))
 	if nameLen > MaxName || recordSize(len(l.groups))+nameLen+footerSize != len(p) {
-		return fmt.Errorf("%w: index of %d bytes for %d groups and a name of %d", ErrCorrupt, len(p), len(l.groups), nameLen)
+		return fmt.Errorf("%w: an index of %d bytes does not match %d groups and a name of %d bytes", ErrCorrupt, len(p), len(l.groups), nameLen)
 	}
 	l.Name = string(p[recordSize(len(l.groups)):][:nameLen])
 	if CheckName(l.Name) != nil {
 		return fmt.Errorf("%w: member name is not a base name of at most %d bytes", ErrCorrupt, MaxName)
 	}
 	if l.PackedSize != size || l.GzipSize != int64(at) {
-		return fmt.Errorf("%w: file of %d bytes with a gzip member of %d, its index says %d and %d",
+		return fmt.Errorf("%w: the file size is %d bytes and the gzip member size is %d, but the index says %d and %d",
 			ErrCorrupt, size, at, l.PackedSize, l.GzipSize)
 	}
 	if err := l.checkGroups(gzHead, l.GzipSize-gzTrailer); err != nil {
 		return err
 	}
 	if !bytes.Equal(p, l.tail()) {
-		return fmt.Errorf("%w: index and its checksum disagree", ErrCorrupt)
+		return fmt.Errorf("%w: index checksum mismatch", ErrCorrupt)
 	}
 	return l.checkMember(r)
 }

@@ -90,10 +90,10 @@ func (r *Reader) verifyRaw(ctx context.Context) error {
 // checkRaw compares what all groups came to with the record.
 func (r *Reader) checkRaw(raw hash.Hash, crc uint32, gzip int64) error {
 	if got := [32]byte(raw.Sum(nil)); got != r.l.RawSHA256 {
-		return fmt.Errorf("%w: raw bytes have SHA-256 %x, want %x", ErrCorrupt, got, r.l.RawSHA256)
+		return fmt.Errorf("%w: uncompressed data has SHA-256 %x, expected %x", ErrCorrupt, got, r.l.RawSHA256)
 	}
 	if crc != r.l.RawCRC32 || gzip != r.l.GzipSize {
-		return fmt.Errorf("%w: raw bytes have CRC32 %08x and %d bytes of gzip, want %08x and %d",
+		return fmt.Errorf("%w: the data has CRC32 %08x and a gzip size of %d bytes, expected %08x and %d",
 			ErrCorrupt, crc, gzip, r.l.RawCRC32, r.l.GzipSize)
 	}
 	return nil
@@ -114,7 +114,7 @@ func (r *Reader) checkBody(h hash.Hash) error {
 		h.Write(r.l.gzipTrailer())
 	}
 	if got := [32]byte(h.Sum(nil)); got != r.l.bodySHA {
-		return fmt.Errorf("%w: body has SHA-256 %x, want %x; fetch another copy", ErrCorrupt, got, r.l.bodySHA)
+		return fmt.Errorf("%w: body has SHA-256 %x, expected %x; fetch another copy", ErrCorrupt, got, r.l.bodySHA)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func checkFrames(p []byte, raw int) error {
 			return err
 		}
 		if got := frameChecksum(f.whole); got != f.sum {
-			return fmt.Errorf("%w: cabinet block has checksum %08x, want %08x", ErrCorrupt, got, f.sum)
+			return fmt.Errorf("%w: CAB block has checksum %08x, expected %08x", ErrCorrupt, got, f.sum)
 		}
 		p = rest
 	}

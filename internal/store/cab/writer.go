@@ -71,9 +71,9 @@ func newWriter(f File, o Options, lim limits) (*Writer, error) {
 	case o.RawSize == 0:
 		return nil, fmt.Errorf("pack %q: %w", o.Name, ErrEmpty)
 	case o.RawSize < 0:
-		return nil, fmt.Errorf("pack %q: %w: %d bytes", o.Name, ErrSize, o.RawSize)
+		return nil, fmt.Errorf("compress %q: %w: %d bytes", o.Name, ErrSize, o.RawSize)
 	case o.RawSize > MaxRaw:
-		return nil, fmt.Errorf("pack %q: %w: %d bytes, at most %d", o.Name, ErrTooLarge, o.RawSize, int64(MaxRaw))
+		return nil, fmt.Errorf("compress %q: %w: %d bytes, but the limit is %d", o.Name, ErrTooLarge, o.RawSize, int64(MaxRaw))
 	}
 	if err := CheckName(o.Name); err != nil {
 		return nil, fmt.Errorf("pack: %w", err)
@@ -102,7 +102,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 		return 0, w.err
 	}
 	if int64(len(p)) > w.layout.RawSize-w.seen {
-		w.err = fmt.Errorf("pack %q: %w: more than the announced %d bytes", w.layout.Name, ErrSize, w.layout.RawSize)
+		w.err = fmt.Errorf("compress %q: %w: more than the expected %d bytes", w.layout.Name, ErrSize, w.layout.RawSize)
 		return 0, w.err
 	}
 	taken := 0
@@ -164,10 +164,10 @@ func (w *Writer) collect() error {
 	w.free = append(w.free, j)
 	index := len(w.layout.groups)
 	if j.err != nil {
-		return fmt.Errorf("pack %q: group %d: %w", w.layout.Name, index, j.err)
+		return fmt.Errorf("compress %q: group %d: %w", w.layout.Name, index, j.err)
 	}
 	if _, err := w.f.WriteAt(j.packed, w.off); err != nil {
-		return fmt.Errorf("pack %q: group %d: %w", w.layout.Name, index, err)
+		return fmt.Errorf("compress %q: group %d: %w", w.layout.Name, index, err)
 	}
 	w.bodySHA.Write(j.packed)
 	w.layout.groups = append(w.layout.groups, group{w.off - w.bodyStart(), j.crc})
@@ -188,7 +188,7 @@ func (w *Writer) bodyStart() int64 {
 // went in. In all cases no goroutine is left.
 func (w *Writer) Close() (Info, error) {
 	if w.err == nil && w.seen != w.layout.RawSize {
-		w.err = fmt.Errorf("pack %q: %w: %d bytes written, %d announced", w.layout.Name, ErrSize, w.seen, w.layout.RawSize)
+		w.err = fmt.Errorf("compress %q: %w: %d bytes written, expected %d", w.layout.Name, ErrSize, w.seen, w.layout.RawSize)
 	}
 	for w.err == nil && len(w.queue) > 0 {
 		w.err = w.collect()
@@ -211,7 +211,7 @@ func (w *Writer) finish() error {
 	l.GzipSize = w.gzip
 	if l.Container == Cab && w.off > w.limits.cabFile {
 		if err := w.convert(); err != nil {
-			return fmt.Errorf("pack %q: cabinet over %d bytes to gz: %w", l.Name, w.limits.cabFile, err)
+			return fmt.Errorf("compress %q: convert a CAB file larger than %d bytes to gzip: %w", l.Name, w.limits.cabFile, err)
 		}
 	}
 	var at int64
@@ -238,7 +238,7 @@ func (w *Writer) finish() error {
 		return fmt.Errorf("pack %q: %w", l.Name, err)
 	}
 	if r, err := Open(w.f, l.PackedSize); err != nil || r.Info() != l.Info {
-		return fmt.Errorf("pack %q: %w: the file does not read back: %v", l.Name, ErrVerify, err)
+		return fmt.Errorf("compress %q: %w: the file cannot be read back: %v", l.Name, ErrVerify, err)
 	}
 	return nil
 }

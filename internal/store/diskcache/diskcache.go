@@ -64,7 +64,7 @@ func Open[K comparable, V any](cfg Config[K, V]) (*Cache[K, V], error) {
 	c := &Cache[K, V]{cfg: cfg, folders: map[string]Usage{}}
 	folders, err := os.ReadDir(cfg.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return c, fmt.Errorf("%w: the directory may be deleted", err)
+		return c, fmt.Errorf("%w: it is safe to delete the directory", err)
 	}
 	type found struct {
 		entry *Entry[K, V]
@@ -241,7 +241,7 @@ func (c *Cache[K, V]) stat(folder, name string) (*Entry[K, V], time.Time, error)
 	}
 	var ok bool
 	if e.Key, e.Value, ok = c.cfg.Parse(folder, info); !ok || !info.Mode().IsRegular() {
-		return nil, time.Time{}, fmt.Errorf("%s is no file of this cache", c.Path(e))
+		return nil, time.Time{}, fmt.Errorf("%s does not belong in this cache", c.Path(e))
 	}
 	e.Size = info.Size()
 	return e, info.ModTime(), nil

@@ -50,7 +50,7 @@ func (s *Service) backUp(ctx context.Context, store *repo.Store, deletions *dele
 		return err
 	}
 	if err := savedcatalog.EachBlob(ctx, store.Bucket, v.run.Key, nil); err != nil { // older backups expire because this one exists
-		return fmt.Errorf("read the uploaded catalog back: %w", err)
+		return fmt.Errorf("verify the uploaded catalog: %w", err)
 	}
 	if !store.IsCurrent() {
 		return repo.ErrNoBucket

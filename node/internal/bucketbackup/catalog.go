@@ -42,7 +42,7 @@ func (s *Service) checkedSnapshot(ctx context.Context, at time.Time) (*backup.Wr
 	}
 	if errors.Is(err, schema.ErrDamaged) && s.catalogCorruption() == nil {
 		s.failedCheck.Store(&err)
-		s.SetAlarm(catalog.AlarmDiverged, catalog.Text(err)+"; this node saves no backups: replace it, or restore from a backup if it is the only node")
+		s.SetAlarm(catalog.AlarmDiverged, catalog.Text(err)+"; this node cannot save backups: replace it, or restore from a backup if it is the only node")
 		// With enough members, comparing their rows stops this node. A rejection means that a comparison has just run.
 		_, _ = s.Cluster.Propose(ctx, raftfsm.CheckContents{})
 	}

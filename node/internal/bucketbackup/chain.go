@@ -76,7 +76,7 @@ func (s *Service) repairChainEnd(ctx context.Context, store *repo.Store, b catal
 	own := b.Chain.Newest
 	if !chain.Published || !chain.Newest.Is(own) {
 		if len(chain.Unreadable) > 0 {
-			s.Logger.Warn("bucket has unreadable objects, writing the newest link again", "key", strings.Join(chain.Unreadable, ", "))
+			s.Logger.Warn("bucket contains unreadable objects, rewriting the record of the newest backup", "key", strings.Join(chain.Unreadable, ", "))
 		}
 		if err := store.Publish(ctx, own); err != nil {
 			return err
@@ -87,7 +87,7 @@ func (s *Service) repairChainEnd(ctx context.Context, store *repo.Store, b catal
 	}
 	_, err := store.Stat(ctx, own.Key)
 	if isUnusable(err) {
-		s.Logger.Warn("catalog is missing or damaged in the bucket", "key", own.Key, "err", err)
+		s.Logger.Warn("catalog is missing or corrupt in the bucket", "key", own.Key, "err", err)
 		_, err = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, Miss: true})
 	}
 	return err
@@ -102,7 +102,7 @@ func isUnusable(err error) bool {
 func (s *Service) objectTo(ctx context.Context, store *repo.Store, b catalog.Bucket, chain repo.Chain) error {
 	var writeErr error
 	if chain.Objection.From == "" {
-		from := fmt.Sprintf("node %s with the peer address %s", s.Members.NameOf(s.Self), s.PeerAddr())
+		from := fmt.Sprintf("node %s at peer address %s", s.Members.NameOf(s.Self), s.PeerAddr())
 		writeErr = store.Object(ctx, repo.Objection{Against: chain.LastNumber, From: from, Backup: b.Chain.Newest.Key})
 	}
 	displaced := s.displace(ctx, b, chain.LastKey()) // also with read-only credentials
@@ -112,7 +112,7 @@ func (s *Service) objectTo(ctx context.Context, store *repo.Store, b catalog.Buc
 // displace records that the cluster does not descend from a backup. It always returns an error.
 func (s *Service) displace(ctx context.Context, b catalog.Bucket, key string) error {
 	if !b.Chained() { // the catalog cannot record it
-		return fmt.Errorf("the bucket has the newer backup %s: %w", key, errNewerLayout)
+		return fmt.Errorf("the bucket contains a newer backup, %s: %w", key, errNewerLayout)
 	}
 	if b.Chain.DisplacedBy == "" {
 		if _, err := s.Cluster.Propose(ctx, raftfsm.RecordChain{Number: b.Number, After: b.Chain.Newest.Number, DisplacedBy: key}); err != nil {

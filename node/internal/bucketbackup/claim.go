@@ -68,7 +68,7 @@ func (s *Service) rejection(err error) error {
 
 // checkFree returns an error if a bucket has the backup of another cluster.
 func (s *Service) checkFree(ctx context.Context, store *repo.Store) error {
-	const advice = "choose another bucket or prefix, or run `symkeep bucket take-over` in a cluster that was restored from this one"
+	const advice = "choose another bucket or prefix, or restore a cluster from this bucket and run `symkeep bucket take-over` there"
 	ctx, cancel := context.WithTimeout(ctx, testTime)
 	defer cancel()
 	switch owner, err := store.Owner(ctx); {
@@ -79,7 +79,7 @@ func (s *Service) checkFree(ctx context.Context, store *repo.Store) error {
 	}
 	for _, prefix := range []string{catalog.CatalogPrefix, repo.HeadKey} {
 		err := store.List(ctx, prefix, func(o bucket.Object) error {
-			return fmt.Errorf("the bucket has no owner, but the object %q: %s", o.Key, advice)
+			return fmt.Errorf("the bucket has no owner, but already contains the object %q: %s", o.Key, advice)
 		})
 		if err != nil {
 			return err
@@ -93,7 +93,7 @@ func (s *Service) testAt(ctx context.Context, m catalog.Member, t peerapi.Bucket
 	case m.ID == s.Self:
 		return s.TestBucket(ctx, t)
 	case !s.Cluster.Alive(m.ID):
-		return peerapi.BucketTestResult{}, errors.New("it is down, so start it or remove it")
+		return peerapi.BucketTestResult{}, errors.New("the node is down: start it, or remove it from the cluster")
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeOf(t)+firstRetry)
 	defer cancel()
@@ -127,7 +127,7 @@ func (s *Service) testEverywhere(ctx context.Context, t peerapi.BucketTest, kind
 	}
 	slices.Sort(failed)
 	if len(failed) > 0 {
-		return traits, fmt.Errorf("the test of the bucket failed, and nothing was changed: %s: %w", strings.Join(failed, "; "), catalog.ErrConflict)
+		return traits, fmt.Errorf("the bucket test failed, so nothing was changed: %s: %w", strings.Join(failed, "; "), catalog.ErrConflict)
 	}
 	return traits, nil
 }

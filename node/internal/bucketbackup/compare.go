@@ -68,7 +68,7 @@ func (s *Service) compare(ctx context.Context, store *repo.Store) error {
 		result.AskBackup = v.run.Faulty() || s.Catalog.Bucket().Upload.Lost > 0
 		result.Proven = v.run.All && !v.run.Faulty()
 	}
-	s.Logger.Info("bucket compared", "objects", v.run.Listed, "bad", v.run.Bad, "deleted", v.run.Deleted, "unknown", v.run.Unknown, "lost", v.run.Lost)
+	s.Logger.Info("bucket compared with the catalog", "objects", v.run.Listed, "bad", v.run.Bad, "deleted", v.run.Deleted, "unknown", v.run.Unknown, "lost", v.run.Lost)
 	result.Compare = v.result()
 	_, err = s.Cluster.Propose(ctx, result)
 	return err
@@ -170,7 +170,7 @@ func (v *bucketScan) checkPurgeList(ctx context.Context) error {
 }
 
 func (v *bucketScan) countUnusable(key string, err error) {
-	v.Logger.Warn("object cannot be used, and will be replaced", "key", key, "err", err)
+	v.Logger.Warn("object is unusable and will be replaced", "key", key, "err", err)
 	v.run.Key = key
 	if errors.Is(err, bucket.ErrArchived) {
 		v.run.Archived++

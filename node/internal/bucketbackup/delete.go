@@ -113,7 +113,7 @@ func (d *deleter) deleteNext(ctx context.Context, store *repo.Store) error {
 			return err
 		}
 	}
-	d.Logger.Info("retired blobs deleted in the bucket", "blobs", len(digests), "kept", len(first.blobs)-len(digests))
+	d.Logger.Info("unused blobs deleted from the bucket", "blobs", len(digests), "kept", len(first.blobs)-len(digests))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.batches = slices.DeleteFunc(d.batches, func(b batch) bool { return b.published.Equal(first.published) })
@@ -138,8 +138,7 @@ func (d *deleter) withoutKept(ctx context.Context, store *repo.Store, kept []cat
 			return nil
 		})
 		if err != nil {
-			return nil, fmt.Errorf("no blobs are deleted while a kept backup is unreadable: %w: "+
-				"recover that object, or give it up with `symkeep bucket discard %s`", err, k.Key)
+			return nil, fmt.Errorf("no blobs are deleted while a kept backup is unreadable: %w: recover that object, or delete the backup with `symkeep bucket discard %s`", err, k.Key)
 		}
 	}
 	return slices.DeleteFunc(digests, isSpared), nil

@@ -24,7 +24,7 @@ func (s *Service) DiscardBackup(ctx context.Context, r api.DiscardBackupRequest)
 	case b.ReadOnly:
 		return st, s.rejection(repo.ErrNotBackingUp)
 	case !b.Chain.Keeps(r.Key):
-		return st, fmt.Errorf("backup %.80q is not kept: wanted a name from a line \"kept\" of `symkeep bucket status`: %w", r.Key, catalog.ErrNotFound)
+		return st, fmt.Errorf("%.80q is not a kept backup: use a name that `symkeep bucket status` lists as \"kept\": %w", r.Key, catalog.ErrNotFound)
 	case b.Backup.Key == "":
 		return st, fmt.Errorf("this cluster has no complete backup of its own yet: run `symkeep bucket backup` first: %w", catalog.ErrConflict)
 	}

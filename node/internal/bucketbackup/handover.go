@@ -28,7 +28,7 @@ func (s *Service) watchAccess(ctx context.Context) {
 				break
 			}
 			if err := s.HandOver(ctx, id); err == nil {
-				s.Logger.Warn("leadership handed over, because this node cannot use the bucket", "peer", string(id), "err", own.Error)
+				s.Logger.Warn("leadership transferred because this node cannot use the bucket", "peer", string(id), "err", own.Error)
 				break
 			}
 		}
@@ -58,7 +58,7 @@ func (s *Service) handOverIfUnfit(ctx context.Context, cause error) {
 		err := s.HandOver(ctx, id)
 		if err == nil || ctx.Err() != nil { // ctx ends with the leadership
 			s.lastHandOver.Store(new(time.Now()))
-			s.Logger.Warn("leadership handed over, because this node cannot save backups", "peer", string(id), "err", cause)
+			s.Logger.Warn("leadership transferred because this node cannot save backups", "peer", string(id), "err", cause)
 			return
 		}
 	}

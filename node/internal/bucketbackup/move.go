@@ -66,7 +66,7 @@ func (s *Service) checkOnlyCopiesOfPrefix(ctx context.Context, store *repo.Store
 			continue
 		}
 		if _, err := repo.StatBlob(ctx, store.Bucket, row); err != nil {
-			return fmt.Errorf("the new bucket lacks objects that no running node has, so copy all objects there first: %w", err)
+			return fmt.Errorf("the new bucket is missing objects that no running node can upload again, so copy all objects to it first: %w", err)
 		}
 	}
 	return nil

@@ -157,7 +157,7 @@ func (v *bucketScan) verify(ctx context.Context, row catalog.Blob) error {
 	}
 	switch err = v.store.Verify(ctx, row); {
 	case repo.IsBad(err):
-		v.Logger.Warn("object is missing or damaged in the bucket", "blob", row.Digest, "err", err)
+		v.Logger.Warn("object is missing or corrupt in the bucket", "blob", row.Digest, "err", err)
 		v.mark(row, catalog.ObjectAbsent)
 		if row.InBucket = false; !v.comparing {
 			v.add(&v.run.Bad, 1) // a backup names only the packages that it lacks in the end

@@ -118,7 +118,7 @@ func (s *Service) Lead(ctx context.Context) error {
 		st := s.Status()
 		var old, stopped string
 		if st.BackupOld {
-			old = fmt.Sprintf("the bucket has no complete backup of the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
+			old = fmt.Sprintf("no complete backup has been saved to the bucket in the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
 		}
 		if st.NotBackingUp != nil && st.NotBackingUp.UnsavedPushes {
 			stopped = st.NotBackingUp.String()
@@ -158,7 +158,7 @@ func (s *Service) repeat(ctx context.Context, work repo.Work, due func(catalog.B
 			pause = firstRetry
 			continue
 		}
-		s.Logger.Warn("task for the bucket failed, will retry", "task", string(work), "err", err)
+		s.Logger.Warn("bucket task failed, will retry", "task", string(work), "err", err)
 		next, pause = time.Now().Add(pause), min(2*pause, lastRetry)
 	}
 }

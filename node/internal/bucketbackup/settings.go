@@ -20,8 +20,8 @@ import (
 
 const maxKeepLocal = 100 * 365 * 24 * time.Hour
 
-var errUnversioned = fmt.Errorf("the bucket has no versioning, so one wrong delete would destroy the only copy of a cold file: "+
-	"turn versioning on, or add --allow-unversioned: %w", catalog.ErrConflict)
+var errUnversioned = fmt.Errorf("versioning is not enabled on the bucket, so an accidental deletion would destroy the only "+
+	"copy of a cold file: enable versioning, or add --allow-unversioned: %w", catalog.ErrConflict)
 
 // ShowBucket also works without a leader. Then the answer may be outdated.
 func (s *Service) ShowBucket(ctx context.Context) (api.BucketStatus, error) {
@@ -58,7 +58,7 @@ func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api
 	set := &c.Settings
 	if c.Replace {
 		if err := s.checkUnneeded(ctx, old); err != nil {
-			return st, fmt.Errorf("the new bucket is no complete copy with the newest backup %s, and %w", old.Upload.Key, err)
+			return st, fmt.Errorf("cannot switch buckets: the new one does not contain the newest backup %s, and %w", old.Upload.Key, err)
 		}
 	}
 	// Files may be brought back to the nodes also if this cluster cannot write to the bucket.
@@ -126,7 +126,7 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	}
 	keep := *cmp.Or(r.KeepLocalMillis, &old.KeepLocalMillis)
 	if keep != 0 && (keep < 1000 || keep > maxKeepLocal.Milliseconds()) {
-		return c, fmt.Errorf("keep_local_ms %d: wanted 0, or a second to 100 years: %w", keep, catalog.ErrInvalid)
+		return c, fmt.Errorf("keep_local_ms %d: expected 0, or a duration between 1 second and 100 years: %w", keep, catalog.ErrInvalid)
 	}
 	if r.AllowUnversioned && keep == 0 && r.URL == "" && r.KeepLocalMillis == nil {
 		return c, fmt.Errorf("--allow-unversioned has no effect without cold files: add --keep-local: %w", catalog.ErrInvalid)
@@ -223,9 +223,9 @@ func (s *Service) propose(ctx context.Context, c raftfsm.Command) (api.BucketSta
 // checkUnneeded returns an error if the bucket has the only copy of a blob. The catalog checks that too, but counts dead holders.
 func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 	if b.OnlyCopies > 0 {
-		return fmt.Errorf("the bucket has the only copy of %d blobs: run `symkeep bucket set --keep-local all`, "+
-			"and wait until `symkeep bucket status` shows that the nodes have all blobs, which unfinished pushes can delay; "+
-			"if the bucket is gone for good, see `symkeep bucket remove --lose-files`: %w", b.OnlyCopies, catalog.ErrConflict)
+		return fmt.Errorf("the current bucket holds the only copy of %d blobs: run `symkeep bucket set --keep-local all`, and wait "+
+			"until `symkeep bucket status` shows that the nodes have all blobs (unfinished pushes can delay this); if "+
+			"the bucket is permanently gone, see `symkeep bucket remove --lose-files`: %w", b.OnlyCopies, catalog.ErrConflict)
 	}
 	if b.Blobs == 0 || !slices.ContainsFunc(s.Members.All(), func(m catalog.Member) bool { return !s.Cluster.Alive(m.ID) }) {
 		return nil
@@ -233,7 +233,8 @@ func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 	for first := range 256 {
 		err := s.eachBlob(ctx, byte(first), func(row catalog.Blob) error {
 			if s.onlyInBucket(row) {
-				return fmt.Errorf("the bucket has the only copy of blob %s outside of nodes that are down: start or remove them first: %w", row.Digest, catalog.ErrConflict)
+				return fmt.Errorf("the current bucket holds the only copy of blob %s that is still reachable, because "+
+					"the nodes that store it are down: start or remove them first: %w", row.Digest, catalog.ErrConflict)
 			}
 			return nil
 		})

@@ -51,14 +51,14 @@ func (s *Service) noteConflict(err error) {
 	case errors.Is(err, repo.ErrOtherOwner):
 		s.conflict.Store(api.NeedsTakeOver("the bucket belongs to another cluster"))
 	case errors.Is(err, errNewerLayout):
-		state := api.NeedsTakeOver("the bucket has a newer backup from a higher feature level")
+		state := api.NeedsTakeOver("the bucket contains a newer backup that was saved at a higher feature level")
 		state.Before = fmt.Sprintf("raise the feature level to %d and stop any other cluster that uses the bucket", raftfsm.FeatureChain)
 		s.conflict.Store(state)
 	}
 }
 
 func (s *Service) adviseOnCorruption(b catalog.Bucket) *api.NotBackingUp {
-	reason := "the catalog of node " + s.Members.NameOf(s.Self) + " is corrupt"
+	reason := "the catalog on node " + s.Members.NameOf(s.Self) + " is corrupt"
 	if len(s.Members.Others()) > 0 { // their catalogs have every push, and a backup may not
 		return &api.NotBackingUp{Reason: reason, Before: "make sure that the other nodes are running", Command: "symkeep cluster transfer-leader"}
 	}
@@ -94,7 +94,7 @@ func (s *Service) adviseOnOtherBackups(b catalog.Bucket, state *api.NotBackingUp
 	other := c.others[0]
 	state.Reason += fmt.Sprintf("; %s contains %s that this cluster never had", other.Key, render.Count(other.Count, "package"))
 	if s.restoreLosesNothing(c) {
-		state.Before = "that backup contains all of this cluster's packages, so unless the cluster that saved it is still running, stop this one"
+		state.Before = "that backup includes all of this cluster's packages; if the cluster that saved it is gone, stop this cluster"
 		state.Command = s.restoreCommand(b)
 		return
 	}
@@ -120,7 +120,7 @@ func (s *Service) watchOtherBackups(ctx context.Context) {
 		}
 		began := time.Now()
 		if err := s.updateComparison(ctx, b); err != nil && ctx.Err() == nil {
-			s.Logger.Warn("cluster not compared with the backups in the bucket", "err", err)
+			s.Logger.Warn("could not compare the cluster with the backups in the bucket", "err", err)
 		}
 		pause = adviceEvery + 10*time.Since(began)
 	}

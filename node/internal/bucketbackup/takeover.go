@@ -57,7 +57,7 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, s.rejection(err)
 	}
 	if !chain.Newest.Is(next.chainEnd) {
-		return st, fmt.Errorf("the bucket got the backup %s during the take-over: repeat the command: %w", chain.LastKey(), catalog.ErrConflict)
+		return st, fmt.Errorf("a new backup, %s, was saved during the take-over: run the command again: %w", chain.LastKey(), catalog.ErrConflict)
 	}
 	if slices.Contains(chain.Unreadable, repo.ObjectionKey) { // the new link ends only an objection that can be read
 		if err := store.Object(ctx, repo.Objection{}); err != nil {
@@ -72,7 +72,7 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, err
 	}
 	if err := store.Publish(ctx, next.chain.Newest); err != nil {
-		s.Logger.Warn("link of the take-over not written, the leader will retry", "err", err)
+		s.Logger.Warn("could not record the take-over in the bucket, the leader will retry", "err", err)
 	}
 	return st, nil
 }
@@ -80,10 +80,11 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 func (s *Service) errOtherPackages(c *backupComparison) error {
 	advice := "add --despite-newer, which keeps that backup in the bucket; restoring it instead would lose packages"
 	if s.restoreLosesNothing(c) {
-		advice = "it also contains all of this cluster's packages, so restore it with `symkeep backup restore` (--despite-newer would continue without them)"
+		advice = "it also contains all of this cluster's packages, so restore it with `symkeep backup " +
+			"restore` (--despite-newer would continue without the extra packages)"
 	}
 	other := c.others[0]
-	return fmt.Errorf("the newer backup %s has %s that this cluster never had (%s), so nothing was changed: %s: %w",
+	return fmt.Errorf("the newer backup %s contains %s that this cluster never had (%s), so nothing was changed: %s: %w",
 		other.Key, render.Count(other.Count, "package"), render.PackageNames(other.Packages), advice, catalog.ErrConflict)
 }
 
@@ -102,7 +103,7 @@ func (s *Service) planTakeOver(ctx context.Context, store *repo.Store, b catalog
 	plan.backupComparison = backupComparison{chainEnd: found.Newest, ownerSince: b.Since, index: s.Catalog.AppliedIndex()}
 	if err := cluster.RequireLevel(s.Catalog, raftfsm.FeatureChain); err != nil {
 		if found.LastNumber > 0 {
-			return plan, fmt.Errorf("the bucket has the newer backup %s, and its chain %w", found.LastKey(), err)
+			return plan, fmt.Errorf("the bucket contains a newer backup, %s, and taking it over %w", found.LastKey(), err)
 		}
 		return plan, nil
 	}

@@ -91,7 +91,7 @@ func (s *Service) noteReach(err error) {
 
 func explainTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return errors.New("the bucket does not answer: check its server, its endpoint and the firewall")
+		return errors.New("the bucket is not responding: check the storage server, the endpoint and the firewall")
 	}
 	return err
 }
@@ -107,11 +107,11 @@ func (s *Service) alarmText() string {
 		return shared[0]
 	}
 	if text == "" && s.hasLost.Load() {
-		return "some files are neither on a node nor in the bucket, so a restore lacks them too: see `symkeep package list --lost`"
+		return "some files are neither on a node nor in the bucket, so a restore cannot recover them: see `symkeep package list --lost`"
 	}
 	if store, err := s.Link.Current(); text == "" && err == nil {
 		if end := store.CredentialsExpire(); !end.IsZero() && end.Sub(s.Now()) < expiryWarning {
-			return fmt.Sprintf("the SAS token expires at %s: put a new one into the file of --bucket-credentials-file", render.Stamp(end))
+			return fmt.Sprintf("the SAS token expires at %s: write a new one to the file given by --bucket-credentials-file", render.Stamp(end))
 		}
 	}
 	return text
@@ -129,13 +129,13 @@ func (s *Service) clusterProblems(b catalog.Bucket) (problems []string) {
 		problems = append(problems, repo.DeletionsPaused(repo.ObjectionKey).Error())
 	}
 	if b.Compare.Archived > 0 || b.Upload.Archived > 0 && b.Upload.Index > b.Compare.Index {
-		problems = append(problems, "the bucket has archived objects: restore them, remove the lifecycle rule that moved them, and run `symkeep bucket compare`")
+		problems = append(problems, "the bucket contains archived objects: restore them, remove the lifecycle rule that archived them, and run `symkeep bucket compare`")
 	}
 	if b.Writable() && b.Expires != "" {
 		problems = append(problems, repo.Expiring(b.Expires).Error()+", and run `symkeep bucket compare`")
 	}
 	if b.Writable() && b.KeepLocalMillis > 0 && !b.Versioned && !b.AllowUnversioned {
-		problems = append(problems, "the bucket has no versioning any more, so no more files become cold: turn it on, and run `symkeep bucket compare`")
+		problems = append(problems, "versioning is no longer enabled on the bucket, so old files now stay on the nodes: enable it, then run `symkeep bucket compare`")
 	}
 	return problems
 }

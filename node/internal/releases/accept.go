@@ -124,14 +124,15 @@ func acceptancesOf(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
 	}
 	for _, g := range q.Gaps {
 		if !g.Acceptable() || q.Version == "" {
-			return nil, fmt.Errorf("cannot accept a gap of the kind %.40q, wanted a version, files, and a gap that is not about a push, a lost file or another build", g.Kind)
+			return nil, fmt.Errorf("cannot accept this %.40q gap: a version and file names are required, and failed or "+
+				"unfinished pushes, lost files and mismatched builds can never be accepted", g.Kind)
 		}
 		for _, file := range g.Files {
 			list = append(list, acceptanceFor(g, file, q.Version))
 		}
 	}
 	if len(list) == 0 {
-		return nil, errors.New("nothing to accept, wanted patterns or gaps")
+		return nil, errors.New("nothing to accept: specify patterns or gaps")
 	}
 	return distinct(list), checkPatterns("accept", q.Patterns)
 }
@@ -148,7 +149,8 @@ func checkRoom(all []catalog.Acceptance) error {
 	all = distinct(all)
 	patterns := len(slices.DeleteFunc(all, func(a catalog.Acceptance) bool { return a.Kind != "" }))
 	if len(all) > catalog.MaxAcceptances || patterns > api.MaxIgnored {
-		return fmt.Errorf("the product would have %d acceptances with %d patterns, wanted at most %d and %d: withdraw some, and accept folders instead: %w",
+		return fmt.Errorf("the product would have %d accepted gaps, including %d patterns, but the limits are %d "+
+			"and %d: withdraw some, and accept whole directories instead: %w",
 			len(all), patterns, catalog.MaxAcceptances, api.MaxIgnored, catalog.ErrConflict)
 	}
 	return nil
@@ -172,7 +174,7 @@ func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest
 		}
 	}
 	notFound := func(what, name string) (api.Acceptances, error) {
-		return api.Acceptances{}, fmt.Errorf("no acceptance has the %s %.80q; `symkeep release accepted %s` lists them: %w", what, name, render.CommandLine(q.Product), catalog.ErrNotFound)
+		return api.Acceptances{}, fmt.Errorf("no accepted gap matches the %s %.80q; list them with `symkeep release accepted %s`: %w", what, name, render.CommandLine(q.Product), catalog.ErrNotFound)
 	}
 	if len(list) == 0 && (q.Version != "" || len(q.Patterns) == 0) {
 		return notFound("version", q.Version)

@@ -33,7 +33,7 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 		return err
 	})
 	if behind != "" && errors.Is(err, catalog.ErrNotFound) {
-		err = fmt.Errorf("this node does not know the version, but may be out of date: %s: %w", behind, catalog.ErrUnavailable)
+		err = fmt.Errorf("the version was not found, but this node may be out of date: %s: %w", behind, catalog.ErrUnavailable)
 	}
 	if err != nil {
 		return api.Release{}, err
@@ -74,16 +74,16 @@ func (s *Service) addPackages(r *api.Release, pushes []*push) error {
 func checkRequest(q api.ReleaseRequest) error {
 	switch {
 	case q.Product == "" || q.Version == "":
-		return errors.New("the product or the version is empty, wanted both")
+		return errors.New("both a product and a version are required")
 	case catalog.VersionKey(q.Product, q.Previous) == catalog.VersionKey(q.Product, q.Version):
-		return fmt.Errorf("the previous version is %.80q too, wanted another version or %s", q.Version, api.NoPrevious)
+		return fmt.Errorf("cannot compare version %.80q with itself: specify a different previous version, or %s", q.Version, api.NoPrevious)
 	}
 	parts := 0
 	for _, f := range q.Shipped {
 		parts += 1 + strings.Count(f.Arch, "+")
 	}
 	if parts > api.MaxShippedFiles {
-		return fmt.Errorf("%d shipped programs, wanted at most %d", parts, api.MaxShippedFiles)
+		return fmt.Errorf("the request lists %d shipped binaries, but the limit is %d", parts, api.MaxShippedFiles)
 	}
 	return checkPatterns("ignore", q.Ignore)
 }
@@ -129,7 +129,7 @@ func (s *Service) selectVersions(products map[string]*product, q api.ReleaseRequ
 		return nil, err
 	}
 	if !previous.isGood() {
-		return nil, fmt.Errorf("the version %s has no good package, so it cannot be the previous one: %w", q.Previous, catalog.ErrInvalid)
+		return nil, fmt.Errorf("cannot compare with version %s because it has no good package: %w", q.Previous, catalog.ErrInvalid)
 	}
 	return newSelection(v, []*version{previous}), nil
 }
@@ -144,14 +144,14 @@ type release struct {
 	lasting                []catalog.LastingGap
 }
 
-var errTooLarge = fmt.Errorf("more than %d packages or %d programs and debug files", maxPackages, maxParts)
+var errTooLarge = fmt.Errorf("more than %d packages or %d binaries and debug files", maxPackages, maxParts)
 
 // loadAll loads versions with their lasting gaps. l is nil if the request names the previous version.
 func (s *Service) loadAll(ctx context.Context, selected selection, l *ledger) (all []*release, err error) {
 	for _, v := range selected {
 		r, err := s.load(ctx, v)
 		if errors.Is(err, errTooLarge) {
-			err = fmt.Errorf("version %s has %w", v.spelling(), err)
+			err = fmt.Errorf("version %s contains %w", v.spelling(), err)
 		}
 		if err == nil && l != nil {
 			r.lasting, err = l.gapsOf(v.name)
@@ -249,7 +249,7 @@ func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRe
 func (s *Service) fillReport(ctx context.Context, selected selection, q api.ReleaseRequest, l *ledger, out *report) error {
 	switch err := s.findGaps(ctx, selected, q, l, out); {
 	case errors.Is(err, errTooLarge):
-		out.gap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Push each build with a version of its own."}, "")
+		out.gap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Give each build its own version when you push it."}, "")
 	case err != nil:
 		return err
 	}
@@ -289,7 +289,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 	c.checkShipped(q)
 	c.compare(all[1:])
 	if len(c.builds) == 0 && len(out.Gaps) == 0 {
-		c.gap(gap{kind: api.GapNotPushed, text: "No good package of this version has a program.", next: "Push the build."}, "")
+		c.gap(gap{kind: api.GapNotPushed, text: "This version has no good package that contains a binary.", next: "Push the build."}, "")
 	}
 	return c.err
 }
@@ -301,21 +301,21 @@ func (c *checker) checkSpellings(selected selection) {
 		names[e.spelling] = true
 	}
 	if len(names) > 1 {
-		c.note(gap{kind: api.GapSpelling, text: "The packages of " + strings.Join(slices.Sorted(maps.Keys(names)), " and ") + " count as one version."}, "")
+		c.note(gap{kind: api.GapSpelling, text: "Packages pushed as " + strings.Join(slices.Sorted(maps.Keys(names)), " and ") + " count as one version."}, "")
 	}
 	if len(selected) > 1 && v.scheme != unordered && v.stage != suffixed && v.channel == "" && v.compare(selected[1].rank) == 0 {
 		c.note(gap{kind: api.GapSpelling, text: v.spelling() + " and " + selected[1].spelling() +
-			" count as two versions. If they are one, give all jobs the same spelling."}, "")
+			" count as two versions. If they are the same version, spell it the same way in all jobs."}, "")
 	}
 }
 
 func (c *checker) checkPackages() {
 	for _, f := range c.failures {
 		g := gap{kind: api.GapFailed, pkg: f.ID, text: "The push failed.", next: fmt.Sprintf(
-			"Correct the errors and push again: `symkeep package show %s` lists them. If you do not need these files, delete the package.", f.ID)}
+			"Run `symkeep package show %s` to see the errors, fix them, and push again. If you do not need these files, delete the package.", f.ID)}
 		switch {
 		case f.State == catalog.StateExpired:
-			g.text, g.next = "A push was interrupted.", fmt.Sprintf("Run its job again, or use `--ignore %s`.", f.ID)
+			g.text, g.next = "A push was interrupted.", fmt.Sprintf("Rerun the job, or use `--ignore %s`.", f.ID)
 		case f.State == catalog.StateStuck:
 			g.text, g.next = "No node could validate the push.", fmt.Sprintf("Run `symkeep package retry %s`.", f.ID)
 		case f.firstErr != "":
@@ -330,7 +330,7 @@ func (c *checker) checkPackages() {
 		}
 		first, lost, err := c.fsm.Lost(p.ID)
 		if c.err = cmp.Or(c.err, err); lost > 0 {
-			c.gapOfAll(gap{kind: api.GapLost, pkg: p.ID, text: "The package has files of which no node has a copy, such as " + first + ".", next: "Push the build again."}, p.programs())
+			c.gapOfAll(gap{kind: api.GapLost, pkg: p.ID, text: "Some files in the package are no longer stored on any node, such as " + first + ".", next: "Push the build again."}, p.programs())
 		}
 	}
 	for _, p := range c.running {
@@ -338,7 +338,7 @@ func (c *checker) checkPackages() {
 			continue // another push has brought the same files
 		}
 		c.gapOfAll(gap{kind: api.GapUnfinished, pkg: p.ID, text: "A push has no verdict yet.",
-			next: fmt.Sprintf("Wait for it. If its job has ended, run the job again, or use `--ignore %s`.", p.ID)}, p.programs())
+			next: fmt.Sprintf("Wait for it to finish. If its job has already ended, rerun the job or use `--ignore %s`.", p.ID)}, p.programs())
 	}
 }
 
@@ -374,7 +374,7 @@ func (c *checker) checkPrograms() {
 		switch {
 		case debug != nil:
 		case g.replaced:
-			c.note(gap{kind: api.GapNoLines, platform: g.platform, pkg: g.main.from.ID, text: "An earlier build has no lines. A later push has replaced it."}, g.main.name)
+			c.note(gap{kind: api.GapNoLines, platform: g.platform, pkg: g.main.from.ID, text: "An earlier build had no line information, but a later push replaced it."}, g.main.name)
 		default:
 			c.lacksLines(g)
 		}
@@ -403,12 +403,12 @@ func (c *checker) checkHidden(g *program) {
 	}
 	if other := c.servedPart(p.key, p.digest); other != nil && (p.link == "" || other.link != p.link) {
 		c.gap(gap{kind: api.GapSameID, platform: g.platform, folder: path.Dir(p.path), pkg: other.from.ID,
-			text: "Debuggers get another program with the same id, from " + other.from.Product + " " + other.from.Version + ".",
-			next: fmt.Sprintf("Link again with a new timestamp or build id, and push. If you do not need the other build, delete package %s.", other.from.ID)}, p.name)
+			text: "Debuggers are served a different binary with the same ID, from " + other.from.Product + " " + other.from.Version + ".",
+			next: fmt.Sprintf("Relink with a new timestamp or build ID and push again. If you do not need the other build, delete package %s.", other.from.ID)}, p.name)
 	}
 }
 
-const adviceOnVendors = " If a file is from another vendor, accept the gap."
+const adviceOnVendors = " For third-party files, accept the gap."
 
 func (c *checker) lacksLines(g *program) {
 	x, old := g.gap(api.GapNoLines), c.before[g]
@@ -418,26 +418,26 @@ func (c *checker) lacksLines(g *program) {
 	}
 	switch file := cmp.Or(debugFiles[g.main.kind], "debug file"); {
 	case g.isRuntime() || c.Product == catalog.SystemProduct:
-		x.text = "Runtimes, launchers and files of the system need no lines."
+		x.text = "Runtimes, launchers and system libraries do not need line information."
 		c.note(x, g.main.name)
 		return
 	case g.main.id == "":
-		x.kind, x.text, x.next = api.GapNoID, "Debuggers cannot request symbols, because there is no build id.", "Link with a build id, and push again."
+		x.kind, x.text, x.next = api.GapNoID, "Debuggers cannot request symbols because the binary has no build ID.", "Link with a build ID and push again."
 		x.old = x.old && (old == nil || old.main.id == "")
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.displaced && p.lines }):
-		x.text, x.next = "Readers without a limit get no lines, because the id belongs to another product.", "Push again with a token for both products."
+		x.text, x.next = "The ID belongs to another product, so users with access to all products are served that product's file, which has no line information.", "Push again with a token for both products."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.lines && p.dwz != nil }):
-		x.text, x.next = "The dwz file is missing, so stacks have no source lines.", "Push the dwz file."
+		x.text, x.next = "The dwz file is missing, so stack traces will have no line numbers.", "Push the dwz file."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return !p.image && !p.lines }):
-		x.text, x.next = "The debug information has no source lines.", "Compile with -g (MSVC: /Zi), and push again."
+		x.text, x.next = "The debug info contains no line information.", "Compile with -g (MSVC: /Zi) and push again."
 	default:
-		x.text, x.next = "No "+file+" was pushed, so stacks have no source lines.", "Push the "+file+" of this build."
+		x.text, x.next = "No "+file+" was pushed, so stack traces will have no line numbers.", "Push the "+file+" for this build."
 	}
 	if with := g.main.from.with; with != "" && c.namesakesOf(g) > 1 {
-		x.text += " This is the build" + with + "."
+		x.text += " This affects the build" + with + "."
 	}
 	if x.inside = c.distinctFolder(g); x.inside != "" {
-		x.text += " The folder is " + x.inside + "."
+		x.text += " This affects the copy in " + x.inside + "."
 	}
 	x.next += adviceOnVendors
 	c.gapUnlessUpstream(x, g.main.name, g.main.debugKeys())

@@ -48,21 +48,21 @@ func (c *checker) compareLines(g *program) {
 	}
 	x := g.gap(api.GapFewerLines)
 	x.pkg, x.after, x.old = is.from.ID, old.main.from.Version, old != c.before[g]
-	x.text = fmt.Sprintf("Source lines cover %s of the code, but %s in %s.", is.coverage.Percent(), was.coverage.Percent(), x.after)
-	x.next = "Compile all sources and static libraries with -g (MSVC: /Zi), and push again."
+	x.text = fmt.Sprintf("Line information covers %s of the code, down from %s in %s.", is.coverage.Percent(), was.coverage.Percent(), x.after)
+	x.next = "Compile all sources and static libraries with -g (MSVC: /Zi) and push again."
 	c.gap(x, g.main.name)
 }
 
 func (c *checker) compareProgram(old, g *program) {
 	version := old.main.from.Version
 	if was, is := old.main.from, g.main.from; !was.sameVariant(is) {
-		c.note(gap{kind: api.GapOtherBuild, platform: g.platform, text: "Pushed" + is.with + ", but in " + version + was.with + "."}, g.main.name)
+		c.note(gap{kind: api.GapOtherBuild, platform: g.platform, text: "Pushed" + is.with + ", whereas " + version + " was pushed" + was.with + "."}, g.main.name)
 	}
 	if !slices.ContainsFunc(old.parts, func(p *part) bool { return p.sources }) {
 		return
 	}
 	if debug := c.linesOf(g); debug != nil && !debug.sources {
-		c.note(gap{kind: api.GapNoSources, platform: g.platform, text: "Pushed without source files, but " + version + " has them."}, g.main.name)
+		c.note(gap{kind: api.GapNoSources, platform: g.platform, text: "Pushed without source files, but " + version + " included them."}, g.main.name)
 	}
 }
 
@@ -84,13 +84,13 @@ func (c *checker) reportMissing(missing []*program) {
 			needed[g], x.kind, x.pkg = true, api.GapDeleted, g.main.from.ID
 			x.text, x.next = "The package was deleted.", fmt.Sprintf("Run `symkeep package undelete %s`, or push the build again.", x.pkg)
 		case c.row(old.platform).Programs == 0:
-			x.text = "No good package has this platform, but " + version + " has it."
-			x.next = "Push its build. If you have dropped the platform, accept the gap."
+			x.text = "This platform has no good package, although " + version + " included it."
+			x.next = "Push the build for this platform. If you have dropped the platform, accept the gap."
 		default:
 			if c.namesakesOf(old) > 0 {
 				version += old.main.from.with
 			}
-			x.text, x.next = "In "+version+", but not in this version.", "Push the files. If you have removed or renamed one, accept the gap."
+			x.text, x.next = "Present in "+version+", but missing from this version.", "Push the files. If you have removed or renamed one, accept the gap."
 		}
 		c.gap(x, old.main.name)
 	}

@@ -24,11 +24,11 @@ func (c *checker) checkImage(g *program) {
 		return
 	}
 	x, name := g.gap(api.GapNoImage), g.main.name
-	x.text, x.next, x.old = "Only the debug file was pushed, and the program is missing.", "Push the program, because debuggers need it to unwind stacks.", old != nil
+	x.text, x.next, x.old = "Only the debug file was pushed; the binary is missing.", "Push the binary too. Debuggers need it to unwind stacks.", old != nil
 	switch {
 	case hadImage:
 		name, x.after, x.old = old.main.name, old.main.from.Version, false
-		x.text = "Only the debug file was pushed, but " + x.after + " has the program too."
+		x.text = "Only the debug file was pushed, but " + x.after + " also included the binary."
 	case !g.needsImage():
 		c.note(x, name)
 		return

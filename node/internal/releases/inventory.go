@@ -77,7 +77,7 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 		return nil
 	}
 	if len(kept) < len(all) {
-		s.log.Warn("too many programs to remember them for later versions", "product", p.Product, "version", name, "skipped", len(all)-len(kept))
+		s.log.Warn("too many binaries to record for later release checks", "product", p.Product, "version", name, "skipped", len(all)-len(kept))
 	}
 	_, err = s.cluster.Propose(ctx, raftfsm.RecordInventory{Product: p.Product, Version: name, Programs: kept})
 	return err

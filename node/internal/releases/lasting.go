@@ -168,7 +168,7 @@ func (s *Service) update(ctx context.Context, l *ledger, selected selection) err
 	if !slices.Equal(gaps, recorded) {
 		l.unrecorded[v.name], l.order = gaps, append(l.order, v.name)
 		if cut > 0 {
-			s.log.Warn("too many missing programs to remember them for later versions", "product", l.product, "version", v.name, "skipped", cut)
+			s.log.Warn("too many missing binaries to record for later release checks", "product", l.product, "version", v.name, "skipped", cut)
 		}
 	}
 	return nil
@@ -272,7 +272,7 @@ func (s *Service) Lead(ctx context.Context) error {
 		if err == nil {
 			recorded = seen
 		} else if ctx.Err() == nil {
-			s.log.Warn("lasting gaps not recorded", "err", err)
+			s.log.Warn("could not record release gaps", "err", err)
 		}
 	}
 	return nil
@@ -317,7 +317,7 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 		ctx, cancel := context.WithTimeout(ctx, afterDeletion)
 		defer cancel()
 		if err := d.s.record(ctx, p.Product, catalog.VersionKey(p.Product, p.Version)); err != nil {
-			d.s.log.Warn("lasting gaps not recorded", "err", err)
+			d.s.log.Warn("could not record release gaps", "err", err)
 		}
 	}
 	return res, err

@@ -128,13 +128,13 @@ func findProduct(products map[string]*product, name string) (*product, error) {
 	if p := products[name]; p != nil {
 		return p, nil
 	}
-	advice := "`symkeep package list` shows the products"
+	advice := "run `symkeep package list` to see the products"
 	for other := range products {
 		if strings.EqualFold(other, name) {
-			advice = fmt.Sprintf("a similar product is %q", other)
+			advice = fmt.Sprintf("the closest match is %q", other)
 		}
 	}
-	return nil, fmt.Errorf("no package has the product %.80q; %s: %w", name, advice, catalog.ErrNotFound)
+	return nil, fmt.Errorf("there are no packages for product %.80q; %s: %w", name, advice, catalog.ErrNotFound)
 }
 
 func (p *product) findVersion(name string) (*version, error) {
@@ -149,7 +149,7 @@ func (p *product) findVersion(name string) (*version, error) {
 	}
 	advice := "its latest version is " + p.latest().spelling()
 	if len(similar) > 0 {
-		advice = "it has " + strings.Join(similar, ", ")
+		advice = "similar versions are " + strings.Join(similar, ", ")
 	}
-	return nil, fmt.Errorf("the product %s has no version %.80q; %s: %w", p.name, name, advice, catalog.ErrNotFound)
+	return nil, fmt.Errorf("product %s has no version %.80q; %s: %w", p.name, name, advice, catalog.ErrNotFound)
 }

@@ -20,11 +20,11 @@ type pattern struct {
 
 func checkPatterns(verb string, patterns []string) error {
 	if len(patterns) > api.MaxIgnored {
-		return fmt.Errorf("%d patterns to %s, wanted at most %d", len(patterns), verb, api.MaxIgnored)
+		return fmt.Errorf("got %d patterns to %s, but the limit is %d", len(patterns), verb, api.MaxIgnored)
 	}
 	for _, text := range patterns {
 		if strings.Trim(foldPattern(text), "*/-") == "" || len(text) > catalog.MaxText {
-			return fmt.Errorf("cannot %s %.80q, wanted a platform, a file name such as zlib*.dll, a folder such as vendor/, or a package id", verb, text)
+			return fmt.Errorf("cannot %s %.80q: expected a platform, a file name such as zlib*.dll, a directory such as vendor/, or a package ID", verb, text)
 		}
 	}
 	return nil

@@ -95,7 +95,7 @@ func (r *report) gap(g gap, file string) {
 	}
 	if partial := r.acceptedOnlyInBaseline(g, file); partial != nil {
 		g.old = false
-		g.text += " The acceptance for " + partial.Version + " doesn't cover this release."
+		g.text += " This gap was accepted for " + partial.Version + ", but that doesn't cover this release."
 	}
 	r.Gaps = r.appendFile(r.Gaps, g, file)
 	if row := r.row(g.platform); !slices.Contains(row.Gaps, g.kind) {

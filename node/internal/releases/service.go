@@ -69,7 +69,7 @@ func (s *Service) Run(ctx context.Context) error {
 			warmed = time.Now()
 		}
 		if err != nil && ctx.Err() == nil {
-			s.log.Warn("versions not indexed", "err", err)
+			s.log.Warn("could not index versions", "err", err)
 			pause = warmPause
 		}
 		if !sleep.For(ctx, pause) {

@@ -45,7 +45,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		}
 	}
 	if c.Shipped == 0 && len(c.Gaps) == 0 && len(readable) == len(q.Shipped) { // an accepted installer has programs
-		c.gap(gap{kind: api.GapUnchecked, text: "The paths have no program with code.", next: "Name the files that you will ship."}, "")
+		c.gap(gap{kind: api.GapUnchecked, text: "The given paths contain no binaries with executable code.", next: "Specify the files that you will ship."}, "")
 	}
 }
 
@@ -73,7 +73,7 @@ func (c *checker) checkPushed(g, pushed *program) {
 		c.note(x, g.main.path)
 		return
 	}
-	x.next = "Push it, because debuggers need it to read a minidump."
+	x.next = "Push it too. Debuggers need it to read minidumps."
 	c.gap(x, g.main.path)
 }
 
@@ -114,11 +114,11 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 			c.note(x, g.main.path)
 			return
 		}
-		x.next = "Ship the build of this version, or push this file with it."
+		x.next = "Ship the file that was built for this version, or push this file as part of the version."
 	case at >= 0:
-		x.text, x.next = "The shipped file is another build than the pushed one.", "Push the symbols of this build, or ship the pushed build."
+		x.text, x.next = "The shipped file does not match the build that was pushed.", "Push the symbols for this build, or ship the build that was pushed."
 	default:
-		x.kind, x.text, x.next = api.GapNotPushed, "No good package has the symbols of the shipped file.", "Push them."+adviceOnVendors
+		x.kind, x.text, x.next = api.GapNotPushed, "No good package contains symbols for the shipped file.", "Push its symbols."+adviceOnVendors
 		x.old = true
 		c.gapUnlessUpstream(x, g.main.path, g.main.debugKeys())
 		return

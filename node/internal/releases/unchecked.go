@@ -12,11 +12,11 @@ import (
 // uncheckedGap returns the gap of a shipped file that the command could not read. For a container, the message says why.
 func uncheckedGap(f catalog.Finding) gap {
 	if f.Code == "GEN-CONTAINER" && f.Message != "" {
-		return gap{kind: api.GapUnchecked, text: fmt.Sprintf("A shipped file is not checked: %.500s.", f.Message),
-			next: "Name the folder with its files instead, such as the folder from which you made it. To skip it, accept the gap."}
+		return gap{kind: api.GapUnchecked, text: fmt.Sprintf("A shipped file could not be checked: %.500s.", f.Message),
+			next: "Check a directory with its contents instead, such as the one it was built from. To skip the file, accept the gap."}
 	}
 	return gap{kind: api.GapUnchecked, text: "A shipped file cannot be read (" + f.Code + ").",
-		next: "If it is an installer, an archive or a link, name a folder with its files instead. To skip it, accept the gap."}
+		next: "If it is an installer, an archive or a link, check a directory with its contents instead. To skip the file, accept the gap."}
 }
 
 // unreadablePrograms returns the shipped files that the command could not read, as programs without a platform.

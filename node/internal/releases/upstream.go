@@ -66,11 +66,11 @@ func (s *Service) askUpstreams(ctx context.Context, r *report, fetch bool) {
 	certain := len(r.Gaps) > 0 || slices.ContainsFunc(r.doubts, func(d *doubt) bool { return d.upstream == "" && !d.pending })
 	for _, d := range r.doubts {
 		if d.upstream != "" {
-			r.note(gap{kind: d.kind, platform: d.platform, text: "Debuggers get the missing file from the upstream " + d.upstream + "."}, d.file)
+			r.note(gap{kind: d.kind, platform: d.platform, text: "The missing file is served from the upstream " + d.upstream + "."}, d.file)
 			continue
 		}
 		if r.gap(d.gap, d.file); d.pending && !certain {
-			r.Behind = "an upstream may still send the missing files, so check again"
+			r.Behind = "an upstream may still provide the missing files, so run the check again"
 		}
 	}
 }

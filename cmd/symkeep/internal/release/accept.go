@@ -31,29 +31,31 @@ func newSession(env ops.Env, c *cobra.Command) *session {
 func acceptCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "accept PRODUCT {PATTERN... | --all VERSION [PATH...]}",
-		Short: "accept gaps, so that they no longer fail the check",
-		Long: "Turns gaps into notes for everybody. PATTERN is a platform, a file name, a folder or PLATFORM/NAME,\n" +
-			"and * stands for any text. A pattern applies to all versions of the product.\n\n" +
-			"--all accepts exactly the gaps that `release check` finds for VERSION and the PATHs. It covers\n" +
-			"those files in VERSION and its descendants, but not on other release branches. What a hotfix or\n" +
-			"beta leaves out is still expected in the next full release.\n\n" +
-			"Nobody can accept a failed push, a lost file or another build. If such a gap remains after --all,\n" +
-			"the exit status is that of the check.",
+		Short: "accept known gaps so that they no longer fail the check",
+		Long: "Accept gaps that you don't intend to fix, such as third-party libraries without debug symbols.\n" +
+			"From then on, `release check` reports them as notes, for all users.\n\n" +
+			"PATTERN is a platform, a file name, a directory or PLATFORM/NAME, with * as a wildcard. Patterns\n" +
+			"apply to all versions of the product.\n\n" +
+			"With --all, accept exactly the gaps that `release check` finds for VERSION and the PATHs. This\n" +
+			"covers those files in VERSION and in the versions that follow it, but not on other release\n" +
+			"branches. Files that a hotfix or beta leaves out are still expected in the next full release.\n\n" +
+			"Failed pushes, lost files and mismatched builds cannot be accepted. If such a gap remains after\n" +
+			"--all, the command exits with the same status as `release check`.",
 		Example: "  symkeep release accept shop vendor/ \"zlib*.dll\" --reason \"no symbols from the vendor\"\n  symkeep release accept shop --all 2.3.0 dist/",
-		Args:    ops.Args(1, -1, "a PRODUCT, and PATTERNs or --all"),
+		Args:    ops.Args(1, -1, "a PRODUCT followed by PATTERNs or --all"),
 	}
 	s := newSession(env, c)
 	var q api.AcceptRequest
 	var exclude []string
-	c.Flags().StringVar(&q.Version, "all", "", "accept the present gaps of this `VERSION`")
-	c.Flags().StringVar(&q.Reason, "reason", "", "`TEXT` that the check shows with the gaps")
-	c.Flags().StringArrayVar(&exclude, "exclude", nil, "`GLOB` of files and folders to skip in the PATHs; may be repeated")
+	c.Flags().StringVar(&q.Version, "all", "", "accept all current gaps in this `VERSION`")
+	c.Flags().StringVar(&q.Reason, "reason", "", "explain why the gaps are accepted; the check shows this `TEXT` next to them")
+	c.Flags().StringArrayVar(&exclude, "exclude", nil, "skip files and directories in the PATHs that match this `GLOB`; may be repeated")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		switch q.Product = args[0]; {
 		case q.Version != "":
 			return s.acceptAll(cmd.Context(), q, args[1:], exclude)
 		case len(args) == 1 || len(exclude) > 0 || cmd.Flags().Changed("all"):
-			return ops.Usage("wanted either PATTERNs, or --all with a VERSION and any PATHs and --exclude")
+			return ops.Usage("specify either PATTERNs or --all VERSION; PATHs and --exclude can only be used with --all")
 		}
 		q.Patterns = args[1:]
 		stored, err := ops.Send(cmd.Context(), &s.servers, (*api.Client).AcceptGaps, q)
@@ -72,7 +74,7 @@ func (s *session) acceptAll(ctx context.Context, q api.AcceptRequest, paths, exc
 		return err
 	}
 	if r.Behind != "" {
-		return fmt.Errorf("nothing was accepted, because the gaps may be outdated: %s: %w", r.Behind, catalog.ErrUnavailable)
+		return fmt.Errorf("nothing was accepted because the list of gaps may be out of date: %s: %w", r.Behind, catalog.ErrUnavailable)
 	}
 	stored := api.Acceptances{Acceptances: []catalog.Acceptance{}}
 	if r.Gaps = q.AddGaps(r.Gaps); len(q.Gaps) > 0 {
@@ -116,7 +118,7 @@ func (s *session) printChange(done string, changed api.Acceptances, err error) e
 func acceptedCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "accepted PRODUCT",
-		Short:   "list the accepted gaps of a product",
+		Short:   "list a product's accepted gaps",
 		Example: "  symkeep release accepted shop",
 		Args:    ops.Args(1, 1, "a PRODUCT"),
 	}
@@ -142,18 +144,19 @@ func acceptedCommand(env ops.Env) *cobra.Command {
 
 func withdrawCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "withdraw PRODUCT {PATTERN... | --all VERSION}",
-		Short:   "withdraw acceptances, so that their gaps count again",
-		Long:    "Removes acceptances. Write each PATTERN as `release accepted` lists it.",
+		Use:   "withdraw PRODUCT {PATTERN... | --all VERSION}",
+		Short: "stop accepting gaps so that they fail the check again",
+		Long: "Undo `release accept`, so that the gaps fail the check again. Specify each PATTERN exactly as\n" +
+			"`release accepted` lists it.",
 		Example: "  symkeep release withdraw shop vendor/\n  symkeep release withdraw shop --all 2.3.0",
-		Args:    ops.Args(1, -1, "a PRODUCT, and PATTERNs or --all"),
+		Args:    ops.Args(1, -1, "a PRODUCT followed by PATTERNs or --all"),
 	}
 	s := newSession(env, c)
 	var q api.WithdrawRequest
-	c.Flags().StringVar(&q.Version, "all", "", "withdraw the gaps that were accepted in this `VERSION`")
+	c.Flags().StringVar(&q.Version, "all", "", "stop accepting the gaps that were accepted for this `VERSION`")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if q.Product, q.Patterns = args[0], args[1:]; len(q.Patterns) == 0 && q.Version == "" {
-			return ops.Usage("nothing to withdraw, wanted PATTERNs or --all VERSION")
+			return ops.Usage("nothing to withdraw: specify PATTERNs or --all VERSION")
 		}
 		removed, err := ops.Send(cmd.Context(), &s.servers, (*api.Client).WithdrawAcceptances, q)
 		return s.printChange("withdrawn for "+q.Product, removed, err)

@@ -25,15 +25,17 @@ func Command(env ops.Env) *cobra.Command {
 	var json bool
 	c := &cobra.Command{
 		Use:   "check PRODUCT VERSION [PATH...]",
-		Short: "check that a version has symbols for all its platforms",
-		Long: "Shows a row for each platform of a version, and its gaps: failed pushes, programs without source\n" +
-			"lines, and platforms and programs that only earlier versions have.\n\n" +
-			"PATH is a file, folder or archive that you will ship. Each program in it must be the pushed build.\n" +
-			"The command uploads only names and ids. If the symbols of a shipped file belong to another build,\n" +
-			"it records that dependency, and retention keeps them as long as it keeps this version. Recording\n" +
-			"requires permission to push PRODUCT; without it, the command prints a warning.\n\n" +
-			"The exit status is 0 if the version is complete, 3 if it has gaps, and 1 if it does not exist. It\n" +
-			"is 4 if a push has no verdict yet, or if no node is up to date.",
+		Short: "check that a version has debug symbols for all its platforms",
+		Long: "Check that you will be able to debug a version before you ship it. The output lists each platform,\n" +
+			"followed by any gaps: failed pushes, binaries without line information, and platforms or binaries\n" +
+			"that earlier versions included but this one doesn't.\n\n" +
+			"To check what you ship as well, pass the files, directories or archives as PATHs. Every binary in\n" +
+			"them must match a pushed build. Only file names and IDs are sent to the server.\n\n" +
+			"If a shipped file's symbols belong to another build, the command records that dependency, and\n" +
+			"retention keeps those symbols as long as it keeps this version. Recording requires permission to\n" +
+			"push PRODUCT; without it, the command prints a warning.\n\n" +
+			"The exit status is 0 if the version is complete, 1 if it does not exist, 3 if it has gaps, and 4\n" +
+			"if a push has no verdict yet or no node is up to date.",
 		Example: "  symkeep release check shop 2.3.0\n  symkeep release check shop 2.3.0 dist/\n" +
 			"  symkeep release check shop 2.3.0 --ignore \"Windows x86\" --ignore \"zlib*.dll\"",
 		Args: ops.Args(2, -1, "a PRODUCT, a VERSION and any number of PATHs"),
@@ -55,10 +57,11 @@ func Command(env ops.Env) *cobra.Command {
 	f := c.Flags()
 	servers.Add(f)
 	ops.JSONFlag(f, &json)
-	f.StringVar(&q.Previous, "previous", "", "compare with this `VERSION` instead of the last lower release; none for no comparison")
-	f.StringSliceVar(&q.Ignore, "ignore", nil, "in this run, skip the gaps of this platform, file `NAME`, folder, PLATFORM/NAME or package; * stands for any text; may be repeated")
-	f.StringArrayVar(&exclude, "exclude", nil, "`GLOB` of files and folders to skip, such as '*.7z'; may be repeated")
-	return ops.Group("release", "check that a version is complete", c, listCommand(env), acceptCommand(env), acceptedCommand(env), withdrawCommand(env))
+	f.StringVar(&q.Previous, "previous", "", "compare with this `VERSION` instead of the previous release; use none to skip the comparison")
+	f.StringSliceVar(&q.Ignore, "ignore", nil, "for this run only, ignore gaps that match a platform, file `NAME`, directory, "+
+		"PLATFORM/NAME or package ID; * is a wildcard; may be repeated")
+	f.StringArrayVar(&exclude, "exclude", nil, "skip files and directories that match this `GLOB`, such as '*.7z'; may be repeated")
+	return ops.Group("release", "check releases for missing debug symbols", c, listCommand(env), acceptCommand(env), acceptedCommand(env), withdrawCommand(env))
 }
 
 // ask prefers the answer of a node that is up to date, and skips nodes of former versions.
@@ -77,7 +80,7 @@ func ask(ctx context.Context, servers *ops.Servers, q api.ReleaseRequest) (r api
 	case r.Version != "":
 		return r, nil
 	case err == nil:
-		return r, errors.New("the server cannot check releases, because it runs a former version: upgrade it")
+		return r, errors.New("the server is too old to check releases: upgrade it")
 	}
 	return r, explain(err)
 }
@@ -91,7 +94,7 @@ func explain(err error) error {
 	var refusal *api.Error
 	switch {
 	case lacksRoute(err):
-		return errors.New("the server cannot store acceptances, because it runs a former version: upgrade it, or use `release check --ignore`")
+		return errors.New("the server is too old to store accepted gaps: upgrade it, or use `release check --ignore`")
 	case errors.Is(err, catalog.ErrInvalid):
 		return ops.Usage("%w", err)
 	case errors.As(err, &refusal) && refusal.Code == api.CodeNotFound:

@@ -17,22 +17,22 @@ import (
 func listCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list [PRODUCT]",
-		Short: "list versions with their status and pin",
-		Long: "Lists the versions of a product, the highest first. Without PRODUCT, it lists the latest version of\n" +
-			"each product.\n\n" +
+		Short: "list versions and show whether they are complete and pinned",
+		Long: "List a product's versions, highest first, to see which are complete and which are pinned. Without\n" +
+			"PRODUCT, list the latest version of each product.\n\n" +
 			"STATUS is the result of `release check` without shipped files, and doesn't affect the exit status.\n" +
-			"PIN says whether the version's good packages are protected from deletion.",
+			"PIN shows whether the version's good packages are protected from deletion.",
 		Example: "  symkeep release list shop\n  symkeep release list shop --search 2.3",
 		Args:    ops.Args(0, 1, "at most one PRODUCT"),
 	}
 	s := newSession(env, c)
 	var q api.ReleasesQuery
 	limit := 50
-	c.Flags().StringVar(&q.Search, "search", "", "list only the versions, or without PRODUCT the products, that contain this `TEXT`")
+	c.Flags().StringVar(&q.Search, "search", "", "list only versions that contain this `TEXT`; without PRODUCT, search product names instead")
 	c.Flags().IntVar(&limit, "limit", limit, "maximum number of versions; 0 for all")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 0 {
-			return ops.Usage("--limit %d: wanted a number of versions, or 0 for all", limit)
+			return ops.Usage("--limit %d: expected a number of versions, or 0 for all", limit)
 		}
 		if len(args) > 0 {
 			q.Product = args[0]

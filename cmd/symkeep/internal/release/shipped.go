@@ -35,7 +35,7 @@ func readShipped(ctx context.Context, paths, exclude []string, notes io.Writer) 
 			return nil, err
 		}
 		if all = append(all, files...); len(all) > api.MaxShippedFiles {
-			return nil, ops.Usage("%d programs and debug files, wanted at most %d: check the paths in several runs", len(all), api.MaxShippedFiles)
+			return nil, ops.Usage("found %d binaries and debug files, but the limit is %d: split the paths across several runs", len(all), api.MaxShippedFiles)
 		}
 	}
 	if len(paths) > 0 && len(all) == 0 {
@@ -51,7 +51,7 @@ func linkedFolders(paths []string, skipped map[string]bool) (links []catalog.Fil
 	}
 	walk.Readable(paths, func(name string, err error) {
 		if errors.Is(err, walk.ErrLinkedFolder) && skipped[filepath.Base(name)] {
-			links = append(links, unopened(filepath.ToSlash(name), "it is a link to a folder"))
+			links = append(links, unopened(filepath.ToSlash(name), "it is a link to a directory"))
 		}
 	})
 	return links
@@ -62,7 +62,7 @@ func unopened(name, why string) catalog.File {
 }
 
 func nothingToCheck(name string) error {
-	return ops.Usage("%s: nothing to check, wanted the programs that you will ship, or a folder or archive with them", name)
+	return ops.Usage("%s: nothing to check: specify the binaries that you will ship, or a directory or archive that contains them", name)
 }
 
 // withUnpacked adds the folder in which Electron keeps the native modules of an asar archive.
@@ -84,7 +84,7 @@ func lackingUnpacked(archives []string, scanned []agent.File) (files []catalog.F
 	}
 	for _, name := range archives {
 		if !found[name] {
-			files = append(files, unopened(name, "some of its files are in the folder "+path.Base(name)+".unpacked, which is missing or empty"))
+			files = append(files, unopened(name, "some of its files are in the directory "+path.Base(name)+".unpacked, which is missing or empty"))
 		}
 	}
 	return files
@@ -114,7 +114,7 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 		case f.Archive != nil && !errors.Is(f.Archive, validate.ErrNoSymbols):
 			files = append(files, unopened(f.Path, strings.TrimSuffix(f.Archive.Error(), ": "+container.ErrUnsupported.Error())))
 		case f.Archive != nil && hasExt(f.Path, ".msi"):
-			files = append(files, unopened(f.Path, "it installs no program itself, so it may wrap another installer"))
+			files = append(files, unopened(f.Path, "it contains no binaries, so it may be a wrapper around another installer"))
 		case isPyInstallerLauncher(f):
 			launchers++
 			report.Report(agent.Event{Event: agent.EventSkipped, Path: f.Path, Message: "the PyInstaller launcher needs no symbols"})
@@ -127,7 +127,7 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 			return nil, nothingToCheck(name)
 		}
 		if launchers == 0 {
-			report.Report(agent.Event{Event: agent.EventSkipped, Path: name, Message: "it is no program"})
+			report.Report(agent.Event{Event: agent.EventSkipped, Path: name, Message: "it is not a binary"})
 		}
 		return nil, nil
 	}

@@ -28,7 +28,7 @@ func write(out io.Writer, r api.Release) error {
 		compared = "compared with " + strings.Join(names, " and ")
 	}
 	if r.Shipped > 0 {
-		compared += "; checked " + render.Count(r.Shipped, "shipped program")
+		compared += "; checked " + render.Count(r.Shipped, "shipped binary")
 	}
 	render.Wrap(w, "", r.Product+" "+r.Version+", "+compared)
 	if err := writePlatforms(w, r); err != nil {
@@ -39,11 +39,11 @@ func write(out io.Writer, r api.Release) error {
 	fmt.Fprintln(w)
 	writeDependencies(w, r)
 	if slices.ContainsFunc(r.Gaps, api.ReleaseGap.Acceptable) {
-		render.Wrap(w, "", "To accept a gap, run `symkeep release accept "+render.CommandLine(r.Product)+" PATTERN`. Its help has more forms.")
+		render.Wrap(w, "", "To accept a gap, run `symkeep release accept "+render.CommandLine(r.Product)+" PATTERN`. See its --help for other options.")
 	}
 	switch name, commits := r.Product+" "+r.Version, render.Commits(r); {
 	case r.Behind != "":
-		render.Wrap(w, "no verdict: ", "this answer may be outdated: "+r.Behind)
+		render.Wrap(w, "no verdict: ", "this result may be out of date: "+r.Behind)
 	case r.Complete && commits != "":
 		fmt.Fprintln(w, render.CleanLine(name+" is complete, but mixes "+commits))
 	case r.Complete:
@@ -83,7 +83,7 @@ func writeGaps(w io.Writer, head string, gaps []api.ReleaseGap, markNew bool) {
 		}
 		files := strings.Join(g.Files[:min(len(g.Files), limit)], ", ")
 		if more := len(g.Files) - limit; more > 0 {
-			files += fmt.Sprintf(" and %d more, which --json lists", more)
+			files += fmt.Sprintf(" and %d more (use --json to list all)", more)
 		}
 		subject := strings.Trim(strings.Join(g.Platforms, ", ")+": "+files, ": ")
 		if subject == "" {

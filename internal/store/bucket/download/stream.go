@@ -113,7 +113,7 @@ func (s *Stream) connect() error {
 	return own
 }
 
-var errSilentBucket = fmt.Errorf("no answer within %s, while another node got one: check the firewall: %w", silentFor, bucket.ErrUnavailable)
+var errSilentBucket = fmt.Errorf("no response within %s, although another node can reach the bucket: check the firewall: %w", silentFor, bucket.ErrUnavailable)
 
 // A routeAnswer is an error, or a connection whose first byte has arrived.
 type routeAnswer struct {

@@ -24,7 +24,7 @@ type Catalog interface {
 }
 
 // ErrNoBucket says that the cluster has no bucket.
-var ErrNoBucket = fmt.Errorf("the cluster has no bucket: run `symkeep bucket set URL`: %w", catalog.ErrConflict)
+var ErrNoBucket = fmt.Errorf("no bucket is configured: run `symkeep bucket set URL`: %w", catalog.ErrConflict)
 
 // A Link follows the bucket of the catalog.
 type Link struct {
@@ -107,9 +107,9 @@ const (
 	Read    Work = "read"
 	Upload  Work = "upload"
 	Delete  Work = "delete"
-	Backup  Work = "backup of the catalog"
+	Backup  Work = "backup"
 	Compare Work = "comparison"
-	Purges  Work = "upload of the list of purges"
+	Purges  Work = "upload of the purge list"
 )
 
 const (

@@ -29,12 +29,12 @@ func DeletionsPaused(key string) error {
 
 // Objected returns the error of a cluster to which another one has objected. It wraps ErrNotOwner.
 func Objected(objector string) error {
-	return problem{ErrNotOwner, fmt.Sprintf("two clusters use the bucket, and the other one has objected (%s), "+
-		"so nothing is deleted, and no file becomes cold: stop the cluster that does not receive your pushes, and run `symkeep bucket take-over --yes` in the remaining one", objector)}
+	return problem{ErrNotOwner, fmt.Sprintf("two clusters are using this bucket (the other one includes %s), so no objects are deleted and old files stay on the nodes: stop "+
+		"the cluster that does not receive your pushes, then run `symkeep bucket take-over --yes` on the remaining one", objector)}
 }
 
 // Expiring returns the error for a lifecycle rule that deletes current objects. It wraps bucket.ErrRefused.
 func Expiring(rule string) error {
-	return problem{bucket.ErrRefused, fmt.Sprintf("the bucket will delete objects that backups and cold files need (%s), so no file may become cold: "+
-		"let lifecycle rules expire only old versions", rule)}
+	return problem{bucket.ErrRefused, fmt.Sprintf("the bucket is set to delete objects that backups and cold files need (%s), so old files stay on "+
+		"the nodes: change the lifecycle rules to expire only old object versions", rule)}
 }

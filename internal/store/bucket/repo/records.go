@@ -69,7 +69,7 @@ func parseLink(key string, data []byte) (catalog.ChainLink, error) {
 	err := json.Unmarshal(data, &l)
 	if l.Layout > catalog.ChainLayout {
 		return catalog.ChainLink{}, problem{bucket.ErrRefused,
-			fmt.Sprintf("the bucket has layout %d, but this program knows only %d: use a newer version of symkeep", l.Layout, catalog.ChainLayout)}
+			fmt.Sprintf("the bucket uses layout %d, but this version supports layouts up to %d: use a newer version of symkeep", l.Layout, catalog.ChainLayout)}
 	}
 	validNumber := l.Number > 0 && (key == HeadKey || key == linkKey(l.Number))
 	validKeys := isCatalog(l.Key) && (l.Previous == "" || isCatalog(l.Previous))

@@ -21,13 +21,13 @@ const OwnerValid = time.Second
 var ErrNotOwner = errors.New("if this cluster should write to the bucket, run `symkeep bucket take-over`")
 
 // ErrNoOwner says that the bucket has lost its owner, and so perhaps everything else.
-var ErrNoOwner = fmt.Errorf("the object %q is missing or unreadable: first check the disk of the server, and its lifecycle rules; %w", catalog.OwnerKey, ErrNotOwner)
+var ErrNoOwner = fmt.Errorf("the object %q is missing or unreadable: first check the storage server's disk and the bucket's lifecycle rules; %w", catalog.OwnerKey, ErrNotOwner)
 
 // ErrOtherOwner says that the bucket names another cluster as its owner. It wraps ErrNotOwner.
 var ErrOtherOwner = fmt.Errorf("%w", ErrNotOwner)
 
 // errOtherHead is usually temporary, because the local catalog may be behind. If it is not, the node soon finds that it is displaced.
-var errOtherHead = fmt.Errorf("the object %q does not name the newest backup of this cluster", HeadKey)
+var errOtherHead = fmt.Errorf("the object %q does not point to this cluster's newest backup", HeadKey)
 
 // A Store is one open bucket. Call CheckOwner before each change.
 type Store struct {
@@ -220,7 +220,7 @@ func StatBlob(ctx context.Context, b *bucket.Bucket, row catalog.Blob) (bucket.O
 }
 
 func wrongSize(row catalog.Blob, size int64) error {
-	return fmt.Errorf("object %s: %d bytes, wanted %d: %w", row.ObjectKey(), size, row.Packed.Size, bucket.ErrDamaged)
+	return fmt.Errorf("object %s: %d bytes, expected %d: %w", row.ObjectKey(), size, row.Packed.Size, bucket.ErrDamaged)
 }
 
 // CheckLasts returns nil if the object of a blob exists, and neither another owner nor a lifecycle rule will delete it.
@@ -253,7 +253,7 @@ func (s *Store) Verify(ctx context.Context, row catalog.Blob) error {
 func VerifyForm(ctx context.Context, r io.ReaderAt, row catalog.Blob) error {
 	info, err := cab.Verify(ctx, r, row.Packed.Size)
 	if err == nil && (info.RawSHA256 != row.Digest || info.PackedSHA256 != row.Packed.SHA256) {
-		return fmt.Errorf("blob %s: found the packed form %x, wanted %s: %w", row.Digest, info.PackedSHA256, row.Packed.SHA256, cab.ErrCorrupt)
+		return fmt.Errorf("blob %s: the compressed file has hash %x, expected %s: %w", row.Digest, info.PackedSHA256, row.Packed.SHA256, cab.ErrCorrupt)
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (s *Service) forecast(ctx context.Context, settings catalog.Settings, out *
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(products)) {
-		if losses(*products[name]) > 0 {
+		if deletionCount(*products[name]) > 0 {
 			out.ByProduct = append(out.ByProduct, *products[name])
 		}
 	}
@@ -89,6 +89,7 @@ func (d decision) daysLeft() int {
 	return wholeDays(d.lifetime-1) + 1
 }
 
+// countIn adds the package to a forecast, counting it as pinned, deleted now, deleted once newer builds exist, or expiring by age.
 func (e *entry) countIn(f *api.RetentionForecast) {
 	f.Packages++
 	switch left := e.daysLeft(); {
@@ -107,24 +108,25 @@ func (e *entry) countIn(f *api.RetentionForecast) {
 	}
 }
 
-func losses(f api.RetentionForecast) int { return f.Delete + f.Expire + f.Displace }
+// deletionCount returns how many packages the rules delete, now or later.
+func deletionCount(f api.RetentionForecast) int { return f.Delete + f.Expire + f.Displace }
 
 // lossWarnings points out deletions that probably include symbols of shipped software.
 func (s *Service) lossWarnings(imports api.RetentionForecast, products []api.RetentionForecast) (warnings []string) {
-	if losses(imports) > 0 {
+	if deletionCount(imports) > 0 {
 		remedy := `put the rule "imported=yes forever" first`
 		if !s.hasExtendedFilters() {
 			remedy = "pin them"
 		}
 		warnings = append(warnings, fmt.Sprintf("the rules delete %s (%s); imports often contain shipped releases; to keep them, %s",
-			render.Count(losses(imports), "imported package"), lossTimes(imports), remedy))
+			render.Count(deletionCount(imports), "imported package"), deletionTimes(imports), remedy))
 	}
 	var unpinned []string
 	for _, f := range products {
 		switch {
 		case f.Product == catalog.SystemProduct:
 			warnings = append(warnings, fmt.Sprintf(`the rules delete %s of system libraries (%s), which stack traces need; to keep them, put the rule "product=system forever" first`,
-				render.Count(losses(f), "package"), lossTimes(f)))
+				render.Count(deletionCount(f), "package"), deletionTimes(f)))
 		case f.Pinned == 0:
 			unpinned = append(unpinned, f.Product)
 		}
@@ -136,8 +138,8 @@ func (s *Service) lossWarnings(imports api.RetentionForecast, products []api.Ret
 	return warnings
 }
 
-// lossTimes returns a text such as "2 now, 3 in 30 days".
-func lossTimes(f api.RetentionForecast) string {
+// deletionTimes returns a text such as "2 now, 3 in 30 days".
+func deletionTimes(f api.RetentionForecast) string {
 	var times []string
 	if f.Delete > 0 {
 		times = append(times, render.Number(f.Delete)+" now")

@@ -19,26 +19,37 @@ import (
 	"symkeep/raftfsm"
 )
 
-// Acceptances returns the acceptances of a product. The error wraps catalog.ErrNotFound if it has neither these nor packages.
+// Acceptances lists a product's accepted gaps and patterns. The error wraps catalog.ErrNotFound if the product is outside the
+// caller's scope, or has neither acceptances nor packages.
 func (s *Service) Acceptances(ctx context.Context, name string) (api.Acceptances, error) {
-	s.behind(ctx) // another node may have just stored one
+	s.behind(ctx) // waits for the catalog to catch up, because another node may have just stored an acceptance
 	all, err := s.fsm.Acceptances(name)
-	if limit := access.ScopeOf(ctx).Products; err == nil && (len(all) == 0 || len(limit) > 0 && !slices.Contains(limit, name)) {
-		all, err = []catalog.Acceptance{}, s.withProducts(ctx, func(products map[string]*product) error {
-			_, err := findProduct(products, name)
-			return err
-		})
-	}
-	return api.Acceptances{Acceptances: all}, err
-}
-
-// AcceptGaps stores acceptances, and returns them. The caller has checked the right to push the product.
-func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acceptances, error) {
-	stored, err := s.Acceptances(ctx, q.Product)
-	if err = cmp.Or(cluster.RequireLevel(s.fsm, raftfsm.FeatureReaders), err); err != nil {
+	if err != nil {
 		return api.Acceptances{}, err
 	}
-	list, err := acceptancesOf(q)
+	allowed := access.ScopeOf(ctx).Products
+	inScope := len(allowed) == 0 || slices.Contains(allowed, name)
+	if inScope && len(all) > 0 {
+		return api.Acceptances{Acceptances: all}, nil
+	}
+	err = s.withProducts(ctx, func(products map[string]*product) error {
+		_, err := findProduct(products, name)
+		return err
+	})
+	return api.Acceptances{Acceptances: []catalog.Acceptance{}}, err
+}
+
+// AcceptGaps validates the patterns and gaps in a request, stores them as acceptances, and returns them together with the number
+// of gaps that each pattern matches. The caller must have checked the permission to push the product.
+func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acceptances, error) {
+	stored, err := s.Acceptances(ctx, q.Product)
+	if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureReaders); err != nil {
+		return api.Acceptances{}, err
+	}
+	if err != nil {
+		return api.Acceptances{}, err
+	}
+	list, err := requestedAcceptances(q)
 	if err != nil {
 		return api.Acceptances{}, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
 	}
@@ -50,12 +61,15 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 	}
 	origin := access.CallerOf(ctx).Origin
 	origin.Job = ""
-	by, now := cmp.Or(origin.String(), origin.Addr), time.Now().UTC().Truncate(time.Second)
+	by := cmp.Or(origin.String(), origin.Addr)
+	now := time.Now().UTC().Truncate(time.Second)
 	for i := range list {
 		list[i].By, list[i].At, list[i].Reason = by, now, q.Reason
-		err = cmp.Or(err, list[i].Validate())
+		if err := list[i].Validate(); err != nil {
+			return api.Acceptances{}, err
+		}
 	}
-	if err = cmp.Or(err, checkRoom(slices.Concat(stored.Acceptances, list))); err != nil {
+	if err := checkAcceptanceLimits(slices.Concat(stored.Acceptances, list)); err != nil {
 		return api.Acceptances{}, err
 	}
 	result := api.Acceptances{Acceptances: list}
@@ -66,7 +80,7 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 		}
 	}
 	audit.Describe(ctx, "accepted gaps of %s: %s", strings.TrimSpace(q.Product+" "+q.Version), describe(list, q.Reason))
-	return result, s.change(ctx, raftfsm.ChangeAcceptances{Product: q.Product}, list)
+	return result, s.proposeAcceptances(ctx, raftfsm.ChangeAcceptances{Product: q.Product}, list)
 }
 
 // withPaths replaces each accepted file name with a scoped acceptance for each of its paths. Older clients send only names, so
@@ -111,14 +125,17 @@ func (s *Service) withPaths(ctx context.Context, q api.AcceptRequest, list []cat
 			scoped = append(scoped, a)
 		}
 	}
-	return distinct(scoped), nil
+	return uniqueAcceptances(scoped), nil
 }
 
+// acceptanceFor returns the acceptance for one file of a gap. Its pattern has the form PLATFORM/NAME or PLATFORM/DIRECTORY/NAME.
 func acceptanceFor(g api.ReleaseGap, file, version string) catalog.Acceptance {
 	return catalog.Acceptance{Pattern: path.Join(g.Platform, g.Folder, path.Base(file)), Kind: string(g.Kind), Version: version, After: g.After}
 }
 
-func acceptancesOf(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
+// requestedAcceptances converts a request into one acceptance per pattern and per file of each gap. It rejects empty requests,
+// invalid patterns, and kinds of gaps that cannot be accepted.
+func requestedAcceptances(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
 	for _, text := range q.Patterns {
 		list = append(list, catalog.Acceptance{Pattern: strings.TrimSpace(text)})
 	}
@@ -134,19 +151,20 @@ func acceptancesOf(q api.AcceptRequest) (list []catalog.Acceptance, err error) {
 	if len(list) == 0 {
 		return nil, errors.New("nothing to accept: specify patterns or gaps")
 	}
-	return distinct(list), checkPatterns("accept", q.Patterns)
+	return uniqueAcceptances(list), checkPatterns("accept", q.Patterns)
 }
 
-// distinct sorts a list, and removes the acceptances that would share a row of the catalog.
-func distinct(list []catalog.Acceptance) []catalog.Acceptance {
+// uniqueAcceptances sorts list in place and removes entries with the same catalog key.
+func uniqueAcceptances(list []catalog.Acceptance) []catalog.Acceptance {
 	compare := func(a, b catalog.Acceptance) int { return cmp.Compare(a.Key(), b.Key()) }
 	slices.SortFunc(list, compare)
 	return slices.CompactFunc(list, func(a, b catalog.Acceptance) bool { return compare(a, b) == 0 })
 }
 
-// checkRoom refuses a request before its first command. Patterns have a lower limit, because each is compared with each gap.
-func checkRoom(all []catalog.Acceptance) error {
-	all = distinct(all)
+// checkAcceptanceLimits returns an error if a product would have too many acceptances. It runs before anything is stored. Patterns
+// have a lower limit, because every pattern is matched against every gap.
+func checkAcceptanceLimits(all []catalog.Acceptance) error {
+	all = uniqueAcceptances(all)
 	patterns := len(slices.DeleteFunc(all, func(a catalog.Acceptance) bool { return a.Kind != "" }))
 	if len(all) > catalog.MaxAcceptances || patterns > api.MaxIgnored {
 		return fmt.Errorf("the product would have %d accepted gaps, including %d patterns, but the limits are %d "+
@@ -156,7 +174,8 @@ func checkRoom(all []catalog.Acceptance) error {
 	return nil
 }
 
-// WithdrawAcceptances removes acceptances, and returns them. It removes none if a pattern or the version has none.
+// WithdrawAcceptances deletes the acceptances with the requested patterns or version, and returns them. If any pattern or the
+// version matches nothing, it returns an error and deletes nothing.
 func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest) (api.Acceptances, error) {
 	stored, err := s.Acceptances(ctx, q.Product)
 	if err != nil {
@@ -184,17 +203,18 @@ func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest
 		if !ok {
 			return notFound("pattern", text)
 		}
-		list, byPattern[foldPattern(text)] = append(list, found...), nil
+		list = append(list, found...)
+		byPattern[foldPattern(text)] = nil
 	}
-	list = distinct(list)
+	list = uniqueAcceptances(list)
 	audit.Describe(ctx, "withdrew acceptances of %s: %s", q.Product, describe(list, ""))
-	return api.Acceptances{Acceptances: list}, s.change(ctx, raftfsm.ChangeAcceptances{Product: q.Product, Withdraw: true}, list)
+	return api.Acceptances{Acceptances: list}, s.proposeAcceptances(ctx, raftfsm.ChangeAcceptances{Product: q.Product, Withdraw: true}, list)
 }
 
-// change proposes a command for each part of a list.
-func (s *Service) change(ctx context.Context, cmd raftfsm.ChangeAcceptances, list []catalog.Acceptance) error {
+// proposeAcceptances commits cmd for all acceptances in list, split into batches that fit into one Raft command.
+func (s *Service) proposeAcceptances(ctx context.Context, cmd raftfsm.ChangeAcceptances, list []catalog.Acceptance) error {
 	for rest := list; len(rest) > 0; rest = rest[len(cmd.Acceptances):] {
-		cmd.Acceptances = fitting(rest, raftfsm.MaxCommandBytes/2)
+		cmd.Acceptances = prefixWithinSize(rest, raftfsm.MaxCommandBytes/2)
 		if _, err := s.cluster.Propose(ctx, cmd); err != nil {
 			return err
 		}
@@ -202,7 +222,7 @@ func (s *Service) change(ctx context.Context, cmd raftfsm.ChangeAcceptances, lis
 	return nil
 }
 
-// describe names the first acceptances of a list for the audit log.
+// describe formats the first few patterns and the reason for the audit log, with secrets redacted.
 func describe(list []catalog.Acceptance, reason string) string {
 	var patterns []string
 	for _, a := range list {

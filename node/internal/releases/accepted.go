@@ -9,8 +9,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// accepted has the acceptances of a product, prepared for many gaps.
-type accepted struct {
+// An acceptanceIndex holds a product's acceptances in a form that makes it cheap to look up the one for a gap.
+type acceptanceIndex struct {
 	patterns []acceptedPattern
 	single   map[singleGap][]*catalog.Acceptance // stored below raftfsm.FeatureReleases; they apply by name, on every branch
 	files    map[fileKey][]*acceptedFile         // scoped acceptances
@@ -22,7 +22,8 @@ type acceptedPattern struct {
 	*catalog.Acceptance
 }
 
-// A singleGap is one kind of gap of one program. The name is its stem or its family.
+// A singleGap identifies one kind of gap in one program. The name is the program's stem (no extension) or its family (no extension
+// or version number).
 type singleGap struct {
 	kind           api.GapKind
 	platform, name string
@@ -36,14 +37,16 @@ func acceptedKind(kind api.GapKind) api.GapKind {
 	return kind
 }
 
+// singleGaps returns the two lookup keys for a gap in a file: one by stem and one by family.
 func singleGaps(kind api.GapKind, platform, name, version string) [2]singleGap {
 	kind = acceptedKind(kind)
 	stem := catalog.Stem(name)
 	return [2]singleGap{{kind, platform, stem}, {kind, platform, family(stem, version)}}
 }
 
-func newAccepted(all []catalog.Acceptance, versions *ancestry) accepted {
-	x := accepted{single: map[singleGap][]*catalog.Acceptance{}, files: map[fileKey][]*acceptedFile{}, ancestry: versions}
+// newAcceptanceIndex sorts acceptances into patterns, scoped acceptances of one file, and older acceptances that apply by name.
+func newAcceptanceIndex(all []catalog.Acceptance, versions *ancestry) acceptanceIndex {
+	x := acceptanceIndex{single: map[singleGap][]*catalog.Acceptance{}, files: map[fileKey][]*acceptedFile{}, ancestry: versions}
 	for i := range all {
 		a := &all[i]
 		if a.Kind == "" {
@@ -58,7 +61,7 @@ func newAccepted(all []catalog.Acceptance, versions *ancestry) accepted {
 		}
 		for _, key := range singleGaps(api.GapKind(a.Kind), on, name, a.Version) {
 			x.single[key] = append(x.single[key], a)
-			if key.kind == api.GapNoID { // a new id must not fail the check
+			if key.kind == api.GapNoID { // adding a build ID must not fail the check
 				key.kind = api.GapNoLines
 				x.single[key] = append(x.single[key], a)
 			}
@@ -69,7 +72,8 @@ func newAccepted(all []catalog.Acceptance, versions *ancestry) accepted {
 
 // acceptanceOf returns the acceptance that covers a file of a gap, or nil.
 func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
-	if !g.kind.Acceptable() || file == "" || len(r.accepted.patterns)+len(r.accepted.single)+len(r.accepted.files) == 0 {
+	noAcceptances := len(r.accepted.patterns)+len(r.accepted.single)+len(r.accepted.files) == 0
+	if noAcceptances || !g.kind.Acceptable() || file == "" {
 		return nil
 	}
 	if a := r.scopedAcceptanceOf(g, file); a != nil {
@@ -77,12 +81,12 @@ func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
 	}
 	for _, key := range singleGaps(g.kind, g.platform.String(), path.Base(file), r.Version) {
 		for _, a := range r.accepted.single[key] {
-			if !r.namesOther(a, g, file) && isSameLoss(a, g, r.Version) {
+			if !r.acceptsOtherProgram(a, g, file) && isSameLoss(a, g, r.Version) {
 				return a
 			}
 		}
 	}
-	s := newSubject(g, file)
+	s := newGapFile(g, file)
 	for _, p := range r.accepted.patterns {
 		if p.matches(s, r.names) {
 			return p.Acceptance
@@ -91,12 +95,14 @@ func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
 	return nil
 }
 
-// exactPatterns returns the two patterns that an acceptance of a present gap of a file can have.
+// exactPatterns returns the two patterns that refer to exactly this file: PLATFORM/NAME, and PLATFORM/PATH with the path inside
+// its archive.
 func exactPatterns(on platform, file string) []string {
 	_, inside := catalog.SplitArchive(file)
 	return []string{path.Join(on.String(), path.Base(file)), path.Join(on.String(), inside)}
 }
 
+// markPresent records that the programs are part of the checked version, for acceptsOtherProgram.
 func (r *report) markPresent(programs []*program) {
 	for _, g := range programs {
 		for _, p := range exactPatterns(g.platform, path.Join(path.Dir(g.main.path), g.main.name)) {
@@ -105,13 +111,14 @@ func (r *report) markPresent(programs []*program) {
 	}
 }
 
-// namesOther reports whether the accepted program is another program of this version. An acceptance follows a program that is renamed,
-// but an acceptance of conpty.dll must not cover the conpty.node beside it.
-func (r *report) namesOther(a *catalog.Acceptance, g gap, file string) bool {
+// acceptsOtherProgram reports whether an acceptance refers to a different program that also exists in this version. Acceptances
+// follow renamed programs, but one for conpty.dll must not cover the conpty.node next to it.
+func (r *report) acceptsOtherProgram(a *catalog.Acceptance, g gap, file string) bool {
 	return r.present[a.Pattern] && !slices.Contains(exactPatterns(g.platform, path.Join(g.folder, file)), a.Pattern)
 }
 
-// isSameLoss reports whether a gap of a version is the accepted one. It is not if the program or its lines have returned in between.
+// isSameLoss reports whether a gap in version is the same loss that an unscoped acceptance was made for. If the program or its
+// line information came back and was lost again, it is a new loss and needs a new acceptance.
 func isSameLoss(a *catalog.Acceptance, g gap, version string) bool {
 	if a.After != "" && a.After != g.after && isUpTo(version, a.After) { // the accepted loss came later
 		return false
@@ -123,11 +130,12 @@ func isSameLoss(a *catalog.Acceptance, g gap, version string) bool {
 	if in.channel != "" && in.channel != parseRank(version).channel { // nightly builds often have fewer platforms
 		return false
 	}
-	return a.After == g.after || a.After != "" && after.isComparable(in) && after.compare(in) < 0
+	lostBeforeAcceptance := a.After != "" && after.isComparable(in) && after.compare(in) < 0
+	return a.After == g.after || lostBeforeAcceptance
 }
 
-// isUpTo reports whether a version is last, or is known to be lower.
+// isUpTo reports whether version equals last or is known to be lower.
 func isUpTo(version, last string) bool {
 	v, l := parseRank(version), parseRank(last)
-	return version == last || v.isComparable(l) && v.compare(l) < 0
+	return version == last || (v.isComparable(l) && v.compare(l) < 0)
 }

@@ -19,7 +19,8 @@ type fileKey struct {
 	platform, text string
 }
 
-// fileKeys returns the keys of a file, the most specific first.
+// fileKeys returns the keys by which a file can be recognized in another version, from the most specific (its exact path) to the
+// least (its name without extension or version number).
 func fileKeys(platform, file, version string) []fileKey {
 	name := symid.Fold(path.Base(file))
 	stem := catalog.Stem(name)
@@ -37,6 +38,7 @@ func fileKeys(platform, file, version string) []fileKey {
 	return keys
 }
 
+// unversionedDir returns the directory of file in lower case, with version numbers removed from each element and a trailing slash.
 func unversionedDir(file, version string) string {
 	var dir strings.Builder
 	for element := range strings.SplitSeq(symid.Fold(path.Dir(file)), "/") {
@@ -57,7 +59,8 @@ type gapKey struct {
 	kind api.GapKind
 }
 
-func (x *accepted) addFile(a *catalog.Acceptance, platform string) {
+// addFile indexes a scoped acceptance under every key of its file.
+func (x *acceptanceIndex) addFile(a *catalog.Acceptance, platform string) {
 	kind := acceptedKind(api.GapKind(a.Kind))
 	f := &acceptedFile{a, fileKeys(platform, a.Path, versionOfPath(kind, a.Version, a.After))}
 	for _, key := range f.keys {
@@ -73,9 +76,11 @@ func versionOfPath(kind api.GapKind, version, after string) string {
 	return version
 }
 
+// covers reports whether the acceptance applies to this kind of gap.
 func (f *acceptedFile) covers(kind api.GapKind) bool {
 	accepted := acceptedKind(api.GapKind(f.Kind))
-	return accepted == kind || accepted == api.GapNoID && kind == api.GapNoLines // adding a build ID must not fail the check
+	gainedBuildID := accepted == api.GapNoID && kind == api.GapNoLines
+	return accepted == kind || gainedBuildID // adding a build ID must not fail the check
 }
 
 // A gapQuery is everything about a gap that decides which acceptances may cover it.
@@ -92,8 +97,8 @@ type assignment struct {
 	tried    map[gapQuery]int // how many candidates are used up, which keeps the work linear
 }
 
-// assignAmong sets the files whose gaps are reported next.
-func (r *report) assignAmong(programs []*program) {
+// beginAssignment resets the assignment of scoped acceptances. programs are the files whose gaps will be reported next.
+func (r *report) beginAssignment(programs []*program) {
 	r.assignment = assignment{programs: programs, taken: map[gapKey]bool{}, tried: map[gapQuery]int{}}
 }
 
@@ -113,6 +118,8 @@ func (r *report) scopedAcceptanceOf(g gap, file string) *catalog.Acceptance {
 	return a
 }
 
+// assign finds the scoped acceptance that best matches the file with the given keys and marks it as taken, or returns nil. An
+// inexact match counts only if the acceptance is still free and no other file matches it more closely.
 func (r *report) assign(g gap, keys []fileKey) *catalog.Acceptance {
 	x, kind := &r.assignment, acceptedKind(g.kind)
 	for level, key := range keys {
@@ -123,7 +130,8 @@ func (r *report) assign(g gap, keys []fileKey) *catalog.Acceptance {
 				continue
 			}
 			exact := gapKey{f.keys[0], kind}
-			if level == 0 || !x.taken[exact] && !x.hasAny(f.keys[:level]) {
+			isBestMatch := level == 0 || (!x.taken[exact] && !x.hasAny(f.keys[:level]))
+			if isBestMatch {
 				x.taken[exact] = true
 				return f.Acceptance
 			}
@@ -132,7 +140,9 @@ func (r *report) assign(g gap, keys []fileKey) *catalog.Acceptance {
 	return nil
 }
 
-// acceptedOnlyInBaseline returns the acceptance that covers an unaccepted loss in a baseline, such as a partial hotfix, or nil.
+// acceptedOnlyInBaseline is called for a gap that is not accepted in this version. It returns the acceptance that covered the same
+// loss in a baseline, such as a partial hotfix, so that the report can explain why it no longer applies. It returns nil if there
+// is none.
 func (r *report) acceptedOnlyInBaseline(g gap, file string) *catalog.Acceptance {
 	exact := fileKey{0, g.platform.String(), path.Join(g.folder, file)}
 	for _, f := range r.accepted.files[exact] {

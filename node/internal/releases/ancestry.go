@@ -18,6 +18,7 @@ type ancestry struct {
 	err         error               // the first catalog error
 }
 
+// newAncestry returns an ancestry for the versions in which scoped acceptances were made. Ancestors are computed on demand.
 func (s *Service) newAncestry(ctx context.Context, product string, all []catalog.Acceptance) *ancestry {
 	x := &ancestry{product: product, accepting: map[string]rank{}, ancestors: map[string][]string{}}
 	x.withLineage = func(f func(*lineage)) error { return s.withLineage(ctx, product, f) }
@@ -32,11 +33,12 @@ func (s *Service) newAncestry(ctx context.Context, product string, all []catalog
 
 // applies reports whether an acceptance applies to a gap of a version, provided that both are about the same file.
 func (x *ancestry) applies(a *catalog.Acceptance, g gap, version string) bool {
-	in, version := catalog.VersionKey(x.product, a.Version), catalog.VersionKey(x.product, version)
+	in := catalog.VersionKey(x.product, a.Version)
+	version = catalog.VersionKey(x.product, version)
 	switch {
 	case !x.descends(version, in):
 		return false
-	case a.After == "": // the file never had what it lacks, so this doesn't accept a loss
+	case a.After == "": // the accepted gap was not a regression, so it doesn't cover one
 		return g.after == ""
 	case g.after == "" && g.kind == api.GapNotPushed: // a program that was removed must not be shipped
 		return false
@@ -47,7 +49,8 @@ func (x *ancestry) applies(a *catalog.Acceptance, g gap, version string) bool {
 	return !isNextFullRelease(timelineRank(version), x.accepting[in], before)
 }
 
-// isNextFullRelease reports whether v has to bring back what a prerelease or hotfix left out. before is the last version that had it.
+// isNextFullRelease reports whether partial is a prerelease or hotfix, and v is a later release that must again include the files
+// that partial left out. before is the last version that included them.
 func isNextFullRelease(v, partial, before rank) bool {
 	if partial.isPrerelease() {
 		return !v.isPrerelease() || v.channel != partial.channel
@@ -76,6 +79,8 @@ func (x *ancestry) descends(name, accepting string) bool {
 	return found
 }
 
+// visit returns the versions with scoped acceptances among the named version and its ancestors, sorted. It walks the ancestors
+// recursively and caches the results.
 func (x *ancestry) visit(l *lineage, name string) []string {
 	found, known := x.ancestors[name]
 	if known {

@@ -62,7 +62,7 @@ func TestAcceptanceScope(t *testing.T) {
 		"third-party file":          "1.0.0 good a z-, 1.0.1 good a z-, all 1.0.1, 1.1.0 good a z-, 1.1.0 =",
 		"older loss":                "1.0.0 good a b, 1.1.0 good a, 1.1.1 good a, all 1.1.1, 1.2.0 good a, 1.2.0 =",
 		"expired ancestors":         "1 good a-, all 1, 2 good a-, expire 1, expire 2, 3 good a-, 3 =",
-		"expired namesakes":         "1.0.0 good x/c y/c-, all 1.0.0, 1.1.0 good x/c- y/c, 1.1.1 good x/c y/c-, expire 2, 1.1.1 = +no-lines[c]",
+		"expired sameName":          "1.0.0 good x/c y/c-, all 1.0.0, 1.1.0 good x/c- y/c, 1.1.1 good x/c y/c-, expire 2, 1.1.1 = +no-lines[c]",
 		"expired first baseline":    "1.0.0 good a b, 1.0.1 good a, 1.0.2 good a b-, 1.1.0 good a b-, all 1.1.0, 1.0.3 good a, expire 3, 1.1.0 =",
 		"deleted ancestors":         "1 good a b, 2 good a, all 2, purge 1, purge 2, 3 good a, 3 =",
 		"imported ancestors":        "1 good a- imported-from=x, 2 good a- imported-from=x, all 1, 3 good a-, expire 1, expire 2, 3 =",

@@ -147,7 +147,7 @@ type release struct {
 var errTooLarge = fmt.Errorf("more than %d packages or %d binaries and debug files", maxPackages, maxParts)
 
 // loadAll loads versions with their lasting gaps. l is nil if the request names the previous version.
-func (s *Service) loadAll(ctx context.Context, selected selection, l *ledger) (all []*release, err error) {
+func (s *Service) loadAll(ctx context.Context, selected selection, l *gapHistory) (all []*release, err error) {
 	for _, v := range selected {
 		r, err := s.load(ctx, v)
 		if errors.Is(err, errTooLarge) {
@@ -162,7 +162,7 @@ func (s *Service) loadAll(ctx context.Context, selected selection, l *ledger) (a
 		all = append(all, r)
 	}
 	if selected[0].fixed != nil {
-		err = s.restoreDeleted(l.product, selected[1:], all[1:])
+		err = s.addDeletedPrograms(l.product, selected[1:], all[1:])
 	}
 	return all, err
 }
@@ -180,7 +180,8 @@ func (s *Service) load(ctx context.Context, v version) (*release, error) {
 		case err != nil:
 			return nil, err
 		}
-		if parts += len(c.parts); parts > maxParts {
+		parts += len(c.parts)
+		if parts > maxParts {
 			return nil, errTooLarge
 		}
 		r.add(c)
@@ -212,7 +213,7 @@ type checker struct {
 	*release
 	*report
 	comparison
-	counts    *nameCounts       // of programs; see namesakesOf
+	counts    *nameCounts       // of programs; see countSameName
 	withLines map[string]string // path inside its archive of a program with lines, by PLATFORM/NAME
 	unchanged []*program        // shipped programs whose symbols are in another version
 	err       error             // the first error of the catalog
@@ -222,34 +223,34 @@ type checker struct {
 
 // records are what the catalog stores about the gaps of a product.
 type records struct {
-	*ledger
-	accepted accepted
+	*gapHistory
+	accepted acceptanceIndex
 }
 
 func (s *Service) recordsOf(ctx context.Context, product string) (records, error) {
-	l, err := s.openLedger(ctx, product, "")
+	l, err := s.computeGapHistory(ctx, product, "")
 	if err != nil {
 		return records{}, err
 	}
 	all, err := s.fsm.Acceptances(product)
-	return records{l, newAccepted(all, s.newAncestry(ctx, product, all))}, err
+	return records{l, newAcceptanceIndex(all, s.newAncestry(ctx, product, all))}, err
 }
 
 func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRequest, known records) (api.Release, error) {
 	out := newReport(q, known.accepted)
 	if q.Previous != "" {
-		known.ledger = nil
+		known.gapHistory = nil
 	}
-	if err := s.fillReport(ctx, selected, q, known.ledger, out); err != nil {
+	if err := s.fillReport(ctx, selected, q, known.gapHistory, out); err != nil {
 		return api.Release{}, err
 	}
 	return out.finish(), known.accepted.ancestry.err
 }
 
-func (s *Service) fillReport(ctx context.Context, selected selection, q api.ReleaseRequest, l *ledger, out *report) error {
+func (s *Service) fillReport(ctx context.Context, selected selection, q api.ReleaseRequest, l *gapHistory, out *report) error {
 	switch err := s.findGaps(ctx, selected, q, l, out); {
 	case errors.Is(err, errTooLarge):
-		out.gap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Give each build its own version when you push it."}, "")
+		out.addGap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Give each build its own version when you push it."}, "")
 	case err != nil:
 		return err
 	}
@@ -257,8 +258,8 @@ func (s *Service) fillReport(ctx context.Context, selected selection, q api.Rele
 	return nil
 }
 
-func (s *Service) findGaps(ctx context.Context, selected selection, q api.ReleaseRequest, l *ledger, out *report) error {
-	done, err := s.awaitTurn(ctx)
+func (s *Service) findGaps(ctx context.Context, selected selection, q api.ReleaseRequest, l *gapHistory, out *report) error {
+	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
 		return err
 	}
@@ -280,7 +281,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 		c.names[foldPattern(g.main.name)] = true
 	}
 	c.markPresent(c.programs)
-	c.assignAmong(c.programs)
+	c.beginAssignment(c.programs)
 	c.checkPackages()
 	c.checkPrograms()
 	c.checkCommits()
@@ -289,7 +290,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 	c.checkShipped(q)
 	c.compare(all[1:])
 	if len(c.builds) == 0 && len(out.Gaps) == 0 {
-		c.gap(gap{kind: api.GapNotPushed, text: "This version has no good package that contains a binary.", next: "Push the build."}, "")
+		c.addGap(gap{kind: api.GapNotPushed, text: "This version has no good package that contains a binary.", next: "Push the build."}, "")
 	}
 	return c.err
 }
@@ -301,10 +302,10 @@ func (c *checker) checkSpellings(selected selection) {
 		names[e.spelling] = true
 	}
 	if len(names) > 1 {
-		c.note(gap{kind: api.GapSpelling, text: "Packages pushed as " + strings.Join(slices.Sorted(maps.Keys(names)), " and ") + " count as one version."}, "")
+		c.addNote(gap{kind: api.GapSpelling, text: "Packages pushed as " + strings.Join(slices.Sorted(maps.Keys(names)), " and ") + " count as one version."}, "")
 	}
 	if len(selected) > 1 && v.scheme != unordered && v.stage != suffixed && v.channel == "" && v.compare(selected[1].rank) == 0 {
-		c.note(gap{kind: api.GapSpelling, text: v.spelling() + " and " + selected[1].spelling() +
+		c.addNote(gap{kind: api.GapSpelling, text: v.spelling() + " and " + selected[1].spelling() +
 			" count as two versions. If they are the same version, spell it the same way in all jobs."}, "")
 	}
 }
@@ -321,7 +322,7 @@ func (c *checker) checkPackages() {
 		case f.firstErr != "":
 			g.text = "The push failed with " + f.firstErr + "."
 		}
-		c.gapOfAll(g, f.missing)
+		c.addPackageGap(g, f.missing)
 	}
 	stored := map[catalog.Digest]bool{}
 	for _, p := range c.good {
@@ -329,15 +330,16 @@ func (c *checker) checkPackages() {
 			stored[p.parts[i].digest] = true
 		}
 		first, lost, err := c.fsm.Lost(p.ID)
-		if c.err = cmp.Or(c.err, err); lost > 0 {
-			c.gapOfAll(gap{kind: api.GapLost, pkg: p.ID, text: "Some files in the package are no longer stored on any node, such as " + first + ".", next: "Push the build again."}, p.programs())
+		c.err = cmp.Or(c.err, err)
+		if lost > 0 {
+			c.addPackageGap(gap{kind: api.GapLost, pkg: p.ID, text: "Some files in the package are no longer stored on any node, such as " + first + ".", next: "Push the build again."}, p.programs())
 		}
 	}
 	for _, p := range c.running {
 		if len(p.parts) > 0 && !slices.ContainsFunc(p.parts, func(f part) bool { return !stored[f.digest] }) {
 			continue // another push has brought the same files
 		}
-		c.gapOfAll(gap{kind: api.GapUnfinished, pkg: p.ID, text: "A push has no verdict yet.",
+		c.addPackageGap(gap{kind: api.GapUnfinished, pkg: p.ID, text: "A push has no verdict yet.",
 			next: fmt.Sprintf("Wait for it to finish. If its job has already ended, rerun the job or use `--ignore %s`.", p.ID)}, p.programs())
 	}
 }
@@ -348,8 +350,9 @@ func (c *checker) checkCommits() {
 	for _, g := range slices.Backward(c.programs) {
 		from := g.main.from
 		repo, commit := from.Labels[catalog.LabelRepo], from.Labels[catalog.LabelCommit]
-		if newest[repo] = cmp.Or(newest[repo], commit); !strings.HasPrefix(newest[repo], commit) && !strings.HasPrefix(commit, newest[repo]) {
-			c.note(gap{kind: api.GapOtherBuild, platform: g.platform, pkg: from.ID,
+		newest[repo] = cmp.Or(newest[repo], commit)
+		if !strings.HasPrefix(newest[repo], commit) && !strings.HasPrefix(commit, newest[repo]) {
+			c.addNote(gap{kind: api.GapOtherBuild, platform: g.platform, pkg: from.ID,
 				text: fmt.Sprintf("Built from commit %.10s, but a later push is from %.10s.", commit, newest[repo])}, g.main.name)
 			for _, commit := range []string{newest[repo], commit} {
 				if !slices.Contains(c.Commits, commit) {
@@ -374,9 +377,9 @@ func (c *checker) checkPrograms() {
 		switch {
 		case debug != nil:
 		case g.replaced:
-			c.note(gap{kind: api.GapNoLines, platform: g.platform, pkg: g.main.from.ID, text: "An earlier build had no line information, but a later push replaced it."}, g.main.name)
+			c.addNote(gap{kind: api.GapNoLines, platform: g.platform, pkg: g.main.from.ID, text: "An earlier build had no line information, but a later push replaced it."}, g.main.name)
 		default:
-			c.lacksLines(g)
+			c.reportMissingLines(g)
 		}
 		if g.isUncounted() {
 			continue
@@ -386,7 +389,8 @@ func (c *checker) checkPrograms() {
 			c.checkImage(g)
 		}
 		row := c.row(g.platform)
-		if row.Programs++; debug != nil {
+		row.Programs++
+		if debug != nil {
 			row.Lines++
 		}
 		if debug != nil && debug.sources {
@@ -402,7 +406,7 @@ func (c *checker) checkHidden(g *program) {
 		return
 	}
 	if other := c.servedPart(p.key, p.digest); other != nil && (p.link == "" || other.link != p.link) {
-		c.gap(gap{kind: api.GapSameID, platform: g.platform, folder: path.Dir(p.path), pkg: other.from.ID,
+		c.addGap(gap{kind: api.GapSameID, platform: g.platform, folder: path.Dir(p.path), pkg: other.from.ID,
 			text: "Debuggers are served a different binary with the same ID, from " + other.from.Product + " " + other.from.Version + ".",
 			next: fmt.Sprintf("Relink with a new timestamp or build ID and push again. If you do not need the other build, delete package %s.", other.from.ID)}, p.name)
 	}
@@ -410,16 +414,20 @@ func (c *checker) checkHidden(g *program) {
 
 const adviceOnVendors = " For third-party files, accept the gap."
 
-func (c *checker) lacksLines(g *program) {
+// reportMissingLines reports a program without line information, with the most likely cause and its remedy. Runtimes and system
+// libraries only get a note.
+func (c *checker) reportMissingLines(g *program) {
 	x, old := g.gap(api.GapNoLines), c.before[g]
-	x.pkg, x.old = g.main.from.ID, g.main.from.ID == "" || old != nil && !old.remembered && c.linesOf(old) == nil
-	if richer := c.richer[g]; richer != nil {
-		x.after = richer.main.from.Version
+	x.pkg = g.main.from.ID
+	isShipped := g.main.from.ID == ""
+	x.old = isShipped || (old != nil && !old.remembered && c.linesOf(old) == nil)
+	if withMoreLines := c.withMoreLines[g]; withMoreLines != nil {
+		x.after = withMoreLines.main.from.Version
 	}
 	switch file := cmp.Or(debugFiles[g.main.kind], "debug file"); {
 	case g.isRuntime() || c.Product == catalog.SystemProduct:
 		x.text = "Runtimes, launchers and system libraries do not need line information."
-		c.note(x, g.main.name)
+		c.addNote(x, g.main.name)
 		return
 	case g.main.id == "":
 		x.kind, x.text, x.next = api.GapNoID, "Debuggers cannot request symbols because the binary has no build ID.", "Link with a build ID and push again."
@@ -433,14 +441,15 @@ func (c *checker) lacksLines(g *program) {
 	default:
 		x.text, x.next = "No "+file+" was pushed, so stack traces will have no line numbers.", "Push the "+file+" for this build."
 	}
-	if with := g.main.from.with; with != "" && c.namesakesOf(g) > 1 {
+	if with := g.main.from.with; with != "" && c.countSameName(g) > 1 {
 		x.text += " This affects the build" + with + "."
 	}
-	if x.inside = c.distinctFolder(g); x.inside != "" {
+	x.inside = c.distinctFolder(g)
+	if x.inside != "" {
 		x.text += " This affects the copy in " + x.inside + "."
 	}
 	x.next += adviceOnVendors
-	c.gapUnlessUpstream(x, g.main.name, g.main.debugKeys())
+	c.addGapUnlessUpstream(x, g.main.name, g.main.debugKeys())
 }
 
 // distinctFolder returns the folder of a program without lines if a program with its name has lines in another folder, or else "".
@@ -503,7 +512,8 @@ func (c *checker) lookUpLines(keys []symid.Key) *part {
 // servedPart returns the file that debuggers get for a key. It returns nil if there is none, or if the file has the digest except.
 func (c *checker) servedPart(key symid.Key, except catalog.Digest) *part {
 	served, found, err := c.fsm.Find([]symid.Key{key})
-	if c.err = cmp.Or(c.err, err); !found || served.Digest == except {
+	c.err = cmp.Or(c.err, err)
+	if !found || served.Digest == except {
 		return nil
 	}
 	p, packageErr := c.fsm.Package(served.Package)

@@ -25,44 +25,44 @@ func (c *checker) compare(baselines []*release) {
 	for _, old := range c.expected {
 		c.row(old.platform).Expected++
 	}
-	c.assignAmong(programs)
+	c.beginAssignment(programs)
 	for _, g := range programs {
 		if old := c.before[g]; old != nil {
 			c.compareProgram(old, g)
 		}
 		c.compareLines(g)
 	}
-	c.assignAmong(c.expected)
+	c.beginAssignment(c.expected)
 	c.reportMissing(c.missing)
 }
 
-// compareLines reports a collapse. lacksLines reports a program without any lines.
+// compareLines reports a collapse. reportMissingLines reports a program without any lines.
 func (c *checker) compareLines(g *program) {
-	old := c.richer[g]
+	old := c.withMoreLines[g]
 	if old == nil || g.isRuntime() {
 		return
 	}
 	was, is := old.debugPart(), c.linesOf(g)
-	if is == nil || !collapsed(was.coverage, is.coverage) {
+	if is == nil || !coverageCollapsed(was.coverage, is.coverage) {
 		return
 	}
 	x := g.gap(api.GapFewerLines)
 	x.pkg, x.after, x.old = is.from.ID, old.main.from.Version, old != c.before[g]
 	x.text = fmt.Sprintf("Line information covers %s of the code, down from %s in %s.", is.coverage.Percent(), was.coverage.Percent(), x.after)
 	x.next = "Compile all sources and static libraries with -g (MSVC: /Zi) and push again."
-	c.gap(x, g.main.name)
+	c.addGap(x, g.main.name)
 }
 
 func (c *checker) compareProgram(old, g *program) {
 	version := old.main.from.Version
 	if was, is := old.main.from, g.main.from; !was.sameVariant(is) {
-		c.note(gap{kind: api.GapOtherBuild, platform: g.platform, text: "Pushed" + is.with + ", whereas " + version + " was pushed" + was.with + "."}, g.main.name)
+		c.addNote(gap{kind: api.GapOtherBuild, platform: g.platform, text: "Pushed" + is.with + ", whereas " + version + " was pushed" + was.with + "."}, g.main.name)
 	}
 	if !slices.ContainsFunc(old.parts, func(p *part) bool { return p.sources }) {
 		return
 	}
 	if debug := c.linesOf(g); debug != nil && !debug.sources {
-		c.note(gap{kind: api.GapNoSources, platform: g.platform, text: "Pushed without source files, but " + version + " included them."}, g.main.name)
+		c.addNote(gap{kind: api.GapNoSources, platform: g.platform, text: "Pushed without source files, but " + version + " included them."}, g.main.name)
 	}
 }
 
@@ -72,8 +72,8 @@ func (c *checker) reportMissing(missing []*program) {
 		reported[g.family()] = append(reported[g.family()], g)
 	}
 	deleted := slices.DeleteFunc(join(c.deleted), func(g *program) bool { return g.replaced || g.needsNoLines() })
-	deleted = without(deleted, c.programs)
-	inTrash, needed := successors(missing, deleted), map[*program]bool{}
+	deleted = unpaired(deleted, c.programs)
+	inTrash, needed := pairPrograms(missing, deleted), map[*program]bool{}
 	for _, old := range missing {
 		x, version := old.gap(api.GapNotPushed), old.main.from.Version
 		x.after, x.old = version, old.remembered
@@ -87,23 +87,23 @@ func (c *checker) reportMissing(missing []*program) {
 			x.text = "This platform has no good package, although " + version + " included it."
 			x.next = "Push the build for this platform. If you have dropped the platform, accept the gap."
 		default:
-			if c.namesakesOf(old) > 0 {
+			if c.countSameName(old) > 0 {
 				version += old.main.from.with
 			}
 			x.text, x.next = "Present in "+version+", but missing from this version.", "Push the files. If you have removed or renamed one, accept the gap."
 		}
-		c.gap(x, old.main.name)
+		c.addGap(x, old.main.name)
 	}
 	for _, g := range deleted {
 		if !needed[g] {
-			c.note(gap{kind: api.GapDeleted, platform: g.platform, pkg: g.main.from.ID, text: "The package was deleted."}, g.main.name)
+			c.addNote(gap{kind: api.GapDeleted, platform: g.platform, pkg: g.main.from.ID, text: "The package was deleted."}, g.main.name)
 		}
 	}
 }
 
-// namesakesOf counts the programs of the version with the name and platform of g. Texts name labels and jobs only to tell these apart,
+// countSameName counts the programs of the version with the name and platform of g. Texts name labels and jobs only to tell these apart,
 // so that the same gap has the same text on all platforms.
-func (c *checker) namesakesOf(g *program) int {
+func (c *checker) countSameName(g *program) int {
 	if c.counts == nil {
 		c.counts = new(countNames(c.programs))
 	}

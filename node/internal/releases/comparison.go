@@ -8,25 +8,31 @@ import (
 
 // A comparison pairs the programs of a version with the programs that earlier versions had.
 type comparison struct {
-	expected []*program
-	missing  []*program            // expected programs without a successor
-	before   map[*program]*program // the predecessor of a program
-	richer   map[*program]*program // the last build of a program that had far more lines
+	expected      []*program
+	missing       []*program            // expected programs without a counterpart in this version
+	before        map[*program]*program // the predecessor of a program
+	withMoreLines map[*program]*program // the last build of a program that had far more lines
 }
 
+// compareWith pairs programs with the programs that the baselines contained or were already missing, and finds those that have
+// disappeared or lost most of their line information. The lasting gaps recorded for r itself count too.
 func (r *release) compareWith(baselines []*release, programs []*program) comparison {
-	c := comparison{before: map[*program]*program{}, richer: map[*program]*program{}}
-	var richer []*program
+	c := comparison{before: map[*program]*program{}, withMoreLines: map[*program]*program{}}
+	var withMoreLines []*program
 	for _, b := range baselines {
-		vanished, withLines := b.remembered(b.programs)
-		c.expected = append(c.expected, without(slices.Concat(b.programs, vanished), c.expected)...)
-		richer = append(richer, without(withLines, richer)...)
-		for _, f := range b.failures { // a failure does not drop a platform
+		vanished, withLines := b.lastingPrograms(b.programs)
+		c.expected = append(c.expected, unpaired(slices.Concat(b.programs, vanished), c.expected)...)
+		withMoreLines = append(withMoreLines, unpaired(withLines, withMoreLines)...)
+		for _, f := range b.failures { // a platform whose push failed in the baseline is still expected
 			known := platformsOf(c.expected)
-			c.expected = append(c.expected, slices.DeleteFunc(slices.Clone(f.missing), func(g *program) bool { return g.arch == "" || slices.Contains(known, g.String()) })...)
+			for _, g := range f.missing {
+				if g.arch != "" && !slices.Contains(known, g.String()) {
+					c.expected = append(c.expected, g)
+				}
+			}
 		}
 	}
-	pairs := successors(c.expected, programs)
+	pairs := pairPrograms(c.expected, programs)
 	for _, old := range c.expected {
 		if g := pairs[old]; g != nil {
 			c.before[g] = old
@@ -34,35 +40,47 @@ func (r *release) compareWith(baselines []*release, programs []*program) compari
 			c.missing = append(c.missing, old)
 		}
 	}
-	vanished, withLines := r.remembered(programs) // the baseline that had them may be deleted
-	vanished = without(vanished, c.missing)
-	c.expected, c.missing = append(c.expected, vanished...), append(c.missing, vanished...)
+	vanished, withLines := r.lastingPrograms(programs) // the baseline that had them may be deleted
+	vanished = unpaired(vanished, c.missing)
+	c.expected = append(c.expected, vanished...)
+	c.missing = append(c.missing, vanished...)
 	// Later pairs take precedence. Recorded losses are paired on their own, so that an inherited loss with the same name can't hide one.
-	for _, pairs := range []map[*program]*program{successors(withLines, programs), successors(richer, programs), pairs} {
+	for _, pairs := range []map[*program]*program{pairPrograms(withLines, programs), pairPrograms(withMoreLines, programs), pairs} {
 		for old, g := range pairs {
-			if was, is := old.debugPart(), g.debugPart(); was != nil && (is == nil || collapsed(was.coverage, is.coverage)) {
-				c.richer[g] = old
+			was, is := old.debugPart(), g.debugPart()
+			lostLines := was != nil && (is == nil || coverageCollapsed(was.coverage, is.coverage))
+			if lostLines {
+				c.withMoreLines[g] = old
 			}
 		}
 	}
 	return c
 }
 
-// minLostCode is how many more bytes have to lack lines in a collapse. In a tiny program, the startup code decides the share.
+// minLostCode is how many bytes of code must lose their line information before that counts as a gap. In a tiny program, the
+// startup code would otherwise dominate the percentage.
 const minLostCode = 1024
 
-// collapsed reports whether the share of code with lines has fallen to less than half.
-func collapsed(was, is catalog.Coverage) bool {
-	return was.Code > 0 && is.Code-is.Lines >= was.Code-was.Lines+minLostCode && 2*float64(is.Lines)/float64(is.Code) < float64(was.Lines)/float64(was.Code)
+// coverageCollapsed reports whether the fraction of code with line information has dropped by more than half, affecting at least
+// minLostCode bytes.
+func coverageCollapsed(was, is catalog.Coverage) bool {
+	if was.Code == 0 {
+		return false
+	}
+	lostEnoughCode := is.Code-is.Lines >= was.Code-was.Lines+minLostCode
+	oldFraction := float64(was.Lines) / float64(was.Code)
+	newFraction := float64(is.Lines) / float64(is.Code)
+	return lostEnoughCode && 2*newFraction < oldFraction
 }
 
-// without returns the programs that have no counterpart among others.
-func without(programs, others []*program) []*program {
-	pairs := successors(programs, others)
+// unpaired returns the programs that have no counterpart among others.
+func unpaired(programs, others []*program) []*program {
+	pairs := pairPrograms(programs, others)
 	return slices.DeleteFunc(slices.Clone(programs), func(g *program) bool { return pairs[g] != nil })
 }
 
-// lasting returns the gaps that later versions inherit from r.
+// lasting converts the comparison into the gaps that later versions inherit from r: missing programs, and programs that lost their
+// line information.
 func (c comparison) lasting(r *release) (gaps []catalog.LastingGap) {
 	add := func(old *program, count int) {
 		gap := catalog.LastingGap{Version: old.main.from.Version, System: old.system, Arch: old.arch, Path: old.main.path, Name: old.main.name,
@@ -87,15 +105,16 @@ func (c comparison) lasting(r *release) (gaps []catalog.LastingGap) {
 		add(old, names.of(old))
 	}
 	for _, g := range r.programs {
-		if old := c.richer[g]; old != nil {
+		if old := c.withMoreLines[g]; old != nil {
 			add(old, 0)
 		}
 	}
 	return gaps
 }
 
-// remembered returns the programs of the lasting gaps: those that are not among present, and those that had more lines.
-func (r *release) remembered(present []*program) (vanished, withLines []*program) {
+// lastingPrograms turns the lasting gaps of r into placeholder programs for a comparison. vanished are the programs that are still
+// missing from present. withLines are earlier builds whose line information has since been lost.
+func (r *release) lastingPrograms(present []*program) (vanished, withLines []*program) {
 	if len(r.lasting) == 0 {
 		return nil, nil
 	}
@@ -103,7 +122,8 @@ func (r *release) remembered(present []*program) (vanished, withLines []*program
 	for _, gap := range r.lasting {
 		p := &part{platform: platform{gap.System, gap.Arch}, path: gap.Path, name: gap.Name, stem: catalog.Stem(gap.Name),
 			coverage: gap.Coverage, lines: gap.Count == 0 || !gap.Coverage.IsZero(), from: &content{Package: catalog.Package{Version: gap.Version}, with: gap.With}}
-		switch g := (&program{platform: p.platform, main: p, parts: []*part{p}, remembered: true}); {
+		g := &program{platform: p.platform, main: p, parts: []*part{p}, remembered: true}
+		switch {
 		case gap.Count == 0:
 			withLines = append(withLines, g)
 		case names.of(g) < gap.Count:
@@ -113,9 +133,10 @@ func (r *release) remembered(present []*program) (vanished, withLines []*program
 	return vanished, withLines
 }
 
-// nameCounts counts the programs that successors may pair, by platform and either stem or family.
+// nameCounts counts the programs that pairPrograms may pair, by platform and either stem or family.
 type nameCounts struct{ stems, families map[[2]string]int }
 
+// countNames counts programs by platform and name.
 func countNames(programs []*program) nameCounts {
 	n := nameCounts{map[[2]string]int{}, map[[2]string]int{}}
 	for _, g := range programs {
@@ -129,6 +150,7 @@ func (n nameCounts) add(g *program) {
 	n.families[[2]string{g.String(), g.family()}]++
 }
 
+// of returns how many of the counted programs have the same platform and name as g.
 func (n nameCounts) of(g *program) int {
 	return max(n.stems[[2]string{g.String(), g.main.stem}], n.families[[2]string{g.String(), g.family()}])
 }

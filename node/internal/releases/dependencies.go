@@ -59,7 +59,7 @@ func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) 
 	}
 	cmd := raftfsm.RecordDependencies{Product: q.Product, Version: catalog.VersionKey(q.Product, q.Version)}
 	for len(pending) > 0 {
-		cmd.Dependencies = fitting(pending, raftfsm.MaxCommandBytes/2)
+		cmd.Dependencies = prefixWithinSize(pending, raftfsm.MaxCommandBytes/2)
 		if _, err := s.cluster.Propose(ctx, cmd); err != nil {
 			return out, err
 		}
@@ -85,7 +85,7 @@ func (s *Service) listDependencies(ctx context.Context, q api.ReleaseRequest) ([
 // findDependencies looks up the shipped binaries that were not pushed with the version. The others need no record, because
 // retention derives their needs from the pushed files.
 func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest) ([]*dependency, error) {
-	done, err := s.awaitTurn(ctx)
+	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -177,6 +177,8 @@ func (c *checker) dependencyOf(g *program, self buildName) *dependency {
 	return d
 }
 
+// groupByProvider lists the builds that provide symbols, each with the names of the shipped files that depend on it, sorted by
+// product and version. A build counts as recorded only if all those dependencies are.
 func groupByProvider(found []*dependency) []api.ReleaseDependency {
 	list := []api.ReleaseDependency{}
 	position := map[buildName]int{}
@@ -213,7 +215,7 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 	for _, d := range recorded {
 		shipped = append(shipped, &program{platform: platform{d.System, d.Arch}, main: &part{from: from, path: d.Name, name: d.Name}})
 	}
-	c.assignAmong(shipped)
+	c.beginAssignment(shipped)
 	unscoped := checker{fsm: c.fsm.Within(catalog.Scope{})} // symbols that this reader may not see are not deleted
 	for _, d := range recorded {
 		if !d.Required || unscoped.lookUpLines(d.Keys) != nil {
@@ -224,7 +226,7 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 			text: "This version ships the file, but the build that provided its symbols was deleted.",
 			next: "Restore that build with `symkeep package undelete`, or push the symbols again."}
 		debugKeys := slices.DeleteFunc(d.Keys, func(k symid.Key) bool { return k.Artifact == symid.Executable })
-		c.gapUnlessUpstream(x, d.Name, debugKeys)
+		c.addGapUnlessUpstream(x, d.Name, debugKeys)
 	}
 	c.err = cmp.Or(c.err, err, unscoped.err)
 }

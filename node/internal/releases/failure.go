@@ -122,7 +122,7 @@ type history struct {
 func (s *Service) UnfixedFailures(ctx context.Context) (api.UnfixedFailures, error) {
 	out, err := s.unfixedPushes(ctx)
 	if err == nil {
-		out.Releases, err = s.withNewGaps(ctx)
+		out.Releases, err = s.latestWithNewGaps(ctx)
 	}
 	return out, err
 }

@@ -9,9 +9,11 @@ import (
 	"symkeep/internal/symid"
 )
 
-// checkImage reports a debug file whose program no good package has.
+// checkImage reports a program whose debug file was pushed but whose binary is not served. That is a gap if the previous version
+// included the binary or stack unwinding needs it, and a note otherwise.
 func (c *checker) checkImage(g *program) {
-	if g.main.image || g.main.id == "" || g.hasBreakpad() || g.isRuntime() {
+	isLoneDebugFile := !g.main.image && g.main.id != ""
+	if !isLoneDebugFile || g.hasBreakpad() || g.isRuntime() {
 		return
 	}
 	old, keys := c.before[g], g.main.imageKeys()
@@ -24,20 +26,24 @@ func (c *checker) checkImage(g *program) {
 		return
 	}
 	x, name := g.gap(api.GapNoImage), g.main.name
-	x.text, x.next, x.old = "Only the debug file was pushed; the binary is missing.", "Push the binary too. Debuggers need it to unwind stacks.", old != nil
+	x.text = "Only the debug file was pushed; the binary is missing."
+	x.next = "Push the binary too. Debuggers need it to unwind stacks."
+	x.old = old != nil
 	switch {
 	case hadImage:
-		name, x.after, x.old = old.main.name, old.main.from.Version, false
+		name = old.main.name
+		x.after = old.main.from.Version
+		x.old = false
 		x.text = "Only the debug file was pushed, but " + x.after + " also included the binary."
 	case !g.needsImage():
-		c.note(x, name)
+		c.addNote(x, name)
 		return
 	}
-	c.gapUnlessUpstream(x, name, keys)
+	c.addGapUnlessUpstream(x, name, keys)
 }
 
-// needsImage reports whether only the program has the rules to unwind its frames. Code for Apple's systems has frame pointers, and
-// .NET unwinds its stacks itself.
+// needsImage reports whether stack unwinding requires the binary, because the debug file does not contain the unwind information.
+// Code for Apple platforms uses frame pointers, and .NET unwinds its own stacks.
 func (g *program) needsImage() bool {
 	switch m := g.main; m.kind {
 	case catalog.KindPDB:
@@ -48,7 +54,7 @@ func (g *program) needsImage() bool {
 	return false
 }
 
-// imageKeys returns the keys under which a package would have the program of a debug file.
+// imageKeys returns the lookup keys of the binary that belongs to this debug file.
 func (p *part) imageKeys() []symid.Key {
 	if key := p.key; key.Kind == symid.KindBuildID || key.Kind == symid.KindMachO {
 		key.Artifact = symid.Executable

@@ -13,8 +13,8 @@ import (
 // An inventory lists the programs of a version that retention deletes, so that the version can still be a baseline. To keep the
 // catalog small, only the last version of a series gets one. A manual deletion leaves none, because it usually removes a mistake.
 
-// knowsPrograms reports whether a version has a good package or an inventory.
-func (l *lineage) knowsPrograms(v *version) bool {
+// hasKnownPrograms reports whether a version has a good package or an inventory.
+func (l *lineage) hasKnownPrograms(v *version) bool {
 	if v.isGood() {
 		return true
 	}
@@ -31,14 +31,16 @@ func (l *lineage) isSuperseded(v *version) bool {
 			break
 		}
 		sameKind := o.channel == v.channel && (o.stage == v.stage || o.stage == final || o.stage == hotfix)
-		if sameKind && o.isComparable(v.rank) && o.track == v.track && l.knowsPrograms(o) {
+		sameTrack := o.isComparable(v.rank) && o.track == v.track
+		if sameKind && sameTrack && l.hasKnownPrograms(o) {
 			return true
 		}
 	}
 	return false
 }
 
-// recordInventory stores the programs of a package's version, if a future version may need them.
+// recordInventory is called before retention deletes p. It commits the list of programs in p's version to the catalog, unless no
+// future version will be compared with that version.
 func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error {
 	if s.fsm.FeatureLevel() < raftfsm.FeatureReleases || p.Product == catalog.SystemProduct {
 		return nil
@@ -47,14 +49,15 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 	var selected selection
 	err := s.withLineage(ctx, p.Product, func(l *lineage) {
 		v := l.byName[name]
-		if v != nil && v.isGood() && v.track.branch == "" && !l.isSuperseded(v) {
+		isReleased := v != nil && v.isGood() && v.track.branch == ""
+		if isReleased && !l.isSuperseded(v) {
 			selected = newSelection(l.product.byName[name], nil)
 		}
 	})
 	if err != nil || selected == nil {
 		return err
 	}
-	done, err := s.awaitTurn(ctx)
+	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,9 +73,9 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 	if err != nil {
 		return err
 	}
-	added := without(r.programs, programsOfInventory(stored, &selected[0]))
+	added := unpaired(r.programs, programsOfInventory(stored, &selected[0]))
 	all := append(slices.Clone(stored), inventoryOf(added)...)
-	kept := fitting(all, maxLastingBytes)
+	kept := prefixWithinSize(all, maxLastingBytes)
 	if len(kept) == len(stored) {
 		return nil
 	}
@@ -83,7 +86,8 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 	return err
 }
 
-// inventoryOf lists one program of each platform first, in case the list is truncated.
+// inventoryOf converts programs into inventory entries. One program per platform comes first, so that no platform is lost if the
+// list is truncated.
 func inventoryOf(programs []*program) []catalog.InventoryEntry {
 	var first, rest []catalog.InventoryEntry
 	seen := map[platform]bool{}
@@ -105,6 +109,7 @@ func inventoryOf(programs []*program) []catalog.InventoryEntry {
 // unknownID stands for the build ID of a program in an inventory. It equals no real ID.
 const unknownID = "unknown"
 
+// programsOfInventory converts the inventory of version v back into placeholder programs for a comparison.
 func programsOfInventory(inventory []catalog.InventoryEntry, v *version) (programs []*program) {
 	row := catalog.Package{ID: v.pushes[0].id, Version: v.spelling(), State: catalog.StateGood}
 	for _, e := range inventory {
@@ -117,9 +122,9 @@ func programsOfInventory(inventory []catalog.InventoryEntry, v *version) (progra
 	return programs
 }
 
-// restoreDeleted adds the programs that retention has deleted to fixed baselines. If one was deleted without an inventory, the
+// addDeletedPrograms adds the programs that retention has deleted to fixed baselines. If one was deleted without an inventory, the
 // comparison can't be repeated from there on. The lasting gaps of the checked version already contain its result.
-func (s *Service) restoreDeleted(product string, versions []version, baselines []*release) error {
+func (s *Service) addDeletedPrograms(product string, versions []version, baselines []*release) error {
 	repeatable := true
 	for i, b := range baselines {
 		inventory, err := s.fsm.Inventory(product, versions[i].name)
@@ -131,7 +136,7 @@ func (s *Service) restoreDeleted(product string, versions []version, baselines [
 			b.programs, b.lasting, b.failures = nil, nil, nil
 			continue
 		}
-		deleted := without(programsOfInventory(inventory, &versions[i]), b.programs)
+		deleted := unpaired(programsOfInventory(inventory, &versions[i]), b.programs)
 		b.programs = append(b.programs, deleted...)
 	}
 	return nil

@@ -15,21 +15,23 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// The lasting gaps of a version follow from the programs and the lasting gaps of its baselines. The catalog records them, so that a
-// check reads no older version, and so that they outlive the packages. A check computes what is not recorded yet.
+// A lasting gap is a missing program, or lost line information, that later versions keep reporting until it is fixed or accepted.
+// A version's lasting gaps are derived from its baselines. The leader records them in the catalog, so that a check doesn't have to
+// read the whole history and the gaps survive the deletion of old packages. A check computes whatever is not recorded yet.
 
 const (
-	recordPause     = 30 * time.Second
-	maxDistance     = 1000      // in versions, over which a late push reaches a version that follows it directly
-	maxLastingBytes = 180 << 10 // of one version, as JSON; it has to fit into a command
-	recordedAtOnce  = 10        // versions
+	recordPause        = 30 * time.Second
+	maxDistance        = 1000      // how many higher versions are searched for one whose baseline has changed
+	maxLastingBytes    = 180 << 10 // JSON size of one version's gaps, which must fit into a Raft command
+	versionsPerCommand = 10
 
-	// afterDeletion limits the time for the gaps that a deletion causes. In an old version, these may reach years of later ones.
-	afterDeletion = 3 * time.Second
+	// gapUpdateTimeout limits the time spent updating gaps after a deletion, which can affect years of later versions.
+	gapUpdateTimeout = 3 * time.Second
 )
 
-// A ledger has the lasting gaps of a product.
-type ledger struct {
+// A gapHistory provides the lasting gaps of a product's versions: those recorded in the catalog, overlaid with newly computed
+// ones.
+type gapHistory struct {
 	fsm        *raftfsm.FSM
 	product    string
 	start      uint64 // as in schema.ProductRow
@@ -39,20 +41,24 @@ type ledger struct {
 	baselines  []catalog.Baselines // that are not recorded yet
 }
 
-func (l *ledger) gapsOf(version string) ([]catalog.LastingGap, error) {
+// gapsOf returns the lasting gaps of a version, preferring newly computed ones to those in the catalog.
+func (l *gapHistory) gapsOf(version string) ([]catalog.LastingGap, error) {
 	if gaps, ok := l.unrecorded[version]; ok {
 		return gaps, nil
 	}
 	return l.fsm.LastingGaps(l.product, version)
 }
 
-// isHistory reports whether a version is older than the feature level, so that it starts no lasting gap.
-func (l *ledger) isHistory(v *version) bool { return v.pushes[0].opened < l.start }
+// predatesGapTracking reports whether a version was imported, or pushed before the cluster began to track lasting gaps. Such a
+// version has none.
+func (l *gapHistory) predatesGapTracking(v *version) bool { return v.pushes[0].opened < l.start }
 
-// openLedger computes the effect of the verdicts that are not recorded yet. It also computes the version stale, unless that is empty.
-func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, error) {
+// computeGapHistory returns a product's current lasting gaps, without writing to the catalog. It recomputes every version with a
+// verdict that is not recorded yet, and then the descendants that this affects. If stale is not empty, that version is recomputed
+// too.
+func (s *Service) computeGapHistory(ctx context.Context, name, stale string) (*gapHistory, error) {
 	row, err := s.fsm.ProductRow(name)
-	l := &ledger{fsm: s.fsm, product: name, start: row.Start, unrecorded: map[string][]catalog.LastingGap{}}
+	l := &gapHistory{fsm: s.fsm, product: name, start: row.Start, unrecorded: map[string][]catalog.LastingGap{}}
 	if err != nil || row.Start == 0 || name == catalog.SystemProduct {
 		return l, err
 	}
@@ -65,8 +71,10 @@ func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, 
 		}
 		first := len(p.versions)
 		for _, e := range p.pushes {
-			if e.verdict > row.Recorded || e.isGood() && e.version.name == stale {
-				changed[e.version.name], first = true, min(first, p.position(e.version))
+			isStale := e.isGood() && e.version.name == stale
+			if e.verdict > row.Recorded || isStale {
+				changed[e.version.name] = true
+				first = min(first, p.position(e.version))
 			}
 		}
 		l.seen = seen
@@ -75,8 +83,8 @@ func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, 
 	})
 	for err == nil && next != nil {
 		v := &next[0]
-		if err = s.update(ctx, l, next); err != nil {
-			break
+		if err := s.recomputeGaps(ctx, l, next); err != nil {
+			return l, err
 		}
 		if _, differs := l.unrecorded[v.name]; differs {
 			changed[v.name] = true
@@ -99,10 +107,12 @@ func (s *Service) openLedger(ctx context.Context, name, stale string) (*ledger, 
 
 // nextAffected returns the next version that has changed, or whose baseline has, or else nil. Baselines have to come before their
 // descendants, so it first searches the versions without fixed baselines from a position on, and then the others by age.
-func (l *ledger) nextAffected(versions *lineage, from int, changed map[string]bool) selection {
+func (l *gapHistory) nextAffected(versions *lineage, from int, changed map[string]bool) selection {
 	hasChanged := func(v *version) bool { return changed[v.name] }
 	for i, v := range versions.product.versions[from:] {
-		if i > maxDistance && !hasChanged(v) || l.isHistory(v) || !v.isGood() || len(v.pushes) > maxPackages {
+		tooDistant := i > maxDistance && !hasChanged(v)
+		checkable := v.isGood() && len(v.pushes) <= maxPackages
+		if tooDistant || !checkable || l.predatesGapTracking(v) {
 			continue
 		}
 		entry := versions.byName[v.name]
@@ -125,7 +135,8 @@ func (l *ledger) nextAffected(versions *lineage, from int, changed map[string]bo
 	return versions.nextFixed(oldest, changed)
 }
 
-// nextFixed is nextAffected for the versions with fixed baselines that became good at or after a log index.
+// nextFixed returns the oldest version with fixed baselines that became good at or after a log index, and that is in changed or
+// has a baseline in changed. It returns nil if there is none.
 func (l *lineage) nextFixed(index uint64, changed map[string]bool) selection {
 	hasChanged := func(name string) bool { return changed[name] }
 	for _, v := range l.since(index) {
@@ -139,18 +150,19 @@ func (l *lineage) nextFixed(index uint64, changed map[string]bool) selection {
 	return nil
 }
 
-// update computes the lasting gaps of the first version of a selection.
-func (s *Service) update(ctx context.Context, l *ledger, selected selection) error {
-	done, err := s.awaitTurn(ctx)
+// recomputeGaps compares the first version of a selection with its baselines. If its lasting gaps differ from the recorded ones,
+// it adds them to l.unrecorded.
+func (s *Service) recomputeGaps(ctx context.Context, l *gapHistory, selected selection) error {
+	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	v, alone := selected[0], len(selected) == 1
-	if !alone && l.isHistory(&selected[1]) { // it may lack programs of the other baselines
+	if !alone && l.predatesGapTracking(&selected[1]) { // it may lack programs of the other baselines
 		selected = selected[:2]
 	}
-	selected = slices.DeleteFunc(slices.Clone(selected), func(b version) bool { return b.name != v.name && b.isAside(&v) })
+	selected = slices.DeleteFunc(slices.Clone(selected), func(b version) bool { return b.name != v.name && b.isSideBranch(&v) })
 	all, err := s.loadAll(ctx, selected, l)
 	if errors.Is(err, errTooLarge) { // the check reports that
 		return nil
@@ -160,22 +172,25 @@ func (s *Service) update(ctx context.Context, l *ledger, selected selection) err
 	}
 	r, recorded := all[0], all[0].lasting
 	if alone && len(recorded) == 0 {
-		if r.lasting, err = l.ofDeleted(&v); err != nil {
+		r.lasting, err = l.gapsOfDeletedBaseline(&v)
+		if err != nil {
 			return err
 		}
 	}
-	gaps, cut := fitLasting(r.compareWith(all[1:], r.programs).lasting(r))
+	compared := r.compareWith(all[1:], r.programs)
+	gaps, dropped := truncateLastingGaps(compared.lasting(r))
 	if !slices.Equal(gaps, recorded) {
-		l.unrecorded[v.name], l.order = gaps, append(l.order, v.name)
-		if cut > 0 {
-			s.log.Warn("too many missing binaries to record for later release checks", "product", l.product, "version", v.name, "skipped", cut)
+		l.unrecorded[v.name] = gaps
+		l.order = append(l.order, v.name)
+		if dropped > 0 {
+			s.log.Warn("too many missing binaries to record for later release checks", "product", l.product, "version", v.name, "skipped", dropped)
 		}
 	}
 	return nil
 }
 
-// ofDeleted returns the gaps that a version inherits if all lower versions are deleted.
-func (l *ledger) ofDeleted(v *version) ([]catalog.LastingGap, error) {
+// gapsOfDeletedBaseline returns the gaps that a version inherits if all lower versions are deleted.
+func (l *gapHistory) gapsOfDeletedBaseline(v *version) ([]catalog.LastingGap, error) {
 	if v.fixed != nil {
 		return l.gapsOf(v.fixed.Deleted)
 	}
@@ -183,7 +198,8 @@ func (l *ledger) ofDeleted(v *version) ([]catalog.LastingGap, error) {
 	var highest version
 	for _, name := range names {
 		r := parseRank(name)
-		if r.isComparable(v.rank) && r.channel == v.channel && r.compare(v.rank) < 0 && r.compare(highest.rank) > 0 {
+		isPredecessor := r.isComparable(v.rank) && r.channel == v.channel && r.compare(v.rank) < 0
+		if isPredecessor && r.compare(highest.rank) > 0 {
 			highest = version{name: name, rank: r}
 		}
 	}
@@ -193,8 +209,9 @@ func (l *ledger) ofDeleted(v *version) ([]catalog.LastingGap, error) {
 	return l.gapsOf(highest.name)
 }
 
-// fitLasting sorts gaps and cuts them to maxLastingBytes. It prefers one gap of each platform, and then those of high versions.
-func fitLasting(gaps []catalog.LastingGap) (kept []catalog.LastingGap, cut int) {
+// truncateLastingGaps sorts gaps and drops those that don't fit into maxLastingBytes. It keeps one gap per platform first, and
+// then those from the highest versions.
+func truncateLastingGaps(gaps []catalog.LastingGap) (kept []catalog.LastingGap, dropped int) {
 	ranks := map[string]rank{}
 	for _, g := range gaps {
 		if _, ok := ranks[g.Version]; !ok {
@@ -210,27 +227,30 @@ func fitLasting(gaps []catalog.LastingGap) (kept []catalog.LastingGap, cut int) 
 		if on := (platform{g.System, g.Arch}); seen[on] {
 			rest = append(rest, g)
 		} else {
-			seen[on], first = true, append(first, g)
+			seen[on] = true
+			first = append(first, g)
 		}
 	}
-	kept = fitting(append(first, rest...), maxLastingBytes)
+	kept = prefixWithinSize(append(first, rest...), maxLastingBytes)
 	return kept, len(gaps) - len(kept)
 }
 
-// fitting returns the longest beginning of a list whose JSON has at most a size.
-func fitting[T catalog.LastingGap | catalog.Acceptance | catalog.Baselines | catalog.InventoryEntry | catalog.Dependency](list []T, size int) []T {
+// prefixWithinSize returns the longest prefix of list whose JSON encoding fits into size bytes.
+func prefixWithinSize[T catalog.LastingGap | catalog.Acceptance | catalog.Baselines | catalog.InventoryEntry | catalog.Dependency](list []T, size int) []T {
 	for i, e := range list {
-		if size -= len(schema.MustJSON(e)) + 1; size < 0 {
+		size -= len(schema.MustJSON(e)) + 1
+		if size < 0 {
 			return list[:i]
 		}
 	}
 	return list
 }
 
-// record writes the baselines and lasting gaps of a product to the catalog. It begins with the highest version, because after an interruption
-// openLedger would stop at a lower version that is recorded.
-func (s *Service) record(ctx context.Context, product, stale string) error {
-	l, err := s.openLedger(ctx, product, stale)
+// recordGaps computes a product's baselines and lasting gaps, and commits those that have changed. stale is as in
+// computeGapHistory. Descendants are written first, because after an interruption the next computation would stop at a baseline
+// that is already up to date.
+func (s *Service) recordGaps(ctx context.Context, product, stale string) error {
+	l, err := s.computeGapHistory(ctx, product, stale)
 	if err != nil || l.seen == 0 {
 		return err
 	}
@@ -239,20 +259,23 @@ func (s *Service) record(ctx context.Context, product, stale string) error {
 	}
 	cmd := raftfsm.RecordGaps{Product: product, Seen: l.seen}
 	for _, name := range slices.Backward(l.order) {
-		if len(cmd.Versions) == recordedAtOnce || len(cmd.Versions) > 0 && !slices.Equal(cmd.Gaps, l.unrecorded[name]) {
+		isFull := len(cmd.Versions) == versionsPerCommand
+		gapsDiffer := len(cmd.Versions) > 0 && !slices.Equal(cmd.Gaps, l.unrecorded[name])
+		if isFull || gapsDiffer {
 			if _, err := s.cluster.Propose(ctx, cmd); err != nil {
 				return err
 			}
 			cmd.Versions = nil
 		}
-		cmd.Versions, cmd.Gaps = append(cmd.Versions, name), l.unrecorded[name]
+		cmd.Versions = append(cmd.Versions, name)
+		cmd.Gaps = l.unrecorded[name]
 	}
 	cmd.Last = true
 	_, err = s.cluster.Propose(ctx, cmd)
 	return err
 }
 
-// Lead records lasting gaps until ctx ends. It runs on the leader.
+// Lead periodically records the lasting gaps of products with new verdicts, until ctx ends. It runs on the leader.
 func (s *Service) Lead(ctx context.Context) error {
 	var recorded uint64
 	for sleep.For(ctx, recordPause) {
@@ -267,7 +290,8 @@ func (s *Service) Lead(ctx context.Context) error {
 			return nil
 		})
 		for _, name := range names {
-			err = cmp.Or(err, s.record(ctx, name, ""))
+			recordErr := s.recordGaps(ctx, name, "") // one failing product must not block the others
+			err = cmp.Or(err, recordErr)
 		}
 		if err == nil {
 			recorded = seen
@@ -278,7 +302,8 @@ func (s *Service) Lead(ctx context.Context) error {
 	return nil
 }
 
-// Deleter returns the client for the parts that delete packages. It first records whatever can be derived only while the package exists.
+// Deleter returns the cluster client that other components must use to delete packages. Before a deletion, the client records the
+// release data that can be derived only while the package exists.
 func (s *Service) Deleter() cluster.Client { return deleter{s.cluster, s} }
 
 type deleter struct {
@@ -286,7 +311,9 @@ type deleter struct {
 	s *Service
 }
 
-// Propose implements cluster.Client.
+// Propose implements cluster.Client. Before deleting or purging a good package, it records the product's lasting gaps, and for a
+// deletion by retention also the version's inventory. After a manual deletion, it updates the gaps again. Unrelated commands pass
+// through.
 func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Result, error) {
 	var id catalog.PackageID
 	byRule := false
@@ -304,7 +331,7 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 	if err != nil || p.State != catalog.StateGood {
 		return d.Client.Propose(ctx, cmd)
 	}
-	if err := d.s.record(ctx, p.Product, ""); err != nil {
+	if err := d.s.recordGaps(ctx, p.Product, ""); err != nil {
 		return raftfsm.Result{}, err
 	}
 	if byRule {
@@ -314,19 +341,19 @@ func (d deleter) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Resu
 	}
 	res, err := d.Client.Propose(ctx, cmd)
 	if err == nil && !byRule { // the rest of the version may have a gap now
-		ctx, cancel := context.WithTimeout(ctx, afterDeletion)
+		ctx, cancel := context.WithTimeout(ctx, gapUpdateTimeout)
 		defer cancel()
-		if err := d.s.record(ctx, p.Product, catalog.VersionKey(p.Product, p.Version)); err != nil {
+		if err := d.s.recordGaps(ctx, p.Product, catalog.VersionKey(p.Product, p.Version)); err != nil {
 			d.s.log.Warn("could not record release gaps", "err", err)
 		}
 	}
 	return res, err
 }
 
-// undelete first records the baselines that were chosen without the package.
+// undelete restores a package, after recording the baselines that were chosen while it was deleted so that they don't change.
 func (d deleter) undelete(ctx context.Context, cmd raftfsm.UndeletePackage) (raftfsm.Result, error) {
 	if p, err := d.s.fsm.Package(cmd.Package); err == nil {
-		if err := d.s.record(ctx, p.Product, ""); err != nil {
+		if err := d.s.recordGaps(ctx, p.Product, ""); err != nil {
 			return raftfsm.Result{}, err
 		}
 	}

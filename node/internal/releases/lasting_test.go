@@ -194,7 +194,7 @@ func TestLastingInAnyOrder(t *testing.T) {
 }
 
 func TestPatterns(t *testing.T) {
-	s := newSubject(gap{platform: platform{linux, "x64"}, folder: "shop/lib/Vendor"}, "maps.so")
+	s := newGapFile(gap{platform: platform{linux, "x64"}, folder: "shop/lib/Vendor"}, "maps.so")
 	for want, patterns := range map[bool]string{
 		true:  `vendor vendor/ vendor/* ./lib/ lib\vendor */vendor/* vendor/*.so shop/ linux-x64/vendor/ linux*/vendor/* linux linux-x64/maps.so`,
 		false: `shop lib* endor/ vendor/*.dll maps.so/ linux-arm64/vendor/ windows-x64/vendor/*`,

@@ -21,8 +21,16 @@ type checkedRow struct {
 	at       time.Time
 }
 
-// withNewGaps returns the latest version of each product if it has new gaps, the latest push first.
-func (s *Service) withNewGaps(ctx context.Context) (rows []api.ReleaseSummary, err error) {
+// isCurrent reports whether a cached result is recent, and no package or acceptance has changed since. c may be nil.
+func (c *checkedRow) isCurrent(changes int, accepted uint64) bool {
+	if c == nil {
+		return false
+	}
+	return c.changes == changes && c.accepted == accepted && time.Since(c.at) < checkedAge
+}
+
+// latestWithNewGaps checks the latest version of every product, and returns those with new gaps, most recently pushed first.
+func (s *Service) latestWithNewGaps(ctx context.Context) (rows []api.ReleaseSummary, err error) {
 	var names []string
 	err = s.withProducts(ctx, func(products map[string]*product) error {
 		return eachListed(products, api.ReleasesQuery{}, func(r listRow) { names = append(names, r.product.name) })
@@ -39,20 +47,28 @@ func (s *Service) withNewGaps(ctx context.Context) (rows []api.ReleaseSummary, e
 	return rows, err
 }
 
-// checkLatest leaves a version without a good package unchecked, because unfixedPushes has its failures. It also skips imports.
+// checkLatest checks the latest version of a product and returns the summary. Expensive results are cached for unscoped callers.
+// The summary is empty for an imported version, and for one without a good package, whose failures unfixedPushes reports.
 func (s *Service) checkLatest(ctx context.Context, name string) (api.ReleaseSummary, error) {
 	stored, err := s.fsm.ProductRow(name)
 	if err != nil {
 		return api.ReleaseSummary{}, err
 	}
-	row, shared := checkedRow{accepted: stored.Accepted, at: time.Now()}, !access.ScopeOf(ctx).Limited()
+	row := checkedRow{accepted: stored.Accepted, at: time.Now()}
+	useCache := !access.ScopeOf(ctx).Limited()
 	var selected selection
 	err = s.withLineage(ctx, name, func(l *lineage) {
 		p := l.product
-		if c := p.checked; shared && c != nil && c.changes == p.changes && c.accepted == row.accepted && time.Since(c.at) < checkedAge {
-			row = *c
-		} else if r := (listRow{p, p.latest()}); r.version.isGood() && r.version.pushes[0].opened > 0 {
-			row.ReleaseSummary, row.changes, selected = r.summary(), p.changes, l.selection(r.version)
+		if useCache && p.checked.isCurrent(p.changes, stored.Accepted) {
+			row = *p.checked
+			return
+		}
+		latest := p.latest()
+		imported := latest.pushes[0].opened == 0
+		if latest.isGood() && !imported {
+			row.ReleaseSummary = listRow{p, latest}.summary()
+			row.changes = p.changes
+			selected = l.selection(latest)
 		}
 	})
 	if err != nil || selected == nil {
@@ -62,7 +78,7 @@ func (s *Service) checkLatest(ctx context.Context, name string) (api.ReleaseSumm
 	if err == nil {
 		err = s.checkRow(ctx, &row.ReleaseSummary, selected, known)
 	}
-	if err == nil && shared && selected.work() > cheapWork {
+	if err == nil && useCache && selected.work() > cheapWork {
 		err = s.withProduct(ctx, name, func(p *product) { p.checked = &row })
 	}
 	return row.ReleaseSummary, err

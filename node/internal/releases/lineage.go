@@ -23,6 +23,7 @@ type lineage struct {
 	err     error  // the first catalog error
 }
 
+// lineageOf returns the lineage of a product. The caller must hold the index lock, and check the lineage's err after using it.
 func (s *Service) lineageOf(p *product) *lineage {
 	start, err := s.fsm.BaselinesStart()
 	return &lineage{timeline: s.index.timelineOf(p.name), product: p, fsm: s.fsm, start: start, err: err}
@@ -87,7 +88,7 @@ func (l *lineage) precedes(other, v *version) bool {
 func (l *lineage) parents(v *version) []string {
 	if !l.isFixed(v) {
 		imported := v.pushes[0].opened == 0 // an import pushes its versions in any order
-		return l.search(v, func(o *version) bool { return l.precedes(o, v) || imported && !l.isFixed(o) })
+		return l.search(v, func(o *version) bool { return l.precedes(o, v) || (imported && !l.isFixed(o)) })
 	}
 	fixed := l.fixedBaselines(v)
 	if fixed.Deleted != "" {
@@ -96,6 +97,7 @@ func (l *lineage) parents(v *version) []string {
 	return fixed.Compared
 }
 
+// fixedBaselines returns the baselines that the catalog records for v, or chooses them if none are recorded yet.
 func (l *lineage) fixedBaselines(v *version) *catalog.Baselines {
 	if recorded := l.recordOf(v); recorded != nil {
 		return recorded
@@ -103,6 +105,7 @@ func (l *lineage) fixedBaselines(v *version) *catalog.Baselines {
 	return l.choose(v)
 }
 
+// recordOf returns the baselines that the catalog records for v, or nil. It caches the row, and stores a read error in l.err.
 func (l *lineage) recordOf(v *version) *catalog.Baselines {
 	if l.recorded[v.name] == nil {
 		row, err := l.fsm.Baselines(l.product.name, v.name)
@@ -126,7 +129,7 @@ func (l *lineage) unrecorded(after uint64) (list []catalog.Baselines) {
 func (l *lineage) choose(v *version) *catalog.Baselines {
 	chosen := &catalog.Baselines{Version: v.name}
 	isEarlier := func(o *version) bool { return o.firstGood() < v.firstGood() }
-	chosen.Compared = l.searchTracks(v, func(o *version) bool { return isEarlier(o) && l.knowsPrograms(o) })
+	chosen.Compared = l.searchTracks(v, func(o *version) bool { return isEarlier(o) && l.hasKnownPrograms(o) })
 	if len(chosen.Compared) > 0 {
 		return chosen
 	}
@@ -136,12 +139,13 @@ func (l *lineage) choose(v *version) *catalog.Baselines {
 	return chosen
 }
 
-// searchTracks prefers the track of v and the main track. The first version of a track may also follow any track of an earlier
-// series, because some teams give each release a new branch name or code name.
+// searchTracks returns the names of v's baselines among the eligible versions, preferring v's own track and the main track. The
+// first version of a track may also follow any track of an earlier series, because some teams give each release a new branch name
+// or code name.
 func (l *lineage) searchTracks(v *version, eligible func(*version) bool) []string {
 	startsTrack := lastOf(l.olderThan(v), func(o *version) bool { return o.track == v.track }) == nil
 	preferred := baselinesAmong(l.lowerThan(v), v, func(o *version) bool {
-		related := v.track.continues(o.track) || startsTrack && !o.sameSeries(v.rank)
+		related := v.track.continues(o.track) || (startsTrack && !o.sameSeries(v.rank))
 		return related && eligible(o)
 	})
 	if len(preferred) > 0 {
@@ -153,7 +157,8 @@ func (l *lineage) searchTracks(v *version, eligible func(*version) bool) []strin
 	})
 }
 
-// search is product.baselines for the timeline.
+// search returns the names of v's baselines among the eligible lower versions, on any track. If there are none, it falls back to
+// the most recent older version with a different numbering scheme.
 func (l *lineage) search(v *version, eligible func(*version) bool) []string {
 	if found := baselinesAmong(l.lowerThan(v), v, eligible); len(found) > 0 {
 		return namesOf(found)
@@ -164,11 +169,13 @@ func (l *lineage) search(v *version, eligible func(*version) bool) []string {
 	return nil
 }
 
+// lowerThan returns the versions that sort before v by version number, lowest first.
 func (l *lineage) lowerThan(v *version) []*version {
 	at, _ := slices.BinarySearchFunc(l.byRank, v, compareVersions)
 	return l.byRank[:at]
 }
 
+// olderThan returns the versions that became good before v, oldest first.
 func (l *lineage) olderThan(v *version) []*version {
 	at, _ := slices.BinarySearchFunc(l.byAge, v, compareAges)
 	return l.byAge[:at]
@@ -181,9 +188,10 @@ func namesOf(versions []*version) (names []string) {
 	return names
 }
 
+// recordBaselines commits baselines to the catalog, in batches that fit into one Raft command.
 func (s *Service) recordBaselines(ctx context.Context, product string, list []catalog.Baselines) error {
 	for len(list) > 0 {
-		batch := fitting(list, raftfsm.MaxCommandBytes/2)
+		batch := prefixWithinSize(list, raftfsm.MaxCommandBytes/2)
 		if _, err := s.cluster.Propose(ctx, raftfsm.RecordBaselines{Product: product, Versions: batch}); err != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.Releas
 		if row.Deleted || work > rowWork {
 			continue
 		}
-		if known.ledger == nil || known.product != row.Product {
+		if known.gapHistory == nil || known.product != row.Product {
 			if known, err = s.recordsOf(ctx, row.Product); err != nil {
 				break
 			}

@@ -10,27 +10,28 @@ import (
 // matchedVersions is how many recently pushed versions are searched for the gaps that a new pattern matches.
 const matchedVersions = 10
 
-// countMatches counts the current gaps that each pattern matches, including gaps that are already accepted.
+// countMatches checks the most recently pushed versions, and counts the files with gaps that each pattern matches, including gaps
+// that are already accepted. It also returns the names of the checked versions.
 func (s *Service) countMatches(ctx context.Context, product string, patterns []string) (matches []api.PatternMatches, checked []string, err error) {
 	var recent []selection
 	err = s.withLineage(ctx, product, func(l *lineage) { recent = l.recentSelections() })
 	if err != nil {
 		return nil, nil, err
 	}
-	ledger, err := s.openLedger(ctx, product, "")
+	lasting, err := s.computeGapHistory(ctx, product, "")
 	if err != nil {
 		return nil, nil, err
 	}
-	gaps := map[subject]map[string]bool{} // the value is report.names
+	gaps := map[gapFile]map[string]bool{} // the value is report.names
 	for _, selected := range recent {
 		q := api.ReleaseRequest{Product: product, Version: selected[0].spelling(), NoFetch: true}
-		out := newReport(q, accepted{})
+		out := newReport(q, acceptanceIndex{})
 		out.onGap = func(g gap, file string) {
 			if g.kind.Acceptable() && file != "" {
-				gaps[newSubject(g, file)] = out.names
+				gaps[newGapFile(g, file)] = out.names
 			}
 		}
-		if err := s.fillReport(ctx, selected, q, ledger, out); err != nil {
+		if err := s.fillReport(ctx, selected, q, lasting, out); err != nil {
 			return nil, nil, err
 		}
 		checked = append(checked, q.Version)

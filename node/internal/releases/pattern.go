@@ -9,15 +9,17 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A pattern selects gaps by platform, file, folder or package.
+// A pattern selects gaps by platform, file, directory or package.
 type pattern struct {
 	text   string
 	whole  catalog.Pattern
-	inPath catalog.Pattern // matches /PATH/ if the text matches successive parts of it
+	inPath catalog.Pattern // matches /PATH/ if the text matches consecutive path elements
 
 	platform, below catalog.Pattern // for PLATFORM/PATH: like whole for the platform, and like inPath for the rest
 }
 
+// checkPatterns rejects too many patterns, and patterns that are too long or would match everything. verb is used in the error
+// message.
 func checkPatterns(verb string, patterns []string) error {
 	if len(patterns) > api.MaxIgnored {
 		return fmt.Errorf("got %d patterns to %s, but the limit is %d", len(patterns), verb, api.MaxIgnored)
@@ -30,13 +32,14 @@ func checkPatterns(verb string, patterns []string) error {
 	return nil
 }
 
-var patternFolder = strings.NewReplacer(" ", "-", `\`, "/")
+var patternNormalizer = strings.NewReplacer(" ", "-", `\`, "/")
 
-// foldPattern lets linux-arm64 match "Linux arm64".
+// foldPattern normalizes case, spaces and slashes for matching, so that linux-arm64 matches "Linux arm64".
 func foldPattern(text string) string {
-	return strings.TrimPrefix(patternFolder.Replace(strings.ToLower(strings.TrimSpace(text))), "./")
+	return strings.TrimPrefix(patternNormalizer.Replace(strings.ToLower(strings.TrimSpace(text))), "./")
 }
 
+// newPattern normalizes a user's pattern and compiles it for matching names, paths and platforms.
 func newPattern(text string) pattern {
 	text = foldPattern(text)
 	inPath := func(text string) catalog.Pattern { return catalog.NewPattern("*/" + strings.Trim(text, "/") + "/*") }
@@ -47,30 +50,37 @@ func newPattern(text string) pattern {
 	return p
 }
 
-// A subject is one file of a gap, folded like a pattern.
-type subject struct{ pkg, system, platform, name, path string }
+// A gapFile describes one file of a gap, normalized with foldPattern so that patterns can be matched against it.
+type gapFile struct{ pkg, system, platform, name, path string }
 
-func newSubject(g gap, file string) subject {
-	s := subject{pkg: foldPattern(string(g.pkg)), system: foldPattern(g.platform.system), platform: foldPattern(g.platform.String())}
+func newGapFile(g gap, file string) gapFile {
+	s := gapFile{pkg: foldPattern(string(g.pkg)), system: foldPattern(g.platform.system), platform: foldPattern(g.platform.String())}
 	if file != "" {
 		s.name, s.path = foldPattern(path.Base(file)), "/"+foldPattern(path.Join(g.folder, file))+"/"
 	}
 	return s
 }
 
-// matches reports whether p selects s. Without a slash, p is a folder only if it has no * and is not among the names of programs.
-// Otherwise lib* or shop would hide all gaps in lib/ or shop/.
-func (p pattern) matches(s subject, names map[string]bool) bool {
+// matches reports whether the pattern selects a file by package ID, name, directory or platform. names contains the names of the
+// version's programs. A pattern without a slash is treated as a directory only if it has no * and is not such a name. Otherwise
+// lib* or shop would hide all gaps in lib/ or shop/.
+func (p pattern) matches(s gapFile, names map[string]bool) bool {
 	switch {
 	case p.text == s.pkg, s.name != "" && p.whole.Match(s.name):
 		return true
 	case strings.HasSuffix(p.text, "/"):
 		s.path = strings.TrimSuffix(s.path, s.name+"/")
 	}
-	if (strings.Contains(p.text, "/") || p.whole.IsExact() && !names[p.text]) && p.inPath.Match(s.path) {
+	mayBePath := strings.Contains(p.text, "/") || (p.whole.IsExact() && !names[p.text])
+	if mayBePath && p.inPath.Match(s.path) {
 		return true
 	}
-	// Only a pattern that begins with a whole system matches a platform, so that win* is about files alone.
-	return strings.HasPrefix(p.text, s.system) && (p.text == s.system || p.whole.Match(s.platform) || p.whole.Match(s.platform+"/"+s.name) ||
-		p.below != nil && p.platform.Match(s.platform) && p.below.Match(s.path))
+	// A pattern matches a platform only if it starts with the full name of the system, so win* matches only files.
+	if !strings.HasPrefix(p.text, s.system) {
+		return false
+	}
+	matchesPlatform := p.text == s.system || p.whole.Match(s.platform)
+	matchesName := p.whole.Match(s.platform + "/" + s.name)
+	matchesPath := p.below != nil && p.platform.Match(s.platform) && p.below.Match(s.path)
+	return matchesPlatform || matchesName || matchesPath
 }

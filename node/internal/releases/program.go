@@ -159,9 +159,9 @@ func family(name, version string) string {
 	return strings.TrimRight(numberInName.ReplaceAllString(name, ""), "-_.")
 }
 
-// successors pairs the programs of an older version with those of a newer one, each at most once. The most similar come first, so
+// pairPrograms pairs the programs of an older version with those of a newer one, each at most once. The most similar come first, so
 // that the right one is left over if several have one name.
-func successors(older, newer []*program) map[*program]*program {
+func pairPrograms(older, newer []*program) map[*program]*program {
 	pairs, taken := map[*program]*program{}, map[*program]bool{}
 	for _, name := range []func(*program) string{
 		func(g *program) string { return g.String() + "/" + g.main.path + g.main.from.with },

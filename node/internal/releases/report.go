@@ -31,24 +31,24 @@ type gap struct {
 // A report collects the gaps of a version, and joins the files with the same gap.
 type report struct {
 	api.Release
-	rows     map[string]*api.ReleasePlatform
-	position map[gap]int // in Gaps or Notes
-	patterns map[string]pattern
-	accepted accepted
-	names    map[string]bool // of programs, folded like patterns
-	present  map[string]bool // PLATFORM/NAME and PLATFORM/PATH of the programs of this version
-	doubts   []*doubt
-	blocked  []*program // in packages that are gaps
+	rows        map[string]*api.ReleasePlatform
+	position    map[gap]int // in Gaps or Notes
+	patterns    map[string]pattern
+	accepted    acceptanceIndex
+	names       map[string]bool // of programs, folded like patterns
+	present     map[string]bool // PLATFORM/NAME and PLATFORM/PATH of the programs of this version
+	unconfirmed []*unconfirmedGap
+	blocked     []*program // in packages that are gaps
 
 	assignment assignment
 	assigned   map[gapQuery]*catalog.Acceptance // results of scopedAcceptanceOf
 	onGap      func(g gap, file string)         // if set, it is called for every gap, even an ignored one
 }
 
-func newReport(q api.ReleaseRequest, a accepted) *report {
+func newReport(q api.ReleaseRequest, a acceptanceIndex) *report {
 	r := &report{rows: map[string]*api.ReleasePlatform{}, position: map[gap]int{}, patterns: map[string]pattern{}, accepted: a, names: map[string]bool{}}
 	r.assigned = map[gapQuery]*catalog.Acceptance{}
-	r.assignAmong(nil)
+	r.beginAssignment(nil)
 	r.present = map[string]bool{}
 	r.Release = api.Release{Product: q.Product, Version: q.Version, Platforms: []api.ReleasePlatform{}, Gaps: []api.ReleaseGap{}, Notes: []api.ReleaseGap{}}
 	r.ignore(q.Ignore)
@@ -63,12 +63,12 @@ func (r *report) ignore(patterns []string) {
 	}
 }
 
-// excuse returns a gap as an ignored one if an acceptance or a pattern covers the file.
-func (r *report) excuse(g gap, file string) gap {
+// applyExemptions returns g, marked as ignored if an acceptance or an ignore pattern covers the file.
+func (r *report) applyExemptions(g gap, file string) gap {
 	if a := r.acceptanceOf(g, file); a != nil {
 		g.ignored, g.accepted = true, render.Acceptance(*a)
 	} else if len(r.patterns) > 0 {
-		s := newSubject(g, file)
+		s := newGapFile(g, file)
 		for _, p := range r.patterns {
 			g.ignored = g.ignored || p.matches(s, r.names)
 		}
@@ -84,13 +84,14 @@ func (r *report) row(p platform) *api.ReleasePlatform {
 	return r.rows[name]
 }
 
-// gap adds a gap, or a note if it is ignored. file may be empty.
-func (r *report) gap(g gap, file string) {
+// addGap reports a gap in a file, or a note if the gap is accepted or ignored. file may be empty.
+func (r *report) addGap(g gap, file string) {
 	if r.onGap != nil {
 		r.onGap(g, file)
 	}
-	if g = r.excuse(g, file); g.ignored {
-		r.note(g, file)
+	g = r.applyExemptions(g, file)
+	if g.ignored {
+		r.addNote(g, file)
 		return
 	}
 	if partial := r.acceptedOnlyInBaseline(g, file); partial != nil {
@@ -103,21 +104,22 @@ func (r *report) gap(g gap, file string) {
 	}
 }
 
-// gapOfAll adds a gap for the programs of a package, even if there is none.
-func (r *report) gapOfAll(g gap, programs []*program) {
+// addPackageGap reports a gap for each program of a package, or once without a file if it has no programs.
+func (r *report) addPackageGap(g gap, programs []*program) {
 	if len(programs) == 0 {
-		r.gap(g, "")
+		r.addGap(g, "")
 	}
 	for _, p := range programs {
 		g.platform, g.folder = p.platform, path.Dir(p.main.path)
-		if r.gap(g, p.main.name); !r.excuse(g, p.main.name).ignored {
+		r.addGap(g, p.main.name)
+		if !r.applyExemptions(g, p.main.name).ignored {
 			r.blocked = append(r.blocked, p)
 		}
 	}
 }
 
-// note adds a note. Unlike a gap, it has no advice.
-func (r *report) note(g gap, file string) {
+// addNote reports something that does not fail the check. Unlike a gap, a note has no advice.
+func (r *report) addNote(g gap, file string) {
 	g.next, g.old = "", true
 	r.Notes = r.appendFile(r.Notes, g, file)
 }
@@ -156,12 +158,12 @@ func (r *report) finish() api.Release {
 			list[i].Paths = slices.Compact(list[i].Paths)
 		}
 	}
-	r.explainNamesakes()
+	r.addAmbiguousPaths()
 	return r.Release
 }
 
-// explainNamesakes adds paths to the text of a gap if an accepted file has the same name. The gap would look accepted otherwise.
-func (r *report) explainNamesakes() {
+// addAmbiguousPaths adds paths to the text of a gap if an accepted file has the same name. The gap would look accepted otherwise.
+func (r *report) addAmbiguousPaths() {
 	accepted := map[[2]string]bool{}
 	for query, a := range r.assigned {
 		if a != nil {

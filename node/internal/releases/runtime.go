@@ -25,7 +25,8 @@ var (
 // pythonLauncher matches the paths of the launchers for Windows that pip, setuptools and distutils have on every platform.
 var pythonLauncher = lazyre.New(`(^|/)(distlib/[tw](32|64)(-arm)?|setuptools/(cli|gui)(-32|-64|-arm64)?|wininst-[^/]*)\.exe$`)
 
-// markRuntimes finds the runtimes and launchers among the parts.
+// markRuntimes marks the files that come with a toolchain rather than being built by the user, such as runtime libraries and .NET
+// or Python launchers. It recognizes them by name.
 func (c *content) markRuntimes() {
 	assemblies := map[string]bool{}
 	for i := range c.parts {
@@ -78,19 +79,21 @@ func (c *content) markPyInstallerLaunchers() {
 	}
 }
 
-// isRuntime reports whether a program comes with a toolchain, so that no build has its lines. A team that pushes lines for a name
-// such as System.Shop.dll has built the file itself.
+// isRuntime reports whether a program comes with a toolchain, so that users cannot be expected to have its line information. If
+// line information was pushed for a name such as System.Shop.dll, the file is the user's own.
 func (g *program) isRuntime() bool {
-	return g.main.runtime && (g.debugPart() == nil || g.main.from.ID == "") || compilerRuntime().MatchString(g.main.stem)
+	pushedWithLines := g.debugPart() != nil && g.main.from.ID != ""
+	return (g.main.runtime && !pushedWithLines) || compilerRuntime().MatchString(g.main.stem)
 }
 
-// isUncounted reports whether a build is not among the programs of its version.
+// isUncounted reports whether a build is left out of its version's programs, because a later push replaced it or because it is a
+// runtime. Runtimes do count in the "system" product.
 func (g *program) isUncounted() bool {
-	return g.replaced || g.isRuntime() && g.main.from.Product != catalog.SystemProduct
+	return g.replaced || (g.isRuntime() && g.main.from.Product != catalog.SystemProduct)
 }
 
-// isOfSystem reports whether debuggers get a program from the product system.
-func (c *checker) isOfSystem(g *program) bool {
+// isSystemLibrary reports whether the program is served from the "system" product.
+func (c *checker) isSystemLibrary(g *program) bool {
 	if g.main.key.Valid() != nil {
 		return false
 	}

@@ -1,8 +1,13 @@
-// Package releases says whether a version of a product is complete, and which failed pushes still need attention. The catalog stores
-// baselines, acceptances and lasting gaps. It has no index of versions, so each node builds one in memory.
+// Package releases checks whether a version of a product has all its debug symbols, and finds failed pushes that still need
+// attention. The catalog has no index of versions, so each node builds one in memory.
 //
-// A file of a package is a part, and the parts with one id are a program. check.go finds the gaps among the programs of a version.
-// lineage.go chooses its baselines, which are the versions that it is compared with and inherits gaps and acceptances from.
+// The package uses these terms:
+//   - A part is a binary or debug file, or one slice of a universal binary.
+//   - A program is one build of an executable or library: all parts with the same ID.
+//   - A gap is a problem that makes a version incomplete. check.go finds them.
+//   - The baselines of a version are the earlier versions that it is compared with. lineage.go chooses them.
+//   - A lasting gap is one that later versions inherit from their baselines; see lasting.go.
+//   - An acceptance is a user's decision to tolerate a gap; see accept.go.
 package releases
 
 import (
@@ -114,8 +119,8 @@ func (s *Service) withProduct(ctx context.Context, name string, f func(*product)
 	})
 }
 
-// awaitTurn waits until fewer than maxChecks run.
-func (s *Service) awaitTurn(ctx context.Context) (done func(), err error) {
+// acquireCheckSlot waits until fewer than maxChecks run.
+func (s *Service) acquireCheckSlot(ctx context.Context) (done func(), err error) {
 	select {
 	case s.checks <- struct{}{}:
 		return func() { <-s.checks }, nil

@@ -14,10 +14,10 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		return
 	}
 	var readable []catalog.File
-	c.assignAmong(unreadablePrograms(q))
+	c.beginAssignment(unreadablePrograms(q))
 	for _, f := range q.Shipped {
 		if i := slices.IndexFunc(f.Findings, isDamage); i >= 0 {
-			c.gap(uncheckedGap(f.Findings[i]), f.Path)
+			c.addGap(uncheckedGap(f.Findings[i]), f.Path)
 		} else {
 			readable = append(readable, f)
 		}
@@ -29,7 +29,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	delete(byID, "")
 	shipped, images := newContent(catalog.Package{Version: q.Version}, readable).programs(), map[string]bool{}
 	c.markPresent(shipped)
-	c.assignAmong(shipped)
+	c.beginAssignment(shipped)
 	for _, g := range shipped {
 		images[g.main.id], c.names[foldPattern(g.main.name)] = g.main.image, true
 	}
@@ -45,7 +45,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		}
 	}
 	if c.Shipped == 0 && len(c.Gaps) == 0 && len(readable) == len(q.Shipped) { // an accepted installer has programs
-		c.gap(gap{kind: api.GapUnchecked, text: "The given paths contain no binaries with executable code.", next: "Specify the files that you will ship."}, "")
+		c.addGap(gap{kind: api.GapUnchecked, text: "The given paths contain no binaries with executable code.", next: "Specify the files that you will ship."}, "")
 	}
 }
 
@@ -59,7 +59,7 @@ func isDamage(f catalog.Finding) bool {
 // checkPushed checks a shipped program that has the id of a pushed one.
 func (c *checker) checkPushed(g, pushed *program) {
 	if pushed.replaced && !pushed.needsNoLines() && c.linesOf(pushed) == nil { // checkPrograms has excused it
-		c.lacksLines(pushed)
+		c.reportMissingLines(pushed)
 	}
 	c.checkHidden(g)
 	if !g.main.image || g.main.key.Valid() != nil || g.main.kind == catalog.KindWasm || c.isServed(g.main.key) {
@@ -70,11 +70,11 @@ func (c *checker) checkPushed(g, pushed *program) {
 		return // checkImage has reported it
 	}
 	if pushed.system != windows || pushed.hasBreakpad() || pushed.isRuntime() {
-		c.note(x, g.main.path)
+		c.addNote(x, g.main.path)
 		return
 	}
 	x.next = "Push it too. Debuggers need it to read minidumps."
-	c.gap(x, g.main.path)
+	c.addGap(x, g.main.path)
 }
 
 // checkUnchangedImage reports a shipped program of which another version has only the debug file.
@@ -84,26 +84,26 @@ func (c *checker) checkUnchangedImage(g *program, debug *part) {
 	}
 }
 
-// checkNotPushed checks a shipped program whose id no package of the version has. namesakes are the pushed programs of its family that
+// checkNotPushed checks a shipped program whose id no package of the version has. sameName are the pushed programs of its family that
 // are not shipped themselves.
-func (c *checker) checkNotPushed(g *program, namesakes []*program) {
-	at := slices.IndexFunc(namesakes, func(o *program) bool {
+func (c *checker) checkNotPushed(g *program, sameName []*program) {
+	at := slices.IndexFunc(sameName, func(o *program) bool {
 		return o.platform == g.platform || o.main.kind == g.main.kind && o.arch == g.arch && o.main.name == g.main.name
 	})
 	x := gap{kind: api.GapOtherBuild, platform: g.platform}
 	if at >= 0 {
-		x.platform = namesakes[at].platform
+		x.platform = sameName[at].platform
 	}
 	switch debug := c.linesOf(g); {
-	case g.main.id == "" && slices.ContainsFunc(namesakes, func(o *program) bool { return o.main.digest == g.main.digest && !o.replaced }):
+	case g.main.id == "" && slices.ContainsFunc(sameName, func(o *program) bool { return o.main.digest == g.main.digest && !o.replaced }):
 		return // checkPrograms has reported it
-	case g.isRuntime() && (at < 0 || namesakes[at].isRuntime()), g.main.id == "" && (at < 0 || slices.ContainsFunc(namesakes, func(o *program) bool { return o.main.id == "" })):
+	case g.isRuntime() && (at < 0 || sameName[at].isRuntime()), g.main.id == "" && (at < 0 || slices.ContainsFunc(sameName, func(o *program) bool { return o.main.id == "" })):
 		if debug == nil {
-			c.lacksLines(g)
+			c.reportMissingLines(g)
 		}
 		return
-	case debug == nil && at < 0 && c.isOfSystem(g):
-		c.note(gap{kind: api.GapNoLines, platform: g.platform, text: "The shipped file is from the product " + catalog.SystemProduct + "."}, g.main.path)
+	case debug == nil && at < 0 && c.isSystemLibrary(g):
+		c.addNote(gap{kind: api.GapNoLines, platform: g.platform, text: "The shipped file is from the product " + catalog.SystemProduct + "."}, g.main.path)
 		return
 	case debug != nil:
 		x.text = "The shipped file is from " + debug.from.Product + " " + debug.from.Version + "."
@@ -111,7 +111,7 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 			c.unchanged = append(c.unchanged, g)
 			c.checkHidden(g)
 			c.checkUnchangedImage(g, debug)
-			c.note(x, g.main.path)
+			c.addNote(x, g.main.path)
 			return
 		}
 		x.next = "Ship the file that was built for this version, or push this file as part of the version."
@@ -120,8 +120,8 @@ func (c *checker) checkNotPushed(g *program, namesakes []*program) {
 	default:
 		x.kind, x.text, x.next = api.GapNotPushed, "No good package contains symbols for the shipped file.", "Push its symbols."+adviceOnVendors
 		x.old = true
-		c.gapUnlessUpstream(x, g.main.path, g.main.debugKeys())
+		c.addGapUnlessUpstream(x, g.main.path, g.main.debugKeys())
 		return
 	}
-	c.gap(x, g.main.path)
+	c.addGap(x, g.main.path)
 }

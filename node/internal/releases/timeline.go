@@ -17,6 +17,7 @@ type timeline struct {
 	recorded map[string]*catalog.Baselines // cached catalog rows, which never change
 }
 
+// timelineOf returns the timeline of a product, creating an empty one if necessary.
 func (x *index) timelineOf(product string) *timeline {
 	if x.timelines[product] == nil {
 		x.timelines[product] = &timeline{byName: map[string]*version{}, recorded: map[string]*catalog.Baselines{}}
@@ -24,6 +25,7 @@ func (x *index) timelineOf(product string) *timeline {
 	return x.timelines[product]
 }
 
+// wasGood reports whether a package is good, or was good before it was deleted or purged.
 func wasGood(row catalog.Package) bool {
 	return row.State == catalog.StateGood || row.Previous == catalog.StateGood
 }
@@ -51,6 +53,7 @@ func (t *timeline) add(row catalog.Package) *version {
 	return v
 }
 
+// sort builds byRank and byAge after all packages have been added.
 func (t *timeline) sort() {
 	for _, v := range t.byName {
 		v.sortByVerdict()
@@ -74,6 +77,7 @@ func (t *timeline) put(row catalog.Package) {
 	t.byAge = insertSorted(t.byAge, v, compareAges)
 }
 
+// sortByVerdict orders the version's pushes by their verdicts, and updates its track, which depends on the first push.
 func (v *version) sortByVerdict() {
 	slices.SortFunc(v.pushes, func(a, b *push) int { return cmp.Compare(a.verdict, b.verdict) })
 	v.track = trackOf(v)
@@ -84,6 +88,7 @@ func insertSorted(list []*version, v *version, compare func(a, b *version) int) 
 	return slices.Insert(list, at, v)
 }
 
+// deleteSorted removes v from a sorted list, which must contain it.
 func deleteSorted(list []*version, v *version, compare func(a, b *version) int) []*version {
 	at, _ := slices.BinarySearchFunc(list, v, compare)
 	return slices.Delete(list, at, at+1)

@@ -35,9 +35,12 @@ func timelineRank(name string) rank {
 	return r
 }
 
+// trackOf derives a version's track from the branch of its first push and the words in its suffix. Tagged builds and release
+// branches count as the main branch. Hashes and words such as "beta" or "build" are not flavors.
 func trackOf(v *version) (t track) {
 	first := v.pushes[0]
-	if first.proposed || first.tag == "" && !releaseBranch().MatchString(first.branch) {
+	onFeatureBranch := first.tag == "" && !releaseBranch().MatchString(first.branch)
+	if first.proposed || onFeatureBranch {
 		t.branch = first.branch
 	}
 	flavor := flavorWord().FindAllString(hexWord().ReplaceAllString(v.suffix, ""), -1)
@@ -54,6 +57,7 @@ func (t track) continues(earlier track) bool {
 	return (earlier.branch == "" || earlier.branch == t.branch) && t.sharesFlavor(earlier)
 }
 
+// sharesFlavor reports whether two tracks have the same flavor, or at least one has none.
 func (t track) sharesFlavor(o track) bool {
 	return t.flavor == o.flavor || t.flavor == "" || o.flavor == ""
 }

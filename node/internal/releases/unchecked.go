@@ -9,7 +9,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// uncheckedGap returns the gap of a shipped file that the command could not read. For a container, the message says why.
+// uncheckedGap returns the gap for a shipped file that the client could not read. For an archive or installer, it includes the
+// client's explanation.
 func uncheckedGap(f catalog.Finding) gap {
 	if f.Code == "GEN-CONTAINER" && f.Message != "" {
 		return gap{kind: api.GapUnchecked, text: fmt.Sprintf("A shipped file could not be checked: %.500s.", f.Message),

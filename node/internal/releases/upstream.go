@@ -29,27 +29,30 @@ const (
 	maxFetches = 16               // at the same time
 )
 
-// A doubt is a gap unless debuggers get a sufficient file from an upstream for one of the keys.
-type doubt struct {
+// An unconfirmedGap is a gap that an upstream may close, by serving a suitable file for one of the keys.
+type unconfirmedGap struct {
 	gap
 	file  string
 	keys  []symid.Key
 	local view.Views // the packages that the caller may read
 
-	upstream string // that has the file
+	upstream string // name of the upstream that serves the file, if any
 	pending  bool   // an upstream may still send it
 }
 
-// gapUnlessUpstream leaves a gap to askUpstreams.
-func (c *checker) gapUnlessUpstream(x gap, file string, keys []symid.Key) {
-	if len(c.fsm.Upstreams()) == 0 || len(keys) == 0 || c.excuse(x, file).ignored {
-		c.gap(x, file)
+// addGapUnlessUpstream queues a gap for askUpstreams. It reports the gap immediately if no upstream could close it, or if it is
+// ignored anyway.
+func (c *checker) addGapUnlessUpstream(x gap, file string, keys []symid.Key) {
+	if len(c.fsm.Upstreams()) == 0 || len(keys) == 0 || c.applyExemptions(x, file).ignored {
+		c.addGap(x, file)
 		return
 	}
-	c.doubts = append(c.doubts, &doubt{gap: x, file: file, keys: keys, local: c.fsm})
+	c.unconfirmed = append(c.unconfirmed, &unconfirmedGap{gap: x, file: file, keys: keys, local: c.fsm})
 }
 
-// askUpstreams turns the doubts of a report into gaps and notes.
+// askUpstreams looks up the report's unconfirmed gaps on the upstreams in parallel. Each becomes a note if an upstream serves the
+// file, and a gap otherwise. Without fetch, only cached results count. If the outcome depends on unfinished downloads, it sets
+// r.Behind.
 func (s *Service) askUpstreams(ctx context.Context, r *report, fetch bool) {
 	limit := peekTime
 	if fetch {
@@ -59,24 +62,25 @@ func (s *Service) askUpstreams(ctx context.Context, r *report, fetch bool) {
 	defer cancel()
 	var asking errgroup.Group
 	asking.SetLimit(maxFetches)
-	for _, d := range r.doubts {
-		asking.Go(func() error { s.resolve(ctx, d, fetch); return nil })
+	for _, d := range r.unconfirmed {
+		asking.Go(func() error { s.searchUpstreams(ctx, d, fetch); return nil })
 	}
 	_ = asking.Wait() // no function fails
-	certain := len(r.Gaps) > 0 || slices.ContainsFunc(r.doubts, func(d *doubt) bool { return d.upstream == "" && !d.pending })
-	for _, d := range r.doubts {
+	certain := len(r.Gaps) > 0 || slices.ContainsFunc(r.unconfirmed, func(d *unconfirmedGap) bool { return d.upstream == "" && !d.pending })
+	for _, d := range r.unconfirmed {
 		if d.upstream != "" {
-			r.note(gap{kind: d.kind, platform: d.platform, text: "The missing file is served from the upstream " + d.upstream + "."}, d.file)
+			r.addNote(gap{kind: d.kind, platform: d.platform, text: "The missing file is served from the upstream " + d.upstream + "."}, d.file)
 			continue
 		}
-		if r.gap(d.gap, d.file); d.pending && !certain {
+		r.addGap(d.gap, d.file)
+		if d.pending && !certain {
 			r.Behind = "an upstream may still provide the missing files, so run the check again"
 		}
 	}
 }
 
-// resolve finds the upstream whose file closes the gap of a doubt.
-func (s *Service) resolve(ctx context.Context, d *doubt, fetch bool) {
+// searchUpstreams sets d.upstream if an upstream serves a file that closes the gap.
+func (s *Service) searchUpstreams(ctx context.Context, d *unconfirmedGap, fetch bool) {
 	for _, key := range d.keys {
 		f, rating := s.servedFromUpstream(ctx, d, key, fetch)
 		if f == nil {
@@ -89,8 +93,9 @@ func (s *Service) resolve(ctx context.Context, d *doubt, fetch bool) {
 	}
 }
 
-// hasReadableLines is checker.hasLines for a file from an upstream.
-func (s *Service) hasReadableLines(ctx context.Context, d *doubt, rating upstream.Rating, fetch bool) bool {
+// hasReadableLines reports whether an upstream's file contains line information that debuggers can use. If it refers to a dwz
+// file, that file must be served too.
+func (s *Service) hasReadableLines(ctx context.Context, d *unconfirmedGap, rating upstream.Rating, fetch bool) bool {
 	isUseless := func(code string) bool { return slices.Contains(uselessCodes, code) }
 	if !rating.Lines || slices.ContainsFunc(rating.Codes, isUseless) {
 		return false
@@ -107,7 +112,7 @@ func (s *Service) hasReadableLines(ctx context.Context, d *doubt, rating upstrea
 
 // servedFromUpstream returns the file that debuggers get for a key, or nil if it does not come from an upstream. It sets d.pending if
 // that is not known yet.
-func (s *Service) servedFromUpstream(ctx context.Context, d *doubt, key symid.Key, fetch bool) (*upstream.File, upstream.Rating) {
+func (s *Service) servedFromUpstream(ctx context.Context, d *unconfirmedGap, key symid.Key, fetch bool) (*upstream.File, upstream.Rating) {
 	var none upstream.Rating
 	scope := access.ScopeOf(ctx)
 	lookup := symid.Lookup{Keys: []symid.Key{key}}
@@ -148,7 +153,7 @@ func (s *Service) servedFromUpstream(ctx context.Context, d *doubt, key symid.Ke
 	return result.File, rating
 }
 
-// debugKeys returns the keys under which an upstream may have the lines of a program.
+// debugKeys returns the keys under which an upstream may serve the debug info for this file.
 func (p *part) debugKeys() []symid.Key {
 	return slices.DeleteFunc(slices.Clone(p.wants), func(k symid.Key) bool { return k.Kind == symid.KindPE })
 }

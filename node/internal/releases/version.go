@@ -251,9 +251,9 @@ func (p *product) beforeScheme(v *version, eligible func(*version) bool) []*vers
 	return nil
 }
 
-// isAside reports whether v is from a pull request, or a build of a branch, to which a later version does not belong. Its programs
+// isSideBranch reports whether v is from a pull request, or a build of a branch, to which a later version does not belong. Its programs
 // start no lasting gap there.
-func (v *version) isAside(later *version) bool {
+func (v *version) isSideBranch(later *version) bool {
 	was, is := v.pushes[0], later.pushes[0]
 	return was.branch != is.branch && (was.proposed || v.scheme != dotted && was.branch != "" && is.branch != "")
 }

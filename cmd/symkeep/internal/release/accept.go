@@ -15,12 +15,13 @@ import (
 	"symkeep/ops"
 )
 
-// A session has the flags that the commands share.
+// A session holds the server and output flags that the release commands share.
 type session struct {
 	ops.Printer
 	servers ops.Servers
 }
 
+// newSession adds the shared flags to c.
 func newSession(env ops.Env, c *cobra.Command) *session {
 	s := &session{Printer: ops.Printer{Env: env}}
 	s.servers.Add(c.Flags())
@@ -51,7 +52,8 @@ func acceptCommand(env ops.Env) *cobra.Command {
 	c.Flags().StringVar(&q.Reason, "reason", "", "explain why the gaps are accepted; the check shows this `TEXT` next to them")
 	c.Flags().StringArrayVar(&exclude, "exclude", nil, "skip files and directories in the PATHs that match this `GLOB`; may be repeated")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		switch q.Product = args[0]; {
+		q.Product = args[0]
+		switch {
 		case q.Version != "":
 			return s.acceptAll(cmd.Context(), q, args[1:], exclude)
 		case len(args) == 1 || len(exclude) > 0 || cmd.Flags().Changed("all"):
@@ -64,6 +66,8 @@ func acceptCommand(env ops.Env) *cobra.Command {
 	return c
 }
 
+// acceptAll checks a version and the shipped paths, and accepts every gap that can be accepted. If other gaps remain, it prints
+// them and returns the check's exit status.
 func (s *session) acceptAll(ctx context.Context, q api.AcceptRequest, paths, exclude []string) error {
 	shipped, err := readShipped(ctx, paths, exclude, s.Env.Stderr)
 	if err != nil {
@@ -77,7 +81,8 @@ func (s *session) acceptAll(ctx context.Context, q api.AcceptRequest, paths, exc
 		return fmt.Errorf("nothing was accepted because the list of gaps may be out of date: %s: %w", r.Behind, catalog.ErrUnavailable)
 	}
 	stored := api.Acceptances{Acceptances: []catalog.Acceptance{}}
-	if r.Gaps = q.AddGaps(r.Gaps); len(q.Gaps) > 0 {
+	r.Gaps = q.AddGaps(r.Gaps) // leaves the gaps that cannot be accepted
+	if len(q.Gaps) > 0 {
 		stored, err = ops.Send(ctx, &s.servers, (*api.Client).AcceptGaps, q)
 	}
 	if err := s.printChange("accepted for "+q.Product, stored, err); err != nil || len(r.Gaps) == 0 {
@@ -88,6 +93,8 @@ func (s *session) acceptAll(ctx context.Context, q api.AcceptRequest, paths, exc
 	return exitStatus(r)
 }
 
+// printChange prints the acceptances that a request added or removed, after the label done, and warns about patterns that match
+// nothing. If the request failed with err, it returns that error in the form for users.
 func (s *session) printChange(done string, changed api.Acceptances, err error) error {
 	if err != nil {
 		return explain(err)
@@ -155,7 +162,8 @@ func withdrawCommand(env ops.Env) *cobra.Command {
 	var q api.WithdrawRequest
 	c.Flags().StringVar(&q.Version, "all", "", "stop accepting the gaps that were accepted for this `VERSION`")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		if q.Product, q.Patterns = args[0], args[1:]; len(q.Patterns) == 0 && q.Version == "" {
+		q.Product, q.Patterns = args[0], args[1:]
+		if len(q.Patterns) == 0 && q.Version == "" {
 			return ops.Usage("nothing to withdraw: specify PATTERNs or --all VERSION")
 		}
 		removed, err := ops.Send(cmd.Context(), &s.servers, (*api.Client).WithdrawAcceptances, q)

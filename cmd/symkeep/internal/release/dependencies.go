@@ -51,6 +51,7 @@ func isFromOtherBuild(note api.ReleaseGap) bool {
 	return strings.HasPrefix(note.Text, "The shipped file is from ")
 }
 
+// warnUnprotected warns that retention may delete the symbols in builds, because the dependency on them could not be recorded.
 func warnUnprotected(w io.Writer, r api.Release, builds string, cause error) {
 	render.Wrap(w, "warning: ", fmt.Sprintf("%s %s ships files from %s, and retention may delete their symbols. "+
 		"Pin those builds, or fix this error and check again: %s", r.Product, r.Version, builds, catalog.Text(cause)))

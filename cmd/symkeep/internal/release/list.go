@@ -49,7 +49,8 @@ func listCommand(env ops.Env) *cobra.Command {
 	return c
 }
 
-// list joins the server's pages, and checks the versions that the server skipped to respond quickly.
+// list fetches pages until it has limit versions, or all of them if limit is 0. It checks any version that the server left
+// unchecked in order to respond quickly.
 func (s *session) list(ctx context.Context, q api.ReleasesQuery, limit int) (api.ReleasesPage, error) {
 	all := api.ReleasesPage{Releases: []api.ReleaseSummary{}}
 	for {
@@ -93,6 +94,7 @@ func (s *session) currentPage(ctx context.Context, q api.ReleasesQuery) (page ap
 	return page, err
 }
 
+// writeList prints the versions as a table, with a hint if the list was truncated.
 func writeList(w io.Writer, list api.ReleasesPage) error {
 	if len(list.Releases) == 0 {
 		return render.Wrap(w, "", "no versions found")

@@ -14,6 +14,7 @@ import (
 // their files have IDs instead of names.
 type msiCabinets []string
 
+// contains reports whether name is the same file as one of the cabinets, even under a different path.
 func (c msiCabinets) contains(name string) bool {
 	if len(c) == 0 {
 		return false

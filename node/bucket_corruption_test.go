@@ -96,7 +96,7 @@ func TestBucketCorruptObjects(t *testing.T) {
 		origin.backUp()
 		origin.push("second", files[1])
 		origin.backUp()
-		origin.objects.Object(t.Context(), repo.Objection{})
+		origin.objects.WriteObjection(t.Context(), repo.Objection{})
 		blob, newest := origin.row(files[0]).ObjectKey(), origin.fsm.Bucket().Chain.Newest
 		origin.halt()
 

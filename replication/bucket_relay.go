@@ -46,15 +46,20 @@ func (r *Replicator) routes(row catalog.Blob) []catalog.NodeID {
 	return slices.Insert(peers, 0, r.cfg.Self)
 }
 
-// runAnywhere runs a task on this node or on a peer, and records this node's result for its alarm.
+// runAnywhere runs a bucket task on this node, or on a peer if this node has no access. It records this node's own result for the
+// bucket alarm.
 func (r *Replicator) runAnywhere(ctx context.Context, work repo.Work, t peerapi.ObjectTask, row catalog.Blob) error {
 	var own error
 	for _, id := range r.routes(row) {
 		if id == r.cfg.Self {
-			if own = r.runHere(ctx, t, row); !download.PeerMayHelp(own) {
-				break
+			own = r.runHere(ctx, t, row)
+			if download.PeerMayHelp(own) {
+				continue
 			}
-		} else if err := r.runOnPeer(ctx, id, t); err == nil || repo.IsBad(err) {
+			break
+		}
+		err := r.runOnPeer(ctx, id, t)
+		if err == nil || repo.IsBad(err) {
 			if own != nil {
 				r.cfg.Bucket.Note(work, own)
 			}
@@ -72,7 +77,8 @@ func (r *Replicator) runAnywhere(ctx context.Context, work repo.Work, t peerapi.
 	return own
 }
 
-// runOnPeer waits as long as the peer is alive, because a task may take hours. The peer ends stalled transfers.
+// runOnPeer asks a peer to run a bucket task. There is no timeout while the peer is alive, because a task may take hours and the
+// peer aborts stalled transfers. If the peer finds the object missing or corrupt, the error wraps bucket.ErrDamaged.
 func (r *Replicator) runOnPeer(ctx context.Context, peer catalog.NodeID, t peerapi.ObjectTask) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -127,7 +133,8 @@ func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (r
 	return result, err
 }
 
-// awaitFirstKeeper has one member download a blob that only the bucket has, so that the other keepers can copy it from that member.
+// awaitFirstKeeper asks the first live member that should store a blob to download it from the bucket, and waits for that. The
+// other members can then copy it from there, so it is downloaded only once. It does nothing if this node is that member.
 func (r *Replicator) awaitFirstKeeper(ctx context.Context, row catalog.Blob) {
 	keepers := r.Placement().keepers(row.Digest, r.down())
 	if i := slices.IndexFunc(keepers, r.cfg.Alive); r.cfg.Relay != nil && i >= 0 && keepers[i] != r.cfg.Self {
@@ -152,6 +159,7 @@ func (r *Replicator) fetchForPeer(ctx context.Context, d catalog.Digest) error {
 	return err
 }
 
+// objectSource describes how this node can download a blob from the bucket, directly or through peers.
 func (r *Replicator) objectSource(row catalog.Blob) download.Source {
 	return download.Source{
 		Row: row, Self: r.cfg.Self,
@@ -163,6 +171,8 @@ func (r *Replicator) objectSource(row catalog.Blob) download.Source {
 	}
 }
 
+// requestObject opens a blob's object at offset, directly if route is this node, and otherwise through that peer. The caller
+// closes the body.
 func (r *Replicator) requestObject(ctx context.Context, route catalog.NodeID, row catalog.Blob, offset int64) (io.ReadCloser, error) {
 	if route == r.cfg.Self {
 		s, err := r.cfg.Bucket.Current()

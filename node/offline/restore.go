@@ -117,7 +117,7 @@ func (r *restore) createNode(ctx context.Context) error {
 		err = r.countPackages(ctx, fsm)
 	}
 	if err == nil && r.bucket != nil {
-		err = errors.Join(r.nameOthers(ctx, fsm), r.namePurged(ctx, fsm))
+		err = errors.Join(r.reportOtherBackups(ctx, fsm), r.reportPurged(ctx, fsm))
 	}
 	if err == nil {
 		err = r.beginLog(fsm)

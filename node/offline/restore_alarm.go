@@ -17,11 +17,12 @@ func (r *restore) saveAlarm() error {
 	if !r.cfg.Alarm || !r.result.Lacks() {
 		return nil
 	}
-	text := fmt.Sprintf("%s the restore of %s is incomplete: %s", catalog.AlarmRestoreIncomplete, r.result.Object, strings.Join(losses(r.result), "; "))
+	text := fmt.Sprintf("%s the restore of %s is incomplete: %s", catalog.AlarmRestoreIncomplete, r.result.Object, strings.Join(describeLosses(r.result), "; "))
 	return durable.WriteFile(r.cfg.DataDir, datadir.AlarmFile, []byte(text))
 }
 
-func losses(r api.RestoreResult) (list []string) {
+// describeLosses returns one phrase for each way in which a restore is incomplete.
+func describeLosses(r api.RestoreResult) (list []string) {
 	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	if r.Corrupt != "" {
 		add("its catalog is corrupt, so some files cannot be served")

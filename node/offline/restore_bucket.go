@@ -97,10 +97,10 @@ func (r *restore) skip(key string, why error) {
 	}
 }
 
-// namePurged names the packages that the new cluster will serve although the old one has purged them, unless the result names them
+// reportPurged names the packages that the new cluster will serve although the old one has purged them, unless the result names them
 // already. They stay in the catalog, because a restore is also the way to undo a purge.
-func (r *restore) namePurged(ctx context.Context, fsm *raftfsm.FSM) error {
-	revived, err := savedcatalog.Revived(ctx, r.bucket, fsm)
+func (r *restore) reportPurged(ctx context.Context, fsm *raftfsm.FSM) error {
+	revived, err := savedcatalog.PurgedButServed(ctx, r.bucket, fsm)
 	if savedcatalog.IsLost(err) || errors.Is(err, bucket.ErrArchived) {
 		r.result.PurgesUnknown, err = true, nil
 	}

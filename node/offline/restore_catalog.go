@@ -41,7 +41,8 @@ func (r *restore) finish(ctx context.Context, unpackErr error) (err error) {
 	return r.createNode(ctx)
 }
 
-// openCatalog makes the unpacked catalog the catalog of the new cluster.
+// openCatalog opens the extracted catalog and resets it for the new cluster: it sets the new cluster ID, removes the old members,
+// and suspends blob deletion. The caller closes it.
 func (r *restore) openCatalog() (*raftfsm.FSM, error) {
 	fsm, err := raftfsm.Open(r.catalogPath())
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"symkeep/raftfsm"
 )
 
-// maxGone ends the walk along the chain. If so many catalogs in a row are missing, the older ones have expired too.
-const maxGone = 10
+// maxMissingInARow ends the walk along the chain. If so many catalogs in a row are missing, the older ones have expired too.
+const maxMissingInARow = 10
 
 // A history is what a restore knows about the backups of a bucket.
 type history struct {
@@ -26,6 +26,7 @@ type history struct {
 	oldest    string // of the backups that are too new for the request
 }
 
+// readHistory fills r.history with the end of the backup chain, any objection, and the newest catalog that no link refers to.
 func (r *restore) readHistory(ctx context.Context) (err error) {
 	r.report("searching the bucket for backups")
 	h := &r.history
@@ -54,7 +55,8 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 		}
 		seen := map[string]bool{}
 		offer := func(l catalog.ChainLink, exists bool) bool {
-			if seen[l.Key] = true; r.cfg.Before.IsZero() || repo.SavedAt(l).Before(r.cfg.Before) {
+			seen[l.Key] = true
+			if r.cfg.Before.IsZero() || repo.SavedAt(l).Before(r.cfg.Before) {
 				return yield(l, nil)
 			}
 			if exists {
@@ -62,21 +64,24 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 			}
 			return true
 		}
-		var err error
-		for l, gone := r.history.newest, 0; err == nil && l.Key != "" && gone < maxGone; l, err = repo.Predecessor(ctx, r.bucket, l) {
-			if _, err := r.bucket.Stat(ctx, l.Key); errors.Is(err, bucket.ErrMissing) {
-				gone++
+		link := r.history.newest
+		for missing := 0; link.Key != "" && missing < maxMissingInARow; {
+			_, err := r.bucket.Stat(ctx, link.Key)
+			if errors.Is(err, bucket.ErrMissing) {
+				missing++
 			} else {
-				gone = 0
+				missing = 0
 			}
-			if !offer(l, gone == 0) {
+			if !offer(link, missing == 0) {
+				return
+			}
+			link, err = repo.Predecessor(ctx, r.bucket, link)
+			if err != nil {
+				yield(catalog.ChainLink{}, err)
 				return
 			}
 		}
-		var listed []bucket.Object
-		if err == nil {
-			listed, err = repo.SearchCatalogs(ctx, r.bucket, "")
-		}
+		listed, err := repo.SearchCatalogs(ctx, r.bucket, "")
 		if err != nil {
 			yield(catalog.ChainLink{}, err)
 			return
@@ -91,8 +96,11 @@ func (r *restore) backups(ctx context.Context) iter.Seq2[catalog.ChainLink, erro
 
 // preferUnlinked returns a newer backup instead of the end of the chain if the cluster was lost before it could add the link.
 func (r *restore) preferUnlinked(ctx context.Context, l catalog.ChainLink) (catalog.ChainLink, error) {
-	if err := os.MkdirAll(r.tmp(), 0o755); err != nil || r.history.unlinked == "" || !l.Is(r.history.newest) || !r.wantsNewest() {
+	if err := os.MkdirAll(r.tmp(), 0o755); err != nil {
 		return l, err
+	}
+	if r.history.unlinked == "" || !l.Is(r.history.newest) || !r.wantsNewest() {
+		return l, nil
 	}
 	r.report("reading %s", r.history.unlinked)
 	err := savedcatalog.Open(ctx, r.bucket, r.history.unlinked, r.tmp(), func(fsm *raftfsm.FSM) error {
@@ -110,10 +118,13 @@ func (r *restore) preferUnlinked(ctx context.Context, l catalog.ChainLink) (cata
 
 func (r *restore) tmp() string { return filepath.Join(r.cfg.DataDir, "tmp") }
 
-// nameOthers names the packages that only the backup of another history has.
-func (r *restore) nameOthers(ctx context.Context, fsm *raftfsm.FSM) error {
+// reportOtherBackups adds to the result what other clusters have left in the bucket: an objection, kept backups, and backups with
+// packages that the restored catalog does not contain. It skips this if the user selected a specific backup. It always sets the
+// time of the last full verification.
+func (r *restore) reportOtherBackups(ctx context.Context, fsm *raftfsm.FSM) error {
 	h := r.history
-	if r.result.Proven = fsm.Bucket().Proven; !r.wantsNewest() {
+	r.result.Proven = fsm.Bucket().Proven
+	if !r.wantsNewest() {
 		return nil
 	}
 	r.result.Objector = h.objection.From

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	listedAtOnce   = 8    // how many of the 256 folders of blobs a restore lists in parallel, and holds in memory
-	maxFailedReads = 1000 // a restore trusts the listing after so many requests in a row have confirmed it
+	parallelListings = 8    // how many of the 256 blob prefixes a restore lists in parallel, and holds in memory
+	maxFailedReads   = 1000 // a restore trusts the listing after so many requests in a row have confirmed it
 
-	sampleBlobs = 16      // a restore reads objects until so many were whole
-	maxSampled  = 4 << 20 // bytes of one of them
+	sampleBlobs = 16      // a restore reads objects until this many have proved intact
+	maxSampled  = 4 << 20 // size limit for a sampled object, in bytes
 )
 
 // noteLostObjects remembers the blobs of which the old cluster had no copy. Their objects may have the right size and wrong bytes.
@@ -31,7 +31,8 @@ func (r *restore) noteLostObjects(fsm *raftfsm.FSM) error {
 			return err
 		}
 		for _, b := range page {
-			if after = b.Digest; b.Refs > 0 && b.Packed.Size > 0 && !b.HasCopy() {
+			after = b.Digest
+			if b.Refs > 0 && b.Packed.Size > 0 && !b.HasCopy() {
 				r.unusable[b.Digest] = true
 			}
 		}
@@ -42,8 +43,8 @@ func (r *restore) noteLostObjects(fsm *raftfsm.FSM) error {
 type inventory struct {
 	*restore
 	fsm         *raftfsm.FSM
-	listed      int                      // folders
-	objects     map[string]bucket.Object // of the last folders, without those that a row has named
+	listed      int                      // number of prefixes listed so far
+	objects     map[string]bucket.Object // from the latest listings, and not matched to a row yet
 	failedReads int                      // in a row
 }
 
@@ -55,30 +56,36 @@ func (r *restore) adoptBucket(ctx context.Context, fsm *raftfsm.FSM) error {
 		if err := in.listUpTo(ctx, int(b.Digest[0])); err != nil {
 			return false, err
 		}
-		return in.has(ctx, b)
+		return in.checkObject(ctx, b)
 	})
 	if err != nil {
 		return err
 	}
-	return errors.Join(in.listUpTo(ctx, 255), in.countNewer())
+	if err := in.listUpTo(ctx, 255); err != nil {
+		return err
+	}
+	return in.countNewer()
 }
 
-// has also requests the objects that seem to be missing, because some servers omit objects from long listings. An archived object
-// counts as present, so that the nodes serve it when an operator has brought it back.
-func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
+// checkObject reports whether the bucket contains a blob's object, and updates the result's counters. It verifies the content of a
+// sample of objects, or all with ReadAll. It requests unlisted objects directly, because some servers omit objects from long
+// listings. An archived object counts as present, so that nodes serve it once an operator has restored it from the archive.
+func (in *inventory) checkObject(ctx context.Context, b catalog.Blob) (bool, error) {
 	o, listed := in.objects[b.ObjectKey()]
 	delete(in.objects, o.Key)
 	sampled := b.Refs > 0 && b.Packed.Size <= maxSampled && in.result.Blobs.Verified < sampleBlobs
 	worthReading := (in.unusable[b.Digest] || sampled) && in.failedReads < maxFailedReads
+	trustListing := !o.Archived && (listed || in.failedReads >= maxFailedReads)
 	var err error
 	switch {
 	case worthReading, in.cfg.ReadAll && b.Refs > 0:
 		object := in.bucket.Reader(ctx, b.ObjectKey(), b.Packed.Size)
 		defer object.Close()
-		if err = repo.VerifyForm(ctx, object, b); err == nil {
+		err = repo.VerifyForm(ctx, object, b)
+		if err == nil {
 			in.result.Blobs.Verified++
 		}
-	case b.Refs == 0, !o.Archived && (listed || in.failedReads >= maxFailedReads):
+	case b.Refs == 0, trustListing:
 		return o.Size == b.Packed.Size && !in.unusable[b.Digest], nil
 	case in.failedReads >= maxFailedReads:
 		err = bucket.ErrArchived
@@ -99,11 +106,12 @@ func (in *inventory) has(ctx context.Context, b catalog.Blob) (bool, error) {
 	return true, err
 }
 
-// listUpTo lists further folders until objects has those of a folder.
-func (in *inventory) listUpTo(ctx context.Context, folder int) error {
-	for ; in.listed <= folder; in.listed += listedAtOnce {
+// listUpTo advances the bucket listing until in.objects covers the digests that start with the byte prefix. Objects left over from
+// earlier prefixes are passed to countNewer.
+func (in *inventory) listUpTo(ctx context.Context, prefix int) error {
+	for ; in.listed <= prefix; in.listed += parallelListings {
 		in.report("comparing the catalog with the bucket: %d %%", in.listed*100/256)
-		var found [listedAtOnce]map[string]bucket.Object
+		var found [parallelListings]map[string]bucket.Object
 		g, ctx := errgroup.WithContext(ctx)
 		for i := range found {
 			g.Go(func() (err error) {
@@ -111,7 +119,10 @@ func (in *inventory) listUpTo(ctx context.Context, folder int) error {
 				return err
 			})
 		}
-		if err := errors.Join(g.Wait(), in.countNewer()); err != nil {
+		if err := g.Wait(); err != nil {
+			return err
+		}
+		if err := in.countNewer(); err != nil {
 			return err
 		}
 		for _, objects := range found {
@@ -129,8 +140,11 @@ func (in *inventory) countNewer() error {
 		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 			return err
 		}
-		if b := &in.result.Blobs; ok && (object.Gen > row.Gen || object.Gen == row.Gen && !row.Retired && row.Packed.Size == 0) {
-			if b.Newer++; b.Newer <= maxLost {
+		wasUploading := object.Gen == row.Gen && !row.Retired && row.Packed.Size == 0
+		if ok && (object.Gen > row.Gen || wasUploading) {
+			b := &in.result.Blobs
+			b.Newer++
+			if b.Newer <= maxLost {
 				b.NewerKeys = append(b.NewerKeys, key)
 			}
 		}

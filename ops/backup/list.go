@@ -53,6 +53,7 @@ func listCommand(env ops.Env) *cobra.Command {
 
 const listTimeout = 2 * time.Minute
 
+// listThroughCluster asks a node for the backups in the cluster's bucket.
 func (r *run) listThroughCluster(ctx context.Context) (list api.BackupList, err error) {
 	err = r.Try(ctx, listTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
 		list, err = c.BucketBackups(ctx)
@@ -64,6 +65,7 @@ func (r *run) listThroughCluster(ctx context.Context) (list api.BackupList, err 
 	return list, err
 }
 
+// listBucket lists the backups by reading the bucket directly, without a cluster.
 func listBucket(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEntry, error) {
 	if !localpath.IsURL(req.Source) {
 		return nil, ops.Usage("%q is not a bucket URL: to inspect a backup file, run `symkeep backup verify FILE`", req.Source)

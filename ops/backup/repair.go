@@ -54,6 +54,7 @@ type repairer struct {
 	result  repairResult
 }
 
+// repair uploads the cluster's lost blobs from dir and prints a summary. It returns an error if any blobs are still lost.
 func (r *run) repair(ctx context.Context, dir string) error {
 	if !isFolder(dir) {
 		return ops.Usage("%s is not a directory", dir)
@@ -84,6 +85,7 @@ func (r *run) repair(ctx context.Context, dir string) error {
 	return err
 }
 
+// uploadFrom walks dir for files that are named after a digest, and passes them to uploadBatch in batches.
 func (r *repairer) uploadFrom(ctx context.Context, dir string) error {
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -105,6 +107,8 @@ func (r *repairer) uploadFrom(ctx context.Context, dir string) error {
 	return r.uploadBatch(ctx)
 }
 
+// uploadBatch uploads those blobs in the current batch that the cluster knows but has no reachable copy of, and then clears the
+// batch. Files that the cluster rejects are counted and reported, but are not an error.
 func (r *repairer) uploadBatch(ctx context.Context) error {
 	states, err := ops.Send(ctx, &r.Servers, (*api.Client).BlobStates, r.digests)
 	if err != nil {

@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxUnwritten is how many bytes may wait for the disks of the machine. Beyond that a push does not sync the file system,
-// because it would wait for the files of others.
+// maxUnwritten limits the dirty data on the machine, in bytes. Above it, a push does not sync the whole file system, because it
+// would have to wait for other processes' writes.
 const maxUnwritten = 128 << 20
 
-// openSyncAll returns the syncAll of a syncGroup for the file system of dir, or nil. Call it before the first write, because
-// syncfs reports the errors since dir was opened.
+// openSyncAll returns a function that syncs the whole file system containing dir and reports success, or nil if syncfs is
+// unreliable there. Call it before the first write, because syncfs reports only errors that occurred after dir was opened.
 func openSyncAll(dir string) (syncAll func() bool, release func()) {
 	proc, err := procfs.NewDefaultFS()
 	if err != nil || !reliableSyncfs(dir) {
@@ -26,12 +26,21 @@ func openSyncAll(dir string) (syncAll func() bool, release func()) {
 	}
 	failed := false // final, because the kernel reports an error once, and the damaged file may be in a later group
 	return func() bool {
-		m, err := proc.Meminfo()
-		if failed || err != nil || m.DirtyBytes == nil || m.WritebackBytes == nil || *m.DirtyBytes+*m.WritebackBytes > maxUnwritten {
+		if failed {
 			return false
 		}
-		// The fsync flushes the cache of the disk after the last write, and reports a failed journal.
-		failed = unix.Syncfs(int(f.Fd())) != nil || f.Sync() != nil
+		m, err := proc.Meminfo()
+		if err != nil || m.DirtyBytes == nil || m.WritebackBytes == nil {
+			return false
+		}
+		if *m.DirtyBytes+*m.WritebackBytes > maxUnwritten {
+			return false
+		}
+		err = unix.Syncfs(int(f.Fd()))
+		if err == nil {
+			err = f.Sync() // flushes the disk cache after the last write, and reports a failed journal
+		}
+		failed = err != nil
 		return !failed
 	}, func() { f.Close() }
 }

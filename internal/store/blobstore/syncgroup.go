@@ -22,7 +22,8 @@ type syncRound struct {
 	done    chan struct{}
 }
 
-// sync makes the earlier changes of the caller durable, with a group or else by calling alone.
+// sync makes the caller's earlier writes durable. If enough callers are waiting, they share one file system sync. Otherwise, or if
+// that fails, it calls alone to sync just the caller's files.
 func (g *syncGroup) sync(alone func() error) error {
 	if g.syncAll == nil {
 		return alone()
@@ -34,15 +35,19 @@ func (g *syncGroup) sync(alone func() error) error {
 		g.mu.Lock()
 		g.next = nil // the sync may miss the changes of later callers
 		g.mu.Unlock()
-		r.synced = r.callers >= minGroup && g.syncAll()
+		if r.callers >= minGroup {
+			r.synced = g.syncAll()
+		}
 		close(r.done)
 	}
-	if <-r.done; r.synced {
+	<-r.done
+	if r.synced {
 		return nil
 	}
 	return alone()
 }
 
+// join adds the caller to the next group, and reports whether it is the first member, which performs the sync.
 func (g *syncGroup) join() (r *syncRound, first bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

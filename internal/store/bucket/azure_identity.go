@@ -31,7 +31,8 @@ type azureIdentity struct {
 	tokens tokenCache
 }
 
-// newAzureIdentity sends no request.
+// newAzureIdentity sets up authentication with the machine's Azure identity, without sending a request. It rejects a custom
+// endpoint unless the environment allows it.
 func newAzureIdentity(u URL, client *http.Client) (*azureIdentity, error) {
 	// The token opens every account that the identity may use. So the operator of the machine decides who gets it, not the URL.
 	public := "https://" + u.account + azureDomain
@@ -48,7 +49,8 @@ func newAzureIdentity(u URL, client *http.Client) (*azureIdentity, error) {
 	return &azureIdentity{tokens: tokenCache{source: source}}, nil
 }
 
-// tokenSource chooses one source. If that fails, no other is tried, because it would be another identity.
+// tokenSource returns the workload identity if the environment configures one, and the managed identity otherwise. There is no
+// fallback from one to the other, because that would silently change the identity.
 func tokenSource(origin string, options azcore.ClientOptions) (azcore.TokenCredential, error) {
 	clientID := os.Getenv("AZURE_CLIENT_ID")
 	if file := os.Getenv("AZURE_FEDERATED_TOKEN_FILE"); file != "" {
@@ -78,6 +80,7 @@ func tokenSource(origin string, options azcore.ClientOptions) (azcore.TokenCrede
 	return azidentity.NewManagedIdentityCredential(&managed)
 }
 
+// authorize adds a bearer token to a request, waiting up to roleTimeout for one.
 func (a *azureIdentity) authorize(req *http.Request) error {
 	ctx, dog := watchdog.Start(req.Context(), roleTimeout)
 	defer dog.Stop()
@@ -90,7 +93,8 @@ func (a *azureIdentity) authorize(req *http.Request) error {
 	return nil
 }
 
-// tokenFailure tells an outage of the token server from a refusal, and shortens the report of azidentity.
+// tokenFailure converts an azidentity error into a short message with advice. The result wraps ErrUnavailable for an outage of the
+// token server, and ErrRefused otherwise.
 func (a *azureIdentity) tokenFailure(err error) error {
 	kind := ErrRefused
 	reason, _, _ := strings.Cut(err.Error(), ". To troubleshoot")

@@ -50,6 +50,7 @@ func (c *tokenCache) token(ctx context.Context) (string, error) {
 	}
 }
 
+// refresh requests a new token, caches it, and sets the time of the next refresh. After an error, the previous token stays cached.
 func (c *tokenCache) refresh() (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), tokenTimeout)
 	defer cancel()

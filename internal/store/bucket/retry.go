@@ -27,13 +27,15 @@ func retry(ctx context.Context, request func() error) error {
 		if err == nil || attempt >= attempts || !errors.Is(classify(err), ErrUnavailable) {
 			return err
 		}
-		if pause := firstPause << (attempt - 1); !sleep.For(ctx, pause+rand.N(pause)) {
+		pause := firstPause << (attempt - 1)
+		if !sleep.For(ctx, pause+rand.N(pause)) {
 			return err
 		}
 	}
 }
 
-// read retries a request, waits through an outage, and returns the error for the caller.
+// read runs a read request with retries, and waits out an outage for as long as Access.Patience allows. If only this object keeps
+// failing, it reports the object as corrupt. Errors include advice for the user.
 func (b *Bucket) read(ctx context.Context, key string, request func() error) error {
 	o := outage{bucket: b, verb: "read", key: key}
 	for {
@@ -59,7 +61,10 @@ type outage struct {
 
 // wait pauses and returns true if Access.Patience allows another attempt after err.
 func (o *outage) wait(ctx context.Context, err error) bool {
-	if err == nil || ctx.Err() != nil || !errors.Is(classify(err), ErrUnavailable) || errors.Is(err, errReplaced) {
+	if err == nil || ctx.Err() != nil {
+		return false
+	}
+	if !errors.Is(classify(err), ErrUnavailable) || errors.Is(err, errReplaced) {
 		return false
 	}
 	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound { // probably a typing error

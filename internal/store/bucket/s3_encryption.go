@@ -37,7 +37,7 @@ func (e encryption) Type() encrypt.Type {
 	return encrypt.KMS
 }
 
-// Marshal implements encrypt.ServerSide.
+// Marshal implements encrypt.ServerSide by setting the encryption headers of an upload. A KMS key alone implies aws:kms.
 func (e encryption) Marshal(h http.Header) {
 	if e != (encryption{}) {
 		h.Set(encrypt.SseGenericHeader, cmp.Or(e.sse, "aws:kms"))

@@ -11,11 +11,12 @@ import (
 	"strings"
 )
 
-// Stat describes an object that can be read. It reads one byte, because the answer to a HEAD has no error code, and is a success
-// for an archived object. An empty object may need a second request.
+// Stat checks that an object can be read, and returns its metadata. It reads one byte instead of using HEAD, because a HEAD
+// response contains no error code and succeeds for archived objects. An empty object may need a second request.
 func (b *Bucket) Stat(ctx context.Context, key string) (o Object, err error) {
 	err = b.read(ctx, key, func() (err error) {
-		if o, err = b.stat(ctx, key, "bytes=0-0"); errors.Is(err, ErrDamaged) { // an empty object has no such range
+		o, err = b.stat(ctx, key, "bytes=0-0")
+		if errors.Is(err, ErrDamaged) { // an empty object has no such range
 			o, err = b.stat(ctx, key, "")
 		}
 		return err
@@ -23,6 +24,7 @@ func (b *Bucket) Stat(ctx context.Context, key string) (o Object, err error) {
 	return o, err
 }
 
+// stat sends one GET request for byteRange, and takes the object's metadata from the response headers.
 func (b *Bucket) stat(ctx context.Context, key, byteRange string) (Object, error) {
 	body, header, err := b.service.get(ctx, b.url.prefix+key, byteRange)
 	if err != nil {
@@ -61,7 +63,8 @@ func expiryRule(header string) string {
 	if plain, err := url.PathUnescape(id); err == nil {
 		id = plain
 	}
-	if id = printable(strings.ToValidUTF8(id, "")); id == "" {
+	id = printable(strings.ToValidUTF8(id, ""))
+	if id == "" {
 		return "a lifecycle rule"
 	}
 	return fmt.Sprintf("the lifecycle rule %.64q", id)

@@ -39,7 +39,8 @@ type Assembler struct {
 // assembleJobs has the buffers of groups that were written.
 var assembleJobs = sync.Pool{New: func() any { return &packJob{raw: make([]byte, GroupSize)} }}
 
-// NewAssembler is NewWriter for blocks. Options.Workers is the number of groups that are decoded at the same time.
+// NewAssembler returns an Assembler that writes to f. The options are those of NewWriter; Workers is the number of groups that are
+// decompressed in parallel.
 func NewAssembler(f File, o Options) (*Assembler, error) {
 	w, err := NewWriter(f, o)
 	if err != nil {
@@ -75,12 +76,15 @@ func (a *Assembler) addBlock(p []byte) (rest []byte, err error) {
 	}
 	a.partial = append(a.partial, p[:packed]...)
 	size := w.layout.rawGroup(int(w.seen / GroupSize))
-	if w.seen += int64(raw); w.seen%GroupSize != 0 && w.seen < w.layout.RawSize {
+	w.seen += int64(raw)
+	if w.seen%GroupSize != 0 && w.seen < w.layout.RawSize {
 		return p[packed:], nil
 	}
 	j := assembleJobs.Get().(*packJob)
 	j.packed, a.partial = a.partial, j.packed[:0]
-	j.raw, j.end, j.done = j.raw[:size], ending(w.seen == w.layout.RawSize), make(chan struct{})
+	j.raw = j.raw[:size]
+	j.end = ending(w.seen == w.layout.RawSize)
+	j.done = make(chan struct{})
 	w.queue = append(w.queue, j)
 	go j.decode(w.layout.Container)
 	if len(w.queue) == cap(w.slots) {
@@ -89,12 +93,13 @@ func (a *Assembler) addBlock(p []byte) (rest []byte, err error) {
 	return p[packed:], err
 }
 
-// decode fills raw from packed, and closes done.
+// decode strictly decompresses j.packed into j.raw, converts the blocks to the format of container c, and closes j.done.
 func (j *packJob) decode(c Container) {
 	defer close(j.done)
 	z := strictInflaters.Get().(*strictInflater)
 	defer strictInflaters.Put(z)
-	if j.err = z.group(Cab, j.raw, j.packed, j.end); j.err == nil {
+	j.err = z.group(Cab, j.raw, j.packed, j.end)
+	if j.err == nil {
 		j.convert(c)
 	}
 }
@@ -113,8 +118,8 @@ func (a *Assembler) collect() error {
 	return nil
 }
 
-// Close is Writer.Close. The caller has to compare Info.RawSHA256 with the digest that it expects.
+// Close finishes the file and returns its sizes and hashes. The caller must compare Info.RawSHA256 with the expected digest.
 func (a *Assembler) Close() (Info, error) { return a.w.Close() }
 
-// Abort is Writer.Abort.
+// Abort stops writing and leaves the file incomplete.
 func (a *Assembler) Abort() { a.w.Abort() }

@@ -20,8 +20,8 @@ type Proof struct {
 
 	mu      sync.Mutex
 	cache   []*provedGroup // latest use last
-	started []bool         // by group: the foreign decoder reads it, or has done so
-	sums    []uint32       // by group: CRC32 of the bytes from the foreign decoder
+	started []bool         // by group: the third-party decoder reads it, or has done so
+	sums    []uint32       // by group: CRC32 of the bytes from the third-party decoder
 	err     error          // of the first group that failed
 }
 
@@ -54,11 +54,13 @@ func (p *Proof) ReadAt(b []byte, off int64) (n int, err error) {
 				p.load(next)
 			}
 		}
-		if p.await(g); p.err != nil {
+		p.await(g)
+		if p.err != nil {
 			return n, p.err
 		}
 		copied := copy(b[n:], g.raw[off%GroupSize:])
-		n, off = n+copied, off+int64(copied)
+		n += copied
+		off += int64(copied)
 	}
 	return n, nil
 }
@@ -75,7 +77,8 @@ func (p *Proof) Finish(ctx context.Context) error {
 			p.load(i)
 		}
 	}
-	if p.shrink(0); p.err != nil {
+	p.shrink(0)
+	if p.err != nil {
 		return p.err
 	}
 	sum := p.sums[0]
@@ -106,7 +109,9 @@ func (p *Proof) load(i int) *provedGroup {
 	p.shrink(proofCache - 1)
 	g := &provedGroup{idleJobs.Get().(*inflateJob), make(chan struct{})}
 	first := !p.started[i]
-	g.index, p.started[i], p.cache = i, true, append(p.cache, g)
+	g.index = i
+	p.started[i] = true
+	p.cache = append(p.cache, g)
 	go func() {
 		defer close(g.done)
 		g.err = p.inflate(g.inflateJob, first)
@@ -114,9 +119,11 @@ func (p *Proof) load(i int) *provedGroup {
 	return g
 }
 
-// inflate uses the foreign decoder for the first read of a group, and our faster one for later reads.
+// inflate decompresses a group into j.raw. The first read uses the third-party decoder and records the CRC32. Later reads use our
+// faster decoder.
 func (p *Proof) inflate(j *inflateJob, first bool) (err error) {
-	if j.packed, err = p.r.packed(j.packed, j.index); err != nil {
+	j.packed, err = p.r.packed(j.packed, j.index)
+	if err != nil {
 		return err
 	}
 	size := p.r.l.rawGroup(j.index)
@@ -136,7 +143,8 @@ func (p *Proof) inflate(j *inflateJob, first bool) (err error) {
 
 // await waits until a group is inflated, and records its error.
 func (p *Proof) await(g *provedGroup) {
-	if <-g.done; p.err == nil {
+	<-g.done
+	if p.err == nil {
 		p.err = g.err
 	}
 }

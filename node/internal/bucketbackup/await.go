@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	maxAwaited = 50_000           // blobs in memory
-	stallLimit = 45 * time.Second // without the arrival of a blob, if a fault explains it
+	maxAwaited = 50_000           // limits the digests held in memory
+	stallLimit = 45 * time.Second // how long uploads may stall when there is a known cause
 )
 
-// awaitBlobs waits until the bucket has the blobs of a saved catalog, or until waiting does not help. Then it counts the blobs that
-// the bucket lacks.
+// awaitBlobs waits until the blobs listed in a backup file have been uploaded, or until awaitUploads gives up. It then counts the
+// blobs that are still missing in v.run, and removes the listed blobs from the deletion candidates in v.retired.
 func (v *bucketScan) awaitBlobs(ctx context.Context, file *io.SectionReader) error {
 	each := func(f func(backup.Blob, catalog.Blob) error) error {
 		_, err := backup.Verify(io.NewSectionReader(file, 0, file.Size()), func(b backup.Blob) error {
@@ -36,7 +36,7 @@ func (v *bucketScan) awaitBlobs(ctx context.Context, file *io.SectionReader) err
 	for more := true; more; {
 		var awaited []catalog.Digest
 		err := each(func(_ backup.Blob, row catalog.Blob) error {
-			if isUnsent(row) && len(awaited) < maxAwaited {
+			if awaitsUpload(row) && len(awaited) < maxAwaited {
 				awaited = append(awaited, row.Digest)
 			}
 			return nil
@@ -44,50 +44,66 @@ func (v *bucketScan) awaitBlobs(ctx context.Context, file *io.SectionReader) err
 		if err != nil {
 			return err
 		}
-		more = v.awaitUploads(ctx, awaited, deadline) && len(awaited) == maxAwaited
+		uploaded := v.awaitUploads(ctx, awaited, deadline)
+		more = uploaded && len(awaited) == maxAwaited
 	}
-	v.checked, v.run.Lost = v.Catalog.AppliedIndex(), v.run.Archived
+	v.checked = v.Catalog.AppliedIndex()
+	v.run.Lost = v.run.Archived
 	return each(func(b backup.Blob, row catalog.Blob) error {
 		if v.retired[b.Digest] >= b.Gen {
 			delete(v.retired, b.Digest) // it was retired after the catalog was saved
 		}
-		return v.countIfLacking(ctx, b, row)
+		return v.countIfMissing(ctx, b, row)
 	})
 }
 
-// isUnsent reports whether a member has to upload a blob.
-func isUnsent(row catalog.Blob) bool { return !row.InBucket && row.Refs > 0 && len(row.Holders) > 0 }
+// awaitsUpload reports whether a blob is in use and stored on a node, but not in the bucket yet.
+func awaitsUpload(row catalog.Blob) bool {
+	return !row.InBucket && row.Refs > 0 && len(row.Holders) > 0
+}
 
-// awaitUploads reports whether all blobs have arrived. Without a known fault it waits until the deadline, because the upload of a
-// large blob shows no progress.
+// awaitUploads waits for blobs to be uploaded, and reports whether all of them were. It gives up early if the bucket changes, or
+// if uploads stall for a known reason. Otherwise it waits until the deadline, because the upload of a large blob shows no
+// progress.
 func (v *bucketScan) awaitUploads(ctx context.Context, awaited []catalog.Digest, deadline time.Time) bool {
 	for progress := time.Now(); ; {
-		began, before, reachable := time.Now(), len(awaited), false
+		began := time.Now()
+		before := len(awaited)
+		reachable := false
 		awaited = slices.DeleteFunc(awaited, func(d catalog.Digest) bool {
-			row, _ := v.Catalog.Blob(d) // the count reports an error
-			reachable = reachable || isUnsent(row) && slices.ContainsFunc(row.Holders, v.Cluster.Alive)
-			return !isUnsent(row)
+			row, _ := v.Catalog.Blob(d) // awaitBlobs reads the row again and reports any error
+			if awaitsUpload(row) && slices.ContainsFunc(row.Holders, v.Cluster.Alive) {
+				reachable = true
+			}
+			return !awaitsUpload(row)
 		})
 		if len(awaited) == 0 {
 			return true
 		}
-		if len(awaited) < before || v.reachedSince.Load() == nil { // during an outage, an incomplete catalog could not be saved either
+		if len(awaited) < before || v.reachableSince.Load() == nil { // during an outage, an incomplete catalog could not be saved either
 			progress = began
 		}
 		b := v.Catalog.Bucket()
 		stalled := began.Sub(progress) >= stallLimit && (!reachable || v.hasAlarm(catalog.AlarmBucket))
-		if stalled || began.After(deadline) || b.Number != v.store.Number || !b.Writable() || !sleep.For(ctx, poll/5+10*time.Since(began)) {
+		bucketChanged := b.Number != v.store.Number || !b.Writable()
+		if stalled || bucketChanged || began.After(deadline) {
+			return false
+		}
+		if !sleep.For(ctx, poll/5+10*time.Since(began)) {
 			return false
 		}
 	}
 }
 
-// countIfLacking counts a blob of a saved catalog if a restore would not find it. row is its present row.
-func (v *bucketScan) countIfLacking(ctx context.Context, b backup.Blob, row catalog.Blob) error {
-	if row.Gen != b.Gen || row.Retired || row.InBucket && row.Packed == b.Packed {
+// countIfMissing counts a blob that the backup lists as lost if a restore would not find it in the bucket. row is the blob's
+// current row in the catalog.
+func (v *bucketScan) countIfMissing(ctx context.Context, b backup.Blob, row catalog.Blob) error {
+	deletedSince := row.Gen != b.Gen || row.Retired
+	uploaded := row.InBucket && row.Packed == b.Packed
+	if deletedSince || uploaded {
 		return nil
 	}
-	if row.Packed != b.Packed { // a push has brought another packed form
+	if row.Packed != b.Packed { // a later push stored the blob with different compression
 		_, err := repo.StatBlob(ctx, v.store.Bucket, catalog.Blob{Digest: b.Digest, Gen: b.Gen, Packed: b.Packed})
 		if !repo.IsBad(err) && !errors.Is(err, bucket.ErrArchived) {
 			return err

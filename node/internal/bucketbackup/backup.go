@@ -37,7 +37,7 @@ func (s *Service) backUp(ctx context.Context, store *repo.Store, deletions *dele
 		return err
 	}
 	defer file.Abort()
-	if err := v.list(ctx); err != nil {
+	if err := v.reconcileListing(ctx); err != nil {
 		return err
 	}
 	if err := v.awaitBlobs(ctx, io.NewSectionReader(file, 0, v.run.Bytes)); err != nil {
@@ -98,7 +98,7 @@ func (s *Service) nextKey(ctx context.Context, store *repo.Store, b catalog.Buck
 		}
 		for _, other := range unlinked {
 			if other.Count > 0 {
-				return "", s.displace(ctx, b, other.Key)
+				return "", s.recordDisplaced(ctx, b, other.Key)
 			}
 		}
 	}

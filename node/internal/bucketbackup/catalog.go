@@ -26,7 +26,8 @@ func (s *Service) catalogCorruption() error {
 	return s.Catalog.Damage()
 }
 
-// checkedSnapshot begins a backup of this node's catalog, after checking it as a restore would. The caller closes it.
+// checkedSnapshot takes a snapshot of this node's catalog and checks it as a restore would. The caller closes it. The first time
+// it finds corruption, it raises an alarm and asks the members to compare their catalogs.
 func (s *Service) checkedSnapshot(ctx context.Context, at time.Time) (*backup.Writer, error) {
 	snapshot, err := backup.New(s.Catalog, at)
 	if err == nil {
@@ -64,8 +65,9 @@ func (s *Service) reserveUnpackSpace() (dir string, release func(), err error) {
 	return filepath.Join(s.Blobs.Dir(), "tmp"), release, nil
 }
 
-// saveCatalog writes the catalog to a local file, so that a slow bucket holds no transaction. It describes the file in run, and
-// returns the rolling hash of the catalog. The caller aborts the file.
+// saveCatalog writes a compressed backup of the catalog to a temporary file, so that a slow upload doesn't hold a database
+// transaction open. It stores the time, log index and size in run, and returns the file and the catalog's rolling hash. The caller
+// removes the file with Abort.
 func (s *Service) saveCatalog(ctx context.Context, run *catalog.BucketRun) (_ *blobstore.Staging, state catalog.Digest, err error) {
 	run.At = s.Now().UTC()
 	b, err := s.checkedSnapshot(ctx, run.At)

@@ -19,8 +19,12 @@ import (
 // errNewerLayout says that a cluster below the feature level of the chain has found one, for example after a rollback.
 var errNewerLayout = fmt.Errorf("it was saved at a higher feature level: %w", repo.ErrNotOwner)
 
-// reconcileChain compares the chain in the bucket with the catalog, and returns nil if this cluster may continue it. If the cluster
-// is displaced, it writes an objection. Otherwise it repairs the end of the chain, and records the objection of another cluster.
+// reconcileChain compares the bucket's backup chain with the local catalog, and returns nil if this cluster may continue the
+// chain.
+//
+// It writes to both the bucket and Raft. If another cluster has saved a newer backup, it writes an objection and records that this
+// cluster is displaced. Otherwise it restores a lost owner object, repairs the end of the chain (on the leader), and records any
+// objection from another cluster.
 func (s *Service) reconcileChain(ctx context.Context, store *repo.Store) error {
 	ownerErr := store.CheckID(ctx)
 	if ownerErr != nil && !errors.Is(ownerErr, repo.ErrNotOwner) {
@@ -32,11 +36,11 @@ func (s *Service) reconcileChain(ctx context.Context, store *repo.Store) error {
 	}
 	s.objectionUnreadable.Store(slices.Contains(chain.Unreadable, repo.ObjectionKey))
 	if ownerErr != nil || len(chain.Unreadable) > 0 { // another cluster may not have been able to object, so the wait starts again
-		s.reachedSince.Store(new(time.Now()))
+		s.reachableSince.Store(new(time.Now()))
 	}
 	b := s.Catalog.Bucket()
 	if !chain.Published || !chain.Newest.Is(b.Chain.Newest) || ownerErr != nil {
-		if err := s.Cluster.ConfirmApplied(ctx); err != nil { // afterwards the catalog has each own link that the bucket has
+		if err := s.Cluster.ConfirmApplied(ctx); err != nil { // the local catalog may not know this cluster's newest link yet
 			return err
 		}
 		b = s.Catalog.Bucket()
@@ -46,7 +50,7 @@ func (s *Service) reconcileChain(ctx context.Context, store *repo.Store) error {
 	case !store.IsCurrent():
 		return repo.ErrNoBucket
 	case chain.Displaces(own):
-		return s.objectTo(ctx, store, b, chain)
+		return s.writeObjection(ctx, store, b, chain)
 	case b.Chain.DisplacedBy != "":
 		return repo.ErrNotBackingUp
 	case ownerErr != nil:
@@ -98,19 +102,21 @@ func isUnusable(err error) bool {
 	return savedcatalog.IsLost(err) || errors.Is(err, bucket.ErrArchived)
 }
 
-// objectTo tells the cluster that wrote the end of the chain that this one still needs the bucket. It always returns an error.
-func (s *Service) objectTo(ctx context.Context, store *repo.Store, b catalog.Bucket, chain repo.Chain) error {
+// writeObjection tells the cluster that saved the newest backup that this one still needs the bucket, unless an objection already
+// exists. It then calls recordDisplaced, and so always returns an error.
+func (s *Service) writeObjection(ctx context.Context, store *repo.Store, b catalog.Bucket, chain repo.Chain) error {
 	var writeErr error
 	if chain.Objection.From == "" {
 		from := fmt.Sprintf("node %s at peer address %s", s.Members.NameOf(s.Self), s.PeerAddr())
-		writeErr = store.Object(ctx, repo.Objection{Against: chain.LastNumber, From: from, Backup: b.Chain.Newest.Key})
+		writeErr = store.WriteObjection(ctx, repo.Objection{Against: chain.LastNumber, From: from, Backup: b.Chain.Newest.Key})
 	}
-	displaced := s.displace(ctx, b, chain.LastKey()) // also with read-only credentials
+	displaced := s.recordDisplaced(ctx, b, chain.LastKey()) // even if the write failed, as it does with read-only credentials
 	return cmp.Or(writeErr, displaced)
 }
 
-// displace records that the cluster does not descend from a backup. It always returns an error.
-func (s *Service) displace(ctx context.Context, b catalog.Bucket, key string) error {
+// recordDisplaced commits that this cluster must stop backing up, because another cluster saved the newer backup key. It always
+// returns an error, normally repo.ErrNotBackingUp.
+func (s *Service) recordDisplaced(ctx context.Context, b catalog.Bucket, key string) error {
 	if !b.Chained() { // the catalog cannot record it
 		return fmt.Errorf("the bucket contains a newer backup, %s: %w", key, errNewerLayout)
 	}
@@ -142,6 +148,8 @@ func (s *Service) compareUnlinked(ctx context.Context, store *repo.Store, catalo
 	return found, nil
 }
 
+// compareWith downloads the catalog with the given key into reserved temporary space, and compares its packages with this
+// cluster's.
 func (s *Service) compareWith(ctx context.Context, store *repo.Store, key string) (savedcatalog.Difference, error) {
 	tmp, release, err := s.reserveUnpackSpace()
 	if err != nil {

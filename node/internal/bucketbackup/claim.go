@@ -38,15 +38,16 @@ func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, kind c
 	}
 	defer store.Close()
 	if kind != claimTakeOver {
-		if err := s.checkFree(ctx, store); err != nil {
+		if err := s.checkUnclaimed(ctx, store); err != nil {
 			return s.rejection(err)
 		}
 	}
-	traits, err := s.testEverywhere(ctx, peerapi.BucketTest{URL: set.URL, Large: kind == claimURL}, kind)
+	traits, err := s.testFromAllMembers(ctx, peerapi.BucketTest{URL: set.URL, Large: kind == claimURL}, kind)
 	if err != nil {
 		return err
 	}
-	if set.Versioned = traits.Versioned; kind != claimTakeOver && set.KeepLocalMillis > 0 {
+	set.Versioned = traits.Versioned
+	if kind != claimTakeOver && set.KeepLocalMillis > 0 {
 		if rule := expiry(ctx, store, traits); rule != "" {
 			return fmt.Errorf("%v, or use --keep-local all: %w", repo.Expiring(rule), catalog.ErrConflict)
 		}
@@ -61,13 +62,14 @@ func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, kind c
 	return nil
 }
 
-// rejection hides the kind of an error of the bucket. Otherwise the client would take it for an outage of this node.
+// rejection converts a bucket error into a catalog.ErrConflict that names this node. If the original error were wrapped, the
+// client would mistake it for an outage of the node.
 func (s *Service) rejection(err error) error {
 	return fmt.Errorf("node %s: %s: %w", s.Members.NameOf(s.Self), catalog.Text(explainTimeout(err)), catalog.ErrConflict)
 }
 
-// checkFree returns an error if a bucket has the backup of another cluster.
-func (s *Service) checkFree(ctx context.Context, store *repo.Store) error {
+// checkUnclaimed returns an error if the bucket belongs to another cluster, or has no owner but already contains backups.
+func (s *Service) checkUnclaimed(ctx context.Context, store *repo.Store) error {
 	const advice = "choose another bucket or prefix, or restore a cluster from this bucket and run `symkeep bucket take-over` there"
 	ctx, cancel := context.WithTimeout(ctx, testTime)
 	defer cancel()
@@ -88,28 +90,32 @@ func (s *Service) checkFree(ctx context.Context, store *repo.Store) error {
 	return nil
 }
 
-func (s *Service) testAt(ctx context.Context, m catalog.Member, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
+// testFromMember runs the bucket test on one member, which may be this node. The error means that the member could not be asked; a
+// failed test is reported in the result.
+func (s *Service) testFromMember(ctx context.Context, m catalog.Member, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
 	switch {
 	case m.ID == s.Self:
 		return s.TestBucket(ctx, t)
 	case !s.Cluster.Alive(m.ID):
 		return peerapi.BucketTestResult{}, errors.New("the node is down: start it, or remove it from the cluster")
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeOf(t)+firstRetry)
+	ctx, cancel := context.WithTimeout(ctx, testTimeout(t)+firstRetry)
 	defer cancel()
 	return s.Peers.TestBucket(ctx, s.Cluster.PeerAddr(m.ID), t)
 }
 
-func timeOf(t peerapi.BucketTest) time.Duration {
+func testTimeout(t peerapi.BucketTest) time.Duration {
 	if t.Large {
 		return largeTestTime
 	}
 	return testTime
 }
 
-func (s *Service) testEverywhere(ctx context.Context, t peerapi.BucketTest, kind claimKind) (bucket.Traits, error) {
+// testFromAllMembers runs the bucket test on every member and returns the bucket's versioning and expiry settings. The error lists
+// all members that failed. A take-over ignores unreachable members.
+func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, kind claimKind) (bucket.Traits, error) {
 	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
-		return s.testAt(ctx, m, t)
+		return s.testFromMember(ctx, m, t)
 	}
 	var failed []string
 	traits := bucket.Traits{Versioned: true}
@@ -132,7 +138,7 @@ func (s *Service) testEverywhere(ctx context.Context, t peerapi.BucketTest, kind
 	return traits, nil
 }
 
-// TestBucket tests a bucket with the credentials of this node.
+// TestBucket tests a bucket with this node's credentials. A failure is reported in the result, never as an error.
 func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
 	traits, err := s.test(ctx, t)
 	if err != nil {
@@ -141,17 +147,19 @@ func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (peerapi
 	return peerapi.BucketTestResult{Versioned: traits.Versioned, Expires: traits.Expires}, nil
 }
 
+// test writes, reads, lists and deletes a test object, and also tries a large upload if t requests it.
 func (s *Service) test(ctx context.Context, t peerapi.BucketTest) (traits bucket.Traits, err error) {
 	store, err := s.Link.Open(t.URL)
 	if err != nil {
 		return traits, err
 	}
 	defer store.Close()
-	ctx, cancel := context.WithTimeout(ctx, timeOf(t))
+	ctx, cancel := context.WithTimeout(ctx, testTimeout(t))
 	defer cancel()
 	quick, cancel := context.WithTimeout(ctx, testTime)
 	defer cancel()
-	if traits, err = store.Check(quick); err == nil && t.Large {
+	traits, err = store.Check(quick)
+	if err == nil && t.Large {
 		err = store.CheckLargePut(ctx)
 	}
 	return traits, err

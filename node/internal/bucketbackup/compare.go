@@ -34,7 +34,7 @@ func (s *Service) compare(ctx context.Context, store *repo.Store) error {
 		return err
 	}
 	snapshot.Close()
-	isOwner, err := s.ownsBucket(ctx, store)
+	isOwner, err := s.reconcileOwnership(ctx, store)
 	if err != nil {
 		return err
 	}
@@ -43,14 +43,15 @@ func (s *Service) compare(ctx context.Context, store *repo.Store) error {
 	v := &bucketScan{Service: s, store: store, comparing: true, deletes: isOwner && !b.Chained(), run: catalog.BucketRun{Index: index, At: s.Now().UTC()}}
 	result := raftfsm.RecordBucketTasks{Number: store.Number}
 	if b.Proof.Asked > 0 {
-		result.Proof, err = &catalog.BucketProof{Asked: b.Proof.Asked}, v.verifyAll(ctx, b.Proof)
+		result.Proof = &catalog.BucketProof{Asked: b.Proof.Asked}
+		err = v.verifyAll(ctx, b.Proof)
 	} else {
 		err = v.verifySample(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	isOwner, err = s.ownsBucket(ctx, store)
+	isOwner, err = s.reconcileOwnership(ctx, store)
 	if err != nil {
 		return err
 	}
@@ -74,8 +75,8 @@ func (s *Service) compare(ctx context.Context, store *repo.Store) error {
 	return err
 }
 
-// ownsBucket reports whether this cluster may change the bucket, after repairing the objects that say so.
-func (s *Service) ownsBucket(ctx context.Context, store *repo.Store) (bool, error) {
+// reconcileOwnership reports whether this cluster may change the bucket, after repairing the objects that say so.
+func (s *Service) reconcileOwnership(ctx context.Context, store *repo.Store) (bool, error) {
 	if !s.Catalog.Bucket().Writable() {
 		return false, nil
 	}
@@ -87,12 +88,13 @@ func (s *Service) ownsBucket(ctx context.Context, store *repo.Store) (bool, erro
 }
 
 func (v *bucketScan) verifySample(ctx context.Context) error {
-	err := v.list(ctx)
+	err := v.reconcileListing(ctx)
 	for bytes := int64(0); err == nil && v.run.Sampled < len(v.sample) && bytes < sampleBytes; v.run.Sampled++ {
 		row := v.sample[v.run.Sampled]
-		err, bytes = v.verify(ctx, row), bytes+row.Packed.Size
+		err = v.verifyAndMark(ctx, row)
+		bytes += row.Packed.Size
 	}
-	return errors.Join(err, v.commit(ctx))
+	return errors.Join(err, v.commitMarks(ctx))
 }
 
 // verifyAll reads the objects from where a proof has stopped. The listing comes last, because reading may take days.
@@ -111,7 +113,7 @@ func (v *bucketScan) verifyAll(ctx context.Context, proof catalog.BucketProof) e
 		}
 		proof.After, proof.Found = rows[len(rows)-1].Digest, v.run
 		if time.Since(recorded) >= progressEvery || len(v.marks) > 0 {
-			if err := v.commit(ctx); err != nil {
+			if err := v.commitMarks(ctx); err != nil {
 				return err
 			}
 			if _, err := v.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: v.store.Number, Proof: &proof}); err != nil {
@@ -122,7 +124,7 @@ func (v *bucketScan) verifyAll(ctx context.Context, proof catalog.BucketProof) e
 	}
 	read := v.run
 	v.run = catalog.BucketRun{Index: v.Catalog.AppliedIndex(), At: v.Now().UTC(), All: true, Sampled: read.Sampled, Packages: read.Packages}
-	err := v.list(ctx)
+	err := v.reconcileListing(ctx)
 	v.run.Bad, v.run.Archived = max(v.run.Bad, read.Bad), max(v.run.Archived, read.Archived) // the listing finds some of them again
 	return err
 }
@@ -133,7 +135,7 @@ func (v *bucketScan) verifyRows(ctx context.Context, rows []catalog.Blob) error 
 	for _, row := range rows {
 		if row.InBucket && row.Refs > 0 {
 			v.add(&v.run.Sampled, 1)
-			g.Go(func() error { return v.verify(ctx, row) })
+			g.Go(func() error { return v.verifyAndMark(ctx, row) })
 		}
 	}
 	return g.Wait()
@@ -160,7 +162,7 @@ func (v *bucketScan) checkCatalog(ctx context.Context) error {
 
 // checkPurgeList reads the list of purges as a restore would.
 func (v *bucketScan) checkPurgeList(ctx context.Context) error {
-	_, err := savedcatalog.Revived(ctx, v.store.Bucket, v.Catalog)
+	_, err := savedcatalog.PurgedButServed(ctx, v.store.Bucket, v.Catalog)
 	if !isUnusable(err) {
 		return err
 	}
@@ -185,7 +187,8 @@ func (s *Service) addTraits(ctx context.Context, store *repo.Store, result *raft
 	if err != nil {
 		return err
 	}
-	if result.Versioned = &traits.Versioned; s.Catalog.Bucket().Chained() {
+	result.Versioned = &traits.Versioned
+	if s.Catalog.Bucket().Chained() {
 		result.Expires = new(expiry(ctx, store, traits))
 	}
 	return nil

@@ -34,16 +34,20 @@ type deleter struct {
 	mu      sync.Mutex
 	batches []batch // oldest first
 
-	sparedFor []catalog.KeptBackup
-	spared    map[catalog.Digest]bool // caches the retired blobs that these backups list
+	protectedBy []catalog.KeptBackup
+	protected   map[catalog.Digest]bool // caches the retired blobs that these backups list
 }
 
+// A batch holds the blobs that were retired before one backup. It is valid only for the bucket and take-over under which that
+// backup was saved.
 type batch struct {
 	bucket, takeOver uint64
 	published        time.Time
 	blobs            retiredBlobs
 }
 
+// add queues blobs for deletion after the backup link was published. It skips blobs that are already queued, and drops batches
+// from a previous bucket or take-over.
 func (d *deleter) add(store *repo.Store, published catalog.ChainLink, blobs retiredBlobs) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -58,7 +62,8 @@ func (d *deleter) add(store *repo.Store, published catalog.ChainLink, blobs reti
 	}
 }
 
-// next returns the oldest batch if its time has come. The time of an outage does not count, because no cluster could object.
+// next returns the oldest batch, and whether it may be deleted now. That requires a full waiting period in which no other cluster
+// objected. An outage restarts the period, because no cluster could have objected during it.
 func (d *deleter) next(b catalog.Bucket) (batch, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -66,7 +71,7 @@ func (d *deleter) next(b catalog.Bucket) (batch, bool) {
 		return batch{}, false
 	}
 	first := d.batches[0]
-	reached := d.reachedSince.Load()
+	reached := d.reachableSince.Load()
 	wait := time.Duration(fault.Number("objection-seconds", uint64(catalog.ObjectionTime/time.Second))) * time.Second
 
 	mayDelete := b.Writable() && b.Chain.Objector == "" && d.catalogCorruption() == nil
@@ -76,11 +81,14 @@ func (d *deleter) next(b catalog.Bucket) (batch, bool) {
 	return first, mayDelete && sameHistory && waitedSinceBackup && waitedSinceOutage
 }
 
+// due reports whether a batch may be deleted now.
 func (d *deleter) due(b catalog.Bucket) bool {
 	_, ok := d.next(b)
 	return ok
 }
 
+// deleteNext confirms that this cluster still owns the bucket, and deletes the objects in the oldest batch if it is due, except
+// those that a kept backup needs. It records the deletions in the catalog.
 func (d *deleter) deleteNext(ctx context.Context, store *repo.Store) error {
 	if err := d.reconcileChain(ctx, store); err != nil {
 		return err
@@ -120,20 +128,20 @@ func (d *deleter) deleteNext(ctx context.Context, store *repo.Store) error {
 	return nil
 }
 
-// withoutKept returns the blobs that no kept backup lists.
+// withoutKept returns the blobs that no kept backup needs, which are safe to delete. It fails if a kept backup cannot be read.
 func (d *deleter) withoutKept(ctx context.Context, store *repo.Store, kept []catalog.KeptBackup, blobs retiredBlobs) ([]catalog.Digest, error) {
-	if !slices.Equal(kept, d.sparedFor) {
-		d.sparedFor, d.spared = kept, map[catalog.Digest]bool{}
+	if !slices.Equal(kept, d.protectedBy) {
+		d.protectedBy, d.protected = kept, map[catalog.Digest]bool{}
 	}
-	isSpared := func(digest catalog.Digest) bool { return d.spared[digest] }
-	digests := slices.DeleteFunc(slices.Collect(maps.Keys(blobs)), isSpared)
+	isProtected := func(digest catalog.Digest) bool { return d.protected[digest] }
+	digests := slices.DeleteFunc(slices.Collect(maps.Keys(blobs)), isProtected)
 	for _, k := range kept {
 		if len(digests) == 0 {
 			break
 		}
 		err := savedcatalog.EachBlob(ctx, store.Bucket, k.Key, func(b backup.Blob) error {
 			if b.Gen <= blobs[b.Digest] {
-				d.spared[b.Digest] = true
+				d.protected[b.Digest] = true
 			}
 			return nil
 		})
@@ -141,13 +149,16 @@ func (d *deleter) withoutKept(ctx context.Context, store *repo.Store, kept []cat
 			return nil, fmt.Errorf("no blobs are deleted while a kept backup is unreadable: %w: recover that object, or delete the backup with `symkeep bucket discard %s`", err, k.Key)
 		}
 	}
-	return slices.DeleteFunc(digests, isSpared), nil
+	return slices.DeleteFunc(digests, isProtected), nil
 }
 
-// keepCatalogs is as long as the trash lasts, so each catalog has the blobs of its good packages, unless they were purged.
+// keepCatalogs is how long catalogs stay in the bucket. Deleted packages stay in the trash equally long, so the blobs of every
+// catalog's good packages still exist, unless they were purged.
 const keepCatalogs = 14 * 24 * time.Hour
 
-// expireCatalogs deletes old catalogs after a backup. previous is the backup before it.
+// expireCatalogs runs after a backup and deletes catalogs older than keepCatalogs. It spares kept backups, the newest backup, the
+// newest complete one, and previous, the one before the newest. It deletes nothing if the clock seems wrong or no complete backup
+// exists.
 func (s *Service) expireCatalogs(ctx context.Context, store *repo.Store, previous catalog.BucketRun) error {
 	b := s.Catalog.Bucket()
 	now := b.Upload.At
@@ -176,6 +187,7 @@ func (s *Service) expireCatalogs(ctx context.Context, store *repo.Store, previou
 	return nil
 }
 
+// isExpired reports whether the time in a catalog's name or its modification time is before limit.
 func isExpired(o bucket.Object, limit time.Time) bool {
 	named, _ := catalog.ParseCatalogKey(o.Key)
 	storedLongAgo := !o.Modified.IsZero() && o.Modified.Before(limit) // a wrong clock may have given it a name in the future

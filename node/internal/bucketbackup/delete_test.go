@@ -32,10 +32,10 @@ func TestBatchIsDue(t *testing.T) {
 		"recent backup": func(f *fixture, _ *catalog.Bucket) {
 			f.batches[0].published = time.Now().Add(time.Second - catalog.ObjectionTime)
 		},
-		"outage": func(f *fixture, _ *catalog.Bucket) { f.noteReach(bucket.ErrUnavailable) },
+		"outage": func(f *fixture, _ *catalog.Bucket) { f.recordAccess(bucket.ErrUnavailable) },
 		"recent outage": func(f *fixture, _ *catalog.Bucket) {
-			f.noteReach(bucket.ErrUnavailable)
-			f.noteReach(nil)
+			f.recordAccess(bucket.ErrUnavailable)
+			f.recordAccess(nil)
 			time.Sleep(catalog.ObjectionTime - time.Second)
 		},
 	} {
@@ -67,7 +67,7 @@ func TestDeleteBlobs(t *testing.T) {
 			f.keep(kept)
 			f.onRequest = func(r *http.Request) {
 				if strings.HasSuffix(r.URL.Path, kept) && r.Header.Get("Range") == "" {
-					f.noteReach(bucket.ErrUnavailable)
+					f.recordAccess(bucket.ErrUnavailable)
 				}
 			}
 		},
@@ -127,7 +127,7 @@ func TestRemove(t *testing.T) {
 	for name, change := range changes {
 		run(t, name, func(f *fixture) {
 			key := f.put("object", "x")
-			f.must(f.store.Object(f.t.Context(), repo.Objection{}))
+			f.must(f.store.WriteObjection(f.t.Context(), repo.Objection{}))
 			change(f)
 			f.t.Log(f.store.Remove(f.t.Context(), key))
 			f.wantExists(key, name != unguarded)

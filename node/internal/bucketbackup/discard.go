@@ -15,7 +15,8 @@ import (
 	"symkeep/raftfsm/backup"
 )
 
-// DiscardBackup deletes a kept backup. It retires the blobs that only this backup has, so the leader deletes them as usual.
+// DiscardBackup deletes a backup that a take-over kept. It retires the blobs that only this backup needs, so that the leader
+// deletes them later. The cluster must have a complete backup of its own.
 func (s *Service) DiscardBackup(ctx context.Context, r api.DiscardBackupRequest) (st api.BucketStatus, err error) {
 	b, err := s.current(ctx)
 	switch {
@@ -35,6 +36,8 @@ func (s *Service) DiscardBackup(ctx context.Context, r api.DiscardBackupRequest)
 	return s.propose(ctx, raftfsm.RecordChain{Number: b.Number, After: s.Catalog.Bucket().Chain.Newest.Number, Discard: r.Key})
 }
 
+// deleteKept confirms that this cluster owns the bucket, retires the blobs that only the kept backup needs, and deletes its
+// catalog.
 func (s *Service) deleteKept(ctx context.Context, key string) error {
 	store, err := s.Link.Current()
 	if err != nil {
@@ -50,12 +53,14 @@ func (s *Service) deleteKept(ctx context.Context, key string) error {
 	return store.Remove(ctx, key)
 }
 
+// retireBlobsOf reads the backup with the given key, and commits as retired all its blobs that this cluster does not know.
 func (s *Service) retireBlobsOf(ctx context.Context, store *repo.Store, key string) error {
 	var unknown []raftfsm.Retiree
 	err := savedcatalog.EachBlob(ctx, store.Bucket, key, func(b backup.Blob) error {
 		row, err := s.Catalog.Blob(b.Digest)
 		if errors.Is(err, catalog.ErrNotFound) || (row.Retired && row.Gen < b.Gen) {
-			unknown, err = append(unknown, raftfsm.Retiree{Digest: b.Digest, Gen: b.Gen}), nil
+			unknown = append(unknown, raftfsm.Retiree{Digest: b.Digest, Gen: b.Gen})
+			return nil
 		}
 		return err
 	})

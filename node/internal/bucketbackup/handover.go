@@ -13,7 +13,8 @@ import (
 	"symkeep/node/members"
 )
 
-// watchAccess hands the leadership over if this node cannot use the bucket, and another voter can. Only the leader saves catalogs.
+// watchAccess runs on the leader until ctx ends, and transfers leadership if this node cannot use the bucket but another voter
+// can. This keeps backups running, because only the leader saves catalogs.
 func (s *Service) watchAccess(ctx context.Context) {
 	for pause := handOverEvery; sleep.For(ctx, pause); {
 		if !s.Link.Fails(repo.Reach, repo.Backup) || !s.Catalog.Bucket().Writable() {
@@ -35,9 +36,9 @@ func (s *Service) watchAccess(ctx context.Context) {
 	}
 }
 
-// handOverIfUnfit lets another member lead because this node's disk is full or its catalog is corrupt. It does so at most once an
+// handOverIfUnhealthy lets another member lead because this node's disk is full or its catalog is corrupt. It does so at most once an
 // hour, so that the leadership does not circulate if all members have that problem.
-func (s *Service) handOverIfUnfit(ctx context.Context, cause error) {
+func (s *Service) handOverIfUnhealthy(ctx context.Context, cause error) {
 	if last := s.lastHandOver.Load(); last != nil && time.Since(*last) < time.Hour {
 		return
 	}
@@ -70,7 +71,7 @@ func (s *Service) peersWithAccess(ctx context.Context, t peerapi.BucketTest) (id
 		if m.ID == s.Self {
 			return peerapi.BucketTestResult{}, errors.ErrUnsupported
 		}
-		return s.testAt(ctx, m, t)
+		return s.testFromMember(ctx, m, t)
 	}
 	for a := range members.Ask(ctx, s.Members.All(), test) {
 		if a.Err == nil && a.Value.Error == "" {

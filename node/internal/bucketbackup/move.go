@@ -11,7 +11,8 @@ import (
 	"symkeep/internal/store/bucket/repo"
 )
 
-// isCopy reports whether u has the newest catalog of the present bucket, so that it is the same bucket or a copy.
+// isCopy reports whether the bucket at u contains the newest catalog from the present bucket, which means that it is the same
+// bucket or a copy of it. Errors count as no.
 func (s *Service) isCopy(ctx context.Context, u, present bucket.URL, b catalog.Bucket) bool {
 	if b.Upload.Key == "" && (!b.ReadOnly || !u.SameName(present)) {
 		return false
@@ -31,7 +32,8 @@ func (s *Service) isCopy(ctx context.Context, u, present bucket.URL, b catalog.B
 	return err == nil && o.Size == b.Upload.Bytes
 }
 
-// checkOnlyCopiesAt returns an error if u lacks an object that no running member could upload again.
+// checkOnlyCopiesAt checks that it is safe to switch to the bucket at u. It returns an error if that bucket is missing a blob that
+// no running member could upload again.
 func (s *Service) checkOnlyCopiesAt(ctx context.Context, u bucket.URL) error {
 	store, err := s.Link.Open(u.String())
 	if err != nil {
@@ -46,6 +48,8 @@ func (s *Service) checkOnlyCopiesAt(ctx context.Context, u bucket.URL) error {
 	return g.Wait()
 }
 
+// checkOnlyCopiesOfPrefix returns an error if store is missing a blob whose digest starts with the byte first, and that no running
+// member could upload again.
 func (s *Service) checkOnlyCopiesOfPrefix(ctx context.Context, store *repo.Store, first byte) error {
 	var rows []catalog.Blob
 	err := s.eachBlob(ctx, first, func(row catalog.Blob) error {

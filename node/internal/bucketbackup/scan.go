@@ -15,17 +15,18 @@ import (
 )
 
 const (
-	foldersAtOnce = 8
-	maxLogged     = 1000 // unknown objects of one comparison
-	maxMarks      = 256  // in one command
+	parallelListings = 8
+	maxLogged        = 1000 // unknown objects of one comparison
+	maxMarks         = 256  // in one command
 )
 
-// A bucketScan corrects the marks of the catalog by the objects of one bucket. Each backup and each comparison makes one.
+// A bucketScan compares the catalog's blobs with the objects in the bucket, as part of a backup or a comparison. Where the catalog
+// is wrong about an object, the scan commits a mark, which records the object as present or absent.
 type bucketScan struct {
 	*Service
 	store     *repo.Store
-	comparing bool // it also finds unknown objects, and objects that an operator has brought back
-	deletes   bool // the objects of retired blobs, which is right only without a chain
+	comparing bool // also look for unknown objects, and for objects that an operator has recovered
+	deletes   bool // delete retired blobs immediately, which is safe only without a backup chain
 
 	checked uint64 // the count of a backup includes the losses up to this log index
 
@@ -37,24 +38,29 @@ type bucketScan struct {
 	offered int // blobs from which the sample was drawn
 }
 
-// list compares the rows of all blobs with listings.
-func (v *bucketScan) list(ctx context.Context) error {
+// reconcileListing lists all blob objects in the bucket, compares them with the catalog, and commits the corrections.
+func (v *bucketScan) reconcileListing(ctx context.Context) error {
 	v.retired = retiredBlobs{}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(foldersAtOnce)
+	g.SetLimit(parallelListings)
 	for first := range 256 {
-		g.Go(func() error { return errors.Join(v.listFolder(ctx, byte(first)), v.commit(ctx)) })
+		g.Go(func() error {
+			scanErr := v.reconcilePrefix(ctx, byte(first))
+			commitErr := v.commitMarks(ctx) // keeps the corrections found before an error
+			return errors.Join(scanErr, commitErr)
+		})
 	}
 	return g.Wait()
 }
 
-// listFolder compares the blobs whose digest begins with a byte. It reads the rows first, so each object that they name was complete
-// before the listing.
-func (v *bucketScan) listFolder(ctx context.Context, first byte) error {
+// reconcilePrefix compares the catalog with the bucket for the blobs whose digest starts with the byte first. It verifies objects
+// on which they disagree, and queues marks. It reads the rows first, so every upload that they record finished before the listing.
+func (v *bucketScan) reconcilePrefix(ctx context.Context, first byte) error {
 	var rows []catalog.Blob
 	used := v.comparing
 	err := v.eachBlob(ctx, first, func(row catalog.Blob) error {
-		if used = true; row.Packed.Size > 0 {
+		used = true
+		if row.Packed.Size > 0 {
 			rows = append(rows, row)
 		} else if row.Retired && row.InBucket {
 			v.noteRetired(row)
@@ -75,14 +81,15 @@ func (v *bucketScan) listFolder(ctx context.Context, first byte) error {
 		switch found := o.Size == row.Packed.Size; {
 		case row.InBucket && found && !o.Archived && !hadArchived:
 			v.offerToSample(row)
-		case row.InBucket: // a listing proves no loss
-			if _, err = repo.StatBlob(ctx, v.store.Bucket, row); err == nil {
+		case row.InBucket: // listings may omit objects, so request this one directly
+			_, err = repo.StatBlob(ctx, v.store.Bucket, row)
+			if err == nil {
 				v.offerToSample(row)
 			} else {
-				err = v.verify(ctx, row)
+				err = v.verifyAndMark(ctx, row)
 			}
 		case v.comparing && found && len(row.Holders) == 0:
-			err = v.verify(ctx, row)
+			err = v.verifyAndMark(ctx, row)
 		default:
 			err = v.countIfLost(row)
 		}
@@ -92,15 +99,16 @@ func (v *bucketScan) listFolder(ctx context.Context, first byte) error {
 		delete(objects, o.Key)
 	}
 	for key := range objects {
-		if err := v.noteSurplus(ctx, key); err != nil {
+		if err := v.handleUnreferenced(ctx, key); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// noteSurplus handles an object that no row names. An unknown object stays, because a newer catalog may need it.
-func (v *bucketScan) noteSurplus(ctx context.Context, key string) error {
+// handleUnreferenced handles an object that is not the current object of any blob. If its blob is retired, the object is deleted
+// or remembered for deletion. An unknown object is only counted, because a newer catalog may need it.
+func (v *bucketScan) handleUnreferenced(ctx context.Context, key string) error {
 	object, ok := catalog.ParseObjectKey(key)
 	switch row, err := v.Catalog.Blob(object.Digest); {
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
@@ -117,11 +125,13 @@ func (v *bucketScan) noteSurplus(ctx context.Context, key string) error {
 	return nil
 }
 
+// noteUnknown counts and logs an object that the catalog does not know. It does nothing during a backup.
 func (v *bucketScan) noteUnknown(key string) {
 	if !v.comparing {
 		return
 	}
-	if v.add(&v.run.Unknown, 1) <= maxLogged && v.Catalog.Bucket().Writable() {
+	count := v.add(&v.run.Unknown, 1)
+	if count <= maxLogged && v.Catalog.Bucket().Writable() {
 		v.Logger.Info("unknown object in the bucket", "key", key)
 	}
 	if _, ok := catalog.ParseObjectKey(key); ok {
@@ -131,6 +141,7 @@ func (v *bucketScan) noteUnknown(key string) {
 	}
 }
 
+// noteRetired remembers a retired blob whose objects should be deleted, up to maxRetired blobs.
 func (v *bucketScan) noteRetired(b catalog.Blob) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -139,7 +150,7 @@ func (v *bucketScan) noteRetired(b catalog.Blob) {
 	}
 }
 
-// offerToSample gives each blob the same chance for each place in the sample.
+// offerToSample considers a blob for the random sample that a comparison verifies, using reservoir sampling.
 func (v *bucketScan) offerToSample(row catalog.Blob) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -149,18 +160,21 @@ func (v *bucketScan) offerToSample(row catalog.Blob) {
 	}
 }
 
-// verify reads the object of a blob, and notes a mark if the row is wrong.
-func (v *bucketScan) verify(ctx context.Context, row catalog.Blob) error {
+// verifyAndMark downloads and verifies a blob's object. It counts missing, corrupt and archived objects, and queues a mark if the
+// catalog is wrong about the object.
+func (v *bucketScan) verifyAndMark(ctx context.Context, row catalog.Blob) error {
 	row, err := v.Catalog.Blob(row.Digest)
 	if err != nil || row.Packed.Size == 0 { // it was retired meanwhile
 		return err
 	}
-	switch err = v.store.Verify(ctx, row); {
+	err = v.store.Verify(ctx, row)
+	switch {
 	case repo.IsBad(err):
 		v.Logger.Warn("object is missing or corrupt in the bucket", "blob", row.Digest, "err", err)
-		v.mark(row, catalog.ObjectAbsent)
-		if row.InBucket = false; !v.comparing {
-			v.add(&v.run.Bad, 1) // a backup names only the packages that it lacks in the end
+		v.queueMark(row, catalog.ObjectAbsent)
+		row.InBucket = false
+		if !v.comparing {
+			v.add(&v.run.Bad, 1) // a backup lists the affected packages later, if the blob is still missing then
 			return nil
 		}
 		return errors.Join(v.countNeeded(row, &v.run.Bad), v.countIfLost(row))
@@ -168,11 +182,12 @@ func (v *bucketScan) verify(ctx context.Context, row catalog.Blob) error {
 		v.Logger.Warn("object is archived in the bucket", "blob", row.Digest, "err", err)
 		return v.countNeeded(row, &v.run.Archived)
 	case err == nil && !row.InBucket:
-		v.mark(row, catalog.ObjectPresent)
+		v.queueMark(row, catalog.ObjectPresent)
 	}
 	return err
 }
 
+// countIfLost counts a blob that is neither on a node nor in the bucket. It does nothing during a backup.
 func (v *bucketScan) countIfLost(row catalog.Blob) error {
 	if row.HasCopy() || !v.comparing {
 		return nil
@@ -180,7 +195,8 @@ func (v *bucketScan) countIfLost(row catalog.Blob) error {
 	return v.countNeeded(row, &v.run.Lost)
 }
 
-// countNeeded counts a blob and names its packages, unless all of them are deleted.
+// countNeeded increments the counters and adds the blob's packages to the run's list of affected packages. It does nothing if all
+// those packages are deleted.
 func (v *bucketScan) countNeeded(row catalog.Blob, counters ...*int) error {
 	names, err := v.Catalog.NeededBy(row.Digest, catalog.MaxNamed)
 	for _, counter := range counters {
@@ -204,13 +220,15 @@ func (v *bucketScan) add(counter *int, n int) int {
 	return *counter
 }
 
-func (v *bucketScan) mark(row catalog.Blob, state catalog.ObjectState) {
+// queueMark notes that a blob's object is present or absent, for the next commitMarks.
+func (v *bucketScan) queueMark(row catalog.Blob, state catalog.ObjectState) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.marks = append(v.marks, row.Mark(v.store.Number, state))
 }
 
-func (v *bucketScan) commit(ctx context.Context) error {
+// commitMarks writes the queued marks to the catalog in batches.
+func (v *bucketScan) commitMarks(ctx context.Context) error {
 	v.mu.Lock()
 	all := v.marks
 	v.marks = nil

@@ -1,6 +1,13 @@
-// Package bucketbackup manages the bucket of a cluster. It changes the settings, raises the alarms, and runs the leader's tasks: the
-// backup of the catalog, the list of purges, the deletion of objects, and their comparison with the catalog. Package replication
-// copies the blobs. internal/store/bucket/repo/FORMAT.md explains the chain of backups.
+// Package bucketbackup backs up a cluster to its bucket. It manages the bucket settings and alarms, and runs the leader's tasks:
+// saving the catalog and the purge list, deleting unused objects, and comparing the bucket with the catalog. Package replication
+// uploads the blobs.
+//
+// A cloned or rolled-back cluster has the same ID as the original, so the ID alone cannot decide who may delete objects. Instead,
+// each backup appends a link to a chain in the bucket. A cluster that doesn't know the newest link is displaced: it stops backing
+// up and writes an objection, which stops the other cluster from deleting anything. An operator resolves this with a take-over.
+// The other cluster's newer backups are then kept until the operator discards them.
+//
+// internal/store/bucket/repo/FORMAT.md specifies the objects.
 package bucketbackup
 
 import (
@@ -52,16 +59,16 @@ type Service struct {
 	PeerAddr   func() string    // of this node
 	Now        func() time.Time // the wall clock
 
-	leading      atomic.Bool
-	hasLost      atomic.Bool               // see watchLost
-	chainChecked atomic.Bool               // this process has compared the chain with the catalog
-	reachedSince atomic.Pointer[time.Time] // nil if the last check of the bucket has failed
+	leading        atomic.Bool
+	hasLost        atomic.Bool               // see watchLost
+	chainChecked   atomic.Bool               // this process has compared the chain with the catalog
+	reachableSince atomic.Pointer[time.Time] // nil if the last check of the bucket has failed
 
 	conflict            atomic.Pointer[api.NotBackingUp] // see noteConflict
 	objectionUnreadable atomic.Bool                      // at the last check of the bucket
 	failedCheck         atomic.Pointer[error]            // see checkedSnapshot
 	purgeListRepairs    atomic.Int64                     // counts the comparisons that found the list of purges corrupt
-	lastHandOver        atomic.Pointer[time.Time]        // see handOverIfUnfit
+	lastHandOver        atomic.Pointer[time.Time]        // see handOverIfUnhealthy
 
 	comparison                   atomic.Pointer[backupComparison] // see watchOtherBackups
 	sinceBackup, sinceComparison pushSearch
@@ -148,7 +155,7 @@ func (s *Service) repeat(ctx context.Context, work repo.Work, due func(catalog.B
 			err = task(ctx, store)
 		}
 		if errors.Is(err, catalog.ErrFull) || errors.Is(err, schema.ErrDamaged) {
-			s.handOverIfUnfit(ctx, err)
+			s.handOverIfUnhealthy(ctx, err)
 		}
 		if errors.Is(err, repo.ErrNotBackingUp) { // the status reports that
 			err = nil

@@ -70,7 +70,7 @@ func newFixture(t *testing.T, cluster *clustertest.Cluster) *fixture {
 	f.must(err)
 	f.must(f.store.Claim(t.Context()))
 	f.leading.Store(true)
-	f.noteReach(nil)
+	f.recordAccess(nil)
 	f.save()
 	return f
 }
@@ -158,7 +158,7 @@ func (f *fixture) newestLinkKey() string {
 }
 
 func (f *fixture) object() {
-	f.must(f.store.Object(f.t.Context(), repo.Objection{Against: 1, From: "a clone"}))
+	f.must(f.store.WriteObjection(f.t.Context(), repo.Objection{Against: 1, From: "a clone"}))
 }
 
 func TestTakeOverWithDeadMemberKeepsUnreadableBackup(t *testing.T) {

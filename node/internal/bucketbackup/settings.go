@@ -161,7 +161,7 @@ func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, e
 	if err != nil {
 		return st, err
 	}
-	err = s.reach(ctx, firstRetry)
+	err = s.checkAccess(ctx, firstRetry)
 	if err := s.errIfStopped(); err != nil {
 		return st, err
 	}
@@ -195,7 +195,7 @@ func (s *Service) startCompare(ctx context.Context, all bool) (st api.BucketStat
 			return st, err
 		}
 	}
-	if err := s.reach(ctx, firstRetry); errors.Is(err, repo.ErrNoOwner) { // waiting would not help
+	if err := s.checkAccess(ctx, firstRetry); errors.Is(err, repo.ErrNoOwner) { // waiting would not help
 		return st, s.rejection(err)
 	}
 	return s.propose(ctx, raftfsm.RecordBucketTasks{Number: b.Number, AskCompare: true, AskProof: all})

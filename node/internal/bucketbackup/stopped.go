@@ -57,6 +57,8 @@ func (s *Service) noteConflict(err error) {
 	}
 }
 
+// adviseOnCorruption returns the state for a leader whose catalog is corrupt. It recommends transferring leadership, or restoring
+// a backup if this is the only node.
 func (s *Service) adviseOnCorruption(b catalog.Bucket) *api.NotBackingUp {
 	reason := "the catalog on node " + s.Members.NameOf(s.Self) + " is corrupt"
 	if len(s.Members.Others()) > 0 { // their catalogs have every push, and a backup may not
@@ -66,6 +68,7 @@ func (s *Service) adviseOnCorruption(b catalog.Bucket) *api.NotBackingUp {
 		Before: "download any builds pushed since the last backup, stop the node and keep its data directory"}
 }
 
+// restoreCommand returns the command line that restores from the bucket with this node's credential flags.
 func (s *Service) restoreCommand(b catalog.Bucket) string {
 	access := "--bucket-role"
 	if file := s.Link.Access.CredentialsFile; file != "" {
@@ -102,8 +105,10 @@ func (s *Service) adviseOnOtherBackups(b catalog.Bucket, state *api.NotBackingUp
 	state.Command = "symkeep bucket take-over --yes --despite-newer"
 }
 
+// restoreLosesNothing reports whether restoring the other cluster's backup would lose no push: it is the only such backup, it is
+// the newest and complete, and it contains all of this cluster's packages.
 func (s *Service) restoreLosesNothing(c *backupComparison) bool {
-	if len(c.others) != 1 || c.others[0].LacksOwn {
+	if len(c.others) != 1 || c.others[0].MissingOwn {
 		return false
 	}
 	isNewestAndComplete := c.others[0].Key == c.chainEnd.Key && c.chainEnd.Lacks == 0
@@ -126,6 +131,8 @@ func (s *Service) watchOtherBackups(ctx context.Context) {
 	}
 }
 
+// updateComparison compares this cluster with the newer backups in the bucket, and caches the result in s.comparison. It skips the
+// work if there has been no new backup or take-over since the last time.
 func (s *Service) updateComparison(ctx context.Context, b catalog.Bucket) error {
 	store, err := s.Link.Current()
 	if err != nil {
@@ -175,7 +182,7 @@ func (p *pushSearch) anyAfter(fsm *raftfsm.FSM, index uint64) bool {
 	return result.found
 }
 
-// errIfStopped returns the error for a request that needs a cluster that is backing up.
+// errIfStopped returns an error with the reason and the remedy if the cluster is not backing up, and nil otherwise.
 func (s *Service) errIfStopped() error {
 	if state := s.notBackingUp(s.Catalog.Bucket()); state != nil {
 		return fmt.Errorf("%s: %w", state, catalog.ErrConflict)

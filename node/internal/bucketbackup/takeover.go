@@ -28,6 +28,9 @@ func (s *Service) TakeOverDespiteNewer(ctx context.Context) (api.BucketStatus, e
 	return s.takeOver(ctx, true)
 }
 
+// takeOver makes this cluster the bucket's owner, and appends a link that displaces all other clusters and ends any objection. It
+// fails if a backup arrives in the meantime. Unless despiteNewer is set, it also fails if a newer backup contains packages that
+// this cluster never had.
 func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.BucketStatus, err error) {
 	b, err := s.current(ctx)
 	if err != nil {
@@ -44,7 +47,7 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 	if len(next.others) > 0 && !despiteNewer {
 		return st, s.errOtherPackages(&next.backupComparison)
 	}
-	revived, err := savedcatalog.Revived(ctx, store.Bucket, s.Catalog) // the leader will replace the list
+	revived, err := savedcatalog.PurgedButServed(ctx, store.Bucket, s.Catalog) // the leader will replace the list
 	if err != nil && !isUnusable(err) {
 		return st, s.rejection(err)
 	}
@@ -60,7 +63,7 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, fmt.Errorf("a new backup, %s, was saved during the take-over: run the command again: %w", chain.LastKey(), catalog.ErrConflict)
 	}
 	if slices.Contains(chain.Unreadable, repo.ObjectionKey) { // the new link ends only an objection that can be read
-		if err := store.Object(ctx, repo.Objection{}); err != nil {
+		if err := store.WriteObjection(ctx, repo.Objection{}); err != nil {
 			return st, s.rejection(err)
 		}
 		s.objectionUnreadable.Store(false)
@@ -77,6 +80,8 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 	return st, nil
 }
 
+// errOtherPackages returns the error that rejects a take-over because a newer backup contains additional packages. It recommends
+// whichever next step loses nothing.
 func (s *Service) errOtherPackages(c *backupComparison) error {
 	advice := "add --despite-newer, which keeps that backup in the bucket; restoring it instead would lose packages"
 	if s.restoreLosesNothing(c) {
@@ -94,7 +99,8 @@ type takeOverPlan struct {
 	chain *catalog.Chain // keeps the other and the unreadable backups; nil below the feature level
 }
 
-// planTakeOver only reads the bucket. b is this cluster's record of it.
+// planTakeOver works out which newer backups a take-over would have to keep, and the link that it would append. It changes
+// nothing. b is this cluster's record of the bucket.
 func (s *Service) planTakeOver(ctx context.Context, store *repo.Store, b catalog.Bucket) (plan takeOverPlan, err error) {
 	found, err := repo.ReadChain(ctx, store.Bucket)
 	if err != nil {
@@ -145,7 +151,9 @@ func (s *Service) planTakeOver(ctx context.Context, store *repo.Store, b catalog
 	}
 	if last.Number > 0 { // a new link displaces every copy of this cluster at once
 		last.Number++
-		last.TakeOver, last.Kept, last.State = last.Number, plan.chain.Kept, s.Catalog.Info().Hash
+		last.TakeOver = last.Number
+		last.Kept = plan.chain.Kept
+		last.State = s.Catalog.Info().Hash
 		plan.chain.Newest = last
 	}
 	return plan, nil

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	reachEvery       = time.Minute
-	leaderReachEvery = 15 * time.Second // much shorter than catalog.ObjectionTime
-	lostEvery        = 10 * time.Second
-	handOverEvery    = 10 * time.Second
-	expiryWarning    = 3 * 24 * time.Hour // a SAS may last only seven days
+	accessCheckEvery       = time.Minute
+	leaderAccessCheckEvery = 15 * time.Second // much shorter than catalog.ObjectionTime
+	lostEvery              = 10 * time.Second
+	handOverEvery          = 10 * time.Second
+	expiryWarning          = 3 * 24 * time.Hour // a SAS may last only seven days
 )
 
 // Run checks regularly that this node may use the bucket, and updates its alarm, until ctx ends.
@@ -30,11 +30,11 @@ func (s *Service) Run(ctx context.Context) error {
 	var reached time.Time
 	var failed error
 	for sleep.For(ctx, poll) {
-		every := reachEvery
+		every := accessCheckEvery
 		if _, failing := s.Link.Problem(); failing || failed != nil {
 			every = firstRetry
 		} else if s.leading.Load() {
-			every = leaderReachEvery
+			every = leaderAccessCheckEvery
 		}
 		if s.Catalog.Bucket().URL == "" {
 			s.Link.Close()
@@ -42,8 +42,8 @@ func (s *Service) Run(ctx context.Context) error {
 			s.conflict.Store(nil)
 			reached = time.Time{}
 		} else if time.Since(reached) >= every {
-			err := s.reach(ctx, testTime)
-			s.noteReach(err)
+			err := s.checkAccess(ctx, testTime)
+			s.recordAccess(err)
 			if err == nil && failed != nil {
 				s.Replicator.Hurry()
 			}
@@ -54,8 +54,9 @@ func (s *Service) Run(ctx context.Context) error {
 	return nil
 }
 
-// reach returns nil also if the catalog says that the cluster is displaced, because that is no problem of this node.
-func (s *Service) reach(ctx context.Context, limit time.Duration) error {
+// checkAccess checks within a time limit that this node can use the bucket. A restored cluster only reads the owner. Any other
+// cluster calls reconcileChain, which may write. Being displaced is not an error here, because it is not a problem with this node.
+func (s *Service) checkAccess(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	store, err := s.Link.Current()
@@ -77,18 +78,20 @@ func (s *Service) reach(ctx context.Context, limit time.Duration) error {
 	return explainTimeout(err)
 }
 
-func (s *Service) noteReach(err error) {
+// recordAccess stores the result of checkAccess, for the bucket alarm and for the waiting period before deletions.
+func (s *Service) recordAccess(err error) {
 	if err == nil {
-		s.reachedSince.CompareAndSwap(nil, new(time.Now()))
+		s.reachableSince.CompareAndSwap(nil, new(time.Now()))
 		s.chainChecked.Store(true)
 	} else {
-		s.reachedSince.Store(nil)
+		s.reachableSince.Store(nil)
 	}
-	if !errors.Is(err, catalog.ErrUnavailable) { // a missing leader is no problem of the bucket
+	if !errors.Is(err, catalog.ErrUnavailable) { // a missing leader is not a bucket problem
 		s.Link.Note(repo.Reach, err)
 	}
 }
 
+// explainTimeout replaces a deadline error with a message for operators, and returns other errors unchanged.
 func explainTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return errors.New("the bucket is not responding: check the storage server, the endpoint and the firewall")
@@ -128,24 +131,29 @@ func (s *Service) clusterProblems(b catalog.Bucket) (problems []string) {
 	case s.objectionUnreadable.Load():
 		problems = append(problems, repo.DeletionsPaused(repo.ObjectionKey).Error())
 	}
-	if b.Compare.Archived > 0 || b.Upload.Archived > 0 && b.Upload.Index > b.Compare.Index {
+	backupFoundArchived := b.Upload.Archived > 0 && b.Upload.Index > b.Compare.Index
+	if b.Compare.Archived > 0 || backupFoundArchived {
 		problems = append(problems, "the bucket contains archived objects: restore them, remove the lifecycle rule that archived them, and run `symkeep bucket compare`")
 	}
 	if b.Writable() && b.Expires != "" {
 		problems = append(problems, repo.Expiring(b.Expires).Error()+", and run `symkeep bucket compare`")
 	}
-	if b.Writable() && b.KeepLocalMillis > 0 && !b.Versioned && !b.AllowUnversioned {
+	needsVersioning := b.KeepLocalMillis > 0 && !b.AllowUnversioned
+	if b.Writable() && needsVersioning && !b.Versioned {
 		problems = append(problems, "versioning is no longer enabled on the bucket, so old files now stay on the nodes: enable it, then run `symkeep bucket compare`")
 	}
 	return problems
 }
 
-// watchLost lets the leader raise the alarm while a needed blob has no copy, as after the bucket has lost a cold file.
+// watchLost runs on the leader until ctx ends. It keeps s.hasLost set while a needed blob is neither on a node nor in the bucket,
+// which raises the bucket alarm.
 func (s *Service) watchLost(ctx context.Context) {
 	defer s.hasLost.Store(false)
 	for pause := lostEvery; sleep.For(ctx, pause); {
 		began := time.Now()
-		if fewest, some := s.Catalog.MinHolders(0); !some || fewest > 0 || s.Status().Waiting == 0 {
+		fewestReplicas, hasBlobs := s.Catalog.MinHolders(0)
+		mayBeLost := hasBlobs && fewestReplicas == 0 && s.Status().Waiting > 0
+		if !mayBeLost {
 			s.hasLost.Store(false)
 		} else if lost, err := s.Replicator.Lost(ctx, nil); err == nil {
 			s.hasLost.Store(lost.Needed > 0)

@@ -66,7 +66,8 @@ type block struct {
 	err  error
 }
 
-// Join makes the caller a reader of an object until ctx ends.
+// Join returns the shared download of an object, creating it if necessary. The caller counts as a reader until ctx ends. The
+// download is closed when its last reader leaves.
 func (s *Objects) Join(ctx context.Context, src Source) *Object {
 	row := src.Row
 	s.mu.Lock()
@@ -86,10 +87,12 @@ func (s *Objects) Join(ctx context.Context, src Source) *Object {
 	return o
 }
 
+// leave unregisters one reader and reports whether it was the last, in which case the caller closes the object.
 func (s *Objects) leave(o *Object) (last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.readers[o]--; s.readers[o] > 0 {
+	s.readers[o]--
+	if s.readers[o] > 0 {
 		return false
 	}
 	delete(s.readers, o)
@@ -144,7 +147,8 @@ func (o *Object) ReadBlock(ctx context.Context, no int64, buf []byte) error {
 	return nil
 }
 
-// request returns a block from memory, or else the next block of the stream that will reach it first.
+// request returns the data of block no if it is in memory. Otherwise it picks or opens the nearest stream, starts loading that
+// stream's next block, and returns the block to wait for, which may be an earlier one than no.
 func (o *Object) request(no int64) ([]byte, *block) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -153,7 +157,8 @@ func (o *Object) request(no int64) ([]byte, *block) {
 	}
 	var c *cursor
 	for _, other := range o.cursors {
-		if other.next <= no && no <= other.next+maxGap && (c == nil || other.next > c.next) {
+		isNear := other.next <= no && no <= other.next+maxGap
+		if isNear && (c == nil || other.next > c.next) {
 			c = other
 		}
 	}
@@ -169,11 +174,12 @@ func (o *Object) request(no int64) ([]byte, *block) {
 	return nil, c.loading
 }
 
-// load downloads the next block of a cursor.
+// load downloads a cursor's next block into memory and the spool, and wakes its readers. After an error, it discards the cursor.
 func (o *Object) load(c *cursor, b *block) {
 	defer close(b.done)
 	b.data = make([]byte, min(BlockSize, o.src.Row.Packed.Size-b.no*BlockSize))
-	if _, b.err = io.ReadFull(c.stream, b.data); b.err == nil {
+	_, b.err = io.ReadFull(c.stream, b.data)
+	if b.err == nil {
 		o.spool.write(b.no, b.data)
 	}
 	o.mu.Lock()
@@ -196,7 +202,7 @@ func (o *Object) remove(c *cursor) {
 	o.cursors = slices.DeleteFunc(o.cursors, func(other *cursor) bool { return other == c })
 }
 
-// closeIdle closes the streams that nobody waits for, except for the latest ones.
+// closeIdle closes idle streams, keeping the given number of most recently used ones.
 func (o *Object) closeIdle(except int) {
 	o.mu.Lock()
 	idle := slices.DeleteFunc(slices.Clone(o.cursors), func(c *cursor) bool { return c.loading != nil })
@@ -210,6 +216,7 @@ func (o *Object) closeIdle(except int) {
 	}
 }
 
+// close cancels the downloads, and releases the temporary file and the cached blocks.
 func (o *Object) close() {
 	o.cancel()
 	o.closeIdle(0)

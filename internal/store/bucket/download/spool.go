@@ -18,6 +18,7 @@ type spool struct {
 	end     int64
 }
 
+// write appends a block unless it is already stored, creating the file on first use. An error disables further writes.
 func (s *spool) write(no int64, data []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,12 +33,15 @@ func (s *spool) write(no int64, data []byte) {
 	if err == nil {
 		_, err = s.file.Write(data)
 	}
-	if s.off = err != nil; !s.off {
-		s.offsets[no] = s.end
-		s.end += int64(len(data))
+	if err != nil {
+		s.off = true
+		return
 	}
+	s.offsets[no] = s.end
+	s.end += int64(len(data))
 }
 
+// read fills buf with a block, and reports whether it was stored and could be read.
 func (s *spool) read(no int64, buf []byte) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -49,10 +53,13 @@ func (s *spool) read(no int64, buf []byte) bool {
 	return n == len(buf)
 }
 
+// close deletes the file and disables further writes.
 func (s *spool) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.off, s.offsets = true, nil; s.file != nil {
+	s.off = true
+	s.offsets = nil
+	if s.file != nil {
 		s.file.Abort()
 	}
 }

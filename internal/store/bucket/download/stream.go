@@ -14,8 +14,9 @@ import (
 	"symkeep/internal/store/bucket"
 )
 
-// silentFor is the time after which the next route starts, so that a debugger still gets its answer.
-const silentFor = 3 * time.Second
+// nextRouteDelay is how long a route may take to respond before the next one is tried in parallel, so that debuggers don't time
+// out.
+const nextRouteDelay = 3 * time.Second
 
 // A Source says how a node reaches the object of a blob.
 type Source struct {
@@ -58,7 +59,8 @@ func (s *Stream) Read(p []byte) (n int, err error) {
 	}
 	if s.body == nil || err != nil {
 		s.Close()
-		if err = s.connect(); err == nil {
+		err = s.connect()
+		if err == nil {
 			n, err = s.body.Read(p)
 		}
 	}
@@ -74,34 +76,38 @@ func (s *Stream) Close() {
 	}
 }
 
-// connect uses the first route that delivers a byte. If a route is silent, as behind a firewall, the next one starts beside it.
+// connect tries the routes in order and keeps the first one that delivers a byte. If a route does not respond, as behind a
+// firewall, the next one starts in parallel. If all fail, it returns the error of the direct route.
 func (s *Stream) connect() error {
-	routes, answers := s.src.Routes(), make(chan routeAnswer)
+	routes, results := s.src.Routes(), make(chan routeResult)
 	racing, stop := context.WithCancel(s.ctx)
 	defer stop()
 	var own error
 	for waiting := 0; waiting+len(routes) > 0; {
 		if len(routes) > 0 {
 			if routes[0] == s.src.Self {
-				own = errSilentBucket // until it answers
+				own = errSilentBucket // until it responds
 			}
-			go s.try(racing, routes[0], s.offset, answers)
-			routes, waiting = routes[1:], waiting+1
+			go s.try(racing, routes[0], s.offset, results)
+			routes = routes[1:]
+			waiting++
 		}
 		select {
 		case <-s.ctx.Done():
 			return s.ctx.Err()
-		case <-time.After(silentFor):
-		case a := <-answers:
+		case <-time.After(nextRouteDelay):
+		case a := <-results:
 			waiting--
 			direct := a.route == s.src.Self
 			if direct {
 				own = a.err
 			}
-			if direct || a.err == nil && own != nil {
+			onlyPeerSucceeded := a.err == nil && own != nil
+			if direct || onlyPeerSucceeded {
 				s.src.Note(own)
 			}
-			if a.err == nil || direct && !PeerMayHelp(a.err) {
+			isFinal := a.err == nil || (direct && !PeerMayHelp(a.err))
+			if isFinal {
 				s.body, s.end = a.body, a.end
 				if a.err == nil && !a.keep() {
 					return s.ctx.Err()
@@ -113,10 +119,10 @@ func (s *Stream) connect() error {
 	return own
 }
 
-var errSilentBucket = fmt.Errorf("no response within %s, although another node can reach the bucket: check the firewall: %w", silentFor, bucket.ErrUnavailable)
+var errSilentBucket = fmt.Errorf("no response within %s, although another node can reach the bucket: check the firewall: %w", nextRouteDelay, bucket.ErrUnavailable)
 
-// A routeAnswer is an error, or a connection whose first byte has arrived.
-type routeAnswer struct {
+// A routeResult is an error, or a connection whose first byte has arrived.
+type routeResult struct {
 	route catalog.NodeID
 	err   error
 	body  io.Reader
@@ -124,23 +130,26 @@ type routeAnswer struct {
 	end   func()
 }
 
-// try connects on one route, and sends the answer unless the race has ended.
-func (s *Stream) try(racing context.Context, route catalog.NodeID, offset int64, answers chan<- routeAnswer) {
+// try connects through one route, waits for the first byte, and sends the result. If the race has already ended, it closes the
+// connection instead.
+func (s *Stream) try(racing context.Context, route catalog.NodeID, offset int64, results chan<- routeResult) {
 	ctx, cancel := context.WithCancel(s.ctx)
-	a := routeAnswer{route: route, keep: context.AfterFunc(racing, cancel), end: cancel}
+	a := routeResult{route: route, keep: context.AfterFunc(racing, cancel), end: cancel}
 	body, err := s.src.Request(ctx, route, offset)
-	if a.err = err; err == nil {
+	a.err = err
+	if err == nil {
 		a.end = func() {
 			body.Close()
 			cancel()
 		}
 		buffered := bufio.NewReader(body)
-		if _, a.err = buffered.Peek(1); a.err == nil {
+		_, a.err = buffered.Peek(1)
+		if a.err == nil {
 			a.body = buffered
 		}
 	}
 	select {
-	case answers <- a:
+	case results <- a:
 		if a.err == nil {
 			return
 		}

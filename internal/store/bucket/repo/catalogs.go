@@ -24,12 +24,14 @@ const (
 // firstCatalogs is before the first version that wrote to a bucket.
 var firstCatalogs = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// ListCatalogs returns the catalogs of the days from one time to another, and those that a plain listing shows. It sorts them by name.
+// ListCatalogs returns the catalogs that a plain listing shows, plus those found by listing each day between from and to, sorted
+// by name.
 func ListCatalogs(ctx context.Context, b *bucket.Bucket, from, to time.Time) ([]bucket.Object, error) {
 	return listCatalogs(ctx, b, append(dayPrefixes(from, to), catalog.CatalogPrefix))
 }
 
-// SearchCatalogs returns the catalogs of a bucket, sorted by name. It may omit those before the key from, which may be empty.
+// SearchCatalogs finds the catalogs in a bucket even if the server truncates listings or a wrong clock has produced names in the
+// future. The result is sorted by name. It may omit catalogs before the key from, which may be empty.
 func SearchCatalogs(ctx context.Context, b *bucket.Bucket, from string) ([]bucket.Object, error) {
 	found, err := listCatalogs(ctx, b, []string{catalog.CatalogPrefix})
 	if err != nil {
@@ -70,7 +72,7 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// dayPrefixes includes the day of from, also if it is after to.
+// dayPrefixes returns the catalog key prefix for each day between from and to, up to maxDays. It always includes the day of from.
 func dayPrefixes(from, to time.Time) (prefixes []string) {
 	for day := from.UTC().Truncate(24 * time.Hour); !day.After(later(from, to)) && len(prefixes) < maxDays; day = day.AddDate(0, 0, 1) {
 		prefixes = append(prefixes, catalog.CatalogPrefix+day.Format("20060102"))
@@ -78,6 +80,7 @@ func dayPrefixes(from, to time.Time) (prefixes []string) {
 	return prefixes
 }
 
+// listCatalogs lists the prefixes in parallel and returns the catalogs, sorted by name and without duplicates.
 func listCatalogs(ctx context.Context, b *bucket.Bucket, prefixes []string) ([]bucket.Object, error) {
 	found := make([][]bucket.Object, len(prefixes))
 	g, ctx := errgroup.WithContext(ctx)
@@ -96,6 +99,7 @@ func listCatalogs(ctx context.Context, b *bucket.Bucket, prefixes []string) ([]b
 	return sortByKey(slices.Concat(found...)), err
 }
 
+// sortByKey sorts objects in place and removes duplicates.
 func sortByKey(objects []bucket.Object) []bucket.Object {
 	slices.SortFunc(objects, func(a, b bucket.Object) int { return strings.Compare(a.Key, b.Key) })
 	return slices.CompactFunc(objects, func(a, b bucket.Object) bool { return a.Key == b.Key })

@@ -32,7 +32,7 @@ type Chain struct {
 	Unreadable []string          // keys of the objects above that are corrupt or archived
 }
 
-// Displaces reports whether a cluster whose newest link is own cannot descend from the end of the chain.
+// Displaces reports whether the chain ends with a link that another cluster wrote, given that this cluster's newest link is own.
 func (c Chain) Displaces(own catalog.ChainLink) bool {
 	return c.Newest.Displaces(own) || c.LastNumber > own.Number
 }
@@ -101,7 +101,8 @@ func (c *Chain) tolerate(key string, err error) error {
 	return err
 }
 
-// highestListedLink returns at least 1, because a listing may omit objects.
+// highestListedLink returns the highest link number that a listing shows. It returns at least 1, because listings may omit
+// objects.
 func highestListedLink(ctx context.Context, b *bucket.Bucket) (uint64, error) {
 	highest := uint64(1)
 	err := b.List(ctx, LinkPrefix, func(o bucket.Object) error {
@@ -113,7 +114,7 @@ func highestListedLink(ctx context.Context, b *bucket.Bucket) (uint64, error) {
 	return highest, err
 }
 
-// readOldLink returns the zero link if the object is missing or unreadable.
+// readOldLink reads the link with the given number. If it is missing or unreadable, it returns the zero link and no error.
 func readOldLink(ctx context.Context, b *bucket.Bucket, number uint64) (catalog.ChainLink, error) {
 	link, err := readLink(ctx, b, linkKey(number))
 	if errors.Is(err, bucket.ErrMissing) || isUnreadable(err) {
@@ -145,14 +146,16 @@ func (s *Store) Publish(ctx context.Context, l catalog.ChainLink) error {
 	return writeRecord(ctx, s.Bucket, HeadKey, l)
 }
 
-// An Objection says that a displaced cluster runs, and may need any object.
+// An Objection tells the bucket's owner that a displaced cluster is still running and may need any object, so nothing may be
+// deleted.
 type Objection struct {
 	Against uint64 `json:"against"`          // number of the link that has displaced it
 	From    string `json:"from"`             // names one of its nodes
 	Backup  string `json:"backup,omitempty"` // key of its own newest backup
 }
 
-// Object writes an objection. It is the only change that a displaced cluster makes. The zero Objection clears it.
-func (s *Store) Object(ctx context.Context, o Objection) error {
+// WriteObjection stores an objection in the bucket. It is the only write that a displaced cluster makes. The zero Objection clears
+// it.
+func (s *Store) WriteObjection(ctx context.Context, o Objection) error {
 	return writeRecord(ctx, s.Bucket, ObjectionKey, o)
 }

@@ -1,5 +1,6 @@
-// Package repo is a node's access to the bucket that the catalog names. It checks who owns the bucket, verifies and deletes the
-// objects of blobs, and remembers failures. Package replication and the leader decide what to do. All types are safe for concurrent use.
+// Package repo implements the backup repository inside a bucket, as specified in FORMAT.md. It checks who owns the bucket, reads and
+// writes the backup chain, verifies and deletes blobs, and tracks failures. Packages replication and bucketbackup decide when to do
+// so. All types are safe for concurrent use.
 package repo
 
 import (

@@ -6,7 +6,7 @@ import (
 	"symkeep/internal/store/bucket"
 )
 
-// A problem is an error whose text is complete without the text of its kind.
+// A problem is an error that wraps a sentinel error without repeating its text.
 type problem struct {
 	kind error
 	text string
@@ -27,7 +27,8 @@ func DeletionsPaused(key string) error {
 		"stop any other cluster that uses the bucket, then run `symkeep bucket take-over --yes`", key)}
 }
 
-// Objected returns the error of a cluster to which another one has objected. It wraps ErrNotOwner.
+// Objected returns the error that explains that deletions are paused because another cluster uses the bucket. objector identifies
+// one of its nodes. The error wraps ErrNotOwner.
 func Objected(objector string) error {
 	return problem{ErrNotOwner, fmt.Sprintf("two clusters are using this bucket (the other one includes %s), so no objects are deleted and old files stay on the nodes: stop "+
 		"the cluster that does not receive your pushes, then run `symkeep bucket take-over --yes` on the remaining one", objector)}

@@ -27,6 +27,7 @@ func isUnreadable(err error) bool {
 	return errors.Is(err, bucket.ErrDamaged) || errors.Is(err, bucket.ErrArchived)
 }
 
+// readRecord downloads a link or an objection, up to maxRecord bytes.
 func readRecord(ctx context.Context, b *bucket.Bucket, key string) ([]byte, error) {
 	body, _, err := b.Get(ctx, key, 0)
 	if err != nil {
@@ -47,7 +48,7 @@ func writeRecord[T catalog.ChainLink | Objection](ctx context.Context, b *bucket
 	return b.Put(ctx, key, bytes.NewReader(data), int64(len(data)))
 }
 
-// checksumMatches also accepts a record without a checksum, which older versions write.
+// checksumMatches verifies the CRC at the end of a record. It accepts records without one, which older versions write.
 func checksumMatches(data []byte) bool {
 	at := bytes.LastIndex(data, []byte(checksumField))
 	return at < 0 || string(data[at:]) == fmt.Sprintf(checksumFormat, crc32.ChecksumIEEE(data[:at]))
@@ -61,6 +62,8 @@ func readLink(ctx context.Context, b *bucket.Bucket, key string) (catalog.ChainL
 	return parseLink(key, data)
 }
 
+// parseLink decodes and validates the link stored under key. It returns errMalformed for invalid content, and an error that wraps
+// bucket.ErrRefused for a newer layout.
 func parseLink(key string, data []byte) (catalog.ChainLink, error) {
 	if !checksumMatches(data) {
 		return catalog.ChainLink{}, errMalformed
@@ -90,6 +93,8 @@ func readObjection(ctx context.Context, b *bucket.Bucket) (Objection, error) {
 	return parseObjection(data)
 }
 
+// parseObjection decodes and validates an objection. It returns the zero value for a cleared one, and errMalformed for invalid
+// content.
 func parseObjection(data []byte) (Objection, error) {
 	var o Objection
 	if !checksumMatches(data) || json.Unmarshal(data, &o) != nil {

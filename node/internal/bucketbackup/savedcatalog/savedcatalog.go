@@ -59,11 +59,12 @@ func Open(ctx context.Context, b *bucket.Bucket, key, tmp string, use func(*raft
 // A Difference compares the packages of a backup with those of a cluster.
 type Difference struct {
 	api.OtherBackup      // the packages that only the backup has
-	LacksOwn        bool // the cluster has packages that the backup never had
+	MissingOwn      bool // the cluster has packages that the backup never had
 	Unreadable      bool // the backup is missing or corrupt, so its packages are unknown
 }
 
-// Compare compares a catalog in a bucket with own.
+// Compare downloads a catalog into the directory tmp and compares its packages with those in own. A missing or corrupt backup is
+// not an error; it sets Difference.Unreadable.
 func Compare(ctx context.Context, b *bucket.Bucket, key, tmp string, own *raftfsm.FSM) (Difference, error) {
 	var d Difference
 	err := Open(ctx, b, key, tmp, func(theirs *raftfsm.FSM) error {
@@ -71,7 +72,7 @@ func Compare(ctx context.Context, b *bucket.Bucket, key, tmp string, own *raftfs
 		if err != nil {
 			return err
 		}
-		d.LacksOwn = onlyOwn.Count > 0
+		d.MissingOwn = onlyOwn.Count > 0
 		d.OtherBackup, err = packagesOnlyIn(ctx, theirs, own)
 		return err
 	})
@@ -83,7 +84,7 @@ func Compare(ctx context.Context, b *bucket.Bucket, key, tmp string, own *raftfs
 	return d, err
 }
 
-// packagesOnlyIn returns the accepted packages of a that b never had.
+// packagesOnlyIn counts the accepted packages in a that b never had, and lists the newest of them.
 func packagesOnlyIn(ctx context.Context, a, b *raftfsm.FSM) (only api.OtherBackup, _ error) {
 	for p, err := range a.EachPackage(ctx, view.PackageFilter{}, "") {
 		if err != nil {
@@ -117,9 +118,9 @@ func wasCommitted(p catalog.Package) bool {
 	return p.State != catalog.StateOpen && p.State != catalog.StateExpired
 }
 
-// Revived returns the packages that own serves or will serve, although the bucket's list says that they were purged.
+// PurgedButServed returns the packages that own serves or will serve, although the bucket's list says that they were purged.
 // If the list is corrupt, it also returns what it could read.
-func Revived(ctx context.Context, b *bucket.Bucket, own *raftfsm.FSM) (revived []catalog.PackageName, err error) {
+func PurgedButServed(ctx context.Context, b *bucket.Bucket, own *raftfsm.FSM) (revived []catalog.PackageName, err error) {
 	err = Read(ctx, b, catalog.PurgedKey, func(r io.Reader, _ int64) error {
 		lines := bufio.NewScanner(r)
 		malformed := false

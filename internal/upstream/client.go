@@ -127,7 +127,7 @@ func (c *Client) open(ctx context.Context, p place, r Request) (*Download, error
 	}
 	d := &Download{ReadCloser: resp.Body, Size: resp.ContentLength, URL: address, Cabinet: p.content == packedFile}
 	if !d.Cabinet {
-		d.Digest = digestIn(resp.Header.Get("ETag"))
+		d.Digest = catalog.DigestOfETag(resp.Header.Get("ETag"))
 	}
 	return d, nil
 }

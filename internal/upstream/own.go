@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
@@ -76,13 +75,4 @@ func lacksProtocol(resp *http.Response, p place) bool {
 		return bytes.HasPrefix(text, []byte("webapi error"))
 	}
 	return p.guessed && slices.Contains([]int{http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusNotImplemented}, resp.StatusCode)
-}
-
-// digestIn returns the digest with which symkeep begins the entity tag of a plain file. It is zero for the tags of other servers.
-func digestIn(tag string) catalog.Digest {
-	text, _, _ := strings.Cut(strings.Trim(strings.TrimPrefix(tag, "W/"), `"`), ".")
-	if d, err := catalog.ParseDigest(text); err == nil {
-		return d
-	}
-	return catalog.Digest{}
 }

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path"
-	"strings"
 
 	"github.com/klauspost/compress/gzip"
 
@@ -97,7 +95,7 @@ func (d *transfer) recordProgress() bool {
 // saveResponse writes a response body to the partial file and verifies the result. After an interruption, the data is kept only if a
 // known digest can verify it later. The error wraps catalog.ErrUnavailable if a retry may help.
 func (d *transfer) saveResponse(resp *http.Response, body io.Reader) error {
-	want := cmp.Or(d.digest, taggedDigest(resp.Header.Get("ETag")))
+	want := cmp.Or(d.digest, catalog.DigestOfETag(resp.Header.Get("ETag")))
 	var from int64
 	if resp.StatusCode == http.StatusPartialContent {
 		from = max(0, d.size-1)
@@ -144,15 +142,6 @@ func (d *transfer) verify(resp *http.Response, want catalog.Digest) error {
 		return errNotSymbols
 	}
 	return err
-}
-
-// taggedDigest returns the digest in an entity tag, or zero if a proxy has replaced the tag.
-func taggedDigest(tag string) (d catalog.Digest) {
-	tag, _, _ = strings.Cut(strings.Trim(strings.TrimPrefix(tag, "W/"), `"`), ".")
-	if b, err := hex.DecodeString(tag); err == nil && len(b) == len(d) {
-		d = catalog.Digest(b)
-	}
-	return d
 }
 
 func digestOf(r io.Reader) (catalog.Digest, error) {

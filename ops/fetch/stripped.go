@@ -20,7 +20,7 @@ func (f *fetcher) replaceStripped(ctx context.Context, k symid.Key, checksum str
 	}
 	var served catalog.Digest
 	_ = f.source.ask(ctx, call{method: http.MethodHead, route: route(k), read: func(resp *http.Response, _ io.Reader) error {
-		served = taggedDigest(resp.Header.Get("ETag"))
+		served = catalog.DigestOfETag(resp.Header.Get("ETag"))
 		return nil
 	}})
 	if served.IsZero() || served == f.folder.digest(at) {

@@ -48,10 +48,6 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	}
 	r.Behind, r.Complete = cmp.Or(behind, r.Behind), len(r.Gaps) == 0 && behind == ""
 	r.Pinned, r.Unpinned = pinned, unpinned
-	r.Dependencies, err = s.listDependencies(ctx, q)
-	if err != nil {
-		return api.Release{}, err
-	}
 	err = s.addPackages(&r, selected[0].pushes)
 	return r, err
 }
@@ -146,7 +142,8 @@ type release struct {
 
 var errTooLarge = fmt.Errorf("more than %d packages or %d binaries and debug files", maxPackages, maxParts)
 
-// loadAll loads versions with their lasting gaps. l is nil if the request names the previous version.
+// loadAll loads versions with their lasting gaps. l is nil if the request names the previous version. After an error, it returns
+// the versions loaded so far.
 func (s *Service) loadAll(ctx context.Context, selected selection, l *gapHistory) (all []*release, err error) {
 	for _, v := range selected {
 		r, err := s.load(ctx, v)
@@ -157,7 +154,7 @@ func (s *Service) loadAll(ctx context.Context, selected selection, l *gapHistory
 			r.lasting, err = l.gapsOf(v.name)
 		}
 		if err != nil {
-			return nil, err
+			return all, err
 		}
 		all = append(all, r)
 	}
@@ -268,6 +265,13 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 		selected = selected[:1]
 	}
 	all, err := s.loadAll(ctx, selected, l)
+	if len(all) > 0 && len(q.Shipped) > 0 { // dependencies need protection even if a baseline is too large to check
+		found, err := s.findDependencies(ctx, q, all[0])
+		if err != nil {
+			return err
+		}
+		out.Dependencies = groupByProvider(found)
+	}
 	if err != nil {
 		return err
 	}

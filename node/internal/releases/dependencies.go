@@ -43,7 +43,7 @@ func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) 
 	if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureReleases); err != nil {
 		return out, fmt.Errorf("recording dependencies %w", err)
 	}
-	found, err := s.findDependencies(ctx, q)
+	found, err := s.loadDependencies(ctx, q)
 	if errors.Is(err, errTooLarge) {
 		return out, fmt.Errorf("the version contains %v: %w", err, catalog.ErrInvalid)
 	}
@@ -70,29 +70,35 @@ func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) 
 	return out, nil
 }
 
-// listDependencies returns the dependencies for the response to a check.
-func (s *Service) listDependencies(ctx context.Context, q api.ReleaseRequest) ([]api.ReleaseDependency, error) {
-	if len(q.Shipped) == 0 {
-		return nil, nil
-	}
-	found, err := s.findDependencies(ctx, q)
-	if errors.Is(err, errTooLarge) {
-		return nil, nil // the check reports this as a gap
-	}
-	return groupByProvider(found), err
-}
-
-// findDependencies looks up the shipped binaries that were not pushed with the version. The others need no record, because
-// retention derives their needs from the pushed files.
-func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest) ([]*dependency, error) {
+// loadDependencies loads the requested version and calls findDependencies for it.
+func (s *Service) loadDependencies(ctx context.Context, q api.ReleaseRequest) ([]*dependency, error) {
 	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	pushed, err := s.pushedIDs(ctx, q.Product, q.Version)
+	q.Previous = api.NoPrevious
+	var selected selection
+	err = s.withProducts(ctx, func(products map[string]*product) (err error) {
+		selected, err = s.selectVersions(products, q)
+		return err
+	})
 	if err != nil {
 		return nil, err
+	}
+	r, err := s.load(ctx, selected[0])
+	if err != nil {
+		return nil, err
+	}
+	return s.findDependencies(ctx, q, r)
+}
+
+// findDependencies returns the shipped binaries that were not pushed with version r, and whose files other builds serve. Pushed
+// binaries need no record, because retention derives their needs from the pushed files.
+func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r *release) ([]*dependency, error) {
+	pushed := map[string]bool{}
+	for _, g := range join(r.good) {
+		pushed[g.main.id] = true
 	}
 	self := buildName{q.Product, catalog.VersionKey(q.Product, q.Version)}
 	stored, err := s.fsm.Dependencies(self.product, self.version)
@@ -117,29 +123,6 @@ func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest) ([
 		}
 	}
 	return found, c.err
-}
-
-// pushedIDs returns the IDs of the binaries in the good packages of a version.
-func (s *Service) pushedIDs(ctx context.Context, name, version string) (map[string]bool, error) {
-	var selected selection
-	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
-		selected, err = s.selectVersions(products, api.ReleaseRequest{Product: name, Version: version, Previous: api.NoPrevious})
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	r, err := s.load(ctx, selected[0])
-	if err != nil {
-		return nil, err
-	}
-	ids := map[string]bool{}
-	for _, c := range r.good {
-		for i := range c.parts {
-			ids[c.parts[i].id] = true
-		}
-	}
-	return ids, nil
 }
 
 // dependencyOf collects the keys of a shipped binary that builds other than self serve.

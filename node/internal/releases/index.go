@@ -52,8 +52,8 @@ type push struct {
 	opened, verdict uint64 // log indexes; opened is 0 for an import, which has old builds
 	proposed        bool   // built for a pull request
 
-	tag              string
-	pinned, unpinned bool // manually
+	tag, pin string // inputs of Settings.PinOf
+	unpinned bool
 }
 
 // spelling returns the name of a version as its first package has it.
@@ -82,14 +82,16 @@ func (v *version) isDeleted() bool {
 	return !slices.ContainsFunc(v.pushes, func(p *push) bool { return p.state != catalog.StateTrashed && p.state != catalog.StateExpired })
 }
 
-// pins splits the good packages of a version by whether they are pinned, as Settings.PinOf defines it.
+// pins splits the good packages of a version by whether they are pinned.
 func (v *version) pins(settings catalog.Settings) (pinned, unpinned []catalog.PackageID) {
 	for _, e := range v.pushes {
-		switch {
-		case !e.isGood():
-		case e.pinned, !e.unpinned && settings.PinsTag(e.tag):
+		if !e.isGood() {
+			continue
+		}
+		row := catalog.Package{State: e.state, Pin: e.pin, Unpinned: e.unpinned, Labels: map[string]string{catalog.LabelTag: e.tag}}
+		if settings.PinOf(row) != "" {
 			pinned = append(pinned, e.id)
-		default:
+		} else {
 			unpinned = append(unpinned, e.id)
 		}
 	}
@@ -168,7 +170,7 @@ func (x *index) newPush(row catalog.Package) (*product, *push) {
 func pushOf(row catalog.Package, v *version) *push {
 	e := &push{id: row.ID, state: row.State, branch: row.Labels[catalog.LabelBranch], built: row.Built().Unix(), files: row.Files, version: v,
 		spelling: row.Version, verdict: row.VerdictIndex, proposed: row.Labels[catalog.LabelChange] != "",
-		tag: row.Labels[catalog.LabelTag], pinned: row.Pin != "", unpinned: row.Unpinned}
+		tag: row.Labels[catalog.LabelTag], pin: row.Pin, unpinned: row.Unpinned}
 	if !row.Imported() {
 		e.opened = row.OpenedIndex
 	}

@@ -52,7 +52,8 @@ func (s *Service) forecast(ctx context.Context, settings catalog.Settings, out *
 	return p, nil
 }
 
-// extendLifetimes lets needed packages last as long as the packages that need them.
+// extendLifetimes raises the lifetimes in a plan, so that a needed package lasts as long as the packages that need it. It consumes
+// p.needs, so the plan can then only be displayed.
 func (s *Service) extendLifetimes(ctx context.Context, p *plan) error {
 	lifetimes := map[catalog.PackageID]time.Duration{}
 	anyKept := false
@@ -65,14 +66,10 @@ func (s *Service) extendLifetimes(ctx context.Context, p *plan) error {
 	if !anyKept {
 		return nil
 	}
-	needs, err := s.fsm.Needs(ctx, func(id catalog.PackageID) bool {
-		_, expires := lifetimes[id]
-		return expires
-	})
-	if err != nil {
+	if err := s.fsm.ExtendLifetimes(ctx, p.needs, lifetimes); err != nil {
 		return err
 	}
-	needs.ExtendLifetimes(lifetimes)
+	p.needs = nil
 	for id, lifetime := range lifetimes {
 		if e := p.byID[id]; !e.delete {
 			e.lifetime = lifetime

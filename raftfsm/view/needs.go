@@ -106,19 +106,28 @@ func (n *Needs) scan(ctx context.Context, views Views) (*Needs, error) {
 	if err := n.eachKey(ctx, views, n.addWants); err != nil {
 		return nil, err
 	}
+	if err := n.findRisks(ctx, views); err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// findRisks finds the files that only doomed packages provide, and the packages that need them. Unlike the earlier steps of scan,
+// its result depends on which packages are doomed.
+func (n *Needs) findRisks(ctx context.Context, views Views) error {
 	holders, err := n.wantDependencies(ctx, views)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	n.sortWants()
 	if err := n.eachKey(ctx, views, n.addRisks); err != nil {
-		return nil, err
+		return err
 	}
 	if err := n.shareDependencies(ctx, views, holders); err != nil {
-		return nil, err
+		return err
 	}
 	n.sortNeeds()
-	return n, nil
+	return nil
 }
 
 func (n *Needs) sortWants() {
@@ -130,7 +139,6 @@ func (n *Needs) sortNeeds() {
 	for _, p := range n.packages {
 		p.sortNeeds()
 	}
-	n.wants = nil
 }
 
 func (n *Needs) addWants(_ *bolt.Tx, key symid.Key, offers []offer) {

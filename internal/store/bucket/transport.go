@@ -114,8 +114,9 @@ type paceKey struct{}
 
 type paceFunc func(ctx context.Context, bytes int) error
 
-// pacedPiece is small, because servers close a connection that is silent for about 20 s.
-const pacedPiece = 16 << 10
+// PacedPiece is the most bytes that PutPaced sends at a time. It is small, because servers close connections that are idle for
+// about 20 s.
+const PacedPiece = 16 << 10
 
 // A sentBody reports the progress of a request to its watchdog, and limits its rate.
 type sentBody struct {
@@ -134,7 +135,7 @@ func (b *sentBody) Read(p []byte) (int, error) {
 	if b.pace == nil {
 		return b.ReadCloser.Read(p)
 	}
-	n, err := b.ReadCloser.Read(p[:min(len(p), pacedPiece)])
+	n, err := b.ReadCloser.Read(p[:min(len(p), PacedPiece)])
 	if n > 0 {
 		b.allow(math.MaxInt64)
 		defer b.allow(b.limit)

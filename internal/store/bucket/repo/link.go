@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/bucket"
 )
@@ -39,9 +41,7 @@ type Link struct {
 	store    *Store
 	failures map[Work]failure
 	stuck    map[catalog.Digest]failure // see NoteBlob
-
-	booked     time.Time // see Pace
-	bookedRate int64
+	limiter  *rate.Limiter              // see Pace
 }
 
 // State returns the catalog's record of the bucket. A nil Link has none.

@@ -2,41 +2,45 @@ package repo
 
 import (
 	"context"
+	"math"
 	"time"
 
+	"golang.org/x/time/rate"
+
+	"symkeep/internal/store/bucket"
 	"symkeep/internal/sys/sleep"
 )
 
-const (
-	paceCredit = 100 * time.Millisecond // of unused time that uploads may catch up, because sleeps end late
-	ratePoll   = time.Second
-)
+// ratePoll is how often a waiting upload checks whether the rate limit has changed.
+const ratePoll = time.Second
 
-// Pace waits until this node may send that many more bytes to the bucket. All uploads share the rate, in the order of their calls.
-// If the rate changes, the waiting calls return.
+// Pace waits until this node may send that many more bytes to the bucket, at most bucket.PacedPiece. All uploads share the rate
+// limit, in the order of their calls. If the limit changes, waiting calls return early.
 func (l *Link) Pace(ctx context.Context, bytes int) error {
 	if l.Rate == nil {
 		return nil
 	}
-	rate := l.Rate()
-	if rate <= 0 {
+	limit := l.Rate()
+	if limit <= 0 {
 		return nil
 	}
-	for due := l.book(bytes, rate); time.Now().Before(due) && l.Rate() == rate; {
-		if !sleep.For(ctx, min(time.Until(due), ratePoll)) {
+	reservation := l.limiterFor(limit).ReserveN(time.Now(), bytes)
+	for reservation.Delay() > 0 && l.Rate() == limit {
+		if !sleep.For(ctx, min(reservation.Delay(), ratePoll)) {
+			reservation.Cancel()
 			return ctx.Err()
 		}
 	}
 	return nil
 }
 
-// book returns when bytes may be sent.
-func (l *Link) book(bytes int, rate int64) time.Time {
+// limiterFor returns the shared limiter. It replaces the limiter when the rate changes, so that old reservations cause no delay.
+func (l *Link) limiterFor(bytesPerSecond int64) *rate.Limiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if earliest := time.Now().Add(-paceCredit); rate != l.bookedRate || l.booked.Before(earliest) {
-		l.booked, l.bookedRate = earliest, rate
+	if l.limiter == nil || l.limiter.Limit() != rate.Limit(bytesPerSecond) {
+		burst := min(bytesPerSecond/10, math.MaxInt32) // lets uploads catch up after a sleep that ended late
+		l.limiter = rate.NewLimiter(rate.Limit(bytesPerSecond), max(int(burst), bucket.PacedPiece))
 	}
-	l.booked = l.booked.Add(time.Duration(float64(bytes) / float64(rate) * float64(time.Second)))
-	return l.booked
+	return l.limiter
 }

@@ -12,15 +12,17 @@ func (c *content) dropBuildSystemFiles() {
 	if c.ID == "" { // the files that will be shipped
 		return
 	}
-	productIDs := map[string]bool{}
-	for _, p := range c.parts {
+	keyOf := buildKeyFunc(c)
+	productIDs := map[buildKey]bool{}
+	for i := range c.parts {
+		p := &c.parts[i]
 		if !validate.IsBuildSystemPath(p.path) {
-			productIDs[p.id] = true
+			productIDs[keyOf(p)] = true
 		}
 	}
 	if len(productIDs) == 0 {
 		return
 	}
-	delete(productIDs, "")
-	c.parts = slices.DeleteFunc(c.parts, func(p part) bool { return !productIDs[p.id] && validate.IsBuildSystemPath(p.path) })
+	delete(productIDs, buildKey{})
+	c.parts = slices.DeleteFunc(c.parts, func(p part) bool { return validate.IsBuildSystemPath(p.path) && !productIDs[keyOf(&p)] })
 }

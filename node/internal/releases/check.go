@@ -477,7 +477,10 @@ func (c *checker) linesOf(g *program) (best *part) {
 	}
 	for i := 0; best == nil && i < len(g.parts); i++ {
 		if p := g.parts[i]; p == g.main || !p.image && p.from == g.main.from {
-			best = c.lookUpLines(p.wants)
+			served := c.lookUpLines(p.wants)
+			if served != nil && !p.isOtherBreakpadFile(served) {
+				best = served
+			}
 		}
 	}
 	return best

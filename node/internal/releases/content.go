@@ -28,11 +28,12 @@ type part struct {
 	stem       string // catalog.Stem of the name
 	kind       catalog.FileKind
 	digest     catalog.Digest
-	id         string      // the same for a program and its debug files; empty if debuggers cannot request the file
-	link       string      // the debug id of a PE image, which tells builds with the same key apart
-	key        symid.Key   // the main key
-	wants      []symid.Key // of files that may have the lines
-	dwz        []symid.Key // of a file in another package without which the lines cannot be read
+	id         string        // the same for a program and its debug files; empty if debuggers cannot request the file
+	buildID    symid.BuildID // see fullBuildID
+	link       string        // the debug id of a PE image, which tells builds with the same key apart
+	key        symid.Key     // the main key
+	wants      []symid.Key   // of files that may have the lines
+	dwz        []symid.Key   // of a file in another package without which the lines cannot be read
 	coverage   catalog.Coverage
 
 	image          bool // the file that runs
@@ -123,6 +124,7 @@ func newPart(f catalog.File, ids catalog.IDs) part {
 	p := part{path: f.Path, name: path.Base(f.Path), kind: f.Kind, digest: f.SHA256, id: ids.DebugID, warned: hasCode(f, uselessCodes...)}
 	p.lines, p.sources, p.names = has(catalog.QualityLines) && !p.warned, has(catalog.QualitySources), has(catalog.QualityPublic)
 	p.types, p.displaced = has(catalog.QualityTypes), hasCode(f, "GEN-OWNER")
+	p.buildID = fullBuildID(f.Kind, ids)
 	p.unwind, p.coverage = has(catalog.QualityUnwind), f.Coverage
 	p.ambiguous = hasCode(f, "GEN-SAME-ID") || hasCode(f, "PE-TS0") && !hasCode(f, "GEN-DUP")
 	if f.Kind == catalog.KindPE {

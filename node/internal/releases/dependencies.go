@@ -96,10 +96,7 @@ func (s *Service) loadDependencies(ctx context.Context, q api.ReleaseRequest) ([
 // findDependencies returns the shipped binaries that were not pushed with version r, and whose files other builds serve. Pushed
 // binaries need no record, because retention derives their needs from the pushed files.
 func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r *release) ([]*dependency, error) {
-	pushed := map[string]bool{}
-	for _, g := range join(r.good) {
-		pushed[g.main.id] = true
-	}
+	pushed := newBuildIndex(join(r.good))
 	self := buildName{q.Product, catalog.VersionKey(q.Product, q.Version)}
 	stored, err := s.fsm.Dependencies(self.product, self.version)
 	if err != nil {
@@ -114,7 +111,7 @@ func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r 
 	var found []*dependency
 	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx))}
 	for _, g := range newContent(catalog.Package{Version: q.Version}, q.Shipped).programs() {
-		if g.main.id == "" || pushed[g.main.id] {
+		if g.main.id == "" || pushed.find(g.main) != nil {
 			continue
 		}
 		if d := c.dependencyOf(g, self); len(d.Keys) > 0 {

@@ -72,7 +72,7 @@ func (f *failure) fixWith(later *content) bool {
 	before := len(f.missing)
 	f.missing = slices.DeleteFunc(f.missing, func(g *program) bool {
 		if otherJob { // only the same build helps
-			return g.main.id != "" && slices.ContainsFunc(has[name(g)], func(o *program) bool { return o.main.id == g.main.id && g.isFixedBy(o) })
+			return slices.ContainsFunc(has[name(g)], func(o *program) bool { return o.main.sameBuild(g.main) && g.isFixedBy(o) })
 		}
 		return archives[g.main.path] || slices.ContainsFunc(has[name(g)], g.isFixedBy)
 	})

@@ -2,7 +2,6 @@ package releases
 
 import (
 	"fmt"
-	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -18,11 +17,10 @@ func (c *checker) checkImage(g *program) {
 	}
 	old, keys := c.before[g], g.main.imageKeys()
 	hadImage := old != nil && old.main.image
-	if hadImage && old.main.id == g.main.id {
+	if hadImage && old.main.sameBuild(g.main) {
 		keys = append(keys, old.main.key)
 	}
-	breakpad := slices.DeleteFunc(slices.Clone(g.main.wants), func(k symid.Key) bool { return k.Kind != symid.KindBreakpad })
-	if c.isServed(append(breakpad, keys...)...) {
+	if c.isServed(keys...) || c.servesBreakpadFile(g.main) {
 		return
 	}
 	x, name := g.gap(api.GapNoImage), g.main.name
@@ -40,6 +38,20 @@ func (c *checker) checkImage(g *program) {
 		return
 	}
 	c.addGapUnlessUpstream(x, name, keys)
+}
+
+// servesBreakpadFile reports whether a Breakpad file is served for the build of p.
+func (c *checker) servesBreakpadFile(p *part) bool {
+	for _, key := range p.wants {
+		if key.Kind != symid.KindBreakpad {
+			continue
+		}
+		served := c.servedPart(key, catalog.Digest{})
+		if served != nil && !p.isOtherBreakpadFile(served) {
+			return true
+		}
+	}
+	return false
 }
 
 // needsImage reports whether stack unwinding requires the binary, because the debug file does not contain the unwind information.

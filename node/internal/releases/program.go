@@ -23,30 +23,37 @@ type program struct {
 
 // join groups the files of packages into programs. The oldest package comes first.
 func join(packages []*content) (programs []*program) {
-	byID := map[string][]*part{}
-	hasImage := map[string]bool{}
+	keyOf := buildKeyFunc(packages...)
+	byBuild := map[buildKey][]*part{}
+	hasImage := map[buildKey]bool{}
 	var all []*part
 	for _, c := range packages {
 		for i := range c.parts {
 			p := &c.parts[i]
 			all = append(all, p)
 			if p.id != "" {
-				byID[p.id], hasImage[p.id] = append(byID[p.id], p), hasImage[p.id] || p.image
+				build := keyOf(p)
+				byBuild[build] = append(byBuild[build], p)
+				hasImage[build] = hasImage[build] || p.image
 			}
 		}
 	}
-	seen := map[[3]string]bool{}
+	type programKey struct {
+		build      buildKey
+		arch, stem string
+	}
+	seen := map[programKey]bool{}
 	for _, p := range slices.Backward(all) {
-		key := [3]string{p.id, p.arch}
+		key := programKey{build: keyOf(p), arch: p.arch}
 		if p.kind == catalog.KindPE { // renamed launchers share their PDB
-			key[2] = p.stem
+			key.stem = p.stem
 		}
 		switch {
 		case p.id == "":
 			programs = append(programs, newProgram(p, []*part{p}))
-		case !seen[key] && p.image == hasImage[p.id]:
+		case !seen[key] && p.image == hasImage[key.build]:
 			seen[key] = true
-			programs = append(programs, newProgram(p, byID[p.id]))
+			programs = append(programs, newProgram(p, byBuild[key.build]))
 		}
 	}
 	markReplaced(programs)

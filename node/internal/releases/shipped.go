@@ -22,26 +22,30 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 			readable = append(readable, f)
 		}
 	}
-	byID, byFamily := map[string][]*program{}, map[string][]*program{}
-	for _, g := range join(c.good) {
-		byID[g.main.id], byFamily[g.family()] = append(byID[g.main.id], g), append(byFamily[g.family()], g)
+	pushed := join(c.good)
+	shipped := newContent(catalog.Package{Version: q.Version}, readable).programs()
+	pushedBuilds, shippedBuilds := newBuildIndex(pushed), newBuildIndex(shipped)
+	notShipped := map[string][]*program{} // by family
+	for _, g := range pushed {
+		same := shippedBuilds.find(g.main)
+		if same == nil || !same.main.image {
+			notShipped[g.family()] = append(notShipped[g.family()], g)
+		}
 	}
-	delete(byID, "")
-	shipped, images := newContent(catalog.Package{Version: q.Version}, readable).programs(), map[string]bool{}
 	c.markPresent(shipped)
 	c.beginAssignment(shipped)
 	for _, g := range shipped {
-		images[g.main.id], c.names[foldPattern(g.main.name)] = g.main.image, true
+		c.names[foldPattern(g.main.name)] = true
 	}
 	for _, g := range shipped {
 		if g.needsNoLines() {
 			continue
 		}
 		c.Shipped++
-		if same := byID[g.main.id]; len(same) > 0 {
-			c.checkPushed(g, same[0])
+		if same := pushedBuilds.find(g.main); same != nil {
+			c.checkPushed(g, same)
 		} else {
-			c.checkNotPushed(g, slices.DeleteFunc(slices.Clone(byFamily[g.family()]), func(o *program) bool { return o.main.id != "" && images[o.main.id] }))
+			c.checkNotPushed(g, notShipped[g.family()])
 		}
 	}
 	if c.Shipped == 0 && len(c.Gaps) == 0 && len(readable) == len(q.Shipped) { // an accepted installer has programs

@@ -113,7 +113,7 @@ func TestBucketCorruptObjects(t *testing.T) {
 					case blob:
 						return slices.Equal(r.Lacking, []catalog.PackageID{first})
 					case newest.Key:
-						return r.Object == newest.Previous && strings.Contains(fmt.Sprint(r.Skipped), key)
+						return r.Object == newest.Previous && strings.Contains(fmt.Sprint(r.Skipped), key) && slices.Contains(r.UnknownContents, key)
 					}
 					return key == catalog.PurgedKey && r.PurgesUnknown
 				}

@@ -127,6 +127,9 @@ type RestoreResult struct {
 	Object     string              `json:"object,omitempty"`     // key of the backup, if it came from the bucket
 	Skipped    []string            `json:"skipped,omitempty"`    // newer backups in the bucket, and why they are unusable
 
+	LostPackages    []catalog.PackageName `json:"lost_packages,omitempty"`    // found only in the skipped backups
+	UnknownContents []string              `json:"unknown_contents,omitempty"` // keys of backups that may contain further lost packages
+
 	Others   []OtherBackup        `json:"others,omitempty"`   // backups of another history, with packages that the restored one lacks
 	Kept     []catalog.KeptBackup `json:"kept,omitempty"`     // such backups that an operator has set aside with a take-over
 	Objector string               `json:"objector,omitempty"` // a node of a second cluster with the same identity

@@ -72,6 +72,8 @@ type restore struct {
 	history  history
 	unusable map[catalog.Digest]bool // objects that are archived, or that the old cluster had found bad
 
+	skippedKeys []string // of the backups in result.Skipped
+
 	reporting sync.Mutex
 
 	mu     sync.Mutex // while blobs are added
@@ -117,7 +119,7 @@ func (r *restore) createNode(ctx context.Context) error {
 		err = r.countPackages(ctx, fsm)
 	}
 	if err == nil && r.bucket != nil {
-		err = errors.Join(r.reportOtherBackups(ctx, fsm), r.reportPurged(ctx, fsm))
+		err = errors.Join(r.reportLostPackages(ctx, fsm), r.reportOtherBackups(ctx, fsm), r.reportPurged(ctx, fsm))
 	}
 	if err == nil {
 		err = r.beginLog(fsm)

@@ -30,6 +30,9 @@ func describeLosses(r api.RestoreResult) (list []string) {
 	if len(r.Skipped) > 0 {
 		add("it skipped %s, so builds pushed after %s must be pushed again", render.Count(len(r.Skipped), "unusable newer backup"), render.Stamp(r.Created))
 	}
+	if len(r.UnknownContents) > 0 {
+		add("packages that cannot be identified may be lost, because %s cannot be read completely", render.FirstOf(r.UnknownContents, 2))
+	}
 	if r.Servable < r.Packages {
 		add("files are missing from %s (see `symkeep package list --lost`)", render.Count(r.Packages-r.Servable, "package"))
 	}
@@ -41,6 +44,9 @@ func describeLosses(r api.RestoreResult) (list []string) {
 	}
 	if len(r.Purged) > 0 {
 		add("purged packages are served again: %s", render.PackageNames(r.Purged[:min(len(r.Purged), catalog.MaxNamed)]))
+	}
+	if n := len(r.LostPackages); n > 0 { // last, because a long alarm is truncated
+		add("%s lost: %s", render.Count(n, "package"), render.PackageNames(r.LostPackages[:min(n, catalog.MaxNamed)]))
 	}
 	return list
 }

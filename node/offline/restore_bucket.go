@@ -69,6 +69,7 @@ func (r *restore) fromBucket(ctx context.Context) error {
 	switch {
 	case lastResort.Key != "":
 		r.result.Skipped = newerThanLastResort
+		r.skippedKeys = r.skippedKeys[:len(newerThanLastResort)]
 		err := r.download(ctx, lastResort)
 		return r.finish(ctx, err)
 	case len(r.result.Skipped) > 0:
@@ -91,8 +92,8 @@ func (r *restore) download(ctx context.Context, l catalog.ChainLink) error {
 
 func (r *restore) skip(key string, why error) {
 	prefix := key + ": "
-	isListed := slices.ContainsFunc(r.result.Skipped, func(s string) bool { return strings.HasPrefix(s, prefix) })
-	if !isListed && len(r.result.Skipped) < maxSkipped {
+	if !slices.Contains(r.skippedKeys, key) && len(r.skippedKeys) < maxSkipped {
+		r.skippedKeys = append(r.skippedKeys, key)
 		r.result.Skipped = append(r.result.Skipped, prefix+strings.TrimPrefix(why.Error(), prefix))
 	}
 }

@@ -167,6 +167,7 @@ func writeContents(w io.Writer, r api.RestoreResult) {
 	if len(r.Skipped) > 0 {
 		fmt.Fprintf(w, "  missing: all pushes and other changes after %s\n", render.Stamp(r.Created))
 	}
+	writeLostPackages(w, r)
 	if local := b.Linked + b.Copied + b.There; r.Object != "" {
 		fmt.Fprintf(w, "blobs: %d of %d (%s), %d in the bucket, %d on this node; %d missing\n",
 			local+b.InBucket, b.Wanted, render.Size(b.Bytes), b.InBucket, local, b.Missing+b.Damaged)
@@ -192,6 +193,21 @@ func writeContents(w io.Writer, r api.RestoreResult) {
 		fmt.Fprintf(w, "CORRUPT: %s\n", render.CleanLine(r.Corrupt))
 		fmt.Fprintln(w, "despite the counts above, any package may be missing files: use an intact backup, or "+
 			"start the node only to download the files that it can still serve")
+	}
+}
+
+// writeLostPackages lists the packages that exist only in unusable backups, and says whether that list is complete.
+func writeLostPackages(w io.Writer, r api.RestoreResult) {
+	switch {
+	case len(r.LostPackages) > 0:
+		writePackages(w, "lost", r.LostPackages)
+		fmt.Fprintf(w, "LOST: %s found only in the skipped backups: push the builds listed above again\n", render.Count(len(r.LostPackages), "package"))
+	case len(r.Skipped) > 0 && len(r.UnknownContents) == 0:
+		fmt.Fprintln(w, "  the skipped backups contain no additional packages")
+	}
+	for _, key := range r.UnknownContents {
+		fmt.Fprintf(w, "UNKNOWN: %s cannot be read completely, so there is no way to tell exactly which packages are lost: "+
+			"compare `symkeep package list` with your build history\n", key)
 	}
 }
 

@@ -46,3 +46,21 @@ func TestRestoreIncomplete(t *testing.T) {
 		}
 	}
 }
+
+func TestRestorePrintsLostPackages(t *testing.T) {
+	lost := []api.IncompletePackage{{ID: "01J", Product: "shop", Version: "2.3"}}
+	for want, result := range map[string]api.RestoreResult{
+		"lost: package 01J, shop 2.3":    {Skipped: []string{"newer"}, LostPackages: lost},
+		"UNKNOWN: newer cannot be read":  {Skipped: []string{"newer"}, UnknownContents: []string{"newer"}},
+		"contain no additional packages": {Skipped: []string{"newer"}},
+	} {
+		var out bytes.Buffer
+		root := backup.Command(ops.Env{Stdout: &out, Stderr: io.Discard, Offline: restorer{result: result}})
+		root.SilenceErrors, root.SilenceUsage = true, true
+		root.SetArgs([]string{"restore", "x.bak", "--data-dir", "x", "--blobs", t.TempDir()})
+		code := ops.ExitCode(root.ExecuteContext(t.Context()))
+		if code != 1 || !strings.Contains(out.String(), want) {
+			t.Errorf("restore exits with %d, want 1 and %q:\n%s", code, want, out.String())
+		}
+	}
+}

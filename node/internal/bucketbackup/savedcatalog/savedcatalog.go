@@ -108,6 +108,29 @@ func packagesOnlyIn(ctx context.Context, a, b *raftfsm.FSM) (only api.OtherBacku
 	return only, nil
 }
 
+// Salvage reads as much as possible of a corrupt backup, using the directory tmp, and returns the packages in it that own never had.
+// complete is false if there may be others. Errors only make the result incomplete, so that they cannot prevent a restore.
+func Salvage(ctx context.Context, b *bucket.Bucket, key, tmp string, own *raftfsm.FSM) (packages []catalog.Package, complete bool) {
+	scratch, err := os.CreateTemp(tmp, "catalog-")
+	if err != nil {
+		return nil, false
+	}
+	defer os.Remove(scratch.Name())
+	defer scratch.Close()
+	body, _, err := b.Get(ctx, key, 0)
+	if err != nil {
+		return nil, false
+	}
+	defer body.Close()
+	complete = backup.SalvagePackages(ctx, body, scratch, func(p catalog.Package) {
+		same, err := own.Package(p.ID)
+		if err != nil || !wasCommitted(same) {
+			packages = append(packages, p)
+		}
+	})
+	return packages, complete
+}
+
 // IsAccepted reports whether a package is good or may still become good, so that losing it would lose a push.
 func IsAccepted(p catalog.Package) bool {
 	return wasCommitted(p) && p.State != catalog.StateFailed && p.State != catalog.StatePurged

@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"
@@ -87,6 +88,40 @@ func TestRestoreNamesLostPackages(t *testing.T) {
 				t.Errorf("%s: alarms = %s, want %q", tt.name, alarms, tt.alarm)
 			}
 			fresh.halt()
+		}
+	})
+}
+
+func TestRestoreFindsUnlinkedBackupBehindCorruptOne(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		m.push("first", breakpad(1, 300))
+		m.backUp()
+		m.push("second", breakpad(2, 300))
+		m.cutDuringBackup(catalog.CatalogPrefix)
+		m.halt()
+		m = m.fork()
+		m.put(catalog.CatalogKey(time.Now().Add(time.Hour)), "corrupt")
+		m.restores(2, true)
+	})
+}
+
+func TestRestoreWithUnreadableBackupOfSecondCluster(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		m.push("first", breakpad(1, 300))
+		m.backUp()
+		newest := m.fsm.Bucket().Chain.Newest
+		m.halt()
+		other := catalog.CatalogKey(time.Now().Add(-time.Hour))
+		m.objects.WriteObjection(t.Context(), repo.Objection{Against: newest.Number, From: "node n2", Backup: other})
+		m.restores(1, false) // the backup has expired
+		m.put(other, "corrupt")
+		for _, archived := range []string{"", other} {
+			m.server.Archived.Store(archived)
+			if _, r := m.restores(1, true); !slices.Equal(r.UnknownContents, []string{other}) {
+				t.Errorf("restore = %+v, want unknown contents in %s", r, other)
+			}
 		}
 	})
 }

@@ -144,7 +144,8 @@ type RestoreResult struct {
 // Lacks reports whether a restore with blobs has not brought back the newest state whole.
 func (r RestoreResult) Lacks() bool {
 	knownLoss := r.Servable < r.Packages || len(r.Skipped)+len(r.Purged)+len(r.Others) > 0
-	return knownLoss || r.PurgesUnknown || r.Corrupt != ""
+	possibleLoss := len(r.UnknownContents) > 0 || r.PurgesUnknown || r.Corrupt != ""
+	return knownLoss || possibleLoss
 }
 
 // An OtherBackup is a backup in the bucket with packages that a cluster never had.

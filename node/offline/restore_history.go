@@ -20,13 +20,14 @@ const maxMissingInARow = 10
 
 // A history is what a restore knows about the backups of a bucket.
 type history struct {
-	newest    catalog.ChainLink // zero if the bucket has no chain
-	unlinked  string            // the greatest name of a catalog, if it is greater than the chain's
-	objection repo.Objection
-	oldest    string // of the backups that are too new for the request
+	newest           catalog.ChainLink // zero if the bucket has no chain
+	unlinked         []string          // keys of catalogs that are newer than the end of the chain, newest first
+	readableUnlinked string            // the first of them that is intact
+	objection        repo.Objection
+	oldest           string // of the backups that are too new for the request
 }
 
-// readHistory fills r.history with the end of the backup chain, any objection, and the newest catalog that no link refers to.
+// readHistory fills r.history with the end of the backup chain, any objection, and the newer catalogs that no link refers to.
 func (r *restore) readHistory(ctx context.Context) (err error) {
 	r.report("searching the bucket for backups")
 	h := &r.history
@@ -37,8 +38,10 @@ func (r *restore) readHistory(ctx context.Context) (err error) {
 	}
 	h.newest, h.objection = chain.Newest, chain.Objection
 	listed, err := repo.SearchCatalogs(ctx, r.bucket, h.newest.Key)
-	if n := len(listed); n > 0 && listed[n-1].Key > h.newest.Key {
-		h.unlinked = listed[n-1].Key
+	for _, o := range slices.Backward(listed) {
+		if o.Key > h.newest.Key {
+			h.unlinked = append(h.unlinked, o.Key)
+		}
 	}
 	return err
 }
@@ -99,21 +102,24 @@ func (r *restore) preferUnlinked(ctx context.Context, l catalog.ChainLink) (cata
 	if err := os.MkdirAll(r.tmp(), 0o755); err != nil {
 		return l, err
 	}
-	if r.history.unlinked == "" || !l.Is(r.history.newest) || !r.wantsNewest() {
+	if !l.Is(r.history.newest) || !r.wantsNewest() {
 		return l, nil
 	}
-	r.report("reading %s", r.history.unlinked)
-	err := savedcatalog.Open(ctx, r.bucket, r.history.unlinked, r.tmp(), func(fsm *raftfsm.FSM) error {
-		if fsm.Bucket().Chain.Newest.Is(l) {
-			l = catalog.ChainLink{Key: r.history.unlinked, State: fsm.Info().Hash}
+	for _, key := range r.history.unlinked {
+		r.report("reading %s", key)
+		err := savedcatalog.Open(ctx, r.bucket, key, r.tmp(), func(fsm *raftfsm.FSM) error {
+			if fsm.Bucket().Chain.Newest.Is(l) {
+				l = catalog.ChainLink{Key: key, State: fsm.Info().Hash}
+			}
+			return nil
+		})
+		if !savedcatalog.IsLost(err) {
+			r.history.readableUnlinked = key
+			return l, err
 		}
-		return nil
-	})
-	if savedcatalog.IsLost(err) {
-		r.skip(r.history.unlinked, err)
-		return l, nil
+		r.skip(key, err)
 	}
-	return l, err
+	return l, nil
 }
 
 func (r *restore) tmp() string { return filepath.Join(r.cfg.DataDir, "tmp") }
@@ -129,12 +135,18 @@ func (r *restore) reportOtherBackups(ctx context.Context, fsm *raftfsm.FSM) erro
 	}
 	r.result.Objector = h.objection.From
 	r.result.Kept = slices.DeleteFunc(slices.Clone(h.newest.Kept), func(k catalog.KeptBackup) bool { return k.Key == r.result.Object })
-	for _, key := range slices.Compact([]string{h.unlinked, h.objection.Backup}) {
-		if key == "" || key == r.result.Object || (catalog.Chain{Kept: h.newest.Kept}).Keeps(key) {
+	for _, key := range slices.Compact([]string{h.readableUnlinked, h.objection.Backup}) {
+		alreadyRead := key == r.result.Object || slices.Contains(r.skippedKeys, key)
+		if key == "" || alreadyRead || (catalog.Chain{Kept: h.newest.Kept}).Keeps(key) {
+			continue
+		}
+		if _, err := r.bucket.Stat(ctx, key); errors.Is(err, bucket.ErrMissing) { // the last backup of an old clone has usually expired
 			continue
 		}
 		r.report("comparing with %s", key)
 		switch other, err := savedcatalog.Compare(ctx, r.bucket, key, r.tmp(), fsm); {
+		case other.Unreadable, errors.Is(err, bucket.ErrArchived):
+			r.result.UnknownContents = append(r.result.UnknownContents, key)
 		case err != nil:
 			return err
 		case other.Count > 0:

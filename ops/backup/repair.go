@@ -88,6 +88,10 @@ func (r *run) repair(ctx context.Context, dir string) error {
 // uploadFrom walks dir for files that are named after a digest, and passes them to uploadBatch in batches.
 func (r *repairer) uploadFrom(ctx context.Context, dir string) error {
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil && path != "." { // such as lost+found
+			fmt.Fprintln(r.env.Stderr, render.CleanLine("skipping an unreadable directory: "+err.Error()))
+			return nil
+		}
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -108,24 +112,28 @@ func (r *repairer) uploadFrom(ctx context.Context, dir string) error {
 }
 
 // uploadBatch uploads those blobs in the current batch that the cluster knows but has no reachable copy of, and then clears the
-// batch. Files that the cluster rejects are counted and reported, but are not an error.
+// batch. Unreadable and rejected files are counted and reported, but are not an error.
 func (r *repairer) uploadBatch(ctx context.Context) error {
 	states, err := ops.Send(ctx, &r.Servers, (*api.Client).BlobStates, r.digests)
 	if err != nil {
 		return err
 	}
+	uploaded := map[catalog.Digest]bool{} // the directory may contain several copies of a blob
 	for i, state := range states {
 		hasCopy := state.InBucket || slices.ContainsFunc(state.Holders, func(id catalog.NodeID) bool { return r.running[id] })
-		if state.Packed.Size == 0 || hasCopy {
+		if state.Packed.Size == 0 || hasCopy || uploaded[r.digests[i]] {
 			continue
 		}
 		err := r.Try(ctx, 0, func(ctx context.Context, c *api.Client) (bool, error) {
 			return true, uploadBlob(ctx, c, r.digests[i], r.paths[i])
 		})
+		_, unreadable := errors.AsType[*fs.PathError](err)
+		rejected := errors.Is(err, catalog.ErrInvalid) || errors.Is(err, catalog.ErrConflict) || errors.Is(err, catalog.ErrNotFound)
 		switch {
 		case err == nil:
+			uploaded[r.digests[i]] = true
 			r.result.Uploaded++
-		case errors.Is(err, catalog.ErrInvalid), errors.Is(err, catalog.ErrConflict), errors.Is(err, catalog.ErrNotFound):
+		case unreadable, rejected:
 			r.result.Rejected++
 			fmt.Fprintln(r.env.Stderr, render.CleanLine(r.paths[i]+": "+err.Error()))
 		default:

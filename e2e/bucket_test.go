@@ -84,7 +84,7 @@ func TestBucket(t *testing.T) {
 		runBucket(t, server, "backup")
 		mustRun(t, 0, "5m after the backup", "package", "purge", string(purged.Package), "--yes", "--server", server)
 
-		mustRun(t, 1, "no versioning", "bucket", "set", "--keep-local", "1s", "--server", server)
+		mustRun(t, 1, "versioning is not enabled", "bucket", "set", "--keep-local", "1s", "--server", server)
 		runBucket(t, server, "set", "--keep-local", "1s", fmt.Sprint("--allow-unversioned=", s.EnableVersioning() != nil))
 		awaitStatus(t, n, "one cold blob", allCold)
 		mustRun(t, 1, "only copy", "bucket", "remove", "--yes", "--server", server)

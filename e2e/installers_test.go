@@ -36,20 +36,20 @@ func TestInstallers(t *testing.T) {
 	const check = "release check shop 1.0 "
 	expect(t, 0, "push --product shop --version 1.0 @/pushed/shop.7z", "in 3 files")
 	for _, name := range strings.Fields("shop.msi shop.7z app.asar split.asar shop.snap shop.AppImage nested.tgz external external/shop.msi external.tar") {
-		expect(t, 0, check+"@/pushed/"+name, "shipped program")
+		expect(t, 0, check+"@/pushed/"+name, "shipped binar")
 		expect(t, 3, check+"--json @/other/"+name, `"other-build"`)
 	}
 	for _, name := range []string{"closed", "closed.tar"} {
-		expect(t, 3, check+"@/pushed/linux @/"+name, "not checked: it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
+		expect(t, 3, check+"@/pushed/linux @/"+name, "could not be checked: it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
 			"a cpio archive", "an ISO image", "a self-extracting archive", "cut short", "is encrypted", "split.asar.unpacked, which is missing",
-			"the folder from which you made it")
+			"the one it was built from")
 	}
 	for _, name := range []string{"msi", "msi.tar"} {
-		expect(t, 3, check+"@/pushed/linux @/"+name, "wrapper.msi", "readme.msi", "may wrap another installer", "mixed.msi/Binary.Setup",
+		expect(t, 3, check+"@/pushed/linux @/"+name, "wrapper.msi", "readme.msi", "wrapper around another installer", "mixed.msi/Binary.Setup",
 			`its cabinet "a.cab" is not beside it`)
 	}
-	expect(t, 3, check+"@/truncated", "shop.msi A shipped file is not checked", "1 gap")
-	expect(t, 0, check+"@/pushed/external/A.CAB @/pushed/external/shop.msi", "1 shipped program")
+	expect(t, 3, check+"@/truncated", "shop.msi A shipped file could not be checked", "1 gap")
+	expect(t, 0, check+"@/pushed/external/A.CAB @/pushed/external/shop.msi", "1 shipped binary")
 	expect(t, 0, check+"@/pushed", "is complete")
 	expect(t, 0, check+"--exclude *.unpacked @/pushed", "is complete")
 	// A push ignores installers, or takes them for programs.
@@ -69,7 +69,7 @@ func TestInstallers(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("dotnet: %v\n%s", err, out)
 		}
-		expect(t, 3, check+project+"/out/App", "not checked: it is a single-file program of .NET")
+		expect(t, 3, check+project+"/out/App", "could not be checked: it is a single-file program of .NET")
 		if r := symkeep(t, strings.Fields(check+project+"/bin --json --server "+server)...); !strings.Contains(r.stdout, "App.dll") || strings.Contains(r.stdout, "single-file") {
 			t.Errorf("the check of the plain launcher and its assembly prints %s%s", r.stdout, r.stderr)
 		}

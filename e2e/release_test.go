@@ -16,7 +16,7 @@ import (
 // latest package. The order matters, because all products use the same builds.
 const releaseSteps = `
 0 push bare 1 @/2.2.0/windows/shop.pdb
-3 check bare 1 | the program is missing
+3 check bare 1 | the binary is missing
 0 package delete LAST
 0 push shop 2.2.0 @/2.2.0
 0 push bare 1 @/2.2.0/windows/shop.pdb
@@ -34,14 +34,14 @@ const releaseSteps = `
 3 push shop 2.3.0 @/cut
 0 push shop 2.3.0 @/2.3.0/mac
 3 check shop 2.3.0 | compared with 2.2.0 | Linux arm64 0 2 - - not pushed | Linux x64 2 2 2 of 2 0 of 2 complete | No dSYM | PDB-TRUNC in pay.pdb | 3 gaps
-0 get /ui/releases?product=shop&version=2.3.0 | 3 gaps | No good package has this platform | No dSYM | PDB-TRUNC in pay.pdb
+0 get /ui/releases?product=shop&version=2.3.0 | 3 gaps | This platform has no good package | No dSYM | PDB-TRUNC in pay.pdb
 0 get /ui/releases?product=shop | Linux arm64: not pushed | macOS arm64: no lines | Windows x64: push failed | complete
 0 get /ui/releases | 3 gaps
 0 get /ui/packages | macOS arm64
 0 get /api/v1/releases/failures | "platforms":["Windows x64"]
 0 package list --json --state failed | "platforms":["Windows x64"]
 0 package list --version 2.3 | use --version "2.3.*"
-1 check shop 2.3 | it has 2.3.0
+1 check shop 2.3 | similar versions are 2.3.0
 2 check shop 2.3.0 --ignore * | cannot ignore
 
 0 push shop 2.3.0 @/2.3.0/windows/shop.exe @/2.3.0/windows/shop.pdb
@@ -59,33 +59,33 @@ const releaseSteps = `
 3 check shop 2.3.0 | package undelete
 0 package undelete LAST
 
-0 check shop 2.3.0 @/shop.tar.gz @/empty/README @/resources | 4 shipped programs | it is no program
+0 check shop 2.3.0 @/shop.tar.gz @/empty/README @/resources | 4 shipped binaries | it is not a binary
 3 check shop 2.3.0 @/2.2.0/windows/shop.exe | is from shop 2.2.0
 3 check shop 2.3.0 @/2.2.0/linux/libpay-2.2.0.so | is from shop 2.2.0
 3 check shop 2.3.0 @/wasm | WebAssembly: pay.wasm No good package
 3 check shop 2.3.0 @/universal | macOS x64: shop
-3 check shop 2.3.0 @/installer @/garbled | shop.msi A shipped file is not checked | pay.pdb A shipped file cannot be read
-3 check shop 2.3.0 @/resources | no program with code
+3 check shop 2.3.0 @/installer @/garbled | shop.msi A shipped file could not be checked | pay.pdb A shipped file cannot be read
+3 check shop 2.3.0 @/resources | no binaries with executable code
 2 check shop 2.3.0 @/stripped @/empty | nothing to check
 2 check shop 2.3.0 @/empty/README | nothing to check
 2 check shop 2.3.0 @/absent
 
 3 push shop 2.4.0 @/garbled
 0 push shop 2.4.0 @/2.3.0/linux/shop @/universal @/wasm @/mobile
-3 check shop 2.4.0 | Windows: pay.pdb (new) The push failed | Linux arm64, macOS arm64, Windows x64: | libpay-2.3.0.so (new) In 2.3.0, but not | macOS x64 1 0 0 of 1 | WebAssembly 1 0 1 of 1 | Android arm64 1 | iOS arm64 1
+3 check shop 2.4.0 | Windows: pay.pdb (new) The push failed | Linux arm64, macOS arm64, Windows x64: | libpay-2.3.0.so (new) Present in 2.3.0, but missing | macOS x64 1 0 0 of 1 | WebAssembly 1 0 1 of 1 | Android arm64 1 | iOS arm64 1
 
 0 push till 1.0.0 @/2.2.0
 0 push till 1.0.1 @/2.3.0/linux
 0 push till 1.0.2 @/2.3.0/linux/shop --label commit=aaaaaaa
 0 push till v1.0.2 @/2.3.0/linux/libpay-2.3.0.so --label commit=bbbbbbb
-3 check till 1.0.2 | but 1.0.0 has it | count as one version
+3 check till 1.0.2 | although 1.0.0 included it | count as one version
 0 release accept till windows --reason ended | windows matches 2 gaps
 0 release accept till linux-x86_64 | warning: linux-x86_64 matches 0 gaps
 0 release accept till --all 1.0.2 | Linux arm64/shop (not pushed)
 0 check till 1.0.2 | (accepted) | ended | is complete, but mixes 2 commits
 0 release accepted till | windows any | not pushed, as in 1.0.2
 0 get /ui/audit | accepted gaps of till: windows (ended)
-1 release withdraw till absent | no acceptance has the pattern
+1 release withdraw till absent | no accepted gap matches the pattern
 0 release withdraw till --all 1.0.2
 3 check till 1.0.2
 2 release accept till * | cannot accept
@@ -95,7 +95,7 @@ const releaseSteps = `
 0 release list till | 1.0.2 incomplete: 2 gaps 1 of 2 pinned | 1.0.0 complete -
 0 release list till --limit 1 | Showing 1 of 3
 0 release list --json | "product":"shop" | "pins":{"good":2,"pinned":1}
-1 release list Till | a similar product is "till"
+1 release list Till | the closest match is "till"
 `
 
 // TestRelease checks versions of real programs, with the command and on the pages.

@@ -188,7 +188,7 @@ func TestRestoreFromBucket(t *testing.T) {
 func TestRestoreFromFaultyBucket(t *testing.T) {
 	t.Parallel()
 	s, dir := buckettest.Double(t), filepath.Join(diskDir(t), "new")
-	mustRun(t, 1, "has no backup", "backup", "restore", s.URL, "--data-dir", dir, "--bucket-credentials-file", s.CredentialsFile)
+	mustRun(t, 1, "contains no backup", "backup", "restore", s.URL, "--data-dir", dir, "--bucket-credentials-file", s.CredentialsFile)
 	c := newBackedUp(t, s, 1)
 	c.pushNew("first")
 	c.operator("bucket", "backup")

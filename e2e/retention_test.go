@@ -62,7 +62,7 @@ func TestShippedReleasesAreKept(t *testing.T) {
 	sh.want(2, "symkeep package delete tool 1.0", "package id")
 	sh.want(1, "symkeep package delete --version 11.0 --yes; symkeep package pin tool 11.0", "package undelete", "no good package")
 
-	sh.want(0, "symkeep retention set 'product=engine last=1' 'product=tool days=30'", "2 of 7 packages will expire in 30 days", "engine, tool will lose packages")
+	sh.want(0, "symkeep retention set 'product=engine last=1' 'product=tool days=30'", "2 of 7 packages will expire in 30 days", "from engine, tool, where nothing is pinned")
 	sh.want(0, `symkeep token create --role reader reader >reader
 		for product in engine game; do symkeep token create --role pusher --product $product $product >$product; done`)
 	const check = "symkeep release check game 1.0 game-1.0.so engine-101.so --token-file "

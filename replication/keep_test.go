@@ -304,7 +304,7 @@ func TestSurplusStaysUntilKeepersShow(t *testing.T) {
 	spare.r.Rescan()
 	c.await("a refusal to remove the copy", func() bool {
 		st, err := spare.r.Status()
-		return err == nil && strings.Contains(st.Errors[e.Digest], "shows its own")
+		return err == nil && strings.Contains(st.Errors[e.Digest], "confirms that it has one")
 	})
 	if !spare.store.Has(e.Digest) {
 		t.Fatal("the last copy was removed")

@@ -135,7 +135,7 @@ func TestWarnings(t *testing.T) {
 			"product=app branch=m* forever\nproduct=a* days=9\nbranch=* last=1": "",
 			"product=App forever\nlast=1":                                       "rule 1 (product=App forever) matches no product",
 			"product=app,lib forever":                                           "rule 2 (product=lib forever) matches no product",
-			"branch=Main forever":                                               "none has this branch",
+			"branch=Main forever":                                               "none was built from this branch",
 			"last=1\nproduct=app forever":                                       "rule 2 (product=app forever) can never apply, because rule 1 (last=1)",
 		} {
 			got := h.setRules(strings.Split(rules, "\n")...).Warnings

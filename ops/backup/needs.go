@@ -215,7 +215,7 @@ func (n *needs) checkName(path string, depth int) error {
 		return nil
 	}
 	if unknown {
-		return ops.Usage("%s may also be a backup, but cannot be read: replace it with a readable copy, or move it elsewhere if it is not a backup", path)
+		return ops.Usage("%s cannot be read to check whether it is also a backup: replace it with a readable copy, or move it elsewhere if it is not a backup", path)
 	}
 	for _, id := range ids {
 		if err := n.keep(id, "the backup may be in "+path); err != nil {

@@ -76,7 +76,7 @@ func TestPruneOtherBackups(t *testing.T) {
 			put(t, path, text)
 		}
 	}
-	const refused, kept, deleted = "a backup, too", "stay, because", " deleted\n"
+	const refused, kept, deleted = "is also a backup", "are kept because", " deleted\n"
 	for _, tt := range []struct {
 		name                   string
 		change                 func(*testing.T)

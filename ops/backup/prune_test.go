@@ -63,7 +63,7 @@ func TestPrune(t *testing.T) {
 		}
 	}
 
-	refused("old.bak is a backup, too", latest, "--yes")
+	refused("old.bak is also a backup", latest, "--yes")
 	refused("repeat with --yes", old, latest)
 	whole, err := os.ReadFile(old)
 	if err != nil {

@@ -80,7 +80,7 @@ func TestErrorAnswers(t *testing.T) {
 			{403, coded("AccessDenied"), bucket.ErrRefused, "rights"},
 			{403, coded("InvalidObjectState"), bucket.ErrArchived, "lifecycle"},
 			{409, coded("BlobArchived"), bucket.ErrArchived, "lifecycle"},
-			{409, coded("BlobImmutableDueToPolicy"), bucket.ErrRefused, "not immutable"},
+			{409, coded("BlobImmutableDueToPolicy"), bucket.ErrRefused, "without an immutability policy"},
 			{400, coded("KMS.DisabledException"), bucket.ErrRefused, "KMS key"},
 			{413, "<html>", bucket.ErrRefused, "16 MiB"},
 			{503, coded("SlowDown"), bucket.ErrUnavailable, "503 SlowDown"},
@@ -189,7 +189,7 @@ func TestCheckFindsUnsuitableServers(t *testing.T) {
 				r.URL.Path += "-other"
 			}
 		},
-		"wrong Content-MD5": func(r *http.Request) {
+		"incorrect Content-MD5": func(r *http.Request) {
 			if r.Body != nil {
 				data, _ := io.ReadAll(r.Body)
 				sum := md5.Sum(data)

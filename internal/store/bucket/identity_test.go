@@ -132,7 +132,7 @@ func TestSilentTokenServer(t *testing.T) {
 		})})
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
-		wantError(t, b.Delete(ctx, "key"), bucket.ErrUnavailable, "got no token")
+		wantError(t, b.Delete(ctx, "key"), bucket.ErrUnavailable, "could not get a token")
 		time.Sleep(time.Minute) // the token request times out
 	})
 }
@@ -155,7 +155,7 @@ func TestSlowTokenServer(t *testing.T) {
 	s := newTokenServer(t)
 	synctest.Test(t, func(t *testing.T) {
 		b := open(t, buckettest.AzureURL(s.URL), s.delayed(func() time.Duration { return 50 * time.Second }))
-		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrUnavailable, "got no token")
+		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrUnavailable, "could not get a token")
 		time.Sleep(time.Minute)
 		must(t, b.Delete(t.Context(), "key"))
 	})
@@ -191,7 +191,7 @@ func TestValidTokenOutlastsTokenServer(t *testing.T) {
 		}
 
 		time.Sleep(12 * time.Hour)
-		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrUnavailable, "got no token")
+		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrUnavailable, "could not get a token")
 		hanging.Store(false)
 		time.Sleep(time.Minute)
 		must(t, b.Delete(t.Context(), "key"))

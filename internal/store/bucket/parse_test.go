@@ -23,7 +23,7 @@ var urls = map[string]string{
 	"s3://symbols?endpoint=https://id:hidden@host": "secret",
 	"https://host/symbols?sv=1&sig=hidden":         "secret",
 	"s3://symbols?hidden=1":                        "unknown option",
-	"s3://symbols#hidden":                          "valid name",
+	"s3://symbols#hidden":                          "container name",
 	"s3://host:9000/symbols":                       "endpoint=",
 	"s3://symbols?endpoint=":                       "empty",
 	"s3://symbols?endpoint=/":                      "endpoint",
@@ -32,7 +32,7 @@ var urls = map[string]string{
 	"s3://symbols/a/../b":                          "prefix",
 	"s3://symbols/a&region=b":                      "prefix",
 	"azure://acme":                                 "container",
-	"/mnt/backup":                                  "unknown form",
+	"/mnt/backup":                                  "unrecognized",
 }
 
 func TestParse(t *testing.T) {

@@ -105,7 +105,7 @@ func TestInspectorComparesWithWhatWasAnnounced(t *testing.T) {
 		t.Fatal(err)
 	}
 	i := cab.NewInspector(small, info)
-	if _, err := i.Inspect(info.PackedSize, 1); !errors.Is(err, cab.ErrCorrupt) || !strings.Contains(err.Error(), "which a cabinet holds") {
+	if _, err := i.Inspect(info.PackedSize, 1); !errors.Is(err, cab.ErrCorrupt) || !strings.Contains(err.Error(), "must be stored as CAB") {
 		t.Errorf("Inspector of a small gz container = %v, want ErrCorrupt", err)
 	}
 }
@@ -171,13 +171,13 @@ func TestInspectorRefusesForeignBlocks(t *testing.T) {
 		want   string
 		decode bool // to what was announced, all the same
 	}{
-		{"one distance code", make([]byte, 9000), frameOf(incompleteTree(), 9000), "distance code fills", true},
-		{"two blocks", text, frameOf(deflated(t, 9, text[:500], text[500:]), len(text)), "raw bytes early", true},
+		{"one distance code", make([]byte, 9000), frameOf(incompleteTree(), 9000), "distance code uses", true},
+		{"two blocks", text, frameOf(deflated(t, 9, text[:500], text[500:]), len(text)), "uncompressed bytes remaining", true},
 		{"blocks cut elsewhere", far[:cab.BlockSize+100], append(frameOf(deflated(t, 9, far[:cab.BlockSize-1]), cab.BlockSize),
 			frameOf(deflated(t, 9, far[:101]), 100)...), "", false},
 		{"a bomb", text[:1000], frameOf(deflated(t, 9, make([]byte, 16<<20)), 1000), "", false},
 		{"stored block in a compressed one", text, frameOf(deflated(t, 0, text[:20]), 20), "", false},
-		{"final block first", text, frameOf([]byte{0x03, 0, 1, 0, 0, 0xFF, 0xFF}, len(text)), "not final", false},
+		{"final block first", text, frameOf([]byte{0x03, 0, 1, 0, 0, 0xFF, 0xFF}, len(text)), "non-final", false},
 		{"type 3", text, frameOf([]byte{0x06, 0, 1, 0, 0, 0xFF, 0xFF}, len(text)), "fixed or dynamic", false},
 		{"nothing", text, frameOf([]byte{1, 0, 0, 0xFF, 0xFF}, len(text)), "", false},
 	} {

@@ -171,8 +171,8 @@ func TestGaps(t *testing.T) {
 func TestTexts(t *testing.T) {
 	w := newWorld(t)
 	for pushes, want := range map[string]string{
-		"1 good a edition=free, 1 good a edition=pro, 2 good a edition=pro": "In 1 with edition=free, but not",
-		"1 good a edition=free, 2 good a edition=trial":                     "Pushed with edition=trial, but in 1 with edition=free.",
+		"1 good a edition=free, 1 good a edition=pro, 2 good a edition=pro": "Present in 1 with edition=free, but missing",
+		"1 good a edition=free, 2 good a edition=trial":                     "Pushed with edition=trial, whereas 1 was pushed with edition=free.",
 		"2 good a b commit=aaaaaaa, 2 good a commit=bbbbbbb":                "from commit aaaaaaa, but a later push is from bbbbbbb.",
 	} {
 		for text := range strings.SplitSeq(pushes, ", ") {

@@ -105,7 +105,7 @@ func TestPruneOtherBackups(t *testing.T) {
 		{"with a damaged record", func(t *testing.T) {
 			records, _ := filepath.Glob("site/b/blobs/backups/*.record")
 			replace(records[0], "{")(t)
-		}, "is damaged", ""},
+		}, "is corrupt", ""},
 		{"deleted, but not its checksum", replace(oldPath+".sha256", "0123  old.bak\n"), "old.bak is gone", deleted},
 		{"replaced by a copy of the new backup", replace(oldPath, latest), "old.bak is gone", deleted},
 	} {

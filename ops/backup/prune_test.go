@@ -64,7 +64,7 @@ func TestPrune(t *testing.T) {
 	}
 
 	refused("old.bak is also a backup", latest, "--yes")
-	refused("repeat with --yes", old, latest)
+	refused("again with --yes", old, latest)
 	whole, err := os.ReadFile(old)
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestPrune(t *testing.T) {
 	refused("a backup is being saved there", old, latest, "--yes")
 	lock()
 	put(t, filepath.Join(folder, "node-id"), "")
-	refused("data directory of a node", old, latest, "--yes")
+	refused("a node's data directory", old, latest, "--yes")
 	if err := os.Remove(filepath.Join(folder, "node-id")); err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func TestRepairContinuesAfterUnreadableFile(t *testing.T) {
 			json.NewEncoder(w).Encode(api.BlobsResponse{Blobs: []api.BlobState{lost, lost, lost}})
 			return
 		}
-		w.Write([]byte("{}"))
+		w.Write([]byte(`{"cluster_id":"test"}`))
 	}))
 	defer s.Close()
 	var stdout, stderr bytes.Buffer

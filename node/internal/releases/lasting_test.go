@@ -64,7 +64,7 @@ func (w *world) play(t *testing.T, product, steps string) {
 		case verb == "purge":
 			_, err = w.Deleter().Propose(t.Context(), raftfsm.PurgePackage{Package: pushed[rest[0]-'1']})
 		case verb == "record":
-			err = w.record(t.Context(), product, "")
+			err = w.recordGaps(t.Context(), product, "")
 		case verb == "accept":
 			_, err = w.AcceptGaps(t.Context(), api.AcceptRequest{Product: product, Patterns: []string{rest}})
 		case verb == "withdraw":

@@ -8,7 +8,7 @@ import (
 
 // ErrNoSymbols says that an archive was opened and nothing inside is of use to a
 // debugger.
-var ErrNoSymbols = errors.New("no symbol file or executable inside")
+var ErrNoSymbols = errors.New("contains no symbol files or binaries")
 
 // Opened reports whether a scan looks into the file called name. It does not where
 // the name promises an unpacked file, such as app.pdb: debuggers would ask for that

@@ -73,7 +73,7 @@ func (p *pkg) excuseBuildSystemFiles() {
 		if s.hasError("GEN-CONFLICT") {
 			s.ignored = true
 		}
-		reason := "accepted in a build system file"
+		reason := "no action is needed, because the file belongs to the build system"
 		if s.ignored {
 			reason = "this build system file is not served"
 		}

@@ -65,12 +65,12 @@ func checkBundles(p *pkg) error {
 	for i, s := range p.subjects {
 		paths[i] = s.Path
 		if bundleList(s.Path) {
-			s.addAs(catalog.Info, "GEN-UNKNOWN", 0, "the property list of a dSYM bundle, which no debugger asks a server for")
+			s.addAs(catalog.Info, "GEN-UNKNOWN", 0, "a dSYM bundle's property list, which debuggers never request")
 		}
 	}
 	for _, i := range EmptyBundles(paths) {
 		if s := p.subjects[i]; !s.ignored {
-			s.add("MO-DSYM-EMPTY", 0, "its bundle has no file in Contents/Resources/DWARF")
+			s.add("MO-DSYM-EMPTY", 0, "the bundle's Contents/Resources/DWARF directory is empty or missing")
 		}
 	}
 	return nil

@@ -91,11 +91,11 @@ func (p *pkg) compareAnswers(earlier, s *subject, k symid.Key) (precedence, erro
 		}
 	}
 	if unstamped(k) {
-		s.add("PE-TS0", 0, "%s also has timestamp 0 and the same size, so debuggers get that file for both", earlier.Path)
+		s.add("PE-TS0", 0, "%s also has timestamp 0 and the same size, so debuggers will download that file instead of this one", earlier.Path)
 		return earlierFirst, nil
 	}
 	if mayShare(earlier, s, k) {
-		s.add("GEN-SAME-ID", 0, "%s is another program with the same id, so debuggers get that file for both", earlier.Path)
+		s.add("GEN-SAME-ID", 0, "%s is a different binary with the same ID, so debuggers will download that file instead of this one", earlier.Path)
 		return earlierFirst, nil
 	}
 	if s.Kind == catalog.KindPDB && earlier.Kind == s.Kind {
@@ -108,7 +108,7 @@ func (p *pkg) compareAnswers(earlier, s *subject, k symid.Key) (precedence, erro
 			return laterFirst, nil
 		}
 	}
-	s.add("GEN-CONFLICT", 0, "key %s has different content in %s (%d bytes, sha256 %s; here %d bytes, sha256 %s)",
+	s.add("GEN-CONFLICT", 0, "key %s has different content in %s (%d bytes, sha256 %s; this file: %d bytes, sha256 %s)",
 		keyPath(k), earlier.Path, earlier.size, earlier.SHA256, s.size, s.SHA256)
 	return conflicting, nil
 }
@@ -119,7 +119,7 @@ func (s *subject) addIndexed(earlier *subject) {
 	if earlier.Stored {
 		severity = catalog.Info
 	}
-	s.addAs(severity, "GEN-DUP", 0, "is %s with a source index, and replaces that file", earlier.Path)
+	s.addAs(severity, "GEN-DUP", 0, "is a source-indexed copy of %s, and replaces it", earlier.Path)
 }
 
 // warnOtherProgram is GEN-SAME-ID for two ELF images of different rank, which are usually one program
@@ -135,7 +135,7 @@ func (s *subject) warnOtherProgram(earlier *subject, richer bool) {
 	if richer {
 		served = s
 	}
-	s.add("GEN-SAME-ID", 0, "%s is another program with the same id, so debuggers get %s for both", earlier.Path, served.Path)
+	s.add("GEN-SAME-ID", 0, "%s is a different binary with the same ID, so debuggers will download %s for both", earlier.Path, served.Path)
 }
 
 // addOtherForm reports that s comes from the same link as an earlier file. The signed one of two
@@ -156,7 +156,7 @@ func (p *pkg) addOtherForm(earlier, s *subject) error {
 	if isUnixBinary && !earlier.Stored { // installing or packaging a binary rewrites its library search path
 		severity = p.harmlessDuplicate()
 	}
-	s.addAs(severity, "GEN-DUP", 0, "comes from the same link as %s, in another form%s", earlier.Path, hint)
+	s.addAs(severity, "GEN-DUP", 0, "is a variant of %s from the same linker run%s", earlier.Path, hint)
 	return nil
 }
 
@@ -231,7 +231,7 @@ func (p *pkg) addDuplicate(earlier, s *subject) {
 		s.add("GEN-CASE", 0, "the name differs from %s only in case, and the content is the same", earlier.Path)
 		return
 	}
-	s.addAs(p.harmlessDuplicate(), "GEN-DUP", 0, "the same file as %s", earlier.Path)
+	s.addAs(p.harmlessDuplicate(), "GEN-DUP", 0, "is identical to %s", earlier.Path)
 }
 
 // harmlessDuplicate returns the severity of a GEN-DUP that needs no action unless the policy denies it. An info has no advice.

@@ -67,7 +67,7 @@ func (m *measurement) describe(e entry) string {
 	}
 	text := fmt.Sprintf("line information covers %s of %s (%s of %s bytes)", own.Percent(), code, grouped(int64(own.Lines)), grouped(int64(own.Code)))
 	if e.name != "" {
-		text += ", and not the function " + quote(e.name)
+		text += ", and does not cover the function " + quote(e.name)
 	}
 	return text
 }

@@ -26,5 +26,5 @@ func checkDBG(s *subject) {
 		s.damaged("DBG-HDR", err)
 		return
 	}
-	s.add("DBG-OLD", 0, "contains debug data for the image %s", f.ID)
+	s.add("DBG-OLD", 0, "contains debug info for the binary with ID %s", f.ID)
 }

@@ -15,44 +15,49 @@ var update = flag.Bool("update", false, "rewrite generated files")
 
 const document = "../../docs/findings.md"
 
+// documentHead is the introduction of the page. A raw string cannot contain backticks, so it uses ´ instead.
 const documentHead = `# Findings
 
-Generated: ` + "`go test ./internal/validate -run TestDocument -update`" + `.
+symkeep validates every file that you push, and reports each problem as a finding with a code such as ´PDB-TRUNC´. This page lists all the codes,
+what they mean and how to fix them. You can also look up a code with ´symkeep findings CODE´. The codes are stable, so you can rely on them in
+scripts and policies.
 
-One error makes the verdict of a package ` + "`failed`" + `. Warnings and infos do not. ` + "`symkeep findings CODE`" + ` explains a code on the command line. The codes are
-stable, so scripts and policies may depend on them.
+Each finding has a severity: ´error´, ´warning´ or ´info´. A single error gives the whole package the verdict ´failed´, and none of its files are
+served. Warnings and informational findings do not affect the verdict.
 
-A file without an id or without content is not served, and gets a warning such as ELF-NOID. If no other file of the package can be served either, the
-warning becomes an error, which no policy can allow.
+Debuggers cannot request a file that is empty or has no ID. Such a file is reported with a warning such as ´ELF-NOID´, and is not served. If no
+other file in the package can be served either, the warning becomes an error that no policy can override.
 
 ## Causes
 
-A finding is a consequence if another finding about the same program or its debug file explains it. For example, a PDB that is cut off leaves its
-program without lines. Logs, pages, notifications and annotations name consequences below their cause, and give only the remedy for the cause. A
-cause appears as an error if one of its consequences is an error. JSON and the counts of errors and warnings include every finding.
+One problem often leads to several findings. For example, a truncated PDB also leaves its executable without line information. To show you what
+to fix first, build logs, web pages, notifications and CI annotations list these consequences under their root cause, and give advice only for
+the cause. If any consequence is an error, the cause is shown as an error too. JSON output and the error and warning counts always include
+every finding.
 
 ## Policies
 
-A policy changes the severity of a code: ` + "`--allow CODE` turns errors into warnings, `--deny CODE`" + ` turns warnings and infos into errors. The first of these
-that names the code decides:
+Use a policy to change the severity of a code. ´--allow CODE´ turns an error into a warning, and ´--deny CODE´ turns a warning or an informational
+finding into an error. If several settings mention the same code, the first one in this list takes precedence:
 
-1. ` + "`symkeep cluster policy set --deny`" + `
-2. ` + "`--allow` and `--deny` of `symkeep push`" + `
-3. ` + "`symkeep cluster policy set --allow`" + `
-4. the table below, from which a check may deviate in mild or severe cases
+1. ´symkeep cluster policy set --deny´
+2. The ´--allow´ and ´--deny´ flags of ´symkeep push´
+3. ´symkeep cluster policy set --allow´
+4. The default severity in the tables below. Some checks use a lower or higher severity for particularly mild or severe cases.
 
-An error marked with * cannot be allowed, because no debugger could be served such a file. The same holds for every error of a file that has no key.
+You cannot allow the errors marked with *, because no debugger could use such a file. For the same reason, you cannot allow any error in a file
+that has no lookup key.
 `
 
 // rendered is the page about findings.
 func rendered() string {
 	b := &strings.Builder{}
-	b.WriteString(documentHead)
+	b.WriteString(strings.ReplaceAll(documentHead, "´", "`"))
 	format := ""
 	for _, c := range validate.Checks() {
 		if c.Format != format {
 			format = c.Format
-			fmt.Fprintf(b, "\n## %s\n\n| code | severity | what is wrong | what to do |\n| --- | --- | --- | --- |\n",
+			fmt.Fprintf(b, "\n## %s\n\n| Code | Severity | Problem | How to fix it |\n| --- | --- | --- | --- |\n",
 				strings.ToUpper(format[:1])+format[1:])
 		}
 		severity := string(c.Severity)

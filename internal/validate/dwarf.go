@@ -23,7 +23,7 @@ func (s *subject) walkDWARF(code string, f image, suffix string) dwarf.Facts {
 		s.faultDWARF(code, err)
 	}
 	if facts.More > 0 {
-		s.addAs(catalog.Warning, code, 0, "and %d more errors in its DWARF data", facts.More)
+		s.addAs(catalog.Warning, code, 0, "and %d more errors in its DWARF debug info", facts.More)
 	}
 	if facts.Lines && suffix == "" && err == nil && len(facts.Faults) == 0 { // a fault may have hidden lines
 		facts.Lines = s.judgeLines(lines.measure())
@@ -72,7 +72,7 @@ func faultText(fe *symfile.FormatError) string {
 	if size, ok := strings.CutPrefix(fe.Found, "the end at "); ok {
 		return fmt.Sprintf("%s at %#x: incomplete, because the data ends after %s bytes", fe.What, fe.Off, size)
 	}
-	return fmt.Sprintf("%s at %#x: found %s, wanted %s", fe.What, fe.Off, fe.Found, fe.Want)
+	return fmt.Sprintf("%s at %#x: found %s, expected %s", fe.What, fe.Off, fe.Found, fe.Want)
 }
 
 // givesDWARF notes what a debugger gets from debug information.

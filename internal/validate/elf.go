@@ -52,9 +52,9 @@ type elfText struct{ Addr, Size uint64 }
 // String names the file as people write it.
 func (f *elfFacts) String() string {
 	if f.build == "" {
-		return "no build id"
+		return "no build ID"
 	}
-	return "build id " + f.build.String()
+	return "build ID " + f.build.String()
 }
 
 func identifyELF(r io.ReaderAt, size int64, name string) Identity {
@@ -171,7 +171,7 @@ func (id *Identity) addELFRefs(f *elf.File, who elf.Identity) {
 }
 
 // emptyCommon describes an elf.File.EmptyCommon.
-const emptyCommon = "an empty common file of dwz"
+const emptyCommon = "an empty dwz file"
 
 func zeroBuildID(b symid.BuildID) bool { return strings.Trim(string(b), "\x00") == "" }
 
@@ -191,13 +191,13 @@ func checkELF(s *subject) {
 		s.addAs(catalog.Warning, "GEN-OBJ", 0, emptyCommon)
 		return
 	case f.Object():
-		s.addObject("a relocatable ELF object without the marks of a kernel module")
+		s.addObject("a relocatable ELF object that is not a kernel module")
 		return
 	case f.Bytecode():
-		s.addObject("bytecode of Guile in an ELF file")
+		s.addObject("Guile bytecode in an ELF file")
 		return
 	case s.Class == ClassObject:
-		s.addObject("a part of a kernel module, or code of a graphics processor, without a build id")
+		s.addObject("a kernel module fragment or GPU code without a build ID")
 		return
 	}
 	if err := f.CheckBounds(); err != nil {
@@ -236,10 +236,10 @@ func (s *subject) checkBuildID(f *elf.File, facts *elfFacts) {
 		case id.Damage != nil:
 			s.damaged("ELF-NOID", id.Damage)
 		case id.GoID:
-			s.add("ELF-NOID", 0, "not served: no GNU build id, only a Go build id")
-			s.add("ELF-GOID", 0, "has a Go build id, but no GNU build id")
+			s.add("ELF-NOID", 0, "not served: no GNU build ID, only a Go build ID")
+			s.add("ELF-GOID", 0, "has a Go build ID, but no GNU build ID")
 		default:
-			s.add("ELF-NOID", 0, "not served: no build id")
+			s.add("ELF-NOID", 0, "not served: no build ID")
 		}
 		return
 	case 1:
@@ -248,17 +248,17 @@ func (s *subject) checkBuildID(f *elf.File, facts *elfFacts) {
 		for _, b := range id.BuildIDs {
 			all = append(all, b.String())
 		}
-		s.add("ELF-ID-MULTI", 0, "found the build ids %s, wanted one", strings.Join(all, " and "))
+		s.add("ELF-ID-MULTI", 0, "has the build IDs %s, but should have only one", strings.Join(all, " and "))
 	}
 	b := id.BuildIDs[0]
 	switch n := len(b); {
 	case zeroBuildID(b):
-		s.add("ELF-ID0", 0, "not served: its build id is %d zero bytes", n)
+		s.add("ELF-ID0", 0, "not served: its build ID consists of %d zero bytes", n)
 		return
 	case n < 4:
-		s.add("ELF-ID-SIZE", 0, "build id %s of %d bytes is too short to be unique, wanted 8 to 64", b, n)
+		s.add("ELF-ID-SIZE", 0, "build ID %s is too short to be unique (%d bytes, expected 8 to 64)", b, n)
 	case n < 8 || n > symid.MaxBuildID:
-		s.add("ELF-ID-SIZE", 0, "build id %s of %d bytes, wanted 8 to 64", b, n)
+		s.add("ELF-ID-SIZE", 0, "build ID %s is %d bytes long, expected 8 to 64", b, n)
 	}
 	facts.build = b
 }
@@ -288,7 +288,7 @@ func (s *subject) checkLinks(f *elf.File, facts *elfFacts) {
 		s.damaged("ELF-ALTLINK", err)
 	}
 	if facts.alt != nil && facts.alt.DWARF5 {
-		s.add("ELF-SUP", 0, "refers to %q by .debug_sup", facts.alt.Name)
+		s.add("ELF-SUP", 0, "references %q in its .debug_sup section", facts.alt.Name)
 	}
 }
 

@@ -65,11 +65,11 @@ func (q *elfPairs) checkImage(s *subject, f *elfFacts) error {
 	}
 	switch {
 	case debugName(s.name) && len(q.byID[f.build]) > 1 && !q.hasDebug(f.build):
-		s.addAs(catalog.Error, "ELF-NODEBUG", 0, "a copy of the stripped program, wanted its debug file")
+		s.addAs(catalog.Error, "ELF-NODEBUG", 0, "is named like a debug file, but is a copy of the stripped binary")
 	case f.link != nil:
 		return q.checkLink(s, f, partners)
 	case len(s.programs) > 0 && !f.debug && len(partners) == 0 && !f.mini && !q.hasDebug(f.build):
-		s.add("ELF-NODEBUG", 0, "stripped, and its debug file is not in the package")
+		s.add("ELF-NODEBUG", 0, "the binary is stripped, and its debug file is not in the package")
 		q.p.need(s, "ELF-NODEBUG", symid.BuildIDKey(f.build, symid.Debuginfo, ""))
 	}
 	return nil
@@ -82,7 +82,7 @@ func (q *elfPairs) checkOrphan(s *subject, f *elfFacts) {
 	}
 	hasImage := slices.ContainsFunc(q.byID[f.build], func(s *subject) bool { return s.facts.(*elfFacts).exe })
 	if f.split && f.debug && f.text != nil && f.build != "" && !hasImage && !s.quality[catalog.QualityUnwind] {
-		s.add("ELF-ORPHAN", 0, "no image in the package has its %s", f)
+		s.add("ELF-ORPHAN", 0, "no binary in the package has %s", f)
 		q.p.need(s, "ELF-ORPHAN", symid.BuildIDKey(f.build, symid.Executable, ""))
 	}
 }
@@ -96,11 +96,11 @@ func (q *elfPairs) hasDebug(b symid.BuildID) bool {
 // link.
 func (q *elfPairs) compareHalves(s *subject, f *elfFacts, d *subject, g *elfFacts) {
 	if f.machine != g.machine {
-		d.add("ELF-PAIR", 18, "is for %s, but %s, which has the same build id, is for %s", g.machine.Name, s.Path, f.machine.Name)
+		d.add("ELF-PAIR", 18, "was built for %s, but %s has the same build ID and was built for %s", g.machine.Name, s.Path, f.machine.Name)
 		return
 	}
 	if a, b := f.text, g.text; a != nil && b != nil && *a != *b {
-		d.add("ELF-LAYOUT", 0, "its .text has %d bytes at %#x, but the .text of %s, which has the same build id, has %d bytes at %#x", b.Size, b.Addr, s.Path, a.Size, a.Addr)
+		d.add("ELF-LAYOUT", 0, "its .text section is %d bytes at %#x, but in %s, which has the same build ID, it is %d bytes at %#x", b.Size, b.Addr, s.Path, a.Size, a.Addr)
 	}
 }
 
@@ -138,7 +138,7 @@ func (q *elfPairs) checkLink(s *subject, f *elfFacts, partners []*subject) error
 	case len(partners) > 0 || unreadable:
 	case len(others) > 0:
 		q.mismatched[symid.Fold(name)] = true
-		s.add("ELF-PAIR", 0, "has %s and its debug link names %q, but the package has %s", f, name, strings.Join(others, ", "))
+		s.add("ELF-PAIR", 0, "has %s and its debug link names %q, but the package contains %s", f, name, strings.Join(others, ", "))
 	case !f.dwarf:
 		s.add("ELF-DLINK-MISSING", 0, "needs %q with %s, which is not in the package", name, f)
 		q.p.need(s, "ELF-DLINK-MISSING", symid.BuildIDKey(f.build, symid.Debuginfo, ""))
@@ -157,7 +157,7 @@ func (q *elfPairs) checkLinkCRC(s *subject, f *elfFacts, d *subject) error {
 		return err
 	}
 	if sum != f.link.CRC {
-		s.add("ELF-DLINK-CRC", 0, "its debug link has the checksum %08x for %q, but the checksum of %s is %08x", f.link.CRC, f.link.Name, d.Path, sum)
+		s.add("ELF-DLINK-CRC", 0, "its debug link expects checksum %08x for %q, but the checksum of %s is %08x", f.link.CRC, f.link.Name, d.Path, sum)
 	}
 	return nil
 }

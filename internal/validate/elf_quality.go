@@ -49,7 +49,7 @@ func (s *subject) checkMini(f *elf.File, facts *elfFacts) {
 		return
 	}
 	if id, err := mini.Identity(); err == nil && len(id.BuildIDs) > 0 && facts.build != "" && id.BuildIDs[0] != facts.build {
-		s.add("ELF-PAIR", 0, "has %s, but its .gnu_debugdata has build id %s", facts, id.BuildIDs[0])
+		s.add("ELF-PAIR", 0, "has %s, but its .gnu_debugdata has build ID %s", facts, id.BuildIDs[0])
 	}
 	if !mini.HasSymtab() {
 		s.add("ELF-NODEBUG", 0, "its .gnu_debugdata contains an ELF file without a symbol table")

@@ -33,13 +33,13 @@ func (q *elfPairs) checkSplitDWARF() {
 		case f.units.Skeletons > 0:
 			q.checkSkeletons(s, f, u)
 			if !u.claimPackages(f) {
-				s.addAs(catalog.Warning, "ELF-DWO", 0, "its debug data is in several .dwp files, but debuggers read only one")
+				s.addAs(catalog.Warning, "ELF-DWO", 0, "its debug info is spread over several .dwp files, but debuggers read only one")
 			}
 		}
 	})
 	factsOf(q.p, func(s *subject, f *elfFacts) {
 		if f.dwp && len(s.Keys) > 0 { // the protocol of debuginfod has no request for it
-			s.add("ELF-DWP", 0, "debuggers cannot fetch this file, but people can download it from /%s", s.Keys[0].Key.Paths()[0])
+			s.add("ELF-DWP", 0, "debuggers cannot fetch this file, but you can download it manually from /%s", s.Keys[0].Key.Paths()[0])
 		}
 	})
 }
@@ -97,11 +97,11 @@ func (q *elfPairs) checkSkeletons(s *subject, f *elfFacts, u *splitUnits) {
 	switch {
 	case missing == 0 && inDWO == 0:
 	case missing == 0:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "the debug data of %d units is in loose .dwo files, which no debugger can fetch", inDWO)
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "the debug info for %d compilation units is in separate .dwo files, which debuggers cannot fetch", inDWO)
 	case f.units.Skeletons == f.units.Units && inDWP+inDWO == 0:
-		s.add("ELF-DWO", 0, "contains only skeletons, because the debug data of %d units is in .dwo files that are not in the package", missing)
+		s.add("ELF-DWO", 0, "contains only skeleton units; the debug info for %d compilation units is in .dwo files that are not in the package", missing)
 	default:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "the debug data of %d of %d units is in .dwo files that are not in the package", missing, f.units.Units)
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "the debug info for %d of %d compilation units is in .dwo files that are not in the package", missing, f.units.Units)
 	}
 }
 
@@ -113,17 +113,17 @@ func (s *subject) checkSplitFile(f *elfFacts, u *splitUnits) {
 	packed := !slices.ContainsFunc(f.splitUnits, func(id uint64) bool { return u.packed[id] == nil })
 	switch {
 	case f.dwp && !used:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "no image in the package has skeletons for its %d units", len(f.splitUnits))
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "no binary in the package references its %d compilation units", len(f.splitUnits))
 	case f.dwp:
 	case used && packed:
-		s.addAs(catalog.Info, "ELF-DWO", 0, "its units are in a .dwp as well")
+		s.addAs(catalog.Info, "ELF-DWO", 0, "its compilation units are also in a .dwp file")
 	case used:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "has no build id, so it is stored with the package, but debuggers cannot request it")
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "is stored with the package, but debuggers cannot request it because it has no build ID")
 	case u.images && u.dwarf:
-		s.addAs(catalog.Info, "ELF-DWO", 0, "no image in the package has skeletons for its units")
+		s.addAs(catalog.Info, "ELF-DWO", 0, "no binary in the package references its compilation units")
 	case u.images:
-		s.addAs(catalog.Warning, "ELF-DWO", 0, "no image in the package refers to it, because the images are stripped")
+		s.addAs(catalog.Warning, "ELF-DWO", 0, "no binary in the package references it, because the binaries are stripped")
 	default:
-		s.add("ELF-DWO", 0, "a %s file without its program has no build id, so debuggers cannot request it", path.Ext(s.name))
+		s.add("ELF-DWO", 0, "debuggers cannot request a %s file that was pushed without its binary, because it has no build ID", path.Ext(s.name))
 	}
 }

@@ -7,7 +7,7 @@ var fixed = []struct {
 	why   string
 	codes []string
 }{
-	{"the content of the file is not what its name says", []string{
+	{"the file does not contain a binary or debug symbols", []string{
 		"GEN-EMPTY", "GEN-ZEROS", "GEN-LFS", "GEN-HTML", "GEN-UNKNOWN", "GEN-CORE",
 	}},
 	{"debuggers never request files of this kind", []string{
@@ -16,14 +16,14 @@ var fixed = []struct {
 	{"a file with this name cannot be stored or requested", []string{
 		"GEN-NAME",
 	}},
-	{"a key can have one content only", []string{
+	{"a key cannot refer to two different files", []string{
 		"GEN-CONFLICT",
 	}},
-	{"the file is too damaged to be read as a whole", []string{
+	{"the file is too corrupt to read", []string{
 		"GEN-CRLF", "PE-HDR", "PE-TRUNC", "PDB-TRUNC", "PDB-SB", "PDB-DIR", "PDB-DBI", "PPDB-TRUNC", "PPDB-ROOT", "PPDB-STREAMS",
 		"ELF-HDR", "ELF-TRUNC", "MO-HDR", "MO-TRUNC", "MO-FAT", "WASM-HDR", "DBG-HDR", "R2RMAP-HDR",
 	}},
-	{"without an id no debugger can ask for the file", []string{
+	{"debuggers cannot request a file that has no ID", []string{
 		"PDB-INFO", "SYM-MODULE", "SYM-ID",
 	}},
 }

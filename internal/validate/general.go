@@ -103,13 +103,13 @@ func compilerTest(path string) bool {
 // checkName is GEN-NAME.
 func (s *subject) checkName() {
 	if err := catalog.CheckPath(s.Path); err != nil {
-		s.add("GEN-NAME", 0, "not an acceptable file name: %v", err)
+		s.add("GEN-NAME", 0, "invalid path: %v", err)
 		return
 	}
 	switch s.Kind {
 	case catalog.KindPE, catalog.KindPDB, catalog.KindPortablePDB:
 		if windowsDevice(s.name) {
-			s.addAs(catalog.Warning, "GEN-NAME", 0, "%q is the name of a device, so debuggers on Windows cannot store the file", s.name)
+			s.addAs(catalog.Warning, "GEN-NAME", 0, "%q is a reserved device name on Windows, so Windows debuggers cannot save the file", s.name)
 		}
 	}
 }
@@ -145,10 +145,10 @@ func (s *subject) checkGeneral() {
 		if s.size > size4G {
 			limit = 4
 		}
-		s.add("GEN-SIZE", 0, "%.1f GiB, over %d GiB", float64(s.size)/(1<<30), limit)
+		s.add("GEN-SIZE", 0, "is %.1f GiB, which exceeds %d GiB", float64(s.size)/(1<<30), limit)
 	}
 	if s.ignored && s.Class == ClassSymbol {
-		s.addObject("a program with which CMake tested a compiler")
+		s.addObject("a test program from CMake's compiler checks")
 		return
 	}
 	s.checkExtension()
@@ -215,9 +215,9 @@ func (s *subject) checkDisguise() {
 		if severity == catalog.Error && !debugName(s.name) { // a program without content never ran
 			severity = catalog.Warning
 		}
-		s.addAs(severity, "GEN-EMPTY", 0, "no bytes")
+		s.addAs(severity, "GEN-EMPTY", 0, "0 bytes")
 	case symfile.MangledPDB:
-		s.add("GEN-CRLF", 24, "line ends in the header of a PDB were converted: found %x, wanted 0d0a1a4453", head[24:min(len(head), 29)])
+		s.add("GEN-CRLF", 24, "the line endings in the PDB header were converted: found %x, expected 0d0a1a4453", head[24:min(len(head), 29)])
 	case symfile.LFSPointer:
 		oid := "an object"
 		for line := range strings.FieldsFuncSeq(string(head), func(r rune) bool { return r == '\r' || r == '\n' }) {
@@ -225,25 +225,25 @@ func (s *subject) checkDisguise() {
 				oid = rest
 			}
 		}
-		s.addAs(sev("GEN-LFS"), "GEN-LFS", 0, "a Git LFS pointer for %.80q, not the file", oid)
+		s.addAs(sev("GEN-LFS"), "GEN-LFS", 0, "a Git LFS pointer to %.80q, not the actual file", oid)
 	case symfile.Markup:
-		s.addAs(sev("GEN-HTML"), "GEN-HTML", 0, "%s, wanted an executable or symbol file", describeMarkup(head))
+		s.addAs(sev("GEN-HTML"), "GEN-HTML", 0, "contains %s instead of a binary or debug symbols", describeMarkup(head))
 	case symfile.DOS:
-		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a 16-bit or DOS program, which no current debugger asks for")
+		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a 16-bit or DOS executable, which modern debuggers never request")
 	case symfile.MonoMDB:
-		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a Mono .mdb, which no debugger asks a server for; emit portable PDBs instead")
+		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a Mono .mdb file, which debuggers never request from a server; generate portable PDBs instead")
 	case symfile.BitcodeMap:
-		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a symbol map of bitcode, which no debugger asks a server for; dsymutil --symbol-map puts its names into the dSYM")
+		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a bitcode symbol map, which debuggers never request; use dsymutil --symbol-map to merge it into the dSYM")
 	default:
 		if perfMap(s.name) {
-			s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a map of compiled code, which perf reads on the machine where the program ran, and which no debugger asks a server for")
+			s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "a perf map, which perf reads locally and debuggers never request")
 			return
 		}
 		if off := s.firstNonZero(); off == s.size {
 			s.addAs(sev("GEN-ZEROS"), "GEN-ZEROS", 0, "%d bytes, all zero", s.size)
 			return
 		}
-		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "not a symbol or executable format: it starts with %s", hex.EncodeToString(head[:min(len(head), 16)]))
+		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "not a binary or symbol file: it starts with the bytes %s", hex.EncodeToString(head[:min(len(head), 16)]))
 	}
 }
 
@@ -263,7 +263,7 @@ func perfMap(name string) bool {
 
 // describeMarkup names a page by its title.
 func describeMarkup(head []byte) string {
-	kind := "a web page or XML text"
+	kind := "a web page or XML document"
 	if t := bytes.TrimLeft(head, "\xef\xbb\xbf \t\r\n"); len(t) > 0 && t[0] == '{' {
 		kind = "JSON text"
 	}
@@ -307,7 +307,7 @@ func (s *subject) firstNonZero() int64 {
 // formatNames says what a format is to a person.
 var formatNames = map[symfile.Format]string{
 	symfile.ObjectCOFF: "a COFF object or import object", symfile.Archive: "a static or import library", symfile.Bitcode: "LLVM bitcode",
-	symfile.LinkerScript: "a linker script", symfile.PDB7: "notes of the compiler for the next build",
+	symfile.LinkerScript: "a linker script", symfile.PDB7: "a compiler state file for incremental builds",
 	symfile.Minidump: "minidump", symfile.Cabinet: "cabinet", symfile.SZDD: "MS compress", symfile.Gzip: "gzip",
 	symfile.Zstd: "zstd", symfile.XZ: "xz", symfile.Bzip2: "bzip2", symfile.Deb: "Debian package", symfile.RPM: "RPM package",
 	symfile.ELF: "an ELF object", symfile.MachO: "a Mach-O object", symfile.FatMachO: "a Mach-O object",

@@ -88,14 +88,14 @@ func (x *indexed) assign(e symindex.Entry, dir string) error {
 	}
 	for _, k := range own {
 		if owner := x.owners[k.Index()]; owner != nil && owner != target && k.Means(owner.name) {
-			return fmt.Errorf("this key belongs to %s because of its id, but blobPath %s is another file", owner.Path, quote(e.BlobPath))
+			return fmt.Errorf("the ID in this key belongs to %s, but blobPath %s is a different file", owner.Path, quote(e.BlobPath))
 		}
 	}
 	if err := key.Valid(); err != nil {
-		return fmt.Errorf("only a file with the id in this key can be served there, but blobPath %s has another id", quote(e.BlobPath))
+		return fmt.Errorf("the ID in this key does not match the ID of blobPath %s", quote(e.BlobPath))
 	}
 	if !target.makeRoom(RankBare) {
-		return fmt.Errorf("%s has too many keys, wanted at most %d", target.Path, catalog.MaxFileKeys)
+		return fmt.Errorf("%s has too many keys (the limit is %d)", target.Path, catalog.MaxFileKeys)
 	}
 	target.addKey(key, RankBare)
 	return nil
@@ -105,7 +105,7 @@ func (x *indexed) assign(e symindex.Entry, dir string) error {
 func (x *indexed) target(blob, dir string) (*subject, error) {
 	clean := path.Clean(strings.ReplaceAll(blob, `\`, "/"))
 	if blob == "" || path.IsAbs(clean) || strings.HasPrefix(clean, "..") {
-		return nil, fmt.Errorf("blobPath %s, wanted a path below the folder of the index", quote(blob))
+		return nil, fmt.Errorf("blobPath %s must be a relative path inside the directory that contains the index", quote(blob))
 	}
 	target := x.byPath[symid.Fold(path.Join(dir, clean))]
 	if target == nil || target.Class == ClassIndex {
@@ -124,7 +124,7 @@ func clientKeys(clientKey string) (assigned symid.Key, own []symid.Key, err erro
 	}
 	lookup, err := symid.ParseLookup(strings.Join(parts, "/"))
 	if err != nil {
-		return symid.Key{}, nil, errors.New("no client requests this path, wanted name/id/name, as in app.dll/5A5A5A5A12000/app.dll")
+		return symid.Key{}, nil, errors.New("debuggers never request this path; use the form name/id/name, such as app.dll/5A5A5A5A12000/app.dll")
 	}
 	for _, k := range lookup.Keys {
 		if k.Kind == symid.KindStore && k.Artifact == symid.Executable {

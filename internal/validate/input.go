@@ -46,7 +46,7 @@ func (in *input) ReadAt(p []byte, off int64) (int, error) {
 	n, err := in.r.ReadAt(want, off)
 	switch {
 	case n < len(want) && (err == nil || errors.Is(err, io.EOF)):
-		return n, in.fail(fmt.Errorf("file ends at %d, wanted %d bytes: it changed while it was read: %w", off+int64(n), in.size, io.ErrUnexpectedEOF))
+		return n, in.fail(fmt.Errorf("the file changed while it was being read: it ends after %d of %d bytes: %w", off+int64(n), in.size, io.ErrUnexpectedEOF))
 	case n < len(want):
 		return n, in.fail(err)
 	case len(want) < len(p):

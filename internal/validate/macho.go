@@ -149,7 +149,7 @@ func (s *subject) checkSlice(sl *macho.Slice, dsym bool) (machoSlice, bool) {
 		s.add("MO-ENCRYPTED", sl.Offset, "%s is encrypted", got.arch)
 	}
 	if !got.dwarf && (dsym || bundleDWARF(s.Path)) {
-		s.add("MO-DSYM-EMPTY", sl.Offset, "%s has no __debug_info section with content", got.arch)
+		s.add("MO-DSYM-EMPTY", sl.Offset, "the __debug_info section for %s is missing or empty", got.arch)
 	}
 	got.debugMap = s.checkSymbols(sl, dsym) && !got.dwarf && !dsym
 	lines := s.checkSliceDebug(sl)

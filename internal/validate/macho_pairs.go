@@ -87,6 +87,6 @@ func (image machoHalf) reportMissing(without []machoSlice) {
 	}
 	image.s.addAs(catalog.Warning, "MO-DSYM-MISSING", 0, "no dSYM for %s is in the package", strings.Join(names, ", "))
 	if oso {
-		image.s.addAs(catalog.Info, "MO-OSO", 0, "its debug data is in the object files of the build")
+		image.s.addAs(catalog.Info, "MO-OSO", 0, "its debug info is in the build's object files")
 	}
 }

@@ -144,9 +144,9 @@ func (q *pePairs) findUnpaired(image *subject, facts *peFacts) {
 		slices.Sort(others)
 		switch {
 		case len(others) > 0:
-			image.add("PE-PDB-MISMATCH", cv.Off, "was linked with %s, but the package has %s from another build", wantedPDB(cv), strings.Join(slices.Compact(others), ", "))
+			image.add("PE-PDB-MISMATCH", cv.Off, "was linked with %s, but the package contains %s from a different build", wantedPDB(cv), strings.Join(slices.Compact(others), ", "))
 		case !unreadable && nativeImage(cv):
-			image.addAs(catalog.Info, "PE-PDB-MISSING", cv.Off, "names %s, which compilers of native images write only on request", wantedPDB(cv))
+			image.addAs(catalog.Info, "PE-PDB-MISSING", cv.Off, "references %s, a native image PDB that is generated only on request", wantedPDB(cv))
 		case !unreadable:
 			image.add("PE-PDB-MISSING", cv.Off, "needs %s, which is not in the package", wantedPDB(cv))
 			if len(facts.records) == 1 { // else one that is stored would do for all
@@ -167,7 +167,7 @@ func (q *pePairs) findOrphans() {
 			continue // checkCompilerPDBs says why
 		}
 		if textID(s) != "" && !s.ignored && !q.claimed[s] && !q.blamed[s] {
-			s.add("PDB-ORPHAN", 0, "no image in the package refers to %s", s.facts)
+			s.add("PDB-ORPHAN", 0, "no binary in the package references %s", s.facts)
 		}
 	}
 }
@@ -180,9 +180,9 @@ func checkCompilerPDBs(p *pkg) {
 	factsOf(p, func(s *subject, f *pdbFacts) {
 		switch {
 		case f.compiler && linked:
-			s.addAs(catalog.Info, "PDB-COMPILER", 0, "it contains the types of object files")
+			s.addAs(catalog.Info, "PDB-COMPILER", 0, "contains only type information for object files")
 		case f.compiler:
-			s.add("PDB-COMPILER", 0, "it contains the types of object files, but no module of a program")
+			s.add("PDB-COMPILER", 0, "contains type information for object files, but no linked modules")
 		}
 	})
 }
@@ -223,7 +223,7 @@ func (q *pePairs) compareChecksum(image *subject, sums []pe.Checksum, s *subject
 		}
 	}
 	last := sums[len(sums)-1]
-	s.add("PPDB-CHECKSUM", idOff, "its %s checksum, which leaves out the id, is %x, but %s was compiled with a PDB whose checksum is %x", last.Algorithm, got, image.name, last.Digest)
+	s.add("PPDB-CHECKSUM", idOff, "its %s checksum (excluding the ID) is %x, but %s was compiled with a PDB whose checksum is %x", last.Algorithm, got, image.name, last.Digest)
 	return nil
 }
 
@@ -236,7 +236,7 @@ func (q *pePairs) portableChecksum(s *subject, algorithm string) ([]byte, error)
 	defer c.Close()
 	f, err := portablepdb.Open(in, s.size)
 	if err != nil {
-		return nil, fmt.Errorf("check %q: it changed while it was read: %w", s.Path, err)
+		return nil, fmt.Errorf("check %q: the file changed while it was being read: %w", s.Path, err)
 	}
 	sum, err := f.Checksum(portablepdb.NewHash(algorithm))
 	if err != nil {

@@ -80,13 +80,13 @@ func checkPDB(s *subject) {
 	s.checkPDBSize(f)
 	s.checkPDBIdentity(f)
 	if f.Info.Has(pdb.FeatureFastLink) {
-		s.add("PDB-FASTLINK", 0, "it does not contain its symbols (feature code MINI)")
+		s.add("PDB-FASTLINK", 0, "is a partial PDB that only points to the object files (feature code MINI)")
 	}
 	if free := int64(f.NumBlocks) - f.InUse(); 2*free > int64(f.NumBlocks) {
 		s.add("PDB-BLOAT", 0, "%d of %d blocks of %d bytes are unused", free, f.NumBlocks, f.BlockSize)
 	}
 	if n, first, err := f.MarkedFree(); err == nil && n > 0 {
-		s.addAs(catalog.Warning, "PDB-DIR", first, "%d blocks in use are marked as free, the first at %#x, so tools that write to the PDB would damage it", n, first)
+		s.addAs(catalog.Warning, "PDB-DIR", first, "%d blocks that are in use are marked as free, starting at %#x, so tools that modify the PDB would corrupt it", n, first)
 	}
 	s.checkPDBContent(f)
 }
@@ -108,10 +108,10 @@ func (s *subject) damagedContainer(err error) {
 func (s *subject) checkPDBSize(f *pdb.File) {
 	switch extra := s.size - f.Declared(); {
 	case extra%int64(f.BlockSize) != 0:
-		s.add("PDB-TRUNC", f.Declared(), "%d bytes after the last block: found a file of %d bytes, wanted %d, because its header lists %d blocks of %d bytes; a tool has appended data or cut a block",
+		s.add("PDB-TRUNC", f.Declared(), "%d bytes after the last block: the file is %d bytes instead of %d (%d blocks of %d bytes), so a tool appended data or truncated a block",
 			extra, s.size, f.Declared(), f.NumBlocks, f.BlockSize)
 	case extra > 0:
-		s.addAs(catalog.Warning, "PDB-TRUNC", f.Declared(), "%d bytes after the last block: its header says %d bytes, but the file has %d", extra, f.Declared(), s.size)
+		s.addAs(catalog.Warning, "PDB-TRUNC", f.Declared(), "%d bytes after the last block: the header declares %d bytes, but the file size is %d", extra, f.Declared(), s.size)
 	}
 }
 
@@ -128,7 +128,7 @@ func (s *subject) checkPDBIdentity(f *pdb.File) {
 	}
 	_, indexed := f.Info.Streams[pdb.SourceIndex] // pdbstr raises the age of the info stream
 	if f.HasDBI && f.InfoErr == nil && f.DBI.Age != 0 && (f.Info.Age < f.DBI.Age || f.Info.Age > f.DBI.Age && !indexed) {
-		s.add("PDB-AGE", 0, "age %d in the info stream, but %d in the DBI stream; its key has age %d", f.Info.Age, f.DBI.Age, f.DBI.Age)
+		s.add("PDB-AGE", 0, "age %d in the info stream, but %d in the DBI stream; it is served with age %d", f.Info.Age, f.DBI.Age, f.DBI.Age)
 	}
 }
 
@@ -137,7 +137,7 @@ func identifyPDB2(io.ReaderAt, int64, string) Identity {
 }
 
 func checkPDB2(s *subject) {
-	s.add("PDB-V2", 0, "not served: the format of VC6, which current debuggers do not read")
+	s.add("PDB-V2", 0, "not served: uses the Visual C++ 6 format, which modern debuggers cannot read")
 }
 
 // IsPublicPDB reports whether a key is for a PDB, and its file with a rank has no private symbols.

@@ -23,7 +23,7 @@ func (s *subject) checkPDBContent(f *pdb.File) {
 		s.ofCompiler()
 		return
 	case !f.HasDBI:
-		s.add("PDB-DBI", 0, "no module table (stream 3): found no bytes, wanted at least 64")
+		s.add("PDB-DBI", 0, "the module table (stream 3) is empty, expected at least 64 bytes")
 		return
 	}
 	holes, err := f.Holes()
@@ -31,7 +31,7 @@ func (s *subject) checkPDBContent(f *pdb.File) {
 		return // the reader failed; the core reports it
 	}
 	for _, h := range holes {
-		s.add("PDB-HOLE", h.First, "%d blocks of stream %d are empty, the first at %#x", h.Blocks, h.Stream, h.First)
+		s.add("PDB-HOLE", h.First, "%d blocks of stream %d contain only zeros, starting at %#x", h.Blocks, h.Stream, h.First)
 	}
 	c := pdbContent{subject: s, f: f, silent: len(holes) > 0 || f.InfoErr != nil || f.Info.NamesErr != nil}
 	if c.read() {
@@ -88,7 +88,7 @@ func (c *pdbContent) read() bool {
 	}
 	for _, code := range []string{"PDB-SYMS", "PDB-LINES"} {
 		if d := c.damage[code]; d != nil && !c.silent {
-			c.add(code, d.err.Off, "module %d (%s), stream %d: %s at %#x: found %s, wanted %s%s",
+			c.add(code, d.err.Off, "module %d (%s), stream %d: %s at %#x: found %s, expected %s%s",
 				d.module.Index, quote(symid.BaseName(d.module.Name)), d.module.Stream, d.err.What, d.err.Off, d.err.Found, d.err.Want, d.others())
 		}
 	}
@@ -126,7 +126,7 @@ func (d *moduleDamage) others() string {
 	if d.count == 1 {
 		return ""
 	}
-	return fmt.Sprintf("; %d modules are damaged like this", d.count)
+	return fmt.Sprintf("; %d modules are affected", d.count)
 }
 
 // judge says what a debugger gets from the PDB.
@@ -159,7 +159,7 @@ func (c *pdbContent) judge() {
 	case c.runtime:
 		c.add("PDB-NOLINES", 0, "has line numbers only for the toolchain's own libraries")
 	case !c.contents.Lines && !c.silent && c.damage["PDB-LINES"] == nil && c.damage["PDB-SYMS"] == nil:
-		c.add("PDB-NOLINES", 0, "no line numbers in any of %d modules", c.modules)
+		c.add("PDB-NOLINES", 0, "no line numbers in any of its %d modules", c.modules)
 	}
 	if c.f.DBI.Incremental {
 		c.add("PDB-INCR", 0, "incrementally linked")

@@ -27,7 +27,7 @@ func checkMSFZ(s *subject) {
 		s.damagedContainer(err)
 		return
 	}
-	s.add("PDB-MSFZ", 0, "a PDB in an MSFZ container, which is served only to debuggers that request this form")
+	s.add("PDB-MSFZ", 0, "a PDB in an MSFZ container, which is served only to debuggers that request this format")
 	s.checkPDBIdentity(f)
 	s.checkPDBContent(f)
 }

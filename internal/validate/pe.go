@@ -136,7 +136,7 @@ var packerSections = map[string]string{
 
 func (s *subject) checkPEHeader(f *pe.File) {
 	if !f.MachineKnown() {
-		s.add("PE-HDR", f.HeaderOff+4, "machine at %#x: found %#x, wanted a machine that Windows or .NET runs on", f.HeaderOff+4, f.Machine)
+		s.add("PE-HDR", f.HeaderOff+4, "machine type at %#x: found %#x, expected an architecture that Windows or .NET supports", f.HeaderOff+4, f.Machine)
 	}
 	if n := len(f.Sections); n > pe.MaxSections {
 		s.addAs(catalog.Warning, "PE-HDR", f.HeaderOff+6, "%d sections, but Windows loads at most %d", n, pe.MaxSections)
@@ -159,7 +159,7 @@ func (s *subject) checkPEDebug(f *pe.File, facts *peFacts) (repro bool) {
 			switch {
 			case f.NoID(e):
 				codeView = true
-				s.addAs(catalog.Info, "PE-RSDS", e.Off, "its debug record has no id, which is normal for EDK2, because debuggers find the symbols of a UEFI image by their path")
+				s.addAs(catalog.Info, "PE-RSDS", e.Off, "its debug record has no ID; this is normal for EDK2, because debuggers locate UEFI symbols by path")
 			case f.Unused(e):
 			default:
 				codeView = true
@@ -186,12 +186,12 @@ func (s *subject) checkPEDebug(f *pe.File, facts *peFacts) (repro bool) {
 	if !codeView && len(codeOf(f)) > 0 && !resourcesOnly(f) {
 		switch {
 		case f.HasDWARF():
-			s.addAs(catalog.Info, "PE-NODEBUG-LINK", 0, "names no PDB, but contains DWARF data, which GDB and LLDB can read and WinDbg cannot")
+			s.addAs(catalog.Info, "PE-NODEBUG-LINK", 0, "references no PDB, but contains DWARF debug info, which GDB and LLDB can read but WinDbg cannot")
 		case f.LinuxKernel():
-			s.addAs(catalog.Info, "PE-NODEBUG-LINK", 0, "a boot image of Linux, for which debuggers use the file vmlinux")
+			s.addAs(catalog.Info, "PE-NODEBUG-LINK", 0, "a Linux boot image; debuggers use vmlinux instead")
 		case s.hasError("PE-SYMS"): // the names of the debug sections may be lost
 		default:
-			s.add("PE-NODEBUG-LINK", 0, "names no PDB and contains no debug data")
+			s.add("PE-NODEBUG-LINK", 0, "references no PDB and contains no debug info")
 		}
 	}
 	return repro
@@ -211,9 +211,9 @@ func (s *subject) checkDebugEntry(f *pe.File, e pe.DebugEntry) {
 	switch {
 	case e.Size == 0:
 	case e.RVA >= f.SizeOfImage:
-		s.addAs(catalog.Warning, "PE-RSDS", e.Off, "debug entry of type %d at %#x: found its data at RVA %#x, wanted it below SizeOfImage %#x", e.Type, e.Off, e.RVA, f.SizeOfImage)
+		s.addAs(catalog.Warning, "PE-RSDS", e.Off, "debug entry of type %d at %#x: its data at RVA %#x is outside the image (SizeOfImage %#x)", e.Type, e.Off, e.RVA, f.SizeOfImage)
 	case e.Type > pe.DebugLast && int64(e.Ptr)+int64(e.Size) > s.size:
-		s.add("PE-RSDS", e.Off, "debug entry of type %d at %#x: found %d bytes at %#x, wanted them inside the %d of the file", e.Type, e.Off, e.Size, e.Ptr, s.size)
+		s.add("PE-RSDS", e.Off, "debug entry of type %d at %#x: its %d bytes at %#x extend past the end of the %d-byte file", e.Type, e.Off, e.Size, e.Ptr, s.size)
 	}
 }
 
@@ -224,16 +224,16 @@ func (s *subject) checkCodeView(f *pe.File, e pe.DebugEntry, facts *peFacts) {
 		s.damaged("PE-RSDS", err)
 		return
 	case !cv.NB10 && cv.GUID.IsZero():
-		s.addAs(catalog.Warning, "PE-RSDS", cv.Off+4, "GUID at %#x: found zero, wanted the id of a PDB", cv.Off+4)
+		s.addAs(catalog.Warning, "PE-RSDS", cv.Off+4, "the PDB GUID at %#x is all zeros", cv.Off+4)
 		return
 	case cv.NB10:
-		s.add("PE-NB10", cv.Off, "refers to %s in the PDB 2.0 format of VC6", quote(cv.Name()))
+		s.add("PE-NB10", cv.Off, "references %s, which uses the PDB 2.0 format from Visual C++ 6", quote(cv.Name()))
 	}
 	if !cv.Terminated {
-		s.addAs(catalog.Warning, "PE-RSDS", cv.Off+24, "PDB path at %#x has no NUL at its end", cv.Off+24)
+		s.addAs(catalog.Warning, "PE-RSDS", cv.Off+24, "the PDB path at %#x is not NUL-terminated", cv.Off+24)
 	}
 	if f.Misplaced(e) {
-		s.addAs(catalog.Warning, "PE-RSDS", e.Off, "debug entry at %#x: its address %#x and its file offset %#x refer to different places", e.Off, e.RVA, e.Ptr)
+		s.addAs(catalog.Warning, "PE-RSDS", e.Off, "debug entry at %#x: its address %#x does not match its file offset %#x", e.Off, e.RVA, e.Ptr)
 	}
 	if absolute(cv.Path) {
 		s.add("PE-ABSPATH", cv.Off+24, "contains the build path %s", quote(cv.Path))
@@ -252,7 +252,7 @@ func (s *subject) checkPEChecksum(f *pe.File) {
 		return
 	}
 	if sum, err := f.ComputeCheckSum(); err == nil && sum != f.CheckSum {
-		s.add("PE-CHECKSUM", f.CheckSumOff, "checksum at %#x: found %#x, wanted %#x", f.CheckSumOff, f.CheckSum, sum)
+		s.add("PE-CHECKSUM", f.CheckSumOff, "checksum at %#x: found %#x, expected %#x", f.CheckSumOff, f.CheckSum, sum)
 	}
 }
 

@@ -34,7 +34,7 @@ func (s *subject) checkPETruncated(f *pe.File) {
 		return
 	}
 	if sec := emptyEnd(f); sec != nil {
-		s.add("PE-TRUNC", int64(sec.RawOffset), "the end of the file is lost: section %s at %#x contains only zero bytes", quote(sec.Name), sec.RawOffset)
+		s.add("PE-TRUNC", int64(sec.RawOffset), "the end of the file is missing: section %s at %#x contains only zero bytes", quote(sec.Name), sec.RawOffset)
 	}
 }
 

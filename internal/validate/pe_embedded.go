@@ -50,11 +50,11 @@ func (s *subject) checkEmbedded(f *pe.File, e pe.DebugEntry, facts *peFacts) {
 		return
 	}
 	if sum.Digest != nil && !bytes.Equal(got, sum.Digest) {
-		s.add("PPDB-CHECKSUM", sum.Off, "its embedded portable PDB has the %s %x, but its checksum entry says %x", sum.Algorithm, got, sum.Digest)
+		s.add("PPDB-CHECKSUM", sum.Off, "the %s checksum of its embedded portable PDB is %x, but the assembly expects %x", sum.Algorithm, got, sum.Digest)
 	}
 	for _, cv := range facts.records {
 		if cv.Portable && (cv.GUID != pdb.ID.GUID() || cv.Stamp != pdb.ID.Stamp()) {
-			s.add("PE-EMBED", m.Off, "its embedded portable PDB has the id %s-%08x, but its CodeView record says %s-%08x",
+			s.add("PE-EMBED", m.Off, "its embedded portable PDB has the ID %s-%08x, but its CodeView record expects %s-%08x",
 				pdb.ID.GUID(), pdb.ID.Stamp(), cv.GUID, cv.Stamp)
 		}
 	}
@@ -64,8 +64,8 @@ func (s *subject) checkEmbedded(f *pe.File, e pe.DebugEntry, facts *peFacts) {
 func (s *subject) damagedEmbedded(m *pe.Embedded, err error) {
 	var fe *symfile.FormatError
 	if errors.As(err, &fe) {
-		s.add("PE-EMBED", m.Off, "%s at %#x of the unpacked PDB: found %s, wanted %s", fe.What, fe.Off, fe.Found, fe.Want)
+		s.add("PE-EMBED", m.Off, "%s at %#x in the decompressed PDB: found %s, expected %s", fe.What, fe.Off, fe.Found, fe.Want)
 		return
 	}
-	s.add("PE-EMBED", m.Off, "the id of the unpacked PDB lies past its first %d bytes", maxEmbeddedRead)
+	s.add("PE-EMBED", m.Off, "the ID is not within the first %d bytes of the decompressed PDB", maxEmbeddedRead)
 }

@@ -23,7 +23,7 @@ var followed = []int{0, 1, 5, pe.DirDebug, 9, 10, 13, pe.DirCLR}
 // file.
 func (s *subject) checkPELayout(f *pe.File) {
 	if first, second, ok := f.Overlap(); ok {
-		s.add("PE-HDR", f.HeaderOff, "section %s begins at %#x, wanted %#x or above, because section %s ends there; no loader accepts the image", quote(second.Name), second.VirtualAddress, int64(first.VirtualAddress)+int64(first.VirtualSize), quote(first.Name))
+		s.add("PE-HDR", f.HeaderOff, "section %s starts at %#x, before the end (%#x) of section %s, so the binary cannot be loaded", quote(second.Name), second.VirtualAddress, int64(first.VirtualAddress)+int64(first.VirtualSize), quote(first.Name))
 	}
 	for i, d := range f.Dirs {
 		if i != pe.DirCertificate && d.Size != 0 && d.RVA >= f.SizeOfImage {
@@ -31,7 +31,7 @@ func (s *subject) checkPELayout(f *pe.File) {
 			if slices.Contains(followed, i) {
 				sev = catalog.Error
 			}
-			s.addAs(sev, "PE-HDR", f.DirOff(i), "data directory %d at %#x: found %#x, wanted an address below SizeOfImage %#x", i, f.DirOff(i), d.RVA, f.SizeOfImage)
+			s.addAs(sev, "PE-HDR", f.DirOff(i), "data directory %d at %#x: found %#x, expected an address below SizeOfImage %#x", i, f.DirOff(i), d.RVA, f.SizeOfImage)
 		}
 	}
 	end := max(f.SectionsEnd(), f.SymbolsEnd())
@@ -55,7 +55,7 @@ func (s *subject) checkPETables(f *pe.File) {
 		sev = catalog.Error
 	}
 	if end := f.SymbolsEnd(); end > s.size {
-		s.addAs(catalog.Warning, "PE-TRUNC", s.size, "ends at %d but its symbol and string tables at %#x need %d bytes", s.size, f.SymbolsOff, end)
+		s.addAs(catalog.Warning, "PE-TRUNC", s.size, "ends after %d bytes, but its symbol and string tables at %#x require a file size of %d", s.size, f.SymbolsOff, end)
 	} else {
 		s.damagedAs(sev, "PE-SYMS", f.CheckSymbols())
 	}
@@ -71,8 +71,8 @@ func (s *subject) checkPEUnwind(f *pe.File) {
 		s.damaged("PE-UNWIND", err)
 		return
 	}
-	s.addWithAdvice(catalog.Warning, "PE-UNWIND", 0, "some functions have x64 unwind information of version 3",
-		"Use a debugger for stack traces through them, because `symkeep symbolicate` supports only versions 1 and 2")
+	s.addWithAdvice(catalog.Warning, "PE-UNWIND", 0, "some functions use version 3 of the x64 unwind format",
+		"Use a debugger to get stack traces through these functions, because `symkeep symbolicate` supports only versions 1 and 2")
 }
 
 // checkPEManaged wants the metadata of a managed image to be there: debuggers take
@@ -90,7 +90,7 @@ func (s *subject) checkPEManaged(f *pe.File) {
 	switch err := portablepdb.CheckAssembly(m, m.Size()); {
 	case errors.As(err, &fe):
 		_, off, _ := m.Outer()
-		s.add("PE-CLR", off+fe.Off, "%s at %#x of the metadata: found %s, wanted %s", fe.What, fe.Off, fe.Found, fe.Want)
+		s.add("PE-CLR", off+fe.Off, "%s at %#x in the metadata: found %s, expected %s", fe.What, fe.Off, fe.Found, fe.Want)
 	case err == nil:
 		s.gives(catalog.QualityPublic)
 	}

@@ -33,6 +33,6 @@ func checkPerfMap(s *subject) {
 	if methods > 0 {
 		s.gives(catalog.QualityPublic)
 	} else if err == nil {
-		s.add("R2RMAP-RECORD", s.size, "it lists no method")
+		s.add("R2RMAP-RECORD", s.size, "lists no methods")
 	}
 }

@@ -54,7 +54,7 @@ func CheckPolicy(p catalog.Policy) error {
 	var errs []error
 	for _, code := range slices.Concat(p.Allow, p.Deny) {
 		if codeByID[code] == nil || code == codeMore {
-			errs = append(errs, fmt.Errorf("%.80q is no code of a finding, `symkeep findings` lists them", code))
+			errs = append(errs, fmt.Errorf("unknown finding code %.80q; run `symkeep findings` to list the codes", code))
 		}
 	}
 	for _, code := range p.Allow {

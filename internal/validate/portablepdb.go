@@ -56,10 +56,10 @@ func checkPortablePDB(s *subject) {
 	}
 	s.givesPortable(facts)
 	if !facts.NoStatements && (facts.Documents == 0 || !facts.SequencePoints) {
-		s.add("PPDB-NODOC", 0, "no source positions: %d documents", facts.Documents)
+		s.add("PPDB-NODOC", 0, "no line information (%d source files listed)", facts.Documents)
 	}
 	if !facts.SourceLink && !facts.EmbeddedSource {
-		s.add("PPDB-NOSRCLINK", 0, "no SourceLink and no embedded sources")
+		s.add("PPDB-NOSRCLINK", 0, "contains neither Source Link information nor embedded sources")
 	}
 }
 

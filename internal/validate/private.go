@@ -41,7 +41,7 @@ func checkPrivate(p *pkg) error {
 		case in.failure() != nil:
 			return fmt.Errorf("check %q: %w", s.Path, in.failure())
 		case err != nil:
-			s.add(CodePrivate, 0, "is damaged, so it may have private symbols")
+			s.add(CodePrivate, 0, "is corrupt, so it cannot be checked for private symbols")
 		case what != "":
 			s.add(CodePrivate, 0, "%s", what)
 		}
@@ -55,7 +55,7 @@ func (s *subject) privateContent(r io.ReaderAt) (string, error) {
 		return "is a source file", nil
 	}
 	if facts, ok := s.facts.(*peFacts); ok && facts.embedded {
-		return "has an embedded portable PDB", nil
+		return "contains an embedded portable PDB", nil
 	}
 	switch s.Format {
 	case symfile.PE:
@@ -74,11 +74,11 @@ func (s *subject) privateContent(r io.ReaderAt) (string, error) {
 	case symfile.Breakpad:
 		return privateRecords(io.NewSectionReader(r, 0, s.size))
 	case symfile.Metadata:
-		return "is a portable PDB, which has no public form", nil
+		return "is a portable PDB, which always contains private symbols", nil
 	case symfile.PerfMap:
 		return "", nil
 	}
-	return "may have private symbols or sources, because symkeep does not read the content of such a file", nil
+	return "may contain private symbols or source code, because symkeep cannot inspect this file type", nil
 }
 
 // privateSections are the sections of DWARF with names, lines or source text. Each may remain if a tool removes only the others.
@@ -90,7 +90,7 @@ func privateDWARF(f dwarf.File, err error) (string, error) {
 	}
 	for _, name := range privateSections {
 		if found := slices.Concat(f.DebugSections(name), f.DebugSections(name+".dwo")); len(found) > 0 {
-			return "has DWARF in " + found[0].Name, nil
+			return "contains DWARF debug info in " + found[0].Name, nil
 		}
 	}
 	return "", nil
@@ -102,7 +102,7 @@ func privateELF(f *elf.File, err error) (string, error) {
 	}
 	for _, c := range f.Sections {
 		if slices.Contains([]string{".stab", ".ctf", ".BTF"}, c.Name) && c.HasContent() { // strip does not remove the types in the last two
-			return "has debug information in " + c.Name, nil
+			return "contains debug info in " + c.Name, nil
 		}
 	}
 	return privateDWARF(f, nil)
@@ -129,14 +129,14 @@ func privatePDB(f *pdb.File, err error) (string, error) {
 			err = contents.Check(m)
 		}
 		if err != nil || contents.Lines || contents.Vars > 0 || contents.Procs > 0 && !f.DBI.Stripped {
-			return "has private symbols", err
+			return "contains private symbols", err
 		}
 	}
 	switch {
 	case f.Types() > 0:
-		return "has types", nil
+		return "contains type information", nil
 	case hasSources(f):
-		return "has source files, or says where to fetch them", nil
+		return "contains source files or links to them", nil
 	}
 	return "", nil
 }
@@ -148,7 +148,7 @@ func privateRecords(r io.Reader) (string, error) {
 		return true
 	})
 	if facts.Lines+facts.Inlines > 0 {
-		return "has line records", nil
+		return "contains line records", nil
 	}
 	return "", cmp.Or(err, damage, facts.ModuleErr)
 }

@@ -28,7 +28,7 @@ func Require(p catalog.Policy, what []string) (catalog.Policy, error) {
 		case Stripped:
 			deny = append(deny, CodePrivate)
 		default:
-			return p, fmt.Errorf("require %.80q: wanted %s or %s: %w", w, Lines, Stripped, catalog.ErrInvalid)
+			return p, fmt.Errorf("require %.80q: expected %s or %s: %w", w, Lines, Stripped, catalog.ErrInvalid)
 		}
 	}
 	return ParsePolicy(p.Allow, deny)

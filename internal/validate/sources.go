@@ -198,7 +198,7 @@ func checkSources(p *pkg) error {
 			continue
 		}
 		if first := stored[s.Source]; first != nil {
-			s.add("GEN-SOURCE", 0, "its path %s is also the path of %s, wanted one file", quote(s.Source), first.Path)
+			s.add("GEN-SOURCE", 0, "its source path %s is already used by %s", quote(s.Source), first.Path)
 			continue
 		}
 		stored[s.Source] = s
@@ -243,13 +243,13 @@ func checkSources(p *pkg) error {
 	}
 	for path, s := range stored {
 		if !named[path] {
-			s.add("GEN-SOURCE", 0, "no debug information in the package names its path %s", quote(path))
+			s.add("GEN-SOURCE", 0, "no debug info in the package references its path %s", quote(path))
 			continue
 		}
 		s.addKey(symid.SourceKey("", path), RankFull)
 	}
 	if n := missing.Len(); n > 0 {
-		p.add("GEN-NOSOURCE", "%d of the %d source files that debug information names are not in the package, such as %s", n, n+len(named), missing)
+		p.add("GEN-NOSOURCE", "%d of the %d source files referenced by the debug info are not in the package, such as %s", n, n+len(named), missing)
 	}
 	return nil
 }

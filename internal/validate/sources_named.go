@@ -28,7 +28,7 @@ func (p *pkg) namedSources(s *subject, common *Common, visit func(namedSource)) 
 	var all []namedSource
 	if answer, ok := s.recallNote(question); ok {
 		if err := codec.NewDecoderBytes(answer, entryForm).Decode(&all); err != nil {
-			return fmt.Errorf("check %q: remembered source files: %w", s.Path, err)
+			return fmt.Errorf("check %q: read the cached list of source files: %w", s.Path, err)
 		}
 		for _, f := range all {
 			visit(f)

@@ -51,7 +51,7 @@ func checkBreakpad(s *subject) {
 			sev = catalog.Warning
 		}
 		if bad++; bad <= maxRecordFindings || sev == catalog.Error && !s.failed() {
-			s.addAs(sev, "SYM-RECORD", e.Off, "line %d: found %s, wanted %s", e.Line, quote(e.Found), e.Want)
+			s.addAs(sev, "SYM-RECORD", e.Off, "line %d: found %s, expected %s", e.Line, quote(e.Found), e.Want)
 		}
 		return true
 	})
@@ -59,10 +59,10 @@ func checkBreakpad(s *subject) {
 		return // the reader's; the core reports it
 	}
 	if bad > maxRecordFindings { // a malformed one among them is listed already
-		s.addAs(catalog.Warning, "SYM-RECORD", s.size, "and %d more such records", bad-maxRecordFindings)
+		s.addAs(catalog.Warning, "SYM-RECORD", s.size, "and %d more invalid records", bad-maxRecordFindings)
 	}
 	if facts.NoLineEnd {
-		s.addAs(catalog.Warning, "SYM-RECORD", s.size, "the last line has no line end, so some readers ignore it")
+		s.addAs(catalog.Warning, "SYM-RECORD", s.size, "the last line does not end with a newline, so some tools ignore it")
 	}
 	if facts.Funcs+facts.Publics+facts.Stacks == 0 {
 		s.add("SYM-EMPTY", 0, "found no FUNC, PUBLIC or STACK record")
@@ -107,7 +107,7 @@ func (s *subject) checkModule(facts breakpad.Facts) {
 	}
 	m := facts.Module
 	if err := symid.CheckName(symid.BaseName(m.Name)); err != nil {
-		s.add("SYM-MODULE", 0, "line 1: the name cannot be part of a lookup path: %v", err)
+		s.add("SYM-MODULE", 0, "line 1: the module name cannot be used in a lookup path: %v", err)
 	}
 	debug, err := m.DebugID()
 	if err != nil {
@@ -115,10 +115,10 @@ func (s *subject) checkModule(facts breakpad.Facts) {
 		return
 	}
 	if m.NoAge() {
-		s.addAs(catalog.Warning, "SYM-ID", 0, "line 1: id %s has no age, so its key has age 0", m.ID)
+		s.addAs(catalog.Warning, "SYM-ID", 0, "line 1: module ID %s has no age, so it is served with age 0", m.ID)
 	}
 	if build, err := symid.ParseBuildID(facts.CodeID); err == nil && (m.OS == "Linux" || m.OS == "Android") && !sameID(build, debug) {
-		s.addAs(catalog.Warning, "SYM-ID", 0, "id %s does not match the code id %s", m.ID, facts.CodeID)
+		s.addAs(catalog.Warning, "SYM-ID", 0, "module ID %s does not match code ID %s", m.ID, facts.CodeID)
 	}
 	s.facts = &symFacts{symid.BaseName(m.Name), debug}
 }
@@ -158,7 +158,7 @@ func (s *subject) checkSymPath(name string, debug symid.DebugID) {
 	}
 	stem := symid.Fold(symid.SymStem(name)) + ".sym"
 	if inPath != debug || symid.Fold(parts[0]) != symid.Fold(name) || symid.Fold(parts[2]) != stem {
-		s.add("SYM-NAME", 0, "its path ends in %s, but its MODULE record says %s/%s/%s.sym", strings.Join(parts, "/"), name, debug, symid.SymStem(name))
+		s.add("SYM-NAME", 0, "its path ends in %s, but its MODULE record corresponds to %s/%s/%s.sym", strings.Join(parts, "/"), name, debug, symid.SymStem(name))
 	}
 }
 

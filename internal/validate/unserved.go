@@ -51,7 +51,7 @@ func (p *pkg) requireServed() {
 		for i := range s.found {
 			if f := &s.found[i]; slices.Contains(notServed, f.Code) {
 				if f.Severity != catalog.Error || f.Policy != "" {
-					f.Message = withReason(f.Finding, "this is an error because no file of the package can be served")
+					f.Message = withReason(f.Finding, "this is an error because no file in the package can be served")
 				}
 				f.Severity, f.Policy = catalog.Error, ""
 			}
@@ -62,7 +62,7 @@ func (p *pkg) requireServed() {
 	}
 	for _, s := range p.subjects {
 		if s.Class == ClassIndex {
-			s.add("GEN-INDEX", 0, "the package has no file that can be served")
+			s.add("GEN-INDEX", 0, "the package contains no file that can be served")
 		}
 	}
 }

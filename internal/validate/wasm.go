@@ -68,9 +68,9 @@ func checkWasm(s *subject) {
 	case m.BuildIDNote != nil:
 		s.damaged("WASM-NOID", m.BuildIDNote)
 	case len(m.BuildIDs) == 0:
-		s.add("WASM-NOID", 0, "not served: no build id")
+		s.add("WASM-NOID", 0, "not served: no build ID")
 	case zeroBuildID(m.BuildIDs[0]):
-		s.add("WASM-NOID", 0, "not served: its build id is %d zero bytes", len(m.BuildIDs[0]))
+		s.add("WASM-NOID", 0, "not served: its build ID consists of %d zero bytes", len(m.BuildIDs[0]))
 	}
 	lines := s.walkDWARF("WASM-DWARF", m, "").Lines
 	g := program{Lines: lines, Named: m.Names && !m.External && !m.SourceMap, Runtime: s.runtime}
@@ -112,5 +112,5 @@ func (s *subject) checkSplitWasm(m *wasm.Module) {
 	s.walkDWARF("WASM-DWARF", m, ".dwo")
 	_, err := dwarf.PackageIDs(m)
 	s.faultDWARF("WASM-DWARF", err)
-	s.add("WASM-DWO", 0, "split debug data without a build id")
+	s.add("WASM-DWO", 0, "split debug info without a build ID")
 }

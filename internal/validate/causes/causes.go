@@ -18,11 +18,13 @@ type Finding struct {
 	catalog.Finding
 }
 
-// cutDetail matches the place at which a parser has reached the end of a file.
-var cutDetail = regexp.MustCompile(`(: the file is cut off: [^;]* bytes); .*?(\. [A-Z]|$)`)
+// cutDetail matches the stored message about a truncated file, including the position at which the parser reached its end.
+var cutDetail = regexp.MustCompile(`: the file is cut off: ([^;]* bytes); .*?(\. [A-Z]|$)`)
 
 // Brief returns the message without details that do not help to correct the fault.
-func (f Finding) Brief() string { return cutDetail.ReplaceAllString(f.Message, "$1$2") }
+func (f Finding) Brief() string {
+	return cutDetail.ReplaceAllString(f.Message, ": the file is truncated: $1$2")
+}
 
 // A Cause is a finding that no other finding explains.
 type Cause struct {

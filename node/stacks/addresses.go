@@ -35,7 +35,7 @@ var pageSizes = []uint64{4 << 10, 16 << 10, 64 << 10}
 func (m *module) offsetWithin(f api.CrashFrame) (offset api.Hex, guess string) {
 	ranges := codeRanges(m.files)
 	if len(ranges) == 0 {
-		return f.Offset, "the text counts from the code of the module, and only its ELF file tells where the code starts"
+		return f.Offset, "the offset is relative to the module's code segment, whose start address is unknown without the ELF binary"
 	}
 	base, size := m.files.Base(), uint64(f.Within.Size)
 	var starts []uint64
@@ -58,7 +58,7 @@ func (m *module) offsetWithin(f api.CrashFrame) (offset api.Hex, guess string) {
 	if size%pageSizes[0] == 0 {
 		start = (base+ranges[len(ranges)-1].Start)&^(pageSizes[0]-1) - base
 	}
-	return api.Hex(start) + f.Within.Offset, "the size of the code in the text does not fit this file, so it may be of another build"
+	return api.Hex(start) + f.Within.Offset, "the code size in the log does not match this file, so the crash may be from a different build"
 }
 
 // Limits of the search for an unnamed program. Each candidate needs an index.
@@ -70,7 +70,7 @@ const (
 // nameProgram gives api.UnnamedProgram the name of the only program of the product and version that has code at most of its addresses.
 // Otherwise it sets the problem.
 func (j *job) nameProgram(ctx context.Context, m *module, index int) error {
-	const unnamed = "the text has addresses, but not the name of the program, and "
+	const unnamed = "the stack trace contains addresses but no executable name, and "
 	programs, whole, err := j.programs()
 	if err != nil {
 		return err
@@ -86,16 +86,16 @@ func (j *job) nameProgram(ctx context.Context, m *module, index int) error {
 		}
 		files.Close()
 	}
-	choose := fmt.Sprintf(": say which file it is with --module %s=FILE", api.UnnamedProgram)
+	choose := fmt.Sprintf(": specify the file with --module %s=FILE", api.UnnamedProgram)
 	switch {
 	case j.crash.Product+j.crash.Version == "":
-		m.Problem = unnamed + "no product and version are given"
+		m.Problem = unnamed + "no product or version was specified"
 	case !whole:
-		m.Problem = unnamed + "the product and version have too many files to search" + choose
+		m.Problem = unnamed + "the selected version contains too many files to search" + choose
 	case len(fit) == 0:
-		m.Problem = unnamed + "no program of the product and version has code there"
+		m.Problem = unnamed + "no executable in the selected version contains these addresses"
 	case len(fit) > 1:
-		m.Problem = unnamed + "several programs have code there, such as " + fit[0] + " and " + fit[1] + choose
+		m.Problem = unnamed + "several executables contain these addresses, such as " + fit[0] + " and " + fit[1] + choose
 	default:
 		m.Name = fit[0]
 	}

@@ -63,7 +63,7 @@ func (j *job) identify(ctx context.Context, m *module) error {
 	names, err := j.fileNames(m.Name)
 	if program, _, isTitle := strings.Cut(m.Name, " "); isTitle && len(names) == 0 && err == nil {
 		names, err = j.fileNames(program) // a process may replace its name by a title, which mostly begins with the name
-		m.guess = fmt.Sprintf("the module may be another program than %s; confirm it with --module", program)
+		m.guess = fmt.Sprintf("the module was assumed to be %s; confirm this with --module", program)
 	}
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (j *job) identify(ctx context.Context, m *module) error {
 	for _, b := range listed[:min(len(listed), maxListed)] {
 		m.builds = append(m.builds, b.first)
 	}
-	m.Problem = cmp.Or(m.Problem, "the crash has no id of it") + ", and " + whyNoBuild(j.crash, len(packages), len(fit), len(listed))
+	m.Problem = cmp.Or(m.Problem, "the crash does not include the module's ID") + ", and " + whyNoBuild(j.crash, len(packages), len(fit), len(listed))
 	return nil
 }
 
@@ -104,17 +104,17 @@ func whyNoBuild(c *api.Crash, packages, fit, listed int) string {
 	selection := strings.TrimSpace(c.Product + " " + c.Version)
 	switch {
 	case packages > maxPackages:
-		return fmt.Sprintf("more than %d packages fit %q", maxPackages, selection)
+		return fmt.Sprintf("more than %d packages match %q", maxPackages, selection)
 	case listed == 0:
 		return api.NoFileOfName
 	case selection == "":
-		return "no product and version are given"
+		return "no product or version was specified"
 	case fit == 0:
-		return fmt.Sprintf("no build of it fits %q", selection)
+		return fmt.Sprintf("none of its builds matches %q", selection)
 	case fit == 1:
-		return "no version is given"
+		return "no version was specified"
 	}
-	return fmt.Sprintf("%d builds of it fit %q", fit, selection)
+	return fmt.Sprintf("%d of its builds match %q", fit, selection)
 }
 
 func (j *job) newestBuilds(m *module, names []string) ([]build, error) {

@@ -30,7 +30,7 @@ func assemblyBuilds(files []view.Build) (builds []build) {
 			if len(own) == 0 || slices.ContainsFunc(own, func(guid string) bool { return slices.Contains(guids, guid) }) {
 				continue
 			}
-			b := build{first: describeBuild(f, f.File.IDs[0]), problem: "the assembly was pushed without a portable PDB: build it with the DebugType portable or embedded, and push the PDB"}
+			b := build{first: describeBuild(f, f.File.IDs[0]), problem: "the assembly was pushed without a portable PDB: set DebugType to portable or embedded, rebuild, and push the PDB"}
 			if at := slices.IndexFunc(f.File.Keys, func(k symid.Key) bool { return k.Kind == symid.KindPDB }); at >= 0 {
 				b.keys, b.problem = []api.ModuleKey{{Role: api.KeyDebug, Q: f.File.Keys[at].Query()}}, ""
 			}
@@ -59,7 +59,7 @@ func (m *module) managedFrame(ctx context.Context, f api.Frame) (api.Frame, erro
 	}
 	declared, err := m.lookUpPart(ctx, f.Origin, portablepdb.Declared)
 	if err != nil || declared.Function == "" {
-		f.Problem = "this build has no method with that token: the trace may be of another build"
+		f.Problem = "this build has no method with that token: the stack trace may be from a different build"
 		return f, err
 	}
 	f.MissingSymbols = false
@@ -74,7 +74,7 @@ func (m *module) managedFrame(ctx context.Context, f api.Frame) (api.Frame, erro
 	case suffix == "": // the method has no state machine
 		f.File, f.Line = declared.File, declared.Line
 	default:
-		f.Problem = "the method has no " + suffix + " in this build: the trace may be of another build"
+		f.Problem = "the method has no " + suffix + " in this build: the stack trace may be from a different build"
 	}
 	return f, err
 }

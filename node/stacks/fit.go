@@ -17,7 +17,7 @@ import (
 
 const (
 	guessOtherBuild = "the version may be wrong"
-	guessNoCall     = "no call precedes the return address"
+	guessNoCall     = "the return address does not follow a call instruction"
 
 	// minFitting return addresses confirm a stack although another one does not fit, as in a log that spans an update.
 	minFitting = 3
@@ -63,7 +63,7 @@ func (j *job) markOtherBuilds(ctx context.Context, threads []api.Stack) (note st
 		}
 	}
 	if len(refuted) > 0 {
-		note = fmt.Sprintf("%s: return addresses of the text follow no call in this build of %.200s, so try another version", guessOtherBuild, first)
+		note = fmt.Sprintf("%s: the return addresses in the stack trace do not match the call instructions in this build of %.200s, so try another version", guessOtherBuild, first)
 	}
 	return note, nil
 }

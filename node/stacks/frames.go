@@ -130,7 +130,7 @@ func (j *job) stack(ctx context.Context, thread int, calls []call, limit int) (a
 		s.Incomplete = ""
 	}
 	if s.FrameCount < len(calls) {
-		s.Incomplete = "the answer has no room for more frames"
+		s.Incomplete = "the response size limit was reached"
 	}
 	s.Truncated = s.Incomplete != ""
 	return s, nil
@@ -142,24 +142,24 @@ func (j *job) whyIncomplete(t api.CrashThread, calls []call) string {
 	case len(t.Frames) > 0 || len(calls) == 0 && !j.isDump:
 		return ""
 	case len(calls) == 0:
-		return "the dump lacks the registers of the thread"
+		return "the dump does not contain this thread's registers"
 	}
 	last, gap := calls[len(calls)-1], slices.IndexFunc(calls, func(c call) bool { return c.gap != "" })
 	switch damaged := slices.IndexFunc(calls, func(c call) bool { return c.damaged }); {
 	case damaged >= 0:
-		return fmt.Sprintf("frame %d has no valid return address, so the program has probably overwritten its stack", damaged)
+		return fmt.Sprintf("frame %d has no valid return address, so the stack was probably overwritten", damaged)
 	case gap >= 0:
 		return fmt.Sprintf("callers of frame %d are missing: %s", gap, calls[gap].gap)
 	case last.outermost:
 		return ""
 	case len(calls) == unwind.MaxFrames:
-		return "the answer has no room for more frames"
+		return "the response size limit was reached"
 	case t.Cut || len(t.Stack)+len(t.Interrupted) == 0:
-		return "the dump lacks the outer part of the stack"
+		return "the dump contains only part of the stack"
 	case last.Module < 0:
-		return "the last frame is in no module, so it has no unwind rule"
+		return "the last frame is outside all known modules, so it cannot be unwound"
 	}
-	return fmt.Sprintf("no unwind rule of %.200s leads to the caller of the last frame", j.modules[last.Module].Name)
+	return fmt.Sprintf("no usable unwind info was found for the last frame, which is in %.200s", j.modules[last.Module].Name)
 }
 
 // frame names a call.
@@ -167,7 +167,7 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	f := api.Frame{Trust: c.trust, Offset: c.Offset, Guess: c.Guess, Text: c.Text, MissingSymbols: true, Origin: c.CrashFrame}
 	f.Place = api.Place{Function: cmp.Or(c.Function, c.Symbol), File: c.File, Line: c.Line}
 	if c.trust == api.TrustScan && f.Guess == "" { // an address of the page Find from an older node
-		f.Guess = "a value on the stack looks like a return address"
+		f.Guess = "found by scanning the stack for return addresses"
 	}
 	if c.Module < 0 {
 		return f, nil

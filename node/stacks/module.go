@@ -157,11 +157,11 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 		if why.Complete && why.Problem == "" {
 			switch m := j.modules[i]; {
 			case !all[i].LoadedSymbols:
-				why.Problem = "its files have no names of functions"
+				why.Problem = "its symbol files contain no function names"
 			case m.files.HasLines() || m.System || m.Vendor: // nothing more exists, as for a public PDB of Windows
 				continue
 			default:
-				why.Problem = "its files have only names of functions: push its debug information"
+				why.Problem = "only function names are available: push its full debug info"
 			}
 		}
 		if j.modules[i].Vendor && access.ScopeOf(ctx).LacksSystem() {
@@ -173,7 +173,7 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 }
 
 // askForSystem does not show whether the product system has a file.
-const askForSystem = "your token cannot read the product system, so ask an operator for a token that also has `--product system`"
+const askForSystem = "your token cannot read the system product, so ask an operator for a token that includes `--product system`"
 
 // blameLimit corrects the report on a library of the system, which somebody may have pushed for other readers.
 func blameLimit(why *api.ModuleReport) {

@@ -43,11 +43,11 @@ func (m *module) startOf(ctx context.Context, f api.CrashFrame) (start uint64, p
 	case len(holding) == 1:
 		return slices.Collect(maps.Keys(holding))[0], "", nil
 	case len(holding) > 1:
-		return 0, fmt.Sprintf("%d functions fit the name and the offset", len(holding)), nil
+		return 0, fmt.Sprintf("%d functions match the name and offset", len(holding)), nil
 	case m.isWindows() && !m.files.HasRules():
-		return 0, "the offset is outside the function: if it counts from an export, push the .exe or .dll too", nil
+		return 0, "the offset is outside the function: if it is relative to an exported symbol, push the .exe or .dll too", nil
 	}
-	return 0, "the offset is outside the function: the stack may be of another build", nil
+	return 0, "the offset is outside the function: the stack trace may be from a different build", nil
 }
 
 // spellings returns the names in the index that a debugger may print as name. Without private symbols, WinDbg removes a leading

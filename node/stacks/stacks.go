@@ -152,7 +152,7 @@ func hasRegisters(t api.CrashThread) bool { return len(t.Registers) > 0 }
 
 func validate(c *api.Crash) error {
 	if cfi.ArchOf(c.System.CPU) == nil && slices.ContainsFunc(c.Threads, hasRegisters) {
-		return fmt.Errorf("crash: registers of the cpu_arch %.40q, wanted x86, amd64 or arm64: %w", c.System.CPU, catalog.ErrInvalid)
+		return fmt.Errorf("crash: cannot unwind stacks for cpu_arch %.40q, expected x86, amd64 or arm64: %w", c.System.CPU, catalog.ErrInvalid)
 	}
 	return c.Validate()
 }

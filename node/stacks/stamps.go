@@ -49,7 +49,7 @@ func (j *job) identifyByStamp(ctx context.Context, m *module, names []string, se
 		}
 		return nil
 	case proven && len(fit) > 1:
-		why = fmt.Sprintf("%d builds of it have that time stamp", len(fit))
+		why = fmt.Sprintf("%d of its builds have that timestamp", len(fit))
 	case len(names) == 0:
 		why = api.NoFileOfName
 	case !whole:
@@ -57,9 +57,9 @@ func (j *job) identifyByStamp(ctx context.Context, m *module, names []string, se
 	case len(fit) > 0:
 		why = whyNoBuild(j.crash, packages, len(fit), len(fit))
 	case selection == "":
-		why = "no good package has its .exe or .dll with that time stamp"
+		why = "no good package contains an .exe or .dll with that name and timestamp"
 	default:
-		why = fmt.Sprintf("no build of it in %q has that time stamp", selection)
+		why = fmt.Sprintf("none of its builds in %q has that timestamp", selection)
 	}
 	if len(fit) == 0 {
 		if fit, err = j.newestBuilds(m, names); err != nil {
@@ -69,7 +69,7 @@ func (j *job) identifyByStamp(ctx context.Context, m *module, names []string, se
 	for _, b := range fit[:min(len(fit), maxListed)] {
 		m.builds = append(m.builds, b.first)
 	}
-	m.Problem = fmt.Sprintf("the crash has only its time stamp %s, and %s", api.Hex(m.Timestamp), why)
+	m.Problem = fmt.Sprintf("the crash identifies the module only by its timestamp %s, and %s", api.Hex(m.Timestamp), why)
 	return nil
 }
 

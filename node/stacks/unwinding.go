@@ -66,7 +66,8 @@ func (j *job) adviseOnRules(scope catalog.Scope) []string {
 	if scope.LacksSystem() {
 		advice = askForSystem + ". If that does not help, " + advice
 	}
-	return []string{fmt.Sprintf("callers are guesses without the unwind rules of %s: %s. Or run `symkeep symbolicate` on that machine, or with copies of its files in `--sysroot DIR`",
+	return []string{fmt.Sprintf("some callers were guessed because unwind info is missing for %s: %s. Alternatively, run `symkeep "+
+		"symbolicate` on the machine that crashed, or pass a copy of its files with `--sysroot DIR`",
 		strings.Join(names, ", "), advice)}
 }
 

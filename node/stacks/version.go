@@ -138,7 +138,7 @@ func (j *job) versions(own []*module) (fit []catalog.Package, note string, _ err
 	case first < 0:
 		return nil, notPushed(own[0]), nil
 	case first > 0:
-		note = fmt.Sprintf("this is the version of %s; %s", own[first].Name, notPushed(own[0]))
+		note = fmt.Sprintf("the version was taken from %s; %s", own[first].Name, notPushed(own[0]))
 	}
 	fit, more := own[first].owners, own[first].moreOwners
 	for _, m := range own[first+1:] {
@@ -167,7 +167,7 @@ func (j *job) versions(own []*module) (fit []catalog.Package, note string, _ err
 	return fit, note, nil
 }
 
-func notPushed(m *module) string { return "no package has this build of " + m.Name }
+func notPushed(m *module) string { return "no package contains this build of " + m.Name }
 
 // withoutOtherBuilds removes the packages that have another build of a module that nobody has pushed.
 func (j *job) withoutOtherBuilds(packages []catalog.Package, m *module) ([]catalog.Package, error) {

@@ -21,7 +21,7 @@ import (
 const Version = 9
 
 // ErrDamaged is wrapped by the errors about the content of an index. The caller should delete the index and build it again.
-var ErrDamaged = errors.New("damaged index")
+var ErrDamaged = errors.New("corrupt index")
 
 const (
 	magic       = "SYMKIDX" + string(rune(Version))
@@ -84,14 +84,14 @@ func Open(r io.ReaderAt, size int64, cache *Cache) (*Index, error) {
 	x := &Index{r: r, cache: cache}
 	end := size - trailerSize
 	if end < int64(len(magic)) {
-		return nil, damaged("it has only %d bytes", size)
+		return nil, damaged("it is only %d bytes long", size)
 	}
 	head, err := x.read(0, len(magic))
 	if err != nil {
 		return nil, err
 	}
 	if string(head) != magic {
-		return nil, damaged("it starts with %q, wanted %q", head, magic)
+		return nil, damaged("it starts with %q, expected %q", head, magic)
 	}
 	trailer, err := x.read(end, trailerSize)
 	if err != nil {
@@ -99,17 +99,17 @@ func Open(r io.ReaderAt, size int64, cache *Cache) (*Index, error) {
 	}
 	length := int64(binary.LittleEndian.Uint32(trailer))
 	if length > min(maxDirectory, end-int64(len(magic))) {
-		return nil, damaged("its directory has %d of %d bytes", length, size)
+		return nil, damaged("invalid directory size %d in a file of %d bytes", length, size)
 	}
 	directory, err := x.read(end-length, int(length))
 	if err != nil {
 		return nil, err
 	}
 	if crc32.Checksum(directory, castagnoli) != binary.LittleEndian.Uint32(trailer[4:]) {
-		return nil, damaged("the checksum of its directory is wrong")
+		return nil, damaged("directory checksum mismatch")
 	}
 	if !x.decodeDirectory(string(directory), end-length) {
-		return nil, damaged("its directory does not describe its pages")
+		return nil, damaged("its directory does not match its pages")
 	}
 	return x, nil
 }

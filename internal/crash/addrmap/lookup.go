@@ -92,7 +92,7 @@ func (t *textReader) get(number uint64) string {
 	}
 	key, text, err := t.x.find(textTable, number)
 	if t.err = err; err == nil && (key != number || text == "") {
-		t.err = damaged("text %d is missing", number)
+		t.err = damaged("string %d is missing", number)
 	}
 	return text
 }

@@ -62,7 +62,7 @@ func (x *Index) readPage(s *slot) (*page, error) {
 		return nil, err
 	}
 	if crc32.Checksum(packed, castagnoli) != s.sum {
-		return nil, damaged("the checksum of the page at byte %d is wrong", s.offset)
+		return nil, damaged("checksum mismatch in the page at byte %d", s.offset)
 	}
 	z, err := unpacker()
 	if err != nil {
@@ -72,7 +72,7 @@ func (x *Index) readPage(s *slot) (*page, error) {
 	defer unpackBuffers.Put(buffer)
 	plain, err := z.DecodeAll(packed, buffer[:0])
 	if err != nil {
-		return nil, damaged("the page at byte %d does not unpack: %v", s.offset, err)
+		return nil, damaged("cannot decompress the page at byte %d: %v", s.offset, err)
 	}
 	p := decodePage(string(plain), s.first)
 	if p == nil {

@@ -108,7 +108,7 @@ func (s *textStore) read(p textPlace) string {
 
 func (s *textStore) fail(err error) {
 	if err != nil {
-		s.err = fmt.Errorf("the names of the index need up to %d MiB of free disk space: %w", s.spill.Limit>>20+1, err)
+		s.err = fmt.Errorf("building the index requires up to %d MiB of free disk space for symbol names: %w", s.spill.Limit>>20+1, err)
 	}
 }
 

@@ -80,11 +80,11 @@ func crashingFrames(s *api.Stacks) []api.Frame {
 // fromSignature returns the causes that only the shape of the stacks shows.
 func fromSignature(s *api.Stacks) api.Cause {
 	if s.Signature.Overflow {
-		return api.Cause{Kind: api.CauseStackOverflow, Guess: "only the deep recursion points to it"}
+		return api.Cause{Kind: api.CauseStackOverflow, Guess: "inferred only from the deep recursion"}
 	}
 	c := api.Cause{Kind: s.Signature.Cause, Guess: s.Signature.Guess}
 	if c.Kind == api.CauseHang {
-		c.Guess = cmp.Or(c.Guess, "a thread waits for a lock, but a dump does not show for how long")
+		c.Guess = cmp.Or(c.Guess, "a thread is waiting for a lock, but the dump does not show for how long")
 	}
 	return c
 }

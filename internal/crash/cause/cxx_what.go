@@ -39,9 +39,9 @@ func (p *process) what(object uint64) (message, guess string) {
 	}
 	switch {
 	case len(members) == 1:
-		return members[0], "the text is the only string in the exception, but what() may return another"
+		return members[0], "the message is the only string in the exception object, but what() may return something else"
 	case inherited != "":
-		return inherited, "the text comes from the exception's base class, but the class may override what()"
+		return inherited, "the message comes from the exception's base class, but the derived class may override what()"
 	}
 	return "", ""
 }
@@ -69,7 +69,7 @@ func (p *process) printedByLibcxx() api.Cause {
 		return api.Cause{}
 	}
 	c := uncaught(string(m[1]), string(m[2]))
-	c.Guess = "it comes from an output buffer, so the exception may have been caught, and the end of its text may be wrong"
+	c.Guess = "the message was recovered from an output buffer, so it may end in garbage or belong to an exception that was caught"
 	if strings.HasPrefix(c.Message, c.Exception) { // as for std::bad_alloc
 		c.Message = ""
 	}

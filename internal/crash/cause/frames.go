@@ -59,7 +59,7 @@ func (r rule) matchesAny(calls []call) bool { return slices.ContainsFunc(calls, 
 
 func (c call) proves(kind api.CauseKind) api.Cause {
 	if c.guessed {
-		return api.Cause{Kind: kind, Guess: "the frame that shows it is a guess"}
+		return api.Cause{Kind: kind, Guess: "inferred from a stack frame that is itself uncertain"}
 	}
 	return api.Cause{Kind: kind}
 }
@@ -80,7 +80,7 @@ func isInAbort(calls []call) bool { return len(calls) > 0 && aborter.matches(cal
 
 func fromCalls(calls []call, info api.CrashInfo) api.Cause {
 	if len(calls) > 0 && anyFault().MatchString(info.Type) && allocator.matches(calls[0]) {
-		return api.Cause{Kind: api.CauseCorruptHeap, Guess: "the allocator has crashed, but has not reported why"}
+		return api.Cause{Kind: api.CauseCorruptHeap, Guess: "the memory allocator crashed without reporting a reason"}
 	}
 	if i := slices.IndexFunc(calls, goGrowth.matches); i > 0 && goThrow.matches(calls[i-1]) {
 		return calls[i].proves(api.CauseStackOverflow)

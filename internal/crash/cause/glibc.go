@@ -7,7 +7,7 @@ import (
 	"symkeep/internal/api"
 )
 
-const guessOtherSignal = "the C library has recorded this message, but another signal has ended the program"
+const guessOtherSignal = "the C library recorded this abort message, but the program was terminated by a different signal"
 
 // glibc returns the module that contains the C library.
 func (p *process) glibc() api.CrashModule {

@@ -79,7 +79,7 @@ func (p *process) handledFault() (c api.Cause) {
 	}
 	c.Guess = cmp.Or(c.Guess, guessEarlierFault)
 	if signals > 1 {
-		c.Guess = "the stack has the records of several signals"
+		c.Guess = "the stack contains several signal frames"
 	}
 	if signal != p.sentFaultSignal() {
 		c.Signal = signalName(signal)

@@ -36,7 +36,7 @@ func fromReason(info api.CrashInfo) api.Cause {
 	case pageFault().MatchString(info.Type):
 		return fromAddress(uint64(*info.Address))
 	case strings.TrimSpace(info.Type) == "SIGSEGV" && *info.Address < pageSize:
-		return api.Cause{Kind: api.CauseNullPointer, Guess: "without the code of the signal, a low address may also stand for a wild pointer"}
+		return api.Cause{Kind: api.CauseNullPointer, Guess: "the signal code is unknown, so the low address could also come from a wild pointer"}
 	}
 	return api.Cause{}
 }
@@ -68,7 +68,7 @@ func describeFault(info api.CrashInfo) api.Cause {
 func doubtSent(c api.Cause, info api.CrashInfo, frames []api.Frame) api.Cause {
 	isAccess := c.Kind == api.CauseNullPointer || c.Kind == api.CauseInvalidAccess
 	if isAccess && strings.HasSuffix(info.Type, "Sanitizer: SEGV") && len(frames) > 0 && inLibc(frames[0]) {
-		c.Guess = "a sanitizer also prints an address if a process has sent the signal"
+		c.Guess = "sanitizers also print an address when the signal was sent with kill or raise"
 	}
 	return c
 }
@@ -82,7 +82,7 @@ func fromAddress(address uint64) api.Cause {
 	case address < pageSize:
 		return api.Cause{Kind: api.CauseNullPointer}
 	case address < neverMapped:
-		return api.Cause{Kind: api.CauseNullPointer, Guess: "the address is low, but beyond the first page"}
+		return api.Cause{Kind: api.CauseNullPointer, Guess: "the address is close to zero, but outside the first memory page"}
 	}
 	return api.Cause{}
 }

@@ -123,7 +123,7 @@ func (p *process) rustUnwindingPanic() api.Cause {
 	}
 	c := api.Cause{Kind: api.CausePanic, Message: messages[0], Source: api.SourceRustUnwind}
 	if len(messages) > 1 {
-		c.Guess = "the dump contains several panics of this thread"
+		c.Guess = "the dump contains several panics from this thread"
 	}
 	return c
 }

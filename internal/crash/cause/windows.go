@@ -63,7 +63,7 @@ func FromBugCheck(b minidump.BugCheck) api.Cause {
 	case b.Plain() == securityCheck:
 		return FromException(fastFail, b.Params[:])
 	case b.Plain() == trap && b.Params[0] == doubleFault:
-		return api.Cause{Kind: api.CauseStackOverflow, Guess: "faulty hardware also causes double faults"}
+		return api.Cause{Kind: api.CauseStackOverflow, Guess: "faulty hardware can also cause double faults"}
 	}
 	return api.Cause{}
 }

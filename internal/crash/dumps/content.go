@@ -15,7 +15,7 @@ import (
 const maxStrayText = 8 << 20
 
 // ErrLongText is the error about a large file among many that is no dump.
-var ErrLongText = errors.New("no dump, and more than 8 MiB: if it is a log with a crash, read it alone")
+var ErrLongText = errors.New("not a crash dump, and larger than 8 MiB: if it is a log that contains a crash, process it separately")
 
 // IsLongText reports whether a file of no known format is too large to search it among many.
 func IsLongText(r io.ReaderAt, size int64) bool {

@@ -44,19 +44,19 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 		_, cause := elf.Parse(r, size)
 		err = cutCore(cause)
 	case id.Class == validate.ClassDump:
-		err = errors.New("a core dump of another system: wanted a minidump or an ELF core dump")
+		err = errors.New("unsupported core dump format, expected a minidump or an ELF core dump")
 	case id.Class == validate.ClassCompressed || container.IsLZ4(r):
-		err = errors.New("compressed: unpack it first")
+		err = errors.New("the file is compressed: decompress it first")
 	case startsWith(r, "USERDUMP") || startsWith(r, "USERDU64"):
-		err = errors.New("a dump in the old format of `.dump /f`, wanted a minidump: open it in WinDbg, and save it with `.dump /ma`")
+		err = errors.New("the legacy `.dump /f` format is not supported: open the dump in WinDbg and save it as a minidump with `.dump /ma`")
 	case id.Class == validate.ClassContainer:
-		err = noCrashError("an archive, wanted a dump or a crash report: unpack it first")
+		err = noCrashError("the file is an archive, expected a crash dump or crash report: extract it first")
 	case id.Class == validate.ClassSymbol || id.Class == validate.ClassObject:
-		err = noCrashError("a program or symbol file, wanted a dump or a crash report: `symkeep push` uploads symbols")
+		err = noCrashError("the file is a binary or symbol file, expected a crash dump or crash report: to upload symbols, use `symkeep push`")
 	case size == 0:
-		err = noCrashError("empty, wanted a dump or a crash report")
+		err = noCrashError("the file is empty, expected a crash dump or crash report")
 	case size > texts.MaxSize:
-		err = errors.New("no dump, and more than 64 MiB of text: cut out the part with the crash")
+		err = errors.New("not a crash dump, and larger than the 64 MiB limit for text: pass only the part that contains the crash")
 	default:
 		var text []byte
 		if text, err = io.ReadAll(io.NewSectionReader(r, 0, size)); err == nil {
@@ -70,7 +70,7 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 }
 
 func cutCore(cause error) error {
-	return fmt.Errorf("a core dump that is cut off or damaged: %v: copy it again, or check `ulimit -c` and the free space where it was written", cause)
+	return fmt.Errorf("the core dump is truncated or corrupt: %v: copy it again, or check `ulimit -c` and the free disk space on the machine that wrote it", cause)
 }
 
 // A noCrashError is ErrNoFrames with a text that says what the file is.
@@ -173,11 +173,11 @@ func coreCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 func dumpCrash(system string, p *cfi.Process, modules []api.CrashModule, memory io.ReaderAt) (c api.Crash, err error) {
 	switch {
 	case len(p.Threads) == 0:
-		return c, errors.New("the dump has no threads")
+		return c, errors.New("the dump contains no threads")
 	case cfi.ArchOf(p.Arch) == nil:
-		return c, fmt.Errorf("a dump of the processor %q, wanted x86, x64 or arm64: `symkeep fetch` downloads its symbols for a debugger", p.Arch)
+		return c, fmt.Errorf("unsupported CPU architecture %q, expected x86, x64 or arm64: download the symbols with `symkeep fetch` and open the dump in a debugger", p.Arch)
 	case len(p.Threads) > api.MaxCrashThreads || len(modules) > api.MaxCrashModules:
-		return c, fmt.Errorf("%d threads and %d modules, wanted at most %d and %d", len(p.Threads), len(modules), api.MaxCrashThreads, api.MaxCrashModules)
+		return c, fmt.Errorf("the dump contains %d threads and %d modules, but the limits are %d and %d", len(p.Threads), len(modules), api.MaxCrashThreads, api.MaxCrashModules)
 	}
 	c = api.Crash{System: api.SystemInfo{OS: system, CPU: api.CPUNames[p.Arch]}, Modules: modules}
 	if p.Crashing >= 0 {

@@ -33,7 +33,7 @@ var logIDs = []struct {
 	{"[", lazyre.New(`(?i)\[\s*\d+\]\s+([0-9a-f]{8}-[0-9a-f-]{27,})\s.*?([^/\\]+?)\s*$`)},               // lldb
 }
 
-var errLongLog = errors.New("no symbol file or dump, and more than 64 MiB, which is too long for a log")
+var errLongLog = errors.New("not a symbol file or crash dump, and larger than the 64 MiB limit for logs")
 
 // logSubject returns the keys in a log, each once, in the order of the log.
 func logSubject(path string, r io.Reader) (s Subject, err error) {
@@ -72,7 +72,7 @@ func FromText(name string, data []byte) (s Subject, err error) {
 		previous = line
 	}
 	if len(s.Queries) == 0 {
-		return s, fmt.Errorf("%s: no symbol file, executable or dump, and no log or crash report that names a key", name)
+		return s, fmt.Errorf("%s: not a symbol file, binary or crash dump, and contains no lookup paths or build IDs", name)
 	}
 	return s, nil
 }

@@ -62,7 +62,7 @@ func coreAssemblies(core *elf.File) ([]loaded.Module, error) {
 		var magic [2]byte
 		name := names[f.Start]
 		if _, err := memory.ReadAt(magic[:], int64(f.Start)); err == nil && isAssemblyName(name) && magic == [2]byte{} && !found[name] {
-			ms = append(ms, loaded.Module{Name: name, Vendor: loaded.IsVendorAssembly(name), Problem: "its headers are not in the dump, so its id is not known; dotnet-dump and createdump include them"})
+			ms = append(ms, loaded.Module{Name: name, Vendor: loaded.IsVendorAssembly(name), Problem: "the module's ID is unknown because its headers are not in the dump; dumps from dotnet-dump and createdump include them"})
 		}
 	}
 	return ms, nil
@@ -85,7 +85,7 @@ func assemblyModule(a assembly.Assembly, name string) loaded.Module {
 		}
 	}
 	if len(m.Keys) == 0 {
-		m.Problem = "the dump holds no id of it"
+		m.Problem = "the dump does not include the module's ID"
 	}
 	return m
 }

@@ -14,14 +14,14 @@ import (
 func profileSubject(r io.ReaderAt, size int64) (Subject, error) {
 	format, mappings, err := profiles.Read(r, size)
 	if format != 0 && err == nil && len(mappings) == 0 {
-		err = errors.New("a profile that names no program or library")
+		err = errors.New("the profile does not reference any executables or libraries")
 	}
 	var ms []loaded.Module
 	for _, from := range mappings {
 		m := loaded.Module{Name: cmp.Or(symid.BaseName(from.Path), from.ID.String()), Path: from.Path}
 		m.Vendor = loaded.IsVendorPath(from.Path) || from.Path == profiles.Kernel
 		if m.AddBuildID(from.ID); len(m.Keys) == 0 {
-			m.Problem = "the profile has no build id of it"
+			m.Problem = "the profile does not include the module's build ID"
 			if format == profiles.Perf {
 				m.Problem += ": link with --build-id, and record with --buildid-mmap"
 			}

@@ -20,7 +20,7 @@ const (
 	maxRuleSteps  = 64 * api.MaxCrashRules // bounds the work for an image whose rules overlap
 )
 
-var errManyRules = errors.New("its unwind rules are too large")
+var errManyRules = errors.New("its unwind info is too large")
 
 // A ruleTable has the unwind rules and the calls of an image, so that many crashes need to read the image only once.
 type ruleTable struct {

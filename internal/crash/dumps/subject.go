@@ -67,9 +67,9 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 			return modulesSubject(ms), nil
 		}
 	case id.Class == validate.ClassDump:
-		err = errors.New("a core dump of another system: wanted a minidump or an ELF core dump")
+		err = errors.New("unsupported core dump format, expected a minidump or an ELF core dump")
 	case id.Class == validate.ClassCompressed:
-		err = errors.New("compressed: unpack it first")
+		err = errors.New("the file is compressed: decompress it first")
 	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a JSON file may be a crash report
 		if s, err = profileSubject(f, size); err != nil {
 			break
@@ -102,7 +102,7 @@ func ownKeys(path string, id validate.Identity) (Subject, error) {
 		s.Queries = append(s.Queries, api.FindQuery{Q: k.Key.Query(), Name: symid.BaseName(path)})
 	}
 	if len(s.Queries) == 0 {
-		return s, fmt.Errorf("%s: no key: debuggers cannot ask for it: see `symkeep check %s`", path, path)
+		return s, fmt.Errorf("%s: debuggers cannot request this file because it has no key: run `symkeep check %s` for details", path, path)
 	}
 	return s, nil
 }

@@ -61,7 +61,7 @@ func (w windowsDump) addException(e minidump.WindowsException) {
 	c := w.crash
 	if c.Info.Thread != nil && w.isBreakIn(e, c.Threads[*c.Info.Thread]) {
 		c.Info.Type, c.Info.Address, c.Info.Thread = "", nil, nil
-		c.Notes = append(c.Notes, "a debugger has stopped the process to write this dump, so its breakpoint is no crash")
+		c.Notes = append(c.Notes, "the breakpoint is not a crash: a debugger stopped the process to write this dump")
 	}
 	c.Info.Cause, c.ThrowInfo = w.causeOf(e)
 	switch {

@@ -17,14 +17,14 @@ func kernelCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 		return api.Crash{}, err
 	}
 	if len(k.Modules) > api.MaxCrashModules {
-		return api.Crash{}, fmt.Errorf("%d drivers, wanted at most %d", len(k.Modules), api.MaxCrashModules)
+		return api.Crash{}, fmt.Errorf("the dump lists %d drivers, but the limit is %d", len(k.Modules), api.MaxCrashModules)
 	}
 	p := k.BugCheck.Params
 	c := api.Crash{
 		System:  api.SystemInfo{OS: systemNames[k.OS], CPU: api.CPUNames[k.Arch], Version: fmt.Sprintf("build %d", k.Build)},
 		Info:    api.CrashInfo{Type: k.BugCheck.Reason(), Thread: new(0), Time: k.Time, Cause: cause.FromBugCheck(k.BugCheck)},
 		Threads: []api.CrashThread{{Registers: hexRegisters(k.Registers), StackAt: api.Hex(k.StackAt), Stack: k.Stack}},
-		Notes:   []string{fmt.Sprintf("the parameters of the bug check are %#x, %#x, %#x and %#x", p[0], p[1], p[2], p[3])},
+		Notes:   []string{fmt.Sprintf("the bug check parameters are %#x, %#x, %#x and %#x", p[0], p[1], p[2], p[3])},
 	}
 	if at, ok := k.BugCheck.Accessed(); ok {
 		c.Info.Address = new(api.Hex(at))

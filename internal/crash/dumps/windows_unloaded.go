@@ -20,7 +20,7 @@ func addUnloaded(c *api.Crash, d *minidump.Dump, list []minidump.Module) {
 		}
 		m := loaded.MinidumpModule(d, from).LoadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize))
 		if m.Unloaded = true; from.Code.Timestamp == 0 {
-			m.Keys, m.Problem = nil, "it was unloaded, and the dump holds no id of it"
+			m.Keys, m.Problem = nil, "the module was unloaded, and the dump does not include its ID"
 		}
 		unloaded = append(unloaded, m)
 	}

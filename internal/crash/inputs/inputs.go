@@ -162,7 +162,7 @@ func (u *unpacker) copy(to *os.File, from io.Reader) (size int64, _ error) {
 		}
 		if isDump = isDump || size == 0 && IsDump(u.block[:n]); !isDump || !bytes.Equal(u.block[:n], emptyBlock[:n]) {
 			if u.room -= int64(n); u.room < 0 {
-				return 0, fmt.Errorf("it unpacks to more than %d times its size: unpack it first", container.DefaultLimits().Ratio)
+				return 0, fmt.Errorf("the file expands to more than %d times its compressed size: decompress it first", container.DefaultLimits().Ratio)
 			}
 			if err := u.dir.WriteAt(to, u.block[:n], size); err != nil {
 				return 0, err

@@ -57,7 +57,7 @@ func readPiped(ctx context.Context, pipe io.Reader, tmp io.Writer) (int64, error
 		}
 	}
 	if size == 0 {
-		return 0, errors.New("empty, wanted a dump or a crash report: if a program prints the crash, add 2>&1 in front of the pipe")
+		return 0, errors.New("no input, expected a crash dump or crash report: if the program prints the crash to stderr, add 2>&1 before the pipe")
 	}
 	return size, nil
 }

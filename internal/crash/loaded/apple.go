@@ -94,7 +94,7 @@ func AppleModules(images []AppleImage) []Module {
 			m.AddUUID(minidump.CodeView{Record: minidump.RSDS, GUID: uuid})
 		}
 		if len(m.Keys) == 0 {
-			m.Problem = "the report holds no UUID of it"
+			m.Problem = "the report does not include the module's UUID"
 		}
 		ms = append(ms, m)
 	}

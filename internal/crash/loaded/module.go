@@ -68,7 +68,7 @@ func MinidumpModule(d *minidump.Dump, from minidump.Module) Module {
 		m.addBreakpad(from.Debug)
 	}
 	if len(m.Keys) == 0 {
-		m.Problem = "the dump holds no id of it"
+		m.Problem = "the dump does not include the module's ID"
 		if from.Damage != nil {
 			m.Problem = from.Damage.Error()
 		}
@@ -142,13 +142,14 @@ func MappedModule(from elf.Mapped) Module {
 	switch {
 	case len(m.Keys) > 0:
 	case from.Absent:
-		m.Problem = "its first page is not in the dump, so its build id is not known (see `ulimit -c`, and coredump_filter in core(5); qemu may leave it out)"
+		m.Problem = "the module's build ID is unknown because its first page is not in the dump (check `ulimit -c` and " +
+			"coredump_filter in core(5); qemu may omit this page)"
 	case from.GoID:
-		m.Problem = "it has no build id: use Go 1.24 or later, or build with -ldflags='-B gobuildid'"
+		m.Problem = "the module has no build ID: use Go 1.24 or later, or build with -ldflags='-B gobuildid'"
 	case from.NotesAbsent:
-		m.Problem = "it has no build id in the pages that the dump contains: link it with -Wl,--build-id"
+		m.Problem = "no build ID was found in the parts of the module that the dump contains: link it with -Wl,--build-id"
 	default:
-		m.Problem = "it has no build id"
+		m.Problem = "the module has no build ID"
 	}
 	return m
 }

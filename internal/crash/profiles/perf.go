@@ -64,7 +64,7 @@ func (r recording) read() error {
 	case h.Size == pipeHeaderSize:
 		return r.scan(section{pipeHeaderSize, r.in.Size() - pipeHeaderSize})
 	case h.Data.Size == 0:
-		return errors.New("its header names no data")
+		return errors.New("the data size in its header is 0")
 	case h.Features&featureBuildID == 0:
 		return r.scan(h.Data)
 	}
@@ -96,7 +96,7 @@ func (r recording) scan(s section) error {
 	unpacked := &io.LimitedReader{R: z, N: maxRatio * (s.Size + 1)}
 	switch _, err = io.Copy(io.Discard, r.records(unpacked)); {
 	case unpacked.N == 0:
-		return fmt.Errorf("it unpacks to more than %d times its size", maxRatio)
+		return fmt.Errorf("it expands to more than %d times its compressed size", maxRatio)
 	case !errors.Is(outer.err, io.EOF):
 		return cmp.Or(outer.err, err)
 	case errors.Is(err, io.ErrUnexpectedEOF): // perf never ends the frame of zstd
@@ -136,7 +136,7 @@ func (r *recordReader) next() error {
 	}
 	kind, misc, size := r.order.Uint32(b), r.order.Uint16(b[4:]), r.order.Uint16(b[6:])
 	if size < 8 {
-		return fmt.Errorf("a record of %d bytes", size)
+		return fmt.Errorf("invalid record size %d", size)
 	}
 	b = r.buffer[:size-8]
 	switch _, err := io.ReadFull(r.from, b); {

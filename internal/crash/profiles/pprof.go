@@ -18,7 +18,7 @@ const (
 	mappingBuildID = 6
 )
 
-var errNoPprof = errors.New("no profile of pprof")
+var errNoPprof = errors.New("not a pprof profile")
 
 // readPprof reads the file twice, because mappings refer to strings by their positions, and either may come first.
 func readPprof(in *io.SectionReader, found *mappings) error {

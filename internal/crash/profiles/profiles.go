@@ -34,7 +34,7 @@ const (
 	maxPath     = 4096 // PATH_MAX of Linux
 )
 
-var errTooMany = fmt.Errorf("more than %d programs and libraries: record fewer processes", maxMappings)
+var errTooMany = fmt.Errorf("the profile references more than %d executables and libraries: record fewer processes", maxMappings)
 
 // Read returns the mappings of an uncompressed profile, each once. For other files it returns the format 0 and no error.
 func Read(r io.ReaderAt, size int64) (Format, []Mapping, error) {
@@ -44,7 +44,7 @@ func Read(r io.ReaderAt, size int64) (Format, []Mapping, error) {
 	if order := perfOrders[string(magic[:])]; order != nil {
 		err := recording{in, order, found}.read()
 		if err != nil && !errors.Is(err, errTooMany) {
-			err = fmt.Errorf("a recording of perf that is cut off or damaged: %v: copy it again after perf has ended", err)
+			err = fmt.Errorf("the perf recording is truncated or corrupt: %v: copy it again after perf has exited", err)
 		}
 		return Perf, found.list, err
 	}
@@ -69,7 +69,7 @@ func (all *mappings) add(path string, id symid.BuildID) error {
 	case m == Mapping{}, strings.HasPrefix(path, "["), strings.HasPrefix(path, "//"), id == "" && strings.HasPrefix(path, "/memfd:"):
 		return nil
 	case len(path) > maxPath:
-		return fmt.Errorf("a path of %d bytes", len(path))
+		return fmt.Errorf("a path is too long (%d bytes)", len(path))
 	}
 	if !all.seen[m] {
 		all.seen[m], all.list = true, append(all.list, m)

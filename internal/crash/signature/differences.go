@@ -39,7 +39,7 @@ func addDifferences(g *api.CrashGroup) {
 	if signs != nil {
 		g.SeveralBugs = "its crashes differ by " + strings.Join(signs, " and by ")
 	} else if len(g.Paths) > 1 && slices.ContainsFunc(g.Paths, func(p []api.Place) bool { return len(p) == 0 }) {
-		g.SeveralBugs = "not all callers were compared, so read its files alone"
+		g.SeveralBugs = "there were too many callers to compare, so symbolicate this group's files separately"
 	}
 }
 

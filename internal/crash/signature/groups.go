@@ -49,7 +49,7 @@ func (g *Groups) Has(s api.Signature) bool {
 func (g *Groups) Add(file string, s *api.Stacks) {
 	sig := s.Signature
 	if sig.Thread < 0 || sig.Thread >= len(s.Threads) || sig.Frame < 0 {
-		g.Fail(file, "it has no stack")
+		g.Fail(file, "the file contains no stack trace")
 		return
 	}
 	stack := s.Threads[sig.Thread]
@@ -150,7 +150,7 @@ func (g *Groups) storePath(path []api.Place) int {
 
 func firstFrames(s api.Stack, n int) api.Stack {
 	s.Frames, s.FrameCount = append([]api.Frame{}, s.Frames[:n]...), n
-	s.Certain, s.Truncated, s.Incomplete = false, true, "a group has no room for more, so read this file alone"
+	s.Certain, s.Truncated, s.Incomplete = false, true, "the stack trace was shortened for the group view; symbolicate this file separately to see all frames"
 	return s
 }
 

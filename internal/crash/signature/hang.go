@@ -101,13 +101,13 @@ func (r *reader) hang(sig *api.Signature, own []call) []waiter {
 	switch {
 	case len(list) == 0:
 	case info.Cause.Kind == api.CauseOutsideSignal:
-		sig.Cause, sig.Guess = api.CauseOutsideSignal, "the signal came from outside, so the threads need not show its reason"
+		sig.Cause, sig.Guess = api.CauseOutsideSignal, "the signal was sent from outside the process, so the stack traces may not explain it"
 	case except < 0:
 		if sig.Cause = api.CauseHang; !locked {
-			sig.Guess = "no thread has crashed or waits for a lock, so all threads with own code count"
+			sig.Guess = "no thread crashed or is waiting for a lock, so the signature uses all threads that run application code"
 		}
 	case slices.ContainsFunc(firstDistinct(own[sharedCalls(own, true):], ownDepth, call.stableName), isWatchdog):
-		sig.Cause, sig.Guess = api.CauseHang, "a watchdog seems to have ended the program, so the other threads count"
+		sig.Cause, sig.Guess = api.CauseHang, "a watchdog appears to have terminated the program, so the signature uses the other threads"
 	}
 	if sig.Cause != "" || locked {
 		sig.Blocked = describeWaiters(list)

@@ -87,7 +87,7 @@ func joinUnscoped(groups []api.CrashGroup) []api.CrashGroup {
 		for i, to := range pair {
 			if from := pair[1-i]; slices.EqualFunc(to.Signature.Frames, from.Signature.Frames, hasName) && hasName(to.Signature.Shared, from.Signature.Shared) {
 				for n, c := range from.Crashes {
-					from.Crashes[n].Guess = cmp.Or(c.Guess, "the functions lack their scopes, as in a build that has only line tables")
+					from.Crashes[n].Guess = cmp.Or(c.Guess, "matched by function names without classes or namespaces, which builds with only line tables omit")
 				}
 				moveCrashes(to, from)
 				break

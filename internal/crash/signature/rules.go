@@ -16,7 +16,7 @@ import (
 const RulesFile = "symkeep-rules.txt"
 
 // RulesInArchive is the problem with a RulesFile in an archive. Its members are read in order, so the rules might come too late.
-const RulesInArchive = "rules in an archive are not used: put the file next to the archive"
+const RulesInArchive = "rules files inside an archive are ignored: put the file next to the archive"
 
 // Limits in bytes. Rules have to fit into the address of a request.
 const (
@@ -51,18 +51,18 @@ func (r *Rules) Read(file io.Reader) error {
 		kind = strings.ToLower(kind)
 		expression := expressionOf(kind, strings.Trim(pattern, `"`))
 		if expression == "" {
-			return fmt.Errorf("line %d: found %.60q, wanted function, path, module or watchdog, and then only a pattern such as base::*", i+1, line)
+			return fmt.Errorf("line %d: invalid rule %.60q, expected function, path, module or watchdog, followed by one pattern such as base::*", i+1, line)
 		}
 		alternatives[kind] = append(alternatives[kind], expression)
 		text.WriteString(line + "\n")
 	}
 	if len(data) > maxRulesFile || text.Len() > maxRules {
-		return fmt.Errorf("more than %d bytes of rules, or %d with comments: cover several names with a *", maxRules, maxRulesFile)
+		return fmt.Errorf("the rules exceed the limit of %d bytes (%d including comments): use * to match several names with one rule", maxRules, maxRulesFile)
 	}
 	patterns := map[string]*regexp.Regexp{}
 	for kind, list := range alternatives {
 		if patterns[kind], err = regexp.Compile(strings.Join(list, "|")); err != nil {
-			return fmt.Errorf("wanted text in UTF-8: %w", err)
+			return fmt.Errorf("the rules are not valid UTF-8 text: %w", err)
 		}
 	}
 	*r = Rules{text.String(), patterns}

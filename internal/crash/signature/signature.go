@@ -56,7 +56,7 @@ func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 		sig.Place = fmt.Sprintf("%s:%d", symid.BaseName(first.File), first.Line)
 	}
 	if s.Info.Thread == nil && len(s.Threads) > 1 && sig.Cause == "" && !slices.ContainsFunc(crash.Modules, func(m api.CrashModule) bool { return m.Managed }) {
-		sig.Guess = "the file does not say which thread crashed, so the first one counts"
+		sig.Guess = "the file does not identify the crashing thread, so the first thread was used"
 	}
 	sig.Guess = cmp.Or(sig.Guess, doubt(s.Threads[sig.Thread], used, sig.Overflow))
 	return sig
@@ -122,7 +122,7 @@ func (r *reader) belowHandlers(thread int, calls []call) []call {
 func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call, key []string) {
 	s := r.stacks
 	if len(own) == 0 {
-		sig.Note, sig.Guess = "no own code", "the stack has no own code, so the group may have several causes"
+		sig.Note, sig.Guess = "no application code", "the stack trace contains no application code, so the group may mix different bugs"
 		used = firstDistinct(filter(calls, func(c call) bool { return c.module != nil || c.name != "" }), exactDepth, call.exactName)
 		return used, append(names(used, call.exactName), s.Info.Type, s.Build.Product)
 	}
@@ -212,17 +212,17 @@ func doubt(stack api.Stack, used []call, overflow bool) string {
 	for _, c := range used[:min(len(used), ownDepth)] {
 		switch f := c.frame; {
 		case f.Guess != "" || f.Trust == api.TrustScan || f.Other != nil && f.Other.Function != c.Function && len(f.Inlines) == 0:
-			return "the signature rests on guessed frames"
+			return "the signature is based on guessed frames"
 		case len(f.Folded) > 0:
-			return "the signature rests on a function that the linker has merged with others"
+			return "the signature is based on a function that the linker merged with identical functions"
 		}
 	}
 	last := used[len(used)-1]
 	switch {
 	case slices.ContainsFunc(stack.Frames, func(f api.Frame) bool { return f.Text != "" && f.Frame < last.frame.Frame }):
-		return "a line of the stack was not understood"
+		return "a line in the stack trace could not be parsed"
 	case stack.Truncated && !overflow && len(used) < ownDepth && !api.IsFirstFunction(last.name):
-		return "the stack ends early, so the signature may lack frames"
+		return "the stack trace is incomplete, so the signature may be missing frames"
 	}
 	return ""
 }

@@ -170,7 +170,7 @@ func readIPS(t *crashText, p pasted) error {
 		images, threads := ipsField[[]ipsImage](text, "usedImages"), ipsField[[]ipsThread](text, "threads")
 		if len(images) > 0 && slices.ContainsFunc(threads, func(t ipsThread) bool { return len(t.Frames) > 0 }) {
 			if t.addIPS(text, images, threads); strings.Count(text, `"usedImages"`) > 1 {
-				t.note("the text has several reports of Apple, and only the first one was read: put each into a file of its own")
+				t.note("the input contains several Apple crash reports, but only the first was read: save each report in a separate file")
 			}
 			return nil
 		}
@@ -202,7 +202,7 @@ func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) 
 		if !t.open { // a thread without frames keeps its number
 			t.crash.Threads = append(t.crash.Threads, t.next)
 		} else if thread.Length > len(thread.Frames) {
-			t.cutOff("the report omits frames of a recursion")
+			t.cutOff("the report omits recursive frames")
 		}
 	}
 	t.start(api.LastException, 0)

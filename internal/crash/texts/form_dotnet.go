@@ -79,11 +79,11 @@ func readTrace(t *crashText, p pasted) error {
 	}
 	t.crash.Trace = &r.trace
 	if hasNativeStack(p.lines) {
-		t.note("the text also has a stack of native code: to symbolicate it, remove the trace of .NET")
+		t.note("the input also contains a native stack trace: to symbolicate it, remove the .NET stack trace")
 	}
 	if len(r.trace.Tokens) == 0 { // let the other forms read the text
 		t.frames = 0
-		return errors.New("a damaged stack trace of .NET: wanted each frame in one line, as in `at Shop.Cart.Total(Int32 n) in Shop.dll:token 0x6000003+0xc`")
+		return errors.New("malformed .NET stack trace: expected one frame per line, such as `at Shop.Cart.Total(Int32 n) in Shop.dll:token 0x6000003+0xc`")
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func (r *traceReader) inFrontOfFrame(text string) {
 func (r *traceReader) afterFrame(text string) {
 	if strings.HasPrefix(text, "...") || strings.HasPrefix(text, "…") {
 		r.doubtOffset()
-		r.cutOff("the text is cut off")
+		r.cutOff("the input is truncated")
 	}
 	r.inFrontOfFrame(text)
 }
@@ -237,7 +237,7 @@ func (r *traceReader) other(line string) {
 
 func (r *traceReader) doubtOffset() {
 	if f := r.lastFrame(); f.Token != 0 {
-		f.Guess = "the end of its offset may be missing"
+		f.Guess = "the offset may be truncated"
 	}
 }
 
@@ -253,9 +253,9 @@ func hasNativeStack(lines string) bool {
 }
 
 var (
-	errNoTokens = errors.New("a stack trace of .NET without IL offsets, so no server can find its lines: build the program for .NET 6 or later with the " +
-		"switch Switch.System.Diagnostics.StackTrace.ShowILOffsets, which the property SymkeepTraces of the kit for MSBuild sets")
-	errMono = errors.New("a stack trace of Mono, which symkeep does not support: its frames name no assembly and no token")
+	errNoTokens = errors.New("a .NET stack trace without IL offsets, which are required to find source lines: target .NET 6 or " +
+		"later and enable Switch.System.Diagnostics.StackTrace.ShowILOffsets, for example with the MSBuild kit's SymkeepTraces property")
+	errMono = errors.New("a Mono stack trace, which symkeep does not support because its frames include no assembly names or method tokens")
 )
 
 type tokenlessReader struct{ *crashText }
@@ -264,10 +264,10 @@ type tokenlessReader struct{ *crashText }
 func (t tokenlessReader) frame(line string) bool {
 	if monoFrame.match(line) != nil {
 		t.lack = errMono
-		t.note("the text has " + errMono.Error())
+		t.note("the input contains " + errMono.Error())
 	} else if dotnetNames.match(line) != nil {
 		t.lack = errNoTokens
-		t.note("the text has " + errNoTokens.Error())
+		t.note("the input contains " + errNoTokens.Error())
 	}
 	return false
 }

@@ -55,7 +55,7 @@ type eventReader struct {
 	seen     map[signature]bool
 }
 
-const partialEvent = "an event of Windows without an exception code and an offset in the faulting module: copy the whole event, or collect a dump"
+const partialEvent = "the Windows event is missing the exception code or fault offset: copy the whole event, or collect a crash dump"
 
 func newEventReader(t *crashText) reader {
 	r := &eventReader{crashText: t, seen: map[signature]bool{}}
@@ -104,7 +104,7 @@ func (t *eventReader) frame(line string) (found bool) {
 func (t *eventReader) context(line string) bool {
 	isReport := strings.HasPrefix(line, "EventType=")
 	if isReport && t.lack == nil {
-		t.lack = fmt.Errorf("a report of Windows of the type %.40q without a module and an offset: collect a dump", line[len("EventType="):])
+		t.lack = fmt.Errorf("the Windows error report of type %.40q contains no module and offset: collect a crash dump", line[len("EventType="):])
 	}
 	return isReport
 }
@@ -167,7 +167,7 @@ func (t *eventReader) addSignature(s signature) {
 	case !t.faulting || t.seen[key] || len(s[sigStamp]) != 8 && s[sigStamp] != "":
 		return
 	case !strings.Contains(name, "."):
-		t.lacks(fmt.Sprintf("an event of Windows that has %.40q instead of the faulting module: collect a dump", name))
+		t.lacks(fmt.Sprintf("the Windows event lists %.40q instead of the faulting module: collect a crash dump", name))
 		return
 	case !hasCode || digits != 8 && digits != 16 || offset == 0 || offset >= 1<<32:
 		t.lacks(partialEvent)
@@ -186,6 +186,6 @@ func (t *eventReader) addSignature(s signature) {
 	}
 	t.add(noNumber, f)
 	t.setCause(cause.FromException(uint32(parseHex(s[sigCode])), nil))
-	t.cutOff("an event of Windows has only the faulting instruction: collect a dump to see its callers")
+	t.cutOff("Windows events record only the faulting instruction: collect a crash dump to see its callers")
 	t.endStack()
 }

@@ -28,7 +28,7 @@ type gdbReader struct {
 	wrapped int    // lines that are a part of the last frame, and that have not been passed yet
 }
 
-const gdbAdvice = "add the output of `info proc mappings` from the same session of gdb"
+const gdbAdvice = "add the output of `info proc mappings` from the same gdb session"
 
 var (
 	//	#0  price (p=0x0) at shop.c:3
@@ -112,7 +112,7 @@ func (t *gdbReader) context(line string) bool {
 		t.nextProcess()
 		t.memory.program = cmp.Or(m[1]+m[2], t.memory.program)
 	} else if gdbCut.match(line) != nil && t.within() {
-		t.cutOff("gdb says: " + line)
+		t.cutOff("gdb reported: " + line)
 		t.endStack()
 	} else if strings.HasPrefix(line, "(gdb)") {
 		t.endStack()

@@ -140,7 +140,7 @@ func (t *glibcReader) addAfter(prefix string, f api.CrashFrame) {
 		t.endStack()
 		t.counts = false
 	case t.counts && label > t.label+1+t.lost:
-		t.cutOff("the text skips some of the frame numbers")
+		t.cutOff("the stack trace skips some frame numbers")
 		t.lost++
 	}
 	t.label = label

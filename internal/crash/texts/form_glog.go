@@ -73,7 +73,7 @@ func (t *glogReader) frame(line string) bool {
 	}
 	if t.top != nil && t.before == 0 {
 		t.addAddress(exact, *t.top)
-		t.cutOff("the program has followed frame pointers, and has skipped callers without one")
+		t.cutOff("the program unwound its stack with frame pointers, which skips functions that do not use them")
 		t.top = nil
 	}
 	return true
@@ -160,7 +160,7 @@ func (t *glogReader) context(line string) bool {
 		t.announce("", "")
 		t.checked = len(t.stacks) + 1
 	} else if glogMore.match(line) != nil && t.within() {
-		t.cutOff("the program has printed only the first frames")
+		t.cutOff("the program printed only the top frames")
 	} else {
 		return false
 	}

@@ -25,7 +25,7 @@ var _ = register(&form{
 })
 
 // guessSkipped marks the first frame after those of the system, which would otherwise be shown as the place of the crash.
-const guessSkipped = "frames may be missing in front of it"
+const guessSkipped = "frames may be missing above this one"
 
 type javaReader struct {
 	*crashText
@@ -70,10 +70,10 @@ func (t *javaReader) frame(line string) bool {
 	}
 	t.add(noNumber, f)
 	if maySkip {
-		t.cutOff("the VM follows frame pointers, so it skips the caller of a function without one")
+		t.cutOff("the JVM unwinds with frame pointers, so it skips the caller of any function that does not use them")
 	}
 	if m[1] != "" {
-		t.cutOff("the text has only the top frame: the file hs_err_pid.log has the stack")
+		t.cutOff("the input contains only the top frame: use hs_err_pid.log for the full stack trace")
 		t.endStack()
 	}
 	return true
@@ -101,7 +101,7 @@ func (t *javaReader) managed(line string) bool {
 	frames := t.lastThread().Frames
 	last, f := frames[len(frames)-1], api.CrashFrame{Module: -1, Function: m[1] + m[2]}
 	if m[1] != "" && t.outsideVM(last) && !strings.Contains(last.Function, "Java_") {
-		t.cutOff("the function that Java has called may be missing, because the VM finds only callers with frame pointers")
+		t.cutOff("the native function called from Java may be missing, because the JVM can unwind only code that uses frame pointers")
 		if t.crash.Modules[last.Module].Vendor {
 			f.Guess = guessSkipped
 		}
@@ -120,7 +120,7 @@ func (t *javaReader) compareMethod(name string) {
 	case len(t.methods) > 0 && t.methods[0] == name:
 		t.methods = t.methods[1:]
 	default:
-		t.cutOff("the native frames lack " + name + ", which the list Java frames has")
+		t.cutOff("the native stack trace omits " + name + ", which is listed under Java frames")
 	}
 }
 
@@ -141,7 +141,7 @@ func (t *javaReader) context(line string) bool {
 	} else if strings.Contains(line, "Java frames:") {
 		t.startJava()
 	} else if t.within() && (strings.Contains(line, "...<more frames>...") || strings.Contains(line, "[error occurred during error reporting")) {
-		t.cutOff("the VM has printed only the first frames")
+		t.cutOff("the JVM printed only the top frames")
 	} else {
 		return false
 	}
@@ -153,7 +153,7 @@ func (t *javaReader) startJava() {
 	isManaged := func(f api.CrashFrame) bool { return f.Module < 0 && f.Function != "" }
 	t.compares = !t.inJava && len(t.stacks) > 0 && t.last().form == t.form
 	if t.compares && !slices.ContainsFunc(t.lastThread().Frames, isManaged) {
-		t.cutOff("the VM has not reached the frames of Java, because it finds only callers with frame pointers")
+		t.cutOff("the JVM stopped before reaching the Java frames, because it can unwind only code that uses frame pointers")
 	}
 	t.endStack()
 	t.inJava = true

@@ -47,7 +47,7 @@ func (t *kernelReader) frame(line string) bool {
 		mapping = kernelMapping.match(next)
 	}
 	if mapping == nil {
-		t.lacks("the line of the kernel names no file, so the process has jumped to an address without code, or the line is cut off: use a core dump")
+		t.lacks("the kernel log line contains no file name, so either the line is truncated or the process jumped to an invalid address: use a core dump")
 	} else if start, size := parseHex(mapping[3]), parseHex(mapping[4]); f.Offset-start < size {
 		f.Within = api.CodeRange{Size: size, Offset: f.Offset - start}
 		f.Module, f.Offset = t.moduleIndex(elfModule(mapping[1], ""), 0, 0), cmp.Or(parseHex(mapping[2]), f.Within.Offset)
@@ -67,4 +67,4 @@ func (t *kernelReader) context(line string) bool {
 	return found
 }
 
-var errKernelOfARM = errors.New("this message of the kernel has registers, but no frame with its file: use a core dump")
+var errKernelOfARM = errors.New("this kernel message lists registers, but does not identify the file that crashed: use a core dump")

@@ -47,7 +47,7 @@ func (t *llvmReader) frame(line string) bool {
 		f.Offset = parseHex(m[5])
 		f.Module, f.Linked = t.moduleIndex(elfModule(m[4], ""), address-min(address, f.Offset), 0), true
 	} else if number > 0 {
-		f.Guess = "LLVM may have named the instruction after the call"
+		f.Guess = "LLVM may have reported the instruction after the call"
 	}
 	t.add(number, f)
 	return true
@@ -72,7 +72,7 @@ func (t *llvmReader) plainFrame(line string) bool {
 	t.interrupted = inLibc && !t.afterLibc && m[4] == "" && parseHex(m[3])%16 == 0 && number < maxHandlerFrames
 	t.afterLibc = inLibc
 	if !isNamed {
-		t.locateLater(m[2], "put llvm-symbolizer on the PATH of the program, which then prints offsets")
+		t.locateLater(m[2], "add llvm-symbolizer to the program's PATH so that its stack traces include offsets")
 	}
 	return true
 }

@@ -38,7 +38,7 @@ func readMetricKit(t *crashText, p pasted) error {
 	for _, text := range p.asJSON() {
 		whole := t.addDiagnostics(text)
 		if t.frames > 0 && !whole {
-			t.note("the JSON of MetricKit is cut off or damaged, so later diagnostics are missing")
+			t.note("the MetricKit JSON is truncated or corrupt, so some diagnostics are missing")
 		}
 		if t.frames > 0 {
 			return nil

@@ -123,8 +123,8 @@ func (t *offsetReader) walkerNote(line string) bool {
 	m := walkerNote.match(line)
 	if m != nil && strings.Contains(m[1], "scan") {
 		frames := t.lastThread().Frames
-		frames[len(frames)-1].Guess = "the program that wrote the text has found it by a scan of the stack"
-		t.doubtCallers("it follows from a guessed frame")
+		frames[len(frames)-1].Guess = "the tool that printed the stack trace found this frame by scanning the stack"
+		t.doubtCallers("derived from a guessed frame")
 	}
 	return m != nil
 }

@@ -77,7 +77,7 @@ func readSamples(t *crashText, p pasted) error {
 	r := sampleReader{crashText: t}
 	for line := range strings.SplitSeq(text, "\n") {
 		if r.rows > maxSampledRows || len(r.threads) > api.MaxCrashThreads {
-			t.note("the text has too many samples, so its end was not read")
+			t.note("the input contains too many samples, so only the first part was read")
 			break
 		}
 		if len(line) <= maxLine && t.tooLarge() == nil {
@@ -86,10 +86,10 @@ func readSamples(t *crashText, p pasted) error {
 	}
 	if c := r.current; c != nil && len(c.rows) > 0 {
 		last := c.rows[len(c.rows)-1]
-		last.open, last.notWhole = true, cmp.Or(last.notWhole, "the text ends within the tree, which has the inner frames last")
+		last.open, last.notWhole = true, cmp.Or(last.notWhole, "the call tree is truncated before its innermost frames")
 	}
 	r.endProcess()
-	return errors.New("a call tree without frames outside the kernel")
+	return errors.New("the call tree contains only kernel frames")
 }
 
 func (t *sampleReader) line(line string) {
@@ -212,7 +212,7 @@ func (t *sampleReader) endProcess() {
 		tree := &callTree{name: thread.name, id: thread.id}
 		for _, r := range thread.link() {
 			if r.kernel {
-				t.note("the frames of the kernel are left out")
+				t.note("kernel frames are omitted")
 			} else if t.tooLarge() == nil {
 				t.place(r)
 				tree.add(&r.callNode)
@@ -258,7 +258,7 @@ func (c *sampledThread) link() []*sampledRow {
 		}
 		above, total := c.rows[i-1], max(c.samples, c.rows[0].samples)
 		if r.samples > above.samples || !c.path && r.samples <= total-above.samples {
-			above.open, above.notWhole = true, "the tree has lost its indentation or some rows, so its other stacks and the inner frames are unknown"
+			above.open, above.notWhole = true, "the call tree is missing its indentation or some rows, so its inner frames and other stacks cannot be reconstructed"
 			return asPath(c.rows[:i])
 		}
 		r.parent = &above.callNode
@@ -274,7 +274,7 @@ func asPath(rows []*sampledRow) []*sampledRow {
 	return rows
 }
 
-const missingRows = "the tree lacks some rows"
+const missingRows = "some rows of the call tree are missing"
 
 // linkByColumns links the rows by their indentation. It fails if the numbers of samples contradict the result.
 func (c *sampledThread) linkByColumns() bool {

@@ -70,9 +70,9 @@ func (t *studioReader) remark(line string) bool {
 	case m == nil:
 		return false
 	case studioWarning().MatchString(m[0]):
-		t.doubtCallers("Visual Studio says that it may be wrong")
+		t.doubtCallers("Visual Studio marked this frame as possibly incorrect")
 	case !strings.Contains(m[0], "Transition"):
-		t.cutOff("Visual Studio has left out frames at " + m[0])
+		t.cutOff("Visual Studio omitted frames at " + m[0])
 	}
 	return true
 }

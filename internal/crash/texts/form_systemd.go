@@ -58,7 +58,7 @@ func (t *systemdReader) frame(line string) bool {
 	f := api.CrashFrame{Module: -1, Offset: address, Function: strings.TrimPrefix(m[3], "n/a")}
 	switch {
 	case path == "n/a" && m[1] != "0":
-		f.Guess = "the return address is in no module"
+		f.Guess = "the return address is outside all known modules"
 	case path == "n/a":
 	case m[5] != "":
 		f.Offset = parseHex(m[5])
@@ -70,7 +70,7 @@ func (t *systemdReader) frame(line string) bool {
 	if path == "n/a" {
 		t.doubtCallers("systemd had no unwind tables for an earlier frame")
 	} else if f.Module < 0 {
-		t.locateLater(path, "systemd prints offsets from version 244 on, so use the core from `coredumpctl dump`")
+		t.locateLater(path, "systemd versions before 244 do not print offsets, so use the core dump from `coredumpctl dump`")
 	}
 	return true
 }

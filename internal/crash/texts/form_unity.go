@@ -98,7 +98,7 @@ func (t *unityReader) context(line string) bool {
 	case strings.Contains(line, "== END OF STACKTRACE"):
 		t.endStack()
 	case strings.Contains(line, unitySignal):
-		t.lacks("on Linux and macOS, the log of Unity has no base addresses: use the core dump or the crash report of the system")
+		t.lacks("Unity logs from Linux and macOS do not include base addresses: use the core dump or the operating system's crash report")
 	default:
 		return false
 	}

@@ -102,7 +102,7 @@ func (t *unrealReader) portableFrames(line string) (found bool) {
 	}
 	if rest := strings.TrimSpace(line); found && rest != "" {
 		t.addUnread(rest)
-		t.cutOff("the last frame is damaged")
+		t.cutOff("the last frame is malformed")
 	}
 	return found
 }
@@ -111,7 +111,7 @@ func (t *unrealReader) portableFrame(name string, base, offset api.Hex) {
 	const unknown = 0xffffffff
 	f := api.CrashFrame{Module: -1, Offset: base + offset}
 	if offset == unknown {
-		f.Offset, t.lack = 0, errors.New("the call stack of Unreal has no modules: use the minidump in the same folder")
+		f.Offset, t.lack = 0, errors.New("the Unreal call stack contains no module names: use the minidump in the same directory")
 	} else if name != "" {
 		if t.crash.System.OS == "Linux" && strings.HasPrefix(name, "lib") && !strings.Contains(name, ".so") { // Unreal omits the extension
 			name += ".so"

@@ -59,7 +59,7 @@ func (t *windbgReader) frame(line string) bool {
 
 func (t *windbgReader) bareFrame(line string) bool {
 	if strings.Contains(line, "Following frames may be wrong") {
-		t.doubtCallers("WinDbg says that it may be wrong")
+		t.doubtCallers("WinDbg marked this frame as possibly incorrect")
 		return true
 	}
 	if m := windbgNote.match(line); m != nil && (m[1] != "" || t.within()) {

@@ -27,8 +27,9 @@ const (
 )
 
 // ErrNoFrames is the error about a text that is no crash.
-var ErrNoFrames = errors.New("no stack frame found: wanted a minidump, an ELF core dump, an Apple crash report (.ips or .crash), an Android tombstone, " +
-	"a backtrace of a debugger, a sanitizer, glibc, systemd or .NET, another crash report, or lines such as app.dll+0x1234")
+var ErrNoFrames = errors.New("no stack frame found: expected a minidump, an ELF core dump, an Apple crash report (.ips or " +
+	".crash), an Android tombstone or similar crash report, a stack trace (from a debugger, a sanitizer, " +
+	"glibc, systemd or .NET), or lines such as app.dll+0x1234")
 
 // CrashFromText returns the stacks in a crash report or log, which may have been pasted from a chat or a web page. name is for
 // errors. If the text is no crash at all, the error wraps ErrNoFrames.
@@ -53,7 +54,7 @@ func (p pasted) asJSON() []string { return []string{p.raw, withoutPrefixes(p.pla
 
 func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 	if len(data) > MaxSize {
-		return api.Crash{}, errors.New("more than 64 MiB of text: cut out the part with the crash")
+		return api.Crash{}, errors.New("the text is larger than 64 MiB: pass only the part that contains the crash")
 	}
 	p := pasted{raw: string(paste.AsUTF8(data)), plain: paste.PlainText(data)}
 	p.lines = splitJoined(withoutPrefixes(paste.ExpandJSON(paste.WithoutRecords(p.plain))))
@@ -213,7 +214,7 @@ func (t *crashText) moduleIndex(m loaded.Module, base, size api.Hex) int {
 
 func (t *crashText) tooLarge() error {
 	if t.frames > api.MaxCrashFrames || len(t.crash.Threads) > api.MaxCrashThreads || len(t.crash.Modules) > api.MaxCrashModules || len(t.placed)+len(t.memory.regions) > api.MaxCrashModules {
-		return fmt.Errorf("more than %d frames, %d stacks or %d modules: cut out the part with the crash", api.MaxCrashFrames, api.MaxCrashThreads, api.MaxCrashModules)
+		return fmt.Errorf("the input contains more than %d frames, %d stacks or %d modules: pass only the part that contains the crash", api.MaxCrashFrames, api.MaxCrashThreads, api.MaxCrashModules)
 	}
 	return nil
 }
@@ -256,5 +257,5 @@ func (t *crashText) lacks(text string) {
 	t.lack = cmp.Or(t.lack, errors.New(api.Shorten(text)))
 }
 
-var errNoModules = errors.New("no frame has an offset in a module: copy the list of modules too, such as the window Modules of Visual Studio, " +
-	"or run a sanitizer with the option symbolize=0")
+var errNoModules = errors.New("none of the frames has a module offset: include the module list (such as Visual Studio's Modules " +
+	"window), or run the sanitizer with symbolize=0")

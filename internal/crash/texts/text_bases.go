@@ -80,11 +80,11 @@ func (b *baseTable) place() {
 			*f = api.CrashFrame{Module: -1, Text: api.Shorten(at.line)}
 		}
 		if !loaded.IsVendorModule(at.name) {
-			t.lacks(fmt.Sprintf("the text has no base address of %.100s: %s", at.name, b.advice))
+			t.lacks(fmt.Sprintf("the input does not include the base address of %.100s: %s", at.name, b.advice))
 		}
 	}
 	if len(b.frames) > 0 {
-		t.lack = cmp.Or(t.lack, errors.New("the text has no base addresses: "+b.advice))
+		t.lack = cmp.Or(t.lack, errors.New("the input does not include base addresses: "+b.advice))
 	}
 }
 

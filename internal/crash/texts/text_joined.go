@@ -55,6 +55,6 @@ func (t *crashText) doubtWrapped(line string) {
 	next, _, _ := strings.Cut(t.rest, "\n")
 	if t.open && hexDigits.match(next) != nil && lastOffset.match(line) != nil {
 		frames := t.lastThread().Frames
-		frames[len(frames)-1].Guess = "the next line may have the last digits of its offset"
+		frames[len(frames)-1].Guess = "the last digits of the offset may have wrapped onto the next line"
 	}
 }

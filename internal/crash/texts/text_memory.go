@@ -84,7 +84,7 @@ func (t *crashText) nextProcess() {
 
 // endProcess gives the waiting frames their modules.
 func (t *crashText) endProcess() {
-	const noBase = "the text lacks the base address of a program or library in the stack: "
+	const noBase = "the input does not include the base address of a module in the stack trace: "
 	m := t.memory
 	slices.SortStableFunc(m.regions, func(a, b region) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.start, b.start)) })
 	for _, at := range m.waiting {
@@ -104,7 +104,7 @@ func (t *crashText) endProcess() {
 		case f.Offset >= endOfFixed:
 			t.lacks(noBase + at.advice)
 		case f.Offset < firstFixed && f.Offset > 0 && f.Return:
-			f.Guess = "no code has this address, so the program that wrote the text has lost the stack here"
+			f.Guess = "there is no code at this address, so the tool that printed the stack trace failed to unwind here"
 		}
 	}
 	t.doubtFileless(m.waiting)
@@ -123,7 +123,7 @@ func (t *crashText) doubtFileless(waiting []waitingFrame) {
 		doubted = at.thread
 		for i := 1; i < len(frames); i++ {
 			if frames[i].Text == "" {
-				frames[i].Guess = cmp.Or(frames[i].Guess, "the debugger may have had no unwind rules for an earlier frame")
+				frames[i].Guess = cmp.Or(frames[i].Guess, "the debugger may have had no unwind info for an earlier frame")
 			}
 		}
 	}
@@ -141,4 +141,4 @@ func (m memory) regionOf(address api.Hex) (region, bool) {
 }
 
 // addMaps is the advice for a producer that has no list of modules.
-const addMaps = "add the lines of /proc/PID/maps of the same process, or use a core dump"
+const addMaps = "add the contents of /proc/PID/maps from the same process, or use a core dump"

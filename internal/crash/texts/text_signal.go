@@ -50,7 +50,7 @@ func (t *crashText) markSignals(s *textStack) {
 		f, trampoline := frames[i], frames[i-1]
 		if t.isAppleTrampoline(*trampoline) {
 			thread := &t.crash.Threads[s.thread]
-			f.Either, thread.Incomplete = true, cmp.Or(thread.Incomplete, "the function that the signal has interrupted may be missing after _sigtramp")
+			f.Either, thread.Incomplete = true, cmp.Or(thread.Incomplete, "the function that was interrupted by the signal may be missing after _sigtramp")
 		}
 		if !f.Return {
 			continue

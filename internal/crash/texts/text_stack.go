@@ -151,7 +151,7 @@ func (t *crashText) join(number int) (isCaller, unsure bool) {
 	}
 	t.keepUnread()
 	if number != noNumber && number > expected+t.lost {
-		t.cutOff(fmt.Sprintf("the text skips %d of the frame numbers", number-expected-t.lost))
+		t.cutOff(fmt.Sprintf("the stack trace skips %d of the frame numbers", number-expected-t.lost))
 		t.lost = number - expected
 	}
 	if t.lost > 0 {

@@ -56,7 +56,7 @@ func (t *crashText) addTree(c *callTree) {
 	slices.SortStableFunc(tops, func(a, b *callNode) int { return cmp.Compare(b.own, a.own) })
 	if len(tops) > maxPaths {
 		tops = tops[:maxPaths]
-		t.note(fmt.Sprintf("of each thread, only the %d stacks with the most samples are shown", maxPaths))
+		t.note(fmt.Sprintf("only the %d most frequently sampled stacks of each thread are shown", maxPaths))
 	}
 	for _, top := range tops {
 		if t.tooLarge() != nil {

@@ -17,7 +17,7 @@ const (
 	// placeholderStep keeps placeholders even, so that they can't be mistaken for the segment selectors of a signal frame.
 	placeholderStep = 4
 
-	guessBlanked = "the address is not in any code, so its real value was not sent"
+	guessBlanked = "the address does not point to code, so its real value was not sent to the server"
 )
 
 // placeholders numbers the blanked values of a crash. A placeholder reveals only whether its value could be the address of

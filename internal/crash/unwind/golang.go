@@ -8,9 +8,9 @@ import (
 
 // Reasons for Frame.Gap.
 const (
-	gapGoroutine = "Go has switched stacks, and the dump does not say where the other stack continues"
-	gapCallback  = "C has called Go, and a panic has given up the frames of C, or the dump lacks them"
-	gapLost      = "Go has switched stacks, and has not saved the way back"
+	gapGoroutine = "the Go runtime switched stacks, and the dump does not record where the previous stack continues"
+	gapCallback  = "C code called into Go, and the C frames were discarded by a panic or are not in the dump"
+	gapLost      = "the Go runtime switched stacks without saving its position on the previous stack"
 )
 
 // A goWalk is the state of a walk through the runtime of Go, which switches between the stack of a goroutine and the system stack.

@@ -10,14 +10,14 @@ import (
 
 // Reasons for Frame.Guess.
 const (
-	guessScanned   = "a value on the stack looks like a return address"
-	guessByRecord  = "the frame pointer may have skipped a function"
-	guessNoModule  = "the return address is in no module"
-	guessNoCall    = "no call precedes the return address"
-	guessOtherCall = "it calls another function than the frame before"
-	guessPrologue  = "the unwind rule of the frame before may not cover its start or end"
-	guessInherited = "it follows from a guessed frame"
-	guessAfterGap  = "frames are missing in front of it"
+	guessScanned   = "found by scanning the stack for return addresses"
+	guessByRecord  = "frame pointer unwinding may have skipped a function"
+	guessNoModule  = "the return address is outside all known modules"
+	guessNoCall    = "the return address does not follow a call instruction"
+	guessOtherCall = "the call at this address does not lead to the function in the frame above"
+	guessPrologue  = "the unwind info for the frame above may not cover its prologue or epilogue"
+	guessInherited = "derived from a guessed frame"
+	guessAfterGap  = "frames are missing above this one"
 )
 
 // whyGuess says why the step from f to caller may be wrong, even if f is right.

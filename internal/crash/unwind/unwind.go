@@ -83,7 +83,7 @@ func (c Prepared) Walk(ctx context.Context, threads []api.CrashThread) ([][]Fram
 			continue
 		}
 		if p.arch == nil {
-			return nil, fmt.Errorf("found registers of the processor %.40q, wanted x86, amd64 or arm64", c.cpu)
+			return nil, fmt.Errorf("unsupported CPU architecture %.40q, expected x86, amd64 or arm64", c.cpu)
 		}
 		stacks[i] = newWalker(p, t).walk(ctx, t.Registers)
 		if p.err != nil {

@@ -15,7 +15,8 @@ import (
 )
 
 // errRelocatable is the error for kernel modules and object files.
-var errRelocatable = errors.New("the ELF file is relocatable, like a kernel module, so its code has no addresses yet; use eu-addr2line or gdb for it")
+var errRelocatable = errors.New("relocatable ELF files, such as kernel modules, cannot be symbolicated because they have no fixed " +
+	"addresses; use eu-addr2line or gdb instead")
 
 // addDWARF adds the functions of m, for which the caller has set the files and the code. w.Base is set already.
 func addDWARF(in Input, m functions.Module, w *addrmap.Writer) error {
@@ -67,7 +68,7 @@ func openDwz(file *io.SectionReader, want symid.BuildID) (*elf.File, error) {
 	}
 	id, err := f.Identity()
 	if err == nil && !slices.Contains(id.BuildIDs, want) {
-		err = fmt.Errorf("build ids %v, wanted %v", id.BuildIDs, want)
+		err = fmt.Errorf("found build IDs %v, expected %v", id.BuildIDs, want)
 	}
 	return f, err
 }

@@ -48,7 +48,7 @@ func sliceOf(f *macho.File, uuid symid.GUID) (*macho.Slice, error) {
 		}
 		found = append(found, s.UUID)
 	}
-	return nil, fmt.Errorf("the Mach-O file has the UUIDs %v, wanted %v", found, uuid)
+	return nil, fmt.Errorf("the Mach-O file has the UUIDs %v, expected %v", found, uuid)
 }
 
 // machoBase returns the address of the segment __TEXT.

@@ -53,7 +53,7 @@ func CutOff(kind error, size, whole int64, what string) *FormatError {
 
 // Error returns "what at 0xoff: found x, wanted y: kind".
 func (e *FormatError) Error() string {
-	return fmt.Sprintf("%s at %#x: found %s, wanted %s: %v", e.What, e.Off, e.Found, e.Want, e.Kind)
+	return fmt.Sprintf("%s at %#x: found %s, expected %s: %v", e.What, e.Off, e.Found, e.Want, e.Kind)
 }
 
 // Unwrap returns Kind.

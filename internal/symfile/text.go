@@ -125,9 +125,9 @@ func ReadLines(path string) ([]string, error) {
 func Secret(lines []string) (string, error) {
 	switch {
 	case len(lines) != 1:
-		return "", errors.New("empty or more than one line, wanted the secret alone")
+		return "", errors.New("the file must contain only the secret, on a single line")
 	case strings.Contains(lines[0], "\x00"):
-		return "", errors.New("not text: save the file as UTF-8")
+		return "", errors.New("not a text file: save it as UTF-8")
 	}
 	return lines[0], nil
 }
@@ -140,7 +140,7 @@ func readSmall(path string) ([]byte, error) {
 	defer f.Close()
 	raw, err := io.ReadAll(io.LimitReader(f, maxSmallText+1))
 	if err == nil && len(raw) > maxSmallText {
-		err = fmt.Errorf("%s: more than 1 MiB, wanted a short text file", path)
+		err = fmt.Errorf("%s: the file is larger than 1 MiB, expected a small text file", path)
 	}
 	return raw, err
 }

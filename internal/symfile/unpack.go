@@ -33,7 +33,7 @@ func (e *exact) Read(p []byte) (int, error) {
 	case err == nil:
 		return n, nil
 	case err == io.EOF:
-		return n, e.bad(fmt.Sprintf("%d bytes", e.size-e.left), fmt.Sprintf("the announced %d", e.size))
+		return n, e.bad(fmt.Sprintf("%d bytes", e.size-e.left), fmt.Sprintf("the declared size of %d", e.size))
 	}
 	return n, e.bad(fmt.Sprintf("%v after %d bytes", err, e.size-e.left), fmt.Sprintf("%d bytes", e.size))
 }
@@ -46,9 +46,9 @@ func (e *exact) atEnd() error {
 	var b [1]byte
 	switch n, err := io.ReadFull(e.r, b[:]); {
 	case n > 0:
-		e.end = e.bad("more bytes", fmt.Sprintf("the announced %d", e.size))
+		e.end = e.bad("extra bytes", fmt.Sprintf("the declared size of %d", e.size))
 	case err != io.EOF:
-		e.end = e.bad(fmt.Sprintf("%v at the end", err), "a checksum that fits")
+		e.end = e.bad(fmt.Sprintf("%v at the end", err), "a matching checksum")
 	default:
 		e.end = io.EOF
 	}

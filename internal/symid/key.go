@@ -176,7 +176,7 @@ func ParseIndexKey(x IndexKey) (Key, error) {
 func (k Key) Valid() error {
 	switch {
 	case k.Artifact < Executable || k.Artifact > Source || (k.Artifact == Source) != (k.Kind == KindSource):
-		return fmt.Errorf("key artifact %d of kind %d: unknown: %w", k.Artifact, k.Kind, ErrBadID)
+		return fmt.Errorf("unknown artifact %d for key kind %d: %w", k.Artifact, k.Kind, ErrBadID)
 	case k.Kind == KindSource:
 		if err := CheckSource(k.Name); err != nil {
 			return err
@@ -201,7 +201,7 @@ func (k Key) Valid() error {
 	case !fixed && (k.Kind == KindBuildID || k.Kind == KindWasm || k.Kind == KindSource) && len(k.ID) >= 1 && len(k.ID) <= 256:
 		return nil
 	}
-	return fmt.Errorf("key of kind %d: id of %d bytes: %w", k.Kind, len(k.ID), ErrBadID)
+	return fmt.Errorf("key kind %d: invalid ID length %d: %w", k.Kind, len(k.ID), ErrBadID)
 }
 
 // MaxStoreID bounds the id of a StoreKey, in bytes.
@@ -210,11 +210,11 @@ const MaxStoreID = 255
 // validStoreID accepts printable ASCII of one path element, folded.
 func validStoreID(id string) error {
 	if id == "" || len(id) > MaxStoreID || id == "." || id == ".." {
-		return fmt.Errorf("store id %.80q: %d bytes, wanted 1 to %d: %w", id, len(id), MaxStoreID, ErrBadID)
+		return fmt.Errorf("store ID %.80q is %d bytes long, expected 1 to %d: %w", id, len(id), MaxStoreID, ErrBadID)
 	}
 	for i := range len(id) {
 		if c := id[i]; c <= 0x20 || c >= 0x7f || c == '/' || c == '\\' || 'A' <= c && c <= 'Z' {
-			return fmt.Errorf("store id %.80q: byte %#x, wanted printable ASCII in lower case without slashes: %w", id, c, ErrBadID)
+			return fmt.Errorf("store ID %.80q contains byte %#x, expected lowercase printable ASCII without slashes: %w", id, c, ErrBadID)
 		}
 	}
 	return nil
@@ -305,7 +305,7 @@ func (k *Key) UnmarshalJSON(b []byte) error {
 	}
 	id, err := hex.DecodeString(j.ID)
 	if err != nil {
-		return fmt.Errorf("key id %q: not hex: %w", j.ID, ErrBadID)
+		return fmt.Errorf("key ID %q is not hexadecimal: %w", j.ID, ErrBadID)
 	}
 	*k = Key{j.Kind, string(id), j.Artifact, j.Name}
 	return k.Valid()

@@ -36,7 +36,7 @@ func ParseLookup(path string) (Lookup, error) {
 		dec = path // LLVM, for one, escapes nothing
 	}
 	if len(dec) > 4096 || strings.IndexByte(dec, 0) >= 0 {
-		return Lookup{}, fmt.Errorf("path %q: NUL byte or too long: %w", clip(path), ErrNotKey)
+		return Lookup{}, fmt.Errorf("path %q is too long or contains a NUL byte: %w", clip(path), ErrNotKey)
 	}
 	if rest, ok := strings.CutPrefix(strings.TrimLeft(dec, "/"), "buildid/"); ok {
 		return parseBuildIDRoute(strings.TrimLeft(rest, "/"))
@@ -53,7 +53,7 @@ func ParseLookup(path string) (Lookup, error) {
 		parts = parts[1:]
 	}
 	if len(parts) != 3 {
-		return Lookup{}, fmt.Errorf("path %q: wanted name/id/name: %w", clip(path), ErrNotKey)
+		return Lookup{}, fmt.Errorf("path %q: expected name/id/name: %w", clip(path), ErrNotKey)
 	}
 	return parseStoreRoute(BaseName(parts[0]), parts[1], BaseName(parts[2]))
 }
@@ -166,7 +166,7 @@ func parseStoreRoute(name, id, leaf string) (Lookup, error) {
 		}
 	}
 	if len(l.Keys) == 0 {
-		return Lookup{}, fmt.Errorf("path %q: no key has this form: %w", clip(name+"/"+id+"/"+leaf), ErrNotKey)
+		return Lookup{}, fmt.Errorf("path %q does not match any key format: %w", clip(name+"/"+id+"/"+leaf), ErrNotKey)
 	}
 	l.Keys = withLowered(l.Keys)
 	return l, nil

@@ -9,7 +9,7 @@ import (
 
 // ErrBadName is wrapped by every error about a name that cannot stand in a
 // lookup path or a package.
-var ErrBadName = errors.New("unacceptable file name")
+var ErrBadName = errors.New("invalid file name")
 
 // MaxName is the longest base name, in bytes.
 const MaxName = 255
@@ -31,15 +31,15 @@ func CheckName(name string) error {
 	case name == "":
 		reason = "empty"
 	case len(name) > MaxName:
-		reason = fmt.Sprintf("%d bytes, at most %d are accepted", len(name), MaxName)
+		reason = fmt.Sprintf("%d bytes long, but the limit is %d", len(name), MaxName)
 	case strings.Trim(name, ".") == "":
-		reason = "only dots"
+		reason = "consists only of dots"
 	case strings.ContainsAny(name, `/\:`):
-		reason = "holds a separator or a colon"
+		reason = "contains a path separator or a colon"
 	case !utf8.ValidString(name):
-		reason = "not UTF-8"
+		reason = "not valid UTF-8"
 	case strings.ContainsFunc(name, func(r rune) bool { return r < 0x20 || r == 0x7f }):
-		reason = "holds a control character"
+		reason = "contains a control character"
 	default:
 		return nil
 	}

@@ -39,7 +39,7 @@ func ParseQuery(text string) (Query, error) {
 	}
 	q := queryID(strings.NewReplacer("-", "", "{", "", "}", "").Replace(text))
 	if len(q.Keys) == 0 && len(q.IDs) == 0 {
-		return Query{}, fmt.Errorf("query %q: neither a lookup path such as foo.pdb/GUIDAGE/foo.pdb nor an id in hex: %w", clip(text), ErrNotKey)
+		return Query{}, fmt.Errorf("query %q: expected a lookup path such as foo.pdb/GUIDAGE/foo.pdb, or a hexadecimal ID: %w", clip(text), ErrNotKey)
 	}
 	return q, nil
 }

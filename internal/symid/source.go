@@ -41,13 +41,13 @@ func CheckSource(p string) error {
 	reason := ""
 	switch {
 	case len(p) < 2 || len(p) > MaxSource:
-		reason = fmt.Sprintf("%d bytes, wanted 2 to %d", len(p), MaxSource)
+		reason = fmt.Sprintf("%d bytes, expected 2 to %d", len(p), MaxSource)
 	case CleanSource(p) != p:
-		reason = "wanted " + clip(CleanSource(p))
+		reason = "expected " + clip(CleanSource(p))
 	case !utf8.ValidString(p):
-		reason = "not UTF-8"
+		reason = "not valid UTF-8"
 	case strings.ContainsFunc(p, func(r rune) bool { return r < 0x20 || r == 0x7f }):
-		reason = "holds a control character"
+		reason = "contains a control character"
 	default:
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // ErrBadID is wrapped by every error that reports malformed id text.
-var ErrBadID = errors.New("malformed id")
+var ErrBadID = errors.New("malformed ID")
 
 // A GUID is 16 bytes in print order: hex of the bytes is the printed form.
 // Mach-O UUIDs are GUIDs too.
@@ -38,10 +38,10 @@ func GUIDFromLE(b []byte) GUID {
 func ParseGUID(s string) (GUID, error) {
 	var g GUID
 	if len(s) != 32 {
-		return g, fmt.Errorf("guid %q: %d characters, wanted 32 hex digits: %w", s, len(s), ErrBadID)
+		return g, fmt.Errorf("GUID %q has %d characters, expected 32 hex digits: %w", s, len(s), ErrBadID)
 	}
 	if _, err := hex.Decode(g[:], []byte(s)); err != nil {
-		return g, fmt.Errorf("guid %q: not hex: %w", s, ErrBadID)
+		return g, fmt.Errorf("GUID %q is not hexadecimal: %w", s, ErrBadID)
 	}
 	return g, nil
 }
@@ -70,15 +70,15 @@ const (
 // and quote the input.
 func ParseDebugID(s string) (DebugID, error) {
 	if len(s) < minDebugID || len(s) > maxDebugID {
-		return DebugID{}, fmt.Errorf("debug id %q: %d characters, wanted 33 to 40 hex digits: %w", s, len(s), ErrBadID)
+		return DebugID{}, fmt.Errorf("debug ID %q has %d characters, expected 33 to 40 hex digits: %w", s, len(s), ErrBadID)
 	}
 	g, err := ParseGUID(s[:32])
 	if err != nil {
-		return DebugID{}, fmt.Errorf("debug id %q: not hex: %w", s, ErrBadID)
+		return DebugID{}, fmt.Errorf("debug ID %q is not hexadecimal: %w", s, ErrBadID)
 	}
 	age, err := parseHex32(s[32:])
 	if err != nil {
-		return DebugID{}, fmt.Errorf("debug id %q: age %q is not hex: %w", s, s[32:], ErrBadID)
+		return DebugID{}, fmt.Errorf("debug ID %q: age %q is not hexadecimal: %w", s, s[32:], ErrBadID)
 	}
 	return DebugID{GUID: g, Age: age}, nil
 }
@@ -95,15 +95,15 @@ type CodeID struct {
 // ParseCodeID parses 8 hex digits of timestamp and 1 to 8 of size, either case.
 func ParseCodeID(s string) (CodeID, error) {
 	if len(s) < minCodeID || len(s) > maxCodeID {
-		return CodeID{}, fmt.Errorf("code id %q: %d characters, wanted 9 to 16 hex digits: %w", s, len(s), ErrBadID)
+		return CodeID{}, fmt.Errorf("code ID %q has %d characters, expected 9 to 16 hex digits: %w", s, len(s), ErrBadID)
 	}
 	ts, err := parseHex32(s[:8])
 	if err != nil {
-		return CodeID{}, fmt.Errorf("code id %q: not hex: %w", s, ErrBadID)
+		return CodeID{}, fmt.Errorf("code ID %q is not hexadecimal: %w", s, ErrBadID)
 	}
 	size, err := parseHex32(s[8:])
 	if err != nil {
-		return CodeID{}, fmt.Errorf("code id %q: not hex: %w", s, ErrBadID)
+		return CodeID{}, fmt.Errorf("code ID %q is not hexadecimal: %w", s, ErrBadID)
 	}
 	return CodeID{Timestamp: ts, ImageSize: size}, nil
 }
@@ -122,12 +122,12 @@ type BuildID string
 // ParseBuildID parses hex digits of either case.
 func ParseBuildID(s string) (BuildID, error) {
 	if len(s) == 0 || len(s) > 2*MaxBuildID || len(s)%2 != 0 {
-		return "", fmt.Errorf("build id %q: %d characters, wanted an even number of hex digits up to %d: %w",
+		return "", fmt.Errorf("build ID %q has %d characters, expected an even number of hex digits, up to %d: %w",
 			s, len(s), 2*MaxBuildID, ErrBadID)
 	}
 	b, err := hex.DecodeString(s)
 	if err != nil {
-		return "", fmt.Errorf("build id %q: not hex: %w", s, ErrBadID)
+		return "", fmt.Errorf("build ID %q is not hexadecimal: %w", s, ErrBadID)
 	}
 	return BuildID(b), nil
 }

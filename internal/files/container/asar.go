@@ -31,14 +31,14 @@ func isAsar(head []byte) bool {
 }
 
 func (w *walk) asar() error {
-	head, err := symfile.Read(w.in, w.size, 0, asarHead, "header of the asar", ErrDamaged)
+	head, err := symfile.Read(w.in, w.size, 0, asarHead, "asar header", ErrDamaged)
 	if err != nil {
 		return err
 	}
 	data, size := 8+uint64(binary.LittleEndian.Uint32(head[4:])), int64(binary.LittleEndian.Uint32(head[12:]))
 	switch {
 	case size > zipDirectory:
-		return &LimitError{"bytes of the asar index", zipDirectory, size}
+		return &LimitError{"bytes in the asar index", zipDirectory, size}
 	case data > uint64(w.size):
 		return w.cutShort(data)
 	}
@@ -52,7 +52,7 @@ func (w *walk) asar() error {
 // asarEntry visits a file, or the files below a folder.
 func (w *walk) asarEntry(path string, e asarEntry, data uint64) error {
 	if len(path) > maxTreePath {
-		return &LimitError{"bytes of a path", maxTreePath, int64(len(path))}
+		return &LimitError{"bytes in a path", maxTreePath, int64(len(path))}
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Files)) {
 		if err := w.asarEntry(path+"/"+name, e.Files[name], data); err != nil {

@@ -29,7 +29,7 @@ type LimitError struct {
 
 // Error names the limit and both numbers.
 func (e *LimitError) Error() string {
-	return fmt.Sprintf("%s: found %d or more, at most %d are accepted", e.What, e.Found, e.Max)
+	return fmt.Sprintf("too many %s: found at least %d, but the limit is %d", e.What, e.Found, e.Max)
 }
 
 // A Budget is what is left of the limits of one outermost archive.
@@ -67,7 +67,7 @@ func (b *Budget) Crowded() error {
 	case b.members > b.limits.Members:
 		return &LimitError{"files in the archive", int64(b.limits.Members), int64(b.members)}
 	case b.names > b.limits.Names:
-		return &LimitError{"bytes of names in the archive", b.limits.Names, b.names}
+		return &LimitError{"bytes in the archive's file names", b.limits.Names, b.names}
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (b *Budget) Crowded() error {
 // enter counts one level of nesting; leave takes it back.
 func (b *Budget) enter() error {
 	if b.depth++; b.depth > b.limits.Depth {
-		return &LimitError{"archives inside archives", int64(b.limits.Depth), int64(b.depth)}
+		return &LimitError{"levels of nested archives", int64(b.limits.Depth), int64(b.depth)}
 	}
 	return nil
 }
@@ -97,9 +97,9 @@ func (b *Budget) add(counter *int64, n int) error {
 func (b *Budget) check(total int64) error {
 	switch {
 	case total > b.limits.Bytes:
-		return &LimitError{"unpacked bytes", b.limits.Bytes, total}
+		return &LimitError{"extracted bytes", b.limits.Bytes, total}
 	case total > b.limits.RatioFrom && total/max(b.packed, 1) >= b.limits.Ratio:
-		return &LimitError{fmt.Sprintf("unpacked bytes per packed byte, past the first %d", b.limits.RatioFrom), b.limits.Ratio, total/max(b.packed, 1) + 1}
+		return &LimitError{fmt.Sprintf("extracted bytes per compressed byte (checked after the first %d bytes)", b.limits.RatioFrom), b.limits.Ratio, total/max(b.packed, 1) + 1}
 	}
 	return nil
 }

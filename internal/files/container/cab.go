@@ -79,7 +79,7 @@ func (w *walk) cabinet() error {
 			r, pos, open = w.metered(blocks), 0, f.folder
 		}
 		if int64(f.off) < pos {
-			return damaged("%s: cabinet: file %q starts at %d, inside the one before, which ends at %d", w.name, f.name, f.off, pos)
+			return damaged("%s: cabinet: file %q starts at %d and overlaps the previous file, which ends at %d", w.name, f.name, f.off, pos)
 		}
 		if err := skip(r, int64(f.off)-pos); err != nil {
 			return w.fault("%s: cabinet: before file %q: %v", w.name, f.name, err)
@@ -105,7 +105,7 @@ func (w *walk) readCabinet() (*cabinet, error) {
 	le := binary.LittleEndian
 	folders, files, flags := int(le.Uint16(head[26:])), int(le.Uint16(head[28:])), le.Uint16(head[30:])
 	if flags&(cabPrev|cabNext) != 0 {
-		return nil, unsupported("part of a set of cabinets: pack the files into one cabinet, or push them unpacked")
+		return nil, unsupported("the file is part of a multi-volume cabinet: create a single cabinet, or push the extracted files")
 	}
 	c, off, folderReserve := &cabinet{}, int64(cabHead), int64(0)
 	if flags&cabReserve != 0 {
@@ -131,7 +131,7 @@ func (w *walk) readCabinet() (*cabinet, error) {
 			return nil, err
 		}
 		if f.folder >= folders {
-			return nil, damaged("file %q is in folder %d, there are %d", f.name, f.folder, folders)
+			return nil, damaged("file %q refers to cabinet folder %d, but there are only %d", f.name, f.folder, folders)
 		}
 		c.files = append(c.files, f)
 	}
@@ -148,9 +148,9 @@ func readFileEntry(r *bufio.Reader) (f fileEntry, err error) {
 		c, err := r.ReadByte()
 		switch {
 		case err != nil:
-			return f, damaged("name of a file: %v", err)
+			return f, damaged("file name: %v", err)
 		case c != 0 && len(name) == cabMaxName:
-			return f, damaged("name of a file: over %d bytes", cabMaxName)
+			return f, damaged("file name is longer than %d bytes", cabMaxName)
 		}
 		if c == 0 {
 			break
@@ -160,7 +160,7 @@ func readFileEntry(r *bufio.Reader) (f fileEntry, err error) {
 	le := binary.LittleEndian
 	f = fileEntry{size: le.Uint32(b[:]), off: le.Uint32(b[4:]), folder: int(le.Uint16(b[8:])), name: strings.ReplaceAll(string(name), `\`, "/")}
 	if f.folder >= 0xfffd {
-		return f, unsupported("file %q continues in another cabinet: pack the files into one", f.name)
+		return f, unsupported("file %q continues in another cabinet: create a single cabinet instead", f.name)
 	}
 	return f, nil
 }
@@ -181,7 +181,7 @@ func (w *walk) openFolder(c *cabinet, no int) (*folderReader, error) {
 	case 1:
 		r.decoder = &mszipFrames{}
 	case 2:
-		return nil, unsupported("compressed with Quantum: pack it again with `makecab /D CompressionType=MSZIP`, or push it unpacked")
+		return nil, unsupported("compressed with Quantum: recreate it with `makecab /D CompressionType=MSZIP`, or push the extracted files")
 	case 3:
 		d, err := newLZX(int(f.method >> 8 & 0x1f))
 		if err != nil {
@@ -230,10 +230,10 @@ func (r *folderReader) block() ([]byte, error) {
 	le := binary.LittleEndian
 	sum, n, raw := le.Uint32(head[:]), int(le.Uint16(head[4:])), int(le.Uint16(head[6:]))
 	if raw == 0 {
-		return nil, unsupported("a data block continues in another cabinet: pack the files into one")
+		return nil, unsupported("a data block continues in another cabinet: create a single cabinet instead")
 	}
 	if raw > cabFrame {
-		return nil, damaged("data block: %d raw bytes, at most %d are allowed", raw, cabFrame)
+		return nil, damaged("data block: %d uncompressed bytes, but the limit is %d", raw, cabFrame)
 	}
 	r.packed = slices.Grow(r.packed[:0], n)[:n]
 	if err := skip(r.in, r.reserve); err != nil {
@@ -243,7 +243,7 @@ func (r *folderReader) block() ([]byte, error) {
 		return nil, damaged("data block: %v", err)
 	}
 	if got := cabSum(r.packed, le.Uint32(head[4:])); sum != 0 && got != sum {
-		return nil, damaged("data block: checksum %08x, recorded is %08x", got, sum)
+		return nil, damaged("data block: checksum is %08x, expected %08x", got, sum)
 	}
 	return r.decoder.decode(r.packed, raw)
 }
@@ -265,7 +265,7 @@ type storedFrames struct{}
 
 func (storedFrames) decode(packed []byte, raw int) ([]byte, error) {
 	if len(packed) != raw {
-		return nil, damaged("stored data block: %d bytes, its header says %d", len(packed), raw)
+		return nil, damaged("uncompressed data block: found %d bytes, expected %d", len(packed), raw)
 	}
 	return packed, nil
 }

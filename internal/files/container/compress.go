@@ -68,7 +68,7 @@ func decoder(f symfile.Format, in *bufio.Reader) (io.Reader, func(), error) {
 		}
 		return zstdStream{z}, z.Close, nil
 	}
-	return nil, nil, unsupported("a compression of this kind")
+	return nil, nil, unsupported("unknown compression format")
 }
 
 // gzipStream reads the members of a gzip file one after the other. What follows
@@ -124,7 +124,7 @@ func (x xzStream) Read(p []byte) (int, error) {
 func xzError(err error) error {
 	switch {
 	case errors.Is(err, xz.ErrMemlimit):
-		return &LimitError{"bytes of the xz dictionary", xzWindow, xzWindow + 1}
+		return &LimitError{"bytes in the xz dictionary", xzWindow, xzWindow + 1}
 	case errors.Is(err, xz.ErrOptions), errors.Is(err, xz.ErrUnsupportedCheck):
 		return unsupported("%v", err)
 	}
@@ -136,7 +136,7 @@ type zstdStream struct{ z *zstd.Decoder }
 func (s zstdStream) Read(p []byte) (int, error) {
 	n, err := s.z.Read(p)
 	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
-		return n, &LimitError{"bytes of the zstd window", zstdWindow, zstdWindow + 1}
+		return n, &LimitError{"bytes in the zstd window", zstdWindow, zstdWindow + 1}
 	}
 	return n, err
 }

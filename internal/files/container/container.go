@@ -17,7 +17,7 @@ import (
 
 // Errors that the content of a container causes, beside a *LimitError. See Faulty.
 var (
-	ErrDamaged     = errors.New("the archive is damaged")
+	ErrDamaged     = errors.New("the archive is corrupt")
 	ErrUnsupported = errors.New("not supported")
 )
 
@@ -121,7 +121,7 @@ func (w *walk) run(src Source) error {
 		if open != nil {
 			err = open(w)
 		} else {
-			err = unsupported("%s: not an archive of a known kind", src.Name)
+			err = unsupported("%s: unknown archive format", src.Name)
 		}
 	}
 	switch {
@@ -154,7 +154,7 @@ type walk struct {
 }
 
 // errStop ends a walk whose visit failed; visitErr has the reason.
-var errStop = errors.New("the visit of a member failed")
+var errStop = errors.New("processing an archive member failed")
 
 // section reads the container from off to its end.
 func (w *walk) section(off int64) *io.SectionReader {
@@ -219,7 +219,7 @@ func (c *content) Read(p []byte) (int, error) {
 	}
 	if c.left >= 0 {
 		if c.left -= int64(n); c.left < 0 {
-			return 0, damaged("member %q: more bytes than its header says", c.path)
+			return 0, damaged("member %q is larger than its header declares", c.path)
 		}
 	}
 	switch {
@@ -228,7 +228,7 @@ func (c *content) Read(p []byte) (int, error) {
 	case errors.Is(err, io.EOF) && c.left <= 0:
 		return n, io.EOF
 	case errors.Is(err, io.EOF):
-		return n, damaged("member %q: ends %d bytes early", c.path, c.left)
+		return n, damaged("member %q is truncated by %d bytes", c.path, c.left)
 	}
 	return n, c.w.fault("member %q: %v", c.path, err)
 }
@@ -302,5 +302,5 @@ func unpackedName(name string) string {
 }
 
 func (w *walk) oldCompress() error {
-	return unsupported("%s was packed by Microsoft's COMPRESS.EXE: expand it, or pack it again with makecab", w.name)
+	return unsupported("%s was compressed with Microsoft's COMPRESS.EXE: expand it, or recompress it with makecab", w.name)
 }

@@ -7,7 +7,7 @@ import "io"
 func guard[T any](call func() (T, error)) (result T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = damaged("its reader stopped with %q", p)
+			err = damaged("the decoder failed with %q", p)
 		}
 	}()
 	return call()
@@ -22,5 +22,5 @@ func (g guarded) Read(p []byte) (int, error) {
 
 // cutShort returns the error for a container that is shorter than its header says.
 func (w *walk) cutShort(wanted uint64) error {
-	return damaged("%s: cut short, found %d bytes, wanted %d", w.name, w.size, wanted)
+	return damaged("%s: truncated: found %d bytes, expected %d", w.name, w.size, wanted)
 }

@@ -30,7 +30,7 @@ func (h *huffman) build() error {
 	var next [lzxMaxCode + 2]uint16 // index in symbols of the first code of a length
 	for n := 1; n <= lzxMaxCode; n++ {
 		if left = left<<1 - int(h.count[n]); left < 0 {
-			return damaged("LZX: more codes of %d bits than there can be", n)
+			return damaged("LZX: too many %d-bit Huffman codes", n)
 		}
 		next[n+1] = next[n] + h.count[n]
 	}
@@ -78,7 +78,7 @@ func (h *huffman) next(b *bitReader) (int, error) {
 		first = (first + count) << 1
 		code <<= 1
 	}
-	return 0, damaged("LZX: a code that no symbol has")
+	return 0, damaged("LZX: invalid Huffman code")
 }
 
 // A bitReader takes bits from 16-bit words, each little-endian, the highest bit

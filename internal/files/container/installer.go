@@ -40,23 +40,23 @@ type signature struct {
 
 // unopened has the signatures of containers without a walker. Source: the magic of file(1).
 var unopened = []signature{
-	{-512, "koly\x00\x00\x00\x04", "a disk image of macOS"}, {0, "encrcdsa", "an encrypted disk image of macOS"},
+	{-512, "koly\x00\x00\x00\x04", "a macOS disk image"}, {0, "encrcdsa", "an encrypted macOS disk image"},
 	{1024, "H+\x00\x04", "an HFS+ image"}, {1024, "HX\x00\x05", "an HFS+ image"}, {32, "NXSB", "an APFS image"},
-	{0, "xar!\x00", "an installer package of macOS"}, {0, "pbzx\x00", "an archive of macOS"},
+	{0, "xar!\x00", "a macOS installer package"}, {0, "pbzx\x00", "a macOS archive"},
 	{32769, "CD001\x01", "an ISO image"}, {32769, "BEA01\x01", "a UDF image"}, {0, "MSWIM\x00", "a Windows image"},
 	{1080, "\x53\xef\x01\x00", "an ext4 image"}, {1080, "\x53\xef\x00\x00\x01\x00", "an ext4 image"},
 	{1024, "\xe2\xe1\xf5\xe0", "an EROFS image"}, {1024, "\x10\x20\xf5\xf2", "an F2FS image"}, {65600, "_BHRfS_M", "a Btrfs image"},
 	{0, "XFSB\x00", "an XFS image"}, {0, "\x45\x3d\xcd\x28", "a cramfs image"}, {0, "UBI#\x01", "a UBI image"},
 	{0, "\x31\x18\x10\x06", "a UBIFS image"}, {0, "\x85\x19\x03\x20", "a JFFS2 image"}, {0, "\x85\x19\x01\xe0", "a JFFS2 image"},
 	{0, "sqsh\x00", "an old squashfs image"}, {0, "DWARFS\x02", "a DwarFS image"}, {0, "LUKS\xba\xbe", "an encrypted disk image"},
-	{0, "\x27\x05\x19\x56", "an image of U-Boot"}, {0, "\x3a\xff\x26\xed", "an image of Android"}, {0, "ANDROID!", "an image of Android"},
+	{0, "\x27\x05\x19\x56", "a U-Boot image"}, {0, "\x3a\xff\x26\xed", "an Android image"}, {0, "ANDROID!", "an Android image"},
 	{0, "QFI\xfb", "a virtual disk"}, {0, "KDMV", "a virtual disk"}, {0, "vhdxfile", "a virtual disk"},
 	{-512, "conectix", "a virtual disk"}, {64, "\x7f\x10\xda\xbe", "a virtual disk"},
 	{0, "070701", "a cpio archive"}, {0, "070702", "a cpio archive"}, {0, "070707", "a cpio archive"},
 	{0, "Rar!\x1a\x07", "a RAR archive"}, {0, "flatpak\x00", "a Flatpak bundle"},
-	{0, "ISc(", "an archive of InstallShield"}, {0, "idska32\x1a", "an archive of Inno Setup"},
+	{0, "ISc(", "an InstallShield archive"}, {0, "idska32\x1a", "an Inno Setup archive"},
 	{0, "\x04\x22\x4d\x18", "compressed with lz4"}, {0, "\x02\x21\x4c\x18", "compressed with lz4"}, {0, "LZIP\x01", "compressed with lzip"},
-	{0, "\x89LZO\x00", "compressed with lzop"}, {0, "\x1f\x9d\x90", "compressed with compress"},
+	{0, "\x89LZO\x00", "compressed with lzop"}, {0, "\x1f\x9d\x90", "compressed with Unix compress (.Z)"},
 }
 
 // Extensions reveal containers that are cut, encrypted or without a signature. Texts have some of them too, such as the snapshots of Jest.
@@ -92,7 +92,7 @@ func (w *walk) installer() func(*walk) error {
 	}
 	plainText := w.format == symfile.Unknown && symfile.IsText(head) && !isShellScript(head)
 	if kind == "" && (slices.Contains(installerExts, ext) || slices.Contains(ambiguousExts, ext) && !plainText) {
-		kind = "named like an installer or image (" + ext + "), but its content is unknown"
+		kind = "named like an installer or disk image (" + ext + "), but its format is not recognized"
 	}
 	if kind == "" {
 		return nil
@@ -119,7 +119,7 @@ func (w *walk) dataKind(head []byte) string {
 	case w.size%512 == 0 && w.has(0, "\xc7\x71"):
 		return "a cpio archive"
 	case w.endsWithZippedPrograms():
-		return "a zip archive behind other data"
+		return "a file with an appended zip archive"
 	}
 	return ""
 }

@@ -60,7 +60,7 @@ var lzxExtra, lzxBase = func() (extra [51]uint, base [51]int) {
 // newLZX returns a decoder with a window of 1<<bits bytes, 15 to 21.
 func newLZX(bits int) (*lzx, error) {
 	if bits < 15 || bits > 21 {
-		return nil, damaged("LZX: a window of %d bits, wanted 15 to 21", bits)
+		return nil, damaged("LZX: window size is %d bits, expected 15 to 21", bits)
 	}
 	return &lzx{
 		window: make([]byte, 1<<bits), recent: [3]int{1, 1, 1},
@@ -97,7 +97,7 @@ func (z *lzx) decode(packed []byte, raw int) ([]byte, error) {
 		z.left -= run
 	}
 	if z.bits.overrun() {
-		return nil, damaged("LZX: the block of %d bytes ends early", len(packed))
+		return nil, damaged("LZX: the %d-byte block is truncated", len(packed))
 	}
 	if z.e8 != 0 && frame < lzxMaxFrames {
 		z.translate(z.out[:raw], int32(frame*cabFrame))
@@ -114,14 +114,14 @@ func (z *lzx) header() error {
 	z.kind = z.bits.take(3)
 	z.left = int(z.bits.take(16)<<8 | z.bits.take(8))
 	if z.bits.overrun() || z.left == 0 {
-		return damaged("LZX: block of %d bytes", z.left)
+		return damaged("LZX: invalid block size %d", z.left)
 	}
 	switch z.kind {
 	case lzxStored:
 		z.bits.align()
 		b := z.bits.bytes(12)
 		if len(b) < 12 {
-			return damaged("LZX: stored block: its header ends early")
+			return damaged("LZX: uncompressed block: the header is truncated")
 		}
 		for i := range z.recent {
 			z.recent[i] = int(int32(binary.LittleEndian.Uint32(b[4*i:])))
@@ -137,7 +137,7 @@ func (z *lzx) header() error {
 		}
 	case lzxVerbatim:
 	default:
-		return damaged("LZX: block of kind %d, wanted 1 to 3", z.kind)
+		return damaged("LZX: invalid block type %d, expected 1 to 3", z.kind)
 	}
 	for _, part := range [][]byte{z.main.lens[:lzxLiterals], z.main.lens[lzxLiterals:], z.lengths.lens} {
 		if err := z.readLengths(part); err != nil {
@@ -176,7 +176,7 @@ func (z *lzx) readLengths(lens []byte) error {
 			}
 		}
 		if s == 19 && delta > 16 {
-			return damaged("LZX: code length %d repeated, wanted 0 to 16", delta)
+			return damaged("LZX: invalid repeated code length %d, expected 0 to 16", delta)
 		}
 		run = min(run, len(lens)-i) // other decoders let a run go past the end
 		length := byte(0)
@@ -194,7 +194,7 @@ func (z *lzx) readLengths(lens []byte) error {
 func (z *lzx) stored(out []byte) error {
 	b := z.bits.bytes(len(out))
 	if len(b) < len(out) {
-		return damaged("LZX: stored block: %d bytes are there, %d were announced", len(b), len(out))
+		return damaged("LZX: uncompressed block: found %d bytes, expected %d", len(b), len(out))
 	}
 	for i, c := range b {
 		out[i] = c
@@ -231,7 +231,7 @@ func (z *lzx) matches(out []byte) error {
 			return err
 		}
 		if length > len(out)-n || offset <= 0 || int64(offset) > z.total || offset > len(z.window) {
-			return damaged("LZX: match of %d bytes from %d back, %d bytes after the start, %d before the end of the block", length, offset, z.total, len(out)-n)
+			return damaged("LZX: invalid match (length %d, distance %d) at position %d, with %d bytes left in the block", length, offset, z.total, len(out)-n)
 		}
 		for from := z.pos - offset; length > 0; length-- {
 			c := z.window[from&(len(z.window)-1)]
@@ -241,7 +241,7 @@ func (z *lzx) matches(out []byte) error {
 			n++
 		}
 		if z.bits.overrun() {
-			return damaged("LZX: the data ends early")
+			return damaged("LZX: the data is truncated")
 		}
 	}
 	return nil

@@ -28,7 +28,7 @@ const (
 func (w *walk) msi() error {
 	db, err := w.openDatabase()
 	if err != nil {
-		return w.fault("%s: MSI: it is cut short, or its index is wrong: %v", w.name, err)
+		return w.fault("%s: MSI: the file is truncated or its index is corrupt: %v", w.name, err)
 	}
 	paths, err := db.filePaths(w.budget)
 	if err != nil {
@@ -59,7 +59,7 @@ func (w *walk) msi() error {
 		}
 	}
 	if len(missing) > 0 {
-		return unsupported("it installs files that are stored outside of it, such as %s", slices.Min(slices.Collect(maps.Values(missing))))
+		return unsupported("it installs files that are stored outside the MSI, such as %s", slices.Min(slices.Collect(maps.Values(missing))))
 	}
 	if len(paths) == 0 { // the caller reports the whole MSI
 		return nil
@@ -71,7 +71,7 @@ func (w *walk) msi() error {
 func (w *walk) externalCabinet(name string, visit func(Member) error) error {
 	file, err := w.openSibling(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return unsupported("its cabinet %.80q is not beside it", name)
+		return unsupported("its external cabinet %.80q was not found in the same directory", name)
 	}
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (db *database) filePaths(b *Budget) (map[string]string, error) {
 	for _, f := range files {
 		key, component, name := f[0], components[f[1]], longName(f[2])
 		if component == nil {
-			return nil, damaged("the file %.80q has the unknown component %.80q", name, f[1])
+			return nil, damaged("file %.80q belongs to an unknown component %.80q", name, f[1])
 		}
 		folder, err := folderPath(folders, component[1])
 		if err != nil {
@@ -184,7 +184,7 @@ func folderPath(folders map[string][]string, key string) (path string, err error
 	for row := folders[key]; row != nil && row[1] != "" && row[1] != row[0]; row = folders[row[1]] {
 		target, _, _ := strings.Cut(row[2], ":")
 		if path = longName(target) + "/" + path; len(path) > maxTreePath {
-			return "", &LimitError{"bytes of a path", maxTreePath, int64(len(path))}
+			return "", &LimitError{"bytes in a path", maxTreePath, int64(len(path))}
 		}
 	}
 	return path, nil
@@ -213,5 +213,5 @@ func (s stream) ReadAt(p []byte, off int64) (int, error) {
 	if errors.Is(err, io.EOF) {
 		return n, err
 	}
-	return n, s.w.fault("%s: MSI: it is cut short, or its index is wrong: %v", s.w.name, err)
+	return n, s.w.fault("%s: MSI: the file is truncated or its index is corrupt: %v", s.w.name, err)
 }

@@ -26,7 +26,7 @@ func (w *walk) openDatabase() (*database, error) {
 	in := &bounded{in: w.in, left: zipDirectory}
 	file, err := guard(func() (*mscfb.Reader, error) { return mscfb.New(in) })
 	if in.left == 0 {
-		return nil, &LimitError{"bytes of the MSI directory", zipDirectory, zipDirectory + 1}
+		return nil, &LimitError{"bytes in the MSI directory", zipDirectory, zipDirectory + 1}
 	}
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (db *database) read(table string) ([]byte, error) {
 		return nil, nil
 	}
 	if f.Size > zipDirectory {
-		return nil, &LimitError{"bytes of the MSI table " + table, zipDirectory, f.Size}
+		return nil, &LimitError{"bytes in the MSI table " + table, zipDirectory, f.Size}
 	}
 	b := make([]byte, f.Size)
 	_, err := io.ReadFull(io.NewSectionReader(stream{db.w, f}, 0, f.Size), b)
@@ -85,7 +85,7 @@ func (db *database) readTexts() error {
 		return err
 	}
 	if len(pool) < 4 {
-		return errors.New("no table _StringPool")
+		return errors.New("the _StringPool table is missing")
 	}
 	head := binary.LittleEndian.Uint32(pool)
 	if db.textSize = 2; head&longIndexes != 0 {
@@ -98,7 +98,7 @@ func (db *database) readTexts() error {
 			return nil
 		}
 	}
-	return errors.New("the lengths of its texts do not add up")
+	return errors.New("the string pool does not match the string data")
 }
 
 // splitTexts returns nil if the lengths in pool do not fit data. An entry has a length and a count of uses, with 16 bits each.
@@ -145,11 +145,11 @@ func (db *database) cells(table string, sizes []int) ([][]uint32, error) {
 		rowSize += size
 	}
 	if rowSize == 0 || len(b)%rowSize != 0 {
-		return nil, fmt.Errorf("table %s: %d bytes, wanted rows of %d", table, len(b), rowSize)
+		return nil, fmt.Errorf("table %s: its size of %d bytes is not a multiple of the row size %d", table, len(b), rowSize)
 	}
 	columns, rows := make([][]uint32, len(sizes)), len(b)/rowSize
 	if limit := DefaultLimits().Members; rows > limit {
-		return nil, &LimitError{"rows of the MSI table " + table, int64(limit), int64(rows)}
+		return nil, &LimitError{"rows in the MSI table " + table, int64(limit), int64(rows)}
 	}
 	for i, size := range sizes {
 		for range rows {
@@ -206,7 +206,7 @@ func (db *database) rows(table string, wanted ...string) ([][]string, error) {
 	for _, name := range wanted {
 		no := slices.Index(names, name)
 		if no < 0 {
-			return nil, fmt.Errorf("table %s: no column %s", table, name)
+			return nil, fmt.Errorf("table %s: column %s is missing", table, name)
 		}
 		for i, cell := range columns[no] {
 			rows[i] = append(rows[i], db.text(cell))

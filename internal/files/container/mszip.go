@@ -18,7 +18,7 @@ type mszipFrames struct {
 
 func (m *mszipFrames) decode(packed []byte, raw int) ([]byte, error) {
 	if len(packed) < 2 || packed[0] != 'C' || packed[1] != 'K' {
-		return nil, damaged("MSZIP block: found % x, wanted 43 4b", packed[:min(2, len(packed))])
+		return nil, damaged("MSZIP block: found % x, expected 43 4b", packed[:min(2, len(packed))])
 	}
 	m.src.Reset(packed[2:])
 	if m.z == nil {
@@ -29,7 +29,7 @@ func (m *mszipFrames) decode(packed []byte, raw int) ([]byte, error) {
 	}
 	m.out = m.out[:raw]
 	if n, err := io.ReadFull(m.z, m.out); err != nil {
-		return nil, damaged("MSZIP block: ends after %d of %d raw bytes: %v", n, raw, err)
+		return nil, damaged("MSZIP block: ends after %d of %d uncompressed bytes: %v", n, raw, err)
 	}
 	m.last, m.out = m.out, m.last[:0]
 	return m.last, nil

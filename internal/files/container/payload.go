@@ -25,20 +25,20 @@ const selfExtracting = "a self-extracting archive"
 var (
 	// appendedMarkers are near the start of the data behind a program.
 	appendedMarkers = []marker{
-		{"\xef\xbe\xad\xdeNullsoftInst", "an NSIS installer"}, {"zlb\x1a", "an installer of Inno Setup"}, {"Inno Setup Setup Data", "an installer of Inno Setup"},
-		{"InstallShield\x00", "an installer of InstallShield"}, {"ISSetupStream", "an installer of InstallShield"},
-		{"MSCF\x00\x00\x00\x00", "an installer with cabinets"}, {compoundMagic, "an installer with an MSI"},
+		{"\xef\xbe\xad\xdeNullsoftInst", "an NSIS installer"}, {"zlb\x1a", "an Inno Setup installer"}, {"Inno Setup Setup Data", "an Inno Setup installer"},
+		{"InstallShield\x00", "an InstallShield installer"}, {"ISSetupStream", "an InstallShield installer"},
+		{"MSCF\x00\x00\x00\x00", "an installer with embedded CAB files"}, {compoundMagic, "an installer with an embedded MSI"},
 		{";!@Install@!", selfExtracting}, {"7z\xbc\xaf\x27\x1c", selfExtracting}, {"Rar!\x1a\x07", selfExtracting},
 	}
 	// finalMarkers are at the end of the file, or in front of its signature.
 	finalMarkers = []marker{
-		{pyInstallerMagic, "a single-file PyInstaller program"}, {"ADVINSTSFX", "an installer of Advanced Installer"},
-		{"\xf8\x68\xd6\x99\x1c\x0a\x63\xc2", "an installer of Qt"},
+		{pyInstallerMagic, "a single-file PyInstaller executable"}, {"ADVINSTSFX", "an Advanced Installer package"},
+		{"\xf8\x68\xd6\x99\x1c\x0a\x63\xc2", "a Qt installer"},
 	}
 	// resourceMarkers are in resources that make up most of a program.
 	resourceMarkers = []marker{
-		{"-full.nupkg", "an installer of Squirrel"}, {"MSCF\x00\x00\x00\x00", selfExtracting}, {"7z\xbc\xaf\x27\x1c", selfExtracting},
-		{msiClass, "an installer with an MSI"},
+		{"-full.nupkg", "a Squirrel installer"}, {"MSCF\x00\x00\x00\x00", selfExtracting}, {"7z\xbc\xaf\x27\x1c", selfExtracting},
+		{msiClass, "an installer with an embedded MSI"},
 	}
 	// scriptMarkers reveal binary data, uuencode, and the Base64 of gzip, xz, bzip2, zstd, zip and ELF.
 	scriptMarkers = []string{"\x00", "\nbegin 644 ", "\nbegin-base64 ", "H4sI", "/Td6WFoA", "QlpoOTFB", "KLUv/", "UEsDB", "f0VMRg"}
@@ -108,10 +108,10 @@ func elfParts(r io.ReaderAt, head []byte) (p programParts, err error) {
 // payloadKind names a program that carries other programs, or returns "".
 func (w *walk) payloadKind(p programParts) string {
 	if w.format == symfile.ELF && (w.has(8, "AI\x01") || w.has(8, "AI\x02")) {
-		return "an AppImage that is cut short or has no squashfs"
+		return "an AppImage that is truncated or contains no squashfs image"
 	}
 	if w.isDotnetBundle() {
-		return "a single-file program of .NET"
+		return "a single-file .NET executable"
 	}
 	if w.isPyInstallerLauncher() {
 		return ""

@@ -29,7 +29,7 @@ func (w *walk) rpm() error {
 		return w.fault("%s: %v", w.name, err)
 	}
 	if off >= w.size {
-		return damaged("%s: rpm: ends at %d, its payload starts at %d", w.name, w.size, off)
+		return damaged("%s: rpm: the file ends at %d, before its payload starts at %d", w.name, w.size, off)
 	}
 	f, err := symfile.Sniff(io.NewSectionReader(w.in, off, w.size-off), w.size-off)
 	if err != nil {
@@ -47,7 +47,7 @@ func (w *walk) rpm() error {
 	if strings.HasPrefix(string(head), "0707") {
 		return w.cpio(bufio.NewReaderSize(r, 64<<10))
 	}
-	return unsupported("%s: rpm: payload at %#x starts with % x, wanted cpio in gzip, xz, zstd or bzip2", w.name, off, head)
+	return unsupported("%s: rpm: payload at %#x starts with % x, expected a cpio archive compressed with gzip, xz, zstd or bzip2", w.name, off, head)
 }
 
 // rpmHeader returns the offset after the header structure at off.
@@ -58,7 +58,7 @@ func (w *walk) rpmHeader(off int64) (int64, error) {
 	}
 	n, store := int64(binary.BigEndian.Uint32(b[8:])), int64(binary.BigEndian.Uint32(b[12:]))
 	if string(b[:3]) != "\x8e\xad\xe8" || n > rpmMaxHeader/rpmIndex || store > rpmMaxHeader {
-		return 0, damaged("rpm: header at %#x: found % x, %d entries and %d bytes", off, b[:3], n, store)
+		return 0, damaged("rpm: invalid header at %#x: magic % x, %d entries, %d bytes", off, b[:3], n, store)
 	}
 	return off + rpmHead + n*rpmIndex + store, nil
 }
@@ -129,9 +129,9 @@ func readCPIO(r *bufio.Reader) (h cpioHeader, err error) {
 	switch magic := string(b[:6]); magic {
 	case "070701", "070702":
 	case "07070X":
-		return h, unsupported("a package with a file over 4 GiB: push the unpacked files")
+		return h, unsupported("the rpm contains a file larger than 4 GiB: push the extracted files")
 	default:
-		return h, damaged("magic: found %q, wanted 070701", magic)
+		return h, damaged("magic: found %q, expected 070701", magic)
 	}
 	if _, err := io.ReadFull(r, b[14:]); err != nil {
 		return h, damaged("header: %v", err)
@@ -140,14 +140,14 @@ func readCPIO(r *bufio.Reader) (h cpioHeader, err error) {
 	for i := range fields {
 		v, ok := hex8(b[6+8*i:])
 		if !ok {
-			return h, damaged("header: found %q, wanted 8 hex digits", b[6+8*i:14+8*i])
+			return h, damaged("header: found %q, expected 8 hex digits", b[6+8*i:14+8*i])
 		}
 		fields[i] = v
 	}
 	h.inode, h.mode, h.links, h.size = fields[0], fields[1], fields[4], int64(fields[6])
 	n := int64(fields[11])
 	if n < 1 || n > cpioMaxName {
-		return h, damaged("header: a name of %d bytes", n)
+		return h, damaged("header: invalid name length %d", n)
 	}
 	name := make([]byte, n)
 	if _, err := io.ReadFull(r, name); err != nil {

@@ -64,7 +64,7 @@ func (c *checksummed) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.sum = crc32.Update(c.sum, crc32.IEEETable, p[:n])
 	if errors.Is(err, io.EOF) && c.want != 0 && c.sum != c.want {
-		return n, fmt.Errorf("checksum %08x, recorded is %08x", c.sum, c.want)
+		return n, fmt.Errorf("checksum is %08x, expected %08x", c.sum, c.want)
 	}
 	return n, err
 }

@@ -65,7 +65,7 @@ func (w *walk) checkSevenZip() (empty bool, err error) {
 	offset, size := min(le.Uint64(start[12:]), 1<<62)+sevenZipStart, le.Uint64(start[20:])
 	switch {
 	case crc32.ChecksumIEEE(start[12:]) != le.Uint32(start[8:]):
-		return false, errors.New("its first bytes have a wrong checksum, as in an unfinished archive")
+		return false, errors.New("the start header has an invalid checksum, so the archive may be incomplete")
 	case size > zipDirectory:
 		return false, sevenZipHeaderLimit(size)
 	case offset+size > uint64(w.size):
@@ -86,7 +86,7 @@ func (w *walk) checkSevenZip() (empty bool, err error) {
 }
 
 func sevenZipHeaderLimit(size uint64) error {
-	return &LimitError{"bytes of the 7z header", zipDirectory, int64(min(size, 1<<62))}
+	return &LimitError{"bytes in the 7z header", zipDirectory, int64(min(size, 1<<62))}
 }
 
 // A sevenZipHeader reads the fields of a header. After its first error, all fields are zero.
@@ -124,7 +124,7 @@ func (h *sevenZipHeader) decode() {
 		case coders[0].method == methodLZMA2:
 			return lzma.Reader2Config{DictCap: max(int(size), lzma.MinDictCap)}.NewReader2(packed)
 		}
-		return nil, unsupported("%s: its header is not compressed with LZMA: pack it again with 7-Zip", h.w.name)
+		return nil, unsupported("%s: its header is not compressed with LZMA: recreate the archive with 7-Zip", h.w.name)
 	})
 	h.r, h.err = bufio.NewReader(io.LimitReader(guarded{r}, int64(size))), err
 }
@@ -165,10 +165,10 @@ func (h *sevenZipHeader) folders() (last []coder) {
 			window += h.window(c)
 		}
 		if window > sevenZipWindow {
-			h.fail(fmt.Errorf("%w: pack it again with -md=256m or less", &LimitError{"bytes of the 7z dictionary", sevenZipWindow, window}))
+			h.fail(fmt.Errorf("%w: recreate the archive with -md=256m or less", &LimitError{"bytes in the 7z dictionary", sevenZipWindow, window}))
 		}
 		if h.windows += window; h.windows > DefaultLimits().Bytes { // clearing them takes time
-			h.fail(fmt.Errorf("%w: pack it again with -ms=on", &LimitError{"bytes of all 7z dictionaries", DefaultLimits().Bytes, h.windows}))
+			h.fail(fmt.Errorf("%w: recreate the archive with -ms=on", &LimitError{"bytes in all 7z dictionaries combined", DefaultLimits().Bytes, h.windows}))
 		}
 	}
 	return last
@@ -176,19 +176,19 @@ func (h *sevenZipHeader) folders() (last []coder) {
 
 func (h *sevenZipHeader) folder() []coder {
 	const methodLen, severalInputs, hasProperties = 0x0f, 0x10, 0x20
-	coders := make([]coder, h.count("coders of a stream", sevenZipCoders))
+	coders := make([]coder, h.count("coders per stream", sevenZipCoders))
 	inputs := 0
 	for i := range coders {
 		flags := h.bytes(1)[0]
 		coders[i].method = string(h.bytes(int(flags & methodLen)))
 		if flags&severalInputs != 0 {
-			inputs += h.count("inputs of a coder", sevenZipCoders)
+			inputs += h.count("inputs per coder", sevenZipCoders)
 			h.expect(1) // output
 		} else {
 			inputs++
 		}
 		if flags&hasProperties != 0 {
-			coders[i].properties = h.bytes(h.count("bytes of a coder's properties", 64))
+			coders[i].properties = h.bytes(h.count("bytes of coder properties", 64))
 		}
 	}
 	connections := len(coders) - 1
@@ -210,9 +210,9 @@ func (h *sevenZipHeader) window(c coder) int64 {
 	case c.method == methodLZMA2 && len(p) == 1 && p[0] <= 40:
 		return int64(2|p[0]&1) << (p[0]/2 + 11)
 	case c.method == methodAES:
-		h.fail(unsupported("%s is encrypted: pack it again without a password", h.w.name))
+		h.fail(unsupported("%s is encrypted: recreate the archive without a password", h.w.name))
 	case !slices.Contains(smallMethods, c.method):
-		h.fail(unsupported("%s has the 7z method %x: pack it again with -m0=lzma2 -mf=off", h.w.name, c.method))
+		h.fail(unsupported("%s uses 7z compression method %x: recreate the archive with -m0=lzma2 -mf=off", h.w.name, c.method))
 	}
 	return 0
 }
@@ -259,6 +259,6 @@ func (h *sevenZipHeader) accept(id byte) bool {
 
 func (h *sevenZipHeader) expect(id byte) {
 	if found := h.bytes(1)[0]; found != id {
-		h.fail(fmt.Errorf("header: found the byte %#x, wanted %#x", found, id))
+		h.fail(fmt.Errorf("header: found the byte %#x, expected %#x", found, id))
 	}
 }

@@ -50,11 +50,11 @@ func (w *walk) squashfs(start int64) error {
 	case err != nil:
 		return w.fault("%s: squashfs: %v", w.name, err)
 	case s.Major != 4:
-		return unsupported("%s: squashfs of version %d, wanted 4", w.name, s.Major)
+		return unsupported("%s: squashfs version %d, expected 4", w.name, s.Major)
 	case s.Size > uint64(s.image.Size()):
 		return w.cutShort(uint64(start) + s.Size)
 	case s.BlockSize < 4096 || s.BlockSize > squashMaxBlock:
-		return damaged("%s: squashfs: blocks of %d bytes, wanted 4096 to %d", w.name, s.BlockSize, squashMaxBlock)
+		return damaged("%s: squashfs: block size is %d, expected 4096 to %d", w.name, s.BlockSize, squashMaxBlock)
 	}
 	if s.decompress, err = blockDecoder(s.Compression); err == nil {
 		err = s.inode("", uint32(s.Root>>16), uint16(s.Root))
@@ -65,7 +65,7 @@ func (w *walk) squashfs(start int64) error {
 // inode visits a file, or the files below a folder.
 func (s *squashfs) inode(path string, block uint32, offset uint16) error {
 	if len(path) > maxTreePath {
-		return &LimitError{"bytes of a path", maxTreePath, int64(len(path))}
+		return &LimitError{"bytes in a path", maxTreePath, int64(len(path))}
 	}
 	r := s.table(s.Inodes+int64(block), int(offset))
 	var b [40]byte
@@ -75,7 +75,7 @@ func (s *squashfs) inode(path string, block uint32, offset uint16) error {
 	le := binary.LittleEndian
 	kind := le.Uint16(b[:])
 	if kind == 0 || kind > inodeLastKind {
-		return fmt.Errorf("%q: an inode of the unknown kind %d", path, kind)
+		return fmt.Errorf("%q: unknown inode type %d", path, kind)
 	}
 	sizes := [inodeLastKind + 1]int{inodeFolder: 16, inodeFile: 16, inodeLongFolder: 24, inodeLongFile: 40}
 	if _, err := io.ReadFull(r, b[:sizes[kind]]); err != nil {
@@ -154,7 +154,7 @@ func (f *squashFile) next() (b []byte, err error) {
 		return nil, err
 	}
 	if int64(len(b)) < want {
-		return nil, errors.New("a block is shorter than the file needs")
+		return nil, errors.New("a data block is too short")
 	}
 	return b[:want], nil
 }

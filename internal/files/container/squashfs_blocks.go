@@ -45,7 +45,7 @@ func (s *squashfs) table(position int64, offset int) io.Reader {
 			return nil, err
 		}
 		if offset > len(b) {
-			return nil, fmt.Errorf("offset %d in a block of %d bytes", offset, len(b))
+			return nil, fmt.Errorf("offset %d is outside the %d-byte block", offset, len(b))
 		}
 		b, position, offset = b[offset:], position+2+int64(size&^stored), 0
 		return b, nil
@@ -83,7 +83,7 @@ func (s *squashfs) readCached(b squashBlock) ([]byte, error) {
 
 func (s *squashfs) read(b squashBlock) ([]byte, error) {
 	if b.packed == 0 || b.packed > b.raw {
-		return nil, fmt.Errorf("block at %d: %d bytes, wanted 1 to %d", b.position, b.packed, b.raw)
+		return nil, fmt.Errorf("block at %d: %d bytes, expected 1 to %d", b.position, b.packed, b.raw)
 	}
 	packed := make([]byte, b.packed)
 	if _, err := s.image.ReadAt(packed, b.position); err != nil || b.stored {
@@ -113,7 +113,7 @@ func blockDecoder(compression uint16) (func(packed, raw []byte) (int, error), er
 		z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8*squashMaxBlock)) // starts no goroutine
 		return streamDecoder(func(r io.Reader) (io.Reader, error) { return z, z.Reset(r) }), err
 	}
-	return nil, unsupported("squashfs with compression %d, wanted gzip, lzo, xz, lz4 or zstd", compression)
+	return nil, unsupported("squashfs compression type %d, expected gzip, lzo, xz, lz4 or zstd", compression)
 }
 
 func streamDecoder(open func(io.Reader) (io.Reader, error)) func(packed, raw []byte) (int, error) {
@@ -125,7 +125,7 @@ func streamDecoder(open func(io.Reader) (io.Reader, error)) func(packed, raw []b
 		}
 		out.Reset()
 		if _, err = out.ReadFrom(io.LimitReader(r, int64(len(raw))+1)); out.Len() > len(raw) {
-			return 0, errors.New("it unpacks to more than one block")
+			return 0, errors.New("the decompressed data exceeds the block size")
 		}
 		return copy(raw, out.Bytes()), err
 	}

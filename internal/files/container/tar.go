@@ -56,13 +56,13 @@ const arHead = 60
 // data.tar and no other (deb(5)).
 func (w *walk) deb() error {
 	for off := int64(8); off < w.size; {
-		head, err := symfile.Read(w.in, w.size, off, arHead, "member header of the deb", ErrDamaged)
+		head, err := symfile.Read(w.in, w.size, off, arHead, "deb member header", ErrDamaged)
 		if err != nil {
 			return w.fault("%s: %v", w.name, err)
 		}
 		size, ok := decimal(strings.TrimSpace(string(head[48:58])))
 		if !ok || string(head[58:]) != "`\n" || size > w.size-off-arHead {
-			return damaged("%s: deb: member header at %#x: found size %.10q in a file of %d bytes", w.name, off, head[48:58], w.size)
+			return damaged("%s: deb: member header at %#x: invalid size %.10q in a file of %d bytes", w.name, off, head[48:58], w.size)
 		}
 		name := strings.TrimSuffix(strings.TrimSpace(string(head[:16])), "/")
 		if stem, ext, _ := strings.Cut(name, ".tar"); stem == "data" {
@@ -70,7 +70,7 @@ func (w *walk) deb() error {
 		}
 		off += arHead + size + size&1
 	}
-	return damaged("%s: deb: no member data.tar", w.name)
+	return damaged("%s: deb: data.tar is missing", w.name)
 }
 
 func (w *walk) debData(ext string, r io.Reader) error {

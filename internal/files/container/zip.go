@@ -31,7 +31,7 @@ const (
 
 func (w *walk) zip() error {
 	if size := w.zipDirectorySize(); size > zipDirectory && size < w.size {
-		return &LimitError{"bytes of the zip directory", zipDirectory, size}
+		return &LimitError{"bytes in the zip directory", zipDirectory, size}
 	}
 	in := &bounded{in: w.in, left: zipDirectory}
 	z, err := zip.NewReader(in, w.size)
@@ -84,7 +84,7 @@ func (w *walk) zipDirectorySize() int64 {
 func (w *walk) zipMember(f *zip.File, name string) error {
 	const encrypted = 1
 	if f.UncompressedSize64 > 1<<62 {
-		return damaged("%s: zip: member %q: size %d", w.name, name, f.UncompressedSize64)
+		return damaged("%s: zip: member %q: invalid size %d", w.name, name, f.UncompressedSize64)
 	}
 	if w.modified = f.Modified; f.Modified.Location() == time.UTC { // archive/zip reports a local time of an unknown zone in this way
 		w.modified = time.Time{}
@@ -97,13 +97,13 @@ func (w *walk) zipMember(f *zip.File, name string) error {
 	}()
 	return w.member(name, int64(f.UncompressedSize64), &lateReader{open: func() (io.Reader, error) {
 		if f.Flags&encrypted != 0 {
-			return nil, unsupported("%s: zip: member %q is encrypted: pack it again without a password", w.name, name)
+			return nil, unsupported("%s: zip: member %q is encrypted: recreate the archive without a password", w.name, name)
 		}
 		var err error
 		opened, err = f.Open()
 		switch {
 		case errors.Is(err, zip.ErrAlgorithm):
-			return nil, unsupported("%s: zip: member %q has compression method %d: pack it again with deflate", w.name, name, f.Method)
+			return nil, unsupported("%s: zip: member %q uses compression method %d: recreate the archive with deflate", w.name, name, f.Method)
 		case err != nil:
 			return nil, w.fault("%s: zip: member %q: %v", w.name, name, err)
 		}
@@ -141,7 +141,7 @@ func (b *bounded) ReadAt(p []byte, off int64) (int, error) {
 	if b.left >= 0 {
 		if b.left -= int64(len(p)); b.left < 0 {
 			b.left = 0
-			return 0, &LimitError{"bytes of the zip directory", zipDirectory, zipDirectory + 1}
+			return 0, &LimitError{"bytes in the zip directory", zipDirectory, zipDirectory + 1}
 		}
 	}
 	return b.in.ReadAt(p, off)

@@ -65,10 +65,11 @@ func JobOf(p catalog.Package) Job {
 func LeftBehind() []string {
 	return []string{
 		"accepted gaps: repeat `symkeep release accept` on the new cluster",
-		"failed and deleted packages, and gaps inherited from versions that were not exported: `symkeep release check` may give another result",
+		"failed and deleted packages, and gaps inherited from versions that were not exported: `symkeep " +
+			"release check` may give a different result",
 		"dependencies on other builds: export those too, then run `symkeep release check` with the shipped files",
 		"retention rules, download dates, and `package unpin` of tagged builds: see `symkeep retention preview` on the new cluster",
-		"who pushed each package, with which token and policy",
+		"the user, token and policy that each package was pushed with",
 	}
 }
 
@@ -131,14 +132,14 @@ const maxContents = catalog.MaxFiles << 10
 // Read decodes contents, and refuses paths that lead out of the folder.
 func Read(r io.Reader) (c Contents, err error) {
 	if err := json.NewDecoder(io.LimitReader(r, maxContents)).Decode(&c); err != nil {
-		return c, fmt.Errorf("damaged: %v: run `symkeep fetch` again", err)
+		return c, fmt.Errorf("the file is corrupt: %v: run `symkeep fetch` again", err)
 	}
 	if c.Format != format {
-		return c, fmt.Errorf("format %d, wanted %d: use the version of symkeep that wrote it", c.Format, format)
+		return c, fmt.Errorf("unsupported export format %d, expected %d: use the symkeep version that created the export", c.Format, format)
 	}
 	for _, f := range c.Files {
 		if !isPortable(f.Local) {
-			return c, fmt.Errorf("file %.200q, wanted a path inside the folder", f.Local)
+			return c, fmt.Errorf("invalid path %.200q, expected a path inside the export directory", f.Local)
 		}
 	}
 	_, err = catalog.ParsePackageID(string(c.Package))

@@ -130,9 +130,9 @@ func (d *Dir) open() error {
 	}
 	switch {
 	case err != nil && d.parent == "":
-		return fmt.Errorf("no folder to unpack it in: %w: set TMPDIR (TEMP on Windows) to one that can be written to", err)
+		return fmt.Errorf("cannot create a temporary directory to extract the archive: %w: set TMPDIR (TEMP on Windows) to a writable directory", err)
 	case err != nil:
-		return fmt.Errorf("directory for unpacked files: %w", err)
+		return fmt.Errorf("directory for extracted files: %w", err)
 	}
 	_ = lockfile.Lock(d.lock) // some file systems have no locks: there it stays if this process is killed
 	return nil

@@ -79,7 +79,7 @@ func readPaths(ctx context.Context, src container.Source, visit func(container.M
 		return err
 	})
 	if err == nil && sources == nil {
-		err = fmt.Errorf("no %s: %w", manifestName, container.ErrDamaged)
+		err = fmt.Errorf("%s is missing: %w", manifestName, container.ErrDamaged)
 	}
 	return sources, err
 }
@@ -87,13 +87,13 @@ func readPaths(ctx context.Context, src container.Source, visit func(container.M
 func checkHeader(src container.Source) error {
 	var head [len(Magic) + 4]byte
 	if src.Size < int64(len(head)) {
-		return fmt.Errorf("%d bytes, wanted at least %d: %w", src.Size, len(head), container.ErrDamaged)
+		return fmt.Errorf("%d bytes, expected at least %d: %w", src.Size, len(head), container.ErrDamaged)
 	}
 	if _, err := io.ReadFull(io.NewSectionReader(src, 0, src.Size), head[:]); err != nil {
 		return err
 	}
 	if magic, v := string(head[:len(Magic)]), binary.LittleEndian.Uint32(head[len(Magic):]); magic != Magic || v > version {
-		return fmt.Errorf("header %q of version %d, wanted %s and at most version %d: %w", magic, v, Magic, version, container.ErrUnsupported)
+		return fmt.Errorf("found header %q with version %d, expected %s with version %d or earlier: %w", magic, v, Magic, version, container.ErrUnsupported)
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func walkZip(ctx context.Context, src container.Source, visit func(container.Mem
 // readManifest returns the paths of the source files, by container.Member.Path.
 func readManifest(m container.Member) (map[string]string, error) {
 	if m.Size > maxManifest {
-		return nil, &container.LimitError{What: "bytes of " + manifestName, Max: maxManifest, Found: m.Size}
+		return nil, &container.LimitError{What: "bytes in " + manifestName, Max: maxManifest, Found: m.Size}
 	}
 	in, paths := &watchedReader{r: m.Reader}, sourcePaths{}
 	err := paths.decodeManifest(json.NewDecoder(in))
@@ -150,7 +150,7 @@ func (p sourcePaths) decodeManifest(dec *json.Decoder) error {
 		return err
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("text follows the object")
+		return errors.New("unexpected data after the JSON object")
 	}
 	return nil
 }

@@ -36,11 +36,11 @@ const (
 func ServerURL(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.ForceQuery || u.Fragment != "" {
-		return "", fmt.Errorf("%q: wanted the address that debuggers use, such as https://symbols:8480", access.Redact(text[strings.LastIndex(text, "@")+1:]))
+		return "", fmt.Errorf("%q: expected the server URL that debuggers use, such as https://symbols:8480", access.Redact(text[strings.LastIndex(text, "@")+1:]))
 	}
 	u.User = nil
 	if plain := u.Host + u.Path; access.Redact(plain) != plain {
-		return "", fmt.Errorf("%q: wanted an address without a token, because everybody who has the PDB could read it", access.Redact(u.Scheme+"://"+plain))
+		return "", fmt.Errorf("%q: the URL must not contain a token, because anyone who has the PDB could read it", access.Redact(u.Scheme+"://"+plain))
 	}
 	return strings.TrimRight(u.String(), "/"), nil
 }
@@ -50,8 +50,8 @@ type Lookup func(path, checksum string) (sum [sha1.Size]byte, ok bool, err error
 
 // Reasons why a PDB gets no index.
 var (
-	ErrNoSources = errors.New("no source file of the PDB is pushed")
-	ErrOwnIndex  = errors.New("its own index has files that are not pushed")
+	ErrNoSources = errors.New("none of the PDB's source files are included in the push")
+	ErrOwnIndex  = errors.New("its existing source index lists files that are not included in the push")
 )
 
 // New returns the index of a PDB for a result of ServerURL. The error is ErrNoSources, ErrOwnIndex, or an error of find or of the PDB.

@@ -18,7 +18,7 @@ type Mount struct{ From, To string }
 // Errors of Follow that a Mount can fix.
 var (
 	ErrElsewhere = errors.New("not reachable from this machine")
-	ErrRelative  = errors.New("not found from the folder of file.ptr, from the store, or from the folder above the store")
+	ErrRelative  = errors.New("not found relative to file.ptr, the symbol store or the store's parent directory")
 )
 
 // Follow returns where the file is that p.Pointer leads to. Like a debugger it also finds a compressed file there, and
@@ -26,7 +26,7 @@ var (
 func (p Place) Follow(mounts []Mount) (Place, error) {
 	target := p.Pointer
 	if upper := strings.ToUpper(target); upper == "MSG" || strings.HasPrefix(upper, "MSG:") || strings.HasPrefix(upper, "MSG ") {
-		return Place{}, fmt.Errorf("file.ptr has a message and no path: %.200q", target)
+		return Place{}, fmt.Errorf("file.ptr contains a message instead of a path: %.200q", target)
 	}
 	if len(target) > 5 && strings.EqualFold(target[:5], "PATH:") {
 		target = target[5:]
@@ -42,7 +42,7 @@ func (p Place) Follow(mounts []Mount) (Place, error) {
 			why = err
 		}
 	}
-	return Place{}, fmt.Errorf("file.ptr names %s: %w", target, why)
+	return Place{}, fmt.Errorf("file.ptr points to %s: %w", target, why)
 }
 
 // findBelow finds the file with a slash-separated path below base, or its compressed form. It follows no pointer.

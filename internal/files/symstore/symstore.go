@@ -60,7 +60,7 @@ func (s *Store) Find(name, id string) (Place, error) {
 	for _, tier := range tiersOf(name) {
 		forms = append(forms, []string{tier, name, id})
 	}
-	missing := fmt.Errorf("%s: no folder %s there: %w", s.root, filepath.Join(name, id), fs.ErrNotExist)
+	missing := fmt.Errorf("%s: directory %s is missing: %w", s.root, filepath.Join(name, id), fs.ErrNotExist)
 	for _, elems := range append(forms, []string{name, id}) {
 		for dir, err := range s.spelled(s.root, elems) {
 			if err != nil {
@@ -112,7 +112,7 @@ func (s *Store) choose(dir, name string, entries []fs.DirEntry) (Place, error) {
 		text, err := readPointer(path)
 		return Place{Pointer: text, dir: dir, store: s}, err
 	}
-	return Place{}, fmt.Errorf("%s: no %s, %s or file.ptr there: %w", dir, name, symid.PackedName(name), fs.ErrNotExist)
+	return Place{}, fmt.Errorf("%s does not contain %s, %s or file.ptr: %w", dir, name, symid.PackedName(name), fs.ErrNotExist)
 }
 
 // msfz is the folder, inside the folder of a key, of a PDB in the MSFZ container.
@@ -127,7 +127,7 @@ func readPointer(path string) (string, error) {
 	defer f.Close()
 	line, err := newLines(f).next()
 	if err != nil || strings.TrimSpace(line) == "" {
-		return "", fmt.Errorf("%s: no path in it", path)
+		return "", fmt.Errorf("%s does not contain a path", path)
 	}
 	return strings.TrimSpace(line), nil
 }

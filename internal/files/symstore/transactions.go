@@ -81,7 +81,7 @@ func (s *Store) log(name string, bad func(error)) (list []Transaction, deleted m
 		case isID(id) && strings.EqualFold(kind, "add"):
 			list = append(list, parseAdd(id, rest))
 		default:
-			bad(fmt.Errorf("%s line %d: found %.80q, wanted a transaction", f.Name(), no, line))
+			bad(fmt.Errorf("%s line %d: found %.80q, expected a transaction", f.Name(), no, line))
 		}
 	}
 }
@@ -168,7 +168,7 @@ func (s *Store) Files(t Transaction, visit func(Entry) error, bad func(error)) (
 		fmt.Fprintln(sum, line)
 		e, ok := parseEntry(line)
 		if !ok {
-			bad(fmt.Errorf("%s line %d: found %.80q, wanted name\\id and a path", f.Name(), no, line))
+			bad(fmt.Errorf("%s line %d: found %.80q, expected name\\id and a path", f.Name(), no, line))
 			continue
 		}
 		if err := visit(e); err != nil {
@@ -218,7 +218,7 @@ func (l lines) next() (string, error) {
 		return container.UTF8Name(strings.TrimRight(l.in.Text(), "\r")), nil
 	}
 	if err := l.in.Err(); errors.Is(err, bufio.ErrTooLong) {
-		return "", fmt.Errorf("%s: a line is longer than the limit of %d bytes, so the file is damaged: restore it or remove the line", l.name, maxLine)
+		return "", fmt.Errorf("%s: the file is corrupt (a line exceeds %d bytes): restore the file or remove that line", l.name, maxLine)
 	} else if err != nil {
 		return "", err
 	}

@@ -37,7 +37,7 @@ func NewExclusion(patterns []string) (*Exclusion, error) {
 		g.text = text
 		g.elems = excludeElems(strings.TrimPrefix(strings.TrimPrefix(pattern, "./"), "/"))
 		if name == "" || slices.ContainsFunc(g.elems, globElem.malformed) {
-			return nil, fmt.Errorf("exclude %q: not a pattern, wanted one such as *.7z or test/data: %w", text, ErrUsage)
+			return nil, fmt.Errorf("exclude %q: invalid pattern, expected something like *.7z or test/data: %w", text, ErrUsage)
 		}
 		if first, _, _ := strings.Cut(pattern, "/"); first == "" || first == "." || first == ".." || filepath.IsAbs(text) {
 			g.absolute.elems = excludeElems(absolute(text) + pattern[len(strings.TrimSuffix(pattern, "/")):])

@@ -29,7 +29,7 @@ func name(files []File) error {
 			path = strings.TrimPrefix(argPrefix(f)+"/"+path, "/")
 		}
 		if other, ok := seen[path]; ok && len(clashes) < maxNamed {
-			clashes = append(clashes, fmt.Errorf("%s and %s would both be %q in the package: push a folder that holds both, or push them separately: %w",
+			clashes = append(clashes, fmt.Errorf("%s and %s would both be stored as %q in the package: push a directory that contains both, or push them separately: %w",
 				other, f.Local, path, ErrUsage))
 		}
 		files[i].Path, seen[path] = path, f.Local

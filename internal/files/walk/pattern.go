@@ -59,7 +59,7 @@ func isPlain(folder, elem string) bool {
 func (w *walker) matching(folder string, pattern *glob) error {
 	arg := cmp.Or(folder, ".")
 	if fi, err := os.Stat(arg); err != nil || !fi.IsDir() {
-		return fmt.Errorf("%s: there is no folder %s: %w", pattern.text, arg, ErrUsage)
+		return fmt.Errorf("%s: directory %s does not exist: %w", pattern.text, arg, ErrUsage)
 	}
 	real, err := localpath.Real(arg)
 	if err != nil {
@@ -71,7 +71,7 @@ func (w *walker) matching(folder string, pattern *glob) error {
 	if err != nil || pattern.used.Load() {
 		return err
 	}
-	return fmt.Errorf("%s: no file or folder is called like that, the pattern matches nothing: %w", pattern.text, ErrUsage)
+	return fmt.Errorf("%s: the pattern matches no files or directories: %w", pattern.text, ErrUsage)
 }
 
 // follows reports whether f is a link to a folder that the pattern of the PATH names.

@@ -50,7 +50,7 @@ type walker struct {
 // entries of folders that are not files, such as pipes. An argument that names nothing is an ErrUsage.
 func Files(paths []string, exclude *Exclusion, skipped func(path, why string)) ([]File, error) {
 	if len(paths) == 0 {
-		return nil, fmt.Errorf("no PATH given, wanted files or folders: %w", ErrUsage)
+		return nil, fmt.Errorf("no PATH given: specify at least one file or directory: %w", ErrUsage)
 	}
 	w := &walker{skipped: skipped, exclude: exclude, byReal: map[string]int{}, without: map[string]bool{}}
 	for _, p := range paths {
@@ -78,7 +78,7 @@ func Readable(paths []string, failed func(path string, err error)) []File {
 	}
 	for _, l := range w.links {
 		if w.link(l) != nil {
-			failed(l.Local, errors.New("a link to a file that is missing or cannot be read"))
+			failed(l.Local, errors.New("a symbolic link whose target is missing or unreadable"))
 		}
 	}
 	return w.files
@@ -93,16 +93,16 @@ func (w *walker) path(p string) error {
 
 func (w *walker) argument(arg string) error {
 	if strings.TrimSpace(arg) == "" {
-		return fmt.Errorf("PATH is empty, wanted a file or folder: %w", ErrUsage)
+		return fmt.Errorf("PATH is empty, expected a file or directory: %w", ErrUsage)
 	}
 	fi, err := os.Stat(arg)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s: no such file or folder: %w", arg, ErrUsage)
+		return fmt.Errorf("%s: no such file or directory: %w", arg, ErrUsage)
 	case err != nil:
 		return err
 	case !fi.IsDir() && !fi.Mode().IsRegular():
-		return fmt.Errorf("%s: %s, wanted a file or folder: %w", arg, modeName(fi.Mode()), ErrUsage)
+		return fmt.Errorf("%s is %s, expected a file or directory: %w", arg, modeName(fi.Mode()), ErrUsage)
 	}
 	real, err := localpath.Real(arg)
 	if err != nil {
@@ -178,11 +178,11 @@ func (w *walker) dir(local, real, rel, arg string) error {
 
 // Unreadable says what to do about a file or folder that cannot be read.
 func Unreadable(err error) error {
-	return fmt.Errorf("%w; nothing was uploaded: make it readable or leave it out with --exclude", err)
+	return fmt.Errorf("%w; nothing was uploaded: make it readable or skip it with --exclude", err)
 }
 
 // ErrLinkedFolder says why the files behind a link are not in a result.
-var ErrLinkedFolder = errors.New("a link to a folder: name the folder on the command line to scan it")
+var ErrLinkedFolder = errors.New("a symbolic link to a directory: pass the directory on the command line to scan it")
 
 // link resolves a symbolic link that a directory held. One to something excluded is passed
 // over, as is one that leads nowhere, unless its name says that a symbol file is missing.
@@ -191,9 +191,9 @@ func (w *walker) link(f File) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENOTDIR):
 		if IsSymbolName(f.rel) && !linkerName(f.rel) && !validate.IsBuildSystemPath(f.rel) {
-			return fmt.Errorf("%s: a link to nothing under the name of a symbol file; nothing was uploaded: repair or remove it", f.Local)
+			return fmt.Errorf("%s: this symbol file is a broken symbolic link; nothing was uploaded: fix or remove the link", f.Local)
 		}
-		w.skipped(f.rel, "a link to nothing")
+		w.skipped(f.rel, "a broken symbolic link")
 		return nil
 	case err != nil:
 		return Unreadable(err)

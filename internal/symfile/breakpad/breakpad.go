@@ -24,12 +24,12 @@ import (
 // Kinds of damage, wrapped by errors of this package.
 var (
 	ErrModule = errors.New("malformed MODULE line")
-	ErrID     = errors.New("malformed module id")
+	ErrID     = errors.New("malformed module ID")
 	ErrRecord = errors.New("malformed record")
 
 	// ErrEncoding is about text that is no plain UTF-8. Its errors wrap ErrModule, too: no
 	// reader finds the MODULE line, or any other.
-	ErrEncoding = errors.New("text of another encoding")
+	ErrEncoding = errors.New("unsupported text encoding")
 )
 
 // MaxLine is the longest line, in bytes without its end, that is accepted. The
@@ -60,9 +60,9 @@ func (m Module) DebugID() (symid.DebugID, error) {
 	id, err := symid.ParseDebugID(text)
 	switch {
 	case err != nil:
-		return id, fmt.Errorf("line 1: found id %q of %d characters, wanted 33 to 40 hex digits: %w", clip(m.ID), len(m.ID), ErrID)
+		return id, fmt.Errorf("line 1: module ID %q has %d characters, expected 33 to 40 hex digits: %w", clip(m.ID), len(m.ID), ErrID)
 	case id.GUID.IsZero():
-		return id, fmt.Errorf("line 1: found id %q, wanted one that is not all zero: %w", m.ID, ErrID)
+		return id, fmt.Errorf("line 1: module ID %q is all zeros: %w", m.ID, ErrID)
 	}
 	return id, nil
 }
@@ -98,16 +98,16 @@ func ReadHead(r io.ReaderAt, size int64) (Head, error) {
 
 func parseModule(line []byte) (Module, error) {
 	bad := func(why string) (Module, error) {
-		return Module{}, fmt.Errorf("line 1: found %q (%s), wanted MODULE <os> <arch> <id> <name>: %w", clip(string(line)), why, ErrModule)
+		return Module{}, fmt.Errorf("line 1: found %q (%s), expected MODULE <os> <arch> <id> <name>: %w", clip(string(line)), why, ErrModule)
 	}
 	if enc := encoding(line); enc != "" {
-		return Module{}, fmt.Errorf("the text is %s, wanted UTF-8 without a byte order mark: %w: %w", enc, ErrEncoding, ErrModule)
+		return Module{}, fmt.Errorf("the file is encoded as %s, expected UTF-8 without a byte order mark: %w: %w", enc, ErrEncoding, ErrModule)
 	}
 	switch {
 	case !bytes.HasPrefix(line, []byte("MODULE ")):
-		return bad("another record or no text")
+		return bad("not a MODULE record")
 	case len(line) >= maxModuleLine:
-		return bad("no end within 4096 bytes")
+		return bad("longer than 4096 bytes")
 	case !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0:
 		return bad("not UTF-8 text")
 	}

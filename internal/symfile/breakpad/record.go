@@ -11,8 +11,8 @@ const (
 	wantInline = "INLINE <depth> <call line> [<call file>] <origin> <address> <size>..."
 	wantLine   = "<address> <size> <line> <file number> after a FUNC"
 	wantInit   = "STACK CFI INIT <address> <size> <register>: <expression>..."
-	wantCFI    = "STACK CFI <address> <register>: <expression>... inside the range of the STACK CFI INIT before it"
-	wantRecord = "INFO, FILE, FUNC, PUBLIC, INLINE, INLINE_ORIGIN or STACK, which are all that readers know"
+	wantCFI    = "STACK CFI <address> <register>: <expression>... within the range of the preceding STACK CFI INIT"
+	wantRecord = "an INFO, FILE, FUNC, PUBLIC, INLINE, INLINE_ORIGIN or STACK record"
 	wantWin    = "STACK WIN <type> and 8 hex fields, <0 or 1>, <program or flag>"
 )
 
@@ -21,7 +21,7 @@ func (s *scanner) record(line []byte) {
 	if s.line == 1 {
 		s.facts.Module, s.facts.ModuleErr = parseModule(line)
 		if s.facts.ModuleErr == nil && s.open {
-			s.bad(line, "a line end and records")
+			s.bad(line, "a newline followed by records")
 		}
 		if bytes.HasPrefix(line, []byte("MODULE ")) || s.facts.ModuleErr != nil && !recordName(line) {
 			return
@@ -35,10 +35,10 @@ func (s *scanner) record(line []byte) {
 		s.bad(line, "text without NUL bytes")
 		return
 	case bytes.IndexByte(bytes.TrimRight(line, "\r"), '\r') >= 0: // where Breakpad begins another line
-		s.bad(line, "a carriage return before a line end only")
+		s.bad(line, "no carriage return except at the end of the line")
 		return
 	case s.open && !numeric(line):
-		s.bad(line, "a line end: the file was cut")
+		s.bad(line, "a newline (the file is truncated)")
 		return
 	case isBlank(line):
 		return

@@ -39,7 +39,7 @@ type RecordError struct {
 
 // Error returns the line number, what was found and what was wanted.
 func (e *RecordError) Error() string {
-	return fmt.Sprintf("line %d: found %q, wanted %s: %v", e.Line, e.Found, e.Want, ErrRecord)
+	return fmt.Sprintf("line %d: found %q, expected %s: %v", e.Line, e.Found, e.Want, ErrRecord)
 }
 
 // Unwrap returns ErrRecord.

@@ -5,8 +5,8 @@ import "errors"
 // Errors of Rule.Caller.
 var (
 	ErrOutermost = errors.New("the frame has no caller")
-	ErrUnknown   = errors.New("the rule needs a register or memory that the dump does not have")
-	ErrDamaged   = errors.New("the rule is damaged")
+	ErrUnknown   = errors.New("the unwind rule needs a register or memory that is not in the dump")
+	ErrDamaged   = errors.New("the unwind rule is corrupt")
 )
 
 const (

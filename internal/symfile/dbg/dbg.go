@@ -18,7 +18,7 @@ import (
 )
 
 // ErrHeader is wrapped by every error about the file's bytes.
-var ErrHeader = errors.New("damaged .dbg header")
+var ErrHeader = errors.New("corrupt .dbg header")
 
 const (
 	headerLen  = 48
@@ -45,8 +45,8 @@ func Parse(r io.ReaderAt, size int64) (*File, error) {
 	f := &File{Machine: le.Uint16(b[4:]), ID: symid.CodeID{Timestamp: le.Uint32(b[8:]), ImageSize: le.Uint32(b[20:])}}
 	sections, names, directory := int64(le.Uint32(b[24:])), int64(le.Uint32(b[28:])), int64(le.Uint32(b[32:]))
 	if end := headerLen + sections*sectionLen + names + directory; end > size {
-		return nil, damaged(headerLen, "section table, names and debug directory", fmt.Sprintf("an end at %#x", end),
-			fmt.Sprintf("it inside the %#x bytes of the file", size))
+		return nil, damaged(headerLen, "section table, names and debug directory", fmt.Sprintf("end offset %#x", end),
+			fmt.Sprintf("at most the file size %#x", size))
 	}
 	return f, nil
 }

@@ -117,10 +117,10 @@ func (a *abbrevs) table(off uint64, sh shape) (*table, error) {
 	case a.at == nil:
 		return nil, &errTable{ErrUnjudged, bytesText(a.section.Size) + " of compressed abbreviations", fmt.Sprintf("at most %d", maxMemory)}
 	case off >= a.section.Size:
-		return nil, &errTable{ErrDamaged, fmt.Sprintf("abbreviation offset %#x", off), fmt.Sprintf("below the %#x bytes of %s", a.section.Size, a.section.Name)}
+		return nil, &errTable{ErrDamaged, fmt.Sprintf("abbreviation offset %#x", off), fmt.Sprintf("less than %#x, the size of %s", a.section.Size, a.section.Name)}
 	}
 	if a.read > maxReads+8*a.section.Size {
-		return nil, &errTable{ErrUnjudged, "abbreviation tables that overlap", "tables apart from each other"}
+		return nil, &errTable{ErrUnjudged, "overlapping abbreviation tables", "no overlap"}
 	}
 	r := a.reader(off, abbrevWindow)
 	t, err := readTable(r, sh)
@@ -191,7 +191,7 @@ func readDecl(r *reader, sh shape) (*decl, error) {
 		r.wide = false
 		switch {
 		case r.short:
-			return nil, errors.New("the end of the section inside a declaration")
+			return nil, errors.New("a truncated declaration")
 		case children > 1:
 			return nil, fmt.Errorf("a children flag of %d", children)
 		case tag == 0:

@@ -31,7 +31,7 @@ var (
 	ErrDamaged = errors.New("unreadable DWARF")
 	// ErrUnjudged means that the data is odd or not known here. Debuggers may well
 	// read it, and nothing behind it in the same unit or table was looked at.
-	ErrUnjudged = errors.New("DWARF that cannot be judged")
+	ErrUnjudged = errors.New("DWARF debug info that cannot be validated")
 	// ErrVersion6 is the ErrUnjudged for a unit in DWARF 6, which this package cannot read.
 	ErrVersion6 = fmt.Errorf("version 6: %w", ErrUnjudged)
 )

@@ -60,7 +60,7 @@ func frames(s Section, order binary.ByteOrder, form frameForm) (int, error) {
 		}
 		start := r.at()
 		if !r.ok() || offSize == 0 || length > r.size-start || length < uint64(offSize) {
-			return functions, bad(off, fmt.Sprintf("a length of %#x", length), fmt.Sprintf("%d to the %#x bytes left in the section", offSize, r.size-start))
+			return functions, bad(off, fmt.Sprintf("a length of %#x", length), fmt.Sprintf("%d to %#x (the rest of the section)", offSize, r.size-start))
 		}
 		id := r.fixed(offSize)
 		if form.common(id, offSize) {
@@ -73,7 +73,7 @@ func frames(s Section, order binary.ByteOrder, form frameForm) (int, error) {
 		} else {
 			parent := form.parent(id, start)
 			if _, ok := slices.BinarySearch(commons, parent); !ok && len(commons) < maxOffsets && parent < off {
-				return functions, bad(off, fmt.Sprintf("a common entry at %#x", parent), "one of those before it")
+				return functions, bad(off, fmt.Sprintf("a reference to a CIE at %#x", parent), "the offset of an earlier CIE")
 			}
 			functions++
 		}

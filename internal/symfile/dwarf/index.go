@@ -81,7 +81,7 @@ func (w *walker) checkRows(x *packageIndex) error {
 			off, size := uint64(x.rows[i]), uint64(x.sizes[i])
 			if off+size > s.Size {
 				return fault(ErrDamaged, &x.section, fmt.Sprintf("unit %016x", x.ids[row]), 0,
-					fmt.Sprintf("%d bytes at %#x of .debug_%s.dwo", size, off, name), fmt.Sprintf("them inside its %#x bytes", s.Size))
+					fmt.Sprintf("%d bytes at %#x of .debug_%s.dwo", size, off, name), fmt.Sprintf("a range within the section's %#x bytes", s.Size))
 			}
 		}
 	}
@@ -130,11 +130,11 @@ func (w *walker) abbrevOffset(u *unit) (uint64, error) {
 		i--
 	}
 	if i < 0 || u.end > w.index[i].off+w.index[i].size {
-		return 0, w.bad(u.off, "a unit that no row of the index covers", "a row of .debug_cu_index or .debug_tu_index")
+		return 0, w.bad(u.off, "a unit that is not in the index", "an entry in .debug_cu_index or .debug_tu_index")
 	}
 	c := w.index[i]
 	if u.abbrevOff >= c.abbrevLen {
-		return 0, w.bad(u.off, fmt.Sprintf("abbreviation offset %#x", u.abbrevOff), fmt.Sprintf("below the %#x bytes that the index gives the unit", c.abbrevLen))
+		return 0, w.bad(u.off, fmt.Sprintf("abbreviation offset %#x", u.abbrevOff), fmt.Sprintf("less than %#x, the size recorded in the index", c.abbrevLen))
 	}
 	return c.abbrevs + u.abbrevOff, nil
 }

@@ -56,7 +56,7 @@ func (w *walker) namedLines() error {
 		case off >= w.section.Size:
 			continue // reported where it was found
 		case off < r.at():
-			w.facts.fault(w.badLine(off, "a table inside the one at "+fmt.Sprintf("%#x", before), "tables apart from each other"))
+			w.facts.fault(w.badLine(off, "a table that overlaps the one at "+fmt.Sprintf("%#x", before), "no overlap"))
 			continue
 		}
 		before = off
@@ -87,16 +87,16 @@ func (w *walker) lineTable(off uint64) error {
 	switch {
 	case err != nil:
 	case !r.ok() || r.at() > h.program:
-		err = w.badLine(off, fmt.Sprintf("names of files that end at %#x", r.at()), fmt.Sprintf("an end before the program at %#x", h.program))
+		err = w.badLine(off, fmt.Sprintf("file names that end at %#x", r.at()), fmt.Sprintf("them to end before the line program at %#x", h.program))
 	default:
 		gap := h.program - r.at()
 		r.move(h.program)
 		if err = w.lineProgram(h); err == nil && gap > 0 {
-			err = fault(ErrUnjudged, &w.section, "line table", off, bytesText(gap)+" between the names of files and the program", "nothing there")
+			err = fault(ErrUnjudged, &w.section, "line table", off, bytesText(gap)+" between the file names and the line program", "no gap")
 		}
 	}
 	if r.err == nil && !r.move(h.end) {
-		return w.badLine(off, "a program that runs far past the table", fmt.Sprintf("an end at %#x", h.end))
+		return w.badLine(off, "a line program that runs past the end of the table", fmt.Sprintf("it to end at %#x", h.end))
 	}
 	return err
 }
@@ -108,7 +108,7 @@ func (w *walker) lineHead(h *lineHeader) error {
 	h.end, h.offSize = r.at()+length, byte(offSize)
 	if !r.ok() || offSize == 0 || length > r.size-r.at() {
 		h.end = r.size
-		return w.badLine(h.off, fmt.Sprintf("a table of %#x bytes", length), fmt.Sprintf("at most the %#x left in the section", r.size-min(r.at(), r.size)))
+		return w.badLine(h.off, fmt.Sprintf("a table of %#x bytes", length), fmt.Sprintf("at most the %#x bytes left in the section", r.size-min(r.at(), r.size)))
 	}
 	h.version = r.u16()
 	if h.version < 2 || h.version > 5 {
@@ -123,7 +123,7 @@ func (w *walker) lineHead(h *lineHeader) error {
 	h.program = r.at() + size
 	if size > h.end-min(r.at(), h.end) {
 		r.move(h.end)
-		return w.badLine(h.off, fmt.Sprintf("a header of %#x bytes", size), fmt.Sprintf("an end within the table, at %#x", h.end))
+		return w.badLine(h.off, fmt.Sprintf("a header of %#x bytes", size), fmt.Sprintf("it to fit in the table, which ends at %#x", h.end))
 	}
 	h.step = r.u8()
 	if h.version >= 4 {
@@ -171,7 +171,7 @@ func (w *walker) lineNames5(h *lineHeader) error {
 		}
 		count := r.uleb()
 		if len(format) > 0 && count > h.end-h.off {
-			return w.badLine(h.off, fmt.Sprintf("%d directories or files", count), fmt.Sprintf("as many as fit its %#x bytes", h.end-h.off))
+			return w.badLine(h.off, fmt.Sprintf("%d directories or files", count), fmt.Sprintf("no more than fit in %#x bytes", h.end-h.off))
 		}
 		for i := uint64(0); i < count && len(format) > 0 && r.ok() && r.at() <= h.program; i++ {
 			if err := w.lineName(h, format); err != nil {
@@ -188,7 +188,7 @@ func (w *walker) lineName(h *lineHeader, format []op) error {
 	for _, o := range format {
 		switch o.code {
 		case opUnknown, opIndirect, opRef, opDWOID:
-			return fault(ErrUnjudged, &w.section, "line table", h.off, fmt.Sprintf("names of form %#x", o.form), "a form that is known here")
+			return fault(ErrUnjudged, &w.section, "line table", h.off, fmt.Sprintf("names of form %#x", o.form), "a supported form")
 		}
 		if err := w.value(u, o, w.in.at()); err != nil {
 			return err
@@ -217,7 +217,7 @@ func (w *walker) lineProgram(h *lineHeader) error {
 		case code == lineExtended:
 			n := r.uleb()
 			if n == 0 || n > h.end-min(r.at(), h.end) {
-				return w.badLine(off, fmt.Sprintf("an opcode of %#x bytes", n), fmt.Sprintf("at least 1, and an end within the table, at %#x", h.end))
+				return w.badLine(off, fmt.Sprintf("an opcode of %#x bytes", n), fmt.Sprintf("a non-empty opcode that fits in the table, which ends at %#x", h.end))
 			}
 			switch kind := r.u8(); {
 			case kind == extendedAddress && (n == 3 || n == 5 || n == 9):
@@ -246,11 +246,11 @@ func (w *walker) lineProgram(h *lineHeader) error {
 			open, start, w.facts.Lines = true, addr, true
 		}
 		if !r.ok() || r.at() > h.end {
-			return w.badLine(off, fmt.Sprintf("opcode %d with operands to %#x", code, r.at()), fmt.Sprintf("an end within the table, at %#x", h.end))
+			return w.badLine(off, fmt.Sprintf("opcode %d with operands that end at %#x", code, r.at()), fmt.Sprintf("it to fit in the table, which ends at %#x", h.end))
 		}
 	}
 	if open {
-		return fault(ErrUnjudged, &w.section, "line table", h.off, "rows at its end without an end of their sequence", "an opcode that ends it")
+		return fault(ErrUnjudged, &w.section, "line table", h.off, "an unterminated sequence", "DW_LNE_end_sequence")
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (w *walker) oldList(off uint64, entry func(w *walker) bool) error {
 	r.move(off)
 	for entry(w) {
 		if !r.ok() {
-			return fault(ErrDamaged, &w.section, "list", off, "no end of it in the section", fmt.Sprintf("two zeros of %d bytes before %#x", w.old.addrSize, r.size))
+			return fault(ErrDamaged, &w.section, "list", off, "no terminator in the section", fmt.Sprintf("two %d-byte zeros before %#x", w.old.addrSize, r.size))
 		}
 	}
 	return nil

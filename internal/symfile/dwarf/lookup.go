@@ -60,7 +60,7 @@ func (w *walker) addressRanges(h *tableHead, infoSize uint64) error {
 	case version != 2 && version != 3:
 		return w.oddTable(h, fmt.Sprintf("version %d", version), "2 or 3")
 	case unit >= infoSize:
-		return w.oddTable(h, fmt.Sprintf("a unit at %#x", unit), fmt.Sprintf("it below the %#x bytes of the units", infoSize))
+		return w.oddTable(h, fmt.Sprintf("a unit at %#x", unit), fmt.Sprintf("an offset below %#x", infoSize))
 	case addrSize != 2 && addrSize != 4 && addrSize != 8:
 		return w.oddTable(h, fmt.Sprintf("address size %d", addrSize), "2, 4 or 8")
 	}
@@ -86,12 +86,12 @@ func (w *walker) nameIndex(h *tableHead, infoSize uint64) error {
 	case version != 5:
 		return w.oddTable(h, fmt.Sprintf("version %d", version), "5")
 	case !r.ok() || r.at() > h.end || need > h.end-r.at():
-		return w.oddTable(h, fmt.Sprintf("tables of %#x bytes", need), fmt.Sprintf("an end before %#x", h.end))
+		return w.oddTable(h, fmt.Sprintf("tables of %#x bytes", need), fmt.Sprintf("them to end before %#x", h.end))
 	}
 	r.skip((n[6] + 3) &^ 3)
 	for range n[0] {
 		if v := r.fixed(h.offSize); v >= infoSize {
-			return w.oddTable(h, fmt.Sprintf("a unit at %#x", v), fmt.Sprintf("it below the %#x bytes of the units", infoSize))
+			return w.oddTable(h, fmt.Sprintf("a unit at %#x", v), fmt.Sprintf("an offset below %#x", infoSize))
 		}
 	}
 	return nil

@@ -98,12 +98,12 @@ func (w *walker) tableHead(form tableForm) (tableHead, error) {
 	}
 	count, base := uint64(r.u32()), r.at()
 	if base > h.end || count*uint64(offSize) > h.end-base {
-		return h, w.badTable(h.off, fmt.Sprintf("%d offsets", count), "as many as fit its length")
+		return h, w.badTable(h.off, fmt.Sprintf("%d offsets", count), "no more than fit in the table")
 	}
 	for range count {
 		v := r.fixed(offSize)
 		if v >= h.end-base {
-			return h, w.badTable(h.off, fmt.Sprintf("a list at %#x", base+v), fmt.Sprintf("it before the end at %#x", h.end))
+			return h, w.badTable(h.off, fmt.Sprintf("a list at %#x", base+v), fmt.Sprintf("an offset below %#x", h.end))
 		}
 		if len(h.lists) < maxOffsets {
 			h.lists = append(h.lists, base+v)
@@ -119,7 +119,7 @@ func (w *walker) stringOffsets(h *tableHead) error {
 	for r.at()+uint64(h.offSize) <= h.end && r.err == nil {
 		off := r.at()
 		if v := r.fixed(h.offSize); v >= l.end && v != math.MaxUint32 && v != math.MaxUint64 {
-			return w.badTable(off, fmt.Sprintf("a string at %#x of %s", v, l.name), fmt.Sprintf("it before the end at %#x", l.end))
+			return w.badTable(off, fmt.Sprintf("a string at %#x of %s", v, l.name), fmt.Sprintf("an offset below %#x", l.end))
 		}
 	}
 	return nil
@@ -144,7 +144,7 @@ func (w *walker) rangeLists(h *tableHead) error {
 		open = kind != 0
 	}
 	if open {
-		return w.badTable(h.off, "a last list without end", "an entry of kind 0")
+		return w.badTable(h.off, "an unterminated list", "an end-of-list entry")
 	}
 	return nil
 }
@@ -194,7 +194,7 @@ func (w *walker) listEntry(h *tableHead, what string, operands []string) (byte, 
 		}
 	}
 	if !r.ok() || r.at() > h.end {
-		return kind, w.badTable(off, fmt.Sprintf("a %s that ends at %#x", what, r.at()), fmt.Sprintf("an end within the table, at %#x", h.end))
+		return kind, w.badTable(off, fmt.Sprintf("a %s that ends at %#x", what, r.at()), fmt.Sprintf("it to fit in the table, which ends at %#x", h.end))
 	}
 	return kind, nil
 }

@@ -71,7 +71,7 @@ func (w *walker) restOfHeader(u *unit) error {
 	r := w.in
 	switch {
 	case u.version == 5 && (u.kind == 0 || u.kind > unitLast):
-		return w.bad(u.off, fmt.Sprintf("unit type %d", u.kind), fmt.Sprintf("1 to %d, or from %d", unitLast, unitVendor))
+		return w.bad(u.off, fmt.Sprintf("unit type %d", u.kind), fmt.Sprintf("1 to %d, or %d and above", unitLast, unitVendor))
 	case u.addrSize != 2 && u.addrSize != 4 && u.addrSize != 8:
 		return w.bad(u.off, fmt.Sprintf("address size %d", u.addrSize), "2, 4 or 8")
 	}
@@ -81,11 +81,11 @@ func (w *walker) restOfHeader(u *unit) error {
 	case u.kind == unitType || u.kind == unitSplitType || u.version < 5 && w.types:
 		r.fixed(8)
 		if at := r.fixed(int(u.offSize)); at >= u.end-u.off {
-			return w.bad(u.off, fmt.Sprintf("a type at %#x of the unit", at), fmt.Sprintf("it below the unit's %#x bytes", u.end-u.off))
+			return w.bad(u.off, fmt.Sprintf("type offset %#x", at), fmt.Sprintf("less than the unit size %#x", u.end-u.off))
 		}
 	}
 	if !r.ok() || r.at() > u.end {
-		return w.bad(u.off, fmt.Sprintf("a unit of %s", bytesText(u.end-u.off)), fmt.Sprintf("a header of %d", r.at()-u.off))
+		return w.bad(u.off, fmt.Sprintf("a unit of %s", bytesText(u.end-u.off)), fmt.Sprintf("at least a %d-byte header", r.at()-u.off))
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (w *walker) padding() (bool, error) {
 		}
 		r.pos += 4
 	}
-	return false, w.bad(start, fmt.Sprintf("%d zero bytes and more", maxPadding), "a unit: a part of the file was lost")
+	return false, w.bad(start, fmt.Sprintf("at least %d zero bytes", maxPadding), "a unit (part of the file is missing)")
 }
 
 // bad is damage at off of the section of units.

@@ -35,7 +35,7 @@ func (w *walker) value(u *unit, o op, off uint64) error {
 		}
 	case opRef:
 		if v := r.number(o.n); v >= u.end-u.off && r.ok() {
-			return w.badEntry(off, fmt.Sprintf("%v to %#x of the unit", o, v), fmt.Sprintf("it below the unit's %#x bytes", u.end-u.off))
+			return w.badEntry(off, fmt.Sprintf("%v that points to unit offset %#x", o, v), fmt.Sprintf("an offset below the unit size %#x", u.end-u.off))
 		}
 	case opDWOID:
 		u.dwoID, u.hasDWOID = r.fixed(8), true
@@ -81,7 +81,7 @@ func (w *walker) unknownForm(o op, off uint64) error {
 		w.unknown = map[uint32]bool{}
 	}
 	w.unknown[o.form] = true
-	return fault(ErrUnjudged, &w.section, "entry", off, o.String(), "a form that is known here; nothing behind it in its unit was looked at")
+	return fault(ErrUnjudged, &w.section, "entry", off, o.String(), "a supported form; the rest of the unit was not checked")
 }
 
 // beyond reports an offset or index past the end of the section it leads into, or
@@ -92,7 +92,7 @@ func (w *walker) beyond(l *limit, o op, v, off uint64) error {
 	case !w.in.ok() || none && o.to > toInfo:
 		return nil
 	case l.end > 0:
-		return w.badEntry(off, fmt.Sprintf("%v that leads to %#x of %s", o, v, l.name), fmt.Sprintf("it in the section, which ends at %#x", l.end))
+		return w.badEntry(off, fmt.Sprintf("%v that points to %#x in %s", o, v, l.name), fmt.Sprintf("an offset below the section size %#x", l.end))
 	case l.reported:
 		return nil
 	}
@@ -101,5 +101,5 @@ func (w *walker) beyond(l *limit, o op, v, off uint64) error {
 	if o.to == toStr || o.to == toLineStr || o.code == opIndex {
 		kind = ErrDamaged // no name can be shown
 	}
-	return fault(kind, &w.section, "entry", off, fmt.Sprintf("%v that leads into .debug_%s%s", o, l.name, w.suffix), "the file to have that section")
+	return fault(kind, &w.section, "entry", off, fmt.Sprintf("%v that points into .debug_%s%s", o, l.name, w.suffix), "that section to exist")
 }

@@ -109,7 +109,7 @@ func (w *walker) prepare(name string) error {
 	}
 	s, ok := w.find("abbrev" + w.suffix)
 	if !ok {
-		return w.bad(0, "no abbreviations beside it", "the section that describes the entries")
+		return w.bad(0, "no abbreviation section", "one that describes the entries")
 	}
 	var err error
 	if w.abbrevs == nil {
@@ -161,7 +161,7 @@ func (w *walker) next() error {
 	}
 	w.noteSplit(&u)
 	if w.in.err == nil && !w.in.move(u.end) && w.in.err == nil {
-		return fault(ErrUnjudged, &w.section, "unit", u.off, "an entry that runs far past the unit", "to be able to go back")
+		return fault(ErrUnjudged, &w.section, "unit", u.off, "an entry that runs past the end of the unit", "it to fit in the unit")
 	}
 	return w.in.err
 }
@@ -215,7 +215,7 @@ func (w *walker) entries(u *unit, t *table) error {
 		}
 		d := t.find(code)
 		if d == nil {
-			return w.badEntry(off, fmt.Sprintf("abbreviation code %d", code), fmt.Sprintf("one that the table of the unit at %#x declares", u.off))
+			return w.badEntry(off, fmt.Sprintf("abbreviation code %d", code), fmt.Sprintf("a code that is declared for the unit at %#x", u.off))
 		}
 		if err := w.attributes(u, d, off); err != nil {
 			return err
@@ -237,7 +237,7 @@ func (w *walker) entries(u *unit, t *table) error {
 	if depth == 0 { // dsymutil of Xcode 8 leaves the header of a unit whose entries it has dropped
 		return nil
 	}
-	return fault(ErrUnjudged, &w.section, "unit", u.off, fmt.Sprintf("%d open lists of children at its end", depth), "the zero bytes that close them")
+	return fault(ErrUnjudged, &w.section, "unit", u.off, fmt.Sprintf("%d unterminated child lists", depth), "a null entry at the end of each")
 }
 
 // firstEntry records that a declaration is in use. Its later entries add no facts, so flatEntries may skip them.
@@ -279,7 +279,7 @@ func (w *walker) attributes(u *unit, d *decl, off uint64) error {
 	case r.err != nil:
 		return r.err
 	case r.short || r.at() > u.end:
-		return w.badEntry(off, fmt.Sprintf("an entry of tag %#x that ends at %#x", d.tag, r.at()), fmt.Sprintf("an end within its unit, at %#x", u.end))
+		return w.badEntry(off, fmt.Sprintf("an entry with tag %#x that ends at %#x", d.tag, r.at()), fmt.Sprintf("it to fit in its unit, which ends at %#x", u.end))
 	}
 	return wrong
 }
@@ -292,7 +292,7 @@ func (w *walker) rest(u *unit) error {
 		b := r.buf[r.pos:]
 		b = b[:min(uint64(len(b)), u.end-r.at())]
 		if i := slices.IndexFunc(b, func(c byte) bool { return c != 0 }); i >= 0 {
-			return w.badEntry(r.at()+uint64(i), "bytes behind the last entry of the unit", fmt.Sprintf("the unit to end at %#x", u.end))
+			return w.badEntry(r.at()+uint64(i), "extra bytes after the unit's last entry", fmt.Sprintf("the unit to end at %#x", u.end))
 		}
 		if len(b) == 0 {
 			return r.err
@@ -317,6 +317,6 @@ func (w *walker) noteLine(off uint64, size uint32) {
 }
 
 // errSkip leaves a unit without another fault.
-var errSkip = errors.New("reported before")
+var errSkip = errors.New("already reported")
 
 func isFault(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrUnjudged) }

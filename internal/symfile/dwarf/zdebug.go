@@ -13,7 +13,7 @@ import (
 )
 
 // ErrCompressed is wrapped by errors about a section of Packed that does not unpack.
-var ErrCompressed = errors.New("compressed section does not unpack")
+var ErrCompressed = errors.New("cannot decompress the section")
 
 // What a packed section may announce: zlib cannot shrink below 1:1032.
 const (
@@ -36,11 +36,11 @@ func Packed(name string, at io.ReaderAt, n int64) (Section, error) {
 	case int64(m) < min(n, 12):
 		return refuse(fmt.Errorf("section %s: %w", name, err))
 	case n < 12 || string(head[:4]) != "ZLIB":
-		return refuse(bad(fmt.Sprintf("head % x", head[:min(n, 4)]), `"ZLIB" and a size`))
+		return refuse(bad(fmt.Sprintf("header % x", head[:min(n, 4)]), `"ZLIB" and a size`))
 	}
 	size := binary.BigEndian.Uint64(head[4:])
 	if size > packedFree && size/packedRatio > uint64(n) {
-		return refuse(bad(fmt.Sprintf("an announced size of %d bytes in %d", size, n), fmt.Sprintf("at most %d:1", packedRatio)))
+		return refuse(bad(fmt.Sprintf("a declared size of %d bytes for %d compressed bytes", size, n), fmt.Sprintf("a compression ratio of at most %d:1", packedRatio)))
 	}
 	return Section{Name: name, Size: size, Open: func() (io.ReadCloser, error) {
 		z, err := zlib.NewReader(bufio.NewReaderSize(io.NewSectionReader(at, 12, n-12), bufferSize))

@@ -68,7 +68,7 @@ func (f *File) packing(s *Section) (packing, error) {
 		}
 	}
 	if s.Size < p.head {
-		return packing{}, packError(s, fmt.Sprintf("%d bytes", s.Size), fmt.Sprintf("a compression header of %d", p.head))
+		return packing{}, packError(s, fmt.Sprintf("%d bytes", s.Size), fmt.Sprintf("a %d-byte compression header", p.head))
 	}
 	b := make([]byte, p.head)
 	if _, err := readFull(f.r, b, int64(s.Offset)); err != nil {
@@ -78,8 +78,8 @@ func (f *File) packing(s *Section) (packing, error) {
 		return packing{}, err
 	}
 	if p.unpacked > maxUnpacked || (p.unpacked > freeUnpacked && p.unpacked/maxRatio > s.Size) {
-		return packing{}, packError(s, fmt.Sprintf("an announced size of %d bytes in %d", p.unpacked, s.Size),
-			fmt.Sprintf("at most %d:1 and %d bytes", maxRatio, int64(maxUnpacked)))
+		return packing{}, packError(s, fmt.Sprintf("a declared size of %d bytes for %d compressed bytes", p.unpacked, s.Size),
+			fmt.Sprintf("a compression ratio of at most %d:1 and at most %d bytes", maxRatio, int64(maxUnpacked)))
 	}
 	return p, nil
 }
@@ -89,7 +89,7 @@ func (f *File) packing(s *Section) (packing, error) {
 func (f *File) decodePacking(s *Section, b []byte, p *packing) error {
 	if s.Flags&flagCompressed == 0 {
 		if string(b[:4]) != "ZLIB" {
-			return packError(s, fmt.Sprintf("head % x", b[:4]), `"ZLIB"`)
+			return packError(s, fmt.Sprintf("header % x", b[:4]), `"ZLIB"`)
 		}
 		p.unpacked = binary.BigEndian.Uint64(b[4:])
 		return nil

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrCore is wrapped by errors about what a core dump lacks.
-var ErrCore = errors.New("not a core dump that names its files")
+var ErrCore = errors.New("not a core dump with a list of mapped files")
 
 // errAbsent says that the core dump does not hold a piece of a mapped file.
 var errAbsent = errors.New("not in the core dump")
@@ -63,7 +63,7 @@ func (f *File) Core() ([]Mapped, error) {
 // openCore returns a reader of the memory of the process, and its mapped files.
 func (f *File) openCore() (*coreReader, []mapping, error) {
 	if f.Type != TypeCore {
-		return nil, nil, coreError(16, fmt.Sprintf("a file of type %d", f.Type), "type 4, a core dump")
+		return nil, nil, coreError(16, fmt.Sprintf("a file of type %d", f.Type), "type 4 (core dump)")
 	}
 	areas, err := f.mappings()
 	if err != nil {
@@ -107,11 +107,11 @@ func (f *File) mappings() ([]mapping, error) {
 		return v
 	}
 	if len(desc) < 2*word {
-		return nil, coreError(off, fmt.Sprintf("a list of mapped files of %d bytes", len(desc)), "a count and a page size")
+		return nil, coreError(off, fmt.Sprintf("a %d-byte list of mapped files", len(desc)), "a count and a page size")
 	}
 	count, page := next(), next()
 	if count > uint64(len(desc)/(3*word)) {
-		return nil, coreError(off, fmt.Sprintf("%d mapped files in %d bytes", count, len(desc)), "all of them in the note")
+		return nil, coreError(off, fmt.Sprintf("%d mapped files in %d bytes", count, len(desc)), "all entries to fit in the note")
 	}
 	rows := make([]mapping, count)
 	for i := range rows {
@@ -120,7 +120,7 @@ func (f *File) mappings() ([]mapping, error) {
 	for i := range rows {
 		n := bytes.IndexByte(desc, 0)
 		if n < 0 {
-			return nil, coreError(off, fmt.Sprintf("%d names of %d", i, count), "all of them in the note")
+			return nil, coreError(off, fmt.Sprintf("%d of %d file names", i, count), "all names to fit in the note")
 		}
 		rows[i].path, desc = strings.ToValidUTF8(string(desc[:n]), "\uFFFD"), desc[n+1:]
 	}
@@ -140,7 +140,7 @@ func (f *File) fileNote() ([]byte, int64, error) {
 	case list.size == 0: // damage in later notes does not affect the list
 		return nil, 0, err
 	case list.size > maxFileNote:
-		return nil, 0, coreError(list.off, fmt.Sprintf("a list of mapped files of %d bytes", list.size), fmt.Sprintf("at most %d", maxFileNote))
+		return nil, 0, coreError(list.off, fmt.Sprintf("a %d-byte list of mapped files", list.size), fmt.Sprintf("at most %d", maxFileNote))
 	}
 	b, err := symfile.Read(f.r, f.size, list.off, list.size, "list of mapped files", ErrCore)
 	return b, list.off, err

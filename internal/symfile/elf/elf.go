@@ -25,11 +25,11 @@ import (
 // Kinds of damage, wrapped by the errors of this package. Every one of them is a
 // *symfile.FormatError; errors of the reader come as they are.
 var (
-	ErrHeader     = errors.New("damaged ELF header")
-	ErrTruncated  = errors.New("file ends too early")
-	ErrNote       = errors.New("damaged note")
-	ErrLink       = errors.New("damaged debug link")
-	ErrCompressed = errors.New("compressed section does not unpack")
+	ErrHeader     = errors.New("corrupt ELF header")
+	ErrTruncated  = errors.New("the file is truncated")
+	ErrNote       = errors.New("corrupt note")
+	ErrLink       = errors.New("corrupt debug link")
+	ErrCompressed = errors.New("cannot decompress the section")
 )
 
 // Bounds. No linked file comes near them.
@@ -183,7 +183,7 @@ func (f *File) checkEntrySizes(h header, ehsize uint16) error {
 	case h.shoff > 0 && int(h.shentsize) != sh:
 		return damaged(base+6, "e_shentsize", fmt.Sprint(h.shentsize), fmt.Sprint(sh))
 	case h.shoff == 0 && h.shnum > 0:
-		return damaged(base+8, "e_shnum", fmt.Sprint(h.shnum), "0 sections where e_shoff is 0")
+		return damaged(base+8, "e_shnum", fmt.Sprint(h.shnum), "0 sections, because e_shoff is 0")
 	}
 	return nil
 }
@@ -258,12 +258,12 @@ func damaged(off int64, what, found, want string) error {
 }
 
 func truncated(what string, off, size uint64, have int64) *symfile.FormatError {
-	end := fmt.Sprintf("an end at %#x", off+size)
+	end := fmt.Sprintf("end offset %#x", off+size)
 	if off+size < off {
-		end = fmt.Sprintf("%#x bytes, past the end of any file", size)
+		end = fmt.Sprintf("an impossible size of %#x bytes", size)
 	}
 	e := &symfile.FormatError{Off: int64(off), What: what, Found: end,
-		Want: fmt.Sprintf("it inside the %#x bytes of the file", have), Kind: ErrTruncated}
+		Want: fmt.Sprintf("at most the file size %#x", have), Kind: ErrTruncated}
 	return e.WithWhole(have, off+size)
 }
 

@@ -148,7 +148,7 @@ func (s *symbolScan) scan(table *Section) error {
 
 func (s *symbolScan) checkName(off, name uint64) {
 	if s.names != nil && name >= s.names.Size && name != 0 && s.wrong == nil {
-		s.wrong = damaged(int64(off), "name of a symbol", fmt.Sprintf("offset %#x", name), fmt.Sprintf("below the %#x bytes of the names", s.names.Size))
+		s.wrong = damaged(int64(off), "symbol name", fmt.Sprintf("offset %#x", name), fmt.Sprintf("less than the string table size %#x", s.names.Size))
 	}
 }
 

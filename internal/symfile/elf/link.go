@@ -42,7 +42,7 @@ func (f *File) DebugLink() (*DebugLink, error) {
 	n := bytes.IndexByte(b, 0)
 	crcOff := int(alignUp(uint64(n+1), 4))
 	if n <= 0 || crcOff+4 > len(b) {
-		return nil, linkError(s, fmt.Sprintf("%d bytes without a name and checksum", len(b)), "a name, padding and 4 bytes of checksum")
+		return nil, linkError(s, fmt.Sprintf("%d bytes without a name and checksum", len(b)), "a name, padding and a 4-byte checksum")
 	}
 	if len(bytes.Trim(b[crcOff+4:], "\x00")) > 0 {
 		return nil, nil
@@ -67,7 +67,7 @@ func (f *File) AltLink() (*AltLink, error) {
 	}
 	n := bytes.IndexByte(b, 0)
 	if n <= 0 || n+1 >= len(b) || len(b)-n-1 > maxBuildID {
-		return nil, linkError(s, fmt.Sprintf("%d bytes without a name and build id", len(b)), "a name and a build id")
+		return nil, linkError(s, fmt.Sprintf("%d bytes without a name and build ID", len(b)), "a name and a build ID")
 	}
 	return &AltLink{Name: string(b[:n]), BuildID: symid.BuildID(b[n+1:])}, nil
 }
@@ -89,7 +89,7 @@ func (f *File) supplement() (link *AltLink, common bool, err error) {
 		return nil, false, err
 	}
 	if len(b) < 3 || f.Order.Uint16(b) != 5 || b[2] > 1 {
-		return nil, false, linkError(s, fmt.Sprintf("a head of % x", b[:min(len(b), 3)]), "version 5, and 0 or 1")
+		return nil, false, linkError(s, fmt.Sprintf("header % x", b[:min(len(b), 3)]), "version 5 followed by a flag of 0 or 1")
 	}
 	name, id, _ := bytes.Cut(b[3:], []byte{0})
 	n, used := binary.Uvarint(id)

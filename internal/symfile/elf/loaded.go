@@ -41,7 +41,7 @@ func (c *coreReader) loaded(files []mapping) ([]Loaded, error) {
 	}
 	unlisted, err := c.unlisted(listed, rows)
 	if err == nil && len(files) == 0 && len(unlisted) == 0 {
-		err = coreError(0, "neither a list of mapped files (NT_FILE) nor a program in its memory", "one of them")
+		err = coreError(0, "neither a list of mapped files (NT_FILE) nor an executable in memory", "one of them")
 	}
 	if err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ func (f *File) Identity() (Identity, error) {
 		}
 		if walked > maxOverlap*uint64(f.size) {
 			if id.Damage == nil {
-				id.Damage = noteError(a, a.off, "bytes that many others hold as well", "notes apart from each other")
+				id.Damage = noteError(a, a.off, "many overlapping notes", "no overlap")
 			}
 			break
 		}
@@ -136,7 +136,7 @@ func (f *File) walkNotes(a noteArea, align uint64, id *Identity) error {
 		descOff := pos + alignUp(12+nameSize, align)
 		next := descOff + alignUp(descSize, align) // sizes are 32 bits: no overflow
 		if descOff+descSize > end || n == maxNotes {
-			id.Damage = noteError(a, pos, fmt.Sprintf("a note of %d+%d bytes", nameSize, descSize), fmt.Sprintf("it before %#x", end))
+			id.Damage = noteError(a, pos, fmt.Sprintf("a note of %d+%d bytes", nameSize, descSize), fmt.Sprintf("it to end before %#x", end))
 			return nil
 		}
 		if nameSize == 4 && (kind == 3 || kind == 4) {
@@ -161,7 +161,7 @@ func (f *File) identityNote(w *window, a noteArea, nameOff, descOff, descSize ui
 		id.GoID = true
 	case kind != 3 || string(owner) != "GNU\x00":
 	case descSize == 0 || descSize > maxBuildID:
-		id.Damage = noteError(a, nameOff-12, fmt.Sprintf("a build id of %d bytes", descSize), fmt.Sprintf("1 to %d", maxBuildID))
+		id.Damage = noteError(a, nameOff-12, fmt.Sprintf("a build ID of %d bytes", descSize), fmt.Sprintf("1 to %d", maxBuildID))
 	default:
 		desc, err := w.at(int64(descOff), int(descSize))
 		if err != nil {

@@ -45,7 +45,7 @@ var statusRegisters = map[*cfi.Arch][]string{
 // Source: struct elf_prstatus in linux/elfcore.h, and struct user_regs_struct or user_pt_regs of each processor.
 func (f *File) Process() (*cfi.Process, error) {
 	if f.Type != TypeCore {
-		return nil, coreError(16, fmt.Sprintf("a file of type %d", f.Type), "type 4, a core dump")
+		return nil, coreError(16, fmt.Sprintf("a file of type %d", f.Type), "type 4 (core dump)")
 	}
 	p := &cfi.Process{Arch: f.Arch(), Crashing: -1}
 	arch := f.processor()
@@ -61,10 +61,10 @@ func (f *File) Process() (*cfi.Process, error) {
 		}
 		t, ok := f.thread(arch, n.start)
 		if !ok {
-			return coreError(n.off, fmt.Sprintf("a thread of %d bytes", n.size), "its id and its registers")
+			return coreError(n.off, fmt.Sprintf("a thread note of only %d bytes", n.size), "a thread ID and registers")
 		}
 		if len(p.Threads) == maxThreads {
-			return coreError(n.off, "more threads", fmt.Sprintf("at most %d", maxThreads))
+			return coreError(n.off, "too many threads", fmt.Sprintf("at most %d", maxThreads))
 		}
 		pointers = append(pointers, threadPointer(arch, n.start))
 		if p.Threads = append(p.Threads, t); len(p.Threads) == 1 {
@@ -126,7 +126,7 @@ func (f *File) eachCoreNote(visit func(coreNote) error) error {
 			off := pos + alignUp(12+nameSize, 4)
 			if off+descSize > end {
 				return &symfile.FormatError{Off: int64(pos), What: "note", Found: fmt.Sprintf("%d+%d bytes", nameSize, descSize),
-					Want: fmt.Sprintf("it before %#x", end), Kind: ErrNote}
+					Want: fmt.Sprintf("it to end before %#x", end), Kind: ErrNote}
 			}
 			if string(b[12:]) == "CORE" {
 				if b, err = w.at(int64(off), int(min(descSize, maxCoreNote))); err != nil {

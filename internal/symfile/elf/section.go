@@ -91,7 +91,7 @@ func (f *File) readSections(h header, first Section) error {
 		return err
 	}
 	if strndx >= count {
-		return damaged(int64(h.shoff), "e_shstrndx", fmt.Sprint(strndx), fmt.Sprintf("below the %d sections", count))
+		return damaged(int64(h.shoff), "e_shstrndx", fmt.Sprint(strndx), fmt.Sprintf("less than the section count %d", count))
 	}
 	return f.nameSections(&f.Sections[strndx])
 }
@@ -132,7 +132,7 @@ func (f *File) nameSections(table *Section) error {
 		}
 		if uint64(s.name) >= uint64(len(names)) {
 			return damaged(int64(table.Offset), fmt.Sprintf("name of section %d", i),
-				fmt.Sprintf("offset %#x", s.name), fmt.Sprintf("below the %#x bytes of the name table", len(names)))
+				fmt.Sprintf("offset %#x", s.name), fmt.Sprintf("less than the name table size %#x", len(names)))
 		}
 		s.Name, _, _ = strings.Cut(names[s.name:], "\x00")
 	}

@@ -85,13 +85,13 @@ func (v versions) check(t versionTable) error {
 func (v versions) chain(at int64, count int, e versionEntry, visit func(at int64) error) error {
 	for ; ; count-- {
 		if at+int64(e.size) > int64(len(v.b)) {
-			return v.damaged(at, "an entry past the end", fmt.Sprintf("it inside the section's %#x bytes", len(v.b)))
+			return v.damaged(at, "an entry past the end of the section", fmt.Sprintf("an offset below %#x", len(v.b)))
 		}
 		if count == 0 {
 			return nil
 		}
 		if e.name != noName && uint64(v.u32(at, e.name)) >= v.names {
-			return v.damaged(at, fmt.Sprintf("a name at %#x", v.u32(at, e.name)), fmt.Sprintf("it inside the %#x bytes of the names", v.names))
+			return v.damaged(at, fmt.Sprintf("a name at %#x", v.u32(at, e.name)), fmt.Sprintf("an offset below the string table size %#x", v.names))
 		}
 		if err := visit(at); err != nil {
 			return err

@@ -61,7 +61,7 @@ func (s *Slice) checkLinkedit() error {
 	tables := s.symNum > 0 || slices.ContainsFunc(s.tables, func(t linkedit) bool { return t.size > 0 })
 	mapped := slices.ContainsFunc(s.Segments, func(g Segment) bool { return g.Name == "__LINKEDIT" && g.FileSize > 0 })
 	if tables && !mapped {
-		return damaged(s.Offset, "load commands", "tables for the loader and no __LINKEDIT segment with content", "one that holds them")
+		return damaged(s.Offset, "load commands", "dynamic linker tables, but a missing or empty __LINKEDIT segment", "that segment to contain them")
 	}
 	return nil
 }
@@ -77,25 +77,25 @@ func (s *Slice) checkSection(c *Section) error {
 	case !s.fits(uint64(c.relocOff), n):
 		return s.cut("relocations of section "+c.Name, uint64(c.relocOff), n)
 	case n > 0 && uint64(c.relocOff) < s.commandsEnd:
-		return damaged(s.Offset+int64(c.relocOff), "relocations of section "+c.Name, fmt.Sprintf("%d at %#x", c.relocs, c.relocOff), fmt.Sprintf("them behind the load commands, which end at %#x", s.commandsEnd))
+		return damaged(s.Offset+int64(c.relocOff), "relocations of section "+c.Name, fmt.Sprintf("%d at %#x", c.relocs, c.relocOff), fmt.Sprintf("an offset after the load commands, which end at %#x", s.commandsEnd))
 	}
 	g := s.Segments[c.in]
 	if here && c.Size > 0 && g.Offset == 0 && c.Offset < s.commandsEnd {
-		return damaged(s.Offset+int64(c.Offset), "section "+c.Name, fmt.Sprintf("a start at %#x", c.Offset), fmt.Sprintf("it behind the load commands, which end at %#x", s.commandsEnd))
+		return damaged(s.Offset+int64(c.Offset), "section "+c.Name, fmt.Sprintf("offset %#x", c.Offset), fmt.Sprintf("an offset after the load commands, which end at %#x", s.commandsEnd))
 	}
 	if g.Memory == 0 || c.Size == 0 { // objects of debug information alone have no addresses
 		return nil
 	}
 	if rel := c.Address - g.Address; c.Address < g.Address || rel > g.Memory || c.Size > g.Memory-rel {
 		return damaged(s.Offset, "section "+c.Name, fmt.Sprintf("%#x bytes at address %#x", c.Size, c.Address),
-			fmt.Sprintf("it inside segment %s, %#x bytes at %#x", g.Name, g.Memory, g.Address))
+			fmt.Sprintf("a range within segment %s (%#x bytes at %#x)", g.Name, g.Memory, g.Address))
 	}
 	return nil
 }
 
 func (s *Slice) cut(what string, off, size uint64) error {
-	e := &symfile.FormatError{Off: s.Offset + int64(min(off, 1<<62)), What: what, Found: fmt.Sprintf("%d bytes from %#x of the slice", size, off),
-		Want: fmt.Sprintf("an end within its %#x bytes", s.Size), Kind: ErrTruncated}
+	e := &symfile.FormatError{Off: s.Offset + int64(min(off, 1<<62)), What: what, Found: fmt.Sprintf("%d bytes at slice offset %#x", size, off),
+		Want: fmt.Sprintf("a range within the slice's %#x bytes", s.Size), Kind: ErrTruncated}
 	whole := off + size
 	for _, g := range s.Segments {
 		if s.Type != TypeDSYM || g.Name == "__DWARF" { // a dSYM has the other segments of its image by name alone

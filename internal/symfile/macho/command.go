@@ -47,7 +47,7 @@ func (s *Slice) commands(b []byte, count uint32, headLen int64) error {
 		kind, size := s.Order.Uint32(b), s.Order.Uint32(b[4:])
 		switch {
 		case size < 8 || size%commandsAlignment != 0:
-			return damaged(at+4, fmt.Sprintf("size of load command %d", i), fmt.Sprint(size), "a multiple of 4 from 8")
+			return damaged(at+4, fmt.Sprintf("size of load command %d", i), fmt.Sprint(size), "a multiple of 4 that is at least 8")
 		case uint64(size) > uint64(len(b)):
 			return damaged(at+4, fmt.Sprintf("size of load command %d", i), fmt.Sprint(size),
 				fmt.Sprintf("at most the %d bytes left of sizeofcmds", len(b)))
@@ -79,7 +79,7 @@ func (s *Slice) command(kind uint32, b []byte, at int64) error {
 		}
 	case cmdBuildVersion: // LLVM refuses a slice where this is wrong
 		if tools := o.Uint32(b[20:]); uint64(len(b)) != 24+8*uint64(tools) {
-			return damaged(at+4, "size of the build version's load command", fmt.Sprint(len(b)), fmt.Sprintf("24 and 8 for each of its %d tools", tools))
+			return damaged(at+4, "size of the LC_BUILD_VERSION command", fmt.Sprint(len(b)), fmt.Sprintf("24, plus 8 for each of its %d tools", tools))
 		}
 	case cmdUUID:
 		if !s.HasUUID {
@@ -103,7 +103,7 @@ func (s *Slice) command(kind uint32, b []byte, at int64) error {
 
 func (s *Slice) sections(b []byte, count uint32, entry int, at int64) error {
 	if uint64(count)*uint64(entry) > uint64(len(b)) {
-		return damaged(at, "number of sections", fmt.Sprint(count), fmt.Sprintf("at most the %d that fit the load command", len(b)/entry))
+		return damaged(at, "number of sections", fmt.Sprint(count), fmt.Sprintf("at most the %d that fit in the load command", len(b)/entry))
 	}
 	if len(s.Sections)+int(count) > maxSections || len(s.Segments) > maxSegments {
 		return damaged(at, "number of sections and segments", fmt.Sprintf("%d and %d", len(s.Sections)+int(count), len(s.Segments)),

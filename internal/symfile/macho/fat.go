@@ -32,7 +32,7 @@ func parseFat(r io.ReaderAt, size int64) (*File, error) {
 		case err != nil:
 			return nil, err
 		case s.CPU != a.cpu:
-			return nil, fatError(int64(a.off), fmt.Sprintf("cpu type of slice %d", i), fmt.Sprintf("%#x", s.CPU), fmt.Sprintf("%#x as in the fat header", a.cpu))
+			return nil, fatError(int64(a.off), fmt.Sprintf("CPU type of slice %d", i), fmt.Sprintf("%#x", s.CPU), fmt.Sprintf("%#x as in the fat header", a.cpu))
 		}
 		f.Slices = append(f.Slices, s)
 	}
@@ -60,7 +60,7 @@ func readArchs(r io.ReaderAt, size int64) ([]arch, error) {
 	}
 	end := 8 + int64(count)*int64(entry)
 	if end > size {
-		return nil, fatError(8, "table of slices", fmt.Sprintf("an end at %#x", end), fmt.Sprintf("it inside the %#x bytes of the file", size))
+		return nil, fatError(8, "slice table", fmt.Sprintf("end offset %#x", end), fmt.Sprintf("at most the file size %#x", size))
 	}
 	b := make([]byte, end-8)
 	if err := readFull(r, b, 8); err != nil {
@@ -76,7 +76,7 @@ func readArchs(r io.ReaderAt, size int64) ([]arch, error) {
 		a := decodeArch(b[i*entry:], entry)
 		if a.off < uint64(end) || a.off > uint64(size) || a.size > uint64(size)-a.off {
 			return nil, fatError(int64(8+i*entry), fmt.Sprintf("slice %d (%s)", i, archName(a.cpu, a.sub&^0xff000000)),
-				fmt.Sprintf("%d bytes at %#x", a.size, a.off), fmt.Sprintf("it between the table and the end of the file at %#x", size)).WithWhole(size, whole)
+				fmt.Sprintf("%d bytes at %#x", a.size, a.off), fmt.Sprintf("a range between the slice table and the end of the file at %#x", size)).WithWhole(size, whole)
 		}
 		archs = append(archs, a)
 	}
@@ -100,7 +100,7 @@ func apart(archs []arch) error {
 	slices.SortFunc(s, func(a, b arch) int { return cmp.Compare(a.off, b.off) })
 	for i := 1; i < len(s); i++ {
 		if s[i-1].off+s[i-1].size > s[i].off { // both inside the file: no overflow
-			return fatError(int64(s[i].off), "slice at this offset", "bytes of the slice before it", "its own")
+			return fatError(int64(s[i].off), "slice", "data that overlaps the previous slice", "no overlap")
 		}
 	}
 	return nil

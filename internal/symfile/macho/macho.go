@@ -22,9 +22,9 @@ import (
 // Kinds of damage, wrapped by the errors of this package. Every one of them is a
 // *symfile.FormatError; errors of the reader come as they are.
 var (
-	ErrHeader    = errors.New("damaged load commands")
-	ErrTruncated = errors.New("file ends too early")
-	ErrFat       = errors.New("damaged fat header")
+	ErrHeader    = errors.New("corrupt load commands")
+	ErrTruncated = errors.New("the file is truncated")
+	ErrFat       = errors.New("corrupt fat header")
 )
 
 // Bounds. No real file comes near them.
@@ -167,7 +167,7 @@ func parseSlice(r io.ReaderAt, off, size int64) (Slice, error) {
 	case length > maxCommands:
 		return s, damaged(off+20, "sizeofcmds", fmt.Sprint(length), fmt.Sprintf("at most %d", maxCommands))
 	case uint64(count)*8 > uint64(length):
-		return s, damaged(off+16, "ncmds", fmt.Sprint(count), fmt.Sprintf("at most the %d that fit sizeofcmds", length/8))
+		return s, damaged(off+16, "ncmds", fmt.Sprint(count), fmt.Sprintf("at most the %d that fit in sizeofcmds", length/8))
 	}
 	cmds := make([]byte, length)
 	if err := readFull(s.r, cmds, headLen); err != nil {
@@ -233,8 +233,8 @@ func damaged(off int64, what, found, want string) error {
 }
 
 func truncated(what string, off, size, have int64) error {
-	e := &symfile.FormatError{Off: off, What: what, Found: fmt.Sprintf("an end at %#x", off+size),
-		Want: fmt.Sprintf("it inside the %#x bytes of the file", have), Kind: ErrTruncated}
+	e := &symfile.FormatError{Off: off, What: what, Found: fmt.Sprintf("end offset %#x", off+size),
+		Want: fmt.Sprintf("at most the file size %#x", have), Kind: ErrTruncated}
 	return e.WithWhole(have, uint64(off+size))
 }
 

@@ -67,8 +67,8 @@ func (s *Slice) symbol(b []byte, at int64, got *Symbols) {
 	switch {
 	case got.Damage != nil:
 	case name >= s.strLen && name != 0:
-		got.Damage = damaged(s.Offset+at, "name of a symbol", fmt.Sprintf("offset %#x", name), fmt.Sprintf("below the %#x bytes of the string table", s.strLen))
+		got.Damage = damaged(s.Offset+at, "symbol name", fmt.Sprintf("offset %#x", name), fmt.Sprintf("less than the string table size %#x", s.strLen))
 	case placed && section == 0, kind&maskStab == 0 && section > len(s.Sections): // N_OSO has the kind of processor there
-		got.Damage = damaged(s.Offset+at, "section of a symbol", fmt.Sprint(section), fmt.Sprintf("1 to %d", len(s.Sections)))
+		got.Damage = damaged(s.Offset+at, "symbol's section number", fmt.Sprint(section), fmt.Sprintf("1 to %d", len(s.Sections)))
 	}
 }

@@ -36,7 +36,7 @@ const (
 )
 
 // ErrKernelKind is wrapped by the error about an intact dump of the kernel that the package does not read.
-var ErrKernelKind = errors.New("wanted a minidump of x64 or arm64")
+var ErrKernelKind = errors.New("expected an x64 or arm64 minidump")
 
 // A Kernel is what Windows writes to C:\Windows\Minidump after a bug check. Its modules are the drivers, and have no ids of PDBs.
 type Kernel struct {
@@ -67,9 +67,9 @@ func ParseKernel(r io.ReaderAt, size int64) (*Kernel, error) {
 	arch := map[uint32]string{0x8664: symfile.ArchX64, 0xaa64: symfile.ArchARM64}[le.Uint32(head[kernelMachine:])]
 	switch {
 	case string(head[:8]) != "PAGEDU64" || arch == "":
-		return nil, fmt.Errorf("a dump of the Windows kernel for another processor, %w: open it in WinDbg", ErrKernelKind)
+		return nil, fmt.Errorf("a Windows kernel dump for an unsupported CPU architecture, %w: open it in WinDbg", ErrKernelKind)
 	case le.Uint32(head[kernelType:]) != typeTriage:
-		return nil, fmt.Errorf(`a memory dump of the Windows kernel, %w: use the file of the same crash in C:\Windows\Minidump`, ErrKernelKind)
+		return nil, fmt.Errorf(`a Windows kernel memory dump, %w: use the minidump of the same crash in C:\Windows\Minidump`, ErrKernelKind)
 	}
 	k := &Kernel{Dump: Dump{OS: Windows, Arch: arch}, Build: le.Uint32(head[kernelBuild:]), Time: fileTime(le.Uint64(head[kernelTime:])),
 		BugCheck: BugCheck{Code: le.Uint32(head[kernelCode:])}, StackAt: le.Uint64(head[kernelStackAt:])}

@@ -63,7 +63,7 @@ func readMemory64(r io.ReaderAt, size int64, at place) (ranges []assembly.Range,
 	if at.size == 0 {
 		return nil, nil
 	}
-	head, err := symfile.Read(r, size, at.off, 16, "list of memory", ErrHeader)
+	head, err := symfile.Read(r, size, at.off, 16, "memory list", ErrHeader)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func readMemory64(r io.ReaderAt, size int64, at place) (ranges []assembly.Range,
 	if count > maxRanges {
 		return nil, damaged(at.off, "number of memory ranges", fmt.Sprint(count), fmt.Sprintf("at most %d", maxRanges))
 	}
-	rows, err := symfile.Read(r, size, at.off+16, 16*int64(count), "list of memory", ErrHeader)
+	rows, err := symfile.Read(r, size, at.off+16, 16*int64(count), "memory list", ErrHeader)
 	for off := le.Uint64(head[8:]); len(rows) > 0 && off < uint64(size); rows = rows[16:] {
 		n := min(le.Uint64(rows[8:]), uint64(size)-off)
 		ranges = append(ranges, assembly.Range{Addr: le.Uint64(rows), Size: n, Off: int64(off)})

@@ -27,8 +27,8 @@ import (
 // Kinds of damage, wrapped by the errors of this package. Every one of them is a
 // *symfile.FormatError; errors of the reader come as they are.
 var (
-	ErrHeader = errors.New("damaged minidump")
-	ErrModule = errors.New("damaged module record")
+	ErrHeader = errors.New("corrupt minidump")
+	ErrModule = errors.New("corrupt module record")
 )
 
 // Bounds. A process has a few hundred modules, a dump some twenty streams.
@@ -93,7 +93,7 @@ func Parse(r io.ReaderAt, size int64) (*Dump, error) {
 	}
 	at, ok := streams[streamMods]
 	if !ok {
-		return nil, damaged(0, "stream directory", "no list of modules", "a stream of type 4")
+		return nil, damaged(0, "stream directory", "no module list", "a stream of type 4")
 	}
 	return d, d.readModules(r, size, at)
 }

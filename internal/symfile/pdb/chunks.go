@@ -62,7 +62,7 @@ func readChunkTable(r io.ReaderAt, size int64, h msfzHeader) (*Chunks, error) {
 	case end > size:
 		return nil, symfile.CutOff(ErrTruncated, size, end, "compressed streams")
 	case c.total > freeSize && c.total/maxUnpacked > size:
-		return nil, bad(ErrDirectory, h.tableOff, "chunk table", fmt.Sprintf("%d unpacked bytes in a file of %d", c.total, size), fmt.Sprintf("at most %d:1", maxUnpacked))
+		return nil, bad(ErrDirectory, h.tableOff, "chunk table", fmt.Sprintf("%d decompressed bytes in a %d-byte file", c.total, size), fmt.Sprintf("a compression ratio of at most %d:1", maxUnpacked))
 	}
 	return c, nil
 }
@@ -117,7 +117,7 @@ func (c *Chunks) recall(i int) ([]byte, error) {
 
 // unpack returns chunk i. c.mu is held.
 func (c *Chunks) unpack(i int) ([]byte, error) {
-	k, what := c.rows[i], fmt.Sprintf("compressed part %d", i)
+	k, what := c.rows[i], fmt.Sprintf("compressed chunk %d", i)
 	packed, err := symfile.Read(c.r, c.size, k.off, k.packed, what, ErrTruncated)
 	if err != nil {
 		return nil, err

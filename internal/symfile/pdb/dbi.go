@@ -95,7 +95,7 @@ func readDBI(s *Stream) (DBI, error) {
 		sum += int64(n)
 	}
 	if sum != s.Size() {
-		return DBI{}, bad(ErrDBI, 24, "DBI substream sizes", fmt.Sprintf("a sum of %d", sum), fmt.Sprintf("the stream's %d", s.Size()))
+		return DBI{}, bad(ErrDBI, 24, "DBI substream sizes", fmt.Sprintf("a sum of %d", sum), fmt.Sprintf("the stream size %d", s.Size()))
 	}
 	return d, nil
 }
@@ -144,10 +144,10 @@ func readModule(r *bufio.Reader, off, left int64) (Module, int64, error) {
 	m := Module{Off: off}
 	var h [64]byte
 	if left < int64(len(h)) {
-		return m, 0, bad(ErrDBI, off, "module row", fmt.Sprintf("%d bytes", left), fmt.Sprintf("at least %d", len(h)))
+		return m, 0, bad(ErrDBI, off, "module record", fmt.Sprintf("%d bytes", left), fmt.Sprintf("at least %d", len(h)))
 	}
 	if _, err := io.ReadFull(r, h[:]); err != nil {
-		return m, 0, fmt.Errorf("module row at %#x: %w", off, err)
+		return m, 0, fmt.Errorf("module record at %#x: %w", off, err)
 	}
 	m.Stream = le.Uint16(h[34:])
 	m.SymBytes, m.C11Bytes, m.C13Bytes = le.Uint32(h[36:]), le.Uint32(h[40:]), le.Uint32(h[44:])
@@ -156,14 +156,14 @@ func readModule(r *bufio.Reader, off, left int64) (Module, int64, error) {
 	for _, dst := range []*string{&m.Name, &m.ObjName} {
 		s, err := readString(r, min(left-n, maxModuleName))
 		if err != nil {
-			return m, 0, bad(ErrDBI, off, "module name", err.Error(), "text with a NUL at its end")
+			return m, 0, bad(ErrDBI, off, "module name", err.Error(), "a NUL-terminated string")
 		}
 		*dst = s
 		n += int64(len(s)) + 1
 	}
 	pad := min(-n&3, left-n)
 	if _, err := r.Discard(int(pad)); err != nil {
-		return m, 0, fmt.Errorf("module row at %#x: %w", off, err)
+		return m, 0, fmt.Errorf("module record at %#x: %w", off, err)
 	}
 	return m, n + pad, nil
 }
@@ -181,7 +181,7 @@ func readString(r *bufio.Reader, limit int64) (string, error) {
 		}
 		s = append(s, c)
 	}
-	return "", fmt.Errorf("no end within %d bytes", limit)
+	return "", fmt.Errorf("no terminator within %d bytes", limit)
 }
 
 func (f *File) checkModule(m Module) error {
@@ -193,7 +193,7 @@ func (f *File) checkModule(m Module) error {
 	}
 	need := int64(m.SymBytes) + int64(m.C11Bytes) + int64(m.C13Bytes)
 	if have := f.Stream(int(m.Stream)).Size(); need > have {
-		return bad(ErrDBI, m.Off+36, fmt.Sprintf("sizes of module %d", m.Index), fmt.Sprintf("%d bytes", need), fmt.Sprintf("at most the %d of stream %d", have, m.Stream))
+		return bad(ErrDBI, m.Off+36, fmt.Sprintf("sizes of module %d", m.Index), fmt.Sprintf("%d bytes", need), fmt.Sprintf("at most %d, the size of stream %d", have, m.Stream))
 	}
 	return nil
 }

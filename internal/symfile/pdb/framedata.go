@@ -68,7 +68,7 @@ func passMoved(rules []codeRule, moves omap, budget int64, sink cfi.Sink) error 
 	slices.SortStableFunc(rules, func(a, b codeRule) int { return cmp.Compare(b.code.Start, a.code.Start) })
 	for _, x := range rules {
 		if budget -= int64(len(moves.near(x.code))); budget < 0 {
-			return fmt.Errorf("the frame data describes the same code too often: %w", ErrDBI)
+			return fmt.Errorf("the frame data contains too many overlapping entries: %w", ErrDBI)
 		}
 		for piece := range moves.pieces(x.code) {
 			if err := sink.Rule(piece, x.rule); err != nil {

@@ -90,7 +90,7 @@ func (r *functionReader) skipDamage(err error) error {
 
 func (r *functionReader) spend(steps int) error {
 	if r.budget -= int64(steps); r.budget < 0 {
-		return fmt.Errorf("the records describe the same code too often: %w", ErrSymbols)
+		return fmt.Errorf("too many records describe the same code: %w", ErrSymbols)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (f *File) CheckGlobals() (Globals, error) {
 	}
 	for _, no := range []uint16{f.DBI.SymbolStream, f.DBI.PublicStream, f.DBI.GlobalStream} {
 		if no != NoStream && int(no) >= f.Streams() {
-			return g, bad(ErrSymbols, 12, "stream of shared symbols", fmt.Sprint(no), fmt.Sprintf("below %d", f.Streams()))
+			return g, bad(ErrSymbols, 12, "symbol record stream", fmt.Sprint(no), fmt.Sprintf("below %d", f.Streams()))
 		}
 	}
 	starts, err := f.readGlobals(&g)
@@ -123,13 +123,13 @@ func (f *File) checkPublics(starts *recordStarts) error {
 	// LLVM reads sections only if bytes are left for them, too.
 	rest := s.Size() - headerLen - hash - byAddress - 4*thunks
 	if rest != 0 && rest != 8*sections || byAddress%4 != 0 {
-		return bad(ErrSymbols, 0, "public symbols", fmt.Sprintf("a table of %d, %d by address, %d thunks, %d sections", hash, byAddress, thunks, sections),
-			fmt.Sprintf("what fills the %d bytes of the stream", s.Size()))
+		return bad(ErrSymbols, 0, "public symbols", fmt.Sprintf("a hash table of %d bytes, an address map of %d bytes, %d thunks and %d sections", hash, byAddress, thunks, sections),
+			fmt.Sprintf("them to add up to the stream size %d", s.Size()))
 	}
 	if err := checkHash(s, headerLen, hash, starts, "public symbols"); err != nil {
 		return err
 	}
-	return checkOffsets(s, headerLen+hash, byAddress/4, 4, func(v uint32) int64 { return int64(v) }, starts, "public symbol by address")
+	return checkOffsets(s, headerLen+hash, byAddress/4, 4, func(v uint32) int64 { return int64(v) }, starts, "public symbol address map entry")
 }
 
 // checkHash reads the hash table of n bytes at off: a header, a row of 8 bytes for
@@ -145,7 +145,7 @@ func checkHash(s *Stream, off, n int64, starts *recordStarts, what string) error
 	case le.Uint32(b) != hashSignature || le.Uint32(b[4:]) != hashVersion:
 		return bad(ErrSymbols, off, what+" signature", fmt.Sprintf("%#x %#x", le.Uint32(b), le.Uint32(b[4:])), fmt.Sprintf("%#x %#x", uint32(hashSignature), uint32(hashVersion)))
 	case rows%8 != 0 || hashHeaderLen+rows+buckets > n:
-		return bad(ErrSymbols, off+8, what, fmt.Sprintf("%d bytes of rows, %d of buckets", rows, buckets), fmt.Sprintf("rows of 8 bytes, and at most %d bytes in all", n))
+		return bad(ErrSymbols, off+8, what, fmt.Sprintf("%d bytes of records and %d bytes of buckets", rows, buckets), fmt.Sprintf("8-byte records and at most %d bytes in total", n))
 	}
 	if err := checkBuckets(s, off+hashHeaderLen+rows, buckets, what); err != nil {
 		return err
@@ -185,7 +185,7 @@ func checkOffsets(s *Stream, off, count, width int64, of func(uint32) int64, sta
 		}
 		for i := int64(0); i < int64(len(b)); i += width {
 			if v := of(le.Uint32(b[i:])); !starts.has(v) {
-				return bad(ErrSymbols, at+i, what, fmt.Sprintf("a record at %#x", v), fmt.Sprintf("the start of one, below %#x", starts.size))
+				return bad(ErrSymbols, at+i, what, fmt.Sprintf("record offset %#x", v), fmt.Sprintf("the start of a record below %#x", starts.size))
 			}
 		}
 	}

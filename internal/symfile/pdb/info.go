@@ -70,7 +70,7 @@ func readInfo(s *Stream) (Info, error) {
 	d := cursor{b: b[infoLen:]}
 	i.Streams = d.namedStreams()
 	if d.bad {
-		i.NamesErr = bad(ErrDirectory, infoLen, "named streams", fmt.Sprintf("a table that does not fit the %d bytes of the info stream", s.Size()), "names, a count, two bitmaps and a row for each name")
+		i.NamesErr = bad(ErrDirectory, infoLen, "named streams", fmt.Sprintf("a table that does not fit in the %d-byte info stream", s.Size()), "names, a count, two bitmaps and an entry for each name")
 	}
 	for !d.bad && len(d.b) >= 4 {
 		f := d.u32()

@@ -100,7 +100,7 @@ func (p *lineParser) readFiles(names int64) (off int64, err error) {
 		return p.readChecksums(sub, names)
 	})
 	if err == nil && tables > 1 {
-		err = bad(ErrLines, p.from, "source file checksums", fmt.Sprintf("%d tables", tables), "one at most")
+		err = bad(ErrLines, p.from, "source file checksums", fmt.Sprintf("%d tables", tables), "at most one")
 	}
 	return off, err
 }
@@ -123,7 +123,7 @@ func (p *lineParser) readChecksums(sub subsection, names int64) error {
 		case off+6+n > size:
 			return bad(ErrLines, sub.off+off+4, "source file checksum", fmt.Sprintf("%d bytes", n), fmt.Sprintf("at most %d", size-off-6))
 		case name >= names:
-			return bad(ErrLines, sub.off+off, "source file name", fmt.Sprintf("offset %d", name), fmt.Sprintf("below the %d bytes of %s", names, namesStream))
+			return bad(ErrLines, sub.off+off, "source file name", fmt.Sprintf("offset %d", name), fmt.Sprintf("less than %d, the size of %s", names, namesStream))
 		}
 		p.files[off/256] |= 1 << (off / 4 % 64)
 		off = (off + 6 + n + 3) &^ 3
@@ -180,9 +180,9 @@ func (p *lineParser) blocks(h lineHeader, visit func(file uint32, off, end int64
 		file, lines, size := le.Uint32(b), int64(le.Uint32(b[4:])), int64(le.Uint32(b[8:]))
 		switch {
 		case size < blockLen || at+size > sub.end || blockLen+lines*perLine > size:
-			return bad(ErrLines, at, "block of line numbers", fmt.Sprintf("%d lines in %d bytes", lines, size), fmt.Sprintf("a block that has room for its lines, of at most %d bytes", sub.end-at))
+			return bad(ErrLines, at, "block of line numbers", fmt.Sprintf("%d lines in %d bytes", lines, size), fmt.Sprintf("all lines to fit in a block of at most %d bytes", sub.end-at))
 		case !p.hasFile(file):
-			return bad(ErrLines, at, "source file of a block of line numbers", fmt.Sprintf("%#x", file), "the offset of a checksum")
+			return bad(ErrLines, at, "source file of a line number block", fmt.Sprintf("%#x", file), "the offset of a checksum")
 		}
 		if lines > 0 {
 			visit(file, at+blockLen, at+blockLen+lines*lineRowLen)
@@ -229,7 +229,7 @@ func (p *lineParser) inlinees(sub subsection, visit func(id uint32, start source
 		at += row
 		if extra {
 			if more := 4 * int64(le.Uint32(b[12:])); more > sub.end-at {
-				return bad(ErrLines, at-4, "further files of an inlined function", fmt.Sprint(more/4), fmt.Sprintf("at most %d", (sub.end-at)/4))
+				return bad(ErrLines, at-4, "extra file count of an inlined function", fmt.Sprint(more/4), fmt.Sprintf("at most %d", (sub.end-at)/4))
 			} else {
 				at += more
 			}

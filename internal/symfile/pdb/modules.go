@@ -67,7 +67,7 @@ func (c *ModuleCheck) Check(m Module) error {
 	if m.C11Bytes > 0 {
 		c.Lines, c.LineBytes = true, math.MaxUint64
 		if m.C13Bytes > 0 {
-			return bad(ErrLines, int64(m.SymBytes), "line numbers", "both forms", "the old or the new one")
+			return bad(ErrLines, int64(m.SymBytes), "line numbers", "both the C11 and C13 formats", "only one of them")
 		}
 	}
 	return c.checkLines(c.f.streamLines(m, c.buf))
@@ -138,7 +138,7 @@ func (c *ModuleCheck) checkSymbols(s *Stream, n int64) error {
 		}
 	}
 	if judged && len(open) > 0 {
-		return bad(ErrSymbols, open[len(open)-1].off, "scope", "no end", "its end before that of the module")
+		return bad(ErrSymbols, open[len(open)-1].off, "scope", "no end record", "one before the end of the module")
 	}
 	return nil
 }
@@ -169,11 +169,11 @@ func nest(open []scope, r record) ([]scope, error) {
 		}
 		return append(open, scope{r.off, end}), nil
 	case endsScope(r.kind) && len(open) == 0:
-		return open, bad(ErrSymbols, r.off, "end of a scope", "no open one", "as many ends as beginnings")
+		return open, bad(ErrSymbols, r.off, "end of a scope", "no open scope", "a matching start record")
 	case endsScope(r.kind):
 		last := open[len(open)-1]
 		if last.end != 0 && int64(last.end) != r.off {
-			return open, bad(ErrSymbols, last.off, "end of a scope", fmt.Sprintf("%#x", last.end), fmt.Sprintf("%#x, where its end record is", r.off))
+			return open, bad(ErrSymbols, last.off, "end of a scope", fmt.Sprintf("%#x", last.end), fmt.Sprintf("%#x, the offset of its end record", r.off))
 		}
 		return open[:len(open)-1], nil
 	}

@@ -13,11 +13,11 @@ import (
 // Kinds of damage, tested with errors.Is. Errors are *symfile.FormatError and
 // carry the offset, what was found and what was wanted.
 var (
-	ErrTruncated  = errors.New("PDB ends too early")
-	ErrSuperblock = errors.New("damaged PDB header")
-	ErrDirectory  = errors.New("damaged PDB stream directory")
-	ErrInfo       = errors.New("damaged PDB info stream")
-	ErrDBI        = errors.New("damaged PDB module table")
+	ErrTruncated  = errors.New("the PDB is truncated")
+	ErrSuperblock = errors.New("corrupt PDB header")
+	ErrDirectory  = errors.New("corrupt PDB stream directory")
+	ErrInfo       = errors.New("corrupt PDB info stream")
+	ErrDBI        = errors.New("corrupt PDB module table")
 )
 
 // Magic starts every PDB 7.0.
@@ -67,7 +67,7 @@ func OpenMSF(r io.ReaderAt, size int64) (*MSF, error) {
 	case m.NumBlocks < 4:
 		return nil, bad(ErrSuperblock, 40, "number of blocks", fmt.Sprint(m.NumBlocks), "at least 4")
 	case m.Declared() > size:
-		return nil, bad(ErrTruncated, 40, "number of blocks", fmt.Sprintf("%d blocks of %d bytes each", m.NumBlocks, m.BlockSize), fmt.Sprintf("at most the %d blocks that the file has", size/int64(m.BlockSize))).WithWhole(size, uint64(m.Declared()))
+		return nil, bad(ErrTruncated, 40, "number of blocks", fmt.Sprintf("%d blocks of %d bytes each", m.NumBlocks, m.BlockSize), fmt.Sprintf("at most the %d blocks that fit in the file", size/int64(m.BlockSize))).WithWhole(size, uint64(m.Declared()))
 	}
 	if err := m.readDirectory(); err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func (m *MSF) readDirectory() error {
 	case m.DirBytes < 4 || int64(m.DirBytes) > m.size:
 		return bad(ErrDirectory, 44, "directory size", fmt.Sprint(m.DirBytes), fmt.Sprintf("4 to %d", m.size))
 	case int64(m.DirBytes) > 4+4*maxStreams+4*int64(m.NumBlocks):
-		return bad(ErrDirectory, 44, "directory size", fmt.Sprint(m.DirBytes), "room for every stream and block at most")
+		return bad(ErrDirectory, 44, "directory size", fmt.Sprint(m.DirBytes), "no more than is needed to list every stream and block")
 	}
 	n := m.blocksFor(m.DirBytes)
 	maps, err := symfile.Read(m.r, m.size, 52, 4*int64(m.blocksFor(4*n)), "block list of the directory block map", ErrDirectory)
@@ -139,7 +139,7 @@ func (m *MSF) indexStreams() error {
 	for i := range m.lists {
 		n := m.blocksFor(m.sizeOf(i))
 		if at+4*int64(n) > int64(len(m.dir)) {
-			return bad(ErrDirectory, at, fmt.Sprintf("block list of stream %d in the directory", i), fmt.Sprintf("%d blocks", n), fmt.Sprintf("an end at or before %d", len(m.dir)))
+			return bad(ErrDirectory, at, fmt.Sprintf("block list of stream %d in the directory", i), fmt.Sprintf("%d blocks", n), fmt.Sprintf("the list to end at or before %d", len(m.dir)))
 		}
 		m.lists[i] = uint32(at)
 		for k := range n {
@@ -151,7 +151,7 @@ func (m *MSF) indexStreams() error {
 				continue
 			}
 			if used[block/64]&(1<<(block%64)) != 0 {
-				return bad(ErrDirectory, at+4*int64(k), fmt.Sprintf("block of stream %d in the directory", i), fmt.Sprintf("block %d a second time", block), "each block once")
+				return bad(ErrDirectory, at+4*int64(k), fmt.Sprintf("block of stream %d in the directory", i), fmt.Sprintf("a second use of block %d", block), "each block to be used once")
 			}
 			used[block/64] |= 1 << (block % 64)
 			m.inUse++

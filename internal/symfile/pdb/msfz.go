@@ -136,14 +136,14 @@ func (c *Chunks) lay(dir []byte, streams uint32) (*MSF, error) {
 func (c *Chunks) fragments(dir []byte, at int, base int64) (n int64, end int, err error) {
 	for first := at; ; at += 12 {
 		if len(dir) < at+4 {
-			return 0, 0, bad(ErrDirectory, int64(at), "stream directory", "its end", "another stream")
+			return 0, 0, bad(ErrDirectory, int64(at), "stream directory", "the end of the directory", "another stream")
 		}
 		size := int64(le.Uint32(dir[at:]))
 		if size == 0 || size == nilSize && at == first {
 			return max(n, size), at + 4, nil
 		}
 		if len(dir) < at+12 {
-			return 0, 0, bad(ErrDirectory, int64(at), "stream directory", "its end", "the place of a fragment")
+			return 0, 0, bad(ErrDirectory, int64(at), "stream directory", "the end of the directory", "a fragment location")
 		}
 		s, err := c.segment(le.Uint64(dir[at+4:]), size)
 		if err != nil {
@@ -164,12 +164,12 @@ func (c *Chunks) segment(place uint64, n int64) (segment, error) {
 	if place&packedBit != 0 {
 		chunk := int64(place &^ packedBit >> 32)
 		if chunk >= int64(len(c.rows)) {
-			return s, bad(ErrDirectory, 0, "chunk of a fragment", fmt.Sprint(chunk), fmt.Sprintf("below %d", len(c.rows)))
+			return s, bad(ErrDirectory, 0, "fragment's chunk index", fmt.Sprint(chunk), fmt.Sprintf("below %d", len(c.rows)))
 		}
 		s.packed, s.from, limit = true, c.rows[chunk].at+int64(uint32(place)), c.total
 	}
 	if c.used += n; s.from+n > limit || c.used > c.size+c.total {
-		return s, bad(ErrDirectory, 0, "fragment of a stream", fmt.Sprintf("%d bytes at %#x", n, s.from), fmt.Sprintf("an end within %d bytes", limit))
+		return s, bad(ErrDirectory, 0, "stream fragment", fmt.Sprintf("%d bytes at %#x", n, s.from), fmt.Sprintf("a range within %d bytes", limit))
 	}
 	return s, nil
 }

@@ -66,7 +66,7 @@ func (f *File) readNames() (t stringTable, ok bool, err error) {
 		return t, false, nil
 	}
 	if f.Nil(int(i)) {
-		return t, false, bad(ErrLines, 0, "stream "+namesStream, fmt.Sprintf("number %d", i), "one that exists")
+		return t, false, bad(ErrLines, 0, "stream "+namesStream, fmt.Sprintf("number %d", i), "an existing stream")
 	}
 	s := f.Stream(int(i))
 	t, err = readStringTable(s, 0, s.Size(), namesStream, ErrLines)

@@ -9,9 +9,9 @@ import (
 
 // Kinds of damage inside the streams, tested with errors.Is.
 var (
-	ErrTypes   = errors.New("damaged PDB type records")
-	ErrSymbols = errors.New("damaged PDB symbol records")
-	ErrLines   = errors.New("damaged PDB line numbers")
+	ErrTypes   = errors.New("corrupt PDB type records")
+	ErrSymbols = errors.New("corrupt PDB symbol records")
+	ErrLines   = errors.New("corrupt PDB line numbers")
 )
 
 // maxRecord is the longest CodeView record, its length field included.

@@ -119,7 +119,7 @@ func checkSymbol(r record) error {
 	case len(r.body) < s.fixed:
 		return bad(ErrSymbols, r.off, fmt.Sprintf("symbol record of kind %#x", r.kind), fmt.Sprintf("%d bytes", len(r.body)), fmt.Sprintf("at least %d", s.fixed))
 	case s.name > 0 && bytes.IndexByte(r.body[s.name:], 0) < 0, r.kind == symConstant && !constantEnds(r.body):
-		return bad(ErrSymbols, r.off, fmt.Sprintf("name in a symbol record of kind %#x", r.kind), "no end", "a NUL inside the record")
+		return bad(ErrSymbols, r.off, fmt.Sprintf("name in a symbol record of kind %#x", r.kind), "no terminator", "a NUL inside the record")
 	}
 	switch r.kind {
 	case symCallees, symCallers, symInlinees:

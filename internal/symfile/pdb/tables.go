@@ -82,7 +82,7 @@ func (f *File) contributionLen() (int64, error) {
 		return 0, bad(ErrDBI, off, "section contributions version", fmt.Sprintf("%#x", version), fmt.Sprintf("%#x or %#x", contributionsV60, contributionsV2))
 	}
 	if (n-4)%row != 0 {
-		return 0, bad(ErrDBI, off, "section contributions", fmt.Sprintf("%d bytes", n), fmt.Sprintf("4 and a multiple of %d", row))
+		return 0, bad(ErrDBI, off, "section contributions", fmt.Sprintf("%d bytes", n), fmt.Sprintf("4 plus a multiple of %d", row))
 	}
 	return row, nil
 }
@@ -97,7 +97,7 @@ func (f *File) checkSectionMap() error {
 		return err
 	}
 	if rows := int64(le.Uint16(b)); 4+20*rows > n {
-		return bad(ErrDBI, off, "section map", fmt.Sprintf("%d rows", rows), fmt.Sprintf("at most the %d of its %d bytes", (n-4)/20, n))
+		return bad(ErrDBI, off, "section map", fmt.Sprintf("%d entries", rows), fmt.Sprintf("at most the %d that fit in %d bytes", (n-4)/20, n))
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (f *File) checkFiles(modules int) error {
 	}
 	have := int64(le.Uint16(b)) // of the number of modules, its low 16 bits
 	if have != int64(modules&0xffff) {
-		return bad(ErrDBI, off, "modules of the source file table", fmt.Sprint(have), fmt.Sprint(modules))
+		return bad(ErrDBI, off, "module count in the source file table", fmt.Sprint(have), fmt.Sprint(modules))
 	}
 	counts, err := symfile.Read(s, off+n, off+4+2*have, 2*have, "source file counts", ErrDBI)
 	if err != nil {

@@ -79,7 +79,7 @@ func (f *File) readTypesHeader(s *Stream, name string) (typesHeader, error) {
 	case h.records > s.Size()-h.header:
 		return h, field(16, "record bytes", fmt.Sprint(h.records), fmt.Sprintf("at most %d", s.Size()-h.header))
 	case h.begin < firstType || h.end < h.begin || int64(h.end-h.begin) > h.records/4:
-		return h, field(8, "index range", fmt.Sprintf("%#x to %#x", h.begin, h.end), fmt.Sprintf("from %#x, at most one index per 4 of %d bytes", firstType, h.records))
+		return h, field(8, "index range", fmt.Sprintf("%#x to %#x", h.begin, h.end), fmt.Sprintf("a range that starts at %#x, with at least 4 of the %d record bytes per index", firstType, h.records))
 	case no != NoStream && int(no) >= f.Streams():
 		return h, field(20, "hash stream", fmt.Sprint(no), fmt.Sprintf("below %d", f.Streams()))
 	case h.keyLen != 2 && h.keyLen != 4:
@@ -126,7 +126,7 @@ func (f *File) checkTypeStream(s *Stream, name string) error {
 		count++
 	}
 	if want := h.end - h.begin; count != want {
-		return bad(ErrTypes, 8, name+" records", fmt.Sprint(count), fmt.Sprintf("%d by the index range", want))
+		return bad(ErrTypes, 8, name+" records", fmt.Sprint(count), fmt.Sprintf("%d, to match the index range", want))
 	}
 	if err := starts.end(); err != nil {
 		return err
@@ -140,7 +140,7 @@ func (h typesHeader) checkBuckets(name string) error {
 		return nil
 	}
 	if want := 4 * int64(h.end-h.begin); h.hashLen != want {
-		return bad(ErrTypes, 36, name+" stream hash buffer", fmt.Sprintf("%d bytes", h.hashLen), fmt.Sprintf("%d, 4 for each record", want))
+		return bad(ErrTypes, 36, name+" stream hash buffer", fmt.Sprintf("%d bytes", h.hashLen), fmt.Sprintf("%d (4 per record)", want))
 	}
 	buf := make([]byte, min(h.hashLen, 64<<10))
 	for off := int64(0); off < h.hashLen; off += int64(len(buf)) {
@@ -172,7 +172,7 @@ func checkType(r record, name string) error {
 		return nil
 	}
 	if count > len(r.body)/width {
-		return bad(ErrTypes, r.off, fmt.Sprintf("%s record of kind %#x", name, r.kind), fmt.Sprintf("%d elements in %d bytes", count, len(r.body)), "a record that has room for all elements")
+		return bad(ErrTypes, r.off, fmt.Sprintf("%s record of kind %#x", name, r.kind), fmt.Sprintf("%d elements in %d bytes", count, len(r.body)), "all elements to fit in the record")
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 const SourceIndex = "srcsrv"
 
 // ErrNotWritable says that a stream cannot be added to a PDB.
-var ErrNotWritable = errors.New("no stream can be added")
+var ErrNotWritable = errors.New("cannot add a stream to the PDB")
 
 // Limits of Microsoft's readers. Source: microsoft-pdb, PDB/msf/msf.cpp.
 const (
@@ -58,7 +58,7 @@ func sectionOf(b []byte) *io.SectionReader {
 func (f *File) infoWith(names map[string]uint32) ([]byte, error) {
 	s := f.Stream(streamInfo)
 	if s.Size() > maxInfo {
-		return nil, fmt.Errorf("%w: the info stream has %d bytes, wanted at most %d", ErrNotWritable, s.Size(), maxInfo)
+		return nil, fmt.Errorf("%w: the info stream has %d bytes, expected at most %d", ErrNotWritable, s.Size(), maxInfo)
 	}
 	old, err := io.ReadAll(io.NewSectionReader(s, 0, s.Size()))
 	if err != nil {

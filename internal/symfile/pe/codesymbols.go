@@ -134,7 +134,7 @@ func (f *File) namedExports() ([]export, error) {
 	functions, count := int64(min(le.Uint32(head[20:]), maxExports)), int64(min(le.Uint32(head[24:]), maxExports))
 	var tables [3][]byte
 	for i, size := range []int64{4 * functions, 4 * count, 2 * count} {
-		if tables[i], err = f.table(le.Uint32(head[28+4*i:]), size, f.DirOff(DirExport), "table of exports"); tables[i] == nil {
+		if tables[i], err = f.table(le.Uint32(head[28+4*i:]), size, f.DirOff(DirExport), "export table"); tables[i] == nil {
 			return nil, err
 		}
 	}

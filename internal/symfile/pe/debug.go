@@ -50,7 +50,7 @@ func (f *File) Debug() ([]DebugEntry, error) {
 		if f.inEmptySection(d.RVA) {
 			return nil, nil
 		}
-		return nil, f.badDebug(f.HeaderOff, "debug directory", fmt.Sprintf("RVA %#x, %d bytes, in no section", d.RVA, d.Size), "a place in the file")
+		return nil, f.badDebug(f.HeaderOff, "debug directory", fmt.Sprintf("RVA %#x (%d bytes) outside all sections", d.RVA, d.Size), "a location inside the file")
 	}
 	count := d.Size / 28
 	if count > maxDebugEntries {
@@ -87,11 +87,11 @@ func (f *File) data(e DebugEntry) (int64, error) {
 	if e.Ptr == 0 {
 		var ok bool
 		if off, ok = f.offset(e.RVA, e.Size); !ok {
-			return 0, f.badDebug(e.Off, "debug entry", fmt.Sprintf("RVA %#x and no file offset", e.RVA), "a place in the file")
+			return 0, f.badDebug(e.Off, "debug entry", fmt.Sprintf("RVA %#x and no file offset", e.RVA), "a location inside the file")
 		}
 	}
 	if off+int64(e.Size) > f.size {
-		return 0, f.badDebug(e.Off, "debug entry", fmt.Sprintf("data at %#x, %d bytes", off, e.Size), fmt.Sprintf("an end at or before %d", f.size))
+		return 0, f.badDebug(e.Off, "debug entry", fmt.Sprintf("data at %#x, %d bytes", off, e.Size), fmt.Sprintf("it to end at or before %d", f.size))
 	}
 	return off, nil
 }

@@ -62,7 +62,7 @@ func (e *embeddedReader) Read(p []byte) (int, error) {
 	if e.left == 0 {
 		var one [1]byte
 		if n, err := io.ReadFull(e.r, one[:]); n > 0 {
-			return 0, e.bad("more bytes", fmt.Sprintf("the end after %d", e.m.Size))
+			return 0, e.bad("extra bytes", fmt.Sprintf("only %d", e.m.Size))
 		} else if err != io.EOF {
 			return 0, e.bad(err.Error(), "a complete deflate stream")
 		}
@@ -74,7 +74,7 @@ func (e *embeddedReader) Read(p []byte) (int, error) {
 	case err == nil || err == io.EOF && e.left == 0:
 		return n, nil
 	case err == io.EOF:
-		return n, e.bad(fmt.Sprintf("the end after %d bytes", e.m.Size-e.left), fmt.Sprintf("%d bytes", e.m.Size))
+		return n, e.bad(fmt.Sprintf("only %d bytes", e.m.Size-e.left), fmt.Sprintf("%d bytes", e.m.Size))
 	}
 	return n, e.bad(err.Error(), "a complete deflate stream")
 }

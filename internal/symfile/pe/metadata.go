@@ -30,7 +30,7 @@ func (f *File) Metadata() (*io.SectionReader, error) {
 	rva, size := le.Uint32(b[8:]), le.Uint32(b[12:])
 	at, ok := f.offset(rva, size)
 	if !ok || size == 0 || at+int64(size) > f.size {
-		return nil, f.badCLR(off+8, "metadata", fmt.Sprintf("RVA %#x, %d bytes", rva, size), "a place in the file")
+		return nil, f.badCLR(off+8, "metadata", fmt.Sprintf("RVA %#x, %d bytes", rva, size), "a location inside the file")
 	}
 	return io.NewSectionReader(f.r, at, int64(size)), nil
 }

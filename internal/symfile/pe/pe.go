@@ -27,13 +27,13 @@ import (
 // Kinds of damage, tested with errors.Is. Errors are *symfile.FormatError and
 // carry the offset, what was found and what was wanted.
 var (
-	ErrHeader   = errors.New("damaged PE header")
-	ErrDebug    = errors.New("damaged debug directory")
-	ErrEmbedded = errors.New("damaged embedded portable PDB")
-	ErrCLR      = errors.New("damaged managed header")
-	ErrSymbols  = errors.New("damaged symbol table")
-	ErrUnwind   = errors.New("damaged unwind table")
-	ErrTables   = errors.New("damaged table of the loader")
+	ErrHeader   = errors.New("corrupt PE header")
+	ErrDebug    = errors.New("corrupt debug directory")
+	ErrEmbedded = errors.New("corrupt embedded portable PDB")
+	ErrCLR      = errors.New("corrupt managed header")
+	ErrSymbols  = errors.New("corrupt symbol table")
+	ErrUnwind   = errors.New("corrupt unwind table")
+	ErrTables   = errors.New("corrupt loader table")
 )
 
 // Indexes into File.Dirs.
@@ -210,13 +210,13 @@ func (f *File) readOptional(n int64) error {
 	f.CheckSum, f.CheckSumOff = le.Uint32(b[64:]), off+64
 	f.Subsystem = le.Uint16(b[68:])
 	if f.SizeOfImage == 0 || f.SizeOfImage < f.SizeOfHeaders {
-		return bad(off+56, "SizeOfImage", fmt.Sprintf("%#x", f.SizeOfImage), fmt.Sprintf("at least SizeOfHeaders %#x and not 0", f.SizeOfHeaders))
+		return bad(off+56, "SizeOfImage", fmt.Sprintf("%#x", f.SizeOfImage), fmt.Sprintf("a nonzero value of at least SizeOfHeaders (%#x)", f.SizeOfHeaders))
 	}
 	count := min(le.Uint32(b[dirs:]), uint32(len(f.Dirs)))
 	for i := range int(count) {
 		at := dirs + 4 + 8*i
 		if at+8 > len(b) {
-			return bad(off+int64(dirs), "number of data directories", fmt.Sprint(count), fmt.Sprintf("%d at most in a header of %d bytes", i, n))
+			return bad(off+int64(dirs), "number of data directories", fmt.Sprint(count), fmt.Sprintf("at most %d in a %d-byte header", i, n))
 		}
 		f.Dirs[i] = Dir{le.Uint32(b[at:]), le.Uint32(b[at+4:])}
 	}

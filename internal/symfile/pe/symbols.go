@@ -31,7 +31,7 @@ func (f *File) CheckSymbols() error {
 		return badSymbols(at, "size of the string table", fmt.Sprint(size), fmt.Sprintf("4 to %d", f.size-at))
 	}
 	if f.lostName != "" {
-		return badSymbols(at, "name of a section", fmt.Sprintf("%q", f.lostName), fmt.Sprintf("a name in the %d bytes of the string table", size))
+		return badSymbols(at, "section name", fmt.Sprintf("%q", f.lostName), fmt.Sprintf("an offset within the %d-byte string table", size))
 	}
 	r := bufio.NewReader(io.NewSectionReader(f.r, f.SymbolsOff, symbolLen*f.SymbolCount))
 	var row [symbolLen]byte
@@ -56,10 +56,10 @@ func (f *File) CheckSymbols() error {
 func (f *File) checkSymbol(off int64, row []byte, strings int64) error {
 	const debug = -2 // the lowest of the numbers that mean no section
 	if name := int64(le.Uint32(row[4:])); le.Uint32(row) == 0 && (name < 4 && name != 0 || name >= strings && name != 0) {
-		return badSymbols(off+4, "name of a symbol", fmt.Sprintf("offset %d", name), fmt.Sprintf("4 to %d", strings-1))
+		return badSymbols(off+4, "symbol name", fmt.Sprintf("offset %d", name), fmt.Sprintf("4 to %d", strings-1))
 	}
 	if no := int(int16(le.Uint16(row[12:]))); no < debug || no > len(f.Sections) {
-		return badSymbols(off+12, "section of a symbol", fmt.Sprint(no), fmt.Sprintf("at most %d", len(f.Sections)))
+		return badSymbols(off+12, "symbol's section number", fmt.Sprint(no), fmt.Sprintf("at most %d", len(f.Sections)))
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (f *File) table(rva uint32, n, off int64, what string) ([]byte, error) {
 	}
 	at, ok := f.place(rva, n)
 	if !ok {
-		return nil, badTable(off, what, fmt.Sprintf("%d bytes at RVA %#x, in no section", n, rva), "a place in the file")
+		return nil, badTable(off, what, fmt.Sprintf("%d bytes at RVA %#x, outside all sections", n, rva), "a location inside the file")
 	}
 	b := make([]byte, n)
 	if k, err := f.r.ReadAt(b, at); k < len(b) {
@@ -80,7 +80,7 @@ func (f *File) checkExports() error {
 		return badTable(at+20, "export directory", fmt.Sprintf("%d functions and %d names", functions, names), fmt.Sprintf("at most %d of each", maxExports))
 	}
 	if !f.reaches(le.Uint32(head[12:])) {
-		return badTable(at+12, "name of the exporting image", fmt.Sprintf("RVA %#x, in no section", le.Uint32(head[12:])), "a place in the file")
+		return badTable(at+12, "DLL name in the export directory", fmt.Sprintf("RVA %#x, outside all sections", le.Uint32(head[12:])), "a location inside the file")
 	}
 	if err := f.checkAddresses(le.Uint32(head[28:]), functions, at+28, "exported function", func(rva uint32) bool { return rva < f.SizeOfImage }); err != nil {
 		return err
@@ -88,10 +88,10 @@ func (f *File) checkExports() error {
 	if err := f.checkAddresses(le.Uint32(head[32:]), names, at+32, "exported name", func(rva uint32) bool { return rva != 0 && f.reaches(rva) }); err != nil || names == 0 {
 		return err
 	}
-	ordinals, err := f.table(le.Uint32(head[36:]), 2*int64(names), at+36, "ordinals of exports")
+	ordinals, err := f.table(le.Uint32(head[36:]), 2*int64(names), at+36, "export ordinal table")
 	for i := 0; i+1 < len(ordinals); i += 2 {
 		if o := le.Uint16(ordinals[i:]); uint32(o) >= functions {
-			return badTable(at+36, fmt.Sprintf("ordinal of the export named %d", i/2), fmt.Sprint(o), fmt.Sprintf("below the %d functions", functions))
+			return badTable(at+36, fmt.Sprintf("ordinal of exported name %d", i/2), fmt.Sprint(o), fmt.Sprintf("less than the function count %d", functions))
 		}
 	}
 	return err
@@ -104,7 +104,7 @@ func (f *File) checkAddresses(rva, n uint32, off int64, what string, ok func(uin
 	}
 	at, found := f.place(rva, 4*int64(n))
 	if !found {
-		return badTable(off, what+"s", fmt.Sprintf("%d at RVA %#x, in no section", n, rva), "a place in the file")
+		return badTable(off, what+"s", fmt.Sprintf("%d at RVA %#x, outside all sections", n, rva), "a location inside the file")
 	}
 	r := bufio.NewReader(io.NewSectionReader(f.r, at, 4*int64(n)))
 	var row [4]byte
@@ -113,7 +113,7 @@ func (f *File) checkAddresses(rva, n uint32, off int64, what string, ok func(uin
 			return fmt.Errorf("%s at %#x: %w", what, at, noEOF(err))
 		}
 		if v := le.Uint32(row[:]); !ok(v) {
-			return badTable(at, what, fmt.Sprintf("RVA %#x", v), "a place in the image")
+			return badTable(at, what, fmt.Sprintf("RVA %#x", v), "an address inside the image")
 		}
 	}
 	return nil
@@ -139,13 +139,13 @@ func (f *File) checkImports() error {
 		}
 		at, _ := f.place(rva, rowLen)
 		if !f.reaches(name) {
-			return badTable(at+12, fmt.Sprintf("name of import %d", n), fmt.Sprintf("RVA %#x, in no section", name), "a place in the file")
+			return badTable(at+12, fmt.Sprintf("name of import %d", n), fmt.Sprintf("RVA %#x, outside all sections", name), "a location inside the file")
 		}
 		if lookup >= f.SizeOfImage || addresses >= f.SizeOfImage {
 			return badTable(at, fmt.Sprintf("addresses of import %d", n), fmt.Sprintf("RVA %#x and %#x", lookup, addresses), fmt.Sprintf("below SizeOfImage %#x", f.SizeOfImage))
 		}
 	}
-	return badTable(f.DirOff(DirImport), "import directory", fmt.Sprintf("%d DLLs and no end", maxImports), "fewer")
+	return badTable(f.DirOff(DirImport), "import directory", fmt.Sprintf("%d DLLs without a terminator", maxImports), "fewer")
 }
 
 // pointers are offsets of virtual addresses in the load configuration: of the security
@@ -180,7 +180,7 @@ func (f *File) checkLoadConfig() error {
 			return fmt.Errorf("load configuration at %#x: %w", at, noEOF(err))
 		}
 		if va := le.Uint64(b[:]); va != 0 && (va < f.ImageBase || va-f.ImageBase >= uint64(f.SizeOfImage)) {
-			return badTable(at+off, "address in the load configuration", fmt.Sprintf("%#x", va), fmt.Sprintf("%#x to %#x, the image", f.ImageBase, f.ImageBase+uint64(f.SizeOfImage)))
+			return badTable(at+off, "address in the load configuration", fmt.Sprintf("%#x", va), fmt.Sprintf("an address inside the image (%#x to %#x)", f.ImageBase, f.ImageBase+uint64(f.SizeOfImage)))
 		}
 	}
 	return nil

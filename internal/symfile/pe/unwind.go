@@ -31,7 +31,7 @@ func (f *File) CheckUnwind() error {
 	}
 	off, ok := f.offset(d.RVA, d.Size)
 	if !ok || off+int64(d.Size) > f.size {
-		return badUnwind(f.DirOff(DirException), "unwind table", fmt.Sprintf("%d bytes at RVA %#x", d.Size, d.RVA), "a place in the file")
+		return badUnwind(f.DirOff(DirException), "unwind table", fmt.Sprintf("%d bytes at RVA %#x", d.Size, d.RVA), "a location inside the file")
 	}
 	r := bufio.NewReader(io.NewSectionReader(f.r, off, int64(d.Size)))
 	var row [rowLen]byte
@@ -45,7 +45,7 @@ func (f *File) CheckUnwind() error {
 			continue // room that a linker left
 		}
 		if end < begin || end > f.SizeOfImage { // gcc leaves nothing of some functions
-			return badUnwind(at, "function of the unwind table", fmt.Sprintf("%#x to %#x", begin, end), fmt.Sprintf("a range below %#x", f.SizeOfImage))
+			return badUnwind(at, "unwind table entry", fmt.Sprintf("%#x to %#x", begin, end), fmt.Sprintf("a range below %#x", f.SizeOfImage))
 		}
 		if info&1 == 0 && info >= f.SizeOfImage { // an odd one refers to another function
 			return badUnwind(at+8, "unwind information", fmt.Sprintf("RVA %#x", info), fmt.Sprintf("below %#x", f.SizeOfImage))

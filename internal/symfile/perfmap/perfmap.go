@@ -24,8 +24,8 @@ import (
 // Kinds of damage, wrapped by the errors of this package. Every one of them is a
 // *symfile.FormatError; errors of the reader come as they are.
 var (
-	ErrHeader = errors.New("damaged header of a perf map")
-	ErrRecord = errors.New("damaged record of a perf map")
+	ErrHeader = errors.New("corrupt perf map header")
+	ErrRecord = errors.New("corrupt perf map record")
 )
 
 // Version is the only version that there is.
@@ -113,7 +113,7 @@ func (s *scanner) header() (*Header, error) {
 			continue
 		}
 		if *into, err = strconv.ParseUint(string(value), 16, 32); err != nil {
-			return nil, s.bad(ErrHeader, "header", fmt.Sprintf("%.20q", value), "a number in hex digits")
+			return nil, s.bad(ErrHeader, "header", fmt.Sprintf("%.20q", value), "a hexadecimal number")
 		}
 	}
 	if version != Version {
@@ -140,7 +140,7 @@ func (s *scanner) line(kind error) (rva, rest []byte, err error) {
 	case err == io.EOF && len(b) == 0:
 		return nil, nil, io.EOF
 	case err == io.EOF:
-		return nil, nil, s.bad(kind, "line", "no end of it", "a line feed: the file was cut")
+		return nil, nil, s.bad(kind, "line", "an unterminated line", "a newline (the file is truncated)")
 	case err != nil:
 		return nil, nil, err
 	}
@@ -148,7 +148,7 @@ func (s *scanner) line(kind error) (rva, rest []byte, err error) {
 	rva, rest, _ = bytes.Cut(b, []byte(" "))
 	length, rest, _ := bytes.Cut(rest, []byte(" "))
 	if !isHex(rva) || !isHex(length) {
-		return nil, nil, s.bad(kind, "line", fmt.Sprintf("%.40q", b), "<rva> <length> <name>, in hex digits of 32 bits")
+		return nil, nil, s.bad(kind, "line", fmt.Sprintf("%.40q", b), "<rva> <length> <name>, with 32-bit hexadecimal numbers")
 	}
 	return rva, rest, nil
 }

@@ -96,7 +96,7 @@ func (t *tables) readHeader() (judged bool, err error) {
 		at += int64(t.rows[tableFirst+i]) * t.rowWidth(i)
 	}
 	if at > t.s.Size {
-		return false, bad(ErrTables, t.s.Off+24, "metadata tables", fmt.Sprintf("rows of %d bytes", at), fmt.Sprintf("at most the %d bytes of %s", t.s.Size, t.s.Name))
+		return false, bad(ErrTables, t.s.Off+24, "metadata tables", fmt.Sprintf("%d bytes of rows", at), fmt.Sprintf("at most the %d bytes of %s", t.s.Size, t.s.Name))
 	}
 	return true, nil
 }
@@ -124,7 +124,7 @@ func (t *tables) readAssemblyRows() error {
 		if valid>>i&1 != 0 {
 			t.rows[i] = le.Uint32(b[next:])
 			if t.rows[i] > maxAssemblyRows {
-				return bad(ErrTables, s.Off+int64(next), fmt.Sprintf("rows of table %#x of the assembly", i), fmt.Sprint(t.rows[i]), fmt.Sprintf("at most %d", maxAssemblyRows))
+				return bad(ErrTables, s.Off+int64(next), fmt.Sprintf("row count of assembly table %#x", i), fmt.Sprint(t.rows[i]), fmt.Sprintf("at most %d", maxAssemblyRows))
 			}
 			next += 4
 		}
@@ -178,7 +178,7 @@ func (t *tables) row(i int, off int64) (fields [6]uint32, err error) {
 			v = le.Uint32(b)
 		}
 		if limit, bounded := t.limit(c, v); bounded && int64(v) > limit {
-			return fields, bad(ErrTables, t.s.Off+off, fmt.Sprintf("column %d of a row of table %#x", k, tableFirst+i), fmt.Sprint(v), fmt.Sprintf("at most %d", limit))
+			return fields, bad(ErrTables, t.s.Off+off, fmt.Sprintf("column %d in table %#x", k, tableFirst+i), fmt.Sprint(v), fmt.Sprintf("at most %d", limit))
 		}
 		fields[k], b = v, b[n:]
 	}
@@ -256,7 +256,7 @@ func (t *tables) checkName(index uint32) error {
 	for parts := b[1:]; len(parts) > 0; {
 		part, k := compressed(parts)
 		if k == 0 {
-			return bad(ErrTables, t.names.s.Off+off, "name of a document", fmt.Sprintf("%.40x", b), "a list of numbers")
+			return bad(ErrTables, t.names.s.Off+off, "document name", fmt.Sprintf("%.40x", b), "a list of numbers")
 		}
 		if _, _, err := t.text.blob(part); err != nil {
 			return err

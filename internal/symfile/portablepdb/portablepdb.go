@@ -24,10 +24,10 @@ import (
 // Kinds of damage, tested with errors.Is. Errors are *symfile.FormatError and
 // carry the offset, what was found and what was wanted.
 var (
-	ErrTruncated = errors.New("portable PDB ends too early")
-	ErrRoot      = errors.New("damaged metadata header")
+	ErrTruncated = errors.New("the portable PDB is truncated")
+	ErrRoot      = errors.New("corrupt metadata header")
 	ErrStreams   = errors.New("metadata that is not a portable PDB")
-	ErrTables    = errors.New("damaged portable PDB tables")
+	ErrTables    = errors.New("corrupt portable PDB tables")
 )
 
 const (
@@ -77,13 +77,13 @@ func Open(r io.ReaderAt, size int64) (*File, error) {
 	for i, s := range f.Streams {
 		for _, other := range f.Streams[:i] {
 			if other.Name == s.Name {
-				return nil, bad(ErrRoot, s.Off, "stream "+s.Name, "a second one", "each name once")
+				return nil, bad(ErrRoot, s.Off, "stream "+s.Name, "a duplicate", "unique stream names")
 			}
 		}
 	}
 	pdb, ok := f.Stream("#Pdb")
 	if _, tables := f.tables(); !ok || !tables || pdb.Size < 24 {
-		return nil, bad(ErrStreams, 0, "streams", f.streamNames(), "#Pdb of 24 bytes or more, and #~")
+		return nil, bad(ErrStreams, 0, "streams", f.streamNames(), "a #Pdb stream of at least 24 bytes and a #~ stream")
 	}
 	b, err := symfile.Read(r, size, pdb.Off, 20, "#Pdb stream", ErrTruncated)
 	if err != nil {
@@ -139,7 +139,7 @@ func (f *File) readRoot(head []byte) error {
 	}
 	n := int64(le.Uint32(head[12:]))
 	if n == 0 || n > 256 || n%4 != 0 {
-		return bad(ErrRoot, 12, "length of the version", fmt.Sprint(n), "a multiple of 4 up to 256")
+		return bad(ErrRoot, 12, "version string length", fmt.Sprint(n), "a multiple of 4 up to 256")
 	}
 	at := 16 + n
 	if at+4 > int64(len(head)) {

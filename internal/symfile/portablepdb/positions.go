@@ -44,7 +44,7 @@ func (t *tables) eachPosition(index uint32, document int64, visit func(position)
 		return err
 	}
 	wrong := func(found, want string) error {
-		return bad(ErrTables, t.text.s.Off+off, "source positions of a method", found, want)
+		return bad(ErrTables, t.text.s.Off+off, "sequence points of a method", found, want)
 	}
 	p := &positions{b: b}
 	p.unsigned() // signature of the variables
@@ -86,7 +86,7 @@ func (t *tables) eachPosition(index uint32, document int64, visit func(position)
 		visit(position{offset, document, line})
 	}
 	if p.bad {
-		return wrong(fmt.Sprintf("%.40x", b), "numbers that lead to lines and columns")
+		return wrong(fmt.Sprintf("%.40x", b), "valid line and column numbers")
 	}
 	return nil
 }

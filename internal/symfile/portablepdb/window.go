@@ -48,7 +48,7 @@ func (w *window) blob(index uint32) (off, n int64, err error) {
 	}
 	v, k := compressed(b)
 	if k == 0 || i+int64(k)+int64(v) > w.s.Size {
-		return 0, 0, bad(ErrTables, w.s.Off+i, "blob", fmt.Sprintf("a length that starts with %#x", b[0]), fmt.Sprintf("an end within the %d bytes of %s", w.s.Size, w.s.Name))
+		return 0, 0, bad(ErrTables, w.s.Off+i, "blob", fmt.Sprintf("a length that starts with %#x", b[0]), fmt.Sprintf("the data to fit in the %d bytes of %s", w.s.Size, w.s.Name))
 	}
 	return i + int64(k), int64(v), nil
 }

@@ -55,7 +55,7 @@ func Read(r io.ReaderAt, size int64) ([]Entry, error) {
 			BlobPath  string `json:"blobPath"`
 		}
 		if err := dec.Decode(&e); err != nil {
-			return all, wrong(dec, fmt.Sprintf("entry %d", len(all)), "an object with the texts clientKey and blobPath", err)
+			return all, wrong(dec, fmt.Sprintf("entry %d", len(all)), "an object with the string fields clientKey and blobPath", err)
 		}
 		all = append(all, Entry{No: len(all), Off: dec.InputOffset(), ClientKey: e.ClientKey, BlobPath: e.BlobPath})
 	}
@@ -63,7 +63,7 @@ func Read(r io.ReaderAt, size int64) ([]Entry, error) {
 		return all, err
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return all, malformed(dec.InputOffset(), "index", "more text", "the end")
+		return all, malformed(dec.InputOffset(), "index", "extra data", "the end of the file")
 	}
 	return all, nil
 }
@@ -86,7 +86,7 @@ func wrong(dec *json.Decoder, what, want string, err error) error {
 	if errors.As(err, &kind) {
 		found := "a JSON value of type " + kind.Value
 		if kind.Field != "" {
-			found += " as " + kind.Field
+			found += " for " + kind.Field
 		}
 		return malformed(dec.InputOffset(), what, found, want)
 	}

@@ -53,7 +53,7 @@ func (m *Module) pairBodies(names *sectionReader, end int64, visit func(symfile.
 		if i < named-bodies {
 			continue
 		}
-		size, err := code.number("size of a function", m.code.end)
+		size, err := code.number("function size", m.code.end)
 		if err != nil {
 			return err
 		}

@@ -69,17 +69,17 @@ func (n *sectionReader) subsection(end int64) error {
 		_, _, err = n.name(stop)
 	}
 	if err == nil && n.at != stop {
-		err = damaged(n.at, subsectionText, fmt.Sprintf("%d bytes behind its names", stop-n.at), "none")
+		err = damaged(n.at, subsectionText, fmt.Sprintf("%d extra bytes after the names", stop-n.at), "none")
 	}
 	return err
 }
 
 // name reads an index and the name that belongs to it, which it cuts at symfile.MaxName.
 func (n *sectionReader) name(end int64) (index uint32, name string, err error) {
-	if index, err = n.number("index of a name", end); err != nil {
+	if index, err = n.number("name index", end); err != nil {
 		return 0, "", err
 	}
-	length, err := n.number("length of a name", end)
+	length, err := n.number("name length", end)
 	if err != nil {
 		return 0, "", err
 	}
@@ -96,7 +96,7 @@ func (n *sectionReader) number(what string, end int64) (uint32, error) {
 	}
 	v, used, ok := uleb32(b)
 	if !ok {
-		return 0, damaged(n.at, what, fmt.Sprintf("% x", b), "an LEB128 number of 32 bits")
+		return 0, damaged(n.at, what, fmt.Sprintf("% x", b), "a 32-bit LEB128 number")
 	}
 	n.at += int64(used)
 	_, err = n.in.Discard(used)
@@ -105,7 +105,7 @@ func (n *sectionReader) number(what string, end int64) (uint32, error) {
 
 func (n *sectionReader) skip(what string, size uint32, end int64) error {
 	if int64(size) > end-n.at {
-		return damaged(n.at, what, fmt.Sprintf("%d bytes", size), fmt.Sprintf("at most the %d that are left", end-n.at))
+		return damaged(n.at, what, fmt.Sprintf("%d bytes", size), fmt.Sprintf("at most the remaining %d", end-n.at))
 	}
 	n.at += int64(size)
 	_, err := n.in.Discard(int(size))

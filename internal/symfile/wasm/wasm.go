@@ -24,7 +24,7 @@ import (
 )
 
 // ErrHeader is wrapped by every error about the module's bytes.
-var ErrHeader = errors.New("damaged WebAssembly module")
+var ErrHeader = errors.New("corrupt WebAssembly module")
 
 // Bounds.
 const (
@@ -115,7 +115,7 @@ func Parse(r io.ReaderAt, size int64) (*Module, error) {
 	switch v := binary.LittleEndian.Uint32(head[4:]); {
 	case v == 1:
 	case v>>16 == 1: // the layer: Component Model, "Binary Format Explainer"
-		return nil, damaged(4, "version", "that of a component", "1, that of a module")
+		return nil, damaged(4, "version", "a WebAssembly component", "a core module (version 1)")
 	default:
 		return nil, damaged(4, "version", fmt.Sprint(v), "1")
 	}
@@ -144,11 +144,11 @@ func (m *Module) section(r io.ReaderAt, off, size int64) (int64, error) {
 	body := off + 1 + int64(n)
 	switch {
 	case id > 13:
-		return 0, damaged(off, "section id", fmt.Sprint(id), "0 to 13")
+		return 0, damaged(off, "section ID", fmt.Sprint(id), "0 to 13")
 	case !ok:
-		return 0, damaged(off+1, "section size", "no LEB128 number of 32 bits", "one")
+		return 0, damaged(off+1, "section size", "no valid 32-bit LEB128 number", "one")
 	case int64(length) > size-body:
-		e := damaged(off, "section", fmt.Sprintf("an end at %#x", body+int64(length)), fmt.Sprintf("it inside the %#x bytes of the file", size))
+		e := damaged(off, "section", fmt.Sprintf("end offset %#x", body+int64(length)), fmt.Sprintf("at most the file size %#x", size))
 		e.Least = true // other sections may follow
 		return 0, e.WithWhole(size, uint64(body)+uint64(length))
 	}
@@ -156,7 +156,7 @@ func (m *Module) section(r io.ReaderAt, off, size int64) (int64, error) {
 	if id != 0 {
 		place := 1 + slices.Index(sectionOrder, id)
 		if place <= m.last {
-			return 0, damaged(off, "section", fmt.Sprintf("id %d after id %d", id, sectionOrder[m.last-1]), "each of the standard sections once, in their order")
+			return 0, damaged(off, "section", fmt.Sprintf("ID %d after ID %d", id, sectionOrder[m.last-1]), "the standard sections in order, each at most once")
 		}
 		m.last = place
 		switch id {
@@ -175,7 +175,7 @@ func (m *Module) section(r io.ReaderAt, off, size int64) (int64, error) {
 	b = b[:min(int64(len(b)), int64(length))]
 	nameLen, n, ok := uleb32(b)
 	if !ok || uint64(nameLen) > uint64(length)-uint64(n) {
-		return 0, damaged(body, "name of a custom section", fmt.Sprintf("length %d", nameLen), fmt.Sprintf("one that fits the section's %d bytes", length))
+		return 0, damaged(body, "custom section name", fmt.Sprintf("length %d", nameLen), fmt.Sprintf("it to fit in the section's %d bytes", length))
 	}
 	if int(nameLen) > len(b)-n {
 		return next, nil // longer than any name of interest
@@ -225,7 +225,7 @@ func (m *Module) buildID(r io.ReaderAt, off, end int64) {
 	}
 	if length, used, ok := uleb32(b); ok && int(length) == len(b)-used {
 		if length == 0 {
-			m.BuildIDNote = damaged(off, "build_id section", "an id of 0 bytes", "at least 1")
+			m.BuildIDNote = damaged(off, "build_id section", "a build ID of 0 bytes", "at least 1")
 			return
 		}
 		m.BuildIDs = []symid.BuildID{symid.BuildID(b[used:]), symid.BuildID(b)}

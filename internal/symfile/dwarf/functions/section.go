@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	errRepetitive = errors.New("the DWARF refers to the same data far more often than a compiler does")
+	errRepetitive = errors.New("the DWARF debug info contains implausibly many references to the same data")
 	errTemp       = errors.New("temporary file for a large debug section")
 )
 
@@ -68,7 +68,7 @@ func (st *store) spend(n uint64) bool {
 // load opens src as s. It unpacks a small section at once, and a large one while it is read. After an error, s stays empty.
 func (st *store) load(s *section, id sectionID, src dwarf.Section) (err error) {
 	if src.Size > maxUnpacked-st.unpacked {
-		return fmt.Errorf("section %s: %d bytes, wanted at most %d in all debug sections", src.Name, src.Size, uint64(maxUnpacked))
+		return fmt.Errorf("section %s is %d bytes, but the limit for all debug sections combined is %d", src.Name, src.Size, uint64(maxUnpacked))
 	}
 	small := 2 * st.pages * pageSize // up to twice the size of the cache, the temporary file would save little memory
 	if st.sparse && id != infoSection && id != lineSection {

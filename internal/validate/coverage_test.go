@@ -174,7 +174,7 @@ func TestCoverageOfBreakpad(t *testing.T) {
 func TestFewLinesText(t *testing.T) {
 	f := known("tiny.sym", []byte(tinySym+"FILE 0 a.c\nFUNC 20000 100 0 vendor\n20000 100 1 0\n"+publics("f")))
 	_, rep := linesResult(t, f)
-	const want = `tiny.sym: line information covers 0.3% of the code (256 of 76,800 bytes), and not the function "f1". Compile`
+	const want = `tiny.sym: line information covers 0.3% of the code (256 of 76,800 bytes), and does not cover the function "f1". Compile`
 	if len(rep.Findings) != 1 || !strings.HasPrefix(rep.Findings[0].Message, want) || rep.Coverage != (catalog.Coverage{Code: 76800, Lines: 256}) {
 		t.Errorf("found %+v with %+v, want %q", rep.Findings, rep.Coverage, want)
 	}

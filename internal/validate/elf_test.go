@@ -215,7 +215,7 @@ func TestDWPKey(t *testing.T) {
 	if err != nil || !slices.ContainsFunc(l.Keys, func(k symid.Key) bool { return k.Index() == rep.Files[1].Keys[0].Key.Index() }) {
 		t.Errorf("ParseLookup(%q) = %v, %v, want the key among its candidates", paths(rep, 1)[0], l.Keys, err)
 	}
-	if found := rep.Files[1].Findings; len(found) != 1 || !strings.Contains(found[0].Message, "download it from /"+paths(rep, 1)[0]) {
+	if found := rep.Files[1].Findings; len(found) != 1 || !strings.Contains(found[0].Message, "download it manually from /"+paths(rep, 1)[0]) {
 		t.Errorf("findings of the .dwp = %v, want one with its path", found)
 	}
 	other := replace(t, parserData(t, "elf", "split5.so"), rawID(t, build), strings.Repeat("x", 20)) // has the unit as well
@@ -439,7 +439,7 @@ func TestELFSameIDStripped(t *testing.T) {
 	}{{bare, true}, {parserData(t, "elf", "tiny.stripped"), false}} {
 		for _, files := range [][]validate.File{{file("a/tiny", whole), file("b/tiny", tt.second)}, {file("b/tiny", tt.second), file("a/tiny", whole)}} {
 			rep := check(t, files...)
-			if got := strings.Contains(fmt.Sprint(rep.Files[1].Findings), "debuggers get a/tiny for both"); got != tt.want {
+			if got := strings.Contains(fmt.Sprint(rep.Files[1].Findings), "debuggers will download a/tiny for both"); got != tt.want {
 				t.Errorf("%s first: found %v, want GEN-SAME-ID: %t", files[0].Path, rep.Files[1].Findings, tt.want)
 			}
 		}
@@ -467,7 +467,7 @@ func TestELFLayout(t *testing.T) {
 func TestELFMessages(t *testing.T) {
 	rep := check(t, file("tiny", parserData(t, "elf", "tiny.stripped")), file("tiny.debug", replace(t, parserData(t, "elf", "tiny.debug"), rawID(t, tinyID), strings.Repeat("x", 20))))
 	msg := rep.Files[0].Findings[0].Message
-	for _, want := range []string{"tiny: ", tinyID, "7878787878", "tiny.debug", "Collect both"} {
+	for _, want := range []string{"tiny: ", tinyID, "7878787878", "tiny.debug", "from the same build"} {
 		if !strings.Contains(msg, want) {
 			t.Errorf("message %q lacks %q", msg, want)
 		}

@@ -26,22 +26,22 @@ func TestGeneralChecks(t *testing.T) {
 		want string // of the error
 		text string // in its message
 	}{
-		{"app.pdb", nil, "GEN-EMPTY", "no bytes"},
+		{"app.pdb", nil, "GEN-EMPTY", "0 bytes"},
 		{"app.pdb", make([]byte, 200<<10), "GEN-ZEROS", "204800 bytes"},
-		{"app.pdb", append(make([]byte, 200<<10), 1), "GEN-UNKNOWN", "starts with 0000"},
+		{"app.pdb", append(make([]byte, 200<<10), 1), "GEN-UNKNOWN", "starts with the bytes 0000"},
 		{"app.pdb", []byte("noise"), "GEN-UNKNOWN", "6e6f697365"},
 		{"app.pdb", []byte(lfs), "GEN-LFS", "sha256:4d7a214614ab2935"},
 		{"app.pdb", []byte(strings.ReplaceAll(lfs, "\n", "\r\n")), "GEN-LFS", "git lfs pull"},
 		{"app.pdb", []byte("\n<!DOCTYPE html><title>404 Not\x01Found</title>"), "GEN-HTML", `titled "404 Not Found"`},
 		{"app.dll", []byte(`{"error":{"code":401}}`), "GEN-HTML", "JSON"},
-		{"app.pdb", bytes.ReplaceAll(goodPDB.Bytes(), []byte("\r\n"), []byte("\n")), "GEN-CRLF", "wanted 0d0a1a4453"},
+		{"app.pdb", bytes.ReplaceAll(goodPDB.Bytes(), []byte("\r\n"), []byte("\n")), "GEN-CRLF", "expected 0d0a1a4453"},
 		{"app.pdb", goodPE.Bytes(), "GEN-EXT", "the extension is .pdb, but the content is pe"},
 		{"app.dll", goodPDB.Bytes(), "GEN-EXT", "the extension is .dll, but the content is pdb"},
 		{"app.pdb.gz", []byte("\x1f\x8b\x08\x00"), "GEN-COMPRESSED", "gzip"},
 		{"app.pd_", []byte("MSCF\x00\x00\x00\x00"), "GEN-COMPRESSED", "cabinet"},
 		{"all.zip", []byte("PK\x03\x04"), "GEN-CONTAINER", "zip"},
 		{"core.dmp", []byte("MDMP\x93\xa7"), "GEN-CORE", "minidump"},
-		{"../app.pdb", goodPDB.Bytes(), "GEN-NAME", "only dots"},
+		{"../app.pdb", goodPDB.Bytes(), "GEN-NAME", "only of dots"},
 		{`..\app.pdb`, goodPDB.Bytes(), "GEN-NAME", "separator"},
 		{"c:/app.pdb", goodPDB.Bytes(), "GEN-NAME", "colon"},
 		{"a\x01.pdb", goodPDB.Bytes(), "GEN-NAME", "control character"},
@@ -80,8 +80,8 @@ func TestDeviceNames(t *testing.T) {
 func TestMaps(t *testing.T) {
 	for _, tt := range []struct{ path, in, text string }{
 		{"BCSymbolMaps/4C4C44A6-5565-5314-4A17-27565C1B60D2.bcsymbolmap", "BCSymbolMap Version: 2.0\n_main\n", "dsymutil --symbol-map"},
-		{"perf-1234.map", "7f0000001000 20 void [x] A::B()\n", "on the machine where the program ran"},
-		{"System.Private.CoreLib.ni.r2rmap", "00001000 20 void [x] A::B()\n", "map of compiled code"},
+		{"perf-1234.map", "7f0000001000 20 void [x] A::B()\n", "which perf reads locally"},
+		{"System.Private.CoreLib.ni.r2rmap", "00001000 20 void [x] A::B()\n", "a perf map"},
 	} {
 		f := file(tt.path, []byte(tt.in))
 		if rep := check(t, f); rep.Verdict != catalog.Good || len(rep.Ignored) != 1 {

@@ -115,7 +115,7 @@ func TestIndexBounds(t *testing.T) {
 	}
 	rep := check(t, file("symbol_index.json", []byte("["+strings.Join(entries, ",")+"]")), file("a.dll", goodPE.Bytes()))
 	found := rep.Files[0].Findings // the file has a key of its own
-	if len(found) != 2 || len(found[0].Message) > 5000 || !strings.Contains(found[1].Message, "wanted at most 256") {
+	if len(found) != 2 || len(found[0].Message) > 5000 || !strings.Contains(found[1].Message, "the limit is 256") {
 		t.Errorf("%d findings, %.200v; want one on a long key, cut short, and one on a key too many", len(found), found)
 	}
 	if n := len(rep.Files[1].Keys); n != catalog.MaxFileKeys {

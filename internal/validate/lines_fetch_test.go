@@ -134,7 +134,7 @@ func TestIdenticalDuplicates(t *testing.T) {
 		t.Errorf("found %v, want only an info", got)
 	}
 	rep := judgeUnder(t, catalog.Policy{Deny: []string{"GEN-DUP"}}, files...)
-	if got := findingMessage(rep.Files[1], "GEN-DUP"); rep.Verdict != catalog.Failed || !strings.Contains(got, "Leave one of them out") {
+	if got := findingMessage(rep.Files[1], "GEN-DUP"); rep.Verdict != catalog.Failed || !strings.Contains(got, "Push only one of the two files") {
 		t.Errorf("denied: verdict %s with the message %q, want failed with advice", rep.Verdict, got)
 	}
 }

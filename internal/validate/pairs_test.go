@@ -182,7 +182,7 @@ func TestTwins(t *testing.T) {
 		{"signed and patched", "app.exe", goodPE.Bytes(), patched, "GEN-SAME-ID", "app.exe"},
 		{"indexed first", "app.pdb", indexed.Bytes(), goodPDB.Bytes(), "GEN-DUP", "app.pdb"},
 		{"indexed twice", "app.pdb", indexed.Bytes(), again.Bytes(), "GEN-DUP", "app.pdb"},
-		{"indexed later", "app.pdb", goodPDB.Bytes(), indexed.Bytes(), "GEN-DUP", "with a source index, and replaces that file"},
+		{"indexed later", "app.pdb", goodPDB.Bytes(), indexed.Bytes(), "GEN-DUP", "is a source-indexed copy of"},
 		{"indexed and another", "app.pdb", goodPDB.Bytes(), other.Bytes(), "GEN-CONFLICT", ""},
 	} {
 		rep := check(t, file(tt.file, tt.a), file("x/"+tt.file, tt.b))

@@ -43,9 +43,9 @@ func TestParsePolicy(t *testing.T) {
 		{[]string{"pdb-fastlink", " PE-PDB-MISMATCH", "PDB-FASTLINK"}, []string{"ELF-DLINK-CRC"}, "allows PDB-FASTLINK PE-PDB-MISMATCH, denies ELF-DLINK-CRC", ""},
 		{nil, nil, "", ""},
 		{nil, []string{"GEN-EMPTY"}, "denies GEN-EMPTY", ""},
-		{[]string{"PDB-FASTLNK"}, []string{""}, "", `"PDB-FASTLNK" is no code`},
-		{[]string{"GEN-CONFLICT", "PDB-INFO"}, nil, "", "PDB-INFO cannot be allowed: without an id"},
-		{nil, []string{"GEN-MORE"}, "", `"GEN-MORE" is no code`},
+		{[]string{"PDB-FASTLNK"}, []string{""}, "", `unknown finding code "PDB-FASTLNK"`},
+		{[]string{"GEN-CONFLICT", "PDB-INFO"}, nil, "", "PDB-INFO cannot be allowed: debuggers cannot request a file that has no ID"},
+		{nil, []string{"GEN-MORE"}, "", `unknown finding code "GEN-MORE"`},
 		{[]string{"PDB-AGE"}, []string{"PDB-AGE"}, "", "PDB-AGE is allowed and denied"},
 	} {
 		p, err := validate.ParsePolicy(tt.allow, tt.deny)

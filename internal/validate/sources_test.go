@@ -119,7 +119,7 @@ func TestMissingSources(t *testing.T) {
 		t.Errorf("without sources that are wanted: %+v, %v, want one finding", rep.Findings, err)
 	}
 	rep = check(t, lib, source("/else/where.c", "x"))
-	want := fmt.Sprintf("1 of the 1 source files that debug information names are not in the package, such as %q", path)
+	want := fmt.Sprintf("1 of the 1 source files referenced by the debug info are not in the package, such as %q", path)
 	if len(rep.Findings) != 1 || rep.Findings[0].Severity != catalog.Info || !strings.HasPrefix(rep.Findings[0].Message, want) {
 		t.Errorf("findings %+v, want %q", rep.Findings, want)
 	}

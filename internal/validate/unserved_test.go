@@ -51,7 +51,7 @@ func TestUnserved(t *testing.T) {
 			t.Errorf("%s: verdict %s, found %v, want %s with %s", tt.name, rep.Verdict, got, tt.verdict, tt.want)
 		}
 		explained := slices.ContainsFunc(rep.Files[0].Findings, func(f catalog.Finding) bool {
-			return strings.Contains(f.Message, "because no file of the package can be served. ")
+			return strings.Contains(f.Message, "because no file in the package can be served. ")
 		})
 		if want := len(tt.files) == 1 && validate.NotServed(rep.Files[0].Findings); explained != want {
 			t.Errorf("%s: findings %v say why a warning became an error: %t, want %t", tt.name, rep.Files[0].Findings, explained, want)

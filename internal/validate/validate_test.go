@@ -65,7 +65,7 @@ func TestInfrastructureErrors(t *testing.T) {
 	}{
 		"open":            {func() (validate.ReaderAtCloser, error) { return nil, io.ErrClosedPipe }, "closed pipe"},
 		"read":            {func() (validate.ReaderAtCloser, error) { return failAfter{memory{bytes.NewReader(pdb)}, 2}, nil }, "closed pipe"},
-		"shorter on disk": {func() (validate.ReaderAtCloser, error) { return memory{bytes.NewReader(pdb[:5000])}, nil }, "changed while it was read"},
+		"shorter on disk": {func() (validate.ReaderAtCloser, error) { return memory{bytes.NewReader(pdb[:5000])}, nil }, "changed while it was being read"},
 		"panic":           {func() (validate.ReaderAtCloser, error) { return panics{}, nil }, "panic: out of cheese"},
 	} {
 		broken.Open = tt.open

@@ -59,7 +59,7 @@ func file(version, name string, kind catalog.FileKind, arch string, build int) v
 }
 
 func TestProductWithoutVersion(t *testing.T) {
-	for version, want := range map[string]string{"1": "the crash has no id of it, and no version is given", "": "nobody pushed it"} {
+	for version, want := range map[string]string{"1": "the crash does not include the module's ID, and no version was specified", "": "nobody pushed it"} {
 		s, err := cluster{files: files{file(version, "app.pdb", catalog.KindPDB, "x64", 1)}}.stacks(t, api.Crash{Product: "shop",
 			Modules: []api.CrashModule{{Name: "app.exe"}}, Threads: []api.CrashThread{{Frames: []api.CrashFrame{{}}}}})
 		if got := gaps(s); err != nil || len(got) != 1 || !strings.Contains(got[0], want) {
@@ -76,7 +76,7 @@ func TestModulesWithoutID(t *testing.T) {
 		file("4", "my-app.v2.pdb", catalog.KindPDB, "x64", 6), file("4", "my-app.v3.pdb", catalog.KindPDB, "x64", 7),
 		file("5", "web-view.exe", catalog.KindPE, "x64", 8), file("5", "web-view.dll", catalog.KindPE, "x64", 9), file("5", "_ssl.pyd", catalog.KindPE, "x64", 10),
 	}}
-	const noID = "no symbols: the crash has no id of it, and "
+	const noID = "no symbols: the crash does not include the module's ID, and "
 	for _, tt := range []struct{ module, version, os, cpu, want string }{
 		{"APP.EXE", "1", "", "", "000000011000 000000000000000000000000000000011"},
 		{"app", "1", "", "", "000000011000 000000000000000000000000000000011"},
@@ -87,9 +87,9 @@ func TestModulesWithoutID(t *testing.T) {
 		{"_ssl", "5", "", "", "0000000a1000 "},
 		{"libz.so.1", "3", "", "", "0000000000000004 "},
 		{"libz.so.1 worker 3", "3", "", "", "0000000000000004 "},
-		{"app.exe", "2", "", "", noID + `2 builds of it fit "2"; shop 2 64/app.pdb x64, package P2; shop 2 32/app.pdb x86, package P2`},
-		{"libz.so.1", "1", "", "", noID + `no build of it fits "1"; shop 3 libz.so.1.2 x64, package P3`},
-		{"libz.so.1", "", "", "", noID + "no product and version are given; shop 3 libz.so.1.2 x64, package P3"},
+		{"app.exe", "2", "", "", noID + `2 of its builds match "2"; shop 2 64/app.pdb x64, package P2; shop 2 32/app.pdb x86, package P2`},
+		{"libz.so.1", "1", "", "", noID + `none of its builds matches "1"; shop 3 libz.so.1.2 x64, package P3`},
+		{"libz.so.1", "", "", "", noID + "no product or version was specified; shop 3 libz.so.1.2 x64, package P3"},
 		{"app", "1", "Linux", "", noID + "no good package has a file with its name"},
 	} {
 		s, err := c.stacks(t, api.Crash{System: api.SystemInfo{OS: tt.os, CPU: tt.cpu}, Version: tt.version,

@@ -123,7 +123,7 @@ func TestBuildsOfAssembly(t *testing.T) {
 			{assembly("1", image), assembly("1", pdb, 1)},                                // a reference assembly
 		},
 		"without a portable PDB": {{assembly("1", image, 1)}, {assembly("1", image, 1), file("1", "shop.pdb", catalog.KindPDB, "x86", 1)}},
-		"2 builds of it fit":     {{assembly("1", pdb, 1), assembly("1", pdb, 2)}, {assembly("1", image, 2), assembly("1", pdb, 1)}},
+		"2 of its builds match":  {{assembly("1", pdb, 1), assembly("1", pdb, 2)}, {assembly("1", image, 2), assembly("1", pdb, 1)}},
 	} {
 		for i, files := range pushed {
 			s, err := cluster{files: files}.stacks(t, readTrace(t, []byte("   at F() in Shop.dll:token 0x6000001+0x0")))

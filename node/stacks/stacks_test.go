@@ -222,7 +222,7 @@ func TestFramesThatCountFromFunctions(t *testing.T) {
 		{api.CrashFrame{Module: windows, Symbol: "_main"}, "app!_main+0x0 [no line: this build has no function"},
 		{api.CrashFrame{Module: x86, Symbol: "_main"}, "old+0x200 []"},
 		{api.CrashFrame{Module: windows, Symbol: "main", Offset: 0x1000}, "app!main+0x1000 [no line: the offset is outside the function: the stack"},
-		{api.CrashFrame{Module: onlyPDB, Symbol: "main", Offset: 0x1000}, "split!main+0x1000 [no line: the offset is outside the function: if it counts"},
+		{api.CrashFrame{Module: onlyPDB, Symbol: "main", Offset: 0x1000}, "split!main+0x1000 [no line: the offset is outside the function: if it is relative"},
 		{api.CrashFrame{Module: linux, Symbol: "main", Offset: 0x1000}, "elf+0x1200 []"},
 		{api.CrashFrame{Module: linux, Symbol: "call", Offset: 0x8}, "elf+0x208 []"},
 	} {
@@ -248,7 +248,7 @@ func TestModuleWithoutLines(t *testing.T) {
 	crash.Modules[1].Vendor = true
 	crash.Threads = []api.CrashThread{{Frames: []api.CrashFrame{{}, {Module: 1}}}}
 	s, err := cluster{modules: map[string]*module{"app": {function: "main", noLines: true}, "system": {function: "run", noLines: true}}}.stacks(t, crash)
-	want := []string{"app: incomplete symbols: its files have only names of functions: push its debug information"}
+	want := []string{"app: incomplete symbols: only function names are available: push its full debug info"}
 	if got := gaps(s); err != nil || !slices.Equal(got, want) {
 		t.Errorf("gaps = %q, %v, want %q", got, err, want)
 	}
@@ -321,7 +321,7 @@ func TestIncompleteStack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []string{"no unwind rule of app", "the dump lacks the outer", "the dump lacks the outer", "the dump lacks the registers"} {
+	for i, want := range []string{"no usable unwind info was found for the last frame, which is in app", "the dump contains only part", "the dump contains only part", "the dump does not contain this thread's registers"} {
 		if got := s.Threads[i]; !got.Truncated || got.Certain || !strings.HasPrefix(got.Incomplete, want) {
 			t.Errorf("thread %d is incomplete because %q, want %q", i, got.Incomplete, want)
 		}

@@ -65,7 +65,7 @@ func TestReadCrash(t *testing.T) {
 	if _, err := readCrash(symfiletest.Minidump{}.Bytes()); err == nil || errors.Is(err, texts.ErrNoFrames) {
 		t.Errorf("ReadCrash of a dump without threads: %v, want an error about the dump", err)
 	}
-	if _, err := readCrash([]byte("\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x04\x00")); err == nil || !strings.Contains(err.Error(), "core dump that is cut off") {
+	if _, err := readCrash([]byte("\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x04\x00")); err == nil || !strings.Contains(err.Error(), "core dump is truncated") {
 		t.Errorf("ReadCrash of the start of a core dump: %v, want an error about the dump", err)
 	}
 }
@@ -76,13 +76,13 @@ func TestReadCrashNamesOtherFiles(t *testing.T) {
 		noFrames   bool
 	}{
 		{"", "empty", true},
-		{string(symfiletest.PE{}.Bytes()), "a program or symbol file", true},
+		{string(symfiletest.PE{}.Bytes()), "the file is a binary or symbol file", true},
 		{"PK\x05\x06" + strings.Repeat("\x00", 18), "an archive", true},
 		{"\x04\x22\x4d\x18\x64\x40", "compressed", false},
-		{"MDMP\x93\xa7", "header at 0x0: found the end at 6, wanted 32 bytes: damaged minidump: copy it again", false},
-		{coreWithoutNotes(), "a core dump that is cut off or damaged: note segment", false},
+		{"MDMP\x93\xa7", "header at 0x0: found the end at 6, expected 32 bytes: corrupt minidump: copy it again", false},
+		{coreWithoutNotes(), "the core dump is truncated or corrupt: note segment", false},
 		{"PAGEDU64\x0f\x00", "header at 0x0: found the end", false},
-		{"USERDU64\x0a\x00", "a dump in the old format", false},
+		{"USERDU64\x0a\x00", "the legacy `.dump /f` format", false},
 	} {
 		if _, err := readCrash([]byte(tt.file)); err == nil || !strings.HasPrefix(err.Error(), "crash: "+tt.want) || errors.Is(err, texts.ErrNoFrames) != tt.noFrames {
 			t.Errorf("ReadCrash(%.10q): %v, want %q", tt.file, err, tt.want)

@@ -23,7 +23,7 @@ com.example.worker
 *[0 com.apple.main-thread] Cart+0x300=Cart.total() My Shop#+0x1300=main:R +0x1b2c00950:R
 [0 com.example.worker] Net+0x40`},
 	"Crashlytics with addresses": {"#0. Crashed: main\n0  Shop               0x392a25 (Missing)\n1  libdispatch.dylib  0x1b076083 _dispatch_client_callout + 22\n",
-		"crash: the export of Crashlytics has addresses, but no base addresses: export it again, or use the crash report of the device"},
+		"crash: the Crashlytics export does not include module base addresses: export it again, or use the crash report from the device"},
 })
 
 var _ = addPrinters(map[string]printer{"Crashlytics": {heading: "Crashed: com.apple.main-thread", numbered: true, frame: func(n int, f trueFrame) string {

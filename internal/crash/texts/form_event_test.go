@@ -68,9 +68,9 @@ var _ = addSamples(map[string]sample{
 	"events of two builds": {eventText + strings.NewReplacer("68862e99", "68870000", ".dll,", ".dll_unloaded,").Replace(eventText),
 		eventStack + "\n[0 ] Cart Core.dll#68870000+0x1a2b:G ..."},
 	"event without a module": {strings.Replace(eventText, "Cart Core.dll", "unknown", 1),
-		`crash: an event of Windows that has "unknown" instead of the faulting module: collect a dump`},
+		`crash: the Windows event lists "unknown" instead of the faulting module: collect a crash dump`},
 	"Report.wer of a hang": {"EventType=AppHangB1\nSig[0].Value=shop.exe\nSig[1].Value=1.0.0.0\nSig[2].Value=68862e21\nSig[3].Value=1a2b\nSig[4].Value=67246080\n",
-		`crash: a report of Windows of the type "AppHangB1" without a module and an offset: collect a dump`},
+		`crash: the Windows error report of type "AppHangB1" contains no module and offset: collect a crash dump`},
 })
 
 // TestDamagedEvents expects that no other field takes the place of a field that is missing or cut off.

@@ -43,7 +43,7 @@ Thread 1 (Thread 0x7f00 (LWP 8)):
 	"gdb with symbols": {`#0  price (p=0x0) at shop.c:3
 #1  0x0000555555555130 in main () at shop.c:9`, `
 *[0 ] +0x0=price +0x555555555130=main:R`},
-	"gdb without a base": {`#0  0x0000555555555129 in ?? ()`, `crash: the text lacks the base address of a program or library in the stack: add the output of ` + "`" + `info proc mappings` + "`" + ` from the same session of gdb`},
+	"gdb without a base": {`#0  0x0000555555555129 in ?? ()`, `crash: the input does not include the base address of a module in the stack trace: add the output of ` + "`" + `info proc mappings` + "`" + ` from the same gdb session`},
 })
 
 var _ = addPrinters(map[string]printer{

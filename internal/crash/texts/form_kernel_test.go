@@ -12,7 +12,7 @@ Jan 02 10:00:00 host kernel: traps: worker[22] trap invalid opcode ip:7f00000289
 *[21 shop] shop+0x106@0x106/0x1000 ...
 [22 worker] libnet.so.1+0x22941@0x941/0x178000 ...
 [23 shop] shop+0x200@0x200/0x1000 ...`},
-	"kernel without a file": {`shop[21]: segfault at 0 ip 0000000000000000 sp 00007ffe1f8f4308 error 14`, `crash: the line of the kernel names no file, so the process has jumped to an address without code, or the line is cut off: use a core dump`},
+	"kernel without a file": {`shop[21]: segfault at 0 ip 0000000000000000 sp 00007ffe1f8f4308 error 14`, `crash: the kernel log line contains no file name, so either the line is truncated or the process jumped to an invalid address: use a core dump`},
 })
 
 var _ = addPrinters(map[string]printer{"kernel": {whole: func(stack []trueFrame) string {

@@ -56,7 +56,7 @@ Jan 02 10:00:00 host systemd-coredump[9]: Process 7 (shop) of user 0 dumped core
 }`, `Linux
 *[7 ] shop#+0x10 shop#+0x20:R`},
 	"journal of old systemd": {`Stack trace of thread 7:
-#0  0x000055d1c0000010 n/a (shop)`, `crash: the text lacks the base address of a program or library in the stack: systemd prints offsets from version 244 on, so use the core from ` + "`" + `coredumpctl dump` + "`" + ``},
+#0  0x000055d1c0000010 n/a (shop)`, `crash: the input does not include the base address of a module in the stack trace: systemd versions before 244 do not print offsets, so use the core dump from ` + "`" + `coredumpctl dump` + "`" + ``},
 })
 
 var _ = addPrinters(map[string]printer{

@@ -18,7 +18,7 @@ var _ = addSamples(map[string]sample{
 	"Unity":                         {unityModules + unityTop + unityOuter, unityStack},
 	"Unity with modules in a stack": {unityTop + unityModules + unityOuter, unityStack},
 	"Unity without modules": {unityTop + unityOuter,
-		`crash: the text has no base address of cart: copy the lines with "SymType" from Player.log or Editor.log too, or use crash.dmp`},
+		`crash: the input does not include the base address of cart: copy the lines with "SymType" from Player.log or Editor.log too, or use crash.dmp`},
 	"Unity's error.log": {`cart.dll caused an Access Violation (0xc0000005)
 Stack Trace of Crashed Thread 7936:
 0x00007FF9F4621200 (cart) NearestExport
@@ -34,7 +34,7 @@ Image Base: 0xf4620000  Image Size: 0x00010000
 *[7936 ] cart.dll+0x1200 {0x00007FF9F5000010 (UnityPlayer) UnityMain}
 [8200 ] +0x21e3438b6fb=Cart.Total()`},
 	"Unity on Linux": {"Caught fatal signal - signo:11 code:1 errno:0 addr:0x8\nObtained 2 stack frames.\n#0  0x007fa69e361980 in funlockfile\n#1  0x007fa69e000010 in (Unknown)\n",
-		"crash: on Linux and macOS, the log of Unity has no base addresses: use the core dump or the crash report of the system"},
+		"crash: Unity logs from Linux and macOS do not include base addresses: use the core dump or the operating system's crash report"},
 })
 
 var _ = addPrinters(map[string]printer{"Unity": {

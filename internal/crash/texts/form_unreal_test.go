@@ -28,8 +28,8 @@ My Shop    0x00007ff69f8f0000 + 90
 	"Unreal's assertion on Linux": {"<CrashType>Assert</CrashType>\n<PlatformName>Linux</PlatformName>\n" +
 		"<PCallStack>libCart 0x00007f0000000000 + 10\nShop 0x0000000000200000 + 20</PCallStack>", "Linux\n*[0 ] libCart.so+0x10:R Shop+0x20:R"},
 	"Unreal without modules": {"<PCallStack>0x00000000ffffffff + ffffffff 0x00000000ffffffff + ffffffff</PCallStack>",
-		"crash: the call stack of Unreal has no modules: use the minidump in the same folder"},
-	"Unreal's log": {unrealLog, "crash: the text has no base address of Shop-Win64.exe: use CrashContext.runtime-xml or the minidump in Saved/Crashes"},
+		"crash: the Unreal call stack contains no module names: use the minidump in the same directory"},
+	"Unreal's log": {unrealLog, "crash: the input does not include the base address of Shop-Win64.exe: use CrashContext.runtime-xml or the minidump in Saved/Crashes"},
 	"Unreal's log with a base": {unrealLog + "<PCallStack>Shop-Win64 0x000000009f8f0000 + 1200</PCallStack>", `EXCEPTION_ACCESS_VIOLATION reading address 0x8
 [0 ] Shop-Win64+0x1200 Shop-Win64+0x1300=FCart::Run:R
 *[0 ] Shop-Win64+0x1200`},

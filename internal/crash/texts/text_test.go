@@ -357,7 +357,7 @@ func TestTextWithoutStacks(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		appleJSON[:strings.Index(appleJSON, "usedImages")]: "cut off or damaged",
-		"app.exe!00007ff6a1b21234()\tUnknown":              "window Modules",
+		"app.exe!00007ff6a1b21234()\tUnknown":              "Modules window",
 		"#0 0x55d1c0001300 in main /src/app.c:9:3":         "symbolize=0",
 	} {
 		if got := stacksIn(text); !strings.Contains(got, want) {

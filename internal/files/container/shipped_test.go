@@ -115,7 +115,7 @@ func TestMSI(t *testing.T) {
 	wantMembers(t, "a long text", msiOf(t, tree, embedded+`<Property Id="LICENSE" Value="`+text(140_000)+`"/>`), tree)
 	wantMembers(t, "one path twice", msiOf(t, []member{{"bin/a.dll", "x86"}, {"x64/a.dll", "x64"}}, embedded),
 		[]member{{"bin/a.dll", "x86"}, {"bin/f1/a.dll", "x64"}})
-	wantRefusal(t, "a.msi", bytes.Replace(b, []byte("#a.cab"), []byte("xa.cab"), 1), container.DefaultLimits(), "outside of it, such as bin/app.exe")
+	wantRefusal(t, "a.msi", bytes.Replace(b, []byte("#a.cab"), []byte("xa.cab"), 1), container.DefaultLimits(), "outside the MSI, such as bin/app.exe")
 
 	cabinet := b[bytes.Index(b, []byte("MSCF")):]
 	binary.LittleEndian.PutUint32(cabinet[bytes.Index(cabinet, []byte("f1\x00"))-12:], 0)

@@ -64,7 +64,7 @@ func TestTransactions(t *testing.T) {
 // TestTransactionsOfHistory leaves out what was deleted, and names lines that are none.
 func TestLongLine(t *testing.T) {
 	s, _ := open(t, map[string]string{"000Admin/server.txt": strings.Repeat("x", 1<<19)})
-	if _, err := s.Transactions(func(error) {}); err == nil || !strings.Contains(err.Error(), "server.txt: a line is longer than the limit of 262144 bytes") {
+	if _, err := s.Transactions(func(error) {}); err == nil || !strings.Contains(err.Error(), "server.txt: the file is corrupt (a line exceeds 262144 bytes)") {
 		t.Errorf("Transactions = %v, want an error that names the file and the limit", err)
 	}
 }
@@ -204,7 +204,7 @@ func TestFollow(t *testing.T) {
 	})
 	for name, want := range map[string]string{
 		"c.pdb": filepath.Join(share, "x/c.pdb"), "d.pdb": filepath.Join(share, "x/d.pd_"), "e.pdb": filepath.Join(root, "files/e.pdb"),
-		"i.pdb": filepath.Join(root, "files/i.pdb"), "j.pdb": filepath.Join(share, "x/c.pdb"), "k.pdb": "not found from the folder",
+		"i.pdb": filepath.Join(root, "files/i.pdb"), "j.pdb": filepath.Join(share, "x/c.pdb"), "k.pdb": "not found relative to file.ptr",
 		"l.pdb": filepath.Join(work, "out/l.pdb"), "m.pdb": `names C:\m.pdb`,
 		"f.pdb": "ask the archive", "g.pdb": "not reachable", "h.pdb": `names \\srv\share\h.pdb`,
 	} {

@@ -47,7 +47,7 @@ func TestPackage(t *testing.T) {
 	}{
 		{"version 5", indexOf(5, rows...), "ok", ""},
 		{"version 2", indexOf(2, rows...), "ok", ""},
-		{"unit without a row", indexOf(5, rows[0]), "damaged no row of the index covers", ""},
+		{"unit without a row", indexOf(5, rows[0]), "damaged a unit that is not in the index", ""},
 		{"abbreviations of another", indexOf(5, [4]uint32{a, b, 1, m}, rows[1]), "damaged ", ""},
 		{"row outside", indexOf(5, [4]uint32{a, b + 1, n, m}, rows[1]), "ok", "24 bytes at 0x15 of .debug_info.dwo"},
 		{"version 3", indexOf(3, rows...), "damaged version 3", "version 3"},

@@ -63,13 +63,13 @@ func TestLineTables(t *testing.T) {
 		{"5", line5, "ok", true},
 		{"no rows", lineTable([]byte{4, 0}, names4, nil), "ok", false},
 		{"bytes before the program", lineTable([]byte{4, 0}, append(bytes.Clone(names4), 7, 7), program), "unjudged 2 bytes between", true},
-		{"open sequence", lineTable([]byte{4, 0}, names4, []byte{1}), "unjudged rows at its end", true},
+		{"open sequence", lineTable([]byte{4, 0}, names4, []byte{1}), "unjudged an unterminated sequence", true},
 		{"opcode of no bytes", lineTable([]byte{4, 0}, names4, []byte{0, 0}), "damaged an opcode of 0x0 bytes", false},
 		{"vendor opcode", lineTable([]byte{4, 0}, names4, []byte{0, 3, 0x80, 1, 2, 1, 0, 1, 1}), "ok", true},
 		{"past the end", edit(line4, 0, 200), "damaged a table of 0xc8 bytes", false},
 		{"version", edit(line4, 4, 9), "damaged version 9", false},
 		{"header past the table", edit(line4, 6, 200), "damaged a header of 0xc8 bytes", false},
-		{"header too short", edit(line4, 6, 20), "damaged names of files that end at", false},
+		{"header too short", edit(line4, 6, 20), "damaged file names that end at", false},
 		{"line range", edit(line4, 14, 0), "damaged a line range of 0", true},
 		{"opcode past the end", lineTable([]byte{4, 0}, names4, []byte{1, 0, 9, 2}), "damaged an opcode of 0x9 bytes", true},
 		{"operand past the end", lineTable([]byte{4, 0}, names4, []byte{1, 2, 0x80}), "damaged opcode 2", true},
@@ -96,7 +96,7 @@ func TestLineTablesShared(t *testing.T) {
 	got, err := dwarf.Walk(f, "")
 	expect(t, "out of order and shared", outcome(got, err), "ok")
 	got, err = dwarf.Walk(f.with("info", slices.Concat(unit4(1, 0, 0, 0, 0), unit4(1, 3, 0, 0, 0))), "")
-	expect(t, "inside", outcome(got, err), "damaged a table inside the one at 0x0")
+	expect(t, "inside", outcome(got, err), "damaged a table that overlaps the one at 0x0")
 }
 
 func TestSources(t *testing.T) {

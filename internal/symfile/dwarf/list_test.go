@@ -34,13 +34,13 @@ func TestOldLists(t *testing.T) {
 		{"ranges behind others", ranges, 16, eights(1, 2, 1, 2, 0, 0), "ok"},
 		{"tail without an end that none names", ranges, 0, eights(1, 2, 0, 0, 1, 2), "ok"},
 		{"empty ranges at the end", ranges, 16, eights(0, 0), "ok"},
-		{"ranges without end", ranges, 0, eights(1, 2, 3, 4), "damaged no end of it"},
-		{"ranges cut", ranges, 0, eights(1, 2, 0), "damaged no end of it"},
+		{"ranges without end", ranges, 0, eights(1, 2, 3, 4), "damaged no terminator"},
+		{"ranges cut", ranges, 0, eights(1, 2, 0), "damaged no terminator"},
 		{"locations", location, 0, slices.Concat(eights(1, 2), expr, eights(0, 0)), "ok"},
 		{"locations with a base", location, 0, slices.Concat(eights(^uint64(0), 0x1000), eights(1, 2), expr, eights(0, 0)), "ok"},
 		{"location without expression", location, 0, slices.Concat(eights(1, 2), []byte{0, 0}, eights(0, 0)), "ok"},
-		{"locations without end", location, 0, slices.Concat(eights(1, 2), expr), "damaged no end of it"},
-		{"expression past the end", location, 0, slices.Concat(eights(1, 2), []byte{0xff, 0xff, 0x50}, eights(0, 0)), "damaged no end of it"},
+		{"locations without end", location, 0, slices.Concat(eights(1, 2), expr), "damaged no terminator"},
+		{"expression past the end", location, 0, slices.Concat(eights(1, 2), []byte{0xff, 0xff, 0x50}, eights(0, 0)), "damaged no terminator"},
 	} {
 		f := file(unit4(1, tt.off, 0, 0, 0), append(declare(1, 0x11, 0, tt.attr, 0x17), 0)).with(map[uint64]string{ranges: "ranges", location: "loc"}[tt.attr], tt.section)
 		for _, unpacks := range []bool{false, true} {
@@ -64,5 +64,5 @@ func TestOldListsOfTwoKinds(t *testing.T) {
 	got, err := dwarf.Walk(file(slices.Concat(wide, narrow), abbrev).with("ranges", lists), "")
 	expect(t, "both", outcome(got, err), "ok")
 	got, err = dwarf.Walk(file(slices.Concat(narrow, narrow), abbrev).with("ranges", lists), "")
-	expect(t, "one", outcome(got, err), "damaged no end of it")
+	expect(t, "one", outcome(got, err), "damaged no terminator")
 }

@@ -29,7 +29,7 @@ func TestTables(t *testing.T) {
 		{"address size", "addr", table5(3, 0), "damaged address size 3"},
 		{"ranges", "rnglists", ranges, "ok"},
 		{"kind of range", "rnglists", table5(8, 0, 0, 0, 0, 0, 8, 0), "damaged a range of kind 8"},
-		{"open list", "rnglists", table5(8, 0, 0, 0, 0, 0, 4, 1, 1), "damaged a last list without end"},
+		{"open list", "rnglists", table5(8, 0, 0, 0, 0, 0, 4, 1, 1), "damaged an unterminated list"},
 		{"cut range", "rnglists", table5(8, 0, 0, 0, 0, 0, 5, 1, 2), "damaged a range that ends at"},
 		{"offset outside", "rnglists", table5(8, 0, 1, 0, 0, 0, 9, 0, 0, 0, 0), "damaged a list at"},
 		{"number of offsets", "loclists", table5(8, 0, 9, 0, 0, 0, 9, 0), "damaged 9 offsets"},

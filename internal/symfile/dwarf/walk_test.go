@@ -83,7 +83,7 @@ func TestUnitHeaders(t *testing.T) {
 		{"unknown version between", slices.Concat(good, edit(4, 9), good), 3, "unjudged version 9"},
 		{"second unit damaged", slices.Concat(good, edit(11, 9), good), 3, "damaged abbreviation code 9"},
 		{"5 type 0", unit5(0, nil, 1), 0, "damaged unit type 0"},
-		{"5 type outside", unit5(2, append(id, 99, 0, 0, 0), 1), 0, "damaged a type at 0x63"},
+		{"5 type outside", unit5(2, append(id, 99, 0, 0, 0), 1), 0, "damaged type offset 0x63"},
 		{"5 cut id", unit5(4, id[:2]), 0, "damaged a unit of 14 bytes"},
 		{"no entry", slices.Concat(unit4(), good, unit4()), 3, "ok"},
 	} {
@@ -102,7 +102,7 @@ func TestUnitHeaders(t *testing.T) {
 	got, err := dwarf.Walk(f, "")
 	expect(t, "object", outcome(got, err), "ok") // its abbreviations wait for relocation
 	got, err = dwarf.Walk(file(good, nil).with("abbrev", nil), "")
-	expect(t, "no abbreviations", outcome(got, err), "damaged no abbreviations")
+	expect(t, "no abbreviations", outcome(got, err), "damaged no abbreviation section")
 }
 
 func TestTree(t *testing.T) {
@@ -115,7 +115,7 @@ func TestTree(t *testing.T) {
 		{"no children", unit4(2, 0), "ok"},
 		{"zeros at the end", unit4(2, 3, 0, 0, 0, 0), "ok"},
 		{"nested", unit4(2, 2, 3, 0, 0), "ok"},
-		{"open", unit4(2, 3), "unjudged 1 open lists"},
+		{"open", unit4(2, 3), "unjudged 1 unterminated child lists"},
 		{"closed early", unit4(2, 0, 3, 0), "damaged bytes behind the last entry"},
 		{"code", unit4(2, 7, 0), "damaged abbreviation code 7"},
 		{"large code", unit4(2, 0xff, 0xff, 3, 0), "damaged abbreviation code 65535"},
@@ -137,7 +137,7 @@ func TestAbbreviations(t *testing.T) {
 		{"no last zero", declare(1, 0x11, 0), "ok"},
 		{"code twice", slices.Concat(declare(1, 0x11, 0), declare(1, 0x11, 0, 3, 8), []byte{0}), "ok"},
 		{"codes out of order", slices.Concat(declare(9, 0x34, 0), declare(1, 0x11, 0), []byte{0}), "ok"},
-		{"cut", []byte{1, 0x11, 0, 3}, "damaged the end of the section inside a declaration"},
+		{"cut", []byte{1, 0x11, 0, 3}, "damaged a truncated declaration"},
 		{"children flag", declare(1, 0x11, 7), "damaged a children flag of 7"},
 		{"unknown form", append(declare(1, 0x11, 0, 3, 0x7f), 0), "unjudged of form 0x7f"},
 		{"no form", slices.Concat(declare(1, 0x11, 0), declare(2, 0x34, 0, 3, 0), []byte{0}), "damaged attribute 0x3 of form 0x0"},

@@ -58,15 +58,15 @@ func TestCheckTables(t *testing.T) {
 		want string // in the error; empty for none
 	}{
 		{"good", textAt, 0x41414141, ""},
-		{"exporting image", exportsAt + 12, far, "name of the exporting image: found RVA 0x7fff0000"},
+		{"exporting image", exportsAt + 12, far, "DLL name in the export directory: found RVA 0x7fff0000"},
 		{"export count", exportsAt + 20, far, "export directory: found 2147418112 functions"},
 		{"functions", exportsAt + 28, far, "exported functions: found 2 at RVA 0x7fff0000"},
 		{"function", exportsAt + 40, far, "exported function: found RVA 0x7fff0000"},
 		{"names", exportsAt + 32, far, "exported names: found 1"},
 		{"name", exportsAt + 48, far, "exported name: found RVA 0x7fff0000"},
 		{"no name", exportsAt + 48, 0, "exported name: found RVA 0x0"},
-		{"ordinals", exportsAt + 36, far, "ordinals of exports: found 2 bytes at RVA 0x7fff0000"},
-		{"ordinal", exportsAt + 52, 2, "ordinal of the export named 0: found 2"},
+		{"ordinals", exportsAt + 36, far, "export ordinal table: found 2 bytes at RVA 0x7fff0000"},
+		{"ordinal", exportsAt + 52, 2, "ordinal of exported name 0: found 2"},
 		{"DLL", importsAt + 12, far, "name of import 0: found RVA 0x7fff0000"},
 		{"addresses", importsAt + 16, far, "addresses of import 0"},
 		{"no lookup table", importsAt, 0, ""},

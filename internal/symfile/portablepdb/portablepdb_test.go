@@ -163,7 +163,7 @@ func TestAssemblyRows(t *testing.T) {
 		b[sizeOff], b[maskOff] = 36, 1
 		binary.LittleEndian.PutUint32(b[rowsOff:], rows)
 		_, err := open(t, b).Facts()
-		if got := err != nil && strings.HasPrefix(err.Error(), "rows of table 0x0 of the assembly"); got != bad {
+		if got := err != nil && strings.HasPrefix(err.Error(), "row count of assembly table 0x0"); got != bad {
 			t.Errorf("%d rows: Facts error = %v, want one about them: %t", rows, err, bad)
 		}
 	}

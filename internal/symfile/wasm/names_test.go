@@ -17,7 +17,7 @@ func TestCheckNames(t *testing.T) {
 		{"skipped kinds", names(0, "\x09m") + names(2, "\xff") + names(0xf7, "\xff"), ""},
 		{"no names section", custom("other", "\xff\xff"), ""},
 		{"name past the end", names(1, "\x01\x01\x05g"), "name at"},
-		{"fewer names than announced", names(1, "\x02\x01\x01g"), "index of a name"},
+		{"fewer names than announced", names(1, "\x02\x01\x01g"), "name index"},
 		{"count cut", names(1, "\x80"), "number of names"},
 		{"bytes behind the names", names(1, "\x01\x01\x01g\x00"), "subsection of the name section"},
 		{"subsection past the end", custom("name", "\x00\x09m"), "subsection of the name section"},

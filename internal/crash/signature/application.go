@@ -22,8 +22,9 @@ const (
 // IsOwn reports whether a module is neither a system library nor a runtime. A module in a system directory belongs to the application
 // if a product has pushed it.
 func IsOwn(m api.CrashModule, answer api.StackModule) bool {
-	otherBuild := answer.MissingSymbols && answer.Why != nil && !answer.Why.Vendor
-	return !m.System && (!m.Vendor || answer.Pushed || otherBuild) && !runtimeModule().MatchString(strings.ToLower(m.Name))
+	otherBuildPushed := answer.MissingSymbols && answer.Why != nil && !answer.Why.Vendor
+	belongsToProduct := !m.Vendor || answer.Pushed || otherBuildPushed
+	return !m.System && belongsToProduct && !runtimeModule().MatchString(strings.ToLower(m.Name))
 }
 
 // markFrames sets Frame.Foreign and Place.Excluded in all stacks, so that a stack can be classified without the crash or the rules.
@@ -113,7 +114,8 @@ func (cl *Classifier) classifyPlace(p api.Place) call {
 	return c
 }
 
-// markMainPackage handles programs that were themselves built in a package cache, as by `cargo install` or `go install`.
+// markMainPackage reclassifies the package that contains main as application code. `cargo install` and `go install` build the program
+// itself in the package cache, where it would otherwise look like a dependency.
 func markMainPackage(calls []call) {
 	mainDirs := map[string]bool{}
 	for _, c := range calls {
@@ -128,6 +130,7 @@ func markMainPackage(calls []call) {
 	}
 }
 
+// isInMainPackage reports whether a call is the main function, or belongs to the Rust crate that the executable is named after.
 func isInMainPackage(c call) bool {
 	crate, function, hasCrate := strings.Cut(c.name, "::")
 	if !hasCrate || !strings.HasSuffix(c.File, ".rs") {
@@ -155,7 +158,7 @@ func markStaticLibc(calls []call) {
 	}
 }
 
-// bestOrigin returns the origin that counts as application code among some calls. It is never originRuntime.
+// bestOrigin returns the most useful origin that occurs in calls. It never returns originRuntime, so runtime calls never match the result.
 func bestOrigin(calls []call) origin {
 	best := originExcluded
 	for _, c := range calls {

@@ -25,8 +25,8 @@ type reader struct {
 	crash      *api.Crash
 	stacks     *api.Stacks
 	rules      *Rules
-	modules    map[string]*api.StackModule
-	own        map[string]bool
+	modules    map[string]*api.StackModule // by file name
+	own        map[string]bool             // the result of IsOwn, by file name
 	classifier Classifier
 }
 
@@ -34,13 +34,14 @@ func newReader(crash *api.Crash, s *api.Stacks, rules *Rules) *reader {
 	r := &reader{crash: crash, stacks: s, rules: rules, modules: map[string]*api.StackModule{}, own: map[string]bool{}}
 	for i, m := range s.Modules[:min(len(s.Modules), len(crash.Modules))] {
 		if m.LoadedSymbols || m.MissingSymbols {
-			r.modules[m.Filename], r.own[m.Filename] = &s.Modules[i], IsOwn(crash.Modules[i], m)
+			r.modules[m.Filename] = &s.Modules[i]
+			r.own[m.Filename] = IsOwn(crash.Modules[i], m)
 		}
 	}
 	return r
 }
 
-// registers returns nil for a thread of a text.
+// registers returns a thread's registers. It returns nil if the crash was parsed from text instead of a dump.
 func (r *reader) registers(thread int) map[string]api.Hex {
 	if thread >= len(r.crash.Threads) {
 		return nil
@@ -48,7 +49,7 @@ func (r *reader) registers(thread int) map[string]api.Hex {
 	return r.crash.Threads[thread].Registers
 }
 
-// calls returns the calls in the first frames of a thread, up to main.
+// calls returns the classified calls in the top depth frames of a thread, innermost first. It stops after main.
 func (r *reader) calls(thread, depth int) []call {
 	frames := r.stacks.Threads[thread].Frames
 	calls := r.classifier.classify(frames[:min(len(frames), depth)])
@@ -65,32 +66,47 @@ func (r *reader) calls(thread, depth int) []call {
 	return calls
 }
 
-// withoutHandlers removes the calls that only report a crash. They may be own code, such as a handler for signals that calls abort.
-// If the end of a handler is only likely, it counts after at most depth own calls.
+// withoutHandlers removes the calls at the top of a stack that only report the crash, such as an application's signal handler that calls
+// abort. If a call is only likely to be the one that invoked a handler, the stack is cut there only if the handler would have at most
+// depth non-runtime calls.
 func withoutHandlers(calls []call, depth int) []call {
 	start, own := 0, 0
 	for i, c := range calls {
 		if c.name == "runtime.gopanic" && own > 1 { // only a deferred function itself repeats a panic
 			break
 		}
-		// In a text, a callback of libc may look like a signal frame.
-		certain := !c.isOwn() && dispatcher().MatchString(c.name) || c.interrupted && (c.isOwn() || c.frame.Trust != api.TrustPrewalked)
-		if certain && c.frame.Trust != api.TrustScan || own <= depth && (certain || c.interrupted || terminates(calls[i:])) {
+		isDispatcher := !c.isOwn() && dispatcher().MatchString(c.name)
+		// In a printed stack trace, a libc function that runs a callback may look like a signal frame.
+		isSignalTarget := c.interrupted && (c.isOwn() || c.frame.Trust != api.TrustPrewalked)
+		invokedHandler := (isDispatcher || isSignalTarget) && c.frame.Trust != api.TrustScan
+		mayHaveInvokedHandler := isDispatcher || c.interrupted || looksLikeTerminate(calls[i:])
+		if invokedHandler || (mayHaveInvokedHandler && own <= depth) {
 			start, own = i, 0
 		}
-		if c.isOwn() && c.name != "" && own <= depth && !ownHandler().MatchString(c.name) {
+		isNamedOwnCall := c.isOwn() && c.name != ""
+		if isNamedOwnCall && own <= depth && !ownHandler().MatchString(c.name) {
 			own++
 		}
-		if c.name == "runtime.sigpanic" { // a fault in a deferred function is a cause of its own
+		if c.name == "runtime.sigpanic" { // a fault in a deferred function is a separate bug
 			break
 		}
 	}
 	return calls[start:]
 }
 
-// terminates recognizes a throw that has called std::terminate, in a runtime of C++ without symbols. It takes three frames.
-func terminates(calls []call) bool {
-	return len(calls) > 3 && !slices.ContainsFunc(calls[:3], func(c call) bool { return c.isOwn() || c.name != "" || !strings.Contains(c.frame.Module, "c++") })
+// looksLikeTerminate reports whether calls start with three unnamed frames in the C++ runtime. This is how a throw that led to
+// std::terminate appears when the runtime has no symbols.
+func looksLikeTerminate(calls []call) bool {
+	const terminateFrames = 3
+	if len(calls) <= terminateFrames {
+		return false
+	}
+	for _, c := range calls[:terminateFrames] {
+		if c.isOwn() || c.name != "" || !strings.Contains(c.frame.Module, "c++") {
+			return false
+		}
+	}
+	return true
 }
 
 // isOwn reports whether the call is in the application or one of its dependencies, as opposed to a runtime.
@@ -98,14 +114,14 @@ func (c call) isOwn() bool { return c.origin != originRuntime }
 
 func (c call) isUnknown() bool { return c.frame.Module == "" && c.name == "" }
 
-// short returns the place without the parts that depend on the compiler and on the folder of the build.
+// short returns the call's function, file name and line, without the parts that depend on the compiler or the build directory.
 func (c call) short() api.Place {
 	const maxFile = 100 // bytes
 	file := symid.BaseName(c.File)
 	return api.Place{Function: strings.Clone(c.shownName()), File: strings.Clone(file[:min(len(file), maxFile)]), Line: c.Line}
 }
 
-// shownName returns the function, or else the module and offset.
+// shownName returns the function name, or module+offset if the function is unknown.
 func (c call) shownName() string {
 	if c.name != "" || c.frame.ModuleOffset == nil {
 		return c.stableName()
@@ -113,10 +129,11 @@ func (c call) shownName() string {
 	return c.frame.Module + "+" + c.frame.ModuleOffset.String()
 }
 
-// stableName is the same in all builds.
+// stableName returns the function name, or the module name if the function is unknown. The result is the same in every build.
 func (c call) stableName() string { return cmp.Or(c.name, c.frame.Module) }
 
-// exactName has the id of the module if the function is unknown, because an offset means other code in another build.
+// exactName returns the function name. For an unknown function it returns module+offset and the module's ID, because the same offset
+// refers to different code in another build.
 func (c call) exactName() string {
 	if c.name != "" {
 		return c.name
@@ -124,6 +141,7 @@ func (c call) exactName() string {
 	return c.shownName() + " " + c.module.CodeID + c.module.DebugID
 }
 
+// filter returns a new slice with the calls for which wanted is true.
 func filter(calls []call, wanted func(call) bool) []call {
 	return slices.DeleteFunc(slices.Clone(calls), func(c call) bool { return !wanted(c) })
 }
@@ -133,7 +151,8 @@ func firstDistinct(calls []call, n int, name func(call) string) (first []call) {
 	seen := map[string]bool{}
 	for _, c := range calls {
 		if len(first) < n && !seen[name(c)] {
-			first, seen[name(c)] = append(first, c), true
+			first = append(first, c)
+			seen[name(c)] = true
 		}
 	}
 	return first

@@ -178,7 +178,7 @@ func (g *Groups) Result() api.CrashGroups {
 	for i, group := range out.Groups {
 		out.Groups[i].Crashes = slices.Clone(group.Crashes)
 	}
-	countFoldersOnce(&out)
+	skipRedundantWERFiles(&out)
 	out.Groups = joinPartial(joinUnscoped(joinSmashed(joinRecursions(out.Groups, g.paths))))
 	for i := range out.Groups {
 		group := &out.Groups[i]
@@ -194,7 +194,7 @@ func (g *Groups) Result() api.CrashGroups {
 	slices.SortStableFunc(out.Groups, func(a, b api.CrashGroup) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), slices.Compare(a.Signature.Frames, b.Signature.Frames))
 	})
-	relate(out.Groups)
+	setRelated(out.Groups)
 	return out
 }
 

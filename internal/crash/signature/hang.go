@@ -9,34 +9,42 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// This file makes the signature of a hang. The thread that ends the program is the same for all hangs, so the other threads count.
+// This file computes the signature of a hang. The thread that terminates the program looks the same for every hang, so the signature is
+// built from the other threads.
 
 var (
 	watchdog = lazyre.New(`(?i:watch_?dog|deadlock)|(?:Hang|(?:\b|_)hang)(?:$|[_A-Z])`)
-	// watcher matches names that other code has too. They count only if a thread waits for a lock.
+	// watcher matches names that are also common outside watchdogs. They apply only if some thread is waiting for a lock.
 	watcher      = lazyre.New(`(?i)watch|monitor|heartbeat|supervis|time_?out|stall(?:ed|_)|stuck`)
 	lockFunction = lazyre.New(`(?i)mutex\w*(?:::|_)lock|lll_lock_wait|rwlock_\w*(?:rd|wr)lock|psynch_mutexwait|unfair_lock_lock|` +
 		`(?:Enter|Wait(?:On|For))CriticalSection|AcquireSRWLock|^_Mtx_lock`)
 )
 
-// mayHang reports whether the signature of a crash may need its other threads.
+// mayHang reports whether a crash could be a hang, in which case its signature depends on all threads.
 func mayHang(info api.CrashInfo) bool {
-	return isStopped(info) || !fault().MatchString(info.Type) && !overflow().MatchString(info.Type) &&
-		slices.Contains([]api.CauseKind{"", api.CauseAssertion, api.CausePanic}, info.Cause.Kind)
+	if isStopped(info) {
+		return true
+	}
+	if fault().MatchString(info.Type) || overflow().MatchString(info.Type) {
+		return false
+	}
+	// A watchdog terminates the program with abort, an assertion or a panic.
+	return slices.Contains([]api.CauseKind{"", api.CauseAssertion, api.CausePanic}, info.Cause.Kind)
 }
 
+// isStopped reports whether the system or another process terminated the program, so that no thread is known to be at fault.
 func isStopped(info api.CrashInfo) bool {
 	return info.Cause.Kind == api.CauseHang || info.Cause.Kind == api.CauseOutsideSignal
 }
 
-// A waiter is a thread with own code.
+// A waiter is a thread that may be involved in a hang, with its calls in application code.
 type waiter struct {
 	thread int
 	own    []call
 }
 
-// waiters returns one thread for each signature, in a stable order. If threads wait for locks, it returns only those, because the
-// others probably are idle.
+// waiters returns the threads that may be involved in a hang, one per distinct key and in a stable order. It skips the thread with the
+// index except. If any threads are waiting for locks, it returns only those and sets locked, because the others are probably idle.
 func (r *reader) waiters(except int) (list []waiter, locked bool) {
 	const depth, maxThreads = 40, 1000
 	found := map[string]waiter{}
@@ -46,14 +54,19 @@ func (r *reader) waiters(except int) (list []waiter, locked bool) {
 		if i == except || first < 0 {
 			continue
 		}
-		locks := first > 0 && waitsForMutex(r.registers(i)) || slices.ContainsFunc(calls[:first], func(c call) bool { return lockFunction().MatchString(c.name) })
-		if locks && !locked {
-			found, locked = map[string]waiter{}, true
+		inFutexWait := first > 0 && waitsForMutex(r.registers(i))
+		inLockFunction := slices.ContainsFunc(calls[:first], func(c call) bool { return lockFunction().MatchString(c.name) })
+		waitsForLock := inFutexWait || inLockFunction
+		if locked && !waitsForLock {
+			continue
+		}
+		if waitsForLock && !locked {
+			clear(found)
+			locked = true
 		}
 		own := withoutReporters(filter(calls, call.isOwn))
-		if w := (waiter{i, applicationCalls(own[sharedCalls(own, false):])}); locks == locked {
-			found[w.key()] = w
-		}
+		w := waiter{i, applicationCalls(own[sharedCalls(own, false):])}
+		found[w.key()] = w
 	}
 	for _, key := range slices.Sorted(maps.Keys(found)) {
 		list = append(list, found[key])
@@ -69,18 +82,23 @@ func (r *reader) waiters(except int) (list []waiter, locked bool) {
 	return list, locked
 }
 
+// key joins the names of the thread's top functions. It is an input of the signature ID.
 func (w waiter) key() string {
 	return strings.Join(names(firstDistinct(w.own, ownDepth, call.exactName), call.exactName), " < ")
 }
 
-// waitsForMutex recognizes a mutex of glibc without symbols. The arguments of futex(2) are FUTEX_WAIT_PRIVATE and the value 2.
+// waitsForMutex reports whether a thread is blocked on a glibc mutex. It needs no symbols, because it checks the futex(2) arguments in the
+// registers: FUTEX_WAIT_PRIVATE and the value 2.
 func waitsForMutex(registers map[string]api.Hex) bool {
 	const wait, contended = 128, 2
-	return registers["rsi"] == wait && registers["rdx"] == contended || registers["x1"] == wait && registers["x2"] == contended
+	onX64 := registers["rsi"] == wait && registers["rdx"] == contended
+	onARM64 := registers["x1"] == wait && registers["x2"] == contended
+	return onX64 || onARM64
 }
 
-// hang returns the threads that stand for a hang, or nil for another crash. own has the own calls of the thread that has ended the program.
-func (r *reader) hang(sig *api.Signature, own []call) []waiter {
+// markHang decides whether the crash is a hang, and sets sig.Cause, sig.Guess and sig.Blocked accordingly. It returns the threads that
+// make up the hang's signature, or nil for any other crash. own lists the non-runtime calls of the thread that terminated the program.
+func (r *reader) markHang(sig *api.Signature, own []call) []waiter {
 	info, except := r.crash.Info, sig.Thread
 	if !mayHang(info) {
 		return nil
@@ -103,7 +121,8 @@ func (r *reader) hang(sig *api.Signature, own []call) []waiter {
 	case info.Cause.Kind == api.CauseOutsideSignal:
 		sig.Cause, sig.Guess = api.CauseOutsideSignal, "the signal was sent from outside the process, so the stack traces may not explain it"
 	case except < 0:
-		if sig.Cause = api.CauseHang; !locked {
+		sig.Cause = api.CauseHang
+		if !locked {
 			sig.Guess = "no thread crashed or is waiting for a lock, so the signature uses all threads that run application code"
 		}
 	case slices.ContainsFunc(firstDistinct(own[sharedCalls(own, true):], ownDepth, call.stableName), isWatchdog):
@@ -118,6 +137,7 @@ func (r *reader) hang(sig *api.Signature, own []call) []waiter {
 	return list
 }
 
+// describeWaiters lists the source locations at which the first few threads are waiting.
 func describeWaiters(list []waiter) string {
 	const most = 6
 	var texts []string

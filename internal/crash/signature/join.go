@@ -8,12 +8,13 @@ import (
 	"symkeep/internal/api"
 )
 
-// This file joins groups that have one cause but several ids, because an id may depend only on one crash. Each crash keeps its id.
+// This file merges groups that have the same cause but different signature IDs. An ID is computed from a single crash, so it cannot take
+// the other crashes into account. Each crash keeps its own ID.
 
-// joinRecursions joins the stack overflows that share a function, because the input decides which functions of a parser repeat. Functions
-// of libraries do not count, because they may call back into any code.
+// joinRecursions merges the stack overflow groups whose cycles share a function. In a recursive parser, for example, the input decides
+// which functions repeat. Library functions are not in the paths, because they may call back into unrelated code.
 func joinRecursions(groups []api.CrashGroup, paths [][]api.Place) []api.CrashGroup {
-	parent := make([]int, len(groups))
+	parent := make([]int, len(groups)) // a union-find forest
 	root := func(i int) int {
 		for ; parent[i] != i; i = parent[i] {
 			parent[i] = parent[parent[i]]
@@ -22,7 +23,8 @@ func joinRecursions(groups []api.CrashGroup, paths [][]api.Place) []api.CrashGro
 	}
 	first := map[api.Place]int{}
 	for i, g := range groups {
-		if parent[i] = i; !g.Signature.Overflow {
+		parent[i] = i
+		if !g.Signature.Overflow {
 			continue
 		}
 		for _, c := range g.Crashes {
@@ -44,12 +46,14 @@ func joinRecursions(groups []api.CrashGroup, paths [][]api.Place) []api.CrashGro
 	return withoutEmpty(groups)
 }
 
-// joinSmashed joins the crashes in which one function has smashed its stack, because their callers may be overwritten.
+// joinSmashed merges the groups in which the same function overflowed a stack buffer. Their callers may have been overwritten, so they are
+// ignored.
 func joinSmashed(groups []api.CrashGroup) []api.CrashGroup {
+	hasOtherCause := func(c api.GroupedCrash) bool { return c.Info.Cause.Kind != api.CauseSmashedStack }
 	first := map[string]*api.CrashGroup{}
 	for i := range groups {
 		g := &groups[i]
-		if len(g.Signature.Frames) == 0 || g.Signature.Note != "" || slices.ContainsFunc(g.Crashes, func(c api.GroupedCrash) bool { return c.Info.Cause.Kind != api.CauseSmashedStack }) {
+		if len(g.Signature.Frames) == 0 || g.Signature.Note != "" || slices.ContainsFunc(g.Crashes, hasOtherCause) {
 			continue
 		}
 		key := g.Crashes[0].Build.Product + " " + g.Signature.Shared + " " + g.Signature.Frames[0]
@@ -66,8 +70,8 @@ func joinSmashed(groups []api.CrashGroup) []api.CrashGroup {
 	return withoutEmpty(groups)
 }
 
-// joinUnscoped adds the crashes of builds that have only line tables to the only group that they fit, as guesses. The local functions of
-// these builds lack their classes and namespaces.
+// joinUnscoped merges a group with unqualified function names into the only group whose qualified names match, and marks the moved crashes
+// as guesses. Builds with only line tables omit the classes and namespaces of local functions.
 func joinUnscoped(groups []api.CrashGroup) []api.CrashGroup {
 	similar := map[string][]*api.CrashGroup{}
 	for i, g := range groups {
@@ -85,7 +89,9 @@ func joinUnscoped(groups []api.CrashGroup) []api.CrashGroup {
 			continue
 		}
 		for i, to := range pair {
-			if from := pair[1-i]; slices.EqualFunc(to.Signature.Frames, from.Signature.Frames, hasName) && hasName(to.Signature.Shared, from.Signature.Shared) {
+			from := pair[1-i]
+			framesMatch := slices.EqualFunc(to.Signature.Frames, from.Signature.Frames, hasName)
+			if framesMatch && hasName(to.Signature.Shared, from.Signature.Shared) {
 				for n, c := range from.Crashes {
 					from.Crashes[n].Guess = cmp.Or(c.Guess, "matched by function names without classes or namespaces, which builds with only line tables omit")
 				}
@@ -97,6 +103,7 @@ func joinUnscoped(groups []api.CrashGroup) []api.CrashGroup {
 	return withoutEmpty(groups)
 }
 
+// shareBuild reports whether some build has crashes in both groups.
 func shareBuild(a, b *api.CrashGroup) bool {
 	builds := map[string]bool{}
 	for _, c := range a.Crashes {
@@ -106,16 +113,17 @@ func shareBuild(a, b *api.CrashGroup) bool {
 }
 
 func moveCrashes(to, from *api.CrashGroup) {
-	to.Crashes, from.Crashes = append(to.Crashes, from.Crashes...), nil
+	to.Crashes = append(to.Crashes, from.Crashes...)
+	from.Crashes = nil
 }
 
 func withoutEmpty(groups []api.CrashGroup) []api.CrashGroup {
 	return slices.DeleteFunc(groups, func(g api.CrashGroup) bool { return len(g.Crashes) == 0 })
 }
 
-// relate points out groups that may be one bug: crashes at one line with different callers, and hangs in or just below one function, as
-// in an endless loop.
-func relate(groups []api.CrashGroup) {
+// setRelated fills in each group's Related field with the groups that may be the same bug: crashes on the same line with different callers,
+// and hangs in or just below the same function, as in an infinite loop.
+func setRelated(groups []api.CrashGroup) {
 	const most = 8
 	keys, ids := make([][]string, len(groups)), map[string][]string{}
 	for i, g := range groups {
@@ -123,7 +131,10 @@ func relate(groups []api.CrashGroup) {
 		case len(s.Frames) == 0 || s.Cause == api.CauseOutOfMemory || s.Exception != "":
 		case s.Cause != "":
 			path := g.Paths[g.Crashes[0].Path]
-			keys[i] = functionsOf(path[:min(max(len(path)-1, min(len(path), 1)), 2)]) // all hangs of a thread share its first function
+			if len(path) > 1 {
+				path = path[:len(path)-1] // all hangs in a thread share its entry function
+			}
+			keys[i] = functionsOf(path[:min(len(path), 2)])
 		default:
 			for _, c := range g.Crashes {
 				if c.Place != "" {
@@ -140,9 +151,10 @@ func relate(groups []api.CrashGroup) {
 		}
 	}
 	for i := range groups {
+		g := &groups[i]
 		for _, key := range keys[i] {
 			for _, id := range ids[key] {
-				if g := &groups[i]; id != g.Signature.ID && len(g.Related) < most && !slices.Contains(g.Related, id) {
+				if id != g.Signature.ID && len(g.Related) < most && !slices.Contains(g.Related, id) {
 					g.Related = append(g.Related, id)
 				}
 			}
@@ -150,8 +162,8 @@ func relate(groups []api.CrashGroup) {
 	}
 }
 
-// joinPartial adds the crashes whose stacks end early to the only group that they fit, as guesses. For example, a minidump of a stack
-// overflow often has only the first frame, because the stack pointer is outside the stack.
+// joinPartial merges each group with a truncated stack trace into the only complete group that it matches. For example, a minidump of a
+// stack overflow often yields only the top frame, because the stack pointer is outside the stack.
 func joinPartial(groups []api.CrashGroup) []api.CrashGroup {
 	whole := slices.DeleteFunc(append([]api.CrashGroup{}, groups...), isPartial)
 	var alone []api.CrashGroup
@@ -165,7 +177,8 @@ func joinPartial(groups []api.CrashGroup) []api.CrashGroup {
 			if o.Signature.Overflow {
 				return !slices.ContainsFunc(start, func(name string) bool { return !slices.Contains(frames, name) })
 			}
-			return o.Signature.Cause == "" && o.Signature.Shared == g.Signature.Shared && len(frames) > len(start) && slices.Equal(frames[:len(start)], start)
+			extendsStart := len(frames) > len(start) && slices.Equal(frames[:len(start)], start)
+			return extendsStart && o.Signature.Cause == "" && o.Signature.Shared == g.Signature.Shared
 		}
 		if i := slices.IndexFunc(whole, fits); i >= 0 && !slices.ContainsFunc(whole[i+1:], fits) {
 			whole[i].Crashes = slices.Concat(whole[i].Crashes, g.Crashes)
@@ -176,7 +189,10 @@ func joinPartial(groups []api.CrashGroup) []api.CrashGroup {
 	return append(whole, alone...)
 }
 
+// isPartial reports whether a group is an ordinary crash whose signature is too short because its stack trace is truncated.
 func isPartial(g api.CrashGroup) bool {
 	s := g.Signature
-	return g.Example.Truncated && s.Guess != "" && s.Note == "" && s.Cause == "" && s.Exception == "" && !s.Overflow && len(s.Frames) < ownDepth
+	hasSpecialCause := s.Cause != "" || s.Exception != "" || s.Overflow
+	isTooShort := g.Example.Truncated && s.Guess != "" && len(s.Frames) < ownDepth
+	return isTooShort && !hasSpecialCause && s.Note == ""
 }

@@ -9,14 +9,15 @@ import (
 )
 
 var (
-	// lambdaNumber has a group for each way to count the lambdas of a function: from 1, from 0, and from 0 for the second one.
+	// lambdaNumber has a capture group for each way of numbering a function's lambdas. The first lambda is 1 in the first group, 0 in the
+	// second, and unnumbered in the third, where the next lambda is 0.
 	lambdaNumber = lazyre.New(`(?:\)#|<lambda_)(\d{1,4})[}>]|\$_(\d{1,4})|'lambda(\d{0,4})'`)
 	// storedCall matches the functions through which std::function calls its target.
 	storedCall = lazyre.New(`_Function_handler|::__function::|_Func_impl`)
 )
 
-// numberedName returns the name of the first call. From the second lambda of a function on, the name has a number, if the lambda is
-// called through a pointer. Other lambdas may be inlined into their function, and gcc then records no number.
+// numberedName returns the name of calls[0]. If that is the second or a later lambda of its function and was called indirectly, the name
+// includes the lambda's number. Directly called lambdas get no number, because gcc records none when it inlines them.
 func numberedName(calls []call) string {
 	first := calls[0]
 	parent, isLambda := strings.CutSuffix(first.name, "::lambda::operator()")
@@ -29,16 +30,18 @@ func numberedName(calls []call) string {
 	}
 	// If the lambda was inlined, it is an argument of the template that calls it.
 	for _, name := range []string{first.Function, first.frame.Function} {
-		if n := numberIn(name); n == 1 {
+		n := numberIn(name)
+		if n == 1 {
 			break
-		} else if n > 1 {
+		}
+		if n > 1 {
 			return parent + "::lambda#" + strconv.Itoa(n) + "::operator()"
 		}
 	}
 	return first.name
 }
 
-// numberIn returns the number of the last lambda in a name, from 1 on. It returns 0 if the name has none.
+// numberIn returns the one-based number of the last lambda in a name, or 0 if the name contains no lambda number.
 func numberIn(name string) int {
 	all := lambdaNumber().FindAllStringSubmatch(name, -1)
 	if all == nil {

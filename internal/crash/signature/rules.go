@@ -12,19 +12,19 @@ import (
 	"symkeep/internal/symid"
 )
 
-// RulesFile is the name of a file with rules that lies among dumps.
+// RulesFile is the name of the grouping rules file that users can put next to their dumps.
 const RulesFile = "symkeep-rules.txt"
 
-// RulesInArchive is the problem with a RulesFile in an archive. Its members are read in order, so the rules might come too late.
+// RulesInArchive is the error message for a RulesFile inside an archive. Members are read in order, so the rules could arrive too late.
 const RulesInArchive = "rules files inside an archive are ignored: put the file next to the archive"
 
-// Limits in bytes. Rules have to fit into the address of a request.
+// Size limits in bytes. The rules must fit in a request URL.
 const (
 	maxRulesFile = 64 << 10
 	maxRules     = 4 << 10 // without comments
 )
 
-// Rules name shared code and watchdogs beyond those that this package knows. The zero value has none.
+// Rules are the user's patterns for shared code and watchdogs, in addition to the built-in ones. The zero value contains no rules.
 type Rules struct {
 	text     string
 	patterns map[string]*regexp.Regexp // by the first word of a rule
@@ -41,7 +41,8 @@ func (r *Rules) Read(file io.Reader) error {
 	}
 	var text strings.Builder
 	alternatives := map[string][]string{}
-	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(paste.PlainCharacters(string(paste.AsUTF8(data))))
+	lines := paste.PlainCharacters(string(paste.AsUTF8(data)))
+	lines = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(lines)
 	for i, line := range strings.Split(lines+"\n"+r.text, "\n") {
 		line = strings.Join(strings.Fields(line), " ")
 		if line == "" || line[0] == '#' {
@@ -61,7 +62,8 @@ func (r *Rules) Read(file io.Reader) error {
 	}
 	patterns := map[string]*regexp.Regexp{}
 	for kind, list := range alternatives {
-		if patterns[kind], err = regexp.Compile(strings.Join(list, "|")); err != nil {
+		patterns[kind], err = regexp.Compile(strings.Join(list, "|"))
+		if err != nil {
 			return fmt.Errorf("the rules are not valid UTF-8 text: %w", err)
 		}
 	}
@@ -72,7 +74,7 @@ func (r *Rules) Read(file io.Reader) error {
 // String returns the rules in the form that Read accepts.
 func (r *Rules) String() string { return r.text }
 
-// expressionOf returns the regular expression for a rule, or an empty text if the rule is malformed.
+// expressionOf returns the regular expression for a rule, or "" if the rule is malformed.
 func expressionOf(kind, pattern string) string {
 	quote := func(text string) string { return strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") }
 	switch {
@@ -90,6 +92,7 @@ func expressionOf(kind, pattern string) string {
 	return ""
 }
 
+// matches reports whether any rule of the given kind matches text.
 func (r *Rules) matches(kind, text string) bool {
 	return text != "" && r.patterns[kind] != nil && r.patterns[kind].MatchString(text)
 }

@@ -6,8 +6,8 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// This file recognizes own code that many callers share, such as libraries, loggers and smart pointers. It uses only names and paths,
-// because inlining differs between builds.
+// This file recognizes non-runtime code that many callers share, such as libraries, loggers and smart pointers. It uses only names and
+// paths, because inlining differs between builds.
 
 var (
 	// failedCheck matches the functions with which WIL and Unreal report a failed check.
@@ -16,7 +16,7 @@ var (
 
 	libraryFunction = whole(`(?:nlohmann|fmt|boost|absl|folly|google|QtPrivate|Q[A-Z][a-z]\w+)::.* _?Py[A-Z_]\w+`)
 	libraryModule   = lazyre.New(`(?i)^(?:lib)?(?:python\d|jvm\.|node\.|qt\d)`)
-	// libraryFile matches headers, and the folders in which projects and package managers store libraries.
+	// libraryFile matches headers, and the directories in which projects and package managers store libraries.
 	libraryFile = lazyre.New(`\.(?:h|hh|hpp|hxx|inl|ipp|tcc)$|` +
 		`(?:^|/)(?:(?:third|3rd)[-_]?party|vendor|extern(?:als?)?|_?deps|contrib|subprojects|vcpkg\w*|\.conan2?)/`)
 
@@ -26,7 +26,8 @@ var (
 	logs          = whole(`(?i:(?:.*(?:::|\.))?(?:log|\w*logger|logging|log_?(?:message|stream|fatal)\w*)(?:(?:::|\.).*)?)`)
 )
 
-// withoutReporters removes the first own calls if they only end the program, and all calls that the rules name. It leaves at least one.
+// withoutReporters removes the calls that the user's rules exclude, and the assertion and fatal error helpers at the top of the stack. It
+// never removes the last remaining call.
 func withoutReporters(own []call) []call {
 	if rest := filter(own, func(c call) bool { return c.origin != originExcluded }); len(rest) > 0 {
 		own = rest
@@ -37,35 +38,43 @@ func withoutReporters(own []call) []call {
 	return own
 }
 
-// sharedCalls returns the number of calls to skip at the top of a stack. Dependencies are skipped if application code has called them.
-// Other shared code is skipped only if it would fill the signature and has a caller.
+// sharedCalls returns how many calls at the top of a stack are shared code that the signature should skip. Dependencies are skipped if
+// application code called them. Other shared code is skipped only if it would fill the whole signature and has a named caller. Logging
+// functions count as shared only if the program aborted.
 func sharedCalls(own []call, aborted bool) (n int) {
 	const maxHelpers = 4 // calls
 	for i, c := range own {
 		if i > n+maxHelpers {
 			break
 		}
-		if i == n && (isLibrary(c) || isPrebuilt(c, own[i:])) || addsReference().MatchString(c.name) ||
-			aborted && (logs().MatchString(c.name) || ownHandler().MatchString(c.name)) {
+		continuesLibrary := i == n && (isLibrary(c) || isPrebuilt(c, own[i:]))
+		reportsAbort := aborted && (logs().MatchString(c.name) || ownHandler().MatchString(c.name))
+		if continuesLibrary || reportsAbort || addsReference().MatchString(c.name) {
 			n = i + 1
 		}
 	}
-	if n == len(own) || own[n].name == "" || len(firstDistinct(own[:n], ownDepth, call.stableName)) < ownDepth {
-		firstApplication := slices.IndexFunc(own, func(c call) bool { return c.origin == originApplication })
-		if firstApplication < 0 || own[firstApplication].name == "" {
-			return 0
-		}
-		return firstApplication
+	hasNamedCaller := n < len(own) && own[n].name != ""
+	fillsSignature := len(firstDistinct(own[:n], ownDepth, call.stableName)) == ownDepth
+	if hasNamedCaller && fillsSignature {
+		return n
 	}
-	return n
+	firstApplication := slices.IndexFunc(own, func(c call) bool { return c.origin == originApplication })
+	if firstApplication < 0 || own[firstApplication].name == "" {
+		return 0
+	}
+	return firstApplication
 }
 
+// isLibrary reports whether a call looks like library code, judging by its origin, module, source path or name.
 func isLibrary(c call) bool {
-	return c.origin == originDependency || libraryModule().MatchString(c.frame.Module) || libraryFile().MatchString(plainPath(c.File)) ||
-		slices.ContainsFunc([]lazyre.Regexp{libraryFunction, smartPointer}, func(e lazyre.Regexp) bool { return e().MatchString(c.name) })
+	if c.origin == originDependency {
+		return true
+	}
+	hasLibraryPath := libraryModule().MatchString(c.frame.Module) || libraryFile().MatchString(plainPath(c.File))
+	return hasLibraryPath || libraryFunction().MatchString(c.name) || smartPointer().MatchString(c.name)
 }
 
-// isPrebuilt recognizes a static library without debug information, in a module whose other code has it.
+// isPrebuilt reports whether c seems to come from a prebuilt static library: it has no source path, but a caller in the same module does.
 func isPrebuilt(c call, callers []call) bool {
 	return c.name != "" && c.File == "" && slices.ContainsFunc(callers, func(o call) bool { return o.module == c.module && o.File != "" })
 }

@@ -1,9 +1,9 @@
 // Package signature decides which crashes probably have the same cause, and collects them in groups. The command and the page use
 // it, so they agree.
 //
-// A signature has the names of the first functions of own code. It has no lines, offsets, parameters or modules, and it includes
-// inlined calls, so it is the same in other versions and on other platforms. If names are missing, the rule prefers two groups for one
-// cause to one group for two causes.
+// A signature consists of the names of the top functions in application code. It includes inlined calls, but no lines, offsets, parameters
+// or modules, so it is the same across versions and platforms. If names are missing, it is better to split one bug into two groups than to
+// merge two bugs into one.
 package signature
 
 import (
@@ -58,7 +58,7 @@ func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	if s.Info.Thread == nil && len(s.Threads) > 1 && sig.Cause == "" && !slices.ContainsFunc(crash.Modules, func(m api.CrashModule) bool { return m.Managed }) {
 		sig.Guess = "the file does not identify the crashing thread, so the first thread was used"
 	}
-	sig.Guess = cmp.Or(sig.Guess, doubt(s.Threads[sig.Thread], used, sig.Overflow))
+	sig.Guess = cmp.Or(sig.Guess, guessReason(s.Threads[sig.Thread], used, sig.Overflow))
 	return sig
 }
 
@@ -80,7 +80,8 @@ func (r *reader) choose(sig *api.Signature) (used []call, key []string) {
 		}
 		return cycle, key
 	}
-	if waiters := r.hang(sig, own); waiters != nil {
+	waiters := r.markHang(sig, own)
+	if waiters != nil {
 		for _, w := range waiters {
 			key = append(key, w.key())
 		}
@@ -94,9 +95,11 @@ func (r *reader) choose(sig *api.Signature) (used []call, key []string) {
 	switch {
 	case cause.Kind == api.CauseOutOfMemory || cause.Exception == "std::bad_alloc" || beginsWith(calls, outOfMemory):
 		// The allocation that fails need not belong to the leak.
-		sig.Cause, sig.Note, sig.Guess, key = api.CauseOutOfMemory, "", cause.Guess, []string{"out of memory"}
+		sig.Cause, sig.Note, sig.Guess = api.CauseOutOfMemory, "", cause.Guess
+		key = []string{"out of memory"}
 	case cause.Exception != "" && (cause.Rethrown || beginsWith(calls, rethrow)):
-		sig.Exception, key = cause.Exception, append(key, cause.Exception)
+		sig.Exception = cause.Exception
+		key = append(key, cause.Exception)
 	}
 	return used, key
 }
@@ -133,7 +136,9 @@ func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call,
 	aborted := !fault().MatchString(s.Info.Type) && !(calls[0].interrupted && calls[0].isOwn())
 	if n := sharedCalls(own, aborted); n > 0 {
 		// The scope may have the version of a library, and compilers merge equal functions of different classes.
-		sig.Shared, key, own = own[0].name, []string{unscoped(own[0].name), "shared"}, own[n:]
+		key = []string{unscoped(own[0].name), "shared"}
+		sig.Shared = own[0].name
+		own = own[n:]
 	}
 	if application := applicationCalls(own); application[0].name != "" {
 		own = application
@@ -207,8 +212,8 @@ func overflows(s *api.Stacks, stack api.Stack, registers map[string]api.Hex, cal
 	return !aborted && depth >= minDepth && (stack.Truncated || len(stack.Frames) >= deepStack)
 }
 
-// doubt says why the calls of a signature may be wrong, or too few.
-func doubt(stack api.Stack, used []call, overflow bool) string {
+// guessReason explains why the calls in a signature may be wrong or incomplete. It returns "" if they are certain.
+func guessReason(stack api.Stack, used []call, overflow bool) string {
 	for _, c := range used[:min(len(used), ownDepth)] {
 		switch f := c.frame; {
 		case f.Guess != "" || f.Trust == api.TrustScan || f.Other != nil && f.Other.Function != c.Function && len(f.Inlines) == 0:

@@ -6,7 +6,8 @@ import (
 	"symkeep/internal/api"
 )
 
-// setCertain marks the frames whose modules have incomplete symbols, and then says which stacks are certain.
+// setCertain marks the frames whose modules have incomplete symbols, and then sets Certain on each stack and on the whole response. A
+// stack is certain if it is complete and all its frames are certain.
 func setCertain(out *api.Stacks) {
 	out.Certain = true
 	for i := range out.Threads {

@@ -10,23 +10,25 @@ import (
 	"symkeep/internal/symfile/cfi"
 )
 
-// This file completes the exception of a dump from Windows, with what only the symbols can tell.
+// This file adds the details of a Windows exception that require symbols or unwind info.
 
 const (
 	guessHandled  = "the exception is on the stack, but the program may have handled it"
 	guessUnloaded = "the module was already unloaded"
 )
 
-// A proof says whether the handlers of an exception are still running.
-type proof int
+// An exceptionState says whether an exception record on a stack is still being handled. Higher values are more likely to be the cause of
+// the crash.
+type exceptionState int
 
 const (
-	refuted proof = iota
-	undecided
-	proven
+	exceptionStale exceptionState = iota // left over from an exception that was handled earlier
+	exceptionUncertain
+	exceptionActive
 )
 
-// adoptException makes the most certain of the exceptions on the stacks the cause of the crash.
+// adoptException unwinds the threads whose stacks contain exception records, and makes the exception that is most certainly still active
+// the cause of the crash. It changes nothing if all of them are stale.
 func (j *job) adoptException(ctx context.Context, crash unwind.Prepared) error {
 	var threads []api.CrashThread
 	for _, t := range j.crash.Threads {
@@ -38,47 +40,53 @@ func (j *job) adoptException(ctx context.Context, crash unwind.Prepared) error {
 	if err != nil {
 		return err
 	}
-	best, chosen := refuted, api.StackException{}
+	best, chosen := exceptionStale, api.StackException{}
 	for i, t := range threads {
 		for _, e := range t.Exceptions {
-			p := prove(e, walked[i], cfi.ArchOf(j.crash.System.CPU))
-			if p > best {
-				best, chosen = p, e
+			state := stateOfException(e, walked[i], cfi.ArchOf(j.crash.System.CPU))
+			if state > best {
+				best, chosen = state, e
 			}
-			if p == undecided {
-				err = cmp.Or(err, j.noteRules(ctx, walked[i]))
+			if state == exceptionUncertain {
+				noteErr := j.noteRules(ctx, walked[i])
+				err = cmp.Or(err, noteErr)
 			}
 		}
 	}
-	if best == refuted {
+	if best == exceptionStale {
 		return err
 	}
 	j.crash.AdoptException(chosen.Frame)
-	if best == undecided {
-		j.crash.Info.Cause.Guess, j.mayBeHandled = guessHandled, len(chosen.Registers) > 0
+	if best == exceptionUncertain {
+		j.crash.Info.Cause.Guess = guessHandled
+		j.mayBeHandled = len(chosen.Registers) > 0
 	}
 	return err
 }
 
-// prove compares an exception with the frames of its thread, up to the first guess.
-func prove(e api.StackException, frames []unwind.Frame, arch *cfi.Arch) proof {
-	pc, at := uint64(cmp.Or(e.Registers[arch.Name(arch.PC)], e.Instruction)), uint64(e.Frame)
+// stateOfException checks whether the frame that raised an exception is still on its thread's stack. The result is uncertain if a guessed
+// frame comes first.
+func stateOfException(e api.StackException, frames []unwind.Frame, arch *cfi.Arch) exceptionState {
+	pc := uint64(cmp.Or(e.Registers[arch.Name(arch.PC)], e.Instruction))
+	at := uint64(e.Frame)
 	for i, f := range frames {
+		hasCertainCaller := i+1 < len(frames) && frames[i+1].Guess == ""
+		containsRecord := hasCertainCaller && f.SP < at && at < frames[i+1].SP
 		switch {
-		case f.Address == pc && f.SP == at && f.Trust == api.TrustCFI: // even if the walk doubts it, because no call precedes a fault
-			return proven
+		case f.Address == pc && f.SP == at && f.Trust == api.TrustCFI: // it may be marked as a guess, because no call precedes a fault
+			return exceptionActive
 		case f.Guess != "":
-			return undecided
-		case f.Address == pc && f.SP < at && i+1 < len(frames) && frames[i+1].Guess == "" && at < frames[i+1].SP:
-			return proven
-		case f.SP > at && arch != cfi.X86: // on x86, the walk from a handler skips the function that has faulted
-			return refuted
+			return exceptionUncertain
+		case f.Address == pc && containsRecord:
+			return exceptionActive
+		case f.SP > at && arch != cfi.X86: // on x86, unwinding from a handler skips the faulting function
+			return exceptionStale
 		}
 	}
-	return undecided
+	return exceptionUncertain
 }
 
-// noteRules makes the answer ask for the rules that the frames of a handler lack.
+// noteRules records which modules are missing unwind rules for these frames, so that the response can ask the client for them.
 func (j *job) noteRules(ctx context.Context, frames []unwind.Frame) error {
 	for _, f := range frames {
 		if f.Module < 0 {
@@ -97,7 +105,8 @@ type throwIndex interface {
 	ThrownType(ctx context.Context, offset uint64) (string, error)
 }
 
-// nameException adds the type of a C++ exception, if the dump has only the address of its description.
+// nameException looks up the type of a C++ exception in the module's symbols and stores it in the crash's cause. This is needed if the
+// dump contains only the address of the type information.
 func (j *job) nameException(ctx context.Context) error {
 	at, cause := j.crash.ThrowInfo, &j.crash.Info.Cause
 	i := slices.IndexFunc(j.crash.Modules, func(m api.CrashModule) bool { return at-m.Base < m.Size })

@@ -12,63 +12,71 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// This file checks that a text without ids fits the build that the user has selected. In another build, few of its return addresses
-// follow a call.
+// This file checks that a printed stack trace without build IDs matches the build that the user selected. In the wrong build, few of its
+// return addresses follow a call instruction.
 
 const (
 	guessOtherBuild = "the version may be wrong"
 	guessNoCall     = "the return address does not follow a call instruction"
 
-	// minFitting return addresses confirm a stack although another one does not fit, as in a log that spans an update.
-	minFitting = 3
+	// minMatching is the number of matching return addresses that confirm a stack even if another stack in the same input does not match,
+	// as in a log that spans an upgrade.
+	minMatching = 3
 )
 
-// fakedCall matches the functions that are on a stack without a call, or to which the system or a runtime returns without one.
+// fakedCall matches the functions whose frames are set up by the kernel or a runtime instead of a call instruction.
 var fakedCall = lazyre.New(`^(?:__restore(?:_rt)?|__start_?context|(?:make|jump)_fcontext|trampoline|runtime\.(?:goexit|sigpanic|sigreturn|asyncPreempt|systemstack_switch).*)$`)
 
 // A callCheck is the result for the return addresses of one module in one stack.
 type callCheck struct {
 	checked int
-	// misfits has the frames that follow no call, for each amount that producers subtract from all return addresses: 0, 1, or an
-	// instruction of arm64.
-	misfits [3][]int
+	// mismatches lists the frames whose addresses do not follow a call. Some tools subtract a constant from every return address, so there is
+	// one list for each such constant: 0, 1 and 4 (an arm64 instruction).
+	mismatches [3][]int
 }
 
-func (c callCheck) fewestMisfits() []int {
-	return slices.MinFunc(c.misfits[:], func(a, b []int) int { return len(a) - len(b) })
+// fewestMismatches returns the mismatching frames for the constant that explains the stack best.
+func (c callCheck) fewestMismatches() []int {
+	return slices.MinFunc(c.mismatches[:], func(a, b []int) int { return len(a) - len(b) })
 }
 
-// markOtherBuilds marks the frames of the modules that do not fit their selected builds. It returns a note if there are any.
+// markOtherBuilds marks frames as guesses if their module's return addresses do not match the selected build. If it finds such a module,
+// it returns a note for the user.
 func (j *job) markOtherBuilds(ctx context.Context, threads []api.Stack) (note string, err error) {
-	checks, refuted := make([]map[int]callCheck, len(threads)), map[int]bool{}
+	checks := make([]map[int]callCheck, len(threads))
+	wrongBuild := map[int]bool{} // by module index
 	for i, t := range threads {
-		if checks[i], err = j.checkCalls(ctx, t.Frames); err != nil {
+		checks[i], err = j.checkCalls(ctx, t.Frames)
+		if err != nil {
 			return "", err
 		}
 		for module, c := range checks[i] {
-			switch misfits := c.fewestMisfits(); {
-			case slices.Equal(misfits, []int{0}): // a handler may have put the address of the fault first
+			switch mismatches := c.fewestMismatches(); {
+			case slices.Equal(mismatches, []int{0}): // a handler may have put the address of the fault first
 				t.Frames[0].Guess = guessNoCall
-			case len(misfits) > 0:
-				refuted[module] = true
+			case len(mismatches) > 0:
+				wrongBuild[module] = true
 			}
 		}
 	}
 	first := ""
 	for i, t := range threads {
 		for n, f := range t.Frames {
-			if c := checks[i][f.Origin.Module]; refuted[f.Origin.Module] && (c.checked < minFitting || len(c.fewestMisfits()) > 0) {
-				t.Frames[n].Guess, first = cmp.Or(f.Guess, guessOtherBuild), cmp.Or(first, f.Module)
+			c := checks[i][f.Origin.Module]
+			stackMatches := c.checked >= minMatching && len(c.fewestMismatches()) == 0
+			if wrongBuild[f.Origin.Module] && !stackMatches {
+				t.Frames[n].Guess = cmp.Or(f.Guess, guessOtherBuild)
+				first = cmp.Or(first, f.Module)
 			}
 		}
 	}
-	if len(refuted) > 0 {
+	if len(wrongBuild) > 0 {
 		note = fmt.Sprintf("%s: the return addresses in the stack trace do not match the call instructions in this build of %.200s, so try another version", guessOtherBuild, first)
 	}
 	return note, nil
 }
 
-// checkCalls returns the results for a stack, by the index of the module.
+// checkCalls checks whether each return address in a stack follows a call instruction. It returns the results by module index.
 func (j *job) checkCalls(ctx context.Context, frames []api.Frame) (map[int]callCheck, error) {
 	checks := map[int]callCheck{}
 	for i := 0; i < len(frames); i++ {
@@ -79,8 +87,11 @@ func (j *job) checkCalls(ctx context.Context, frames []api.Frame) (map[int]callC
 		}
 		offset := uint64(*f.ModuleOffset)
 		sites, err := index.Sites(ctx, symfile.RangeAt(offset, 5))
-		after, failed := j.modules[f.Origin.Module].files.Lookup(ctx, offset)
-		if err = cmp.Or(err, failed); err != nil {
+		if err != nil {
+			return nil, err
+		}
+		after, err := j.modules[f.Origin.Module].files.Lookup(ctx, offset)
+		if err != nil {
 			return nil, err
 		}
 		if fakedCall().MatchString(after.Function) {
@@ -90,8 +101,8 @@ func (j *job) checkCalls(ctx context.Context, frames []api.Frame) (map[int]callC
 		c := checks[f.Origin.Module]
 		for n, distance := range [...]uint64{0, 1, 4} {
 			ends := func(s calls.Site) bool { return s.End == offset+distance && s.Kind != calls.Entry } // gdb also lists tail calls
-			if !slices.ContainsFunc(sites, ends) || distance == 4 && f.Origin.Return {
-				c.misfits[n] = append(c.misfits[n], i)
+			if !slices.ContainsFunc(sites, ends) || (distance == 4 && f.Origin.Return) {
+				c.mismatches[n] = append(c.mismatches[n], i)
 			}
 		}
 		c.checked++
@@ -100,7 +111,8 @@ func (j *job) checkCalls(ctx context.Context, frames []api.Frame) (map[int]callC
 	return checks, nil
 }
 
-// callsToCheck returns the calls of a module of which the crash has neither an id nor a time stamp, or else nil.
+// callsToCheck returns a module's index of call instructions. It returns nil if there is none, or if the crash already identifies the
+// build by ID or timestamp.
 func (j *job) callsToCheck(module int) callIndex {
 	if module < 0 || len(j.crash.Modules[module].Keys) > 0 || j.crash.Modules[module].Timestamp != 0 {
 		return nil
@@ -111,7 +123,7 @@ func (j *job) callsToCheck(module int) callIndex {
 	return nil
 }
 
-// isCaller reports whether a text leaves no doubt that the frame i is at a call.
+// isCaller reports whether frame i of a printed stack trace must be at a call instruction, so that its address can be checked.
 func isCaller(frames []api.Frame, i int) bool {
 	f := frames[i]
 	if f.Trust != api.TrustPrewalked || f.ModuleOffset == nil || f.Origin.Either || f.Guess != "" {
@@ -125,5 +137,6 @@ func isCaller(frames []api.Frame, i int) bool {
 		return false
 	}
 	// Sanitizers print an address within the call. If the callee is in another module, it may be the trampoline of a signal.
-	return f.Origin.Return || f.Origin.Linked && !callee.Return && callee.Module == f.Origin.Module
+	isInsideCall := f.Origin.Linked && !callee.Return && callee.Module == f.Origin.Module
+	return f.Origin.Return || isInsideCall
 }

@@ -7,9 +7,10 @@ import (
 	"symkeep/internal/symfile/debuginfo"
 )
 
-// The table of facts has what an image says outside its code. Its keys are offsets.
+// The fact table stores information about a binary other than its code: the types of C++ exceptions, keyed by the offset of their
+// ThrowInfo, and the lookup path of the PDB.
 const (
-	pdbFact  = 0 // the headers are at this offset, so no ThrowInfo is
+	pdbFact  = 0 // offset 0 holds the file headers, so it cannot collide with a ThrowInfo
 	maxFacts = 1 << 14
 )
 
@@ -23,12 +24,14 @@ func (w *Writer) ThrownType(offset uint64, name string) {
 // SetPDB records the lookup path of the PDB of an image.
 func (w *Writer) SetPDB(path string) { w.addFact(pdbFact, path) }
 
+// addFact adds an entry to the fact table, unless the text is too long.
 func (w *Writer) addFact(key uint64, text string) {
 	if len(text) <= debuginfo.MaxText {
 		w.facts[key] = text
 	}
 }
 
+// writeFacts writes the fact table in key order.
 func (w *Writer) writeFacts(out *pageWriter) {
 	for _, key := range slices.Sorted(maps.Keys(w.facts)) {
 		out.add(key, []byte(w.facts[key]))
@@ -36,7 +39,7 @@ func (w *Writer) writeFacts(out *pageWriter) {
 	out.endTable()
 }
 
-// ThrownType returns the type of a C++ exception whose ThrowInfo is at an offset, or an empty text.
+// ThrownType returns the type of a C++ exception whose ThrowInfo is at an offset, or "".
 func (x *Index) ThrownType(offset uint64) (string, error) {
 	if offset == pdbFact {
 		return "", nil
@@ -44,9 +47,10 @@ func (x *Index) ThrownType(offset uint64) (string, error) {
 	return x.fact(offset)
 }
 
-// PDB returns the lookup path of the PDB that an image names, or an empty text.
+// PDB returns the lookup path of the PDB that the binary references, or "".
 func (x *Index) PDB() (string, error) { return x.fact(pdbFact) }
 
+// fact returns the fact table entry with exactly this key, or "".
 func (x *Index) fact(key uint64) (string, error) {
 	found, text, err := x.find(factTable, key)
 	if found != key {

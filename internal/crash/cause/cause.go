@@ -1,7 +1,7 @@
-// Package cause says what went wrong in a crash. The readers of files collect facts with InMemory and Lines, on the machine that has the
-// file. Of then adds the conclusions from the reason of the crash and from its frames.
+// Package cause determines what went wrong in a crash. The dump and log parsers collect evidence with InMemory and Lines, on the machine
+// that has the file. After symbolication, Of combines that evidence with the signal or exception code and the stack frames.
 //
-// Each source has one file. A source reports only what it proves, or else says in api.Cause.Guess why it may be wrong.
+// Each source of evidence has its own file. A conclusion that is not certain must say why in api.Cause.Guess.
 package cause
 
 import (
@@ -10,20 +10,27 @@ import (
 	"symkeep/internal/api"
 )
 
-// Of returns the cause of a crash whose stacks have their signature. found has the facts from the file.
+// Of returns the cause of a crash. found is the evidence from the dump or log, and s must already contain its signature.
 func Of(found api.Cause, s *api.Stacks) api.Cause {
 	frames := crashingFrames(s)
 	calls := callsOf(frames)
 	called := fromCalls(calls, s.Info)
-	if found.Guess == guessHandled && called.Guess == "" && (called.Kind == api.CauseException || called.Kind == api.CauseOutOfMemory) ||
-		found.Guess == guessEarlierFault && isInterrupted(frames) {
+
+	// The stack trace may confirm what was only a guess when the file was read.
+	showsThrow := called.Guess == "" && (called.Kind == api.CauseException || called.Kind == api.CauseOutOfMemory)
+	confirmsException := found.Guess == guessHandled && showsThrow
+	confirmsFault := found.Guess == guessEarlierFault && isInterrupted(frames)
+	if confirmsException || confirmsFault {
 		found.Guess = ""
 	}
-	found.Guess = cmp.Or(found.Guess, doubtLeftover(found, called, calls))
-	if found.Guess != "" && s.Info.ExceptionFrame != 0 && called.Kind == "" { // the reason is from the same doubtful record
+	if found.Guess == "" {
+		found.Guess = leftoverGuess(found, called, calls)
+	}
+	if found.Guess != "" && s.Info.ExceptionFrame != 0 && called.Kind == "" { // the exception code comes from the same uncertain record
 		return found
 	}
-	if found.Guess == "" && found.Kind != api.CausePanic && found.Message+found.Exception != "" && s.Info.Type == "" && faultsInOwnCode(s, frames) {
+	hasAbortMessage := found.Guess == "" && found.Kind != api.CausePanic && found.Message+found.Exception != ""
+	if hasAbortMessage && s.Info.Type == "" && faultsInOwnCode(s, frames) {
 		found.Guess = guessEarlierMessage
 	}
 	if found.Kind == api.CauseInvalidAccess && s.Signature.Overflow { // the recursion is the better explanation
@@ -32,20 +39,23 @@ func Of(found api.Cause, s *api.Stacks) api.Cause {
 	if found.Guess != "" && called.Kind == api.CauseUnjoinedThread { // it explains the abort better than an exception that may be caught
 		found = api.Cause{}
 	}
-	c := best(found, doubtSent(fromReason(s.Info), s.Info, frames), called, fromSignature(s))
-	if c.Kind == api.CauseNullPointer && called.Kind == api.CauseCorruptHeap { // the pointer is one of the allocator
+
+	c := best(found, guessIfSent(fromReason(s.Info), s.Info, frames), called, fromSignature(s))
+	if c.Kind == api.CauseNullPointer && called.Kind == api.CauseCorruptHeap { // the null pointer is in the allocator's own data
 		return called
 	}
-	if c.Kind == api.CauseException && (isLackOfMemory(c.Exception) || c.Exception == "" && called.Kind == api.CauseOutOfMemory) {
+	allocationFailed := isOutOfMemoryType(c.Exception) || (c.Exception == "" && called.Kind == api.CauseOutOfMemory)
+	if c.Kind == api.CauseException && allocationFailed {
 		c.Kind = api.CauseOutOfMemory
 	}
 	if c.Kind == "" && !isInAbort(calls) {
-		return best(c, doubtSent(describeFault(s.Info), s.Info, frames))
+		return best(c, guessIfSent(describeFault(s.Info), s.Info, frames))
 	}
 	return c
 }
 
-// best returns the first proven cause, or else the first guess. The details of the first cause stay unless another kind refutes it.
+// best returns the first certain cause, or the first guess if none is certain. It keeps the exception type and message of first, unless a
+// certain cause of a different kind replaces it.
 func best(first api.Cause, others ...api.Cause) api.Cause {
 	for _, c := range others {
 		switch {
@@ -53,17 +63,25 @@ func best(first api.Cause, others ...api.Cause) api.Cause {
 		case first.Kind == "":
 			first.Kind, first.Exception = c.Kind, cmp.Or(first.Exception, c.Exception)
 			first.Message, first.Guess = cmp.Or(first.Message, c.Message), cmp.Or(first.Guess, c.Guess)
-		case first.Guess != "" && c.Guess == "" && (c.Kind != first.Kind || first.Exception+first.Message == "" && first.Kind != api.CauseException):
-			first = c
+		case first.Guess != "" && c.Guess == "":
+			hasDetails := first.Exception+first.Message != "" || first.Kind == api.CauseException
+			if c.Kind != first.Kind || !hasDetails {
+				first = c
+			}
 		}
 	}
 	return first
 }
 
-// faultsInOwnCode reports whether a signal has interrupted the first frame of the signature. That of an abort interrupts the C library.
+// faultsInOwnCode reports whether a signal interrupted the top frame of the signature. That rules out abort, whose signal arrives inside
+// the C library.
 func faultsInOwnCode(s *api.Stacks, frames []api.Frame) bool {
 	i := s.Signature.Frame
-	return i > 0 && i < len(frames) && isInterrupted(frames[i-1:i+1]) && !inLibc(frames[i]) // in a text, the trampoline may have the mark
+	if i <= 0 || i >= len(frames) {
+		return false
+	}
+	// In a printed stack trace, the signal trampoline above the frame may be the one that is marked as interrupted.
+	return isInterrupted(frames[i-1:i+1]) && !inLibc(frames[i])
 }
 
 func inLibc(f api.Frame) bool { return isLibc(f.Module) }
@@ -77,7 +95,7 @@ func crashingFrames(s *api.Stacks) []api.Frame {
 	return nil
 }
 
-// fromSignature returns the causes that only the shape of the stacks shows.
+// fromSignature returns the cause that was detected while computing the signature, such as a stack overflow or a hang.
 func fromSignature(s *api.Stacks) api.Cause {
 	if s.Signature.Overflow {
 		return api.Cause{Kind: api.CauseStackOverflow, Guess: "inferred only from the deep recursion"}
@@ -92,12 +110,16 @@ func fromSignature(s *api.Stacks) api.Cause {
 // uncaught returns the cause for an exception, whose type may be unknown.
 func uncaught(exception, message string) api.Cause {
 	c := api.Cause{Kind: api.CauseException, Exception: api.Shorten(exception), Message: api.Shorten(message)}
-	if isLackOfMemory(exception) {
+	if isOutOfMemoryType(exception) {
 		c.Kind = api.CauseOutOfMemory
 	}
 	return c
 }
 
-func isLackOfMemory(exception string) bool {
-	return exception == "std::bad_alloc" || exception == "St9bad_alloc" || exception == "System.OutOfMemoryException" || exception == "NSMallocException"
+func isOutOfMemoryType(exception string) bool {
+	switch exception {
+	case "std::bad_alloc", "St9bad_alloc", "System.OutOfMemoryException", "NSMallocException":
+		return true
+	}
+	return false
 }

@@ -29,6 +29,8 @@ func AddAnnotations(info *api.CrashInfo, annotations []minidump.Annotation) {
 	info.Cause = c
 }
 
+// fromAnnotations returns the fatal error that the annotations describe. It prefers a fatal log or abort message, then an Objective-C
+// exception, and then the messages from macOS system libraries.
 func fromAnnotations(annotations []minidump.Annotation, reason string) api.Cause {
 	values := map[string]string{}
 	var libraries Lines

@@ -8,11 +8,12 @@ import (
 	"symkeep/internal/api"
 )
 
-// This file finds the exception for which libstdc++ or libc++ has called std::terminate. The functions that throw have its address in
-// a register that their callees save, so the address is still in a register or on the stack.
+// This file finds the exception that made libstdc++ or libc++ call std::terminate. The throwing functions keep its address in a
+// callee-saved register, so the address is still in a register or on the stack.
 //
 // Source: Itanium C++ ABI, "Exception Handling", sections 1.2 and 2.2.
 
+// guessHandled must keep its wording, because clients send it and nodes of other versions compare it.
 const guessHandled = "the program may have caught the exception before it aborted"
 
 // The values of exception_class in an _Unwind_Exception.
@@ -25,12 +26,13 @@ const (
 // cxxRuntimes are the prefixes of the libraries that define the standard exceptions.
 var cxxRuntimes = []string{"libstdc++", "libc++"}
 
-// Sizes of the parts in front of a thrown object: the count of its references, the header, and the _Unwind_Exception.
+// A thrown object is preceded by its reference count, the __cxa_exception header and an _Unwind_Exception. These sizes are in bytes.
 const (
 	countSize  = 16
 	unwindSize = 32
 )
 
+// headerSize returns the size of the __cxa_exception fields that precede the _Unwind_Exception, including padding.
 func (p *process) headerSize() uint64 { return (9*p.arch.Word + 8 + 15) &^ 15 }
 
 // A thrown is an exception that has not been freed.
@@ -41,6 +43,7 @@ type thrown struct {
 	rethrown   bool
 }
 
+// exception returns the type and message of the C++ exception that terminated the process, or the zero value if there is none.
 func (p *process) exception() api.Cause {
 	if anyFault().MatchString(p.Info.Type) {
 		return api.Cause{}
@@ -50,7 +53,8 @@ func (p *process) exception() api.Cause {
 	if len(all) == 0 {
 		return printed
 	}
-	if proven := slices.DeleteFunc(slices.Clone(all), func(e thrown) bool { return !e.terminates && !e.printed }); len(proven) > 0 {
+	proven := slices.DeleteFunc(slices.Clone(all), func(e thrown) bool { return !e.terminates && !e.printed })
+	if len(proven) > 0 {
 		all = proven
 	}
 	e := all[0]
@@ -59,7 +63,11 @@ func (p *process) exception() api.Cause {
 		text, textGuess = printed.Message, printed.Guess
 	}
 	typeInfo := p.word(e.object - unwindSize - p.headerSize())
-	c := uncaught(cmp.Or(p.typeName(typeInfo), printed.Exception), text)
+	typeName := p.typeName(typeInfo)
+	if typeName == "" { // the node can look up the address in the debug symbols
+		p.ThrowInfo = api.Hex(typeInfo)
+	}
+	c := uncaught(cmp.Or(typeName, printed.Exception), text)
 	c.Rethrown = e.rethrown
 	if slices.ContainsFunc(all, func(other thrown) bool { return other.object != e.object }) {
 		c.Guess = "the stack refers to several exceptions"
@@ -90,7 +98,8 @@ func (p *process) exceptions() (all []thrown) {
 	return all
 }
 
-// thrownAt reads the exception whose _Unwind_Exception may be at an address.
+// thrownAt tries to read an _Unwind_Exception at an address. It reports false unless that is a C++ exception which this thread is still
+// handling. runtime is the libstdc++ module.
 func (p *process) thrownAt(at uint64, runtime api.CrashModule) (e thrown, ok bool) {
 	const maxReferences = 1 << 10
 	word, header := p.arch.Word, at-p.headerSize()
@@ -119,8 +128,10 @@ func (p *process) thrownAt(at uint64, runtime api.CrashModule) (e thrown, ok boo
 	// The default handler of std::terminate catches the exception to print it.
 	landingPad := p.word(header + 7*word + 8)
 	e.terminates, e.printed = landingPad == 0, contains(runtime, landingPad)
-	// The block that has run `throw;` still counts as a handler. So does a block in an own handler for std::terminate.
-	e.rethrown = e.object != at+unwindSize || handlers > 2 || handlers == 2 && (e.terminates || e.printed)
+	// The block that has run `throw;` still counts as a handler. So does a block in a custom terminate handler.
+	isDependent := e.object != at+unwindSize
+	hasExtraHandler := handlers > 2 || (handlers == 2 && (e.terminates || e.printed))
+	e.rethrown = isDependent || hasExtraHandler
 	return e, e.terminates || p.isOnStack(p.catchingFrame(at))
 }
 

@@ -4,22 +4,18 @@ import (
 	"slices"
 	"strings"
 
-	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap/build"
 )
 
-// This file names the type of an exception. A std::type_info has three pointers: to its virtual functions, to its name, and to the
-// type_info of its base class. A core dump has the pointers, but usually not the name, because that is a constant in a file.
+// This file finds the type name of an exception. A std::type_info points to its vtable, its name and the type_info of its base class. A
+// core dump contains these pointers, but usually not the name, which is read-only data in the binary.
 
-// typeName returns the name in a std::type_info. If only the symbols have it, typeName stores the address info in the crash.
+// typeName returns the demangled name of the std::type_info at the address info, or "" if the dump does not reveal it.
 func (p *process) typeName(info uint64) string {
 	at := p.word(info + p.arch.Word)
 	name := build.TypeName("_ZTI" + strings.TrimPrefix(p.text(at), "*")) // a star marks a local type
 	if name == "" {
 		name = p.standardTypes(p.word(info))[at]
-	}
-	if name == "" {
-		p.ThrowInfo = api.Hex(info)
 	}
 	return name
 }
@@ -34,17 +30,17 @@ var stdexcept = []struct {
 	{"std::runtime_error", -1}, {"std::range_error", 5}, {"std::overflow_error", 5}, {"std::underflow_error", 5},
 }
 
-// A class has the addresses of its name and of the name of its base. They identify a type even if the program has a copy of its type_info.
+// A class holds the addresses of its own name and its base class's name. They identify a type even if its type_info was copied.
 type class struct{ name, base uint64 }
 
-// standardTypes recognizes the exceptions of libstdc++ by the shape of their family tree, and returns them by the addresses of their
-// names. methods is the first pointer in the type_info of a class with one base.
-func (p *process) standardTypes(methods uint64) map[uint64]string {
+// standardTypes finds libstdc++'s exception classes by the shape of their inheritance tree. It maps the address of each type's name to
+// that name. vtable is the first pointer in the type_info of any class with a single base.
+func (p *process) standardTypes(vtable uint64) map[uint64]string {
 	runtime, _ := p.library("libstdc++.so")
 	var classes []class
 	children := map[uint64]int{}
-	for words := slices.Collect(p.data(runtime)); len(words) >= 3 && methods != 0; words = words[1:] {
-		if words[0] == methods {
+	for words := slices.Collect(p.data(runtime)); len(words) >= 3 && vtable != 0; words = words[1:] {
+		if words[0] == vtable {
 			c := class{words[1], p.word(words[2] + p.arch.Word)}
 			classes = append(classes, c)
 			children[c.base]++
@@ -58,8 +54,9 @@ func (p *process) standardTypes(methods uint64) map[uint64]string {
 		for n, c := range stdexcept {
 			names[classes[i+n].name] = c.name
 		}
-		// Its children are bad_array_length and bad_array_new_length.
-		if found := slices.DeleteFunc(classes, func(c class) bool { return c.base != root || children[c.name] != 2 }); len(found) == 1 {
+		// bad_alloc has exactly two subclasses: bad_array_length and bad_array_new_length.
+		found := slices.DeleteFunc(classes, func(c class) bool { return c.base != root || children[c.name] != 2 })
+		if len(found) == 1 {
 			names[found[0].name] = "std::bad_alloc"
 		}
 		return names
@@ -67,6 +64,7 @@ func (p *process) standardTypes(methods uint64) map[uint64]string {
 	return nil
 }
 
+// isStdexcept reports whether classes starts with the hierarchy in stdexcept, with the names at ascending addresses.
 func isStdexcept(classes []class) bool {
 	if len(classes) < len(stdexcept) {
 		return false
@@ -76,7 +74,8 @@ func isStdexcept(classes []class) bool {
 		if c.base >= 0 {
 			base = classes[c.base].name
 		}
-		if classes[i].base != base || i > 0 && classes[i].name <= classes[i-1].name {
+		isInOrder := i == 0 || classes[i].name > classes[i-1].name
+		if classes[i].base != base || !isInOrder {
 			return false
 		}
 	}

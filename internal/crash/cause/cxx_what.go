@@ -10,13 +10,14 @@ import (
 
 // This file finds the text of a C++ exception. Nothing can run what(), so it looks for the string that what() probably returns.
 
-// what returns the string of a std::runtime_error or std::logic_error, which may be a base or a member, or else the only std::string.
-// guess says why what() may return something else.
+// what returns the probable message of the exception at the address object. That is the string in a std::runtime_error or
+// std::logic_error, which may be a base class or a member, or otherwise the object's only std::string. guess explains why what() might
+// return something else.
 func (p *process) what(object uint64) (message, guess string) {
 	const maxWords, flags = 16, 7
 	word := p.arch.Word
 	block := object - unwindSize - p.headerSize() - countSize
-	end := block - word + p.word(block-word)&^flags // malloc of glibc stores the size in front of a block
+	end := block - word + p.word(block-word)&^flags // glibc's malloc stores a block's size just before it
 	if end <= object || end > object+pageSize {
 		end = object + 2*word
 	}
@@ -58,13 +59,13 @@ func (p *process) returnsStandardText(vtable, text uint64) bool {
 	return slices.Contains(p.pointers(), text)
 }
 
-var libcxxLastWords = lazyre.New(`terminating (?:with|due to) uncaught exception of type ([ -~]+?): ([ -~]*)`)
+var libcxxAbortMessage = lazyre.New(`terminating (?:with|due to) uncaught exception of type ([ -~]+?): ([ -~]*)`)
 
 // printedByLibcxx returns the type and the text that libc++ printed before it aborted, if they are still in the buffer of fprintf below the
 // stack pointer. The buffer has no terminator, so the text may end with unrelated characters.
 func (p *process) printedByLibcxx() api.Cause {
 	const reach = 16 << 10
-	m := libcxxLastWords().FindSubmatch(p.bytes(p.register(p.arch.SP)-reach, reach))
+	m := libcxxAbortMessage().FindSubmatch(p.bytes(p.register(p.arch.SP)-reach, reach))
 	if m == nil {
 		return api.Cause{}
 	}

@@ -8,16 +8,18 @@ import (
 	"symkeep/internal/api"
 )
 
-// This file finds the functions with which runtimes end a program.
+// This file infers the cause from the runtime functions on the stack, such as __assert_fail.
 
-// functions returns a rule for the names in a list, which blanks separate. A name may have parameters, or a suffix such as .cold.
+// functions returns a rule that matches any of the whitespace-separated name patterns in list. The name in a frame may be followed by
+// parameters or by a suffix such as .cold.
 func functions(kind api.CauseKind, list string) rule {
 	return newRule(kind, `^(?:__GI_)?(?:`+strings.Join(strings.Fields(list), "|")+`)(?:$|[(<.@ ]|::h[0-9a-f]{16})`)
 }
 
 const rustPanicFunctions = `core::panicking::panic\w* std::panicking::(?:(?:rust_)?panic_with_hook|begin_panic\w*) rust_panic rust_begin_unwind`
 
-// reporters never return. The first rule that matches a frame counts, because the general functions serve the special ones.
+// reporters lists the functions that report a fatal error and never return. Specific rules come first and take precedence, because those
+// functions call the general ones.
 var reporters = []rule{
 	functions(api.CauseSmashedStack, `__stack_chk_fail(?:_local)? __report_gsfailure`),
 	functions(api.CauseCorruptHeap, `malloc_printerr __malloc_assert malloc_zone_error RtlpHeapHandleError RtlpLogHeapFailure scudo::reportInvalidChunkState`),
@@ -42,7 +44,7 @@ var (
 	goGrowth      = functions(api.CauseStackOverflow, `runtime\.newstack`)
 )
 
-// maxFrames bounds the frames of a runtime and of the handlers that it calls.
+// maxFrames is the number of top frames that are searched. It leaves room for a runtime and the handlers that it calls.
 const maxFrames = 32
 
 // A call is a frame, or a function that was inlined into one.
@@ -57,6 +59,7 @@ func (r rule) matches(c call) bool { return c.name != "" && r.pattern().MatchStr
 
 func (r rule) matchesAny(calls []call) bool { return slices.ContainsFunc(calls, r.matches) }
 
+// proves returns a cause of the given kind, which is marked as a guess if the call's frame is uncertain.
 func (c call) proves(kind api.CauseKind) api.Cause {
 	if c.guessed {
 		return api.Cause{Kind: kind, Guess: "inferred from a stack frame that is itself uncertain"}
@@ -64,6 +67,7 @@ func (c call) proves(kind api.CauseKind) api.Cause {
 	return api.Cause{Kind: kind}
 }
 
+// callsOf flattens the top frames and their inlined functions into one list, innermost first.
 func callsOf(frames []api.Frame) (calls []call) {
 	for _, f := range frames[:min(len(frames), maxFrames)] {
 		guessed := f.Guess != "" || f.Trust == api.TrustScan || len(f.Folded) > 0
@@ -78,6 +82,7 @@ func callsOf(frames []api.Frame) (calls []call) {
 // isInAbort reports whether abort itself has faulted, as it does in PID 1.
 func isInAbort(calls []call) bool { return len(calls) > 0 && aborter.matches(calls[0]) }
 
+// fromCalls returns the cause that well-known runtime functions in the crashing thread indicate, or the zero value if there are none.
 func fromCalls(calls []call, info api.CrashInfo) api.Cause {
 	if len(calls) > 0 && anyFault().MatchString(info.Type) && allocator.matches(calls[0]) {
 		return api.Cause{Kind: api.CauseCorruptHeap, Guess: "the memory allocator crashed without reporting a reason"}
@@ -107,7 +112,9 @@ func fromCalls(calls []call, info api.CrashInfo) api.Cause {
 	}
 	i := slices.IndexFunc(calls, thrower.matches)
 	switch {
-	case i < 0 || !terminator.matchesAny(calls[:i]) && !aborted: // a catch block may run above its throw
+	case i < 0:
+		return api.Cause{}
+	case !aborted && !terminator.matchesAny(calls[:i]): // a catch block may run above its throw
 		return api.Cause{}
 	case i+1 < len(calls) && operatorNew.matches(calls[i+1]):
 		return calls[i+1].proves(api.CauseOutOfMemory)
@@ -126,6 +133,7 @@ func abortingAllocator(calls []call) (call, bool) {
 	return call{}, false
 }
 
+// isInterrupted reports whether one of the frames was certainly interrupted by a signal.
 func isInterrupted(frames []api.Frame) bool {
 	return slices.ContainsFunc(frames, func(f api.Frame) bool { return f.Interrupted && f.Guess == "" })
 }

@@ -18,8 +18,8 @@ func (p *process) glibc() api.CrashModule {
 	return libc
 }
 
-// abortMessage finds the last message of glibc. Its variable __abort_msg points to pages that have only their size, in 4 bytes, and the
-// text. A dump lacks the symbols of the library, so abortMessage searches its variables for such a pointer.
+// abortMessage returns the cause in the message that glibc recorded before it aborted. The variable __abort_msg points to whole pages that
+// contain only a 4-byte size and the text. A dump has no symbols, so this searches glibc's data for such a pointer.
 func (p *process) abortMessage() api.Cause {
 	for at := range p.data(p.glibc()) {
 		if at == 0 || at%pageSize != 0 {

@@ -10,6 +10,7 @@ import (
 
 // This file finds the original fault when a signal handler has ended the program. The kernel's signal frame is still on the stack.
 
+// guessEarlierFault must keep its wording, because clients send it and nodes of other versions compare it.
 const guessEarlierFault = "the stack has the record of this fault, but its handler may have returned"
 
 // Linux signal numbers.
@@ -25,8 +26,8 @@ func signalBit(signal uint32) uint64 { return 1 << (signal - 1) }
 
 func signalName(signal uint32) string { return cfi.SignalReason(signal, 0) }
 
-// raisedAgain finds the fault whose handler has raised its signal again and returned. The thread then has the registers of the fault,
-// and the record of the first signal is still below its stack pointer, unless the handler has its own stack.
+// raisedAgain returns the original fault if its handler re-raised the signal and returned. The thread's registers are then those of the
+// fault, and the first signal frame is still below the stack pointer, unless the handler ran on an alternate stack.
 func (p *process) raisedAgain() api.Cause {
 	const reach = 16 << 10 // bytes. The record includes the vector registers
 	top, signal := p.register(p.arch.SP), p.sentFaultSignal()
@@ -49,7 +50,8 @@ func (p *process) raisedAgain() api.Cause {
 	return api.Cause{}
 }
 
-// handledFault finds the fault whose handler is still running.
+// handledFault searches the stack for the signal frame of a fault whose handler is still running. The result is a guess until Of confirms
+// it with the stack trace.
 func (p *process) handledFault() (c api.Cause) {
 	if pageFault().MatchString(p.Info.Type) || fromReason(p.Info).Kind != "" {
 		return c
@@ -57,7 +59,8 @@ func (p *process) handledFault() (c api.Cause) {
 	t, signals := p.thread, 0
 	var signal uint32
 	for i := -uint64(t.StackAt) % p.arch.Word; i < min(uint64(len(t.Stack)), maxSearched); i += p.arch.Word {
-		f := p.arch.SignalFrame(uint64(t.StackAt)+i, t.Stack[i:])
+		at, stack := uint64(t.StackAt)+i, t.Stack[i:]
+		f := p.arch.SignalFrame(at, stack)
 		if f == nil {
 			continue
 		}
@@ -65,10 +68,10 @@ func (p *process) handledFault() (c api.Cause) {
 		if c.Kind != "" {
 			continue
 		}
-		trap, address := p.arch.SignalFault(uint64(t.StackAt)+i, t.Stack[i:])
+		trap, address := p.arch.SignalFault(at, stack)
 		pc, _ := f.Value(p.arch.PC)
 		sp, _ := f.Value(p.arch.SP)
-		signal = cmp.Or(p.blockedFaultSignal(), p.arch.FaultSignal(uint64(t.StackAt)+i, t.Stack[i:]), p.sentFaultSignal())
+		signal = cmp.Or(p.blockedFaultSignal(), p.arch.FaultSignal(at, stack), p.sentFaultSignal())
 		c = fromTrap(trap, address, signal)
 		if trap == cfi.PageFault && len(t.Interrupted) > 0 && isBelowStack(address, pc, sp, uint64(t.InterruptedAt)) {
 			c = api.Cause{Kind: api.CauseStackOverflow}

@@ -20,8 +20,9 @@ var (
 	glibcReporter = lazyre.New(`__libc_(?:message|fatal)|__assert_`)
 )
 
-// doubtLeftover returns why a cause may not belong to the crashing thread, or "" if its calls fit. called is the cause that the calls show.
-func doubtLeftover(found, called api.Cause, calls []call) string {
+// leftoverGuess explains why the cause found in the file may be left over from an earlier error. It returns "" if the crashing thread's
+// calls agree with it. called is the result of fromCalls.
+func leftoverGuess(found, called api.Cause, calls []call) string {
 	const guessEarlierPanic = "the stack trace does not show that this panic ended the program"
 	unless := func(fits bool, guess string) string {
 		if fits {
@@ -44,7 +45,8 @@ func doubtLeftover(found, called api.Cause, calls []call) string {
 		return unless(mayBeAbortedByGlibc(calls), "the C library recorded this message, but other code called abort")
 	case api.SourceAnnotation:
 		// A logging library's failed check does not go through the C library's assert.
-		return unless(called.Kind == "" || called.Kind == found.Kind && called.Kind != api.CauseAssertion, guessEarlierAnnotation)
+		agrees := called.Kind == found.Kind && called.Kind != api.CauseAssertion
+		return unless(called.Kind == "" || agrees, guessEarlierAnnotation)
 	}
 	return ""
 }

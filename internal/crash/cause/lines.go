@@ -7,14 +7,15 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// Lines finds the message in front of a stack in a text. The zero value is ready for use.
+// Lines finds the error message that precedes a stack trace in a log or crash report. The zero value is ready to use.
 type Lines struct {
 	last   match
-	since  int // lines after it
+	since  int // number of lines since last
 	fields reportFields
 }
 
-// Distances between a message in a log and its stack, in lines that are not empty.
+// Limits for the number of non-empty lines between a log message and its stack trace. Beyond nearLines the message is a guess, and beyond
+// farLines it is ignored.
 const (
 	nearLines = 6 // handlers and debuggers print about as many
 	farLines  = 50
@@ -22,16 +23,18 @@ const (
 
 const guessEarlierMessage = "the message may belong to an earlier event in the log"
 
-// otherEvent matches further reasons with which no program ends itself after a message. Sanitizers write signals in capitals.
+// otherEvent matches more crash reasons that cannot result from a program printing an error and aborting. Sanitizers write signal names in
+// uppercase, and their own findings in lowercase.
 var otherEvent = lazyre.New(`FPE|SIG(?:TERM|INT|QUIT|PIPE|ALRM|SYS)|Sanitizer: (?:[a-z]|BUS)|^runtime error`)
 
-// Add reads a line that is no frame.
+// Add processes a line that is not a stack frame.
 func (l *Lines) Add(line string) {
 	if !l.addAppleField(line) {
 		l.addMessage(line)
 	}
 }
 
+// addMessage remembers a line if it is a known fatal error message, or the continuation of the previous one.
 func (l *Lines) addMessage(line string) {
 	if l.last.continues {
 		l.last.Message, l.last.continues = api.Shorten(line), false
@@ -47,7 +50,8 @@ func (l *Lines) addMessage(line string) {
 	// Runtimes follow a precise message with a general one.
 	isPrecise := l.last.Message != "" || l.last.Kind == api.CausePureVirtual
 	isEcho := isPrecise && l.since < nearLines && (m.Exception == "NSException" || strings.HasPrefix(m.Message, "terminate called"))
-	if l.since++; ok && !isEcho {
+	l.since++
+	if ok && !isEcho {
 		l.last, l.since = m, 0
 	}
 }
@@ -59,6 +63,8 @@ func (l *Lines) Next(reason string) api.Cause {
 	return c
 }
 
+// lastMessage returns the cause in the most recent message. The result is a guess if the message is not close to the stack trace or does
+// not fit the crash reason, and empty if the message is very far away.
 func (l *Lines) lastMessage(reason string) api.Cause {
 	m, since := l.last, l.since
 	switch {

@@ -17,7 +17,7 @@ import (
 )
 
 // InMemory sets the cause of a crash on Linux or macOS from the memory of its process. blocked is the signal mask of the crashing thread,
-// or 0 if it is unknown. For an abort in PID 1, InMemory also corrects the signal. Errors come from memory.
+// or 0 if it is unknown. For an abort in PID 1, InMemory also corrects the signal. It returns only read errors.
 func InMemory(c *api.Crash, memory *assembly.Memory, blocked uint64) error {
 	arch := cfi.ArchOf(c.System.CPU)
 	if c.Info.Thread == nil || arch == nil {
@@ -40,14 +40,15 @@ func InMemory(c *api.Crash, memory *assembly.Memory, blocked uint64) error {
 // A process follows pointers in a dump. Memory that it cannot read counts as zeros, so the caller checks err only at the end.
 type process struct {
 	*api.Crash
-	thread  api.CrashThread // that has crashed
+	thread  api.CrashThread // the crashing thread
 	arch    *cfi.Arch
 	memory  *assembly.Memory
-	blocked uint64
+	blocked uint64            // the thread's signal mask
 	modules []api.CrashModule // sorted by address
 	err     error
 }
 
+// bytes returns size bytes of process memory at an address. Unavailable memory reads as zeros, and a read error is stored in p.err.
 func (p *process) bytes(at, size uint64) []byte {
 	b := make([]byte, size)
 	if at < 1<<62 && p.err == nil {
@@ -56,8 +57,10 @@ func (p *process) bytes(at, size uint64) []byte {
 	return b
 }
 
+// word returns the pointer-sized value at an address.
 func (p *process) word(at uint64) uint64 { return p.decode(p.bytes(at, p.arch.Word)) }
 
+// decode returns the pointer-sized little-endian value at the start of b.
 func (p *process) decode(b []byte) uint64 {
 	if p.arch.Word == 4 {
 		return uint64(binary.LittleEndian.Uint32(b))
@@ -76,7 +79,7 @@ func (p *process) words(at uint64, b []byte) iter.Seq[uint64] {
 	}
 }
 
-// text returns the string of C at an address, or its first maxMessage bytes.
+// text returns the C string at an address, truncated to maxMessage bytes.
 func (p *process) text(at uint64) string {
 	text, _, _ := bytes.Cut(p.bytes(at, maxMessage), []byte{0})
 	return string(text)
@@ -141,7 +144,7 @@ func hasAnyPrefix(name string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// library returns the first module whose name has one of some prefixes.
+// library returns the first module whose name starts with one of the prefixes.
 func (p *process) library(prefixes ...string) (api.CrashModule, bool) {
 	for _, m := range p.Modules {
 		if hasAnyPrefix(m.Name, prefixes) {
@@ -151,7 +154,7 @@ func (p *process) library(prefixes ...string) (api.CrashModule, bool) {
 	return api.CrashModule{}, false
 }
 
-// data returns the last words of a module. Linkers put the variables there.
+// data returns the words in the last 256 KiB of a module, where linkers put global variables.
 func (p *process) data(m api.CrashModule) iter.Seq[uint64] {
 	size := min(uint64(m.Size), 256<<10)
 	at := uint64(m.Base+m.Size) - size

@@ -10,7 +10,7 @@ import (
 
 // A message is a line that a runtime prints before it ends a program, or a field of a report.
 type message struct {
-	mark string // is in each such line, and is much faster to find than the pattern
+	mark string // a substring of every matching line, which is much faster to search for than the pattern
 	kind api.CauseKind
 	// pattern may have the groups "type" and "text". The empty group "next" says that the text is in the next line.
 	pattern lazyre.Regexp
@@ -21,22 +21,24 @@ type message struct {
 type place int
 
 const (
-	inLog     place = iota // only its position ties it
+	inLog     place = iota // it merely precedes the stack trace in a log
 	inReport               // it is a field of the same report
 	inProcess              // it is a field with the last abort message of any thread
 )
 
+// logged describes a message that a program prints to its log.
 func logged(kind api.CauseKind, mark, pattern string) message {
 	return message{mark, kind, lazyre.New(pattern), inLog}
 }
 
+// field describes a message that is a field of a crash report.
 func field(kind api.CauseKind, mark, pattern string) message {
 	return message{mark, kind, lazyre.New(pattern), inReport}
 }
 
 const rustPanicMark = " panicked at "
 
-// messages has the known lines. The first match counts. If a row has no kind, the other rows may find one in its text.
+// messages lists the known messages, and the first match wins. If a row has no kind, its text is matched against the later rows.
 var messages = []message{
 	// Android
 	{mark: "Abort message: ", pattern: lazyre.New(`Abort message: ['‘](?P<text>.*?)['’]?$`), place: inProcess},
@@ -104,6 +106,7 @@ type match struct {
 	continues bool // the text is in the next line
 }
 
+// findMessage returns the cause for the first of the rows that matches a line, and reports whether there is one.
 func findMessage(line string, rows []message) (match, bool) {
 	line = line[:min(len(line), maxMessage)]
 	for n, m := range rows {
@@ -116,7 +119,11 @@ func findMessage(line string, rows []message) (match, bool) {
 		}
 		group := func(name string) string { return string(m.pattern().ExpandString(nil, "$"+name, line, at)) }
 		next := slices.Index(m.pattern().SubexpNames(), "next")
-		found := match{api.Cause{Kind: m.kind, Message: api.Shorten(group("text"))}, m.place, next >= 0 && at[2*next] >= 0}
+		found := match{
+			Cause:     api.Cause{Kind: m.kind, Message: api.Shorten(group("text"))},
+			place:     m.place,
+			continues: next >= 0 && at[2*next] >= 0,
+		}
 		if m.kind == api.CauseException {
 			found.Cause = uncaught(group("type"), group("text"))
 		} else if m.kind == "" {
@@ -132,13 +139,13 @@ func findMessage(line string, rows []message) (match, bool) {
 	return match{}, false
 }
 
-// HasMessage reports whether a line has a message of a crash, which may be private.
+// HasMessage reports whether a line contains a crash message, which may include private data.
 func HasMessage(line string) bool {
 	m, _ := findMessage(line, messages)
 	return m.Message != "" || strings.Contains(line, "Exception: ")
 }
 
-// fromMessage returns the cause for a text that is known to be the last message of a program.
+// fromMessage returns the cause for a program's final error message. An unrecognized message is returned without a kind.
 func fromMessage(text string) api.Cause {
 	text = strings.Join(strings.Fields(text), " ")
 	if m, ok := findMessage(text, messages); ok {
@@ -150,7 +157,8 @@ func fromMessage(text string) api.Cause {
 // oneLine returns a text as a message of bounded length, without line breaks.
 func oneLine(text string) string { return api.Shorten(strings.Join(strings.Fields(text), " ")) }
 
-// FromDotNet returns the cause for the heading of an exception of .NET. Programs also log the exceptions that they catch.
+// FromDotNet returns the cause for the "Type: message" line of a .NET exception. The result is a guess unless the exception is known to be
+// unhandled, because programs also log the exceptions that they catch.
 func FromDotNet(heading string, unhandled bool) api.Cause {
 	exception, text, _ := strings.Cut(heading, ": ")
 	exception, _, _ = strings.Cut(exception, " ")

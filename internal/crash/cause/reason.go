@@ -25,6 +25,7 @@ var (
 	anyFault  = lazyre.New(`SEGV|SIGBUS|ACCESS_VIOLATION|EXC_BAD_ACCESS|segfault`)
 )
 
+// fromReason returns the cause that the signal or exception code and the fault address imply, or the zero value.
 func fromReason(info api.CrashInfo) api.Cause {
 	for _, r := range reasons {
 		if r.pattern().MatchString(info.Type) {
@@ -63,9 +64,9 @@ func describeFault(info api.CrashInfo) api.Cause {
 	return api.Cause{}
 }
 
-// doubtSent marks a memory fault that may be a signal from kill or raise. A sanitizer then prints the id of the sender as the address,
-// and ids are small in a container.
-func doubtSent(c api.Cause, info api.CrashInfo, frames []api.Frame) api.Cause {
+// guessIfSent returns c marked as a guess if a sanitizer's SEGV may have been sent by kill or raise. The sanitizer then prints the sender's
+// PID as the address, and the small PIDs in a container look like null pointers.
+func guessIfSent(c api.Cause, info api.CrashInfo, frames []api.Frame) api.Cause {
 	isAccess := c.Kind == api.CauseNullPointer || c.Kind == api.CauseInvalidAccess
 	if isAccess && strings.HasSuffix(info.Type, "Sanitizer: SEGV") && len(frames) > 0 && inLibc(frames[0]) {
 		c.Guess = "sanitizers also print an address when the signal was sent with kill or raise"
@@ -75,7 +76,7 @@ func doubtSent(c api.Cause, info api.CrashInfo, frames []api.Frame) api.Cause {
 
 const pageSize = 4 << 10 // the smallest one
 
-// fromAddress returns the cause of a page fault.
+// fromAddress returns a null pointer dereference for a fault address near zero, and the zero value for any other address.
 func fromAddress(address uint64) api.Cause {
 	const neverMapped = 64 << 10
 	switch {
@@ -87,7 +88,7 @@ func fromAddress(address uint64) api.Cause {
 	return api.Cause{}
 }
 
-// A rule names the kind of the texts that match a pattern.
+// A rule assigns a kind of cause to the crash reasons or function names that match a pattern.
 type rule struct {
 	kind    api.CauseKind
 	pattern lazyre.Regexp
@@ -97,7 +98,7 @@ func newRule(kind api.CauseKind, pattern string) rule { return rule{kind, lazyre
 
 var javaFault = lazyre.New(`^siginfo: .*(?:SEGV_MAPERR\), si_addr:|ACCESS_VIOLATION.* address) 0x0{5,13}[0-9a-f]{3}$`)
 
-// FromJavaSignal returns the cause for the line "siginfo" of an hs_err file.
+// FromJavaSignal returns the cause for the "siginfo" line of a JVM hs_err file.
 func FromJavaSignal(line string) api.Cause {
 	if javaFault().MatchString(line) {
 		return api.Cause{Kind: api.CauseNullPointer}

@@ -63,12 +63,13 @@ func (l *Lines) AddTombstoneCause(text string) {
 	l.fields.diagnosis = oneLine(text)
 }
 
-// addAppleField reports whether a line is part of a field with a cause.
+// addAppleField records a line that starts or continues one of the cause fields in an Apple report, and reports whether it did.
 func (l *Lines) addAppleField(line string) bool {
 	const maxLines = 8
 	f := &l.fields
 	if m := appleCauseField().FindStringSubmatch(line); m != nil {
-		f.current, f.linesLeft, line = m[1], maxLines, m[2]
+		f.current, f.linesLeft = m[1], maxLines
+		line = m[2]
 	} else if f.linesLeft == 0 || appleHeading().MatchString(line) {
 		f.linesLeft = 0
 		return false
@@ -102,6 +103,7 @@ func (f reportFields) cause(recognized api.Cause) api.Cause {
 	return recognized
 }
 
+// tombstoneCause interprets the "Cause" line of an Android tombstone.
 func (f reportFields) tombstoneCause() api.Cause {
 	switch {
 	case f.diagnosis == "null pointer dereference":
@@ -114,6 +116,7 @@ func (f reportFields) tombstoneCause() api.Cause {
 	return api.Cause{Message: f.diagnosis}
 }
 
+// appendText adds text to a semicolon-separated list of bounded length.
 func appendText(list, text string) string {
 	if list == "" || text == "" {
 		return oneLine(list + text)

@@ -87,7 +87,8 @@ func (p *process) rustPayloadWords(vtable uint64) uint64 {
 	}
 	word := p.arch.Word
 	size, alignment := p.word(vtable+word), p.word(vtable+2*word)
-	if alignment != word || size != rustStrWords*word && size != rustStringWords*word {
+	hasMessageSize := size == rustStrWords*word || size == rustStringWords*word
+	if alignment != word || !hasMessageSize {
 		return 0
 	}
 	return size / word

@@ -20,8 +20,8 @@ func FromUnrealContext(xml string) api.Cause {
 	return FromUnreal(field("CrashType"), field("ErrorMessage"))
 }
 
-// FromUnreal returns the cause for the type of a crash, which may be unknown, and its message. The type Assert also covers fatal
-// entries of the log, so it proves nothing.
+// FromUnreal returns the cause for an Unreal Engine crash type, which may be empty, and error message. The type Assert is ignored, because
+// Unreal also uses it for fatal log entries.
 func FromUnreal(crashType, message string) api.Cause {
 	c := api.Cause{Message: api.Shorten(strings.TrimPrefix(message, "Assertion failed: "))}
 	switch {

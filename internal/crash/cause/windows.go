@@ -5,7 +5,7 @@ import (
 	"symkeep/internal/symfile/minidump"
 )
 
-// This file reads the exceptions and bug checks of Windows.
+// This file interprets Windows exceptions and bug checks.
 
 const (
 	accessViolation = 0xc0000005
@@ -15,7 +15,7 @@ const (
 // Sources of the tables: ntstatus.h, winnt.h, and Microsoft's "Bug check code reference".
 var (
 	exceptionKinds = map[uint32]api.CauseKind{
-		0x20474343: api.CauseException, // of gcc
+		0x20474343: api.CauseException, // gcc
 		0xc0000017: api.CauseOutOfMemory,
 		0xc0000094: api.CauseDivisionByZero,
 		0xc00000fd: api.CauseStackOverflow,
@@ -24,8 +24,8 @@ var (
 		0xc0000374: api.CauseCorruptHeap,
 		0xc0000420: api.CauseAssertion,
 		0xcfffffff: api.CauseHang,
-		0xe0000008: api.CauseOutOfMemory, // of Chromium
-		0xe0434352: api.CauseException,   // of .NET
+		0xe0000008: api.CauseOutOfMemory, // Chromium
+		0xe0434352: api.CauseException,   // .NET
 		0xe06d7363: api.CauseException,
 	}
 	fastFailKinds = map[uint64]api.CauseKind{2: api.CauseSmashedStack, 50: api.CauseCorruptHeap}
@@ -35,7 +35,7 @@ var (
 	}
 )
 
-// FromException returns the cause that the code and the parameters of an exception prove.
+// FromException returns the cause that a Windows exception code and its parameters imply.
 func FromException(code uint32, params []uint64) api.Cause {
 	switch {
 	case code == accessViolation && len(params) >= 2:
@@ -46,7 +46,7 @@ func FromException(code uint32, params []uint64) api.Cause {
 	return api.Cause{Kind: exceptionKinds[code]}
 }
 
-// MayBeCaught marks an exception as a guess, until the frames show that it has ended the program.
+// MayBeCaught marks an exception as a guess. Of removes the mark if the stack trace shows that the exception terminated the program.
 func MayBeCaught(c api.Cause) api.Cause {
 	c.Guess = guessHandled
 	return c
@@ -55,7 +55,8 @@ func MayBeCaught(c api.Cause) api.Cause {
 // FromBugCheck returns the cause of a blue screen.
 func FromBugCheck(b minidump.BugCheck) api.Cause {
 	const trap, doubleFault, securityCheck = 0x7f, 8, 0x139
-	switch at, accessed := b.Accessed(); {
+	at, accessed := b.Accessed()
+	switch {
 	case bugCheckKinds[b.Plain()] != "":
 		return api.Cause{Kind: bugCheckKinds[b.Plain()]}
 	case accessed:

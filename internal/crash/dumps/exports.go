@@ -12,11 +12,11 @@ import (
 	"symkeep/internal/symfile/debuginfo"
 )
 
-// maxExportBytes bounds one exportTable, and all in a Sysroot.
+// maxExportBytes limits the size of one exportTable, and the total size of the tables that a Sysroot caches.
 const maxExportBytes = 24 << 20
 
-// AddExports adds names from the libraries of the system to the answer for a crash: the exported functions that contain the frames
-// without a name, and the type of the exception. It returns when ctx ends, as AddRules does.
+// AddExports completes a symbolication response with names from the local system libraries: the exported function for each unnamed frame,
+// and the exception type. Like AddRules, it returns early if ctx is canceled.
 func (s *Sysroot) AddExports(ctx context.Context, c *api.Crash, answer *api.Stacks) {
 	type place struct {
 		module string
@@ -41,9 +41,12 @@ func (s *Sysroot) AddExports(ctx context.Context, c *api.Crash, answer *api.Stac
 	}
 	for i, m := range c.Modules {
 		at := place{m.Name, m.Base}
-		isNamed := len(unnamed[at]) == 0 || i < len(answer.Modules) && answer.Modules[i].LoadedSymbols // the node had the exports too
+		nodeHadSymbols := i < len(answer.Modules) && answer.Modules[i].LoadedSymbols // they include the exports
+		needsNames := len(unnamed[at]) > 0 && !nodeHadSymbols
 		hasType := answer.Info.Cause.Exception == "" && c.ThrowInfo != 0 && c.ThrowInfo-m.Base < m.Size
-		if !m.Vendor || len(m.Keys) == 0 || count[at] > 1 || isNamed && !hasType {
+		isIdentified := len(m.Keys) > 0 && count[at] == 1
+		isUseful := needsNames || hasType
+		if !m.Vendor || !isIdentified || !isUseful {
 			continue
 		}
 		table := s.exportsOf(ctx, m)
@@ -60,11 +63,15 @@ func (s *Sysroot) AddExports(ctx context.Context, c *api.Crash, answer *api.Stac
 	}
 }
 
+// exportsOf returns the cached export table of a module's local file, and reads it on first use. The table is empty if no file matches.
 func (s *Sysroot) exportsOf(ctx context.Context, m api.CrashModule) *exportTable {
 	key := cacheKey(m)
 	table, ok := s.exports.Get(key)
 	if !ok && ctx.Err() == nil {
-		table = cmp.Or(readImage(ctx, s.paths(m.Path), m, readExportTable), &exportTable{})
+		table = readImage(ctx, s.paths(m.Path), m, readExportTable)
+		if table == nil {
+			table = &exportTable{}
+		}
 		cost := int64(len(key)) + table.bytes
 		s.exports.Trim(max(0, maxExportBytes-cost))
 		s.exports.Put(key, table, cost)
@@ -72,7 +79,7 @@ func (s *Sysroot) exportsOf(ctx context.Context, m api.CrashModule) *exportTable
 	return cmp.Or(table, &exportTable{})
 }
 
-// An exportTable has one symbol for each address, in the order of the addresses.
+// An exportTable lists a binary's symbols sorted by address, with one name per address.
 type exportTable struct {
 	symbols []export
 	bytes   int64
@@ -81,14 +88,16 @@ type exportTable struct {
 type export struct {
 	start, end uint64
 	name       string // mangled
-	rank       int    // of several names for a function, people know the one with the lowest rank
+	rank       int    // among a function's aliases, the lowest rank is the most familiar name
 }
 
-// readExportTable returns nil if the image is damaged or too large. Its frames then have only their offsets.
+// readExportTable reads a binary's exported symbols. It returns nil if the file is corrupt or has too many symbols.
 func readExportTable(image build.Input) *exportTable {
 	return newExportTable(func(visit func(debuginfo.Symbol, string)) error { return build.Exports(image, visit) })
 }
 
+// newExportTable builds a table from the symbols that each visits. Among aliases, it prefers few leading underscores, then strong global
+// symbols, then short names. It returns nil if each fails or the table is too large.
 func newExportTable(each func(visit func(debuginfo.Symbol, string)) error) *exportTable {
 	const symbolBytes = 48
 	t := &exportTable{}
@@ -97,7 +106,8 @@ func newExportTable(each func(visit func(debuginfo.Symbol, string)) error) *expo
 		if s.WeakExport || !s.Global {
 			rank++
 		}
-		if t.bytes += symbolBytes + int64(len(name)); t.bytes <= maxExportBytes {
+		t.bytes += symbolBytes + int64(len(name))
+		if t.bytes <= maxExportBytes {
 			t.symbols = append(t.symbols, export{s.Addr, s.Limit, name, rank})
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// profileSubject returns the modules of a profile. For other files, its field Profile is 0.
+// profileSubject returns the modules that a perf or pprof profile references. For any other file, the result's Profile field is 0.
 func profileSubject(r io.ReaderAt, size int64) (Subject, error) {
 	format, mappings, err := profiles.Read(r, size)
 	if format != 0 && err == nil && len(mappings) == 0 {
@@ -20,7 +20,8 @@ func profileSubject(r io.ReaderAt, size int64) (Subject, error) {
 	for _, from := range mappings {
 		m := loaded.Module{Name: cmp.Or(symid.BaseName(from.Path), from.ID.String()), Path: from.Path}
 		m.Vendor = loaded.IsVendorPath(from.Path) || from.Path == profiles.Kernel
-		if m.AddBuildID(from.ID); len(m.Keys) == 0 {
+		m.AddBuildID(from.ID)
+		if len(m.Keys) == 0 {
 			m.Problem = "the profile does not include the module's build ID"
 			if format == profiles.Perf {
 				m.Problem += ": link with --build-id, and record with --buildid-mmap"

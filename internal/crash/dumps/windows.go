@@ -13,7 +13,7 @@ import (
 	"symkeep/internal/symfile/minidump"
 )
 
-// Codes of exceptions that may stand for something else. Source: ntstatus.h.
+// Exception codes that may hide the real cause of a crash. Source: ntstatus.h.
 const (
 	codeFatalExit       = 0x40000015
 	codeWOW64Breakpoint = 0x4000001f
@@ -26,13 +26,14 @@ const (
 // maxRaisingThreads bounds the threads whose exceptions a node has to check.
 const maxRaisingThreads = 64
 
-// A windowsDump completes the crash of a minidump from Windows.
+// A windowsDump adds the Windows-specific parts of a minidump to a crash.
 type windowsDump struct {
 	crash  *api.Crash
 	arch   string // as symfile names it
 	memory *assembly.Memory
 }
 
+// complete adds the exception, the Unreal Engine error, the unwind rules of in-memory images and the unloaded modules to w.crash.
 func (w windowsDump) complete(r io.ReaderAt, size int64, d *minidump.Dump) error {
 	e, err := minidump.Exception(r, size, w.arch)
 	if err != nil {
@@ -47,15 +48,19 @@ func (w windowsDump) complete(r io.ReaderAt, size int64, d *minidump.Dump) error
 		return err
 	}
 	w.addException(e)
-	if said, c := cause.FromUnrealContext(unreal), &w.crash.Info.Cause; said != (api.Cause{}) {
-		c.Kind, c.Message = cmp.Or(said.Kind, c.Kind), said.Message
+	reported := cause.FromUnrealContext(unreal)
+	if reported != (api.Cause{}) {
+		c := &w.crash.Info.Cause
+		c.Kind = cmp.Or(reported.Kind, c.Kind)
+		c.Message = reported.Message
 	}
 	addLoadedImages(w.crash, w.memory)
 	addUnloaded(w.crash, d, unloaded)
 	return nil
 }
 
-// addException adds the cause of the recorded exception, and the exceptions on the stacks that may be behind it.
+// addException sets the crash's cause from the dump's exception. If that is only a hang, a debugger break-in or an abort, it also collects
+// the exception records on the stacks, because one of them may be the real cause.
 func (w windowsDump) addException(e minidump.WindowsException) {
 	const fatalAppExit = 7
 	c := w.crash
@@ -64,6 +69,7 @@ func (w windowsDump) addException(e minidump.WindowsException) {
 		c.Notes = append(c.Notes, "the breakpoint is not a crash: a debugger stopped the process to write this dump")
 	}
 	c.Info.Cause, c.ThrowInfo = w.causeOf(e)
+	isFastFailAbort := e.Code == codeFastFail && len(e.Params) > 0 && e.Params[0] == fatalAppExit
 	switch {
 	case c.Info.Thread == nil || e.Code == codeHang:
 		for i, raising := 0, 0; i < len(c.Threads) && raising < maxRaisingThreads; i++ {
@@ -71,12 +77,13 @@ func (w windowsDump) addException(e minidump.WindowsException) {
 			w.addRaised(t, minidump.FilteredExceptions(w.arch, uint64(t.StackAt), t.Stack))
 			raising += min(len(t.Exceptions), 1)
 		}
-	case e.Code == codeFatalExit || e.Code == codeFastFail && len(e.Params) > 0 && e.Params[0] == fatalAppExit: // abort
+	case e.Code == codeFatalExit || isFastFailAbort:
 		t := &c.Threads[*c.Info.Thread]
 		w.addRaised(t, minidump.ThrownExceptions(w.arch, uint64(t.StackAt), t.Stack))
 	}
 }
 
+// addRaised adds the exception records that were found on a thread's stack to t.Exceptions, each with its cause.
 func (w windowsDump) addRaised(t *api.CrashThread, all []minidump.Raised) {
 	for _, from := range all {
 		e := api.StackException{Instruction: api.Hex(from.Instruction), Frame: api.Hex(from.Frame), Registers: hexRegisters(from.Registers),
@@ -89,7 +96,7 @@ func (w windowsDump) addRaised(t *api.CrashThread, all []minidump.Raised) {
 	}
 }
 
-// causeOf also returns the address of the ThrowInfo of a C++ exception.
+// causeOf returns the cause for an exception. For a C++ exception, it also returns the address of the ThrowInfo.
 func (w windowsDump) causeOf(e minidump.WindowsException) (api.Cause, api.Hex) {
 	c := cause.FromException(e.Code, e.Params)
 	if !e.IsThrow() {
@@ -99,14 +106,14 @@ func (w windowsDump) causeOf(e minidump.WindowsException) (api.Cause, api.Hex) {
 	return c, api.Hex(e.Params[2])
 }
 
-// isBreakIn reports whether a debugger has caused an exception. To stop a process, it starts a thread that calls only the breakpoint
-// in ntdll. The checks of the heap also break there, but at the end of a deep stack.
+// isBreakIn reports whether an exception comes from a debugger stopping the process. The debugger starts a thread that only calls the
+// breakpoint in ntdll. Heap checks also break in ntdll, but with a much deeper stack.
 func (w windowsDump) isBreakIn(e minidump.WindowsException, t api.CrashThread) bool {
 	const maxDepth = 0x200 // bytes
 	switch {
 	case e.Code != codeBreakpoint && e.Code != codeWOW64Breakpoint:
 		return e.Code == codeWakeDebugger
-	case e.Instruction == 0: // the tool has made up the record
+	case e.Instruction == 0: // the dump tool synthesized the record
 		return true
 	}
 	modules, arch := sortModules(w.crash.Modules), cfi.ArchOf(w.arch)

@@ -15,24 +15,27 @@ import (
 	"symkeep/internal/symfile/pe"
 )
 
-// A full dump has every image of the process. This file reads their unwind rules, but only around the addresses in the stacks, so
-// the size of the images hardly matters.
+// A full dump contains every image that the process had loaded. This file reads their unwind rules, but only near the addresses on the
+// stacks, so large images cost little.
 
-// maxLoadedBytes bounds the sizes of the images that one dump makes the reader open, because a damaged one may list an image often.
+// maxLoadedBytes limits the total size of the images that are opened for one dump, because a corrupt dump may list an image many times.
 const maxLoadedBytes = 8 << 30
 
-// addLoadedImages adds the rules and exports of the images that the dump has. If the crash has no room for all, the modules of the system come
-// first, because the cluster is least likely to have them.
+// addLoadedImages adds unwind rules and exported names from the images in the dump's memory to c. Their number is limited, so system
+// modules come first, because the cluster is least likely to have those.
 func addLoadedImages(c *api.Crash, memory *assembly.Memory) {
 	if !slices.ContainsFunc(c.Modules, func(m api.CrashModule) bool { return memory.Held(uint64(m.Base), 1) > 0 }) {
 		return
 	}
-	offsets, room, bytesLeft := referencedOffsets(c, c.Modules), api.MaxCrashRules-c.RuleCount(), api.Hex(maxLoadedBytes)
+	offsets := referencedOffsets(c, c.Modules)
+	bytesLeft := api.Hex(maxLoadedBytes)
+	rulesLeft := api.MaxCrashRules - c.RuleCount()
 	exportsLeft := api.MaxCrashRules
 	for _, vendor := range []bool{true, false} {
 		for i := range c.Modules {
 			m := &c.Modules[i]
-			if m.Vendor != vendor || len(offsets[i]) == 0 || len(offsets[i]) > maxReferenced || m.Size > bytesLeft {
+			exceedsLimits := len(offsets[i]) > maxReferenced || m.Size > bytesLeft
+			if m.Vendor != vendor || len(offsets[i]) == 0 || exceedsLimits {
 				continue
 			}
 			bytesLeft -= m.Size
@@ -41,8 +44,10 @@ func addLoadedImages(c *api.Crash, memory *assembly.Memory) {
 				continue
 			}
 			sorted := slices.Sorted(maps.Keys(offsets[i]))
-			if rules := loadedRules(image, sorted); len(rules) <= room {
-				m.Rules, room = rules, room-len(rules)
+			rules := loadedRules(image, sorted)
+			if len(rules) <= rulesLeft {
+				m.Rules = rules
+				rulesLeft -= len(rules)
 			}
 			if vendor && len(sorted) <= exportsLeft {
 				m.Exports = loadedExports(image, sorted)
@@ -52,7 +57,8 @@ func addLoadedImages(c *api.Crash, memory *assembly.Memory) {
 	}
 }
 
-// openLoaded returns nil unless the dump has all code and constants of an image. A node takes a missing rule for a leaf function.
+// openLoaded opens a module's PE image in the dump's memory. It returns nil unless all code and read-only data are present, because a node
+// would mistake a missing unwind rule for a leaf function.
 func openLoaded(memory *assembly.Memory, m api.CrashModule) *pe.File {
 	const writableOrDiscardable = 0x82000000
 	f, err := pe.OpenLoaded(io.NewSectionReader(memory, int64(m.Base), int64(m.Size)), int64(m.Size))
@@ -61,7 +67,8 @@ func openLoaded(memory *assembly.Memory, m api.CrashModule) *pe.File {
 	}
 	for _, s := range f.Sections {
 		size := uint64(min(s.RawSize, s.VirtualSize))
-		needed := s.HasCode() || s.Characteristics&writableOrDiscardable == 0 && s.Name != ".rsrc"
+		isReadOnlyData := s.Characteristics&writableOrDiscardable == 0 && s.Name != ".rsrc"
+		needed := s.HasCode() || isReadOnlyData
 		if needed && memory.Held(uint64(m.Base)+uint64(s.VirtualAddress), size) < size {
 			return nil
 		}
@@ -69,7 +76,8 @@ func openLoaded(memory *assembly.Memory, m api.CrashModule) *pe.File {
 	return f
 }
 
-// loadedRules returns the rules for sorted offsets, or nil if the image cannot be read. The node then guesses, and says so.
+// loadedRules returns the unwind rules for sorted offsets, or nil if the image cannot be read. The node then marks those callers as
+// guesses.
 func loadedRules(image *pe.File, offsets []uint64) []api.CrashRule {
 	t, code := &ruleTable{numbers: map[string]uint32{}}, image.Calls()
 	if _, err := image.RulesNear(offsets, t); err != nil {
@@ -79,10 +87,11 @@ func loadedRules(image *pe.File, offsets []uint64) []api.CrashRule {
 		return nil
 	}
 	for _, offset := range offsets {
-		switch isCall, err := code.EndsCall(offset + 1); {
-		case err != nil:
+		isCall, err := code.EndsCall(offset + 1)
+		if err != nil {
 			return nil
-		case isCall:
+		}
+		if isCall {
 			t.calls = append(t.calls, uint32(offset))
 		}
 	}
@@ -90,7 +99,7 @@ func loadedRules(image *pe.File, offsets []uint64) []api.CrashRule {
 	return t.rulesAt(offsets)
 }
 
-// loadedExports returns the exported functions that contain some offsets.
+// loadedExports returns the exported functions that contain the given offsets.
 func loadedExports(image *pe.File, offsets []uint64) (names []api.CrashExport) {
 	table := newExportTable(func(visit func(debuginfo.Symbol, string)) error {
 		return image.CodeSymbols(debuginfo.EachSymbol(visit))
@@ -109,7 +118,8 @@ func loadedExports(image *pe.File, offsets []uint64) (names []api.CrashExport) {
 // maxReferenced is the number of offsets in one module after which referencedOffsets stops. Many of them point to data.
 const maxReferenced = 4 * api.MaxCrashRules
 
-// referencedOffsets returns for each of some modules the offsets that the registers and stacks may stand for.
+// referencedOffsets returns, for each module, the set of offsets that any register or stack word points to. It includes the preceding
+// offset too, because the value may be a return address.
 func referencedOffsets(c *api.Crash, modules []api.CrashModule) []map[uint64]bool {
 	sorted, arch, offsets := sortModules(modules), cfi.ArchOf(c.System.CPU), make([]map[uint64]bool, len(modules))
 	add := func(v uint64) {
@@ -133,7 +143,7 @@ func referencedOffsets(c *api.Crash, modules []api.CrashModule) []map[uint64]boo
 	return offsets
 }
 
-// unsigned returns a pointer of Windows without its signature.
+// unsigned removes the pointer authentication code from a Windows arm64 pointer. It returns other pointers unchanged.
 func unsigned(arch *cfi.Arch, v uint64) uint64 {
 	const addressBits, kernelBit = 1<<47 - 1, 1 << 55
 	if arch != cfi.ARM64 {
@@ -157,7 +167,7 @@ func sortModules(modules []api.CrashModule) sortedModules {
 	return s
 }
 
-// at returns the index of the module with an address, or -1.
+// at returns the index of the module that contains an address, or -1.
 func (s sortedModules) at(addr uint64) int {
 	n := sort.Search(len(s.order), func(i int) bool { return uint64(s.modules[s.order[i]].Base) > addr })
 	if n == 0 || api.Hex(addr)-s.modules[s.order[n-1]].Base >= s.modules[s.order[n-1]].Size {

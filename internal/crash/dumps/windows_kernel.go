@@ -10,7 +10,7 @@ import (
 	"symkeep/internal/symfile/minidump"
 )
 
-// kernelCrash returns the crash in a minidump of the Windows kernel, which has only the thread of the bug check.
+// kernelCrash reads a Windows kernel minidump, which contains only the thread that raised the bug check.
 func kernelCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 	k, err := minidump.ParseKernel(r, size)
 	if err != nil {
@@ -30,7 +30,8 @@ func kernelCrash(r io.ReaderAt, size int64) (api.Crash, error) {
 		c.Info.Address = new(api.Hex(at))
 	}
 	if e, ok := k.Exception(); ok {
-		c.Info.Address, c.Info.Cause = new(api.Hex(e.Address)), cause.FromException(e.Code, e.Params)
+		c.Info.Address = new(api.Hex(e.Address))
+		c.Info.Cause = cause.FromException(e.Code, e.Params)
 	}
 	for _, from := range k.Modules {
 		c.Modules = append(c.Modules, loaded.MinidumpModule(&k.Dump, from).LoadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize)))

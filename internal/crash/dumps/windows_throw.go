@@ -11,14 +11,14 @@ import (
 	"symkeep/internal/symfile/msvc"
 )
 
-// readThrown returns the type and the text of an exception of Microsoft's C++ runtime, as far as the dump has them. It takes the
-// parameters of the exception.
+// readThrown returns the type name and message of an MSVC C++ exception, given the parameters of its exception record. Either result is
+// empty if the dump does not contain it.
 func readThrown(memory *assembly.Memory, arch *cfi.Arch, params []uint64) (name, what string) {
 	object, info, base := params[1], params[2], uint64(0)
 	if arch != cfi.X86 && len(params) > 3 {
 		base = params[3]
 	}
-	table := msvc.ThrowTable{Image: &heldMemory{memory: memory, base: base}, Word: int64(arch.Word)}
+	table := msvc.ThrowTable{Image: &capturedMemory{memory: memory, base: base}, Word: int64(arch.Word)}
 	for i := int64(0); ; i++ {
 		c, ok := table.Catchable(int64(info-base), i)
 		if i == 0 {
@@ -27,7 +27,7 @@ func readThrown(memory *assembly.Memory, arch *cfi.Arch, params []uint64) (name,
 		switch {
 		case !ok:
 			return name, ""
-		case c.Name == "std::exception" && c.Offset >= 0: // the pointer to its text follows the pointer to its methods
+		case c.Name == "std::exception" && c.Offset >= 0: // the message pointer follows the vtable pointer
 			return name, pointedText(memory, arch, object+uint64(c.Offset)+arch.Word)
 		case c.Name == "char *":
 			return name, pointedText(memory, arch, object)
@@ -35,10 +35,13 @@ func readThrown(memory *assembly.Memory, arch *cfi.Arch, params []uint64) (name,
 	}
 }
 
-// pointedText returns the start of the C string whose pointer is at an address. Memory that cannot be read gives no text.
+// pointedText reads a pointer at an address, and returns up to 2 KiB of the C string that it points to. It returns "" if the memory is not
+// in the dump.
 func pointedText(memory *assembly.Memory, arch *cfi.Arch, at uint64) string {
 	const maxText = 2 << 10
-	held, pointer, buffer := &heldMemory{memory: memory}, make([]byte, 8), make([]byte, maxText)
+	held := &capturedMemory{memory: memory}
+	pointer := make([]byte, 8)
+	buffer := make([]byte, maxText)
 	if _, err := held.ReadAt(pointer[:arch.Word], int64(at)); err != nil {
 		return ""
 	}
@@ -50,14 +53,15 @@ func pointedText(memory *assembly.Memory, arch *cfi.Arch, at uint64) string {
 	return strings.ToValidUTF8(string(text), "\uFFFD")
 }
 
-// heldMemory reads from a base on. Unlike assembly.Memory, it ends where the dump has nothing.
-type heldMemory struct {
+// capturedMemory reads process memory relative to a base address. Unlike assembly.Memory, it returns io.EOF for memory that is not in the
+// dump.
+type capturedMemory struct {
 	memory *assembly.Memory
 	base   uint64
 }
 
 // ReadAt implements io.ReaderAt.
-func (h *heldMemory) ReadAt(b []byte, off int64) (int, error) {
+func (h *capturedMemory) ReadAt(b []byte, off int64) (int, error) {
 	at := h.base + uint64(off)
 	n, err := h.memory.ReadAt(b[:h.memory.Held(at, uint64(len(b)))], int64(at))
 	if err == nil && n < len(b) {

@@ -10,16 +10,18 @@ import (
 	"symkeep/internal/symfile/minidump"
 )
 
-// addUnloaded adds the unloaded modules that the threads refer to, and a note if the crash has accessed one. Windows reuses their
-// addresses, so a module gets frames only if no other one is known to have had its place.
+// addUnloaded adds the unloaded modules that the threads point into, and a note if the fault address is in one. Windows reuses address
+// ranges, so a module is added only if it overlaps no other loaded or unloaded module.
 func addUnloaded(c *api.Crash, d *minidump.Dump, list []minidump.Module) {
 	var unloaded []api.CrashModule
 	for i, from := range list {
-		if slices.ContainsFunc(list[:i], func(o minidump.Module) bool { return o.Base == from.Base && o.Code == from.Code && o.Name == from.Name }) {
+		isDuplicate := func(o minidump.Module) bool { return o.Base == from.Base && o.Code == from.Code && o.Name == from.Name }
+		if slices.ContainsFunc(list[:i], isDuplicate) {
 			continue
 		}
 		m := loaded.MinidumpModule(d, from).LoadedAt(api.Hex(from.Base), api.Hex(from.Code.ImageSize))
-		if m.Unloaded = true; from.Code.Timestamp == 0 {
+		m.Unloaded = true
+		if from.Code.Timestamp == 0 {
 			m.Keys, m.Problem = nil, "the module was unloaded, and the dump does not include its ID"
 		}
 		unloaded = append(unloaded, m)
@@ -29,15 +31,19 @@ func addUnloaded(c *api.Crash, d *minidump.Dump, list []minidump.Module) {
 	}
 	noteUnloaded(c, unloaded)
 	for i, offsets := range referencedOffsets(c, unloaded) {
+		if len(offsets) == 0 || len(c.Modules) >= api.MaxCrashModules {
+			continue
+		}
 		m := unloaded[i]
 		overlaps := func(o api.CrashModule) bool { return o.Base < m.Base+m.Size && m.Base < o.Base+o.Size }
-		if len(offsets) > 0 && len(c.Modules) < api.MaxCrashModules && !slices.ContainsFunc(c.Modules, overlaps) &&
-			!slices.ContainsFunc(unloaded[:i], overlaps) && !slices.ContainsFunc(unloaded[i+1:], overlaps) {
+		overlapsUnloaded := slices.ContainsFunc(unloaded[:i], overlaps) || slices.ContainsFunc(unloaded[i+1:], overlaps)
+		if !overlapsUnloaded && !slices.ContainsFunc(c.Modules, overlaps) {
 			c.Modules = append(c.Modules, m)
 		}
 	}
 }
 
+// noteUnloaded adds a note to c if the fault address is in an unloaded module and not in a loaded one.
 func noteUnloaded(c *api.Crash, unloaded []api.CrashModule) {
 	at := c.Info.Address
 	if at == nil || sortModules(c.Modules).at(uint64(*at)) >= 0 {

@@ -11,12 +11,13 @@ import (
 	"symkeep/internal/crash/texts"
 )
 
-// OpenPipe returns the content of standard input, or of a pipe or device. The caller calls ClosePipe.
+// OpenPipe makes a pipe, a device or standard input ("-") seekable by copying it to a temporary file. The caller must call ClosePipe.
 func OpenPipe(ctx context.Context, path string) File {
 	pipe, f := os.Stdin, File{Name: "standard input", Named: true}
 	if path != "-" {
 		f.Name = path
-		if pipe, f.Err = os.Open(path); f.Err != nil {
+		pipe, f.Err = os.Open(path)
+		if f.Err != nil {
 			return f
 		}
 		defer pipe.Close()
@@ -24,10 +25,13 @@ func OpenPipe(ctx context.Context, path string) File {
 		f.Content, f.Size = pipe, info.Size()
 		return f
 	}
-	if f.Content, f.Err = os.CreateTemp("", "symkeep-crash-"); f.Err == nil { // a dump may be larger than the memory
-		_ = os.Remove(f.Content.Name()) // at once, so that no copy of the dump remains after a kill. Windows refuses this
-		f.Size, f.Err = readPiped(ctx, pipe, f.Content)
+	f.Content, f.Err = os.CreateTemp("", "symkeep-crash-") // a dump may not fit in memory
+	if f.Err != nil {
+		return f
 	}
+	// Unlink the file now, so that no copy of the dump remains if the process is killed. This fails on Windows, where ClosePipe removes it.
+	_ = os.Remove(f.Content.Name())
+	f.Size, f.Err = readPiped(ctx, pipe, f.Content)
 	return f
 }
 
@@ -39,7 +43,7 @@ func ClosePipe(f File) {
 	}
 }
 
-// readPiped copies a crash from a pipe or a terminal, and returns its size.
+// readPiped copies a crash from a pipe or terminal to tmp, and returns its size. It fails if the input is empty or ctx is canceled.
 func readPiped(ctx context.Context, pipe io.Reader, tmp io.Writer) (int64, error) {
 	var size int64
 	done := make(chan error, 1)
@@ -62,7 +66,8 @@ func readPiped(ctx context.Context, pipe io.Reader, tmp io.Writer) (int64, error
 	return size, nil
 }
 
-// copyCrash copies a whole dump, recording or archive. Of other input, which may be endless, it copies only enough for dumps.ReadCrash to refuse it.
+// copyCrash copies a dump, perf recording or archive completely. Other input may be endless, so it stops just past the size limit for
+// text, which makes dumps.ReadCrash reject it.
 func copyCrash(w io.Writer, pipe io.Reader) (int64, error) {
 	r := bufio.NewReader(pipe)
 	magic, err := r.Peek(1024)

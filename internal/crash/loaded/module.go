@@ -31,15 +31,16 @@ type Key struct {
 
 // Add adds a key if its name is valid in a lookup path.
 func (m *Module) Add(r api.KeyRole, k symid.Key) {
-	if _, err := symid.ParseQuery(k.Query()); k.Valid() == nil && err == nil {
+	_, err := symid.ParseQuery(k.Query())
+	if err == nil && k.Valid() == nil {
 		m.Keys = append(m.Keys, Key{r, k})
 	}
 }
 
-// VDSO has the names of a page that the kernel provides. It is not in any file, so nobody can push it.
+// VDSO lists the names of the kernel's virtual shared library. It does not exist as a file, so it cannot be pushed.
 var VDSO = map[string]bool{"linux-gate.so": true, "linux-gate.so.1": true, "linux-vdso.so": true, "linux-vdso.so.1": true, "[vdso]": true}
 
-// MinidumpModules returns the modules of a minidump that somebody can push.
+// MinidumpModules returns all modules in a minidump except the vDSO.
 func MinidumpModules(d *minidump.Dump) []Module {
 	var ms []Module
 	for _, from := range d.Modules {
@@ -50,8 +51,8 @@ func MinidumpModules(d *minidump.Dump) []Module {
 	return ms
 }
 
-// MinidumpModule returns a module with its keys. The keys depend on the system: the same record contains the id of a PDB on
-// Windows, a part of the build id on Linux, and a UUID on macOS.
+// MinidumpModule returns a module with its lookup keys. They depend on the operating system: the same CodeView record contains a PDB ID on
+// Windows, part of the build ID on Linux, and a UUID on macOS.
 func MinidumpModule(d *minidump.Dump, from minidump.Module) Module {
 	m := Module{Name: symid.BaseName(from.Name), Path: from.Name, Vendor: IsVendorModule(from.Name)}
 	if d.OS == minidump.Android && androidLibrary().MatchString(from.Name) {
@@ -96,8 +97,8 @@ func (m *Module) AddUUID(cv minidump.CodeView) {
 	m.addBreakpad(cv)
 }
 
-// AddWindows adds the key of a PE image, which has its timestamp and size, and the keys of its PDB. A managed
-// image also has a record of age 1, but the key of its portable PDB has another age.
+// AddWindows adds the keys of a PE binary, its PDB and its Breakpad file. A record with age 1 may belong to a .NET assembly, so it also
+// gets the key of a portable PDB.
 func (m *Module) AddWindows(from minidump.Module) {
 	if from.Code != (symid.CodeID{}) {
 		m.Add(api.KeyImage, symid.PEKey(m.Name, from.Code))
@@ -154,9 +155,17 @@ func MappedModule(from elf.Mapped) Module {
 	return m
 }
 
-// LoadedAt returns the module for a Crash.
+// LoadedAt converts m to an api.CrashModule with the given address range.
 func (m Module) LoadedAt(base, size api.Hex) api.CrashModule {
-	out := api.CrashModule{Name: api.Shorten(m.Name), Base: base, Size: min(size, ^base), System: m.System || VDSO[m.Name], Vendor: m.Vendor, Problem: m.Problem, Path: m.Path}
+	out := api.CrashModule{
+		Name:    api.Shorten(m.Name),
+		Path:    m.Path,
+		Base:    base,
+		Size:    min(size, ^base),
+		System:  m.System || VDSO[m.Name],
+		Vendor:  m.Vendor,
+		Problem: m.Problem,
+	}
 	for _, k := range m.Keys {
 		out.Keys = append(out.Keys, api.ModuleKey{Role: k.Role, Q: k.Key.Query()})
 	}

@@ -42,7 +42,7 @@ const (
 	maxRatio  = 10_000    // of compressed records
 )
 
-// A recording is a file perf.data.
+// A recording is a perf.data file.
 type recording struct {
 	in    *io.SectionReader
 	order binary.ByteOrder
@@ -51,14 +51,16 @@ type recording struct {
 
 type section struct{ Offset, Size int64 }
 
-// read prefers the table of build ids, which has only the files with samples. Recordings with --buildid-mmap or to a pipe lack it.
+// read adds the recording's mappings to r.found. It prefers the build ID table, which lists only the files that have samples. Recordings
+// made with --buildid-mmap or through a pipe have no such table, so all their records are scanned.
 func (r recording) read() error {
 	var h struct {
 		Magic, Size, AttrSize uint64
 		Attrs, Data, Types    section
 		Features              uint64
 	}
-	switch err := binary.Read(r.in, r.order, &h); {
+	err := binary.Read(r.in, r.order, &h)
+	switch {
 	case err != nil:
 		return err
 	case h.Size == pipeHeaderSize:
@@ -76,13 +78,16 @@ func (r recording) read() error {
 	if err := binary.Read(io.NewSectionReader(r.in, at, 16), r.order, &table); err != nil {
 		return err
 	}
-	if err := r.scan(table); err != nil || len(r.found.list) > 0 {
+	if err := r.scan(table); err != nil {
 		return err
+	}
+	if len(r.found.list) > 0 {
+		return nil
 	}
 	return r.scan(h.Data)
 }
 
-// scan adds the mappings in a sequence of records.
+// scan adds the mappings from all records in a section to r.found, including those inside compressed records.
 func (r recording) scan(s section) error {
 	if s.Offset < 0 || s.Size < 0 || s.Size > r.in.Size()-s.Offset {
 		return io.ErrUnexpectedEOF
@@ -94,19 +99,20 @@ func (r recording) scan(s section) error {
 	}
 	defer z.Close()
 	unpacked := &io.LimitedReader{R: z, N: maxRatio * (s.Size + 1)}
-	switch _, err = io.Copy(io.Discard, r.records(unpacked)); {
+	_, err = io.Copy(io.Discard, r.records(unpacked))
+	switch {
 	case unpacked.N == 0:
 		return fmt.Errorf("it expands to more than %d times its compressed size", maxRatio)
 	case !errors.Is(outer.err, io.EOF):
 		return cmp.Or(outer.err, err)
-	case errors.Is(err, io.ErrUnexpectedEOF): // perf never ends the frame of zstd
+	case errors.Is(err, io.ErrUnexpectedEOF): // perf never closes the zstd frame
 		return nil
 	}
 	return err
 }
 
-// A recordReader adds the mappings of the records that it passes. It returns the content of the compressed records, which together are
-// one stream of zstd with further records.
+// A recordReader collects the mappings from the records that it reads. Its Read method returns the payloads of the compressed records,
+// which together form one zstd stream that contains more records.
 type recordReader struct {
 	recording
 	from       *bufio.Reader
@@ -129,6 +135,7 @@ func (r *recordReader) Read(p []byte) (int, error) {
 	return n, r.err
 }
 
+// next reads one record. It adds the mapping from a build ID or mmap record, and stores the payload of a compressed record for Read.
 func (r *recordReader) next() error {
 	b := r.buffer[:8]
 	if _, err := io.ReadFull(r.from, b); err != nil {
@@ -139,9 +146,10 @@ func (r *recordReader) next() error {
 		return fmt.Errorf("invalid record size %d", size)
 	}
 	b = r.buffer[:size-8]
-	switch _, err := io.ReadFull(r.from, b); {
-	case err != nil:
+	if _, err := io.ReadFull(r.from, b); err != nil {
 		return unexpected(err)
+	}
+	switch {
 	case (kind == recordTableEntry || kind == recordBuildID) && len(b) > 28:
 		id := b[4:24]
 		if misc&miscIDSize != 0 {
@@ -165,6 +173,7 @@ func (r *recordReader) next() error {
 	return nil
 }
 
+// add records a mapping with a NUL-terminated path and a raw build ID.
 func (r recording) add(path, id []byte) error {
 	path, _, _ = bytes.Cut(path, []byte{0})
 	return r.found.add(string(path), symid.BuildID(id))
@@ -175,7 +184,7 @@ func skip(r *bufio.Reader, n uint64) error {
 	return unexpected(err)
 }
 
-// unexpected is for errors in the middle of a record.
+// unexpected converts io.EOF to io.ErrUnexpectedEOF, for reads in the middle of a record.
 func unexpected(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -10,7 +10,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// Numbers of fields. Source: proto/profile.proto in github.com/google/pprof. Its library would load all samples into memory.
+// Field numbers from proto/profile.proto in github.com/google/pprof. We don't use that library, because it loads all samples into memory.
 const (
 	profileMapping = 3
 	profileString  = 6
@@ -20,7 +20,8 @@ const (
 
 var errNoPprof = errors.New("not a pprof profile")
 
-// readPprof reads the file twice, because mappings refer to strings by their positions, and either may come first.
+// readPprof adds the mappings in a pprof profile to found. It reads the file twice, because mappings refer to strings by index, and either
+// may come first.
 func readPprof(in *io.SectionReader, found *mappings) error {
 	type mapping struct{ file, id uint64 }
 	var list []mapping
@@ -39,7 +40,9 @@ func readPprof(in *io.SectionReader, found *mappings) error {
 			}
 			return nil
 		})
-		if list, texts[m.file], texts[m.id] = append(list, m), "", ""; len(list) > maxMappings {
+		list = append(list, m)
+		texts[m.file], texts[m.id] = "", "" // for readStrings to fill in
+		if len(list) > maxMappings {
 			return errTooMany
 		}
 		return err
@@ -81,13 +84,14 @@ func readStrings(r io.Reader, texts map[uint64]string) (count uint64, err error)
 	return count, err
 }
 
-// A field is a part of a message in the encoding of Protocol Buffers.
+// A field is one field of a Protocol Buffers message.
 type field struct {
 	number uint64
 	value  uint64 // a number, or the length of the data
 	data   []byte // nil for a number, or if it is longer than maxPath; valid during the visit
 }
 
+// eachField calls visit for each field of the Protocol Buffers message in r, and stops at the first error.
 func eachField(r io.Reader, visit func(field) error) error {
 	const wireNumber, wireBytes = 0, 2 // profiles have no other types
 	in := bufio.NewReaderSize(r, maxPath)
@@ -97,19 +101,23 @@ func eachField(r io.Reader, visit func(field) error) error {
 			return nil
 		}
 		f, wire := field{number: tag >> 3}, tag&7
-		if err != nil || f.number == 0 || wire != wireNumber && wire != wireBytes {
+		isKnownType := wire == wireNumber || wire == wireBytes
+		if err != nil || f.number == 0 || !isKnownType {
 			return errNoPprof
 		}
-		if f.value, err = binary.ReadUvarint(in); err == nil && wire == wireBytes {
+		f.value, err = binary.ReadUvarint(in)
+		if err != nil {
+			return err
+		}
+		if wire == wireBytes {
 			if f.value <= maxPath {
 				f.data, _ = in.Peek(int(f.value)) // skip returns the error
 			}
-			err = skip(in, f.value)
+			if err := skip(in, f.value); err != nil {
+				return err
+			}
 		}
-		if err == nil {
-			err = visit(f)
-		}
-		if err != nil {
+		if err := visit(f); err != nil {
 			return err
 		}
 	}

@@ -1,5 +1,5 @@
-// Package profiles lists the programs and libraries in a recording of perf or a profile of pprof. It skips the samples, so its memory
-// does not grow with them.
+// Package profiles lists the executables and libraries in a perf recording or a pprof profile. It skips the samples, so its memory use
+// does not depend on their number.
 package profiles
 
 import (
@@ -40,7 +40,7 @@ var errTooMany = fmt.Errorf("the profile references more than %d executables and
 func Read(r io.ReaderAt, size int64) (Format, []Mapping, error) {
 	in, found := io.NewSectionReader(r, 0, size), &mappings{seen: map[Mapping]bool{}}
 	var magic [8]byte
-	_, _ = in.ReadAt(magic[:], 0) // a shorter file is no recording
+	_, _ = in.ReadAt(magic[:], 0) // a shorter file is not a recording
 	if order := perfOrders[string(magic[:])]; order != nil {
 		err := recording{in, order, found}.read()
 		if err != nil && !errors.Is(err, errTooMany) {
@@ -60,7 +60,7 @@ type mappings struct {
 	seen map[Mapping]bool
 }
 
-// add skips memory that comes from no file, such as [vdso] and the code of a JIT compiler.
+// add records a mapping unless it is a duplicate or is not backed by a file, like [vdso] and JIT-compiled code.
 func (all *mappings) add(path string, id symid.BuildID) error {
 	m := Mapping{strings.TrimSuffix(path, " (deleted)"), id}
 	switch {
@@ -72,7 +72,8 @@ func (all *mappings) add(path string, id symid.BuildID) error {
 		return fmt.Errorf("a path is too long (%d bytes)", len(path))
 	}
 	if !all.seen[m] {
-		all.seen[m], all.list = true, append(all.list, m)
+		all.seen[m] = true
+		all.list = append(all.list, m)
 	}
 	if len(all.list) > maxMappings {
 		return errTooMany

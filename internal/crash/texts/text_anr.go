@@ -14,6 +14,7 @@ var errANR = errors.New(`an Android ANR trace, which symkeep cannot read: the "m
 // anrMainThread matches the heading in a trace from the device, such as `"main" prio=5 tid=1 Blocked`, and from the Play Console.
 var anrMainThread = newForm(`"main" `, `"main" (?:prio=\d+ )?tid=\d+ \w`)
 
+// isANR reports whether text is an Android ANR trace, as opposed to a crash that also lists Java threads.
 func isANR(text string) bool {
 	if !hasLine(anrMainThread)(text) {
 		return false

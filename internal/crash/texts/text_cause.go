@@ -6,16 +6,18 @@ import (
 	"symkeep/internal/api"
 )
 
-// assignCause gives the message in front of the stack that begins now to its crash. A message in front of the first or the crashing
-// stack counts, because other stacks may come from later events.
+// assignCause is called at the start of a stack, and makes the preceding error message the cause of the current crash. It does so only for
+// the first stack and the crashing stack, because the others may come from later events.
 func (t *crashText) assignCause() {
 	p := &t.parts[len(t.parts)-1]
-	if c := t.messages.Next(p.info.Type); p.first == len(t.crash.Threads) || t.crashes {
+	c := t.messages.Next(p.info.Type)
+	isFirstStack := p.first == len(t.crash.Threads)
+	if isFirstStack || t.crashes {
 		t.setCause(c)
 	}
 }
 
-// setCause records the cause of the crash that has the last stack. The first cause counts.
+// setCause sets the cause of the current crash, unless it already has one.
 func (t *crashText) setCause(c api.Cause) {
 	if n := len(t.parts); n > 0 {
 		t.parts[n-1].info.Cause = cmp.Or(t.parts[n-1].info.Cause, c)

@@ -8,23 +8,23 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// This file divides the stacks of a log into its crashes. A crash begins with a heading that a form knows, or with a stack that a process
-// has printed itself.
+// This file splits the stack traces in a log into separate crashes. A new crash starts at a recognized heading, or at another stack trace
+// that a process printed itself.
 
 // A textPart is one crash of a log.
 type textPart struct {
 	first int // index of its first thread
 	info  api.CrashInfo
-	left  int // bytes of the text after the last frame of the crash before it
+	left  int // bytes of input that remained after the previous crash's last frame
 }
 
 type partState struct {
 	parts      []textPart
 	heading    *api.CrashInfo // of the crash that the next stack begins
-	afterFrame int            // bytes of the text after the last frame
+	afterFrame int            // bytes of input that remained after the most recent frame
 }
 
-// announce says that the next stack begins a crash. Its reason and address may be empty.
+// announce records a crash heading, so that the next stack starts a new crash. reason and address may be empty.
 func (t *crashText) announce(reason, address string) {
 	t.heading = cmp.Or(t.heading, &api.CrashInfo{})
 	t.heading.Type = cmp.Or(t.heading.Type, api.Shorten(reason))
@@ -33,7 +33,7 @@ func (t *crashText) announce(reason, address string) {
 	}
 }
 
-// continueCrash undoes announce, for a reason that belongs to the last crash.
+// continueCrash applies a pending heading to the current crash instead of starting a new one.
 func (t *crashText) continueCrash() {
 	if n := len(t.parts); n > 0 && t.heading != nil {
 		if info := &t.parts[n-1].info; info.Type == "" {
@@ -43,12 +43,12 @@ func (t *crashText) continueCrash() {
 	}
 }
 
-// assignStack adds the stack that begins now to the last crash, or to a new one.
+// assignStack is called at the start of a stack, and assigns it to the current crash or to a new one.
 func (t *crashText) assignStack() {
 	switch {
 	case len(t.parts) == 0:
 		t.parts = []textPart{{}}
-	case t.heading != nil && !t.repeatsCrash() || t.heading == nil && t.printsAgain():
+	case t.startsNewCrash():
 		t.parts = append(t.parts, textPart{first: len(t.crash.Threads), left: t.afterFrame})
 	}
 	p := &t.parts[len(t.parts)-1]
@@ -58,22 +58,38 @@ func (t *crashText) assignStack() {
 	t.continueCrash()
 }
 
-// repeatsCrash reports whether a heading belongs to the last crash. It may follow the stack of the exception, or the line with which the
-// kernel reports the same thread.
-func (t *crashText) repeatsCrash() bool {
-	first := t.crash.Threads[t.parts[len(t.parts)-1].first]
-	return first.Name == api.LastException && t.next.Name != api.LastException ||
-		t.next.ID != 0 && t.next.ID == t.lastThread().ID && t.form != t.last().form
+// startsNewCrash reports whether the next stack belongs to a different crash than the previous one.
+func (t *crashText) startsNewCrash() bool {
+	if t.heading != nil {
+		return !t.repeatsCrash()
+	}
+	return t.printsAgain()
 }
 
-// otherStack matches the line above a further stack of one crash.
+// repeatsCrash reports whether the pending heading describes the current crash again. That happens after an exception backtrace, and after
+// the kernel's log line about the same thread.
+func (t *crashText) repeatsCrash() bool {
+	first := t.crash.Threads[t.parts[len(t.parts)-1].first]
+	followsException := first.Name == api.LastException && t.next.Name != api.LastException
+	if followsException {
+		return true
+	}
+	isSameThread := t.next.ID != 0 && t.next.ID == t.lastThread().ID
+	return isSameThread && t.form != t.last().form
+}
+
+// otherStack matches a line that introduces another stack of the same crash.
 var otherStack = lazyre.New(`(?i)^\W*(?:(?:(?:back|stack) ?trace|(?:call ?)?stack) (?:of|for) )?(?:thread|tid)\b|(?:allocated|freed|created) (?:by|at)`)
 
-// printsAgain reports whether the stack that begins now is a crash without a heading.
+// printsAgain reports whether the next stack is a new crash that the process printed without a heading.
 func (t *crashText) printsAgain() bool {
 	last := t.last()
 	switch {
-	case !t.form.printsItself || t.next.Name != "" || t.next.ID != 0 || last.isList || last.above == "EIP:":
+	case !t.form.printsItself:
+		return false
+	case t.next.Name != "" || t.next.ID != 0: // another thread
+		return false
+	case last.isList || last.above == "EIP:":
 		return false
 	case t.form.rank == rankUnknown && last.form != t.form: // reports mention offsets outside their stacks
 		return false
@@ -83,14 +99,22 @@ func (t *crashText) printsAgain() bool {
 	return !otherStack().MatchString(t.above) && (!t.mayContinue() || t.isWhole(t.lastThread().Frames))
 }
 
-// repeatsTop reports whether a frame directly follows a whole stack that begins with the same frame, as the next run of a program does.
+// repeatsTop reports whether the current stack is complete and f equals its top frame. That happens when a program is restarted and
+// crashes in the same place.
 func (t *crashText) repeatsTop(f api.CrashFrame) bool {
 	frames := t.stack(noNumber)
-	return len(frames) > 2 && frames[0].Module == f.Module && frames[0].Offset == f.Offset && frames[0].Symbol == f.Symbol &&
-		(reachesStart(frames) || t.inLibc(frames[len(frames)-2]) && t.endsInLibc(frames))
+	if len(frames) <= 2 {
+		return false
+	}
+	top := frames[0]
+	if top.Module != f.Module || top.Offset != f.Offset || top.Symbol != f.Symbol {
+		return false
+	}
+	return reachesStart(frames) || (t.inLibc(frames[len(frames)-2]) && t.endsInLibc(frames))
 }
 
-// addParts records the crashes of a text that has several. lines is the text that the forms have read, or empty for a document.
+// addParts fills in t.crash.Parts if the input contains several crashes. lines is the text that was parsed line by line, which is searched
+// for each crash's time. It is empty for a structured document.
 func (t *crashText) addParts(lines string) {
 	if len(t.parts) < 2 || t.tooLarge() != nil {
 		return
@@ -99,7 +123,9 @@ func (t *crashText) addParts(lines string) {
 	t.parts[0].left = len(lines)
 	for i, next := range slices.Concat(t.parts[1:], []textPart{{first: len(t.crash.Threads)}}) {
 		p := t.parts[i]
-		if next.first == p.first+1 || p.info.Thread == nil && p.info.Type != "" {
+		hasOneThread := next.first == p.first+1
+		crashingThreadUnknown := p.info.Thread == nil && p.info.Type != ""
+		if hasOneThread || crashingThreadUnknown {
 			p.info.Thread = new(0)
 		}
 		if lines != "" {

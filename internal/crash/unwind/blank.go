@@ -77,13 +77,14 @@ type blanker struct {
 	compared map[uint64]uint64
 }
 
+// blankThread replaces the registers and stacks of t with blanked copies.
 func (b *blanker) blankThread(t *api.CrashThread) {
 	b.stacks = stacksOf(t)
 	b.golang = api.GoThread{}
 	if t.Go != nil {
 		b.golang = *t.Go
 	}
-	b.findComparedValues(t)
+	b.collectComparedValues(t)
 
 	t.Registers = b.blankRegisters(t.Registers)
 	t.Exceptions = slices.Clone(t.Exceptions)
@@ -98,7 +99,8 @@ func (b *blanker) blankThread(t *api.CrashThread) {
 	}
 }
 
-func (b *blanker) findComparedValues(t *api.CrashThread) {
+// collectComparedValues fills in b.compared for a thread: its goroutine, its exception addresses and the registers in its signal frames.
+func (b *blanker) collectComparedValues(t *api.CrashThread) {
 	goroutine := uint64(b.golang.G)
 	b.compared = map[uint64]uint64{goroutine: goroutine}
 	for _, pc := range exceptionAddresses(b.arch, t) {
@@ -119,7 +121,8 @@ func (b *blanker) findComparedValues(t *api.CrashThread) {
 	}
 }
 
-// blankRegisters also keeps small numbers, which some unwind rules and the detection of deadlocks need.
+// blankRegisters returns a blanked copy of registers. It keeps the program counter, the stack pointer and small numbers, which some unwind
+// rules and deadlock detection need.
 func (b *blanker) blankRegisters(registers map[string]api.Hex) map[string]api.Hex {
 	blanked := make(map[string]api.Hex, len(registers))
 	for name, value := range registers {
@@ -136,6 +139,7 @@ func (b *blanker) blankRegisters(registers map[string]api.Hex) map[string]api.He
 	return blanked
 }
 
+// blankStack returns a copy of stack memory in which every word that the unwinder does not need is a placeholder.
 func (b *blanker) blankStack(stack region) []byte {
 	blanked := slices.Repeat([]byte{blankByte}, len(stack.data))
 	stack = stack.withoutEnvironment(b.arch)
@@ -180,6 +184,7 @@ func (b *blanker) isCodeAddress(address uint64) bool {
 	return b.codeAt(address) != nil || b.codeAt(address-1) != nil // a call may be the last instruction
 }
 
+// isNearStack reports whether an address is in one of the thread's stacks, up to margin bytes below it, or just above it.
 func (b *blanker) isNearStack(address, margin uint64) bool {
 	for _, stack := range b.stacks {
 		below := min(margin, stack.start)

@@ -28,6 +28,7 @@ type placeholders struct {
 	originals []uint64      // by the number of the placeholder
 }
 
+// newPlaceholders picks an address range for the placeholders that no module, stack or exception uses.
 func newPlaceholders(p *process, threads []api.CrashThread) *placeholders {
 	var used []symfile.Range
 	for _, m := range p.modules {
@@ -81,6 +82,8 @@ func (p *placeholders) add(value uint64) uint64 {
 	return next
 }
 
+// restore replaces the placeholder addresses in a symbolicated stack with their originals. If an original was not kept, it marks the frame
+// as a guess.
 func (p *placeholders) restore(stack *api.Stack) {
 	for i := range stack.Frames {
 		f := &stack.Frames[i]

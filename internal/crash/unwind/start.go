@@ -7,10 +7,11 @@ import (
 	"symkeep/internal/symfile/cfi"
 )
 
-// This file recognizes the start of a thread by the layout of its stack, on systems without frame pointers whose libraries are missing.
+// This file recognizes a thread's outermost frame from the layout of its stack. That is needed when the system libraries are unavailable
+// and do not use frame pointers.
 
-// isAtStackBase reports whether f, which has no rule, has started its thread. The memory above it has pointers that a scan would take
-// for callers.
+// isAtStackBase reports whether f, which has no unwind rule, is the outermost frame of its thread. The memory above that frame contains
+// pointers that stack scanning would mistake for callers.
 func (w *walker) isAtStackBase(f *frame) bool {
 	switch {
 	case f.Interrupted || w.keepsFramePointers() || !w.inThreadLibrary(f):
@@ -21,8 +22,8 @@ func (w *walker) isAtStackBase(f *frame) bool {
 	return w.isClone(f)
 }
 
-// isClone recognizes the first frame of a thread of glibc. Above it are the unused reserve for thread-local variables, these
-// variables, and the control block of the thread.
+// isClone reports whether f is glibc's clone, the outermost frame of a thread. Above it are the unused part of thread-local storage, the
+// thread-local variables and the thread control block.
 func (w *walker) isClone(f *frame) bool {
 	const arguments, reserve = 32, 256 // bytes
 	above := w.bytes(w.sp(f) + arguments)
@@ -44,8 +45,14 @@ func (w *walker) controlBlockAbove(sp uint64) uint64 {
 	for at := (sp + alignment - 1) &^ (alignment - 1); at-sp < maxVariables; at += alignment {
 		first, _ := w.word(at)
 		third, ok := w.word(at + 2*w.arch.Word)
-		if !ok || at%(256*alignment) == 0 && !w.spend() {
+		if !ok {
 			break
+		}
+		if at%(256*alignment) == 0 {
+			withinBudget := w.spend()
+			if !withinBudget {
+				break
+			}
 		}
 		if first == at && third == at {
 			return at
@@ -54,8 +61,8 @@ func (w *walker) controlBlockAbove(sp uint64) uint64 {
 	return 0
 }
 
-// isUserThreadStart recognizes RtlUserThreadStart. It is the last function of ntdll in the top page of the stack that has called a
-// function of kernel32 with the frame of BaseThreadInitThunk.
+// isUserThreadStart reports whether f is RtlUserThreadStart. That is the outermost ntdll frame in the top page of the stack whose callee
+// is in kernel32 and has the frame size of BaseThreadInitThunk.
 func (w *walker) isUserThreadStart(f *frame) bool {
 	const page, thunkFrame = 4096, 0x30 // bytes
 	returnsTo := func(sp uint64, library string) bool {

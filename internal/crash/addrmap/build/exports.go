@@ -9,8 +9,8 @@ import (
 	"symkeep/internal/symfile/pe"
 )
 
-// Exports visits the symbols of an ELF or PE image whose ends are known: its functions, and the descriptions of its C++ types. The Limit of
-// each symbol is its end, unless the next symbol starts before that.
+// Exports calls visit for each function and C++ type_info symbol with a known size in an ELF or PE binary. A symbol ends at its Limit, or
+// at the next symbol if that starts earlier.
 func Exports(in Input, visit func(s debuginfo.Symbol, name string)) error {
 	format, err := symfile.Sniff(in.File, in.File.Size())
 	if err != nil {
@@ -28,7 +28,8 @@ func Exports(in Input, visit func(s debuginfo.Symbol, name string)) error {
 		return err
 	}
 	err = f.CodeSymbols(elfBase(f), debuginfo.EachSymbol(func(s debuginfo.Symbol, name string) {
-		if s.Limit = s.Addr + s.Size; s.Size > 0 {
+		if s.Size > 0 {
+			s.Limit = s.Addr + s.Size
 			visit(s, name)
 		}
 	}))

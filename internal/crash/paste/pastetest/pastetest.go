@@ -1,4 +1,4 @@
-// Package pastetest changes texts as terminals, mail programs, chats and web pages do.
+// Package pastetest mangles text in the ways that terminals, email clients, chat apps and web pages do.
 package pastetest
 
 import (
@@ -16,7 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-// Texts that have keys, but no frames.
+// Sample inputs that contain lookup keys, but no stack frames.
 const (
 	GUID    = "3249D99D0C4049318610F4E4FB0B69361"
 	BuildID = "28a8360f45cbac19769c104847dbd6e5e80e4269"
@@ -36,14 +36,15 @@ const (
 // A Change is the effect of one program on a text.
 type Change func(string) string
 
-// Replacing replaces pairs of texts.
+// Replacing returns a Change that replaces strings as strings.NewReplacer does.
 func Replacing(oldNew ...string) Change { return strings.NewReplacer(oldNew...).Replace }
 
-// AroundLines adds texts to each line.
+// AroundLines returns a Change that adds a prefix and a suffix to every non-empty line.
 func AroundLines(before, after string) Change {
 	return func(s string) string { return regexp.MustCompile(`(?m)^.+$`).ReplaceAllString(s, before+"${0}"+after) }
 }
 
+// encoded returns a Change that turns spaces into no-break spaces, and converts the text to an encoding.
 func encoded(e encoding.Encoding) Change {
 	return func(s string) string {
 		s, _ = e.NewEncoder().String(strings.ReplaceAll(s, " ", "\u00a0"))
@@ -64,7 +65,7 @@ func quotedPrintable(s string) string {
 	return b.String()
 }
 
-// Pastes change every kind of text.
+// Pastes lists the changes that apply to any kind of text.
 var Pastes = map[string]Change{
 	"no-break spaces":    Replacing(" ", "\u00a0"),
 	"narrow spaces":      Replacing(" ", "\u202f"),
@@ -99,7 +100,7 @@ var Pastes = map[string]Change{
 	},
 }
 
-// LogPastes change only logs.
+// LogPastes lists the changes that apply only to logs.
 var LogPastes = map[string]Change{
 	"chat":             AroundLines("[10:41] ann: ", ""),
 	"bold":             AroundLines("**", "**"),

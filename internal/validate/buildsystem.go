@@ -37,7 +37,8 @@ func MarkBuildSystemFiles(files []File) {
 	}
 }
 
-// ignoreInvalidBuildSystemFiles runs before the other package checks, so that no binary relies on a debug file that will not be served.
+// ignoreInvalidBuildSystemFiles excludes the build system files that have errors or no ID. It runs before the other package checks, so
+// that no binary relies on a debug file that will not be served.
 func ignoreInvalidBuildSystemFiles(p *pkg) error {
 	isFatal := func(l located) bool {
 		return l.Severity == catalog.Error && !slices.Contains(p.policy.Allow, l.Code)

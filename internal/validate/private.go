@@ -17,18 +17,19 @@ import (
 	"symkeep/internal/symfile/wasm"
 )
 
-// CodePrivate is the finding for a file that customers must not get. It is reported only if a policy denies it.
+// CodePrivate is the finding code for a file that must not be published to customers. It is reported only if a policy denies it.
 const CodePrivate = "GEN-PRIVATE"
 
-// checkPrivate reports each file that has more than code, names of functions and unwind rules. It opens the files again, because their
-// qualities omit debug information that is damaged, or covers little of the code.
+// checkPrivate reports every file that contains more than code, function names and unwind info. It reopens the files, because their
+// recorded qualities omit debug info that is corrupt or covers little of the code.
 func checkPrivate(p *pkg) error {
 	if !p.denies(CodePrivate) {
 		return nil
 	}
 	for _, s := range p.subjects {
 		neverUploaded := s.ignored && !s.BuildSystem
-		if neverUploaded || s.Stored || s.size == 0 || s.Source == "" && (s.Class == ClassIndex || bundleList(s.Path)) {
+		isMetadata := s.Source == "" && (s.Class == ClassIndex || bundleList(s.Path))
+		if neverUploaded || isMetadata || s.Stored || s.size == 0 {
 			continue
 		}
 		in, c, err := p.open(s)
@@ -49,7 +50,7 @@ func checkPrivate(p *pkg) error {
 	return nil
 }
 
-// privateContent says what is private in a file, or returns "". A format that it does not know counts as private.
+// privateContent describes the private content of a file, or returns "" if it has none. Unknown formats are treated as private.
 func (s *subject) privateContent(r io.ReaderAt) (string, error) {
 	if s.Source != "" || s.Kind == catalog.KindSource {
 		return "is a source file", nil
@@ -72,7 +73,7 @@ func (s *subject) privateContent(r io.ReaderAt) (string, error) {
 		f, _, err := pdb.OpenMSFZ(r, s.size)
 		return privatePDB(f, err)
 	case symfile.Breakpad:
-		return privateRecords(io.NewSectionReader(r, 0, s.size))
+		return privateBreakpad(io.NewSectionReader(r, 0, s.size))
 	case symfile.Metadata:
 		return "is a portable PDB, which always contains private symbols", nil
 	case symfile.PerfMap:
@@ -81,9 +82,11 @@ func (s *subject) privateContent(r io.ReaderAt) (string, error) {
 	return "may contain private symbols or source code, because symkeep cannot inspect this file type", nil
 }
 
-// privateSections are the sections of DWARF with names, lines or source text. Each may remain if a tool removes only the others.
+// privateSections lists the DWARF sections that contain names, lines or source text. A tool may strip some and leave the others.
 var privateSections = []string{"info", "types", "line", "line_str", "str", "macro", "macinfo", "pubtypes"}
 
+// privateDWARF describes the first private DWARF section in f, or returns "". Like the functions below, it takes both results of a parser,
+// and passes on the parser's error.
 func privateDWARF(f dwarf.File, err error) (string, error) {
 	if err != nil {
 		return "", err
@@ -96,6 +99,7 @@ func privateDWARF(f dwarf.File, err error) (string, error) {
 	return "", nil
 }
 
+// privateELF describes the DWARF, stabs, CTF or BTF debug info in f, or returns "" if there is none.
 func privateELF(f *elf.File, err error) (string, error) {
 	if err != nil {
 		return "", err
@@ -108,27 +112,40 @@ func privateELF(f *elf.File, err error) (string, error) {
 	return privateDWARF(f, nil)
 }
 
-func privateMachO(f *macho.File, err error) (what string, _ error) {
-	for i := 0; err == nil && what == "" && i < len(f.Slices); i++ {
-		what, err = privateDWARF(&f.Slices[i], nil)
+// privateMachO describes the first private DWARF section in any slice of f, or returns "".
+func privateMachO(f *macho.File, err error) (string, error) {
+	if err != nil {
+		return "", err
 	}
-	return what, err
+	for i := range f.Slices {
+		what, err := privateDWARF(&f.Slices[i], nil)
+		if what != "" || err != nil {
+			return what, err
+		}
+	}
+	return "", nil
 }
 
-// privatePDB does not rely on the flag that says that a PDB is stripped, because tools add types and sources to such files.
+// privatePDB describes the private symbols, types or sources in f, or returns "". The PDB's stripped flag is not enough, because tools can
+// add types and sources to a stripped PDB.
 func privatePDB(f *pdb.File, err error) (string, error) {
 	if err != nil {
 		return "", err
 	}
 	contents, err := f.CheckModules()
-	if err = cmp.Or(err, f.InfoErr, f.Info.NamesErr, f.DBIErr); err != nil {
+	if err != nil {
+		return "", err
+	}
+	if err := cmp.Or(f.InfoErr, f.Info.NamesErr, f.DBIErr); err != nil {
 		return "", err
 	}
 	for m, err := range f.Modules() {
 		if err == nil {
 			err = contents.Check(m)
 		}
-		if err != nil || contents.Lines || contents.Vars > 0 || contents.Procs > 0 && !f.DBI.Stripped {
+		hasPrivateFunctions := contents.Procs > 0 && !f.DBI.Stripped
+		hasPrivateSymbols := contents.Lines || contents.Vars > 0 || hasPrivateFunctions
+		if err != nil || hasPrivateSymbols {
 			return "contains private symbols", err
 		}
 	}
@@ -141,7 +158,8 @@ func privatePDB(f *pdb.File, err error) (string, error) {
 	return "", nil
 }
 
-func privateRecords(r io.Reader) (string, error) {
+// privateBreakpad describes the line and inline records in a Breakpad file, or returns "" if there are none.
+func privateBreakpad(r io.Reader) (string, error) {
 	var damage error
 	facts, err := breakpad.Scan(r, &symRecords{}, func(e *breakpad.RecordError) bool {
 		damage = e

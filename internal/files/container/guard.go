@@ -2,8 +2,8 @@ package container
 
 import "io"
 
-// guard calls a library that parses foreign bytes, and turns its panic into an error. Visits must stay outside of call, so that a
-// bug of ours is not taken for damage.
+// guard calls a third-party parser, and converts a panic into a corrupt archive error. Member callbacks must run outside call, so that our
+// own bugs are not reported as corruption.
 func guard[T any](call func() (T, error)) (result T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -13,14 +13,14 @@ func guard[T any](call func() (T, error)) (result T, err error) {
 	return call()
 }
 
-// guarded is a reader of a library that may panic.
+// guarded wraps a third-party reader that may panic.
 type guarded struct{ r io.Reader }
 
 func (g guarded) Read(p []byte) (int, error) {
 	return guard(func() (int, error) { return g.r.Read(p) })
 }
 
-// cutShort returns the error for a container that is shorter than its header says.
-func (w *walk) cutShort(wanted uint64) error {
-	return damaged("%s: truncated: found %d bytes, expected %d", w.name, w.size, wanted)
+// truncatedError returns the error for a container that is shorter than its header says.
+func (w *walk) truncatedError(expected uint64) error {
+	return damaged("%s: truncated: found %d bytes, expected %d", w.name, w.size, expected)
 }

@@ -13,8 +13,8 @@ import (
 	"symkeep/internal/symfile"
 )
 
-// IsInstaller reports whether src may have programs inside although it is no archive for Walk: an installer, an image, or a program
-// that carries other programs. Errors come from the reader or from ctx.
+// IsInstaller reports whether src may contain binaries although Walk does not treat it as an archive. That covers installers, disk images
+// and executables that embed other binaries. Errors come from the reader or from ctx.
 func IsInstaller(ctx context.Context, src Source) (bool, error) {
 	w := &walk{ctx: ctx, in: &input{r: src.ReaderAt}, size: src.Size, name: src.Name}
 	format, err := symfile.Sniff(w.in, src.Size)
@@ -26,8 +26,8 @@ func IsInstaller(ctx context.Context, src Source) (bool, error) {
 	return found, cmp.Or(w.in.err, ctx.Err())
 }
 
-// WalkShipped is Walk that also opens MSI, squashfs, AppImage and asar. For any other file that IsInstaller recognizes, the error
-// wraps ErrUnsupported and says what the file is.
+// WalkShipped is like Walk, but also opens MSI, squashfs, AppImage and asar files. For any other file that IsInstaller recognizes, the
+// error wraps ErrUnsupported and describes the file.
 func WalkShipped(ctx context.Context, src Source, b *Budget, visit func(Member) error) error {
 	return (&walk{ctx: ctx, budget: b, visit: visit, shipped: true, openSibling: src.OpenSibling}).run(src)
 }
@@ -38,7 +38,7 @@ type signature struct {
 	magic, kind string
 }
 
-// unopened has the signatures of containers without a walker. Source: the magic of file(1).
+// unopened lists the signatures of the container formats that this package cannot read. Source: the magic database of file(1).
 var unopened = []signature{
 	{-512, "koly\x00\x00\x00\x04", "a macOS disk image"}, {0, "encrcdsa", "an encrypted macOS disk image"},
 	{1024, "H+\x00\x04", "an HFS+ image"}, {1024, "HX\x00\x05", "an HFS+ image"}, {32, "NXSB", "an APFS image"},
@@ -59,7 +59,8 @@ var unopened = []signature{
 	{0, "\x89LZO\x00", "compressed with lzop"}, {0, "\x1f\x9d\x90", "compressed with Unix compress (.Z)"},
 }
 
-// Extensions reveal containers that are cut, encrypted or without a signature. Texts have some of them too, such as the snapshots of Jest.
+// File extensions identify containers that are truncated, encrypted or have no signature. The ambiguous ones are also used for text files,
+// such as Jest snapshots.
 var (
 	installerExts = []string{
 		".msi", ".msm", ".msp", ".dmg", ".appimage", ".flatpak", ".iso", ".rar", ".7z", ".lz4", ".lz", ".lzma", ".squashfs", ".asar",
@@ -68,7 +69,8 @@ var (
 	ambiguousExts = []string{".pkg", ".snap", ".run", ".img"}
 )
 
-// installer returns a function that visits or refuses the file, or nil if the file is no installer.
+// installer returns a function that visits the members of an installer, or rejects it as unsupported. It returns nil if the file is not an
+// installer.
 func (w *walk) installer() func(*walk) error {
 	head, ext := w.peek(0, symfile.SniffLen), strings.ToLower(path.Ext(w.name))
 	var kind string
@@ -91,7 +93,8 @@ func (w *walk) installer() func(*walk) error {
 		kind = w.dataKind(head)
 	}
 	plainText := w.format == symfile.Unknown && symfile.IsText(head) && !isShellScript(head)
-	if kind == "" && (slices.Contains(installerExts, ext) || slices.Contains(ambiguousExts, ext) && !plainText) {
+	hasInstallerName := slices.Contains(installerExts, ext) || (slices.Contains(ambiguousExts, ext) && !plainText)
+	if kind == "" && hasInstallerName {
 		kind = "named like an installer or disk image (" + ext + "), but its format is not recognized"
 	}
 	if kind == "" {
@@ -100,7 +103,7 @@ func (w *walk) installer() func(*walk) error {
 	return func(*walk) error { return unsupported("it is %s", kind) }
 }
 
-// dataKind names a container that is no program, or returns "".
+// dataKind describes an unsupported container that is not a binary, such as "an ISO image". It returns "" for other files.
 func (w *walk) dataKind(head []byte) string {
 	if (isShellScript(head) || path.Ext(w.name) == ".sh") && w.hasScriptPayload() {
 		return "a script with an embedded archive"
@@ -124,7 +127,7 @@ func (w *walk) dataKind(head []byte) string {
 	return ""
 }
 
-// hasInstallerClass tells an MSI from other compound files, such as old documents of Word, by the class of its root.
+// hasInstallerClass reports whether a compound file's root has the class ID of an MSI. Old Word documents are compound files too.
 func (w *walk) hasInstallerClass(head []byte) bool {
 	const sectorShift, firstDirectory, class = 30, 48, 80
 	if len(head) < firstDirectory+4 || head[sectorShift] > 12 {

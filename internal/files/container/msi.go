@@ -41,7 +41,8 @@ func (w *walk) msi() error {
 	missing := maps.Clone(paths)
 	rename := func(m Member) error {
 		delete(missing, m.Path)
-		m.Path, m.Link = cmp.Or(paths[m.Path], m.Path), cmp.Or(paths[m.Link], m.Link)
+		m.Path = cmp.Or(paths[m.Path], m.Path)
+		m.Link = cmp.Or(paths[m.Link], m.Link)
 		return w.show(m)
 	}
 	for _, f := range cabinets {
@@ -143,9 +144,9 @@ func (db *database) cabinets() (embedded []*mscfb.File, external []string, err e
 	return embedded, slices.Compact(external), err
 }
 
-// filePaths returns the installed paths by the keys of the files.
+// filePaths maps each key in the File table to the path at which that file is installed.
 func (db *database) filePaths(b *Budget) (map[string]string, error) {
-	folders, err := db.rowsByKey("Directory", "Directory", "Directory_Parent", "DefaultDir")
+	dirs, err := db.rowsByKey("Directory", "Directory", "Directory_Parent", "DefaultDir")
 	if err != nil {
 		return nil, err
 	}
@@ -163,27 +164,34 @@ func (db *database) filePaths(b *Budget) (map[string]string, error) {
 		if component == nil {
 			return nil, damaged("file %.80q belongs to an unknown component %.80q", name, f[1])
 		}
-		folder, err := folderPath(folders, component[1])
+		dir, err := directoryPath(dirs, component[1])
 		if err != nil {
 			return nil, err
 		}
-		path := memberPath(folder + name)
+		path := memberPath(dir + name)
 		if taken[path] { // conditions choose between files with one path, such as builds for two architectures
-			path = memberPath(folder + key + "/" + name)
+			path = memberPath(dir + key + "/" + name)
 		}
 		if err := b.Name(path); err != nil {
 			return nil, err
 		}
-		paths[key], taken[path] = path, true
+		paths[key] = path
+		taken[path] = true
 	}
 	return paths, nil
 }
 
-// folderPath returns the path of a folder below the root, with a slash at its end.
-func folderPath(folders map[string][]string, key string) (path string, err error) {
-	for row := folders[key]; row != nil && row[1] != "" && row[1] != row[0]; row = folders[row[1]] {
-		target, _, _ := strings.Cut(row[2], ":")
-		if path = longName(target) + "/" + path; len(path) > maxTreePath {
+// directoryPath returns the path of a row in the Directory table, relative to the root and with a trailing slash.
+func directoryPath(dirs map[string][]string, key string) (path string, err error) {
+	const self, parent, defaultDir = 0, 1, 2 // columns
+	for row := dirs[key]; row != nil; row = dirs[row[parent]] {
+		isRoot := row[parent] == "" || row[parent] == row[self]
+		if isRoot {
+			break
+		}
+		target, _, _ := strings.Cut(row[defaultDir], ":")
+		path = longName(target) + "/" + path
+		if len(path) > maxTreePath {
 			return "", &LimitError{"bytes in a path", maxTreePath, int64(len(path))}
 		}
 	}
@@ -199,7 +207,7 @@ type stream struct {
 	f *mscfb.File
 }
 
-// ReadAt implements io.ReaderAt. It moves the position along, because the library follows the chain of sectors from there.
+// ReadAt implements io.ReaderAt. It seeks first, because the library follows the sector chain from the current position.
 func (s stream) ReadAt(p []byte, off int64) (int, error) {
 	if off >= s.f.Size {
 		return 0, io.EOF

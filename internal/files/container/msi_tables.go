@@ -13,8 +13,8 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 )
 
-// A database reads the tables of an MSI. A table is a stream that has one column after the other, and its texts are indexes into one
-// pool. Microsoft does not document this; Wine and msitools implement it.
+// A database reads the tables of an MSI. Each table is a stream that is stored column by column, and its strings are indexes into a shared
+// pool. Microsoft does not document this format, but Wine and msitools implement it.
 type database struct {
 	w        *walk
 	streams  map[string]*mscfb.File // the names of tables begin with "!"
@@ -22,6 +22,7 @@ type database struct {
 	textSize int // bytes of an index into texts
 }
 
+// openDatabase opens the file as an MSI, lists its streams and loads its string pool.
 func (w *walk) openDatabase() (*database, error) {
 	in := &bounded{in: w.in, left: zipDirectory}
 	file, err := guard(func() (*mscfb.Reader, error) { return mscfb.New(in) })
@@ -35,16 +36,16 @@ func (w *walk) openDatabase() (*database, error) {
 	db := &database{w: w, streams: map[string]*mscfb.File{}}
 	for _, f := range file.File {
 		if f.Size > w.size {
-			return nil, w.cutShort(uint64(f.Size))
+			return nil, w.truncatedError(uint64(f.Size))
 		}
-		if len(f.Path) == 0 { // folders have transforms, such as translations
+		if len(f.Path) == 0 { // substorages contain transforms, such as translations
 			db.streams[streamName(f.Name)] = f
 		}
 	}
-	return db, db.readTexts()
+	return db, db.loadStrings()
 }
 
-// streamName decodes a name, in which one character may stand for two.
+// streamName decodes an MSI stream name, in which one character may encode two.
 func streamName(packed string) string {
 	const letters = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz._!"
 	const pairs, singles, table = 0x3800, 0x4800, 0x4840
@@ -77,43 +78,52 @@ func (db *database) read(table string) ([]byte, error) {
 	return b, err
 }
 
-func (db *database) readTexts() error {
+// loadStrings loads the string pool into db.texts, and sets db.textSize.
+func (db *database) loadStrings() error {
 	const longIndexes = 1 << 31
-	pool, poolErr := db.read("_StringPool")
-	data, dataErr := db.read("_StringData")
-	if err := cmp.Or(poolErr, dataErr); err != nil {
+	pool, err := db.read("_StringPool")
+	if err != nil {
+		return err
+	}
+	data, err := db.read("_StringData")
+	if err != nil {
 		return err
 	}
 	if len(pool) < 4 {
 		return errors.New("the _StringPool table is missing")
 	}
 	head := binary.LittleEndian.Uint32(pool)
-	if db.textSize = 2; head&longIndexes != 0 {
+	db.textSize = 2
+	if head&longIndexes != 0 {
 		db.textSize = 3
 	}
-	// A text of 64 KiB or more has two entries. Writers disagree on which of them has the upper half of its length.
+	// A string of 64 KiB or more has two entries. Writers disagree on which of them has the upper half of its length.
 	for _, upperHalf := range []int{2, 6} {
-		if db.texts = splitTexts(pool[4:], string(data), upperHalf); db.texts != nil {
-			decodeTexts(db.texts, head&^longIndexes)
+		db.texts = splitStrings(pool[4:], string(data), upperHalf)
+		if db.texts != nil {
+			decodeStrings(db.texts, head&^longIndexes)
 			return nil
 		}
 	}
 	return errors.New("the string pool does not match the string data")
 }
 
-// splitTexts returns nil if the lengths in pool do not fit data. An entry has a length and a count of uses, with 16 bits each.
-func splitTexts(pool []byte, data string, upperHalf int) []string {
+// splitStrings splits data into strings according to pool, whose entries hold a 16-bit length and a 16-bit reference count. upperHalf is the
+// offset of a long string's upper length bits. It returns nil if the lengths do not add up to the size of data.
+func splitStrings(pool []byte, data string, upperHalf int) []string {
 	le := binary.LittleEndian
 	texts := make([]string, 1, 1+len(pool)/4)
 	for ; len(pool) >= 4; pool = pool[4:] {
 		size := int64(le.Uint16(pool))
 		if size == 0 && le.Uint16(pool[2:]) != 0 && len(pool) >= 8 {
-			size, pool = int64(le.Uint16(pool[upperHalf:]))<<16|int64(le.Uint16(pool[4:])), pool[4:]
+			size = int64(le.Uint16(pool[upperHalf:]))<<16 | int64(le.Uint16(pool[4:]))
+			pool = pool[4:]
 		}
 		if size > int64(len(data)) {
 			return nil
 		}
-		texts, data = append(texts, data[:size]), data[size:]
+		texts = append(texts, data[:size])
+		data = data[size:]
 	}
 	if data != "" {
 		return nil
@@ -121,8 +131,8 @@ func splitTexts(pool []byte, data string, upperHalf int) []string {
 	return texts
 }
 
-// decodeTexts converts texts from a code page of Windows. It leaves UTF-8 and unknown pages to UTF8Name.
-func decodeTexts(texts []string, page uint32) {
+// decodeStrings converts strings from a Windows code page to UTF-8 in place. It leaves UTF-8 and unknown code pages to UTF8Name.
+func decodeStrings(texts []string, page uint32) {
 	asian := map[uint32]string{932: "shift_jis", 936: "gbk", 949: "euc-kr", 950: "big5"}
 	encoding, err := htmlindex.Get(cmp.Or(asian[page], fmt.Sprint("windows-", page)))
 	if err != nil {
@@ -130,11 +140,11 @@ func decodeTexts(texts []string, page uint32) {
 	}
 	decoder := encoding.NewDecoder()
 	for i, text := range texts {
-		texts[i], _ = decoder.String(text) // it replaces wrong bytes
+		texts[i], _ = decoder.String(text) // it replaces invalid bytes
 	}
 }
 
-// cells returns the columns of a table, whose cells have the given sizes.
+// cells returns the raw values of a table, indexed by column and then by row. sizes gives the width of each column in bytes.
 func (db *database) cells(table string, sizes []int) ([][]uint32, error) {
 	b, err := db.read(table)
 	if err != nil || len(b) == 0 {
@@ -154,14 +164,15 @@ func (db *database) cells(table string, sizes []int) ([][]uint32, error) {
 	for i, size := range sizes {
 		for range rows {
 			var cell [4]byte
-			b = b[copy(cell[:size], b):]
+			copy(cell[:size], b)
+			b = b[size:]
 			columns[i] = append(columns[i], binary.LittleEndian.Uint32(cell[:]))
 		}
 	}
 	return columns, nil
 }
 
-// columns returns the names and cell sizes of a table that has only texts and numbers.
+// columns returns the names and widths of a table's columns. It supports only string and integer columns.
 func (db *database) columns(table string) (names []string, sizes []int, err error) {
 	const isText, width, maxColumns = 0x0800, 0xff, 32
 	all, err := db.cells("_Columns", []int{db.textSize, 2, db.textSize, 2})
@@ -175,16 +186,21 @@ func (db *database) columns(table string) (names []string, sizes []int, err erro
 		if db.text(owner) != table || no < 0 || no >= maxColumns {
 			continue
 		}
-		names[no], sizes[no], count = db.text(all[2][i]), 2, max(count, no+1)
-		if kind&isText != 0 {
+		count = max(count, no+1)
+		names[no] = db.text(all[2][i])
+		switch {
+		case kind&isText != 0:
 			sizes[no] = db.textSize
-		} else if kind&width == 4 {
+		case kind&width == 4:
 			sizes[no] = 4
+		default:
+			sizes[no] = 2
 		}
 	}
 	return names[:count], sizes[:count], nil
 }
 
+// text returns a string from the pool, or "" if the index is out of range.
 func (db *database) text(index uint32) string {
 	if int64(index) >= int64(len(db.texts)) {
 		return ""
@@ -192,7 +208,7 @@ func (db *database) text(index uint32) string {
 	return db.texts[index]
 }
 
-// rows returns the texts in the wanted columns of a table.
+// rows returns the values of the given string columns for every row of a table.
 func (db *database) rows(table string, wanted ...string) ([][]string, error) {
 	names, sizes, err := db.columns(table)
 	if err != nil {
@@ -215,7 +231,7 @@ func (db *database) rows(table string, wanted ...string) ([][]string, error) {
 	return rows, nil
 }
 
-// rowsByKey is rows, by the first wanted column.
+// rowsByKey is like rows, but indexes the rows by the first of the given columns.
 func (db *database) rowsByKey(table string, wanted ...string) (map[string][]string, error) {
 	rows, err := db.rows(table, wanted...)
 	byKey := map[string][]string{}

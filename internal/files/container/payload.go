@@ -2,7 +2,6 @@ package container
 
 import (
 	"bytes"
-	"cmp"
 	"debug/elf"
 	"debug/pe"
 	"encoding/binary"
@@ -14,8 +13,8 @@ import (
 	"symkeep/internal/symfile"
 )
 
-// This file recognizes programs and scripts that carry other programs. It searches for a marker only where its tool puts it, because
-// archivers and symkeep itself have the same bytes among their constants.
+// This file recognizes executables and scripts that embed other binaries. Each marker is searched for only where its tool puts it, because
+// archivers and symkeep itself contain the same bytes as constants.
 
 // A marker is a sequence of bytes without a fixed position.
 type marker struct{ magic, kind string }
@@ -23,7 +22,7 @@ type marker struct{ magic, kind string }
 const selfExtracting = "a self-extracting archive"
 
 var (
-	// appendedMarkers are near the start of the data behind a program.
+	// appendedMarkers are near the start of the data that is appended to an executable.
 	appendedMarkers = []marker{
 		{"\xef\xbe\xad\xdeNullsoftInst", "an NSIS installer"}, {"zlb\x1a", "an Inno Setup installer"}, {"Inno Setup Setup Data", "an Inno Setup installer"},
 		{"InstallShield\x00", "an InstallShield installer"}, {"ISSetupStream", "an InstallShield installer"},
@@ -44,7 +43,7 @@ var (
 	scriptMarkers = []string{"\x00", "\nbegin 644 ", "\nbegin-base64 ", "H4sI", "/Td6WFoA", "QlpoOTFB", "KLUv/", "UEsDB", "f0VMRg"}
 )
 
-// searchLen bounds the search in a script, in resources, and in a launcher of .NET, which has about 12 MB with the runtime.
+// searchLen limits how much of a script, a resource section or a .NET launcher is searched. A launcher with the runtime is about 12 MB.
 const searchLen = 32 << 20
 
 // programParts says where a program may have a payload.
@@ -53,7 +52,8 @@ type programParts struct {
 	resources, resourcesSize int64
 }
 
-// programParts finds no room for a payload in a damaged program. The validator reports the damage.
+// programParts locates the end of a PE or ELF binary and its resources. For a corrupt binary, it returns the end of the file, so no
+// appended data is found; the validator reports the corruption.
 func (w *walk) programParts() programParts {
 	in := &bounded{in: w.in, left: zipDirectory}
 	p, err := guard(func() (programParts, error) {
@@ -68,6 +68,7 @@ func (w *walk) programParts() programParts {
 	return p
 }
 
+// peParts returns the end of a PE file's sections and symbol table, and the location of its resource section.
 func peParts(r io.ReaderAt) (p programParts, err error) {
 	f, err := pe.NewFile(r)
 	if err != nil {
@@ -85,6 +86,7 @@ func peParts(r io.ReaderAt) (p programParts, err error) {
 	return p, nil
 }
 
+// elfParts returns the end of an ELF file's sections, segments and section headers. head is the ELF header.
 func elfParts(r io.ReaderAt, head []byte) (p programParts, err error) {
 	f, err := elf.NewFile(r)
 	if err != nil {
@@ -105,7 +107,7 @@ func elfParts(r io.ReaderAt, head []byte) (p programParts, err error) {
 	return programParts{end: int64(end)}, nil
 }
 
-// payloadKind names a program that carries other programs, or returns "".
+// payloadKind describes an executable that embeds other binaries, such as "an NSIS installer". It returns "" for an ordinary executable.
 func (w *walk) payloadKind(p programParts) string {
 	if w.format == symfile.ELF && (w.has(8, "AI\x01") || w.has(8, "AI\x02")) {
 		return "an AppImage that is truncated or contains no squashfs image"
@@ -116,8 +118,11 @@ func (w *walk) payloadKind(p programParts) string {
 	if w.isPyInstallerLauncher() {
 		return ""
 	}
+	if kind := w.findMarker(p.end, 32<<10, appendedMarkers); kind != "" {
+		return kind
+	}
 	tail := w.tailSize()
-	if kind := cmp.Or(w.findMarker(p.end, 32<<10, appendedMarkers), w.findMarker(w.size-tail, tail, finalMarkers)); kind != "" {
+	if kind := w.findMarker(w.size-tail, tail, finalMarkers); kind != "" {
 		return kind
 	}
 	if p.resourcesSize > w.size/2 {
@@ -128,10 +133,12 @@ func (w *walk) payloadKind(p programParts) string {
 	appended := w.peek(p.end, symfile.SniffLen)
 	format, _ := symfile.Sniff(bytes.NewReader(appended), int64(len(appended)))
 	name := strings.ToLower(w.name)
+	hasInstallerName := strings.Contains(name, "setup") || strings.Contains(name, "install")
+	isMostlyAppended := w.size-p.end > max(p.end, 1<<20)
 	switch {
 	case format != symfile.Zip && mayHaveCode(format), w.endsWithZippedPrograms():
 		return selfExtracting
-	case w.size-p.end > max(p.end, 1<<20) && (strings.Contains(name, "setup") || strings.Contains(name, "install")):
+	case isMostlyAppended && hasInstallerName:
 		return "an installer"
 	}
 	return ""
@@ -140,6 +147,7 @@ func (w *walk) payloadKind(p programParts) string {
 // tailSize returns how far from the end a final marker may be. A macOS code signature, which follows it, grows with the file.
 func (w *walk) tailSize() int64 { return min(w.size, 64<<10+w.size/100) }
 
+// findMarker returns the kind of the first marker that occurs in the n bytes at off, or "".
 func (w *walk) findMarker(off, n int64, markers []marker) string {
 	for _, m := range markers {
 		if w.search(off, n, m.magic) >= 0 {
@@ -149,8 +157,8 @@ func (w *walk) findMarker(off, n int64, markers []marker) string {
 	return ""
 }
 
-// isDotnetBundle tells a single file of .NET from the plain launcher. Both have the marker, but only a bundle has the position of
-// its list of files in front of it. Source: bundle_marker.cpp of dotnet/runtime.
+// isDotnetBundle reports whether the file is a single-file .NET application. The plain launcher contains the same marker, but only a
+// bundle stores the offset of its manifest before it. Source: bundle_marker.cpp in dotnet/runtime.
 func (w *walk) isDotnetBundle() bool {
 	const magic = "\x8b\x12\x02\xb9\x6a\x61\x20\x38\x72\x7b\x93\x02\x14\xd7\xa0\x32\x13\xf5\xb9\xe6\xef\xae\x33\x18\xee\x3b\x2d\xce\x24\xb3\x6a\xae"
 	at := w.search(0, searchLen, magic)
@@ -159,10 +167,11 @@ func (w *walk) isDotnetBundle() bool {
 		return false
 	}
 	list := int64(binary.LittleEndian.Uint64(b))
-	return list > at && list < 1<<36 // in a cut bundle it is past the end
+	return list > at && list < 1<<36 // in a truncated bundle it is past the end
 }
 
-// endsWithZippedPrograms is false for a zip with only scripts or assets, as launchers and games have.
+// endsWithZippedPrograms reports whether the file ends with a zip archive that may contain binaries. Launchers and games often append a
+// zip with only scripts or assets, which does not count.
 func (w *walk) endsWithZippedPrograms() bool {
 	tail := min(w.size, 65<<10)
 	if w.search(w.size-tail, tail, "PK\x05\x06") < 0 {
@@ -171,7 +180,11 @@ func (w *walk) endsWithZippedPrograms() bool {
 	found := errors.New("a member may have code")
 	err := WalkZip(w.ctx, Source{ReaderAt: w.in, Size: w.size, Name: w.name}, NewBudget(DefaultLimits(), w.size), func(m Member) error {
 		head, err := io.ReadAll(io.LimitReader(m.Reader, symfile.SniffLen))
-		if format, _ := symfile.Sniff(bytes.NewReader(head), int64(len(head))); err != nil || mayHaveCode(format) || bytes.HasPrefix(head, []byte(compoundMagic)) {
+		if err != nil { // an unreadable member could be anything
+			return found
+		}
+		format, _ := symfile.Sniff(bytes.NewReader(head), int64(len(head)))
+		if mayHaveCode(format) || bytes.HasPrefix(head, []byte(compoundMagic)) {
 			return found
 		}
 		return nil
@@ -190,6 +203,7 @@ func isShellScript(head []byte) bool {
 	return bytes.HasPrefix(line, []byte("#!")) && slices.ContainsFunc(bytes.Fields(line), func(word []byte) bool { return bytes.HasSuffix(word, []byte("sh")) })
 }
 
+// hasScriptPayload reports whether a script contains binary data or an encoded archive.
 func (w *walk) hasScriptPayload() bool {
 	return slices.ContainsFunc(scriptMarkers, func(magic string) bool { return w.search(0, searchLen, magic) >= 0 })
 }

@@ -35,8 +35,8 @@ func (w *walk) sevenZip() error {
 	return nil
 }
 
-// sevenZipMember reads a member to its end even if the visit does not. Members share a compressed stream, and the library keeps
-// the dictionary of every unfinished stream.
+// sevenZipMember visits one member and verifies its checksum. It always reads the member to its end, because members share a compressed
+// stream and the library keeps the dictionary of every unfinished stream in memory.
 func (w *walk) sevenZipMember(f *sevenzip.File) error {
 	r, err := guard(f.Open)
 	if err != nil {

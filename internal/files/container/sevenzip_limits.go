@@ -17,8 +17,8 @@ import (
 	"symkeep/internal/symfile"
 )
 
-// The library allocates any dictionary that an archive asks for, and its time grows with the square of the number of compressed
-// streams. It shows neither, so this file reads the start of the header first. Sources: 7zFormat.txt and Methods.txt of the LZMA SDK.
+// The 7z library allocates whatever dictionary size an archive requests, and takes quadratic time in the number of compressed streams. It
+// exposes neither value, so this file parses the start of the header first. Sources: 7zFormat.txt and Methods.txt in the LZMA SDK.
 const (
 	sevenZipWindow  = 260 << 20 // of all coders of a stream: `7z -mx9` has one of 256 MiB, and two small ones for programs
 	sevenZipStreams = 50_000
@@ -26,7 +26,7 @@ const (
 	sevenZipStart   = 32 // bytes in front of the streams
 )
 
-// Ids of the parts of a header.
+// Property IDs in the header.
 const (
 	idEnd           = 0x00
 	idHeader        = 0x01
@@ -55,7 +55,7 @@ var smallMethods = []string{
 	"\x03\x03\x01\x03", "\x03\x03\x01\x1b", "\x03\x03\x02\x05", "\x03\x03\x05\x01", "\x03\x03\x08\x05", "\x0a",
 }
 
-// checkSevenZip refuses an archive that is cut, encrypted, or too expensive to decode. An empty archive has no header.
+// checkSevenZip rejects an archive that is truncated, encrypted or too expensive to decompress, and reports whether it is empty.
 func (w *walk) checkSevenZip() (empty bool, err error) {
 	start, err := symfile.Read(w.in, w.size, 0, sevenZipStart, "start of the 7z archive", ErrDamaged)
 	if err != nil {
@@ -69,7 +69,7 @@ func (w *walk) checkSevenZip() (empty bool, err error) {
 	case size > zipDirectory:
 		return false, sevenZipHeaderLimit(size)
 	case offset+size > uint64(w.size):
-		return false, w.cutShort(offset + size)
+		return false, w.truncatedError(offset + size)
 	case size == 0:
 		return true, nil
 	}
@@ -77,7 +77,8 @@ func (w *walk) checkSevenZip() (empty bool, err error) {
 	if h.accept(idEncodedHeader) {
 		h.decode()
 	}
-	if h.expect(idHeader); !h.accept(idFiles) && !h.accept(idEnd) {
+	h.expect(idHeader)
+	if next := h.peek(); next != idFiles && next != idEnd {
 		h.expect(idMainStreams)
 		h.packInfo()
 		h.folders()
@@ -103,7 +104,7 @@ type coder struct {
 	properties []byte
 }
 
-// decode continues in the compressed header that the fields describe.
+// decode reads the description of a compressed header, and switches h to reading the decompressed header.
 func (h *sevenZipHeader) decode() {
 	position := h.packInfo()
 	coders := h.folders()
@@ -132,14 +133,16 @@ func (h *sevenZipHeader) decode() {
 // packInfo skips the list of compressed streams, and returns the position of the first.
 func (h *sevenZipHeader) packInfo() uint64 {
 	h.expect(idPackInfo)
-	position, streams := h.number(), h.count("separately compressed streams", sevenZipStreams)
+	position := h.number()
+	streams := h.count("separately compressed streams", sevenZipStreams)
 	h.expect(idSizes)
 	for range streams {
 		h.number()
 	}
 	if h.accept(idChecksums) {
 		sums := streams
-		if all := h.bytes(1)[0]; all == 0 {
+		allDefined := h.bytes(1)[0] != 0
+		if !allDefined {
 			sums = 0
 			defined := h.bytes((streams + 7) / 8)
 			for i := range streams {
@@ -152,7 +155,8 @@ func (h *sevenZipHeader) packInfo() uint64 {
 	return position
 }
 
-// folders checks the coders of all streams, and returns the coders of the last.
+// folders reads the list of folders, which is the 7z term for compressed streams, and checks their dictionary sizes against the limits. It
+// returns the coders of the last folder.
 func (h *sevenZipHeader) folders() (last []coder) {
 	h.expect(idUnpackInfo)
 	h.expect(idFolders)
@@ -167,13 +171,15 @@ func (h *sevenZipHeader) folders() (last []coder) {
 		if window > sevenZipWindow {
 			h.fail(fmt.Errorf("%w: recreate the archive with -md=256m or less", &LimitError{"bytes in the 7z dictionary", sevenZipWindow, window}))
 		}
-		if h.windows += window; h.windows > DefaultLimits().Bytes { // clearing them takes time
+		h.windows += window
+		if h.windows > DefaultLimits().Bytes { // clearing them takes time
 			h.fail(fmt.Errorf("%w: recreate the archive with -ms=on", &LimitError{"bytes in all 7z dictionaries combined", DefaultLimits().Bytes, h.windows}))
 		}
 	}
 	return last
 }
 
+// folder reads the description of one compressed stream, and returns its coders.
 func (h *sevenZipHeader) folder() []coder {
 	const methodLen, severalInputs, hasProperties = 0x0f, 0x10, 0x20
 	coders := make([]coder, h.count("coders per stream", sevenZipCoders))
@@ -202,7 +208,7 @@ func (h *sevenZipHeader) folder() []coder {
 	return coders
 }
 
-// window returns the bytes of a coder's dictionary.
+// window returns a coder's dictionary size in bytes. It records an error for encryption and for unsupported methods.
 func (h *sevenZipHeader) window(c coder) int64 {
 	switch p := c.properties; {
 	case (c.method == methodLZMA || c.method == methodPPMd) && len(p) == 5:
@@ -217,8 +223,10 @@ func (h *sevenZipHeader) window(c coder) int64 {
 	return 0
 }
 
+// fail records err, unless there already is an error.
 func (h *sevenZipHeader) fail(err error) { h.err = cmp.Or(h.err, err) }
 
+// bytes reads the next n bytes. After an error, it returns zeros.
 func (h *sevenZipHeader) bytes(n int) []byte {
 	b := make([]byte, n)
 	if h.err == nil {
@@ -227,7 +235,7 @@ func (h *sevenZipHeader) bytes(n int) []byte {
 	return b
 }
 
-// number reads an integer. Its first byte begins with a set bit for each further byte.
+// number reads a variable-length integer. The number of leading one bits in its first byte is the number of bytes that follow.
 func (h *sevenZipHeader) number() uint64 {
 	first := h.bytes(1)[0]
 	more := bits.LeadingZeros8(^first)
@@ -238,6 +246,7 @@ func (h *sevenZipHeader) number() uint64 {
 	return n
 }
 
+// count reads a number. If it exceeds limit, count records a LimitError and returns 0.
 func (h *sevenZipHeader) count(what string, limit int64) int {
 	n := int64(min(h.number(), 1<<62))
 	if n > limit {
@@ -247,16 +256,29 @@ func (h *sevenZipHeader) count(what string, limit int64) int {
 	return int(n)
 }
 
-// accept skips the next byte if it is id.
-func (h *sevenZipHeader) accept(id byte) bool {
+// peek returns the next byte without consuming it, or idEnd after an error.
+func (h *sevenZipHeader) peek() byte {
 	if h.err != nil {
-		return false
+		return idEnd
 	}
 	next, err := h.r.Peek(1)
-	h.fail(err)
-	return err == nil && next[0] == id && h.bytes(1)[0] == id
+	if err != nil {
+		h.fail(err)
+		return idEnd
+	}
+	return next[0]
 }
 
+// accept consumes the next byte if it is id, and reports whether it did.
+func (h *sevenZipHeader) accept(id byte) bool {
+	if h.peek() != id {
+		return false
+	}
+	h.bytes(1)
+	return true
+}
+
+// expect consumes the next byte, and records an error unless it is id.
 func (h *sevenZipHeader) expect(id byte) {
 	if found := h.bytes(1)[0]; found != id {
 		h.fail(fmt.Errorf("header: found the byte %#x, expected %#x", found, id))

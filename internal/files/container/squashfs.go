@@ -7,29 +7,29 @@ import (
 	"io"
 )
 
-// This file reads squashfs 4, the format of snaps and AppImages. Sources: Documentation/filesystems/squashfs.rst and
-// fs/squashfs/squashfs_fs.h of Linux. The library go-diskfs 1.9 cannot keep the limits: one wrong byte in an inode makes it allocate
-// terabytes, which ends the process. It also reads neither LZ4 nor the filters of xz.
+// This file reads squashfs 4, the format of snaps and AppImages. We don't use go-diskfs 1.9, because one corrupt byte in an inode makes it
+// allocate terabytes and crash, and because it supports neither LZ4 nor xz filters. Sources: Documentation/filesystems/squashfs.rst and
+// fs/squashfs/squashfs_fs.h in Linux.
 const (
 	squashMagic      = "hsqs"
 	squashMaxBlock   = 1 << 20
 	squashNoFragment = 0xffffffff
 
-	inodeFolder     = 1
-	inodeFile       = 2
-	inodeLongFolder = 8
-	inodeLongFile   = 9
-	inodeLastKind   = 14
+	inodeDirectory     = 1
+	inodeFile          = 2
+	inodeLongDirectory = 8
+	inodeLongFile      = 9
+	inodeLastKind      = 14
 )
 
 type superblock struct {
-	_                          [12]byte
-	BlockSize, _               uint32
-	Compression                uint16
-	_                          [6]byte
-	Major, _                   uint16
-	Root, Size, _, _           uint64
-	Inodes, Folders, Fragments int64 // positions of tables
+	_                              [12]byte
+	BlockSize, _                   uint32
+	Compression                    uint16
+	_                              [6]byte
+	Major, _                       uint16
+	Root, Size, _, _               uint64
+	Inodes, Directories, Fragments int64 // positions of tables
 }
 
 // A squashfs is an image that a walk reads.
@@ -52,17 +52,18 @@ func (w *walk) squashfs(start int64) error {
 	case s.Major != 4:
 		return unsupported("%s: squashfs version %d, expected 4", w.name, s.Major)
 	case s.Size > uint64(s.image.Size()):
-		return w.cutShort(uint64(start) + s.Size)
+		return w.truncatedError(uint64(start) + s.Size)
 	case s.BlockSize < 4096 || s.BlockSize > squashMaxBlock:
 		return damaged("%s: squashfs: block size is %d, expected 4096 to %d", w.name, s.BlockSize, squashMaxBlock)
 	}
-	if s.decompress, err = blockDecoder(s.Compression); err == nil {
+	s.decompress, err = blockDecoder(s.Compression)
+	if err == nil {
 		err = s.inode("", uint32(s.Root>>16), uint16(s.Root))
 	}
 	return w.fault("%s: squashfs: %v", w.name, err)
 }
 
-// inode visits a file, or the files below a folder.
+// inode visits the file, or all files below the directory, whose inode is at the given position in the inode table.
 func (s *squashfs) inode(path string, block uint32, offset uint16) error {
 	if len(path) > maxTreePath {
 		return &LimitError{"bytes in a path", maxTreePath, int64(len(path))}
@@ -77,7 +78,7 @@ func (s *squashfs) inode(path string, block uint32, offset uint16) error {
 	if kind == 0 || kind > inodeLastKind {
 		return fmt.Errorf("%q: unknown inode type %d", path, kind)
 	}
-	sizes := [inodeLastKind + 1]int{inodeFolder: 16, inodeFile: 16, inodeLongFolder: 24, inodeLongFile: 40}
+	sizes := [inodeLastKind + 1]int{inodeDirectory: 16, inodeFile: 16, inodeLongDirectory: 24, inodeLongFile: 40}
 	if _, err := io.ReadFull(r, b[:sizes[kind]]); err != nil {
 		return err
 	}
@@ -85,20 +86,20 @@ func (s *squashfs) inode(path string, block uint32, offset uint16) error {
 	u32 := func(at int) int64 { return int64(le.Uint32(b[at:])) }
 	u64 := func(at int) int64 { return int64(min(le.Uint64(b[at:]), 1<<62)) }
 	switch kind {
-	case inodeFolder:
-		return s.folder(path, s.table(s.Folders+u32(0), u16(10)), int64(u16(8)))
-	case inodeLongFolder:
-		return s.folder(path, s.table(s.Folders+u32(8), u16(18)), u32(4))
+	case inodeDirectory:
+		return s.directory(path, s.table(s.Directories+u32(0), u16(10)), int64(u16(8)))
+	case inodeLongDirectory:
+		return s.directory(path, s.table(s.Directories+u32(8), u16(18)), u32(4))
 	case inodeFile:
 		return s.file(path, &squashFile{s: s, sizes: r, position: u32(0), fragment: u32(4), offset: u32(8), left: u32(12)})
 	case inodeLongFile:
 		return s.file(path, &squashFile{s: s, sizes: r, position: u64(0), left: u64(8), fragment: u32(28), offset: u32(32)})
 	}
-	return s.w.budget.member() // every entry counts, because a damaged image can list a folder many times
+	return s.w.budget.member() // every entry counts, because a corrupt image can list a directory many times
 }
 
-// folder visits the entries of a list. They come in runs whose inodes are in one block.
-func (s *squashfs) folder(path string, table io.Reader, size int64) error {
+// directory visits the entries of a directory listing. They are stored in runs whose inodes are in the same block.
+func (s *squashfs) directory(path string, table io.Reader, size int64) error {
 	if err := s.w.budget.member(); err != nil {
 		return err
 	}
@@ -125,6 +126,7 @@ func (s *squashfs) folder(path string, table io.Reader, size int64) error {
 	return nil
 }
 
+// file passes a regular file to the walk's callback. Its blocks are decompressed on demand.
 func (s *squashfs) file(path string, f *squashFile) error {
 	return s.w.member(path, f.left, &blockReader{next: f.next})
 }
@@ -138,6 +140,7 @@ type squashFile struct {
 	fragment, offset int64
 }
 
+// next returns the file's next decompressed block or its final fragment, and io.EOF at the end.
 func (f *squashFile) next() (b []byte, err error) {
 	want := min(f.left, int64(f.s.BlockSize))
 	f.left -= want
@@ -159,6 +162,7 @@ func (f *squashFile) next() (b []byte, err error) {
 	return b[:want], nil
 }
 
+// wholeBlock reads and decompresses the file's next data block. A hole in a sparse file reads as zeros.
 func (f *squashFile) wholeBlock() ([]byte, error) {
 	var size uint32
 	if err := binary.Read(f.sizes, binary.LittleEndian, &size); err != nil {

@@ -22,16 +22,17 @@ const (
 // A squashBlock says where a block of an image is.
 type squashBlock struct {
 	position    int64
-	packed, raw int // bytes; raw is a limit
-	stored      bool
+	packed, raw int  // the size in the image, and the maximum decompressed size
+	stored      bool // not compressed
 }
 
+// dataBlock decodes the size field of a data block, which includes a flag for uncompressed blocks.
 func (s *squashfs) dataBlock(position int64, size uint32) squashBlock {
 	const stored = 1 << 24
 	return squashBlock{position, int(size & (stored - 1)), int(s.BlockSize), size&stored != 0}
 }
 
-// table reads inodes or lists, beginning offset bytes into the block at position.
+// table returns a reader for a metadata table, such as the inodes, that starts offset bytes into the block at position.
 func (s *squashfs) table(position int64, offset int) io.Reader {
 	const stored = 1 << 15
 	return &blockReader{next: func() ([]byte, error) {
@@ -47,11 +48,14 @@ func (s *squashfs) table(position int64, offset int) io.Reader {
 		if offset > len(b) {
 			return nil, fmt.Errorf("offset %d is outside the %d-byte block", offset, len(b))
 		}
-		b, position, offset = b[offset:], position+2+int64(size&^stored), 0
+		b = b[offset:]
+		position += 2 + int64(size&^stored)
+		offset = 0
 		return b, nil
 	}}
 }
 
+// fragment returns the decompressed fragment block with the given number.
 func (s *squashfs) fragment(no int64) ([]byte, error) {
 	const entrySize, perBlock = 16, squashTableBlock / 16
 	le := binary.LittleEndian
@@ -65,6 +69,7 @@ func (s *squashfs) fragment(no int64) ([]byte, error) {
 	return s.readCached(s.dataBlock(int64(le.Uint64(b[:])), le.Uint32(b[8:])))
 }
 
+// readCached is like read, but caches the result. The whole cache is dropped when it is full.
 func (s *squashfs) readCached(b squashBlock) ([]byte, error) {
 	if raw, ok := s.cache[b.position]; ok {
 		return raw, nil
@@ -73,7 +78,8 @@ func (s *squashfs) readCached(b squashBlock) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.cached += b.raw; s.cached > squashCache {
+	s.cached += b.raw
+	if s.cached > squashCache {
 		clear(s.cache)
 		s.cached = b.raw
 	}
@@ -81,12 +87,14 @@ func (s *squashfs) readCached(b squashBlock) ([]byte, error) {
 	return raw, nil
 }
 
+// read returns the content of a block, and charges the bytes that it decompresses to the walk's budget.
 func (s *squashfs) read(b squashBlock) ([]byte, error) {
 	if b.packed == 0 || b.packed > b.raw {
 		return nil, fmt.Errorf("block at %d: %d bytes, expected 1 to %d", b.position, b.packed, b.raw)
 	}
 	packed := make([]byte, b.packed)
-	if _, err := s.image.ReadAt(packed, b.position); err != nil || b.stored {
+	_, err := s.image.ReadAt(packed, b.position)
+	if err != nil || b.stored {
 		return packed, err
 	}
 	raw := make([]byte, b.raw)
@@ -116,6 +124,7 @@ func blockDecoder(compression uint16) (func(packed, raw []byte) (int, error), er
 	return nil, unsupported("squashfs compression type %d, expected gzip, lzo, xz, lz4 or zstd", compression)
 }
 
+// streamDecoder turns a streaming decompressor into a block decoder, which fails if the output does not fit in raw.
 func streamDecoder(open func(io.Reader) (io.Reader, error)) func(packed, raw []byte) (int, error) {
 	var out bytes.Buffer
 	return func(packed, raw []byte) (int, error) {
@@ -124,7 +133,8 @@ func streamDecoder(open func(io.Reader) (io.Reader, error)) func(packed, raw []b
 			return 0, err
 		}
 		out.Reset()
-		if _, err = out.ReadFrom(io.LimitReader(r, int64(len(raw))+1)); out.Len() > len(raw) {
+		_, err = out.ReadFrom(io.LimitReader(r, int64(len(raw))+1))
+		if out.Len() > len(raw) {
 			return 0, errors.New("the decompressed data exceeds the block size")
 		}
 		return copy(raw, out.Bytes()), err

@@ -1,10 +1,10 @@
-// Package exported describes the folder of a package that `symkeep fetch --product` writes and `symkeep import` reads:
+// Package exported describes the package directory that `symkeep fetch --product` writes and `symkeep import` reads:
 //
 //	contents.symkeep.json   the Contents
 //	files/PATH              each file, under its path in the package
 //	renamed/NUMBER/NAME     files whose paths would collide or fail on some system
 //
-// A walk in the order of names finds the list before its files.
+// A directory walk in name order finds the contents file before the files that it lists.
 package exported
 
 import (
@@ -23,12 +23,12 @@ import (
 // ContentsName is the name of the file with the Contents.
 const ContentsName = "contents.symkeep.json"
 
-// PartialDir, beside the folders of the packages, has unfinished downloads.
+// PartialDir is the directory for unfinished downloads, next to the package directories.
 const PartialDir = ".partial"
 
 const format = 1
 
-// Contents has the facts about a package that its files do not tell.
+// Contents holds a package's metadata and lists its files.
 type Contents struct {
 	Format  int               `json:"format"`
 	Package catalog.PackageID `json:"package"`
@@ -75,14 +75,15 @@ func LeftBehind() []string {
 
 // A File is a file of the package.
 type File struct {
-	Local  string         `json:"local"`            // inside the folder, with slashes
+	Local  string         `json:"local"`            // relative to the package directory, with slashes
 	Path   string         `json:"path"`             // inside the package
 	Source string         `json:"source,omitempty"` // as in catalog.File
 	Size   int64          `json:"size"`
 	SHA256 catalog.Digest `json:"sha256"`
 }
 
-// New returns the contents of a package, with the files in the same order. The paths work on all systems, so people can move the folder.
+// New returns the contents of a package, with the files in the same order. It picks local paths that are valid on every operating system,
+// so that the directory can be moved.
 func New(p catalog.Package, files []catalog.File) Contents {
 	c := Contents{Format: format, Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels, Comment: p.Comment, Built: p.Built()}
 	c.Pin = p.Pin
@@ -90,7 +91,11 @@ func New(p catalog.Package, files []catalog.File) Contents {
 	taken := paths{}
 	for i, f := range files {
 		local := "files/" + f.Path
-		if !isPortable(f.Path) || !taken.claim(local) {
+		keepsPath := isPortable(f.Path)
+		if keepsPath {
+			keepsPath = taken.claim(local)
+		}
+		if !keepsPath {
 			name := symid.BaseName(f.Path)
 			if !isPortable(name) {
 				name = "file"
@@ -102,14 +107,16 @@ func New(p catalog.Package, files []catalog.File) Contents {
 	return c
 }
 
+// isPortable reports whether every component of a slash-separated path is a valid file name on all systems, including Windows.
 func isPortable(file string) bool {
 	return !slices.ContainsFunc(strings.Split(file, "/"), func(name string) bool { return symid.CheckName(name) != nil || !symid.WindowsOpens(name) })
 }
 
-// paths has the spelling of each folder, and "" for each file, by their paths in lower case.
+// paths records the local paths in use. It maps a lowercase path to its original spelling for a directory, and to "" for a file.
 type paths map[string]string
 
-// claim adds a file, unless it collides on a file system that ignores case. A package may also have both app.dll and app.dll/app.pdb.
+// claim reserves a file's path. It reports false if the path would collide on a case-insensitive file system, or if a file and a directory
+// would have the same name, as with app.dll and app.dll/app.pdb.
 func (p paths) claim(file string) bool {
 	if _, taken := p[symid.Lower(file)]; taken {
 		return false
@@ -129,7 +136,7 @@ func (p paths) claim(file string) bool {
 // maxContents allows 1 KiB for each file of the largest package.
 const maxContents = catalog.MaxFiles << 10
 
-// Read decodes contents, and refuses paths that lead out of the folder.
+// Read decodes a contents file, and rejects paths that lead out of the package directory.
 func Read(r io.Reader) (c Contents, err error) {
 	if err := json.NewDecoder(io.LimitReader(r, maxContents)).Decode(&c); err != nil {
 		return c, fmt.Errorf("the file is corrupt: %v: run `symkeep fetch` again", err)

@@ -43,6 +43,7 @@ func (e *expansion) openSibling(r io.ReaderAt, msi, name string) (*os.File, erro
 	return nil, cmp.Or(err, fs.ErrNotExist)
 }
 
+// openCabinet opens an MSI's external cabinet on disk, adds its size to the extraction budget and records it for MSICabinets.
 func (e *expansion) openCabinet(local string) (*os.File, error) {
 	info, err := os.Stat(local)
 	if err != nil || !info.Mode().IsRegular() {
@@ -63,7 +64,7 @@ type postponed struct {
 	closed         bool             // further members are opened at once, so that the nesting limit applies
 }
 
-// postpone reports whether a nested archive is left to expandPostponed.
+// postpone queues a nested MSI or cabinet for expandPostponed, and reports whether it did. It applies only to shipped files.
 func (e *expansion) postpone(f *File) bool {
 	p, name := &e.postponed, symid.Fold(f.Path)
 	switch {
@@ -80,9 +81,12 @@ func (e *expansion) postpone(f *File) bool {
 	return true
 }
 
+// expandPostponed extracts the queued MSIs, and then the queued cabinets that none of them used.
 func (e *expansion) expandPostponed() error {
 	p := &e.postponed
-	p.closed, p.byPath, p.used = true, map[string]*File{}, map[*File]bool{}
+	p.closed = true
+	p.byPath = map[string]*File{}
+	p.used = map[*File]bool{}
 	for _, f := range p.cabinets {
 		p.byPath[symid.Fold(f.Path)] = f
 	}

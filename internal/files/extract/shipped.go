@@ -19,7 +19,8 @@ func NewShipped() *Dir {
 	return d
 }
 
-// IsInstaller reports whether the caller should Expand a file that is no archive. That needs a Dir of NewShipped.
+// IsInstaller reports whether a file is an installer or disk image that the caller should Expand. It is always false unless d was created
+// by NewShipped.
 func (d *Dir) IsInstaller(ctx context.Context, r io.ReaderAt, size int64, path string) (bool, error) {
 	if d == nil || !d.shipped {
 		return false, nil
@@ -27,13 +28,14 @@ func (d *Dir) IsInstaller(ctx context.Context, r io.ReaderAt, size int64, path s
 	return container.IsInstaller(ctx, container.Source{ReaderAt: r, Size: size, Name: symid.BaseName(path)})
 }
 
-// SplitArchives returns the paths of the expanded asar archives that have members in the folder PATH.unpacked, in order.
+// SplitArchives returns the sorted paths of the extracted asar archives that keep some members in a separate PATH.unpacked directory.
 func (d *Dir) SplitArchives() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Sorted(maps.Keys(d.split))
 }
 
+// noteUnpacked records for SplitArchives that an asar archive stores a member outside itself, unless that member is excluded.
 func (e *expansion) noteUnpacked(archive, member string) {
 	if e.skips(archive + ".unpacked/" + member) {
 		return

@@ -1,6 +1,7 @@
 package debuginfo
 
-// EachSymbol returns a Sink for readers of symbol tables, which pass each name directly before its symbols. It stores only the last name.
+// EachSymbol returns a Sink that calls visit for each symbol and ignores functions. It remembers only the most recent name, so it suits
+// only symbol table readers, which pass each name immediately before its symbols.
 func EachSymbol(visit func(s Symbol, name string)) Sink { return &symbolVisitor{visit: visit} }
 
 type symbolVisitor struct {

@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// A flat describes entries of a fixed size, whose values only have to stay below limits. Most entries are flat. They are
-// checked without a branch for each attribute, because a processor cannot predict such branches.
+// A flat describes a kind of fixed-size entry whose attributes need only bounds checks, which is true of most entries. They are checked
+// without branching on each attribute's form, because the CPU cannot predict those branches.
 type flat struct {
 	usable bool
 	size   uint8    // bytes after the code
@@ -21,7 +21,7 @@ type field struct {
 	limit uint8 // index of flatLimits
 }
 
-// flatLimits has the numbers below which fields must stay.
+// flatLimits holds the exclusive upper bounds for fields, indexed by the constants below.
 type flatLimits [4]uint64
 
 const (
@@ -34,7 +34,8 @@ const (
 // flatRoom is how many bytes flatEntries may read of an entry: its code, and a field at any position.
 const flatRoom = 2 + math.MaxUint8 + 4
 
-// flatten returns the zero value if the entries of d are not flat.
+// flatten computes the fixed layout of the entries that use the abbreviation d. It returns the zero value if they need the general
+// decoder.
 func (d *decl) flatten() flat {
 	f, used := flat{usable: true}, 0
 	if d.children {
@@ -57,7 +58,8 @@ func (d *decl) flatten() flat {
 	return f
 }
 
-// flatLimit reports whether walker.value only compares the value with a limit, and with which.
+// flatLimit returns the index in flatLimits of an attribute's upper bound. It reports false if walker.value does more than check that
+// bound.
 func (o op) flatLimit() (limit uint8, ok bool) {
 	switch {
 	case o.code == opRef:
@@ -77,8 +79,8 @@ func (w *walker) flatLimits(u *unit) *flatLimits {
 	}
 }
 
-// flatEntries skips little-endian entries below the root of a unit, and returns the new depth. It stops in front of an entry
-// that is not flat or has a fault, and before the end of the unit or the buffer.
+// flatEntries is the fast path for little-endian entries below the root of a unit. It validates and skips flat entries, and returns the
+// new nesting depth. It stops before an entry that is invalid or not flat, and near the end of the unit or the buffer.
 func (w *walker) flatEntries(u *unit, t *table, limits *flatLimits, depth int) int {
 	r := w.in
 	buf, pos := r.buf[:min(uint64(len(r.buf)), u.end-r.off)], r.pos
@@ -92,17 +94,20 @@ func (w *walker) flatEntries(u *unit, t *table, limits *flatLimits, depth int) i
 			if buf[start] >= 0x80 {
 				break
 			}
-			code, start = code&0x7f|uint(buf[start])<<7, start+1
+			code = code&0x7f | uint(buf[start])<<7
+			start++
 		}
 		if code >= uint(len(t.flats)) {
 			break
 		}
 		f, e := &t.flats[code], (*flatEntry)(buf[start:])
+		// The loop over the fields is unrolled for speed.
 		if !f.usable || e.exceeds(&f.fields[0], limits) || e.exceeds(&f.fields[1], limits) || e.exceeds(&f.fields[2], limits) ||
 			e.exceeds(&f.fields[3], limits) || e.exceeds(&f.fields[4], limits) {
 			break
 		}
-		pos, depth = start+int(f.size), depth+int(f.depth)
+		pos = start + int(f.size)
+		depth += int(f.depth)
 		w.facts.Entries++
 	}
 	r.pos = pos
@@ -112,6 +117,7 @@ func (w *walker) flatEntries(u *unit, t *table, limits *flatLimits, depth int) i
 // A flatEntry has the bytes after the code of an entry.
 type flatEntry [flatRoom - 2]byte
 
+// exceeds reports whether a field's value is out of bounds.
 func (e *flatEntry) exceeds(f *field, limits *flatLimits) bool {
 	return uint64(binary.LittleEndian.Uint32(e[f.at:int(f.at)+4])&f.mask) >= limits[f.limit%uint8(len(limits))]
 }

@@ -21,9 +21,11 @@ func (f *File) SignalFromOutside() (bool, error) {
 		}
 		return nil
 	})
-	// A debugger outside a container records another id for the process than abort does, so tgkill does not count.
+	// A debugger outside a container records a different PID than abort uses, so tgkill does not count.
 	isSent := code == byKill || code == byQueue
-	return signal != 0 && self != 0 && isSent && sender != self || signal == quit && code == byKernel, err
+	fromOtherProcess := isSent && self != 0 && sender != self
+	fromTerminal := signal == quit && code == byKernel
+	return signal != 0 && (fromOtherProcess || fromTerminal), err
 }
 
 // BlockedSignals returns the signal mask of the first thread in a core dump. Bit 0 is signal 1. Errors are as those of Core.
@@ -33,7 +35,8 @@ func (f *File) BlockedSignals() (mask uint64, err error) {
 	found := false
 	err = f.eachCoreNote(func(n coreNote) error {
 		if n.kind == noteStatus && !found && len(n.start) >= 32 {
-			mask, found = f.word(n.start[16+f.wordSize():]), true
+			mask = f.word(n.start[16+f.wordSize():])
+			found = true
 		}
 		return nil
 	})

@@ -6,7 +6,7 @@ import (
 	"symkeep/internal/symfile/debuginfo"
 )
 
-// TypeNames visits the symbols of the std::type_info objects of C++, such as _ZTISt9bad_alloc. Their offsets count from base.
+// TypeNames calls visit for each C++ std::type_info symbol, such as _ZTISt9bad_alloc, with its offset from base.
 func (f *File) TypeNames(base uint64, visit func(offset uint64, symbol string)) error {
 	const symObject = 1
 	table := f.symtab()

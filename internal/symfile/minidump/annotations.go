@@ -41,6 +41,7 @@ type annotationReader struct {
 	err      error
 }
 
+// addModule collects a module's annotations: its list of messages, its dictionary and its string-valued annotation objects.
 func (a *annotationReader) addModule(at place) {
 	const listAt, dictionaryAt, objectsAt, moduleLen = 4, 12, 20, 28
 	const stringType = 1
@@ -92,6 +93,7 @@ func (a *annotationReader) countAt(off int64) int64 {
 	return int64(le.Uint32(b))
 }
 
+// read returns up to limit bytes from a location in the file. It returns nil after a read error.
 func (a *annotationReader) read(at place, limit int64) (b []byte) {
 	if a.err == nil {
 		b, a.err = a.file.optional(at, limit)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A BugCheck is the reason of a blue screen.
+// A BugCheck is the stop code of a Windows blue screen, with its parameters.
 type BugCheck struct {
 	Code   uint32
 	Params [4]uint64
@@ -23,15 +23,16 @@ func (b BugCheck) Reason() string {
 // Plain returns the code without the bit which says that the minidump has the registers of the fault.
 func (b BugCheck) Plain() uint32 { return b.Code &^ 0x10000000 }
 
-// Accessed returns the address that could not be accessed, if the parameters have one.
+// Accessed returns the address of the failed memory access, and reports whether this kind of bug check records one.
 func (b BugCheck) Accessed() (uint64, bool) {
 	k := b.kind()
-	return b.param(k.accessed), k.accessed > 0 && (k.exception == 0 || uint32(b.param(k.exception)) == accessViolation)
+	isMemoryAccess := k.exception == 0 || uint32(b.param(k.exception)) == accessViolation
+	return b.param(k.accessed), k.accessed > 0 && isMemoryAccess
 }
 
 func (b BugCheck) kind() bugCheckKind { return bugChecks[b.Plain()] }
 
-// param counts from 1. It returns 0 for the number 0.
+// param returns the parameter with a one-based number, or 0 if number is 0.
 func (b BugCheck) param(number int) uint64 {
 	if number == 0 {
 		return 0
@@ -39,7 +40,8 @@ func (b BugCheck) param(number int) uint64 {
 	return b.Params[number-1]
 }
 
-// A bugCheckKind has the numbers of the parameters with a known meaning.
+// A bugCheckKind gives a bug check's name, and the one-based numbers of its parameters with a known meaning. 0 means that there is no such
+// parameter.
 type bugCheckKind struct {
 	name                                      string
 	exception, instruction, context, accessed int

@@ -11,8 +11,8 @@ import (
 	"symkeep/internal/symid"
 )
 
-// Offsets in a minidump of the Windows kernel. It has no streams, but a DUMP_HEADER64 and then a TRIAGE_DUMP64. Microsoft does not
-// specify the latter, so the offsets were checked on files of Windows 10 and 11.
+// Field offsets in a Windows kernel minidump. Instead of streams, it contains a DUMP_HEADER64 followed by a TRIAGE_DUMP64. Microsoft does
+// not document the latter, so the offsets were checked against dumps from Windows 10 and 11.
 const (
 	kernelBuild    = 0xc
 	kernelMachine  = 0x30
@@ -35,10 +35,10 @@ const (
 	maxKernelStack    = 1 << 20 // real ones have less than 100 KiB
 )
 
-// ErrKernelKind is wrapped by the error about an intact dump of the kernel that the package does not read.
+// ErrKernelKind means that a kernel dump is intact, but has an unsupported type or architecture.
 var ErrKernelKind = errors.New("expected an x64 or arm64 minidump")
 
-// A Kernel is what Windows writes to C:\Windows\Minidump after a bug check. Its modules are the drivers, and have no ids of PDBs.
+// A Kernel is the dump that Windows writes to C:\Windows\Minidump after a bug check. Its modules are the drivers, without PDB IDs.
 type Kernel struct {
 	Dump
 	Unloaded []Module // without timestamps, and with only the first 12 characters of their names
@@ -54,11 +54,11 @@ type Kernel struct {
 // IsKernel reports whether a file starts like a dump of the Windows kernel.
 func IsKernel(r io.ReaderAt) bool {
 	var magic [8]byte
-	_, _ = r.ReadAt(magic[:], 0) // the next read reports an error of the disk
+	_, _ = r.ReadAt(magic[:], 0) // the next read reports any I/O error
 	return string(magic[:]) == "PAGEDU64" || string(magic[:]) == "PAGEDUMP"
 }
 
-// ParseKernel reads r, which holds size bytes. Errors wrap ErrHeader or ErrKernelKind, or are those of r.
+// ParseKernel parses a Windows kernel minidump of size bytes. Errors wrap ErrHeader or ErrKernelKind, or come from r.
 func ParseKernel(r io.ReaderAt, size int64) (*Kernel, error) {
 	head, err := symfile.Read(r, size, 0, kernelHeadLen, "header", ErrHeader)
 	if err != nil {
@@ -77,11 +77,14 @@ func ParseKernel(r io.ReaderAt, size int64) (*Kernel, error) {
 		k.BugCheck.Params[i] = le.Uint64(head[kernelParams+8*i:])
 	}
 	field := func(at int) int64 { return int64(le.Uint32(head[at:])) }
-	if k.Stack, err = symfile.Read(r, size, field(kernelStack), int64(min(uint64(field(kernelStack+4)), maxKernelStack, ^k.StackAt)), "stack", ErrHeader); err != nil {
+	stackSize := min(uint64(field(kernelStack+4)), maxKernelStack, ^k.StackAt)
+	k.Stack, err = symfile.Read(r, size, field(kernelStack), int64(stackSize), "stack", ErrHeader)
+	if err != nil {
 		return nil, err
 	}
 	k.Registers = k.faultRegisters(layouts[arch].registers(head[kernelContext:]))
-	if k.Modules, err = readDrivers(r, size, field(kernelDrivers), field(kernelDrivers+4)); err != nil {
+	k.Modules, err = readDrivers(r, size, field(kernelDrivers), field(kernelDrivers+4))
+	if err != nil {
 		return nil, err
 	}
 	k.Unloaded, err = readUnloadedDrivers(r, size, field(kernelUnloaded))
@@ -109,6 +112,7 @@ func fileTime(ticks uint64) time.Time {
 	return time.Time{}
 }
 
+// readDrivers reads count entries of the loaded driver list at off. A corrupt name is recorded in that module's Damage field.
 func readDrivers(r io.ReaderAt, size, off, count int64) (drivers []Module, _ error) {
 	if count == 0 || count > maxModules {
 		return nil, damaged(kernelDrivers+4, "number of drivers", fmt.Sprint(count), fmt.Sprintf("1 to %d", maxModules))
@@ -120,7 +124,8 @@ func readDrivers(r io.ReaderAt, size, off, count int64) (drivers []Module, _ err
 	text := &texts{r: r, size: size, left: maxText}
 	for row := range slices.Chunk(rows, driverLen) {
 		m := Module{Base: le.Uint64(row[0x38:]), Code: symid.CodeID{Timestamp: le.Uint32(row[0x88:]), ImageSize: le.Uint32(row[0x48:])}}
-		if m.Name, m.Damage = text.counted(int64(le.Uint32(row)), 2); ignoreDamage(m.Damage) != nil {
+		m.Name, m.Damage = text.counted(int64(le.Uint32(row)), 2)
+		if ignoreDamage(m.Damage) != nil {
 			return nil, m.Damage
 		}
 		drivers = append(drivers, m)
@@ -128,7 +133,8 @@ func readDrivers(r io.ReaderAt, size, off, count int64) (drivers []Module, _ err
 	return drivers, nil
 }
 
-// readUnloadedDrivers reads a count of 8 bytes, and rows with a UNICODE_STRING, its characters, and the first and last address.
+// readUnloadedDrivers reads the unloaded driver list at off. It starts with an 8-byte count, and each entry holds a UNICODE_STRING, its
+// characters, and the start and end address.
 func readUnloadedDrivers(r io.ReaderAt, size, off int64) (drivers []Module, _ error) {
 	count, err := symfile.Read(r, size, off, 8, "list of unloaded drivers", ErrHeader)
 	if err != nil || le.Uint32(count) > maxUnloaded {
@@ -145,22 +151,26 @@ func readUnloadedDrivers(r io.ReaderAt, size, off int64) (drivers []Module, _ er
 	return drivers, nil
 }
 
-// faultRegisters returns the registers of the instruction that the bug check blames, or else own. A walk from them needs no unwind
-// rules of the kernel's handlers.
+// faultRegisters searches the stack for the registers at the faulting instruction. Unwinding from there needs no rules for the kernel's
+// exception handlers. If they are not found, it returns own, the registers of the bug check itself.
 func (k *Kernel) faultRegisters(own map[string]uint64) map[string]uint64 {
 	l, kind := layouts[k.Arch], k.BugCheck.kind()
 	pc := k.BugCheck.param(kind.instruction)
 	if pc == 0 || own[l.counter()] == pc {
 		return own
 	}
-	if regs := l.registers(stackMemory{k.StackAt, k.Stack}.from(k.BugCheck.param(kind.context))); regs[l.counter()] == pc {
+	context := stackMemory{k.StackAt, k.Stack}.from(k.BugCheck.param(kind.context))
+	if regs := l.registers(context); regs[l.counter()] == pc {
 		return regs
 	}
 	// A KTRAP_FRAME of x64 ends with rbp, the error code, and the words that the processor has pushed: rip, cs, rflags, rsp and ss.
 	const endLen, kernelSegment = 56, 0x10
 	for at := 0; k.Arch == symfile.ArchX64 && at+endLen <= len(k.Stack); at += 8 {
 		b := k.Stack[at:]
-		if sp := le.Uint64(b[40:]); le.Uint64(b[16:]) == pc && le.Uint16(b[24:]) == kernelSegment && sp&^15 == k.StackAt+uint64(at)+endLen {
+		sp := le.Uint64(b[40:])
+		returnsToFault := le.Uint64(b[16:]) == pc && le.Uint16(b[24:]) == kernelSegment
+		endsAtSavedSP := sp&^15 == k.StackAt+uint64(at)+endLen
+		if returnsToFault && endsAtSavedSP {
 			return map[string]uint64{"rip": pc, "rsp": sp, "rbp": le.Uint64(b)}
 		}
 	}

@@ -20,13 +20,13 @@ type Raised struct {
 // maxRaised bounds the results for one stack.
 const maxRaised = 8
 
-// stackMemory is a stack from its pointer on.
+// stackMemory is the content of a stack, starting at the stack pointer.
 type stackMemory struct {
 	at    uint64
 	bytes []byte
 }
 
-// from returns the memory from an address on, or nil.
+// from returns the memory that starts at addr, or nil if addr is outside the stack.
 func (s stackMemory) from(addr uint64) []byte {
 	if addr-s.at >= uint64(len(s.bytes)) {
 		return nil
@@ -34,8 +34,9 @@ func (s stackMemory) from(addr uint64) []byte {
 	return s.bytes[addr-s.at:]
 }
 
-// FilteredExceptions returns the exceptions for which a stack at an address has EXCEPTION_POINTERS, the innermost first. Windows
-// passes this pair of pointers to a filter. They lead to a record and a CONTEXT of the same instruction, further out on the stack.
+// FilteredExceptions searches a stack for the EXCEPTION_POINTERS that Windows passes to exception filters, and returns their exceptions,
+// innermost first. The two pointers must lead to a record and a CONTEXT for the same instruction, higher up on the stack. at is the
+// stack's address.
 func FilteredExceptions(arch string, at uint64, stack []byte) (found []Raised) {
 	l, s := layouts[arch], stackMemory{at, stack}
 	for i := 0; l.width > 0 && i+2*l.width <= len(stack) && len(found) < maxRaised; i += l.width {
@@ -49,15 +50,17 @@ func FilteredExceptions(arch string, at uint64, stack []byte) (found []Raised) {
 		}
 		pc, sp := l.register(s.from(context), l.counter()), l.register(s.from(context), l.stack)
 		const maxBreakpoint = 4 // bytes by which the context may be ahead
-		if pc-e.address <= maxBreakpoint && sp > context && s.from(sp) != nil && !slices.ContainsFunc(found, func(r Raised) bool { return r.Frame == sp }) {
+		isConsistent := pc-e.address <= maxBreakpoint && sp > context && s.from(sp) != nil
+		isDuplicate := slices.ContainsFunc(found, func(r Raised) bool { return r.Frame == sp })
+		if isConsistent && !isDuplicate {
 			found = append(found, Raised{e.ofWindows(), sp, l.registers(s.from(context))})
 		}
 	}
 	return found
 }
 
-// ThrownExceptions returns the records of C++ exceptions on a stack at an address, the innermost first. RaiseException has the
-// record in its own frame. No filter runs if the exception leaves a function that is noexcept.
+// ThrownExceptions searches a stack for the C++ exception records that RaiseException keeps in its frame, and returns them innermost
+// first. This also finds exceptions that leave a noexcept function, for which no filter runs. at is the stack's address.
 func ThrownExceptions(arch string, at uint64, stack []byte) (found []Raised) {
 	width := layouts[arch].width
 	for i := 0; width > 0 && i+width <= len(stack) && len(found) < maxRaised; i += width {
@@ -77,10 +80,15 @@ func MayBeCatching(arch string, stack []byte) bool {
 	return arch == symfile.ArchX86 || bytes.Contains(stack, []byte{0x29, 0, 0, 0x80})
 }
 
-// pendingException decodes a plausible record. When a handler accepts an exception, Windows sets further flags in the record.
+// pendingException decodes b as an EXCEPTION_RECORD, and reports whether it is plausible and not yet handled. Windows sets additional
+// flags in the record when a handler accepts the exception.
 func pendingException(b []byte, width int) (exception, bool) {
 	const pendingFlags = 0x01 | 0x08 | 0x10 | 0x80 // noncontinuable, invalid stack, nested call, raised by software
-	if len(b) < 8+(3+maxParams)*width || le.Uint32(b) == 0 || le.Uint32(b[4:])&^pendingFlags != 0 || le.Uint32(b[8+2*width:]) > maxParams {
+	if len(b) < 8+(3+maxParams)*width {
+		return exception{}, false
+	}
+	code, flags, paramCount := le.Uint32(b), le.Uint32(b[4:]), le.Uint32(b[8+2*width:])
+	if code == 0 || flags&^pendingFlags != 0 || paramCount > maxParams {
 		return exception{}, false
 	}
 	const debuggerMessages, threadName = 0x4001, 0x406d1388 // they are never fatal

@@ -9,8 +9,8 @@ import (
 	"symkeep/internal/symid"
 )
 
-// This file reads the streams that only dumps from Windows have. They are optional, so damage gives an empty result, and errors are
-// those of the reader.
+// This file reads the streams that are specific to Windows dumps. They are optional, so a corrupt stream gives an empty result, and only
+// read errors are returned.
 
 const (
 	streamUnloaded = 14
@@ -30,7 +30,7 @@ func readStream(r io.ReaderAt, size int64, kind uint32, limit int64) ([]byte, er
 	return (&process{r: r, size: size}).optional(streams[kind], limit)
 }
 
-// Unloaded returns the last modules that the process of d has unloaded. Source: MINIDUMP_UNLOADED_MODULE_LIST of minidumpapiset.h.
+// Unloaded returns the modules that the process unloaded most recently. Source: MINIDUMP_UNLOADED_MODULE_LIST in minidumpapiset.h.
 func Unloaded(r io.ReaderAt, size int64, d *Dump) (modules []Module, _ error) {
 	const headLen = 12
 	b, err := readStream(r, size, streamUnloaded, headLen+maxUnloaded*unloadedLen)
@@ -44,7 +44,8 @@ func Unloaded(r io.ReaderAt, size int64, d *Dump) (modules []Module, _ error) {
 	text := &texts{r: r, size: size, left: maxText}
 	for row := range slices.Chunk(b[first:][:rowLen*count], int(rowLen)) {
 		m := Module{Base: d.address(le.Uint64(row)), Code: symid.CodeID{Timestamp: le.Uint32(row[16:]), ImageSize: le.Uint32(row[8:])}}
-		if m.Name, err = text.name(int64(le.Uint32(row[20:]))); err == nil {
+		m.Name, err = text.name(int64(le.Uint32(row[20:])))
+		if err == nil {
 			modules = append(modules, m)
 		} else if ignoreDamage(err) != nil {
 			return nil, err
@@ -87,12 +88,13 @@ func Exception(r io.ReaderAt, size int64, arch string) (WindowsException, error)
 	return e.ofWindows(), nil
 }
 
+// ofWindows converts a raw exception record to a WindowsException, with its name and fault address.
 func (e exception) ofWindows() WindowsException {
 	return WindowsException{e.code, e.params, e.address, e.windowsReason(), e.faultAddress(Windows)}
 }
 
-// IsThrow reports whether the C++ runtime of Microsoft has raised the exception. The parameters are then a version, the thrown
-// object, its ThrowInfo and, except on x86, the base of the image that has the ThrowInfo.
+// IsThrow reports whether e is an MSVC C++ exception. Its parameters are then a version, the thrown object, its ThrowInfo and, except on
+// x86, the base address of the image that contains the ThrowInfo.
 func (e WindowsException) IsThrow() bool {
 	return e.Code == cxxException && len(e.Params) >= 3 && uint32(e.Params[0])&^3 == 0x19930520
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// ThrowInfoLen is the size of a ThrowInfo, the constant by which a throw tells the runtime the type of its object. It has attributes,
-// two functions, and the list of the types that can catch the object, which starts with its own.
+// ThrowInfoLen is the size of a ThrowInfo, the constant that tells the runtime the type of a thrown object. It contains attributes, two
+// function pointers and the list of types that can catch the object, starting with the object's own type.
 // Source: LLVM, lib/CodeGen/MicrosoftCXXABI.cpp of clang.
 const ThrowInfoLen = 16
 
@@ -26,13 +26,13 @@ type Catchable struct {
 
 // A ThrowTable reads the ThrowInfo of an image.
 type ThrowTable struct {
-	// Image reads by the references within a ThrowInfo: addresses on x86, and offsets from the base elsewhere.
+	// Image is addressed like the references in a ThrowInfo: by absolute address on x86, and by offset from the image base elsewhere.
 	Image io.ReaderAt
 	Word  int64 // the size of a pointer
 }
 
-// Catchable returns a type of the ThrowInfo at a reference. The index 0 is the thrown type. It reports false if there is no such type,
-// or if the bytes cannot be read or are no ThrowInfo.
+// Catchable returns an entry from the type list of the ThrowInfo at info. Index 0 is the thrown type. It reports false if the index is out
+// of range, or if the bytes are unreadable or not a ThrowInfo.
 func (t ThrowTable) Catchable(info, index int64) (Catchable, bool) {
 	list := t.number(info + 12)
 	if count := t.number(list); list == 0 || index >= count || count > maxCatchable {
@@ -53,7 +53,7 @@ func (t ThrowTable) Catchable(info, index int64) (Catchable, bool) {
 	return c, c.Name != ""
 }
 
-// number returns 0 if it cannot read the 4 bytes.
+// number returns the 32-bit value at an address, or 0 if it cannot be read.
 func (t ThrowTable) number(at int64) int64 {
 	var b [4]byte
 	if n, _ := t.Image.ReadAt(b[:], at); n < len(b) {
@@ -62,21 +62,23 @@ func (t ThrowTable) number(at int64) int64 {
 	return int64(binary.LittleEndian.Uint32(b[:]))
 }
 
-// ThrownType returns the type that the symbol of a ThrowInfo names, such as shop::Empty for _TI1?AUEmpty@shop@@. It returns an
-// empty text for other symbols.
+// ThrownType returns the type for a ThrowInfo symbol, such as shop::Empty for _TI1?AUEmpty@shop@@. It returns "" for other symbols.
 func ThrownType(symbol []byte) string {
 	rest, ok := bytes.CutPrefix(bytes.TrimLeft(symbol, "_"), []byte("TI"))
 	rest = bytes.TrimLeft(rest, "CVU") // qualifiers, which the number of catchable types follows
-	if mangled := bytes.TrimLeft(rest, "0123456789"); ok && len(mangled) < len(rest) && len(mangled) < maxTypeName {
+	mangled := bytes.TrimLeft(rest, "0123456789")
+	hasCount := len(mangled) < len(rest)
+	if ok && hasCount && len(mangled) < maxTypeName {
 		return typeName(string(mangled))
 	}
 	return ""
 }
 
-// typeName returns an empty text unless it understands all of a mangled type.
+// typeName demangles a type. It returns "" unless the whole input is valid.
 func typeName(mangled string) string {
 	d := decoder{rest: strings.TrimPrefix(mangled, "?A")}
-	if name := d.typ().String(); !d.failed && d.rest == "" {
+	name := d.typ().String()
+	if !d.failed && d.rest == "" {
 		return name
 	}
 	return ""

@@ -2,7 +2,7 @@ package pe
 
 import "io"
 
-// OpenLoaded is Open for an image in the memory of a process, where each section lies at its relative address. r starts at the base.
+// OpenLoaded is like Open for an image in process memory, where each section is at its RVA. r must start at the image base.
 func OpenLoaded(r io.ReaderAt, size int64) (*File, error) {
 	f, err := Open(r, size)
 	if err != nil {

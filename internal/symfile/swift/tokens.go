@@ -64,7 +64,8 @@ type scanner struct {
 	expanded int      // bytes that references to words have produced
 }
 
-// identifier returns "" for a malformed identifier, and for a non-ASCII one, which is encoded in Punycode.
+// identifier consumes an identifier, and expands its references to earlier words. It returns "" for a malformed identifier, and for a
+// non-ASCII one, which is encoded in Punycode.
 func (s *scanner) identifier() string {
 	if !s.skipZero() {
 		return s.literal()
@@ -98,11 +99,13 @@ func (s *scanner) identifier() string {
 	return ""
 }
 
+// skipZero consumes a leading 0, and reports whether there was one.
 func (s *scanner) skipZero() (found bool) {
 	s.rest, found = strings.CutPrefix(s.rest, "0")
 	return found
 }
 
+// reference consumes a one-letter reference, and returns the earlier word with that index. It returns "" if the reference is invalid.
 func (s *scanner) reference(index byte) string {
 	if int(index) >= len(s.words) || s.expanded > maxSymbol {
 		return ""
@@ -112,7 +115,7 @@ func (s *scanner) reference(index byte) string {
 	return s.words[index]
 }
 
-// literal reads a length and that many bytes.
+// literal consumes a length-prefixed string, and remembers its words for later references. It returns "" if the string is malformed.
 func (s *scanner) literal() string {
 	text := strings.TrimLeft(s.rest, "0123456789")
 	size, err := strconv.Atoi(s.rest[:len(s.rest)-len(text)])

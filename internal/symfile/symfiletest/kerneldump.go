@@ -6,7 +6,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// A KernelDump describes a minidump of the Windows kernel to build.
+// A KernelDump describes a synthetic Windows kernel minidump.
 type KernelDump struct {
 	ARM64      bool // or else x64
 	Code       uint32
@@ -24,7 +24,7 @@ type Driver struct {
 	Code symid.CodeID
 }
 
-// Bytes lays the dump out: the headers, the stack, the unloaded drivers, and the names and rows of the drivers.
+// Bytes encodes the dump: the headers, the stack, the unloaded drivers, and the names and entries of the loaded drivers.
 func (d KernelDump) Bytes() []byte {
 	b := append(bytes.Repeat([]byte("PAGE"), 0x800), make([]byte, 0x80)...)
 	context := b[0x348:0xf00]
@@ -57,7 +57,9 @@ func (d KernelDump) Bytes() []byte {
 		le.PutUint32(row, uint32(len(b)))
 		copy(row[0x38:], longs(nil, m.Base, 0, uint64(m.Code.ImageSize)))
 		le.PutUint32(row[0x88:], m.Code.Timestamp)
-		rows, b = append(rows, row...), append(le.AppendUint32(b, uint32(len(m.Name))), minidumpString(m.Name)[4:]...)
+		rows = append(rows, row...)
+		b = le.AppendUint32(b, uint32(len(m.Name)))
+		b = append(b, minidumpString(m.Name)[4:]...)
 	}
 	copy(b[0x2030:], words(uint32(len(b)), uint32(len(d.Drivers))))
 	return append(b, rows...)

@@ -68,7 +68,7 @@ func TestGroupIsOneBug(t *testing.T) {
 		{"./dumps/report* ./symkeep-rules.txt", 0, []string{"1 crash: pay < main", "2 crashes in 2 groups\n"}},
 		{"./dumps/report* --rules ./symkeep-rules.txt", 0, []string{"1 crash: pay < main"}},
 		{"./dumps/report* --rules ./shop.log", 2, []string{"shop.log: line 1: found"}},
-		{"./all.tar", 1, []string{"3 crashes in 1 group", "rules in an archive are not used"}},
+		{"./all.tar", 1, []string{"3 crashes in 1 group", "rules files inside an archive are ignored"}},
 		{"./shop.log --group --product shop --version 1", 0, []string{"group 1: 2 crashes: ship < main", "shop.log#3", "3 crashes in 2 groups"}},
 	} {
 		args := []string{"symbolicate", "--server", n.url()}

@@ -81,7 +81,7 @@ func TestCrashGroups(t *testing.T) {
 
 	has(run(0, "symbolicate", one, "--context", "1"), "shop 2.2, commit "+commit[:7]+"\n", link, ">    4      return prices", "symkeep upstream add debian")
 	has(run(1, "symbolicate", dumps), "group 1: 3 crashes: price_of < cart_total < main\n  versions: shop 2.2 (2), shop 2.1 (1)\n",
-		"group 2: 2 crashes: check_stock < cart_total < main", "unknown version (no package has this build of libcart.so)", "monday.tar.gz/cut.core: ")
+		"group 2: 2 crashes: check_stock < cart_total < main", "unknown version (no package contains this build of libcart.so)", "monday.tar.gz/cut.core: ")
 	has(run(1, "find", dumps), "libcart.so: another build was pushed", "your symbols for 5 of 7 files", "symkeep upstream add debian")
 	has(run(0, "find", filepath.Join(dir, "2.2")), "from shop 2.2", "2 of 2 files")
 	var all api.CrashGroups

@@ -93,7 +93,7 @@ func TestDotnetTraces(t *testing.T) {
 			mustRun(t, 1, "ShowILOffsets", "symbolicate", "--server", server, bare)
 		}
 	}
-	if r := mustRun(t, 1, "", "symbolicate", "--server", server, "--product", "shop", file); !strings.Contains(r.stdout, `2 builds of it fit "shop"`) {
+	if r := mustRun(t, 1, "", "symbolicate", "--server", server, "--product", "shop", file); !strings.Contains(r.stdout, `2 of its builds match "shop"`) {
 		t.Errorf("without a version, the output names no builds:\n%s", r.stdout)
 	}
 	var s api.Stacks

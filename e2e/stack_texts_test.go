@@ -136,7 +136,7 @@ func (t till) gdbFixed() {
 	t.build("gcc", "movable", tillMain, "-fPIE", "-pie")
 	t.expect(text, tillStack)
 	t.build("gcc", "other", tillMain, "-no-pie", "-O0")
-	if r := t.symbolicate(text); r.code != 1 || strings.Contains(r.stdout, "price") || !strings.Contains(r.stdout, "several programs") {
+	if r := t.symbolicate(text); r.code != 1 || strings.Contains(r.stdout, "price") || !strings.Contains(r.stdout, "several executables") {
 		t.Errorf("with two programs at these addresses: exit %d: %s", r.code, r.stdout)
 	}
 }

@@ -56,7 +56,7 @@ func TestSymbolicateCommand(t *testing.T) {
 	push("1", "1/shop")
 	push("2", "2")
 	symbolicate(0, stack, core)
-	symbolicate(1, `2 builds of it fit "shop"`, backtrace, "--product", "shop")
+	symbolicate(1, `2 of its builds match "shop"`, backtrace, "--product", "shop")
 	symbolicate(0, `#0 +total at \S+shop.c:6 .*\n +#1 +main at \S+shop.c:9 `, backtrace, "--product", "shop", "--version", "1")
 
 	sent := command(t, "curl", "-sS", "--fail", "--noproxy", "*", "--data-binary", "@"+core, c.nodes[1].url()+"/api/v1/symbolicate/file?context=1")

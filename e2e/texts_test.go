@@ -64,9 +64,9 @@ func TestWindowsTexts(t *testing.T) {
 	push("2", "1753624098")
 	event := fmt.Sprintf("Faulting module name: shop.exe, version: 0.0.0.0, time stamp: 0x68862e21\r\nException code: 0xc0000005\r\nFault offset: 0x%016x\r\n", price)
 	wantStacks(t, n, event, 0, `price at \S*shop.c:2 .*only the faulting instruction`)
-	wantStacks(t, n, event, 1, `no build of it in "2" has that time stamp`, "--version", "2")
+	wantStacks(t, n, event, 1, `none of its builds in "2" has that timestamp`, "--version", "2")
 	push("3", "1753624097")
-	wantStacks(t, n, event, 1, `2 builds of it have that time stamp`)
+	wantStacks(t, n, event, 1, `2 of its builds have that timestamp`)
 	wantStacks(t, n, event, 0, `price at`, "--version", "1")
 
 	const base = 0x7ff69f8f0000

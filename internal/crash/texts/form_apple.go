@@ -175,7 +175,7 @@ func readIPS(t *crashText, p pasted) error {
 			return nil
 		}
 	}
-	return errors.New(`an Apple crash report that is cut off or damaged: wanted the whole .ips file, with "threads" and "usedImages"`)
+	return errors.New(`the Apple crash report is truncated or corrupt: expected a complete .ips file with "threads" and "usedImages"`)
 }
 
 func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) {

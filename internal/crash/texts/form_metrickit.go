@@ -44,7 +44,7 @@ func readMetricKit(t *crashText, p pasted) error {
 			return nil
 		}
 	}
-	return errors.New(`JSON of MetricKit that is cut off, damaged or without frames: wanted the whole list "callStacks"`)
+	return errors.New(`the MetricKit JSON is truncated, corrupt or contains no frames: expected a complete "callStacks" list`)
 }
 
 // addDiagnostics adds the stacks of all diagnostics, up to the first one that is damaged.

@@ -14,7 +14,7 @@ var _ = register(&form{
 	recognize: containsAny("SymType: '", "(function-name not available)", "(Mono JIT Code)", "(UnityPlayer) ", "(Unity) ", "ING STACK TRACE ==",
 		"Stack Trace of Crashed Thread ", unitySignal),
 	reader: func(t *crashText) reader {
-		return &unityReader{crashText: t, bases: newBaseTable(t, `copy the lines with "SymType" from Player.log or Editor.log too, or use crash.dmp`)}
+		return &unityReader{crashText: t, bases: newBaseTable(t, `include the "SymType" lines from Player.log or Editor.log, or use crash.dmp`)}
 	},
 	address:   callersReturn,
 	system:    "Windows NT",

@@ -18,7 +18,7 @@ var _ = addSamples(map[string]sample{
 	"Unity":                         {unityModules + unityTop + unityOuter, unityStack},
 	"Unity with modules in a stack": {unityTop + unityModules + unityOuter, unityStack},
 	"Unity without modules": {unityTop + unityOuter,
-		`crash: the input does not include the base address of cart: copy the lines with "SymType" from Player.log or Editor.log too, or use crash.dmp`},
+		`crash: the input does not include the base address of cart: include the "SymType" lines from Player.log or Editor.log, or use crash.dmp`},
 	"Unity's error.log": {`cart.dll caused an Access Violation (0xc0000005)
 Stack Trace of Crashed Thread 7936:
 0x00007FF9F4621200 (cart) NearestExport

@@ -121,3 +121,21 @@ func TestToolchainSourcesAreNotMissing(t *testing.T) {
 		}
 	}
 }
+
+// The launcher App.exe has the same base name as App.pdb, which belongs to the assembly App.dll.
+func TestPushWindowsDotnetLauncher(t *testing.T) {
+	t.Parallel()
+	launcher := symfiletest.CodeView{GUID: symid.GUID{1}, Age: 1, Path: "apphost.pdb"}
+	assembly := symfiletest.CodeView{GUID: symid.GUID{2}, Age: 1, Path: "App.pdb", Portable: true, Stamp: 7}
+	dir := directoryWith(t, map[string][]byte{
+		"App.exe": symfiletest.PE{Timestamp: 1, Records: []symfiletest.CodeView{launcher}}.Bytes(),
+		"App.dll": symfiletest.PE{Timestamp: 2, Records: []symfiletest.CodeView{assembly}}.Bytes(),
+		"App.pdb": symfiletest.PortablePDB{GUID: assembly.GUID, Stamp: 7, Methods: 1, SourceLink: true}.Bytes(),
+	})
+	server := newCluster(t, 1, nil).nodes[0].url()
+	mustPrint(t, 0, "0 errors, 0 warnings", "push", "--server", server, "--product", "app", "--version", "1", "--require", "lines", dir)
+
+	const note = "launchers"
+	mustPrint(t, 0, note, "release", "check", "--server", server, "app", "1")
+	mustPrint(t, 0, note, "release", "check", "--server", server, "app", "1", filepath.Join(dir, "App.exe"), filepath.Join(dir, "App.dll"))
+}

@@ -116,3 +116,23 @@ func wantSameLines(t *testing.T, name, got, want string) {
 		}
 	}
 }
+
+func TestDotnetBuildDirectoryHasNoWarnings(t *testing.T) {
+	t.Parallel()
+	dotnet := needDotnet(t)
+	project := directoryWith(t, map[string][]byte{
+		"App.cs":       []byte(`System.Console.WriteLine("shop");`),
+		"nuget.config": []byte(`<configuration><packageSources><clear/></packageSources></configuration>`),
+		"App.csproj": []byte(`<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><OutputType>Exe</OutputType>
+<TargetFramework>net$(BundledNETCoreAppTargetFrameworkVersion)</TargetFramework></PropertyGroup></Project>`),
+	})
+	build := command(t, "env", append(dotnetEnv(t), dotnet, "publish", "--disable-build-servers", project)...)
+	if build.code != 0 {
+		t.Fatalf("dotnet publish: exit %d\n%s%s", build.code, build.stdout, build.stderr)
+	}
+	mustPrint(t, 0, "0 errors, 0 warnings", "check", project)
+
+	server := newCluster(t, 1, nil).nodes[0].url()
+	mustPrint(t, 0, "0 errors, 0 warnings", "push", "--server", server, "--product", "app", "--version", "1", "--require", "lines", project)
+	mustPrint(t, 0, "", "release", "check", "--server", server, "app", "1", filepath.Join(project, "bin"))
+}

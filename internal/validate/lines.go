@@ -55,10 +55,13 @@ func DeniesNoLines(p catalog.Policy) bool {
 // the source lines of a program.
 func checkLines(p *pkg) error {
 	x := indexLines(p)
+	assemblies := p.managedAssemblies()
 	for _, s := range p.subjects {
 		without := slices.DeleteFunc(slices.Clone(s.programs), func(g program) bool { return g.Lines || g.NoCode || x.has(s, g) })
 		switch {
 		case s.ignored:
+		case s.isDotnetLauncher(assemblies):
+			p.excuseDotnetLauncher(s)
 		case slices.ContainsFunc(s.Keys, func(k catalog.RankedKey) bool { return x.noCode[k.Key.Index()] }):
 			p.drop(s, debugMissing...)
 		case p.denies(CodeNoLines) && s.lacksIDForLines():

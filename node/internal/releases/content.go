@@ -195,6 +195,7 @@ func (p *part) addFinding(x catalog.Finding) {
 		p.warned = p.warned || x.Severity != catalog.Info || len(elsewhere) > 0
 		if name, id, ok := x.MissingPDB(); ok {
 			p.wantPDB(name, id)
+			p.warned = true // even for an info: the .NET launcher App.exe must not be paired with App.pdb
 		}
 		for _, k := range elsewhere {
 			if k.Kind != symid.KindPDB {

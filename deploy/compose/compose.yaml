@@ -1,11 +1,11 @@
-# Three nodes on one machine, with haproxy, Prometheus and Grafana, for trials:
+# A three-node evaluation cluster on one machine, with HAProxy, Prometheus and Grafana:
 #
 #   docker compose -f deploy/compose/compose.yaml up --build
 #
-# http://localhost:8480 is the cluster, http://localhost:3000 its dashboard.
+# The cluster is at http://localhost:8480, and its dashboard at http://localhost:3000.
 #
-# Nodes and clients need no key and no token here, so only this machine can connect: ports are
-# published on 127.0.0.1. For several hosts see ../../docs/install.md.
+# Authentication is off, so the ports are only published on 127.0.0.1. To run a cluster on
+# several hosts, see ../../docs/install.md.
 
 name: symkeep
 
@@ -29,8 +29,8 @@ services:
       SYMKEEP_HTTP_ADDR: 10.1.2.3:8480
       SYMKEEP_PEER_ADDR: 10.1.2.3:8481
       SYMKEEP_GOSSIP_ADDR: 10.1.2.3:8482
-      # Creates the cluster at the first start. If the volume of sym-a is lost, replace this line
-      # with SYMKEEP_JOIN as below, or sym-a creates another cluster.
+      # Creates the cluster on first start. If sym-a loses its volume, replace this line with
+      # SYMKEEP_JOIN as for the other nodes. Otherwise it creates a second cluster.
       SYMKEEP_NEW_CLUSTER: "true"
     volumes: ["sym-a:/data"]
     networks: {symbols: {ipv4_address: 10.1.2.3}}
@@ -57,7 +57,7 @@ services:
 
   haproxy:
     image: haproxy:2.6
-    # The nodes have the addresses that the file names.
+    # The node addresses above match those in this file.
     volumes: ["../haproxy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     tmpfs: ["/run/haproxy:mode=1777"]
     ports: ["127.0.0.1:8480:80"]

@@ -1,20 +1,22 @@
-# Three symkeep nodes on Kubernetes 1.30 or newer. "Kubernetes" in docs/install.md has the commands for the first start,
-# which also make the secret.
+# A three-node symkeep cluster for Kubernetes 1.30 or later. See "Kubernetes" in
+# docs/install.md for the commands that create the secret and start the cluster for the first
+# time.
 
-# Debuggers and builds in this cluster use http://symbols.NAMESPACE, and https:// for tokens. With type LoadBalancer others
-# reach it as well, and may read all symbols until you close that: see docs/security.md.
+# Debuggers and builds inside Kubernetes use http://symbols.NAMESPACE, or https:// if they
+# send a token. With type LoadBalancer, external clients can also connect, and can read all
+# symbols until you restrict access (see docs/security.md).
 apiVersion: v1
 kind: Service
 metadata:
   name: symbols
 spec:
   selector: {app: symkeep}
-  sessionAffinity: ClientIP # a push that was interrupted continues at the node that has its bytes
+  sessionAffinity: ClientIP # an interrupted push resumes on the node that has the partial upload
   ports:
     - {name: http, port: 80, targetPort: http}
     - {name: https, port: 443, targetPort: http}
 ---
-# Gives each node a name: symkeep-0.symkeep-nodes.
+# Gives each node a DNS name, such as symkeep-0.symkeep-nodes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,7 +24,7 @@ metadata:
 spec:
   selector: {app: symkeep}
   clusterIP: None
-  publishNotReadyAddresses: true # nodes find each other sooner when all of them start
+  publishNotReadyAddresses: true # nodes find each other sooner when they all start together
   ports:
     - {name: http, port: 8480}
     - {name: peer, port: 8481}
@@ -63,7 +65,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       affinity:
-        podAntiAffinity: # each node on a machine of its own; a pod stays Pending until there is one
+        podAntiAffinity: # one pod per machine; a pod stays Pending until a machine is free
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -82,7 +84,7 @@ spec:
             - {name: SYMKEEP_HTTP_ADDR, value: ":8480"}
             - {name: SYMKEEP_PEER_ADDR, value: ":8481"}
             - {name: SYMKEEP_GOSSIP_ADDR, value: ":8482"}
-            - {name: SYMKEEP_AUDIT_LOG, value: "-"} # in the log of the pod
+            - {name: SYMKEEP_AUDIT_LOG, value: "-"} # write to the pod's log
             - name: SYMKEEP_CLUSTER_KEY
               valueFrom: {secretKeyRef: {name: symkeep, key: cluster-key}}
           ports:
@@ -90,7 +92,7 @@ spec:
             - {name: peer, containerPort: 8481}
             - {name: gossip, containerPort: 8482}
             - {name: gossip-udp, containerPort: 8482, protocol: UDP}
-          startupProbe: # six hours, because a node may compact its catalog first, and would begin again after a restart
+          startupProbe: # six hours, because a restart would abort catalog compaction at startup
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
             timeoutSeconds: 6
@@ -105,10 +107,10 @@ spec:
             timeoutSeconds: 6
             failureThreshold: 2
           lifecycle:
-            preStop: {sleep: {seconds: 5}} # until no new connections are sent here
+            preStop: {sleep: {seconds: 5}} # wait until the service stops sending new connections
           resources:
             requests: {cpu: 500m, memory: 1Gi}
-            limits: {memory: 4Gi} # checking a package takes up to 2 GiB; if it exceeds the limit, the whole node restarts
+            limits: {memory: 4Gi} # validation and indexing together use up to 2 GiB; if it exceeds the limit, the whole node restarts
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs after the deb or rpm was installed or upgraded. It starts no new node, because a node without options would create a cluster of
-# its own. It restarts a running node.
+# Runs after the deb or rpm is installed or upgraded. It restarts a running node, but does not
+# start a new one, because an unconfigured node would create its own cluster.
 set -e
 
 getent group symkeep >/dev/null || groupadd --system symkeep
@@ -10,10 +10,11 @@ getent passwd symkeep >/dev/null ||
 [ -d /etc/symkeep ] || install -d -m 750 -g symkeep /etc/symkeep
 
 if [ ! -e /etc/symkeep/symkeep.env ]; then
-	install -m 640 -g symkeep /dev/null /etc/symkeep/symkeep.env # it may get the cluster key
+	install -m 640 -g symkeep /dev/null /etc/symkeep/symkeep.env # it may contain the cluster key
 	cat >/etc/symkeep/symkeep.env <<-'ENV'
-		# Options of the node: `man symkeep-node` has all of them, and --http-addr is SYMKEEP_HTTP_ADDR.
-		# Without options, the node is a cluster of its own that only this machine can reach.
+		# Node options. See `man symkeep-node` for the full list. Each flag has a variable: for
+		# example, --http-addr is SYMKEEP_HTTP_ADDR. By default, the node runs as a single-node
+		# cluster that is only reachable from this machine.
 
 		#SYMKEEP_NAME=sym-a
 		#SYMKEEP_ADVERTISE=sym-a.example.org
@@ -21,10 +22,11 @@ if [ ! -e /etc/symkeep/symkeep.env ]; then
 		#SYMKEEP_PEER_ADDR=:8481
 		#SYMKEEP_GOSSIP_ADDR=:8482
 
-		# The same on all nodes: the output of `openssl rand -hex 32`.
+		# Generate the key with `openssl rand -hex 32`, and use the same one on all nodes.
 		#SYMKEEP_CLUSTER_KEY=
 
-		# The first node of a new cluster has the first line, and all other nodes have the second.
+		# Uncomment the first line on the first node of a new cluster, and the second line on all
+		# other nodes.
 		#SYMKEEP_NEW_CLUSTER=true
 		#SYMKEEP_JOIN=sym-a.example.org:8482
 	ENV

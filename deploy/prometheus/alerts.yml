@@ -1,5 +1,6 @@
-# Alerts for Prometheus: copy the file to the directory of prometheus.yml, and name it there in rule_files.
-# Each cluster has its own job in scrape_configs. The names of these jobs, and of no others, have to begin with "symkeep".
+# Prometheus alert rules. Copy this file next to prometheus.yml, and add it to rule_files.
+# Give each cluster its own job in scrape_configs. The rules apply to every job whose name
+# starts with "symkeep", so do not use that prefix for anything else.
 groups:
   - name: symkeep
     rules:
@@ -8,12 +9,12 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer."
-          action: "Start it again, and find out why it stopped. After 15 minutes the others make new copies of its files."
+          summary: "{{ $labels.instance }} is not responding."
+          action: "Restart it, and find out why it stopped. After 15 minutes, the other nodes start replacing its replicas."
           runbook: docs/operations.md#a-node-died
 
       - alert: SymkeepPushesImpossible
-        # No node of a cluster is ready, or none of them answers, or Prometheus knows no node at all.
+        # Fires if no node is ready, no node responds, or Prometheus has no symkeep targets.
         expr: |
           max by (job) (symkeep_push_ready) == 0
             or (max by (job) (up{job=~"symkeep.*"}) unless on (job) symkeep_push_ready)
@@ -21,8 +22,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No node accepts pushes, so builds wait."
-          action: '"symkeep cluster status" says why. Without a leader, start the nodes that are down. If the disks are full, make room.'
+          summary: "No node is accepting pushes, so builds are blocked."
+          action: 'Run "symkeep cluster status" to see why. If there is no leader, start the nodes that are down. If the disks are full, free some space.'
           runbook: docs/operations.md#quorum-is-lost
 
       - alert: SymkeepDebuggersUnanswered
@@ -32,8 +33,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanize }} debugger requests per second get no answer, because the nodes that could answer are not reached."
-          action: '"symkeep cluster status" says which nodes are dead. Start them, or repair the network between the nodes.'
+          summary: "{{ $value | humanize }} debugger requests per second are failing because the required nodes are unreachable."
+          action: 'Run "symkeep cluster status" to see which nodes are down. Start them, or fix the network between the nodes.'
           runbook: docs/operations.md#quorum-is-lost
 
       - alert: SymkeepFilesLost
@@ -41,8 +42,8 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "No running node has a copy of {{ $value }} blobs."
-          action: 'Start the nodes that are down. "symkeep package list --lost" names the packages to push again if a disk is lost.'
+          summary: "{{ $value }} blobs have no replica on a running node."
+          action: 'Start the nodes that are down. If a disk is lost, run "symkeep package list --lost" to see which packages to push again.'
           runbook: docs/operations.md#a-node-died
 
       - alert: SymkeepRepairStands
@@ -50,8 +51,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} blobs have too few copies, and there were no fewer an hour ago."
-          action: '"symkeep cluster check" says what is in the way: a dead node, a full disk, or repair that somebody paused.'
+          summary: "{{ $value }} blobs have too few replicas, and the number has not decreased in the last hour."
+          action: 'Run "symkeep cluster check" to find the cause, such as a dead node, a full disk or paused repair.'
           runbook: docs/operations.md#a-node-died
 
       - alert: SymkeepDiskFull
@@ -59,8 +60,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is nearly full: level {{ $labels.level }}."
-          action: "Enlarge the disk, add a node, or move copies to other nodes. Deleted packages free no space for 14 days."
+          summary: "The disk on {{ $labels.instance }} is nearly full: level {{ $labels.level }}."
+          action: "Enlarge the disk, add a node, or move replicas to other nodes. Deleting packages does not free space for at least 14 days."
           runbook: docs/operations.md#a-disk-is-full
 
       - alert: SymkeepAlarm
@@ -68,8 +69,8 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The cluster has the alarm {{ $labels.code }}."
-          action: '"symkeep cluster alarms" names the node and says what to do.'
+          summary: "The {{ $labels.code }} alarm is active."
+          action: 'Run "symkeep cluster alarms" to see which node is affected and what to do.'
           runbook: docs/operations.md#alarms
 
       - alert: SymkeepNotificationsWait
@@ -77,14 +78,14 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "For an hour there have been notifications that are not sent, now {{ $value }}."
-          action: '"symkeep cluster check" shows the last answer of the mail relay.'
+          summary: "Notifications have been pending for an hour ({{ $value }} queued)."
+          action: 'Run "symkeep cluster check" to see the last delivery error.'
           runbook: docs/notifications.md#mail-does-not-arrive
 
       - alert: SymkeepCertificateExpires
         expr: symkeep_tls_cert_expiry - time() < 14 * 24 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
-          action: "Replace the files of --tls-cert and --tls-key. The node uses them within seconds."
+          summary: "The TLS certificate for {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          action: "Replace the --tls-cert and --tls-key files. The node reloads them within seconds."
           runbook: docs/security.md#https

@@ -37,8 +37,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: symkeep, instance: a, severity: warning}
             exp_annotations:
-              summary: a does not answer.
-              action: Start it again, and find out why it stopped. After 15 minutes the others make new copies of its files.
+              summary: a is not responding.
+              action: Restart it, and find out why it stopped. After 15 minutes, the other nodes start replacing its replicas.
               runbook: docs/operations.md#a-node-died
 
   - name: no node accepts pushes

@@ -22,7 +22,7 @@ func (n *Node) OpenBackup(ctx context.Context) (apiv1.BackupFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.log.Info("backup begins", "node", n.name, "index", b.Info().AppliedIndex, "bytes", b.Size())
+	n.log.Info("backup started", "node", n.name, "index", b.Info().AppliedIndex, "bytes", b.Size())
 	return b, nil
 }
 

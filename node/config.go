@@ -163,37 +163,37 @@ func (c *Config) Validate() error {
 		host, _, err := net.SplitHostPort(a.addr)
 		switch {
 		case err != nil:
-			bad("%s %q: wanted host:port", a.flag, a.addr)
+			bad("%s %q: expected host:port", a.flag, a.addr)
 		case members.IsWildcard(host) && c.Advertise == "":
-			bad("%s %q listens on every address: set --advertise to the host name or address at which others reach this node", a.flag, a.addr)
+			bad("%s %q listens on all interfaces: set --advertise to the hostname or IP address that other hosts use to reach this node", a.flag, a.addr)
 		}
 	}
 	if a, err := members.ParseAdvertisement(c.Advertise); err != nil {
 		bad("%v", err)
 	} else if a.IsLoopback() && c.keyConfig().Reachable() {
-		bad("advertise %q is a loopback address: other hosts would reach themselves there. Use a host name or address that other hosts can reach, or let --peer-addr and --gossip-addr listen only on 127.0.0.1", c.Advertise)
+		bad("advertise %q is a loopback address, which other hosts cannot reach; use a reachable hostname or IP address, or bind --peer-addr and --gossip-addr to 127.0.0.1", c.Advertise)
 	}
 	if c.TLSCert == "" && c.TLSKey != "" {
-		bad("tls-key %q without tls-cert: wanted both or neither", c.TLSKey)
+		bad("tls-key %q requires --tls-cert", c.TLSKey)
 	}
 	if c.TLSPasswordFile != "" && (c.TLSCert == "" || c.TLSKey != "") {
-		bad("tls-password-file %q: wanted a PFX file in --tls-cert, and no --tls-key", c.TLSPasswordFile)
+		bad("tls-password-file %q requires a PFX file in --tls-cert, and cannot be combined with --tls-key", c.TLSPasswordFile)
 	}
 	if c.InsecureCluster && (c.Secure || c.ClusterKeyFile != "" || c.ClusterKey != "") {
-		bad("insecure-cluster and a cluster key exclude each other: leave out --insecure-cluster, or --secure and --cluster-key-file")
+		bad("--insecure-cluster cannot be combined with a cluster key: remove it, or remove --secure and --cluster-key-file")
 	}
 	if len(c.Zone) > 32 {
-		bad("zone %q: %d bytes, at most 32", c.Zone, len(c.Zone))
+		bad("zone %q: too long (%d bytes); the limit is 32", c.Zone, len(c.Zone))
 	}
 	if err := catalog.CheckText("name", c.Name, 64); err != nil || strings.ContainsAny(c.Name, " \t\n/") {
-		bad("name %q: wanted at most 64 bytes without blanks or slashes", c.Name)
+		bad("name %q: expected at most 64 bytes without spaces or slashes", c.Name)
 	}
 	if len(c.Join) > 0 && c.NewCluster == Yes {
-		bad("join and new-cluster exclude each other: a node either joins or founds")
+		bad("--join and --new-cluster cannot be combined: a node either joins a cluster or creates one")
 	}
 	for _, a := range c.Join {
 		if _, _, err := net.SplitHostPort(a); err != nil {
-			bad("join %q: wanted host:port of a member's gossip address", a)
+			bad("join %q: expected a member's gossip address as host:port", a)
 		}
 	}
 	if err := debugger.Origins(c.CORSOrigins).Validate(); err != nil {
@@ -208,19 +208,19 @@ func (c *Config) Validate() error {
 		}
 	}
 	if c.LoginIssuer == "" && c.LoginClient+c.LoginSecretFile+c.LoginScopes != "" {
-		bad("login-client, login-secret-file or login-scopes without login-issuer: wanted the URL of the provider, too")
+		bad("--login-client, --login-secret-file and --login-scopes require --login-issuer, the identity provider's URL")
 	}
 	if c.UnpackedShareDir != "" && c.UnpackedShareBytes <= 0 {
-		bad("share-unpacked-bytes %d: wanted more than 0", c.UnpackedShareBytes)
+		bad("share-unpacked-bytes %d: must be greater than 0", c.UnpackedShareBytes)
 	}
 	if c.CacheBytes < 0 {
-		bad("cache-bytes %d: negative", c.CacheBytes)
+		bad("cache-bytes %d: must not be negative", c.CacheBytes)
 	}
 	if c.IndexCacheBytes < 0 {
-		bad("index-cache-bytes %d: negative", c.IndexCacheBytes)
+		bad("index-cache-bytes %d: must not be negative", c.IndexCacheBytes)
 	}
 	if c.UpstreamCacheBytes < 0 {
-		bad("upstream-cache-bytes %d: negative", c.UpstreamCacheBytes)
+		bad("upstream-cache-bytes %d: must not be negative", c.UpstreamCacheBytes)
 	}
 	if err := c.keyConfig().Check(); err != nil {
 		errs = append(errs, err)

@@ -142,6 +142,6 @@ func (n *Node) childRunner() child.Runner {
 // raiseMemoryAlarm raises an alarm that stands until the node starts again, or an operator clears it.
 func (n *Node) raiseMemoryAlarm(text string) {
 	if err := n.alarms.Raise(context.Background(), catalog.AlarmMemory, text); err != nil { // the next attempt of the job raises it
-		n.log.Error("alarm not raised", "alarm", string(catalog.AlarmMemory), "text", text, "err", err)
+		n.log.Error("cannot raise an alarm", "alarm", string(catalog.AlarmMemory), "text", text, "err", err)
 	}
 }

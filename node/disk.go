@@ -79,7 +79,7 @@ func (n *Node) openCatalog(path string) (*raftfsm.FSM, error) {
 		err = raftfsm.Compact(path, sp.Avail, n.log)
 	}
 	if err != nil {
-		n.log.Warn("catalog not compacted", "err", err)
+		n.log.Warn("cannot compact the catalog", "err", err)
 	}
 	return raftfsm.Open(path)
 }

@@ -44,7 +44,7 @@ func (n *Node) runErase(ctx context.Context, debuggers *debugger.Handler) error 
 			continue
 		}
 		if err := n.repl.Erase(n.isRetired); err != nil {
-			n.log.Warn("damaged copies of deleted files not removed", "err", err)
+			n.log.Warn("cannot remove the quarantined replicas of deleted files", "err", err)
 		}
 		due, last = due-1, time.Now()
 	}

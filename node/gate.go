@@ -16,7 +16,7 @@ func (n *Node) Access() (catalog.Access, error) {
 		return n.fsm.Access(), nil
 	}
 	if _, err := n.fsm.Member(n.id.Node); err != nil {
-		return catalog.Access{}, cmp.Or(n.leftOut(), fmt.Errorf("node %s has not read the catalog of its cluster yet: %w", n.name, catalog.ErrUnavailable))
+		return catalog.Access{}, cmp.Or(n.leftOut(), fmt.Errorf("node %s has not loaded the cluster's catalog yet: %w", n.name, catalog.ErrUnavailable))
 	}
 	n.enrolled.Store(true)
 	return n.fsm.Access(), nil
@@ -35,6 +35,7 @@ func (n *Node) warnOfOpenPort() {
 	if err != nil || catalog.IsLoopback(host) || n.Secure() || n.cfg.InsecureCluster || n.settings().Access.API {
 		return
 	}
-	n.log.Warn("everybody who reaches http-addr can push and delete packages: "+
-		"create a token with `symkeep token create --data-dir DIR --role operator LABEL`, then run `symkeep cluster access --api token`", "node", n.name, "http", n.cfg.HTTPAddr)
+	n.log.Warn("anyone who can reach http-addr can push and delete packages: "+
+		"create a token with `symkeep token create --data-dir DIR --role operator LABEL`, "+
+		"then run `symkeep cluster access --api token`", "node", n.name, "http", n.cfg.HTTPAddr)
 }

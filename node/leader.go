@@ -76,7 +76,7 @@ func (n *Node) lead(ctx context.Context, c *consensus) {
 			err = n.runDuties(ctx, c)
 		}
 		if err != nil && ctx.Err() == nil {
-			n.log.Warn("leader cannot do its duties", "node", n.name, "term", term, "err", err)
+			n.log.Warn("leader tasks failed", "node", n.name, "term", term, "err", err)
 		}
 		sleep.For(ctx, time.Second)
 	}
@@ -144,7 +144,7 @@ func (n *Node) raiseNew(ctx context.Context) error {
 	}
 	if len(demoted) > 0 && n.fsm.FeatureLevel() < raftfsm.FeatureReaders {
 		level = raftfsm.FeatureReaders - 1
-		n.log.Warn("an older version has hidden files with shared ids: run `symkeep cluster feature raise` to serve them", "packages", len(demoted))
+		n.log.Warn("an older version hid files whose IDs are shared between products: run `symkeep cluster feature raise` to serve them", "packages", len(demoted))
 	}
 	_, err = n.leader.Propose(ctx, raftfsm.RaiseFeature{Level: level})
 	return err
@@ -184,12 +184,12 @@ func (n *Node) releaseDeadClaims(ctx context.Context) {
 		}
 		peer, seen := n.members.Gossip(p.Claim.Node)
 		died := seen && (peer.State == gossip.Dead || peer.State == gossip.Left)
-		message := "validator died, package goes to another node"
+		message := "validator died, reassigning the package"
 		if !died {
 			if _, err := n.fsm.Member(p.Claim.Node); err == nil {
 				continue
 			}
-			message = "validator was removed, package goes to another node"
+			message = "validator was removed, reassigning the package"
 		}
 		_, err := n.leader.Propose(ctx, raftfsm.ReleaseClaim{Package: p.ID, Token: p.Claim.Token, Died: died, At: fault.Now().UTC()})
 		if err == nil {

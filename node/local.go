@@ -13,7 +13,7 @@ func (n *Node) runLocal(ctx context.Context) error {
 	ln, err := n.cfg.network.listenLocal(n.cfg.DataDir)
 	if err != nil {
 		if !errors.Is(err, errors.ErrUnsupported) {
-			n.log.Warn("commands with --data-dir do not reach this node", "err", err)
+			n.log.Warn("commands that use --data-dir cannot reach this node", "err", err)
 		}
 		return nil
 	}

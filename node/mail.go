@@ -49,12 +49,12 @@ func (n *Node) SetMail(ctx context.Context, r api.MailRequest) (api.ClusterMail,
 		return api.ClusterMail{}, err
 	}
 	if err := n.leader.ConfirmApplied(ctx); err != nil {
-		return api.ClusterMail{}, fmt.Errorf("the mail settings are changed, but cannot be shown: %w", err)
+		return api.ClusterMail{}, fmt.Errorf("the email settings were saved, but cannot be displayed: %w", err)
 	}
 	now := n.settings()
-	audit.DescribeSetting(ctx, "the sender of mail", old.MailFrom, now.MailFrom)
-	audit.DescribeSetting(ctx, "the recipients of mail", strings.Join(old.MailTo, ", "), strings.Join(now.MailTo, ", "))
-	audit.DescribeSetting(ctx, "the address of the cluster", old.URL, now.URL)
+	audit.DescribeSetting(ctx, "the email sender", old.MailFrom, now.MailFrom)
+	audit.DescribeSetting(ctx, "the email recipients", strings.Join(old.MailTo, ", "), strings.Join(now.MailTo, ", "))
+	audit.DescribeSetting(ctx, "the cluster URL", old.URL, now.URL)
 	return n.ShowMail(ctx)
 }
 
@@ -64,7 +64,7 @@ func checkAddresses(list []string) error {
 	var bad []error
 	for _, a := range list {
 		if _, err := mail.ParseAddress(a); err != nil && a != "" {
-			bad = append(bad, fmt.Errorf("%q is not a mail address: %v: %w", a, err, catalog.ErrInvalid))
+			bad = append(bad, fmt.Errorf("%q is not an email address: %v: %w", a, err, catalog.ErrInvalid))
 		}
 	}
 	return errors.Join(bad...)

@@ -20,12 +20,13 @@ const metricsPage = "../docs/metrics.md"
 
 const metricsHead = `# Metrics
 
-Generated: ` + "`go test ./node -run TestMetricsPage -update`" + `.
+Every node exposes Prometheus metrics at ` + "`/metrics`" + `. Use them to track cluster health, disk usage, replication, backups and debugger
+traffic. See [Monitoring](monitoring.md) for a scrape configuration, a Grafana dashboard and alert rules.
 
-Each node answers at ` + "`/metrics`" + ` in the format of Prometheus. [Monitoring](monitoring.md) has the configuration, a dashboard and alerts. Beside these metrics
-there are those of the Go runtime and of the process (` + "`go_*`, `process_*`" + `).
+In addition to the metrics below, nodes export the standard Go runtime and process metrics (` + "`go_*` and `process_*`" + `).
+A blob is the stored content of a file, and a replica is one node's copy of a blob.
 
-| metric | labels | |
+| Metric | Labels | Description |
 | --- | --- | --- |
 `
 

@@ -139,8 +139,8 @@ func New(cfg Config) (n *Node, err error) {
 		return nil, err
 	}
 	if len(cfg.ValidatorCommand) == 0 {
-		return nil, fmt.Errorf("the field ValidatorCommand is empty, so this node could not validate packages: "+
-			"set it to a command that calls node.ValidateChild, as the example of package node does: %w", catalog.ErrInvalid)
+		return nil, fmt.Errorf("Config.ValidatorCommand is empty, so this node cannot validate packages: set it to a command that calls node.ValidateChild, "+
+			"as in the node package's example: %w", catalog.ErrInvalid)
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -170,7 +170,7 @@ func New(cfg Config) (n *Node, err error) {
 		return n, err
 	}
 	if c := n.fsm.ClusterID(); c != "" && c != n.id.Cluster {
-		return n, fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the file cluster-id: %w", cfg.DataDir, n.id.Cluster, c, catalog.ErrConflict)
+		return n, fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file: %w", cfg.DataDir, n.id.Cluster, c, catalog.ErrConflict)
 	}
 	owner := clusterkey.Node{ID: n.id.Node, Cluster: n.ClusterID, Member: len(n.fsm.Members()) > 0}
 	if n.keys, err = clusterkey.Open(cfg.keyConfig(), owner, n.log); err != nil {
@@ -386,7 +386,7 @@ func (n *Node) begin(ctx context.Context) error {
 			return n.found(id)
 		}
 		if n.cfg.NewCluster == Yes {
-			n.log.Info("data directory belongs to a cluster already, new-cluster is ignored", "node", n.name)
+			n.log.Info("ignoring --new-cluster because the data directory already belongs to a cluster", "node", n.name)
 		}
 		if err := n.CheckCopied(ctx); err != nil {
 			return err
@@ -397,7 +397,7 @@ func (n *Node) begin(ctx context.Context) error {
 		if len(n.cfg.Join) > 0 {
 			n.log.Info("waiting to join a cluster", "node", n.name, "peer", fmt.Sprint(n.cfg.Join))
 		} else {
-			n.log.Warn("waiting: this node is in no cluster; run `symkeep cluster join`, or start it with --join ADDR to join one or with --new-cluster to found one", "node", n.name)
+			n.log.Warn("waiting: this node does not belong to a cluster; run `symkeep cluster join`, or restart it with --join ADDR to join a cluster or --new-cluster to create one", "node", n.name)
 		}
 		return nil
 	}
@@ -420,7 +420,7 @@ func (n *Node) found(id catalog.ClusterID) error {
 	if err := raftstore.Bootstrap(n.raftDir(), raftstore.Voter(n.id.Node, n.peerAdvertised), n.log); err != nil {
 		return err
 	}
-	n.log.Info("founding a cluster", "node", n.name)
+	n.log.Info("creating a cluster", "node", n.name)
 	if err := n.id.EndFounding(); err != nil {
 		return err
 	}
@@ -468,7 +468,7 @@ func (n *Node) foundedOver(foreign error) {
 	if !n.foreign.heard(time.Now()) || !n.foundedAnew() || n.end.failed() != nil {
 		return
 	}
-	err := n.id.MarkDiverged(fmt.Sprintf("%v: that cluster lists this node as a member, but the data directory has a new cluster without packages: check that the disk is mounted", foreign))
+	err := n.id.MarkDiverged(fmt.Sprintf("%v: that cluster lists this node as a member, but the data directory contains a new, empty cluster: check that the disk is mounted", foreign))
 	n.fail(cmp.Or(err, datadir.CheckDiverged(n.cfg.DataDir)))
 }
 
@@ -488,7 +488,7 @@ func (n *Node) mistaken() error {
 	case called:
 		return fmt.Errorf("members of another cluster list node %s as a member: %w", n.name, catalog.ErrUnavailable)
 	}
-	return fmt.Errorf("node %s has just founded a cluster, and checks for some seconds whether it is a member of another cluster: %w", n.name, catalog.ErrUnavailable)
+	return fmt.Errorf("node %s has just created a cluster, and needs a few seconds to verify that it is not a member of another one: %w", n.name, catalog.ErrUnavailable)
 }
 
 // incomplete returns why rows may be missing in this node's catalog although it is up to date.

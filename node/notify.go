@@ -74,7 +74,7 @@ func (n *Node) changeNotifyRules(ctx context.Context, change func([]catalog.Noti
 		return api.NotifyRules{}, err
 	}
 	if err := n.leader.ConfirmApplied(ctx); err != nil {
-		return api.NotifyRules{}, fmt.Errorf("the rules are changed, but cannot be shown: %w", err)
+		return api.NotifyRules{}, fmt.Errorf("the rules were saved, but cannot be displayed: %w", err)
 	}
 	return n.ShowNotifyRules(ctx)
 }
@@ -82,7 +82,7 @@ func (n *Node) changeNotifyRules(ctx context.Context, change func([]catalog.Noti
 // completeRule adds the defaults to a rule. It returns an error if a target is not a valid address or URL.
 func completeRule(r *catalog.NotifyRule) error {
 	if len(r.To) == 0 {
-		return fmt.Errorf("no target: wanted mail addresses, author, pusher, webhook URL, github or gitlab: %w", catalog.ErrInvalid)
+		return fmt.Errorf("no target: specify email addresses, author, pusher, webhook URL, github or gitlab: %w", catalog.ErrInvalid)
 	}
 	if len(r.On) == 0 {
 		r.On = []catalog.Outcome{catalog.OutcomeFailed, catalog.OutcomeFixed, catalog.OutcomeStuck}
@@ -104,7 +104,7 @@ func completeRule(r *catalog.NotifyRule) error {
 			return err
 		}
 		if strings.Contains(hook, notify.SecretInURL) && r.Secret == "" {
-			return fmt.Errorf("webhook: its URL contains %s, but the rule names no secret: %w", notify.SecretInURL, catalog.ErrInvalid)
+			return fmt.Errorf("webhook: its URL contains %s, but the rule has no secret: %w", notify.SecretInURL, catalog.ErrInvalid)
 		}
 	}
 	if r.API != "" {
@@ -123,10 +123,10 @@ func completeRule(r *catalog.NotifyRule) error {
 func checkTarget(what, rawURL string, secret bool) error {
 	u, err := url.Parse(rawURL)
 	if err != nil || u.Host == "" || u.User != nil || u.Fragment != "" || u.Scheme != "https" && u.Scheme != "http" {
-		return fmt.Errorf("%s: wanted a URL such as https://chat.example.org/hook, without user and password: %w", what, catalog.ErrInvalid)
+		return fmt.Errorf("%s: expected a URL such as https://chat.example.org/hook, without credentials: %w", what, catalog.ErrInvalid)
 	}
 	if secret && u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()) {
-		return fmt.Errorf("%s at %s: requests contain a secret, so the URL has to begin with https: %w", what, u.Host, catalog.ErrInvalid)
+		return fmt.Errorf("%s at %s: requests contain a secret, so the URL must use https: %w", what, u.Host, catalog.ErrInvalid)
 	}
 	return nil
 }
@@ -159,10 +159,10 @@ func (n *Node) describeNotice(x catalog.Notice) api.QueuedNotice {
 		}
 	}
 	if x.Alarm != nil {
-		q.About = fmt.Sprintf("alarm %s of %s", x.Alarm.Code, n.members.NameOf(x.Alarm.Node))
+		q.About = fmt.Sprintf("alarm %s on %s", x.Alarm.Code, n.members.NameOf(x.Alarm.Node))
 	} else if len(x.Cleared) == 1 {
 		a := x.Cleared[0]
-		q.About = fmt.Sprintf("cleared alarm %s of %s", a.Code, cmp.Or(a.RemovedNode, n.members.NameOf(a.Node)))
+		q.About = fmt.Sprintf("cleared alarm %s on %s", a.Code, cmp.Or(a.RemovedNode, n.members.NameOf(a.Node)))
 	} else if len(x.Cleared) > 1 {
 		q.About = fmt.Sprintf("%d cleared alarms", len(x.Cleared))
 	} else if p, err := n.fsm.Package(x.Package); err == nil {

@@ -42,7 +42,7 @@ func loadRelay(cfg Config, log *slog.Logger) (*notify.Relay, error) {
 		return nil, err
 	}
 	r.Dial = cfg.network.dial
-	log.Info("mail goes out through", "relay", r.String())
+	log.Info("mail relay configured", "relay", r.String())
 	return r, nil
 }
 

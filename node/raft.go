@@ -58,7 +58,7 @@ func (n *Node) openConsensus(stream raft.StreamLayer) (*consensus, error) {
 		return nil, errors.Join(fmt.Errorf("raft log %s: %w", dir, err), store.Close())
 	}
 	if dropped {
-		log.Warn("raft log ended in entries that were never committed: dropped, the newest snapshot stands for it", "path", dir)
+		log.Warn("discarded a Raft log that ended in uncommitted entries, using the latest snapshot instead", "path", dir)
 	}
 	cfg := raftConfig(n.id.Node, log)
 	if cfg.NoSnapshotRestoreOnStart, err = store.CanReplay(fsm.Info()); err != nil {

@@ -23,7 +23,7 @@ func (n *Node) repairBlob(ctx context.Context, d catalog.Digest, packed io.Reade
 		return fmt.Errorf("blob %s: no package needs it: %w", d, catalog.ErrNotFound)
 	}
 	if limit := cab.MaxPacked(row.RawSize); size < 1 || size > limit {
-		return fmt.Errorf("blob %s: Content-Length %d, wanted 1 to %d: %w", d, size, limit, catalog.ErrInvalid)
+		return fmt.Errorf("blob %s: Content-Length %d, expected 1 to %d: %w", d, size, limit, catalog.ErrInvalid)
 	}
 	file, err := n.blobs.CreateFor(blobstore.ForIngest, size)
 	if err != nil {
@@ -44,8 +44,8 @@ func (n *Node) repairBlob(ctx context.Context, d catalog.Digest, packed io.Reade
 		return fmt.Errorf("blob %s: the file contains blob %x: %w", d, info.RawSHA256, catalog.ErrInvalid)
 	}
 	if info.PackedSHA256 != row.Packed.SHA256 && row.HasCopy() {
-		return fmt.Errorf("blob %s: the file is compressed differently from the copies that the catalog lists: "+
-			"remove the dead members that had them, and try again: %w", d, catalog.ErrConflict)
+		return fmt.Errorf("blob %s: the file is compressed differently from the replicas that the catalog lists: remove the dead members that had them, "+
+			"and try again: %w", d, catalog.ErrConflict)
 	}
 	stored, err := file.Replace(info)
 	if err != nil {

@@ -98,7 +98,7 @@ func (n *Node) requestDigest(ctx context.Context) {
 	case err == nil:
 		n.rows.requested, n.rows.retry, n.rows.handled = time.Now(), min(max(2*n.rows.retry, digestRetry), digestEvery), handled
 	case !errors.Is(err, catalog.ErrConflict) && ctx.Err() == nil: // a conflict: another node was faster
-		n.log.Warn("rows of the catalog not compared", "node", n.name, "err", err)
+		n.log.Warn("cannot compare the catalog with other members", "node", n.name, "err", err)
 	}
 }
 
@@ -125,7 +125,7 @@ func (n *Node) compareRows(ctx context.Context, c *consensus) {
 	case n.rows.undecidedSince.IsZero():
 		n.rows.undecidedSince = time.Now()
 	case time.Since(n.rows.undecidedSince) >= undecidedLimit:
-		n.alarms.Set(catalog.AlarmDiverged, v.differs+"; no majority agrees on the correct catalog: save the data of all members, and restore from a backup")
+		n.alarms.Set(catalog.AlarmDiverged, v.differs+"; no majority agrees on the correct catalog: save every member's data directory, and restore from a backup")
 	}
 }
 
@@ -198,7 +198,7 @@ func compareDigest(own peerapi.CatalogHash, self catalog.NodeID, servers []raft.
 	for _, names := range others {
 		if !v.diverged {
 			v.diverged = len(names) > len(servers)/2
-			v.differs = fmt.Sprintf("after log index %d the rows in this node's catalog file differ from the rows of %s (%d of %d members)",
+			v.differs = fmt.Sprintf("at log index %d, this node's catalog differs from the catalog on %s (%d of %d members)",
 				own.Index, strings.Join(names, ", "), len(names), len(servers))
 		}
 	}
@@ -226,7 +226,7 @@ func (n *Node) unconfirmedError() error {
 	if n.rows.confirmed.Load() {
 		return nil
 	}
-	return fmt.Errorf("node %s has not compared its catalog with the other members since its start: try again in some seconds: %w", n.name, catalog.ErrUnavailable)
+	return fmt.Errorf("node %s has just started and has not yet compared its catalog with the other members; try again in a few seconds: %w", n.name, catalog.ErrUnavailable)
 }
 
 // needsConfirmedRows reports whether a client relies on the result of a command. The other commands advance the time, renew
@@ -258,9 +258,9 @@ func (n *Node) awaitConfirmedRows(ctx context.Context) bool {
 
 // stopDiverged raises the alarm and stops this node for good, because its catalog is wrong.
 func (n *Node) stopDiverged(ctx context.Context, why string) {
-	text := why + ": this node stops. Save a copy of its data directory, then empty the directory and start the node with --join"
+	text := why + ": this node is shutting down. Save a copy of its data directory, then empty the directory and start the node with --join"
 	if err := n.id.MarkDiverged(text); err != nil {
-		n.log.Error("divergence not noted in the data directory", "node", n.name, "err", err)
+		n.log.Error("cannot record the divergence in the data directory", "node", n.name, "err", err)
 	}
 	n.alarms.Set(catalog.AlarmDiverged, text)
 	_ = n.alarms.Raise(ctx, catalog.AlarmDiverged, text) // now, because the process ends

@@ -38,7 +38,7 @@ func (s upstreamSettings) TestUpstreams(ctx context.Context, r api.TestUpstreams
 		}
 	}
 	if r.Name != "" && len(out.Upstreams) == 0 {
-		return out, fmt.Errorf("upstream %.64q: none has this name: see `symkeep upstream list`: %w", r.Name, catalog.ErrNotFound)
+		return out, fmt.Errorf("unknown upstream %.64q: see `symkeep upstream list`: %w", r.Name, catalog.ErrNotFound)
 	}
 	var g errgroup.Group
 	for i := range out.Upstreams {

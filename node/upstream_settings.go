@@ -33,13 +33,13 @@ func (s upstreamSettings) AddUpstream(ctx context.Context, r api.AddUpstreamRequ
 		return api.Upstreams{}, err
 	}
 	if u.Authority != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(u.Authority)) {
-		return api.Upstreams{}, fmt.Errorf("upstream %s: the authority has no certificate, wanted lines from -----BEGIN CERTIFICATE----- on: %w", u.Name, catalog.ErrInvalid)
+		return api.Upstreams{}, fmt.Errorf("upstream %s: the CA file contains no certificate; expected PEM format (-----BEGIN CERTIFICATE-----): %w", u.Name, catalog.ErrInvalid)
 	}
 	for _, name := range []string{u.Secret, u.ProxySecret} {
 		// The operator may have written the secret itself. So it is neither stored nor quoted in the error, which the audit log gets.
 		if _, err := s.node.upstreamSecret(name); name != "" && err != nil {
 			return api.Upstreams{}, fmt.Errorf("upstream %s: node %s cannot read a secret with this name: "+
-				"first add the line NAME SECRET to the file of --upstream-secrets on every node, and then pass NAME: %w", u.Name, s.node.name, catalog.ErrInvalid)
+				"first add the line NAME SECRET to the --upstream-secrets file on every node, and then pass NAME: %w", u.Name, s.node.name, catalog.ErrInvalid)
 		}
 	}
 	if err := s.change(ctx, raftfsm.AddUpstream{Upstream: u, Replace: r.Replace}); err != nil {
@@ -67,7 +67,7 @@ func (s upstreamSettings) change(ctx context.Context, c raftfsm.Command) error {
 		return err
 	}
 	if err := cluster.RequireLevel(n.fsm, raftfsm.FeatureUpstreams); err != nil {
-		return fmt.Errorf("an upstream %w", err)
+		return fmt.Errorf("adding an upstream %w", err)
 	}
 	if err := cluster.RequireLevel(n.fsm, raftfsm.Requires(c)); err != nil {
 		if raftfsm.Requires(c) == raftfsm.FeatureReaders {

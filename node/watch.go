@@ -55,7 +55,7 @@ func (e *ending) failed() error {
 func (n *Node) fail(err error) {
 	if n.end.is(err) {
 		n.exitAfter(n.cfg.DrainTimeout + endPatience)
-		n.log.Error("this node stops itself", "node", n.name, "err", err)
+		n.log.Error("shutting down after a fatal problem", "node", n.name, "err", err)
 	}
 }
 
@@ -94,7 +94,7 @@ func (n *Node) hang(err error) {
 		close(n.end.hung)
 		n.end.is(err)
 		n.severing.Go(func() { // the log may be on the disk that hangs
-			n.log.Error("this node stops itself", "node", n.name, "err", err)
+			n.log.Error("shutting down after a fatal problem", "node", n.name, "err", err)
 		})
 	})
 }
@@ -123,7 +123,7 @@ func (n *Node) Live(context.Context) []health.Check {
 func (n *Node) joinCause(parts, closed error) error {
 	if cause := n.end.failed(); cause != nil {
 		if closed != nil {
-			n.log.Warn("not everything was closed in order", "node", n.name, "err", closed)
+			n.log.Warn("shutdown was not clean", "node", n.name, "err", closed)
 		}
 		return cause
 	}

@@ -19,9 +19,9 @@ func (n *Node) runMemberWatch(ctx context.Context) error {
 			now := !n.members.Alive(m.ID)
 			switch {
 			case now && !dead[m.ID]:
-				n.log.Warn("member dead", "node", n.name, "peer", m.Name)
+				n.log.Warn("member is dead", "node", n.name, "peer", m.Name)
 			case !now && dead[m.ID]:
-				n.log.Info("member back", "node", n.name, "peer", m.Name)
+				n.log.Info("member is alive again", "node", n.name, "peer", m.Name)
 			}
 			dead[m.ID] = now
 		}

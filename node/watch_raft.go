@@ -40,7 +40,7 @@ func lengthenElections(ctx context.Context, r *raft.Raft, log *slog.Logger) erro
 			config.ElectionTimeout = leader.ElectionTimeout
 		} else if term > before {
 			if config.ElectionTimeout > leader.ElectionTimeout {
-				log.Warn("elections end without a leader: check the disks of the voters, which may be slow", "term", term)
+				log.Warn("leader elections keep failing, check whether the voters' disks are slow", "term", term)
 			}
 			config.ElectionTimeout = min(2*config.ElectionTimeout, longestElection)
 		}
@@ -56,7 +56,7 @@ func lengthenElections(ctx context.Context, r *raft.Raft, log *slog.Logger) erro
 func (n *Node) runTransferWatch(ctx context.Context) error {
 	for sleep.For(ctx, tickEvery) {
 		if stuck := n.leader.HandOverStuck(); stuck > transferStuck {
-			err := fmt.Errorf("this leader has tried to hand over leadership for %s, and accepts no commands meanwhile: start the node again", stuck.Round(time.Second))
+			err := fmt.Errorf("a leadership transfer has been stuck for %s, which blocks all changes; restart the node", stuck.Round(time.Second))
 			n.alarms.FailWith(catalog.AlarmStuck, err)
 			return nil
 		}
@@ -78,9 +78,9 @@ func (n *Node) restoredAgain(restores int, index uint64) {
 		return
 	}
 	if bad, lerr := c.store.Conflicts(); lerr == nil && !bad {
-		n.log.Warn("this node falls behind the log again and again: look at its disk and network", "node", n.name, "times", restores, "index", index)
+		n.log.Warn("this node keeps falling behind the Raft log, check its disk and network", "node", n.name, "times", restores, "index", index)
 		return
 	}
-	err := fmt.Errorf("the node installed %d snapshots in a row, but applied nothing after log index %d: start the node again; if that does not help, empty its data directory and start it with --join", restores, index)
+	err := fmt.Errorf("the node installed %d snapshots in a row, but applied nothing after log index %d: restart the node; if that does not help, empty its data directory and start it with --join", restores, index)
 	n.alarms.FailWith(catalog.AlarmSnapshotLoop, err)
 }

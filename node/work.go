@@ -128,7 +128,7 @@ func (n *Node) runSettingsCheck(ctx context.Context) error {
 			continue
 		}
 		for _, d := range settingsDiffer(n.cfg.Settings, n.settings(), n.cfg.SettingsGiven) {
-			n.log.Warn("flag differs from the cluster's setting, which rules", "flag", d)
+			n.log.Warn("ignoring a flag that differs from the cluster setting", "flag", d)
 		}
 		return nil
 	}

@@ -66,7 +66,7 @@ func (c *Client) stream(ctx context.Context, path string) (io.ReadCloser, int64,
 	}
 	if resp.ContentLength < 0 {
 		resp.Body.Close()
-		return nil, 0, fmt.Errorf("%s%s: answer without a length, wanted one: is a proxy in between?: %w", c.base, path, catalog.ErrUnavailable)
+		return nil, 0, fmt.Errorf("%s%s: the response has no Content-Length; check whether a proxy removes it: %w", c.base, path, catalog.ErrUnavailable)
 	}
 	return resp.Body, resp.ContentLength, nil
 }
@@ -78,7 +78,7 @@ func (c *Client) BlobStates(ctx context.Context, digests []catalog.Digest) ([]Bl
 		return nil, err
 	}
 	if len(out.Blobs) != len(digests) {
-		return nil, fmt.Errorf("%s: %d answers to %d digests: %w", c.base, len(out.Blobs), len(digests), catalog.ErrUnavailable)
+		return nil, fmt.Errorf("%s: received %d results for %d digests: %w", c.base, len(out.Blobs), len(digests), catalog.ErrUnavailable)
 	}
 	return out.Blobs, nil
 }

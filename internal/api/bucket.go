@@ -39,13 +39,13 @@ const NotBackingUpPrefix = "not backing up: "
 // NeedsTakeOver returns the state with its default advice. A plain take-over is always safe to recommend, because it changes
 // nothing if it would leave packages behind.
 func NeedsTakeOver(reason string) *NotBackingUp {
-	return &NotBackingUp{Reason: reason, Before: "unless this is a drill, stop any other cluster that uses the bucket", Command: "symkeep bucket take-over --yes"}
+	return &NotBackingUp{Reason: reason, Before: "unless this is a recovery drill, stop any other cluster that uses the bucket", Command: "symkeep bucket take-over --yes"}
 }
 
 // Problem describes the state without the advice.
 func (n NotBackingUp) Problem() string {
 	if n.UnsavedPushes {
-		return NotBackingUpPrefix + n.Reason + ", and no backup of the latest pushes is saved"
+		return NotBackingUpPrefix + n.Reason + ", and the latest pushes are not in any backup"
 	}
 	return NotBackingUpPrefix + n.Reason
 }
@@ -62,9 +62,9 @@ func (s BucketStatus) Stopped() *NotBackingUp {
 	case s.NotBackingUp != nil:
 		return s.NotBackingUp
 	case s.ReadOnly:
-		return NeedsTakeOver("this cluster was restored and only reads the bucket")
+		return NeedsTakeOver("this cluster was restored, so it uses the bucket in read-only mode")
 	case s.Chain.DisplacedBy != "":
-		return NeedsTakeOver("another cluster or a copy of this one has taken the bucket over or saved a newer backup (" + s.Chain.DisplacedBy + ")")
+		return NeedsTakeOver("another cluster or a copy of this one has taken over the bucket or saved a newer backup (" + s.Chain.DisplacedBy + ")")
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func NewClient(base string) (*Client, error) {
 	}
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
 		host := base[strings.LastIndex(base, "@")+1:] // what is before may be a password
-		return nil, fmt.Errorf("server %q: wanted a URL such as http://symbols:8480: %w", host, catalog.ErrInvalid)
+		return nil, fmt.Errorf("server %q: expected a URL such as http://symbols:8480: %w", host, catalog.ErrInvalid)
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DialContext = (&net.Dialer{Timeout: 4 * time.Second, KeepAlive: 15 * time.Second}).DialContext
@@ -199,14 +199,14 @@ func (c *Client) FindAll(ctx context.Context, queries []FindQuery) ([]FindRespon
 func (c *Client) FindAs(ctx context.Context, token string, queries []FindQuery) ([]FindResponse, error) {
 	out, err := post[FindAnswers](ctx, c, "/api/v1/find/as", FindAsRequest{FindRequest{queries, true}, token})
 	if errors.Is(err, catalog.ErrNotFound) {
-		err = fmt.Errorf("%s: the node is too old to answer for another token: upgrade it: %w", c.base, catalog.ErrConflict)
+		err = fmt.Errorf("%s: this node is too old to run a lookup on behalf of another token; upgrade it: %w", c.base, catalog.ErrConflict)
 	}
 	return c.answersTo(queries, out, err)
 }
 
 func (c *Client) answersTo(queries []FindQuery, out FindAnswers, err error) ([]FindResponse, error) {
 	if err == nil && len(out.Answers) != len(queries) {
-		err = fmt.Errorf("%s: %d answers to %d queries: %w", c.base, len(out.Answers), len(queries), catalog.ErrUnavailable)
+		err = fmt.Errorf("%s: received %d results for %d queries: %w", c.base, len(out.Answers), len(queries), catalog.ErrUnavailable)
 	}
 	return out.Answers, err
 }

@@ -142,6 +142,6 @@ func (a ClusterAccess) Gap() (found, do string) {
 	if a.API != AccessOpen || !a.ClosesSources() {
 		return "", ""
 	}
-	return closed + " need a token, but the API is open, so everybody can still read symbols and source code",
-		"close it with `symkeep cluster access --api token`, when an operator and all builds have tokens"
+	return closed + " need a token, but the API is open, so anyone can still read symbols and source code",
+		"once an operator and all build jobs have tokens, require them with `symkeep cluster access --api token`"
 }

@@ -246,7 +246,7 @@ func (h *Hex) UnmarshalText(text []byte) error {
 	digits, ok := strings.CutPrefix(strings.ToLower(string(text)), "0x")
 	n, err := strconv.ParseUint(digits, 16, 64)
 	if !ok || err != nil {
-		return fmt.Errorf("found %.40q, wanted a hexadecimal number such as \"0x1f\"", text)
+		return fmt.Errorf("found %.40q, expected a hexadecimal number such as \"0x1f\"", text)
 	}
 	*h = Hex(n)
 	return nil

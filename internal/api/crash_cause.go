@@ -66,7 +66,7 @@ const (
 
 // causeDescriptions describes the kinds whose names do not explain themselves.
 var causeDescriptions = map[CauseKind]string{
-	CauseOutsideSignal:      "signal from outside",
+	CauseOutsideSignal:      "external signal",
 	CauseIllegalInstruction: "trap or illegal instruction",
 	CauseMappedFile:         "memory-mapped file truncated or unavailable",
 	CauseUnjoinedThread:     "std::thread destroyed without join or detach",

@@ -89,16 +89,16 @@ func (c *Crash) validate() error {
 		within("threads", len(c.Threads), 1, MaxCrashThreads),
 		c.validateParts(),
 		within("modules", len(c.Modules), 0, MaxCrashModules),
-		within("bytes of stacks", c.StackBytes(), 0, MaxCrashStack),
+		within("stack memory in bytes", c.StackBytes(), 0, MaxCrashStack),
 		within("rules", c.RuleCount(), 0, MaxCrashRules),
 		within("context", c.Context, 0, MaxContext),
-		within("bytes of product or version", max(len(c.Product), len(c.Version)), 0, catalog.MaxText),
-		within("bytes of os or cpu_arch", max(len(c.System.OS), len(c.System.CPU)), 0, MaxCrashName),
-		within("bytes of os_ver", len(c.System.Version), 0, MaxCrashName),
+		within("length of product or version", max(len(c.Product), len(c.Version)), 0, catalog.MaxText),
+		within("length of os or cpu_arch", max(len(c.System.OS), len(c.System.CPU)), 0, MaxCrashName),
+		within("length of os_ver", len(c.System.Version), 0, MaxCrashName),
 		within("notes", len(c.Notes), 0, MaxCrashNotes),
-		within("bytes of a note", longest(c.Notes...), 0, MaxCrashText),
-		within("bytes of cause", c.Info.Cause.longestText(), 0, MaxCrashText),
-		within("bytes of type", len(c.Info.Type), 0, MaxCrashText),
+		within("length of a note", longest(c.Notes...), 0, MaxCrashText),
+		within("length of cause", c.Info.Cause.longestText(), 0, MaxCrashText),
+		within("length of type", len(c.Info.Type), 0, MaxCrashText),
 	)
 	if err == nil && c.Info.Thread != nil {
 		err = within("crashing_thread", *c.Info.Thread, 0, len(c.Threads)-1)
@@ -121,60 +121,60 @@ func (c *Crash) validate() error {
 
 func (m CrashModule) validate() error {
 	if m.Base+m.Size < m.Base {
-		return fmt.Errorf("size %s at base %s, wanted an end within 64 bits", m.Size, m.Base)
+		return fmt.Errorf("size %s at base %s exceeds the 64-bit address space", m.Size, m.Base)
 	}
 	if m.CodeStart > m.CodeEnd {
-		return fmt.Errorf("code_start %s, wanted at most code_end %s", m.CodeStart, m.CodeEnd)
+		return fmt.Errorf("code_start %s, expected at most code_end %s", m.CodeStart, m.CodeEnd)
 	}
 	for _, e := range m.Exports {
-		if err := within("bytes of an export", len(e.Name), 0, MaxCrashName); err != nil {
+		if err := within("length of an export name", len(e.Name), 0, MaxCrashName); err != nil {
 			return err
 		}
 	}
 	for i, r := range m.Rules {
 		if i > 0 && r.Offset <= m.Rules[i-1].Offset {
-			return fmt.Errorf("rule %d: offset %s, wanted one above %s", i, r.Offset, m.Rules[i-1].Offset)
+			return fmt.Errorf("rule %d: offset %s must be greater than %s", i, r.Offset, m.Rules[i-1].Offset)
 		}
-		if err := within("bytes of a rule", len(r.Rule), 0, MaxCrashRule); err != nil {
+		if err := within("length of a rule", len(r.Rule), 0, MaxCrashRule); err != nil {
 			return err
 		}
 	}
 	for _, k := range m.Keys {
 		if !slices.Contains([]KeyRole{KeyImage, KeyDebug, KeySym}, k.Role) {
-			return fmt.Errorf("role %.20q, wanted %s, %s or %s", k.Role, KeyImage, KeyDebug, KeySym)
+			return fmt.Errorf("role %.20q, expected %s, %s or %s", k.Role, KeyImage, KeyDebug, KeySym)
 		}
-		if err := within("bytes of q", len(k.Q), 1, MaxCrashText); err != nil {
+		if err := within("length of q", len(k.Q), 1, MaxCrashText); err != nil {
 			return err
 		}
 		if q, err := symid.ParseQuery(k.Q); err != nil || len(q.Lookup.Keys) == 0 {
-			return fmt.Errorf("key %.200q, wanted a lookup path such as app.pdb/ID/app.pdb", k.Q)
+			return fmt.Errorf("key %.200q, expected a lookup path such as app.pdb/ID/app.pdb", k.Q)
 		}
 	}
 	return cmp.Or(
 		within("exports", len(m.Exports), 0, MaxCrashRules),
 		within("keys", len(m.Keys), 0, maxModuleKeys),
-		within("bytes of name", len(m.Name), 0, MaxCrashName),
-		within("bytes of problem", len(m.Problem), 0, MaxCrashText),
+		within("length of name", len(m.Name), 0, MaxCrashName),
+		within("length of problem", len(m.Problem), 0, MaxCrashText),
 	)
 }
 
 func (t CrashThread) validate(modules int) error {
 	switch {
 	case len(t.Frames) > 0 && len(t.Registers) > 0:
-		return errors.New("frames and registers, wanted only one of them")
+		return errors.New("specify either frames or registers, not both")
 	case t.StackAt+Hex(len(t.Stack)) < t.StackAt || t.InterruptedAt+Hex(len(t.Interrupted)) < t.InterruptedAt,
 		t.Go != nil && t.Go.StackAt+Hex(len(t.Go.Stack)) < t.Go.StackAt:
-		return errors.New("the stack ends above 64 bits")
+		return errors.New("the stack exceeds the 64-bit address space")
 	}
 	for i, f := range t.Frames {
 		err := cmp.Or(within("module", f.Module, -1, modules-1),
-			within("bytes of symbol or function", longest(f.Symbol, f.Function), 0, MaxCrashText),
-			within("bytes of file, text or guess", longest(f.File, f.Text, f.Guess), 0, MaxCrashText))
+			within("length of symbol or function", longest(f.Symbol, f.Function), 0, MaxCrashText),
+			within("length of file, text or guess", longest(f.File, f.Text, f.Guess), 0, MaxCrashText))
 		if err != nil {
 			return fmt.Errorf("frame %d: %w", i, err)
 		}
 	}
-	return cmp.Or(t.validateExceptions(), within("registers", len(t.Registers), 0, maxRegisters), within("bytes of name or incomplete", longest(t.Name, t.Incomplete), 0, MaxCrashName))
+	return cmp.Or(t.validateExceptions(), within("registers", len(t.Registers), 0, maxRegisters), within("length of name or incomplete", longest(t.Name, t.Incomplete), 0, MaxCrashName))
 }
 
 func longest(texts ...string) (n int) {
@@ -186,7 +186,7 @@ func longest(texts ...string) (n int) {
 
 func within(what string, n, lo, hi int) error {
 	if n < lo || n > hi {
-		return fmt.Errorf("%s: found %d, wanted %d to %d", what, n, lo, hi)
+		return fmt.Errorf("%s: found %d, expected %d to %d", what, n, lo, hi)
 	}
 	return nil
 }

@@ -63,8 +63,8 @@ func (t CrashThread) validateExceptions() error {
 	}
 	err := within("exceptions", len(t.Exceptions), 0, limit)
 	for _, e := range t.Exceptions {
-		err = cmp.Or(err, within("registers of an exception", len(e.Registers), 0, maxRegisters),
-			within("bytes of a text of an exception", max(len(e.Type), e.Cause.longestText()), 0, MaxCrashText))
+		err = cmp.Or(err, within("exception registers", len(e.Registers), 0, maxRegisters),
+			within("length of an exception's type or cause", max(len(e.Type), e.Cause.longestText()), 0, MaxCrashText))
 	}
 	return err
 }

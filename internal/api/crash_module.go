@@ -19,7 +19,7 @@ func (c *Crash) NameModules(choices []string) error {
 	for _, choice := range choices {
 		at := strings.LastIndex(choice, "=") // a process title may have the sign, too
 		if at <= 0 || symid.BaseName(choice[at+1:]) == "" {
-			return fmt.Errorf("module %.200q: wanted NAME=FILE, the name in the crash and the name of the pushed file: %w", choice, catalog.ErrInvalid)
+			return fmt.Errorf("module %.200q: expected NAME=FILE, where NAME is the module in the crash and FILE is the pushed file: %w", choice, catalog.ErrInvalid)
 		}
 		name, found := choice[:at], false
 		for i, m := range c.Modules {
@@ -28,7 +28,7 @@ func (c *Crash) NameModules(choices []string) error {
 			}
 		}
 		if !found {
-			return fmt.Errorf("module %.200q: the crash has no such module without an id%s: %w", name, c.listWithoutID(), catalog.ErrInvalid)
+			return fmt.Errorf("module %.200q: the name does not match any module in the crash that is missing an ID%s: %w", name, c.listWithoutID(), catalog.ErrInvalid)
 		}
 	}
 	c.Modules = named
@@ -51,7 +51,7 @@ func (c *Crash) listWithoutID() string {
 	if names == nil {
 		return ""
 	}
-	return ", wanted one like " + strings.Join(names, ", ")
+	return "; expected a name such as " + strings.Join(names, ", ")
 }
 
 // NoFileOfName ends the problem of a module without an id whose name the cluster does not know.

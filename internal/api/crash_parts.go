@@ -49,7 +49,7 @@ func (c Crash) part(info CrashInfo, threads []CrashThread) Crash {
 func (c *Crash) validateParts() error {
 	left := len(c.Threads)
 	for _, p := range c.Parts {
-		if err := within("threads of a part", p.Threads, 1, left); err != nil {
+		if err := within("threads in a part", p.Threads, 1, left); err != nil {
 			return err
 		}
 		left -= p.Threads

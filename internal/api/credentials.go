@@ -26,7 +26,7 @@ func (c *Client) UseToken(secret string) error {
 	case err != nil:
 		return err
 	case kind != access.API:
-		return fmt.Errorf("token: begins with %s, so it is for debuggers: commands need one that begins with %s: %w", kind, access.API, catalog.ErrInvalid)
+		return fmt.Errorf("token: the prefix %s marks a debugger token, but commands need an API token, which starts with %s: %w", kind, access.API, catalog.ErrInvalid)
 	}
 	if err := c.CheckPrivate(); err != nil {
 		return err
@@ -42,7 +42,7 @@ func (c *Client) CheckPrivate() error {
 		return err
 	}
 	if u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()) {
-		return fmt.Errorf("%s: everybody on the way could read the token, which is sent over https only: wanted https://%s: %w", c.base, u.Host, catalog.ErrInvalid)
+		return fmt.Errorf("%s: tokens are only sent over HTTPS, so that they cannot be intercepted; use https://%s: %w", c.base, u.Host, catalog.ErrInvalid)
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (c *Client) TrustCA(pem []byte) error {
 		pool = x509.NewCertPool()
 	}
 	if !pool.AppendCertsFromPEM(pem) {
-		return fmt.Errorf("no certificate found, wanted lines from -----BEGIN CERTIFICATE----- on, or DER: %w", catalog.ErrInvalid)
+		return fmt.Errorf("no certificate found; expected PEM (-----BEGIN CERTIFICATE-----) or DER format: %w", catalog.ErrInvalid)
 	}
 	for _, h := range []*http.Client{c.http, c.fresh} {
 		t := h.Transport.(*http.Transport)
@@ -122,13 +122,13 @@ func (c *caller) loginAdvice(message string) (text string) {
 	case ofJob && named:
 		return ""
 	case ofJob:
-		return ": the rule for this CI job does not allow that, see `symkeep cluster trust list`"
+		return ": the trust rule for this CI job does not allow this; see `symkeep cluster trust list`"
 	case !named:
-		text = ": set SYMKEEP_TOKEN or --token-file to a token that allows it"
+		text = ": set SYMKEEP_TOKEN or --token-file to a token with the required permission"
 	}
 	text += "; `symkeep login` stores a token"
 	if !strings.Contains(message, "symkeep token create") {
-		text += "; an operator makes one with `symkeep token create`"
+		text += "; an operator can create one with `symkeep token create`"
 	}
 	return text
 }

@@ -52,7 +52,7 @@ var ErrWrongServer = errors.New("check the --server address")
 var ErrElsewhere = fmt.Errorf("keep one of them, and start the other with an empty data directory: %w", catalog.ErrConflict)
 
 // ErrLost says that no member of the cluster has a copy of a blob any more. No retry helps.
-var ErrLost = errors.New("no node has a copy any more: push it again")
+var ErrLost = errors.New("all replicas of the file are lost; push it again")
 
 // ErrNotLeader says that the asked node does not lead; the sender picks another.
 var ErrNotLeader = errors.New("not the leader")

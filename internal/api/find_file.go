@@ -146,7 +146,7 @@ func (c *Client) FindFile(ctx context.Context, name string, size int64, body io.
 	}
 	defer resp.Body.Close()
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&out); err != nil {
-		return out, fmt.Errorf("%s: report cut: %v: %w", c.base, err, catalog.ErrUnavailable)
+		return out, fmt.Errorf("%s: the report is truncated: %v: %w", c.base, err, catalog.ErrUnavailable)
 	}
 	return out, nil
 }

@@ -54,7 +54,7 @@ func (c *caller) do(req *http.Request) (*http.Response, error) {
 	case errors.Is(failed, oidc.ErrNoJob):
 		return nil, err
 	case failed != nil:
-		return nil, fmt.Errorf("%s: login of this CI job: %w", c.base, failed)
+		return nil, fmt.Errorf("%s: cannot authenticate this CI job: %w", c.base, failed)
 	}
 	return c.repeat(req)
 }
@@ -81,7 +81,7 @@ func (c *caller) login(ctx context.Context, job JobToken, used *clientToken) err
 		return nil, c.exchange(WithJobToken(ctx, nil), job)
 	})
 	if ctx.Err() == nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)) {
-		err = fmt.Errorf("no answer in time: %w", catalog.ErrUnavailable) // the login belonged to another request, whose context has ended
+		err = fmt.Errorf("the request timed out: %w", catalog.ErrUnavailable) // the login belonged to another request, whose context has ended
 	}
 	return err
 }
@@ -98,7 +98,7 @@ func (c *caller) exchange(ctx context.Context, job JobToken) error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", err, ErrRefused)
 	case u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()):
-		return fmt.Errorf("everybody on the way could read its token, which is sent over https only: wanted https://%s: %w", u.Host, ErrRefused)
+		return fmt.Errorf("its token is only sent over HTTPS, so that it cannot be intercepted; use https://%s: %w", u.Host, ErrRefused)
 	}
 	var out ExchangeResponse
 	if _, err := c.call(ctx, "POST", exchangePath, ExchangeRequest{IDToken: token}, &out); err != nil {
@@ -112,7 +112,7 @@ func (c *caller) exchange(ctx context.Context, job JobToken) error {
 // load balancer may not know the new token yet.
 func (c *caller) repeat(req *http.Request) (*http.Response, error) {
 	if req.Body != nil && req.Body != http.NoBody && req.GetBody == nil {
-		return nil, fmt.Errorf("%s: the token of this CI job was renewed: send the file again: %w", c.base, catalog.ErrUnavailable)
+		return nil, fmt.Errorf("%s: this CI job's token was renewed, so the file must be sent again: %w", c.base, catalog.ErrUnavailable)
 	}
 	pause := tokenPause
 	for i := 0; ; i++ {

@@ -50,9 +50,9 @@ func explainLocal(dataDir string, err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("data directory %s: %s: %w", dataDir, localUsers, ErrRefused)
 	case errors.Is(idErr, fs.ErrNotExist):
-		return fmt.Errorf("data directory %s: there is no data of a node, wanted what `symkeep node` has as --data-dir: %w", dataDir, catalog.ErrNotFound)
+		return fmt.Errorf("data directory %s: no node data found; use the same --data-dir as for `symkeep node`: %w", dataDir, catalog.ErrNotFound)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("data directory %s: no node runs on it: start the node first: %w", dataDir, catalog.ErrUnavailable)
+		return fmt.Errorf("data directory %s: its node is not running; start the node first: %w", dataDir, catalog.ErrUnavailable)
 	}
 	return fmt.Errorf("data directory %s: %v: %w", dataDir, err, catalog.ErrUnavailable)
 }

@@ -25,7 +25,7 @@ import (
 // port of a stopped node.
 const localFile = "local.addr"
 
-const localUsers = "only its owner and administrators may do that: repeat the command in a terminal that runs as administrator"
+const localUsers = "only its owner and administrators have access; run the command as administrator"
 
 func listenLocal(dir string) (net.Listener, error) {
 	private, err := acl.Private()
@@ -96,7 +96,7 @@ func dialLocal(ctx context.Context, dir string) (net.Conn, error) {
 	}
 	if _, err := io.WriteString(conn, client); err != nil || !receiveSecret(conn, node) {
 		conn.Close()
-		return nil, fmt.Errorf("its node does not answer at %s", addr)
+		return nil, fmt.Errorf("its node is not responding at %s", addr)
 	}
 	return conn, nil
 }

@@ -27,7 +27,7 @@ func ParsePeriod(text string, now time.Time) (begin, end time.Time, err error) {
 		age = time.Duration(min(days, maxAge)) * 24 * time.Hour
 	}
 	if err != nil || age < 0 {
-		return begin, end, fmt.Errorf("time %.64q: wanted a day such as 2026-05-17, a time such as 2026-05-17T08:30:00Z, or an age such as 7d or 12h: %w",
+		return begin, end, fmt.Errorf("time %.64q: expected a day such as 2026-05-17, a time such as 2026-05-17T08:30:00Z, or an age such as 7d or 12h: %w",
 			text, catalog.ErrInvalid)
 	}
 	return now.Add(-age), now.Add(-age), nil

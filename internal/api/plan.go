@@ -65,15 +65,15 @@ func (r PlanRequest) Validate() error {
 	switch r.Change {
 	case ChangeDelete, ChangePurge, ChangeUndelete, ChangePin, ChangeUnpin, ChangeRetry:
 	default:
-		return fmt.Errorf("change %.64q: wanted delete, purge, undelete, pin, unpin or retry: %w", r.Change, catalog.ErrInvalid)
+		return fmt.Errorf("change %.64q: expected delete, purge, undelete, pin, unpin or retry: %w", r.Change, catalog.ErrInvalid)
 	}
 	switch {
 	case len(r.Packages) == 0 && !r.Query.Narrows():
-		return fmt.Errorf("every package is selected: wanted ids, or a filter such as a product: %w", catalog.ErrInvalid)
+		return fmt.Errorf("this would select every package; specify package IDs or a filter, such as a product: %w", catalog.ErrInvalid)
 	case len(r.Packages) > MaxPlannedIDs:
-		return fmt.Errorf("%d ids of packages, at most %d are accepted: %w", len(r.Packages), MaxPlannedIDs, catalog.ErrInvalid)
+		return fmt.Errorf("too many package IDs (%d); the limit is %d: %w", len(r.Packages), MaxPlannedIDs, catalog.ErrInvalid)
 	case r.Query.Limit < 0 || r.Query.Limit > MaxPlanned:
-		return fmt.Errorf("limit %d: wanted up to %d packages: %w", r.Query.Limit, MaxPlanned, catalog.ErrInvalid)
+		return fmt.Errorf("limit %d: expected at most %d packages: %w", r.Query.Limit, MaxPlanned, catalog.ErrInvalid)
 	}
 	return nil
 }

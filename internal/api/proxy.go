@@ -20,18 +20,18 @@ func Proxied(hasHeader func(name string) bool) bool {
 func (c *caller) advice(status int) string {
 	switch status {
 	case http.StatusUnauthorized:
-		return ": a proxy before the node asks who you are: name user and password in --server, as in https://user:password@symbols"
+		return ": a reverse proxy requires authentication; add the username and password to --server, as in https://user:password@symbols"
 	case http.StatusForbidden:
-		return ": a proxy before the node does not let you in"
+		return ": a reverse proxy denied access"
 	case http.StatusProxyAuthRequired:
-		return ": name user and password in HTTP_PROXY"
+		return ": add the username and password to HTTP_PROXY"
 	case http.StatusRequestEntityTooLarge:
-		return ": a proxy before the node limits uploads: have it take files of any size (client_max_body_size 0 in nginx); a push passes such a limit from feature level 14 on"
+		return ": a reverse proxy limits the upload size; remove the limit (client_max_body_size 0 in nginx), or use feature level 14 or later, where pushes adapt to it"
 	}
 	if c.reachedNode.Load() {
 		return ": this response came from a proxy, not from the node"
 	}
-	return ": that is no symkeep server, or a proxy answers for it: check the --server address"
+	return ": this is not a symkeep server, or the response came from a proxy; check the --server address"
 }
 
 // through names the proxy of the environment that a request takes, if there is one: nobody
@@ -44,14 +44,14 @@ func (c *caller) through(req *http.Request) string {
 	if proxy == nil || err != nil {
 		return ""
 	}
-	return fmt.Sprintf(" (through the proxy %s: NO_PROXY=%s goes without)", proxy.Host, req.URL.Hostname())
+	return fmt.Sprintf(" (through the proxy %s; set NO_PROXY=%s to connect directly)", proxy.Host, req.URL.Hostname())
 }
 
 // checkTunnel is the OnProxyConnectResponse of clients. A proxy that refuses to connect to a server
 // will go on to; all else may pass.
 func checkTunnel(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
 	if codeOf(resp.StatusCode) == CodeRefused {
-		return fmt.Errorf("the proxy does not connect to it, it answered %s: %w", resp.Status, ErrRefused)
+		return fmt.Errorf("the proxy rejected the connection with %s: %w", resp.Status, ErrRefused)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (c *Client) Symbol(ctx context.Context, method, path string, header http.He
 	case hasStatus(err, http.StatusNotFound):
 		return nil, fmt.Errorf("%s: %w", path, catalog.ErrNotFound)
 	case hasStatus(err, http.StatusUnauthorized):
-		return nil, fmt.Errorf("%s: the token is missing, wrong or expired: run `symkeep login`, or set SYMKEEP_TOKEN or --token-file: %w", c.base, ErrRefused)
+		return nil, fmt.Errorf("%s: the token is missing, invalid or expired: run `symkeep login`, or set SYMKEEP_TOKEN or --token-file: %w", c.base, ErrRefused)
 	}
 	return resp, err
 }
@@ -100,5 +100,5 @@ func (d Download) Read(p []byte) (int, error) {
 
 // BrokenDownload returns the error for a body that cannot be read. It wraps catalog.ErrUnavailable, because a retry may succeed.
 func BrokenDownload(cause error) error {
-	return fmt.Errorf("the download was cut or damaged: %v: %w", cause, catalog.ErrUnavailable)
+	return fmt.Errorf("the download is truncated or corrupt: %v: %w", cause, catalog.ErrUnavailable)
 }

@@ -88,7 +88,7 @@ func (c *caller) call(ctx context.Context, method, path string, in, out any) (ht
 	defer resp.Body.Close()
 	if out == nil {
 		if _, err = io.Copy(io.Discard, io.LimitReader(resp.Body, 1<<20)); err != nil && ctx.Err() == nil {
-			err = fmt.Errorf("%s%s: answer cut: %w", c.base, path, &unreachable{err})
+			err = fmt.Errorf("%s%s: the response is truncated: %w", c.base, path, &unreachable{err})
 		}
 		return resp.Header, err
 	}
@@ -101,13 +101,13 @@ func (c *caller) call(ctx context.Context, method, path string, in, out any) (ht
 	case c.typed && !c.reachedNode.Load() && isStrange(resp, err):
 		return nil, c.wrongServer()
 	}
-	return nil, fmt.Errorf("%s%s: answer cut or not JSON: %v: %w", c.base, path, err, catalog.ErrUnavailable)
+	return nil, fmt.Errorf("%s%s: the response is truncated or not JSON: %v: %w", c.base, path, err, catalog.ErrUnavailable)
 }
 
 // decodeAnswer decodes the JSON answer of the server at base.
 func decodeAnswer(base string, r io.Reader, out any) error {
 	if err := json.NewDecoder(io.LimitReader(r, maxAnswer)).Decode(out); err != nil {
-		return fmt.Errorf("%s: answer cut or not JSON: %v: %w", base, err, catalog.ErrUnavailable)
+		return fmt.Errorf("%s: the response is truncated or not JSON: %v: %w", base, err, catalog.ErrUnavailable)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (c *caller) sendError(req *http.Request, err error) error {
 		case isHungUp(err) && c.reachedNode.Load():
 			return fmt.Errorf("%s%s: the connection closed without a response: %w", c.base, c.through(req), &unreachable{err})
 		case isHungUp(err):
-			return fmt.Errorf("%s%s: no answer, check the --server address if this lasts: %w", c.base, c.through(req), &unreachable{err})
+			return fmt.Errorf("%s%s: no response; if this persists, check the --server address: %w", c.base, c.through(req), &unreachable{err})
 		}
 	}
 	return fmt.Errorf("%s%s: %w", c.base, c.through(req), &unreachable{err})
@@ -178,7 +178,7 @@ func (c *caller) readError(resp *http.Response) *Error {
 			text = ""
 		}
 		u := resp.Request.URL
-		e.Message = strings.TrimSpace(fmt.Sprintf("%s://%s%s: answered %s %s", u.Scheme, u.Host, u.Path, resp.Status, text))
+		e.Message = strings.TrimSpace(fmt.Sprintf("%s://%s%s: returned %s %s", u.Scheme, u.Host, u.Path, resp.Status, text))
 		if resp.Header.Get(HeaderNode) == "" && e.Code != CodeUnavailable {
 			e.Message += c.advice(resp.StatusCode)
 			switch resp.StatusCode {
@@ -192,7 +192,7 @@ func (c *caller) readError(resp *http.Response) *Error {
 		}
 	}
 	if to := resp.Header.Get("Location"); resp.StatusCode < 400 && to != "" {
-		e.Code, e.Message = CodeWrongServer, fmt.Sprintf("server answered %s, to %.200s: name the URL it leads to as the server", resp.Status, to)
+		e.Code, e.Message = CodeWrongServer, fmt.Sprintf("the server returned %s and redirects to %.200s; use that address for --server", resp.Status, to)
 	}
 	e.Status, e.upstreamDown = resp.StatusCode, resp.Header.Get(HeaderUpstreamDown)
 	return e

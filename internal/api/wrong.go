@@ -51,11 +51,11 @@ func refusedTLS(err error) string {
 	case errors.As(err, &certificate):
 		text := fmt.Sprintf("its certificate is not trusted: %v", certificate.Err)
 		if errors.As(certificate.Err, new(x509.UnknownAuthorityError)) {
-			text += ", which this machine has to trust: run `symkeep login URL`, or name the authority's certificate with --ca; nodes store theirs as security/ca.crt in their data directory"
+			text += "; to trust it, run `symkeep login URL` or pass the CA certificate with --ca (security/ca.crt in a node's data directory)"
 		}
 		return text
 	case strings.Contains(err.Error(), "tls: unrecognized name"): // net/http has no type for an alert
-		return "it has no certificate for https: use http, or start the node with --tls-cert"
+		return "it has no certificate for HTTPS; use http://, or start the node with --tls-cert"
 	}
 	return ""
 }

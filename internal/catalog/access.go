@@ -35,7 +35,7 @@ func ParseRole(s string) (Role, error) {
 	if r := Role(strings.ToLower(s)); slices.Contains(roles, r) {
 		return r, nil
 	}
-	return "", fmt.Errorf("role %.64q: wanted reader, pusher or operator: %w", s, ErrInvalid)
+	return "", fmt.Errorf("role %.64q: expected reader, pusher or operator: %w", s, ErrInvalid)
 }
 
 // Includes reports whether r may do everything that other may do. An unknown role includes none.
@@ -60,13 +60,13 @@ func (g Grant) Validate() error {
 		return err
 	}
 	if len(g.Products) > 0 && g.Role != RolePusher && g.Role != RoleReader {
-		return fmt.Errorf("role %s: products are for pushers, readers and debuggers only: %w", g.Role, ErrInvalid)
+		return fmt.Errorf("role %s: only pusher, reader and debugger tokens can be scoped to products: %w", g.Role, ErrInvalid)
 	}
 	if g.NoSources && g.Role != RoleReader {
-		return fmt.Errorf("role %s: sources can be closed for readers and debuggers only: %w", g.Role, ErrInvalid)
+		return fmt.Errorf("role %s: source access can only be denied to readers and debuggers: %w", g.Role, ErrInvalid)
 	}
 	if len(g.Products) > MaxProducts || slices.Contains(g.Products, "") {
-		return fmt.Errorf("%d products: wanted at most %d, none of them empty: %w", len(g.Products), MaxProducts, ErrInvalid)
+		return fmt.Errorf("%d products: expected at most %d non-empty names: %w", len(g.Products), MaxProducts, ErrInvalid)
 	}
 	for _, p := range g.Products {
 		if err := CheckText("product", p, MaxText); err != nil {
@@ -105,10 +105,10 @@ func (t Token) Expired(now time.Time) bool { return !t.Expires.IsZero() && !now.
 // Validate refuses a row that cannot be stored. Errors wrap ErrInvalid.
 func (t Token) Validate() error {
 	if t.Hash.IsZero() || t.Created.IsZero() {
-		return fmt.Errorf("token %q: without a hash or a time: %w", t.Label, ErrInvalid)
+		return fmt.Errorf("token %q: the hash or the creation time is missing: %w", t.Label, ErrInvalid)
 	}
 	if t.Debugger && t.Role != RoleReader {
-		return fmt.Errorf("token %q: role %s, a token for debuggers is a reader's: %w", t.Label, t.Role, ErrInvalid)
+		return fmt.Errorf("token %q: the role is %s, but a debugger token must have the reader role: %w", t.Label, t.Role, ErrInvalid)
 	}
 	if err := t.Grant.Validate(); err != nil {
 		return err
@@ -138,10 +138,10 @@ const MaxJobRules = 200
 func (r JobRule) Validate() error {
 	u, err := url.Parse(r.Issuer)
 	if err != nil || u.Host == "" || u.User != nil || u.RawQuery != "" || (u.Scheme != "https" && u.Scheme != "http") || len(r.Issuer) > MaxText {
-		return fmt.Errorf("issuer %.80q: wanted a URL such as https://token.actions.githubusercontent.com: %w", r.Issuer, ErrInvalid)
+		return fmt.Errorf("issuer %.80q: expected a URL such as https://token.actions.githubusercontent.com: %w", r.Issuer, ErrInvalid)
 	}
 	if r.Audience == "" || len(r.Claims) == 0 || len(r.Claims) > MaxLabels {
-		return fmt.Errorf("issuer %s: audience %q and %d claims, wanted one and 1 to %d; without a claim every customer of the issuer gets in: %w",
+		return fmt.Errorf("issuer %s: found audience %q and %d claims, but a rule needs an audience and 1 to %d claims; without a claim, any user of the issuer could log in: %w",
 			r.Issuer, r.Audience, len(r.Claims), MaxLabels, ErrInvalid)
 	}
 	if err := r.Grant.Validate(); err != nil {
@@ -150,13 +150,13 @@ func (r JobRule) Validate() error {
 	texts := map[string]string{"audience": r.Audience, "label": r.Label, "creator": r.Creator}
 	for name, value := range r.Claims {
 		if name == "" || value == "" {
-			return fmt.Errorf("issuer %s: claim %q is %q, wanted NAME=VALUE: %w", r.Issuer, name, value, ErrInvalid)
+			return fmt.Errorf("issuer %s: claim %q is %q, expected NAME=VALUE: %w", r.Issuer, name, value, ErrInvalid)
 		}
-		texts["name of a claim"], texts["claim "+name] = name, value
+		texts["claim name"], texts["claim "+name] = name, value
 	}
 	for what, text := range texts {
 		if CheckText(what, text, MaxText) != nil { // its text depends on the order of the map
-			return fmt.Errorf("issuer %s: a text that is not plain UTF-8 or longer than %d bytes: %w", r.Issuer, MaxText, ErrInvalid)
+			return fmt.Errorf("issuer %s: a value is not plain UTF-8 text, or is longer than %d bytes: %w", r.Issuer, MaxText, ErrInvalid)
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ type Digest [sha256.Size]byte
 func ParseDigest(s string) (Digest, error) {
 	var d Digest
 	if len(s) != 2*len(d) {
-		return d, fmt.Errorf("digest %.80q: %d characters, wanted 64 hex digits: %w", s, len(s), ErrBadDigest)
+		return d, fmt.Errorf("digest %.80q: %d characters, expected 64 hex digits: %w", s, len(s), ErrBadDigest)
 	}
 	if _, err := hex.Decode(d[:], []byte(s)); err != nil {
 		return d, fmt.Errorf("digest %q: not hex: %w", s, ErrBadDigest)

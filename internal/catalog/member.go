@@ -97,19 +97,19 @@ func DefaultSettings() Settings { return Settings{Replicas: 3} }
 func (s Settings) Validate() error {
 	var bad []string
 	if s.RepairDelay < 0 || s.RepairDelay > MaxRepairDelay.Milliseconds() {
-		bad = append(bad, fmt.Sprintf("repair delay of %d ms, wanted 0 to %d", s.RepairDelay, MaxRepairDelay.Milliseconds()))
+		bad = append(bad, fmt.Sprintf("repair delay of %d ms, expected 0 to %d", s.RepairDelay, MaxRepairDelay.Milliseconds()))
 	}
 	if s.RepairRate < 0 || s.ScrubRate < 0 {
-		bad = append(bad, fmt.Sprintf("rates of %d and %d bytes per second: negative", s.RepairRate, s.ScrubRate))
+		bad = append(bad, fmt.Sprintf("rates must not be negative (found %d and %d bytes per second)", s.RepairRate, s.ScrubRate))
 	}
 	if s.Replicas < 1 || s.Replicas > 16 {
-		bad = append(bad, fmt.Sprintf("replicas %d, wanted 1 to 16", s.Replicas))
+		bad = append(bad, fmt.Sprintf("replicas %d, expected 1 to 16", s.Replicas))
 	}
 	if len(s.MailTo) > 0 && s.MailFrom == "" {
-		bad = append(bad, "mail-to is set, mail-from is not")
+		bad = append(bad, "mail-to requires mail-from")
 	}
 	if slices.Contains(s.MailTo, "") {
-		bad = append(bad, "mail-to holds an empty address")
+		bad = append(bad, "mail-to contains an empty address")
 	}
 	if err := PolicyOf(s.Policy).Validate(); err != nil {
 		bad = append(bad, err.Error())
@@ -139,7 +139,7 @@ var urlForm = regexp.MustCompile(`^https?://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)
 func CheckURL(s string) error {
 	if s != "" && (len(s) > MaxText || !urlForm.MatchString(s)) {
 		// s is not quoted, because it may hold a password.
-		return fmt.Errorf("address of the cluster: wanted a URL such as https://symbols.example.org, without user, password or query: %w", ErrInvalid)
+		return fmt.Errorf("cluster URL: expected a URL such as https://symbols.example.org, without credentials or a query string: %w", ErrInvalid)
 	}
 	return nil
 }

@@ -132,23 +132,23 @@ func (s Settings) IgnoresModule(name string) bool {
 // well-formed is checked when a rule is set: it depends on the version of the program.
 func checkNotifyRules(rules []NotifyRule, from string) error {
 	if len(rules) > MaxNotifyRules {
-		return fmt.Errorf("%d rules for notifications, wanted at most %d: %w", len(rules), MaxNotifyRules, ErrInvalid)
+		return fmt.Errorf("too many notification rules (%d); the limit is %d: %w", len(rules), MaxNotifyRules, ErrInvalid)
 	}
 	size, names := 0, map[string]bool{}
 	for _, r := range rules {
 		if r.Name == "" || names[r.Name] {
-			return fmt.Errorf("rule %.64q for notifications: wanted a name that no other rule has: %w", r.Name, ErrInvalid)
+			return fmt.Errorf("notification rule %.64q: each rule needs a unique name: %w", r.Name, ErrInvalid)
 		}
 		names[r.Name] = true
 		if err := r.validate(from); err != nil {
-			return fmt.Errorf("rule %.64q for notifications: %w", r.Name, err)
+			return fmt.Errorf("notification rule %.64q: %w", r.Name, err)
 		}
 		for _, text := range r.texts() {
 			size += len(text)
 		}
 	}
 	if size > maxListText {
-		return fmt.Errorf("rules for notifications of %d bytes, wanted at most %d: %w", size, maxListText, ErrInvalid)
+		return fmt.Errorf("the notification rules take up %d bytes; the limit is %d: %w", size, maxListText, ErrInvalid)
 	}
 	return nil
 }
@@ -170,51 +170,51 @@ func (r NotifyRule) validate(from string) error {
 	}
 	switch {
 	case len(r.On) == 0:
-		return fmt.Errorf("it is about no verdict: wanted some of good, fixed, failed and stuck: %w", ErrInvalid)
+		return fmt.Errorf("no events are selected: set --on to one or more of good, fixed, failed, stuck and alarm: %w", ErrInvalid)
 	case len(r.To) == 0 || len(r.To) > MaxNotifyTargets || slices.Contains(r.To, ""):
-		return fmt.Errorf("%d targets: wanted 1 to %d, none of them empty: %w", len(r.To), MaxNotifyTargets, ErrInvalid)
+		return fmt.Errorf("found %d targets, expected 1 to %d non-empty targets: %w", len(r.To), MaxNotifyTargets, ErrInvalid)
 	case !r.Mails() && len(r.To) > 1:
-		return fmt.Errorf("a webhook, github or gitlab among %d targets: give it a rule of its own: %w", len(r.To), ErrInvalid)
+		return fmt.Errorf("found %d targets, but a webhook, github or gitlab target needs a rule of its own: %w", len(r.To), ErrInvalid)
 	case r.Mails() && from == "":
-		return fmt.Errorf("it sends mail, and the cluster has no sender: run symkeep cluster mail set --from ADDRESS: %w", ErrInvalid)
+		return fmt.Errorf("sending email requires a sender address: run `symkeep cluster mail set --from ADDRESS`: %w", ErrInvalid)
 	case len(r.Domains) > 0 && !r.Mails() || len(r.Domains) > MaxNotifyTargets || slices.Contains(r.Domains, ""):
-		return fmt.Errorf("%d domains: wanted at most %d, none of them empty, and only for mail: %w", len(r.Domains), MaxNotifyTargets, ErrInvalid)
+		return fmt.Errorf("found %d domains; only email rules can have domains, and at most %d non-empty ones: %w", len(r.Domains), MaxNotifyTargets, ErrInvalid)
 	case r.Mails() && r.Secret != "":
-		return fmt.Errorf("a secret for mail: wanted it for a webhook, github or gitlab only: %w", ErrInvalid)
+		return fmt.Errorf("a secret only applies to webhook, github and gitlab targets, not to email: %w", ErrInvalid)
 	case r.SetsStatus() && (r.Secret == "" || r.API == "" || len(r.Repos) == 0 || len(r.Repos) > MaxNotifyTargets || slices.Contains(r.Repos, "")):
-		return fmt.Errorf("commit status: wanted the name of a secret, the URL of the API, and 1 to %d repositories: %w", MaxNotifyTargets, ErrInvalid)
+		return fmt.Errorf("a commit status requires a secret name, an API URL, and 1 to %d repositories: %w", MaxNotifyTargets, ErrInvalid)
 	case !r.SetsStatus() && (r.API != "" || len(r.Repos) > 0):
-		return fmt.Errorf("URL of an API or repositories: wanted them for github and gitlab only: %w", ErrInvalid)
+		return fmt.Errorf("an API URL and repositories only apply to github and gitlab targets: %w", ErrInvalid)
 	case r.Format != "" && r.Webhook() == "":
-		return fmt.Errorf("format %.32q: wanted it for a webhook only: %w", r.Format, ErrInvalid)
+		return fmt.Errorf("format %.32q: a format only applies to webhooks: %w", r.Format, ErrInvalid)
 	case r.Format != "" && r.Format != FormatText && r.Format != FormatTeams:
-		return fmt.Errorf("format %.32q: wanted full, text or teams: %w", r.Format, ErrInvalid)
+		return fmt.Errorf("format %.32q: expected full, text or teams: %w", r.Format, ErrInvalid)
 	case r.WantsAlarms() && r.SetsStatus():
-		return fmt.Errorf("an alarm cannot be a commit status: use --webhook or --to: %w", ErrInvalid)
+		return fmt.Errorf("alarms cannot be sent as a commit status: use --webhook or --to: %w", ErrInvalid)
 	case r.WantsAlarms() && len(r.Addresses()) == 0:
 		return fmt.Errorf("an alarm has no author or pusher: add an email address: %w", ErrInvalid)
 	case r.OnlyAlarms() && r.Product+r.Branch != "":
-		return fmt.Errorf("alarms concern the whole cluster: remove --product and --branch: %w", ErrInvalid)
+		return fmt.Errorf("alarms apply to the whole cluster: remove --product and --branch: %w", ErrInvalid)
 	}
 	return nil
 }
 
 func checkIgnoredModules(patterns []string) error {
 	if len(patterns) > MaxIgnoredModules {
-		return fmt.Errorf("%d patterns of ignored modules, wanted at most %d: %w", len(patterns), MaxIgnoredModules, ErrInvalid)
+		return fmt.Errorf("too many ignore patterns (%d); the limit is %d: %w", len(patterns), MaxIgnoredModules, ErrInvalid)
 	}
 	size := 0
 	for i, p := range patterns {
 		if p == "" || slices.Contains(patterns[:i], p) {
-			return fmt.Errorf("pattern %.64q of ignored modules: wanted names such as driver*.dll, each once: %w", p, ErrInvalid)
+			return fmt.Errorf("ignore pattern %.64q: expected a name such as driver*.dll, without duplicates: %w", p, ErrInvalid)
 		}
-		if err := CheckText("pattern of ignored modules", p, maxPattern); err != nil {
+		if err := CheckText("ignore pattern", p, maxPattern); err != nil {
 			return err
 		}
 		size += len(p)
 	}
 	if size > maxListText {
-		return fmt.Errorf("patterns of ignored modules of %d bytes, wanted at most %d: %w", size, maxListText, ErrInvalid)
+		return fmt.Errorf("the ignore patterns take up %d bytes; the limit is %d: %w", size, maxListText, ErrInvalid)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func NewPackageID(now time.Time) PackageID {
 func ParsePackageID(s string) (PackageID, error) {
 	id := strings.ToUpper(s)
 	if len(id) != 26 || strings.Trim(id, PackageIDChars) != "" {
-		return "", fmt.Errorf("package id %.64q: wanted 26 characters of Crockford base 32: %w", s, ErrInvalid)
+		return "", fmt.Errorf("package ID %.64q: expected 26 letters and digits (Crockford base 32): %w", s, ErrInvalid)
 	}
 	return PackageID(id), nil
 }
@@ -109,7 +109,7 @@ func ParseState(s string) (State, error) {
 	if slices.Contains(States, State(s)) {
 		return State(s), nil
 	}
-	return "", fmt.Errorf("state %.64q: no such state of a package, wanted open, committed, good, failed, stuck, trashed (deleted), purged or expired: %w", s, ErrInvalid)
+	return "", fmt.Errorf("unknown package state %.64q: expected open, committed, good, failed, stuck, trashed (deleted), purged or expired: %w", s, ErrInvalid)
 }
 
 // PackageLease is how long an open package lives, in cluster time, after the last request of its agent.
@@ -241,7 +241,7 @@ const (
 // character, over MaxPath bytes. Errors wrap symid.ErrBadName.
 func CheckPath(path string) error {
 	if path == "" || len(path) > MaxPath {
-		return fmt.Errorf("path %.80q: %d bytes, wanted 1 to %d: %w", path, len(path), MaxPath, symid.ErrBadName)
+		return fmt.Errorf("path %.80q: %d bytes, expected 1 to %d: %w", path, len(path), MaxPath, symid.ErrBadName)
 	}
 	for seg := range strings.SplitSeq(path, "/") {
 		if err := symid.CheckName(seg); err != nil {
@@ -257,7 +257,7 @@ func CheckText(what, s string, limit int) error {
 	bad := func(r rune) bool { return (r < 0x20 && r != '\n' && r != '\t') || r == 0x7f }
 	switch {
 	case len(s) > limit:
-		return fmt.Errorf("%s: %d bytes, at most %d are accepted: %w", what, len(s), limit, ErrInvalid)
+		return fmt.Errorf("%s: too long (%d bytes); the limit is %d: %w", what, len(s), limit, ErrInvalid)
 	case !utf8.ValidString(s) || strings.ContainsFunc(s, bad):
 		return fmt.Errorf("%s %.80q: not plain UTF-8 text: %w", what, s, ErrInvalid)
 	}

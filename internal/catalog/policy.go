@@ -56,7 +56,7 @@ func (p Policy) Validate() error {
 	}
 	for _, code := range p.Allow {
 		if p.denies(code) {
-			return fmt.Errorf("policy: code %s is allowed and denied: wanted one of both: %w", code, ErrInvalid)
+			return fmt.Errorf("policy: code %s cannot be both allowed and denied: %w", code, ErrInvalid)
 		}
 	}
 	return nil
@@ -64,11 +64,11 @@ func (p Policy) Validate() error {
 
 func checkCodes(what string, codes []string) error {
 	if len(codes) > MaxPolicyCodes {
-		return fmt.Errorf("policy: %d codes to %s, wanted at most %d: %w", len(codes), what, MaxPolicyCodes, ErrInvalid)
+		return fmt.Errorf("policy: %d codes to %s, but the limit is %d: %w", len(codes), what, MaxPolicyCodes, ErrInvalid)
 	}
 	for i, code := range codes {
 		if !plainCode(code) || i > 0 && codes[i-1] >= code {
-			return fmt.Errorf("policy: code %.80q to %s: wanted sorted codes such as PDB-FASTLINK, each once: %w", code, what, ErrInvalid)
+			return fmt.Errorf("policy: code %.80q in the %s list: expected codes such as PDB-FASTLINK, sorted and without duplicates: %w", code, what, ErrInvalid)
 		}
 	}
 	return nil

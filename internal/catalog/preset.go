@@ -66,7 +66,7 @@ func (u Upstream) Complete() (Upstream, error) {
 	}
 	if u.URL == "" && upstreamNameForm().MatchString(u.Name) {
 		if preset.Name == "" {
-			return u, fmt.Errorf("upstream %s: no URL: add one, or name one of the presets %s: %w", u.Name, PresetNames(), ErrInvalid)
+			return u, fmt.Errorf("upstream %s: specify a URL, or use one of the presets (%s): %w", u.Name, PresetNames(), ErrInvalid)
 		}
 		if len(u.Kinds) == 0 && cmp.Or(u.Protocol, preset.Protocol) == preset.Protocol {
 			u.Kinds = preset.Kinds
@@ -81,7 +81,7 @@ func (u Upstream) Complete() (Upstream, error) {
 		u.URL = strings.TrimSuffix(u.URL, "/buildid") // other programs want it in the URL
 	}
 	if u.Own && u.IsPreset() {
-		return u, fmt.Errorf("upstream %s: --own would send your private names to a public server: release single names with --only: %w", u.Name, ErrInvalid)
+		return u, fmt.Errorf("upstream %s: --own would send your private file names to a public server; use --only to allow specific names instead: %w", u.Name, ErrInvalid)
 	}
 	return u, u.Validate()
 }
@@ -96,10 +96,10 @@ var (
 func checkSupported(address string) error {
 	switch {
 	case folderForm.MatchString(address):
-		return fmt.Errorf("a file share or folder cannot be an upstream, wanted an HTTP URL: copy its files with `symkeep import --follow DIR`: %w", ErrInvalid)
+		return fmt.Errorf("an upstream needs an HTTP URL; to copy the files from a file share or directory, use `symkeep import --follow DIR`: %w", ErrInvalid)
 	case bucketForm.MatchString(address):
-		return fmt.Errorf("nodes send no signatures, wanted the HTTP URL of a public bucket, without a query: "+
-			"mount a private bucket, and copy its files with `symkeep import --follow DIR`: %w", ErrInvalid)
+		return fmt.Errorf("signed requests are not supported, so use the HTTP URL of a public bucket, without a query string; for a private bucket, "+
+			"mount it and run `symkeep import --follow DIR`: %w", ErrInvalid)
 	}
 	return nil
 }

@@ -78,26 +78,26 @@ func (r RetentionRule) Hides(later RetentionRule) bool {
 func (r RetentionRule) Validate() error {
 	switch {
 	case !r.Forever && r.Last == 0 && r.Days == 0 && r.Used == 0:
-		return fmt.Errorf("retention rule %q: it keeps nothing, wanted last=N, days=N, used=N or forever: %w", r, ErrInvalid)
+		return fmt.Errorf("retention rule %q keeps nothing; add last=N, days=N, used=N or forever: %w", r, ErrInvalid)
 	case r.Forever && r.Last+r.Days+r.Used > 0:
-		return fmt.Errorf("retention rule %q: forever and a limit exclude each other: %w", r, ErrInvalid)
+		return fmt.Errorf("retention rule %q: forever cannot be combined with a limit: %w", r, ErrInvalid)
 	case r.Last < 0 || r.Last > maxRetentionLast || min(r.Days, r.Used) < 0 || max(r.Days, r.Used) > MaxRetentionDays:
-		return fmt.Errorf("retention rule %q: wanted up to %d builds and %d days: %w", r, maxRetentionLast, MaxRetentionDays, ErrInvalid)
+		return fmt.Errorf("retention rule %q: expected at most %d builds and %d days: %w", r, maxRetentionLast, MaxRetentionDays, ErrInvalid)
 	case r.Imported != "" && r.Imported != OnlyImported && r.Imported != NotImported:
 		return fmt.Errorf("retention rule %q: use imported=yes or imported=no: %w", r, ErrInvalid)
 	}
 	return cmp.Or(
-		CheckText("product of a retention rule", r.Product, maxPattern),
-		CheckText("branch of a retention rule", r.Branch, maxPattern),
-		CheckText("version of a retention rule", r.Version, maxPattern),
-		CheckText("labels of a retention rule", string(r.Labels), maxPattern),
+		CheckText("product in a retention rule", r.Product, maxPattern),
+		CheckText("branch in a retention rule", r.Branch, maxPattern),
+		CheckText("version in a retention rule", r.Version, maxPattern),
+		CheckText("labels in a retention rule", string(r.Labels), maxPattern),
 	)
 }
 
 // checkRetention reports what is wrong with the rules and the tags of pinned packages.
 func checkRetention(rules []RetentionRule, tags []string) error {
 	if len(rules) > MaxRetentionRules || len(tags) > MaxRetentionRules {
-		return fmt.Errorf("%d retention rules and %d tags, at most %d of each are accepted: %w", len(rules), len(tags), MaxRetentionRules, ErrInvalid)
+		return fmt.Errorf("found %d retention rules and %d tags; the limit is %d of each: %w", len(rules), len(tags), MaxRetentionRules, ErrInvalid)
 	}
 	for _, r := range rules {
 		if err := r.Validate(); err != nil {
@@ -105,7 +105,7 @@ func checkRetention(rules []RetentionRule, tags []string) error {
 		}
 	}
 	for _, tag := range tags {
-		if err := CheckText("tag of pinned packages", tag, maxPattern); err != nil {
+		if err := CheckText("pin tag pattern", tag, maxPattern); err != nil {
 			return err
 		}
 	}

@@ -19,14 +19,14 @@ const maxRuleText = 8 << 10
 // RetentionRule.String writes. Errors wrap ErrInvalid.
 func ParseRetentionRules(text string) ([]RetentionRule, error) {
 	if len(text) > maxRuleText {
-		return nil, fmt.Errorf("retention rule %.40q: %d bytes, at most %d are accepted: %w", text, len(text), maxRuleText, ErrInvalid)
+		return nil, fmt.Errorf("retention rule %.40q: too long (%d bytes); the limit is %d: %w", text, len(text), maxRuleText, ErrInvalid)
 	}
 	p := ruleParser{rest: invisible.Replace(text), products: []string{""}, branches: []string{""}, versions: []string{""}}
 	if err := p.parse(); err != nil {
 		return nil, fmt.Errorf("retention rule %.80q: %w: %w", text, err, ErrInvalid)
 	}
 	if n := len(p.products) * len(p.branches) * len(p.versions); n > MaxRetentionRules {
-		return nil, fmt.Errorf("retention rule %.80q: its lists result in %d rules, at most %d are accepted: %w", text, n, MaxRetentionRules, ErrInvalid)
+		return nil, fmt.Errorf("retention rule %.80q: its lists expand to %d rules; the limit is %d: %w", text, n, MaxRetentionRules, ErrInvalid)
 	}
 	var rules []RetentionRule
 	for _, p.rule.Product = range p.products {
@@ -73,7 +73,7 @@ func (p *ruleParser) parse() error {
 		}
 		name := strings.ToLower(m[1] + m[2])
 		if name != "label" && slices.Contains(seen, name) {
-			return fmt.Errorf("%s is there twice", name)
+			return fmt.Errorf("%s appears twice", name)
 		}
 		seen, p.rest = append(seen, name), strings.TrimLeftFunc(p.rest[len(m[0]):], unicode.IsSpace)
 		if err := p.parseValue(name); err != nil {
@@ -93,9 +93,9 @@ func (p *ruleParser) unknownField(seen []string) error {
 		hint = "; label= takes one KEY=VALUE, and may be repeated"
 	case strings.Contains(word, "="):
 	case previous == "product" || previous == "branch" || previous == "version":
-		hint = fmt.Sprintf("; put a name with blanks in quotes, as in %s='My App'", previous)
+		hint = fmt.Sprintf("; quote names that contain spaces, as in %s='My App'", previous)
 	}
-	return fmt.Errorf("%.40q is unknown, wanted product=, branch=, version=, label=, imported=, last=, days=, used= or forever%s", word, hint)
+	return fmt.Errorf("%.40q is unknown; expected product=, branch=, version=, label=, imported=, last=, days=, used= or forever%s", word, hint)
 }
 
 func (p *ruleParser) parseValue(name string) (err error) {
@@ -175,7 +175,7 @@ func (p *ruleParser) names(field string) (names []string, err error) {
 		p.rest = strings.TrimLeftFunc(p.rest, unicode.IsSpace)
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s= has no name; leave it out if the rule is for all", field)
+		return nil, fmt.Errorf("%s= has no value; omit it to match everything", field)
 	}
 	return names, nil
 }
@@ -205,9 +205,9 @@ func (p *ruleParser) number(field string) (int, error) {
 		}
 	}
 	if field == "last" {
-		return 0, fmt.Errorf("last=%.20q, wanted a number of builds from 1; days= keeps packages for a time", text)
+		return 0, fmt.Errorf("last=%.20q: expected a number of builds (1 or more); use days= to keep packages by age", text)
 	}
-	return 0, fmt.Errorf("%s=%.20q, wanted a number of days from 1, such as 14, 14d or 2w", field, text)
+	return 0, fmt.Errorf("%s=%.20q: expected a number of days (1 or more), such as 14, 14d or 2w", field, text)
 }
 
 // Quotation marks, including those of word processors. The marks of one kind close each other.
@@ -233,7 +233,7 @@ func (p *ruleParser) value() (string, error) {
 	for rest := p.rest[size:]; ; {
 		end := strings.IndexAny(rest, closing)
 		if end < 0 {
-			return "", errors.New("a quotation mark is not closed")
+			return "", errors.New("the closing quotation mark is missing")
 		}
 		_, size := utf8.DecodeRuneInString(rest[end:])
 		mark := rest[end : end+size]

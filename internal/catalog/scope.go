@@ -41,7 +41,7 @@ func (a Access) OpenSources() string {
 	if !a.API || a.Debuggers || a.Sources {
 		return ""
 	}
-	return "anybody can read source files without a token: `symkeep cluster access --sources token` closes them"
+	return "anyone can read source files without a token; to require one, run `symkeep cluster access --sources token`"
 }
 
 // Bypass returns a warning if requests without a token can read what a scope hides, or else an empty text.
@@ -60,7 +60,7 @@ func (a Access) Bypass(s Scope) string {
 	if flags == "" {
 		return ""
 	}
-	return "the limit protects nothing while anybody can read without a token: run `symkeep cluster access" + flags + "`; file shares never check tokens"
+	return "the token's scope has no effect while anyone can read without a token: run `symkeep cluster access" + flags + "`; file shares never check tokens"
 }
 
 // FirstBypass returns Bypass in two parts, for the first valid token or rule that has one. Otherwise both parts are empty.

@@ -167,7 +167,7 @@ func (u Upstream) Details() (texts []string) {
 			texts = append(texts, text)
 		}
 	}
-	add(u.Own, "own server: asked for private names and sources, in all protocols; limited tokens cannot read it")
+	add(u.Own, "internal server: receives requests for private names and source files over all protocols; hidden from scoped tokens")
 	add(len(u.Only) > 0, "only: "+strings.Join(u.Only, ", "))
 	add(len(u.Never) > 0, "never: "+strings.Join(u.Never, ", "))
 	add(len(u.Offers) > 0 && len(u.Only) == 0, "names: "+strings.Join(u.Offers, ", "))
@@ -176,9 +176,9 @@ func (u Upstream) Details() (texts []string) {
 	add(u.Proxy != "", "proxy: "+u.Proxy)
 	add(u.ProxySecret != "", "proxy secret: "+u.ProxySecret)
 	add(len(u.AllowHosts) > 0, "may redirect nodes to: "+strings.Join(u.AllowHosts, ", "))
-	add(u.Authority != "", "has its own authority")
-	add(u.ForbiddenIsMiss, "403 is a miss")
-	add(u.NeedsChecksum, "asked only if the debugger sends a checksum")
+	add(u.Authority != "", "uses a custom CA certificate")
+	add(u.ForbiddenIsMiss, "403 is treated as a miss")
+	add(u.NeedsChecksum, "queried only if the debugger sends a checksum")
 	add(u.Redirect, "debuggers may be redirected to it")
 	return texts
 }
@@ -196,7 +196,7 @@ var (
 // secret, because a user may have written a password there.
 func (u Upstream) Validate() error {
 	if !upstreamNameForm().MatchString(u.Name) {
-		return fmt.Errorf("name of the upstream: wanted up to 64 lower-case letters, digits, dots, dashes and underscores, such as vendor-sdk: %w", ErrInvalid)
+		return fmt.Errorf("upstream name: use up to 64 lowercase letters, digits, dots, dashes and underscores, such as vendor-sdk: %w", ErrInvalid)
 	}
 	for _, check := range []func() error{u.checkConnection, u.checkKinds, u.checkPatterns, u.checkHosts} {
 		if err := check(); err != nil {
@@ -210,33 +210,33 @@ func (u Upstream) checkConnection() error {
 	url := upstreamURLForm().FindStringSubmatch(u.URL)
 	switch {
 	case url == nil || len(u.URL) > MaxText:
-		return errors.New("wanted a URL such as https://symbols.example.org/store, without a query. Credentials belong in a secret (--secret)")
+		return errors.New("expected a URL such as https://symbols.example.org/store, without a query string; put credentials in a secret (--secret)")
 	case u.Proxy != "" && (len(u.Proxy) > MaxText || !proxyURLForm().MatchString(u.Proxy)):
-		return errors.New("wanted a proxy such as http://proxy.example.org:3128. Credentials belong in a secret (--proxy-secret)")
+		return errors.New("expected a proxy URL such as http://proxy.example.org:3128; put credentials in a secret (--proxy-secret)")
 	case !secretNameForm().MatchString(u.Secret) || !secretNameForm().MatchString(u.ProxySecret):
-		return errors.New("wanted the name of a secret, such as vendor-token, and not the secret itself")
+		return errors.New("expected the name of a secret, such as vendor-token, not its value")
 	case u.ProxySecret != "" && u.Proxy == "":
-		return errors.New("it has a secret for a proxy, but no proxy")
+		return errors.New("--proxy-secret requires --proxy")
 	case u.Secret != "" && url[1] == "http" && !IsLoopback(strings.Trim(url[2], "[]")):
 		return errors.New("http would send the secret unencrypted: use https")
 	case u.Secret != "" && u.Redirect:
-		return errors.New("a redirected debugger does not have the secret: leave out --redirect")
+		return errors.New("--redirect cannot be combined with --secret, because redirected debuggers do not know the secret")
 	case u.Own && u.Redirect:
-		return errors.New("a redirected debugger could get a purged file from an own server: leave out --redirect")
+		return errors.New("--redirect cannot be combined with --own, because redirected debuggers could download purged files")
 	case len(u.Authority) > MaxAuthority:
-		return fmt.Errorf("certificates of %d bytes, wanted at most %d: name only the authority of this server", len(u.Authority), MaxAuthority)
+		return fmt.Errorf("the CA certificates take up %d bytes, but the limit is %d; include only this server's CA", len(u.Authority), MaxAuthority)
 	case strings.Contains(u.Authority, "PRIVATE KEY"):
-		return errors.New("the authority contains a private key: wanted only certificates")
+		return errors.New("the CA file contains a private key; it must contain only certificates")
 	}
 	return nil
 }
 
 func (u Upstream) checkHosts() error {
 	if len(u.AllowHosts) > MaxUpstreamPatterns {
-		return fmt.Errorf("%d allowed hosts, wanted at most %d", len(u.AllowHosts), MaxUpstreamPatterns)
+		return fmt.Errorf("too many allowed hosts (%d); the limit is %d", len(u.AllowHosts), MaxUpstreamPatterns)
 	}
 	if slices.ContainsFunc(u.AllowHosts, func(host string) bool { return !hostForm().MatchString(host) }) {
-		return errors.New("--allow-host: wanted a host such as objects.example.org or 10.1.2.3:9000, without a scheme, path or wildcard")
+		return errors.New("--allow-host: expected a host such as objects.example.org or 10.1.2.3:9000, without a scheme, path or wildcard")
 	}
 	return nil
 }
@@ -244,11 +244,11 @@ func (u Upstream) checkHosts() error {
 func (u Upstream) checkKinds() error {
 	kinds := u.possibleKinds()
 	if kinds == nil {
-		return fmt.Errorf("protocol %.32q: wanted symsrv, debuginfod or breakpad", u.Protocol)
+		return fmt.Errorf("protocol %.32q: expected symsrv, debuginfod or breakpad", u.Protocol)
 	}
 	for i, k := range u.Kinds {
 		if !slices.Contains(kinds, k) || slices.Contains(u.Kinds[:i], k) {
-			return fmt.Errorf("kind %.32q: the protocol %s has %s; name each at most once", k, u.Protocol, JoinKinds(kinds))
+			return fmt.Errorf("kind %.32q: the %s protocol supports %s; list each kind at most once", k, u.Protocol, JoinKinds(kinds))
 		}
 	}
 	return nil
@@ -256,18 +256,18 @@ func (u Upstream) checkKinds() error {
 
 func (u Upstream) checkPatterns() error {
 	if u.Protocol == ProtocolDebuginfod && !u.Own && len(u.Only)+len(u.Offers) > 0 {
-		return errors.New("requests to debuginfod contain a build id and no name: leave out --only")
+		return errors.New("--only does not work with debuginfod, whose requests contain a build ID but no file name")
 	}
 	for _, patterns := range [][]string{u.Only, u.Never, u.Offers} {
 		if len(patterns) > MaxUpstreamPatterns {
-			return fmt.Errorf("%d patterns, wanted at most %d in each list", len(patterns), MaxUpstreamPatterns)
+			return fmt.Errorf("too many patterns (%d); the limit is %d per list", len(patterns), MaxUpstreamPatterns)
 		}
 		for _, p := range patterns {
 			if p == "" || CheckText("pattern", p, symid.MaxName) != nil || p != strings.TrimSpace(p) || strings.ContainsAny(p, "?[;'\"\n\t") {
-				return fmt.Errorf("pattern %.64q: wanted one name such as acme*.pdb, without quotation marks; only * is a wildcard", p)
+				return fmt.Errorf("pattern %.64q: expected a single name such as acme*.pdb, without quotation marks; the only wildcard is *", p)
 			}
 			if u.Protocol != ProtocolDebuginfod && !u.Own && strings.ContainsAny(p, `/\`) {
-				return fmt.Errorf("pattern %.64q: requests contain file names without folders, so it would never match", p)
+				return fmt.Errorf("pattern %.64q can never match, because requests contain file names without directories", p)
 			}
 		}
 	}

@@ -107,7 +107,7 @@ func (m alarmMessage) details() (lines []string) {
 	}
 	for _, a := range m.alarms {
 		if a.NodeRemoved {
-			lines = append(lines, fmt.Sprintf("The alarm %s has cleared, because the node was removed or replaced.", a.label()))
+			lines = append(lines, fmt.Sprintf("The alarm %s has cleared because the node was removed or replaced.", a.label()))
 		} else {
 			lines = append(lines, fmt.Sprintf("The alarm %s has cleared.", a.label()))
 		}

@@ -79,5 +79,5 @@ func (m alarmMessage) teamsMessage() teamsMessage {
 		body = append(body, literal(cardText{Text: line}))
 	}
 	body = append(body, literal(cardText{Text: m.statusCommand(), FontType: "monospace"}))
-	return newTeamsMessage(body, "Show the cluster", m.link())
+	return newTeamsMessage(body, "View cluster", m.link())
 }

@@ -43,7 +43,7 @@ func (a *Answer) Error() string {
 
 // errLater is wrapped by errors about a single request, which may succeed later. The server accepts other
 // requests meanwhile.
-var errLater = errors.New("not accepted now")
+var errLater = errors.New("temporarily rejected")
 
 // rateLimit matches the only sign of a secondary limit of GitHub, which may be a 403 without any header.
 var rateLimit = regexp.MustCompile(`(?i)rate limit|abuse detection`)
@@ -68,7 +68,7 @@ func answerError(host string, resp response) error {
 	}
 	switch {
 	case a.wait > 0 && !a.guessed:
-		return fmt.Errorf("%w: %w; the server asks to wait for %v", ErrDown, err, a.wait.Round(time.Second))
+		return fmt.Errorf("%w: %w; the server asked for a retry after %v", ErrDown, err, a.wait.Round(time.Second))
 	case a.limited || isDown(a.Status):
 		return fmt.Errorf("%w: %w", ErrDown, err)
 	}

@@ -94,7 +94,7 @@ func (s *Notification) teamsMessage() teamsMessage {
 		}
 	}
 	body[0].Weight = "bolder"
-	return newTeamsMessage(body, "Show the package", s.link())
+	return newTeamsMessage(body, "View package", s.link())
 }
 
 // newTeamsMessage returns a message with one card. The card has a button unless link is empty.

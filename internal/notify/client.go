@@ -49,7 +49,7 @@ var webPage = regexp.MustCompile(`(?i)<!doctype html|<html[\s>]`)
 // errLater if only this request should be repeated. Other errors are permanent. The text contains neither the URL nor
 // the secret.
 func (c client) post(ctx context.Context, r request) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no answer within %v", requestTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no response within %v", requestTimeout))
 	defer cancel()
 	to, err := url.Parse(r.url)
 	if err != nil {
@@ -61,15 +61,15 @@ func (c client) post(ctx context.Context, r request) error {
 		case err != nil:
 			return fmt.Errorf("%w: %s: %w", ErrDown, to.Host, err)
 		case resp.status/100 == 2 && r.toAPI && strings.HasPrefix(resp.header.Get("Content-Type"), "text/html"):
-			return fmt.Errorf("%s answers with a web page, such as a login: correct --api in the rule", to.Host)
+			return fmt.Errorf("%s returned a web page, possibly a login page; check the rule's --api URL", to.Host)
 		case resp.status/100 == 2 && redirects > 0 && webPage.MatchString(resp.text):
-			return fmt.Errorf("%s redirects to a web page, such as a login: correct the URL in the rule, or let it pass without a login", to.Host)
+			return fmt.Errorf("%s redirects to a web page, possibly a login page; check the rule's URL, or make it accessible without a login", to.Host)
 		case resp.status/100 == 2:
 			return nil
 		case resp.status/100 != 3:
 			return answerError(to.Host, resp)
 		case redirects == maxRedirects:
-			return fmt.Errorf("%s: more than %d redirects: correct the URL in the rule", to.Host, maxRedirects)
+			return fmt.Errorf("%s: more than %d redirects; check the rule's URL", to.Host, maxRedirects)
 		}
 		next, err := redirectTarget(to, resp)
 		if err != nil {
@@ -115,14 +115,14 @@ func redirectTarget(from *url.URL, resp response) (*url.URL, error) {
 	to, err := from.Parse(location)
 	switch {
 	case resp.status == http.StatusSeeOther: // RFC 9110, 15.4.4
-		return nil, errors.New("this redirect does not allow to repeat the request")
+		return nil, errors.New("this type of redirect does not allow resending the request")
 	case err != nil || location == "":
 		return nil, errors.New("the redirect has no valid target")
 	case !strings.EqualFold(to.Hostname(), from.Hostname()):
 	case to.Scheme == from.Scheme && portOf(to) == portOf(from), from.Scheme == "http" && to.Scheme == "https":
 		return to, nil
 	}
-	return nil, fmt.Errorf("a redirect to %s is not followed", render.Clip(oneLine(to.Scheme+"://"+to.Host), shownAnswer))
+	return nil, fmt.Errorf("not following the redirect to %s", render.Clip(oneLine(to.Scheme+"://"+to.Host), shownAnswer))
 }
 
 func portOf(u *url.URL) string {

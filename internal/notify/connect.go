@@ -105,7 +105,7 @@ func (r *Relay) greet(ctx context.Context, l *line) (*smtp.Client, error) {
 			return nil, fmt.Errorf("STARTTLS: %w", err)
 		}
 	case r.user != "":
-		return nil, errors.New("the relay does not offer STARTTLS, which a login needs: use port 587 or smtps:// in --smtp-url, or remove the user")
+		return nil, errors.New("the relay does not offer STARTTLS, which is required for authentication: use port 587 or smtps:// in --smtp-url, or remove the user")
 	}
 	return conn, nil
 }

@@ -30,7 +30,7 @@ var jsonObject = regexp.MustCompile(`^\s*\{\s*"\w+"\s*:`)
 func (r *Relay) parseCredentials(lines []string) (credentials, error) {
 	if text := strings.Join(lines, "\n"); jsonObject.MatchString(text) {
 		if r.clientID != "" {
-			return nil, errors.New("found JSON, wanted the client secret alone: for a Google service account, remove token-url and client-id from --smtp-url")
+			return nil, errors.New("expected only the client secret, but found JSON; to use a Google service account, remove token-url and client-id from --smtp-url")
 		}
 		return serviceAccount(r.user, text)
 	}

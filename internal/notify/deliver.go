@@ -55,7 +55,7 @@ func (w *Worker) deliver(ctx context.Context, j job, part delivery, notification
 		return r
 	}
 	if err := w.raiseAlarm(ctx, part, r.lost); err != nil {
-		w.Log.Warn("alarm about a notification not raised, will retry", "seq", j.notice.Seq, "err", err)
+		w.Log.Warn("cannot raise the notification alarm, will retry", "seq", j.notice.Seq, "err", err)
 		r.later, r.lost = append(r.later, r.lost...), nil
 	}
 	return r
@@ -71,7 +71,7 @@ func (w *Worker) raiseAlarm(ctx context.Context, part delivery, lost []Refusal) 
 	if len(lost) == 0 {
 		return nil
 	}
-	return w.Alarm(ctx, AlarmMailRefused, "the mail relay refuses "+list(lost))
+	return w.Alarm(ctx, AlarmMailRefused, "the mail relay rejected "+list(lost))
 }
 
 // outcomeOfRound returns the new state of a notice, and the channels on which it still has to be sent. The times say
@@ -98,7 +98,7 @@ func (w *Worker) outcomeOfRound(j job, results []result, rest map[channel]time.T
 		for _, l := range r.lost {
 			lost = append(lost, list([]Refusal{l}))
 			m.Told = append(m.Told, w.givenUp(l.To))
-			w.Log.Error("notification given up, see symkeep notify queue", "seq", n.Seq, "package", n.Package, "to", l.To, "attempt", n.Attempts+1, "err", l.Err)
+			w.Log.Error("giving up on a notification, see symkeep notify queue", "seq", n.Seq, "package", n.Package, "to", l.To, "attempt", n.Attempts+1, "err", l.Err)
 		}
 	}
 	if counted {
@@ -118,11 +118,11 @@ func (w *Worker) outcomeOfRound(j job, results []result, rest map[channel]time.T
 			m.Delay = requested
 		}
 		if repeated {
-			w.Log.Warn("notification refused, will retry", "seq", n.Seq, "package", n.Package, "attempt", m.Attempts, "delay", delay, "err", m.Error)
+			w.Log.Warn("notification rejected, will retry", "seq", n.Seq, "package", n.Package, "attempt", m.Attempts, "delay", delay, "err", m.Error)
 		}
 	case j.err != nil:
 		m.State, m.Error = catalog.NoticeDropped, render.Clip(j.err.Error(), maxErrorText)
-		w.Log.Error("notification given up", "seq", n.Seq, "package", n.Package, "err", j.err)
+		w.Log.Error("giving up on a notification", "seq", n.Seq, "package", n.Package, "err", j.err)
 	case len(lost) > 0 || slices.ContainsFunc(m.Told, func(t string) bool { return strings.HasPrefix(t, catalog.GivenUp) }):
 		m.State = catalog.NoticeDropped
 	default:
@@ -175,7 +175,7 @@ func (w *Worker) files(ctx context.Context, id catalog.PackageID) iter.Seq2[cata
 			}
 			for _, f := range page {
 				if f.No < first { // otherwise the loop would never end
-					yield(catalog.File{}, fmt.Errorf("package %s: file %d again, wanted %d or later", id, f.No, first))
+					yield(catalog.File{}, fmt.Errorf("package %s: file %d again, expected %d or later", id, f.No, first))
 					return
 				}
 				if !yield(f, nil) {

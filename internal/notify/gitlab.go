@@ -77,9 +77,9 @@ func (c client) setGitLabStatus(ctx context.Context, r catalog.NotifyRule, p cat
 	case a.Status == http.StatusBadRequest && strings.Contains(a.Text, "Cannot transition status"):
 		return nil // the request was repeated, and the commit already has this status
 	case a.Status == http.StatusForbidden && !a.limited:
-		return fmt.Errorf("%w: the token needs the scope api, and the right to merge to a protected branch or to create a protected tag, usually the role Maintainer", err)
+		return fmt.Errorf("%w: the token needs the api scope and permission to merge to protected branches or create protected tags (usually the Maintainer role)", err)
 	case a.Status == http.StatusMethodNotAllowed && strings.Contains(a.Text, "moved"):
-		return fmt.Errorf("%w: set the new path of the project in the CI job", err)
+		return fmt.Errorf("%w: update the project path in the CI job", err)
 	}
 	return err
 }

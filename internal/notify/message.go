@@ -32,14 +32,14 @@ func (m Message) build() (*mail.Msg, error) {
 	boundary := sha256.Sum256([]byte(m.ID)) // not random: a message that is sent again has the same bytes
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent(), mail.WithBoundary(hex.EncodeToString(boundary[:16])))
 	if err := msg.From(m.From); err != nil {
-		return nil, fmt.Errorf("mail-from %q: not a mail address: %w", m.From, err)
+		return nil, fmt.Errorf("mail-from %q: not an email address: %w", m.From, err)
 	}
 	if len(m.To) == 0 {
 		return nil, fmt.Errorf("message %s: no recipient", m.ID)
 	}
 	for _, to := range m.To {
 		if err := msg.AddTo(to); err != nil {
-			return nil, fmt.Errorf("mail-to %q: not a mail address: %w", to, err)
+			return nil, fmt.Errorf("mail-to %q: not an email address: %w", to, err)
 		}
 	}
 	msg.Subject(oneLine(m.Subject))

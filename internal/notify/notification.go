@@ -136,11 +136,11 @@ func (s *Notification) meaning() string {
 	p := s.Package
 	switch {
 	case s.Outcome == catalog.OutcomeStuck:
-		return fmt.Sprintf("There is no verdict: %s. Debuggers get no files of this package.", render.Clip(oneLine(p.Reason), maxReason))
+		return fmt.Sprintf("Validation did not finish: %s. The files in this package are not available to debuggers.", render.Clip(oneLine(p.Reason), maxReason))
 	case s.Outcome == catalog.OutcomeFailed:
-		return "Debuggers get no files of this package. Correct the errors and push the build again."
+		return "The files in this package are not available to debuggers. Fix the errors and push the build again."
 	case p.State != catalog.StateGood:
-		return fmt.Sprintf("The package is %s now.", p.State)
+		return fmt.Sprintf("The package is now %s.", p.State)
 	case s.Outcome == catalog.OutcomeFixed:
 		return "The previous package failed. " + s.served()
 	}
@@ -150,9 +150,9 @@ func (s *Notification) meaning() string {
 // served says how many files of a good package debuggers get.
 func (s *Notification) served() string {
 	if all := s.Package.Files; s.unserved > 0 {
-		return fmt.Sprintf("Debuggers get %s of the %s of this package.", render.Number(all-s.unserved), render.Count(all, "file"))
+		return fmt.Sprintf("Debuggers can download %s of the %s in this package.", render.Number(all-s.unserved), render.Count(all, "file"))
 	}
-	return "Debuggers get the files of this package."
+	return "The files in this package are available to debuggers."
 }
 
 // link returns the URL of the package's page, or an empty text if the cluster has no address.

@@ -62,10 +62,10 @@ func (r *Relay) clientCredentials(secret string) credentials {
 			token, err := cfg.Token(ctx)
 			return token, tokenError(err, secret)
 		},
-		fetchAdvice: "check token-url, client-id and scope in --smtp-url. If the client secret is wrong or has expired, write the value of a new one to " +
-			"--smtp-password-file, and restart the node",
-		loginAdvice: "the user in --smtp-url must be a mailbox that the application may use. At Microsoft 365 it needs the permission SMTP.SendAsApp, " +
-			"New-ServicePrincipal and Add-MailboxPermission",
+		fetchAdvice: "check token-url, client-id and scope in --smtp-url. If the client secret is wrong or has expired, " +
+			"write a new secret's value to --smtp-password-file, and restart the node",
+		loginAdvice: "the user in --smtp-url must be a mailbox that the application can access. In Microsoft 365, " +
+			"grant the SMTP.SendAsApp permission, then run New-ServicePrincipal and Add-MailboxPermission",
 	}
 }
 
@@ -80,19 +80,19 @@ func serviceAccount(user, text string) (credentials, error) {
 		PrivateKey string `json:"private_key"`
 		TokenURL   string `json:"token_uri"`
 	}
-	const wanted = "wanted the key of a Google service account, as the Cloud console saves it"
+	const wanted = "expected a Google service account key, as downloaded from the Cloud console"
 	switch err := json.Unmarshal([]byte(text), &key); {
 	case err != nil: // it may quote the key
-		return nil, errors.New("damaged JSON, " + wanted)
+		return nil, errors.New("malformed JSON, " + wanted)
 	case key.Type != "service_account":
 		return nil, errors.New(`JSON without "type": "service_account", ` + wanted)
 	case key.Email == "" || !isTokenURL(key.TokenURL) || !isPrivateKey(key.PrivateKey):
-		return nil, errors.New("client_email, token_uri or private_key is missing or damaged, " + wanted)
+		return nil, errors.New("client_email, token_uri or private_key is missing or malformed, " + wanted)
 	}
 	cfg := &jwt.Config{
 		Email: key.Email, PrivateKey: []byte(key.PrivateKey), PrivateKeyID: key.KeyID, Subject: user, Scopes: []string{gmailScope}, TokenURL: key.TokenURL,
 	}
-	advice := fmt.Sprintf("the user in --smtp-url must be a user of Google Workspace, and the client %s needs domain-wide delegation for the scope %s", key.ClientID, gmailScope)
+	advice := fmt.Sprintf("the user in --smtp-url must be a Google Workspace user, and the client %s needs domain-wide delegation for the scope %s", key.ClientID, gmailScope)
 	return &tokenLogin{
 		user: user,
 		fetch: func(ctx context.Context) (*oauth2.Token, error) {
@@ -173,9 +173,9 @@ func (t *tokenLogin) token(ctx context.Context) (*oauth2.Token, error) {
 	case errors.Is(err, errNoToken):
 		return nil, fmt.Errorf("%w: %s", err, t.fetchAdvice)
 	case err != nil:
-		return nil, fmt.Errorf("fetch a token: %v: the node must reach the token URL, directly or through HTTPS_PROXY", err)
+		return nil, fmt.Errorf("cannot fetch an OAuth token: %v: the node must be able to reach the token URL, directly or through HTTPS_PROXY", err)
 	case token.AccessToken == "":
-		return nil, fmt.Errorf("%w: its answer has no access_token: %s", errNoToken, t.fetchAdvice)
+		return nil, fmt.Errorf("%w: its response contains no access_token: %s", errNoToken, t.fetchAdvice)
 	}
 	t.cached.Store(token)
 	return token, nil

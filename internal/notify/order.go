@@ -14,7 +14,7 @@ import (
 // a status if it may arrive after a newer one. The decision uses the notices in the catalog, so it also holds after a
 // change of the leader, a restart and `symkeep notify retry`.
 
-var errOutdated = errors.New("the commit has a newer verdict for this status")
+var errOutdated = errors.New("a newer verdict has superseded this commit status")
 
 // checkOrder returns errOutdated if the status of p must not be sent. seq is the log index of its verdict.
 func (w *Worker) checkOrder(ctx context.Context, seq uint64, p catalog.Package, part delivery) error {
@@ -27,7 +27,7 @@ func (w *Worker) checkOrder(ctx context.Context, seq uint64, p catalog.Package, 
 	})
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w: search for a newer verdict: %w", ErrDown, err)
+		return fmt.Errorf("%w: cannot check for a newer verdict: %w", ErrDown, err)
 	case outdated:
 		return errOutdated
 	}

@@ -41,7 +41,7 @@ func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 	s, j := w.Outbox.Settings(), job{notice: n}
 	if isAboutAlarms(n) {
 		if len(alarmsOf(n)) == 0 {
-			return j, fmt.Errorf("notice %d: about an alarm, but it contains none: %w", n.Seq, catalog.ErrNotFound)
+			return j, fmt.Errorf("notice %d: the alarm is missing: %w", n.Seq, catalog.ErrNotFound)
 		}
 		j.addAlarmDeliveries(s)
 		return j, nil

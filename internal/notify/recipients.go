@@ -62,7 +62,7 @@ func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, notificati
 		}
 	}
 	if len(out.told) > 0 {
-		w.Log.Info("mail sent", "seq", j.notice.Seq, "package", j.notice.Package, "attempt", j.notice.Attempts+1)
+		w.Log.Info("email sent", "seq", j.notice.Seq, "package", j.notice.Package, "attempt", j.notice.Attempts+1)
 	}
 	return out
 }
@@ -73,9 +73,9 @@ func (w *Worker) raiseLoginAlarm(ctx context.Context, err error) {
 	if !isRefusedLogin(err) && !errors.Is(err, errNoToken) {
 		return
 	}
-	text := fmt.Sprintf("the login at the mail relay %s is refused, so all mail waits: check --smtp-password-file. `symkeep notify queue` shows the answer", w.Relay.address())
+	text := fmt.Sprintf("the mail relay %s rejected the login, so all email is queued: check --smtp-password-file. `symkeep notify queue` shows the relay's response", w.Relay.address())
 	if err := w.Alarm(ctx, AlarmMailRefused, text); err != nil {
-		w.Log.Warn("alarm about a notification not raised, will retry", "err", err)
+		w.Log.Warn("cannot raise the notification alarm, will retry", "err", err)
 	}
 }
 

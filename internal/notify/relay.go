@@ -60,7 +60,7 @@ func ParseURL(raw string) (*Relay, error) {
 		if errors.As(err, &ue) {
 			err = errors.New("not a URL") // the cause quotes the input
 		}
-		return nil, fmt.Errorf("%w: %v, wanted %s", ErrBadURL, err, URLForm)
+		return nil, fmt.Errorf("%w: %v, expected %s", ErrBadURL, err, URLForm)
 	}
 	r := &Relay{host: u.Hostname(), user: u.User.Username()}
 	if _, given := u.User.Password(); given {
@@ -68,13 +68,13 @@ func ParseURL(raw string) (*Relay, error) {
 	}
 	switch {
 	case u.Scheme != "smtp" && u.Scheme != "smtps":
-		return nil, fmt.Errorf("%w: scheme %q, wanted %s", ErrBadURL, u.Scheme, URLForm)
+		return nil, fmt.Errorf("%w: scheme %q, expected %s", ErrBadURL, u.Scheme, URLForm)
 	case r.host == "":
-		return nil, fmt.Errorf("%w: no host, wanted %s", ErrBadURL, URLForm)
+		return nil, fmt.Errorf("%w: no host, expected %s", ErrBadURL, URLForm)
 	case strings.Contains(r.host, ":") && !isAddress(r.host):
-		return nil, fmt.Errorf("%w: the host is neither a name nor an IPv6 address in brackets, wanted %s", ErrBadURL, URLForm)
+		return nil, fmt.Errorf("%w: the host is neither a name nor an IPv6 address in brackets, expected %s", ErrBadURL, URLForm)
 	case u.Path != "" && u.Path != "/" || u.Fragment != "":
-		return nil, fmt.Errorf("%w: path or fragment after the host, wanted %s", ErrBadURL, URLForm)
+		return nil, fmt.Errorf("%w: unexpected path or fragment after the host, expected %s", ErrBadURL, URLForm)
 	case strings.ContainsFunc(r.host+r.user, func(c rune) bool { return c <= ' ' || c == 0x7f }):
 		return nil, fmt.Errorf("%w: space or control character in host or user", ErrBadURL)
 	}
@@ -95,7 +95,7 @@ func (r *Relay) parsePort(text string) error {
 	case text != "":
 		n, err := strconv.ParseUint(text, 10, 16)
 		if err != nil || n == 0 {
-			return fmt.Errorf("%w: port %q, wanted 1 to 65535", ErrBadURL, text)
+			return fmt.Errorf("%w: port %q, expected 1 to 65535", ErrBadURL, text)
 		}
 		r.port = int(n)
 	case r.implicit:
@@ -111,7 +111,7 @@ func (r *Relay) parsePort(text string) error {
 func (r *Relay) parseQuery(raw string) error {
 	q, err := url.ParseQuery(raw)
 	if err != nil {
-		return fmt.Errorf("%w: query is not key=value pairs", ErrBadURL)
+		return fmt.Errorf("%w: the query string must consist of key=value pairs", ErrBadURL)
 	}
 	for k, vs := range q {
 		v := vs[len(vs)-1]
@@ -123,25 +123,25 @@ func (r *Relay) parseQuery(raw string) error {
 		case k == "ehlo":
 			var ok bool
 			if r.ehlo, ok = parseEHLO(v); !ok {
-				return fmt.Errorf("%w: ehlo=%q, wanted a name such as sym1.example.org, or an IP address", ErrBadURL, v)
+				return fmt.Errorf("%w: ehlo=%q, expected a name such as sym1.example.org, or an IP address", ErrBadURL, v)
 			}
 		case k == "token-url":
 			if r.tokenURL = v; !isTokenURL(v) {
-				return fmt.Errorf("%w: token-url: wanted an https URL without a password, such as %s", ErrBadURL, microsoftTokenURL)
+				return fmt.Errorf("%w: token-url: expected an https URL without a password, such as %s", ErrBadURL, microsoftTokenURL)
 			}
 		case k == "client-id" && v != "":
 			r.clientID = v
 		case k == "scope" && v != "":
 			r.scope = v
 		default: // the value may be a secret
-			return fmt.Errorf("%w: option %q is unknown or has a wrong value, wanted %s. Secrets belong in --smtp-password-file", ErrBadURL, k, URLOptions)
+			return fmt.Errorf("%w: option %q is unknown or has an invalid value, expected %s. Secrets belong in --smtp-password-file", ErrBadURL, k, URLOptions)
 		}
 	}
 	switch {
 	case r.insecure && r.caFile != "":
-		return fmt.Errorf("%w: both ca and insecure-tls, wanted one", ErrBadURL)
+		return fmt.Errorf("%w: ca and insecure-tls cannot be combined", ErrBadURL)
 	case r.tokenURL+r.clientID+r.scope != "" && (r.tokenURL == "" || r.clientID == "" || r.user == ""):
-		return fmt.Errorf("%w: OAuth needs a user, token-url and client-id: write smtp://MAILBOX@%s?client-id=ID&token-url=URL", ErrBadURL, r.host)
+		return fmt.Errorf("%w: OAuth needs a user, token-url and client-id: use smtp://MAILBOX@%s?client-id=ID&token-url=URL", ErrBadURL, r.host)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (r *Relay) Load(passwordFile string) error {
 	case r.user != "" && passwordFile == "":
 		return fmt.Errorf("%w %s: no password for user %q: write it to a file, and set --smtp-password-file to that file", ErrBadURL, r, r.user)
 	case r.user == "" && passwordFile != "":
-		return fmt.Errorf("%w %s: password file %q without a user: write smtp://user@%s", ErrBadURL, r, passwordFile, r.host)
+		return fmt.Errorf("%w %s: the password file %q requires a user: use smtp://user@%s", ErrBadURL, r, passwordFile, r.host)
 	}
 	if passwordFile != "" {
 		lines, err := symfile.ReadLines(passwordFile)
@@ -179,11 +179,11 @@ func (r *Relay) Load(passwordFile string) error {
 	}
 	pem, err := symfile.ReadCertificates(r.caFile)
 	if err != nil {
-		return fmt.Errorf("mail relay %s: certificate authorities: %w", r, err)
+		return fmt.Errorf("mail relay %s: CA certificates: %w", r, err)
 	}
 	r.roots = x509.NewCertPool()
 	if !r.roots.AppendCertsFromPEM(pem) {
-		return fmt.Errorf("mail relay %s: certificate authorities: no certificate in PEM or DER form in %q", r, r.caFile)
+		return fmt.Errorf("mail relay %s: no CA certificate in PEM or DER format found in %q", r, r.caFile)
 	}
 	return nil
 }

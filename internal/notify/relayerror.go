@@ -89,14 +89,14 @@ func (r *Relay) advise(err error) error {
 }
 
 const (
-	adviceEHLO  = "add ?ehlo=NAME to --smtp-url, with the full name of this host"
+	adviceEHLO  = "add ?ehlo=NAME to --smtp-url, with this host's fully qualified name"
 	adviceOAuth = "use OAuth: add ?client-id=ID&token-url=URL to --smtp-url, and write the client secret to --smtp-password-file"
 )
 
 func (r *Relay) adviceOnAnswer(err error) string {
 	switch {
 	case answered(err, senderQuota):
-		return "the sender has used up its quota, so mail waits. `symkeep notify rules` shows which rules send mail"
+		return "the sender has exceeded its quota, so email is queued. `symkeep notify rules` shows which rules send email"
 	case answered(err, badEHLO), errors.Is(err, errEHLO) && errors.As(err, new(*textproto.Error)):
 		return adviceEHLO
 	case answered(err, smtpAuthOff):
@@ -108,7 +108,7 @@ func (r *Relay) adviceOnAnswer(err error) string {
 	case isRefusedLogin(err):
 		return r.credentials.advice()
 	case answered(err, loginNeeded) && r.user == "":
-		return "add a user to --smtp-url and set --smtp-password-file, or let the relay accept mail from this host"
+		return "add a user to --smtp-url and set --smtp-password-file, or configure the relay to accept email from this host"
 	case answered(err, foreignSender), errors.Is(err, errSender) && isRefusal(err):
 		return "set a sender that the relay allows, with `symkeep cluster mail set --from ADDRESS`"
 	}
@@ -121,13 +121,13 @@ func (r *Relay) adviceOnConnection(err error) string {
 	case errors.As(err, new(*textproto.Error)):
 		return ""
 	case errors.As(err, new(x509.HostnameError)):
-		return "use a name of the certificate in --smtp-url, or add ?insecure-tls=1 to skip the check"
+		return "use a hostname in --smtp-url that matches the certificate, or add ?insecure-tls=1 to skip the check"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return "add ?ca=FILE to --smtp-url, or ?insecure-tls=1 to skip the check"
 	case errors.As(err, new(tls.RecordHeaderError)) && r.implicit:
-		return "this port does not begin with TLS: use smtp:// in --smtp-url"
+		return "this port does not use implicit TLS: use smtp:// in --smtp-url"
 	case errors.Is(err, errGreeting) && !r.implicit:
-		return "if this port begins with TLS, as 465 does, use smtps:// in --smtp-url"
+		return "if this port uses implicit TLS, like port 465, use smtps:// in --smtp-url"
 	case errors.As(err, &network) && network.Op == "dial":
 		return "check the host and the port in --smtp-url"
 	}
@@ -139,11 +139,11 @@ func (r *Relay) noMechanism(offered string) error {
 	_, isToken := r.credentials.(*tokenLogin)
 	switch {
 	case offered == "":
-		return errors.New("the relay offers no login: use port 587 in --smtp-url, or remove the user and --smtp-password-file")
+		return errors.New("the relay does not offer authentication: use port 587 in --smtp-url, or remove the user and --smtp-password-file")
 	case isToken:
-		return fmt.Errorf("the relay offers the logins %q, wanted XOAUTH2: write a password to --smtp-password-file, and use no OAuth options in --smtp-url", offered)
+		return fmt.Errorf("the relay offers the authentication methods %q, but not XOAUTH2: write a password to --smtp-password-file, and remove the OAuth options from --smtp-url", offered)
 	case slices.Contains(strings.Fields(offered), xoauth2):
-		return fmt.Errorf("the relay offers the logins %q, and none for a password: %s", offered, adviceOAuth)
+		return fmt.Errorf("the relay offers the authentication methods %q, none of which accepts a password: %s", offered, adviceOAuth)
 	}
-	return fmt.Errorf("the relay offers the logins %q, wanted one of %s: use another relay or port in --smtp-url", offered, strings.Join(passwordMechanisms, " "))
+	return fmt.Errorf("the relay offers the authentication methods %q, expected one of %s: use another relay or port in --smtp-url", offered, strings.Join(passwordMechanisms, " "))
 }

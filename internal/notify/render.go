@@ -33,14 +33,14 @@ func (s *Notification) Mail() (Message, error) {
 func (s *Notification) content() content {
 	c := content{Title: s.title(), Color: outcomeColors[s.Outcome]}
 	if s.invented {
-		c.Meaning = "This mail is a test, and is not about a real package."
+		c.Meaning = "This is a test email. It does not refer to a real package."
 		c.Details = facts(fact{"Cluster", string(s.Cluster.ID)})
 		if s.Cluster.URL != "" {
 			c.Link, c.LinkText = s.Cluster.URL+"/ui/", "Open the web interface"
 		}
 		return c
 	}
-	c.Meaning, c.Link, c.LinkText, c.Command = s.meaning(), s.link(), "Open the package", s.command()
+	c.Meaning, c.Link, c.LinkText, c.Command = s.meaning(), s.link(), "View package", s.command()
 	lines, _ := s.found.Lines(maxLines, render.ErrorsFirst)
 	for _, l := range lines {
 		c.Findings = append(c.Findings, oneLine(l))

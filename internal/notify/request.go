@@ -21,9 +21,9 @@ func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, notifica
 	case err == nil:
 		log.Info("notification sent")
 	case errors.Is(err, errOutdated):
-		log.Info("no commit status", "err", err)
+		log.Info("commit status not set", "err", err)
 	case errors.Is(err, errNoCommit): // for example a local build, whose commit was never pushed
-		log.Warn("no commit status", "err", err)
+		log.Warn("commit status not set", "err", err)
 	case errors.Is(err, ErrDown):
 		return result{err: fmt.Errorf("%s: %w", target, err)}
 	case errors.Is(err, errLater) && j.notice.Attempts+1 < w.cfg.MaxAttempts:
@@ -64,9 +64,9 @@ func (w *Worker) request(ctx context.Context, j job, part delivery, notification
 func (w *Worker) raiseUnauthorized(ctx context.Context, r catalog.NotifyRule) {
 	cause := "the rule has no secret: set --secret"
 	if r.Secret != "" {
-		cause = fmt.Sprintf("the secret %q is wrong or has expired: replace it in the file of --notify-secrets on each node", r.Secret)
+		cause = fmt.Sprintf("the secret %q is wrong or has expired: replace it in the --notify-secrets file on each node", r.Secret)
 	}
-	if err := w.Alarm(ctx, AlarmNotifyRefused, fmt.Sprintf("%s: 401 Unauthorized, so notifications wait: %s", ruleTarget(r), cause)); err != nil {
-		w.Log.Warn("alarm about a notification not raised, will retry", "err", err)
+	if err := w.Alarm(ctx, AlarmNotifyRefused, fmt.Sprintf("%s: 401 Unauthorized, so notifications are queued: %s", ruleTarget(r), cause)); err != nil {
+		w.Log.Warn("cannot raise the notification alarm, will retry", "err", err)
 	}
 }

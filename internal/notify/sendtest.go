@@ -84,7 +84,7 @@ func (w *Worker) testMail(ctx context.Context, j job, to []recipient, notificati
 
 func (w *Worker) testRequest(ctx context.Context, j job, r catalog.NotifyRule, notification func() (*Notification, error)) error {
 	if r.SetsStatus() && (!hasStatus(r, j.pkg) || j.pkg.VerdictIndex == 0) {
-		return errors.New("a commit status needs a package with a verdict, whose labels repo and commit match the rule: set --package to its id")
+		return errors.New("to test a commit status, set --package to the ID of a validated package whose repo and commit labels match the rule")
 	}
 	if r.SetsStatus() {
 		j.notice.Seq = j.pkg.VerdictIndex // so that the test does not replace the status of a later verdict

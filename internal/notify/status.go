@@ -37,7 +37,7 @@ type status struct {
 var commitForm = lazyre.New(`^([0-9a-fA-F]{40}|[0-9a-fA-F]{64})$`)
 
 // errNoCommit is wrapped by errors about a commit that the server does not have.
-var errNoCommit = errors.New("the server does not have the commit")
+var errNoCommit = errors.New("the commit was not found on the server")
 
 // unknownCommit matches the answers of GitHub and GitLab about such a commit. GitLab also refuses a commit that is in
 // no pipeline and on no branch.

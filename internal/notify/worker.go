@@ -79,17 +79,17 @@ func DefaultConfig() Config {
 func (c Config) Validate() error {
 	var errs []error
 	if c.Cluster == "" {
-		errs = append(errs, errors.New("notify: no cluster id"))
+		errs = append(errs, errors.New("notify: the cluster ID is missing"))
 	}
 	for name, d := range map[string]time.Duration{
 		"poll": c.Poll, "first delay": c.FirstDelay, "max pause": c.MaxPause, "patience": c.Patience, "max delay": c.MaxDelay,
 	} {
 		if d <= 0 {
-			errs = append(errs, fmt.Errorf("notify: %s %v, wanted more than 0", name, d))
+			errs = append(errs, fmt.Errorf("notify: %s %v, expected more than 0", name, d))
 		}
 	}
 	if c.MaxAttempts < 1 {
-		errs = append(errs, fmt.Errorf("notify: %d attempts, wanted 1 or more", c.MaxAttempts))
+		errs = append(errs, fmt.Errorf("notify: %d attempts, expected 1 or more", c.MaxAttempts))
 	}
 	return errors.Join(errs...)
 }
@@ -156,7 +156,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 		look.Reset(w.cfg.Poll)
 		if err := d.poll(ctx); err != nil && ctx.Err() == nil {
-			quiet.Warn("cannot read the outbox of notifications, will retry", "err", err)
+			quiet.Warn("cannot read the notification queue, will retry", "err", err)
 		}
 	}
 }

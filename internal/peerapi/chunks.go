@@ -31,7 +31,7 @@ func (c *Client) ExpectChunks(ctx context.Context, addr string, r ChunksRequest)
 			return nil, err
 		}
 		if len(out.Have) != len(part) {
-			return nil, fmt.Errorf("peer %s: %d answers to %d chunks: %w", addr, len(out.Have), len(part), catalog.ErrUnavailable)
+			return nil, fmt.Errorf("peer %s: received %d results for %d chunks: %w", addr, len(out.Have), len(part), catalog.ErrUnavailable)
 		}
 		have = append(have, out.Have...)
 	}

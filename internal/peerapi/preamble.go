@@ -36,7 +36,7 @@ var ErrForeign = errors.New("not a peer of this cluster")
 var ErrOtherCluster = fmt.Errorf("%w", ErrForeign)
 
 // ErrHTTP says that an HTTP client has connected to the peer address.
-var ErrHTTP = errors.New("speaks HTTP without a preamble")
+var ErrHTTP = errors.New("sent HTTP without the peer preamble")
 
 func preamble(kind Kind, cluster catalog.ClusterID) ([]byte, error) {
 	b := make([]byte, preambleSize)
@@ -55,7 +55,7 @@ func preamble(kind Kind, cluster catalog.ClusterID) ([]byte, error) {
 func clusterBytes(cluster catalog.ClusterID) ([]byte, error) {
 	id, err := hex.DecodeString(strings.ReplaceAll(string(cluster), "-", ""))
 	if err != nil || len(id) != 16 {
-		return nil, fmt.Errorf("cluster id %.64q: not a UUID: %w", cluster, catalog.ErrInvalid)
+		return nil, fmt.Errorf("cluster ID %.64q: not a UUID: %w", cluster, catalog.ErrInvalid)
 	}
 	return id, nil
 }
@@ -73,17 +73,17 @@ func ReadPreamble(conn net.Conn, cluster catalog.ClusterID) (kind Kind, joiner b
 		return 0, false, fmt.Errorf("peer %s: %w", conn.RemoteAddr(), ErrHTTP)
 	}
 	if string(b[:4]) != "SYMK" || b[4] != 1 || [10]byte(b[6:16]) != [10]byte{} {
-		return 0, false, fmt.Errorf("peer %s: opens with %x, wanted SYMK version 1: %w", conn.RemoteAddr(), b[:6], ErrForeign)
+		return 0, false, fmt.Errorf("peer %s: the connection starts with %x, expected SYMK version 1: %w", conn.RemoteAddr(), b[:6], ErrForeign)
 	}
 	kind = Kind(b[5])
 	if kind != KindRaft && kind != KindHTTP {
-		return 0, false, fmt.Errorf("peer %s: connection kind %d: unknown: %w", conn.RemoteAddr(), kind, ErrForeign)
+		return 0, false, fmt.Errorf("peer %s: unknown connection kind %d: %w", conn.RemoteAddr(), kind, ErrForeign)
 	}
 	if [16]byte(b[16:]) == [16]byte{} {
 		return kind, true, nil
 	}
 	if ours, err := clusterBytes(cluster); err != nil || string(ours) != string(b[16:]) {
-		return 0, false, fmt.Errorf("peer %s: belongs to cluster %x, we are %q: %w", conn.RemoteAddr(), b[16:], cluster, ErrOtherCluster)
+		return 0, false, fmt.Errorf("peer %s: belongs to cluster %x, but this node belongs to %q: %w", conn.RemoteAddr(), b[16:], cluster, ErrOtherCluster)
 	}
 	return kind, false, nil
 }

@@ -31,7 +31,7 @@ type ResultsResponse struct {
 func (c *Client) Results(ctx context.Context, addr string, files []CheckedFile) ([][]byte, error) {
 	out, err := post[ResultsResponse](ctx, c.at(addr), "/peer/v1/results", ResultsRequest{files})
 	if err == nil && len(out.Entries) != len(files) {
-		return nil, fmt.Errorf("peer %s: %d answers to %d files: %w", addr, len(out.Entries), len(files), catalog.ErrUnavailable)
+		return nil, fmt.Errorf("peer %s: received %d results for %d files: %w", addr, len(out.Entries), len(files), catalog.ErrUnavailable)
 	}
 	return out.Entries, err
 }

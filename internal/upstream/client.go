@@ -161,9 +161,9 @@ func (c *Client) probe(ctx context.Context, r Request) error {
 	}
 	defer d.Close()
 	if _, err := io.Copy(io.Discard, io.LimitReader(d, maxIgnored)); err != nil {
-		return &OutageError{Err: fmt.Errorf("the answer ends early: %w", err)}
+		return &OutageError{Err: fmt.Errorf("the response is truncated: %w", err)}
 	}
-	return errors.New("status 200 for a file that does not exist, wanted 404: check the URL, and whether a proxy or a login page answers")
+	return errors.New("status 200 for a file that does not exist, expected 404: check the URL, and whether the response comes from a proxy or a login page")
 }
 
 // send sends one request.
@@ -193,7 +193,7 @@ func (c *Client) send(ctx context.Context, to *url.URL, r Request) (*http.Respon
 	began := time.Now()
 	resp, err := c.transport.RoundTrip(req)
 	if err != nil {
-		return nil, &OutageError{Err: fmt.Errorf("no answer from %s: %w", to.Host, err)}
+		return nil, &OutageError{Err: fmt.Errorf("no response from %s: %w", to.Host, err)}
 	}
 	if took := time.Since(began); c.env.Answered != nil && showsLife(resp.StatusCode, took) {
 		c.env.Answered(took)
@@ -258,7 +258,7 @@ func (c *Client) statusError(resp *http.Response, checksum string) error {
 
 // advice returns the end of the text of a refusal.
 func (c *Client) advice(resp *http.Response, checksum string) string {
-	text, flag := ", wanted 200 or 404", ""
+	text, flag := ", expected 200 or 404", ""
 	if c.mayNeedChecksum(checksum) {
 		flag = "; if the server has only portable PDBs, add it with --needs-checksum"
 	}
@@ -267,15 +267,15 @@ func (c *Client) advice(resp *http.Response, checksum string) string {
 		return text + flag
 	case http.StatusUnauthorized:
 		if wantsWindowsLogin(resp.Header) {
-			return ": the server wants a Windows login, which nodes do not have: enable Basic authentication on it, or mount its store and run symkeep import --follow"
+			return ": the server requires Windows authentication, which symkeep does not support: enable Basic authentication on it, or mount its store and run symkeep import --follow"
 		}
-		return ": check the secret of the upstream"
+		return ": check the upstream's secret"
 	case http.StatusNonAuthoritativeInfo: // Source: dotnet/diagnostics#1320
-		return ", as for a login page: check the secret of the upstream, which is :TOKEN for Azure DevOps"
+		return ", which suggests a login page: check the upstream's secret (for Azure DevOps, use the form :TOKEN)"
 	case http.StatusForbidden:
-		return ": check the secret of the upstream, or add it with --forbidden-is-miss if it is a public bucket" + flag
+		return ": check the upstream's secret, or add it with --forbidden-is-miss if it is a public bucket" + flag
 	case http.StatusProxyAuthRequired:
-		return ": check the secret of the proxy"
+		return ": check the proxy secret"
 	}
 	return text
 }

@@ -40,7 +40,7 @@ func (s silence) length() time.Duration {
 }
 
 func (s silence) reason() string {
-	return cmp.Or(s.failure, fmt.Sprintf("no answer for %v", s.length().Round(time.Second)))
+	return cmp.Or(s.failure, fmt.Sprintf("no response for %v", s.length().Round(time.Second)))
 }
 
 // A Report tells other nodes that an upstream is silent. Otherwise a debugger would wait once for each home node. The zero value says

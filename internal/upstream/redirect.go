@@ -78,10 +78,10 @@ func (c *Client) follow(ctx context.Context, address string, r Request) (*http.R
 		discard(resp)
 		next, err := resp.Location()
 		if err != nil {
-			return nil, fmt.Errorf("status %d without a valid header Location", resp.StatusCode)
+			return nil, fmt.Errorf("status %d without a valid Location header", resp.StatusCode)
 		}
 		if allowed, err = c.checkRedirect(ctx, to, remote, next); err != nil {
-			return nil, fmt.Errorf("redirect to %.80q refused: %w", next.Scheme+"://"+next.Host, err)
+			return nil, fmt.Errorf("redirect to %.80q rejected: %w", next.Scheme+"://"+next.Host, err)
 		}
 		to = next
 	}
@@ -100,7 +100,7 @@ func isRedirect(status int) bool {
 // host or a proxy. remote is the other end of the connection on which the redirect came.
 func (c *Client) checkRedirect(ctx context.Context, from *url.URL, remote net.Addr, to *url.URL) ([]netip.Addr, error) {
 	if to.Scheme != "https" && (to.Scheme != "http" || from.Scheme != "http") {
-		return nil, fmt.Errorf("it leaves %s", from.Scheme)
+		return nil, fmt.Errorf("it switches from %s to an insecure or unsupported scheme", from.Scheme)
 	}
 	if c.isConfigured(from) && c.isConfigured(to) {
 		return nil, nil
@@ -117,9 +117,9 @@ func (c *Client) checkRedirect(ctx context.Context, from *url.URL, remote net.Ad
 		sameMachine := origin == a.Unmap() || origin.IsLoopback() && a.IsLoopback()
 		switch z := zoneOf(a); {
 		case z == zoneReserved:
-			return nil, fmt.Errorf("it leads to the %s address %s, which nodes never contact", z, a.Unmap())
+			return nil, fmt.Errorf("it points to the %s address %s, which nodes never contact", z, a.Unmap())
 		case z == zonePrivate && !sameMachine && !c.isAllowed(to):
-			return nil, fmt.Errorf("it leads to the %s address %s: if you trust the host, add the upstream with --allow-host %.80q", z, a.Unmap(), to.Host)
+			return nil, fmt.Errorf("it points to the %s address %s: if you trust the host, add the upstream with --allow-host %.80q", z, a.Unmap(), to.Host)
 		}
 	}
 	if c.usesProxy(to) {
@@ -155,7 +155,7 @@ func (c *Client) resolve(ctx context.Context, host string) ([]netip.Addr, error)
 	}
 	addrs, err := c.env.Resolve(ctx, "ip", host)
 	if err == nil && len(addrs) == 0 {
-		err = errors.New("the host has no address")
+		err = errors.New("the hostname does not resolve to any address")
 	}
 	return addrs, err
 }

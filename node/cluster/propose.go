@@ -55,7 +55,7 @@ func receiptsPerCommand(receipts []catalog.Receipt) (k int) {
 // a former version would stop at a command that it cannot read.
 func RequireLevel(fsm *raftfsm.FSM, need int) error {
 	if have := fsm.FeatureLevel(); have < need {
-		return fmt.Errorf("needs feature level %d, but the cluster uses %d: when every member runs the new version, run `symkeep cluster feature raise`: %w",
+		return fmt.Errorf("requires feature level %d, but the cluster uses %d: upgrade every member, then run `symkeep cluster feature raise`: %w",
 			need, have, catalog.ErrConflict)
 	}
 	return nil
@@ -83,7 +83,7 @@ func CheckPolicy(ctx context.Context, c Client, fsm *raftfsm.FSM, p catalog.Poli
 		return err
 	}
 	if err := RequireLevel(fsm, need); err != nil {
-		return fmt.Errorf("a check for %s %w", what, err)
+		return fmt.Errorf("checking for %s %w", what, err)
 	}
 	return nil
 }

@@ -48,8 +48,9 @@ func (c Config) Check() error {
 	if err != nil || key != nil || c.Insecure || c.Founds || !c.Secure && !c.Reachable() {
 		return err
 	}
-	return fmt.Errorf("this node needs the cluster key to join a cluster: copy security/cluster.key in the data directory of a member, and name the copy with --cluster-key-file; "+
-		"if the cluster has no key, use --insecure-cluster; to found a cluster, use --new-cluster: %w", catalog.ErrInvalid)
+	return fmt.Errorf("this node needs the cluster key to join a cluster: "+
+		"copy security/cluster.key from a member's data directory and pass it with --cluster-key-file; if the cluster has no key, "+
+		"use --insecure-cluster; to create a new cluster, use --new-cluster: %w", catalog.ErrInvalid)
 }
 
 // configuredKey returns the key that the configuration names, or nil if it names none.
@@ -116,7 +117,7 @@ func Open(c Config, n Node, log *slog.Logger) (*nodeauth.Keys, error) {
 	case keys.Ring().Secure():
 		return keys, nil
 	case c.Insecure:
-		log.Warn("nodes do not authenticate each other: whoever reaches the peer and gossip addresses can read and change everything; `symkeep cluster secure` ends that")
+		log.Warn("nodes do not authenticate each other, so anyone who can reach the peer and gossip ports can read and change all data; run `symkeep cluster secure` to fix this")
 		return keys, nil
 	case !c.Reachable() && !c.Secure:
 		return keys, nil
@@ -124,7 +125,7 @@ func Open(c Config, n Node, log *slog.Logger) (*nodeauth.Keys, error) {
 	if err := keys.Change(nodeauth.Single(nodeauth.NewKey())); err != nil {
 		return nil, err
 	}
-	log.Info("made a cluster key: copy this file to every node that is to join, and name the copy there with --cluster-key-file", "path", keys.Path())
+	log.Info("created a cluster key: copy this file to each joining node and pass it with --cluster-key-file", "path", keys.Path())
 	return keys, nil
 }
 
@@ -134,15 +135,15 @@ func (c Config) checkMember(keys *nodeauth.Keys, log *slog.Logger) error {
 	switch {
 	case keys.Ring().Secure():
 		if c.Insecure {
-			log.Info("this cluster has a key, insecure-cluster is ignored")
+			log.Info("ignoring --insecure-cluster because this cluster has a key")
 		}
 	case c.Reachable() && !c.Insecure:
 		return fmt.Errorf("peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key: if other members have a key, copy it to %s; "+
 			"if not, start the node with --insecure-cluster, then run `symkeep cluster secure`: %w", c.PeerAddr, c.GossipAddr, keys.Path(), catalog.ErrInvalid)
 	case c.Secure || c.File != "" || c.Text != "":
-		log.Warn("this node was in a cluster without a key, so the flags secure and cluster-key-file are ignored: run `symkeep cluster secure`, or copy the key if other members have one", "path", keys.Path())
+		log.Warn("ignoring --secure and --cluster-key-file because this node belongs to a cluster without a key: run `symkeep cluster secure`, or copy the key if other members have one", "path", keys.Path())
 	case c.Reachable():
-		log.Warn("nodes do not authenticate each other: run `symkeep cluster secure`, no node has to restart for it")
+		log.Warn("nodes do not authenticate each other: run `symkeep cluster secure` (no restart is needed)")
 	}
 	return nil
 }

@@ -48,12 +48,12 @@ func Open(dir string) (*Identity, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, RestoringFile)); err == nil {
-		return nil, fmt.Errorf("data directory %s: a restore into it has not ended: run the same restore again, or empty the directory: %w", dir, catalog.ErrConflict)
+		return nil, fmt.Errorf("data directory %s contains an unfinished restore: run the same restore again, or empty the directory: %w", dir, catalog.ErrConflict)
 	}
 	node, err := ReadNode(dir)
 	if errors.Is(err, catalog.ErrNotFound) {
 		if _, err := os.Stat(filepath.Join(dir, "fsm.db")); err == nil {
-			return nil, fmt.Errorf("data directory %s: contains fsm.db, but no node-id: restore the file node-id, or empty the directory and join again", dir)
+			return nil, fmt.Errorf("data directory %s: contains fsm.db, but no node-id: restore the node-id file, or empty the directory and join again", dir)
 		}
 		node = catalog.NodeID(uuid.NewString())
 		err = writeLine(dir, nodeFile, string(node))
@@ -85,7 +85,7 @@ func OpenUsed(dir string) (*Identity, error) {
 func ReadNode(dir string) (catalog.NodeID, error) {
 	id, err := readID(dir, nodeFile)
 	if id == "" && err == nil {
-		err = fmt.Errorf("data directory %s: contains no node-id: set --data-dir to the data directory of a node: %w", dir, catalog.ErrNotFound)
+		err = fmt.Errorf("data directory %s: contains no node-id: set --data-dir to a node's data directory: %w", dir, catalog.ErrNotFound)
 	}
 	return catalog.NodeID(id), err
 }
@@ -147,7 +147,7 @@ func CheckDiverged(dir string) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("data directory %s: its catalog differs from the catalog of the cluster (%.500s): save a copy of the directory, then empty it and start the node with --join: %w",
+	return fmt.Errorf("data directory %s: its catalog differs from the cluster's catalog (%.500s): save a copy of the directory, then empty it and start the node with --join: %w",
 		dir, strings.TrimSpace(string(b)), catalog.ErrConflict)
 }
 

@@ -51,7 +51,7 @@ func (r *reserve) create() error {
 		size = min(maxReserve, (used+avail)/100)
 	}
 	if avail < (used+avail)/100 {
-		r.deleteFile("less than 1 % of the file system is left")
+		r.deleteFile("less than 1% of the file system is free")
 		return nil
 	}
 	r.mu.Lock()
@@ -63,7 +63,7 @@ func (r *reserve) create() error {
 		return nil // the space is needed now
 	}
 	if err := allocate(r.path, size); err != nil {
-		return errors.Join(fmt.Errorf("reserve of %d bytes: %w", size, err), os.Remove(r.path))
+		return errors.Join(fmt.Errorf("cannot reserve %d bytes: %w", size, err), os.Remove(r.path))
 	}
 	return nil
 }
@@ -77,10 +77,10 @@ func (r *reserve) deleteFile(cause string) bool {
 		return false
 	}
 	if err := os.Remove(r.path); err != nil {
-		r.log.Error("reserve not given up", "path", r.path, "err", err)
+		r.log.Error("cannot release the reserved disk space", "path", r.path, "err", err)
 		return false
 	}
-	r.log.Error("disk is full: the reserve for the log is given up, free or add disk space now", "path", r.path, "bytes", st.Size(), "err", cause)
+	r.log.Error("disk is full, released the space reserved for the Raft log; free or add disk space now", "path", r.path, "bytes", st.Size(), "err", cause)
 	return true
 }
 

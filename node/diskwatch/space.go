@@ -40,17 +40,17 @@ const levelSlack = 0.01
 // the level changes. The caller calls it every second.
 func (w *Watch) CheckSpace() (alarm string) {
 	if err := w.reserve.create(); err != nil {
-		w.cfg.Logger.Warn("no space kept in reserve for the log", "node", w.cfg.Node, "err", err)
+		w.cfg.Logger.Warn("cannot reserve disk space for the Raft log", "node", w.cfg.Node, "err", err)
 	}
 	w.spaceMu.Lock()
 	defer w.spaceMu.Unlock()
 	sp, err := w.cfg.Blobs.Space()
 	if err != nil {
-		w.cfg.Logger.Warn("disk not measured", "node", w.cfg.Node, "err", err)
+		w.cfg.Logger.Warn("cannot measure disk usage", "node", w.cfg.Node, "err", err)
 		return w.alarm
 	}
 	if err := w.history.record(time.Now(), sp.Used); err != nil {
-		w.cfg.Logger.Warn("use of the disk not recorded", "node", w.cfg.Node, "err", err)
+		w.cfg.Logger.Warn("cannot record disk usage", "node", w.cfg.Node, "err", err)
 	}
 	if raft := w.raftSpace(sp); raft.Level() == blobstore.LevelReadOnly { // the node is limited then, even if the data directory has space
 		w.setLevel(w.cfg.RaftDir, raft)
@@ -71,17 +71,17 @@ func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	effect := ""
 	switch level {
 	case blobstore.LevelNoRebalance:
-		effect = "the node accepts no more copies that only balance the disks"
+		effect = "the node no longer accepts replicas for rebalancing"
 	case blobstore.LevelNoIngest:
-		effect = "the node refuses pushes"
+		effect = "the node rejects pushes"
 	case blobstore.LevelReadOnly:
-		effect = "the node refuses changes that make the catalog grow"
+		effect = "the node rejects changes that grow the catalog"
 	}
 	w.level, w.alarm = level, ""
 	if effect != "" {
-		w.alarm = fmt.Sprintf("the disk of %s is at level %s (%.0f %% of %d bytes): %s; free or add disk space", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect)
+		w.alarm = fmt.Sprintf("the disk containing %s is at level %s (%.0f%% of %d bytes): %s; free or add disk space", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect)
 	}
-	w.cfg.Logger.Info("disk level", "node", w.cfg.Node, "level", string(level), "before", string(before))
+	w.cfg.Logger.Info("disk level changed", "node", w.cfg.Node, "level", string(level), "before", string(before))
 }
 
 // FullError returns an error that wraps catalog.ErrFull if the catalog must not grow, because the disk of the data or of
@@ -98,7 +98,8 @@ func (w *Watch) FullError() error {
 		if d.sp.Level() != blobstore.LevelReadOnly {
 			continue
 		}
-		return fmt.Errorf("node %s: %.1f %% of the %d bytes of the disk of %s are used, and above %.0f %% the node refuses changes that make the catalog grow: free or add disk space on this node, or push to another node: %w",
+		return fmt.Errorf("node %s: %.1f%% of the %d bytes on the disk containing %s are used, "+
+			"and above %.0f%% the node rejects changes that grow the catalog; free or add disk space, or push to another node: %w",
 			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly, catalog.ErrFull)
 	}
 	return nil

@@ -92,7 +92,7 @@ func New(cfg Config) *Watch {
 	}
 	past, err := openHistory(cfg.DataDir)
 	if err != nil {
-		cfg.Logger.Warn("history of the disk not read, it begins again", "node", cfg.Node, "err", err)
+		cfg.Logger.Warn("cannot read the disk usage history, starting a new one", "node", cfg.Node, "err", err)
 	}
 	return &Watch{cfg: cfg, slowAfter: min(slowWrite, hungAfter/2), hungAfter: hungAfter, reserve: newReserve(cfg), history: past, level: blobstore.LevelOK}
 }
@@ -193,11 +193,11 @@ func (w *Watch) check() error {
 		}
 		p.stuck += passed
 		if p.stuck >= w.hungAfter {
-			return fmt.Errorf("disk hangs: a write of %d bytes to the %s %s has not returned for %s: check the kernel's log and the disk, then start the node again",
+			return fmt.Errorf("disk is not responding: writing %d bytes to the %s %s has been blocked for %s; check the kernel log and the disk, then restart the node",
 				probeBytes, p.what, p.dir, p.stuck.Round(time.Second))
 		}
 		if p.stuck >= w.slowAfter {
-			p.markSlow(fmt.Sprintf("a write of %d bytes takes more than %s", probeBytes, w.slowAfter))
+			p.markSlow(fmt.Sprintf("writing %d bytes takes more than %s", probeBytes, w.slowAfter))
 		}
 	}
 	return nil
@@ -209,10 +209,10 @@ func (w *Watch) Stalled() error {
 	defer w.mu.Unlock()
 	for _, p := range w.probes {
 		if p.stuck >= w.hungAfter {
-			return fmt.Errorf("a write to the %s hangs", p.what)
+			return fmt.Errorf("a write to the %s is blocked", p.what)
 		}
 	}
-	return suspend.CheckLoop("the disk watch", w.checked)
+	return suspend.CheckLoop("the disk monitor", w.checked)
 }
 
 // Slow returns a text that says which disk is slow, or an empty text if none is.
@@ -221,7 +221,7 @@ func (w *Watch) Slow() string {
 	defer w.mu.Unlock()
 	for _, p := range w.probes {
 		if time.Now().Before(p.slowUntil) {
-			return fmt.Sprintf("%s %s: %s: this node refuses pushes; check the disk, and which other programs use it", p.what, p.dir, p.slowReason)
+			return fmt.Sprintf("%s %s: %s: this node rejects pushes; check the disk and look for other processes using it", p.what, p.dir, p.slowReason)
 		}
 	}
 	return ""

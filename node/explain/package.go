@@ -22,8 +22,8 @@ func PackageReason(fsm *raftfsm.FSM, p catalog.Package) string {
 		}
 		return why + ": check its log, then retry the package"
 	case lost == 1:
-		return fmt.Sprintf("no member has a copy of file %q any more: push it again, then retry the package", first)
+		return fmt.Sprintf("all replicas of file %q are lost: push it again, then retry the package", first)
 	default:
-		return fmt.Sprintf("no member has a copy of file %q and %d others any more: push them again, then retry the package", first, lost-1)
+		return fmt.Sprintf("all replicas of file %q and %d others are lost: push them again, then retry the package", first, lost-1)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // pushPDB is the advice for a program that was pushed without its PDB.
-const pushPDB = "push the PDB of that build"
+const pushPDB = "push the PDB from that build"
 
 // notePDB adds a note to the answer if the served file is a program that was pushed without its PDB.
 func (f *finder) notePDB(q *question) (err error) {
@@ -38,7 +38,7 @@ func (f *finder) missingPDB(c catalog.Candidate) (pdb symid.Key, text string, er
 			return pdb, "", err
 		}
 		p, err := f.fsm.Package(c.Package)
-		return pdb, fmt.Sprintf("%s is here (%s %s), but %s is not", symid.BaseName(file.Path), p.Product, p.Version, name), err
+		return pdb, fmt.Sprintf("%s was pushed (%s %s), but %s was not", symid.BaseName(file.Path), p.Product, p.Version, name), err
 	}
 	return pdb, "", nil
 }

@@ -17,7 +17,7 @@ func (q *question) addRemedy(f *finder) {
 	case len(f.fsm.Upstreams()) == 0:
 	case q.out.Answer == api.AnswerUpstream && !f.limited:
 		if advice := q.privateAdvice(f); advice != "" {
-			q.out.Next = "the name is private, so only builds in the cache are served: " + advice
+			q.out.Next = "the file name is private, so only cached builds are served: " + advice
 		}
 	case q.out.Answer != api.AnswerNeverSeen && q.out.Answer != api.AnswerPartial, q.out.Behind != "", q.lacking != nil:
 	case f.limited:
@@ -34,7 +34,7 @@ func (q *question) addRemedy(f *finder) {
 }
 
 // limitAdvice is the same for every key, so it says nothing about other products.
-const limitAdvice = "if the file is not yours, ask an operator to run `symkeep find`, which also shows other products, and private names that upstreams are not asked for"
+const limitAdvice = "if the file is not from your product, ask an operator to run `symkeep find`; operators can also see other products, and which file names are withheld from upstreams"
 
 // privateAdvice says how to get a file from an upstream that is not asked because the name is private.
 func (q *question) privateAdvice(f *finder) string {
@@ -62,9 +62,9 @@ func (q *question) privateAdvice(f *finder) string {
 	if !u.IsPreset() {
 		text = fmt.Sprintf("if %s is your own server, run `symkeep upstream add %[1]s %s --own --replace`; ", u.Name, server)
 	}
-	text += fmt.Sprintf("if the file is from the vendor of %s, release its name with `symkeep upstream add %[1]s-names %s --only %s`", u.Name, server, commandWord(k.Name, "NAME"))
+	text += fmt.Sprintf("if the file comes from the vendor behind %s, allow requests for it with `symkeep upstream add %[1]s-names %s --only %s`", u.Name, server, commandWord(k.Name, "NAME"))
 	if !u.IsPreset() && len(u.Details()) > 0 {
-		text += "; repeat the other flags of " + u.Name + ", which `symkeep upstream list` shows"
+		text += "; also pass the other flags of " + u.Name + ", which `symkeep upstream list` shows"
 	}
 	return text
 }

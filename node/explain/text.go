@@ -25,7 +25,7 @@ func (q *question) explain(f *finder) {
 		q.out.Text = q.reason(f)
 	case q.out.Answer == api.AnswerUpstream:
 		q.out.Note = ""
-		q.out.Text = fmt.Sprintf("served by upstream %s: the cluster fetched and verified it on %s, and has it in its cache", q.out.Upstream, formatTime(q.cached.Fetched.UTC()))
+		q.out.Text = fmt.Sprintf("served by upstream %s: downloaded, verified and cached on %s", q.out.Upstream, formatTime(q.cached.Fetched.UTC()))
 	case q.out.Note != "" && f.behind == "":
 		q.out.Text, q.out.Next = q.out.Note, pushPDB
 	default:
@@ -42,7 +42,7 @@ func (q *question) explainGuest() {
 	if g == nil || q.out.Answer == api.AnswerUpstream {
 		return
 	}
-	text := fmt.Sprintf("only readers that are limited to %s get %s from %s, because the id belongs to a product that the token of its push may not change",
+	text := fmt.Sprintf("only tokens scoped to %s can download %s from %s, because its ID belongs to another product, which the pusher was not allowed to change",
 		g.Product, g.Path, packageText(g.Candidate.Package, g.Product, g.Version))
 	switch {
 	case q.out.Answer == api.AnswerNeverSeen:
@@ -68,20 +68,20 @@ func (q *question) reason(f *finder) string {
 	case api.AnswerServed:
 		return fmt.Sprintf("served from %s, on %s%s", where, strings.Join(found.Holders, ", "), qualityText(found.Quality))
 	case api.AnswerUnreachable:
-		return fmt.Sprintf("not served now: it is in %s, but no member with a copy answers: %s", where, strings.Join(found.Holders, ", "))
+		return fmt.Sprintf("temporarily unavailable: it is in %s, but no member with a replica is responding: %s", where, strings.Join(found.Holders, ", "))
 	case api.AnswerLost:
-		return fmt.Sprintf("lost: it is in %s, but no member of the cluster has a copy", where)
+		return fmt.Sprintf("lost: it is in %s, but no member has a replica", where)
 	case api.AnswerPartial:
 		if q.lacking != nil {
-			return fmt.Sprintf("the file in %s, needs %s, which debuggers do not get: %s", where, q.lacking.out.Query, q.lacking.out.Text)
+			return fmt.Sprintf("the file in %s, needs %s, which is not available: %s", where, q.lacking.out.Query, q.lacking.out.Text)
 		}
-		return fmt.Sprintf("only the executable is served, from %s; no package has debug information with this id", where)
+		return fmt.Sprintf("only the executable is served, from %s; no package contains debug info with this ID", where)
 	case api.AnswerPending:
 		return fmt.Sprintf("not served yet: it is in %s, which is %s", where, progress(found.Candidate.State))
 	case api.AnswerStuck:
 		return fmt.Sprintf("not served: it is in %s, which is stuck: %s", where, found.Reason)
 	case api.AnswerDeleted:
-		return fmt.Sprintf("deleted: it was in %s, %s on %s; the catalog has a record of it until %s", where, orDeleted(found.Reason), formatTime(found.DeletedAt), formatTime(found.KnownUntil))
+		return fmt.Sprintf("deleted: it was in %s, %s on %s; the catalog keeps a record of it until %s", where, orDeleted(found.Reason), formatTime(found.DeletedAt), formatTime(found.KnownUntil))
 	}
 	return fmt.Sprintf("not served: it is in %s, which failed%s", where, findingText(found))
 }
@@ -92,10 +92,10 @@ func (q *question) waitingReason() string {
 	w := q.waitingFileOfAnswer()
 	where := packageText(w.Package, w.Product, w.Version)
 	if q.out.Answer == api.AnswerInterrupted {
-		return fmt.Sprintf("not served: %s has a file with this name, %s, but its push has sent nothing since %s and seems to be interrupted; the package expires on %s",
+		return fmt.Sprintf("not served: %s contains a file with this name, %s, but its push has sent nothing since %s and appears to have been interrupted; the package expires on %s",
 			where, w.Path, formatTime(w.ExpiresAt.Add(-catalog.PackageLease)), formatTime(w.ExpiresAt))
 	}
-	return fmt.Sprintf("not known yet: %s, which is %s, has a file with this name: %s", where, progress(w.State), w.Path)
+	return fmt.Sprintf("not known yet: %s, which is %s, contains a file with this name: %s", where, progress(w.State), w.Path)
 }
 
 // waitingFileOfAnswer returns the file in a package without a verdict from which the answer follows.
@@ -106,23 +106,23 @@ func (q *question) waitingFileOfAnswer() api.WaitingFile {
 // neverSeen says for how long the catalog remembers old packages, and names the most similar key.
 func (q *question) neverSeen(f *finder) string {
 	s := &strings.Builder{}
-	fmt.Fprintf(s, "never seen: no package has it; the catalog remembers deleted and failed packages for %d days", keptDays)
+	fmt.Fprintf(s, "never seen: no package contains it; the catalog remembers deleted and failed packages for %d days", keptDays)
 	if len(q.out.Near) > 0 {
 		m := q.out.Near[0]
-		fmt.Fprintf(s, "; nearest: %s, %s, in %s (%s)", m.Key, relationText[m.Relation], packageText(m.Package, m.Product, m.Version), m.State)
+		fmt.Fprintf(s, "; closest match: %s, %s, in %s (%s)", m.Key, relationText[m.Relation], packageText(m.Package, m.Product, m.Version), m.State)
 	}
 	if f.behind != "" {
-		s.WriteString("; but this node may be out of date")
+		s.WriteString("; note that this node may be out of date")
 	}
 	return s.String()
 }
 
 var relationText = map[api.Relation]string{
-	api.OtherArtifact: "the program or the debug information with the same id",
-	api.OtherForm:     "the same id in another form",
-	api.OtherName:     "the same id under another name",
-	api.OtherAge:      "the same GUID with another age",
-	api.OtherID:       "another build of the same name",
+	api.OtherArtifact: "the binary or debug file with the same ID",
+	api.OtherForm:     "the same ID in a different format",
+	api.OtherName:     "the same ID under a different name",
+	api.OtherAge:      "the same GUID with a different age",
+	api.OtherID:       "a different build with the same name",
 }
 
 // fileOfAnswer returns the file from which the answer follows. There may be none.
@@ -150,14 +150,14 @@ func (q *question) advice(f *finder) string {
 	case api.AnswerUnreachable:
 		return "start one of these members, or push the same files again"
 	case api.AnswerInterrupted:
-		return "run the same push again, which sends only the missing files"
+		return "run the same push again; it uploads only the missing files"
 	case api.AnswerLost:
-		return "start the members that had a copy, or push the same files again"
+		return "start the members that had a replica, or push the same files again"
 	case api.AnswerPartial:
 		if q.lacking != nil {
 			return q.lacking.out.Next
 		}
-		return "push the unstripped file or its .debug as well"
+		return "push the unstripped file or its .debug file as well"
 	case api.AnswerPending:
 		wait := fmt.Sprintf("wait for the verdict: symkeep package show %s", id)
 		if i := slices.IndexFunc(q.out.Waiting, func(w api.WaitingFile) bool { return w.Package == id }); i >= 0 && q.out.Waiting[i].State == catalog.StateOpen {
@@ -165,17 +165,17 @@ func (q *question) advice(f *finder) string {
 		}
 		return wait
 	case api.AnswerStuck:
-		return fmt.Sprintf("see why: symkeep package show %s, then: symkeep package retry %s", id, id)
+		return fmt.Sprintf("find the cause with symkeep package show %s, then run symkeep package retry %s", id, id)
 	case api.AnswerDeleted:
 		if file, _ := q.fileOfAnswer(); file.KnownUntil.After(f.now) && file.Candidate.State != catalog.StatePurged {
-			return fmt.Sprintf("run symkeep package undelete %s to bring it back, or push the files again", id)
+			return fmt.Sprintf("run symkeep package undelete %s to restore it, or push the files again", id)
 		}
 		return "push the files again"
 	case api.AnswerFailed:
-		return fmt.Sprintf("correct the errors and push again; to see all findings, run symkeep package show %s", id)
+		return fmt.Sprintf("fix the errors and push again; to see all findings, run symkeep package show %s", id)
 	}
 	if f.noSources && q.asksFor(symid.KindSource) {
-		return "use a token that may read source files, because this request does not see them"
+		return "use a token with permission to read source files"
 	}
 	if f.behind != "" {
 		return "try again when the cluster has a leader"
@@ -184,46 +184,46 @@ func (q *question) advice(f *finder) string {
 		return q.similarAdvice(q.out.Near[0])
 	}
 	if q.asksFor(symid.KindSource) {
-		return "push the program with --sources on the machine that compiled it; symkeep check --sources shows which sources it finds there"
+		return "push the binary with --sources from the machine that compiled it; symkeep check --sources shows which source files are found there"
 	}
-	return "push the files of the build that made it" + addVendor
+	return "push the build that produced this file" + addVendor
 }
 
-const addVendor = "; for files of a system or a vendor, add the symbol server of this vendor with symkeep upstream add"
+const addVendor = "; for a system or third-party file, add the vendor's symbol server with symkeep upstream add"
 
 // similarAdvice says what to do if the catalog has only a similar key. Each relation between the keys has a usual cause.
 func (q *question) similarAdvice(m api.NearMiss) string {
 	if m.State != catalog.StateGood {
-		return fmt.Sprintf("see the state of the package with the similar file: symkeep package show %s", m.Package)
+		return fmt.Sprintf("check the state of the package that contains the similar file: symkeep package show %s", m.Package)
 	}
 	switch m.Relation {
 	case api.OtherArtifact:
 		if q.asksFor(symid.KindPDB) {
-			return "only the program was pushed: " + pushPDB
+			return "only the binary was pushed: " + pushPDB
 		}
 		if q.wantsDebuginfo() {
-			return "only the executable was pushed: push the unstripped file, the .debug file or the dSYM of the same build as well"
+			return "only the executable was pushed: push the unstripped file, the .debug file or the dSYM from the same build as well"
 		}
-		return "only debug information was pushed: push the executable of the same build as well"
+		return "only debug info was pushed: push the executable from the same build as well"
 	case api.OtherForm:
 		if strings.Contains(m.Key, "/msfz0/") {
-			return "only the compressed form of the PDB was pushed, which most debuggers cannot read: push the plain PDB as well"
+			return "only the compressed PDB was pushed, which most debuggers cannot read: push the uncompressed PDB as well"
 		}
 		if len(q.query.Keys) > 0 {
 			if _, compressed := symid.Uncompressed(q.query.Keys[0]); compressed {
-				return "do nothing if the debugger requests the plain PDB next, because the plain PDB is served"
+				return "no action is needed if the debugger falls back to the uncompressed PDB, which is available"
 			}
 		}
 		if q.asksFor(symid.KindBreakpad) || q.query.Lookup.ByCode {
-			return "run dump_syms on the file that was pushed, and push the .sym"
+			return "run dump_syms on the pushed file, and push the resulting .sym file"
 		}
-		return "push the original file too, because only a file made from it was pushed"
+		return "push the original file too, because only a file generated from it was pushed"
 	case api.OtherName:
 		return "the file was renamed: push it under the requested name"
 	case api.OtherAge:
-		return "the image and the PDB come from different links: push the PDB that was written with this image"
+		return "the binary and the PDB come from different linker runs: push the PDB that was generated with this binary"
 	}
-	return "only another build was pushed: push the files of the build that you debug"
+	return "only a different build was pushed: push the build that you are debugging"
 }
 
 func (q *question) wantsDebuginfo() bool {
@@ -267,7 +267,7 @@ func qualityText(qs []catalog.Quality) string {
 // findingText returns the first error of a file. The file may have no error, because a package fails as a whole.
 func findingText(file api.FoundFile) string {
 	if len(file.Findings) == 0 {
-		return ", for findings on other files"
+		return " because of errors in other files"
 	}
 	more := ""
 	switch n := len(file.Findings); {

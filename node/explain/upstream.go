@@ -130,7 +130,7 @@ func (q *question) shortcoming() string {
 // explainUpstreams adds to the text of an answer why no upstream serves the key, or that an upstream has a better file.
 func (q *question) explainUpstreams() {
 	if q.out.Answer == api.AnswerServed && q.out.Upstream != "" {
-		q.out.Text += "; this file " + q.shortcoming() + ", so debuggers get the debug file of upstream " + q.out.Upstream
+		q.out.Text += "; this file " + q.shortcoming() + ", so debuggers receive the debug file from upstream " + q.out.Upstream
 	}
 	if text := render.UpstreamAnswers(q.out.Upstreams); text != "" {
 		q.out.Text += "; " + text

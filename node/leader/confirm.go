@@ -32,7 +32,7 @@ func (l *Link) ConfirmApplied(ctx context.Context) error {
 			return fmt.Errorf("this node is behind the cluster: %v: %w", err, catalog.ErrUnavailable)
 		}
 		if !sleep.For(ctx, confirmPause) {
-			return fmt.Errorf("no leader confirms that this node is up to date: %v: %w", err, catalog.ErrUnavailable)
+			return fmt.Errorf("cannot confirm with a leader that this node is up to date: %v: %w", err, catalog.ErrUnavailable)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	if r.CurrentTerm() != term {
-		return 0, l.notLeader("leads in another term")
+		return 0, l.notLeader("is now the leader of a different term")
 	}
 	return index, nil
 }
@@ -91,7 +91,7 @@ func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 // suspended, and while it hands over leadership.
 func (l *Link) checkLeadership() error {
 	if l.handOver.Load() > 0 {
-		return l.notLeader("hands leadership over")
+		return l.notLeader("is transferring leadership")
 	}
 	if !l.Suspended.Steady() {
 		return l.notLeader("was suspended a moment ago")

@@ -17,7 +17,7 @@ func (l *Link) HandOver(transfer func() raft.Future) error {
 	l.handOver.Add(1)
 	defer l.handOver.Add(-1)
 	if err := transfer().Error(); err != nil {
-		return fmt.Errorf("hand over leadership: %w: %w", err, catalog.ErrUnavailable)
+		return fmt.Errorf("cannot transfer leadership: %w: %w", err, catalog.ErrUnavailable)
 	}
 	return nil
 }

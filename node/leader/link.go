@@ -48,9 +48,9 @@ const (
 
 var (
 	// ErrNoCluster is the error of a node that has never been in a cluster.
-	ErrNoCluster = fmt.Errorf("this node belongs to no cluster yet: start it with --join, or run `symkeep cluster join`: %w", catalog.ErrUnavailable)
+	ErrNoCluster = fmt.Errorf("this node does not belong to a cluster yet: start it with --join, or run `symkeep cluster join`: %w", catalog.ErrUnavailable)
 	// ErrNoLeader is the error of a node that does not know a leader now.
-	ErrNoLeader = fmt.Errorf("no leader is known: start a majority of the voters, `symkeep cluster check` shows which are down: %w", catalog.ErrUnavailable)
+	ErrNoLeader = fmt.Errorf("no leader is known: start a majority of the voters (`symkeep cluster check` shows which are down): %w", catalog.ErrUnavailable)
 )
 
 // A Config has the parts of the node that a Link needs.
@@ -126,7 +126,7 @@ func (l *Link) SetReady(term uint64) { l.ready.Store(term) }
 func (l *Link) Ready() (*raft.Raft, error) {
 	r := l.Raft()
 	if r == nil || r.State() != raft.Leader || l.ready.Load() != r.CurrentTerm() {
-		return nil, l.notLeader("does not lead")
+		return nil, l.notLeader("is not the leader")
 	}
 	return r, nil
 }

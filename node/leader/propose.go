@@ -120,7 +120,7 @@ func (l *Link) append(b []byte) (res raftfsm.Result, err error) {
 		return res, ErrNoCluster
 	}
 	if l.handOver.Load() > 0 {
-		return res, l.notLeader("hands leadership over")
+		return res, l.notLeader("is transferring leadership")
 	}
 	f := r.Apply(b, appendTimeout)
 	l.stuck.record(f.Error())
@@ -132,7 +132,7 @@ func (l *Link) append(b []byte) (res raftfsm.Result, err error) {
 	}
 	res, ok := f.Response().(raftfsm.Result)
 	if !ok {
-		return res, fmt.Errorf("raft: response %T, wanted a result", f.Response())
+		return res, fmt.Errorf("raft: unexpected response type %T", f.Response())
 	}
 	return res, nil
 }
@@ -150,7 +150,7 @@ func (s *Server) Propose(_ context.Context, command []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
 	}
 	if !s.link.Leads() {
-		return nil, s.link.notLeader("does not lead")
+		return nil, s.link.notLeader("is not the leader")
 	}
 	res, err := s.link.accept(cmd, command)
 	if err != nil {

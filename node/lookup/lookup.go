@@ -23,7 +23,7 @@ const Timeout = 2 * time.Second
 
 // ErrUndecided says that no node can tell whether a key exists. The HTTP server closes the connection
 // then, and the debugger asks again.
-var ErrUndecided = fmt.Errorf("no node can confirm that the key is unknown: %w", catalog.ErrUnavailable)
+var ErrUndecided = fmt.Errorf("no node can confirm that the key does not exist: %w", catalog.ErrUnavailable)
 
 // A Locator finds files by key. It is safe for concurrent use.
 type Locator struct {

@@ -45,7 +45,7 @@ func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata
 		}
 		base := path.Base(value)
 		if _, err := path.Match(value, ""); err != nil || value == "" || base == "/" || len(base) > symid.MaxName {
-			return m, fmt.Errorf("metadata: %s %.200q: wanted a path: %w", key, value, catalog.ErrInvalid)
+			return m, fmt.Errorf("metadata: %s %.200q: expected a path: %w", key, value, catalog.ErrInvalid)
 		}
 		var whole bool
 		var err error
@@ -54,7 +54,7 @@ func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata
 		}
 		m.Complete = m.Complete && whole
 	default:
-		return m, fmt.Errorf("metadata: key %.40q: wanted file, glob or buildid: %w", key, catalog.ErrInvalid)
+		return m, fmt.Errorf("metadata: key %.40q: expected file, glob or buildid: %w", key, catalog.ErrInvalid)
 	}
 	for _, k := range keys {
 		if ctx.Err() != nil {

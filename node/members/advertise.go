@@ -25,14 +25,14 @@ func ParseAdvertisement(text string) (a Advertisement, err error) {
 		return a, nil
 	}
 	if u, err := url.Parse(given); err == nil && strings.Contains(given, "://") {
-		return a, fmt.Errorf("advertise %q is a URL, wanted the host alone: %s", text, u.Hostname())
+		return a, fmt.Errorf("advertise %q is a URL; specify only the host: %s", text, u.Hostname())
 	}
 	host, ports, mapped := cutPorts(given)
 	if mapped {
 		p := strings.Split(ports, ",")
 		if len(p) != 3 || !isPort(p[0]) || !isPort(p[1]) || !isPort(p[2]) {
-			return a, fmt.Errorf("advertise %q has a port, wanted the host alone: %s. Others use the ports of --http-addr, --peer-addr and --gossip-addr; "+
-				"if a port mapping changes them, name all three in this order: %s:8480,8481,8482", text, host, bracketed(host))
+			return a, fmt.Errorf("advertise %q includes a port; specify only the host: %s. The ports are taken from --http-addr, "+
+				"--peer-addr and --gossip-addr; if a port mapping changes them, list all three in that order: %s:8480,8481,8482", text, host, bracketed(host))
 		}
 		a.HTTP, a.Peer, a.Gossip = p[0], p[1], p[2]
 	}
@@ -72,9 +72,9 @@ func checkHost(text, host string) error {
 	ip, err := netip.ParseAddr(host)
 	switch {
 	case err == nil && (ip.Zone() != "" || ip.IsLinkLocalUnicast()):
-		return fmt.Errorf("advertise %q is a link-local address, which other hosts cannot use without the name of their own interface: wanted a name or another address", text)
+		return fmt.Errorf("advertise %q is a link-local address, which other hosts can only use with an interface name; use a hostname or a different address", text)
 	case err == nil && !ip.IsGlobalUnicast() && !ip.IsLoopback():
-		return fmt.Errorf("advertise %q is not the address of one host: wanted the name or address at which others reach this one", text)
+		return fmt.Errorf("advertise %q does not identify a single host; use the hostname or IP address that other hosts use to reach this node", text)
 	case err == nil:
 		return nil
 	}
@@ -82,7 +82,7 @@ func checkHost(text, host string) error {
 		return r == '.' || r == '-' || r == '_' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
 	}
 	if host == "" || strings.ContainsFunc(host, func(r rune) bool { return !allowed(r) }) || strings.Trim(host, "0123456789.") == "" {
-		return fmt.Errorf("advertise %q is neither a host name nor an address", text)
+		return fmt.Errorf("advertise %q is neither a hostname nor an IP address", text)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (d *Directory) Named(name string) (catalog.Member, error) {
 			return m, nil
 		}
 	}
-	return catalog.Member{}, fmt.Errorf("member %q: no such member, `symkeep cluster status` lists all members: %w", name, catalog.ErrNotFound)
+	return catalog.Member{}, fmt.Errorf("member %q: no such member; `symkeep cluster status` lists all members: %w", name, catalog.ErrNotFound)
 }
 
 // NameOf returns the name of a member, or the id if that member was removed.
@@ -140,7 +140,7 @@ func (d *Directory) Status(ctx context.Context, m catalog.Member) (peerapi.Statu
 func (d *Directory) AwaitStatus(ctx context.Context, m catalog.Member) (peerapi.Status, error) {
 	st, err := d.peers.Status(ctx, d.AddrOf(m))
 	if err == nil && st.ID != m.ID {
-		err = fmt.Errorf("node %s answers at the address of member %s: %w", st.ID, m.ID, catalog.ErrUnavailable)
+		err = fmt.Errorf("node %s responded at the address of member %s: %w", st.ID, m.ID, catalog.ErrUnavailable)
 	}
 	return st, err
 }

@@ -62,10 +62,10 @@ func (a *OwnAddress) Run(ctx context.Context, changed func(otherIP bool) error) 
 	for sleep.For(ctx, addressPoll) {
 		before := a.current
 		if err := a.find(ctx); err != nil {
-			a.log.Warn("no address to tell other nodes", "err", err)
+			a.log.Warn("no address to advertise to other nodes", "err", err)
 		}
 		if a.current.ip != before.ip {
-			a.log.Info("this host has another address", "addr", a.current.ip.String())
+			a.log.Info("this host's address has changed", "addr", a.current.ip.String())
 		}
 		if a.current != before {
 			if err := changed(a.current.ip != before.ip); err != nil {
@@ -102,12 +102,12 @@ func (a *OwnAddress) logChoice(next chosenAddress, found []netip.Addr, lookupErr
 	switch {
 	case next.named && next.local:
 	case next.named:
-		log.Info("no interface of this host has the advertised address: other nodes reach it only through a port mapping")
+		log.Info("the advertised address is not on a local interface, so other nodes need a port mapping to reach it")
 	case lookupErr != nil:
-		log.Info("the advertised name cannot be resolved yet: other nodes are told an address of this host", "err", lookupErr)
+		log.Info("the advertised hostname cannot be resolved yet, advertising a local IP address instead", "err", lookupErr)
 	default:
-		log.Warn("the advertised name does not lead to this host: other nodes are told an address of it",
-			"err", fmt.Sprintf("%s is %v here: correct /etc/hosts or DNS, or start the node with --advertise %s", a.host, found, next.ip))
+		log.Warn("the advertised hostname does not resolve to this host, advertising a local IP address instead",
+			"err", fmt.Sprintf("%s resolves to %v here: fix /etc/hosts or DNS, or start the node with --advertise %s", a.host, found, next.ip))
 	}
 }
 

@@ -58,7 +58,7 @@ func (s *Service) countCopies(ctx context.Context, ids ...catalog.NodeID) (copyC
 			}
 		}
 		if err := ctx.Err(); err != nil {
-			return h, fmt.Errorf("copies of %d members not counted: %v: %w", len(ids), err, catalog.ErrUnavailable)
+			return h, fmt.Errorf("cannot count the replicas on %d members: %v: %w", len(ids), err, catalog.ErrUnavailable)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func (s *Service) checkCopiesWithout(ctx context.Context, m catalog.Member) erro
 	if m.Draining {
 		do = "wait until `symkeep cluster status` shows its drain as finished"
 	}
-	return fmt.Errorf("member %s: without it %d blobs, %d bytes, would have fewer than %d copies on members that are alive and stay; %s: %w",
+	return fmt.Errorf("member %s: removing it would leave %d blobs (%d bytes) with fewer than %d replicas on the remaining live members; %s: %w",
 		m.Name, h.needed, h.neededBytes, h.want, do, catalog.ErrConflict)
 }
 
@@ -117,7 +117,7 @@ func (s *Service) checkLastCopies(ctx context.Context, m catalog.Member) error {
 	if err != nil || h.onlyBlobs == 0 {
 		return err
 	}
-	return fmt.Errorf("member %s is dead, and no running member has a copy of %d of its blobs, %d bytes: start it and wait until they are copied; with --force, they are lost: %w",
+	return fmt.Errorf("member %s is dead, and %d of its blobs (%d bytes) have no replica on a running member: start it and wait until they are replicated, or use --force and lose them: %w",
 		m.Name, h.onlyBlobs, h.onlyBytes, catalog.ErrConflict)
 }
 

@@ -36,7 +36,7 @@ func (s *Service) RaiseFeature(ctx context.Context, r api.FeatureRequest) (api.F
 		level = s.fsm.FeatureLevel() + 1
 	}
 	if level < 1 || level > raftfsm.MaxFeature {
-		return api.FeatureStatus{}, fmt.Errorf("feature level %d: the cluster uses level %d, and this node understands levels up to %d: %w",
+		return api.FeatureStatus{}, fmt.Errorf("feature level %d: the cluster uses level %d, and this node supports levels up to %d: %w",
 			level, s.fsm.FeatureLevel(), raftfsm.MaxFeature, catalog.ErrInvalid)
 	}
 	err := s.leader.Ask(ctx, "raise the feature level", func() error { return s.RaiseLevel(ctx, level) },
@@ -67,15 +67,15 @@ func (s *Service) RaiseLevel(ctx context.Context, level int) error {
 		return nil
 	}
 	if level > raftfsm.MaxFeature {
-		return fmt.Errorf("feature level %d: the leader %s understands levels up to %d: upgrade it: %w", level, s.name, raftfsm.MaxFeature, catalog.ErrConflict)
+		return fmt.Errorf("feature level %d: the leader %s only supports levels up to %d: upgrade it: %w", level, s.name, raftfsm.MaxFeature, catalog.ErrConflict)
 	}
 	for a := range members.Ask(ctx, s.members.Others(), s.members.Status) {
 		switch {
 		case a.Err != nil:
-			return fmt.Errorf("feature level %d: member %s does not answer, and may not understand this level: start it, or remove it first: %w",
+			return fmt.Errorf("feature level %d: member %s is not responding and may not support this level: start it, or remove it first: %w",
 				level, a.Member.Name, catalog.ErrConflict)
 		case a.Value.Feature < level:
-			return fmt.Errorf("feature level %d: member %s runs version %s, which understands levels up to %d: upgrade it first: %w",
+			return fmt.Errorf("feature level %d: member %s runs version %s, which only supports levels up to %d: upgrade it first: %w",
 				level, a.Member.Name, a.Value.Version, a.Value.Feature, catalog.ErrConflict)
 		}
 	}

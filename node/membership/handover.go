@@ -93,11 +93,11 @@ func (s *Service) HandOver(ctx context.Context, to catalog.NodeID) error {
 }
 
 func (s *Service) handOverTo(r *raft.Raft, next raft.Server) error {
-	s.log.Info("handing over leadership", "node", s.name, "peer", string(next.ID))
+	s.log.Info("transferring leadership", "node", s.name, "peer", string(next.ID))
 	return s.leader.HandOver(func() raft.Future { return r.LeadershipTransferToServer(next.ID, next.Address) })
 }
 
-var errNoSuccessor = fmt.Errorf("no other voter can lead now: a leader must be alive, up to date and not draining: %w", catalog.ErrConflict)
+var errNoSuccessor = fmt.Errorf("no other voter can become the leader now: a leader must be alive, up to date and not draining: %w", catalog.ErrConflict)
 
 // successor returns the voter that should lead next: to, or the best one if to is empty.
 func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID) (raft.Server, error) {
@@ -113,9 +113,9 @@ func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID
 	})
 	switch {
 	case unfit != "":
-		return raft.Server{}, fmt.Errorf("member %s cannot lead for long: %s: %w", to, unfit, catalog.ErrUnavailable)
+		return raft.Server{}, fmt.Errorf("member %s could not remain the leader: %s: %w", to, unfit, catalog.ErrUnavailable)
 	case len(voters) == 0:
-		return raft.Server{}, fmt.Errorf("member %s has no vote, but only a voter can lead: `symkeep cluster status` shows the voters: %w", to, catalog.ErrConflict)
+		return raft.Server{}, fmt.Errorf("member %s is not a voter, so it cannot become the leader; `symkeep cluster status` shows the voters: %w", to, catalog.ErrConflict)
 	case len(ready) == 0:
 		return raft.Server{}, errNoSuccessor
 	}
@@ -137,12 +137,12 @@ func (s *Service) HandOverToFit(ctx context.Context, cause error) {
 	r := s.leader.Raft()
 	ready := s.caughtUp(ctx, r, s.otherVoters(r), fitToLead)
 	if len(ready) == 0 {
-		s.log.Warn("no other voter is fit to lead", "node", s.name, "err", cause)
+		s.log.Warn("no other voter is able to take over as leader", "node", s.name, "err", cause)
 		return
 	}
-	s.log.Warn("another node is to lead", "node", s.name, "err", cause)
+	s.log.Warn("stepping down as leader", "node", s.name, "err", cause)
 	if err := s.handOverTo(r, s.preferAvailable(ready)); err != nil {
-		s.log.Warn("leadership not handed over", "node", s.name, "err", err)
+		s.log.Warn("cannot transfer leadership", "node", s.name, "err", err)
 	}
 }
 

@@ -93,9 +93,9 @@ func (s *Service) requestMembership(ctx context.Context) error {
 	}
 	if len(errs) == 0 && s.leader.Raft() == nil && len(s.Seeds()) > 0 {
 		if err := s.gossip.JoinError(); err != nil {
-			return fmt.Errorf("no member accepts this node: %v: %w", err, catalog.ErrUnavailable)
+			return fmt.Errorf("no member accepted this node: %v: %w", err, catalog.ErrUnavailable)
 		}
-		return fmt.Errorf("no member answers at %v: %w", s.Seeds(), catalog.ErrUnavailable)
+		return fmt.Errorf("no member is responding at %v: %w", s.Seeds(), catalog.ErrUnavailable)
 	}
 	return errors.Join(errs...)
 }
@@ -161,7 +161,7 @@ func (s *Service) admitHere(ctx context.Context, req peerapi.JoinRequest) (peera
 		return peerapi.JoinResponse{}, fmt.Errorf("node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory: %w", m.Name, m.ID, catalog.ErrConflict)
 	}
 	if have := req.Feature; have < s.fsm.FeatureLevel() {
-		return peerapi.JoinResponse{}, fmt.Errorf("node %s runs version %s, which understands feature levels up to %d, but the cluster uses %d: start it with the version of the other members: %w",
+		return peerapi.JoinResponse{}, fmt.Errorf("node %s runs version %s, which only supports feature levels up to %d, but the cluster uses %d: start it with the same version as the other members: %w",
 			m.Name, m.Version, have, s.fsm.FeatureLevel(), catalog.ErrConflict)
 	}
 	if err := s.checkKeys(req); err != nil {
@@ -180,7 +180,7 @@ func (s *Service) admitHere(ctx context.Context, req peerapi.JoinRequest) (peera
 func checkMember(m catalog.Member) error {
 	for what, value := range map[string]string{"id": string(m.ID), "name": m.Name, "peer address": m.PeerAddr, "http address": m.HTTPAddr, "gossip address": m.GossipAddr} {
 		if value == "" || len(value) > 128 {
-			return fmt.Errorf("member %q: %s %.40q, wanted 1 to 128 bytes: %w", m.Name, what, value, catalog.ErrInvalid)
+			return fmt.Errorf("member %q: %s %.40q, expected 1 to 128 bytes: %w", m.Name, what, value, catalog.ErrInvalid)
 		}
 	}
 	return nil
@@ -242,7 +242,7 @@ func (s *Service) checkMoved(ctx context.Context, old, moved catalog.Member) err
 	if err != nil || st.ID != old.ID || st.PeerAddr != old.PeerAddr {
 		return nil
 	}
-	return fmt.Errorf("node %s at %s and node %s, which runs at %s, have copies of one data directory: %w",
+	return fmt.Errorf("node %s at %s and node %s, which is running at %s, use copies of the same data directory: %w",
 		moved.Name, moved.PeerAddr, old.Name, old.PeerAddr, api.ErrElsewhere)
 }
 
@@ -257,10 +257,10 @@ func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.Nod
 		}
 		switch {
 		case member || s.answers(ctx, old):
-			return "", fmt.Errorf("name %q belongs to member %s at %s, which is alive: start the node with another --name: %w",
+			return "", fmt.Errorf("name %q belongs to member %s at %s, which is alive: start the node with a different --name: %w",
 				m.Name, old.ID, old.PeerAddr, catalog.ErrConflict)
 		case s.members.Alive(old.ID):
-			return "", fmt.Errorf("name %q belongs to member %s, which does not answer, but may still be alive: if it is dead, this node replaces it in some seconds: %w",
+			return "", fmt.Errorf("name %q belongs to member %s, which is not responding but may still be alive; if it is dead, this node will replace it in a few seconds: %w",
 				m.Name, old.ID, catalog.ErrUnavailable)
 		}
 		return old.ID, nil

@@ -43,7 +43,7 @@ func (s *Service) ChangeKeys(ctx context.Context, r api.KeysRequest) (out api.Ke
 func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.KeysProgress, err error) {
 	goal, ok := keyGoals[r.Goal]
 	if !ok {
-		return out, fmt.Errorf("goal %.40q: wanted %s, %s, %s or %s: %w", r.Goal, api.KeysSecure, api.KeysUndo, api.KeysRotate, api.KeysFinish, catalog.ErrInvalid)
+		return out, fmt.Errorf("goal %.40q: expected %s, %s, %s or %s: %w", r.Goal, api.KeysSecure, api.KeysUndo, api.KeysRotate, api.KeysFinish, catalog.ErrInvalid)
 	}
 	s.changing.lock() // a node that joins gets the present keys
 	defer s.changing.unlock()
@@ -61,7 +61,7 @@ func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.Keys
 	for a := range members.Ask(ctx, s.members.Others(), s.members.Status) {
 		switch {
 		case a.Err != nil:
-			out.Missing = append(out.Missing, a.Member.Name+" does not answer: start it, or remove it with `symkeep cluster remove`; if it runs, its log says why")
+			out.Missing = append(out.Missing, a.Member.Name+" is not responding: start it, check its log if it is already running, or remove it with `symkeep cluster remove`")
 		case len(a.Value.Keys.Keys) == 0:
 			return out, fmt.Errorf("member %s runs version %s, which does not support a cluster key: upgrade it first: %w", a.Member.Name, a.Value.Version, catalog.ErrConflict)
 		default:
@@ -171,6 +171,6 @@ func (s *Service) checkKeys(r peerapi.JoinRequest) error {
 	if r.Keys || !s.keys.Ring().Secure() {
 		return nil
 	}
-	return fmt.Errorf("node %s runs version %s, which does not support a cluster key: start it with the version of the other members: %w",
+	return fmt.Errorf("node %s runs version %s, which does not support a cluster key: start it with the same version as the other members: %w",
 		r.Member.Name, strings.TrimSpace(r.Member.Version), catalog.ErrConflict)
 }

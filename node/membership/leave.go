@@ -20,13 +20,13 @@ import (
 // returns when the node is a member.
 func (s *Service) JoinCluster(ctx context.Context, r api.ClusterJoinRequest) error {
 	if runtime.GOOS == "windows" {
-		return fmt.Errorf("clusters on Windows are not supported: for a cluster, restore a backup of this node on Linux: %w", catalog.ErrInvalid)
+		return fmt.Errorf("multi-node clusters are not supported on Windows; to create one, restore a backup of this node on Linux: %w", catalog.ErrInvalid)
 	}
 	if s.leader.Raft() != nil {
 		return fmt.Errorf("node %s already belongs to cluster %s: only a node with an empty data directory can join: %w", s.name, s.cfg.ClusterID(), catalog.ErrConflict)
 	}
 	if len(r.Addrs) == 0 {
-		return fmt.Errorf("no address to join at: name the gossip address of a member: %w", catalog.ErrInvalid)
+		return fmt.Errorf("no address to join: specify a member's gossip address: %w", catalog.ErrInvalid)
 	}
 	s.mu.Lock()
 	s.seeds = r.Addrs
@@ -128,7 +128,7 @@ func (s *Service) checkRemovable(ctx context.Context, m catalog.Member) error {
 		if s.keys.Ring().Secure() { // a token over plain HTTP would have to be replaced
 			scheme = "https"
 		}
-		err = fmt.Errorf("member %s is alive: let it leave with `symkeep cluster leave --server %s://%s`, or drain it first, or use --force: %w", m.Name, scheme, m.HTTPAddr, catalog.ErrConflict)
+		err = fmt.Errorf("member %s is alive: run `symkeep cluster leave --server %s://%s`, drain it first, or use --force: %w", m.Name, scheme, m.HTTPAddr, catalog.ErrConflict)
 	}
 	return s.retriableIfSilent(ctx, m, err)
 }
@@ -139,7 +139,7 @@ func (s *Service) retriableIfSilent(ctx context.Context, m catalog.Member, refus
 	if !errors.Is(refusal, catalog.ErrConflict) || m.ID == s.self || s.answers(ctx, m) {
 		return refusal
 	}
-	return fmt.Errorf("member %s does not answer, but may still be alive: try again in some seconds; if it is alive: %v: %w", m.Name, refusal, catalog.ErrUnavailable)
+	return fmt.Errorf("member %s is not responding but may still be alive: try again in a few seconds; if it is alive: %v: %w", m.Name, refusal, catalog.ErrUnavailable)
 }
 
 // MemberLeaves removes a member from Raft and then from the member table. Errors wrap api.ErrNotLeader if this node does not
@@ -176,7 +176,7 @@ func (s *Service) MemberLeaves(ctx context.Context, d peerapi.Departure) error {
 		if err := s.GiveUpLeadership(ctx); err != nil {
 			return err
 		}
-		return fmt.Errorf("node %s has handed over leadership: %w", s.name, api.ErrNotLeader)
+		return fmt.Errorf("node %s has transferred leadership: %w", s.name, api.ErrNotLeader)
 	}
 	if _, err := s.fsm.Member(id); err != nil {
 		return s.updateServers(ctx, r) // a repeated request
@@ -198,7 +198,7 @@ func (s *Service) DrainMember(ctx context.Context, r api.NodeRequest) error {
 		return err
 	}
 	if !r.Undo && !slices.ContainsFunc(s.members.All(), func(o catalog.Member) bool { return o.ID != m.ID && !o.Draining }) {
-		return fmt.Errorf("member %s: no other member would be left to store copies: first let a node join, or run `symkeep cluster undrain` for a draining member: %w", m.Name, catalog.ErrConflict)
+		return fmt.Errorf("member %s: no other member would be left to store replicas: first add a node, or run `symkeep cluster undrain` for a draining member: %w", m.Name, catalog.ErrConflict)
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetDraining{Node: m.ID, Draining: !r.Undo})
 	return err
@@ -220,7 +220,7 @@ func (s *Service) MaintainMember(ctx context.Context, r api.NodeRequest) error {
 	case millis == 0:
 		millis = defaultMaintenance.Milliseconds()
 	case millis < 0 || millis > raftfsm.MaxMaintenance:
-		return fmt.Errorf("member %s: maintenance of %s, wanted up to %s: %w", m.Name, time.Duration(millis)*time.Millisecond,
+		return fmt.Errorf("member %s: a maintenance window of %s is out of range; the maximum is %s: %w", m.Name, time.Duration(millis)*time.Millisecond,
 			raftfsm.MaxMaintenance*time.Millisecond, catalog.ErrInvalid)
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetMaintenance{Node: m.ID, Millis: millis})

@@ -139,7 +139,7 @@ func (s *Service) Seeds() []string {
 }
 
 // unreachable is an address that cannot be dialled.
-const unreachable = "no member any more"
+const unreachable = "no longer a member"
 
 // ServerAddr implements raft.ServerAddressProvider. It returns present addresses, so that Raft can still reach a majority
 // after all addresses have changed. Raft continues to send to a removed server for some time. The node that replaced it may

@@ -28,7 +28,7 @@ func (s *Service) RunVoters(ctx context.Context) error {
 	log := quietlog.Omit(s.log)
 	for sleep.For(ctx, memberPoll) {
 		if err := s.arrangeVoters(ctx); err != nil && ctx.Err() == nil {
-			log.Warn("voters not arranged", "err", err)
+			log.Warn("cannot update the set of voters", "err", err)
 		}
 	}
 	return nil
@@ -74,7 +74,7 @@ func (s *Service) nextChange(r *raft.Raft, table []catalog.Member, servers []raf
 		member := slices.ContainsFunc(table, func(m catalog.Member) bool { return raft.ServerID(m.ID) == server.ID })
 		if !member && server.ID != raft.ServerID(s.self) {
 			return func(index uint64) error {
-				s.log.Warn("removing a server that is no member", "peer", string(server.ID))
+				s.log.Warn("removing a Raft server that is not a member", "peer", string(server.ID))
 				return configError("remove", r.RemoveServer(server.ID, index, configTimeout).Error())
 			}
 		}
@@ -133,7 +133,7 @@ func (s *Service) checkMajorityWithout(servers []raft.Server, id catalog.NodeID)
 		}
 	}
 	if alive < voters/2+1 {
-		return fmt.Errorf("without member %s, %d of %d voters would be alive, which is no majority: start voters that are down, or remove a dead voter first: %w",
+		return fmt.Errorf("without member %s, %d of %d voters would be alive, which is not a majority: start the voters that are down, or remove a dead voter first: %w",
 			id, alive, voters, catalog.ErrConflict)
 	}
 	return nil
@@ -228,12 +228,12 @@ func (s *Service) demote(r *raft.Raft, servers []raft.Server, server raft.Server
 	if err := s.checkMajorityWithout(servers, catalog.NodeID(server.ID)); err != nil {
 		return err
 	}
-	s.log.Warn("taking a node's vote", "peer", string(server.ID), "node", s.members.NameOf(catalog.NodeID(server.ID)))
+	s.log.Warn("demoting a node to non-voter", "peer", string(server.ID), "node", s.members.NameOf(catalog.NodeID(server.ID)))
 	return configError("demote", r.DemoteVoter(server.ID, index, configTimeout).Error())
 }
 
 func (s *Service) promote(r *raft.Raft, server raft.Server, index uint64) error {
-	s.log.Info("giving a node its vote", "node", string(server.ID))
+	s.log.Info("promoting a node to voter", "node", string(server.ID))
 	err := configError("promote", r.AddVoter(server.ID, server.Address, index, configTimeout).Error())
 	fault.Point("vote-given")
 	return err
@@ -257,7 +257,7 @@ func (s *Service) ensureSuccessor(ctx context.Context, r *raft.Raft) error {
 	}
 	waiting := s.caughtUp(ctx, r, others, acceptAny)
 	if len(waiting) == 0 {
-		return fmt.Errorf("no other node can lead: wait until `symkeep cluster status` shows a healthy cluster: %w", catalog.ErrUnavailable)
+		return fmt.Errorf("no other node can become the leader: wait until `symkeep cluster status` shows a healthy cluster: %w", catalog.ErrUnavailable)
 	}
 	return s.promote(r, waiting[0], f.Index())
 }

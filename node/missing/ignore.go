@@ -19,13 +19,13 @@ func (s *Service) IgnoreModules(ctx context.Context, r api.IgnoreRequest) (api.I
 		return api.IgnoredModules{}, err
 	}
 	if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureRules); err != nil {
-		return api.IgnoredModules{}, fmt.Errorf("to ignore names %w", err)
+		return api.IgnoredModules{}, fmt.Errorf("ignoring modules %w", err)
 	}
 	old := s.fsm.Settings().IgnoredModules
 	next := slices.Clone(old)
 	for _, p := range r.Add {
 		if p = strings.TrimSpace(p); strings.Trim(p, "*") == "" {
-			return api.IgnoredModules{}, fmt.Errorf("pattern %q: wanted a file name such as ntdll.pdb, or a pattern such as driver*.pdb: %w", p, catalog.ErrInvalid)
+			return api.IgnoredModules{}, fmt.Errorf("pattern %q: expected a file name such as ntdll.pdb, or a pattern such as driver*.pdb: %w", p, catalog.ErrInvalid)
 		}
 		if !slices.ContainsFunc(next, equalsFold(p)) {
 			next = append(next, p)

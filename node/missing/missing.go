@@ -80,7 +80,7 @@ func (s *Service) save() {
 	}
 	s.counts.Remove(arrived)
 	if err := s.counts.Save(s.dir, now); err != nil {
-		s.log.Warn("counts of missing symbols not saved", "err", err)
+		s.log.Warn("cannot save the miss counts", "err", err)
 	}
 }
 

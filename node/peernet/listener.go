@@ -78,7 +78,7 @@ func (l *Listener) Run(ctx context.Context) error {
 			return fmt.Errorf("peer address: %w", err)
 		}
 		if err != nil {
-			l.cfg.Logger.Warn("peer connection not accepted", "err", err)
+			l.cfg.Logger.Warn("cannot accept a peer connection", "err", err)
 			sleep.For(ctx, acceptPause)
 			continue
 		}
@@ -94,7 +94,7 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 	defer done()
 	if l.wantsOtherCluster(caller, raw) || err != nil && !errors.Is(err, nodeauth.ErrPlain) {
 		if errors.Is(err, nodeauth.ErrKey) || errors.Is(err, nodeauth.ErrCrowded) {
-			l.cfg.Logger.Warn("refused peer connection", "err", err)
+			l.cfg.Logger.Warn("rejected peer connection", "err", err)
 		}
 		raw.Close()
 		return
@@ -102,7 +102,7 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 	plain := err // nodeauth.ErrPlain if the cluster has a key and the other node does not
 	kind, joins, err := peerapi.ReadPreamble(conn, l.cfg.Cluster())
 	if err == nil && plain != nil {
-		l.cfg.Logger.Warn("refused peer connection", "peer", raw.RemoteAddr().String(), "err", plain)
+		l.cfg.Logger.Warn("rejected peer connection", "peer", raw.RemoteAddr().String(), "err", plain)
 		if kind == peerapi.KindHTTP {
 			refuseWithoutKey(nodeauth.Bare(conn))
 		}
@@ -141,7 +141,7 @@ func (l *Listener) wantsOtherCluster(caller nodeauth.Caller, conn net.Conn) bool
 		return false
 	}
 	if l.cfg.OtherCluster != nil {
-		l.cfg.OtherCluster(fmt.Errorf("peer %s: looks for cluster %.36q, but this node belongs to cluster %q: %w", conn.RemoteAddr(), caller.Named, ours, peerapi.ErrOtherCluster))
+		l.cfg.OtherCluster(fmt.Errorf("peer %s: expects cluster %.36q, but this node belongs to cluster %q: %w", conn.RemoteAddr(), caller.Named, ours, peerapi.ErrOtherCluster))
 	}
 	return true
 }
@@ -149,14 +149,14 @@ func (l *Listener) wantsOtherCluster(caller nodeauth.Caller, conn net.Conn) bool
 // refuse closes a connection whose preamble is invalid or names another cluster.
 func (l *Listener) refuse(conn net.Conn, err error) {
 	if errors.Is(err, peerapi.ErrHTTP) {
-		answerError(conn, api.CodeWrongServer, fmt.Sprintf("%s is the peer address of a node, which only other nodes use: set the server to its HTTP address", conn.LocalAddr()))
+		answerError(conn, api.CodeWrongServer, fmt.Sprintf("%s is a node's peer address, which is only for other nodes; use the node's HTTP address as the server", conn.LocalAddr()))
 	}
 	if errors.Is(err, peerapi.ErrOtherCluster) && l.cfg.OtherCluster != nil {
 		l.cfg.OtherCluster(err)
 	}
 	conn.Close()
 	if errors.Is(err, peerapi.ErrForeign) && l.cfg.Cluster() != "" { // while this node joins, the leader may call before the join has returned
-		l.cfg.Logger.Warn("refused peer connection", "err", err)
+		l.cfg.Logger.Warn("rejected peer connection", "err", err)
 	}
 }
 

@@ -66,7 +66,7 @@ func (s Installation) OpenProgram(ctx context.Context, system string) (*os.File,
 		p.Size = fi.Size()
 		return f, p, nil
 	}
-	return nil, api.Program{}, fmt.Errorf("no program for %.40q: this node has %s; nodes that were installed from the deb or rpm have all systems: %w",
+	return nil, api.Program{}, fmt.Errorf("no symkeep binary for %.40q: this node offers %s; nodes installed from the deb or rpm package offer all platforms: %w",
 		system, strings.Join(names, ", "), catalog.ErrNotFound)
 }
 

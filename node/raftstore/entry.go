@@ -14,7 +14,7 @@ import (
 )
 
 // ErrDamaged says that the log does not contain what was written to it.
-var ErrDamaged = errors.New("raft log is damaged")
+var ErrDamaged = errors.New("raft log is corrupt")
 
 // lockTimeout is how long Open waits for another process to close the log.
 const lockTimeout = 2 * time.Second
@@ -42,7 +42,7 @@ func openLog(path string) (store *raftboltdb.BoltStore, err error) {
 
 // adviseOnDamage adds to an error about a damaged catalog or log what the operator should do.
 func adviseOnDamage(err error) error {
-	return fmt.Errorf("look at the disk, then move the data directory away and join as a new node, or restore a backup if too few other nodes are left: %w", err)
+	return fmt.Errorf("check the disk, then move the data directory aside and join as a new node, or restore a backup if too few other nodes remain: %w", err)
 }
 
 // checksumVersion is the first byte of the stored checksum of an entry.
@@ -65,14 +65,14 @@ func removeChecksum(index uint64, e *raft.Log) error {
 	e.Extensions = nil
 	switch {
 	case e.Index != index:
-		return fmt.Errorf("the entry says that it is %d: %w", e.Index, ErrDamaged)
+		return fmt.Errorf("the entry contains the wrong index %d: %w", e.Index, ErrDamaged)
 	case len(sum) == 0:
 		return nil
 	case len(sum) != 5 || sum[0] != checksumVersion:
-		return fmt.Errorf("sum %.32x, wanted 5 bytes of version %d: %w", sum, checksumVersion, ErrDamaged)
+		return fmt.Errorf("checksum %.32x, expected 5 bytes of version %d: %w", sum, checksumVersion, ErrDamaged)
 	}
 	if want, got := binary.BigEndian.Uint32(sum[1:]), checksum(e); got != want {
-		return fmt.Errorf("CRC-32C %08x, stored with %08x: %w", got, want, ErrDamaged)
+		return fmt.Errorf("CRC-32C is %08x, expected %08x: %w", got, want, ErrDamaged)
 	}
 	return nil
 }

@@ -72,11 +72,11 @@ func (g *Guard) failed() error {
 func (g *Guard) fail(err error) {
 	switch {
 	case durable.IsFull(err):
-		err = fmt.Errorf("the disk is full: free or add disk space, then start the node again: %w", err)
+		err = fmt.Errorf("the disk is full: free or add disk space, then restart the node: %w", err)
 	case errors.Is(err, schema.ErrDamaged), errors.Is(err, ErrDamaged):
 		err = adviseOnDamage(err)
 	default:
-		err = fmt.Errorf("the disk fails: look at the kernel's log and at the disk: %w", err)
+		err = fmt.Errorf("disk failure: check the kernel log and the disk: %w", err)
 	}
 	g.mu.Lock()
 	first := g.failure == nil

@@ -65,7 +65,7 @@ func (f guardedFSM) apply(logs []*raft.Log) (out []any, err error) {
 func unknownResults(logs []*raft.Log) (out []any) {
 	for _, l := range logs {
 		out = append(out, raftfsm.Result{Index: l.Index, Code: codeUnavailable,
-			Error: fmt.Sprintf("log index %d: the node's disk failed, what came of it is not known here: %v", l.Index, catalog.ErrUnavailable)})
+			Error: fmt.Sprintf("log index %d: the node's disk failed, so the result of the command is unknown: %v", l.Index, catalog.ErrUnavailable)})
 	}
 	return out
 }
@@ -87,7 +87,7 @@ func (g *Guard) Stalled() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if since := g.applying; !since.IsZero() && time.Since(since) > applyLimit {
-		return fmt.Errorf("log entries are being applied for %s: end the process and start it again", time.Since(since).Round(time.Second))
+		return fmt.Errorf("applying log entries has been blocked for %s; restart the node", time.Since(since).Round(time.Second))
 	}
 	return nil
 }

@@ -78,11 +78,11 @@ func (w *pageWalk) visit(id uint64, buckets bool, least, limit []byte) error {
 	self, flags, count, more := le.Uint64(page), le.Uint16(page[8:]), int(le.Uint16(page[10:])), uint64(le.Uint32(page[12:]))
 	switch {
 	case self != id:
-		return damaged("says that it is %d", self)
+		return damaged("contains the wrong page number %d", self)
 	case flags != branchPage && flags != leafPage:
-		return damaged("is of no known kind: flags %#x", flags)
+		return damaged("has an unknown type: flags %#x", flags)
 	case id+more >= w.end:
-		return damaged("ends after the last page: %d more, %d in all", more, w.end)
+		return damaged("extends past the last page: %d overflow pages, %d pages in total", more, w.end)
 	}
 	for i := id; i <= id+more; i++ {
 		if w.seen[i] {
@@ -107,14 +107,14 @@ func (w *pageWalk) visit(id uint64, buckets bool, least, limit []byte) error {
 			below = append(below, le.Uint64(e[8:]))
 		} else {
 			if kind := le.Uint32(e); kind > 1 || kind == 1 != buckets {
-				return damaged("has an element of another kind: flags %#x", kind)
+				return damaged("has an element of an unexpected type: flags %#x", kind)
 			}
 			value, e = uint64(le.Uint32(e[12:])), e[4:]
 		}
 		from := uint64(at) + uint64(le.Uint32(e))
 		to := from + uint64(le.Uint32(e[4:]))
 		if to+value > uint64(len(page)) {
-			return damaged("has an element of %d bytes at %d, after its end", to+value-from, from)
+			return damaged("has an element of %d bytes at %d, past the end of the page", to+value-from, from)
 		}
 		keys[i] = page[from:to]
 		if i > 0 && bytes.Compare(keys[i-1], keys[i]) >= 0 || bytes.Compare(keys[i], least) < 0 || limit != nil && bytes.Compare(keys[i], limit) >= 0 {

@@ -38,8 +38,8 @@ func (s *Store) CanReplay(state raftfsm.Info) (bool, error) {
 // node must not start.
 func canReplay(applied, snapshot, last uint64) (bool, error) {
 	if applied > max(snapshot, last) {
-		return false, fmt.Errorf("catalog is at log index %d, raft's log ends at %d and its newest snapshot at %d: "+
-			"the raft directory was lost or replaced; move the data directory away and join as a new node: %w",
+		return false, fmt.Errorf("the catalog is at log index %d, but the Raft log ends at %d and its latest snapshot at %d: "+
+			"the raft directory was lost or replaced; move the data directory aside and join as a new node: %w",
 			applied, last, snapshot, catalog.ErrConflict)
 	}
 	return applied >= snapshot, nil

@@ -45,7 +45,7 @@ func Open(dir string, log *slog.Logger) (*Store, error) {
 		return nil, fmt.Errorf("raft log %s: %w", dir, err)
 	}
 	if err := removeUnfinished(filepath.Join(dir, "snapshots")); err != nil {
-		log.Warn("unfinished snapshots stay on the disk", "err", err)
+		log.Warn("cannot delete unfinished snapshots", "err", err)
 	}
 	s, err := newStore(dir, entries, log)
 	if err != nil {

@@ -80,7 +80,7 @@ func (a *Alarms) Set(code catalog.AlarmCode, text string) {
 		return
 	}
 	if text == "" {
-		a.Logger.Info("alarm over", "node", a.Name, "alarm", string(code))
+		a.Logger.Info("local alarm cleared", "node", a.Name, "alarm", string(code))
 	} else {
 		a.Logger.Error("alarm", "node", a.Name, "alarm", string(code), "err", text)
 	}
@@ -177,7 +177,7 @@ func (a *Alarms) raiseAbout(ctx context.Context, node catalog.NodeID, code catal
 	case text == "":
 		_, err := a.Cluster.Propose(ctx, raftfsm.ClearAlarm{Node: node, Code: code, At: clearTime(a.Catalog.FeatureLevel())})
 		if err == nil {
-			a.Logger.Info("alarm is over", "alarm", string(code), "peer", string(node))
+			a.Logger.Info("alarm cleared", "alarm", string(code), "peer", string(node))
 		}
 		return err
 	}
@@ -203,7 +203,7 @@ func (a *Alarms) Standing(node catalog.NodeID, code catalog.AlarmCode) (catalog.
 func (a *Alarms) FailWith(code catalog.AlarmCode, err error) {
 	a.Set(code, err.Error())
 	if werr := durable.WriteFile(a.DataDir, datadir.AlarmFile, []byte(string(code)+" "+standing(err.Error()))); werr != nil {
-		a.Logger.Warn("alarm not left for the next start", "node", a.Name, "alarm", string(code), "err", werr)
+		a.Logger.Warn("cannot save the alarm for the next startup", "node", a.Name, "alarm", string(code), "err", werr)
 	}
 	a.Fail(err)
 }
@@ -226,7 +226,7 @@ func (a *Alarms) raiseSavedAlarm(ctx context.Context) {
 		}
 	}
 	if err := os.Remove(path); err != nil {
-		a.Logger.Warn("alarm of the last process not removed", "path", path, "err", err)
+		a.Logger.Warn("cannot remove the alarm saved by the previous process", "path", path, "err", err)
 	}
 }
 

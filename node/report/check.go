@@ -122,24 +122,24 @@ func (in *inspection) members(l *checklist) string {
 		s := in.status.Nodes[min(i, len(in.status.Nodes)-1)]
 		if v.answered {
 			if s.Lag > lagWarn {
-				l.add(api.CheckWarning, v.member.Name, "check the disk and the network of the node", "%d log entries behind the leader", s.Lag)
+				l.add(api.CheckWarning, v.member.Name, "check the node's disk and network", "%d log entries behind the leader", s.Lag)
 			}
 			continue
 		}
 		if planned := time.Duration(s.Maintenance) * time.Millisecond; planned > 0 {
-			l.add(api.CheckWarning, v.member.Name, "start it again before the maintenance ends", "%s, as planned for another %s", v.state, planned.Round(time.Second))
+			l.add(api.CheckWarning, v.member.Name, "start it before the maintenance window ends", "%s, in maintenance for another %s", v.state, planned.Round(time.Second))
 			continue
 		}
-		do := "start it, or repair the network if it runs; if it will not come back, run `symkeep cluster remove " + v.member.Name + "`"
+		do := "start it, or check the network if it is already running; if it is permanently lost, run `symkeep cluster remove " + v.member.Name + "`"
 		if in.status.Leader == "" {
-			do = "start it, or repair the network if it runs; if it will not come back, remove it when the cluster has a leader again"
+			do = "start it, or check the network if it is already running; if it is permanently lost, remove it once the cluster has a leader again"
 		}
 		if in.isReachable(v.member.ID) {
-			do = "it runs, so allow the other members to reach its peer port: see the check of ports"
+			do = "the node is running, so allow the other members to reach its peer port; see the ports check"
 		}
-		l.add(api.CheckError, v.member.Name, do, "%s, and does not answer", v.state)
+		l.add(api.CheckError, v.member.Name, do, "%s and not responding", v.state)
 	}
-	return fmt.Sprintf("%d of %d members answer", len(in.views), len(in.views))
+	return fmt.Sprintf("%d of %d members are responding", len(in.views), len(in.views))
 }
 
 // isReachable reports whether any member reaches a member at any of its ports.
@@ -177,24 +177,24 @@ func (in *inspection) quorum(l *checklist) string {
 	spare := alive - need
 	switch {
 	case spare < 0 || in.status.Leader == "":
-		l.add(api.CheckError, "", "start the voters that are down; if a majority is lost for good, see `symkeep cluster recover`", "%d of %d voters are alive, %d are needed: nothing can be pushed", alive, voters, need)
+		l.add(api.CheckError, "", "start the voters that are down; if a majority is permanently lost, see `symkeep cluster recover`", "%d of %d voters are alive, but %d are needed: nothing can be pushed", alive, voters, need)
 	case in.worksAlone():
-		return "a node on Windows works alone"
+		return "a Windows node runs standalone"
 	case voters == 1 && len(in.status.Nodes) < 3:
-		l.add(api.CheckWarning, "", "let more nodes join, so that there are at least three", "1 voter: if it fails, nothing can be pushed")
+		l.add(api.CheckWarning, "", "add nodes until there are at least three", "1 voter: if it fails, nothing can be pushed")
 	case spare == 0:
-		l.add(api.CheckWarning, "", "start the voters that are down, or let more nodes join, before you stop any node", "%d of %d voters are alive, %d are needed: if one more fails, nothing can be pushed", alive, voters, need)
+		l.add(api.CheckWarning, "", "before you stop any node, start the voters that are down or add more nodes", "%d of %d voters are alive, and %d are needed: if one more fails, nothing can be pushed", alive, voters, need)
 	}
 	if voters > 1 && voters%2 == 0 {
-		l.add(api.CheckWarning, "", "let one more node join", "%d voters tolerate no more failures than %d", voters, voters-1)
+		l.add(api.CheckWarning, "", "add one more node", "%d voters tolerate no more failures than %d", voters, voters-1)
 	}
 	for _, zone := range slices.Sorted(maps.Keys(zones)) {
 		if len(all) > 1 && voters > 1 && voters-zones[zone] < need {
-			l.add(api.CheckWarning, "", "let nodes of other zones join, then drain and remove some nodes of this zone", "%d of %d voters are in zone %q: if it fails, nothing can be pushed", zones[zone], voters, zone)
+			l.add(api.CheckWarning, "", "add nodes in other zones, then drain and remove some of the nodes in this zone", "%d of %d voters are in zone %q: if it fails, nothing can be pushed", zones[zone], voters, zone)
 		}
 	}
 	after := voters - 1
-	return fmt.Sprintf("%d voters, %d of them may fail; after one is removed, %d of %d may fail", voters, spare, max(0, after-(after/2+1)), after)
+	return fmt.Sprintf("%d voters, %d of which can fail safely; after removing one, %d of %d could fail", voters, spare, max(0, after-(after/2+1)), after)
 }
 
 func (in *inspection) storage(l *checklist) string {
@@ -216,15 +216,15 @@ func (in *inspection) clocks(l *checklist) string {
 		}
 		off := v.skew.Abs() - v.skewError
 		worst = max(worst, off)
-		do := "check the time service of this node and of the node that answered"
+		do := "check time synchronization (NTP) on this node and on the node that ran the check"
 		switch {
 		case off > skewAlarm:
-			l.add(api.CheckError, v.member.Name, do, "its wall clock differs by %s", v.skew.Round(time.Millisecond))
+			l.add(api.CheckError, v.member.Name, do, "its clock differs by %s", v.skew.Round(time.Millisecond))
 		case off > skewWarn:
-			l.add(api.CheckWarning, v.member.Name, do, "its wall clock differs by %s", v.skew.Round(time.Millisecond))
+			l.add(api.CheckWarning, v.member.Name, do, "its clock differs by %s", v.skew.Round(time.Millisecond))
 		}
 	}
-	return fmt.Sprintf("wall clocks differ by less than %s", max(worst, 0).Truncate(skewWarn)+skewWarn)
+	return fmt.Sprintf("clocks differ by less than %s", max(worst, 0).Truncate(skewWarn)+skewWarn)
 }
 
 func (in *inspection) syncs(l *checklist) string {
@@ -236,15 +236,15 @@ func (in *inspection) syncs(l *checklist) string {
 		}
 		p99 := time.Duration(c.SyncMS) * time.Millisecond
 		worst = max(worst, p99)
-		do := "look for other load on the disk and for errors in the kernel's log; move the data directory to its own disk"
+		do := "look for other load on the disk and for errors in the kernel log; move the data directory to its own disk"
 		switch {
 		case p99 > syncError:
-			l.add(api.CheckError, v.member.Name, do, "1 of 100 writes takes longer than %s to reach the disk", p99)
+			l.add(api.CheckError, v.member.Name, do, "the 99th percentile of fsync latency is %s", p99)
 		case p99 > syncWarn:
-			l.add(api.CheckWarning, v.member.Name, do, "1 of 100 writes takes longer than %s to reach the disk", p99)
+			l.add(api.CheckWarning, v.member.Name, do, "the 99th percentile of fsync latency is %s", p99)
 		}
 	}
-	return fmt.Sprintf("99 of 100 writes reach the disk within %s", max(worst, time.Millisecond))
+	return fmt.Sprintf("99%% of writes reach the disk within %s", max(worst, time.Millisecond))
 }
 
 func (in *inspection) ports(l *checklist) string {
@@ -255,7 +255,7 @@ func (in *inspection) ports(l *checklist) string {
 			continue
 		}
 		if c.err != nil {
-			l.add(api.CheckError, from.member.Name, "check the log of the node", "the node cannot check its connections: %v", c.err)
+			l.add(api.CheckError, from.member.Name, "check the node's log", "the node cannot check its connections: %v", c.err)
 			continue
 		}
 		for _, to := range in.views {
@@ -273,15 +273,15 @@ func (in *inspection) ports(l *checklist) string {
 				connections++
 				if text != "" {
 					l.add(w.level, from.member.Name, fmt.Sprintf("allow connections from %s to the %s of %s", from.member.Name, w.what, to.member.Name),
-						"does not reach the %s of %s: %s", w.what, to.member.Name, text)
+						"cannot reach the %s of %s: %s", w.what, to.member.Name, text)
 				}
 			}
 		}
 	}
 	if connections == 0 && len(in.views) > 1 {
-		return "no connection to check, because only the member that was asked answers; if others run, ask them with --server"
+		return "no connections to check, because no other member is responding; if others are running, query them with --server"
 	}
-	return fmt.Sprintf("every member that answers reaches all others, %d connections checked", connections)
+	return fmt.Sprintf("all responding members can reach each other, %d connections checked", connections)
 }
 
 func (in *inspection) versions(l *checklist) string {
@@ -302,12 +302,12 @@ func (in *inspection) versions(l *checklist) string {
 	known := slices.Sorted(maps.Keys(levels))
 	switch {
 	case len(known) > 1:
-		l.add(api.CheckWarning, "", "finish the upgrade, then run `symkeep cluster feature raise`", "%s understand feature levels only up to %d, others up to %d",
+		l.add(api.CheckWarning, "", "finish the upgrade, then run `symkeep cluster feature raise`", "the highest supported feature level on %s is %d, but other members support up to %d",
 			strings.Join(levels[known[0]], ", "), known[0], known[len(known)-1])
 	case len(known) == 1 && known[0] > in.status.Feature:
-		l.add(api.CheckWarning, "", "run `symkeep cluster feature raise` when you are sure that you will not downgrade", "all members understand feature level %d, but the cluster uses %d", known[0], in.status.Feature)
+		l.add(api.CheckWarning, "", "run `symkeep cluster feature raise` when you are sure that you will not downgrade", "all members support feature level %d, but the cluster uses %d", known[0], in.status.Feature)
 	}
-	return fmt.Sprintf("all run version %s at feature level %d", strings.Join(slices.Sorted(maps.Keys(versions)), ", "), in.status.Feature)
+	return fmt.Sprintf("all members run version %s at feature level %d", strings.Join(slices.Sorted(maps.Keys(versions)), ", "), in.status.Feature)
 }
 
 func (in *inspection) disks(l *checklist) string {
@@ -322,9 +322,9 @@ func (in *inspection) disks(l *checklist) string {
 		switch d.Level {
 		case "", "ok":
 		case "no-ingest", "read-only":
-			l.add(api.CheckError, v.member.Name, do, "its disk is %s, and %d bytes are left, so it %s", fullness(d), d.Avail, diskOutage(d))
+			l.add(api.CheckError, v.member.Name, do, "its disk is %s (%d bytes free), so it %s", fullness(d), d.Avail, diskOutage(d))
 		default:
-			l.add(api.CheckWarning, v.member.Name, do, "its disk is %s, and %d bytes are left", fullness(d), d.Avail)
+			l.add(api.CheckWarning, v.member.Name, do, "its disk is %s (%d bytes free)", fullness(d), d.Avail)
 		}
 	}
 	return fmt.Sprintf("the fullest disk is %.0f%% full", 100*fullest)
@@ -333,9 +333,9 @@ func (in *inspection) disks(l *checklist) string {
 // diskAdvice returns what to do about a full disk. A smaller weight helps only if there are more nodes than copies of a blob.
 func (in *inspection) diskAdvice() string {
 	if len(in.layout.Nodes) > in.settings.Replicas {
-		return "give it more disk space, or a smaller weight with `symkeep cluster layout plan`"
+		return "add disk space, or reduce the node's weight with `symkeep cluster layout plan`"
 	}
-	return "give it more disk space, or let another node join"
+	return "add disk space or another node"
 }
 
 // copyAdvice returns what to do about missing copies: wait, or free space if a disk is too full for them.
@@ -347,9 +347,9 @@ func (in *inspection) copyAdvice(nodes ...api.NodeStatus) string {
 		}
 	}
 	if len(full) == 0 {
-		return "wait; `symkeep cluster repl status` shows the progress"
+		return "wait for replication; `symkeep cluster repl status` shows the progress"
 	}
-	return fmt.Sprintf("waiting does not help, because the disk of %s is too full: %s", strings.Join(full, " and the disk of "), in.diskAdvice())
+	return fmt.Sprintf("waiting will not help, because the disk on %s is too full: %s", strings.Join(full, " and the disk on "), in.diskAdvice())
 }
 
 // tooFull reports whether a node lacks copies that do not fit on its disk. If blobs have too few copies, nodes may fill
@@ -370,7 +370,7 @@ func (in *inspection) tooFull(s api.NodeStatus) bool {
 func (in *inspection) layouts(l *checklist) string {
 	nodes := in.layout.Nodes
 	if replicas := in.settings.Replicas; replicas > len(nodes) && !in.worksAlone() {
-		l.add(api.CheckWarning, "", "let more nodes join, or lower the number of replicas with `symkeep cluster layout plan`", "each blob should have %d copies, but only %s can store copies", replicas, render.Count(len(nodes), "member"))
+		l.add(api.CheckWarning, "", "add more nodes, or lower the number of replicas with `symkeep cluster layout plan`", "each blob should have %d replicas, but only %s can store them", replicas, render.Count(len(nodes), "member"))
 	}
 	zones, named := map[string]bool{}, false
 	lightest, heaviest := catalog.MaxWeight, 0
@@ -379,10 +379,10 @@ func (in *inspection) layouts(l *checklist) string {
 		lightest, heaviest = min(lightest, m.Weight), max(heaviest, m.Weight)
 	}
 	if want := min(in.settings.Replicas, len(nodes)); named && len(zones) < want {
-		l.add(api.CheckWarning, "", "let nodes of more zones join", "members are in %d zones, so some of the %d copies of a blob are in the same zone", len(zones), want)
+		l.add(api.CheckWarning, "", "add nodes in more zones", "members span only %d zones, so some of a blob's %d replicas share a zone", len(zones), want)
 	}
 	if len(nodes) > 1 && heaviest > weightsFar*lightest {
-		l.add(api.CheckWarning, "", "check `symkeep cluster layout show`, because members with a large weight fill up first", "weights go from %d to %d", lightest, heaviest)
+		l.add(api.CheckWarning, "", "check `symkeep cluster layout show`, because members with a large weight fill up first", "weights range from %d to %d", lightest, heaviest)
 	}
 	if in.status.Moving > 0 {
 		var behind []string
@@ -391,43 +391,43 @@ func (in *inspection) layouts(l *checklist) string {
 				behind = append(behind, v.member.Name)
 			}
 		}
-		l.add(api.CheckWarning, "", in.copyAdvice(in.status.Nodes...), "%d former layouts are needed until %s have all copies of layout %d", in.status.Moving, strings.Join(behind, ", "), in.layout.Version)
+		l.add(api.CheckWarning, "", in.copyAdvice(in.status.Nodes...), "%d previous layouts remain in use until replication finishes on %s for layout %d", in.status.Moving, strings.Join(behind, ", "), in.layout.Version)
 	}
-	return fmt.Sprintf("%s on %s in %s, layout %d", render.Count(min(in.settings.Replicas, len(nodes)), "copy"), render.Count(len(nodes), "member"), render.Count(len(zones), "zone"), in.layout.Version)
+	return fmt.Sprintf("%s on %s in %s, layout %d", render.Count(min(in.settings.Replicas, len(nodes)), "replica"), render.Count(len(nodes), "member"), render.Count(len(zones), "zone"), in.layout.Version)
 }
 
 func (in *inspection) copies(l *checklist) string {
 	st := in.status
 	if st.Paused {
-		l.add(api.CheckWarning, "", "run `symkeep cluster repl resume`", "repair is paused, so lost copies are not replaced")
+		l.add(api.CheckWarning, "", "run `symkeep cluster repl resume`", "repair is paused, so lost replicas are not replaced")
 	}
 	if st.Frozen > 0 {
-		l.add(api.CheckWarning, "", "check before this time ends that the catalog lists all packages", "blobs that no package needs are kept for another %s, because the catalog was restored", (time.Duration(st.Frozen) * time.Millisecond).Round(time.Second))
+		l.add(api.CheckWarning, "", "before this period ends, check that the catalog lists all your packages", "unreferenced blobs are kept for another %s, because the catalog was restored", (time.Duration(st.Frozen) * time.Millisecond).Round(time.Second))
 	}
 	switch wanted := min(in.settings.Replicas, len(in.layout.Nodes)); {
 	case st.Lost > 0:
-		l.add(api.CheckError, "", "start the members that have them, or push the packages that `symkeep package list --lost` names again", "no running member has a copy of %d of %d blobs", st.Lost, st.Blobs)
+		l.add(api.CheckError, "", "start the members that store them, or push the affected packages again (see `symkeep package list --lost`)", "%d of %d blobs have no replica on a running member", st.Lost, st.Blobs)
 	case st.Bucket != nil && st.Bucket.OnlyCopies > st.Bucket.ColdBlobs:
 		l.add(api.CheckWarning, "", in.copyAdvice(st.Nodes...), "the nodes still have to fetch %d blobs from the bucket", st.Bucket.OnlyCopies-st.Bucket.ColdBlobs)
 	case in.anyBlob && in.fewest == 0:
-		l.add(api.CheckError, "", "start the members that had them, or push their packages again", "there are blobs without any copy")
+		l.add(api.CheckError, "", "start the members that stored them, or push their packages again", "some blobs have no replicas")
 	case in.anyBlob && in.fewest < 2 && wanted > 1:
-		l.add(api.CheckError, "", "do not stop any node until they are copied; "+in.copyAdvice(st.Nodes...), "some blobs have only one copy, and %d have fewer than %d copies", st.Under, wanted)
+		l.add(api.CheckError, "", "do not stop any node until they are replicated; "+in.copyAdvice(st.Nodes...), "some blobs have only one replica, and %d have fewer than %d replicas", st.Under, wanted)
 	case st.Under > 0:
-		l.add(api.CheckWarning, "", in.copyAdvice(st.Nodes...), "%d of %d blobs have fewer than %d copies", st.Under, st.Blobs, wanted)
+		l.add(api.CheckWarning, "", in.copyAdvice(st.Nodes...), "%d of %d blobs have fewer than %d replicas", st.Under, st.Blobs, wanted)
 	}
 	for _, s := range st.Nodes {
 		if s.Missing > 0 {
-			l.add(api.CheckWarning, s.Name, in.copyAdvice(s), "lacks %d blobs that it should have, %d bytes", s.Missing, s.MissBytes)
+			l.add(api.CheckWarning, s.Name, in.copyAdvice(s), "is missing %d of its assigned blobs (%d bytes)", s.Missing, s.MissBytes)
 		}
 		if s.Drain != nil && !s.Drain.Finished {
-			l.add(api.CheckWarning, s.Name, "wait before you remove it", "is draining: %d blobs would have too few copies without it", s.Drain.Needed)
+			l.add(api.CheckWarning, s.Name, "wait for the drain to finish before you remove it", "is draining: %d blobs would have too few replicas without it", s.Drain.Needed)
 		}
 		if s.Quarantined > 0 {
-			l.add(api.CheckWarning, s.Name, "check the SMART data of the disk and the kernel's log", "%d damaged copies are in quarantine", s.Quarantined)
+			l.add(api.CheckWarning, s.Name, "check the disk's SMART data and the kernel log", "%d corrupt replicas are in quarantine", s.Quarantined)
 		}
 	}
-	return fmt.Sprintf("%d blobs, all with enough copies", st.Blobs)
+	return fmt.Sprintf("%d blobs, all fully replicated", st.Blobs)
 }
 
 func (in *inspection) catalogs(l *checklist) string {
@@ -443,7 +443,7 @@ func (in *inspection) catalogs(l *checklist) string {
 	if len(answers) == 1 {
 		return "there is no other catalog to compare with"
 	}
-	return fmt.Sprintf("the catalogs of %d members agree as far as they can be compared", len(answers))
+	return fmt.Sprintf("no differences found between the catalogs of %d members", len(answers))
 }
 
 func (in *inspection) mails(l *checklist) string {
@@ -454,12 +454,12 @@ func (in *inspection) mails(l *checklist) string {
 		}
 	}
 	if len(targets) == 0 {
-		l.add(api.CheckWarning, "", "start the nodes with --smtp-url, and run `symkeep cluster mail set --from SENDER --to ADDRESS`", "nobody gets mail about alarms")
+		l.add(api.CheckWarning, "", "start the nodes with --smtp-url, and run `symkeep cluster mail set --from SENDER --to ADDRESS`", "no one is notified about alarms")
 	}
 	if slices.ContainsFunc(in.status.Alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmNotifySetup }) {
-		l.add(api.CheckWarning, "", "see the alarm "+string(catalog.AlarmNotifySetup), "a node cannot send all notifications")
+		l.add(api.CheckWarning, "", "see the "+string(catalog.AlarmNotifySetup)+" alarm", "a node is not configured to send all notifications")
 	} else if in.cannotNotify != "" { // the alarm follows some seconds after a change of the settings
-		l.add(api.CheckWarning, "", in.cannotNotify, "a node cannot send all notifications")
+		l.add(api.CheckWarning, "", in.cannotNotify, "a node is not configured to send all notifications")
 	}
 	for _, m := range in.mail {
 		var late time.Duration
@@ -469,16 +469,16 @@ func (in *inspection) mails(l *checklist) string {
 		if m.Error == "" && late < mailLate {
 			continue
 		}
-		found := fmt.Sprintf("%d mails wait", in.status.MailQueue)
+		found := fmt.Sprintf("%d notifications queued", in.status.MailQueue)
 		if !m.At.IsZero() {
 			found += fmt.Sprintf(", the oldest for %s", late.Round(time.Second))
 		}
 		if m.Error != "" {
 			found += ": " + m.Error
 		}
-		l.add(api.CheckWarning, "", "`symkeep notify queue` shows which mails wait, and why", "%s", found)
+		l.add(api.CheckWarning, "", "`symkeep notify queue` shows which notifications are queued, and why", "%s", found)
 	}
-	return fmt.Sprintf("%d mails wait; alarms go to %s", in.status.MailQueue, strings.Join(targets, ", "))
+	return fmt.Sprintf("%d notifications queued; alarms go to %s", in.status.MailQueue, strings.Join(targets, ", "))
 }
 
 func (in *inspection) backup(l *checklist) string {
@@ -506,7 +506,7 @@ func (in *inspection) alarms(l *checklist) string {
 		case name == "":
 			name = string(a.Node) // the node was removed, so only an operator can end its alarms
 		case a.Code == catalog.AlarmClock || a.Code == catalog.AlarmNodeDead || a.Code.IsTemporary():
-			do = "fix the cause; the alarm then ends by itself"
+			do = "fix the cause; the alarm then clears automatically"
 		}
 		l.add(level, name, do, "%s: %s", a.Code, a.Text)
 	}

@@ -37,9 +37,9 @@ func (in *inspection) tokensInUse(l *checklist) string {
 	}
 	if len(ending) > 0 {
 		first := slices.MinFunc(ending, func(a, b catalog.Token) int { return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.ID(), b.ID())) })
-		l.add(api.CheckWarning, "", "create new tokens with `symkeep token create` for the users of these tokens, which `symkeep token list` shows",
-			"%d tokens in use expire soon, the first is %s (%s) at %s", len(ending), first.ID(), first.Label, first.Expires.UTC().Format(time.RFC3339))
+		l.add(api.CheckWarning, "", "find them with `symkeep token list`, and create replacements with `symkeep token create`",
+			"%d tokens in use expire soon, starting with %s (%s) at %s", len(ending), first.ID(), first.Label, first.Expires.UTC().Format(time.RFC3339))
 	}
 	// Open sources are the default, so they are no warning, which would change the exit status.
-	return strings.TrimSuffix(fmt.Sprintf("%d tokens, none in use is about to expire; %s", len(in.tokens), in.settings.Access.OpenSources()), "; ")
+	return strings.TrimSuffix(fmt.Sprintf("%d tokens, and no token in use is about to expire; %s", len(in.tokens), in.settings.Access.OpenSources()), "; ")
 }

@@ -38,11 +38,11 @@ func (a *Alarms) updateClockAlarms(ctx context.Context, views []memberView) {
 			err = a.raiseAbout(ctx, v.member.ID, catalog.AlarmClock, "")
 		case off > skewAlarm:
 			err = a.raiseAbout(ctx, v.member.ID, catalog.AlarmClock, fmt.Sprintf(
-				"node %s: its wall clock differs by about %s from the clock of the leader %s: check the time service of both nodes",
+				"node %s: its clock differs by about %s from that of the leader %s; check time synchronization (NTP) on both nodes",
 				v.member.Name, v.skew.Round(10*time.Second), a.Name))
 		}
 		if err != nil && ctx.Err() == nil {
-			a.Logger.Warn("alarm not changed", "alarm", string(catalog.AlarmClock), "peer", string(v.member.ID), "err", err)
+			a.Logger.Warn("cannot update an alarm", "alarm", string(catalog.AlarmClock), "peer", string(v.member.ID), "err", err)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (a *Alarms) raiseDamage(ctx context.Context) bool {
 	if total == a.damage.raised {
 		return true
 	}
-	text := fmt.Sprintf("node %s: copies found damaged within a day: %d; the last is %s", a.Name, count, newest)
+	text := fmt.Sprintf("node %s: corrupt replicas found in the last 24 hours: %d; the most recent is %s", a.Name, count, newest)
 	_, rots := a.Standing(a.Self, catalog.AlarmBitRot)
 	if _, suspect := a.Standing(a.Self, catalog.AlarmSuspectDisk); rots || !suspect {
 		if a.Raise(ctx, catalog.AlarmBitRot, text) != nil {
@@ -118,6 +118,6 @@ func (a *Alarms) EndRepaired(ctx context.Context, now time.Time) {
 		return // replication may not have noticed yet which copies are missing
 	}
 	if err := a.Raise(ctx, catalog.AlarmBitRot, ""); err != nil && ctx.Err() == nil {
-		a.Logger.Warn("alarm not ended", "alarm", string(catalog.AlarmBitRot), "err", err)
+		a.Logger.Warn("cannot clear an alarm", "alarm", string(catalog.AlarmBitRot), "err", err)
 	}
 }

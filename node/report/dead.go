@@ -21,7 +21,7 @@ func (r *Reporter) RunDeadAlarms(ctx context.Context) error {
 				continue // a former leader may have raised the alarm
 			}
 			if err := r.alarms.raiseAbout(ctx, m.ID, catalog.AlarmNodeDead, text); err != nil && ctx.Err() == nil {
-				r.log.Warn("alarm not changed", "alarm", string(catalog.AlarmNodeDead), "peer", string(m.ID), "err", err)
+				r.log.Warn("cannot update an alarm", "alarm", string(catalog.AlarmNodeDead), "peer", string(m.ID), "err", err)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 			add("%s", text)
 		}
 		if roles[s.ID] == "" {
-			add("node %s does not receive the Raft log yet", s.Name)
+			add("node %s is not receiving the Raft log yet", s.Name)
 		}
 		switch ready := alive && s.Synced; {
 		case !ready:
@@ -64,21 +64,21 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 	under, most := r.fsm.UnderReplicated(want, deleted)
 	switch st.Under = most; { // use the higher number, because an operator who reads zero may stop the next node
 	case most > under:
-		add("up to %d of %d blobs have fewer than %d copies: a member was removed, and the copies are being counted again", most, st.Blobs, want)
+		add("up to %d of %d blobs have fewer than %d replicas: a member was removed, and replicas are being recounted", most, st.Blobs, want)
 	case under > 0:
-		add("%d of %d blobs have fewer than %d copies", under, st.Blobs, want)
+		add("%d of %d blobs have fewer than %d replicas", under, st.Blobs, want)
 	}
 	if st.Lost > 0 {
-		add("no running node has a copy of %d of %d blobs: `symkeep package list --lost` names their packages", st.Lost, st.Blobs)
+		add("%d of %d blobs have no replica on a running node: `symkeep package list --lost` lists the affected packages", st.Lost, st.Blobs)
 	}
 	if b := st.Bucket; b != nil && b.OnlyCopies > 0 && len(b.Problems) > 0 {
-		add("only the bucket has %d blobs, and it has a problem: see `symkeep bucket status`", b.OnlyCopies)
+		add("%d blobs are stored only in the bucket, which has a problem: see `symkeep bucket status`", b.OnlyCopies)
 	}
 	if behind := r.behindLayout(); st.Moving > 0 && len(behind) > 0 {
-		add("copies are being moved: layout %d is not complete yet on %s", st.Layout, strings.Join(behind, ", "))
+		add("replicas are being moved: layout %d is not complete yet on %s", st.Layout, strings.Join(behind, ", "))
 	}
 	if st.Paused && (missing > 0 || under > 0) {
-		add("repair is paused, but copies are missing: run `symkeep cluster repl resume`")
+		add("repair is paused, but replicas are missing: run `symkeep cluster repl resume`")
 	}
 	for _, a := range st.Alarms {
 		if makesUnhealthy(a.Code) {
@@ -114,14 +114,14 @@ func problemsOf(s api.NodeStatus) (out []string) {
 	case !alive:
 		add("node %s is %s", s.Name, s.State)
 	case !s.Synced:
-		add("node %s has not completed its first copy: %d blobs missing", s.Name, s.Missing)
+		add("node %s has not completed its initial sync: %d blobs missing", s.Name, s.Missing)
 	case s.Missing > 0:
-		add("node %s lacks %d blobs that it should have, %d bytes", s.Name, s.Missing, s.MissBytes)
+		add("node %s is missing %d of its assigned blobs (%d bytes)", s.Name, s.Missing, s.MissBytes)
 	case s.Comparing:
-		add("node %s has just started, and still checks whether it lacks blobs", s.Name)
+		add("node %s has just started and is still checking for missing blobs", s.Name)
 	}
 	if s.Drain != nil && !s.Drain.Finished {
-		add("node %s is draining: %d blobs would have too few copies without it", s.Name, s.Drain.Needed)
+		add("node %s is draining: %d blobs would have too few replicas without it", s.Name, s.Drain.Needed)
 	}
 	if s.Disk.Level == "no-ingest" || s.Disk.Level == "read-only" {
 		add("node %s %s: its disk is %s", s.Name, diskOutage(s.Disk), fullness(s.Disk))
@@ -132,9 +132,9 @@ func problemsOf(s api.NodeStatus) (out []string) {
 // diskOutage says what a node with a full disk no longer does.
 func diskOutage(d api.DiskStatus) string {
 	if d.Exhausted {
-		return "refuses pushes, and has no space for stacks or for files from upstreams"
+		return "rejects pushes and has no space for symbolication or upstream files"
 	}
-	return "refuses pushes"
+	return "rejects pushes"
 }
 
 // fullness describes how full a disk is, and how much of it is reserved for uploads.
@@ -145,7 +145,7 @@ func fullness(d api.DiskStatus) string {
 	}
 	text := fmt.Sprintf("%.0f%% full", 100*used)
 	if promised := d.Share - used; promised >= 0.01 {
-		text += fmt.Sprintf(", and %.0f%% is reserved for running uploads", 100*promised)
+		text += fmt.Sprintf(", and %.0f%% is reserved for uploads in progress", 100*promised)
 	}
 	return text
 }

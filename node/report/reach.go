@@ -52,7 +52,7 @@ func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (peerapi
 		try(portPeer, id, func(ctx context.Context) error {
 			st, err := fresh.Status(ctx, r.members.AddrOf(m))
 			if err == nil && st.ID != m.ID {
-				err = fmt.Errorf("node %s answers in its place", st.ID)
+				err = fmt.Errorf("node %s responded instead", st.ID)
 			}
 			return err
 		})

@@ -51,7 +51,7 @@ func (r *Reporter) ReplStatus(ctx context.Context) (api.ReplResponse, error) {
 		st := api.ReplStatus{}
 		switch {
 		case !v.answered:
-			st.Err = fmt.Sprintf("the node is %s and does not answer", v.state)
+			st.Err = fmt.Sprintf("the node is %s and not responding", v.state)
 		case v.status.Repl == nil:
 			st.Err = fmt.Sprintf("the node runs version %s, which does not report this", v.status.Version)
 		default:
@@ -107,7 +107,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 	}) {
 		if a.Err != nil {
 			unasked[a.Member.Name] = a.Err.Error()
-			errs = append(errs, fmt.Errorf("member %s has not started to scrub: %v: %w", a.Member.Name, a.Err, catalog.ErrUnavailable))
+			errs = append(errs, fmt.Errorf("cannot start the scrub on member %s: %v: %w", a.Member.Name, a.Err, catalog.ErrUnavailable))
 		}
 	}
 	if len(errs) == len(told) {
@@ -120,7 +120,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 func (r *Reporter) scrubTargets(req api.ReplRequest) ([]catalog.Member, error) {
 	switch {
 	case !req.Scrub && len(req.Nodes) > 0:
-		return nil, fmt.Errorf("nodes %q: rates, the delay and pausing apply to the whole cluster, so name nodes only for a scrub: %w", req.Nodes, catalog.ErrInvalid)
+		return nil, fmt.Errorf("nodes %q: nodes can only be specified for a scrub; rates, the delay and pausing apply to the whole cluster: %w", req.Nodes, catalog.ErrInvalid)
 	case !req.Scrub:
 		return nil, nil
 	case len(req.Nodes) == 0:

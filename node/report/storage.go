@@ -38,7 +38,7 @@ func (s *storage) add(name, state string, disk api.DiskStatus) {
 	case "":
 		s.cannot = append(s.cannot, name+" is "+state)
 	case blobstore.LevelNoIngest, blobstore.LevelReadOnly:
-		s.cannot = append(s.cannot, fmt.Sprintf("the disk of %s is %s", name, fullness(disk)))
+		s.cannot = append(s.cannot, fmt.Sprintf("the disk on %s is %s", name, fullness(disk)))
 	default:
 		s.can = append(s.can, name)
 	}
@@ -56,12 +56,12 @@ func (s *storage) shortage() string {
 	if len(s.can) > 0 {
 		able = "only " + strings.Join(s.can, " and ")
 	}
-	return fmt.Sprintf("packages cannot be pushed: each file needs copies on %d members, but %s can store copies, because %s",
+	return fmt.Sprintf("packages cannot be pushed: each file needs replicas on %d members, but %s can store them, because %s",
 		s.need, able, strings.Join(s.cannot, ", and "))
 }
 
 // storageAdvice says what to do about a shortage.
-const storageAdvice = "start the members that are down, or remove members that will not come back; free or add disk space; or let another node join"
+const storageAdvice = "start the members that are down (or remove them if they are permanently lost), free or add disk space, or add a node"
 
 const (
 	storagePatience = 3 * time.Second // for all members to answer

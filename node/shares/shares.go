@@ -99,7 +99,7 @@ func (s *Shares) tryLink() error {
 	f.Close()
 	link := filepath.Join(dir, ".symkeep-"+filepath.Base(f.Name()))
 	if err := os.Link(f.Name(), link); err != nil {
-		return fmt.Errorf("no hard link from data directory %s: both must be on one file system that has hard links: %v: %w",
+		return fmt.Errorf("cannot create a hard link from data directory %s: both directories must be on the same file system, and it must support hard links: %v: %w",
 			s.cfg.DataDir, err, catalog.ErrInvalid)
 	}
 	return os.Remove(link)
@@ -154,7 +154,7 @@ func (s *Shares) excess(dir string) int64 {
 	sp := blobstore.Space{Marks: s.cfg.Marks}
 	var err error
 	if sp.Used, sp.Avail, err = (blobstore.OS{}).Usage(dir); err != nil {
-		s.cfg.Logger.Warn("disk of the share not measured", "err", err)
+		s.cfg.Logger.Warn("cannot measure the file share's disk usage", "err", err)
 		return 0
 	}
 	return sp.Excess(blobstore.ForCache)

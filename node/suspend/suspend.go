@@ -68,7 +68,7 @@ func CheckLoop(what string, last time.Time) error {
 		return nil
 	}
 	if since := time.Since(last); since > loopLimit {
-		return fmt.Errorf("%s has made no progress for %s: end the process and start it again", what, since.Round(time.Second))
+		return fmt.Errorf("%s has made no progress for %s; restart the process", what, since.Round(time.Second))
 	}
 	return nil
 }

@@ -47,9 +47,9 @@ func (r *Registry) SetAccess(ctx context.Context, req api.AccessRequest) (api.Cl
 		return api.ClusterAccess{}, err
 	}
 	was, a := api.NewClusterAccess(old), api.NewClusterAccess(next)
-	audit.DescribeSetting(ctx, "the access to the API", was.API, a.API)
-	audit.DescribeSetting(ctx, "the access of debuggers", was.Debuggers, a.Debuggers)
-	audit.DescribeSetting(ctx, "the access to sources", cmp.Or(was.Sources, api.AccessOpen), cmp.Or(a.Sources, api.AccessOpen))
+	audit.DescribeSetting(ctx, "API access", was.API, a.API)
+	audit.DescribeSetting(ctx, "debugger access", was.Debuggers, a.Debuggers)
+	audit.DescribeSetting(ctx, "source file access", cmp.Or(was.Sources, api.AccessOpen), cmp.Or(a.Sources, api.AccessOpen))
 	r.cfg.Logger.Info("access changed", "api", a.API, "debuggers", a.Debuggers)
 	tokens, tokensErr := r.cfg.Catalog.Tokens()
 	rules, rulesErr := r.cfg.Catalog.JobRules()
@@ -66,7 +66,7 @@ func readAccess(name, text string, closed *bool) error {
 	case api.AccessOpen, api.AccessToken:
 		*closed = text == api.AccessToken
 	default:
-		return fmt.Errorf("access: %s is %.40q, wanted %s or %s: %w", name, text, api.AccessOpen, api.AccessToken, catalog.ErrInvalid)
+		return fmt.Errorf("access: %s is %.40q, expected %s or %s: %w", name, text, api.AccessOpen, api.AccessToken, catalog.ErrInvalid)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func readAccess(name, text string, closed *bool) error {
 func (r *Registry) checkOperator() error {
 	tokens, err := r.cfg.Catalog.Tokens()
 	if err == nil && CountOperators(tokens, fault.Now()) == 0 {
-		err = fmt.Errorf("access: no operator has a token, so nobody could change the cluster afterwards: first create an operator token with `symkeep token create --role operator LABEL`: %w", catalog.ErrConflict)
+		err = fmt.Errorf("access: no operator has a token, so this would lock everyone out; first create one with `symkeep token create --role operator LABEL`: %w", catalog.ErrConflict)
 	}
 	return err
 }

@@ -21,7 +21,7 @@ func (r *Registry) hints(g catalog.Grant) api.LimitHints {
 	h := api.LimitHints{Warnings: r.unknownProducts(g.Products)}
 	scope := g.Scope()
 	if scope.LacksSystem() {
-		h.Notes = append(h.Notes, "stacks also need the libraries of the system: if you push them as the product system, add `--product system`")
+		h.Notes = append(h.Notes, "stack traces also need system libraries; if you push them under the product name system, add `--product system`")
 	}
 	var public, others []string
 	for _, u := range r.cfg.Catalog.Upstreams() {
@@ -34,11 +34,11 @@ func (r *Registry) hints(g catalog.Grant) api.LimitHints {
 		}
 	}
 	if public != nil {
-		h.Notes = append(h.Notes, "the token can also read the symbols of these upstreams: "+strings.Join(public, ", "))
+		h.Notes = append(h.Notes, "the token can also read symbols from these upstreams: "+strings.Join(public, ", "))
 	}
 	if others != nil {
-		h.Warnings = append(h.Warnings, "the token can also read these upstreams, which may have private symbols and sources: "+strings.Join(others, ", ")+
-			"; to hide a server of your own, repeat its `symkeep upstream add` with `--own --replace`")
+		h.Warnings = append(h.Warnings, "the token can also read these upstreams, which may contain private symbols and source files: "+strings.Join(others, ", ")+
+			"; to hide an internal server, run its `symkeep upstream add` command again with `--own --replace`")
 	}
 	return h
 }
@@ -49,14 +49,14 @@ func (r *Registry) unknownProducts(products []string) (warnings []string) {
 		if next, err := r.cfg.Catalog.ProductNames(p, 1); err != nil || slices.Contains(next, p) || p == catalog.SystemProduct {
 			continue
 		}
-		text := fmt.Sprintf("no package has the product %q yet", p)
+		text := fmt.Sprintf("product %q has no packages yet", p)
 		if len(warnings) < maxSearches {
 			if known, _ := r.cfg.Catalog.ProductNames("", maxCompared); len(known) > 0 {
-				text += fmt.Sprintf("; the nearest name is %q", nearest(p, known))
+				text += fmt.Sprintf("; the closest match is %q", nearest(p, known))
 			}
 		}
 		if strings.ContainsAny(p, "*?,;") {
-			text += "; a token takes no patterns or lists, so repeat --product for each name"
+			text += "; patterns and lists are not supported, so repeat --product for each name"
 		}
 		warnings = append(warnings, text)
 	}

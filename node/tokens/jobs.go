@@ -105,7 +105,7 @@ func (j *jobTokens) countNew() error {
 		j.minute, j.count = now, 0
 	}
 	if j.count >= jobTokensMinute {
-		return fmt.Errorf("%d CI jobs got a token within one minute, which is the limit: try again in a minute: %w", j.count, catalog.ErrUnavailable)
+		return fmt.Errorf("the limit of %d CI job logins per minute has been reached; try again in a minute: %w", j.count, catalog.ErrUnavailable)
 	}
 	j.count++
 	return nil

@@ -55,7 +55,7 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 	if _, err := r.cfg.Cluster.Propose(ctx, raftfsm.PutJobRule{ID: id, Rule: rule}); err != nil {
 		return api.JobRule{}, err
 	}
-	r.cfg.Logger.Info("rule for CI jobs added", "rule", id, "issuer", rule.Issuer, "claims", rule.Claims, "role", string(rule.Role), "creator", rule.Creator)
+	r.cfg.Logger.Info("trust rule added", "rule", id, "issuer", rule.Issuer, "claims", rule.Claims, "role", string(rule.Role), "creator", rule.Creator)
 	added := api.NewJobRule(id, rule)
 	added.LimitHints = r.hints(rule.Grant)
 	added.Warning = r.cfg.Catalog.Access().Bypass(rule.Scope())
@@ -87,12 +87,12 @@ func (r *Registry) RemoveJobRule(ctx context.Context, req api.RemoveJobRuleReque
 	}
 	rule, found := rules[req.ID]
 	if !found {
-		return api.JobRule{}, fmt.Errorf("CI job rule %.64q: no rule has this id, see `symkeep cluster trust list`: %w", req.ID, catalog.ErrNotFound)
+		return api.JobRule{}, fmt.Errorf("trust rule %.64q: no rule has this ID; see `symkeep cluster trust list`: %w", req.ID, catalog.ErrNotFound)
 	}
 	if _, err := r.cfg.Cluster.Propose(ctx, raftfsm.RemoveJobRule{ID: req.ID}); err != nil {
 		return api.JobRule{}, err
 	}
-	r.cfg.Logger.Info("rule for CI jobs removed", "rule", req.ID, "issuer", rule.Issuer, "by", access.CallerOf(ctx).Origin.String())
+	r.cfg.Logger.Info("trust rule removed", "rule", req.ID, "issuer", rule.Issuer, "by", access.CallerOf(ctx).Origin.String())
 	return api.NewJobRule(req.ID, rule), nil
 }
 
@@ -109,10 +109,10 @@ func (r *Registry) ExchangeToken(ctx context.Context, req api.ExchangeRequest) (
 	grant, who, err := r.admitJob(ctx, issuer, req.IDToken)
 	switch {
 	case errors.Is(err, catalog.ErrUnavailable), ctx.Err() != nil:
-		r.cfg.Logger.Warn("token of a CI job not verified", "issuer", issuer, "err", err)
+		r.cfg.Logger.Warn("cannot verify a CI job token", "issuer", issuer, "err", err)
 		return api.ExchangeResponse{}, err
 	case err != nil:
-		r.cfg.Logger.Info("CI job refused", "issuer", issuer, "err", err)
+		r.cfg.Logger.Info("CI job rejected", "issuer", issuer, "err", err)
 		return api.ExchangeResponse{}, fmt.Errorf("%w: %w", err, api.ErrRefused)
 	}
 	return r.jobToken(ctx, issuer, who, grant)

@@ -40,9 +40,9 @@ func (r *Registry) createToken(ctx context.Context, req api.TokenRequest) (api.T
 	}
 	switch {
 	case t.Label == "":
-		return api.TokenResponse{}, fmt.Errorf("token: the label is empty, wanted the name of its user: %w", catalog.ErrInvalid)
+		return api.TokenResponse{}, fmt.Errorf("token: the label is empty; use a label that identifies who will use the token: %w", catalog.ErrInvalid)
 	case req.Lifetime < 0 || req.Lifetime > math.MaxInt64/int64(time.Millisecond):
-		return api.TokenResponse{}, fmt.Errorf("token %q: lifetime of %d ms, wanted 0 or more: %w", t.Label, req.Lifetime, catalog.ErrInvalid)
+		return api.TokenResponse{}, fmt.Errorf("token %q: lifetime of %d ms, expected 0 or more: %w", t.Label, req.Lifetime, catalog.ErrInvalid)
 	case req.Lifetime > 0:
 		t.Expires = now.Add(time.Duration(req.Lifetime) * time.Millisecond)
 	}
@@ -89,7 +89,7 @@ func (r *Registry) RevokeTokens(ctx context.Context, req api.RevokeRequest) (api
 		return api.RevokeResponse{}, err
 	}
 	if k := len(req.Tokens); k == 0 || k > tokensAtOnce {
-		return api.RevokeResponse{}, fmt.Errorf("%d tokens to revoke, wanted 1 to %d ids or labels: %w", k, tokensAtOnce, catalog.ErrInvalid)
+		return api.RevokeResponse{}, fmt.Errorf("%d tokens to revoke, expected 1 to %d IDs or labels: %w", k, tokensAtOnce, catalog.ErrInvalid)
 	}
 	all, err := r.cfg.Catalog.Tokens()
 	if err != nil {
@@ -131,7 +131,7 @@ func (r *Registry) TokenScope(ctx context.Context, name string) (catalog.Scope, 
 	case err != nil: // not a 404, which says that a node is too old
 		return catalog.Scope{}, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
 	case t.Expired(fault.Now()):
-		return catalog.Scope{}, fmt.Errorf("token %s (%s) has expired, so it gets nothing: create a new one: %w", t.ID(), t.Label, catalog.ErrConflict)
+		return catalog.Scope{}, fmt.Errorf("token %s (%s) has expired and no longer grants any access; create a new one: %w", t.ID(), t.Label, catalog.ErrConflict)
 	}
 	return t.Scope(), nil
 }
@@ -155,7 +155,7 @@ func tokenNamed(all []catalog.Token, name string, now time.Time) (catalog.Token,
 	}
 	switch len(valid) {
 	case 0:
-		return catalog.Token{}, fmt.Errorf("token %.130q: no token has this id or label, see `symkeep token list`: %w", name, catalog.ErrNotFound)
+		return catalog.Token{}, fmt.Errorf("token %.130q: no token has this ID or label; see `symkeep token list`: %w", name, catalog.ErrNotFound)
 	case 1:
 		return valid[0], nil
 	}
@@ -163,7 +163,7 @@ func tokenNamed(all []catalog.Token, name string, now time.Time) (catalog.Token,
 	for _, t := range valid[:min(len(valid), 5)] {
 		ids = append(ids, t.ID())
 	}
-	return catalog.Token{}, fmt.Errorf("token %q: %d tokens have this label: name the id, such as %s: %w", name, len(valid), strings.Join(ids, ", "), catalog.ErrConflict)
+	return catalog.Token{}, fmt.Errorf("token %q: %d tokens have this label; specify an ID, such as %s: %w", name, len(valid), strings.Join(ids, ", "), catalog.ErrConflict)
 }
 
 // CountOperators counts the valid tokens of operators.

@@ -68,7 +68,7 @@ func (r *Registry) Run(ctx context.Context) error {
 			err = r.removeExpired(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			r.cfg.Logger.Warn("upkeep of tokens", "err", err)
+			r.cfg.Logger.Warn("token maintenance failed", "err", err)
 		}
 	}
 	return nil

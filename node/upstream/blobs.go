@@ -157,7 +157,7 @@ func (s *Service) VerifyFile(ctx context.Context, id catalog.Digest) error {
 		_, err = blobstore.VerifyFile(ctx, f, e.Value.Digest)
 		f.Close()
 		if err != nil && ctx.Err() == nil {
-			s.cfg.Logger.Warn("damaged file from an upstream deleted", "upstream", e.Value.Upstream, "blob", e.Value.Digest, "err", err)
+			s.cfg.Logger.Warn("deleted a corrupt file from the upstream cache", "upstream", e.Value.Upstream, "blob", e.Value.Digest, "err", err)
 			s.cache.Remove(e)
 		}
 		return nil, ctx.Err()

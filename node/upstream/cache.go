@@ -43,7 +43,7 @@ func openCache(dir string, limit int64) (*cache, error) {
 		Dir: dir, Limit: limit, Cost: func(size int64) int64 { return max(size, minCost) }, Parse: parseFile,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cache of upstreams: %w", err)
+		return nil, fmt.Errorf("upstream cache: %w", err)
 	}
 	return &cache{files, limit}, nil
 }
@@ -63,7 +63,7 @@ func (c *cache) add(folder string, id fileID, packed string) error {
 		return err
 	}
 	if size > c.limit {
-		return fmt.Errorf("the packed file has %d bytes, and --upstream-cache-bytes is %d", size, c.limit)
+		return fmt.Errorf("the compressed file (%d bytes) exceeds --upstream-cache-bytes (%d)", size, c.limit)
 	}
 	if err := durable.Sync(packed); err != nil {
 		return err

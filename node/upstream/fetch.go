@@ -48,7 +48,7 @@ type note struct {
 }
 
 // errUnwanted ends an attempt without a result.
-var errUnwanted = errors.New("the file is not wanted from this upstream now")
+var errUnwanted = errors.New("the file is no longer needed from this upstream")
 
 // start starts an attempt, unless the node stops or the upstream was removed. The caller has locked s.mu.
 func (s *Service) start(srv *server, q search) {
@@ -89,7 +89,7 @@ func (s *Service) run(a *attempt) {
 		err = fmt.Errorf("%s: %w", upstream.FileName(a.search.key), err)
 		srv.failures.Add(1)
 		srv.monitor.Record(err)
-		s.quiet.Warn("file not fetched", "upstream", srv.Name, "err", err)
+		s.quiet.Warn("cannot fetch a file from an upstream", "upstream", srv.Name, "err", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -231,7 +231,7 @@ func (b body) Read(p []byte) (int, error) {
 		b.attempt.server.monitor.Answered(b.took)
 	}
 	if err != nil && err != io.EOF {
-		err = &upstream.OutageError{Err: fmt.Errorf("the download ends early: %w", err)}
+		err = &upstream.OutageError{Err: fmt.Errorf("the download is truncated: %w", err)}
 	}
 	return n, err
 }

@@ -177,7 +177,7 @@ func (s *Service) askMember(ctx context.Context, m catalog.Member, q peerapi.Ups
 		result, err = s.cfg.Peers.FindUpstream(ctx, s.cfg.Members.AddrOf(m), q)
 	}
 	if err != nil && !errors.Is(err, catalog.ErrFull) && s.base.Err() == nil {
-		s.quiet.Warn("home node of a file from an upstream not reached", "peer", m.Name, "err", err)
+		s.quiet.Warn("cannot reach the node responsible for an upstream file", "peer", m.Name, "err", err)
 	}
 	return result, err
 }

@@ -45,7 +45,7 @@ func (s *Service) watch(srv *server) {
 		if down && !wasDown {
 			s.cfg.Logger.Warn("upstream is down", "upstream", srv.Name, "err", reason)
 		} else if wasDown && !down {
-			s.cfg.Logger.Info("upstream answers again", "upstream", srv.Name)
+			s.cfg.Logger.Info("upstream is responding again", "upstream", srv.Name)
 		}
 		wasDown = down
 	}
@@ -79,7 +79,7 @@ func (s *Service) named(name string) (*server, error) {
 			return srv, nil
 		}
 	}
-	return nil, fmt.Errorf("upstream %q: `symkeep upstream list` shows the names: %w", name, catalog.ErrNotFound)
+	return nil, fmt.Errorf("unknown upstream %q: see `symkeep upstream list`: %w", name, catalog.ErrNotFound)
 }
 
 // probe sends a probe, and waits up to a time for its result.
@@ -88,7 +88,7 @@ func (srv *server) probe(ctx context.Context, limit time.Duration) error {
 	defer cancel()
 	err := srv.client.Probe(limited)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		return &upstream.OutageError{Err: fmt.Errorf("no answer for %v", limit)}
+		return &upstream.OutageError{Err: fmt.Errorf("no response for %v", limit)}
 	}
 	return err
 }
@@ -121,7 +121,7 @@ func (s *Service) Probe(ctx context.Context, n peerapi.UpstreamNotice) (upstream
 	case err == nil:
 		srv.monitor.Passed()
 	case time.Since(start) >= testTimeout:
-		err = fmt.Errorf("%w: it is down or very slow: run `symkeep upstream list` in a few minutes to see which", err)
+		err = fmt.Errorf("%w: it is down or very slow; run `symkeep upstream list` in a few minutes to check its status", err)
 	case ctx.Err() == nil:
 		srv.monitor.Record(err)
 	}

@@ -7,10 +7,10 @@ import (
 )
 
 var (
-	upDesc       = prometheus.NewDesc("symkeep_upstream_up", "0 while the upstream does not answer this node, else 1.", []string{"upstream"}, nil)
+	upDesc       = prometheus.NewDesc("symkeep_upstream_up", "1 if the upstream is responding to this node, otherwise 0.", []string{"upstream"}, nil)
 	requestsDesc = prometheus.NewDesc("symkeep_upstream_requests_total", "Files that this node has requested from the upstream, by result: hit, miss or failure.", []string{"upstream", "result"}, nil)
-	filesDesc    = prometheus.NewDesc("symkeep_upstream_cache_files", "Files from the upstream in the cache of this node.", []string{"upstream"}, nil)
-	bytesDesc    = prometheus.NewDesc("symkeep_upstream_cache_bytes", "Packed bytes from the upstream in the cache of this node.", []string{"upstream"}, nil)
+	filesDesc    = prometheus.NewDesc("symkeep_upstream_cache_files", "Files from the upstream in this node's cache.", []string{"upstream"}, nil)
+	bytesDesc    = prometheus.NewDesc("symkeep_upstream_cache_bytes", "Compressed size of the upstream's files in this node's cache, in bytes.", []string{"upstream"}, nil)
 )
 
 // Describe implements prometheus.Collector.

@@ -73,7 +73,7 @@ func (s *Service) pack(ctx context.Context, job child.Fetched) (upstream.Rating,
 	job.MaxBytes = min(s.maxFileBytes(), max(ample, scarce, 1))
 	rating, err := s.cfg.Child.PackAndRate(ctx, job)
 	if err != nil && job.MaxBytes == scarce {
-		return rating, fmt.Errorf("%w (the disk of node %s is nearly full, and has space for %d unpacked bytes)", err, s.name(), scarce)
+		return rating, fmt.Errorf("%w (the disk on node %s is nearly full and only has room for %d uncompressed bytes)", err, s.name(), scarce)
 	}
 	return rating, err
 }
@@ -125,7 +125,7 @@ func (s *Service) maxFileBytes() int64 { return min(maxFile, maxRatio*min(maxFil
 
 func (s *Service) checkSize(size int64) error {
 	if limit := s.maxFileBytes(); size > limit {
-		return fmt.Errorf("the file has %d bytes or more, and with --upstream-cache-bytes %d a node accepts %d", size, s.cfg.CacheBytes, limit)
+		return fmt.Errorf("the file is at least %d bytes, but --upstream-cache-bytes %d limits files to %d bytes", size, s.cfg.CacheBytes, limit)
 	}
 	return nil
 }

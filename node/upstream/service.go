@@ -117,7 +117,7 @@ func (s *Service) Run(ctx context.Context) error {
 			folders = append(folders, srv.folder)
 		}
 		if err := s.cache.keepOnly(folders); err != nil {
-			s.quiet.Warn("files of a removed upstream not deleted", "err", err)
+			s.quiet.Warn("cannot delete the cached files of a removed upstream", "err", err)
 		}
 	}
 	s.tasksMu.Lock()

@@ -86,11 +86,11 @@ func ParseSecret(s string) (Kind, error) {
 	k := Kind(s[:min(len(s), 4)])
 	switch {
 	case k != API && k != Debugger:
-		return "", fmt.Errorf("token: begins with something else than %s or %s: %w", API, Debugger, catalog.ErrInvalid)
+		return "", fmt.Errorf("token: must start with %s or %s: %w", API, Debugger, catalog.ErrInvalid)
 	case len(s) != length:
-		return "", fmt.Errorf("token: %d characters, wanted %d: copy all of it: %w", len(s), length, catalog.ErrInvalid)
+		return "", fmt.Errorf("token: found %d characters, expected %d; make sure that you copied the whole token: %w", len(s), length, catalog.ErrInvalid)
 	case strings.Trim(s[4:], digits) != "" || !hasChecksum(s):
-		return "", fmt.Errorf("token: the checksum is wrong: a character was changed: %w", catalog.ErrInvalid)
+		return "", fmt.Errorf("token: checksum mismatch; check it for typos: %w", catalog.ErrInvalid)
 	}
 	return k, nil
 }

@@ -113,7 +113,7 @@ func (l *Log) Run(ctx context.Context) error {
 	if l.lines.Close(endPatience) {
 		l.output.close()
 	} else {
-		l.log.Warn("the audit log does not take the last entries", "file", l.output.path)
+		l.log.Warn("cannot flush the last entries to the audit log", "file", l.output.path)
 	}
 	return nil
 }
@@ -126,9 +126,9 @@ func (l *Log) missing(n int) []byte {
 // warn tells the log of the node that the audit log cannot be written, or is written again.
 func (l *Log) warn(err error) {
 	if err != nil {
-		l.log.Warn("the audit log cannot be written, entries are lost", "file", l.output.path, "err", err)
+		l.log.Warn("cannot write to the audit log, entries are being lost", "file", l.output.path, "err", err)
 	} else {
-		l.log.Info("the audit log is written again", "file", l.output.path)
+		l.log.Info("the audit log is writable again", "file", l.output.path)
 	}
 }
 

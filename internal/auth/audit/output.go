@@ -32,7 +32,7 @@ func (o *output) check() error {
 	fi, err := os.Stat(o.path)
 	switch {
 	case err == nil && fi.IsDir():
-		return fmt.Errorf("audit log %s: is a directory, wanted a file", o.path)
+		return fmt.Errorf("audit log %s: is a directory, expected a file", o.path)
 	case err == nil && !fi.Mode().IsRegular():
 		return nil
 	}

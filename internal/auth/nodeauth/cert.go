@@ -111,7 +111,7 @@ func PEM(cert *x509.Certificate) []byte {
 }
 
 // errOtherKey says that a certificate is not of an accepted key.
-var errOtherKey = errors.New("another cluster key")
+var errOtherKey = errors.New("different cluster key")
 
 // identify returns whose certificate the other end has shown, and which authority signed it.
 func identify(cs tls.ConnectionState, trusted []*authority) (catalog.ClusterID, catalog.NodeID, *authority, error) {
@@ -127,7 +127,7 @@ func identify(cs tls.ConnectionState, trusted []*authority) (catalog.ClusterID, 
 			continue
 		}
 		if len(leaf.URIs) != 1 || leaf.URIs[0].Scheme != "symkeep" {
-			return "", "", nil, fmt.Errorf("certificate of %q names no node", leaf.Subject.CommonName)
+			return "", "", nil, fmt.Errorf("the certificate of %q contains no node ID", leaf.Subject.CommonName)
 		}
 		u := leaf.URIs[0]
 		return catalog.ClusterID(u.Host), catalog.NodeID(strings.TrimPrefix(u.Path, "/")), a, nil

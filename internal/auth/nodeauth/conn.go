@@ -23,13 +23,13 @@ const tlsRecord = 0x16
 const protocol = "symkeep-peer"
 
 // remedy is what an operator does about a node with a missing or wrong key.
-const remedy = "copy security/cluster.key from the data directory of a member; a new node gets the copy with --cluster-key-file, an earlier member in its own data directory"
+const remedy = "copy security/cluster.key from a member's data directory (pass it to a new node with --cluster-key-file, or put it in an existing member's data directory)"
 
 // ErrKey is wrapped by errors about connections between nodes that do not have the same cluster key.
 var ErrKey = errors.New("cluster key")
 
 // ErrPlain is the ErrKey of a connection without a key to a node that demands one.
-var ErrPlain = fmt.Errorf("this cluster wants nodes to authenticate: if the other end is a node of it, %s: %w", remedy, ErrKey)
+var ErrPlain = fmt.Errorf("this cluster requires nodes to authenticate; if the connecting node belongs to it, %s: %w", remedy, ErrKey)
 
 // Dial returns conn, just connected to a node, as a connection that is authenticated if this node uses a key. The
 // other end must be the node named, unless that is empty. On an error conn is closed.
@@ -71,13 +71,13 @@ func (k *Keys) verifyMember(cs tls.ConnectionState, m *material, want catalog.No
 	cluster, node, _, err := identify(cs, m.authorities)
 	switch ours := k.cluster(); {
 	case errors.Is(err, errOtherKey):
-		return fmt.Errorf("node at %s has another cluster key than this node: if this node is the one that is wrong, %s: %w", addr, remedy, ErrKey)
+		return fmt.Errorf("node at %s has a different cluster key; if this node's key is the wrong one, %s: %w", addr, remedy, ErrKey)
 	case err != nil:
 		return fmt.Errorf("node at %s: %w", addr, err)
 	case cluster != "" && ours != "" && cluster != ours:
-		return fmt.Errorf("node at %s is of cluster %s, this one of %s", addr, cluster, ours)
+		return fmt.Errorf("node at %s belongs to cluster %s, but this node belongs to %s", addr, cluster, ours)
 	case want != "" && node != want:
-		return fmt.Errorf("node %s answers at %s, wanted node %s", node, addr, want)
+		return fmt.Errorf("found node %s at %s, expected node %s", node, addr, want)
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func explainDial(addr net.Addr, refused, err error) error {
 	case refused != nil:
 		return refused
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.As(err, &record):
-		return fmt.Errorf("node at %s ended the handshake: it has no key (`symkeep cluster secure` gives one to a running cluster), runs an older version, or is stopping: %w", addr, ErrKey)
+		return fmt.Errorf("node at %s aborted the handshake: it has no cluster key (`symkeep cluster secure` adds one to a running cluster), runs an older version, or is shutting down: %w", addr, ErrKey)
 	}
 	return fmt.Errorf("node at %s: %w", addr, err)
 }
@@ -120,7 +120,7 @@ func (k *Keys) Accept(ctx context.Context, conn net.Conn) (out net.Conn, who Cal
 	m := k.current.Load()
 	if first[0] == tlsRecord && len(m.authorities) == 0 {
 		conn.Close()
-		return nil, who, done, fmt.Errorf("node at %s has a cluster key, this node has none: %w", conn.RemoteAddr(), ErrKey)
+		return nil, who, done, fmt.Errorf("node at %s has a cluster key, but this node has none: %w", conn.RemoteAddr(), ErrKey)
 	}
 	if first[0] != tlsRecord {
 		conn.SetDeadline(time.Time{})
@@ -176,9 +176,9 @@ func explainAccept(addr net.Addr, refused, err error) error {
 	var alert *net.OpError
 	switch {
 	case errors.Is(refused, errOtherKey):
-		return fmt.Errorf("node at %s has another cluster key than this node: if it belongs to this cluster, %s: %w", addr, remedy, ErrKey)
+		return fmt.Errorf("node at %s has a different cluster key; if it belongs to this cluster, %s: %w", addr, remedy, ErrKey)
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return fmt.Errorf("node at %s refuses the certificate of this node: it has another cluster key, or looks for another node here; if it belongs to this cluster, %s: %w", addr, remedy, ErrKey)
+		return fmt.Errorf("node at %s rejected this node's certificate: it has a different cluster key, or expects another node at this address; if it belongs to this cluster, %s: %w", addr, remedy, ErrKey)
 	}
 	return fmt.Errorf("node at %s: %w", addr, err)
 }

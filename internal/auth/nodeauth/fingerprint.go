@@ -18,7 +18,7 @@ func Fingerprint(cert *x509.Certificate) string { return fmt.Sprintf("%x", sha25
 func ParseFingerprint(s string) (string, error) {
 	b, err := hex.DecodeString(strings.Join(strings.Fields(strings.ReplaceAll(s, ":", " ")), ""))
 	if err != nil || len(b) != sha256.Size {
-		return "", fmt.Errorf("fingerprint %.100q: wanted 64 hex digits: %w", s, catalog.ErrInvalid)
+		return "", fmt.Errorf("fingerprint %.100q: expected 64 hex digits: %w", s, catalog.ErrInvalid)
 	}
 	return hex.EncodeToString(b), nil
 }

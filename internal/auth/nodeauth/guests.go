@@ -17,7 +17,7 @@ const (
 )
 
 // ErrCrowded is wrapped by the error about a host that has too many connections which have not authenticated.
-var ErrCrowded = errors.New("no more are accepted")
+var ErrCrowded = errors.New("connection limit reached")
 
 // guests are the connections that this node has accepted.
 type guests struct {
@@ -42,7 +42,7 @@ func (g *guests) enter(host string) (leave func(), err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.unknown[host] >= maxUnknown {
-		return nil, fmt.Errorf("%s has %d connections that have not authenticated: %w", host, maxUnknown, ErrCrowded)
+		return nil, fmt.Errorf("%s has %d unauthenticated connections: %w", host, maxUnknown, ErrCrowded)
 	}
 	g.unknown[host]++
 	return sync.OnceFunc(func() {

@@ -26,7 +26,7 @@ var Plain Key
 const keyPrefix = "skc_"
 
 // ErrBadKey is wrapped by errors about text that holds no cluster key. It wraps catalog.ErrInvalid.
-var ErrBadKey = fmt.Errorf("wanted a copy of security/cluster.key in the data directory of a member, or for a new cluster the output of `openssl rand -hex 32`: %w", catalog.ErrInvalid)
+var ErrBadKey = fmt.Errorf("use a copy of security/cluster.key from a member's data directory, or generate a key for a new cluster with `openssl rand -hex 32`: %w", catalog.ErrInvalid)
 
 // NewKey returns a random key.
 func NewKey() Key {
@@ -67,11 +67,11 @@ func parseKey(s string) (Key, error) {
 	}
 	b, err := hex.DecodeString(digits)
 	if err != nil || len(b) != len(Key{})+4 {
-		return Plain, fmt.Errorf("cluster key: %d characters after %s, wanted 72 hex digits: %w", len(digits), keyPrefix, ErrBadKey)
+		return Plain, fmt.Errorf("cluster key: %d characters after %s, expected 72 hex digits: %w", len(digits), keyPrefix, ErrBadKey)
 	}
 	k := Key(b[:len(Key{})])
 	if k == Plain || k.text() != s {
-		return Plain, fmt.Errorf("cluster key: a character is wrong, the checksum does not match: %w", ErrBadKey)
+		return Plain, fmt.Errorf("cluster key: checksum mismatch, probably from a typo: %w", ErrBadKey)
 	}
 	return k, nil
 }
@@ -135,7 +135,7 @@ func ReadRing(r io.Reader) (Ring, error) {
 		}
 		spare := len(words) == 2 && strings.EqualFold(words[1], accepted)
 		if len(words) > 1 && !spare {
-			return Ring{}, fmt.Errorf("cluster key: text after the key: %w", ErrBadKey)
+			return Ring{}, fmt.Errorf("cluster key: unexpected text after the key: %w", ErrBadKey)
 		}
 		if !spare && ring.use >= 0 {
 			return Ring{}, fmt.Errorf("cluster key: two keys in use: %w", ErrBadKey)
@@ -146,7 +146,7 @@ func ReadRing(r io.Reader) (Ring, error) {
 		ring.keys = append(ring.keys, k)
 	}
 	if ring.use < 0 || len(ring.keys) > 2 || len(ring.keys) == 2 && ring.keys[0] == ring.keys[1] {
-		return Ring{}, fmt.Errorf("cluster key: %d keys, wanted one: %w", len(ring.keys), ErrBadKey)
+		return Ring{}, fmt.Errorf("cluster key: found %d keys, expected one: %w", len(ring.keys), ErrBadKey)
 	}
 	return ring, nil
 }

@@ -133,4 +133,4 @@ func nextOfSingle(own Ring, others []State, goal Goal) (next Ring, done bool, er
 	return own, same, nil
 }
 
-var errTooLate = fmt.Errorf("members refuse connections without a key already: that cannot be undone, `symkeep cluster secure` completes it: %w", catalog.ErrConflict)
+var errTooLate = fmt.Errorf("too late to undo, because members already reject connections without a key; run `symkeep cluster secure` to finish: %w", catalog.ErrConflict)

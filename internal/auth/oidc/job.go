@@ -27,7 +27,7 @@ const (
 const jobTimeout = 30 * time.Second
 
 // ErrNoJob says that this process runs in no CI job that symkeep knows.
-var ErrNoJob = errors.New("no CI job")
+var ErrNoJob = errors.New("not running in a CI job")
 
 // JobToken returns a new token of the CI job that this process runs in, or ErrNoJob. It asks the CI system where the
 // environment says, and nobody else. Other errors say what to change in the job.
@@ -42,7 +42,7 @@ func JobToken(ctx context.Context, getenv func(string) string) (string, error) {
 	case env("ACTIONS_ID_TOKEN_REQUEST_URL") != "":
 		return githubToken(ctx, env("ACTIONS_ID_TOKEN_REQUEST_URL"), env("ACTIONS_ID_TOKEN_REQUEST_TOKEN"), audience)
 	case env("GITHUB_ACTIONS") != "":
-		return "", errors.New("this GitHub job may not request an OIDC token: add `permissions: {id-token: write, contents: read}` to it; jobs for pull requests from forks never may")
+		return "", errors.New("this GitHub job is not allowed to request an OIDC token: add `permissions: {id-token: write, contents: read}` to it (not available for pull requests from forks)")
 	case env("GITLAB_CI") != "":
 		return "", fmt.Errorf("this GitLab job has no OIDC token: add `id_tokens: {%s: {aud: %s}}` to it", VarToken, audience)
 	case env("BUILDKITE_JOB_ID") != "":
@@ -55,7 +55,7 @@ func JobToken(ctx context.Context, getenv func(string) string) (string, error) {
 func githubToken(ctx context.Context, at, secret, audience string) (string, error) {
 	u, err := url.Parse(at)
 	if err != nil || CheckIssuer(at) != nil {
-		return "", fmt.Errorf("ACTIONS_ID_TOKEN_REQUEST_URL is %.80q, wanted an https URL", at)
+		return "", fmt.Errorf("ACTIONS_ID_TOKEN_REQUEST_URL is %.80q, expected an https URL", at)
 	}
 	q := u.Query()
 	q.Set("audience", audience)
@@ -72,7 +72,7 @@ func githubToken(ctx context.Context, at, secret, audience string) (string, erro
 		if errors.As(err, &request) {
 			err = request.Err // without the URL
 		}
-		return "", fmt.Errorf("request to %s for the OIDC token of this GitHub job: %v: %w", u.Host, err, catalog.ErrUnavailable)
+		return "", fmt.Errorf("cannot get this GitHub job's OIDC token from %s: %v: %w", u.Host, err, catalog.ErrUnavailable)
 	}
 	defer resp.Body.Close()
 	var answer struct {
@@ -81,9 +81,9 @@ func githubToken(ctx context.Context, at, secret, audience string) (string, erro
 	err = json.NewDecoder(io.LimitReader(resp.Body, 4*MaxToken)).Decode(&answer)
 	switch {
 	case resp.StatusCode >= 500 || resp.StatusCode == http.StatusTooManyRequests:
-		return "", fmt.Errorf("request to %s for the OIDC token of this GitHub job: answered %s: %w", u.Host, resp.Status, catalog.ErrUnavailable)
+		return "", fmt.Errorf("cannot get this GitHub job's OIDC token: %s returned %s: %w", u.Host, resp.Status, catalog.ErrUnavailable)
 	case resp.StatusCode != http.StatusOK || err != nil || answer.Value == "":
-		return "", fmt.Errorf("request to %s for the OIDC token of this GitHub job: answered %s without a token", u.Host, resp.Status)
+		return "", fmt.Errorf("cannot get this GitHub job's OIDC token: %s returned %s without a token", u.Host, resp.Status)
 	}
 	return answer.Value, nil
 }

@@ -54,7 +54,7 @@ func (m *Mismatch) Error() string {
 			found = append(found, name+" is missing")
 		}
 	}
-	return fmt.Sprintf("no rule for logins from %s fits: rule %s comes closest, but %s: %s",
+	return fmt.Sprintf("no trust rule matches this login from %s: rule %s is the closest, but %s: %s",
 		m.Issuer, m.Rule, strings.Join(found, " and "), cmp.Or(m.advice(), "compare with `symkeep cluster trust list`"))
 }
 
@@ -63,7 +63,7 @@ func (m *Mismatch) advice() string {
 	differs := func(name string) bool { return slices.Contains(m.Claims, name) }
 	switch {
 	case differs("aud") && len(m.Claims) == 1 && m.sent.IsPerson():
-		return "a rule for people needs the client id as its `--audience`"
+		return "a rule for user logins needs the client ID as its `--audience`"
 	case differs("aud") && !m.sent.IsPerson():
 		return "request the token for the audience that `symkeep cluster trust list` shows"
 	case differs("groups") && m.sent.tooManyGroups():
@@ -72,10 +72,10 @@ func (m *Mismatch) advice() string {
 	case differs(claimEmail) || !differs(claimVerified) || m.sent.verified():
 		return ""
 	case m.sent.unverified():
-		return "your mail address is not verified: verify it at the provider"
+		return "your email address is not verified: verify it with your identity provider"
 	}
-	return "the provider does not say that your mail address is verified: at Entra ID, an operator adds the optional claim `xms_edov`; " +
-		"otherwise the rule needs another claim, such as `sub`"
+	return "the provider did not confirm that your email address is verified: " +
+		"ask an operator to add the optional claim `xms_edov` (Entra ID), or to use another claim in the rule, such as `sub`"
 }
 
 // distance orders mismatches by the number of differences. Among equals, a rule for another audience is the least likely to be
@@ -119,7 +119,7 @@ func Match(rules map[string]catalog.JobRule, issuer string, c Claims) (catalog.G
 
 // Untrusted is the error for an issuer without a rule.
 func Untrusted(issuer string) error {
-	return fmt.Errorf("no rule for logins from %.200q: an operator adds one with `symkeep cluster trust add`", issuer)
+	return fmt.Errorf("no trust rule for logins from %.200q: an operator can add one with `symkeep cluster trust add`", issuer)
 }
 
 // differences returns the names of claims that are not as the rule wants.

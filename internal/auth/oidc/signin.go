@@ -48,7 +48,7 @@ func (a Attempt) GuessedWrong(state, refusal string) bool {
 }
 
 // ErrTooManyGroups is an error of Finish. The login may succeed if it begins again without the scope groups.
-var ErrTooManyGroups = errors.New("the provider sent no usable ID token for the scope groups")
+var ErrTooManyGroups = errors.New("the provider sent no usable ID token for the groups scope")
 
 // NewSignIn returns the login for a client.
 func NewSignIn(cfg SignInConfig) (*SignIn, error) {
@@ -57,7 +57,7 @@ func NewSignIn(cfg SignInConfig) (*SignIn, error) {
 		return nil, err
 	}
 	if cfg.ClientID == "" {
-		return nil, fmt.Errorf("login at %s: no client id, wanted the one that the provider gave to symkeep: %w", issuer, catalog.ErrInvalid)
+		return nil, fmt.Errorf("login at %s: the client ID is missing; use the one that the provider assigned to symkeep: %w", issuer, catalog.ErrInvalid)
 	}
 	s := &SignIn{issuer: issuer, client: oauth2.Config{ClientID: cfg.ClientID, Scopes: splitList(cfg.Scopes)}, pending: map[string]*Login{}}
 	if len(s.client.Scopes) > 0 && !slices.Contains(s.client.Scopes, oidc.ScopeOpenID) {
@@ -95,7 +95,7 @@ func (s *SignIn) Begin(ctx context.Context, callback string, previous Attempt) (
 // error of admit. During that call, Pending returns the login.
 func (s *SignIn) Finish(ctx context.Context, callback, state, code string, a Attempt, admit func(idToken string) error) error {
 	if a.State == "" || state != a.State {
-		return errors.New("this login was not begun here, or took too long: try again")
+		return errors.New("this login has expired or was started elsewhere; try again")
 	}
 	ctx = withProviderClient(ctx)
 	client, provider, err := s.discover(ctx, callback)

@@ -57,7 +57,7 @@ func (s *site) client() *http.Client { return &http.Client{Transport: s} }
 func (s *site) RoundTrip(req *http.Request) (*http.Response, error) {
 	u := req.URL
 	if u.Scheme != s.url.Scheme || !strings.EqualFold(u.Host, s.url.Host) {
-		return nil, fmt.Errorf("its keys are at %s://%s, which is another server: %w", u.Scheme, u.Host, catalog.ErrUnavailable)
+		return nil, fmt.Errorf("its signing keys are on a different server (%s://%s): %w", u.Scheme, u.Host, catalog.ErrUnavailable)
 	}
 	a := s.recent(u.String())
 	if a == nil {
@@ -107,17 +107,17 @@ func (s *site) fetch(req *http.Request) ([]byte, error) {
 	resp, err := s.transport.RoundTrip(req.Clone(ctx))
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil, fmt.Errorf("no answer for %s", fetchTimeout)
+			return nil, fmt.Errorf("no response within %s", fetchTimeout)
 		}
 		return nil, err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answered %s, wanted 200", req.URL.Path, resp.Status)
+		return nil, fmt.Errorf("%s returned %s, expected 200", req.URL.Path, resp.Status)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	if err == nil && len(body) > maxAnswer {
-		err = errors.New("answer of more than 1 MiB")
+		err = errors.New("the response exceeds 1 MiB")
 	}
 	return body, err
 }

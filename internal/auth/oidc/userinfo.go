@@ -22,7 +22,7 @@ func readUserInfo(ctx context.Context, provider *oidc.Provider, t *oauth2.Token)
 		return &Login{}
 	}
 	if CheckIssuer(at) != nil {
-		return &Login{err: fmt.Errorf("userinfo of the provider is at %.200q, wanted an https URL", at)}
+		return &Login{err: fmt.Errorf("the provider's userinfo endpoint is %.200q, expected an https URL", at)}
 	}
 	var l Login
 	info, err := provider.UserInfo(ctx, oauth2.StaticTokenSource(t))
@@ -42,7 +42,7 @@ func (l *Login) Complete(token Claims) (Claims, error) {
 	case l.userInfo == nil:
 		return token, l.err
 	case l.userInfo.Subject() != token.Subject() || token.Subject() == "":
-		return token, fmt.Errorf("userinfo is about the subject %.80q, but the ID token about %.80q", l.userInfo.Subject(), token.Subject())
+		return token, fmt.Errorf("the userinfo subject %.80q does not match the ID token's subject %.80q", l.userInfo.Subject(), token.Subject())
 	}
 	return token.with(l.userInfo), nil
 }

@@ -53,25 +53,25 @@ func CheckIssuer(name string) error {
 	u, err := url.Parse(name)
 	switch {
 	case err != nil || u.Host == "":
-		return fmt.Errorf("issuer %.80q: wanted a URL such as https://token.actions.githubusercontent.com: %w", name, catalog.ErrInvalid)
+		return fmt.Errorf("issuer %.80q: expected a URL such as https://token.actions.githubusercontent.com: %w", name, catalog.ErrInvalid)
 	case u.Scheme == "https", u.Scheme == "http" && catalog.IsLoopback(u.Hostname()):
 		return nil
 	}
-	return fmt.Errorf("issuer %.80q: wanted https: over http, anybody on the way could replace its keys: %w", name, catalog.ErrInvalid)
+	return fmt.Errorf("issuer %.80q: must use https, because its signing keys could be tampered with over http: %w", name, catalog.ErrInvalid)
 }
 
 // IssuerOf returns the issuer that a token names. It verifies nothing.
 func IssuerOf(token string) (string, error) {
 	parts := strings.Split(token[:min(len(token), MaxToken+1)], ".")
 	if len(token) > MaxToken || len(parts) != 3 {
-		return "", fmt.Errorf("token of the CI job: %d bytes in %d parts, wanted at most %d bytes in 3 parts separated by dots", len(token), len(parts), MaxToken)
+		return "", fmt.Errorf("CI job token: found %d bytes in %d parts, expected a JWT of at most %d bytes with 3 dot-separated parts", len(token), len(parts), MaxToken)
 	}
 	var claims struct {
 		Issuer string `json:"iss"`
 	}
 	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil || json.Unmarshal(payload, &claims) != nil || claims.Issuer == "" {
-		return "", errors.New("token of the CI job: it names no issuer, wanted an OpenID Connect token")
+		return "", errors.New("CI job token: the issuer is missing, expected an OpenID Connect token")
 	}
 	return claims.Issuer, nil
 }
@@ -94,15 +94,15 @@ func (v *Verifier) Verify(ctx context.Context, name, token string) (Claims, erro
 	case errors.Is(keys, catalog.ErrUnavailable):
 		return nil, keys
 	case errors.As(err, &expired):
-		return nil, fmt.Errorf("token of the CI job: it expired at %s, the time is %s: request a new one",
+		return nil, fmt.Errorf("CI job token: expired at %s (the current time is %s); request a new one",
 			expired.Expiry.UTC().Format(time.RFC3339), v.now().UTC().Format(time.RFC3339))
 	default:
 		text, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "oidc: "), "; expected") // a list of algorithms
-		return nil, fmt.Errorf("token of the CI job, issuer %s: not valid: %s", name, text)
+		return nil, fmt.Errorf("CI job token from issuer %s is not valid: %s", name, text)
 	}
 	var claims Claims
 	if err := t.Claims(&claims); err != nil {
-		return nil, fmt.Errorf("token of the CI job, issuer %s: claims: %v", name, err)
+		return nil, fmt.Errorf("CI job token from issuer %s: cannot read the claims: %v", name, err)
 	}
 	return claims, nil
 }
@@ -151,7 +151,7 @@ func (i *issuer) current(ctx context.Context) (*oidc.IDTokenVerifier, error) {
 	provider, err := oidc.NewProvider(ctx, i.name)
 	var other *oidc.IssuerMismatchError
 	if errors.As(err, &other) {
-		return nil, fmt.Errorf("issuer %s: its tokens name %.200q: trust that URL instead: %w", i.name, other.Discovered, catalog.ErrInvalid)
+		return nil, fmt.Errorf("issuer %s: it identifies itself as %.200q; trust that URL instead: %w", i.name, other.Discovered, catalog.ErrInvalid)
 	}
 	if err != nil {
 		return nil, i.unavailable(err)
@@ -175,7 +175,7 @@ func (i *issuer) unavailable(err error) error {
 	if errors.As(err, &request) {
 		err = request.Err
 	}
-	return fmt.Errorf("issuer %s: a node cannot fetch its keys: %v: %w", i.name, err, catalog.ErrUnavailable)
+	return fmt.Errorf("issuer %s: a node cannot fetch its signing keys: %v: %w", i.name, err, catalog.ErrUnavailable)
 }
 
 // A keySet tells the caller of Verify why a signature was not verified. The library reports it as text only.

@@ -43,7 +43,7 @@ type Answer struct {
 type bodyFunc func(until time.Time, part Span, conn net.Conn) (*Body, error)
 
 // ErrNoForm means that the blob does not have the requested form or section.
-var ErrNoForm = errors.New("the file has no such form")
+var ErrNoForm = errors.New("the file is not available in the requested format")
 
 // Rangeable reports whether the server may send a part of the answer.
 func (a *Answer) Rangeable() bool { return a.Encoding == "" }

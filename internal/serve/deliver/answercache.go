@@ -43,7 +43,7 @@ func newAnswerCache(now func() time.Time) *answerCache {
 }
 
 // errNotCreated is the error for waiting requests if the request that creates the answer panics.
-var errNotCreated = errors.New("the request that made the answer has failed")
+var errNotCreated = errors.New("the request that was preparing this response failed")
 
 // get returns the cached answer for v, or calls create.
 func (c *answerCache) get(v Variant, create func() (*Answer, error)) (*Answer, error) {

@@ -25,7 +25,7 @@ type Body struct {
 	once sync.Once
 }
 
-var errShortBody = errors.New("file ends before its announced size")
+var errShortBody = errors.New("the file is shorter than its declared size")
 
 // NewFileBody is NewBody for the bytes of a file, which need no memory while the client waits. So the client
 // gets more time without reading: Stall, and the time that the slowest client needs for the whole answer. A

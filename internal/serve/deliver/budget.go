@@ -82,7 +82,7 @@ func (b *budget) acquire(ctx context.Context, n int64) (reservation, error) {
 }
 
 func noMemory(err error) error {
-	return fmt.Errorf("memory for unpacking: %w: %v", catalog.ErrUnavailable, err)
+	return fmt.Errorf("cannot reserve memory for decompression: %w: %v", catalog.ErrUnavailable, err)
 }
 
 func (b *budget) release(s reservation) {

@@ -26,7 +26,7 @@ type checkedFile struct {
 }
 
 // errChanged means that a file has been changed, replaced or removed since it was verified.
-var errChanged = errors.New("the file is not the one that was checked")
+var errChanged = errors.New("the file has changed since it was verified")
 
 func (f *checkedFile) open() (*os.File, error) {
 	file, err := durable.Open(f.path)

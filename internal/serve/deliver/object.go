@@ -58,7 +58,7 @@ func (st *Store) openPacked(ctx context.Context, d catalog.Digest) (*object, err
 	}
 	r, err := cab.Open(b, b.Size())
 	if err == nil && r.Info().RawSHA256 != d {
-		err = fmt.Errorf("blob %s: holds the bytes of %x: %w", d, r.Info().RawSHA256, cab.ErrCorrupt)
+		err = fmt.Errorf("blob %s: the file contains blob %x instead: %w", d, r.Info().RawSHA256, cab.ErrCorrupt)
 	}
 	if err != nil {
 		b.Close()

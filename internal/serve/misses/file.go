@@ -43,7 +43,7 @@ func Open(dir string, log *slog.Logger) *Counter {
 	case !errors.Is(err, fs.ErrNotExist):
 		aside := filepath.Join(dir, asideName)
 		err = errors.Join(err, os.Rename(filepath.Join(dir, fileName), aside))
-		log.Warn("counts of missing symbols cannot be read: the file was renamed, counting begins anew", "file", aside, "err", err)
+		log.Warn("cannot read the miss counts, renamed the file and reset the counts", "file", aside, "err", err)
 	}
 	return c
 }
@@ -111,11 +111,11 @@ func appendText(b []byte, s string) []byte {
 func Decode(b []byte) ([]Miss, error) {
 	switch {
 	case len(b) < headLen || len(b) > MaxFileBytes || string(b[:len(magic)]) != magic:
-		return nil, fmt.Errorf("file of %d bytes: wanted %d to %d that begin with %s", len(b), headLen, MaxFileBytes, magic)
+		return nil, fmt.Errorf("the file has %d bytes, expected %d to %d bytes starting with %s", len(b), headLen, MaxFileBytes, magic)
 	case b[len(magic)] != version:
-		return nil, fmt.Errorf("format version %q, wanted %q: another version of symkeep wrote the file", b[len(magic)], version)
+		return nil, fmt.Errorf("format version %q, expected %q: the file was written by a different symkeep version", b[len(magic)], version)
 	case binary.BigEndian.Uint32(b[len(magic)+1:]) != crc32.Checksum(b[headLen:], castagnoli):
-		return nil, errors.New("wrong checksum: the file is damaged")
+		return nil, errors.New("checksum mismatch: the file is corrupt")
 	}
 	r := reader{rest: b[headLen:]}
 	var all []Miss
@@ -142,7 +142,7 @@ func check(m Miss) error {
 		}
 	}
 	if m.Last.Before(m.First) {
-		return fmt.Errorf("first request at %s, last one at %s", m.First, m.Last)
+		return fmt.Errorf("the first request (%s) is later than the last one (%s)", m.First, m.Last)
 	}
 	return m.Key.Valid()
 }
@@ -174,7 +174,7 @@ func (r *reader) number(limit uint64) uint64 {
 	case r.err != nil:
 		return 0
 	case n <= 0 || v > limit:
-		r.err = fmt.Errorf("number %d, wanted at most %d", v, limit)
+		r.err = fmt.Errorf("number %d, expected at most %d", v, limit)
 		return 0
 	}
 	r.rest = r.rest[n:]
@@ -184,7 +184,7 @@ func (r *reader) number(limit uint64) uint64 {
 func (r *reader) text() string {
 	n := r.number(uint64(len(r.rest)))
 	if n > uint64(len(r.rest)) {
-		r.err = errors.New("the text has no end")
+		r.err = errors.New("unterminated string")
 		return ""
 	}
 	s := string(r.rest[:n])

@@ -240,7 +240,7 @@ func (t *tree) merge(w *bufio.Writer, name string, changes []transaction, lines 
 	for in.Scan() {
 		no, ok := parseID(in.Text())
 		if !ok {
-			return fmt.Errorf("%s: found %.80q, wanted a transaction", name, in.Text())
+			return fmt.Errorf("%s: found %.80q, expected a transaction", name, in.Text())
 		}
 		for len(changes) > 0 && changes[0].no <= no {
 			last = changes[0].no

@@ -64,7 +64,7 @@ func (g *gaps) text(dir string) string {
 		f := g.files[x]
 		named = append(named, fmt.Sprintf("%s/%s (%s)", f.key.Name, f.key.StoreID(), f.reason))
 	}
-	text := fmt.Sprintf("the share %s lacks %s", dir, strings.Join(named, ", "))
+	text := fmt.Sprintf("the share %s is missing %s", dir, strings.Join(named, ", "))
 	if more := len(g.files) - len(named); g.overflow {
 		text += fmt.Sprintf(", and over %d more", more)
 	} else if more > 0 {

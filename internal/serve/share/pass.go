@@ -58,7 +58,7 @@ func (p *pass) everything(ctx context.Context) {
 		}
 		last := keys[len(keys)-1].Index()
 		if last == after {
-			p.fail(fmt.Errorf("list keys: %q follows itself", last))
+			p.fail(fmt.Errorf("list keys: %q was returned twice", last))
 			return
 		}
 		after = last
@@ -363,7 +363,7 @@ func (p *pass) close() {
 		}
 	}
 	if changes > 0 {
-		p.s.deps.Log.Debug("share tree changed", "linked", p.linked, "copied", p.copied, "removed", p.removed, "records", p.records)
+		p.s.deps.Log.Debug("file share updated", "linked", p.linked, "copied", p.copied, "removed", p.removed, "records", p.records)
 	}
 	p.s.mu.Lock()
 	defer p.s.mu.Unlock()

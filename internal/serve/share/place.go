@@ -43,9 +43,9 @@ type skip string
 const (
 	skipNone     skip = ""
 	skipKind     skip = "not a SymStore key"
-	skipName     skip = "name that Windows cannot open"
-	skipReserved skip = "name the store uses itself"
-	skipNoRoom   skip = "no space beside the files of later packages"
+	skipName     skip = "the name is not valid on Windows"
+	skipReserved skip = "the name is reserved by SymStore"
+	skipNoRoom   skip = "the available space is used by newer packages"
 )
 
 func skipOf(name string) skip {

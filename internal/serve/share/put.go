@@ -13,7 +13,7 @@ import (
 	"symkeep/internal/sys/durable"
 )
 
-var errNoCabinet = errors.New("blob is no cabinet")
+var errNoCabinet = errors.New("the blob is not a CAB file")
 
 // put results.
 type putResult int
@@ -88,7 +88,7 @@ func (s *Share) openBlob(d catalog.Digest) (blob, error) {
 		b.r, err = cab.Open(f, b.stat.Size())
 	}
 	if err == nil && b.r.Info().RawSHA256 != d {
-		err = fmt.Errorf("the file holds blob %s: %w", catalog.Digest(b.r.Info().RawSHA256), cab.ErrCorrupt)
+		err = fmt.Errorf("the file contains blob %s: %w", catalog.Digest(b.r.Info().RawSHA256), cab.ErrCorrupt)
 	}
 	if err != nil {
 		_ = f.Close()
@@ -124,7 +124,7 @@ func (s *Share) putLink(b blob, pl place) (putResult, error) {
 	}
 	if st, err := s.tree.root.Lstat(tmp); err != nil || !os.SameFile(st, b.stat) {
 		_ = s.tree.root.Remove(tmp)
-		return 0, fmt.Errorf("blob file was replaced meanwhile: %w", catalog.ErrUnavailable)
+		return 0, fmt.Errorf("the blob file was replaced while in use: %w", catalog.ErrUnavailable)
 	}
 	return putLinked, s.tree.install(tmp, pl)
 }

@@ -69,13 +69,13 @@ func DefaultConfig() Config {
 func (c Config) Validate() error {
 	var errs []error
 	if c.Dir == "" || c.DataDir == "" || c.Cluster == "" {
-		errs = append(errs, fmt.Errorf("share: directory %q, data directory %q, cluster %q: wanted all three", c.Dir, c.DataDir, c.Cluster))
+		errs = append(errs, fmt.Errorf("share: directory %q, data directory %q, cluster %q: all three are required", c.Dir, c.DataDir, c.Cluster))
 	}
 	if c.Unpacked < 0 {
-		errs = append(errs, fmt.Errorf("share: %d bytes of unpacked files: wanted 0 or more", c.Unpacked))
+		errs = append(errs, fmt.Errorf("share: the size limit for uncompressed files (%d) must not be negative", c.Unpacked))
 	}
 	if c.Rescan <= 0 || c.Retry <= 0 || c.RetryMax < c.Retry || c.Relief <= 0 {
-		errs = append(errs, fmt.Errorf("share: rescan %v, retry %v to %v, relief %v: wanted more than 0, in order", c.Rescan, c.Retry, c.RetryMax, c.Relief))
+		errs = append(errs, fmt.Errorf("share: rescan %v, retry %v to %v, relief %v: expected positive durations, with the minimum retry delay first", c.Rescan, c.Retry, c.RetryMax, c.Relief))
 	}
 	return errors.Join(errs...)
 }
@@ -251,7 +251,7 @@ func (s *Share) work(ctx context.Context) (full bool, failures int) {
 	p.close()
 	s.reportGaps(ctx)
 	if p.failures > 0 && ctx.Err() == nil {
-		s.deps.Log.Warn("share tree is incomplete, will retry", "failures", p.failures, "err", p.first)
+		s.deps.Log.Warn("file share is incomplete, will retry", "failures", p.failures, "err", p.first)
 	}
 	return full, p.failures
 }

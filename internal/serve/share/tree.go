@@ -85,7 +85,7 @@ func (t *tree) claim(cluster catalog.ClusterID) error {
 		return err
 	}
 	if !st.Mode().IsRegular() || st.Size() > 4096 {
-		return fmt.Errorf("marker %s: not a file of ours, wanted a small JSON file", markerName)
+		return fmt.Errorf("marker %s: not written by symkeep, expected a small JSON file", markerName)
 	}
 	if t.marker, err = t.root.Open(markerName); err != nil {
 		return err
@@ -99,12 +99,12 @@ func (t *tree) claim(cluster catalog.ClusterID) error {
 	case err != nil:
 		return fmt.Errorf("marker %s: not JSON: %w", markerName, err)
 	case m.Version != int(t.form):
-		return fmt.Errorf("marker %s: version %d, wanted %d (1: cabinets, 2: unpacked files): use another directory", markerName, m.Version, t.form)
+		return fmt.Errorf("marker %s: version %d, expected %d (1: CAB files, 2: uncompressed files): use another directory", markerName, m.Version, t.form)
 	case m.Cluster != cluster:
-		return fmt.Errorf("the directory belongs to cluster %s, this is %s: use another one", m.Cluster, cluster)
+		return fmt.Errorf("the directory belongs to cluster %s, but this is cluster %s; use a different directory", m.Cluster, cluster)
 	}
 	if err := lockfile.Lock(t.marker); err != nil {
-		return fmt.Errorf("another node uses the directory, give each its own: %w", err)
+		return fmt.Errorf("another node is using the directory; each node needs its own: %w", err)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (t *tree) mark(cluster catalog.ClusterID) error {
 	}
 	for _, n := range names {
 		if n != markerNew { // left by a crash right here
-			return fmt.Errorf("the directory holds %q but no %s: it is not ours to change, use an empty one", n, markerName)
+			return fmt.Errorf("the directory contains %q but no %s, so symkeep will not modify it; use an empty directory", n, markerName)
 		}
 	}
 	b, err := json.Marshal(markerFile{int(t.form), cluster})
@@ -147,7 +147,7 @@ func (t *tree) mkdir(name string) error {
 	}
 	st, err := t.root.Lstat(name)
 	if err == nil && !st.IsDir() {
-		return fmt.Errorf("%s: not a directory, and not ours: move it away", name)
+		return fmt.Errorf("%s: not a directory, and not created by symkeep; move it elsewhere", name)
 	}
 	return err
 }
@@ -208,7 +208,7 @@ func (t *tree) probe(dataDir string) error {
 	}
 	tmp := tmpPath()
 	if err := t.link(f.Name(), tmp); err != nil {
-		return fmt.Errorf("no hard link from data directory %s: both must be on one file system that has hard links: %w", dataDir, err)
+		return fmt.Errorf("cannot create a hard link from data directory %s: both directories must be on the same file system, and it must support hard links: %w", dataDir, err)
 	}
 	return t.root.Remove(tmp)
 }
@@ -220,7 +220,7 @@ func (t *tree) open(name string) (*os.File, fs.FileInfo, error) {
 		return nil, nil, err
 	}
 	if !st.Mode().IsRegular() {
-		return nil, nil, fmt.Errorf("%s: %s, and not ours: move it away", name, st.Mode().Type())
+		return nil, nil, fmt.Errorf("%s: unexpected file type %s, not created by symkeep; move it elsewhere", name, st.Mode().Type())
 	}
 	f, err := t.root.Open(name)
 	return f, st, err
@@ -257,7 +257,7 @@ func (t *tree) install(tmp string, p place) error {
 		return err
 	}
 	if st, err := t.root.Lstat(p.file()); err == nil && !st.Mode().IsRegular() {
-		return fmt.Errorf("%s: %s, and not ours: move it away", p.file(), st.Mode().Type())
+		return fmt.Errorf("%s: unexpected file type %s, not created by symkeep; move it elsewhere", p.file(), st.Mode().Type())
 	}
 	return t.root.Rename(tmp, p.file())
 }

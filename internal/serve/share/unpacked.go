@@ -16,7 +16,7 @@ import (
 )
 
 // errNoRoom says that files of later packages need the space.
-var errNoRoom = errors.New("no space beside the files of later packages")
+var errNoRoom = errors.New("the available space is used by newer packages")
 
 // largeFile is a size below which every file fits into a cabinet. Tests lower it.
 var largeFile int64 = 1 << 30
@@ -106,7 +106,7 @@ func (s *Share) makeRoom(n int64, at time.Time) error {
 			return nil
 		}
 		if excess := s.deps.excess() + n; excess > 0 {
-			return fmt.Errorf("the disk is too full for the unpacked file: free %d MiB", excess>>20+1)
+			return fmt.Errorf("not enough disk space for the uncompressed file; free %d MiB", excess>>20+1)
 		}
 		return nil
 	}
@@ -169,7 +169,7 @@ func (s *Share) relieve() {
 		return
 	}
 	if err := s.makeRoom(0, s.deps.Now()); err != nil && !errors.Is(err, errNoRoom) {
-		s.deps.Log.Warn("no space freed in the tree of unpacked files", "err", err)
+		s.deps.Log.Warn("cannot free space in the uncompressed file share", "err", err)
 	}
 }
 

@@ -142,7 +142,7 @@ func memberlistConfig(cfg Config, t *table) (*memberlist.Config, error) {
 	if ip := cfg.Advertise.Addr(); ip.IsValid() {
 		advertise = ip.String()
 	} else if bind.IsUnspecified() {
-		return nil, fmt.Errorf("bind address %q is a wildcard: say with --advertise which host others reach this node at", cfg.BindAddr)
+		return nil, fmt.Errorf("bind address %q is a wildcard: set --advertise to the address that other hosts use to reach this node", cfg.BindAddr)
 	}
 	mc := memberlist.DefaultLANConfig()
 	mc.Name = string(cfg.Self.NodeID)
@@ -200,7 +200,7 @@ func (g *Gossip) Readdress(ip netip.Addr) error {
 	mc := *old.cfg
 	mc.AdvertiseAddr = ip.String()
 	if err := old.Memberlist.Leave(leaveTimeout); err != nil {
-		g.log.Debug("departure from the old address not confirmed", "err", err)
+		g.log.Debug("peers did not acknowledge the departure from the old address", "err", err)
 	}
 	if err := mc.Transport.(*transport).handOver(old.Shutdown); err != nil {
 		return fmt.Errorf("gossip: new address %s: %w", ip, err)
@@ -283,7 +283,7 @@ func (g *Gossip) Leave(timeout time.Duration) error {
 		return fmt.Errorf("gossip: leave: %w", err)
 	}
 	if err := g.current.Load().UpdateNode(timeout / 2); err != nil {
-		g.log.Warn("leaving flag not confirmed", "err", err)
+		g.log.Warn("peers did not acknowledge that this node is leaving", "err", err)
 	}
 	if err := g.current.Load().Leave(timeout / 2); err != nil {
 		return fmt.Errorf("gossip: leave: %w", err)

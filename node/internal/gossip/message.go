@@ -40,14 +40,14 @@ const (
 	versions  = 6 // of each node
 )
 
-var errLength = errors.New("a length exceeds the message")
+var errLength = errors.New("a length field exceeds the message size")
 
 // openPacket returns the content of a packet without checksum and compression. An error says why memberlist must not
 // get it.
 func openPacket(b []byte) ([]byte, error) {
 	if len(b) >= 5 && b[0] == crcMsg {
 		if want, got := binary.BigEndian.Uint32(b[1:]), crc32.ChecksumIEEE(b[5:]); got != want {
-			return nil, fmt.Errorf("checksum %08x, wanted %08x", got, want)
+			return nil, fmt.Errorf("checksum %08x, expected %08x", got, want)
 		}
 		b = b[5:]
 	}
@@ -145,7 +145,7 @@ func (s *scanner) body(kind byte) error {
 	case kind != pushPullMsg && kind != userMsg:
 		return fmt.Errorf("message of type %d on a connection", kind)
 	case nodes > maxNodes:
-		return fmt.Errorf("%d nodes, wanted at most %d", nodes, maxNodes)
+		return fmt.Errorf("%d nodes, expected at most %d", nodes, maxNodes)
 	}
 	for range nodes {
 		if err := s.object(checkVersions); err != nil {
@@ -159,7 +159,7 @@ func (s *scanner) body(kind byte) error {
 // checkVersions refuses a node of which memberlist would read versions that are not there.
 func checkVersions(field string, v value) error {
 	if field == "Vsn" && v.n != 0 && v.n < versions {
-		return fmt.Errorf("node with %d versions, wanted %d", v.n, versions)
+		return fmt.Errorf("node with %d versions, expected %d", v.n, versions)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func decompress(s *scanner, limit int) ([]byte, error) {
 			packed = v.text
 		}
 		if field == "Algo" && v.n != 0 {
-			return fmt.Errorf("compressed by algorithm %d, wanted 0", v.n)
+			return fmt.Errorf("compressed by algorithm %d, expected 0", v.n)
 		}
 		return nil
 	})

@@ -17,7 +17,7 @@ const (
 )
 
 // ErrBadMeta is wrapped by errors about meta that cannot be encoded or decoded.
-var ErrBadMeta = errors.New("bad gossip meta")
+var ErrBadMeta = errors.New("malformed gossip metadata")
 
 // Flags are facts about a node that change at run time.
 type Flags uint16
@@ -54,22 +54,22 @@ func (m Meta) Encode() ([]byte, error) {
 	b := []byte{metaV1}
 	id, err := parseUUID(string(m.ClusterID))
 	if m.ClusterID != "" && err != nil {
-		return nil, fmt.Errorf("cluster id: %w", err)
+		return nil, fmt.Errorf("cluster ID: %w", err)
 	}
 	b = append(b, id[:]...)
 	if id, err = parseUUID(string(m.NodeID)); err != nil {
-		return nil, fmt.Errorf("node id: %w", err)
+		return nil, fmt.Errorf("node ID: %w", err)
 	}
 	b = append(b, id[:]...)
 	b = append(b, byte(m.Flags>>8), byte(m.Flags))
 	for _, s := range m.texts() {
 		if len(*s) > maxString || !utf8.ValidString(*s) {
-			return nil, fmt.Errorf("%.40q: %d bytes, wanted at most %d of UTF-8: %w", *s, len(*s), maxString, ErrBadMeta)
+			return nil, fmt.Errorf("%.40q: %d bytes, expected at most %d of UTF-8: %w", *s, len(*s), maxString, ErrBadMeta)
 		}
 		b = append(append(b, byte(len(*s))), *s...)
 	}
 	if len(b) > maxMeta {
-		return nil, fmt.Errorf("name, addresses, zone and version: %d bytes encoded, wanted at most %d: %w", len(b), maxMeta, ErrBadMeta)
+		return nil, fmt.Errorf("name, addresses, zone and version: %d bytes encoded, expected at most %d: %w", len(b), maxMeta, ErrBadMeta)
 	}
 	return b, nil
 }
@@ -79,11 +79,11 @@ func DecodeMeta(b []byte) (Meta, error) {
 	var m Meta
 	switch {
 	case len(b) > maxMeta:
-		return m, fmt.Errorf("%d bytes, wanted at most %d: %w", len(b), maxMeta, ErrBadMeta)
+		return m, fmt.Errorf("%d bytes, expected at most %d: %w", len(b), maxMeta, ErrBadMeta)
 	case len(b) < 35:
-		return m, fmt.Errorf("%d bytes, wanted at least 35: %w", len(b), ErrBadMeta)
+		return m, fmt.Errorf("%d bytes, expected at least 35: %w", len(b), ErrBadMeta)
 	case b[0] != metaV1:
-		return m, fmt.Errorf("format %d, wanted %d: %w", b[0], metaV1, ErrBadMeta)
+		return m, fmt.Errorf("format %d, expected %d: %w", b[0], metaV1, ErrBadMeta)
 	}
 	if id := [16]byte(b[1:17]); id != ([16]byte{}) {
 		m.ClusterID = catalog.ClusterID(formatUUID(id))
@@ -93,12 +93,12 @@ func DecodeMeta(b []byte) (Meta, error) {
 	b = b[35:]
 	for _, s := range m.texts() {
 		if len(b) == 0 || len(b) < 1+int(b[0]) {
-			return Meta{}, fmt.Errorf("cut short: %w", ErrBadMeta)
+			return Meta{}, fmt.Errorf("truncated: %w", ErrBadMeta)
 		}
 		end := 1 + int(b[0])
 		*s, b = string(b[1:end]), b[end:]
 		if len(*s) > maxString || !utf8.ValidString(*s) {
-			return Meta{}, fmt.Errorf("%.40q: %d bytes, wanted at most %d of UTF-8: %w", *s, len(*s), maxString, ErrBadMeta)
+			return Meta{}, fmt.Errorf("%.40q: %d bytes, expected at most %d of UTF-8: %w", *s, len(*s), maxString, ErrBadMeta)
 		}
 	}
 	return m, nil

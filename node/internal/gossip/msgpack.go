@@ -143,7 +143,7 @@ func (s *scanner) object(field func(name string, v value) error) error {
 		return err
 	}
 	if t.kind != isTable || 2*t.n > s.left {
-		return fmt.Errorf("msgpack table of fields: %w", errLength)
+		return fmt.Errorf("msgpack map: %w", errLength)
 	}
 	for range t.n {
 		name, err := s.next()

@@ -106,12 +106,12 @@ func (t *table) NotifyAlive(n *memberlist.Node) error {
 		return fmt.Errorf("node at %s: %w", n.Address(), err)
 	}
 	if n.Name != string(m.NodeID) {
-		return fmt.Errorf("node at %s calls itself %.40q, its meta says %s", n.Address(), n.Name, m.NodeID)
+		return fmt.Errorf("node at %s is named %.40q, but its metadata says %s", n.Address(), n.Name, m.NodeID)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.foreign(m) {
-		return fmt.Errorf("node %s at %s is of cluster %s, this one is %s", m.NodeID, n.Address(), m.ClusterID, t.self.ClusterID)
+		return fmt.Errorf("node %s at %s belongs to cluster %s, but this node belongs to %s", m.NodeID, n.Address(), m.ClusterID, t.self.ClusterID)
 	}
 	switch p := t.nodes[m.NodeID]; {
 	case p == nil:

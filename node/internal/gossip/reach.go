@@ -27,7 +27,7 @@ func (g *Gossip) ReachUDP(ctx context.Context, id catalog.NodeID, addr string) e
 		return fmt.Errorf("gossip: ping %s: %w", addr, err)
 	}
 	if _, err := g.current.Load().Ping(string(id), udp); err != nil {
-		return fmt.Errorf("gossip: ping %s of node %s: no answer: %w", addr, id, err)
+		return fmt.Errorf("gossip: ping %s of node %s: no response: %w", addr, id, err)
 	}
 	return nil
 }

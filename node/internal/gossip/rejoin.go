@@ -47,7 +47,7 @@ func (g *Gossip) rejoin(ctx context.Context) error {
 		if addrs := g.missing(ctx); len(addrs) > 0 {
 			_, err := g.Join(ctx, addrs)
 			if err != nil && ctx.Err() == nil {
-				g.log.Debug("rejoin got no answer", "err", err)
+				g.log.Debug("no response to the rejoin attempt", "err", err)
 			}
 			g.unjoined.Store(&err)
 		}
@@ -142,7 +142,7 @@ func (g *Gossip) spread(ctx context.Context) error {
 			return nil
 		case <-g.kick:
 			if err := g.update(2 * time.Second); err != nil {
-				g.log.Debug("meta not confirmed", "err", err)
+				g.log.Debug("peers did not acknowledge the metadata update", "err", err)
 			}
 		}
 	}

@@ -126,7 +126,7 @@ func (t *transport) openPackets() {
 				b, err = openPacket(b)
 			}
 			if err != nil {
-				t.log.Debug("refused gossip packet", "peer", p.From.String(), "err", err)
+				t.log.Debug("rejected gossip packet", "peer", p.From.String(), "err", err)
 				continue
 			}
 			p.Buf = b
@@ -167,7 +167,7 @@ func (t *transport) accept(conn net.Conn) {
 	}
 	if err != nil {
 		if errors.Is(err, nodeauth.ErrKey) {
-			t.log.Warn("refused gossip connection", "peer", conn.RemoteAddr().String(), "err", err)
+			t.log.Warn("rejected gossip connection", "peer", conn.RemoteAddr().String(), "err", err)
 		}
 		return
 	}

@@ -55,7 +55,7 @@ func (t *Transport) VerifyLeader(r *raft.Raft, self raft.ServerID, limit time.Du
 		select {
 		case <-changed:
 		case <-timeout:
-			return fmt.Errorf("%d of %d voters answered within %s, wanted a majority", confirming, voters, limit)
+			return fmt.Errorf("only %d of %d voters responded within %s, which is not a majority", confirming, voters, limit)
 		case <-t.closed:
 			return raft.ErrRaftShutdown
 		}

@@ -12,8 +12,8 @@ import (
 	"symkeep/node/cluster"
 )
 
-// repairBlob stores a packed file from a backup as this node's copy of a blob. Unlike a push, it accepts any kind of file, because
-// the catalog already lists the digest. Replication makes the other copies.
+// repairBlob verifies a compressed file from a backup, stores it as this node's replica of a blob, and records that in the catalog.
+// Unlike a push, it accepts any kind of file, because the catalog already lists the digest. Replication creates the other replicas.
 func (n *Node) repairBlob(ctx context.Context, d catalog.Digest, packed io.Reader, size int64) error {
 	row, err := cluster.FindRow(ctx, n.leader, func() (catalog.Blob, error) { return n.fsm.Blob(d) })
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// An AcceptRequest is POST /api/v1/releases/accept. It has patterns, or a version with gaps.
+// An AcceptRequest is the body of POST /api/v1/releases/accept. It waives gaps (missing symbols) that a release check reports, either by
+// pattern or by listing the gaps of one version.
 type AcceptRequest struct {
 	Product  string       `json:"product"`
 	Patterns []string     `json:"patterns,omitempty"` // as in ReleaseRequest.Ignore
@@ -34,16 +35,20 @@ func (q *AcceptRequest) AddGaps(gaps []ReleaseGap) (others []ReleaseGap) {
 
 // Acceptable reports whether an acceptance can cover gaps of this kind.
 func (k GapKind) Acceptable() bool {
-	return k != GapLost && k != GapOtherBuild && k != GapFailed && k != GapUnfinished && k != ""
+	switch k {
+	case "", GapLost, GapOtherBuild, GapFailed, GapUnfinished:
+		return false
+	}
+	return true
 }
 
 // Acceptable reports whether an acceptance can cover the gap.
 func (g ReleaseGap) Acceptable() bool { return g.Kind.Acceptable() && len(g.Files) > 0 }
 
-// A WithdrawRequest is POST /api/v1/releases/withdraw.
+// A WithdrawRequest is the body of POST /api/v1/releases/withdraw. It selects the acceptances to remove.
 type WithdrawRequest struct {
 	Product  string   `json:"product"`
-	Patterns []string `json:"patterns,omitempty"` // as the acceptances have them
+	Patterns []string `json:"patterns,omitempty"` // exactly as stored in the acceptances
 	Version  string   `json:"version,omitempty"`  // withdraws all gaps that were accepted in this version
 
 	// Acceptances of several branches or files may share a pattern. These fields limit Patterns to one of them.
@@ -51,7 +56,8 @@ type WithdrawRequest struct {
 	OnlyPath    string `json:"only_path,omitempty"`
 }
 
-// Acceptances answers GET /api/v1/releases/accepted. After a change, it has the stored or withdrawn acceptances.
+// Acceptances is the response to GET /api/v1/releases/accepted. In the response to a change, it lists only the acceptances that were
+// stored or withdrawn.
 type Acceptances struct {
 	Acceptances []catalog.Acceptance `json:"acceptances"`
 
@@ -89,7 +95,8 @@ func (c *Client) AcceptGaps(ctx context.Context, q AcceptRequest) (Acceptances, 
 	return all, nil
 }
 
-// gapBatches splits gaps into at least one batch. Even with the longest paths, each fits into a request.
+// gapBatches splits gaps into batches that each fit in one request, even with the longest paths. It returns at least one batch, which may
+// be empty.
 func gapBatches(gaps []ReleaseGap) (batches [][]ReleaseGap) {
 	const pathsPerBatch = 400
 	var batch []ReleaseGap

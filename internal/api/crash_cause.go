@@ -2,8 +2,8 @@ package api
 
 import "strings"
 
-// A Cause says what went wrong in a crash. In a Crash, it has the facts that the reader of the file has found. In Stacks, it also
-// has the conclusions from the frames.
+// A Cause describes what went wrong in a crash. In a Crash, it contains what the parser found in the dump or log. In Stacks, it also
+// includes conclusions drawn from the symbolicated frames.
 type Cause struct {
 	Kind      CauseKind `json:"kind,omitempty"`      // empty if only a message is known
 	Exception string    `json:"exception,omitempty"` // its type, such as std::out_of_range
@@ -36,6 +36,7 @@ func (c Cause) String() string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
+// longestText returns the length of the longest string field, in bytes.
 func (c Cause) longestText() int {
 	return longest(string(c.Kind), c.Exception, c.Message, c.Guess, string(c.Source), c.Signal)
 }
@@ -54,7 +55,7 @@ const (
 	CauseOutOfMemory   CauseKind = "out_of_memory"
 	CausePanic         CauseKind = "panic"
 	CauseHang          CauseKind = "hang"
-	CauseOutsideSignal CauseKind = "outside_signal" // another process or the terminal has sent it
+	CauseOutsideSignal CauseKind = "outside_signal" // sent by another process or the terminal
 
 	CauseInvalidAccess      CauseKind = "invalid_memory_access" // through a wild pointer, or to protected memory
 	CauseDivisionByZero     CauseKind = "division_by_zero"
@@ -77,8 +78,8 @@ type CauseSource string
 
 // The sources of causes.
 const (
-	SourceAbortMessage     CauseSource = "abort_message"     // of glibc
-	SourceAnnotation       CauseSource = "annotation"        // of Crashpad
+	SourceAbortMessage     CauseSource = "abort_message"     // from glibc
+	SourceAnnotation       CauseSource = "annotation"        // from Crashpad
 	SourceTerminateHandler CauseSource = "terminate_handler" // the exception that libstdc++ printed
 	SourceGoPanic          CauseSource = "go_panic"
 	SourceGoFatalError     CauseSource = "go_fatal_error"

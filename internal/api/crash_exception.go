@@ -1,18 +1,15 @@
 package api
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // MaxStackExceptions bounds CrashThread.Exceptions.
 const MaxStackExceptions = 16
 
-// A StackException is an exception of Windows whose record lies on the stack of a thread, for example because its filter waits in a
-// dialog. Handled exceptions leave such records too, so the node checks whether the stack leads to it.
+// A StackException is a Windows exception record found in a thread's stack memory, for example because the exception filter is showing a
+// dialog. Handled exceptions leave such records behind too, so the node checks that unwinding the stack reaches it.
 type StackException struct {
 	Instruction Hex   `json:"instruction"`
-	Frame       Hex   `json:"frame"` // an address in the frame of the function that has raised it
+	Frame       Hex   `json:"frame"` // an address in the frame of the function that raised it
 	Cause       Cause `json:"cause,omitzero"`
 	ThrowInfo   Hex   `json:"throw_info,omitempty"` // as in Crash
 
@@ -22,7 +19,8 @@ type StackException struct {
 	Address   Hex            `json:"address,omitempty"`
 }
 
-// AdoptException makes the StackException with a Frame the cause of the crash, if there is one. It does not change copies of c.
+// AdoptException makes the StackException at the given frame address the cause of the crash. It does nothing if there is no such
+// exception. Shallow copies of c are not affected.
 func (c *Crash) AdoptException(frame Hex) {
 	for i, t := range c.Threads {
 		n := slices.IndexFunc(t.Exceptions, func(e StackException) bool { return e.Frame == frame })
@@ -30,9 +28,13 @@ func (c *Crash) AdoptException(frame Hex) {
 			continue
 		}
 		e := t.Exceptions[n]
-		c.Info.Cause, c.Info.ExceptionFrame, c.ThrowInfo = e.Cause, frame, e.ThrowInfo
+		c.Info.Cause = e.Cause
+		c.Info.ExceptionFrame = frame
+		c.ThrowInfo = e.ThrowInfo
 		if len(e.Registers) > 0 {
-			c.Info.Type, c.Info.Address, c.Info.Thread = e.Type, &e.Address, &i
+			c.Info.Type = e.Type
+			c.Info.Address = &e.Address
+			c.Info.Thread = &i
 			c.Threads = slices.Clone(c.Threads)
 			c.Threads[i].Registers = e.Registers
 		}
@@ -56,15 +58,23 @@ func (c Crash) WithoutDumpTexts() Crash {
 	return c
 }
 
+// validateExceptions checks the number and size of the thread's exception records. A thread without registers must not have any.
 func (t CrashThread) validateExceptions() error {
 	limit := MaxStackExceptions
 	if len(t.Registers) == 0 {
 		limit = 0
 	}
-	err := within("exceptions", len(t.Exceptions), 0, limit)
-	for _, e := range t.Exceptions {
-		err = cmp.Or(err, within("exception registers", len(e.Registers), 0, maxRegisters),
-			within("length of an exception's type or cause", max(len(e.Type), e.Cause.longestText()), 0, MaxCrashText))
+	if err := within("exceptions", len(t.Exceptions), 0, limit); err != nil {
+		return err
 	}
-	return err
+	for _, e := range t.Exceptions {
+		if err := within("exception registers", len(e.Registers), 0, maxRegisters); err != nil {
+			return err
+		}
+		textLength := max(len(e.Type), e.Cause.longestText())
+		if err := within("length of an exception's type or cause", textLength, 0, MaxCrashText); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -13,12 +13,12 @@ import (
 type PartBody struct {
 	io.Reader
 	Size int64
-	// Expect sends the body only after the server has agreed. That costs a round trip, but a proxy that refuses the body cannot
+	// Expect sends the body only after the server has agreed. That costs a round trip, but a proxy that rejects the body cannot
 	// reset the connection before the client has read the reason.
 	Expect bool
 }
 
-// FindParts returns the node and the offset with which an upload in parts begins or continues. It needs OpenResponse.Parts.
+// FindParts returns the node and offset at which a multipart upload starts or resumes. The server must have set OpenResponse.Parts.
 func (c *Client) FindParts(ctx context.Context, p upload.Part) (upload.Progress, error) {
 	req, err := c.request(ctx, "GET", Sending{Package: p.Package, Digest: p.Digest}.path(), nil)
 	if err != nil {

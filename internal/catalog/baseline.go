@@ -9,7 +9,7 @@ type Baselines struct {
 	Deleted string `json:"deleted,omitempty"`
 }
 
-// An InventoryEntry describes a program of a version that retention has deleted, so that a hotfix can still be compared with it.
+// An InventoryEntry describes a binary in a version that retention has deleted, so that a hotfix can still be compared with it.
 type InventoryEntry struct {
 	System   string   `json:"system,omitempty"`
 	Arch     string   `json:"arch,omitempty"`

@@ -5,43 +5,45 @@ import (
 	"time"
 )
 
-// ChainLayout is the version of the layout of a bucket whose backups form a chain. internal/store/bucket/repo/FORMAT.md specifies it.
+// ChainLayout is the bucket layout version in which each backup links to its predecessor. internal/store/bucket/repo/FORMAT.md specifies it.
 const ChainLayout = 2
 
 const (
-	// PurgeBackupDelay is the time from a purge to the backup that it causes. The leader retires the blobs meanwhile.
+	// PurgeBackupDelay is the delay between a purge and the backup that it triggers. It gives the leader time to retire the purged blobs.
 	PurgeBackupDelay = 30 * time.Second
-	// ObjectionTime is how long a cluster waits after a backup before it deletes the objects that this backup no longer needs.
+	// ObjectionTime is how long a cluster waits after a backup before it deletes objects that the backup no longer needs. During this time,
+	// another cluster that uses the same bucket can report the conflict.
 	ObjectionTime = 5 * time.Minute
 )
 
-// A Chain is the place of a cluster in the history of its bucket. Feature level 13.
+// A Chain records a cluster's position in its bucket's backup history, so that it can detect another cluster writing to the same bucket.
+// It requires feature level 13.
 type Chain struct {
-	Newest   ChainLink    `json:"newest,omitzero"`   // is committed before the bucket gets it
+	Newest   ChainLink    `json:"newest,omitzero"`   // committed to the catalog before it is uploaded
 	Restored Digest       `json:"restored,omitzero"` // ChainLink.State of the backup from which the cluster was restored
 	Kept     []KeptBackup `json:"kept,omitempty"`
-	DueAt    ClusterTime  `json:"due_at,omitempty"` // a purge asks for a backup at this time
+	DueAt    ClusterTime  `json:"due_at,omitempty"` // when the backup triggered by a purge is due
 
-	// Both last until a take-over.
+	// These fields record a conflict with another cluster. A takeover clears them.
 	DisplacedBy string `json:"displaced_by,omitempty"` // key of a backup from which this cluster does not descend
-	Objector    string `json:"objector,omitempty"`     // names a node of a cluster that this cluster has displaced
+	Objector    string `json:"objector,omitempty"`     // a node of the other cluster, which reported the conflict
 }
 
-// Keeps reports whether the catalog with a key has to stay.
+// Keeps reports whether the backup with the given object key is protected from deletion.
 func (c Chain) Keeps(key string) bool {
 	return slices.ContainsFunc(c.Kept, func(k KeptBackup) bool { return k.Key == key })
 }
 
-// A ChainLink records a backup, or a take-over. The link of a take-over repeats the backup of its predecessor.
+// A ChainLink is one entry in the backup history: a backup or a takeover. A takeover refers to the same backup as the previous link.
 type ChainLink struct {
 	Layout   int          `json:"layout"`
-	Number   uint64       `json:"number"` // from 1
+	Number   uint64       `json:"number"` // starts at 1
 	Key      string       `json:"key"`
 	State    Digest       `json:"state"` // the rolling hash of the catalog that was saved, or that took over
 	At       time.Time    `json:"at"`
-	Previous string       `json:"previous,omitempty"`  // key of the backup before
+	Previous string       `json:"previous,omitempty"`  // key of the previous backup
 	Lacks    int          `json:"lacks,omitempty"`     // needed blobs that the bucket did not have, so the backup is incomplete
-	TakeOver uint64       `json:"take_over,omitempty"` // Number of the last take-over, which ends all objections to earlier links
+	TakeOver uint64       `json:"take_over,omitempty"` // Number of the last takeover, which resolves conflicts over earlier links
 	Kept     []KeptBackup `json:"kept,omitempty"`
 }
 
@@ -50,10 +52,12 @@ func (l ChainLink) Is(other ChainLink) bool {
 	return l.Number == other.Number && l.State == other.State
 }
 
-// Displaces reports whether a cluster whose newest link is own cannot descend from l.
+// Displaces reports whether another cluster has continued the backup history: l differs from own, this cluster's newest link, and has the
+// same or a higher number.
 func (l ChainLink) Displaces(own ChainLink) bool { return l.Number >= own.Number && !l.Is(own) }
 
-// A KeptBackup has packages that a cluster never had when it took the bucket over. The backup and its blobs stay.
+// A KeptBackup is a backup with packages that the cluster did not have when it took over the bucket. The backup and its blobs are
+// protected from deletion.
 type KeptBackup struct {
 	Key      string `json:"key"`
 	Packages int    `json:"packages"` // 0 if the backup was kept because it could not be read

@@ -9,13 +9,13 @@ import (
 // MaxAcceptances bounds the acceptances of one product.
 const MaxAcceptances = 10_000
 
-// An Acceptance turns gaps of a product into notes.
+// An Acceptance is a waiver for missing symbols. Release checks of the product report the matching gaps as notes instead of failing.
 type Acceptance struct {
-	Pattern string `json:"pattern"` // as for `release check --ignore`; with Kind, it is PLATFORM/[FOLDER/]NAME of one program
+	Pattern string `json:"pattern"` // as for `release check --ignore`; with Kind, it is PLATFORM/[DIRECTORY/]NAME of one binary
 
-	// These fields are set if somebody has accepted a present gap. Other gaps of the program stay.
+	// These fields are set if a specific reported gap was accepted. The binary's other gaps are still reported.
 	Kind    string `json:"kind,omitempty"`
-	Version string `json:"version,omitempty"` // that had the gap
+	Version string `json:"version,omitempty"` // the version that had the gap
 	After   string `json:"after,omitempty"`   // the last version without the gap, if there is one
 
 	// Path is the accepted file, from feature level 15 on. It limits the acceptance to that file, in Version and its descendants.
@@ -40,11 +40,19 @@ func (a Acceptance) Key() string {
 
 // Validate returns an error that wraps ErrInvalid if the catalog cannot store a.
 func (a Acceptance) Validate() error {
-	return cmp.Or(CheckText("pattern", a.Pattern, MaxText), CheckText("kind", a.Kind, MaxText), CheckText("version", a.Version, MaxText),
-		CheckText("after", a.After, MaxText), CheckText("by", a.By, MaxText), CheckText("reason", a.Reason, MaxText), CheckText("path", a.Path, MaxPath))
+	return cmp.Or(
+		CheckText("pattern", a.Pattern, MaxText),
+		CheckText("kind", a.Kind, MaxText),
+		CheckText("version", a.Version, MaxText),
+		CheckText("after", a.After, MaxText),
+		CheckText("by", a.By, MaxText),
+		CheckText("reason", a.Reason, MaxText),
+		CheckText("path", a.Path, MaxPath),
+	)
 }
 
-// A LastingGap describes a program as an earlier version had it. A later version lacks the program, or most of its lines.
+// A LastingGap describes a binary from an earlier version that is missing from a later one, or has lost most of its line information. It
+// is reported for subsequent versions until it is fixed or accepted.
 type LastingGap struct {
 	Version  string   `json:"version"`
 	System   string   `json:"system,omitempty"`
@@ -54,6 +62,6 @@ type LastingGap struct {
 	With     string   `json:"with,omitempty"` // labels and job, as text
 	Coverage Coverage `json:"coverage,omitzero"`
 
-	// Count is how many programs with this name and platform close the gap. It is 0 if only lines are missing.
+	// Count is the number of binaries with this name and platform needed to close the gap. It is 0 if only line information is missing.
 	Count int `json:"count,omitempty"`
 }

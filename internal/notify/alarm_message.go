@@ -31,6 +31,7 @@ func alarmsOf(n catalog.Notice) []catalog.ClearedAlarm {
 	return n.Cleared
 }
 
+// alarmMessage builds the message for a job about raised or cleared alarms, or for a test alarm.
 func (w *Worker) alarmMessage(ctx context.Context, j job) alarmMessage {
 	nameOf := func(id catalog.NodeID) string {
 		switch {
@@ -46,6 +47,7 @@ func (w *Worker) alarmMessage(ctx context.Context, j job) alarmMessage {
 	return m
 }
 
+// newAlarmMessage builds the message for a notice. It marks the alarms that are still in active, and limits each text to one line.
 func newAlarmMessage(c Cluster, n catalog.Notice, active []catalog.Alarm, nameOf func(catalog.NodeID) string) alarmMessage {
 	if n.At.IsZero() { // the removal of a node records no time
 		n.At = time.Now()
@@ -71,7 +73,7 @@ func newAlarmMessage(c Cluster, n catalog.Notice, active []catalog.Alarm, nameOf
 
 func (m alarmMessage) isCleared() bool { return m.notice.Kind == catalog.NoticeCleared }
 
-// id is the same if the message is sent again.
+// id returns the message ID. It is stable across retries, so recipients can detect duplicates.
 func (m alarmMessage) id() string {
 	return fmt.Sprintf("%d.%s@%s", m.notice.Seq, m.notice.Kind, m.cluster.ID)
 }
@@ -80,6 +82,7 @@ func (m alarmMessage) link() string { return m.cluster.page("cluster") }
 
 func (m alarmMessage) statusCommand() string { return m.cluster.command("symkeep cluster status") }
 
+// title returns the email subject without its prefix, which is also the first line of a chat message.
 func (m alarmMessage) title() string {
 	first := m.alarms[0]
 	switch {
@@ -140,6 +143,7 @@ func (m alarmMessage) mail() Message {
 	return Message{ID: m.id(), Date: m.notice.At, Subject: "[symkeep] " + m.title(), Text: b.String()}
 }
 
+// writeAdvice appends the advice for the alarm's code, followed by the commands that list and clear alarms.
 func (m alarmMessage) writeAdvice(b *body, a eventAlarm) {
 	if lines := advice[catalog.AlarmCode(a.Code)]; len(lines) > 0 {
 		placeholders := strings.NewReplacer("NODE", a.Node, " --server URL", m.cluster.command(""))

@@ -8,9 +8,9 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// People take the last message about an alarm for its current state. Notices are sent in parallel and retried independently, so a
-// message about an alarm waits until its target has received the earlier ones. The order comes from the outbox, so it also holds
-// after a change of the leader.
+// Readers assume that the last message about an alarm shows its current state. Notices are sent in parallel and retried independently, so
+// each message waits until its target has received the earlier ones about the same alarm. The order is derived from the outbox, so it
+// survives a leader change.
 
 // An alarmOrder contains the Seq of the next notice that each target must get about each alarm.
 type alarmOrder map[alarmTarget]uint64
@@ -21,6 +21,7 @@ type alarmTarget struct {
 	target string // as in catalog.Notice.Told
 }
 
+// readAlarmOrder scans the outbox for the oldest undelivered notice about each alarm, for each target.
 func (d *dispatcher) readAlarmOrder(ctx context.Context) (alarmOrder, error) {
 	unsent, err := d.Outbox.Unsent(ctx)
 	if err != nil {

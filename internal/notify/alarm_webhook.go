@@ -38,6 +38,7 @@ type eventAlarm struct {
 
 func (a eventAlarm) label() string { return a.Code + " on " + a.Node }
 
+// webhookBody encodes the message as JSON in the given webhook format.
 func (m alarmMessage) webhookBody(format catalog.WebhookFormat) ([]byte, error) {
 	switch format {
 	case catalog.FormatText:
@@ -51,6 +52,7 @@ func (m alarmMessage) webhookBody(format catalog.WebhookFormat) ([]byte, error) 
 	})
 }
 
+// chatDetails returns up to maxChatLines detail lines, followed by the number of omitted lines if there are more.
 func (m alarmMessage) chatDetails() []string {
 	lines := m.details()
 	if len(lines) <= maxChatLines {
@@ -69,6 +71,7 @@ func (m alarmMessage) chat() string {
 	return render.Clip(text, max(maxChatText-len(next), maxSubjectText)) + next
 }
 
+// teamsMessage returns the message as a Microsoft Teams card.
 func (m alarmMessage) teamsMessage() teamsMessage {
 	title := cardText{Text: m.title(), Weight: "bolder", Color: "attention"}
 	if m.isCleared() {

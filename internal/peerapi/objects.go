@@ -7,12 +7,12 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// An ObjectTaskKind says what a node does with the object of a blob.
+// An ObjectTaskKind is an operation on the bucket object that stores a blob.
 type ObjectTaskKind string
 
 // Kinds of tasks.
 const (
-	UploadObject   ObjectTaskKind = "upload"    // from the node's copy, or from the copy of a holder
+	UploadObject   ObjectTaskKind = "upload"    // from this node's replica or another member's
 	EraseObject    ObjectTaskKind = "erase"     // delete all retired generations
 	VerifyObject   ObjectTaskKind = "verify"    // read all bytes
 	ReadBackObject ObjectTaskKind = "read-back" // check the owner of the bucket, and read all bytes
@@ -20,7 +20,8 @@ const (
 	FetchObject    ObjectTaskKind = "fetch"     // store a copy now, if the node should have one
 )
 
-// An ObjectTask asks a node to use the bucket for the sender. The node refuses if its catalog has another bucket or key.
+// An ObjectTask asks a node to access the bucket on the sender's behalf. The node rejects the task if its catalog lists a different
+// bucket or object key.
 type ObjectTask struct {
 	Kind   ObjectTaskKind `json:"kind"`
 	Bucket uint64         `json:"bucket"` // catalog.Bucket.Number
@@ -28,17 +29,18 @@ type ObjectTask struct {
 	Key    string         `json:"key"`
 }
 
-// An ObjectTaskResult answers an ObjectTask that has run to its end.
+// An ObjectTaskResult is the response to a completed ObjectTask.
 type ObjectTaskResult struct {
-	Bad string `json:"bad,omitempty"` // says why, if a read has proved that the object is missing or damaged
+	Bad string `json:"bad,omitempty"` // the reason, if a read found the object missing or corrupt
 }
 
-// RunObjectTask returns when a node has finished a task.
+// RunObjectTask asks the node at addr to run a task, and waits for it to finish.
 func (c *Client) RunObjectTask(ctx context.Context, addr string, t ObjectTask) (ObjectTaskResult, error) {
 	return post[ObjectTaskResult](ctx, c.at(addr), "/peer/v1/objects", t)
 }
 
-// Object streams the object of a blob from the bucket through a node, unverified, from offset on. The caller closes the body.
+// Object streams a blob's bucket object through the node at addr, starting at offset. The data is not verified. The caller closes the
+// body.
 func (c *Client) Object(ctx context.Context, addr string, d catalog.Digest, offset int64) (body io.ReadCloser, total int64, err error) {
 	return c.download(ctx, addr, "/peer/v1/objects/"+d.String(), offset, -1)
 }

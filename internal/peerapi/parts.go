@@ -8,7 +8,7 @@ import (
 	"symkeep/internal/api/upload"
 )
 
-// PartsProgress asks a node how much of an upload in parts it has collected: POST /peer/v1/parts/progress.
+// PartsProgress asks a node how much of a multipart upload it has received: POST /peer/v1/parts/progress.
 func (c *Client) PartsProgress(ctx context.Context, addr string, p upload.Part) (upload.Progress, error) {
 	return post[upload.Progress](ctx, c.at(addr), "/peer/v1/parts/progress", p)
 }

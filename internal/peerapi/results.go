@@ -7,13 +7,13 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// MaxResults limits the files of a ResultsRequest, so that the answer stays below the size limit of a JSON body.
+// MaxResults limits the number of files in a ResultsRequest, so that the response stays below the size limit for JSON bodies.
 const MaxResults = 256
 
-// A CheckedFile selects the cached result of the checks of one file.
+// A CheckedFile identifies the cached validation result for one file.
 type CheckedFile struct {
 	SHA256  catalog.Digest `json:"sha256"`
-	Variant string         `json:"variant"` // of validate.Variant
+	Variant string         `json:"variant"` // from validate.Variant
 }
 
 // ResultsRequest is the body of POST /peer/v1/results.
@@ -21,13 +21,12 @@ type ResultsRequest struct {
 	Files []CheckedFile `json:"files"`
 }
 
-// ResultsResponse has an entry for each file of a ResultsRequest. It is nil if the node has no result.
+// ResultsResponse contains one entry per requested file. An entry is nil if the node has no cached result.
 type ResultsResponse struct {
 	Entries [][]byte `json:"entries"`
 }
 
-// Results returns the results that a node has cached for at most MaxResults files. Nodes of earlier versions answer
-// catalog.ErrNotFound.
+// Results returns a node's cached validation results for up to MaxResults files. Older nodes return catalog.ErrNotFound.
 func (c *Client) Results(ctx context.Context, addr string, files []CheckedFile) ([][]byte, error) {
 	out, err := post[ResultsResponse](ctx, c.at(addr), "/peer/v1/results", ResultsRequest{files})
 	if err == nil && len(out.Entries) != len(files) {

@@ -120,7 +120,7 @@ func (c *Client) open(ctx context.Context, p place, r Request) (*Download, error
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer discard(resp)
-		if c.upstream.Own && lacksProtocol(resp, p) {
+		if c.upstream.Own && isUnsupportedProtocol(resp, p) {
 			return nil, ErrMiss
 		}
 		return nil, c.statusError(resp, r.Checksum)

@@ -11,7 +11,7 @@ import (
 	"symkeep/internal/symid"
 )
 
-// This file has what is special about own upstreams: their paths, and what clusters tell each other.
+// This file handles internal upstreams (added with --own): which paths to request, and the headers that symkeep clusters exchange.
 
 // Headers in which a node sends a Relay.
 const (
@@ -19,16 +19,18 @@ const (
 	HeaderOwnOnly = "X-Symkeep-Own-Only"
 )
 
-// MaxHops is the value of Relay.Hops at which a cluster answers from its packages alone. So a request ends even if sites name each other.
+// MaxHops is the hop count at which a cluster stops forwarding a request and only checks its own packages. This prevents loops between
+// sites that use each other as upstreams.
 const MaxHops = 3
 
-// A Relay limits where a cluster may send a request. The zero value is for the request of a debugger.
+// A Relay restricts where a cluster may forward a request. The zero value describes a request that came directly from a debugger.
 type Relay struct {
-	Hops    int  `json:"hops,omitempty"`     // how many clusters have passed the request on
-	OwnOnly bool `json:"own_only,omitempty"` // no foreign server may be asked, such as for a name that is private at another site
+	Hops    int  `json:"hops,omitempty"`     // how many clusters have forwarded the request
+	OwnOnly bool `json:"own_only,omitempty"` // skip third-party servers, for example because the name is private at another site
 }
 
-// ParseRelay reads the values of HeaderHops and HeaderOwnOnly. Both only take options away, so they need no trust.
+// ParseRelay parses the values of HeaderHops and HeaderOwnOnly. They can only restrict a request, so they are safe to accept from any
+// client.
 func ParseRelay(hops, ownOnly []byte) Relay {
 	r := Relay{OwnOnly: len(ownOnly) > 0}
 	if len(hops) > 0 {
@@ -38,7 +40,7 @@ func ParseRelay(hops, ownOnly []byte) Relay {
 	return r
 }
 
-// setRelay adds the headers for the next cluster. Counting begins at the first own upstream.
+// setRelay adds the relay headers to an outgoing request. Hop counting starts at the first internal upstream.
 func (c *Client) setRelay(h http.Header, r Relay) {
 	if c.upstream.Own || r.Hops > 0 {
 		h.Set(HeaderHops, strconv.Itoa(r.Hops+1))
@@ -48,7 +50,7 @@ func (c *Client) setRelay(h http.Header, r Relay) {
 	}
 }
 
-// OwnOnly returns a finder that asks no foreign server. It still returns their cached files.
+// OwnOnly returns a finder that does not query third-party servers. It still returns files already cached from them.
 func (f Finder) OwnOnly() Finder {
 	return func(checksum string, w Wait) Result {
 		w.Relay.OwnOnly = true
@@ -56,7 +58,8 @@ func (f Finder) OwnOnly() Finder {
 	}
 }
 
-// ownPlaces is places for an own upstream, which has the paths of debuginfod and of SymSrv.
+// ownPlaces returns the paths to try on an internal upstream: the debuginfod paths, then the SymSrv paths. Those that do not belong to
+// the configured protocol are marked as guessed.
 func (l *layout) ownPlaces(u catalog.Upstream, k symid.Key) (all []place) {
 	for _, p := range []catalog.Protocol{catalog.ProtocolDebuginfod, catalog.ProtocolSymSrv} {
 		for _, at := range l.places(catalog.Upstream{URL: u.URL, Protocol: p}, k) {
@@ -67,9 +70,9 @@ func (l *layout) ownPlaces(u catalog.Upstream, k symid.Key) (all []place) {
 	return all
 }
 
-// lacksProtocol reports whether an own upstream has refused a path because it speaks only the other protocol. The debuginfod of elfutils
-// says so with the status of an outage.
-func lacksProtocol(resp *http.Response, p place) bool {
+// isUnsupportedProtocol reports whether an internal upstream rejected a path because it only supports the other protocol. The elfutils
+// debuginfod server uses status 503 for that, so the start of the body is read to distinguish it from an outage.
+func isUnsupportedProtocol(resp *http.Response, p place) bool {
 	if resp.StatusCode == http.StatusServiceUnavailable {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 64))
 		return bytes.HasPrefix(text, []byte("webapi error"))

@@ -11,8 +11,8 @@ import (
 type Rating struct {
 	Rank  int         `json:"rank"`            // under the requested key, as in catalog.RankedKey
 	Lines bool        `json:"lines,omitempty"` // the file has catalog.QualityLines
-	Codes []string    `json:"codes,omitempty"` // of its findings, each once
-	DWZ   []symid.Key `json:"dwz,omitempty"`   // of the file without which its DWARF cannot be read
+	Codes []string    `json:"codes,omitempty"` // distinct finding codes
+	DWZ   []symid.Key `json:"dwz,omitempty"`   // keys of the dwz file that its DWARF depends on
 }
 
 // RatingOf summarizes the validation report of the file for a key.
@@ -34,7 +34,8 @@ func RatingOf(k symid.Key, report catalog.FileReport) Rating {
 	return r
 }
 
-// Satisfies reports whether a file with one key is the file for another key.
+// Satisfies reports whether a file with the key have can be served for the key want. It ignores file names, and accepts equivalent forms
+// of the same ID.
 func Satisfies(have, want symid.Key) bool {
 	forms := append(want.OwnKeys(), want)
 	if want.Kind == symid.KindBuildID {

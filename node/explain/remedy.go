@@ -11,46 +11,56 @@ import (
 	"symkeep/internal/upstream"
 )
 
-// addRemedy adds what to do if an upstream may have a file, but a limit or a private name hides it.
+// addRemedy adds advice to the result if an upstream may have the file, but was not queried because of the token's scope or because the
+// file name is private.
 func (q *question) addRemedy(f *finder) {
+	upstreams := f.fsm.Upstreams()
+	isMiss := q.out.Answer == api.AnswerNeverSeen || q.out.Answer == api.AnswerPartial
+	hasOtherCause := q.out.Behind != "" || q.lacking != nil
 	switch {
-	case len(f.fsm.Upstreams()) == 0:
+	case len(upstreams) == 0:
 	case q.out.Answer == api.AnswerUpstream && !f.limited:
-		if advice := q.privateAdvice(f); advice != "" {
+		if advice := q.privateNameAdvice(f); advice != "" {
 			q.out.Next = "the file name is private, so only cached builds are served: " + advice
 		}
-	case q.out.Answer != api.AnswerNeverSeen && q.out.Answer != api.AnswerPartial, q.out.Behind != "", q.lacking != nil:
+	case !isMiss || hasOtherCause:
 	case f.limited:
-		q.out.Remedy, q.out.Limited = limitAdvice, true
+		q.out.Remedy, q.out.Limited = scopedTokenAdvice, true
 	default:
-		q.out.Remedy = q.privateAdvice(f)
+		q.out.Remedy = q.privateNameAdvice(f)
 	}
 	if q.out.Remedy != "" {
 		q.out.Next = strings.TrimSuffix(q.out.Next, addVendor) + "; " + q.out.Remedy
 	}
-	if !f.limited && !slices.ContainsFunc(f.fsm.Upstreams(), func(u catalog.Upstream) bool { return !u.IsPreset() && !u.Own }) {
+	isCustomThirdParty := func(u catalog.Upstream) bool { return !u.IsPreset() && !u.Own }
+	if !f.limited && !slices.ContainsFunc(upstreams, isCustomThirdParty) {
 		q.out.Remedy = "" // public servers rarely have a private name, so the summary of a dump needs no such advice
 	}
 }
 
-// limitAdvice is the same for every key, so it says nothing about other products.
-const limitAdvice = "if the file is not from your product, ask an operator to run `symkeep find`; operators can also see other products, and which file names are withheld from upstreams"
+// scopedTokenAdvice is the same for every key, so that it reveals nothing about other products.
+const scopedTokenAdvice = "if the file is not from your product, ask an operator to run `symkeep find`; operators can also see other products, and which file names are withheld from upstreams"
 
-// privateAdvice says how to get a file from an upstream that is not asked because the name is private.
-func (q *question) privateAdvice(f *finder) string {
+// privateNameAdvice returns the commands that would allow querying an upstream that was skipped because the file name is private. It
+// returns "" if no upstream was skipped for that reason.
+func (q *question) privateNameAdvice(f *finder) string {
 	l, _ := q.upstreamLookup()
 	k, _ := upstream.KeyOf(l)
 	var skipped []catalog.Upstream
 	for _, u := range f.fsm.Upstreams() {
-		if u.Name == q.out.Upstream && u.Skips(k, f.fsm.IsPrivate) == catalog.SkipPrivate ||
-			slices.ContainsFunc(q.out.Upstreams, func(a upstream.Answer) bool { return a.Upstream == u.Name && a.Skip == catalog.SkipPrivate }) {
+		servedOnlyFromCache := u.Name == q.out.Upstream && u.Skips(k, f.fsm.IsPrivate) == catalog.SkipPrivate
+		notQueried := slices.ContainsFunc(q.out.Upstreams, func(a upstream.Answer) bool { return a.Upstream == u.Name && a.Skip == catalog.SkipPrivate })
+		if servedOnlyFromCache || notQueried {
 			skipped = append(skipped, u)
 		}
 	}
 	if len(skipped) == 0 {
 		return ""
 	}
-	u := skipped[max(0, slices.IndexFunc(skipped, func(u catalog.Upstream) bool { return !u.IsPreset() }))]
+	u := skipped[0]
+	if custom := slices.IndexFunc(skipped, func(u catalog.Upstream) bool { return !u.IsPreset() }); custom >= 0 {
+		u = skipped[custom] // more likely than a public server to have a private file
+	}
 	server := "URL"
 	if f.operator || u.IsPreset() { // only operators see the settings of upstreams
 		server = commandWord(u.URL, "URL")
@@ -71,7 +81,8 @@ func (q *question) privateAdvice(f *finder) string {
 
 var plainWord = lazyre.New(`^[0-9A-Za-z_][0-9A-Za-z_.:/+@~-]*$`)
 
-// commandWord returns a text if it needs no quotes in any shell, or else a placeholder. Names come from the dumps of strangers.
+// commandWord returns text if it is safe to use unquoted in any shell, and placeholder otherwise. File names come from untrusted crash
+// dumps.
 func commandWord(text, placeholder string) string {
 	if plainWord().MatchString(text) {
 		return text

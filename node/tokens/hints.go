@@ -10,13 +10,13 @@ import (
 	"symkeep/internal/sys/spelling"
 )
 
-// Bounds of the search for the nearest name.
+// Limits on the search for similar product names.
 const (
-	maxCompared = 20_000 // products of the cluster
-	maxSearches = 5      // products of the grant
+	maxCompared = 20_000 // existing product names to compare with
+	maxSearches = 5      // unknown products that get a suggestion
 )
 
-// hints tells an operator how a new limit may give less or more than it seems to.
+// hints returns notes and warnings for the operator if a new token's scope grants more or less access than they might expect.
 func (r *Registry) hints(g catalog.Grant) api.LimitHints {
 	h := api.LimitHints{Warnings: r.unknownProducts(g.Products)}
 	scope := g.Scope()
@@ -43,10 +43,13 @@ func (r *Registry) hints(g catalog.Grant) api.LimitHints {
 	return h
 }
 
-// unknownProducts returns a warning for each product without a package. The product system needs none, because hints suggests it.
+// unknownProducts returns a warning for each product that has no packages, with the closest existing name. It skips the system product,
+// because hints recommends adding it.
 func (r *Registry) unknownProducts(products []string) (warnings []string) {
 	for _, p := range products {
-		if next, err := r.cfg.Catalog.ProductNames(p, 1); err != nil || slices.Contains(next, p) || p == catalog.SystemProduct {
+		next, err := r.cfg.Catalog.ProductNames(p, 1)
+		exists := slices.Contains(next, p)
+		if err != nil || exists || p == catalog.SystemProduct {
 			continue
 		}
 		text := fmt.Sprintf("product %q has no packages yet", p)
@@ -63,10 +66,12 @@ func (r *Registry) unknownProducts(products []string) (warnings []string) {
 	return warnings
 }
 
-// nearest returns the name that somebody most likely meant with a text, which may be a list of patterns in any letter case.
+// nearest returns the name that the user most likely meant, ignoring case. text may be a pattern or a list, of which only the first item
+// is used. A name that matches the pattern wins, and otherwise the one with the smallest edit distance.
 func nearest(text string, names []string) (best string) {
 	first, _, _ := strings.Cut(strings.ReplaceAll(strings.ToLower(text), ";", ","), ",")
-	pattern, least := catalog.NewPattern(strings.TrimSpace(first)), 0
+	pattern := catalog.NewPattern(strings.TrimSpace(first))
+	bestDistance := 0
 	for _, name := range names {
 		lower := strings.ToLower(name)
 		if pattern.Match(lower) {
@@ -74,10 +79,10 @@ func nearest(text string, names []string) (best string) {
 		}
 		d := 2 * spelling.Distance(first, lower)
 		if strings.HasPrefix(lower, first) {
-			d = min(d, 3) // between one and two wrong letters
+			d = min(d, 3) // a prefix match ranks between one and two typos
 		}
-		if best == "" || d < least {
-			best, least = name, d
+		if best == "" || d < bestDistance {
+			best, bestDistance = name, d
 		}
 	}
 	return best

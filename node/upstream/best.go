@@ -11,7 +11,8 @@ import (
 // This file chooses between upstreams. The first file that arrives is cached. If it is stripped, the home node also asks the other
 // upstreams, and replaces it if one of them has a better file.
 
-// alternatives returns the upstreams that should be asked now for a better file than the cached one. The caller has locked s.mu.
+// alternatives returns the other upstreams that are due to be queried for a better version of a cached file. There are none unless the
+// file is known to be stripped. The caller must hold s.mu.
 func (s *Service) alternatives(p plan, cached *upstream.File) []choice {
 	if len(p.choices) < 2 {
 		return nil
@@ -35,7 +36,7 @@ func (s *Service) alternatives(p plan, cached *upstream.File) []choice {
 }
 
 // askAlternatives starts the requests for a better file than the cached one, and returns those that the client should wait for. The
-// client waits for a download, but only briefly for a slow upstream. The caller has locked s.mu.
+// client waits for a download, but only briefly for a slow upstream. The caller must hold s.mu.
 func (s *Service) askAlternatives(q search, cached *upstream.File) (pending []upstream.Answer) {
 	if q.peek {
 		return nil
@@ -62,8 +63,8 @@ func (s *Service) askAlternatives(q search, cached *upstream.File) (pending []up
 	return pending
 }
 
-// comparisonInterval returns how often an upstream is asked for a better file than a cached one. It is short only between own
-// upstreams, where people push.
+// comparisonInterval returns how often an upstream is queried for a better version of a cached file. The interval is short only if both
+// it and the file's source are internal upstreams, which can receive a push at any time.
 func (p plan) comparisonInterval(other *server, cached *upstream.File) time.Duration {
 	if other.Own && p.supplier(cached).Own {
 		return ownFileTime
@@ -71,13 +72,14 @@ func (p plan) comparisonInterval(other *server, cached *upstream.File) time.Dura
 	return maxMissTime
 }
 
-// postponeComparison records that the upstream has nothing better than a cached file. The caller has locked Service.mu.
+// postponeComparison stops querying this upstream for a better version of a cached file until delay has passed. The caller must hold
+// Service.mu.
 func (srv *server) postponeComparison(cached *upstream.File, delay time.Duration) {
 	srv.compared.put(cached.Digest, time.Now().Add(delay))
 }
 
-// mayReplace reports whether the file of an attempt may be better than the cached one. digest is zero if it is not known yet.
-// The caller has locked s.mu.
+// mayReplace reports whether the file that a download attempt offers could be better than the cached one. If the offered file has not
+// been rated, or its digest is still zero, that is true whenever the cached file is stripped. The caller must hold s.mu.
 func (s *Service) mayReplace(a *attempt, cached *upstream.File, digest catalog.Digest) bool {
 	k := a.search.key
 	have, known := s.ratings.get(ratingIDOf(k, cached.Digest))
@@ -91,10 +93,11 @@ func (s *Service) mayReplace(a *attempt, cached *upstream.File, digest catalog.D
 	return stripped
 }
 
-// cacheIfBest moves the packed file of an attempt into the cache. It returns errUnwanted if the cached file is at least as good.
+// cacheIfBest records the rating of a downloaded file, and moves its compressed copy into the cache. It returns errUnwanted instead if
+// the cached file is at least as good.
 func (s *Service) cacheIfBest(a *attempt, packed string, digest catalog.Digest, rating upstream.Rating) error {
 	q := a.search
-	s.noteChecked(a.server, checkID{q.file, digest, q.request.Relay.Hops}, "")
+	s.recordCheck(a.server, checkID{q.file, digest, q.request.Relay.Hops}, "")
 	old := s.cached(q.plan)
 
 	s.mu.Lock()

@@ -131,7 +131,7 @@ func (s *Service) advance(q search) (result peerapi.UpstreamResult, changed <-ch
 
 // advanceCached is advance for a search whose file is in the cache. The caller has locked s.mu.
 func (s *Service) advanceCached(q search, f *upstream.File) (result peerapi.UpstreamResult, recheck time.Duration) {
-	if outcome := q.withholds(f); outcome != "" {
+	if outcome := q.withheldOutcome(f); outcome != "" {
 		result.Answers = []upstream.Answer{{Upstream: f.Upstream, Outcome: outcome}}
 		return result, upstream.HeadStart
 	}

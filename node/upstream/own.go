@@ -10,27 +10,29 @@ import (
 	"symkeep/internal/upstream"
 )
 
-// People push to an own upstream, and purge files there. So nodes do not rely on its answers for long.
+// Files can be pushed to or purged from an internal upstream (added with --own) at any time, so its responses are only cached briefly.
 const (
 	ownMissTime = 5 * time.Second
 	ownFileTime = 30 * time.Second
 
 	// relayedFileTime replaces ownFileTime for requests from other sites, because the times add up along a chain of sites.
 	relayedFileTime = time.Second
-	// relayedPatience is how long an upstream must be silent before other sites get its cached files unchecked. It leaves time for a
-	// probe, so that a slow check is not mistaken for an outage.
+	// relayedPatience is how long an upstream must be unresponsive before its cached files are served to other sites without revalidation. It
+	// leaves time for a probe, so that a slow response is not mistaken for an outage.
 	relayedPatience = 10 * time.Second
 )
 
-// requestTo returns a request as an upstream gets it. Another site cannot know which names are private here, so the request says so.
+// requestTo returns the request to send to srv. If srv is an internal upstream and the file name is private, the request forbids
+// forwarding to third-party servers, because another site cannot know which names are private here.
 func (s *Service) requestTo(srv *server, r upstream.Request) upstream.Request {
-	if k := r.Key; srv.Own && k.Name != "" && k.Kind != symid.KindSource && s.cfg.Catalog.IsPrivate(k.Name) {
+	hasModuleName := r.Key.Name != "" && r.Key.Kind != symid.KindSource
+	if srv.Own && hasModuleName && s.cfg.Catalog.IsPrivate(r.Key.Name) {
 		r.Relay.OwnOnly = true
 	}
 	return r
 }
 
-// A checkID identifies the revalidation of a cached file with the own upstream that supplied it.
+// A checkID identifies the revalidation of a cached file against the internal upstream that supplied it.
 //
 // A check counts only for requests that have passed through the same number of sites. The upstream answers it from a check with one
 // more hop, and at upstream.MaxHops only from its packages. So the caches of several sites cannot confirm each other in a loop.
@@ -46,8 +48,8 @@ type check struct {
 	withheld upstream.Outcome // if it is set, the requesting site gets this outcome instead of the file
 }
 
-// lastCheck returns the latest check of a cached file, and whether it is still valid. Files of third-party servers need no checks.
-// The caller has locked Service.mu.
+// lastCheck returns the result of a cached file's latest revalidation, and whether it is still valid. Files from third-party servers are
+// always valid. The caller must hold Service.mu.
 func (srv *server) lastCheck(id fileID, f *upstream.File, relay upstream.Relay) (c check, current bool) {
 	if !srv.Own {
 		return check{until: time.Now().Add(saveFor)}, true
@@ -56,7 +58,8 @@ func (srv *server) lastCheck(id fileID, f *upstream.File, relay upstream.Relay) 
 	return c, time.Until(c.until) > 0
 }
 
-// isReachable reports whether a request should wait for a check. Otherwise it gets the cached file.
+// isReachable reports whether the upstream is responding, so that it is worth waiting for a revalidation instead of serving the cached
+// file. Requests relayed from other sites allow the upstream more time.
 func (srv *server) isReachable(relay upstream.Relay) bool {
 	patience := pollTime
 	if relay.Hops > 0 {
@@ -66,9 +69,9 @@ func (srv *server) isReachable(relay upstream.Relay) bool {
 	return outlook == upstream.Answering
 }
 
-// withholds returns the outcome that another site gets instead of a cached file, or "" if the search may return the file.
-// The caller has locked Service.mu.
-func (q search) withholds(f *upstream.File) upstream.Outcome {
+// withheldOutcome returns the outcome to report to another site instead of a cached file that has not been revalidated successfully. It
+// returns "" if the file may be served. The caller must hold Service.mu.
+func (q search) withheldOutcome(f *upstream.File) upstream.Outcome {
 	srv, relay := q.supplier(f), q.request.Relay
 	c, current := srv.lastCheck(q.file, f, relay)
 	switch {
@@ -118,16 +121,16 @@ func (s *Service) revalidate(srv *server, r upstream.Request, id checkID) {
 	undecided := errors.Is(err, upstream.ErrUncertainMiss) || ctx.Err() != nil
 	switch {
 	case outdated && id.hops+1 >= upstream.MaxHops: // the site did not ask its upstreams, so local debuggers may still get the file
-		s.noteChecked(srv, id, upstream.Missed)
+		s.recordCheck(srv, id, upstream.Missed)
 	case outdated:
 		if e := s.cache.Get(id.file); e != nil && e.Value.Digest == id.digest {
 			s.cache.Remove(e)
 			s.forget(id.digest)
 		}
 	case undecided && id.hops > 0:
-		s.noteChecked(srv, id, upstream.Down)
+		s.recordCheck(srv, id, upstream.Down)
 	default: // confirmed, or the link is down
-		s.noteChecked(srv, id, "")
+		s.recordCheck(srv, id, "")
 	}
 }
 
@@ -150,7 +153,8 @@ func (s *Service) currentDigest(ctx context.Context, srv *server, r upstream.Req
 	return d.Digest, nil
 }
 
-func (s *Service) noteChecked(srv *server, id checkID, withheld upstream.Outcome) {
+// recordCheck stores the result of a revalidation, which postpones the next one. It does nothing for third-party upstreams.
+func (s *Service) recordCheck(srv *server, id checkID, withheld upstream.Outcome) {
 	if !srv.Own {
 		return
 	}

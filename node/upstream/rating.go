@@ -10,7 +10,7 @@ import (
 	"symkeep/node/child"
 )
 
-// A ratingID includes the key, because one file can have different ranks under its keys.
+// A ratingID identifies a cached rating. It includes the key, because a file can have a different rank under each of its keys.
 type ratingID struct {
 	key    fileID
 	digest catalog.Digest
@@ -18,8 +18,8 @@ type ratingID struct {
 
 func ratingIDOf(k symid.Key, d catalog.Digest) ratingID { return ratingID{fileIDOf(k, false), d} }
 
-// Rate returns the rating of a file that a Finder or Explain has returned for a key. The rating is usually known from the download.
-// After a restart, a child process reads the file again, and continues in the background if ctx ends first.
+// Rate returns the rating of a file that a Finder or Explain returned for a key. The rating is usually cached from the download. After a
+// restart, a child process validates the file again, and continues in the background if ctx is canceled.
 func (s *Service) Rate(ctx context.Context, k symid.Key, f *upstream.File) (upstream.Rating, error) {
 	id := ratingIDOf(k, f.Digest)
 	s.mu.Lock()
@@ -29,7 +29,7 @@ func (s *Service) Rate(ctx context.Context, k symid.Key, f *upstream.File) (upst
 		return rating, nil
 	}
 	done := s.rates.DoChan(fmt.Sprint(id), func() (any, error) {
-		rating, err := s.readRating(k, f)
+		rating, err := s.computeRating(k, f)
 		if err != nil {
 			s.quiet.Warn("cannot rank a file from an upstream", "upstream", f.Upstream, "blob", f.Digest, "err", err)
 			return rating, err
@@ -47,7 +47,8 @@ func (s *Service) Rate(ctx context.Context, k symid.Key, f *upstream.File) (upst
 	}
 }
 
-func (s *Service) readRating(k symid.Key, f *upstream.File) (upstream.Rating, error) {
+// computeRating validates a cached upstream file in a child process, and derives its rating from the report.
+func (s *Service) computeRating(k symid.Key, f *upstream.File) (upstream.Rating, error) {
 	release, err := acquire(s.base, s.childSlots(f.PackedSize))
 	if err != nil {
 		return upstream.Rating{}, err

@@ -1,7 +1,7 @@
 // Package ranking decides when a file from an upstream is served instead of another file with the same key. Debugger requests,
 // symbolication, `symkeep find` and the release check all use it, so they agree on which file a reader gets.
 //
-// The rule is the one for pushed files: the higher rank wins, and in a tie the file that was there first.
+// The rule is the same as for pushed files: the higher rank wins, and a tie goes to the file that was there first.
 package ranking
 
 import (
@@ -17,8 +17,9 @@ import (
 // MaxStripped is the highest rank for which SearchBetter can return true.
 const MaxStripped = validate.RankPublic + validate.RankIndexed
 
-// SearchBetter reports whether upstreams should be asked for a key although a file with some rank is available. That is the case for
-// stripped debug files. relay says which upstreams: third-party servers are asked only for ELF build IDs, which reveal no name.
+// SearchBetter reports whether upstreams should be searched for a better version of an available file with the given rank, which is the
+// case for stripped debug files. relay restricts which upstreams are queried: third-party servers only receive ELF build IDs, because
+// those do not reveal a file name.
 func SearchBetter(scope catalog.Scope, k symid.Key, rank int) (relay upstream.Relay, ok bool) {
 	if k.Kind == symid.KindBuildID {
 		return upstream.Relay{}, validate.LacksDWARF(k, rank)
@@ -39,7 +40,8 @@ func isDebugFile(k symid.Key) bool {
 	return false
 }
 
-// Outranks reports whether a file with one rank is better than the file with the current rank.
+// Outranks reports whether a candidate with the given rank is strictly better than the current file. For ELF debug files, one with DWARF
+// always beats one without.
 func Outranks(k symid.Key, rank, current int) bool {
 	// A binary whose DWARF was compressed with dwz has a lower rank than a separate symbol table.
 	if validate.LacksDWARF(k, rank) != validate.LacksDWARF(k, current) {
@@ -48,13 +50,13 @@ func Outranks(k symid.Key, rank, current int) bool {
 	return rank > current
 }
 
-// A Rater rates the files that its finders return. node/upstream implements it.
+// A Rater rates files that were downloaded from upstreams. node/upstream implements it.
 type Rater interface {
 	Rate(ctx context.Context, k symid.Key, f *upstream.File) (upstream.Rating, error)
 }
 
-// Prefers reports whether readers get a file from an upstream instead of a stripped local file. If the file cannot be rated, or rater
-// is nil, it is preferred, because it is rarely worse.
+// Prefers reports whether the upstream file f should be served instead of a stripped local file. If f cannot be rated, or rater is nil,
+// it is preferred because it is rarely worse.
 func Prefers(ctx context.Context, rater Rater, k symid.Key, f *upstream.File, localRank int) bool {
 	if rater == nil {
 		return true

@@ -249,7 +249,7 @@ func (s *Share) work(ctx context.Context) (full bool, failures int) {
 	}
 	p.drain(ctx)
 	p.close()
-	s.reportGaps(ctx)
+	s.updateAndReportGaps(ctx)
 	if p.failures > 0 && ctx.Err() == nil {
 		s.deps.Log.Warn("file share is incomplete, will retry", "failures", p.failures, "err", p.first)
 	}

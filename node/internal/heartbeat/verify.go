@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// confirmations records the latest request of this leader that each follower has accepted. Requests have numbers instead of
-// times, because a clock may give two events the same time.
+// confirmations records the latest request from this leader that each follower has accepted. Requests are ordered by sequence number,
+// because two events can have the same timestamp.
 type confirmations struct {
 	sent atomic.Uint64 // number of the latest request
 
@@ -25,21 +25,22 @@ func newConfirmations() *confirmations {
 	return &confirmations{latest: map[raft.ServerID]request{}, changed: make(chan struct{})}
 }
 
-// AppendEntries implements raft.Transport. Raft sends all heartbeats with it, and none through a pipeline.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
+// AppendEntries implements raft.Transport, and records each request that the follower accepts. This covers all heartbeats, because Raft
+// never sends them through a pipeline.
+func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	sent := request{r.Term, t.confirmed.sent.Add(1)}
-	err := t.Transport.AppendEntries(id, target, r, answer)
-	if err == nil && answer.Success {
+	err := t.Transport.AppendEntries(id, target, r, response)
+	if err == nil && response.Success {
 		t.confirmed.record(id, sent)
 	}
 	return err
 }
 
-// VerifyLeader returns nil if a majority of the voters accept requests that r sends after the call, in its current term. Then no
-// successor was elected before the call. r was created with t, and has the id self.
+// VerifyLeader confirms that r was still the leader at the time of the call. It returns nil once a majority of the voters have accepted a
+// request sent after the call, in the same term. r must use t as its transport, and self is its server ID.
 //
-// Raft's own VerifyLeader is not enough, because it also counts followers without a vote, and answers to earlier requests.
-// It may wait for the disk. After that, the voters have to answer within limit.
+// Raft's own VerifyLeader is not enough, because it also counts non-voters and responses to earlier requests. That call may block on the
+// disk, so limit only starts after it returns.
 func (t *Transport) VerifyLeader(r *raft.Raft, self raft.ServerID, limit time.Duration) error {
 	before := request{r.CurrentTerm(), t.confirmed.sent.Load()}
 	servers := r.GetConfiguration().Configuration().Servers
@@ -62,6 +63,7 @@ func (t *Transport) VerifyLeader(r *raft.Raft, self raft.ServerID, limit time.Du
 	}
 }
 
+// record stores a request that a follower accepted and wakes up waiting callers, unless a newer request is already recorded.
 func (c *confirmations) record(id raft.ServerID, accepted request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -72,8 +74,8 @@ func (c *confirmations) record(id raft.ServerID, accepted request) {
 	}
 }
 
-// count returns how many voters have accepted a later request than before, in the same term. The leader confirms itself if it
-// has a vote. The channel is closed when the result may have changed.
+// count returns the number of voters that have accepted a request sent after before in the same term, and the total number of voters. The
+// leader counts itself if it is a voter. The channel is closed when the result may have changed.
 func (c *confirmations) count(servers []raft.Server, self raft.ServerID, before request) (confirming, voters int, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,7 +84,9 @@ func (c *confirmations) count(servers []raft.Server, self raft.ServerID, before 
 			continue
 		}
 		voters++
-		if last := c.latest[s.ID]; s.ID == self || last.term == before.term && last.number > before.number {
+		last := c.latest[s.ID]
+		acceptedNewRequest := last.term == before.term && last.number > before.number
+		if s.ID == self || acceptedNewRequest {
 			confirming++
 		}
 	}

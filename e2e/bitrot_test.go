@@ -135,7 +135,7 @@ func TestBitRot(t *testing.T) {
 		}
 		for _, a := range st.Alarms {
 			var found int
-			if _, err := fmt.Sscanf(a.Text, "node "+victim.name+": copies found damaged within a day: %d;", &found); err == nil && a.Code == catalog.AlarmSuspectDisk && found >= len(sums) {
+			if _, err := fmt.Sscanf(a.Text, "node "+victim.name+": corrupt replicas found in the last 24 hours: %d;", &found); err == nil && a.Code == catalog.AlarmSuspectDisk && found >= len(sums) {
 				return nil
 			}
 		}

@@ -73,7 +73,7 @@ func TestLimitHints(t *testing.T) {
 	}
 	do(0, "", "cluster", "access", "--api", "token", "--debuggers", "token")
 	wantHints := func(what, got string) {
-		for _, want := range []string{`nearest name is "Shop.Core"`, "--product system", "former", "--own"} {
+		for _, want := range []string{`closest match is "Shop.Core"`, "--product system", "former", "--own"} {
 			if !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
 				t.Errorf("%s: no %q in %s", what, want, got)
 			}
@@ -100,7 +100,7 @@ func TestLimitHints(t *testing.T) {
 		do(0, "served", "find", scopePDB(i))
 		do(1, "never seen", "find", "--as", "team", scopePDB(i))
 	}
-	for token, says := range map[string]string{admin: "no token has this id", reader: "operator"} {
+	for token, says := range map[string]string{admin: "no token has this ID", reader: "operator"} {
 		if r := symkeep(t, "find", "--as", "nobody", scopePDB(1), "--server", "http://_:"+token+"@"+n.http); r.code == 0 || !strings.Contains(r.stderr, says) {
 			t.Errorf("find --as: exit status %d, want an error with %q: %s", r.code, says, r.stderr)
 		}

@@ -90,7 +90,7 @@ func (f *fleet) frozen(victim *rig.Host, v rig.Volume) {
 		f.t.Logf("after %v: %v %v", since(begun), st.Alarms, st.Reasons)
 		return nil
 	})
-	f.logs(victim, from, "disk hangs", "start the node again")
+	f.logs(victim, from, "disk is not responding", "restart the node")
 	f.must(victim.Thaw(v))
 	f.gone(victim, 30*time.Second)
 	f.must(victim.Start())
@@ -202,7 +202,7 @@ func (f *fleet) hungSync() {
 	from := mark(victim)
 	f.must(victim.Sicken(rig.Sickness{HangSync: true}))
 	f.within30(rest...)
-	f.logs(victim, from, "disk hangs", "start the node again")
+	f.logs(victim, from, "disk is not responding", "restart the node")
 	f.gone(victim, 30*time.Second) // while it hangs
 	f.must(victim.Sicken(rig.Sickness{}))
 	f.must(victim.Start())

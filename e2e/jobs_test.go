@@ -58,7 +58,7 @@ func TestJobs(t *testing.T) {
 		{"iss", "app", []string{"SYMKEEP_ID_TOKEN=" + stranger.Token(nil)}, 5, "symkeep cluster trust add"},
 		{"exp", "app", []string{"SYMKEEP_ID_TOKEN=" + issuer.Token(map[string]any{"exp": time.Now().Add(-time.Hour).Unix()})}, 5, "expired"},
 		{"repository_id", "app", []string{"SYMKEEP_ID_TOKEN=" + issuer.Token(map[string]any{"repository_id": "43"})}, 5, `repository_id is "43"`},
-		{"no token", "app", []string{"SYMKEEP_ID_TOKEN=a.b.c"}, 5, "names no issuer"},
+		{"no token", "app", []string{"SYMKEEP_ID_TOKEN=a.b.c"}, 5, "the issuer is missing"},
 		{"alg none", "app", []string{"SYMKEEP_ID_TOKEN=" + issuer.Unsigned(nil)}, 5, "not valid"},
 	} {
 		r := pushAs(tt.product, tt.vars...)

@@ -63,7 +63,7 @@ func TestOpenIDProvider(t *testing.T) {
 		{"member", byGroup, "ann", true, "login of ann@example.org"},
 		{"no member", byGroup, "bob", false, "guests"},
 		{"verified address, and the scope groups is refused", byEmail, "ann", true, "login of ann@example.org"},
-		{"unverified address", byEmail, "bob", false, "your mail address is not verified"},
+		{"unverified address", byEmail, "bob", false, "your email address is not verified"},
 		{"own scope", byTeam, "ann", true, "login of ann"},
 		{"own scope is refused", forbidden, "ann", false, "--login-scopes"},
 	} {

@@ -100,7 +100,7 @@ func TestTokens(t *testing.T) {
 	run(0, nil, "token", "revoke", nightly, "--data-dir", n.dir) // as somebody found it
 	run(5, asNightly, push...)
 	n.stop()
-	if r := run(4, nil, "token", "list", "--data-dir", n.dir); !strings.Contains(r.stderr, "no node runs on it") {
+	if r := run(4, nil, "token", "list", "--data-dir", n.dir); !strings.Contains(r.stderr, "its node is not running") {
 		t.Errorf("token list without a node says %q", r.stderr)
 	}
 

@@ -57,7 +57,7 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	w.run(t, `symkeep cluster check || echo warnings`, 0, "works alone")
 	w.run(t, `symkeep backup save all.bak --blobs blobs`, 0)
 	w.run(t, `net stop symkeep && symkeep service stop`, 0)
-	w.run(t, `symkeep token list --data-dir `+serviceHome+`\data`, 4, "no node runs on it")
+	w.run(t, `symkeep token list --data-dir `+serviceHome+`\data`, 4, "its node is not running")
 	w.run(t, `symkeep fsck --data-dir `+serviceHome+`\data`, 0)
 
 	if err := errors.Join(os.RemoveAll(filepath.Join(s.home, "data")), os.RemoveAll(filepath.Join(s.home, "share"))); err != nil {

@@ -106,7 +106,7 @@ func TestHungDisk(t *testing.T) {
 		t.Fatal("freeze: ", err)
 	}
 	err = n.ends(n.cfg.Disk.HungAfter + 2*hangPatience)
-	if err == nil || !strings.Contains(err.Error(), "disk hangs") {
+	if err == nil || !strings.Contains(err.Error(), "disk is not responding") {
 		t.Errorf("Run with a disk that hangs = %v, want that said", err)
 	}
 	for _, addr := range []string{n.httpAdvertised, n.peerAdvertised, n.cfg.GossipAddr} {

@@ -62,7 +62,7 @@ func TestNearlyFullDisk(t *testing.T) {
 		n.answersCrash(foreign, reason)
 		n.explains(foreign.lookup(), upstream.Failed, reason)
 		wantError(t, "upload of a crash", upload(), catalog.ErrFull)
-		if got := fmt.Sprint(n.confirmed().Reasons); !strings.Contains(got, "no space for stacks") {
+		if got := fmt.Sprint(n.confirmed().Reasons); !strings.Contains(got, "no space for symbolication") {
 			t.Errorf("reasons of the status = %s, want the outage", got)
 		}
 

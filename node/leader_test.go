@@ -42,7 +42,7 @@ func TestMailUnderWay(t *testing.T) {
 			t.Error(err)
 		}
 		close(r.answer)
-		eventually(t, 10*time.Second, func() bool { return strings.Count(n.log.String(), `"mail sent"`) == 2 },
+		eventually(t, 10*time.Second, func() bool { return strings.Count(n.log.String(), `"email sent"`) == 2 },
 			func() string { return "the duties ended after the mail that was under way" })
 	})
 }

@@ -91,7 +91,7 @@ func TestLoginProviders(t *testing.T) {
 				"userinfo is too large", change(oidctest.GitLab(), func(p *oidctest.Provider) { p.UserInfo["name"] = strings.Repeat("a", 1<<20) }),
 				"groups=developers", false, "too large",
 			},
-			{"userinfo of another person", change(oidctest.GitLab(), func(p *oidctest.Provider) { p.UserInfo["sub"] = "8" }), "groups=developers", false, "about the subject"},
+			{"userinfo of another person", change(oidctest.GitLab(), func(p *oidctest.Provider) { p.UserInfo["sub"] = "8" }), "groups=developers", false, "does not match the ID token's subject"},
 		} {
 			issuer.ActAs(tt.provider)
 			var ids []string

@@ -62,7 +62,7 @@ func TestOneNode(t *testing.T) {
 			{"stuck", testStuck},
 			{"refused", testRefused},
 			{"API description", testDescription},
-			{"handing over", testHanding},
+			{"transferring leadership", testHanding},
 		} {
 			t.Log("step:", tt.name)
 			tt.run(t, n)
@@ -309,7 +309,7 @@ func testPeerPort(t *testing.T, n *testNode) {
 	}
 	err := ask("7f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e")
 	wantError(t, "status asked from another cluster", err, catalog.ErrUnavailable)
-	eventually(t, 5*time.Second, func() bool { return strings.Contains(n.log.String(), "refused peer connection") },
+	eventually(t, 5*time.Second, func() bool { return strings.Contains(n.log.String(), "rejected peer connection") },
 		func() string { return "the log says nothing of the other cluster" })
 	wantError(t, "status asked by a joiner", ask(""), catalog.ErrNotFound)
 
@@ -444,7 +444,7 @@ func testRestart(t *testing.T, n *testNode) {
 	n.serves(breakpad(1, 100))
 	n.serves(breakpad(3, 3<<20))
 	eventually(t, 5*time.Second, func() bool {
-		return strings.Contains(n.log.String(), "flag differs from the cluster's setting")
+		return strings.Contains(n.log.String(), "flag that differs from the cluster setting")
 	}, func() string { return "the log does not say that --replicas differs" })
 	if got := n.settings().Replicas; got != 3 {
 		t.Errorf("replicas = %d after a restart with another flag, want 3", got)

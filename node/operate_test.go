@@ -81,7 +81,7 @@ func testCheckHealthy(t *testing.T, nodes []*testNode) {
 		if c.Level != api.CheckOK && c.Check != "fsync" && c.Check != "disk" && c.Check != "mail" { // the first two depend on the machine, and nobody gets mail
 			t.Errorf("check of a healthy cluster: %+v", c)
 		}
-		if c.Check == "ports" && c.Found != "every member that answers reaches all others, 18 connections checked" {
+		if c.Check == "ports" && c.Found != "all responding members can reach each other, 18 connections checked" {
 			t.Errorf("check of ports = %+v, want three ways from each of three nodes to two others", c)
 		}
 	}
@@ -359,7 +359,7 @@ func testDamages(t *testing.T, nodes []*testNode) {
 	if _, err := nodes[0].c.SetRepl(ctx, api.ReplRequest{Scrub: true, Nodes: []string{"n2"}}); err != nil {
 		t.Fatal(err)
 	}
-	want := fmt.Sprintf("node n2: copies found damaged within a day: %d; the last is blob ", before+len(files))
+	want := fmt.Sprintf("node n2: corrupt replicas found in the last 24 hours: %d; the most recent is blob ", before+len(files))
 	says := func(code catalog.AlarmCode) string {
 		a, _ := nodes[0].alarms.Standing(n.id.Node, code)
 		return a.Text
@@ -431,7 +431,7 @@ func testDeadMember(t *testing.T, nodes []*testNode) {
 	}
 	awaitHealthy(t, leader, n)
 	r, err = n.c.Check(ctx)
-	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "each blob should have 3 copies, but only 2 members can store copies") {
+	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "each blob should have 3 replicas, but only 2 members can store them") {
 		t.Errorf("check of two nodes = %s, %v, want the even voters and the copies", got, err)
 	}
 }

@@ -63,7 +63,7 @@ func TestRowCheck(t *testing.T) {
 			t.Errorf("a node that has lost the row of a key answers it with %v, by status, until it ends; want what the others have", served)
 		}
 		err := victim.ends(40 * time.Second)
-		if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "rows in this node's catalog file") || !strings.Contains(err.Error(), "2 of 3 members") {
+		if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "this node's catalog differs") || !strings.Contains(err.Error(), "2 of 3 members") {
 			t.Fatalf("Run of a node with a flipped bit = %v, want it contradicted by 2 of 3 members", err)
 		}
 		eventually(t, 10*time.Second, func() bool { return standing(leader, victim, catalog.AlarmDiverged) != "" },
@@ -130,7 +130,7 @@ func testRefusesCommands(t *testing.T, victim, other *testNode, r api.OpenReques
 			if err == nil {
 				t.Fatalf("%s of a leader with unconfirmed rows = nil, want it refused", what)
 			}
-			refused[what] = refused[what] || errors.Is(err, catalog.ErrUnavailable) && strings.Contains(err.Error(), "has not compared its catalog")
+			refused[what] = refused[what] || errors.Is(err, catalog.ErrUnavailable) && strings.Contains(err.Error(), "has not yet compared its catalog")
 		}
 		cancel()
 	}
@@ -305,9 +305,9 @@ func TestCompareDigest(t *testing.T) {
 			{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, {}}, rowVerdict{confirmed: true}},
 			{"both are behind", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{older, older}, rowVerdict{}},
 			{"rolling hashes", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{rolling, rolling}, rowVerdict{}},
-			{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differ from the rows of b (1 of 3 members)"}},
-			{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, {}}, rowVerdict{differs: "differ from the rows of a (1 of 3 members)"}},
-			{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "after log index 2000 the rows in this node's catalog file differ from the rows of a, b (2 of 3 members)"}},
+			{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differs from the catalog on b (1 of 3 members)"}},
+			{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, {}}, rowVerdict{differs: "differs from the catalog on a (1 of 3 members)"}},
+			{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "at log index 2000, this node's catalog differs from the catalog on a, b (2 of 3 members)"}},
 			{"two of five differ", voter, []raft.ServerSuffrage{voter, voter, voter, voter}, []peerapi.CatalogHash{other, other, {}, {}}, rowVerdict{differs: "(2 of 5 members)"}},
 			{"a majority of the voters agrees", voter, []raft.ServerSuffrage{voter, voter, nonvoter, nonvoter}, []peerapi.CatalogHash{own, {}, {}, {}}, rowVerdict{confirmed: true}},
 			{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{own}, rowVerdict{confirmed: true, unanimous: true}},

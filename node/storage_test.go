@@ -25,7 +25,7 @@ func TestNoStorage(t *testing.T) {
 			t.Fatalf("readiness of two nodes = %s", got)
 		}
 		others[0].halt()
-		why := "only " + leader.cfg.Name + " can store copies, because " + others[0].cfg.Name + " is "
+		why := "only " + leader.cfg.Name + " can store them, because " + others[0].cfg.Name + " is "
 		st, err := leader.ClusterStatus(t.Context())
 		if got := strings.Join(st.Reasons, "\n"); err != nil || st.Leader == "" || !strings.Contains(got, why) {
 			t.Errorf("status = %v, %s, want %q", err, got, why)

@@ -141,7 +141,7 @@ func testAnySuccessor(t *testing.T, nodes []*testNode) {
 	if err := leader.GiveUpLeadership(t.Context()); err != nil {
 		t.Errorf("GiveUpLeadership = %v, want the voter that is there to lead", err)
 	}
-	if want := "\"handing over leadership\" node=" + leader.cfg.Name + " peer=" + string(there.id.Node); !strings.Contains(leader.log.String()[said:], want) {
+	if want := "\"transferring leadership\" node=" + leader.cfg.Name + " peer=" + string(there.id.Node); !strings.Contains(leader.log.String()[said:], want) {
 		t.Errorf("the log of the leader lacks %s", want)
 	}
 	there.rows.confirmed.Store(true) // it need not hand the leadership back
@@ -175,7 +175,7 @@ func testCopied(t *testing.T, nodes []*testNode) {
 	_, others := leaderOf(t, nodes...)
 	n := others[0]
 	for _, tt := range []struct{ addr, says string }{
-		{n.peerAdvertised, "and node " + n.cfg.Name + ", which runs at"},
+		{n.peerAdvertised, "and node " + n.cfg.Name + ", which is running at"},
 		{"127.0.0.1:0", "(node "}, // it has moved since
 	} {
 		n.halt()

@@ -63,7 +63,7 @@ func testShippedLibrary(t *testing.T, nodes []*testNode) {
 
 	for _, key := range []string{id, build + "/debuginfo"} {
 		got, err := upstreamSettings{n.Node}.TestUpstreams(t.Context(), api.TestUpstreamsRequest{Key: key})
-		if err != nil || !got.Passed || !strings.Contains(got.File.Text, "debuggers get the debug file of upstream distro") {
+		if err != nil || !got.Passed || !strings.Contains(got.File.Text, "debuggers receive the debug file from upstream distro") {
 			t.Errorf("test of %s = %+v, %v, want the file of the upstream", key, got.File, err)
 		}
 	}

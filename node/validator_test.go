@@ -46,7 +46,7 @@ func TestLostBlobs(t *testing.T) {
 		}
 		n.pauseRepair(false)
 		n.push("sound", breakpad(1, 1000))
-		want := fmt.Sprintf("no member has a copy of file %q any more: push it again, then retry the package", first.path)
+		want := fmt.Sprintf("all replicas of file %q are lost: push it again, then retry the package", first.path)
 		says := func() string {
 			st, err := n.c.Package(t.Context(), lost[0], 0)
 			return fmt.Sprintf("%s: %s, %v", st.State, st.Reason, err)
@@ -56,7 +56,7 @@ func TestLostBlobs(t *testing.T) {
 			t.Errorf("its mail says %q, %v, want %q", p.Reason, err, want)
 		}
 		n.push("again", first)
-		if strings.Contains(says(), "no member") {
+		if strings.Contains(says(), "are lost") {
 			t.Errorf("once the file is pushed again, the package is %s", says())
 		}
 	})

@@ -118,7 +118,7 @@ func testDrain(t *testing.T, nodes []*testNode) {
 		"departure": leader.MemberLeaves(ctx, peerapi.Departure{Node: goes.id.Node, UnlessNeeded: true}),
 	} {
 		wantError(t, what+" before the drain is finished", err, catalog.ErrConflict)
-		if want := fmt.Sprintf("without it %d blobs, ", drain.Needed); err == nil || !strings.Contains(err.Error(), want) {
+		if want := fmt.Sprintf("removing it would leave %d blobs (", drain.Needed); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s before the drain is finished: error %q, want %q in it", what, err, want)
 		}
 	}

@@ -97,7 +97,7 @@ func testSnapshotLoop(t *testing.T, nodes []*testNode) {
 		func() string { return "the cluster knows nothing of the snapshot loop" })
 	clearAlarms(t, leader)
 	awaitHealthy(t, nodes...)
-	if !strings.Contains(follower.log.String(), "entries that were never committed: dropped") {
+	if !strings.Contains(follower.log.String(), "discarded a Raft log that ended in uncommitted entries") {
 		t.Errorf("the log of the follower says nothing of the entries from %d on that it dropped", first)
 	}
 	follower.push("after the loop", breakpad(21, 100))
@@ -161,7 +161,7 @@ func testTransferStuck(t *testing.T, nodes []*testNode) {
 			}
 			return victim.end.failed() != nil
 		}, func() string { return fmt.Sprintf("a stuck leader keeps running (it led before: %t)", leads) })
-		if err := victim.ends(15 * time.Second); err == nil || !strings.Contains(err.Error(), "has tried to hand over leadership") {
+		if err := victim.ends(15 * time.Second); err == nil || !strings.Contains(err.Error(), "leadership transfer has been stuck") {
 			t.Fatalf("Run of a leader stuck in a hand-over = %v, want that said", err)
 		}
 		victim.start()

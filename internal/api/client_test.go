@@ -95,22 +95,22 @@ func TestWrongServer(t *testing.T) {
 		err  error
 		text string
 	}{
-		{web.URL, api.ErrWrongServer, web.URL + "/api/v1/cluster: answered 404 Not Found 404 page not found: that is no symkeep server"},
+		{web.URL, api.ErrWrongServer, web.URL + "/api/v1/cluster: returned 404 Not Found 404 page not found: this is not a symkeep server"},
 		{"https" + strings.TrimPrefix(web.URL, "http"), api.ErrWrongServer, strings.TrimPrefix(web.URL, "http://") + " is not a symkeep server; check the --server address"},
-		{secure.URL, api.ErrWrongServer, "its certificate is not trusted: x509: certificate signed by unknown authority, which this machine has to trust"},
-		{"http" + strings.TrimPrefix(secure.URL, "https"), api.ErrWrongServer, "answered 400 Bad Request Client sent an HTTP request to an HTTPS server.: that is no symkeep server"},
+		{secure.URL, api.ErrWrongServer, "its certificate is not trusted: x509: certificate signed by unknown authority; to trust it"},
+		{"http" + strings.TrimPrefix(secure.URL, "https"), api.ErrWrongServer, "returned 400 Bad Request Client sent an HTTP request to an HTTPS server.: this is not a symkeep server"},
 		{raw("\x15\x03\x01\x00\x02\x02\x46"), api.ErrWrongServer, "is not a symkeep server"},
-		{"https" + strings.TrimPrefix(raw("\x15\x03\x03\x00\x02\x02\x70"), "http"), api.ErrWrongServer, "it has no certificate for https: use http"},
+		{"https" + strings.TrimPrefix(raw("\x15\x03\x03\x00\x02\x02\x70"), "http"), api.ErrWrongServer, "it has no certificate for HTTPS; use http"},
 		{raw("SSH-2.0-OpenSSH_9.9\r\n"), api.ErrWrongServer, "is not a symkeep server"},
 		{raw(page), api.ErrWrongServer, "is not a symkeep server"},
 		{raw("HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\n{\"status\":\"ok\"}"), api.ErrWrongServer, "is not a symkeep server"},
 		{raw("HTTP/1.1 204 No Content\r\n\r\n"), api.ErrWrongServer, "is not a symkeep server"},
-		{raw("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n{"), catalog.ErrUnavailable, "answer cut"},
+		{raw("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n{"), catalog.ErrUnavailable, "response is truncated"},
 		{raw(""), catalog.ErrUnavailable, "no answer"},
 		{raw("HT"), catalog.ErrUnavailable, ""},
 		{raw("HTTP/1.1 20"), catalog.ErrUnavailable, ""},
-		{raw("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n"), api.ErrRefused, "name user and password in --server"},
-		{raw("HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n"), nil, "answered 413 Too Large: a proxy before the node limits uploads"},
+		{raw("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n"), api.ErrRefused, "add the username and password to --server"},
+		{raw("HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n"), nil, "returned 413 Too Large: a reverse proxy limits the upload size"},
 		{raw("HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n"), catalog.ErrUnavailable, "/api/v1/cluster: answered 502 Bad Gateway"},
 	} {
 		c, err := api.NewClient(tt.url)

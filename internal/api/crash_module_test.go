@@ -14,10 +14,10 @@ func TestNameModules(t *testing.T) {
 		"jni123.so=libjni.so":            "libjni.so|app --a=b|known",
 		"/tmp/JNI123.so=build/libjni.so": "libjni.so|app --a=b|known",
 		"app --a=b=app":                  "jni123.so|app|known",
-		"jni123.so=a,a=b":                `no such module without an id, wanted one like "jni123.so", "app --a=b"`,
-		"known=app":                      "no such module without an id",
-		"jni123.so":                      "wanted NAME=FILE",
-		"jni123.so=":                     "wanted NAME=FILE",
+		"jni123.so=a,a=b":                `any module in the crash that is missing an ID; expected a name such as "jni123.so", "app --a=b"`,
+		"known=app":                      "any module in the crash that is missing an ID",
+		"jni123.so":                      "expected NAME=FILE",
+		"jni123.so=":                     "expected NAME=FILE",
 	} {
 		c := api.Crash{Modules: []api.CrashModule{{Name: "jni123.so"}, {Name: "app --a=b"}, {Name: "known", Keys: []api.ModuleKey{{}}}}}
 		err := c.NameModules(strings.Split(choices, ","))

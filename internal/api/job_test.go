@@ -147,7 +147,7 @@ func TestJobLoginRefused(t *testing.T) {
 	}{
 		{"no job", asJob(t, "", oidc.ErrNoJob), "", api.ErrRefused, "SYMKEEP_TOKEN"},
 		{"no permission", asJob(t, "", errors.New("add id-token")), "", api.ErrRefused, "add id-token"},
-		{"CI system down", asJob(t, "", catalog.ErrUnavailable), "", catalog.ErrUnavailable, "login of this CI job"},
+		{"CI system down", asJob(t, "", catalog.ErrUnavailable), "", catalog.ErrUnavailable, "cannot authenticate this CI job"},
 		{"no rule", asJob(t, "x.y.z", nil), "", api.ErrRefused, "no rule fits this CI job"},
 		{"a token was given", asJob(t, "a.b.c", nil), secret, api.ErrRefused, "token"},
 	} {

@@ -29,11 +29,11 @@ func TestLocal(t *testing.T) {
 					t.Errorf("NewLocalClient = %v, want %v with %q", err, want, text)
 				}
 			}
-			refused(catalog.ErrNotFound, "no data of a node")
+			refused(catalog.ErrNotFound, "no node data found")
 			if err := errors.Join(os.MkdirAll(filepath.Join(dir, "security"), 0o755), os.WriteFile(filepath.Join(dir, "node-id"), nil, 0o600)); err != nil {
 				t.Fatal(err)
 			}
-			refused(catalog.ErrUnavailable, "no node runs on it")
+			refused(catalog.ErrUnavailable, "its node is not running")
 			for range 2 { // the second time over a stale socket
 				ln, err := api.ListenLocal(dir)
 				if err != nil {
@@ -52,7 +52,7 @@ func TestLocal(t *testing.T) {
 				c.Close()
 				s.Close()
 				<-served
-				refused(catalog.ErrUnavailable, "no node runs on it")
+				refused(catalog.ErrUnavailable, "its node is not running")
 			}
 			if st, err := os.Stat(filepath.Join(dir, "security")); err != nil || st.Mode().Perm() != 0o700 {
 				t.Errorf("mode of the directory = %v, %v, want 0700", st.Mode(), err)

@@ -25,8 +25,8 @@ func TestRedirects(t *testing.T) {
 		{"https://api.example", 301, "/repositories/42", ""},
 		{"https://api.example", 302, "https://API.example:443/repositories/42", ""},
 		{"http://api.example", 308, "https://api.example/repositories/42", ""},
-		{"https://api.example", 307, "http://api.example/" + token, "a redirect to http://api.example is not followed"},
-		{"https://api.example", 307, "https://api.example:8443/", "a redirect to https://api.example:8443 is not followed"},
+		{"https://api.example", 307, "http://api.example/" + token, "not following the redirect to http://api.example:"},
+		{"https://api.example", 307, "https://api.example:8443/", "not following the redirect to https://api.example:8443"},
 		{"https://api.example", 307, "//www.api.example/", "a redirect to https://www.api.example is not followed"},
 		{"https://api.example", 307, "", "no valid target"},
 		{"https://api.example", 307, "/%zz" + token, "no valid target"},
@@ -81,10 +81,10 @@ func TestRefusals(t *testing.T) {
 		alarm string
 	}{
 		{github, reply{status: 307, header: headers{"Location": "/again"}}, "more than 5 redirects"},
-		{github, reply{status: 200, header: headers{"Content-Type": "text/html; charset=utf-8"}}, "answers with a web page"},
+		{github, reply{status: 200, header: headers{"Content-Type": "text/html; charset=utf-8"}}, "returned a web page"},
 		{github, reply{status: 403, text: "Resource not accessible by personal access token", header: headers{"X-RateLimit-Remaining": "4711", "X-RateLimit-Reset": "60"}}, "not accessible"},
-		{gitlab, reply{status: 403, text: `{"message":"403 Forbidden"}`}, "the role Maintainer"},
-		{gitlab, reply{status: 405, text: `{"message":"Non GET methods are not allowed for moved projects"}`}, "set the new path"},
+		{gitlab, reply{status: 403, text: `{"message":"403 Forbidden"}`}, "the Maintainer role"},
+		{gitlab, reply{status: 405, text: `{"message":"Non GET methods are not allowed for moved projects"}`}, "update the project path"},
 		{hook("chat", "https://chat.example/{secret}"), reply{status: 404, text: "Cannot POST /" + token}, "Cannot POST /{secret}"},
 	} {
 		simulate(t, tt.rule, always(tt.reply), func(w *world) {

@@ -88,7 +88,7 @@ func TestSendAdvice(t *testing.T) {
 		{&server{}, "smtps://%s", "use smtp://"},
 		{&server{hang: closes}, open, "use smtps://"},
 		{&server{}, login, "does not offer STARTTLS"},
-		{&server{starttls: true}, login, "offers no login"},
+		{&server{starttls: true}, login, "does not offer authentication"},
 		{&server{rcpt: always(postfixEHLO)}, open, "?ehlo=NAME"},
 		{&server{ehlo: always("421 4.7.0 Try again later, closing connection. (EHLO) - gsmtp")}, open, "?ehlo=NAME"},
 		{&server{starttls: true, password: "other"}, login, "the password in --smtp-password-file"},
@@ -98,7 +98,7 @@ func TestSendAdvice(t *testing.T) {
 		{refusesLogin("LOGIN XOAUTH2", "550 5.7.30 Basic authentication is not supported for Client Submission."), login, "?client-id=ID&token-url=URL"},
 		{refusesLogin("XOAUTH2", ""), login, "?client-id=ID&token-url=URL"},
 		{refusesLogin("GSSAPI", ""), login, "wanted one of SCRAM-SHA-256 PLAIN"},
-		{refusesLogin("PLAIN", ""), login + "&client-id=c&token-url=http://127.0.0.1:0", "wanted XOAUTH2"},
+		{refusesLogin("PLAIN", ""), login + "&client-id=c&token-url=http://127.0.0.1:0", "but not XOAUTH2"},
 		{refusesLogin("LOGIN", "535 5.7.139 Authentication unsuccessful, SmtpClientAuthentication is disabled for the Tenant."), login, "Set-CASMailbox bot"},
 		{refusesLogin("PLAIN", "534 5.7.9 Application-specific password required. - gsmtp"), login, "an app password"},
 		{refusesData("554 5.2.252 SendAsDenied; " + strings.Repeat("0.35250:D8360000, ", 200)), open, "mail set --from"},
@@ -126,7 +126,7 @@ func TestSendAdviceOnAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Over(conn)
-	if _, err := r.Send(t.Context(), message()); !errors.Is(err, notify.ErrDown) || !strings.Contains(err.Error(), "use a name of the certificate") {
+	if _, err := r.Send(t.Context(), message()); !errors.Is(err, notify.ErrDown) || !strings.Contains(err.Error(), "that matches the certificate") {
 		t.Errorf("Send to a relay with another name = %v, want advice on the name", err)
 	}
 }

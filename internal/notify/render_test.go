@@ -86,7 +86,7 @@ func TestMail(t *testing.T) {
 		t.Errorf("id, date = %q, %v, want %q, %v", m.ID, m.Date, want, at)
 	}
 	want := `failed: Frob 1.2.3 (3 errors)
-Debuggers get no files of this package. Correct the errors and push the build again.
+The files in this package are not available to debuggers. Fix the errors and push the build again.
 
 symkeep package show 01JD3Z0000000000000000ABCD --verbose
 
@@ -193,10 +193,10 @@ func TestMailOutcomes(t *testing.T) {
 		subject  string
 		sentence string
 	}{
-		{catalog.OutcomeGood, catalog.StateGood, 0, "[symkeep] good: P 1", "Debuggers get the files of this package."},
+		{catalog.OutcomeGood, catalog.StateGood, 0, "[symkeep] good: P 1", "The files in this package are available to debuggers."},
 		{catalog.OutcomeFixed, catalog.StateGood, 0, "[symkeep] fixed: P 1", "The previous package failed."},
 		{catalog.OutcomeFailed, catalog.StateFailed, 1, "[symkeep] failed: P 1 (1 error)", "Correct the errors"},
-		{catalog.OutcomeStuck, catalog.StateStuck, 0, "[symkeep] stuck: P 1", "There is no verdict: a file is lost."},
+		{catalog.OutcomeStuck, catalog.StateStuck, 0, "[symkeep] stuck: P 1", "Validation did not finish: a file is lost."},
 		{catalog.OutcomeGood, catalog.StateTrashed, 0, "[symkeep] good: P 1", "The package is trashed now."}, // moved on before the mail
 	} {
 		p := catalog.Package{ID: pkgID, Product: "P", Version: "1", State: tt.state, Errors: tt.errors, Reason: "a file is lost"}
@@ -214,7 +214,7 @@ func TestMailCountsServedFiles(t *testing.T) {
 	p := catalog.Package{ID: pkgID, Product: "P", Version: "1", State: catalog.StateGood, Files: 3, Warnings: 1}
 	files := []catalog.File{{Path: "a.so", Findings: []catalog.Finding{{Code: "ELF-NOID", Severity: catalog.Warning}}}}
 	for _, outcome := range []catalog.Outcome{catalog.OutcomeGood, catalog.OutcomeFixed} {
-		if m, want := mailOf(t, p, files, home, outcome), "Debuggers get 2 of the 3 files"; !strings.Contains(m.Text, want) {
+		if m, want := mailOf(t, p, files, home, outcome), "Debuggers can download 2 of the 3 files"; !strings.Contains(m.Text, want) {
 			t.Errorf("%s: text\n%s\nwant %q", outcome, m.Text, want)
 		}
 	}

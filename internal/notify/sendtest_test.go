@@ -29,7 +29,7 @@ func TestSendTest(t *testing.T) {
 		subject, last string // last is the last line before the findings
 	}{
 		{"https://sym", nil, "good: test from n1", "https://sym/ui/"},
-		{"", nil, "good: test from n1", "This mail is a test, and is not about a real package."},
+		{"", nil, "good: test from n1", "This is a test email. It does not refer to a real package."},
 		{"https://sym", &stored, "failed: Frob 1.2.3 (3 errors)", "https://sym/ui/packages/" + string(stored.ID)},
 	} {
 		o.settings.URL = tt.url

@@ -67,8 +67,8 @@ func TestStatus(t *testing.T) {
 		{plain: 410, cabinet: 404, want: upstream.ErrMiss.Error()},
 		{plain: 403, cabinet: 403, forbiddenIsMiss: true, want: upstream.ErrMiss.Error()},
 		{plain: 403, cabinet: 404, want: "status 403"},
-		{plain: 401, cabinet: 401, want: "check the secret"},
-		{plain: 203, cabinet: 203, want: "check the secret"},
+		{plain: 401, cabinet: 401, want: "check the upstream's secret"},
+		{plain: 203, cabinet: 203, want: "check the upstream's secret"},
 		{plain: 400, cabinet: 400, want: "--needs-checksum"},
 		{plain: 404, cabinet: 400, want: upstream.ErrMiss.Error()},
 		{plain: 204, cabinet: 404, want: "wanted 200 or 404"},
@@ -127,7 +127,7 @@ func TestAuthority(t *testing.T) {
 	s.StartTLS()
 	defer s.Close()
 	authority := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))
-	for authority, want := range map[string]string{"": "certificate", authority: "it leaves https"} {
+	for authority, want := range map[string]string{"": "certificate", authority: "it switches from https"} {
 		if got, _ := get(t, catalog.Upstream{URL: s.URL, Authority: authority}, upstream.Environment{}, pdbPath, ""); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
 			t.Errorf("Get with an authority of %d bytes = %q, want %q and no query", len(authority), got, want)
 		}

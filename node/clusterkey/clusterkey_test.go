@@ -38,7 +38,7 @@ func TestFirstStart(t *testing.T) {
 		says   string // part of the error or the log
 	}{
 		{"loopback", local, func(c *clusterkey.Config) { c.Founds = true }, false, ""},
-		{"loopback, secure", local, func(c *clusterkey.Config) { c.Founds, c.Secure = true, true }, true, "made a cluster key"},
+		{"loopback, secure", local, func(c *clusterkey.Config) { c.Founds, c.Secure = true, true }, true, "created a cluster key"},
 		{"public", public, func(c *clusterkey.Config) { c.Founds = true }, true, "security/cluster.key"},
 		{"public, with a key", public, func(c *clusterkey.Config) { c.Founds, c.File = true, key }, true, ""},
 		{"public, with a key that was new", public, func(c *clusterkey.Config) { c.Founds, c.File = true, changing }, true, ""},
@@ -96,7 +96,7 @@ func TestMember(t *testing.T) {
 	if secure, _ := open(t, c, false); !secure {
 		t.Error("a node that was in no cluster does not take the key")
 	}
-	if secure, log := open(t, c, true); !secure || !strings.Contains(log, "insecure-cluster is ignored") {
+	if secure, log := open(t, c, true); !secure || !strings.Contains(log, "ignoring --insecure-cluster") {
 		t.Errorf("a member with a key and --insecure-cluster: with a key %t, want true; the log: %s", secure, log)
 	}
 }

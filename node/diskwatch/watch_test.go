@@ -29,10 +29,10 @@ func TestWatch(t *testing.T) {
 		if err := w.check(); err != nil || w.Slow() != "" {
 			t.Errorf("after a standstill: %v, slow %q, want neither", err, w.Slow())
 		}
-		if err := run(slowWrite); err != nil || !strings.Contains(w.Slow(), "raft directory /d: a write of 4096 bytes takes more than 2s") {
+		if err := run(slowWrite); err != nil || !strings.Contains(w.Slow(), "raft directory /d: writing 4096 bytes takes more than 2s") {
 			t.Errorf("after %s: %v, slow %q, want it slow", 3*slowWrite/2, err, w.Slow())
 		}
-		if err := run(hungWrite); err == nil || !strings.Contains(err.Error(), "disk hangs: a write of 4096 bytes to the raft directory /d") {
+		if err := run(hungWrite); err == nil || !strings.Contains(err.Error(), "disk is not responding: writing 4096 bytes to the raft directory /d") {
 			t.Errorf("check after %s = %v, want that the disk hangs", slowWrite+hungWrite, err)
 		}
 		w.finish(p, time.Second, nil)

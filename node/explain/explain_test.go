@@ -102,7 +102,7 @@ func TestFindAnswers(t *testing.T) {
 	s.Apply(raftfsm.UndeletePackage{Package: committed})
 	s.Apply(raftfsm.DropHolders{Node: "self", Digests: []catalog.Digest{{2, 1}}})
 	s.Apply(raftfsm.DropHolders{Node: "away", Digests: []catalog.Digest{{2, 1}}})
-	s.want(pathTo(k), api.AnswerLost, "no member of the cluster has a copy", "push the same files again")
+	s.want(pathTo(k), api.AnswerLost, "no member has a replica", "push the same files again")
 }
 
 // TestFindPurged expects that a deleted package is found until its rows are removed.
@@ -124,7 +124,7 @@ func TestFindPurged(t *testing.T) {
 func TestFindWaiting(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	id := s.Open("bin/App.pdb")
-	got := s.want(pathTo(pdbKey("app.pdb", 1)), api.AnswerPending, "still being uploaded, has a file with this name: bin/App.pdb", "package show "+string(id))
+	got := s.want(pathTo(pdbKey("app.pdb", 1)), api.AnswerPending, "still being uploaded, contains a file with this name: bin/App.pdb", "package show "+string(id))
 	if len(got.Waiting) != 1 || len(got.Found) != 0 {
 		t.Errorf("waiting = %+v, found = %+v", got.Waiting, got.Found)
 	}
@@ -161,7 +161,7 @@ func TestFindNear(t *testing.T) {
 		near     symid.Key
 		next     string
 	}{
-		{pdbKey("app.pdb", 1), api.OtherAge, pdbKey("app.pdb", 2), "come from different links"},
+		{pdbKey("app.pdb", 1), api.OtherAge, pdbKey("app.pdb", 2), "come from different linker runs"},
 		{pdbKey("renamed.pdb", 2), api.OtherName, pdbKey("app.pdb", 2), "was renamed"},
 		{symid.PDBKey("APP.pdb", symid.DebugID{GUID: symid.GUID{2}}), api.OtherID, pdbKey("app.pdb", 2), "another build"},
 		{symid.PDBKey("bad.pdb", symid.DebugID{Age: 3}), api.OtherID, symid.PDBKey("bad.pdb", other), "package show " + string(failed)},
@@ -169,11 +169,11 @@ func TestFindNear(t *testing.T) {
 		{symid.BreakpadKey("prog", fromELF), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "dump_syms"},
 		{symid.BuildIDKey(elf, symid.Debuginfo, ""), api.OtherArtifact, symid.BuildIDKey(elf, symid.Executable, ""), "only the executable was pushed"},
 		{symid.BuildIDKey(short, symid.Executable, ""), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "push the original file"},
-		{symid.MachOKey(uuid, symid.Executable, "img"), api.OtherArtifact, symid.MachOKey(uuid, symid.Debuginfo, ""), "only debug information was pushed"},
+		{symid.MachOKey(uuid, symid.Executable, "img"), api.OtherArtifact, symid.MachOKey(uuid, symid.Debuginfo, ""), "only debug info was pushed"},
 		{symid.BreakpadKey("img", symid.DebugID{GUID: uuid}), api.OtherForm, symid.MachOKey(uuid, symid.Debuginfo, ""), "dump_syms"},
 		{symid.TextByCodeKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherForm, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "dump_syms"},
-		{symid.MSFZKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "requests the plain PDB next"},
-		{pdbKey("zipped.pdb", 9), api.OtherForm, symid.MSFZKey("zipped.pdb", symid.DebugID{GUID: guid, Age: 9}), "push the plain PDB as well"},
+		{symid.MSFZKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "falls back to the uncompressed PDB"},
+		{pdbKey("zipped.pdb", 9), api.OtherForm, symid.MSFZKey("zipped.pdb", symid.DebugID{GUID: guid, Age: 9}), "push the uncompressed PDB as well"},
 		{symid.PEKey("b.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherName, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "renamed"},
 	} {
 		got := s.want(pathTo(tt.key), api.AnswerNeverSeen, "nearest: "+pathTo(tt.near), tt.next)
@@ -224,7 +224,7 @@ func TestFindWithoutPDB(t *testing.T) {
 		s.CommitGood("My Core.pdb", pdbKey("My Core.pdb", 7)) // of another link
 		id := symid.DebugID{GUID: guid, Age: record.Age}
 		for _, q := range []string{pdb.Query(), pdbKey(pdb.Name, id.Age).Query(), symid.BreakpadKey(pdb.Name, id).Query(), id.String()} {
-			got := s.want(q, api.AnswerNeverSeen, note, "push the PDB of that build")
+			got := s.want(q, api.AnswerNeverSeen, note, "push the PDB from that build")
 			if got.Note != note || len(got.Near) != 1 || got.Near[0].Relation != api.OtherArtifact {
 				t.Errorf("find %s: note %q, near %+v; want only the program", q, got.Note, got.Near)
 			}
@@ -249,7 +249,7 @@ func TestFindBare(t *testing.T) {
 	s.CommitGood("app.pdb", pdbKey("app.pdb", 2))
 	s.want(guid.String(), api.AnswerServed, "served", "")
 	s.want(strings.ToLower(guid.String())+"2", api.AnswerServed, "served", "")
-	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "nearest: "+pathTo(pdbKey("app.pdb", 2)), "different links")
+	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "nearest: "+pathTo(pdbKey("app.pdb", 2)), "different linker runs")
 	if len(got.Near) != 1 || got.Near[0].Relation != api.OtherAge {
 		t.Errorf("near = %+v, want the other age", got.Near)
 	}
@@ -291,7 +291,7 @@ func TestFindInterrupted(t *testing.T) {
 	left := s.Open("bin/app.pdb")
 	s.want(key, api.AnswerPending, "still being uploaded", "if the push was interrupted, run it again")
 	s.Apply(raftfsm.Tick{Millis: 600_000})
-	got := s.want(key, api.AnswerInterrupted, "package "+string(left)+", app 1 has a file with this name, bin/app.pdb, but its push has sent nothing since 20", "run the same push again")
+	got := s.want(key, api.AnswerInterrupted, "package "+string(left)+", app 1 contains a file with this name, bin/app.pdb, but its push has sent nothing since 20", "run the same push again")
 	if in := time.Until(got.Waiting[0].ExpiresAt).Round(time.Minute); in != catalog.PackageLease-10*time.Minute {
 		t.Errorf("an open package expires in %v, want 20 minutes", in)
 	}
@@ -308,7 +308,7 @@ func TestFindUnreachable(t *testing.T) {
 	k := pdbKey("app.pdb", 1)
 	s.CommitGood("app.pdb", k)
 	s.Apply(raftfsm.DropHolders{Node: "self", Digests: []catalog.Digest{{1, 1}}})
-	got := s.want(pathTo(k), api.AnswerUnreachable, "no member with a copy answers: away", "start one of these members")
+	got := s.want(pathTo(k), api.AnswerUnreachable, "no member with a replica is responding: away", "start one of these members")
 	if f := got.Found[0]; f.Served || !f.Unreachable || !slices.Equal(f.Holders, []string{"away"}) {
 		t.Errorf("found = %+v, want it unreachable on away", f)
 	}

@@ -85,7 +85,7 @@ func TestCrowdIsLogged(t *testing.T) {
 			defer conn.Close()
 		}
 		synctest.Wait()
-		if want := "127.0.0.1 has 64 connections"; strings.Count(log.String(), want) != 1 {
+		if want := "127.0.0.1 has 64 unauthenticated connections"; strings.Count(log.String(), want) != 1 {
 			t.Errorf("the log is %q, want one line with %q", log.String(), want)
 		}
 	})

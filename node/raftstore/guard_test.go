@@ -45,7 +45,7 @@ func TestGuard(t *testing.T) {
 		{"no error", nil, false, ""},
 		{"full, and some space can be freed", full, true, ""},
 		{"full", full, false, "the disk is full: free or add disk space"},
-		{"broken", syscall.EIO, true, "the disk fails"},
+		{"broken", syscall.EIO, true, "disk failure"},
 	} {
 		store := &brokenStore{InmemStore: raft.NewInmemStore(), err: tt.err}
 		var said []string

@@ -52,24 +52,24 @@ func TestCheck(t *testing.T) {
 		{"clock not known well", func(in *inspection) { in.views[2].skew, in.views[2].skewError = 2*time.Second, 1500*time.Millisecond }, ""},
 		{"slow disk", func(in *inspection) { c := in.checks["b"]; c.SyncMS = 150; in.checks["b"] = c }, "fsync warning n-b: 150ms"},
 		{"very slow disk", func(in *inspection) { c := in.checks["b"]; c.SyncMS = 1500; in.checks["b"] = c }, "fsync error n-b: 1.5s"},
-		{"peer port", func(in *inspection) { in.checks["a"].Reaches[reachKey(portPeer, "c")] = "refused" }, "ports error n-a: does not reach the TCP peer port of n-c: refused"},
+		{"peer port", func(in *inspection) { in.checks["a"].Reaches[reachKey(portPeer, "c")] = "refused" }, "ports error n-a: cannot reach the TCP peer port of n-c: refused"},
 		{"gossip port", func(in *inspection) { in.checks["a"].Reaches[reachKey(portGossipTCP, "c")] = "refused" }, "ports error n-a: TCP gossip port of n-c"},
 		{"UDP", func(in *inspection) { in.checks["c"].Reaches[reachKey(portGossipUDP, "b")] = "no answer" }, "ports warning n-c: UDP gossip port of n-b: no answer"},
 		{"a member that cannot look", func(in *inspection) { in.checks["c"] = memberCheck{err: errors.New("cut")} }, "ports error n-c: cut"},
 		{"versions", func(in *inspection) { in.views[1].status.Version = "1.1" }, "versions warning : 1.0 on n-a, n-c; 1.1 on n-b"},
-		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : n-b understand feature levels only up to 1, others up to 2"},
-		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members understand feature level 2, but the cluster uses 1"},
+		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : feature level on n-b is 1, but other members support up to 2"},
+		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members support feature level 2, but the cluster uses 1"},
 		{"disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "warn", Share: 0.83} }, "disk warning n-a: 83% full"},
 		{"full disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "read-only", Share: 0.98} }, "disk error n-a: refuses pushes"},
-		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 copies, but only 3 members can store copies"},
-		{"weights", func(in *inspection) { in.layout.Nodes[1].Weight = 5 }, "layout warning : weights go from 5 to 100"},
+		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 replicas, but only 3 members can store them"},
+		{"weights", func(in *inspection) { in.layout.Nodes[1].Weight = 5 }, "layout warning : weights range from 5 to 100"},
 		{"zones", func(in *inspection) {
 			in.layout.Nodes[0].Zone, in.layout.Nodes[1].Zone, in.layout.Nodes[2].Zone = "x", "x", "y"
 		}, "layout warning : 2 zones"},
-		{"moving", func(in *inspection) { in.status.Moving = 2; in.views[1].member.LayoutSynced = 3 }, "layout warning : 2 former layouts are needed until n-b have all copies of layout 4"},
-		{"dead", func(in *inspection) { in.views[1].answered = false; in.views[1].state = "dead" }, "members error n-b: dead, and does not answer"},
+		{"moving", func(in *inspection) { in.status.Moving = 2; in.views[1].member.LayoutSynced = 3 }, "layout warning : 2 previous layouts remain in use until replication finishes on n-b for layout 4"},
+		{"dead", func(in *inspection) { in.views[1].answered = false; in.views[1].state = "dead" }, "members error n-b: dead and not responding"},
 		{"behind", func(in *inspection) { in.status.Nodes[1].Lag = 20_000 }, "members warning n-b: 20000 log entries behind"},
-		{"a voter away", func(in *inspection) { in.status.Nodes[1].State = "dead" }, "quorum warning : 2 of 3 voters are alive, 2 are needed"},
+		{"a voter away", func(in *inspection) { in.status.Nodes[1].State = "dead" }, "quorum warning : 2 of 3 voters are alive, and 2 are needed"},
 		{"two voters away", func(in *inspection) { in.status.Nodes[1].State, in.status.Nodes[2].State = "dead", "dead" }, "quorum error : 1 of 3 voters are alive"},
 		{"no leader", func(in *inspection) { in.status.Leader = "" }, "quorum error : nothing can be pushed"},
 		{"voters in a zone", func(in *inspection) {
@@ -77,10 +77,10 @@ func TestCheck(t *testing.T) {
 		}, `quorum warning : 2 of 3 voters are in zone "x"`},
 		{"paused", func(in *inspection) { in.status.Paused = true }, "copies warning : repair is paused"},
 		{"frozen", func(in *inspection) { in.status.Frozen = 60_000 }, "copies warning : another 1m0s"},
-		{"lost", func(in *inspection) { in.fewest = 0; in.status.Under = 1 }, "copies error : without any copy"},
-		{"single", func(in *inspection) { in.fewest = 1; in.status.Under = 2 }, "copies error : have only one copy"},
-		{"under", func(in *inspection) { in.fewest = 2; in.status.Under = 2 }, "copies warning : 2 of 5 blobs have fewer than 3 copies"},
-		{"missing", func(in *inspection) { in.status.Nodes[2].Missing = 7 }, "copies warning n-c: lacks 7 blobs"},
+		{"lost", func(in *inspection) { in.fewest = 0; in.status.Under = 1 }, "copies error : have no replicas"},
+		{"single", func(in *inspection) { in.fewest = 1; in.status.Under = 2 }, "copies error : have only one replica"},
+		{"under", func(in *inspection) { in.fewest = 2; in.status.Under = 2 }, "copies warning : 2 of 5 blobs have fewer than 3 replicas"},
+		{"missing", func(in *inspection) { in.status.Nodes[2].Missing = 7 }, "copies warning n-c: is missing 7 of its assigned blobs"},
 		{"draining", func(in *inspection) { in.status.Nodes[2].Drain = &api.DrainProgress{Needed: 7} }, "copies warning n-c: is draining: 7 blobs"},
 		{"drained", func(in *inspection) { in.status.Nodes[2].Drain = &api.DrainProgress{Finished: true} }, ""},
 		{"catalogs", func(in *inspection) {
@@ -89,7 +89,7 @@ func TestCheck(t *testing.T) {
 			}
 		}, "catalog error : differ at log index 9"},
 		{"no recipient", func(in *inspection) { in.settings.MailTo = nil }, "mail warning : nobody gets mail about alarms"},
-		{"no relay", func(in *inspection) { in.cannotNotify = "no relay" }, "mail warning : cannot send"},
+		{"no relay", func(in *inspection) { in.cannotNotify = "no relay" }, "mail warning : not configured to send"},
 		{"useless limit of a rule", func(in *inspection) {
 			in.rules = map[string]catalog.JobRule{"r": {Grant: catalog.Grant{Role: catalog.RoleReader, Products: []string{"shop"}}}}
 		}, "tokens warning : rule r: "},
@@ -153,15 +153,15 @@ func TestCheckAdvice(t *testing.T) {
 		want, wont string // text that the advice must have, and text that it must not have; wont may be empty
 	}{
 		{"dead", dead, "`symkeep cluster remove n-b`", ""},
-		{"dead, or cut off", dead, "repair the network if it runs", ""},
+		{"dead, or cut off", dead, "check the network if it is already running", ""},
 		{"dead without a leader", func(in *inspection) { dead(in); in.status.Leader = "" }, "when the cluster has a leader", "cluster remove"},
 		{"peer port shut", func(in *inspection) { unheard(in, portPeer) }, "allow", "start it"},
 		{"copies to come", lacks("ok", 500), "wait;", "too full"},
-		{"copies that do not fit", lacks("warn", 870), "the disk of n-c is too full: give it more disk space, or let another node join", "wait;"},
+		{"copies that do not fit", lacks("warn", 870), "the disk on n-c is too full: add disk space or another node", "wait;"},
 		{"copies that are missed and fit", func(in *inspection) { lacks("warn", 860)(in); in.status.Under = 7 }, "wait;", "too full"},
 		{"copies for a full disk", lacks("no-ingest", 930), "the disk of n-c is too full", "wait;"},
 		{"full disk, as many nodes as copies", func(in *inspection) { in.views[0].status.Disk.Level = "no-ingest" }, "another node", "weight"},
-		{"full disk, more nodes", func(in *inspection) { in.views[0].status.Disk.Level, in.settings.Replicas = "no-ingest", 2 }, "smaller weight", ""},
+		{"full disk, more nodes", func(in *inspection) { in.views[0].status.Disk.Level, in.settings.Replicas = "no-ingest", 2 }, "reduce the node's weight", ""},
 		{"alarm", alarm("b", catalog.AlarmBitRot), "alarms clear", ""},
 		{"alarm that passes", alarm("b", catalog.AlarmDiskFull), "ends by itself", "alarms clear"},
 		{"alarm of a clock", alarm("b", catalog.AlarmClock), "ends by itself", "alarms clear"},
@@ -196,7 +196,7 @@ func TestCheckCutOff(t *testing.T) {
 		}
 	}
 	for _, c := range in.report().Checks {
-		if c.Check == "ports" && !strings.Contains(c.Found, "only the member that was asked answers") {
+		if c.Check == "ports" && !strings.Contains(c.Found, "no other member is responding") {
 			t.Errorf("ports = %q, want that nobody could be tried", c.Found)
 		}
 	}

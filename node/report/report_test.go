@@ -163,7 +163,7 @@ func TestFullness(t *testing.T) {
 		want string
 	}{
 		{api.DiskStatus{Used: 90, Avail: 10, Share: 0.9}, "90% full"},
-		{api.DiskStatus{Used: 90, Avail: 10, Share: 1.34}, "90% full, and 44% is reserved for running uploads"},
+		{api.DiskStatus{Used: 90, Avail: 10, Share: 1.34}, "90% full, and 44% is reserved for uploads in progress"},
 		{api.DiskStatus{Share: 1}, "100% full"}, // the file system does not answer
 	} {
 		if got := fullness(tt.d); got != tt.want {
@@ -191,7 +191,7 @@ func TestCheckTokens(t *testing.T) {
 	}
 	in.settings.Access.API = true
 	in.tokens = append(in.tokens, token("nightly", 80*day, 10*day, day), token("weekly", 80*day, 9*day, 6*day))
-	if got := look(); !strings.Contains(got, "no operator has a valid token") || !strings.Contains(got, "2 tokens in use expire soon, the first is") || !strings.Contains(got, "(weekly)") {
+	if got := look(); !strings.Contains(got, "no operator has a valid token") || !strings.Contains(got, "2 tokens in use expire soon, starting with") || !strings.Contains(got, "(weekly)") {
 		t.Errorf("check = %s, want the two that builds use, and that no operator has one", got)
 	}
 }
@@ -203,11 +203,11 @@ func TestLostInStatus(t *testing.T) {
 	r.computeHealth(&st, nil, 0)
 	in := wellInspection()
 	in.status.Lost = 1
-	want := "no running node has a copy of 1 of 5 blobs: `symkeep package list --lost`"
+	want := "1 of 5 blobs have no replica on a running node: `symkeep package list --lost`"
 	if got := fmt.Sprint(st.Reasons); st.Healthy || !strings.Contains(got, want) {
 		t.Errorf("healthy %t, reasons %s, want %q", st.Healthy, got, want)
 	}
-	if found := in.report(); found.OK || !strings.Contains(fmt.Sprint(found.Checks), "copy of 1 of 5 blobs") {
+	if found := in.report(); found.OK || !strings.Contains(fmt.Sprint(found.Checks), "1 of 5 blobs have no replica") {
 		t.Errorf("check = %+v, want an error about lost blobs", found)
 	}
 }
@@ -271,9 +271,9 @@ func TestHealthAfterRemoval(t *testing.T) {
 	judge(0, "")
 	c.Apply(raftfsm.RemoveMember{ID: "away"})
 	c.Apply(raftfsm.PutMember{Member: catalog.Member{ID: "new", Name: "new", PeerAddr: clustertest.UnusedAddr(t), HTTPAddr: "a:1", GossipAddr: "a:2"}})
-	judge(1, "up to 1 of 1 blobs have fewer than 2 copies: a member was removed")
+	judge(1, "up to 1 of 1 blobs have fewer than 2 replicas: a member was removed")
 	c.Apply(raftfsm.Sweep{Limit: 100})
-	judge(1, "1 of 1 blobs have fewer than 2 copies")
+	judge(1, "1 of 1 blobs have fewer than 2 replicas")
 }
 
 // results returns the results of a check that report a problem.

@@ -29,7 +29,7 @@ func TestNew(t *testing.T) {
 	wrong := map[string]string{file: "is not a directory", filepath.Join(file, "share"): ""}
 	if other, err := os.MkdirTemp("/dev/shm", "share"); err == nil {
 		t.Cleanup(func() { os.RemoveAll(other) })
-		wrong[filepath.Join(other, "deep", "share")] = "one file system"
+		wrong[filepath.Join(other, "deep", "share")] = "same file system"
 	} else {
 		t.Log("no second file system: ", err)
 	}

@@ -111,7 +111,7 @@ func TestFullDisk(t *testing.T) {
 	warned := make(chan string, 10)
 	l, stop := begin(t, path, slog.New(slog.NewTextHandler(writer(warned), nil)))
 	l.Write(deleted("01JD3Z"))
-	if text := <-warned; !strings.Contains(text, "entries are lost") || !strings.Contains(text, "no space left") {
+	if text := <-warned; !strings.Contains(text, "entries are being lost") || !strings.Contains(text, "no space left") {
 		t.Errorf("log of the node = %q", text)
 	}
 	if err := os.Remove(path); err != nil {

@@ -52,7 +52,7 @@ func TestJobToken(t *testing.T) {
 		{"variable first", vars("/", "request-secret", oidc.VarToken, " a.b.c\n"), "a.b.c", ""},
 		{"GitHub refuses", vars("/", "other"), "", "answered 401"},
 		{"GitHub redirects", vars("/away", "request-secret"), "", "answered 302"},
-		{"not over ftp", map[string]string{"ACTIONS_ID_TOKEN_REQUEST_URL": "ftp://127.0.0.1/"}, "", "wanted an https URL"},
+		{"not over ftp", map[string]string{"ACTIONS_ID_TOKEN_REQUEST_URL": "ftp://127.0.0.1/"}, "", "expected an https URL"},
 		{"GitHub without permission", map[string]string{"GITHUB_ACTIONS": "true"}, "", "id-token: write"},
 		{"GitLab without id_tokens", map[string]string{"GITLAB_CI": "true"}, "", "id_tokens: {SYMKEEP_ID_TOKEN: {aud: symkeep}}"},
 		{"no job", nil, "", oidc.ErrNoJob.Error()},

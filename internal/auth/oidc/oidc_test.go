@@ -210,9 +210,9 @@ func TestMatch(t *testing.T) {
 		{`{"aud":"symkeep","repository_id":"42","ref":"refs/heads/main"}`, catalog.Grant{Role: catalog.RolePusher, Products: []string{"app", "lib"}}, ""},
 		{`{"aud":["x","symkeep"],"repository_id":42,"owner":"acme"}`, catalog.Grant{Role: catalog.RolePusher, Products: []string{"app", "lib"}}, ""},
 		{`{"aud":"symkeep","owner":"acme"}`, catalog.Grant{Role: catalog.RoleReader}, ""},
-		{`{"aud":"https://github.com/acme","repository_id":"42"}`, catalog.Grant{}, `rule b comes closest, but aud is "https://github.com/acme"`},
-		{`{"aud":"symkeep","repository_id":"43"}`, catalog.Grant{}, `rule b comes closest, but repository_id is "43"`},
-		{`{"aud":"symkeep","owner":"secret"}`, catalog.Grant{}, `rule b comes closest, but repository_id is missing`},
+		{`{"aud":"https://github.com/acme","repository_id":"42"}`, catalog.Grant{}, `rule b is the closest, but aud is "https://github.com/acme"`},
+		{`{"aud":"symkeep","repository_id":"43"}`, catalog.Grant{}, `rule b is the closest, but repository_id is "43"`},
+		{`{"aud":"symkeep","owner":"secret"}`, catalog.Grant{}, `rule b is the closest, but repository_id is missing`},
 	} {
 		got, err := oidc.Match(rules, "https://ci", parse(t, tt.claims))
 		if !reflect.DeepEqual(got, tt.want) || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
@@ -256,8 +256,8 @@ func TestClosestRule(t *testing.T) {
 	ann := parse(t, `{"aud":"web","email":"ann@example.org","roles":["reader"],"hasgroups":true}`)
 	rules := map[string]catalog.JobRule{}
 	for _, tt := range []struct{ id, audience, claim, value, want string }{
-		{"a", "symkeep", "roles", "reader", "needs the client id"},
-		{"b", "web", "roles", "operator", `rule b comes closest, but roles is ["reader"]`},
+		{"a", "symkeep", "roles", "reader", "needs the client ID"},
+		{"b", "web", "roles", "operator", `rule b is the closest, but roles is ["reader"]`},
 		{"c", "web", "groups", "0a1b", "too many groups"},
 	} {
 		rules[tt.id] = catalog.JobRule{Issuer: "sso", Audience: tt.audience, Claims: map[string]string{tt.claim: tt.value}}

@@ -43,7 +43,7 @@ func TestEmail(t *testing.T) {
 		c := token.with(userInfo)
 		passes := func(claims map[string]string) bool {
 			_, err := Match(map[string]catalog.JobRule{"a": {Issuer: "sso", Audience: "web", Claims: claims}}, "sso", c)
-			if err != nil && !strings.Contains(err.Error(), "your mail address is") {
+			if err != nil && !strings.Contains(err.Error(), "your email address is") {
 				t.Errorf("%s with %s: the error does not explain the cause: %v", tt.token, tt.userInfo, err)
 			}
 			return err == nil

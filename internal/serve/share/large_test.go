@@ -79,7 +79,7 @@ func TestReportsGaps(t *testing.T) {
 		name, reason string
 		blob         catalog.Digest
 	}{
-		{"aux.pdb", "name that Windows cannot open", n.pack("x", "x")},
+		{"aux.pdb", "the name is not valid on Windows", n.pack("x", "x")},
 		{"lost.pdb", "fetch:", catalog.Digest{1}},
 		{"game.pdb", "the disk is too full", large},
 	} {

@@ -408,7 +408,7 @@ func TestSkips(t *testing.T) {
 	}
 	st := n.sync()
 	n.wantTree(at(pdb("commodore.pdb", 14)), "é漢.pdb/"+pdb("", 15).StoreID()+"/é漢.pdb")
-	want := map[string]int{"name that Windows cannot open": 9, "name the store uses itself": 5}
+	want := map[string]int{"the name is not valid on Windows": 9, "the name is reserved by SymStore": 5}
 	if fmt.Sprint(st.Skipped) != fmt.Sprint(want) {
 		t.Errorf("skipped = %v, want %v", st.Skipped, want)
 	}
@@ -547,7 +547,7 @@ func TestOpenRefuses(t *testing.T) {
 		{"broken marker", func(dir string) error { return marker(dir, `{"vers`) }, "not JSON"},
 		{"marker is a link", func(dir string) error {
 			return errors.Join(os.Mkdir(dir, 0o755), os.Symlink("/etc/hostname", filepath.Join(dir, ".symkeep-share")))
-		}, "not a file of ours"},
+		}, "not written by symkeep"},
 		{"a file", func(dir string) error { return os.WriteFile(dir, nil, 0o644) }, "not a directory"},
 		{"tmp is a link", func(dir string) error {
 			return errors.Join(marker(dir, `{"version":1,"cluster_id":"`+string(cluster)+`"}`), os.Symlink("..", filepath.Join(dir, ".tmp")))
@@ -588,7 +588,7 @@ func TestOpenRefusesOtherFileSystem(t *testing.T) {
 		s.Close()
 		t.Skip("the temporary directory is on the same file system")
 	}
-	if !strings.Contains(err.Error(), "one file system") {
+	if !strings.Contains(err.Error(), "same file system") {
 		t.Errorf("Open error = %v, want that both must be on one file system", err)
 	}
 }

@@ -99,4 +99,28 @@ var advice = map[catalog.AlarmCode][]string{
 		"service manager has already done so. If the alarm returns, report a bug and include",
 		"the node's logs.",
 	},
+	catalog.AlarmNotBackingUp: {
+		"The cluster accepts pushes but is not saving backups, so a restore would lose the",
+		"latest packages. Follow the instructions above. The alarm clears automatically once",
+		"backups resume. To check the state of the backups:",
+		"  symkeep bucket status --server URL",
+	},
+	catalog.AlarmRestoreIncomplete: {
+		"The node started with --restore-from, but could not restore everything. Push the",
+		"missing builds again. If purged packages have reappeared, purge them again. This alarm",
+		"does not clear automatically. To list the packages with missing files:",
+		"  symkeep package list --lost --server URL",
+	},
+	catalog.AlarmBackupOld: {
+		"A restore would lose the changes since the last complete backup. This is normal during",
+		"a long initial upload to the bucket. The alarm clears automatically after the next",
+		"complete backup. To see the progress and any errors:",
+		"  symkeep bucket status --server URL",
+	},
+	catalog.AlarmBucket: {
+		"Until this is fixed, backups may be incomplete, and files that are stored only in the",
+		"bucket may be unavailable. The alarm clears automatically once the problem is fixed.",
+		"To list all problems with the bucket:",
+		"  symkeep bucket status --server URL",
+	},
 }

@@ -30,6 +30,7 @@ func TestRenderAlarm(t *testing.T) {
 	for _, code := range []catalog.AlarmCode{
 		catalog.AlarmDiverged, catalog.AlarmBitRot, catalog.AlarmSuspectDisk, catalog.AlarmDiskFull, catalog.AlarmDiskSlow,
 		catalog.AlarmDiskHung, catalog.AlarmSnapshotLoop, catalog.AlarmClock, catalog.AlarmStuck, catalog.AlarmNodeDead, notify.AlarmMailRefused, "made-later",
+		catalog.AlarmNotBackingUp, catalog.AlarmRestoreIncomplete, catalog.AlarmBackupOld, catalog.AlarmBucket,
 	} {
 		m := notify.RenderAlarm("node-2", home, alarmNotice(code, "node node-2: found this, expected that: do so"))
 		fmt.Fprintf(&b, "Subject: %s\nMessage-ID: %s\nDate: %s\n\n%s----\n", m.Subject, m.ID, m.Date, m.Text)
@@ -49,8 +50,21 @@ func TestRenderAlarm(t *testing.T) {
 	if b.String() != string(want) {
 		t.Errorf("alarm mails are\n%s\nwant those of %s", b.String(), golden)
 	}
-	if n := strings.Count(b.String(), "[symkeep] ALARM "); n != 12 {
-		t.Errorf("%d subjects name an alarm, want 12", n)
+	if n := strings.Count(b.String(), "[symkeep] ALARM "); n != 16 {
+		t.Errorf("%d subjects name an alarm, want 16", n)
+	}
+}
+
+func TestBackupAlarmsHaveAdvice(t *testing.T) {
+	for code, command := range map[catalog.AlarmCode]string{
+		catalog.AlarmNotBackingUp:      "symkeep bucket status",
+		catalog.AlarmBackupOld:         "symkeep bucket status",
+		catalog.AlarmBucket:            "symkeep bucket status",
+		catalog.AlarmRestoreIncomplete: "symkeep package list --lost",
+	} {
+		if m := notify.RenderAlarm("node-2", home, alarmNotice(code, "text")); !strings.Contains(m.Text, command) {
+			t.Errorf("the email about %s does not suggest %q", code, command)
+		}
 	}
 }
 

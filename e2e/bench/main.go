@@ -42,6 +42,10 @@ type config struct {
 
 	released string // the build that the part push compares with
 
+	previous string // the build that the nightly part compares with
+	pushes   int    // measured in each series of the nightly part
+	builds   int    // stored before the nightly part measures lookups
+
 	crashes string // a folder that keeps the crashes of the part stacks; empty: they are made for this run
 	dumps   int    // of the part crashes
 	seed    uint64 // of the programs and crashes that the part stacks makes
@@ -60,6 +64,7 @@ var parts = []part{
 	{"serve", serve}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", years},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
+	{"nightly", nightly},
 }
 
 func partNames() (names []string) {
@@ -90,7 +95,7 @@ func main() {
 	flag.StringVar(&cfg.released, "released", "tmp/symkeep-base", "the build that the part push compares with")
 	flag.IntVar(&cfg.pairs, "pairs", 17, "of each step, with -base")
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the parts stacks and groups, that contain this text, such as miss or gcc; "+
-		"or one step of the part push: first, slow, pdb, tree or far; empty: all")
+		"or one step of the part push: first, slow, pdb, tree or far; or of the part nightly: sources, binaries or lookups; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")
 	flag.IntVar(&cfg.dumps, "dumps", 1000, "of the part crashes; at least 20")
 	flag.Uint64Var(&cfg.seed, "seed", 1, "of the programs and crashes that the part stacks makes")
@@ -99,6 +104,9 @@ func main() {
 	flag.IntVar(&cfg.keys, "keys", 5_000_000, "in the catalog of the part index")
 	flag.IntVar(&cfg.files, "files", 1_000_000, "in the catalog of the part years")
 	flag.Int64Var(&cfg.huge, "huge", 6<<30, "bytes of the file of the parts memory and bucket-memory")
+	flag.StringVar(&cfg.previous, "previous", "tmp/symkeep-previous", "the build that the nightly part compares with")
+	flag.IntVar(&cfg.pushes, "pushes", 20, "number of pushes that the nightly part measures in each series")
+	flag.IntVar(&cfg.builds, "builds", 1000, "number of builds that the nightly part stores before it measures lookups")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

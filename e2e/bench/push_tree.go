@@ -68,7 +68,7 @@ func rebuild(to, from string) (files int, size int64, _ error) {
 	}
 	chosen, err := chooseChanged(sizes, size)
 	for _, i := range chosen {
-		err = errors.Join(err, changeBuildID(paths[i]))
+		err = errors.Join(err, editBuildID(paths[i], func(id []byte) { id[0]++ }))
 	}
 	return len(paths), size, err
 }
@@ -90,7 +90,8 @@ func chooseChanged(sizes []int64, total int64) ([]int, error) {
 	return nil, errors.New("the sizes in the tree are too uneven to change the same share of files and bytes")
 }
 
-func changeBuildID(path string) error {
+// editBuildID lets edit change the build ID of an ELF file in place.
+func editBuildID(path string, edit func(id []byte)) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -103,6 +104,7 @@ func changeBuildID(path string) error {
 	if err != nil || len(id.BuildIDs) == 0 {
 		return errors.Join(fmt.Errorf("%s: no build id", path), err)
 	}
-	data[bytes.Index(data, []byte(id.BuildIDs[0]))]++
+	at := bytes.Index(data, []byte(id.BuildIDs[0]))
+	edit(data[at : at+len(id.BuildIDs[0])])
 	return os.WriteFile(path, data, 0o644)
 }

@@ -49,6 +49,8 @@ func Requires(c Command) int {
 			return FeatureChain
 		}
 		return FeatureBucket
+	case addCompactKeys:
+		return FeatureCompact
 	case RestoreKeys:
 		return FeatureReaders
 	case MarkObjects:

@@ -60,7 +60,7 @@ func (s *state) protectOwners(r *schema.PackageRow, policy catalog.Policy) {
 	warn := func(p *schema.PackageRow, no int, f catalog.Finding) {
 		if file := string(schema.FileKey(p.ID, no)); !warned[file] && len(warned) < maxConflicts {
 			warned[file] = true
-			s.addFindings(p, p.Token, no, schema.CountPrefix(s.tx.Bucket(schema.BucketFindings), schema.FindingPrefix(p.ID, p.Token, no)), []catalog.Finding{f})
+			s.addFindings(p, p.Token, no, s.countFindings(p.ID, p.Token, no), []catalog.Finding{f})
 		}
 	}
 	for _, d := range demotions {

@@ -158,6 +158,7 @@ func (c AddFiles) apply(s *state) (any, error) {
 		}
 		seen[f.SHA256] = true
 	}
+	s.leaveRoomForReports(c.Files)
 	r.Files = max(r.Files, c.First+len(c.Files))
 	value.Files = r.Files
 	s.putPackage(r)

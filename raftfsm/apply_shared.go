@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
@@ -129,7 +130,7 @@ func sharedFinding(standing view.Standing, key symid.Key, r, other *schema.Packa
 
 // fileFindings returns the findings of the verdict on a file.
 func (s *state) fileFindings(r *schema.PackageRow, no int) (findings []catalog.Finding) {
-	prefix, c := schema.FindingPrefix(r.ID, r.Token, no), s.tx.Bucket(schema.BucketFindings).Cursor()
+	prefix, c := schema.FindingPrefix(r.ID, r.Token, no), table.Open(s.tx, schema.BucketFindings)
 	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
 		findings = append(findings, schema.DecodeFinding(v))
 	}
@@ -151,7 +152,7 @@ func (s *state) forgetOwner(candidate []byte) {
 		return
 	}
 	s.delete(schema.BucketOwners, candidate)
-	if k, _ := s.tx.Bucket(schema.BucketCandidates).Cursor().Seek(prefix); !bytes.HasPrefix(k, prefix) {
+	if k, _ := table.Open(s.tx, schema.BucketCandidates).Seek(prefix); !bytes.HasPrefix(k, prefix) {
 		s.delete(schema.BucketOwners, prefix)
 	}
 }

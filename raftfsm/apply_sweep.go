@@ -9,6 +9,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -70,6 +71,9 @@ func (s *state) release(r *schema.PackageRow, left *int) {
 		s.releaseFile(r, r.Swept, left)
 	}
 	if r.Swept == r.Files && *left > 0 {
+		if err := table.ForgetPackage(s.tx, []byte(r.ID)); err != nil {
+			panic(fmt.Sprintf("raftfsm: log index %d: package %s: %v", s.index, r.ID, err))
+		}
 		r.Released = s.releaseRest(r, left)
 	}
 	s.putPackage(r)
@@ -91,8 +95,7 @@ func (s *state) releaseFile(r *schema.PackageRow, no int, left *int) {
 		s.removeReference(f.Digest, r.AtOnce)
 		f.Released = true
 	}
-	found, _ := s.tx.Bucket(schema.BucketFindings).Cursor().Seek(schema.FindingPrefix(r.ID, r.Token, no))
-	if r.State == catalog.StateFailed && bytes.HasPrefix(found, schema.FindingPrefix(r.ID, r.Token, no)) {
+	if r.State == catalog.StateFailed && s.countFindings(r.ID, r.Token, no) > 0 {
 		s.putFile(r.ID, no, f)
 		return
 	}
@@ -111,7 +114,7 @@ func (s *state) releaseRest(r *schema.PackageRow, left *int) bool {
 		rest = append(rest, schema.BucketFindings)
 	}
 	for _, bucket := range rest {
-		keys := schema.PrefixKeys(s.tx.Bucket(bucket), []byte(r.ID), []byte(r.ID), *left)
+		keys := table.Open(s.tx, bucket).Keys([]byte(r.ID), []byte(r.ID), *left)
 		for _, k := range keys {
 			s.delete(bucket, k)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -187,7 +188,7 @@ func (s *state) suspect(c schema.CandidateKey, key symid.IndexKey, rivals []cata
 	for _, d := range others {
 		for _, rival := range rivals {
 			of := append(append(bytes.Clone(prefix), d[:]...), rival...)
-			for _, k := range schema.PrefixKeys(s.tx.Bucket(schema.BucketCandidates), of, of, catalog.MaxFileKeys) {
+			for _, k := range table.Open(s.tx, schema.BucketCandidates).Keys(of, of, catalog.MaxFileKeys) {
 				no := int(binary.BigEndian.Uint32(k[len(of):]))
 				s.put(schema.BucketSuspects, suspectKey(rival, no, c.Rank, key), nil)
 			}
@@ -204,13 +205,14 @@ func (s *state) otherBytes(key symid.IndexKey, rank int, d catalog.Digest) []cat
 	}
 	var others []catalog.Digest
 	prefix := schema.RankPrefix(key, rank)
-	c := s.tx.Bucket(schema.BucketCandidates).Cursor()
-	for k, _ := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); {
+	c := table.Open(s.tx, schema.BucketCandidates)
+	defer c.Close()
+	for k, _ := c.SeekWithin(prefix, prefix); k != nil && bytes.HasPrefix(k, prefix); {
 		o := catalog.Digest(k[len(prefix):])
 		if o != d {
 			others = append(others, o)
 		}
-		k, _ = c.Seek(schema.PastDigest(prefix, o))
+		k, _ = c.SeekWithin(prefix, schema.PastDigest(prefix, o))
 	}
 	return others
 }

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -61,7 +62,7 @@ func (s *state) checkList(r *schema.PackageRow, token uint64, l FindingList) (ha
 	if err := checkFindings(r.ID, l.Findings); err != nil {
 		return 0, err
 	}
-	have = schema.CountPrefix(s.tx.Bucket(schema.BucketFindings), schema.FindingPrefix(r.ID, token, l.File))
+	have = s.countFindings(r.ID, token, l.File)
 	if l.First < 0 || l.First > have {
 		return 0, fmt.Errorf("package %s: file %d: the new findings start at position %d, but %d have been recorded so far: %w",
 			r.ID, l.File, l.First, have, catalog.ErrConflict)
@@ -133,7 +134,7 @@ func (c RecordVerdict) apply(s *state) (any, error) {
 	if other := s.overtaker(r, c.Seen); other != "" {
 		return nil, fmt.Errorf("package %s must be validated again: package %s passed validation after log index %d and has different files for the same keys: %w", r.ID, other, c.Seen, catalog.ErrUnavailable)
 	}
-	have := schema.CountPrefix(s.tx.Bucket(schema.BucketFindings), schema.FindingPrefix(r.ID, c.Token, -1))
+	have := s.countFindings(r.ID, c.Token, -1)
 	s.addFindings(r, c.Token, -1, have, c.Findings)
 	r.Conflicts = s.conflicts(r)
 	r.Token, r.Claim, r.Attempts = c.Token, nil, 0
@@ -181,7 +182,7 @@ func (s *state) conflicts(r *schema.PackageRow) int {
 			}
 			if f != nil && added < maxConflicts {
 				added++
-				pos := schema.CountPrefix(s.tx.Bucket(schema.BucketFindings), schema.FindingPrefix(r.ID, r.Claim.Token, no))
+				pos := s.countFindings(r.ID, r.Claim.Token, no)
 				s.addFindings(r, r.Claim.Token, no, pos, []catalog.Finding{*f})
 			}
 		}
@@ -264,7 +265,7 @@ func (s *state) mayShare(k symid.Key, r catalog.FileReport, other schema.Candida
 func (s *state) goodOwner(r *schema.PackageRow, key symid.IndexKey, rank int, d catalog.Digest) (schema.CandidateKey, bool) {
 	prefix := append(schema.RankPrefix(key, rank), d[:]...)
 	n := len(schema.KeyPrefix(key))
-	c := s.tx.Bucket(schema.BucketCandidates).Cursor()
+	c := table.Open(s.tx, schema.BucketCandidates)
 	for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); k, v = c.Next() {
 		owner := schema.DecodeCandidate(k, n)
 		if token, _, ok := schema.Visible(s.tx, []byte(owner.Pkg)); ok && token == binary.BigEndian.Uint64(v) && !s.separated(r, owner.Pkg) && !schema.IsGuest(s.tx, k) {

@@ -37,7 +37,7 @@ var kinds = map[byte]Command{
 	26: PutRounds{},
 	32: PutReceipts{}, 33: DropHolders{}, 34: RetireBlobs{}, 35: Sweep{},
 	48: ClaimValidation{}, 49: RenewClaim{}, 50: ReleaseClaim{}, 51: AddKeys{}, 52: AddFindings{},
-	53: RecordVerdict{}, 54: AddFindingLists{}, 55: RestoreKeys{},
+	53: RecordVerdict{}, 54: AddFindingLists{}, 55: RestoreKeys{}, 56: addCompactKeys{},
 	64: MarkNotice{}, 65: CheckContents{}, 66: RetryNotices{},
 	80: PutToken{}, 81: RevokeTokens{}, 82: MarkTokensUsed{}, 83: PutJobRule{}, 84: RemoveJobRule{},
 	96: AddUpstream{}, 97: RemoveUpstream{},

@@ -45,9 +45,11 @@ const (
 	// FeatureReleases adds more retention filters, release dependencies, fixed baselines for release checks,
 	// purges that are scoped to products, and notification rules for alarms.
 	FeatureReleases = 15
+	// FeatureCompact stores new file rows, findings and index rows in compact encodings. Queries return the same results.
+	FeatureCompact = 16
 
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 15
+	MaxFeature = 16
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

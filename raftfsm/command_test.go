@@ -161,6 +161,8 @@ func TestCommandGolden(t *testing.T) {
 	for _, c := range samplesDependencies {
 		seen[raftfsm.KindOf(c)] = true
 	}
+	seen[raftfsm.KindOf(sampleCompactKeys)] = true
+	commandGolden(t, sampleCompactKeys, "-level16")
 	seen[raftfsm.KindOf(sampleRestoreKeys)] = true
 	commandGolden(t, sampleRestoreKeys, "-level14")
 	for _, k := range raftfsm.AllKinds() {
@@ -262,6 +264,7 @@ func TestEncodeRefuses(t *testing.T) {
 		long,
 		raftfsm.RaiseFeature{Level: raftfsm.MaxFeature + 1},
 		raftfsm.AddKeys{Package: pkg(1), Reports: []catalog.FileReport{report(0, 1, bad)}},
+		raftfsm.AddKeys{Package: pkg(1), Reports: []catalog.FileReport{report(0, 1, bad)}}.Compact()[0],
 	} {
 		if b, err := raftfsm.Encode(c); !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("Encode(%T) = %d bytes, %v, want ErrInvalid", c, len(b), err)
@@ -284,7 +287,7 @@ func TestResultTravels(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	for _, c := range slices.Concat(samples, samplesPolicy) {
+	for _, c := range slices.Concat(samples, samplesPolicy, []raftfsm.Command{sampleCompactKeys}) {
 		b, err := raftfsm.Encode(c)
 		if err != nil {
 			f.Fatal(err)

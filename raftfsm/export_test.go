@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/internal/integrity"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
@@ -46,6 +47,27 @@ func Dump(f *FSM) string {
 	var out strings.Builder
 	eachRow(f, func(name, k, v []byte) { fmt.Fprintf(&out, "%s %q %q\n", name, k, v) })
 	return out.String()
+}
+
+// LogicalRows returns the rows of each bucket as feature level 15 stores them, except for the meta and hashes buckets.
+func LogicalRows(f *FSM) map[string][]string {
+	rows := map[string][]string{}
+	err := f.view(func(tx *bolt.Tx) error {
+		for _, name := range bucketsOf(FeatureReleases)[2:] {
+			c := table.Open(tx, name)
+			for k, v := c.First(); k != nil; k, v = c.Next() {
+				if bytes.Equal(name, schema.BucketFiles) {
+					v = schema.DecodeFile(v).Encode()
+				}
+				rows[string(name)] = append(rows[string(name)], string(k)+"="+string(v))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	return rows
 }
 
 // Sum is a hash over what Dump returns and all of the head that a refused command
@@ -142,7 +164,7 @@ func (c *checker) fail(format string, args ...any) {
 }
 
 func (c *checker) each(bucket []byte, fn func(k, v []byte)) {
-	err := c.tx.Bucket(bucket).ForEach(func(k, v []byte) error {
+	err := table.CheckEach(c.tx, bucket, func(k, v []byte) error {
 		fn(k, v)
 		return nil
 	})
@@ -205,7 +227,7 @@ func (c *checker) counts(r *schema.PackageRow) {
 	var p catalog.Package
 	prefix := schema.FindingPrefix(r.ID, r.ActiveToken(), -1)[:schema.PackageLen+8]
 	for _, k := range schema.PrefixKeys(c.tx.Bucket(schema.BucketFindings), prefix, prefix, 1<<20) {
-		p.Count([]catalog.Finding{schema.DecodeFinding(c.tx.Bucket(schema.BucketFindings).Get(k))})
+		p.Count([]catalog.Finding{schema.DecodeFinding(table.Get(c.tx, schema.BucketFindings, k))})
 	}
 	if p.Errors != r.Errors || p.Warnings != r.Warnings || p.Infos != r.Infos {
 		c.fail("package %s: findings %d %d %d, recount %d %d %d", r.ID, r.Errors, r.Warnings, r.Infos, p.Errors, p.Warnings, p.Infos)
@@ -225,7 +247,7 @@ func (c *checker) references() {
 			return
 		}
 		refs[f.Digest]++
-		if c.tx.Bucket(schema.BucketRefs).Get(append(f.Digest[:], k...)) == nil {
+		if table.Get(c.tx, schema.BucketRefs, append(f.Digest[:], k...)) == nil {
 			c.fail("file %q: no row in refs", k)
 		}
 	})

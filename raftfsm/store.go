@@ -7,6 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -29,6 +30,9 @@ func bucketsOf(feature int) [][]byte {
 	}
 	if feature >= FeatureReaders {
 		all = append(all, schema.BucketReleases, schema.BucketOwners)
+	}
+	if feature >= FeatureCompact {
+		all = append(all, table.NumbersBucket)
 	}
 	return all
 }
@@ -54,7 +58,7 @@ type state struct {
 	check  bool // the contents are to be hashed as they are after this batch
 }
 
-func (s *state) get(bucket, key []byte) []byte { return s.tx.Bucket(bucket).Get(key) }
+func (s *state) get(bucket, key []byte) []byte { return table.Get(s.tx, bucket, key) }
 
 func (s *state) put(bucket, key, value []byte) {
 	if err := schema.Put(s.tx, bucket, key, value); err != nil {
@@ -63,7 +67,7 @@ func (s *state) put(bucket, key, value []byte) {
 }
 
 func (s *state) delete(bucket, key []byte) {
-	if err := s.tx.Bucket(bucket).Delete(key); err != nil {
+	if err := table.Delete(s.tx, bucket, key); err != nil {
 		panic(fmt.Sprintf("raftfsm: log index %d: bucket %s: %v", s.index, bucket, err))
 	}
 }

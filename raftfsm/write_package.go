@@ -5,11 +5,42 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
 func (s *state) putFile(id catalog.PackageID, no int, r *schema.FileRow) {
-	s.put(schema.BucketFiles, schema.FileKey(id, no), r.Encode())
+	encode := r.Encode
+	if s.head.Feature >= FeatureCompact {
+		encode = r.EncodeCompact
+	}
+	s.put(schema.BucketFiles, schema.FileKey(id, no), encode())
+}
+
+// leaveRoomForReports keeps part of each new page of file rows empty. Compact rows grow only a little when their reports are added,
+// so a full page would then split into a full page and an almost empty one. This affects only the page layout, not any row.
+func (s *state) leaveRoomForReports(files []FileEntry) {
+	if s.head.Feature < FeatureCompact || len(files) == 0 {
+		return
+	}
+	const rowOverhead, sourceReport, binaryReport = 93, 46, 100 // typical sizes, in bytes
+	size, growth := 0, 0
+	for _, f := range files {
+		size += rowOverhead + len(f.Path)
+		if f.Source != "" {
+			growth += sourceReport
+		} else {
+			growth += binaryReport
+		}
+	}
+	s.tx.Bucket(schema.BucketFiles).FillPercent = 0.98 * float64(size) / float64(size+growth)
+}
+
+// countFindings returns the number of findings that a file has under a claim.
+func (s *state) countFindings(id catalog.PackageID, token uint64, no int) int {
+	c := table.Open(s.tx, schema.BucketFindings)
+	defer c.Close()
+	return c.Count(schema.FindingPrefix(id, token, no))
 }
 
 // row reads a package. The error is ErrNotFound.

@@ -19,6 +19,15 @@ func (v *Validator) recordReports(ctx context.Context, id catalog.PackageID, tok
 			return err
 		}
 	}
+	if v.fsm.FeatureLevel() >= raftfsm.FeatureCompact {
+		all := raftfsm.AddKeys{Package: id, Token: token, Reports: reports}
+		for _, cmd := range all.Compact() {
+			if _, err := v.cluster.Propose(ctx, cmd); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	for len(reports) > 0 {
 		var chunk []catalog.FileReport
 		for size := 0; len(reports) > 0; reports = reports[1:] {

@@ -1,15 +1,17 @@
 package schema
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	bolt "go.etcd.io/bbolt"
+
+	"symkeep/raftfsm/internal/table"
 )
 
-// Buckets of schema version 1. FORMAT.md has their keys and values.
+// Buckets of schema version 1. FORMAT.md has their keys and values. From feature level 16 on, the refs, candidates,
+// names and findings buckets combine rows into blocks, so read them with PrefixKeys or package view instead of a bbolt cursor.
 var (
 	BucketMeta       = []byte("meta")
 	BucketHashes     = []byte("hashes")
@@ -71,22 +73,12 @@ func decodeRow[T any](what string, v []byte) (row T) {
 // PrefixKeys returns copies of at most limit keys that start with prefix, from the first key at or after
 // start. Unlike a cursor, the copies stay valid when the caller changes the bucket.
 func PrefixKeys(b *bolt.Bucket, prefix, start []byte, limit int) [][]byte {
-	var keys [][]byte
-	c := b.Cursor()
-	for k, _ := c.Seek(start); k != nil && bytes.HasPrefix(k, prefix) && len(keys) < limit; k, _ = c.Next() {
-		keys = append(keys, bytes.Clone(k))
-	}
-	return keys
+	return table.OpenBucket(b).Keys(prefix, start, limit)
 }
 
 // CountPrefix counts the keys that start with prefix.
 func CountPrefix(b *bolt.Bucket, prefix []byte) int {
-	n := 0
-	c := b.Cursor()
-	for k, _ := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); k, _ = c.Next() {
-		n++
-	}
-	return n
+	return table.OpenBucket(b).Count(prefix)
 }
 
 // Put writes a row. By default bbolt splits a page in the middle, which suits random keys. But package ids grow with the time, so
@@ -99,5 +91,5 @@ func Put(tx *bolt.Tx, bucket, key, value []byte) error {
 	case string(BucketNames):
 		b.FillPercent = 0.7 // the rows of a name are appended, but new names are random
 	}
-	return b.Put(key, value)
+	return table.Put(tx, bucket, key, value)
 }

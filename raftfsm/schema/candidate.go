@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 )
 
 // MaxScan bounds the rows that one view reads.
@@ -113,7 +114,7 @@ func OfSource(k []byte) bool { return symid.Kind(k[2]) == symid.KindSource }
 // Owner searches the good packages for a file whose own id leads to the path of an assigned key. It returns
 // the key and the first such file. Files with the digest except do not count.
 func Owner(tx *bolt.Tx, assigned symid.Key, except catalog.Digest) (symid.Key, catalog.Candidate, bool) {
-	c := tx.Bucket(BucketCandidates).Cursor()
+	c := table.Open(tx, BucketCandidates)
 	for _, own := range assigned.OwnKeys() {
 		prefix := KeyPrefix(own.Index())
 		scanned := 0

@@ -9,10 +9,11 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/filefacts"
 )
 
 // A FileRow is one file of a package. Digest and size come first in the row, so that a commit does not have
-// to parse the JSON part.
+// to parse the rest.
 type FileRow struct {
 	Digest   catalog.Digest
 	Size     int64
@@ -20,7 +21,7 @@ type FileRow struct {
 	FileFacts
 }
 
-// FileFacts is the JSON part of a file row.
+// FileFacts is the variable-length part of a file row.
 type FileFacts struct {
 	Path   string              `json:"path"`
 	Source string              `json:"source,omitempty"` // as in FileEntry
@@ -29,16 +30,22 @@ type FileFacts struct {
 	Since  uint64              `json:"since,omitempty"` // of a program: log index since which its product has it, if that is before the verdict; level 8
 }
 
-// FileHeadLen is the length of the part before the JSON part of a file row, in bytes.
+// FileHeadLen is the length of the fixed part of a file row, in bytes.
 const FileHeadLen = 32 + 8 + 1
 
-// Encode returns the row as it is stored.
-func (r *FileRow) Encode() []byte {
+// Encode returns the row as it is stored below feature level 16.
+func (r *FileRow) Encode() []byte { return append(r.encodeHead(), MustJSON(r.FileFacts)...) }
+
+// EncodeCompact returns the row as it is stored from feature level 16 on. All functions that read file rows accept both forms.
+func (r *FileRow) EncodeCompact() []byte {
+	return filefacts.Append(r.encodeHead(), filefacts.Facts(r.FileFacts))
+}
+
+func (r *FileRow) encodeHead() []byte {
 	b := make([]byte, 0, 256)
 	b = append(b, r.Digest[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Size))
-	b = append(b, flag(r.Released))
-	return append(b, MustJSON(r.FileFacts)...)
+	return append(b, flag(r.Released))
 }
 
 func flag(set bool) byte {
@@ -56,39 +63,66 @@ func FileHead(v []byte) (catalog.Digest, int64) {
 // FileReleased reports whether the reference of a file to its blob was removed.
 func FileReleased(v []byte) bool { return v[FileHeadLen-1] == 1 }
 
-// DecodeFile reads what Encode wrote. A malformed row panics.
+// DecodeFile reads what Encode or EncodeCompact wrote. A malformed row panics.
 func DecodeFile(v []byte) *FileRow {
 	if len(v) < FileHeadLen {
 		panic(fmt.Sprintf("raftfsm: file row: %d bytes, wanted at least %d", len(v), FileHeadLen))
 	}
 	r := &FileRow{Released: FileReleased(v)}
 	r.Digest, r.Size = FileHead(v)
-	if err := json.Unmarshal(v[FileHeadLen:], &r.FileFacts); err != nil {
+	if isCompact(v) {
+		facts, err := filefacts.Decode(v[FileHeadLen:])
+		panicIfMalformed(err)
+		r.FileFacts = FileFacts(facts)
+		return r
+	}
+	panicIfMalformed(json.Unmarshal(v[FileHeadLen:], &r.FileFacts))
+	return r
+}
+
+func isCompact(v []byte) bool { return filefacts.IsCompact(v[FileHeadLen:]) }
+
+func panicIfMalformed(err error) {
+	if err != nil {
 		panic(fmt.Sprintf("raftfsm: file row: %v", err))
 	}
-	return r
 }
 
 // PeekReport returns parts of the report in a file row, many times faster than DecodeFile: the kind, the first debug id, and
 // the JSON list of qualities without its brackets.
 func PeekReport(v []byte) (kind, debugID, quality []byte) {
+	if isCompact(v) {
+		return peekCompactReport(v)
+	}
 	return between(v, `kind":"`, `"`), between(v, `debug_id":"`, `"`), between(v, `quality":[`, `]`)
 }
 
 // PeekPlatform returns the kind and the architecture in a file row.
 func PeekPlatform(v []byte) (kind, arch []byte) {
+	if isCompact(v) {
+		return peekCompactPlatform(v)
+	}
 	return between(v, `kind":"`, `"`), between(v, `arch":"`, `"`)
 }
 
 // PeekPath returns the path in a file row. It does not read the report, which can be long.
 func PeekPath(v []byte) (path string, err error) {
+	if isCompact(v) {
+		path, _, err = filefacts.Paths(v[FileHeadLen:])
+		return path, err
+	}
 	_, rest, _ := bytes.Cut(v[FileHeadLen:], []byte(`{"path":`))
 	err = json.NewDecoder(bytes.NewReader(rest)).Decode(&path)
 	return path, err
 }
 
 // PeekSource returns the path of a source file in its row, with the escapes of JSON.
-func PeekSource(v []byte) []byte { return between(v, `source":"`, `","token":`) }
+func PeekSource(v []byte) []byte {
+	if isCompact(v) {
+		return peekCompactSource(v)
+	}
+	return between(v, `source":"`, `","token":`)
+}
 
 // between returns a part of the JSON in a file row. No text in the row can be mistaken for a field, because its quotation marks have
 // a backslash.

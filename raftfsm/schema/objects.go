@@ -8,6 +8,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 )
 
 // InBucket reports whether the present object store has a blob. For a retired blob it reports whether objects may be left.
@@ -87,7 +88,7 @@ func (h *Head) Marked(tx *bolt.Tx, old *BlobRow, m catalog.ObjectMark) *BlobRow 
 
 // InPush reports whether a package that is being uploaded or validated lists a blob.
 func InPush(tx *bolt.Tx, d catalog.Digest) bool {
-	refs := tx.Bucket(BucketRefs).Cursor()
+	refs := table.Open(tx, BucketRefs)
 	for _, name := range [][]byte{BucketLeases, BucketQueue, BucketClaims} {
 		c := tx.Bucket(name).Cursor()
 		for k, _ := c.First(); k != nil; k, _ = c.Next() {

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 )
 
 // PrivateKey returns the key of a file name in the bucket of private names. It is a hash, because the row outlives a purge.
@@ -57,7 +58,7 @@ func PrivateNames(tx *bolt.Tx, f *FileRow) []string {
 // bestFile returns the file with the highest rank under a key, from a package in any state, or nil.
 func bestFile(tx *bolt.Tx, key symid.Key) *FileRow {
 	prefix := KeyPrefix(key.Index())
-	k, _ := tx.Bucket(BucketCandidates).Cursor().Seek(prefix)
+	k, _ := table.Open(tx, BucketCandidates).Seek(prefix)
 	if !bytes.HasPrefix(k, prefix) {
 		return nil
 	}

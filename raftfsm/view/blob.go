@@ -8,6 +8,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -105,7 +106,7 @@ func (views Views) Needed(d catalog.Digest) (needed bool, err error) {
 // NeededBy returns up to limit packages that are not deleted, and list a blob.
 func (views Views) NeededBy(d catalog.Digest, limit int) (names []catalog.PackageName, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
-		c := tx.Bucket(schema.BucketRefs).Cursor()
+		c := table.Open(tx, schema.BucketRefs)
 		for k, _ := c.Seek(d[:]); bytes.HasPrefix(k, d[:]) && len(names) < limit; k, _ = c.Next() {
 			r, err := schema.PackageByID(tx, catalog.PackageID(k[len(d):len(d)+schema.PackageLen]))
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -70,7 +71,7 @@ func (d *Deletion) follow(ctx context.Context, f *deletionTracer, ids []catalog.
 
 // addBlob counts a blob as shared if a remaining package references it, and as freed otherwise.
 func (d *Deletion) addBlob(tx *bolt.Tx, blob catalog.Digest, gone func(catalog.PackageID) bool) {
-	c := tx.Bucket(schema.BucketRefs).Cursor()
+	c := table.Open(tx, schema.BucketRefs)
 	for k, _ := c.Seek(blob[:]); bytes.HasPrefix(k, blob[:]); k, _ = c.Next() {
 		if !gone(catalog.PackageID(k[len(blob) : len(blob)+schema.PackageLen])) {
 			d.Shared.add(schema.BlobByDigest(tx, blob))

@@ -9,6 +9,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -43,7 +44,7 @@ func (views Views) Demoted(ctx context.Context) (ids []catalog.PackageID, err er
 }
 
 func hasDemotion(tx *bolt.Tx, prefix []byte) bool {
-	c := tx.Bucket(schema.BucketFindings).Cursor()
+	c := table.Open(tx, schema.BucketFindings)
 	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
 		if bytes.HasPrefix(v, []byte(`{"code":"`+catalog.CodeOwner)) {
 			if _, demoted := schema.DecodeFinding(v).DemotedFor(); demoted {

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -27,18 +28,19 @@ type SharedTx struct {
 
 // A seeker has the cursors and the buffer of one lookup. Later lookups reuse it.
 type seeker struct {
-	candidates, visible *bolt.Cursor
-	owners              *bolt.Cursor // nil if no products share an id
-	prefix              []byte
+	candidates *table.Cursor
+	visible    *bolt.Cursor
+	owners     *bolt.Cursor // nil if no products share an id
+	prefix     []byte
 }
 
 func newSeeker(tx *bolt.Tx) *seeker { return seekersOf(tx)() }
 
 // seekersOf opens the buckets, and returns a function that makes seekers for them.
 func seekersOf(tx *bolt.Tx) func() *seeker {
-	candidates, visible, owners := tx.Bucket(schema.BucketCandidates), tx.Bucket(schema.BucketVisible), tx.Bucket(schema.BucketOwners)
+	visible, owners := tx.Bucket(schema.BucketVisible), tx.Bucket(schema.BucketOwners)
 	return func() *seeker {
-		s := &seeker{candidates: candidates.Cursor(), visible: visible.Cursor()}
+		s := &seeker{candidates: table.Open(tx, schema.BucketCandidates), visible: visible.Cursor()}
 		if owners != nil {
 			s.owners = owners.Cursor()
 			if k, _ := s.owners.First(); k == nil {
@@ -148,7 +150,7 @@ func (t *SharedTx) Find(keys []symid.Key) (c catalog.Candidate, found bool) {
 // FindWithin implements raftfsm.FSM.FindWithin in this transaction.
 func (t *SharedTx) FindWithin(scope catalog.Scope, keys []symid.Key) (c catalog.Candidate, found bool) {
 	s := t.seekers.Get().(*seeker)
-	c, found = s.find(scopedTx{t.tx, scope}, keys)
+	c, found = s.find(scopedTx{Tx: t.tx, scope: scope, seeker: s}, keys)
 	t.seekers.Put(s)
 	return c, found
 }
@@ -203,13 +205,16 @@ func (s *seeker) first(tx scopedTx, key symid.Key) (best catalog.Candidate, foun
 	}
 	s.setPrefix(key)
 	n := len(s.prefix)
-	k, value := s.candidates.Seek(s.prefix)
+	k, value := s.candidates.SeekWithin(s.prefix, s.prefix)
 	for rows := 0; bytes.HasPrefix(k, s.prefix); rows++ {
 		if rows == fewRows {
 			return firstOfMany(tx, symid.IndexKey(s.prefix[2:]))
 		}
 		if found && int(^binary.BigEndian.Uint32(k[n:]))+nearRanks < best.Rank {
 			break
+		}
+		if rows+s.candidates.Buffered() >= fewRows { // the loop would reach the limit anyway
+			return firstOfMany(tx, symid.IndexKey(s.prefix[2:]))
 		}
 		id := k[len(k)-schema.PackageLen-4 : len(k)-4]
 		if token, index, ok := s.verdict(id); ok && token == binary.BigEndian.Uint64(value) && !tx.skips(k) {
@@ -221,7 +226,7 @@ func (s *seeker) first(tx scopedTx, key symid.Key) (best catalog.Candidate, foun
 				best, found = c, true
 			}
 		}
-		k, value = s.candidates.Next()
+		k, value = s.candidates.NextWithin(s.prefix)
 	}
 	return best, found
 }
@@ -233,6 +238,12 @@ func firstOfMany(tx scopedTx, key symid.IndexKey) (catalog.Candidate, bool) {
 		return catalog.Candidate{}, false
 	}
 	return all[0], true
+}
+
+// encodedLimit returns schema.LimitOf for a good package as one string.
+func (s *seeker) encodedLimit(id []byte) string {
+	_, v := s.visible.Seek(id)
+	return string(v[16:])
 }
 
 // verdict does the same as schema.Visible, but reuses the cursor of the seeker.

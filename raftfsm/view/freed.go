@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"context"
 
-	bolt "go.etcd.io/bbolt"
-
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -27,7 +26,7 @@ func (s *Space) add(b *schema.BlobRow) {
 // the blobs that no other package has. shared is the space of their other blobs. Freed reads the references
 // of all packages in several short transactions, so it may or may not include changes that happen meanwhile.
 func (views Views) Freed(ctx context.Context, gone func(catalog.PackageID) bool) (freed, shared Space, err error) {
-	err = views.eachStep(ctx, schema.BucketRefs, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+	err = views.eachStep(ctx, schema.BucketRefs, func(c *table.Cursor, k, v []byte) ([]byte, []byte) {
 		blob, some, all := catalog.Digest(k), false, true
 		for ; bytes.HasPrefix(k, blob[:]); k, v = c.Next() {
 			deleted := gone(catalog.PackageID(k[len(blob) : len(blob)+schema.PackageLen]))
@@ -35,9 +34,9 @@ func (views Views) Freed(ctx context.Context, gone func(catalog.PackageID) bool)
 		}
 		switch {
 		case some && all:
-			freed.add(schema.BlobByDigest(c.Bucket().Tx(), blob))
+			freed.add(schema.BlobByDigest(c.Tx(), blob))
 		case some:
-			shared.add(schema.BlobByDigest(c.Bucket().Tx(), blob))
+			shared.add(schema.BlobByDigest(c.Tx(), blob))
 		}
 		return k, v
 	})

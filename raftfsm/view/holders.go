@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -46,7 +47,7 @@ func modulePrefixes(key symid.Key, module []symid.Key) (prefixes [][]byte) {
 // blob, and a second pass visits all of them if any were skipped.
 func goodFilesWith(tx *bolt.Tx, prefixes [][]byte) iter.Seq2[string, catalog.Candidate] {
 	return func(yield func(string, catalog.Candidate) bool) {
-		c := tx.Bucket(schema.BucketCandidates).Cursor()
+		c := table.Open(tx, schema.BucketCandidates)
 		for _, limit := range []int{maxPerDigest, math.MaxInt} {
 			skipped := false
 			for _, prefix := range prefixes {
@@ -77,7 +78,7 @@ func goodFilesWith(tx *bolt.Tx, prefixes [][]byte) iter.Seq2[string, catalog.Can
 // keysWith returns the keys whose rows begin with one of the prefixes, from packages in any state, each with the name of a file.
 func keysWith(tx *bolt.Tx, prefixes [][]byte) iter.Seq2[symid.IndexKey, string] {
 	return func(yield func(symid.IndexKey, string) bool) {
-		c := tx.Bucket(schema.BucketCandidates).Cursor()
+		c := table.Open(tx, schema.BucketCandidates)
 		for _, prefix := range prefixes {
 			for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); {
 				key := symid.IndexKey(k[2 : len(k)-schema.CandidateTail])

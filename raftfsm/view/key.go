@@ -53,9 +53,10 @@ func lookupRows(tx scopedTx, key symid.IndexKey) []catalog.Candidate {
 
 // rows returns the files that the reader may get, in the order of their rows, down to depth ranks below the first one.
 func (sel *selector) rows(depth int) (found []catalog.Candidate) {
-	tx, key := sel.tx, sel.key
+	tx, key := sel.tx.withSeeker(), sel.key
 	prefix := schema.KeyPrefix(key)
-	c := tx.candidates(prefix)
+	c := tx.filterCandidates(tx.seeker.candidates, prefix)
+	defer c.rows.Close()
 	var digest catalog.Digest
 	rank, same := -1, 0
 	for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix) && len(found) < MaxCandidates; {
@@ -66,7 +67,7 @@ func (sel *selector) rows(depth int) (found []catalog.Candidate) {
 		if row.Rank != rank || row.Digest != digest {
 			rank, digest, same = row.Rank, row.Digest, 0
 		}
-		if token, index, ok := schema.Visible(tx.Tx, k[len(k)-schema.PackageLen-4:len(k)-4]); ok && token == binary.BigEndian.Uint64(v) {
+		if token, index, ok := tx.seeker.verdict(candidatePackage(k)); ok && token == binary.BigEndian.Uint64(v) {
 			if file := row.Candidate(v, index, catalog.StateGood); !sel.isDeleted(file.Package) && !sel.hides(file) {
 				found = append(found, file)
 				same++

@@ -11,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -112,7 +113,7 @@ func idTime(t time.Time) catalog.PackageID {
 
 // seekBelow returns the last row before prefix+before, or before the end of prefix if before is empty. The
 // row may lack the prefix.
-func seekBelow(c *bolt.Cursor, prefix []byte, before catalog.PackageID) (k, v []byte) {
+func seekBelow(c *table.Cursor, prefix []byte, before catalog.PackageID) (k, v []byte) {
 	end := append(bytes.Clone(prefix), before...)
 	if before == "" {
 		end = append(end, 0xff)

@@ -151,7 +151,7 @@ func (views Views) WithID(kind symid.Kind, prefix string, limit int) ([]symid.In
 		// Rows begin with the length of their key, so each length needs a search.
 		for n := len(want) + 1; n <= 0xffff && len(keys) < limit; {
 			c.prefix = append(binary.BigEndian.AppendUint16(nil, uint16(n)), want...)
-			k, _ := c.Seek(c.prefix)
+			k, _ := c.forward(c.rows.Seek(c.prefix)) // unlike c.Seek, this also finds the next length
 			if k == nil {
 				break
 			}

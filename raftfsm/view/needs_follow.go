@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -83,7 +84,7 @@ func (f *deletionTracer) addDoomed(tx *bolt.Tx, k, v []byte) {
 // hasKeptCopy reports whether a remaining package serves the file in one of p's candidate rows to the same readers. If so,
 // deleting p loses nothing, and the other packages with that file need not be read. It tries newer packages first.
 func (f *deletionTracer) hasKeptCopy(tx *bolt.Tx, p *goodPackage, file fileSummary, row []byte) bool {
-	same, c := row[:len(row)-schema.PackageLen-4], tx.Bucket(schema.BucketCandidates).Cursor()
+	same, c := row[:len(row)-schema.PackageLen-4], table.Open(tx, schema.BucketCandidates)
 	for _, step := range []func() (k, v []byte){c.Next, c.Prev} {
 		c.Seek(row)
 		for k, v := step(); bytes.HasPrefix(k, same); k, v = step() {
@@ -136,14 +137,14 @@ func (f *deletionTracer) loadSources(tx *bolt.Tx, p *goodPackage) {
 		return
 	}
 	f.read[p] = true
-	c := tx.Bucket(schema.BucketFiles).Cursor()
+	c := table.Open(tx, schema.BucketFiles)
 	for k, v := c.Seek([]byte(p.id)); bytes.HasPrefix(k, []byte(p.id)); k, v = c.Next() {
 		if kind, _ := schema.PeekPlatform(v); string(kind) == string(catalog.KindSource) {
 			f.sources.add(p, schema.PeekSource(v))
 		}
 	}
 	f.sources.endPackage()
-	prefix, c := binary.BigEndian.AppendUint64([]byte(p.id), p.token), tx.Bucket(schema.BucketFindings).Cursor()
+	prefix, c := binary.BigEndian.AppendUint64([]byte(p.id), p.token), table.Open(tx, schema.BucketFindings)
 	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix) && !p.lacksSources; k, v = c.Next() {
 		p.lacksSources = bytes.HasPrefix(v, noSourceRow)
 	}
@@ -166,7 +167,7 @@ func (f *deletionTracer) eachKey(ctx context.Context, keys []symid.IndexKey, vis
 	for i := 0; i < len(keys) && err == nil; i++ {
 		err = f.views.read(func(tx *bolt.Tx) error {
 			var offers []offer
-			prefix, c := schema.KeyPrefix(keys[i]), tx.Bucket(schema.BucketCandidates).Cursor()
+			prefix, c := schema.KeyPrefix(keys[i]), table.Open(tx, schema.BucketCandidates)
 			for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
 				if o, ok := f.offerOf(tx, k, v); ok {
 					offers = append(offers, o)
@@ -221,7 +222,7 @@ func (f *deletionTracer) findNeeds(ctx context.Context) error {
 // addRisks completes the offers, and calls Needs.addRisks.
 func (f *deletionTracer) addRisks(tx *bolt.Tx, key symid.Key, offers []offer) {
 	sources := slices.ContainsFunc(offers, func(o offer) bool { return o.pkg.doomed && o.quality&hasSources != 0 })
-	c := tx.Bucket(schema.BucketFindings).Cursor()
+	c := table.Open(tx, schema.BucketFindings)
 	for i, o := range offers {
 		if sources && o.quality&hasSources != 0 {
 			f.loadSources(tx, o.pkg)
@@ -274,7 +275,7 @@ func (f *deletionTracer) addOldImages(tx *bolt.Tx, pdb symid.Key, hasImage bool)
 	if image, ok := f.images[pdb.AppendModules(nil, false)[0]]; ok {
 		f.related[image], hasImage = true, true
 	}
-	c := tx.Bucket(schema.BucketNames).Cursor()
+	c := table.Open(tx, schema.BucketNames)
 	for _, extension := range []string{".exe", ".dll", ".sys"} {
 		name := symid.SymStem(pdb.Name) + extension
 		for k, _ := c.Seek(schema.NamePrefix(name)); !hasImage && bytes.HasPrefix(k, schema.NamePrefix(name)); k, _ = c.Next() {
@@ -289,7 +290,7 @@ func (f *deletionTracer) addOldImages(tx *bolt.Tx, pdb symid.Key, hasImage bool)
 
 // keyLengths returns the lengths that the keys of each kind have. A search for the start of an id needs them.
 func keyLengths(tx *bolt.Tx) map[symid.Kind][]uint16 {
-	lengths, c := map[symid.Kind][]uint16{}, tx.Bucket(schema.BucketCandidates).Cursor()
+	lengths, c := map[symid.Kind][]uint16{}, table.Open(tx, schema.BucketCandidates)
 	for k, _ := c.First(); k != nil; k, _ = c.Seek([]byte{k[0], k[1], k[2] + 1}) {
 		lengths[symid.Kind(k[2])] = append(lengths[symid.Kind(k[2])], binary.BigEndian.Uint16(k))
 	}
@@ -301,9 +302,9 @@ func (f *deletionTracer) addLinks(ctx context.Context) error {
 	if len(f.dwz) == 0 {
 		return nil
 	}
-	return f.views.eachStep(ctx, schema.BucketFindings, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+	return f.views.eachStep(ctx, schema.BucketFindings, func(c *table.Cursor, k, v []byte) ([]byte, []byte) {
 		if bytes.HasPrefix(v, altLinkRow) && slices.ContainsFunc(f.dwz, func(id []byte) bool { return bytes.Contains(v, id) }) {
-			if p := f.packageOf(c.Bucket().Tx(), k[:schema.PackageLen]); p != nil && p.token == binary.BigEndian.Uint64(k[schema.PackageLen:]) {
+			if p := f.packageOf(c.Tx(), k[:schema.PackageLen]); p != nil && p.token == binary.BigEndian.Uint64(k[schema.PackageLen:]) {
 				f.addLink(p, schema.DecodeFinding(v))
 			}
 		}

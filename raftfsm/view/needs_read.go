@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -76,8 +77,8 @@ func (o offer) candidate() catalog.Candidate {
 }
 
 func (n *Needs) readPackages(ctx context.Context, views Views) error {
-	return views.eachStep(ctx, schema.BucketVisible, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
-		n.addPackage(c.Bucket().Tx(), catalog.PackageID(k), v)
+	return views.eachStep(ctx, schema.BucketVisible, func(c *table.Cursor, k, v []byte) ([]byte, []byte) {
+		n.addPackage(c.Tx(), catalog.PackageID(k), v)
 		return c.Next()
 	})
 }
@@ -123,7 +124,7 @@ var altLinkRow, noSourceRow = []byte(`{"code":"` + catalog.CodeAltLink), []byte(
 
 // readFindings adds the links to dwz files, and marks the packages that lack source files.
 func (n *Needs) readFindings(ctx context.Context, views Views) error {
-	return views.eachStep(ctx, schema.BucketFindings, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+	return views.eachStep(ctx, schema.BucketFindings, func(c *table.Cursor, k, v []byte) ([]byte, []byte) {
 		switch p := n.byID[catalog.PackageID(k[:schema.PackageLen])]; {
 		case p == nil || p.token != binary.BigEndian.Uint64(k[schema.PackageLen:]):
 		case bytes.HasPrefix(v, noSourceRow):
@@ -131,7 +132,7 @@ func (n *Needs) readFindings(ctx context.Context, views Views) error {
 		case bytes.HasPrefix(v, altLinkRow):
 			link := schema.DecodeFinding(v)
 			n.addLink(p, link)
-			if f := p.file(int(binary.BigEndian.Uint32(k[schema.PackageLen+8:])) - 1); f != nil && !isLinkServed(c.Bucket().Tx(), link) {
+			if f := p.file(int(binary.BigEndian.Uint32(k[schema.PackageLen+8:])) - 1); f != nil && !isLinkServed(c.Tx(), link) {
 				f.quality &^= hasLines | hasTypes
 			}
 		}
@@ -156,7 +157,7 @@ func isLinkServed(tx *bolt.Tx, link catalog.Finding) bool {
 // eachKey calls visit with the offers for each key, except for the keys of source files.
 func (n *Needs) eachKey(ctx context.Context, views Views, visit func(*bolt.Tx, symid.Key, []offer)) error {
 	var offers []offer
-	return views.eachStep(ctx, schema.BucketCandidates, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+	return views.eachStep(ctx, schema.BucketCandidates, func(c *table.Cursor, k, v []byte) ([]byte, []byte) {
 		if schema.OfSource(k) {
 			return c.Next()
 		}
@@ -167,7 +168,7 @@ func (n *Needs) eachKey(ctx context.Context, views Views, visit func(*bolt.Tx, s
 			}
 		}
 		if key, err := symid.ParseIndexKey(symid.IndexKey(prefix[2:])); err == nil && len(offers) > 0 {
-			visit(c.Bucket().Tx(), key, offers)
+			visit(c.Tx(), key, offers)
 		}
 		return k, v
 	})
@@ -193,20 +194,20 @@ func newOffer(f fileSummary, p *goodPackage, tail, v []byte) offer {
 
 // eachRow calls visit for all rows of a bucket.
 func (views Views) eachRow(ctx context.Context, bucket []byte, visit func(k, v []byte)) error {
-	return views.eachStep(ctx, bucket, func(c *bolt.Cursor, k, v []byte) ([]byte, []byte) {
+	return views.eachStep(ctx, bucket, func(c *table.Cursor, k, v []byte) ([]byte, []byte) {
 		visit(k, v)
 		return c.Next()
 	})
 }
 
 // eachStep reads a bucket in several short transactions. step reads one or more rows, and returns the next row.
-func (views Views) eachStep(ctx context.Context, bucket []byte, step func(c *bolt.Cursor, k, v []byte) (nextKey, nextValue []byte)) error {
+func (views Views) eachStep(ctx context.Context, bucket []byte, step func(c *table.Cursor, k, v []byte) (nextKey, nextValue []byte)) error {
 	for from := []byte{}; from != nil; runtime.Gosched() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		err := views.read(func(tx *bolt.Tx) error {
-			c := tx.Bucket(bucket).Cursor()
+			c := table.Open(tx, bucket)
 			k, v := c.Seek(from)
 			for steps := 0; k != nil && steps < listedRows; steps++ {
 				k, v = step(c, k, v)

@@ -62,7 +62,7 @@ func (n *Needs) readersOf(tx *bolt.Tx, key symid.IndexKey, offers []offer) []cat
 // offersFor filters offers, which must be sorted with better, down to the files that a reader is allowed to get. The first result
 // is served now. The first result from a remaining package will be served after the deletion.
 func (n *Needs) offersFor(tx *bolt.Tx, key symid.IndexKey, reader catalog.Limit, offers []offer) []offer {
-	now := newSelector(scopedTx{tx, catalog.Scope{Products: reader}}, key)
+	now := newSelector(scopedTx{Tx: tx, scope: catalog.Scope{Products: reader}}, key)
 	if reader == nil && now.ownerOrder == nil {
 		return offers
 	}

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -238,7 +239,7 @@ func visiblePackage(tx *bolt.Tx, id catalog.PackageID) *catalog.Package {
 // rows returns the candidate rows of good packages that begin with a prefix.
 func (d *demoter) rows(prefix []byte) iter.Seq[goodRow] {
 	return func(yield func(goodRow) bool) {
-		c := d.tx.Bucket(schema.BucketCandidates).Cursor()
+		c := table.Open(d.tx, schema.BucketCandidates)
 		for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); {
 			n := len(k) - schema.CandidateTail
 			row := schema.DecodeCandidate(k, n)

@@ -7,6 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -122,8 +123,10 @@ func findings(tx scopedTx, r *schema.PackageRow, no, first, limit int) []catalog
 	var found []catalog.Finding
 	token := r.ActiveToken()
 	prefix := schema.FindingPrefix(r.ID, token, no)
-	c := tx.Bucket(schema.BucketFindings).Cursor()
-	for k, v := c.Seek(schema.FindingKey(r.ID, token, no, first)); k != nil && bytes.HasPrefix(k, prefix) && len(found) < limit; k, v = c.Next() {
+	c := table.Open(tx.Tx, schema.BucketFindings)
+	defer c.Close()
+	start := schema.FindingKey(r.ID, token, no, first)
+	for k, v := c.SeekWithin(prefix, start); bytes.HasPrefix(k, prefix) && len(found) < limit; k, v = c.NextWithin(prefix) {
 		found = append(found, tx.shownFinding(schema.DecodeFinding(v)))
 	}
 	return found
@@ -162,7 +165,7 @@ func (views Views) FileWith(id catalog.PackageID, d catalog.Digest) (catalog.Fil
 	var file catalog.File
 	err := views.read(func(tx *bolt.Tx) error {
 		prefix := append(d[:], id...)
-		k, _ := tx.Bucket(schema.BucketRefs).Cursor().Seek(prefix)
+		k, _ := table.Open(tx, schema.BucketRefs).Seek(prefix)
 		if len(id) != schema.PackageLen || !bytes.HasPrefix(k, prefix) {
 			return fmt.Errorf("package %.64q does not list a file with sha256 %s: %w", id, d, catalog.ErrNotFound)
 		}

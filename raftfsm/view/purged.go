@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -16,7 +17,7 @@ import (
 // if the scope of the views is limited to the products of that token.
 func (views Views) BlobPurged(d catalog.Digest) bool {
 	return views.purged(schema.PurgedBlobKey(d), func(tx *bolt.Tx, pending map[catalog.PackageID]bool, block *schema.PurgeBlock) {
-		c := tx.Bucket(schema.BucketRefs).Cursor()
+		c := table.Open(tx, schema.BucketRefs)
 		for k, _ := c.Seek(d[:]); bytes.HasPrefix(k, d[:]); k, _ = c.Next() {
 			if r := purgedRow(tx, pending, catalog.PackageID(k[len(d):][:schema.PackageLen])); r != nil {
 				block.Add(r.PurgedFor)
@@ -28,7 +29,7 @@ func (views Views) BlobPurged(d catalog.Digest) bool {
 // KeyPurged is BlobPurged for the debug information of a key.
 func (views Views) KeyPurged(key symid.IndexKey) bool {
 	return views.purged(schema.PurgedKeyKey(sha256.Sum256([]byte(key))), func(tx *bolt.Tx, pending map[catalog.PackageID]bool, block *schema.PurgeBlock) {
-		prefix, c := schema.KeyPrefix(key), tx.Bucket(schema.BucketCandidates).Cursor()
+		prefix, c := schema.KeyPrefix(key), table.Open(tx, schema.BucketCandidates)
 		for k, _ := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, _ = c.Next() {
 			at := schema.DecodeCandidate(k, len(prefix))
 			if r := purgedRow(tx, pending, at.Pkg); r != nil && slices.Contains(schema.PurgedKeys(r, schema.FileByNo(tx, at.Pkg, at.No)), key) {

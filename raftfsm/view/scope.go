@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -31,10 +32,19 @@ func (views Views) Find(keys []symid.Key) (c catalog.Candidate, found bool, err 
 // A scopedTx reads the rows that a scope allows.
 type scopedTx struct {
 	*bolt.Tx
-	scope catalog.Scope
+	scope  catalog.Scope
+	seeker *seeker // open cursors to reuse; may be nil
 }
 
-func (views Views) in(tx *bolt.Tx) scopedTx { return scopedTx{tx, views.scope} }
+// withSeeker returns tx with open cursors, so that a series of lookups opens the buckets only once.
+func (tx scopedTx) withSeeker() scopedTx {
+	if tx.seeker == nil {
+		tx.seeker = newSeeker(tx.Tx)
+	}
+	return tx
+}
+
+func (views Views) in(tx *bolt.Tx) scopedTx { return scopedTx{Tx: tx, scope: views.scope} }
 
 // hides reports whether the scope is limited to products, and none of them has the package.
 func (tx scopedTx) hides(id catalog.PackageID) bool {
@@ -77,7 +87,12 @@ func (tx scopedTx) packageByID(id catalog.PackageID) (*schema.PackageRow, error)
 
 // candidates returns a cursor for the candidate rows with a prefix.
 func (tx scopedTx) candidates(prefix []byte) *cursor {
-	c := &cursor{rows: tx.Bucket(schema.BucketCandidates).Cursor(), prefix: prefix}
+	return tx.filterCandidates(table.Open(tx.Tx, schema.BucketCandidates), prefix)
+}
+
+// filterCandidates is like candidates, but moves an existing cursor.
+func (tx scopedTx) filterCandidates(rows *table.Cursor, prefix []byte) *cursor {
+	c := &cursor{rows: rows, prefix: prefix}
 	if tx.scope.Limited() {
 		c.hidden = tx.skips
 	}
@@ -89,7 +104,7 @@ func (tx scopedTx) names(prefix []byte) *cursor { return tx.index(schema.BucketN
 
 // index returns a cursor for a bucket whose keys have the id of a package after their first NUL, or else at their beginning.
 func (tx scopedTx) index(bucket, prefix []byte) *cursor {
-	c := &cursor{rows: tx.Bucket(bucket).Cursor(), prefix: prefix}
+	c := &cursor{rows: table.Open(tx.Tx, bucket), prefix: prefix}
 	if len(tx.scope.Products) == 0 {
 		return c
 	}
@@ -107,16 +122,16 @@ func (tx scopedTx) index(bucket, prefix []byte) *cursor {
 }
 
 // A cursor skips hidden rows, so they count for no limit and end no page. It stops at the first row without its prefix, which the
-// caller must not use. Otherwise a miss could read the whole bucket.
+// caller must not use and which may be nil. Otherwise a miss could read the whole bucket.
 type cursor struct {
-	rows   *bolt.Cursor
+	rows   *table.Cursor
 	prefix []byte
 	hidden func(k []byte) bool // nil if no row is hidden
 }
 
-func (c *cursor) Seek(key []byte) (k, v []byte) { return c.forward(c.rows.Seek(key)) }
+func (c *cursor) Seek(key []byte) (k, v []byte) { return c.forward(c.rows.SeekWithin(c.prefix, key)) }
 func (c *cursor) First() (k, v []byte)          { return c.forward(c.rows.First()) }
-func (c *cursor) Next() (k, v []byte)           { return c.forward(c.rows.Next()) }
+func (c *cursor) Next() (k, v []byte)           { return c.forward(c.rows.NextWithin(c.prefix)) }
 func (c *cursor) Prev() (k, v []byte)           { return c.backward(c.rows.Prev()) }
 
 // below is seekBelow.

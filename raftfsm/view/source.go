@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
-	"strings"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -33,17 +32,19 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 	if err != nil {
 		return nil
 	}
+	tx = tx.withSeeker()
+	var packages []catalog.PackageID
 	seen := map[catalog.PackageID]bool{}
 	earliest := map[string]catalog.Candidate{} // copy of the program, for each limit of a token
 	var shared *selector
 	name := ""
 	for _, program := range programs(asked) {
 		prefix := schema.KeyPrefix(program.Index())
-		c := tx.candidates(prefix)
+		c := tx.filterCandidates(tx.seeker.candidates, prefix)
 		for k, v := c.Seek(prefix); k != nil && bytes.HasPrefix(k, prefix); k, v = c.Next() {
 			row := schema.DecodeCandidate(k, len(prefix))
 			id := row.Pkg
-			token, index, ok := schema.Visible(tx.Tx, []byte(id))
+			token, index, ok := tx.seeker.verdict(candidatePackage(k))
 			if !ok || token != binary.BigEndian.Uint64(v) || seen[id] {
 				continue
 			}
@@ -51,14 +52,21 @@ func lookupSource(tx scopedTx, key symid.IndexKey) (found []catalog.Candidate) {
 			if shared == nil {
 				shared, name = newSelector(tx, program.Index()), string(v[8:])
 			}
-			limit := strings.Join(schema.LimitOf(tx.Tx, id), "\x00")
+			limit := tx.seeker.encodedLimit(candidatePackage(k))
 			if first, ok := earliest[limit]; !ok || index < first.VerdictIndex {
 				earliest[limit] = row.Candidate(v, index, catalog.StateGood)
 			}
-			found = append(found, lookupRows(tx, schema.StoredKey(id, asked))...)
+			packages = append(packages, id)
 		}
 	}
-	if len(found) > 0 && shared.ownerOrder != nil {
+	found = slices.Grow(found, len(packages))
+	for _, id := range packages {
+		found = append(found, lookupRows(tx, schema.StoredKey(id, asked))...)
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	if shared.ownerOrder != nil {
 		return shared.allowedSources(found, name)
 	}
 	if len(earliest) < 2 {

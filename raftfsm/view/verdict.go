@@ -6,6 +6,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
 
@@ -19,7 +20,7 @@ const maxEarlier = 2000
 func (views Views) FailedBefore(p catalog.Package) (failed bool, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
 		prefix, found := schema.ProductKey(p.Product, ""), false
-		c := tx.Bucket(schema.BucketProducts).Cursor()
+		c := table.Open(tx, schema.BucketProducts)
 		k, _ := seekBelow(c, prefix, p.ID)
 		for n := 0; n < maxEarlier && k != nil && bytes.HasPrefix(k, prefix); n++ {
 			r, err := schema.PackageByID(tx, catalog.PackageID(k[len(prefix):]))

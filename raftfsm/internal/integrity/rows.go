@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
@@ -26,18 +27,18 @@ const unmapEvery = 20_000
 // are derived. It scans each table once, in constant memory. Call Pages first.
 func Rows(ctx context.Context, tx *bolt.Tx) error {
 	c := &rowChecker{tx: tx, balance: map[string]uint64{}, states: map[catalog.State]int{}}
-	err := tx.ForEach(func(table []byte, rows *bolt.Bucket) error {
-		if err := c.checkTable(ctx, table, rows); err != nil {
-			return fmt.Errorf("table %.32q: %w", table, err)
+	err := tx.ForEach(func(name []byte, _ *bolt.Bucket) error {
+		if err := c.checkTable(ctx, name); err != nil {
+			return fmt.Errorf("table %.32q: %w", name, err)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	for _, table := range slices.Sorted(maps.Keys(c.balance)) {
-		if c.balance[table] != 0 {
-			return corrupt("table %q does not match the other tables", table)
+	for _, name := range slices.Sorted(maps.Keys(c.balance)) {
+		if c.balance[name] != 0 {
+			return corrupt("table %q does not match the other tables", name)
 		}
 	}
 	for state, difference := range c.states {
@@ -59,26 +60,26 @@ type rowChecker struct {
 	pkg     *schema.PackageRow // of the previous file row
 }
 
-func (c *rowChecker) expect(table, key, value []byte, times uint64) {
+func (c *rowChecker) expect(name, key, value []byte, times uint64) {
 	c.hash.Reset()
 	maphash.WriteComparable(&c.hash, len(key))
 	c.hash.Write(key)
 	c.hash.Write(value)
-	c.balance[string(table)] += times * c.hash.Sum64()
+	c.balance[string(name)] += times * c.hash.Sum64()
 }
 
-func (c *rowChecker) found(table, key, value []byte, times uint64) {
-	c.expect(table, key, value, -times)
+func (c *rowChecker) found(name, key, value []byte, times uint64) {
+	c.expect(name, key, value, -times)
 }
 
-func (c *rowChecker) checkTable(ctx context.Context, table []byte, rows *bolt.Bucket) (err error) {
+func (c *rowChecker) checkTable(ctx context.Context, name []byte) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil { // the decoders of package schema panic on a malformed row
 			err = corrupt("%v", r)
 		}
 	}()
-	return rows.ForEach(func(key, value []byte) error {
+	return table.CheckEach(c.tx, name, func(key, value []byte) error {
 		c.rows++
 		if c.rows%unmapEvery == 0 {
 			view.ForgetPages(c.tx)
@@ -86,12 +87,12 @@ func (c *rowChecker) checkTable(ctx context.Context, table []byte, rows *bolt.Bu
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		return c.checkRow(table, key, value)
+		return c.checkRow(name, key, value)
 	})
 }
 
-func (c *rowChecker) checkRow(table, key, value []byte) error {
-	switch string(table) {
+func (c *rowChecker) checkRow(name, key, value []byte) error {
+	switch string(name) {
 	case string(schema.BucketMeta):
 		if bytes.Equal(key, schema.KeyHead) {
 			return c.checkHead(value)
@@ -102,32 +103,36 @@ func (c *rowChecker) checkRow(table, key, value []byte) error {
 		return c.checkFile(key, value)
 	case string(schema.BucketBlobs):
 		blob := schema.MustBlob(value)
-		c.found(table, key, nil, blob.Refs)
+		c.found(name, key, nil, blob.Refs)
 		if blob.Idle() {
 			c.expect(schema.BucketIdle, schema.TimeKey(blob.IdleAt, key), nil, 1)
 		}
 	case string(schema.BucketCandidates):
-		c.found(table, key, value, 1)
+		c.found(name, key, value, 1)
 		if !schema.OfSource(key) {
 			c.expect(schema.BucketNames, schema.NameOf(key, value).Encode(), nil, 1)
 		}
 	case string(schema.BucketNames):
 		count, _ := binary.Uvarint(value)
-		c.found(table, key, nil, count)
+		c.found(name, key, nil, count)
 	case string(schema.BucketSweep):
 		if key[8] != schema.SweepNotice {
-			c.found(table, key, value, 1)
+			c.found(name, key, value, 1)
 		}
 	case string(schema.BucketProducts), string(schema.BucketIdempotent), string(schema.BucketLeases), string(schema.BucketQueue),
 		string(schema.BucketClaims), string(schema.BucketVisible), string(schema.BucketRefs), string(schema.BucketIdle),
 		string(schema.BucketPending):
-		c.found(table, key, value, 1)
+		c.found(name, key, value, 1)
 	case string(schema.BucketNotices):
 		if schema.DecodeNotice(value).State == catalog.NoticePending {
 			c.expect(schema.BucketPending, key, nil, 1)
 		}
 	case string(schema.BucketFindings):
 		schema.DecodeFinding(value)
+	case string(table.NumbersBucket):
+		if !table.ValidNumberRow(c.tx, key, value) {
+			return corrupt("package number row %.32q is inconsistent", key)
+		}
 	case string(schema.BucketTokens):
 		schema.DecodeToken(value)
 	}

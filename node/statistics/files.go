@@ -5,12 +5,20 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
 
+// The capacity of the catalog; see docs/limits.md.
 const (
-	maxCatalogFiles = 10_000_000 // see docs/limits.md
+	maxCatalogBytes = 18e9
+	maxCatalogFiles = 10_000_000 // below raftfsm.FeatureCompact
+	maxCompactFiles = 50_000_000 // from that level on, if most files are unchanged between pushes
+	minSampleFiles  = 100_000    // with fewer, the size per file says little about the future
+)
+
+const (
 	growthDays      = 28
 	maxForecastDays = 3650
 	day             = 24 * time.Hour
@@ -18,11 +26,13 @@ const (
 
 // A fileCount counts the files in the catalog, and how their number has changed.
 type fileCount struct {
-	at     time.Time
-	clock  catalog.ClusterTime
-	files  int64
-	oldest time.Duration     // age of the first push
-	growth [growthDays]int64 // by days before at
+	at      time.Time
+	clock   catalog.ClusterTime
+	files   int64
+	compact bool              // new files are stored in the compact encodings
+	bytes   int64             // of the catalog, without free pages
+	oldest  time.Duration     // age of the first push
+	growth  [growthDays]int64 // by days before at
 }
 
 // add counts a package. An import adds files, but no growth, because it does not repeat.
@@ -51,10 +61,36 @@ func (n *fileCount) change(age time.Duration, files int64) {
 	}
 }
 
+// measureCatalog records the size and the encoding of the catalog.
+func (n *fileCount) measureCatalog(fsm *raftfsm.FSM) error {
+	tx, info, err := fsm.Begin()
+	if err != nil {
+		return err
+	}
+	n.compact = info.Feature >= raftfsm.FeatureCompact
+	n.bytes = tx.Size() - int64(tx.DB().Stats().FreeAlloc)
+	return tx.Rollback()
+}
+
+// limit estimates how many files fit into the catalog at its current size per file. That size depends on how many files change
+// between pushes, and on how many were pushed before the compact encodings.
+func (n *fileCount) limit() int64 {
+	if !n.compact {
+		return maxCatalogFiles
+	}
+	if n.files < minSampleFiles {
+		return maxCompactFiles
+	}
+	const million = 1_000_000
+	bytesPerFile := max(1, n.bytes/n.files)
+	fitting := maxCatalogBytes / bytesPerFile / million * million
+	return min(max(fitting, maxCatalogFiles), maxCompactFiles)
+}
+
 // forecast assumes that no package has changed since the count.
 func (n *fileCount) forecast(now time.Time) *api.CatalogUse {
 	idle := max(0, now.Sub(n.at))
-	use := &api.CatalogUse{Files: n.files, Limit: maxCatalogFiles, Days: min(growthDays, int((n.oldest+idle)/day)+1)}
+	use := &api.CatalogUse{Files: n.files, Limit: n.limit(), Days: min(growthDays, int((n.oldest+idle)/day)+1)}
 	for _, files := range n.growth[:max(0, growthDays-idle/day)] {
 		use.PerDay += files
 	}

@@ -9,6 +9,23 @@ import (
 	"symkeep/raftfsm/view"
 )
 
+func TestFileLimit(t *testing.T) {
+	for name, tt := range map[string]struct {
+		count fileCount
+		want  int64
+	}{
+		"old feature level": {fileCount{files: 1e6, bytes: 300e6}, 10e6},
+		"new cluster":       {fileCount{compact: true, files: 3, bytes: 1e6}, 50e6},
+		"nightly builds":    {fileCount{compact: true, files: 1e6, bytes: 300e6}, 50e6},
+		"all files change":  {fileCount{compact: true, files: 1e6, bytes: 1100e6}, 16e6},
+		"just upgraded":     {fileCount{compact: true, files: 1e6, bytes: 2000e6}, 10e6},
+	} {
+		if got := tt.count.limit(); got != tt.want {
+			t.Errorf("%s: limit = %d, want %d", name, got, tt.want)
+		}
+	}
+}
+
 // TestFileForecast pushes 100,000 files on each day.
 func TestFileForecast(t *testing.T) {
 	now := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)

@@ -58,6 +58,9 @@ func round(bytes float64) int64 { return int64(math.Round(bytes)) }
 func (c *Counter) countSpace(ctx context.Context) (*spaceCount, error) {
 	n := &spaceCount{began: time.Now().UTC(), products: []api.UsagePart{}, branches: []api.UsagePart{}}
 	n.files = fileCount{at: n.began, clock: c.fsm.ClusterTime()}
+	if err := n.files.measureCatalog(c.fsm); err != nil {
+		return nil, err
+	}
 	var product string
 	branches, months := groups{}, groups{}
 	work := c.newThrottle()
